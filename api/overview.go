@@ -16,6 +16,11 @@ type Overview struct {
 	Peers  []PeerOverview `json:"peers"` // all members, sorted by name
 	// Copies counts the pins with too few reachable copies; nil: not counted yet.
 	Copies *Copies `json:"copies,omitempty"`
+	// Counts counts the pins by their progress; nil: not counted yet.
+	Counts *PinCounts `json:"counts,omitempty"`
+	// MayLose is nil while the copies are not counted.
+	MayLose *Margin `json:"may_lose,omitempty"`
+	Room    *Room   `json:"room,omitempty"`
 	// Transfers is the leader's work on the holders of pins; nil: not counted yet.
 	Transfers *Transfers `json:"transfers,omitempty"`
 	Alerts    []Alert    `json:"alerts"` // the worst first
@@ -32,6 +37,10 @@ type PeerOverview struct {
 	Behind uint64 `json:"behind"`
 	// Waiting is the leader's reason why the peer has no vote although it has caught up.
 	Waiting string `json:"waiting,omitempty"`
+	// Draining reports that it gives its pins to the others; see [Overview.Drain].
+	Draining bool `json:"draining,omitempty"`
+	// Counts is nil while the pins are not counted.
+	Counts *PeerCounts `json:"counts,omitempty"`
 }
 
 // Answers reports whether the peer is responding.
@@ -47,6 +56,18 @@ func (o Overview) Peer(id string) (PeerOverview, bool) {
 		return PeerOverview{}, false
 	}
 	return o.Peers[i], true
+}
+
+// Drain finds the progress of a member's drain.
+func (o Overview) Drain(id string) (Drain, bool) {
+	if o.Transfers == nil {
+		return Drain{}, false
+	}
+	i := slices.IndexFunc(o.Transfers.Drains, func(d Drain) bool { return d.Peer == id })
+	if i < 0 {
+		return Drain{}, false
+	}
+	return o.Transfers.Drains[i], true
 }
 
 // Answering counts the responding peers.
@@ -115,6 +136,12 @@ const (
 	AlertVersion  = "version"  // peers run different versions
 	AlertBuckets  = "buckets"  // a bucket has a setting that cannot be applied
 	AlertSecret   = "secret"   // a peer's settings lack the current secret
+	AlertRoom     = "room"     // the members together have little room for new content
+	AlertZones    = "zones"    // copies share a zone, or may, although the members have several
+	AlertUnplaced = "unplaced" // pins lack holders, and no member can take them
+	AlertDrain    = "drain"    // a drain cannot finish
+	AlertSettings = "settings" // the members' settings name different numbers of copies
+	AlertUpgrade  = "upgrade"  // transfers wait until all members are upgraded
 )
 
 // Verdict summarizes the state of the cluster in words.

@@ -16,6 +16,9 @@ type Vitals struct {
 	Memory    MemoryVitals    `json:"memory"`
 	Pins      PinVitals       `json:"pins"`
 
+	// CopiesSetting is the number of copies in its settings, which may not be the one in use.
+	CopiesSetting *CopyRange `json:"copies_setting,omitempty"`
+
 	// Transfers is set on the leader, once it has counted the pins.
 	Transfers *Transfers `json:"transfers,omitempty"`
 

@@ -40,6 +40,7 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 		Apart:     p.members.Apart(),
 		Unmet:     p.members.UnreachableNodes(ctx),
 	}
+	v.CopiesSetting = new(wire.CopyRange(p.opts.copies()))
 	if status.Leader != "" {
 		v.Consensus.Leader = status.Leader.String()
 	}
@@ -123,7 +124,7 @@ func (p *Peer) Caution(ctx context.Context) string {
 			name = strings.TrimSpace(name + " (" + id.String() + ")")
 		}
 		switch {
-		case len(voters) > 3 && len(voters)%2 == 0 && !p.members.Connected(id):
+		case len(voters) > 3 && len(voters)%2 == 0 && !p.members.Alive(id):
 			why = append(why, name+" does not answer") // perhaps its successor was not recognised
 		case !slices.Contains(voters, id):
 			why = append(why, name+" has no vote yet")
@@ -153,7 +154,7 @@ func (p *Peer) Links(ctx context.Context) (wire.Links, error) {
 		return found, err
 	}
 	for id := range names {
-		if id != p.ID() && p.members.Connected(id) {
+		if id != p.ID() && p.members.Alive(id) {
 			found.Peers = append(found.Peers, id.String())
 		}
 	}

@@ -44,6 +44,9 @@ func (p *Peer) transfers() *wire.Transfers {
 	return p.mover.Status()
 }
 
+// Moved counts the changes of holders that this peer has made as the leader.
+func (p *Peer) Moved() mover.Totals { return p.mover.Totals() }
+
 // Rebalance has the leader level the disks now, see [mover.Mover.Rebalance].
 func (a API) Rebalance(ctx context.Context, dry bool, each func(wire.Move) error) error {
 	p := a.peer

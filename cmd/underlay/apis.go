@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/blockservice"
+	libp2p "github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cmd/underlay/cli"
@@ -23,6 +24,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/overview"
+	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/proxy"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/rest"
@@ -36,7 +38,6 @@ type apis struct {
 	rest     http.Handler
 	private  http.Handler // everything on the private listener, for authorized requests
 	expiry   *expiry
-	copies   *overview.Counter
 	overview *overview.Collector
 	links    *link.Survey[wire.Links]
 }
@@ -67,8 +68,7 @@ func (d *daemon) openCoreAPIs() (err error) {
 	if err != nil {
 		return err
 	}
-	d.copies = overview.NewCounter(p.API(), d.log(logging.API))
-	d.overview = overview.New(vitals{p, d}, p, d.copies)
+	d.overview = overview.New(vitals{p, d}, p, p.API(), d.log(logging.API))
 	d.links = link.NewSurvey(p, "/node/links", time.Second, p.Links)
 	return nil
 }
@@ -104,7 +104,7 @@ func (d *daemon) completeAPIs(ctx context.Context) error {
 func (d *daemon) restOptions(ending context.Context) rest.Options {
 	p := d.peer
 	return rest.Options{
-		Cluster: p.API(), Peers: p, Ready: d.ready, Caution: p.Caution, Ending: ending,
+		Cluster: p.API(), Peers: p, Ready: d.ready, Caution: d.overview.Caution, Ending: ending,
 		Events: p.Events(), Audit: p.Audit(), Announcements: p.Announcements(),
 		Verify: p.Verify, Consensus: p.Consensus,
 		Overview: d.overview, Links: d.links, Denylist: d.denylist, Routes: d.features.restRoutes(),
@@ -153,6 +153,22 @@ func (s vitals) Vitals(ctx context.Context) (wire.Vitals, error) {
 	v.Expiring = s.d.expiry.soon()
 	v.SecretDiffers = s.d.settings.secretDiffers(s.Secrets().Network.Current())
 	return v, err
+}
+
+// Cluster implements overview.Self.
+func (s vitals) Cluster(ctx context.Context) (placement.Cluster, error) {
+	return s.API().Membership.Cluster(ctx)
+}
+
+// Voters implements overview.Self.
+func (s vitals) Voters() []libp2p.ID { return s.Replicated().Voters() }
+
+// leadersOverview returns the latest overview if this peer leads, and otherwise the zero value.
+func (d *daemon) leadersOverview() wire.Overview {
+	if !d.peer.Replicated().Leads() {
+		return wire.Overview{}
+	}
+	return d.overview.Latest()
 }
 
 // webUI serves IPFS WebUI, or redirects to the console if its content is unavailable. A private

@@ -132,7 +132,7 @@ func (d *daemon) openServices(ctx context.Context) (err error) {
 func (d *daemon) watchMetrics(ctx context.Context) {
 	d.meter.Watch(d.peer)
 	d.meter.WatchReady(d.gateway.Ready, func() bool { return d.ready() == nil })
-	d.meter.WatchCopies(d.peer.Replicated().Leads, d.copies.BelowMinimum)
+	d.meter.WatchCluster(d.leadersOverview, d.peer.Moved)
 	d.meter.WatchCertificates(d.expiry.all)
 	d.meter.WatchBuckets(func() ([]string, error) { return d.s3.Buckets().Faulty(ctx) })
 }
@@ -142,7 +142,7 @@ func (d *daemon) watchMetrics(ctx context.Context) {
 func (d *daemon) duties() []duty.Duty {
 	hook := cdn.Hook{URL: d.conf.Gateway.PurgeURL, TokenFile: d.conf.Gateway.PurgeTokenFile}
 	purging := cdn.Purging(d.peer.Replicated(), hook, d.log(logging.Gateway))
-	own := []duty.Duty{purging, d.copies.Counting()}
+	own := []duty.Duty{purging, d.overview.Watching()}
 	return slices.Concat(d.peer.Duties(), own, d.features.duties())
 }
 
@@ -156,7 +156,7 @@ func (d *daemon) tasks(ending context.Context) []task {
 	}
 	tasks := []task{
 		p.Serve, d.meter.History.Serve, d.policy.Serve, d.denylist.Serve,
-		d.expiry.Serve, d.copies.Serve, d.greet, d.keepAnnounced,
+		d.expiry.Serve, d.overview.Serve, d.greet, d.keepAnnounced,
 		func(ctx context.Context) error { return p.FollowState(ctx, d.enforceRules) },
 		func(ctx context.Context) error {
 			return duty.Serve(ctx, p.Leadership(), d.logger, d.duties()...)

@@ -26,6 +26,12 @@ tests:
       - {series: 'underlay_pins_unsettled{cluster="prod", instance="one", state="pin_error"}', values: '0x500'}
       - {series: 'underlay_pins_unsettled{cluster="prod", instance="one", state="pinning"}', values: '9x500'}
       - {series: 'underlay_http_requests_total{cluster="prod", instance="one", api="rest", handler="/backup", method="GET", code="2xx"}', values: '0x100 1x200 2x200'}
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="zones"}', values: '0x444 1x6 0x50'}
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="unplaced"}', values: '0x444 1x6 0x50'}
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="drain"}', values: '0x444 1x6 0x50'}
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="settings"}', values: '0x444 1x6 0x50'}
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="upgrade"}', values: '0x444 1x6 0x50'}
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="room"}', values: '0x444 1x6 0x50'}
       - {series: 'underlay_disk_free_bytes{cluster="prod", instance="one"}', values: '9x500'}
       - {series: 'underlay_blocks_room_bytes{cluster="prod", instance="one"}', values: '50x500'}
       - {series: 'underlay_blocks_bytes{cluster="prod", instance="one"}', values: '90x500'}
@@ -59,6 +65,12 @@ tests:
       - {alertname: UnderlayDiskFilling, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayDiskFullSoon, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayBlocksDamaged, eval_time: 450m, exp_alerts: []}
+      - {alertname: UnderlayCopiesShareZone, eval_time: 450m, exp_alerts: []}
+      - {alertname: UnderlayPinsUnplaced, eval_time: 450m, exp_alerts: []}
+      - {alertname: UnderlayDrainStuck, eval_time: 450m, exp_alerts: []}
+      - {alertname: UnderlayCopiesSettingsDiffer, eval_time: 450m, exp_alerts: []}
+      - {alertname: UnderlayTransfersAwaitUpgrade, eval_time: 450m, exp_alerts: []}
+      - {alertname: UnderlayClusterFilling, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayDiskFull, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayDiskSlow, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayFilesRunOut, eval_time: 450m, exp_alerts: []}
@@ -431,3 +443,91 @@ tests:
             exp_annotations:
               summary: "Buckets with a policy, CORS or lifecycle rules that cannot be applied: 2."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-bucket-has-faulty-settings
+  - name: UnderlayCopiesShareZone
+    interval: 1m
+    input_series:
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="zones"}', values: '1x130'}
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="two", kind="zones"}', values: '0x130'}
+    alert_rule_test:
+      - alertname: UnderlayCopiesShareZone
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod}
+            exp_annotations:
+              summary: "Copies in cluster prod share a zone, although it has several."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#copies-share-a-zone
+  - name: UnderlayPinsUnplaced
+    interval: 1m
+    input_series:
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="unplaced"}', values: '1x130'}
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="two", kind="unplaced"}', values: '0x130'}
+    alert_rule_test:
+      - alertname: UnderlayPinsUnplaced
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod}
+            exp_annotations:
+              summary: "Pins of cluster prod lack holders, and no peer can take them."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#no-peer-can-take-a-pin
+  - name: UnderlayDrainStuck
+    interval: 1m
+    input_series:
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="drain"}', values: '1x130'}
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="two", kind="drain"}', values: '0x130'}
+    alert_rule_test:
+      - alertname: UnderlayDrainStuck
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod}
+            exp_annotations:
+              summary: "A drain in cluster prod cannot finish."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-drain-is-stuck
+  - name: UnderlayCopiesSettingsDiffer
+    interval: 1m
+    input_series:
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="settings"}', values: '1x130'}
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="two", kind="settings"}', values: '0x130'}
+    alert_rule_test:
+      - alertname: UnderlayCopiesSettingsDiffer
+        eval_time: 62m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod}
+            exp_annotations:
+              summary: "The settings in cluster prod name different numbers of copies."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-settings-of-copies-differ
+  - name: UnderlayTransfersAwaitUpgrade
+    interval: 1m
+    input_series:
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="upgrade"}', values: '1x130'}
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="two", kind="upgrade"}', values: '0x130'}
+    alert_rule_test:
+      - alertname: UnderlayTransfersAwaitUpgrade
+        eval_time: 122m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod}
+            exp_annotations:
+              summary: "Cluster prod transfers no pins until all peers are upgraded."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#transfers-wait-for-an-upgrade
+  - name: UnderlayClusterFilling
+    interval: 1m
+    input_series:
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="room"}', values: '1x130'}
+      - {series: 'underlay_cluster_alerts{cluster="prod", instance="two", kind="room"}', values: '0x130'}
+    alert_rule_test:
+      - alertname: UnderlayClusterFilling
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod}
+            exp_annotations:
+              summary: "Cluster prod has little room for new content."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-disk-fills-up
+  - name: one full disk while other peers take new content
+    interval: 1m
+    input_series:
+      - {series: 'underlay_disk_free_bytes{cluster="prod", instance="one"}', values: '4x20'}
+      - {series: 'underlay_disk_size_bytes{cluster="prod", instance="one"}', values: '100x20'}
+      - {series: 'underlay_cluster_shares_storage{cluster="prod", instance="two"}', values: '1x20'}
+      - {series: 'underlay_cluster_room_bytes{cluster="prod", instance="two"}', values: '50x20'}
+      - {series: 'underlay_cluster_size_bytes{cluster="prod", instance="two"}', values: '150x20'}
+    alert_rule_test:
+      - {alertname: UnderlayDiskFull, eval_time: 6m, exp_alerts: []}

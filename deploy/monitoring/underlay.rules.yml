@@ -146,6 +146,56 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} knows no node of the public IPFS network."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-public-network-is-not-found
+  - name: underlay-holders
+    rules:
+      - alert: UnderlayCopiesShareZone
+        expr: |
+          max by (cluster) (underlay_cluster_alerts{kind="zones"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Copies in cluster {{ $labels.cluster }} share a zone, although it has several."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#copies-share-a-zone
+      - alert: UnderlayPinsUnplaced
+        expr: |
+          max by (cluster) (underlay_cluster_alerts{kind="unplaced"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Pins of cluster {{ $labels.cluster }} lack holders, and no peer can take them."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#no-peer-can-take-a-pin
+      - alert: UnderlayDrainStuck
+        expr: |
+          max by (cluster) (underlay_cluster_alerts{kind="drain"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A drain in cluster {{ $labels.cluster }} cannot finish."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-drain-is-stuck
+      - alert: UnderlayCopiesSettingsDiffer
+        expr: |
+          max by (cluster) (underlay_cluster_alerts{kind="settings"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The settings in cluster {{ $labels.cluster }} name different numbers of copies."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-settings-of-copies-differ
+      - alert: UnderlayTransfersAwaitUpgrade
+        expr: |
+          max by (cluster) (underlay_cluster_alerts{kind="upgrade"}) > 0
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} transfers no pins until all peers are upgraded."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#transfers-wait-for-an-upgrade
+      - alert: UnderlayClusterFilling
+        expr: |
+          max by (cluster) (underlay_cluster_alerts{kind="room"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has little room for new content."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-disk-fills-up
   - name: underlay-disk
     rules:
       - alert: UnderlayDiskFilling
@@ -174,7 +224,7 @@ groups:
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#blocks-are-damaged
       - alert: UnderlayDiskFull
         expr: |
-          1 - underlay_disk_free_bytes / underlay_disk_size_bytes > 0.95
+          1 - underlay_disk_free_bytes / underlay_disk_size_bytes > 0.95 unless on (cluster) (underlay_cluster_room_bytes / underlay_cluster_size_bytes > 0.05 and underlay_cluster_shares_storage == 1)
         for: 5m
         labels: {severity: critical}
         annotations:

@@ -1312,7 +1312,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, nodes, setaside, buckets, behind, expiry, version, secret] }
+              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, nodes, setaside, buckets, behind, expiry, version, secret, room, zones, unplaced, drain, settings, upgrade] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }
@@ -1327,6 +1327,39 @@ components:
             incomplete: { type: integer, description: Pins that no peer has fetched completely yet. }
             single: { type: integer, description: Pins with one copy. }
             below_minimum: { type: integer, description: "Pins with fewer copies than their minimum, except new ones that are being fetched." }
+        counts:
+          type: object
+          description: Numbers of pins by their progress. Absent until they are counted.
+          required: [total, held, in_progress, failing, unreachable, fewer]
+          additionalProperties: false
+          properties:
+            total: { type: integer }
+            held: { type: integer, description: Complete on all reachable holders. }
+            in_progress: { type: integer }
+            failing: { type: integer }
+            unreachable: { type: integer, description: All their holders are down. }
+            fewer: { type: integer, description: Held pins with some holders down. }
+            as_of: { type: string, format: date-time, description: Set if the counts are not current. }
+        may_lose:
+          type: object
+          description: How many peers may be lost right now. Absent until the copies are counted.
+          required: [peers, voters, content]
+          additionalProperties: false
+          properties:
+            peers: { type: integer, description: The smaller one of the other two. }
+            voters: { type: integer, description: Voters that answer beyond a majority. }
+            content: { type: integer, description: "The fewest reachable copies of any stored pin, less one." }
+        room:
+          type: object
+          description: Bytes of content that fit, with the default number of copies.
+          required: [copies, free, size]
+          additionalProperties: false
+          properties:
+            copies:
+              type: object
+              properties: { min: { type: integer }, max: { type: integer } }
+            free: { type: integer }
+            size: { type: integer, description: If all members were empty. }
         transfers: { $ref: "#/components/schemas/Transfers" }
         verdict:
           type: object
@@ -1346,6 +1379,20 @@ components:
         version: { type: string }
         tags: { type: object, additionalProperties: { type: string } }
         edge: { type: boolean, description: It neither votes nor holds pins. }
+        draining: { type: boolean, description: It gives its pins to the others. }
+        copies_setting:
+          type: object
+          description: The number of copies in its settings, which may not be the one in use.
+          properties: { min: { type: integer }, max: { type: integer } }
+        counts:
+          type: object
+          description: Numbers of pins. Absent until they are counted.
+          required: [by_status, assigned, last]
+          additionalProperties: false
+          properties:
+            by_status: { type: object, additionalProperties: { type: integer } }
+            assigned: { type: integer, description: Pins that name it as a holder. }
+            last: { type: integer, description: Its pins without a reachable copy on another member. }
         started: { type: string, format: date-time }
         consensus:
           type: object

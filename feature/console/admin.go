@@ -141,11 +141,6 @@ func revoke(c *call) error {
 	return c.delete(route, action, "access")
 }
 
-// removeMember removes a peer from the cluster.
-func removeMember(c *call) error {
-	return c.delete("/peers", "left", "members")
-}
-
 // delete deletes the resource below route that the form names.
 func (c *call) delete(route, action, section string) error {
 	route += "/" + url.PathEscape(c.form.Get("id"))

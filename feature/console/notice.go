@@ -64,6 +64,8 @@ func noticeOf(r *http.Request) notice {
 		return notice{Text: "Access revoked."}
 	case "left":
 		return notice{Text: "The peer is no longer a member."}
+	case "draining":
+		return notice{Text: "The other peers are taking over its pins. Remove it once it is drained."}
 	case "deleted":
 		return notice{Text: "Deleted, with all its versions."}
 	case "mended":

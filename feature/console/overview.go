@@ -20,6 +20,7 @@ import (
 type overviewData struct {
 	Used, Free uint64              // disk space on all peers
 	Actions    map[string][]action // by the kind of alert that they repair
+	Moved      bar                 // the progress of the transfers between members
 	Fetching   []fetching          // some of the copies in progress
 }
 
@@ -65,6 +66,9 @@ func overviewPage(c *call) error {
 		d.Used += p.Disk.Used
 		d.Free += p.Disk.Free
 	}
+	if t := c.cluster.Transfers; t != nil {
+		d.Moved = bar{Percent: barOf(t.Copied, t.Copied+t.Bytes).Percent} // a full bar is no warning
+	}
 	for _, a := range actions() {
 		for _, kind := range a.alerts {
 			if c.can(a.Path, a.need) {
@@ -83,7 +87,8 @@ func actions() []action {
 	return []action{
 		{pinsRoot + "?state=error", "Show pins", false, access.Read, []string{wire.AlertPins}},
 		{Root + "retry", "Retry now", true, access.Pin, []string{wire.AlertPins}},
-		{adminRoot + "#members", "Members", false, access.Admin, []string{wire.AlertDown}},
+		{adminRoot + "#members", "Members", false, access.Admin,
+			[]string{wire.AlertDown, wire.AlertDrain}},
 		{adminRoot + "#upkeep", "Maintenance", false, access.Admin,
 			[]string{wire.AlertDisk, wire.AlertBlocks}},
 		{Root + "health", "Connections", false, access.Read,

@@ -11,10 +11,6 @@ import (
 )
 
 const (
-	// lowDisk is the fraction of free disk space below which an alert is raised.
-	lowDisk = 0.1
-	// fullSoon raises an alert for a disk that will be full within this time.
-	fullSoon = 30 * 24 * time.Hour
 	// publicTimeout is how long a peer may take after its start to connect to the public network.
 	publicTimeout = 2 * time.Minute
 	// farBehind is how many log entries a peer may be behind. Busy clusters always have a few.
@@ -54,7 +50,8 @@ func (o draft) alerts() []wire.Alert {
 			Repair: "Copy it from cluster/secret in a peer's data directory to cluster.secret or its " +
 				"file, and reload the peer. Keep a copy for your backups."})
 	}
-	all = append(all, o.bucketAlerts()...)
+	all = append(all, slices.Concat(o.roomAlerts(), o.transferAlerts(), o.zoneAlerts(),
+		o.settingAlerts(), o.bucketAlerts())...)
 	if o.caution != "" {
 		all = append(all, wire.Alert{Kind: wire.AlertVote,
 			Text: strings.ToUpper(o.caution[:1]) + o.caution[1:] + "."})
@@ -71,6 +68,10 @@ func (o draft) downAlert(p wire.PeerOverview) wire.Alert {
 		Text: fmt.Sprintf("%s does not answer.", p.Label()),
 		Repair: "Start it, or check its log and its network. If it is lost for good, remove it, so " +
 			"that other peers take over its pins."}
+	if p.Edge {
+		a.Repair = "Start it, or check its log and its network. It is an edge, so no vote and no copy " +
+			"is missing."
+	}
 	if slices.ContainsFunc(o.Peers, func(other wire.PeerOverview) bool {
 		return other.Name == p.Name && other.Answers()
 	}) {
@@ -94,7 +95,7 @@ func (o draft) alertsOf(p wire.PeerOverview) (found []wire.Alert) {
 	for _, text := range p.Apart {
 		found = append(found, wire.Alert{Grave: true, Text: fmt.Sprintf("Peer %s: %s", p.Label(), text)})
 	}
-	if p.Waiting != "" {
+	if p.Waiting != "" && !p.Edge && !p.Consensus.Spare {
 		add(wire.AlertVote, "", "%s has no vote: %s.", p.Label(), p.Waiting)
 	}
 	if n := p.Pins.Failed; n > 0 {
@@ -102,7 +103,11 @@ func (o draft) alertsOf(p wire.PeerOverview) (found []wire.Alert) {
 			"make room or remove the pins; else upload the missing files again, or add a source for them.",
 			"%s is missing %s; retrying.", p.Label(), human.Plural(n, "pin"))
 	}
-	addDiskAlerts(p, add)
+	found = append(found, o.diskAlerts(p)...)
+	if n := p.Disk.Damaged; n > 0 {
+		add(wire.AlertBlocks, "", "%s has %s on its disk, and is fetching copies from other peers.",
+			p.Label(), human.Plural(int(n), "damaged block"))
+	}
 	addExpiryAlerts(p, add)
 	if p.Public != nil && p.Public.Known == 0 && time.Since(p.Started) > publicTimeout {
 		add(wire.AlertPublic, "Allow connections from its machine to the internet, on TCP and UDP.",
@@ -132,23 +137,6 @@ func (o draft) alertsOf(p wire.PeerOverview) (found []wire.Alert) {
 			asked.Version)
 	}
 	return found
-}
-
-// addDiskAlerts adds the problems of a peer's disk.
-func addDiskAlerts(p wire.PeerOverview, add func(kind, repair, format string, args ...any)) {
-	const room = "Remove pins and run \"underlay gc\", raise storage.max, or enlarge the disk."
-	fullIn := time.Duration(p.Disk.FullIn) * time.Second
-	switch all := p.Disk.Used + p.Disk.Free; {
-	case all > 0 && float64(p.Disk.Free) < lowDisk*float64(all):
-		add(wire.AlertDisk, room, "The disk of %s is nearly full.", p.Label())
-	case fullIn > 0 && fullIn < fullSoon:
-		add(wire.AlertDisk, room, "The disk of %s will be full in %s at the current rate.", p.Label(),
-			human.Plural(max(1, int(fullIn.Hours()/24)), "day"))
-	}
-	if n := p.Disk.Damaged; n > 0 {
-		add(wire.AlertBlocks, "", "%s has %s on its disk, and is fetching copies from other peers.",
-			p.Label(), human.Plural(int(n), "damaged block"))
-	}
 }
 
 // addExpiryAlerts adds the certificates of a peer that expire soon.

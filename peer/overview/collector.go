@@ -3,7 +3,7 @@
 //
 // An overview is at most a second old. It needs no leader, and waits only a few seconds for peers
 // that do not answer. Concurrent requests share one overview. Its parts may date from slightly
-// different moments.
+// different moments. Its cost does not depend on the number of pins; counter.go has the exceptions.
 //
 // Start reading at [Collector].
 package overview
@@ -11,15 +11,18 @@ package overview
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"slices"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/pins/placement"
 )
 
 // maxAge is how long an overview is cached.
@@ -29,16 +32,23 @@ const maxAge = time.Second
 type Self interface {
 	// Vitals returns the state of the peer. It does not wait for other peers.
 	Vitals(ctx context.Context) (wire.Vitals, error)
-	// Caution returns the reason why no disk may be replaced now, or an empty string.
+	// Caution names the new members that still lack a vote or their pins, or returns "".
 	Caution(ctx context.Context) string
+	// Cluster describes the members without asking them.
+	Cluster(ctx context.Context) (placement.Cluster, error)
+	// Voters lists the members with a vote.
+	Voters() []peer.ID
+	// Replication returns the cluster's decisions about the holders of pins.
+	Replication(ctx context.Context) (wire.Replication, error)
 }
 
 // Collector creates overviews of the cluster. It is safe for concurrent use.
 type Collector struct {
-	self   Self
-	peers  link.Members
-	survey *link.Survey[wire.Vitals]
-	copies *Counter
+	self    Self
+	peers   link.Members
+	survey  *link.Survey[wire.Vitals]
+	counter *counter
+	latest  atomic.Pointer[wire.Overview]
 
 	mu   sync.Mutex
 	seen map[peer.ID]lastReport // the last report of each member
@@ -49,26 +59,46 @@ type lastReport struct {
 	at     time.Time
 }
 
-// New creates a collector. It sends no requests yet.
-func New(self Self, peers link.Members, copies *Counter) *Collector {
+// New creates a collector. It sends no requests yet. Serve must run.
+func New(self Self, peers link.Members, pins Pins, logger *slog.Logger) *Collector {
 	return &Collector{
-		self: self, peers: peers, copies: copies,
+		self: self, peers: peers, counter: newCounter(pins, peers, logger),
 		survey: link.NewSurvey(peers, "/node/vitals", maxAge, self.Vitals),
 		seen:   make(map[peer.ID]lastReport),
 	}
 }
 
-// Overview returns an overview that is at most a second old. It fails only if this peer does not
-// know the members of the cluster.
+// Serve reads all pins when an overview cannot do without that. It returns when ctx ends.
+func (c *Collector) Serve(ctx context.Context) error {
+	c.counter.recount.serve(ctx)
+	return nil
+}
+
+// Overview returns an overview that is at most a second old. It fails only if this peer cannot
+// read its own state.
 func (c *Collector) Overview(ctx context.Context) (wire.Overview, error) {
 	answers, err := c.survey.Ask(ctx)
 	if err != nil {
 		return wire.Overview{}, err
 	}
+	cluster, err := c.self.Cluster(ctx)
+	if err != nil {
+		return wire.Overview{}, err
+	}
+	replication, err := c.self.Replication(consensus.WithStale(ctx))
+	if err != nil {
+		return wire.Overview{}, err
+	}
 	o := c.combine(answers)
+	o.addRoles(cluster, c.self.Voters())
+	o.copies = replication.Copies
 	o.caution = c.self.Caution(ctx)
-	o.Copies = c.copies.Copies(ctx, o.reach())
+	o.count = c.counter.count(ctx, seatsOf(cluster, func(m placement.Member) bool {
+		p, asked := o.Peer(m.ID.String())
+		return p.Answers() && (asked || m.Presence == placement.Alive)
+	}))
 	o.complete()
+	c.latest.Store(&o.Overview)
 	return o.Overview, nil
 }
 
@@ -99,7 +129,31 @@ func (c *Collector) combine(answers link.Answers[wire.Vitals]) draft {
 // draft is an unfinished overview.
 type draft struct {
 	wire.Overview
-	caution string // why no disk may be replaced now
+	caution string         // names the new members that still lack a vote or their pins
+	copies  wire.CopyRange // the default
+	count   *count         // nil: unknown
+}
+
+// addRoles adds the facts that this peer knows without a member's answer.
+func (o *draft) addRoles(cluster placement.Cluster, voters []peer.ID) {
+	for _, m := range cluster.Members {
+		id := m.ID.String()
+		i := slices.IndexFunc(o.Peers, func(p wire.PeerOverview) bool { return p.ID == id })
+		if i < 0 {
+			continue // it has just joined
+		}
+		p := &o.Peers[i]
+		p.Draining = m.Draining
+		if p.Answers() {
+			continue
+		}
+		p.Edge = m.Edge
+		p.Consensus.Voter = slices.Contains(voters, m.ID)
+		p.Consensus.Spare = p.Consensus.Spare && !p.Consensus.Voter
+		if p.Seen.IsZero() && m.Zone != "" {
+			p.Tags = map[string]string{"zone": m.Zone}
+		}
+	}
 }
 
 // complete derives the other fields from the reports of the peers.
@@ -130,17 +184,21 @@ func (o *draft) complete() {
 		p.Behind = furthest - min(furthest, p.Consensus.Applied)
 		p.Waiting = leader.Consensus.Waiting[p.ID]
 	}
+	o.addCount()
+	o.Room = o.room()
 	o.Alerts = o.alerts()
 	o.Verdict = o.verdict()
 }
 
-// reach returns the IDs of the reachable peers.
-func (o draft) reach() string {
-	var ids []string
-	for _, p := range o.Peers {
-		if p.Answers() {
-			ids = append(ids, p.ID)
-		}
+// addCount adds the figures that need a count of the pins.
+func (o *draft) addCount() {
+	if o.count == nil {
+		return
 	}
-	return strings.Join(ids, " ")
+	o.Copies = &o.count.Copies
+	o.Counts = &o.count.Pins
+	for i := range o.Peers {
+		o.Peers[i].Counts = o.count.of(o.Peers[i].ID)
+	}
+	o.MayLose = o.margin()
 }

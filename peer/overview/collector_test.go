@@ -2,13 +2,18 @@ package overview_test
 
 import (
 	"context"
+	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/overview"
+	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/test/proxytest"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -22,6 +27,24 @@ type self struct {
 
 // Caution implements overview.Self.
 func (b *self) Caution(context.Context) string { return "" }
+
+// Cluster implements overview.Self.
+func (b *self) Cluster(context.Context) (placement.Cluster, error) {
+	return placement.Cluster{}, nil
+}
+
+// Voters implements overview.Self.
+func (b *self) Voters() []peer.ID { return nil }
+
+// Replication implements overview.Self.
+func (b *self) Replication(context.Context) (wire.Replication, error) {
+	return wire.Replication{}, nil
+}
+
+// noPins is an empty pinset.
+type noPins struct{ overview.Pins }
+
+func (noPins) Totals() (pinset.Totals, bool) { return pinset.Totals{}, true }
 
 func (b *self) Vitals(ctx context.Context) (wire.Vitals, error) {
 	b.asked.Add(1)
@@ -47,7 +70,7 @@ func join(t *testing.T, names ...string) (nodes []node) {
 		m := network.Join(t, name)
 		b := &self{vitals: wire.Vitals{ID: m.ID().String(), Name: name, Version: "1",
 			Consensus: wire.ConsensusVitals{Voter: true, Term: 3, Applied: 100}}}
-		c := overview.New(b, m, counter(t, nil))
+		c := overview.New(b, m, noPins{}, slog.New(slog.DiscardHandler))
 		network.Reach(m, proxytest.Serve(t, proxytest.Listen(t), m, time.Second).Addr)
 		nodes = append(nodes, node{b, m, c})
 	}

@@ -13,7 +13,7 @@ func (o draft) verdict() wire.Verdict {
 	switch {
 	case o.Leader == "" || o.Copies != nil && o.Copies.Away > 0:
 		v.Grade = wire.Bad
-	case len(o.Alerts) > 0:
+	case len(o.Alerts) > 0 || o.Copies == nil && o.Pins > 0:
 		v.Grade = wire.Warn
 	}
 	return v
@@ -44,11 +44,10 @@ func (o draft) down() (names []string) {
 // noMarginText is the warning that one more failure would lose the quorum.
 const noMarginText = "If one more peer fails, nothing can be changed."
 
-// next describes the effect of another failure.
-func (o draft) next() string {
-	voters, online := 0, 0
+// votes counts the voters, and those of them that answer.
+func (o draft) votes() (voters, online int) {
 	for _, p := range o.Peers {
-		if !p.Consensus.Voter && !p.Seen.IsZero() {
+		if !p.Consensus.Voter {
 			continue
 		}
 		voters++
@@ -56,14 +55,40 @@ func (o draft) next() string {
 			online++
 		}
 	}
+	return voters, online
+}
+
+// margin returns how many peers may be lost. The pins must have been counted.
+func (o draft) margin() *wire.Margin {
+	var m wire.Margin
+	if voters, online := o.votes(); o.Leader != "" {
+		m.Voters = max(0, online-(voters/2+1))
+	}
+	stores := 0
+	for _, p := range o.Peers {
+		if p.Answers() && !p.Edge {
+			stores++
+		}
+	}
+	m.Content = max(0, o.count.fewestCopies(stores)-1)
+	m.Peers = min(m.Voters, m.Content)
+	return &m
+}
+
+// next describes the effect of another failure.
+func (o draft) next() string {
+	voters, online := o.votes()
 	needed := voters/2 + 1
 	switch margin := online - needed; {
+	case o.Leader == "" && online < needed && voters < len(o.Peers):
+		return fmt.Sprintf("Nothing can be changed until %d of %d voters answer (now: %d).", needed,
+			voters, online)
 	case o.Leader == "" && online < needed:
 		return fmt.Sprintf("Nothing can be changed until %d of %d peers answer (now: %d).", needed,
 			voters, online)
 	case o.Leader == "":
 		return "The peers are electing a leader. Until then, nothing can be changed."
-	case voters == 1:
+	case len(o.Peers) == 1:
 		return "This is the only peer. If it fails, nothing can be read."
 	case margin <= 0 && o.singles() > 0:
 		return noMarginText + " " + have(o.singles()) + " only one reachable copy."
@@ -71,10 +96,14 @@ func (o draft) next() string {
 		return noMarginText
 	case o.singles() > 0:
 		return have(o.singles()) + " only one reachable copy."
-	case margin == 1:
+	case o.MayLose == nil:
+		return "How many peers can fail is unknown until the copies are counted."
+	case o.MayLose.Peers == 0:
+		return "No other peer may fail until the missing copies are back."
+	case o.MayLose.Peers == 1:
 		return "One peer can fail without an interruption."
 	default:
-		return fmt.Sprintf("%d peers can fail without an interruption.", margin)
+		return fmt.Sprintf("%d peers can fail without an interruption.", o.MayLose.Peers)
 	}
 }
 

@@ -9,7 +9,18 @@ import (
 
 // cluster returns the overview of a cluster of voters, of which the last ones are down.
 func cluster(peers, down int, pins uint64, copies *wire.Copies) draft {
-	o := draft{Overview: wire.Overview{Pins: pins, Copies: copies}}
+	o := unfinished(peers, down, pins, copies)
+	o.complete()
+	return o
+}
+
+// unfinished is cluster before the fields are derived.
+func unfinished(peers, down int, pins uint64, copies *wire.Copies) draft {
+	o := draft{Overview: wire.Overview{Pins: pins}}
+	if copies != nil {
+		o.count = newCount()
+		o.count.Copies = *copies
+	}
 	for i := range peers {
 		p := wire.PeerOverview{Seen: time.Now(), Vitals: wire.Vitals{Name: "peer" + string(rune('1'+i)),
 			ID: string(rune('a' + i)), Consensus: wire.ConsensusVitals{Voter: true, Term: 1, Leader: "a"},
@@ -22,7 +33,6 @@ func cluster(peers, down int, pins uint64, copies *wire.Copies) draft {
 		}
 		o.Peers = append(o.Peers, p)
 	}
-	o.complete()
 	return o
 }
 

@@ -112,6 +112,8 @@ func (u *commandLine) masks() []struct{ pattern, with string } {
 		{`\d{4}-\d\d-\d\d[T ][\d:.]+Z?`, "TIME"},
 		{`\b(\d+[smhd]) ago`, "AGE"},
 		{`[\d.]+ ([KMGT]i)?B`, "SIZE"},
+		{`"free":\d+,"size":\d+`, `"free":N,"size":N`},
+		{`,"transfers":\{.*?\}`, ""}, // a new leader has none yet
 		{
 			`("(?:repo_size|storage_max|term|applied|behind|last_index|last_contact_ms|weight|index)":)-?\d+`, "${1}N"},
 		{`("id":)"\d+(-\d+)?"`, `${1}"N"`},

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -73,7 +72,7 @@ func awaitDrain(ctx context.Context, s *session, id string) (wire.Drain, error) 
 		if err != nil {
 			return wire.Drain{}, err
 		}
-		drain, found := drainOf(o, id)
+		drain, found := o.Drain(id)
 		switch _, member := o.Peer(id); {
 		case drain.Done:
 			return drain, nil
@@ -99,17 +98,6 @@ func awaitDrain(ctx context.Context, s *session, id string) (wire.Drain, error) 
 	}
 }
 
-func drainOf(o wire.Overview, id string) (_ wire.Drain, found bool) {
-	if o.Transfers == nil {
-		return wire.Drain{}, false
-	}
-	i := slices.IndexFunc(o.Transfers.Drains, func(d wire.Drain) bool { return d.Peer == id })
-	if i < 0 {
-		return wire.Drain{}, false
-	}
-	return o.Transfers.Drains[i], true
-}
-
 // removeDrained drains a member as far as that is possible, and removes it. A member that is down
 // is removed at once, and so is any during an upgrade. The removal itself guards the last copies.
 func removeDrained(ctx context.Context, s *session, id string) error {
@@ -120,7 +108,7 @@ func removeDrained(ctx context.Context, s *session, id string) error {
 	if p, member := o.Peer(id); !member || !p.Answers() {
 		return s.api.RemovePeer(ctx, id)
 	}
-	_, wasDraining := drainOf(o, id)
+	_, wasDraining := o.Drain(id)
 	err = s.api.Drain(ctx, id)
 	if refusal, ok := errors.AsType[*client.Error](err); ok &&
 		(refusal.Status == http.StatusNotFound || refusal.Status == http.StatusConflict) {

@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/spf13/cobra"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -29,15 +30,16 @@ func listPeers(ctx context.Context, s *session, _ []string) error {
 		return err
 	}
 	var leader string
-	var version map[string]string
-	s.columns("NAME", "ROLE", "STATE", "VERSION", "ID", "ADDRESS")
+	var seen wire.Overview
+	s.columns("NAME", "ROLE", "STATE", "VERSION", "ID", "ADDRESS", "ZONE", "FILL")
 	if s.forPeople() {
 		consensus, _ := s.api.Consensus(ctx) // on failure the table shows no leader
 		leader = consensus.Leader
-		version = versions(ctx, s)
+		seen, _ = s.api.Overview(ctx) // on failure it shows no versions, zones and fill
 	}
 	for _, id := range ids {
-		role := "member"
+		p, _ := seen.Peer(id.ID.String())
+		role := cmp.Or(lastingRole(p), "member")
 		state := "up"
 		address := "-"
 		if id.ID.String() == leader {
@@ -50,7 +52,12 @@ func listPeers(ctx context.Context, s *session, _ []string) error {
 			address = id.Addresses[0].String()
 		}
 		s.row(id, id.ID.String(), nameOf(id), role, state,
-			cmp.Or(version[id.ID.String()], "-"), id.ID.String(), address)
+			cmp.Or(p.Version, "-"), id.ID.String(), address, cmp.Or(p.Tags["zone"], "-"), fillOf(p))
+	}
+	for _, p := range seen.Peers {
+		if p.Draining {
+			s.printf("\n%s", describeDrain(seen, p))
+		}
 	}
 	for _, id := range ids {
 		if id.Error != "" && s.forPeople() {

@@ -107,19 +107,6 @@ func (m *Meter) WatchReady(gateway, api func() bool) {
 	}))
 }
 
-// WatchCopies adds the number of pins below their minimum. Only the leader counts them regularly.
-// It may be called once.
-func (m *Meter) WatchCopies(leads func() bool, belowMinimum func() int) {
-	m.Registry.MustRegister(collector(func(to sink) {
-		pins := 0
-		if leads() {
-			pins = belowMinimum()
-		}
-		to.gauge("underlay_pins_below_minimum", float64(pins),
-			"Pins with fewer copies than their minimum at the leader's last count; 0 on other peers.")
-	}))
-}
-
 // WatchCertificates adds the remaining lifetime of certificates. It may be called once.
 func (m *Meter) WatchCertificates(all func() []wire.Certificate) {
 	m.Registry.MustRegister(collector(func(to sink) {

@@ -8,22 +8,6 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// AddTo counts the pin if it has fewer than two reachable copies, or fewer than its minimum.
-func (s Summary) AddTo(c *wire.Copies) {
-	if s.BelowMinimum() {
-		c.BelowMinimum++
-	}
-	switch held := s.Held(); {
-	case s.Sharded, !s.Pinned:
-	case held == 0 && s.Away > 0:
-		c.Away++
-	case held == 0:
-		c.Incomplete++
-	case held == 1:
-		c.Single++
-	}
-}
-
 // Availability says which peers are down, and whether all content can be read. c is nil if the
 // copies have not been counted yet.
 func Availability(down []string, pins uint64, c *wire.Copies) string {

@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-
-	wire "github.com/underlay/underlay/api"
 )
 
 // summaryOf takes one letter for the status of each of the peers a, b and c.
@@ -68,9 +66,9 @@ func TestAvailability(t *testing.T) {
 		{"ffq", nil, "All content is available, except 1 pin without a complete copy yet."},
 		{"rdd", []string{"b", "c"}, "b and c are down. 1 pin cannot be read until they are back."},
 	} {
-		var copies wire.Copies
-		summaryOf(c.pin).AddTo(&copies)
-		if got := Availability(c.down, 1, &copies); got != c.want {
+		var tally Tally
+		tally.Add(summaryOf(c.pin), 1)
+		if got := Availability(c.down, 1, &tally.Copies); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.pin, got, c.want)
 		}
 	}

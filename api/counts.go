@@ -1,0 +1,44 @@
+package api
+
+import "time"
+
+// PinCounts counts pins by their progress on all holders.
+type PinCounts struct {
+	Total      int `json:"total"`
+	Held       int `json:"held"`        // complete on all reachable holders, at least one
+	InProgress int `json:"in_progress"` // a holder has yet to fetch it
+	Failing    int `json:"failing"`     // a holder could not fetch it
+	// Unreachable counts pins whose holders are all down.
+	Unreachable int `json:"unreachable"`
+	// Fewer counts held pins with some holders down.
+	Fewer int `json:"fewer"`
+	// AsOf is the time of the counts if they are not current. That happens while a peer compares its
+	// content with the pinset, is far behind with it, or runs an earlier release.
+	AsOf time.Time `json:"as_of,omitzero"`
+}
+
+// PeerCounts counts the pins of the cluster by their relation to one member.
+type PeerCounts struct {
+	ByStatus map[string]int `json:"by_status"`
+	// Assigned pins name it as a holder. Those on every peer name none.
+	Assigned int `json:"assigned"`
+	// Last pins have no reachable copy on any other member. If it is down, it may have none either.
+	Last int `json:"last"`
+}
+
+// Margin says how many more peers may be lost right now, whichever they are.
+type Margin struct {
+	Peers int `json:"peers"` // the smaller one of the other two
+	// Voters is how many may be lost before nothing can be changed.
+	Voters int `json:"voters"`
+	// Content is the fewest reachable copies of any pin, less one. A pin that no holder has completed
+	// yet does not count.
+	Content int `json:"content"`
+}
+
+// Room is the space of the members that answer and take pins, divided by the copies.
+type Room struct {
+	Copies CopyRange `json:"copies"` // the cluster's default
+	Free   uint64    `json:"free"`   // bytes of new content that fit
+	Size   uint64    `json:"size"`   // bytes of content that would fit if all were empty
+}

@@ -1,0 +1,52 @@
+package console
+
+import (
+	"net/http"
+	"net/url"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+// removeMember removes a peer from the cluster. If pins still name it as a holder, it begins a
+// drain instead. The API keeps a member that answers and has the last copy of a pin.
+func removeMember(c *call) error {
+	p, member := c.cluster.Peer(c.form.Get("id"))
+	switch {
+	case !member: // the API has the error
+	case p.Counts == nil:
+		return fault.Errorf(http.StatusConflict, "the copies of the pins are not counted yet, so %s "+
+			"may have the last one; try again later", p.Label())
+	case !p.Answers() && p.Counts.Last > 0:
+		return fault.Errorf(http.StatusConflict, "%s may have the last copy of %s; start it, or run "+
+			"\"underlay peers rm --force %s\" if it is lost for good", p.Label(),
+			human.Plural(p.Counts.Last, "pin"), p.ID)
+	case mustDrain(c.cluster, p):
+		return c.changeDrain(http.MethodPost, "draining")
+	}
+	return c.delete("/peers", "left", "members")
+}
+
+// mustDrain reports whether a member has pins that others can take over.
+func mustDrain(o wire.Overview, p wire.PeerOverview) bool {
+	drain, _ := o.Drain(p.ID)
+	return p.Answers() && p.Counts.Assigned > drain.NoPeer
+}
+
+// cancelDrain makes a draining member hold pins again.
+func cancelDrain(c *call) error { return c.changeDrain(http.MethodDelete, "saved") }
+
+func (c *call) changeDrain(method, action string) error {
+	route := "/peers/" + url.PathEscape(c.form.Get("id")) + "/drain"
+	if err := c.callAPI(method, route, nil, nil); err != nil {
+		return err
+	}
+	return c.backToAdmin(action, "members")
+}
+
+// drainText describes the drain of a member, which the leader may not have counted yet.
+func drainText(o wire.Overview, id string) string {
+	drain, _ := o.Drain(id)
+	return sentence(human.Drain(drain))
+}

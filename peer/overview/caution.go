@@ -1,0 +1,66 @@
+package overview
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins/placement"
+)
+
+// cautionStart begins every caution.
+const cautionStart = "do not replace another disk yet: "
+
+// Caution returns the reason why no disk may be replaced now, or an empty string. It waits for
+// other peers for half a second at most.
+func (c *Collector) Caution(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
+	defer cancel()
+	caution := c.self.Caution(ctx)
+	risks := strings.Join(c.lastCopies(ctx), ", ")
+	switch {
+	case risks == "":
+		return caution
+	case caution == "":
+		return cautionStart + risks
+	}
+	return caution + ", " + risks
+}
+
+// lastCopies describes the members whose disks have the last copy of a pin. It leaves out a lone
+// peer, whose disk can never be replaced.
+func (c *Collector) lastCopies(ctx context.Context) (risks []string) {
+	const unknown = "the copies of the pins are not counted yet"
+	if totals, counted := c.counter.pins.Totals(); counted && len(totals.Groups) == 0 {
+		return nil
+	}
+	cluster, err := c.self.Cluster(ctx)
+	if err != nil {
+		return []string{unknown}
+	}
+	if len(cluster.Members) < 2 {
+		return nil
+	}
+	found := c.counter.count(ctx, seatsOf(cluster, func(m placement.Member) bool {
+		return m.Presence == placement.Alive
+	}))
+	if found == nil {
+		return []string{unknown}
+	}
+	names, _ := c.peers.MemberNames(ctx) // on an error the IDs remain
+	for _, m := range cluster.Members {
+		if last := found.of(m.ID.String()).Last; last > 0 {
+			risks = append(risks, "no peer but "+cmp.Or(names[m.ID], m.ID.String())+" has a copy of "+
+				human.Plural(last, "pin"))
+		}
+	}
+	return risks
+}
+
+func seatsOf(cluster placement.Cluster, answers func(placement.Member) bool) (seats []seat) {
+	for _, m := range cluster.Members {
+		seats = append(seats, seat{id: m.ID, answers: answers(m), edge: m.Edge})
+	}
+	return seats
+}

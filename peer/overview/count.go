@@ -1,0 +1,70 @@
+package overview
+
+import (
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+)
+
+// count sums up the status of all pins on all members. It does not change once it is complete.
+type count struct {
+	pinstatus.Tally
+	peers    map[string]*wire.PeerCounts // by ID
+	byCopies map[int]int                 // pins that have been stored, by their reachable copies
+}
+
+func newCount() *count {
+	return &count{peers: make(map[string]*wire.PeerCounts), byCopies: make(map[int]int)}
+}
+
+// add counts a number of pins with one status. A negative number takes them out again.
+func (c *count) add(s pinstatus.Status, pins int) {
+	sum := s.Summary()
+	c.Add(sum, pins)
+	held := sum.Held()
+	if held > 0 || sum.Away > 0 {
+		addTo(c.byCopies, held, pins)
+	}
+	for id, info := range s.PeerMap {
+		if c.peers[id] == nil {
+			c.peers[id] = &wire.PeerCounts{ByStatus: make(map[string]int)}
+		}
+		p := c.peers[id]
+		addTo(p.ByStatus, info.Status.String(), pins)
+		if sum.Sharded || info.Status == api.TrackerStatusRemote {
+			continue
+		}
+		if len(s.Allocations) > 0 {
+			p.Assigned += pins
+		}
+		if held == 1 && info.Status == api.TrackerStatusPinned ||
+			held == 0 && info.Status == api.TrackerStatusClusterError {
+			p.Last += pins
+		}
+	}
+}
+
+// addTo changes a number in a map that holds no zeros.
+func addTo[K comparable](numbers map[K]int, key K, more int) {
+	numbers[key] += more
+	if numbers[key] == 0 {
+		delete(numbers, key)
+	}
+}
+
+// of returns the counts of a member.
+func (c *count) of(id string) *wire.PeerCounts {
+	if p := c.peers[id]; p != nil {
+		return p
+	}
+	return &wire.PeerCounts{ByStatus: map[string]int{}}
+}
+
+// fewestCopies returns the fewest reachable copies of any stored pin, and at most limit.
+func (c *count) fewestCopies(limit int) int {
+	for copies := range c.byCopies {
+		limit = min(limit, copies)
+	}
+	return limit
+}

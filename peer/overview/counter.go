@@ -1,0 +1,211 @@
+package overview
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/peer/pins/reconcile"
+)
+
+// backlogCost is how long a count stays valid for each pin in the backlogs. Long backlogs thus
+// take a bounded share of the time.
+const backlogCost = 500 * time.Microsecond
+
+// Pins reads the pins on this peer and their status on all peers.
+type Pins interface {
+	// Totals counts the pins of the applied state by their holders.
+	Totals() (_ pinset.Totals, counted bool)
+	// AppliedEntry returns a pin of the applied state.
+	AppliedEntry(ctx context.Context, c api.Cid) (pinset.Entry, error)
+	// BacklogAt returns this peer's backlog, once it has applied a log entry.
+	BacklogAt(ctx context.Context, index uint64) (reconcile.Backlog, error)
+	// StatusAll reads every pin on every member.
+	StatusAll(ctx context.Context, filter api.TrackerStatus, f func(pinstatus.Status) error) error
+}
+
+// seat is a member's part in a count.
+type seat struct {
+	id            peer.ID
+	answers, edge bool
+}
+
+// counter counts the copies of all pins, from the totals of the pinset and the backlog of each
+// member. If one of them is unknown, it falls back on a recount. It is safe for concurrent use.
+type counter struct {
+	pins     Pins
+	backlogs *link.Question[uint64, reconcile.Backlog]
+	recount  *recounter
+	logger   *slog.Logger
+
+	turn chan struct{} // has a token while a count runs; it guards last
+	last derived
+}
+
+// derived is a count from totals and backlogs.
+type derived struct {
+	*count
+	seats   []seat
+	index   uint64 // of the totals
+	began   time.Time
+	backlog int // pins that a member lacks
+}
+
+func newCounter(pins Pins, peers link.Members, logger *slog.Logger) *counter {
+	c := &counter{pins: pins, logger: logger, recount: newRecounter(pins, logger),
+		backlogs: link.NewQuestion(peers, "/node/backlog", link.QuestionTimeout, pins.BacklogAt),
+		turn:     make(chan struct{}, 1)}
+	c.backlogs.Fallback = func(context.Context, peer.ID, uint64) (reconcile.Backlog, error) {
+		return reconcile.Backlog{}, nil // unknown
+	}
+	return c
+}
+
+// count returns the count for these members, sorted by ID, or nil if it is not known in time.
+func (c *counter) count(ctx context.Context, seats []seat) *count {
+	found, err := c.fromTotals(ctx, seats)
+	if err != nil {
+		c.logger.Debug("cannot count the copies of the pins", "error", err)
+		return nil
+	}
+	if found != nil {
+		return found
+	}
+	return c.recount.recent(ctx, seats)
+}
+
+// fromTotals returns nil if the totals or a backlog are unknown.
+func (c *counter) fromTotals(ctx context.Context, seats []seat) (*count, error) {
+	called := time.Now()
+	select {
+	case c.turn <- struct{}{}:
+		defer func() { <-c.turn }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	began := time.Now()
+	totals, counted := c.pins.Totals()
+	if !counted {
+		return nil, nil
+	}
+	if c.last.valid(called, seats, totals.Index) {
+		return c.last.count, nil
+	}
+	next, err := c.derive(ctx, totals, seats)
+	if err != nil || next.count == nil {
+		return nil, err
+	}
+	next.began = began
+	c.last = next
+	return next.count, nil
+}
+
+// valid reports whether a count serves a call, which must see the caller's own writes.
+func (d derived) valid(called time.Time, seats []seat, index uint64) bool {
+	age := called.Sub(d.began)
+	if d.count == nil || !slices.Equal(d.seats, seats) {
+		return false
+	}
+	return age <= time.Duration(d.backlog)*backlogCost ||
+		d.backlog == 0 && d.index == index && age < maxAge
+}
+
+// derive counts every pin as held by its holders, and then corrects the pins in their backlogs.
+func (c *counter) derive(ctx context.Context, totals pinset.Totals, seats []seat) (derived, error) {
+	reports := syncs.Parallel(seats, func(s seat) report { return c.ask(ctx, s, totals.Index) })
+	if ctx.Err() != nil {
+		return derived{}, ctx.Err()
+	}
+	if slices.ContainsFunc(reports, func(r report) bool { return r.answers && !r.Known }) {
+		return derived{}, nil
+	}
+	found := newCount()
+	for _, group := range totals.Groups {
+		found.add(idleStatus(group.Like, reports), group.Pins)
+	}
+	lacking := byPin(reports)
+	for key, statuses := range lacking {
+		cid, err := api.CastCid([]byte(key))
+		if err != nil {
+			return derived{}, fmt.Errorf("read a member's backlog: %w", err)
+		}
+		e, err := c.pins.AppliedEntry(ctx, cid)
+		if err != nil {
+			return derived{}, err
+		}
+		if e.Revision == 0 || e.Revision > totals.Index {
+			continue // the totals do not have this version
+		}
+		status := idleStatus(e.Pin, reports)
+		found.add(status, -1)
+		for id, actual := range statuses {
+			if status.PeerMap[id].Status == api.TrackerStatusPinned {
+				status.PeerMap[id] = api.PinInfoShort{Status: actual}
+			}
+		}
+		found.add(status, 1)
+	}
+	return derived{count: found, seats: seats, index: totals.Index, backlog: len(lacking)}, nil
+}
+
+// report is a member's backlog.
+type report struct {
+	seat
+	name string // its ID as text
+	reconcile.Backlog
+}
+
+// ask returns a member's backlog. One that fails counts as away, as in the status of a pin.
+func (c *counter) ask(ctx context.Context, s seat, index uint64) report {
+	r := report{seat: s, name: s.id.String()}
+	if s.answers {
+		var err error
+		r.Backlog, err = c.backlogs.Ask(ctx, s.id, index)
+		r.answers = err == nil
+	}
+	return r
+}
+
+// byPin returns the statuses in the backlogs, by the bytes of the CID and by member.
+func byPin(reports []report) map[string]map[string]api.TrackerStatus {
+	all := make(map[string]map[string]api.TrackerStatus)
+	for _, r := range reports {
+		for status, cids := range r.Pins {
+			for _, c := range cids {
+				if all[string(c)] == nil {
+					all[string(c)] = make(map[string]api.TrackerStatus)
+				}
+				all[string(c)][r.name] = api.TrackerStatus(status)
+			}
+		}
+	}
+	return all
+}
+
+// idleStatus returns the status of a pin that is in no backlog.
+func idleStatus(pin api.Pin, reports []report) pinstatus.Status {
+	s := pinstatus.Status{Minimum: pin.ReplicationFactorMin}
+	s.Allocations = pin.Allocations
+	s.Created = pin.Timestamp
+	s.PeerMap = make(map[string]api.PinInfoShort, len(reports))
+	for _, r := range reports {
+		status := reconcile.IdleStatus(pin, r.id)
+		if r.edge && status == api.TrackerStatusPinned && pin.IsPinEverywhere() {
+			status = api.TrackerStatusRemote
+		}
+		if !r.answers && status != api.TrackerStatusRemote {
+			status = api.TrackerStatusClusterError
+		}
+		s.PeerMap[r.name] = api.PinInfoShort{Status: status}
+	}
+	return s
+}

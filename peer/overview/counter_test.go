@@ -1,0 +1,238 @@
+package overview
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"reflect"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/test/proxytest"
+	"github.com/underlay/underlay/test/testkit/pintest"
+)
+
+// model is a cluster: its pins, and the status of each on each member.
+type model struct {
+	seats    []seat
+	pins     []api.Pin
+	statuses map[api.Cid]map[peer.ID]api.TrackerStatus
+	scanning peer.ID
+	index    uint64
+}
+
+// modelPeer is one member's view of a model.
+type modelPeer struct {
+	*model
+	id peer.ID
+}
+
+func (m *model) Totals() (pinset.Totals, bool) {
+	totals := pinset.Totals{Index: m.index}
+	place := make(map[string]int)
+	for _, p := range m.pins {
+		key := fmt.Sprint(p.Type, p.ReplicationFactorMin, p.Allocations)
+		if _, known := place[key]; !known {
+			place[key] = len(totals.Groups)
+			p.Timestamp = time.Time{}
+			totals.Groups = append(totals.Groups, pinset.Group{Like: p})
+		}
+		totals.Groups[place[key]].Pins++
+	}
+	return totals, true
+}
+
+func (m *model) AppliedEntry(_ context.Context, c api.Cid) (pinset.Entry, error) {
+	for _, p := range m.pins {
+		if p.Cid == c {
+			return pinset.Entry{Cid: c, Pin: p, Revision: 1}, nil
+		}
+	}
+	return pinset.Entry{Cid: c}, nil
+}
+
+func (m modelPeer) BacklogAt(context.Context, uint64) (reconcile.Backlog, error) {
+	// The first pin has been removed meanwhile.
+	b := reconcile.Backlog{Known: m.scanning != m.id,
+		Pins: map[int][][]byte{int(api.TrackerStatusPinning): {pintest.Cid(-1).Bytes()}}}
+	for c, statuses := range m.statuses {
+		if s := statuses[m.id]; s&(api.TrackerStatusPinned|api.TrackerStatusRemote|
+			api.TrackerStatusSharded) == 0 {
+			b.Pins[int(s)] = append(b.Pins[int(s)], c.Bytes())
+		}
+	}
+	return b, nil
+}
+
+func (m *model) StatusAll(_ context.Context, _ api.TrackerStatus,
+	f func(pinstatus.Status) error) error {
+	for _, p := range m.pins {
+		s := pinstatus.Status{Minimum: p.ReplicationFactorMin, GlobalPinInfo: api.GlobalPinInfo{
+			Allocations: p.Allocations, Created: p.Timestamp, PeerMap: map[string]api.PinInfoShort{}}}
+		for id, status := range m.statuses[p.Cid] {
+			s.PeerMap[id.String()] = api.PinInfoShort{Status: status}
+		}
+		if err := f(s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// pin adds a pin with a letter for its state on each member: held, fetching, queued, error, down,
+// remote or sharded. A further letter is a holder that has left. Its minimum is 0 for every peer.
+func (m *model) pin(letters string, minimum int, age time.Duration) {
+	names := map[rune]api.TrackerStatus{'h': api.TrackerStatusPinned, 'f': api.TrackerStatusPinning,
+		'q': api.TrackerStatusPinQueued, 'e': api.TrackerStatusPinError, 'r': api.TrackerStatusRemote,
+		'd': api.TrackerStatusClusterError, 's': api.TrackerStatusSharded}
+	p := pintest.Plain(len(m.pins))
+	p.Timestamp = time.Now().Add(-age)
+	m.statuses[p.Cid] = make(map[peer.ID]api.TrackerStatus)
+	for i, letter := range letters {
+		id := pintest.Peer(0)
+		if i < len(m.seats) {
+			id = m.seats[i].id
+			m.statuses[p.Cid][id] = names[letter]
+		}
+		if letter == 's' {
+			p.Type = api.MetaType
+		}
+		if minimum > 0 && letter != 'r' {
+			p.Allocations = append(p.Allocations, id)
+		}
+	}
+	if minimum > 0 {
+		p.ReplicationFactorMin = minimum
+		p.ReplicationFactorMax = minimum
+	}
+	m.pins = append(m.pins, p)
+	m.index++
+}
+
+// clear removes all pins, and starts all members.
+func (m *model) clear() {
+	m.pins = nil
+	m.statuses = make(map[api.Cid]map[peer.ID]api.TrackerStatus)
+	m.index++
+	for i, s := range m.seats {
+		m.seats[i] = seat{id: s.id, answers: true}
+	}
+}
+
+// randomize replaces the pins and the states of the members. The first one answers.
+func (m *model) randomize(r *rand.Rand) {
+	m.clear()
+	for i := range m.seats[1:] {
+		m.seats[i+1].answers = r.IntN(4) > 0
+		m.seats[i+1].edge = r.IntN(6) == 0
+	}
+	for range r.IntN(30) {
+		minimum, letters := r.IntN(3), ""
+		choice := []string{"h", "hhhhfqe", "hhhhfqe", "s"}[r.IntN(3+max(0, 1-minimum))]
+		for _, s := range m.seats {
+			switch {
+			case choice != "s" && (s.edge || minimum > 0 && r.IntN(2) == 0):
+				letters += "r"
+			case !s.answers:
+				letters += "d"
+			default:
+				letters += string(choice[r.IntN(len(choice))])
+			}
+		}
+		if minimum > 0 && r.IntN(8) == 0 {
+			letters += "d"
+		}
+		m.pin(letters, minimum, time.Duration(r.IntN(2))*time.Hour)
+	}
+}
+
+// newModel returns a model without pins, and the counter of its first member.
+func newModel(t *testing.T, members int) (*model, *counter) {
+	m := &model{}
+	network := proxytest.NewNetwork()
+	var counters []*counter
+	for i := range members {
+		member := network.Join(t, fmt.Sprint("peer", i))
+		m.seats = append(m.seats, seat{id: member.ID()})
+		counters = append(counters,
+			newCounter(modelPeer{m, member.ID()}, member, slog.New(slog.DiscardHandler)))
+		network.Reach(member, proxytest.Serve(t, proxytest.Listen(t), member, time.Second).Addr)
+	}
+	m.clear()
+	return m, counters[0]
+}
+
+// Totals and backlogs give the same count as the status of every pin.
+func TestTotalsEqualRecount(t *testing.T) {
+	m, c := newModel(t, 4)
+	for seed := range uint64(60) {
+		m.randomize(rand.New(rand.NewPCG(seed, 3))) // repeatable on purpose
+		c.last = derived{}
+		got, err := c.fromTotals(t.Context(), m.seats)
+		if err != nil {
+			t.Fatal(err)
+		}
+		want, err := c.recount.count(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		want.Pins.AsOf = time.Time{}
+		if !reflect.DeepEqual(got, want) {
+			t.Fatalf("seed %d: %+v, want %+v", seed, got, want)
+		}
+	}
+}
+
+// Only copies on assigned and reachable peers count.
+func TestCopies(t *testing.T) {
+	m, c := newModel(t, 3)
+	m.seats[2].answers = false
+	for _, letters := range []string{"hhd", "hfr", "hrr", "rrd", "frd", "ffr", "ssd"} {
+		m.pin(letters, 1, time.Hour)
+	}
+	got := c.count(t.Context(), m.seats)
+	if want := (wire.Copies{Away: 2, Incomplete: 1, Single: 2, BelowMinimum: 3}); got.Copies != want {
+		t.Errorf("%+v, want %+v", got.Copies, want)
+	}
+	for i, last := range []int{2, 0, 2} {
+		if counts := got.of(m.seats[i].id.String()); counts.Last != last {
+			t.Errorf("peer %d: %+v, want %d last copies", i, counts, last)
+		}
+	}
+}
+
+// A member that does not know its backlog is not taken to have none.
+func TestUnknownBacklog(t *testing.T) {
+	m, c := newModel(t, 3)
+	m.pin("hhh", 0, time.Hour)
+	m.scanning = m.seats[1].id
+	if got, err := c.fromTotals(t.Context(), m.seats); got != nil || err != nil {
+		t.Errorf("%+v, %v", got, err)
+	}
+}
+
+// The first overview after a long time does not show the recount of that time.
+func TestRecountExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &model{seats: []seat{{id: pintest.Peer(1)}}}
+		m.clear()
+		c := newRecounter(modelPeer{model: m}, slog.New(slog.DiscardHandler))
+		go c.serve(t.Context()) // synctest waits for it
+		c.recent(t.Context(), m.seats)
+		time.Sleep(time.Hour) // of the fake clock
+		synctest.Wait()
+		m.pin("f", 0, 0)
+		if got := c.recent(t.Context(), m.seats); got == nil || got.Copies.Incomplete != 1 {
+			t.Errorf("%+v", got)
+		}
+	})
+}

@@ -1,0 +1,111 @@
+package overview
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// transferAlerts lists the changes of holders that the leader cannot make.
+func (o draft) transferAlerts() (found []wire.Alert) {
+	t := o.Transfers
+	if t == nil {
+		return nil
+	}
+	if t.Unplaced > 0 {
+		found = append(found, wire.Alert{Kind: wire.AlertUnplaced,
+			Text:   have(t.Unplaced) + " too few holders, and no other peer can take a copy.",
+			Repair: "Add a peer, make room on one, or lower the number of copies."})
+	}
+	if t.Crowded > 0 {
+		found = append(found, wire.Alert{Kind: wire.AlertZones,
+			Text: have(t.Crowded) + " several copies in one zone, because the peers in other zones " +
+				"have no room or do not answer.",
+			Repair: "Make room in the other zones, or add a peer there. The copies then move by " +
+				"themselves."})
+	}
+	for _, d := range t.Drains {
+		if why := human.DrainObstacle(d); why != "" {
+			p, _ := o.Peer(d.Peer)
+			found = append(found, wire.Alert{Kind: wire.AlertDrain, Peer: d.Peer,
+				Text: fmt.Sprintf("The drain of %s cannot finish: %s.", p.Label(), why),
+				Repair: "Add a peer or make room, and it goes on by itself. \"underlay peers drain " +
+					"--cancel " + d.Peer + "\" ends it."})
+		}
+	}
+	if len(t.Outdated) > 0 && o.placesPins() {
+		found = append(found, wire.Alert{Kind: wire.AlertUpgrade,
+			Text:   "Pins are not drained, balanced or spread over zones during an upgrade.",
+			Repair: "Upgrade " + strings.Join(t.Outdated, ", ") + "."})
+	}
+	return found
+}
+
+// placesPins reports whether the choice of holders matters: not all pins are on every peer.
+func (o draft) placesPins() bool {
+	return o.shared() || slices.ContainsFunc(o.Peers, func(p wire.PeerOverview) bool {
+		return p.Counts != nil && p.Counts.Assigned > 0
+	})
+}
+
+// zoneAlerts lists the reasons why copies may share a zone, although the members have several.
+func (o draft) zoneAlerts() (found []wire.Alert) {
+	if !o.placesPins() || o.copies.Max == 1 {
+		return nil
+	}
+	zones, open := make(map[string]bool), make(map[string]bool)
+	var untagged []string
+	for _, p := range o.Peers {
+		zone := p.Tags["zone"]
+		takesPins := p.Answers() && !p.Draining
+		switch {
+		case p.Edge:
+		case zone == "" && takesPins:
+			untagged = append(untagged, p.Label())
+		case zone != "":
+			zones[zone] = true
+			if takesPins {
+				open[zone] = true
+			}
+		}
+	}
+	if len(zones) > 0 && len(untagged) > 0 {
+		found = append(found, wire.Alert{Kind: wire.AlertZones,
+			Text: "Copies may share a zone, because some peers have no zone tag: " +
+				strings.Join(untagged, ", ") + ".",
+			Repair: "Set a zone in their cluster.tags, and restart them."})
+	}
+	if len(zones) > 1 && len(open) == 1 && len(untagged) == 0 {
+		found = append(found, wire.Alert{Kind: wire.AlertZones,
+			Text: fmt.Sprintf("Only peers in zone %s take pins, so new copies share that zone.",
+				slices.Collect(maps.Keys(open))[0]),
+			Repair: "Start the peers of another zone, end their drains, or add a peer there."})
+	}
+	return found
+}
+
+// settingAlerts returns an alert if the members' settings name different numbers of copies.
+func (o draft) settingAlerts() []wire.Alert {
+	names := make(map[string][]string) // by the number of copies
+	for _, p := range o.Peers {
+		if c := p.CopiesSetting; c != nil && p.Answers() {
+			copies := human.Copies(c.Min, c.Max)
+			names[copies] = append(names[copies], p.Label())
+		}
+	}
+	if len(names) < 2 {
+		return nil
+	}
+	var parts []string
+	for _, copies := range slices.Sorted(maps.Keys(names)) {
+		parts = append(parts, copies+" on "+strings.Join(names[copies], ", "))
+	}
+	return []wire.Alert{{Kind: wire.AlertSettings,
+		Text: "The peers' settings name different numbers of copies: " + strings.Join(parts, "; ") + ".",
+		Repair: "Set cluster.replication_min and cluster.replication_max alike on all peers. " +
+			"\"underlay copies\" shows the number in use."}}
+}

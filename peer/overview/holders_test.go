@@ -1,0 +1,149 @@
+package overview
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+const gib = 1 << 30
+
+// sharing returns five healthy voters in three zones whose pins have two copies, after a change.
+func sharing(change func(*draft)) draft {
+	o := unfinished(5, 0, 10, &wire.Copies{})
+	o.copies = wire.CopyRange{Min: 2, Max: 2}
+	o.count.byCopies = map[int]int{2: 10}
+	for i := range o.Peers {
+		p := &o.Peers[i]
+		p.Tags = map[string]string{"zone": "xxyyz"[i : i+1]}
+		p.Disk = wire.DiskVitals{Used: 2 * gib, Free: 8 * gib}
+		p.CopiesSetting = &wire.CopyRange{Min: 2, Max: 2}
+	}
+	o.Peers[0].Transfers = &wire.Transfers{}
+	change(&o)
+	o.complete()
+	return o
+}
+
+func everyPeer(o *draft) { o.copies = wire.CopyRange{Min: -1, Max: -1} }
+
+func leaderReports(t wire.Transfers) func(*draft) {
+	return func(o *draft) { o.Peers[0].Transfers = &t }
+}
+
+func draining(d wire.Drain) func(*draft) {
+	d.Peer = "b"
+	return leaderReports(wire.Transfers{Drains: []wire.Drain{d}})
+}
+
+func fill(o *draft, peers int) {
+	for i := range peers {
+		o.Peers[i].Disk = wire.DiskVitals{Used: 10 * gib}
+	}
+}
+
+func withoutVote(p *wire.PeerOverview, edge bool) {
+	p.Edge = edge
+	p.Consensus.Voter = false
+	p.Consensus.Spare = true
+}
+
+func TestAlertsAboutHolders(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(*draft)
+		kinds  string // with ! for a grave one
+		says   string
+	}{
+		"all is well": {func(*draft) {}, "", ""},
+		"crowded":     {leaderReports(wire.Transfers{Crowded: 3}), "zones", "3 pins have several"},
+		"unplaced":    {leaderReports(wire.Transfers{Unplaced: 1}), "unplaced", "1 pin has too few"},
+		"upgrade": {leaderReports(wire.Transfers{Outdated: []string{"p"}}), "upgrade",
+			"Upgrade p."},
+		"a running drain": {draining(wire.Drain{Pins: 4}), "", ""},
+		"a drain without room": {draining(wire.Drain{NoRoom: 4}),
+			"drain", "peer2 cannot finish: no other peer that answers has room for 4 pins"},
+		"a drain without peers": {draining(wire.Drain{NoPeer: 4}),
+			"drain", "too few other peers"},
+		"a peer without a zone": {func(o *draft) { o.Peers[1].Tags = nil }, "zones", "zone tag: peer2."},
+		"zones do not matter":   {func(o *draft) { o.Peers[1].Tags = nil; everyPeer(o) }, "", ""},
+		"an edge without a zone": {func(o *draft) {
+			o.Peers[1].Tags = nil
+			withoutVote(&o.Peers[1], true)
+			o.Peers[0].Consensus.Waiting = map[string]string{"b": "it is slow"}
+		}, "", ""},
+		"one zone is left": {func(o *draft) {
+			o.Peers[2].Draining = true
+			o.Peers[3].Draining = true
+			o.Peers[4].Error = "no route"
+		}, "down! zones", "Only peers in zone x"},
+		"settings differ": {func(o *draft) { o.Peers[4].CopiesSetting.Max = 3 }, "settings",
+			"2 on peer1, peer2, peer3, peer4; 2-3 on peer5"},
+		"one full disk": {func(o *draft) { fill(o, 1) }, "disk", "room for 16.0 GiB with 2 copies"},
+		"room on one disk": {func(o *draft) { fill(o, 4) }, "room! disk disk disk disk",
+			"room for 0 B"},
+		"every peer is full": {func(o *draft) { fill(o, 1); everyPeer(o) }, "disk", "Remove pins"},
+	} {
+		var kinds []string
+		var text string
+		for _, a := range sharing(test.change).Alerts {
+			kinds = append(kinds, a.Kind+map[bool]string{true: "!"}[a.Grave])
+			text += a.Text + " " + a.Repair + " "
+		}
+		if strings.Join(kinds, " ") != test.kinds || !strings.Contains(text, test.says) {
+			t.Errorf("%s: alerts %q: %s", name, kinds, text)
+		}
+	}
+}
+
+func TestMayLose(t *testing.T) {
+	copies := func(n int) func(*draft) { return func(o *draft) { o.count.byCopies[n]++ } }
+	for name, test := range map[string]struct {
+		change       func(*draft)
+		margin, next string
+	}{
+		"two copies":    {func(*draft) {}, "&{1 2 1}", "One peer can fail"},
+		"no pins":       {func(o *draft) { clear(o.count.byCopies) }, "&{2 2 4}", "2 peers can fail"},
+		"a single copy": {copies(1), "&{0 2 0}", "No other peer may fail"},
+		"a pin is away": {copies(0), "&{0 2 0}", "No other peer may fail"},
+		"not counted":   {func(o *draft) { o.count = nil }, "<nil>", "unknown"},
+		"a spare and an edge have no vote": {func(o *draft) {
+			clear(o.count.byCopies)
+			withoutVote(&o.Peers[3], false)
+			withoutVote(&o.Peers[4], true)
+		}, "&{1 1 3}", "One peer can fail"},
+		"two voters are down": {func(o *draft) {
+			o.Peers[3].Error = "no route"
+			o.Peers[4].Error = "no route"
+		}, "&{0 0 1}", "nothing can be changed"},
+	} {
+		o := sharing(test.change)
+		if fmt.Sprint(o.MayLose) != test.margin || !strings.Contains(o.Verdict.Next, test.next) {
+			t.Errorf("%s: %v, %s", name, o.MayLose, o.Verdict.Next)
+		}
+		if o.MayLose == nil && o.Verdict.Grade == wire.Good {
+			t.Errorf("%s: an unknown margin is good", name)
+		}
+	}
+}
+
+func TestUsable(t *testing.T) {
+	for _, test := range []struct {
+		spaces []uint64
+		copies int
+		want   uint64
+	}{
+		{[]uint64{100, 100, 100}, 2, 150},
+		{[]uint64{1000, 10, 20}, 2, 30},
+		{[]uint64{1000, 10, 20}, 1, 1030},
+		{[]uint64{1000, 10, 20}, 3, 10},
+		{[]uint64{0, 50, 0}, 2, 0},
+		{[]uint64{50}, 2, 0},
+		{nil, 0, 0},
+	} {
+		if got := usable(test.spaces, test.copies); got != test.want {
+			t.Errorf("%d copies in %v: %d, want %d", test.copies, test.spaces, got, test.want)
+		}
+	}
+}

@@ -1,0 +1,92 @@
+package overview
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+)
+
+const (
+	// lowDisk is the fraction of free space below which an alert is raised.
+	lowDisk = 0.1
+	// fullSoon raises an alert for a disk that will be full within this time.
+	fullSoon = 30 * 24 * time.Hour
+	// noRoom is the free space below which the cluster counts as full.
+	noRoom = 1 << 20
+)
+
+// room returns the usable space of the members that take pins now.
+func (o draft) room() *wire.Room {
+	var free, size []uint64
+	for _, p := range o.Peers {
+		if p.Answers() && !p.Edge && (!p.Draining || !o.shared()) {
+			free = append(free, p.Disk.Free)
+			size = append(size, p.Disk.Used+p.Disk.Free)
+		}
+	}
+	copies := len(free)
+	if o.shared() {
+		copies = max(o.copies.Min, min(o.copies.Max, len(free)))
+	}
+	return &wire.Room{Copies: o.copies, Free: usable(free, copies), Size: usable(size, copies)}
+}
+
+// shared reports whether new pins are on some members only.
+func (o draft) shared() bool { return o.copies.Max > 0 }
+
+// usable returns how much content fits into some spaces, with each copy in another one. A space
+// that is larger than that content is not filled.
+func usable(spaces []uint64, copies int) uint64 {
+	if copies == 0 || len(spaces) < copies {
+		return 0
+	}
+	slices.Sort(spaces)
+	var sum uint64
+	for _, space := range spaces {
+		sum += space
+	}
+	for largest := len(spaces) - 1; spaces[largest] > sum/uint64(copies); largest-- {
+		sum -= spaces[largest] // it takes one copy of everything
+		copies--
+	}
+	return sum / uint64(copies)
+}
+
+// othersHaveRoom reports whether new content goes to other members if one is full.
+func (o draft) othersHaveRoom() bool {
+	return o.shared() && o.Room.Free >= noRoom && float64(o.Room.Free) >= lowDisk*float64(o.Room.Size)
+}
+
+// roomAlerts returns an alert if members that share their storage have little room together.
+func (o draft) roomAlerts() []wire.Alert {
+	if !o.shared() || o.Room.Size == 0 || o.othersHaveRoom() {
+		return nil
+	}
+	return []wire.Alert{{Kind: wire.AlertRoom, Grave: o.Room.Free < noRoom,
+		Text:   "The cluster is nearly full. It has room for " + human.Room(*o.Room) + ".",
+		Repair: "Add a peer, enlarge the smaller disks, or remove pins."}}
+}
+
+// diskAlerts returns an alert if a peer's disk is full, or will be.
+func (o draft) diskAlerts(p wire.PeerOverview) []wire.Alert {
+	a := wire.Alert{Kind: wire.AlertDisk, Peer: p.ID,
+		Repair: "Remove pins and run \"underlay gc\", raise storage.max, or enlarge the disk."}
+	fullIn := time.Duration(p.Disk.FullIn) * time.Second
+	switch all := p.Disk.Used + p.Disk.Free; {
+	case all > 0 && float64(p.Disk.Free) < lowDisk*float64(all):
+		a.Text = fmt.Sprintf("The disk of %s is nearly full.", p.Label())
+	case fullIn > 0 && fullIn < fullSoon:
+		a.Text = fmt.Sprintf("The disk of %s will be full in %s at the current rate.", p.Label(),
+			human.Plural(max(1, int(fullIn.Hours()/24)), "day"))
+	default:
+		return nil
+	}
+	if !p.Edge && o.othersHaveRoom() {
+		a.Repair = "Other peers take new content: the cluster has room for " + human.Room(*o.Room) +
+			". \"underlay balance\" shows whether pins are transferred to them."
+	}
+	return []wire.Alert{a}
+}

@@ -1,0 +1,45 @@
+package overview
+
+import (
+	"context"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/duty"
+)
+
+const (
+	// watchInterval is the pause between the leader's overviews for the metrics.
+	watchInterval = 15 * time.Second
+	// warnInterval is the pause between two log lines about missing copies.
+	warnInterval = 10 * time.Minute
+)
+
+// Watching returns the duty that keeps Latest current while nobody asks for an overview.
+func (c *Collector) Watching() duty.Duty {
+	var nextWarning time.Time
+	return duty.Duty{Name: "count the copies of pins", First: watchInterval, Every: watchInterval,
+		Begin: func() { nextWarning = time.Now().Add(time.Minute) }, // peers may still be starting
+		Do: func(ctx context.Context) (more bool, err error) {
+			o, err := c.Overview(ctx)
+			if err != nil {
+				return false, err
+			}
+			if o.Copies != nil && o.Copies.BelowMinimum > 0 && time.Now().After(nextWarning) {
+				nextWarning = time.Now().Add(warnInterval)
+				c.counter.logger.Warn("pins have fewer copies than their minimum; see underlay status",
+					"pins", o.Copies.BelowMinimum)
+			}
+			return false, nil
+		}}
+}
+
+// Latest returns the last overview that this peer has made, or the zero value if that is
+// outdated. It never waits.
+func (c *Collector) Latest() wire.Overview {
+	o := c.latest.Load()
+	if o == nil || time.Since(o.At) > 4*watchInterval {
+		return wire.Overview{}
+	}
+	return *o
+}
