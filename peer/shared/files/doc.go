@@ -2,9 +2,10 @@
 // directories, which kubo's files commands read and change. Each tenant has its own (system.go).
 //
 // Promise: the root of the tree is a replicated value with compare-and-swap. A change is a whole
-// operation. Its blocks are on the disks of a majority before the new root is committed, and the
-// acknowledgement follows the commit. An acknowledged change survives the loss of any minority of
-// the peers. Every peer then fetches the tree from the others, and garbage collection keeps it.
+// operation. Its blocks are on the disks of a majority of the voters before the new root is
+// committed, and the acknowledgement follows the commit. An acknowledged change survives the loss
+// of any minority of the voters. Every peer then fetches the tree from the others, and garbage
+// collection keeps it.
 //
 // Not promised: content linked by files cp may not be stored on any peer.
 //

@@ -98,7 +98,7 @@ func (s *system) follow(ctx context.Context, now tree) error {
 func (s *system) findPartial(ctx context.Context, before, now tree) error {
 	ctx = blocks.ForVisitor(ctx)
 	source := s.blocks.members.NewSource()
-	quorum := len(s.opts.Consensus.Voters())/2 + 1
+	quorum := s.absenceQuorum(ctx)
 	d := &difference{old: s.blocks.links,
 		new: func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 			links, err := s.blocks.links(ctx, c)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"time"
 
@@ -39,7 +38,7 @@ var ErrTooFew = httperr.With(http.StatusServiceUnavailable,
 	errors.New("too few peers could store the blocks of the change"))
 
 // replicate returns when the new blocks of next, compared with base, are on the disks of a
-// majority. It leaves out blocks that no member has.
+// majority of the voters. It leaves out blocks that no member has.
 func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 	voters := s.opts.Consensus.Voters()
 	synced := make(chan error, 1)
@@ -54,8 +53,7 @@ func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 	}
 	s.held.expect(base.Revision, added) // on this peer too, even if the change fails
 	sending, cancel := context.WithCancel(ctx)
-	need := len(voters) / 2 // a majority, with this peer
-	others := slices.DeleteFunc(voters, func(id peer.ID) bool { return id == s.opts.ID })
+	others, need := holdersBeside(s.opts.ID, voters)
 	outcomes := make(chan error, len(others))
 	for _, id := range others {
 		s.running.Go(func() { outcomes <- s.sendHold(sending, id, base.Revision, list) })
@@ -76,7 +74,7 @@ func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 func (s *system) newBlocks(ctx context.Context, base,
 	next cid.Cid) (found []cid.Cid, unsure bool, err error) {
 	source := s.blocks.members.NewSource()
-	quorum := len(s.opts.Consensus.Voters())/2 + 1
+	quorum := s.absenceQuorum(ctx)
 	d := &difference{old: s.blocks.links,
 		new: func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 			return s.blocks.linksAnywhere(ctx, source, quorum, c)

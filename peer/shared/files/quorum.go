@@ -1,0 +1,31 @@
+package files
+
+import (
+	"context"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+// holdersBeside returns the other voters, and how many of them make a majority with this peer.
+func holdersBeside(self peer.ID, voters []peer.ID) (others []peer.ID, need int) {
+	others = slices.DeleteFunc(slices.Clone(voters), func(id peer.ID) bool { return id == self })
+	if len(voters) == 0 {
+		return nil, 0 // outside a cluster
+	}
+	own := len(voters) - len(others)
+	return others, len(voters)/2 + 1 - own
+}
+
+// absenceQuorum returns how many members must lack a block to prove that no change has stored it.
+func (s *system) absenceQuorum(ctx context.Context) int {
+	members, _ := s.opts.Consensus.Peers(ctx) // none outside a cluster
+	return overlapping(len(members), len(s.opts.Consensus.Voters()))
+}
+
+// overlapping returns the size of any set of members that includes a holder of each change. Votes
+// move, so the holders may be any members, as many as make a majority of the voters.
+func overlapping(members, voters int) int {
+	holders := voters/2 + 1
+	return max(holders, members-holders+1)
+}
