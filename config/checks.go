@@ -159,6 +159,13 @@ func checkCopies(fs *faults, path string, n int) {
 	}
 }
 
+// checkVoters refuses even numbers, which survive no more failures than one voter fewer.
+func checkVoters(fs *faults, path string, n int) {
+	if n != 0 && (n < 3 || n%2 == 0) {
+		fs.add(path, "must be an odd number of at least 3, or 0 for all members, is %d", n)
+	}
+}
+
 func checkTags(fs *faults, path string, tags map[string]string) {
 	for key, value := range tags {
 		if key == "" || !printable(key) || !printable(value) {

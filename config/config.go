@@ -128,6 +128,7 @@ type Cluster struct {
 	AckReplicas    int
 	AckTimeout     time.Duration
 	Heartbeat      time.Duration
+	Voters         int
 	DeadAfter      time.Duration
 	RepinAfter     time.Duration
 	PinWorkers     int

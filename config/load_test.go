@@ -46,7 +46,8 @@ func TestDefault(t *testing.T) {
 		Cluster: Cluster{
 			Listen: "[::]:9096", ReplicationMin: -1, ReplicationMax: -1, AckReplicas: 2,
 			AckTimeout: time.Minute,
-			Heartbeat:  time.Second, DeadAfter: 24 * time.Hour, RepinAfter: 30 * time.Minute, PinWorkers: 8,
+			Heartbeat:  time.Second, Voters: 5, DeadAfter: 24 * time.Hour,
+			RepinAfter: 30 * time.Minute, PinWorkers: 8,
 		},
 		Storage: Storage{Max: "90%", VerifyEvery: 30 * 24 * time.Hour},
 		Log:     Log{Level: "info", Format: "text"},

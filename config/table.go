@@ -228,6 +228,9 @@ func (c *Config) clusterRows() []Setting {
 			"How long a request waits for these peers while they make no progress."),
 		fixed(&c.Cluster.Heartbeat, "cluster.heartbeat", "1s", atLeast(minHeartbeat),
 			"Heartbeat and election timeout of the consensus, at least 5ms."),
+		fixed(&c.Cluster.Voters, "cluster.voters", "5", checkVoters,
+			"Maximum number of members that vote, odd and at least 3; 0: all. If the members differ, "+
+				"the highest maximum applies."),
 		fixed(&c.Cluster.DeadAfter, "cluster.dead_after", "24h0m0s", checkNotNegative,
 			"Absence after which a member is removed, if three voters remain; 0s: never."),
 		live(&c.Cluster.RepinAfter, "cluster.repin_after", "30m0s", checkNotNegative,

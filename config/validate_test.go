@@ -70,6 +70,11 @@ func TestValidate(t *testing.T) {
 		want   []string
 	}{
 		{"defaults", func(*Config) {}, nil},
+		{"all vote", func(c *Config) { c.Cluster.Voters = 0 }, nil},
+		{"one voter", func(c *Config) { c.Cluster.Voters = 1 }, []string{
+			"cluster.voters: must be an odd number of at least 3, or 0 for all members, is 1"}},
+		{"even voters", func(c *Config) { c.Cluster.Voters = 4 }, []string{
+			"cluster.voters: must be an odd number of at least 3, or 0 for all members, is 4"}},
 		{"control character", func(c *Config) { c.Name = "a\nb" }, []string{"name: must not contain " +
 			"control characters"}},
 		{"name is no UTF-8", func(c *Config) { c.Name = "\xff" }, []string{"name: must not contain " +

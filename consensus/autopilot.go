@@ -25,6 +25,8 @@ const (
 	minVoters = 3
 	// statsTimeout bounds the request for one member's log position.
 	statsTimeout = time.Second
+	// nodeEdge is the type of members that do not count towards minVoters.
+	nodeEdge autopilot.NodeType = "edge"
 )
 
 // autopilotDelegate gives raft-autopilot its view of the members. Only the leader runs an
@@ -34,14 +36,15 @@ type autopilotDelegate struct {
 
 	mu       sync.Mutex
 	lastSeen map[raft.ServerID]time.Time // when a member last responded
+	returned map[raft.ServerID]time.Time // when it responded again after an absence
 	asked    time.Time                   // when the last poll finished
 	removing map[raft.ServerID]bool      // removals in progress
 }
 
 var _ autopilot.ApplicationIntegration = (*autopilotDelegate)(nil)
 
-// superviseMembers runs the autopilot while this peer leads. New members get a vote when they have
-// caught up; members that stay unreachable are removed. It runs until the consensus closes.
+// superviseMembers runs the autopilot while this peer leads. It gives and takes votes, and removes
+// members that stay unreachable. It runs until the consensus closes.
 func (c *Consensus) superviseMembers() {
 	d := c.succession.d
 	pilot := autopilot.New(c.raft, d,
@@ -70,7 +73,7 @@ func (c *Consensus) superviseMembers() {
 // newSuccession returns the policy by which the leader promotes and removes members.
 func newSuccession(c *Consensus) *succession {
 	return &succession{d: &autopilotDelegate{c: c, lastSeen: make(map[raft.ServerID]time.Time),
-		removing: make(map[raft.ServerID]bool)}}
+		returned: make(map[raft.ServerID]time.Time), removing: make(map[raft.ServerID]bool)}}
 }
 
 // resetLastSeen restarts the grace period of every member. A new leader does so, because it has had
@@ -79,6 +82,7 @@ func (d *autopilotDelegate) resetLastSeen() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.lastSeen = make(map[raft.ServerID]time.Time)
+	d.returned = make(map[raft.ServerID]time.Time)
 }
 
 // AutopilotConfig implements autopilot.ApplicationIntegration.
@@ -99,6 +103,8 @@ func (d *autopilotDelegate) NotifyState(*autopilot.State) {}
 // autopilot immediately removes any that are missing. A member that was silent for the whole grace
 // period is reported as failed.
 func (d *autopilotDelegate) KnownServers() map[raft.ServerID]*autopilot.Server {
+	edges, err := d.c.edges(d.c.ctx)
+	countable := err == nil // otherwise no member is reported as failed
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	known := make(map[raft.ServerID]*autopilot.Server)
@@ -109,11 +115,15 @@ func (d *autopilotDelegate) KnownServers() map[raft.ServerID]*autopilot.Server {
 			d.lastSeen[s.ID] = last
 		}
 		status := autopilot.NodeAlive
-		if grace := d.c.opts.DeadAfter; grace > 0 && time.Since(last) > grace {
+		if grace := d.c.opts.DeadAfter; countable && grace > 0 && time.Since(last) > grace {
 			status = autopilot.NodeFailed
 		}
+		kind := autopilot.NodeVoter
+		if slices.ContainsFunc(edges, func(id peer.ID) bool { return id.String() == string(s.ID) }) {
+			kind = nodeEdge
+		}
 		known[s.ID] = &autopilot.Server{
-			ID: s.ID, Address: s.Address, NodeStatus: status, NodeType: autopilot.NodeVoter,
+			ID: s.ID, Address: s.Address, NodeStatus: status, NodeType: kind,
 			RaftVersion: int(raft.ProtocolVersionMax), IsLeader: string(s.ID) == d.c.id.String(),
 		}
 	}
@@ -130,6 +140,13 @@ func (d *autopilotDelegate) silence(id raft.ServerID) time.Duration {
 	return 0
 }
 
+// returnedAt returns when a member's last absence ended, or zero if this leader has seen none.
+func (d *autopilotDelegate) returnedAt(id raft.ServerID) time.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.returned[id]
+}
+
 // FetchServerStats implements autopilot.ApplicationIntegration. It polls all members in parallel
 // and omits those that do not respond.
 func (d *autopilotDelegate) FetchServerStats(ctx context.Context,
@@ -142,13 +159,18 @@ func (d *autopilotDelegate) FetchServerStats(ctx context.Context,
 	})
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	before := d.asked
 	d.asked = time.Now()
 	stats := make(map[raft.ServerID]*autopilot.ServerStats)
 	for i, id := range ids {
-		if answers[i] != nil {
-			stats[id] = answers[i]
-			d.lastSeen[id] = d.asked
+		if answers[i] == nil {
+			continue
 		}
+		if before.Sub(d.lastSeen[id]) > d.c.opts.Stabilization/2 { // a few late answers are no absence
+			d.returned[id] = d.asked
+		}
+		stats[id] = answers[i]
+		d.lastSeen[id] = d.asked
 	}
 	return stats
 }
@@ -190,7 +212,8 @@ func (d *autopilotDelegate) remove(s *autopilot.Server) error {
 	if err != nil {
 		return err
 	}
-	if _, err := d.c.Commit(d.c.ctx, pinset.DelMemberOp(id)); err != nil {
+	_, err = d.c.Commit(d.c.ctx, pinset.DelMemberOp(id), pinset.DelValueOp(sparePrefix+id.String()))
+	if err != nil {
 		// A leftover record is harmless.
 		d.c.log.Info("could not delete the record of a removed member", "peer", id, "error", err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -160,6 +161,10 @@ func (c *Consensus) startRaft() error {
 	c.stores.log.Arm()
 	c.raft, c.guard = r, transport
 	transport.serve(r)
+	if len(c.servers()) > 1 && slices.Equal(c.Voters(), []peer.ID{c.id}) {
+		// The only voter asks nobody for a vote, so no request would reveal that it is below its floor.
+		transport.exclusively(transport.raiseTerm)
+	}
 	c.leaders = watchLeader(r, c.disk.hangs, c.log)
 	return nil
 }

@@ -53,10 +53,14 @@ func (c *Consensus) IsMember(id peer.ID) bool {
 }
 
 // Voters returns the members that have a vote, according to raft's latest configuration.
-func (c *Consensus) Voters() []peer.ID {
+func (c *Consensus) Voters() []peer.ID { return c.withSuffrage(raft.Voter) }
+
+func (c *Consensus) nonVoters() []peer.ID { return c.withSuffrage(raft.Nonvoter) }
+
+func (c *Consensus) withSuffrage(suffrage raft.ServerSuffrage) []peer.ID {
 	var ids []peer.ID
 	for _, s := range c.servers() {
-		if id, err := c.peerOf(s.ID); err == nil && s.Suffrage == raft.Voter {
+		if id, err := c.peerOf(s.ID); err == nil && s.Suffrage == suffrage {
 			ids = append(ids, id)
 		}
 	}
@@ -103,7 +107,7 @@ func (c *Consensus) checkInCluster() error {
 	return httperr.With(http.StatusServiceUnavailable, why)
 }
 
-// AddPeer makes a peer a member. It gets a vote when it has caught up and been stable for
+// AddPeer makes a peer a member. It can get a vote when it has caught up and been stable for
 // Stabilization. Adding a member again does nothing. AddPeer retries until ctx ends or
 // CommitTimeout expires.
 func (c *Consensus) AddPeer(ctx context.Context, id peer.ID) error {
@@ -123,11 +127,11 @@ func (c *Consensus) RmPeer(ctx context.Context, id peer.ID) error {
 }
 
 // Handover transfers leadership to another voter. It does nothing if this peer does not lead or is
-// alone. It retries until ctx ends. Call it before Close, so that the cluster need not wait for a
-// timeout.
+// the only voter. It retries until ctx ends. Call it before Close, so that the cluster need not
+// wait for a timeout.
 func (c *Consensus) Handover(ctx context.Context) error {
 	for {
-		if c.raft.State() != raft.Leader || len(c.servers()) < 2 {
+		if c.raft.State() != raft.Leader || len(c.Voters()) < 2 {
 			return nil
 		}
 		err := c.transfer()
@@ -225,7 +229,7 @@ type Status struct {
 	Leader peer.ID // empty when unknown
 	// State is raft's name for the role: Leader, Follower, Candidate, Shutdown.
 	State string
-	Voter bool // has a vote; a new member gets it when it has caught up
+	Voter bool // has a vote; see Spares for the members that need none
 	Term  uint64
 	// Applied is the last applied entry that holds operations, LastIndex the last entry of this peer's
 	// log.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -30,15 +31,17 @@ type Options struct {
 	// CommitTimeout bounds Commit, Barrier and membership changes even when
 	// their context does not (20 s).
 	CommitTimeout time.Duration
-	// Stabilization is how long a new member must be caught up before it votes
-	// (10 s).
+	// Stabilization is how long a new member must be caught up before it votes (10 s). A voter that is
+	// silent for three times as long is replaced, if there is a spare.
 	Stabilization time.Duration
 	// DeadAfter is how long a member may be unreachable before it is removed, if enough voters remain.
 	// 0 disables removal.
 	DeadAfter time.Duration
-	// Slot returns the slot in a peer's record, or "" if it has none. nil: no peer has one. One member
-	// of each slot has a vote, see succession.
-	Slot func(pinset.MemberRecord) string
+	// Profile returns the facts in a peer's record that decide about its vote. nil: all members vote.
+	Profile func(pinset.MemberRecord) Profile
+	// Draining returns the members that are leaving, from the applied state. Others are preferred as
+	// voters. nil: there are none.
+	Draining func(context.Context, *Consensus) ([]peer.ID, error)
 	// Gone returns nil if the machine in a peer's record is gone for good, and otherwise why that is
 	// uncertain. If Gone is nil, it is never certain. The leader calls it for silent members whose
 	// slot has another member.
@@ -142,8 +145,11 @@ func (o Options) defaults() Options {
 	if o.Fatal == nil {
 		o.Fatal = func(err error) { panic(err) }
 	}
-	if o.Slot == nil {
-		o.Slot = func(pinset.MemberRecord) string { return "" }
+	if o.Profile == nil {
+		o.Profile = func(pinset.MemberRecord) Profile { return Profile{} }
+	}
+	if o.Draining == nil {
+		o.Draining = func(context.Context, *Consensus) ([]peer.ID, error) { return nil, nil }
 	}
 	if o.Gone == nil {
 		o.Gone = func(context.Context, pinset.MemberRecord) error { return errCannotTell }

@@ -33,9 +33,9 @@ type simCloud struct {
 
 func (c *simCloud) tune(o *Options) {
 	o.Stabilization = 2 * time.Second
-	o.Slot = func(r pinset.MemberRecord) string {
+	o.Profile = func(r pinset.MemberRecord) Profile {
 		slot, _, _ := strings.Cut(string(r.Record), " ")
-		return slot
+		return Profile{Slot: slot}
 	}
 	o.Replaced = func(silent, fresh pinset.MemberRecord, _ []pinset.MemberRecord) bool {
 		_, machine, _ := strings.Cut(string(silent.Record), " ")

@@ -7,19 +7,18 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/raft"
 	autopilot "github.com/hashicorp/raft-autopilot"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// goneTimeout bounds the calls to Options.Gone in one pass.
-const goneTimeout = 5 * time.Second
+// passTimeout bounds the reads, commits and calls to Options.Gone in one pass of the autopilot.
+const passTimeout = 5 * time.Second
 
 // succession lets a new member replace a dead one that is gone for good. It is raft-autopilot's
-// promoter on the leader. It decides again every few seconds from the current state, so a leader
-// that dies in between leaves nothing unfinished.
+// promoter on the leader, together with promoter.go. It decides again every few seconds from the
+// current state, so a leader that dies in between leaves nothing unfinished.
 //
 // A new member is the heir of an old member in the same slot, or of a silent one that it has
 // replaced: the same machine came back with an empty disk. It catches up without a vote, and waits
@@ -33,9 +32,9 @@ const goneTimeout = 5 * time.Second
 // of them dead. All three others would have to be up, including the new one, which is the least
 // proven. If it lost its disk too, there would never be a majority again.
 //
-// Taking the dead member's vote is harmless only because that member cannot return. A member that
-// merely does not respond keeps its vote, and the new one waits. Without a majority there is no
-// leader and no succession: see Recover.
+// Removing the dead member is harmless only because that member cannot return. A member that merely
+// does not respond stays, and its heir waits until a spare has taken its vote. Without a majority
+// there is no leader and no succession: see Recover.
 type succession struct {
 	autopilot.StablePromoter
 	d *autopilotDelegate
@@ -53,45 +52,12 @@ type goneAnswer struct {
 	err    error
 }
 
-// candidate is a member as the leader sees it.
-type candidate struct {
-	id      peer.ID
-	server  *autopilot.ServerState
-	record  pinset.MemberRecord
-	slot    string // may be empty
-	voter   bool
-	silence time.Duration
-}
-
 var _ autopilot.Promoter = (*succession)(nil)
-
-// candidates returns the members, according to raft's latest configuration.
-func (s *succession) candidates(state *autopilot.State) []candidate {
-	c := s.d.c
-	records, err := c.Members(c.ctx)
-	if err != nil || state == nil {
-		return nil // closing, or autopilot has just started
-	}
-	members := make(map[raft.ServerID]raft.ServerSuffrage)
-	for _, m := range c.servers() {
-		members[m.ID] = m.Suffrage
-	}
-	var all []candidate
-	for _, r := range records {
-		id := raft.ServerID(r.ID.String())
-		suffrage, member := members[id]
-		if server := state.Servers[id]; member && server != nil {
-			all = append(all, candidate{r.ID, server, r, c.opts.Slot(r), suffrage == raft.Voter,
-				s.d.silence(id)})
-		}
-	}
-	return all
-}
 
 // replaced reports whether a member came back under a new ID, without its data. Only a new member
 // counts, because two old ones may be alike.
 func (s *succession) replaced(all []candidate, old, fresh candidate) bool {
-	if old.silence == 0 || fresh.silence > 0 || fresh.voter {
+	if old.silence == 0 || fresh.silence > 0 || !fresh.isNew() {
 		return false
 	}
 	var others []pinset.MemberRecord
@@ -106,42 +72,47 @@ func (s *succession) replaced(all []candidate, old, fresh candidate) bool {
 // inherits reports whether a member waits for the vote of another one.
 func (s *succession) inherits(all []candidate, old, fresh candidate) bool {
 	return old.id != fresh.id &&
-		(old.slot != "" && old.slot == fresh.slot || s.replaced(all, old, fresh))
+		(old.Slot != "" && old.Slot == fresh.Slot || s.replaced(all, old, fresh))
 }
 
-// CalculatePromotionsAndDemotions implements autopilot.Promoter. A stable member gets a vote unless
-// another voter occupies its place.
-func (s *succession) CalculatePromotionsAndDemotions(conf *autopilot.Config,
-	state *autopilot.State) autopilot.RaftChanges {
-	changes := s.StablePromoter.CalculatePromotionsAndDemotions(conf, state)
-	all := s.candidates(state)
-	for i := range all {
-		fresh := &all[i]
-		at := slices.Index(changes.Promotions, fresh.server.Server.ID)
-		if at < 0 {
+// hasReplaced reports whether a new member has replaced one that is still a member.
+func (s *succession) hasReplaced(all []candidate, fresh candidate) bool {
+	return slices.ContainsFunc(all, func(old candidate) bool { return s.replaced(all, old, fresh) })
+}
+
+// waits reports whether a member must not get a vote yet, because a voter occupies its place. A
+// member that has replaced a spare waits for its removal too, since a voter is no longer new. With
+// too few voters, that removal might never come.
+func (s *succession) waits(all []candidate, fresh candidate) bool {
+	if fresh.voter {
+		return false
+	}
+	votes := 0
+	for _, old := range all {
+		if !old.voter {
 			continue
 		}
-		if slices.ContainsFunc(all, func(old candidate) bool {
-			return old.voter && s.inherits(all, old, *fresh)
-		}) {
-			changes.Promotions = slices.Delete(changes.Promotions, at, at+1)
-		} else {
-			fresh.voter = true // only one new member per slot gets the vote
+		if s.inherits(all, old, fresh) {
+			return true
 		}
+		votes++
 	}
-	return changes
+	return votes >= minVoters && s.hasReplaced(all, fresh)
 }
 
 // FilterFailedServerRemovals implements autopilot.Promoter. It adds replaceable members to those
 // that were unreachable for too long. Autopilot still makes sure that enough voters remain.
 func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *autopilot.State,
 	failed *autopilot.FailedServers) *autopilot.FailedServers {
-	ctx, cancel := context.WithTimeout(s.d.c.ctx, goneTimeout)
+	ctx, cancel := context.WithTimeout(s.d.c.ctx, passTimeout)
 	defer cancel()
 	now := time.Now()
 	answers := make(map[peer.ID]goneAnswer)
 	waiting := make(map[peer.ID]string)
-	all := s.candidates(state)
+	all, err := s.candidates(ctx, state)
+	if err != nil {
+		return failed // CalculatePromotionsAndDemotions has logged the same failure
+	}
 	for _, old := range all {
 		heirs := slices.DeleteFunc(slices.Clone(all), func(m candidate) bool {
 			return !s.inherits(all, old, m) ||
@@ -160,8 +131,8 @@ func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *a
 			why = "does not answer but may come back: " + err.Error()
 		}
 		for _, heir := range heirs {
-			if old.voter && !heir.voter && old.slot != "" {
-				waiting[heir.id] = fmt.Sprintf("the vote of slot %s belongs to %s, which %s", old.slot,
+			if old.voter && heir.isNew() && !heir.Edge && old.Slot != "" {
+				waiting[heir.id] = fmt.Sprintf("the vote of slot %s belongs to %s, which %s", old.Slot,
 					old.id, why)
 			}
 		}

@@ -55,6 +55,10 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 		v.Public = &wire.PublicVitals{Known: known}
 	}
 	var err error
+	v.Consensus.Spare, err = p.IsSpare(ctx)
+	if err != nil {
+		return v, err
+	}
 	v.SetAside, err = p.dir.Damaged()
 	if err != nil {
 		return v, fmt.Errorf("look for damaged data: %w", err)
@@ -105,12 +109,25 @@ func resident() uint64 {
 	return 0
 }
 
+// IsSpare reports whether this peer lacks a vote by design, and not because it is new.
+func (p *Peer) IsSpare(ctx context.Context) (bool, error) {
+	spares, err := p.consensus.Spares(ctx)
+	if err != nil {
+		return false, err
+	}
+	return slices.Contains(spares, p.ID()), nil
+}
+
 // Caution returns a warning that names the new members still lacking a vote or their pins, or "".
 // No other disk may be replaced until it is empty. Caution asks no other peer.
 func (p *Peer) Caution(ctx context.Context) string {
 	names, err := p.members.MemberNames(ctx)
 	if err != nil {
 		return "" // the peer is in no cluster, which Ready reports
+	}
+	spares, err := p.consensus.Spares(ctx)
+	if err != nil {
+		return "do not replace another disk yet: " + err.Error()
 	}
 	voters := p.consensus.Voters()
 	called := make(map[string]int)
@@ -123,10 +140,11 @@ func (p *Peer) Caution(ctx context.Context) string {
 		if name == "" || called[name] > 1 { // such as a replaced member and its successor
 			name = strings.TrimSpace(name + " (" + id.String() + ")")
 		}
+		votes := slices.Contains(voters, id)
 		switch {
-		case len(voters) > 3 && len(voters)%2 == 0 && !p.members.Alive(id):
+		case votes && len(voters) > 3 && len(voters)%2 == 0 && !p.members.Alive(id):
 			why = append(why, name+" does not answer") // perhaps its successor was not recognised
-		case !slices.Contains(voters, id):
+		case !votes && !slices.Contains(spares, id):
 			why = append(why, name+" has no vote yet")
 		case p.isFetching(id):
 			why = append(why, name+" is still fetching its pins")

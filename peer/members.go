@@ -46,7 +46,7 @@ func (p *Peer) openMembers(context.Context) error {
 		Ballot: ballot, Record: p.opts.Record, Damaged: p.dir.Damaged,
 		FoundingReached: p.opts.FoundingReached, Capacity: p.capacity,
 		Waiting: func(why error) { p.waiting.Store(&why) },
-		Tags:    p.tags(), Copies: p.opts.copies(), Edge: p.opts.Edge,
+		Tags:    p.tags(), Copies: p.opts.copies(), Edge: p.opts.Edge, MaxVoters: p.opts.MaxVoters,
 		Logger: p.logger,
 	})
 	if err != nil {

@@ -175,7 +175,8 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 		Logger:    logging.Named(p.logger, logging.Consensus),
 		Heartbeat: p.opts.Heartbeat,
 		DeadAfter: p.opts.DeadAfter,
-		Slot:      members.SlotOf,
+		Profile:   members.ProfileOf,
+		Draining:  members.Draining,
 		Gone:      members.Gone(p.opts.Machines),
 		Replaced:  members.Replaced,
 		PinSize: func(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool) {

@@ -41,6 +41,7 @@ type Options struct {
 	DeadAfter      time.Duration     // how long a member may be away before it is removed; 0: forever
 	PinWorkers     int               // pins that are fetched at the same time
 	Tags           map[string]string // for placing pins, for example the zone
+	MaxVoters      int               // the most members that vote; 0: all
 	Edge           bool              // this peer neither votes nor holds pins
 	// Slot is the place in the cluster that this peer fills; empty: none in particular.
 	Slot     string

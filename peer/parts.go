@@ -49,7 +49,8 @@ func (p *Peer) SharedKeys() *keys.Keys { return p.keys }
 // nodeIDs lists the IDs of the members' nodes, as far as this peer has met them.
 func (p *Peer) nodeIDs(ctx context.Context) []peer.ID {
 	nodes := []peer.ID{p.node.Identity}
-	for _, id := range p.consensus.Voters() {
+	ids, _ := p.consensus.Peers(ctx) // none outside a cluster
+	for _, id := range ids {
 		if node := p.members.LastKnown(ctx, id).IPFS; node != "" {
 			nodes = append(nodes, node)
 		}

@@ -106,7 +106,7 @@ func (d *daemon) restOptions(ending context.Context) rest.Options {
 	return rest.Options{
 		Cluster: p.API(), Peers: p, Ready: d.ready, Caution: d.overview.Caution, Ending: ending,
 		Events: p.Events(), Audit: p.Audit(), Announcements: p.Announcements(),
-		Verify: p.Verify, Consensus: p.Consensus,
+		Verify: p.Verify, Consensus: p.Consensus, IsSpare: p.IsSpare,
 		Overview: d.overview, Links: d.links, Denylist: d.denylist, Routes: d.features.restRoutes(),
 		Backups: p, Accounts: d.guard, Replicator: p,
 		HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API),

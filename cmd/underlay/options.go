@@ -47,6 +47,7 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		DeadAfter:      c.Cluster.DeadAfter,
 		PinWorkers:     c.Cluster.PinWorkers,
 		Tags:           c.Cluster.Tags,
+		MaxVoters:      c.Cluster.Voters,
 		Edge:           c.Cluster.Edge,
 		Slot:           c.Cluster.Slot,
 		Public:         c.PublicNetwork,

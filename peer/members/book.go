@@ -49,6 +49,8 @@ type member struct {
 	Copies *replication.Copies `json:"copies,omitempty"`
 	// Edge marks a member that neither votes nor holds pins.
 	Edge bool `json:"edge,omitempty"`
+	// Voters is the limit of voters in the peer's settings. Earlier releases omit it, and have none.
+	Voters int `json:"voters,omitempty"`
 }
 
 // encode returns equal bytes for equal records.
@@ -188,7 +190,7 @@ func (p *Membership) self(ctx context.Context) member {
 	return member{
 		ID: p.o.Host.ID(), Name: p.o.Name, Version: p.o.Version, Addrs: p.o.Host.Addrs(), Slot: p.o.Slot,
 		Machine: p.machine.name(ctx), Secret: link.Mark(p.o.Secrets.Current()),
-		Tags: p.o.Tags, Copies: &p.o.Copies, Edge: p.o.Edge,
+		Tags: p.o.Tags, Copies: &p.o.Copies, Edge: p.o.Edge, Voters: p.o.MaxVoters,
 	}
 }
 
@@ -236,13 +238,18 @@ func (p *Membership) greetMembers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	spares, err := p.o.Consensus.Spares(ctx)
+	if err != nil {
+		return err
+	}
+	settled := append(p.o.Consensus.Voters(), spares...)
 	g, ctx := errgroup.WithContext(ctx)
 	for _, other := range members {
 		logging.NameMember(p.o.Logger, other.ID.String(), other.Name)
 		p.syncBan(other)
 		known := p.contactAt(other.ID.String())
 		if other.ID == p.o.Host.ID() || other.Removed ||
-			(p.connected(known) && recent(known.greeted, greetInterval) && !p.isNew(other.ID)) {
+			(p.connected(known) && recent(known.greeted, greetInterval) && !p.isNew(other.ID, settled)) {
 			continue
 		}
 		g.Go(func() error {
@@ -259,10 +266,10 @@ func (p *Membership) greetMembers(ctx context.Context) error {
 	return g.Wait()
 }
 
-// isNew reports whether a member lacks its vote or its pins. It is greeted more often, because an
-// operator waits for both.
-func (p *Membership) isNew(id peer.ID) bool {
-	return p.Fetching(id) || !slices.Contains(p.o.Consensus.Voters(), id)
+// isNew reports whether a member lacks its pins, or is not among the settled voters and spares. It
+// is greeted more often, because an operator waits for both.
+func (p *Membership) isNew(id peer.ID, settled []peer.ID) bool {
+	return p.Fetching(id) || !slices.Contains(settled, id)
 }
 
 // syncBan excludes or admits the nodes of a member, as its record says.

@@ -26,7 +26,11 @@ type departure struct {
 
 // departures returns the table of departures, by the IDs of members.
 func (p *Membership) departures() records.Table[departure] {
-	return records.NewTable[departure](p.o.Consensus, space.Member+"/leaving/")
+	return departuresIn(p.o.Consensus)
+}
+
+func departuresIn(state *consensus.Consensus) records.Table[departure] {
+	return records.NewTable[departure](state, space.Member+"/leaving/")
 }
 
 // SetDraining makes a member give its pins to the others, or ends that.

@@ -9,7 +9,6 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/syncs"
@@ -56,7 +55,7 @@ func (p *Membership) stayMember(ctx context.Context) error {
 func (p *Membership) askToJoin(ctx context.Context, via peer.ID) error {
 	self := p.self(ctx)
 	request := JoinRequest{Name: self.Name, Version: self.Version, Slot: self.Slot,
-		Machine: self.Machine}
+		Machine: self.Machine, Tags: self.Tags, Edge: self.Edge, Voters: self.Voters}
 	for _, a := range self.Addrs {
 		request.Addrs = append(request.Addrs, api.NewMultiaddrWithValue(a))
 	}
@@ -95,7 +94,7 @@ func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 		return JoinReply{Refused: "according to " + p.o.Name}, nil
 	}
 	joining := member{ID: caller, Name: in.Name, Version: in.Version, Slot: in.Slot,
-		Machine: in.Machine}
+		Machine: in.Machine, Tags: in.Tags, Edge: in.Edge, Voters: in.Voters}
 	for _, a := range in.Addrs {
 		joining.Addrs = append(joining.Addrs, a.Value())
 	}
@@ -123,13 +122,4 @@ func (p *Membership) ClearRemoval(ctx context.Context, id peer.ID) error {
 		return fmt.Errorf("forget that peer %s was removed: %w", id, err)
 	}
 	return nil
-}
-
-// RemoveMember removes a member at an operator's request. The peer cannot rejoin on its own.
-func (p *Membership) RemoveMember(ctx context.Context, id peer.ID) error {
-	consensus.Describe(ctx, "remove the member %s", id)
-	if err := p.setMember(ctx, member{ID: id, Removed: true}); err != nil {
-		return err
-	}
-	return p.o.Consensus.RmPeer(ctx, id)
 }

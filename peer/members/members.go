@@ -31,6 +31,7 @@ type Options struct {
 	Machines      Machines // may be nil
 	Tags          map[string]string
 	Copies        replication.Copies // in this peer's settings
+	MaxVoters     int                // in this peer's settings; 0: all members vote
 	Edge          bool               // this peer neither votes nor holds pins
 
 	Discovery Discovery // nil: this peer is a cluster of one

@@ -225,6 +225,7 @@ func (p *Membership) founders() ([]peer.ID, error) {
 		return nil, fmt.Errorf("%w: waiting for peer discovery", errWaiting)
 	}
 	ids := []peer.ID{p.o.Host.ID()}
+	edges := map[peer.ID]bool{p.o.Host.ID(): p.o.Edge}
 	var silent []string
 	var refused error
 	counted := p.o.Expect > 0 // otherwise certain only if this peer's own address is listed
@@ -243,6 +244,7 @@ func (p *Membership) founders() ([]peer.ID, error) {
 				"their data (see docs/operate/backup.md)", errWaiting, addr)
 		case !a.hello.OnlyJoins:
 			ids = append(ids, a.id)
+			edges[a.id] = a.hello.Capacity.Edge
 		}
 	}
 	slices.Sort(ids)
@@ -253,7 +255,7 @@ func (p *Membership) founders() ([]peer.ID, error) {
 	}
 	switch {
 	case len(ids) >= expect && expect != NeverFound:
-		return ids[:expect], nil
+		return firstMembers(ids, edges, expect)
 	case refused != nil && len(ids) == 1:
 		return nil, refused
 	case expect == NeverFound:
@@ -269,6 +271,22 @@ func (p *Membership) founders() ([]peer.ID, error) {
 			"cluster.peers; if one is its own, check cluster.listen and the firewall", err)
 	}
 	return nil, err
+}
+
+// firstMembers chooses n of the sorted peers, and as few edges as possible. An edge among them has
+// a vote until the first leader takes it.
+func firstMembers(ids []peer.ID, edges map[peer.ID]bool, n int) ([]peer.ID, error) {
+	chosen := slices.DeleteFunc(slices.Clone(ids), func(id peer.ID) bool { return edges[id] })
+	if len(chosen) == 0 {
+		return nil, fmt.Errorf("%w: waiting for a peer that is not an edge, because edges cannot found "+
+			"a cluster; see cluster.edge and cluster.peers", errWaiting)
+	}
+	for _, id := range ids {
+		if edges[id] {
+			chosen = append(chosen, id)
+		}
+	}
+	return slices.Sorted(slices.Values(chosen[:n])), nil
 }
 
 func noAnswer(addrs []string) string {

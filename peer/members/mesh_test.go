@@ -121,6 +121,37 @@ func TestFoundersWithoutJoiners(t *testing.T) {
 	}
 }
 
+// Edges are first members only beside another peer, and only if they are needed.
+func TestFoundersWithEdges(t *testing.T) {
+	h := newHost(t)
+	one, two := testID(t), testID(t)
+	met := func(id peer.ID, edge bool) contact {
+		return contact{id: id, hello: Hello{Node: "node", Capacity: Capacity{Edge: edge}}}
+	}
+	for _, r := range []struct {
+		name   string
+		expect int
+		edges  [3]bool // this peer, one and two
+		want   []peer.ID
+	}{
+		{"only edges", 3, [3]bool{true, true, true}, nil},
+		{"one is no edge", 3, [3]bool{true, true, false}, []peer.ID{h.ID(), one, two}},
+		{"enough without this edge", 2, [3]bool{true, false, false}, []peer.ID{one, two}},
+		{"enough without the others", 1, [3]bool{false, true, true}, []peer.ID{h.ID()}},
+	} {
+		t.Run(r.name, func(t *testing.T) {
+			m := &Membership{o: Options{Host: h, Expect: r.expect, Edge: r.edges[0]},
+				addrs: []string{"b:1", "c:1"},
+				peers: map[string]contact{"b:1": met(one, r.edges[1]), "c:1": met(two, r.edges[2])}}
+			got, err := m.founders()
+			slices.Sort(r.want)
+			if !slices.Equal(got, r.want) || errors.Is(err, errWaiting) != (r.want == nil) {
+				t.Errorf("got %v, %v; want %v", got, err, r.want)
+			}
+		})
+	}
+}
+
 // A peer joins a cluster with a leader that lacks it. Without a leader, the greeting may only be
 // out of date.
 func TestStranger(t *testing.T) {

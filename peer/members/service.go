@@ -63,6 +63,10 @@ type JoinRequest struct {
 	Addrs   []api.Multiaddr // for the other peers
 	Slot    string          // see member
 	Machine string
+	// These decide about its vote. Earlier releases omit them.
+	Tags   map[string]string
+	Edge   bool
+	Voters int
 }
 
 // JoinReply answers a JoinRequest.

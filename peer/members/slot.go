@@ -25,15 +25,6 @@ type Machines interface {
 // errUnmonitored explains why a silent member keeps its place.
 var errUnmonitored = errors.New("its machine is not monitored; remove the member if that is gone")
 
-// SlotOf returns the slot in a peer's record, or an empty string.
-func SlotOf(r pinset.MemberRecord) string {
-	m, err := decodeMember(r)
-	if err != nil || m.Removed {
-		return ""
-	}
-	return m.Slot
-}
-
 // Gone returns the function that returns nil if the machine in a record is gone for good, and
 // otherwise why that is uncertain. machines may be nil.
 func Gone(machines Machines) func(context.Context, pinset.MemberRecord) error {

@@ -48,8 +48,9 @@ func TestSlotsOfRecords(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			record := pinset.MemberRecord{ID: testID(t), Record: []byte(c.record)}
-			if slot, err := SlotOf(record), Gone(c.machines)(t.Context(), record); slot != c.slot ||
-				(err == nil) != c.gone {
+			slot := ProfileOf(record).Slot
+			err := Gone(c.machines)(t.Context(), record)
+			if slot != c.slot || (err == nil) != c.gone {
 				t.Errorf("slot %q, gone: %v", slot, err)
 			}
 		})

@@ -293,7 +293,8 @@ func (*fakeCluster) Members(context.Context) ([]peer.ID, error) { return nil, ni
 func serve(t *testing.T, f *fakeCluster, edit func(*Options)) *httptest.Server {
 	t.Helper()
 	o := Options{Cluster: f, Ending: t.Context(), Logger: slog.New(slog.DiscardHandler),
-		Ready: func() error { return nil }, Caution: func(context.Context) string { return "" }}
+		IsSpare: func(context.Context) (bool, error) { return false, nil },
+		Ready:   func() error { return nil }, Caution: func(context.Context) string { return "" }}
 	if edit != nil {
 		edit(&o)
 	}

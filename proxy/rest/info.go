@@ -62,10 +62,14 @@ func Addressed(members link.Members, logger *slog.Logger, here fault.Handler) fa
 
 func (a *handlers) consensus(r *http.Request) (any, error) {
 	s := a.Consensus()
+	spare, err := a.IsSpare(r.Context())
+	if err != nil {
+		return nil, err
+	}
 	status := wire.Consensus{
 		ID: s.ID.String(), State: s.State, Voter: s.Voter, Term: s.Term, Applied: s.Applied,
 		LastIndex: s.LastIndex, LastContactMs: s.LastContact.Milliseconds(), Leader: s.Leader.String(),
-		Caution: a.Caution(r.Context()), Waiting: make(map[string]string),
+		Caution: a.Caution(r.Context()), Waiting: make(map[string]string), Spare: spare,
 	}
 	for id, why := range s.Waiting {
 		status.Waiting[id.String()] = why

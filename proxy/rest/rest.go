@@ -49,6 +49,8 @@ type Options struct {
 	Accounts peer.Accounts // for restores
 	// Consensus returns this peer's raft status.
 	Consensus func() consensus.Status
+	// IsSpare reports whether this peer lacks a vote by design.
+	IsSpare func(context.Context) (bool, error)
 	// Verify checks all blocks of this peer and reports the progress. With repair it also waits until
 	// damaged blocks are replaced by copies from other peers.
 	Verify func(ctx context.Context, repair bool, report func(wire.BlockCheck)) error

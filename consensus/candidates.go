@@ -1,0 +1,101 @@
+package consensus
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+	autopilot "github.com/hashicorp/raft-autopilot"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/pinset"
+)
+
+// Profile is the part of a member's record that decides about its vote.
+type Profile struct {
+	// Slot is its place in the cluster, or empty. One member of each slot votes, see succession.
+	Slot string
+	Zone string
+	Edge bool // it never votes
+	// Removed marks a member that is about to be removed. Its other fields are unknown.
+	Removed bool
+	// MaxVoters is the limit in its settings; 0: none, as in earlier releases. The highest limit among
+	// the members applies, so every leader decides alike.
+	MaxVoters int
+}
+
+// candidate is a member as the leader sees it.
+type candidate struct {
+	Profile
+	id      peer.ID
+	server  *autopilot.ServerState
+	record  pinset.MemberRecord // empty until a first member has announced itself
+	voter   bool
+	spare   bool
+	silence time.Duration
+}
+
+// isNew reports whether the member has neither had a vote nor been passed over for one.
+func (m candidate) isNew() bool { return !m.voter && !m.spare }
+
+// candidates returns the members, according to raft's latest configuration.
+func (s *succession) candidates(ctx context.Context, state *autopilot.State) ([]candidate, error) {
+	c := s.d.c
+	if state == nil {
+		return nil, nil // autopilot has just started
+	}
+	records, err := c.recordsByID(ctx)
+	if err != nil {
+		return nil, err
+	}
+	spares, err := c.markedSpares(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var all []candidate
+	for _, member := range c.servers() {
+		id, err := c.peerOf(member.ID)
+		if err != nil {
+			return nil, fmt.Errorf("decode peer ID %q: %w", member.ID, err)
+		}
+		m := candidate{id: id, server: state.Servers[member.ID], voter: member.Suffrage == raft.Voter,
+			spare: slices.Contains(spares, id), silence: s.d.silence(member.ID)}
+		if record, recorded := records[id]; recorded {
+			m.record = record
+			m.Profile = c.opts.Profile(record)
+		}
+		if m.server != nil { // a member that has just joined is not in the state yet
+			all = append(all, m)
+		}
+	}
+	return all, nil
+}
+
+// recordsByID returns the records of the peers, from this peer's applied state.
+func (c *Consensus) recordsByID(ctx context.Context) (map[peer.ID]pinset.MemberRecord, error) {
+	all, err := c.Members(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read the records of the members: %w", err)
+	}
+	byID := make(map[peer.ID]pinset.MemberRecord, len(all))
+	for _, record := range all {
+		byID[record.ID] = record
+	}
+	return byID, nil
+}
+
+// maxVoters returns the highest limit among the members, or 0 if one of them has none.
+func maxVoters(all []candidate) (limit int) {
+	for _, m := range all {
+		if m.record.ID == "" || m.Removed {
+			continue
+		}
+		if m.MaxVoters == 0 {
+			return 0
+		}
+		limit = max(limit, m.MaxVoters)
+	}
+	return limit
+}

@@ -1,0 +1,104 @@
+package consensus
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+	autopilot "github.com/hashicorp/raft-autopilot"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/voters"
+)
+
+// lostAfter is how many times Stabilization a voter must be silent before a spare replaces it. A
+// restart takes less.
+const lostAfter = 3
+
+// CalculatePromotionsAndDemotions implements autopilot.Promoter. It returns the next step of
+// package voters.
+func (s *succession) CalculatePromotionsAndDemotions(conf *autopilot.Config,
+	state *autopilot.State) autopilot.RaftChanges {
+	ctx, cancel := context.WithTimeout(s.d.c.ctx, passTimeout)
+	defer cancel()
+	step, err := s.nextStep(ctx, conf, state)
+	if err != nil {
+		if s.d.c.Leads() && !s.d.c.isClosing() {
+			s.d.c.log.Warn("cannot choose the voters; retrying", "error", err)
+		}
+		return autopilot.RaftChanges{}
+	}
+	var changes autopilot.RaftChanges
+	for _, id := range step.Promote {
+		changes.Promotions = append(changes.Promotions, raft.ServerID(id.String()))
+	}
+	if step.Demote != "" {
+		changes.Demotions = []raft.ServerID{raft.ServerID(step.Demote.String())}
+	}
+	// A successor without room would hand the leadership back.
+	if i := slices.IndexFunc(step.Successors, s.d.c.hasRoomAt); i >= 0 {
+		changes.Leader = raft.ServerID(step.Successors[i].String())
+	}
+	return changes
+}
+
+// nextStep decides the next step, and marks the members that it leaves without a vote as spares.
+func (s *succession) nextStep(ctx context.Context, conf *autopilot.Config,
+	state *autopilot.State) (voters.Step, error) {
+	c := s.d.c
+	all, err := s.candidates(ctx, state)
+	if err != nil {
+		return voters.Step{}, err
+	}
+	draining, err := c.opts.Draining(ctx, c)
+	if err != nil {
+		return voters.Step{}, fmt.Errorf("read which members are draining: %w", err)
+	}
+	var members []voters.Member
+	slots := make(map[string]bool) // that have a stable member without a vote
+	for _, m := range all {
+		member := voters.Member{ID: m.id, Zone: m.Zone, Voter: m.voter, Leader: m.id == c.id,
+			Draining: slices.Contains(draining, m.id), Barred: m.Edge || m.Removed || s.waits(all, m),
+			Health: s.health(m, conf.ServerStabilizationTime)}
+		if !m.voter { // a new leader has no history, and fills vacancies without it
+			member.Health = s.health(m, state.ServerStabilizationTime(conf))
+		}
+		if m.Slot != "" && !m.voter && !member.Barred && member.Health == voters.Stable {
+			member.Barred = slots[m.Slot] // only one of them may get the vote
+			slots[m.Slot] = true
+		}
+		members = append(members, member)
+	}
+	step := voters.Next(members, maxVoters(all))
+	return step, c.markSpares(ctx, s.newSpares(all, step))
+}
+
+// newSpares returns the unmarked members that lose their vote in a step, or that are stable and
+// neither get one nor wait for one.
+func (s *succession) newSpares(all []candidate, step voters.Step) (ids []peer.ID) {
+	for _, m := range all {
+		passedOver := m.isNew() && !slices.Contains(step.Promote, m.id) && !s.waits(all, m) &&
+			!s.hasReplaced(all, m) && s.health(m, s.d.c.opts.Stabilization) == voters.Stable
+		if passedOver || m.id == step.Demote && !m.spare {
+			ids = append(ids, m.id)
+		}
+	}
+	return ids
+}
+
+// health returns the condition of a member that is stable after the given time. Autopilot's opinion
+// is not enough: it keeps a silent member healthy until the log has grown.
+func (s *succession) health(m candidate, stableAfter time.Duration) voters.Health {
+	switch {
+	case m.silence > lostAfter*s.d.c.opts.Stabilization:
+		return voters.Lost
+	case m.silence > 0:
+		return voters.Silent
+	case m.server.Health.IsStable(time.Now(), stableAfter) &&
+		time.Since(s.d.returnedAt(m.server.Server.ID)) >= stableAfter:
+		return voters.Stable
+	}
+	return voters.Answers
+}

@@ -1,0 +1,104 @@
+package members
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/pins/placement"
+)
+
+// How long, and how often, a removal checks whether other members have received votes.
+const (
+	votersTimeout  = 30 * time.Second
+	votersInterval = 200 * time.Millisecond
+)
+
+// RemoveMember removes a member at an operator's request. The peer cannot rejoin on its own. A
+// voter stays if the others could not go on without it.
+func (p *Membership) RemoveMember(ctx context.Context, id peer.ID) error {
+	consensus.Describe(ctx, "remove the member %s", id)
+	if err := p.awaitOtherVoters(ctx, id); err != nil {
+		return fmt.Errorf("remove peer %s: %w", id, err)
+	}
+	if err := p.setMember(ctx, member{ID: id, Removed: true}); err != nil {
+		return err
+	}
+	return p.o.Consensus.RmPeer(ctx, id)
+}
+
+// awaitOtherVoters returns nil when the cluster can do without a member's vote. It waits while
+// another member may still get one.
+func (p *Membership) awaitOtherVoters(ctx context.Context, id peer.ID) error {
+	for giveUp := time.Now().Add(votersTimeout); ; {
+		book, err := p.currentBook(ctx)
+		if err != nil {
+			return err
+		}
+		voters := p.o.Consensus.Voters()
+		if !slices.Contains(voters, id) {
+			return nil
+		}
+		ids, err := p.o.Consensus.Peers(ctx)
+		if err != nil {
+			return err
+		}
+		if len(ids) == 1 {
+			return fmt.Errorf("%w: the only member cannot be removed", consensus.ErrInvalid)
+		}
+		var rest remainder
+		for _, other := range ids {
+			if other != id {
+				rest.add(book[other], slices.Contains(voters, other), p.presence(other))
+			}
+		}
+		refusal := rest.check()
+		if refusal == nil {
+			return nil
+		}
+		if !rest.mayImprove || time.Now().After(giveUp) || !syncs.Sleep(ctx, votersInterval) {
+			return httperr.With(http.StatusConflict, refusal)
+		}
+	}
+}
+
+// remainder counts the members that stay after a removal.
+type remainder struct {
+	voters, alive int  // alive counts voters only
+	lasting       bool // one of the voters keeps its vote
+	mayImprove    bool // a connected member may yet get a vote, or answer again
+}
+
+func (r *remainder) add(m member, votes bool, presence placement.Presence) {
+	alive := votes && presence == placement.Alive
+	eligible := !m.Edge && !m.Removed
+	if votes {
+		r.voters++
+	}
+	if alive {
+		r.alive++
+	}
+	r.lasting = r.lasting || votes && eligible
+	r.mayImprove = r.mayImprove || eligible && !alive && presence != placement.Away
+}
+
+// check returns nil if these members can elect a leader.
+func (r *remainder) check() error {
+	if !r.lasting {
+		return errors.New("it is the last voter, and edges cannot vote; add a member that is not an " +
+			"edge, and wait until it has a vote")
+	}
+	if r.alive <= r.voters/2 {
+		return fmt.Errorf("only %d of the other %d voters answer, so nothing could be changed "+
+			"afterwards; start or remove the silent ones first", r.alive, r.voters)
+	}
+	return nil
+}
