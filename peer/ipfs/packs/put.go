@@ -164,6 +164,11 @@ func (s *Store) edit(f func(batch) error) error {
 // append writes a block to the pack of its class, and its place into the batch. The index has no
 // entry for it: the caller has called forget for an old one.
 func (b batch) append(class Class, block Block, sum uint32) error {
+	return b.appendUsed(class, block, sum, b.store.generation.Load())
+}
+
+// appendUsed is append for a block that was last needed in the given generation.
+func (b batch) appendUsed(class Class, block Block, sum, used uint32) error {
 	w, err := b.writer(class)
 	if err != nil {
 		return err
@@ -178,7 +183,7 @@ func (b batch) append(class Class, block Block, sum uint32) error {
 	}
 	at := place{
 		pack: w.pack.number, offset: uint32(w.head) + uint32(len(head)), length: uint32(len(block.Data)),
-		sum: sum, used: b.store.generation.Load(), class: class, codec: block.Codec,
+		sum: sum, used: used, class: class, codec: block.Codec,
 	}
 	w.head += int64(len(head) + len(block.Data))
 	w.blocks = append(w.blocks, found{bytes.Clone(block.Hash), at})

@@ -111,7 +111,7 @@ func (s *Store) compact(ctx context.Context, p *pack) error {
 	return s.removePack(p)
 }
 
-// rewrite stores a block again if f is its current copy.
+// rewrite stores a block again if f is its current copy. That is no use of the block.
 func (s *Store) rewrite(f found) error {
 	at, err := s.find(f.hash)
 	if errors.Is(err, ErrNotFound) || err == nil && !at.sameCopy(f.at) {
@@ -139,7 +139,7 @@ func (s *Store) rewrite(f found) error {
 		if err := b.forget(f.hash, now); err != nil {
 			return err
 		}
-		return b.append(now.class, Block{f.hash, now.codec, data}, now.sum)
+		return b.appendUsed(now.class, Block{f.hash, now.codec, data}, now.sum, now.used)
 	})
 }
 
