@@ -69,5 +69,7 @@ func (s countingStore) DeleteBlock(ctx context.Context, c cid.Cid) error {
 	return err
 }
 
-// CollectionPinner returns the local pinner for a collection on this peer's node.
-func (p *Peer) CollectionPinner() pin.Pinner { return p.localPins.CollectionPinner() }
+// Marking returns the store and the pinner for kubo's collector, see [ipfs.LocalPins.Marking].
+func (p *Peer) Marking(store blockstore.GCBlockstore) (blockstore.GCBlockstore, pin.Pinner) {
+	return p.localPins.Marking(store)
+}

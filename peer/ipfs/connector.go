@@ -66,7 +66,8 @@ func (c *Connector) Collect(ctx context.Context,
 	store blockstore.GCBlockstore) (api.RepoGC, error) {
 	result := api.RepoGC{Keys: []api.IPFSRepoGC{}}
 	roots := func(context.Context) ([]cid.Cid, error) { return corerepo.BestEffortRoots(c.node) }
-	for r := range gc.GC(ctx, store, c.node.Repo.Datastore(), c.pins.CollectionPinner(), roots) {
+	store, pinner := c.pins.Marking(store)
+	for r := range gc.GC(ctx, store, c.node.Repo.Datastore(), pinner, roots) {
 		key := api.IPFSRepoGC{Key: api.NewCid(r.KeyRemoved)}
 		if r.Error != nil {
 			key.Error = r.Error.Error()

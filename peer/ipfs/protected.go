@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/ipfs/boxo/blockstore"
-	"github.com/ipfs/boxo/ipld/merkledag"
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -38,9 +37,9 @@ func (p *LocalPins) Adopted() *blocks.Adopted {
 // SyncBlocks syncs all stored blocks to the disk.
 func (p *LocalPins) SyncBlocks(ctx context.Context) error { return p.pinner.syncBlocks(ctx) }
 
-// CollectionPinner returns the node's pinner for a collection. Additional protected blocks appear
+// collectionPinner returns the node's pinner for a collection. Additional protected blocks appear
 // in it as direct pins.
-func (p *LocalPins) CollectionPinner() pin.Pinner {
+func (p *LocalPins) collectionPinner() pin.Pinner {
 	return collectingPinner{p.pinner, p.eachProtected}
 }
 
@@ -82,20 +81,26 @@ func Expected(ctx context.Context, store blockstore.Blockstore,
 // that those link to.
 func EachStored(ctx context.Context, local ipld.NodeGetter, roots []cid.Cid,
 	visit func(cid.Cid) error) error {
-	seen := cid.NewSet()
-	links := func(ctx context.Context, c cid.Cid) ([]*ipld.Link, error) {
-		found, err := ipld.GetLinks(ctx, local, c)
-		if ipld.IsNotFound(err) {
-			err = nil
+	var seen visits
+	visitStored := func(c cid.Cid) ([]cid.Cid, error) {
+		if err := visit(c); err != nil || c.Type() == cid.Raw {
+			return nil, err
 		}
-		return found, err
+		node, err := local.Get(ctx, c)
+		if ipld.IsNotFound(err) {
+			return nil, nil
+		}
+		if err != nil {
+			return nil, fmt.Errorf("find the local blocks below %s: %w", c, err)
+		}
+		return Links(node), nil
 	}
 	for _, root := range roots {
-		if err := merkledag.Walk(ctx, links, root, seen.Visit, merkledag.Concurrent()); err != nil {
-			return fmt.Errorf("find the local blocks below %s: %w", root, err)
+		if err := Walk(ctx, root, seen.visit, visitStored); err != nil {
+			return err
 		}
 	}
-	return seen.ForEach(visit)
+	return nil
 }
 
 // Sparing returns the store for a collection. It neither lists nor deletes the blocks used under a

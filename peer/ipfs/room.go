@@ -117,8 +117,10 @@ func (k *Keeper) free(ctx context.Context, bytes int64, all bool) (freed int64, 
 // markNeeded marks all blocks of pins and files as needed in this generation, and absent ones as
 // missing. If it cannot read some directories, it marks the rest and returns an error.
 func (k *Keeper) markNeeded(ctx context.Context) error {
-	w := markWalk{Keeper: k, seen: cid.NewSet()}
-	pinner := k.pins.CollectionPinner()
+	ctx, cancel := context.WithCancel(ctx) // ends the streams of pins
+	defer cancel()
+	w := markWalk{Keeper: k}
+	pinner := k.pins.collectionPinner()
 	for s := range pinner.RecursiveKeys(ctx, false) {
 		if s.Err != nil {
 			return s.Err
@@ -144,8 +146,8 @@ func (k *Keeper) markNeeded(ctx context.Context) error {
 
 type markWalk struct {
 	*Keeper
-	seen   *cid.Set // blocks with links
-	unread error    // the error of the first unreadable directory
+	seen   visits // blocks with links
+	unread error  // the error of the first unreadable directory
 }
 
 func (w *markWalk) block(c cid.Cid) error {
@@ -161,7 +163,7 @@ func (w *markWalk) block(c cid.Cid) error {
 }
 
 func (w *markWalk) tree(ctx context.Context, root cid.Cid) error {
-	wanted := func(c cid.Cid) bool { return c.Type() == cid.Raw || w.seen.Visit(c) }
+	wanted := func(c cid.Cid) bool { return c.Type() == cid.Raw || w.seen.visit(c) }
 	return Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
 		if c.Type() == cid.Raw {
 			return nil, w.block(c)

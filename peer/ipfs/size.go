@@ -14,8 +14,8 @@ import (
 // unless most is 0.
 func (p *LocalPins) Size(ctx context.Context, pin api.Pin,
 	most uint64) (bytes uint64, known bool, err error) {
-	seen := cid.NewSet()
-	wanted := func(c cid.Cid) bool { return (most == 0 || bytes <= most) && seen.Visit(c) }
+	var seen visits
+	wanted := func(c cid.Cid) bool { return (most == 0 || bytes <= most) && seen.visit(c) }
 	err = Walk(ctx, pin.Cid.Cid, wanted, func(c cid.Cid) ([]cid.Cid, error) {
 		size, links, err := p.block(ctx, c)
 		if err != nil {

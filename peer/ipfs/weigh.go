@@ -19,8 +19,8 @@ const trustedLink = 2 << 20
 // result serves for choosing holders, but not for quotas.
 func (p *LocalPins) Weigh(ctx context.Context, pin api.Pin) (bytes uint64, err error) {
 	ctx = blocks.ForVisitor(ctx) // a cached block stays cached
-	seen := cid.NewSet()
-	err = Walk(ctx, pin.Cid.Cid, seen.Visit, func(c cid.Cid) (large []cid.Cid, err error) {
+	var seen visits
+	err = Walk(ctx, pin.Cid.Cid, seen.visit, func(c cid.Cid) (large []cid.Cid, err error) {
 		if c.Type() == cid.Raw || pin.MaxDepth == 0 {
 			size, err := p.node.Blockstore.GetSize(ctx, c)
 			bytes += uint64(max(0, size))
@@ -34,7 +34,7 @@ func (p *LocalPins) Weigh(ctx context.Context, pin api.Pin) (bytes uint64, err e
 		for _, link := range node.Links() {
 			if link.Size == 0 || link.Size > trustedLink {
 				large = append(large, link.Cid)
-			} else if seen.Visit(link.Cid) {
+			} else if seen.visit(link.Cid) {
 				bytes += link.Size
 			}
 		}

@@ -25,8 +25,8 @@ type Collector interface {
 	Collection(store blockstore.GCBlockstore) (counted blockstore.GCBlockstore, end func())
 	// NoteRemoval is called after a command has removed a block outside of a collection.
 	NoteRemoval()
-	// CollectionPinner returns the pinner for the collection.
-	CollectionPinner() pin.Pinner
+	// Marking returns the store and the pinner for the collection. They keep the files too.
+	Marking(store blockstore.GCBlockstore) (blockstore.GCBlockstore, pin.Pinner)
 }
 
 // uploadTimeout is how long a collection waits for a pin lock that does not yield. It exceeds the
@@ -45,17 +45,10 @@ func collectHere(k kubo, o Options, timeout time.Duration) http.Handler {
 		}
 		store := &gcStore{GCBlockstore: o.Node.Blockstore, lock: lock}
 		atEnd(r.Context(), func() { store.release(r.Context()) })
-		files, release, err := o.Files.Read(r.Context(), false)
-		if err != nil {
-			return nil, NoteFailure(r.Context(), err)
-		}
-		atEnd(r.Context(), release)
 		counted, end := o.Collect.Collection(store)
 		atEnd(r.Context(), end)
 		node := ipfs.CopyNode(o.Node)
-		node.Blockstore = counted
-		node.Pinning = o.Collect.CollectionPinner()
-		node.FilesRoot = files
+		node.Blockstore, node.Pinning = o.Collect.Marking(counted)
 		return node, nil
 	}))
 }

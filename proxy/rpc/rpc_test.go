@@ -119,7 +119,10 @@ func (r *rpcRig) DropUnwanted(context.Context) error {
 // NoteRemoval implements Collector.
 func (r *rpcRig) NoteRemoval() {}
 
-func (r *rpcRig) CollectionPinner() pin.Pinner { return r.pins.CollectionPinner() }
+// Marking implements Collector.
+func (r *rpcRig) Marking(store blockstore.GCBlockstore) (blockstore.GCBlockstore, pin.Pinner) {
+	return r.pins.Marking(store)
+}
 
 // post sends a command without a body. options are pairs of name and value.
 func (r *rpcRig) post(name string, args []string, options ...string) proxytest.Reply {

@@ -1,0 +1,45 @@
+package ipfs
+
+import (
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	ipld "github.com/ipfs/go-ipld-format"
+)
+
+func TestWeigh(t *testing.T) {
+	node := newNode(t)
+	pins := newPins(t, node)
+	own := func(nodes ...ipld.Node) (bytes uint64) {
+		for _, n := range nodes {
+			bytes += uint64(len(n.RawData()))
+		}
+		return bytes
+	}
+	leaf := merkledag.NewRawNode(make([]byte, 1<<20)) // never stored, so it cannot be read
+	small, empty := merkledag.NewRawNode([]byte("small")), merkledag.NewRawNode(nil)
+	file := parentOf(t, "file", leaf, leaf, leaf)
+	folder := parentOf(t, "folder", file, file)
+	partial := parentOf(t, "partial", parentOf(t, "absent", leaf, leaf, leaf))
+	unsized := parentOf(t, "unsized")
+	must(t, unsized.AddRawLink("", &ipld.Link{Cid: small.Cid()}))
+	must(t, node.DAG.AddMany(t.Context(), []ipld.Node{small, empty, file, folder, partial, unsized}))
+	for name, c := range map[string]struct {
+		root ipld.Node
+		mode api.PinMode
+		want uint64
+	}{
+		"one block":              {small, api.PinModeRecursive, own(small)},
+		"empty, but known":       {empty, api.PinModeRecursive, 1},
+		"repeated parts":         {folder, api.PinModeRecursive, own(folder, file, leaf)},
+		"direct":                 {folder, api.PinModeDirect, own(folder)},
+		"a link without a size":  {unsized, api.PinModeRecursive, own(unsized, small)},
+		"an absent root":         {leaf, api.PinModeRecursive, 0},
+		"an absent large branch": {partial, api.PinModeRecursive, 0},
+	} {
+		if got, err := pins.Weigh(t.Context(), pinOf(c.root, c.mode)); got != c.want || err != nil {
+			t.Errorf("%s: got %d, %v, want %d", name, got, err, c.want)
+		}
+	}
+}
