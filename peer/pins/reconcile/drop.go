@@ -28,6 +28,9 @@ func (r *Reconciler) DropUnwanted(ctx context.Context) error {
 
 func (r *Reconciler) dropAllUnwanted(ctx context.Context) error {
 	check := func(c cid.Cid) error {
+		if r.surplus.has(c) { // dropSurplus checks it
+			return nil
+		}
 		_, wanted, err := r.wanted(ctx, c)
 		if wanted || err != nil {
 			return err
@@ -77,8 +80,14 @@ func (r *Reconciler) dropSurplus(ctx context.Context) error {
 	deadline := time.Now().Add(dropTimeout)
 	for _, c := range r.surplus.list() {
 		workers.Go(func() error {
-			if err := r.dropUnwanted(ctx, c); err != nil || time.Now().After(deadline) {
+			pin, _, err := r.wanted(ctx, c)
+			switch {
+			case err != nil:
 				return err
+			case !r.heldElsewhere(pin):
+				return r.dropUnwanted(ctx, c)
+			case time.Now().After(deadline):
+				return nil
 			}
 			return r.giveUp(ctx, c)
 		})

@@ -76,6 +76,12 @@ func (s *surplus) postpone(c cid.Cid) {
 	}
 }
 
+func (s *surplus) has(c cid.Cid) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.copies[c] != nil
+}
+
 func (s *surplus) list() []cid.Cid {
 	s.mu.Lock()
 	defer s.mu.Unlock()
