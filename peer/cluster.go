@@ -3,11 +3,13 @@ package peer
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/compat"
 	"github.com/underlay/underlay/peer/link"
 )
@@ -96,13 +98,19 @@ func (a API) RepoGC(ctx context.Context) (api.GlobalRepoGC, error) {
 	return all, err
 }
 
-// Recover retries a failed pin on every member. Their errors appear in the returned status.
+// Recover retries a failed pin on its holders. Their errors appear in the returned status.
 func (a API) Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error) {
+	members, err := a.Members(ctx)
+	if err != nil {
+		return api.GlobalPinInfo{}, err
+	}
 	if pin, err := a.PinGet(ctx, c); err == nil { // otherwise Status below reports the error
 		c = pin.Cid
-	}
-	if _, err := askAll(ctx, a.peer, a.peer.questions.recover, c); err != nil {
-		return api.GlobalPinInfo{}, err
+		holders := slices.DeleteFunc(slices.Clone(members), pin.IsRemotePin)
+		syncs.Parallel(holders, func(id peer.ID) error {
+			_, err := a.peer.questions.recover.Ask(ctx, id, c)
+			return err
+		})
 	}
 	status, err := a.Status(ctx, c)
 	return status.GlobalPinInfo, err

@@ -6,6 +6,7 @@ package console
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -37,6 +38,7 @@ type describer func(ctx context.Context, c api.Cid) (bytes uint64, kind string, 
 // contentIndex describes content, and caches the descriptions. It is safe for concurrent use.
 type contentIndex struct {
 	describe describer
+	peers    link.Members
 	question *link.Question[[]api.Cid, map[api.Cid]ContentInfo]
 	cache    *lru.Cache[api.Cid, ContentInfo]
 }
@@ -44,7 +46,7 @@ type contentIndex struct {
 // newContentIndex returns an index with an empty cache. It also serves the requests of other
 // members.
 func newContentIndex(describe describer, peers link.Members) *contentIndex {
-	s := &contentIndex{describe: describe}
+	s := &contentIndex{describe: describe, peers: peers}
 	s.cache, _ = lru.New[api.Cid, ContentInfo](maxCachedContents) // fails only if the size is 0
 	s.question = link.NewQuestion(peers, "/node/contents", contentsTimeout, s.answer)
 	return s
@@ -64,16 +66,46 @@ func (s *contentIndex) Describe(ctx context.Context, cids []api.Cid) map[api.Cid
 	if len(missing) == 0 {
 		return found
 	}
-	answers, _ := s.question.Others(ctx, missing) // on an error the content stays unknown
-	for _, a := range answers {
-		for _, c := range missing {
-			if about, ok := a.Value[c]; ok {
-				found[c] = about
-				s.cache.Add(c, about)
-			}
-		}
-	}
+	s.askOthers(ctx, missing, found)
 	return found
+}
+
+// askOthers adds the descriptions of the other members to found. It stops waiting for them when no
+// CID is missing.
+func (s *contentIndex) askOthers(ctx context.Context, missing []api.Cid,
+	found map[api.Cid]ContentInfo) {
+	members, _ := s.peers.MemberNames(ctx) // on an error the content stays unknown
+	delete(members, s.peers.ID())
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	for id := range members {
+		asking.Go(func() {
+			answer, _ := s.question.Ask(ctx, id, missing) // a member that fails describes nothing
+			mu.Lock()
+			defer mu.Unlock()
+			if s.learn(answer, missing, found) {
+				cancel()
+			}
+		})
+	}
+	asking.Wait()
+}
+
+// learn adds an answer to found and to the cache. It reports whether all asked CIDs are found.
+func (s *contentIndex) learn(answer map[api.Cid]ContentInfo, asked []api.Cid,
+	found map[api.Cid]ContentInfo) (complete bool) {
+	complete = true
+	for _, c := range asked {
+		if about, ok := answer[c]; ok {
+			found[c] = about
+			s.cache.Add(c, about)
+		}
+		_, known := found[c]
+		complete = complete && known
+	}
+	return complete
 }
 
 // local returns the descriptions that this peer has, and the CIDs without one.

@@ -41,7 +41,8 @@ func (h *Holdings) StatusAll(ctx context.Context, filter api.TrackerStatus,
 	if err != nil {
 		return err
 	}
-	reports, end, err := h.openReports(ctx, nil)
+	aboutAll := func(peer.ID) (_ []api.Cid, ask bool) { return nil, true }
+	reports, end, err := h.openReports(ctx, aboutAll)
 	if err != nil {
 		return err
 	}
@@ -61,22 +62,17 @@ func (h *Holdings) StatusAll(ctx context.Context, filter api.TrackerStatus,
 }
 
 // StatusOf is StatusAll for some pins of the pinset, at most maxSurveyed. It returns one item per
-// pin, nil where no member matches the filter.
+// pin, nil where no member matches the filter. It asks only their holders.
 func (h *Holdings) StatusOf(ctx context.Context, pins []api.Pin,
 	filter api.TrackerStatus) ([]*pinstatus.Status, error) {
 	if len(pins) == 0 {
 		return nil, nil
 	}
-	cids := make([]api.Cid, len(pins))
-	for i, pin := range pins {
-		cids[i] = pin.Cid
-	}
 	infos := make([]*pinstatus.Status, len(pins))
-	err := h.surveyOf(ctx, cids, func(i int, reports []*report) error {
+	err := h.surveyOf(ctx, pins, func(i int, reports []*report) {
 		if info, matches := merge(pins[i], reports, filter); matches {
 			infos[i] = &info
 		}
-		return nil
 	})
 	if err != nil {
 		return nil, err
@@ -90,27 +86,37 @@ func (h *Holdings) Summarize(ctx context.Context, cids []api.Cid,
 	need int) ([]pinstatus.Summary, error) {
 	found := make([]pinstatus.Summary, len(cids))
 	for first := 0; first < len(cids); first += summaryPage {
-		page := cids[first:min(first+summaryPage, len(cids))]
-		timely, cancel := context.WithTimeout(ctx, summaryTimeout)
-		err := h.surveyOf(timely, page, func(n int, reports []*report) error {
-			pin, err := h.o.Pinset.Local().Get(ctx, page[n])
-			if errors.Is(err, state.ErrNotFound) {
-				return nil
-			}
-			if err != nil {
-				return fmt.Errorf("read pin of %s: %w", page[n], err)
-			}
-			status, _ := merge(pin, reports, api.TrackerStatusUndefined)
-			found[first+n] = status.Summary()
-			found[first+n].Need = need
-			return nil
-		})
-		cancel()
-		if err != nil {
+		last := min(first+summaryPage, len(cids))
+		if err := h.summarizePage(ctx, cids[first:last], need, found[first:last]); err != nil {
 			return nil, err
 		}
 	}
 	return found, nil
+}
+
+// summarizePage fills in the summaries of those CIDs that have a pin.
+func (h *Holdings) summarizePage(ctx context.Context, cids []api.Cid, need int,
+	into []pinstatus.Summary) error {
+	var pins []api.Pin
+	var places []int // in cids
+	for i, c := range cids {
+		pin, err := h.o.Pinset.Local().Get(ctx, c)
+		if errors.Is(err, state.ErrNotFound) {
+			continue
+		}
+		if err != nil {
+			return fmt.Errorf("read pin of %s: %w", c, err)
+		}
+		pins = append(pins, pin)
+		places = append(places, i)
+	}
+	ctx, cancel := context.WithTimeout(ctx, summaryTimeout)
+	defer cancel()
+	return h.surveyOf(ctx, pins, func(i int, reports []*report) {
+		status, _ := merge(pins[i], reports, api.TrackerStatusUndefined)
+		into[places[i]] = status.Summary()
+		into[places[i]].Need = need
+	})
 }
 
 // Unpinned returns the status of a CID that is not in the pinset. It asks no other member.
@@ -122,12 +128,7 @@ func (h *Holdings) Unpinned(ctx context.Context, c api.Cid) (pinstatus.Status, e
 		return pinstatus.Status{}, err
 	}
 	for _, id := range members {
-		var member api.PinInfoShort
-		if id == h.o.Host.ID() {
-			member = h.o.Local.Self()
-		} else {
-			member = h.o.LastKnown(ctx, id)
-		}
+		member := h.describe(ctx, id)
 		member.Status = api.TrackerStatusUnpinned
 		member.TS = time.Now()
 		info.PeerMap[id.String()] = member
@@ -135,47 +136,60 @@ func (h *Holdings) Unpinned(ctx context.Context, c api.Cid) (pinstatus.Status, e
 	return pinstatus.Status{GlobalPinInfo: info}, nil
 }
 
-// surveyOf asks every member about some CIDs, at most maxSurveyed. It calls f once per CID, with
-// the CID's index and all reports, in the order in which the reports must be read.
-func (h *Holdings) surveyOf(ctx context.Context, cids []api.Cid,
-	f func(i int, reports []*report) error) error {
-	order := make([]int, len(cids))
-	for i := range cids {
+// describe describes a member without asking it.
+func (h *Holdings) describe(ctx context.Context, id peer.ID) api.PinInfoShort {
+	if id == h.o.Host.ID() {
+		return h.o.Local.Self()
+	}
+	return h.o.LastKnown(ctx, id)
+}
+
+// surveyOf asks the holders of some pins, at most maxSurveyed. It calls f once per pin, with the
+// pin's index and the reports of all members, in the order in which the reports must be read.
+func (h *Holdings) surveyOf(ctx context.Context, pins []api.Pin,
+	f func(i int, reports []*report)) error {
+	order := make([]int, len(pins))
+	for i := range pins {
 		order[i] = i
 	}
 	slices.SortFunc(order, func(i, j int) int {
-		return strings.Compare(cids[i].KeyString(), cids[j].KeyString())
+		return strings.Compare(pins[i].Cid.KeyString(), pins[j].Cid.KeyString())
 	})
-	sorted := make([]api.Cid, len(cids))
-	for n, i := range order {
-		sorted[n] = cids[i]
-	}
-	reports, end, err := h.openReports(ctx, sorted)
+	reports, end, err := h.openReports(ctx, func(id peer.ID) (held []api.Cid, ask bool) {
+		for _, i := range order {
+			if reconcile.IdleStatus(pins[i], id) != api.TrackerStatusRemote {
+				held = append(held, pins[i].Cid)
+			}
+		}
+		return held, len(held) > 0
+	})
 	if err != nil {
 		return err
 	}
 	defer end()
 	for _, i := range order {
-		if err := f(i, reports); err != nil {
-			return err
-		}
+		f(i, reports)
 	}
 	return nil
 }
 
-// openReports asks every member for the status of some CIDs, or of all pins if cids is empty. end
-// closes the reports.
+// openReports returns a report for every member. about says whether to ask a member, and about
+// which CIDs; none: about all pins. end closes the reports.
 func (h *Holdings) openReports(ctx context.Context,
-	cids []api.Cid) (reports []*report, end func(), err error) {
+	about func(peer.ID) (cids []api.Cid, ask bool)) (reports []*report, end func(), err error) {
 	members, err := h.o.Pinset.Peers(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	question := reconcile.Survey{Index: h.o.Pinset.Applied(), Cids: cids}
+	index := h.o.Pinset.Applied()
 	var running sync.WaitGroup
 	reports = syncs.Parallel(members, func(id peer.ID) *report {
-		return h.askSurvey(ctx, id, question, &running)
+		cids, ask := about(id)
+		if !ask {
+			return &report{id: id, name: id.String(), self: h.describe(ctx, id), whole: true}
+		}
+		return h.askSurvey(ctx, id, reconcile.Survey{Index: index, Cids: cids}, &running)
 	})
 	return reports, func() { cancel(); running.Wait() }, nil
 }

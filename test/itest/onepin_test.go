@@ -1,0 +1,56 @@
+package itest
+
+import (
+	"errors"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+)
+
+// A member that is never asked cannot delay the answer, whatever its state.
+func TestOnePinConcernsOnlyItsHolders(t *testing.T) {
+	t.Parallel()
+	c := Start(t, "--config", settingsFile(t, "cluster: {replication_min: 1, replication_max: 1}\n"+
+		"log: {levels: {underlay/requests: debug}}\n"))
+	asker, holder, other := c.Peers[0], c.Peers[1], c.Peers[2]
+	cid := InlineCID("one pin")
+	pin := asker.REST + "/pins/" + cid
+	c.must(asker.Do(http.MethodPost, pin+"?user-allocations="+holder.ID))
+	Eventually(t, time.Minute, func() error { return asker.PinnedOn(cid, 1) })
+	questions := func(p *Peer) int {
+		log, err := os.ReadFile(p.logFile())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.Count(string(log), `status of pins" logger=underlay/requests pins=1`) +
+			strings.Count(string(log), "/node/cluster/recover")
+	}
+	for name, ask := range map[string]func(){
+		"status":          func() { c.must(asker.Do(http.MethodGet, pin)) },
+		"status of some":  func() { c.must(asker.Do(http.MethodGet, asker.REST+"/pins?cids="+cid)) },
+		"recover":         func() { c.must(asker.Do(http.MethodPost, pin+"/recover")) },
+		"console":         func() { c.must(asker.Do(http.MethodGet, asker.API+"/ui/pins/"+cid)) },
+		"pinning service": func() { c.must(asker.RequestPin(cid, "requested")) },
+	} {
+		ofHolder, ofOther := questions(holder), questions(other)
+		ask()
+		Eventually(t, time.Minute, func() error {
+			if questions(holder) == ofHolder {
+				return errors.New(name + " has not asked the holder")
+			}
+			return nil
+		})
+		if questions(other) != ofOther {
+			t.Errorf("%s asks a member that does not hold the pin", name)
+		}
+	}
+	info, err := asker.Status(cid)
+	if got := info.PeerMap[other.ID]; err != nil || got.Status != api.TrackerStatusRemote ||
+		got.PeerName != other.Name || got.IPFS == "" || len(got.IPFSAddresses) == 0 {
+		t.Errorf("the other member appears as %+v, %v", got, err)
+	}
+}
