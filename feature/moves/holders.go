@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
@@ -82,7 +83,7 @@ func (r *run) eachUnsafe(ctx context.Context, f func(api.Cid, pinstatus.Summary)
 	asking.SetLimit(askWorkers)
 	for some := range slices.Chunk(r.pending, askPins) {
 		asking.Go(func() error {
-			summaries, err := r.o.Pinset.Summaries(ctx, some)
+			summaries, err := r.summaries(ctx, some)
 			if err != nil { // the next round asks again
 				summaries = slices.Repeat([]pinstatus.Summary{{Pinned: true, Need: 1, Away: 1}}, len(some))
 			}
@@ -102,6 +103,24 @@ func (r *run) eachUnsafe(ctx context.Context, f func(api.Cid, pinstatus.Summary)
 	err := asking.Wait()
 	r.pending = left
 	return cmp.Or(err, ctx.Err())
+}
+
+// summaries returns the status of pins, judged by the copies that the adopting account asks for.
+func (r *run) summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error) {
+	found, err := r.o.Pinset.Summaries(ctx, cids)
+	if err != nil {
+		return nil, err
+	}
+	for i, c := range cids {
+		entry, err := r.o.State.Local().Entry(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		if len(entry.Claims) > 1 {
+			found[i].Enough = entry.Of(consensus.OwnerOf(ctx).Name).ReplicationFactorMax
+		}
+	}
+	return found, nil
 }
 
 // listUnsafe reports the pins in r.pending that still lack holders.
