@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/space"
 )
 
 // PinReader reads the pinset.
@@ -67,6 +68,8 @@ type appliedState interface {
 	Totals() (_ pinset.Totals, counted bool)
 	KeepTotals(context.Context) error
 	NextValues(ctx context.Context, space string, seen uint64) (uint64, error)
+	Sums(prefix string) (map[string]space.Sum, error)
+	WatchValues(prefix string) *pinset.Watch
 	Removed(seen uint64) (cids []api.Cid, now uint64, ok bool)
 	Remembers(pinset.Position) bool
 	Recent(limit int) []pinset.Event

@@ -49,6 +49,7 @@ type Machine struct {
 	dirty    *dirtySet
 	spaces   *spaces
 	totals   runningTotals
+	watches  watches
 
 	// Only raft's goroutine uses these.
 	clients *clientTable
@@ -89,6 +90,9 @@ func (m *Machine) load() error {
 	if err := m.buildIndexes(); err != nil {
 		return err
 	}
+	if err := m.buildSums(); err != nil {
+		return err
+	}
 	index, err := m.number(metaApplied)
 	if err != nil {
 		return err
@@ -111,6 +115,7 @@ func (m *Machine) load() error {
 		return err
 	}
 	m.totals.reset(index)
+	m.watches.loseAll()
 	m.spaces.changedAll(index)
 	m.setApplied(index)
 	return nil

@@ -31,7 +31,9 @@ func verify(ctx context.Context, t testing.TB, m *Machine) {
 	for it.First(); it.Valid(); it.Next() {
 		switch it.Key()[0] {
 		case keyName, keyMetadata, keyEnd, keyDate, keyClaim:
-			got[string(it.Key())] = true
+			if key := string(it.Key()); key < prefixSums || key > keySummed {
+				got[key] = true
+			}
 		case keyPin:
 			pins++
 			e, err := decodeStoredEntry(it.Value())

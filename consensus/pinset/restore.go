@@ -44,6 +44,8 @@ func (m *Machine) restore(source io.Reader) (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	m.summing.Lock()
+	defer m.summing.Unlock()
 	// This span covers every key space, so nothing of the old state remains.
 	span := pebble.KeyRange{Start: []byte{0}, End: []byte{0xff}}
 	if _, err := m.db.IngestAndExcise(context.Background(), files, nil, nil, span); err != nil {

@@ -98,6 +98,9 @@ func (a *application) commit() error {
 			return err
 		}
 	}
+	if err := a.updateSums(values); err != nil {
+		return err
+	}
 	if err := a.storeEvents(a.events); err != nil {
 		return err
 	}
@@ -112,6 +115,7 @@ func (a *application) commit() error {
 	a.count = count
 	// The applied index is set last, so that callers waiting for it see the changes.
 	a.dirty.add(cids)
+	a.watches.changed(values)
 	a.spaces.changed(a.index, values)
 	a.setApplied(a.index)
 	return nil

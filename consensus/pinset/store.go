@@ -56,6 +56,8 @@ type Store struct {
 
 	mu     sync.RWMutex // held by readers, so that close can wait for them
 	closed bool
+	// summing is locked by a restore, because a snapshot has no sums.
+	summing sync.RWMutex
 }
 
 // openStore opens the state in o.Dir, or creates an empty one.

@@ -24,6 +24,8 @@ type Space struct {
 	Sealed bool
 	// Urgent values take content down, or make room. They can be changed on a full disk.
 	Urgent bool
+	// Summed values have running sums on each peer, see [Sum].
+	Summed bool
 }
 
 // The spaces.
@@ -76,7 +78,7 @@ func All() []Space {
 		{Name: NameLog, Overwritten: true},
 		{Name: NameOwner},
 		{Name: Node, Overwritten: true},
-		{Name: Object},
+		{Name: Object, Summed: true},
 		{Name: Policy, Overwritten: true, Initial: true, Urgent: true},
 		{Name: PSA},
 		{Name: Public},

@@ -53,7 +53,7 @@ func countBucket(r *http.Request, b *buckets.Bucket) (any, error) {
 	if err := may(buckets.Act{Action: buckets.ListBucket}); err != nil {
 		return nil, err
 	}
-	objects, bytes, err := b.Count(r.Context())
+	objects, bytes, err := b.Count()
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ const handOverPage = 64
 
 // HandOver gives all claims of an account to another one, and returns the number of their pins.
 // They count toward the receiver's quota, even beyond its limit. The owner of ctx must have no
-// quota. from may also be one resource, as the owner of its claims.
+// quota.
 func (p *Pinset) HandOver(ctx context.Context, from string,
 	to consensus.Owner) (moved int, err error) {
 	pins, err := p.o.Consensus.Pins(ctx)
@@ -23,24 +23,63 @@ func (p *Pinset) HandOver(ctx context.Context, from string,
 		return 0, err
 	}
 	err = consensus.EachPage(ctx, pins, handOverPage, consensus.Every, func(page []api.Pin) error {
-		sizes, err := p.sizesToCharge(ctx, page, from, to)
-		if err != nil {
-			return err
+		cids := make([]api.Cid, len(page))
+		for i, pin := range page {
+			cids[i] = pin.Cid
 		}
-		done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, _ error) {
-			for _, pin := range page {
-				more, err := p.handOverOps(ctx, pin.Cid, sizes[pin.Cid], from, to)
-				if err != nil {
-					return nil, err
-				}
-				ops = append(ops, more...)
-			}
-			return ops, nil
-		})
-		moved += len(done.Errs)
+		n, err := p.handOverSome(ctx, cids, from, to)
+		moved += n
 		return err
 	})
 	return moved, err
+}
+
+// HandOverClaims is HandOver for the claims of one resource, which lists their content with roots.
+// It reads no other pins.
+func (p *Pinset) HandOverClaims(ctx context.Context, owner string, to consensus.Owner,
+	roots func(context.Context, func(Root) error) error) error {
+	if _, err := p.o.Consensus.Pins(ctx); err != nil { // to see all acknowledged claims
+		return err
+	}
+	var page []api.Cid
+	flush := func() error {
+		_, err := p.handOverSome(ctx, page, owner, to)
+		page = page[:0]
+		return err
+	}
+	err := roots(ctx, func(root Root) error {
+		if !slices.Contains(page, root.Cid) {
+			page = append(page, root.Cid)
+		}
+		if len(page) < handOverPage {
+			return nil
+		}
+		return flush()
+	})
+	if err != nil {
+		return err
+	}
+	return flush()
+}
+
+// handOverSome hands over the claims on distinct CIDs in one commit, and counts their pins.
+func (p *Pinset) handOverSome(ctx context.Context, cids []api.Cid, from string,
+	to consensus.Owner) (moved int, err error) {
+	sizes, err := p.sizesToCharge(ctx, cids, from, to)
+	if err != nil {
+		return 0, err
+	}
+	done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, _ error) {
+		for _, c := range cids {
+			more, err := p.handOverOps(ctx, c, sizes[c], from, to)
+			if err != nil {
+				return nil, err
+			}
+			ops = append(ops, more...)
+		}
+		return ops, nil
+	})
+	return len(done.Errs), err
 }
 
 // givenBy selects the claims of an account, or of one resource.
@@ -50,29 +89,29 @@ func givenBy(from string) func(pinset.Claim) bool {
 
 // sizesToCharge returns the bytes that the receiver pays for those of the pins that are handed
 // over. Pins that no quota has counted so far are measured.
-func (p *Pinset) sizesToCharge(ctx context.Context, pins []api.Pin, from string,
+func (p *Pinset) sizesToCharge(ctx context.Context, cids []api.Cid, from string,
 	to consensus.Owner) (map[api.Cid]uint64, error) {
 	sizes := make(map[api.Cid]uint64)
 	if !to.Limited() {
 		return sizes, nil
 	}
-	for _, pin := range pins {
-		entry, err := p.o.Consensus.Local().Entry(ctx, pin.Cid)
+	for _, c := range cids {
+		entry, err := p.o.Consensus.Local().Entry(ctx, c)
 		if err != nil {
 			return nil, err
 		}
 		if !slices.ContainsFunc(entry.Claims, givenBy(from)) {
 			continue
 		}
-		charges, err := p.o.Consensus.Counted(pin.Cid)
+		charges, err := p.o.Consensus.Counted(c)
 		if err != nil {
 			return nil, err
 		}
 		for _, charge := range charges {
-			sizes[pin.Cid] = max(sizes[pin.Cid], charge.Bytes)
+			sizes[c] = max(sizes[c], charge.Bytes)
 		}
-		if sizes[pin.Cid] == 0 && to.MaxBytes > 0 {
-			sizes[pin.Cid] = p.sizeOnAnyHolder(ctx, entry.Pin)
+		if sizes[c] == 0 && to.MaxBytes > 0 {
+			sizes[c] = p.sizeOnAnyHolder(ctx, entry.Pin)
 		}
 	}
 	return sizes, nil

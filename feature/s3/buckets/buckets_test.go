@@ -183,5 +183,6 @@ func TestExpiry(t *testing.T) {
 		if got := fmt.Sprint(sizes, len(uploads)); got != step.want {
 			t.Errorf("day %d: got %s, want %s", step.day, got, step.want)
 		}
+		b.checkCount(t, fmt.Sprint("day ", step.day))
 	}
 }

@@ -7,9 +7,7 @@ import (
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/boxo/ipld/merkledag"
 	ufsio "github.com/ipfs/boxo/ipld/unixfs/io"
-	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
@@ -18,41 +16,18 @@ import (
 	"github.com/underlay/underlay/peer/pins"
 )
 
-// entry is a stub node for a stored file: enough for a folder to link to it, without its blocks.
-type entry struct {
-	ipld.Node
-	piece
-}
-
-// Cid implements ipld.Node.
-func (e entry) Cid() cid.Cid { return e.cid }
-
-// Size implements ipld.Node.
-func (e entry) Size() (uint64, error) { return e.dagSize, nil }
-
 // folders builds nested folders from keys in sorted order. It keeps only one path in memory.
 type folders struct {
-	ipld.DAGService
+	dag  linkingDAG
 	path []string          // begins with the root, which has no name
 	open []ufsio.Directory // one for each name of path
-}
-
-// Add implements ipld.DAGService. Sharded folders try to store their entries too.
-func (f *folders) Add(ctx context.Context, n ipld.Node) error {
-	if _, stored := n.(entry); stored {
-		return nil
-	}
-	return f.DAGService.Add(ctx, n)
 }
 
 // leave stores the innermost folder. It replaces a file with the same name.
 func (f *folders) leave(ctx context.Context) (ipld.Node, error) {
 	n := len(f.open) - 1
-	node, err := f.open[n].GetNode()
+	node, err := f.dag.store(ctx, f.open[n])
 	if err != nil {
-		return nil, err
-	}
-	if err := f.Add(ctx, node); err != nil {
 		return nil, err
 	}
 	if n > 0 {
@@ -72,7 +47,7 @@ func (f *folders) enter(ctx context.Context, path ...string) error {
 		}
 	}
 	for _, name := range path[len(f.path):] {
-		dir, err := ufsio.NewDirectory(f, ufsio.WithCidBuilder(merkledag.V1CidPrefix()))
+		dir, err := f.dag.newFolder()
 		if err != nil {
 			return err
 		}
@@ -81,10 +56,15 @@ func (f *folders) enter(ctx context.Context, path ...string) error {
 	return nil
 }
 
+// isPath reports whether a key has a place in a folder.
+func isPath(key string) bool {
+	invalid := func(name string) bool { return name == "" || name == "." || name == ".." }
+	return !slices.ContainsFunc(strings.Split(strings.TrimSuffix(key, "/"), "/"), invalid)
+}
+
 // put adds an object, unless its key is not a valid path. A key ending in a slash is only a folder.
 func (f *folders) put(ctx context.Context, o Object) error {
-	invalid := func(name string) bool { return name == "" || name == "." || name == ".." }
-	if slices.ContainsFunc(strings.Split(strings.TrimSuffix(o.Key, "/"), "/"), invalid) {
+	if !isPath(o.Key) {
 		return nil
 	}
 	path := strings.Split("/"+o.Key, "/")
@@ -95,11 +75,11 @@ func (f *folders) put(ctx context.Context, o Object) error {
 	if name == "" {
 		return nil
 	}
-	c, err := cid.Decode(o.Cid)
+	file, err := entryOf(o)
 	if err != nil {
 		return err
 	}
-	return f.open[len(f.open)-1].AddChild(ctx, name, entry{piece: piece{c, o.Size, o.DAGSize}})
+	return f.open[len(f.open)-1].AddChild(ctx, name, file)
 }
 
 func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission) error {
@@ -123,7 +103,7 @@ func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission) error {
 // Unless may is nil, it must allow reading each object.
 func (b *Bucket) asFolder(root *api.Cid, may Permission) pins.Store {
 	return func(ctx context.Context, to ipld.DAGService) ([]api.Cid, error) {
-		f := &folders{DAGService: to}
+		f := &folders{dag: linkingDAG{to}}
 		if err := f.putAll(ctx, b, may); err != nil {
 			return nil, fmt.Errorf("make a folder of bucket %s: %w", b.Name, err)
 		}

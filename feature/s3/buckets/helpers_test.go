@@ -73,3 +73,18 @@ func isEmpty(t *testing.T, s *Store) {
 		t.Errorf("got %d pins, %v, want none", n, err)
 	}
 }
+
+// checkCount compares the running totals with a listing.
+func (b *Bucket) checkCount(t *testing.T, when string) {
+	t.Helper()
+	var listed, size uint64
+	for o, err := range b.Current(consensus.AsOperator(t.Context())) {
+		check(t, err)
+		listed++
+		size += uint64(o.Size)
+	}
+	if objects, bytes, err := b.Count(); objects != listed || bytes != size || err != nil {
+		t.Fatalf("%s: counted %d objects of %d bytes, %v, want %d of %d", when, objects, bytes, err,
+			listed, size)
+	}
+}

@@ -69,10 +69,15 @@ func (b *Bucket) recordKey(key string) (at string, links []string) {
 // setHead stores the latest version of a key, if its record is still at the given revision.
 func (c *change) setHead(o Object, revision uint64) {
 	at, links := c.recordKey(o.Key)
+	c.touchLinks(links)
+	c.add(c.objects().Put(at, o).IfRevision(revision))
+}
+
+// touchLinks stores the links that lead to a changed record.
+func (c *change) touchLinks(links []string) {
 	for _, link := range links {
 		c.add(c.links().Put(link, struct{}{}))
 	}
-	c.add(c.objects().Put(at, o).IfRevision(revision))
 }
 
 // deleteHead deletes the last version of a key, and the links that lead only there.
@@ -86,8 +91,12 @@ func (c *change) deleteHead(ctx context.Context, o Object) error {
 		}
 		rest, err := c.s.o.State.ValuesBetween(ctx, c.rangeOfLink(link.ID),
 			c.rangeOfLink(link.ID)+endOfPrefix, 2)
-		if err != nil || len(rest) != 1 {
+		if err != nil {
 			return err
+		}
+		if len(rest) != 1 {
+			c.touchLinks(links[:i+1])
+			return nil
 		}
 		c.add(c.objects().Delete(link))
 	}

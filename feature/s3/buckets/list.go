@@ -3,6 +3,7 @@ package buckets
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"iter"
 	"math"
 	"strings"
@@ -109,13 +110,16 @@ func (b *Bucket) Current(ctx context.Context) iter.Seq2[Object, error] {
 	return b.selected(ctx, Query{}, "")
 }
 
-// Count returns the number and size of the current objects. It reads all their records.
-func (b *Bucket) Count(ctx context.Context) (objects, bytes uint64, err error) {
-	for o, err := range b.Current(ctx) {
-		if err != nil {
-			return 0, 0, err
-		}
-		objects, bytes = objects+1, bytes+uint64(o.Size)
+// Count returns the number and size of the current objects, from this peer's running totals.
+func (b *Bucket) Count() (objects, bytes uint64, err error) {
+	sums, err := b.s.o.State.Sums(b.keyPrefix(""))
+	if err != nil {
+		return 0, 0, fmt.Errorf("count the objects of %s: %w", b.Name, err)
 	}
-	return objects, bytes, nil
+	total := sums[b.keyPrefix("o/")].Plus(sums[b.keyPrefix("l/")])
+	if total.Unreadable > 0 {
+		return 0, 0, fmt.Errorf("count the objects of %s: %d of their records are damaged; restore "+
+			"a backup", b.Name, total.Unreadable)
+	}
+	return uint64(total.Values), uint64(total.Bytes), nil
 }

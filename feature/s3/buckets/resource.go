@@ -33,10 +33,35 @@ func (s *Store) Roots(ctx context.Context, f func(pins.Root) error) error {
 	return nil
 }
 
+// movingRoots is roots for a bucket in use, and may list content twice. A version may move to a
+// record that was already read, so it reads the changed records again.
+func (b *Bucket) movingRoots(ctx context.Context, f func(pins.Root) error) error {
+	watch := b.s.o.State.WatchValues(b.keyPrefix(""))
+	defer watch.Close()
+	if err := b.roots(ctx, f); err != nil {
+		return err
+	}
+	changed, complete := watch.Take()
+	if !complete {
+		return b.roots(ctx, f)
+	}
+	for _, key := range changed {
+		if err := b.rootsBetween(ctx, key, key+nextKey, f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (b *Bucket) roots(ctx context.Context, f func(pins.Root) error) error {
+	return b.rootsBetween(ctx, b.keyPrefix(""), b.keyPrefix(endOfPrefix), f)
+}
+
+// rootsBetween lists the content of the records with from <= key < to.
+func (b *Bucket) rootsBetween(ctx context.Context, from, to string, f func(pins.Root) error) error {
 	root := pins.Root{Account: b.Account, Owner: consensus.ForBucket + b.ID,
 		Name: "s3://" + b.Name + "/"}
-	for o, err := range b.between(ctx, b.keyPrefix(""), b.keyPrefix(endOfPrefix)) {
+	for o, err := range b.between(ctx, from, to) {
 		if err != nil {
 			return err
 		}

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
-
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
@@ -80,12 +78,15 @@ func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 // publish makes a name show the objects. It refuses a name that is not the bucket's and shows other
 // content. One that shows the same may be left from a request whose outcome was unknown.
 func (b *Bucket) publish(ctx context.Context, as wire.Name) (wire.Name, error) {
-	var root api.Cid
-	release, err := b.s.o.Pins.Stage(ctx, b.asFolder(&root, nil))
+	d := b.s.drafts.take(b.ID)
+	release, err := b.s.o.Pins.Stage(ctx, b.update(d, as.Current().Cid))
 	if err != nil {
+		d.discard()
 		return wire.Name{}, err
 	}
 	defer release()
+	root := d.root
+	b.s.drafts.keep(b.ID, d)
 	foreign := as.IPNS != "" && as.IPNS != b.Site.IPNS && as.Gone == nil
 	if foreign && as.Current().Cid != root.String() {
 		return wire.Name{}, inUse(as)
@@ -118,6 +119,7 @@ func (b *Bucket) takeDown(ctx context.Context) error {
 	if !b.Site.On {
 		return nil
 	}
+	b.s.drafts.take(b.ID).discard()
 	ctx = b.asOwner(consensus.AsSideEffect(ctx))
 	_, err := b.s.o.Sites.Change(ctx, b.Site.IPNS, wire.NameRequest{Gone: new(true)})
 	if isLost(err) {

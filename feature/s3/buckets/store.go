@@ -39,6 +39,7 @@ type Store struct {
 	o       Options
 	buckets records.Table[Settings]
 	checked *lru.Cache[string, checkedDocuments] // by the name of the bucket
+	drafts  drafts
 }
 
 // New returns the store.
@@ -264,7 +265,8 @@ func (b *Bucket) Give(ctx context.Context, account string) error {
 		return err
 	}
 	unlimited := consensus.WithOwner(ctx, consensus.Owner{Name: consensus.OwnerOf(ctx).Name})
-	if _, err := b.s.o.Pins.HandOver(unlimited, consensus.ForBucket+b.ID, to); err != nil {
+	err = b.s.o.Pins.HandOverClaims(unlimited, consensus.ForBucket+b.ID, to, b.movingRoots)
+	if err != nil {
 		return fmt.Errorf("hand over the objects of %s: %w; repeat the request to move the rest",
 			b.Name, err)
 	}

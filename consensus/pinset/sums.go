@@ -1,0 +1,191 @@
+package pinset
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/underlay/underlay/consensus/space"
+)
+
+// Each peer derives running sums from the values that it applies. They need nothing in the log,
+// so they include the writes of members that keep none, and writers never conflict on them.
+//
+// Their keys lie among the local keys of claims, where no owner's name leads. Earlier builds
+// therefore leave them out of snapshots, without knowing them.
+const (
+	prefixSums = "o\x00\x01" // then a group; the value is three numbers of 8 bytes, big endian
+	endOfSums  = "o\x00\x02"
+	// keySummed is metaApplied when the sums were last complete. It is absent in a new state.
+	keySummed = endOfSums
+	sumBytes  = 3 * 8
+)
+
+func encodeSum(t space.Sum) (b []byte) {
+	for _, n := range []int64{t.Values, t.Bytes, t.Unreadable} {
+		b = binary.BigEndian.AppendUint64(b, uint64(n))
+	}
+	return b
+}
+
+func decodeSum(group string, b []byte) (space.Sum, error) {
+	if b == nil {
+		return space.Sum{}, nil
+	}
+	if len(b) != sumBytes {
+		return space.Sum{}, fmt.Errorf("%w: the sum of %s has %d bytes", ErrCorrupt, group, len(b))
+	}
+	number := func(i int) int64 { return int64(binary.BigEndian.Uint64(b[8*i:])) }
+	return space.Sum{Values: number(0), Bytes: number(1), Unreadable: number(2)}, nil
+}
+
+// Sums returns the running sums of the groups of values that begin with prefix, from a
+// consistent view. It leaves out empty ones. See [space.GroupOf].
+func (s *Store) Sums(prefix string) (map[string]space.Sum, error) {
+	if err := s.enter(); err != nil {
+		return nil, err
+	}
+	defer s.mu.RUnlock()
+	s.summing.RLock()
+	defer s.summing.RUnlock()
+	sums := make(map[string]space.Sum)
+	bounds := between([]byte(prefixSums+prefix), []byte(prefixSums+prefix+"\xff"))
+	err := s.walk(bounds, func(it *pebble.Iterator) (more bool, err error) {
+		group := string(it.Key()[len(prefixSums):])
+		sums[group], err = decodeSum(group, it.Value())
+		return true, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return sums, nil
+}
+
+// sumOfStored returns the share of a stored value, which may be nil.
+func sumOfStored(stored []byte) (space.Sum, error) {
+	if stored == nil {
+		return space.Sum{}, nil
+	}
+	_, data, err := splitStored(stored)
+	if err != nil {
+		return space.Sum{}, err
+	}
+	return space.SumOf(data), nil
+}
+
+// sumChanges are amounts to add to the sums, by group.
+type sumChanges map[string]space.Sum
+
+// note records that the stored value of a key has changed.
+func (c sumChanges) note(key string, before, after []byte) error {
+	group, ok := space.GroupOf(key)
+	if !ok {
+		return nil
+	}
+	removed, err := sumOfStored(before)
+	if err != nil {
+		return err
+	}
+	added, err := sumOfStored(after)
+	if err != nil {
+		return err
+	}
+	c[group] = c[group].Plus(added).Minus(removed)
+	return nil
+}
+
+// updateSums follows the changed values of a batch of entries.
+func (a *application) updateSums(keys []string) error {
+	changes := make(sumChanges)
+	for _, key := range keys {
+		s := a.slots[string(valueKey(key))]
+		if err := changes.note(key, s.before, s.value); err != nil {
+			return err
+		}
+	}
+	return a.writeSums(a.batch, changes, a.index)
+}
+
+// writeSums adds changes to the stored sums, and marks those as complete up to an entry.
+func (s *Store) writeSums(batch *pebble.Batch, changes sumChanges, index uint64) error {
+	for group, change := range changes {
+		if err := s.addToSum(batch, group, change); err != nil {
+			return err
+		}
+	}
+	return batch.Set([]byte(keySummed), binary.BigEndian.AppendUint64(nil, index), nil)
+}
+
+func (s *Store) addToSum(batch *pebble.Batch, group string, change space.Sum) error {
+	key := []byte(prefixSums + group)
+	stored, err := s.value(key)
+	if err != nil {
+		return err
+	}
+	sum, err := decodeSum(group, stored)
+	if err != nil {
+		return err
+	}
+	sum = sum.Plus(change)
+	if sum == (space.Sum{}) {
+		return batch.Delete(key, nil)
+	}
+	return batch.Set(key, encodeSum(sum), nil)
+}
+
+// buildSums counts all values again after a restore, and after an earlier build has written to
+// the state.
+func (s *Store) buildSums() error {
+	complete, err := s.number(keySummed)
+	if err != nil {
+		return err
+	}
+	applied, err := s.number(metaApplied)
+	if err != nil {
+		return err
+	}
+	if complete == applied {
+		return nil
+	}
+	if err := s.rebuildSums(applied); err != nil {
+		return fmt.Errorf("build the sums of values: %w", err)
+	}
+	return nil
+}
+
+func (s *Store) rebuildSums(applied uint64) (err error) {
+	all, err := s.countValues()
+	if err != nil {
+		return err
+	}
+	err = s.db.DeleteRange([]byte(prefixSums), []byte(endOfSums), pebble.NoSync)
+	if err != nil {
+		return err
+	}
+	batch := s.db.NewBatch()
+	defer func() { err = errors.Join(err, batch.Close()) }()
+	if err := s.writeSums(batch, all, applied); err != nil {
+		return err
+	}
+	return batch.Commit(pebble.NoSync)
+}
+
+// countValues reads all values that have sums.
+func (s *Store) countValues() (sumChanges, error) {
+	all := make(sumChanges)
+	for _, kind := range space.All() {
+		if !kind.Summed {
+			continue
+		}
+		bounds := between(valueKey(kind.Name+"/"), valueKey(kind.Name+"/\xff"))
+		err := s.walk(bounds, func(it *pebble.Iterator) (bool, error) {
+			return true, all.note(string(it.Key()[1:]), nil, it.Value())
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,110 @@
+package pinset
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// maxWatched bounds the changed keys that all watches hold together.
+const maxWatched = 1 << 16
+
+// Watch collects the keys of the values with a prefix that are set or deleted. It never blocks the
+// state machine. Any goroutine may call its methods.
+type Watch struct {
+	of     *watches
+	prefix string
+	keys   map[string]struct{} // nil once it has ended; of.mu guards it
+}
+
+// watches are the running watches of a machine.
+type watches struct {
+	mu       sync.Mutex
+	byPrefix map[string][]*Watch
+	keys     int // in all of them
+}
+
+// WatchValues begins to collect the changes of values. prefix ends with a slash. Read the values
+// after this call, and call Close in the end.
+func (m *Machine) WatchValues(prefix string) *Watch {
+	all := &m.watches
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.byPrefix == nil {
+		all.byPrefix = make(map[string][]*Watch)
+	}
+	w := &Watch{of: all, prefix: prefix, keys: make(map[string]struct{})}
+	all.byPrefix[prefix] = append(all.byPrefix[prefix], w)
+	return w
+}
+
+// Take returns the sorted keys that have changed since the previous call, at least up to Applied.
+// complete is false if the watch has ended: it was closed, a snapshot was restored, or there were
+// too many changes.
+func (w *Watch) Take() (keys []string, complete bool) {
+	w.of.mu.Lock()
+	defer w.of.mu.Unlock()
+	if w.keys == nil {
+		return nil, false
+	}
+	keys = slices.Sorted(maps.Keys(w.keys))
+	w.of.keys -= len(keys)
+	w.keys = make(map[string]struct{})
+	return keys, true
+}
+
+// Close ends the watch. It may be called twice.
+func (w *Watch) Close() {
+	w.of.mu.Lock()
+	defer w.of.mu.Unlock()
+	w.of.end(w)
+}
+
+// end removes a watch. The caller holds mu.
+func (all *watches) end(w *Watch) {
+	all.keys -= len(w.keys)
+	w.keys = nil
+	rest := slices.DeleteFunc(all.byPrefix[w.prefix], func(other *Watch) bool { return other == w })
+	if len(rest) == 0 {
+		delete(all.byPrefix, w.prefix)
+		return
+	}
+	all.byPrefix[w.prefix] = rest
+}
+
+// changed passes keys on to their watches.
+func (all *watches) changed(keys []string) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if len(all.byPrefix) == 0 {
+		return
+	}
+	for _, key := range keys {
+		end := 0
+		for part := range strings.SplitAfterSeq(key, "/") {
+			end += len(part)
+			for _, w := range all.byPrefix[key[:end]] {
+				all.keys -= len(w.keys)
+				w.keys[key] = struct{}{}
+				all.keys += len(w.keys)
+			}
+		}
+	}
+	for all.keys > maxWatched {
+		all.end(slices.MaxFunc(all.list(), func(a, b *Watch) int { return len(a.keys) - len(b.keys) }))
+	}
+}
+
+// loseAll ends all watches, because any value may have changed.
+func (all *watches) loseAll() {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, w := range all.list() {
+		all.end(w)
+	}
+}
+
+func (all *watches) list() []*Watch {
+	return slices.Concat(slices.Collect(maps.Values(all.byPrefix))...)
+}

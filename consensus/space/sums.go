@@ -1,0 +1,51 @@
+package space
+
+import (
+	"encoding/json"
+	"strings"
+)
+
+// summedParts is the number of parts of a key that name its group.
+const summedParts = 3
+
+// Sum counts values that refer to content.
+type Sum struct {
+	Values     int64 // with a field "cid"
+	Bytes      int64 // the sum of their fields "size"
+	Unreadable int64 // values that are no such JSON objects, and may be missing from the others
+}
+
+// Plus returns the sum of two sums.
+func (t Sum) Plus(o Sum) Sum {
+	return Sum{t.Values + o.Values, t.Bytes + o.Bytes, t.Unreadable + o.Unreadable}
+}
+
+// Minus returns the difference of two sums.
+func (t Sum) Minus(o Sum) Sum {
+	return Sum{t.Values - o.Values, t.Bytes - o.Bytes, t.Unreadable - o.Unreadable}
+}
+
+// SumOf returns the share of one value in the sum of its group.
+func SumOf(data []byte) Sum {
+	var content struct {
+		Cid  string `json:"cid"`
+		Size int64  `json:"size"`
+	}
+	if err := json.Unmarshal(data, &content); err != nil {
+		return Sum{Unreadable: 1}
+	}
+	if content.Cid == "" {
+		return Sum{}
+	}
+	return Sum{Values: 1, Bytes: content.Size}
+}
+
+// GroupOf returns the group of a key in a Summed space: its first three parts, with their
+// slashes. Other keys have none.
+func GroupOf(key string) (group string, ok bool) {
+	parts := strings.SplitN(key, "/", summedParts+1)
+	if len(parts) <= summedParts || !Of(key).Summed {
+		return "", false
+	}
+	return strings.TrimSuffix(key, parts[summedParts]), true
+}

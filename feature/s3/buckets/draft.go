@@ -1,0 +1,123 @@
+package buckets
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins"
+)
+
+// maxDrafts bounds the number of websites whose changes a peer follows.
+const maxDrafts = 4096
+
+// draft is the folder that this peer last built for a website, with the changes since. It is only
+// in memory, so the first publication after a restart or an election reads all objects.
+type draft struct {
+	root    api.Cid // undefined before the first build
+	changes *pinset.Watch
+}
+
+// drafts keeps the drafts between publications, by the ID of their bucket.
+type drafts struct {
+	mu       sync.Mutex
+	byBucket map[string]*draft
+}
+
+// take removes a draft, and returns it or an empty one. The caller keeps or discards it.
+func (all *drafts) take(bucket string) *draft {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	d := all.byBucket[bucket]
+	if d == nil {
+		return new(draft)
+	}
+	delete(all.byBucket, bucket)
+	return d
+}
+
+// keep stores a draft. If there are too many, it discards some other one.
+func (all *drafts) keep(bucket string, d *draft) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.byBucket == nil {
+		all.byBucket = make(map[string]*draft)
+	}
+	if rival := all.byBucket[bucket]; rival != nil {
+		rival.discard()
+	}
+	for other, old := range all.byBucket {
+		if len(all.byBucket) < maxDrafts {
+			break
+		}
+		old.discard()
+		delete(all.byBucket, other)
+	}
+	all.byBucket[bucket] = d
+}
+
+func (d *draft) discard() {
+	if d.changes != nil {
+		d.changes.Close()
+	}
+}
+
+// update returns the step that brings a draft up to date. shown is the CID that the website shows.
+// Only that folder is certain to be stored, so a draft of another one is built again.
+func (b *Bucket) update(d *draft, shown string) pins.Store {
+	return func(ctx context.Context, to ipld.DAGService) ([]api.Cid, error) {
+		keys, known := b.changedKeys(d)
+		if !known || d.root.String() != shown {
+			d.discard()
+			d.changes = b.s.o.State.WatchValues(b.keyPrefix(""))
+			return b.asFolder(&d.root, nil)(ctx, to)
+		}
+		node, err := revision{b, linkingDAG{to}}.root(ctx, d.root.Cid, keys)
+		if err != nil {
+			return nil, fmt.Errorf("change the folder of bucket %s: %w", b.Name, err)
+		}
+		d.root = api.NewCid(node.Cid())
+		return []api.Cid{d.root}, nil
+	}
+}
+
+// changedKeys takes the keys whose latest versions may have changed since a draft was built.
+func (b *Bucket) changedKeys(d *draft) (keys []string, known bool) {
+	if d.changes == nil {
+		return nil, false
+	}
+	changed, complete := d.changes.Take()
+	if !complete {
+		return nil, false
+	}
+	long := 0 // records of long keys that were not reached
+	for _, at := range changed {
+		if strings.HasPrefix(at, b.keyPrefix("l/")) {
+			long++
+		}
+	}
+	var follow func(prefix, stems string)
+	follow = func(prefix, stems string) {
+		from, _ := slices.BinarySearch(changed, prefix)
+		to, _ := slices.BinarySearch(changed, prefix+endOfPrefix)
+		if stems != "" {
+			long -= to - from
+		}
+		for _, at := range changed[from:to] {
+			if rest := at[len(prefix):]; len(rest) < stemBytes {
+				keys = append(keys, stems+rest)
+			} else {
+				follow(b.rangeOfLink(at), stems+rest)
+			}
+		}
+	}
+	follow(b.keyPrefix("o/"), "")
+	// Each change of a long key writes its links. Earlier releases do not when they delete one.
+	return keys, long == 0
+}

@@ -1,0 +1,170 @@
+package buckets
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/boxo/ipld/unixfs"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/consensus"
+)
+
+// countingDAG counts the blocks that are stored.
+type countingDAG struct {
+	ipld.DAGService
+	stored atomic.Int64
+}
+
+func (d *countingDAG) Add(ctx context.Context, n ipld.Node) error {
+	d.stored.Add(1)
+	return d.DAGService.Add(ctx, n)
+}
+
+// siteModel compares a draft with the folder of all objects, and the totals with a listing.
+type siteModel struct {
+	*Bucket
+	t     *testing.T
+	ctx   context.Context
+	dag   *countingDAG
+	draft draft
+}
+
+func newSiteModel(t *testing.T, with Settings) *siteModel {
+	s := OpenStore(t)
+	m := &siteModel{Bucket: s.Make(t, "model", with), t: t, ctx: consensus.AsOperator(t.Context()),
+		dag: &countingDAG{DAGService: s.o.DAG.(ipld.DAGService)}}
+	m.revise()
+	return m
+}
+
+// revise updates the draft, and returns the number of blocks that this has stored.
+func (m *siteModel) revise() int64 {
+	m.dag.stored.Store(0)
+	_, err := m.update(&m.draft, m.draft.root.String())(m.ctx, m.dag)
+	check(m.t, err)
+	return m.dag.stored.Load()
+}
+
+func (m *siteModel) compare(when string) {
+	m.t.Helper()
+	watch := m.draft.changes
+	m.revise()
+	if m.draft.changes != watch {
+		m.t.Fatalf("%s: the folder was built from all objects", when)
+	}
+	var want api.Cid
+	_, err := m.asFolder(&want, nil)(m.ctx, m.dag)
+	check(m.t, err)
+	if m.draft.root != want {
+		m.t.Fatalf("%s: got the root %s, want %s", when, m.draft.root, want)
+	}
+	m.checkCount(m.t, when)
+}
+
+func (m *siteModel) isSharded(root cid.Cid, name string) bool {
+	node, err := m.dag.Get(m.ctx, root)
+	check(m.t, err)
+	folder, err := node.(*merkledag.ProtoNode).GetLinkedNode(m.ctx, m.dag, name)
+	check(m.t, err)
+	described, err := unixfs.ExtractFSNode(folder)
+	check(m.t, err)
+	return described.Type() == unixfs.THAMTShard
+}
+
+// Few names make files and folders collide, and folders appear and vanish. Some keys are no paths,
+// and some are long enough for links.
+func TestRevisedFolderEqualsFullBuild(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("é", 185)
+	names := []string{"a", "a", "a", "a-b", "b", "", "..", long, long + "x"}
+	for seed, versioning := range []string{"", Enabled, Suspended} {
+		t.Run("versioning="+versioning, func(t *testing.T) {
+			m := newSiteModel(t, Settings{Versioning: versioning})
+			contents := []Content{put(t, m.Bucket, Object{Key: "a"}, "").Content,
+				put(t, m.Bucket, Object{Key: "small"}, "small").Content,
+				put(t, m.Bucket, Object{Key: "large"}, strings.Repeat("large", 300_000)).Content}
+			random := rand.New(rand.NewPCG(uint64(seed), 46))
+			keys := []string{"a"}
+			for step := range 250 {
+				key := keys[random.IntN(len(keys))]
+				switch random.IntN(5) {
+				case 0:
+					key = names[random.IntN(len(names))] + "/" + names[random.IntN(len(names))]
+					key += []string{"", "", "/", "/a"}[random.IntN(4)]
+					keys = append(keys[max(0, len(keys)-12):], key, strings.Split(key, "/")[0]+"a"[:step%2])
+					fallthrough
+				case 1:
+					if key != "" {
+						_, err := m.Put(m.ctx, Object{Key: key}, Same(contents[random.IntN(3)]), nil)
+						check(t, err)
+					}
+				case 2:
+					check(t, m.Delete(m.ctx, &Deletion{Key: key}))
+				default:
+					if latest, err := m.Get(m.ctx, key, ""); err == nil {
+						check(t, m.Delete(m.ctx, &Deletion{Key: key, Version: latest.Version()}))
+					}
+				}
+				if random.IntN(2) == 0 {
+					m.compare(fmt.Sprintf("step %d on %.40q", step, key))
+				}
+			}
+		})
+	}
+}
+
+// A folder gains and loses its shards at the same entry as in a full build.
+func TestRevisedFolderIsShardedAlike(t *testing.T) {
+	t.Parallel()
+	m := newSiteModel(t, Settings{})
+	const fit = 1024 // names of 220 bytes, with CIDs of 36
+	key := func(i int) string { return fmt.Sprintf("wide/%0220d", i) }
+	remove := func(from, to int) {
+		var all []*Deletion
+		for i := from; i < to; i++ {
+			all = append(all, &Deletion{Key: key(i)})
+		}
+		check(t, m.Delete(m.ctx, all...))
+	}
+	add := func(i int) { put(t, m.Bucket, Object{Key: key(i)}, "added") }
+	for _, step := range []struct {
+		name    string
+		change  func()
+		sharded bool
+	}{
+		{"full", func() { m.Fill(t, fit, key) }, false},
+		{"one for another", func() { add(fit); remove(0, 1) }, false},
+		{"one more", func() { add(0) }, true},
+		{"replaced", func() { add(1) }, true},
+		{"one less", func() { remove(5, 6) }, false},
+		{"many more", func() { m.Fill(t, 400, func(i int) string { return key(fit + 1 + i) }) }, true},
+		{"fewer", func() { remove(10, 409) }, true},
+		{"few", func() { remove(409, fit+390) }, false},
+	} {
+		step.change()
+		m.compare(step.name)
+		if got := m.isSharded(m.draft.root.Cid, "wide"); got != step.sharded {
+			t.Fatalf("%s: sharded: %t, want %t", step.name, got, step.sharded)
+		}
+	}
+}
+
+func TestOneChangeStoresOnlyItsPath(t *testing.T) {
+	t.Parallel()
+	m := newSiteModel(t, Settings{})
+	m.Fill(t, 500, func(i int) string { return fmt.Sprintf("%d/%d/%d", i/100, i/10, i) })
+	m.revise()
+	put(t, m.Bucket, Object{Key: "1/12/123"}, "changed")
+	if stored := m.revise(); stored != 3 {
+		t.Errorf("stored %d folders, want 3", stored)
+	}
+	m.compare("after one change")
+}
