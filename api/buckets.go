@@ -8,6 +8,8 @@ type Bucket struct {
 	Account    string    `json:"account"` // the ID of its owner
 	Created    time.Time `json:"created"`
 	Versioning string    `json:"versioning,omitempty"` // Enabled or Suspended
+	// Copies is the bucket's own number of copies; nil: the cluster's default.
+	Copies *CopyRange `json:"copies,omitempty"`
 	// Website is the IPNS name of the published name that follows the bucket.
 	Website string `json:"website,omitempty"`
 	// Problem says why the last change was not published.

@@ -30,6 +30,8 @@ type Name struct {
 	// Keep is how many versions are kept, and KeepFor how long; 0: the default, and forever.
 	Keep    int           `json:"keep,omitempty"`
 	KeepFor time.Duration `json:"keep_for,omitempty"`
+	// Copies is the name's own number of copies, for all its versions; nil: the cluster's default.
+	Copies *CopyRange `json:"copies,omitempty"`
 	// Gone is set while the name is taken down.
 	Gone *Takedown `json:"gone,omitempty"`
 	// Warnings are the mistakes in the current version. The response to a preview lists the preview's
@@ -154,6 +156,8 @@ type NameRequest struct {
 	Hosts   *[]string `json:"hosts,omitempty"` // replaces the custom domains
 	Keep    *int      `json:"keep,omitempty"`
 	KeepFor *string   `json:"keep_for,omitempty"` // a duration such as 90d; 0: forever
+	// Copies gives all versions their own number of copies. The zero value is the cluster's default.
+	Copies *CopyRange `json:"copies,omitempty"`
 
 	// Gone takes the name down everywhere, or restores it.
 	Gone *bool `json:"gone,omitempty"`

@@ -26,3 +26,13 @@ func (c *Client) GiveBucket(ctx context.Context, name, account string) (wire.Buc
 	return call[wire.Bucket](ctx, c,
 		route("POST /buckets/{}/give", name).with(wire.BucketRequest{Account: account}))
 }
+
+// SetBucketCopies gives a bucket its own number of copies. With the zero value it follows the
+// cluster's default again. Existing objects follow in the background.
+func (c *Client) SetBucketCopies(ctx context.Context, name string,
+	copies wire.CopyRange) (wire.Bucket, error) {
+	if copies == (wire.CopyRange{}) {
+		return call[wire.Bucket](ctx, c, route("DELETE /buckets/{}/copies", name))
+	}
+	return call[wire.Bucket](ctx, c, route("POST /buckets/{}/copies", name).with(copies))
+}

@@ -19,6 +19,9 @@ type Use struct {
 	// Previous, if defined, is the version before this content. They share most of their blocks, so
 	// they stay with the same holders.
 	Previous api.Cid
+	// CopiesOf, if set, is the owner of a resource's claims. If that has its own number of copies, a
+	// new claim gets the same as its own.
+	CopiesOf string
 }
 
 // UsesKey is the metadata key for a claim's reference count, set if there are several references.

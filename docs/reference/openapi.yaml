@@ -295,6 +295,9 @@ paths:
                 hosts: { type: array, items: { type: string }, description: Replaces the host names. }
                 keep: { type: integer, minimum: 0, maximum: 100, description: "Number of kept versions; 0: 10." }
                 keep_for: { type: string, description: "Time for which versions are kept, such as 90d; 0: for ever." }
+                copies:
+                  description: "Its own number of copies, for all versions; with min and max 0: the cluster's."
+                  allOf: [{ $ref: "#/components/schemas/CopyRange" }]
                 gone: { type: boolean, description: "Take the name down on all gateways, or bring it back." }
                 content: { type: boolean, description: "With `gone`: also deny the CIDs of all versions. Needs the scope admin." }
       responses:
@@ -675,6 +678,37 @@ paths:
             application/json: { schema: { $ref: "#/components/schemas/Bucket" } }
         "400": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
+  /buckets/{name}/copies:
+    parameters:
+      - { name: name, in: path, required: true, schema: { type: string } }
+    post:
+      operationId: setBucketCopies
+      summary: Give it and its website their own number of copies.
+      description: Existing objects, versions and parts of uploads follow in the background.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/CopyRange" }
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Bucket" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+    delete:
+      operationId: resetBucketCopies
+      summary: Make it and its website follow the cluster's number of copies.
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Bucket" } }
+        "403": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
   /access/s3keys:
     get:
       operationId: s3Keys
@@ -1001,6 +1035,7 @@ components:
         versions: { type: array, items: { $ref: "#/components/schemas/Version" }, description: Latest first. The first one that is no preview is current. }
         keep: { type: integer }
         keep_for: { type: integer, description: Nanoseconds. }
+        copies: { $ref: "#/components/schemas/CopyRange" }
         gone:
           type: object
           required: [at]
@@ -1537,6 +1572,7 @@ components:
         account: { type: string }
         created: { type: string, format: date-time }
         versioning: { type: string, enum: [Enabled, Suspended] }
+        copies: { $ref: "#/components/schemas/CopyRange" }
         website: { type: string, description: IPNS name of the published name that follows it. }
         problem: { type: string, description: Why the last change was not published. }
         faults: { type: array, items: { type: string }, description: Stored settings that cannot be applied. }

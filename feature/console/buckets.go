@@ -40,6 +40,7 @@ type bucketsData struct {
 	Rows      []objectRow
 
 	Bucket        *buckets.Bucket // nil in the list
+	Copies        *wire.CopyRange // the bucket's own number
 	Prefix        string
 	Above         []anchor
 	Website, Next string
@@ -92,6 +93,11 @@ func bucketPage(c *call) error {
 	if err != nil {
 		return err
 	}
+	copies, err := b.Copies(c.ctx)
+	if err != nil {
+		return err
+	}
+	d.Copies = copies.Shown()
 	title := b.Name
 	at := ""
 	for name := range strings.SplitAfterSeq(d.Prefix, "/") {

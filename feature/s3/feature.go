@@ -30,7 +30,8 @@ type Service struct {
 // Open returns the buckets of a peer's cluster, and their API.
 func Open(p *peer.Peer, o Options) (*Service, error) {
 	store := buckets.New(buckets.Options{State: p.Replicated(), Pins: p.Pinset(), Sites: o.Sites,
-		DAG: p.Node().DAG, Owner: o.Accounts.Owner, Now: p.Now, Documents: NewDocuments()})
+		DAG: p.Node().DAG, Owner: o.Accounts.Owner, Now: p.Now, Documents: NewDocuments(),
+		CheckCopies: p.CheckCopies})
 	if !o.Listens {
 		return &Service{buckets: store}, nil
 	}

@@ -10,13 +10,14 @@ import (
 	"github.com/underlay/underlay/proxy/rest"
 )
 
-// maxRequestBytes is the limit of the body of POST /buckets/NAME/give.
+// maxRequestBytes is the limit of the body of a REST request.
 const maxRequestBytes = 64 << 10
 
 // routes returns the routes in the REST API.
 func (s *Service) routes() []access.Route {
 	read := access.Row{Needs: access.Read, On: "one's own buckets"}
 	write := access.Row{Needs: access.Add | access.Pin, On: "one's own buckets"}
+	change := access.Row{Needs: access.Add | access.Pin, On: "one's own buckets", Audited: true}
 	give := access.Row{Needs: access.Admin, On: "buckets", Audited: true}
 	return []access.Route{
 		{Pattern: "GET /buckets", Row: read, Handle: rest.Returns(s.listBuckets)},
@@ -25,6 +26,10 @@ func (s *Service) routes() []access.Route {
 			Handle: rest.WithParam(s.bucketParam, snapshotBucket)},
 		{Pattern: "POST /buckets/{name}/give", Row: give,
 			Handle: rest.WithParam(s.bucketParam, giveBucket)},
+		{Pattern: "POST /buckets/{name}/copies", Row: change,
+			Handle: rest.WithParam(s.bucketParam, setCopies)},
+		{Pattern: "DELETE /buckets/{name}/copies", Row: change,
+			Handle: rest.WithParam(s.bucketParam, setCopies)},
 	}
 }
 
@@ -35,7 +40,10 @@ func (s *Service) listBuckets(r *http.Request) (any, error) {
 	}
 	list := make([]wire.Bucket, len(all))
 	for i, b := range all {
-		list[i] = b.Shown()
+		list[i], err = withCopies(r.Context(), b)
+		if err != nil {
+			return nil, err
+		}
 	}
 	return list, nil
 }
@@ -57,7 +65,10 @@ func countBucket(r *http.Request, b *buckets.Bucket) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := b.Shown()
+	shown, err := withCopies(r.Context(), b)
+	if err != nil {
+		return nil, err
+	}
 	shown.Objects, shown.Bytes = &objects, &bytes
 	return shown, nil
 }
@@ -71,7 +82,10 @@ func snapshotBucket(r *http.Request, b *buckets.Bucket) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := b.Shown()
+	shown, err := withCopies(r.Context(), b)
+	if err != nil {
+		return nil, err
+	}
 	shown.Cid = root.String()
 	return shown, nil
 }
@@ -84,5 +98,5 @@ func giveBucket(r *http.Request, b *buckets.Bucket) (any, error) {
 	if err := b.Give(r.Context(), body.Account); err != nil {
 		return nil, err
 	}
-	return b.Shown(), nil
+	return withCopies(r.Context(), b)
 }

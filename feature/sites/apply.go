@@ -10,9 +10,10 @@ import (
 
 // This file applies a valid request to a name.
 
-// configures reports whether the request changes a name's label, title, hosts or retention.
+// configures reports whether the request changes a name's label, title, hosts, retention or copies.
 func (r request) configures() bool {
-	return r.Label != "" || r.Title != "" || r.Hosts != nil || r.Keep != nil || r.KeepFor != nil
+	return r.Label != "" || r.Title != "" || r.Hosts != nil || r.Keep != nil || r.KeepFor != nil ||
+		r.Copies != nil
 }
 
 // version returns the version that the request adds to a name, or the zero version. It fails if the

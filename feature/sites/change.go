@@ -33,6 +33,9 @@ func (s *Sites) Change(ctx context.Context, address string,
 	if err := s.admit(ctx, c.of, r); err != nil {
 		return wire.Name{}, err
 	}
+	if err := s.checkCopies(ctx, r); err != nil {
+		return wire.Name{}, err
+	}
 	if _, err := r.version(c.of.Site); err != nil { // refuses before content is fetched
 		return wire.Name{}, err
 	}
@@ -52,7 +55,7 @@ func (s *Sites) Change(ctx context.Context, address string,
 	if r.Preview {
 		after.Warnings = warnings
 	}
-	return s.publicName(after), nil
+	return s.withCopies(ctx, after)
 }
 
 // edit applies a request to a name, and returns the mistakes in the version that it adds.

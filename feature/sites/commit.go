@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/peer/pins/replication"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
@@ -34,10 +35,12 @@ type change struct {
 // step is one attempt to commit a change.
 type step struct {
 	change
-	before name
-	after  keys.Site
-	ops    []pinset.Op
-	signed []byte // the IPNS record that the step has made
+	before     name
+	after      keys.Site
+	ops        []pinset.Op
+	signed     []byte             // the IPNS record that the step has made
+	copies     replication.Copies // the name's own number afterwards
+	renumbered bool               // the step changes that number
 }
 
 func (st *step) add(ops ...pinset.Op) { st.ops = append(st.ops, ops...) }
@@ -115,7 +118,7 @@ func (s *Sites) attempt(ctx context.Context, c change, owner string) (*step, err
 		return nil, err
 	}
 	for _, part := range []func(context.Context, *step) error{
-		s.updateAddresses, s.storeKey, s.store, s.updateRecord, s.deny, s.logChange,
+		s.updateAddresses, s.storeKey, s.store, s.storeCopies, s.updateRecord, s.deny, s.logChange,
 	} {
 		if err := part(ctx, st); err != nil {
 			return nil, err
@@ -217,7 +220,9 @@ func (s *Sites) updateRecord(ctx context.Context, st *step) error {
 }
 
 // unchanged reports whether the step leaves the name as it is.
-func (st *step) unchanged() bool { return reflect.DeepEqual(st.before.Site, st.after) }
+func (st *step) unchanged() bool {
+	return !st.renumbered && reflect.DeepEqual(st.before.Site, st.after)
+}
 
 // uses returns the changes of the claims on the versions.
 func (st *step) uses() (uses []records.Use) {

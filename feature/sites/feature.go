@@ -37,7 +37,8 @@ func Open(p *peer.Peer, o Options) (*Sites, error) {
 		hosts.Certs = issued
 	}
 	s := newSites(parts{Options: o, State: p.Replicated(), IPNS: p.IPNS(), Keys: p.SharedKeys(),
-		Domains: domains.New(hosts), Certs: issued, Pins: p.Pinset(), DAG: p.Node().DAG, Now: p.Now})
+		Domains: domains.New(hosts), Certs: issued, Pins: p.Pinset(), DAG: p.Node().DAG, Now: p.Now,
+		CheckCopies: p.CheckCopies})
 	p.UseSites(s)
 	return s, nil
 }

@@ -93,6 +93,9 @@ func (s *Sites) logChange(ctx context.Context, st *step) error {
 			c.Credential = a.Credential
 		}
 		consensus.Describe(ctx, "%s %s", c.Did, c.Title)
+		if st.renumbered && c.Did == wire.DidSet {
+			consensus.Describe(ctx, "set the copies of %s to %s", c.Title, st.copies)
+		}
 		st.add(s.history.Put(id, c))
 	}
 	if s.o.HasCDN {

@@ -50,9 +50,14 @@ func (s *Sites) List(ctx context.Context) (list []wire.Name, err error) {
 		return nil, err
 	}
 	for _, n := range all {
-		if n.exists() && n.may(ctx, consensus.See) {
-			list = append(list, s.publicName(n.Site))
+		if !n.exists() || !n.may(ctx, consensus.See) {
+			continue
 		}
+		public, err := s.withCopies(ctx, n.Site)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, public)
 	}
 	slices.SortFunc(list, func(a, b wire.Name) int { return strings.Compare(a.Label, b.Label) })
 	return list, nil
@@ -98,7 +103,7 @@ func (s *Sites) Get(ctx context.Context, address string) (wire.Name, error) {
 	if !n.exists() || !n.may(ctx, consensus.See) {
 		return wire.Name{}, notFound(address)
 	}
-	return s.publicName(n.Site), nil
+	return s.withCopies(ctx, n.Site)
 }
 
 // Domains checks the custom domains of a name, which takes a few seconds at most.

@@ -68,7 +68,7 @@ func checkFields(b wire.NameRequest) error {
 	switch {
 	case b == wire.NameRequest{Over: b.Over}:
 		return invalid("the body asks for no change; set cid, return, label, title, account, " +
-			"hosts, keep, keep_for or gone")
+			"hosts, keep, keep_for, copies or gone")
 	case b.Cid == "" && (b.File != "" || b.Preview || b.Uploaded):
 		return invalid("cid: is missing")
 	case b.Cid != "" && b.Return != "":

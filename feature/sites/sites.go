@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"context"
 	"time"
 
 	ipld "github.com/ipfs/go-ipld-format"
@@ -11,6 +12,7 @@ import (
 	"github.com/underlay/underlay/feature/sites/certs"
 	"github.com/underlay/underlay/feature/sites/domains"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/pins/replication"
 	"github.com/underlay/underlay/peer/shared/ipns"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
@@ -26,6 +28,8 @@ type parts struct {
 	Pins    *pins.Pinset
 	DAG     ipld.DAGService  // of this peer's node
 	Now     func() time.Time // by the clocks of all members
+	// CheckCopies returns an error unless the cluster can give existing content these copies.
+	CheckCopies func(context.Context, replication.Copies) error
 }
 
 // Sites has the published names of a cluster. Its methods act for the owner of their context, and

@@ -122,6 +122,7 @@ type useChange struct {
 	name                string
 	relabeled, uploaded bool
 	previous            api.Cid // see records.Use
+	copiesOf            string  // see records.Use
 }
 
 // sumUses returns one change for each CID. Decrements come first, to free their bytes.
@@ -146,6 +147,7 @@ func sumUses(uses []records.Use) []*useChange {
 		}
 		change.name, change.uploaded = u.Name, u.Uploaded
 		change.previous = u.Previous
+		change.copiesOf = u.CopiesOf
 	}
 	slices.SortStableFunc(changes, func(a, b *useChange) int { return cmp.Compare(a.more, b.more) })
 	return changes
@@ -225,6 +227,13 @@ func (p *Pinset) claimUse(ctx context.Context, entry pinset.Entry, claim pinset.
 	pin, err := p.asked(ctx, claim)
 	if err != nil {
 		return entry, err
+	}
+	if change.copiesOf != "" {
+		own, err := p.o.Policy.Own(ctx, change.copiesOf)
+		if err != nil {
+			return entry, err
+		}
+		own.SetIn(&pin.PinOptions)
 	}
 	pin.Allocations = []peer.ID{p.o.ID}
 	if change.previous.Defined() && entry.Family == "" && len(entry.Pin.UserAllocations) == 0 {

@@ -159,6 +159,9 @@ func s3Examples(c *Cluster) []example {
 		{"bucket", http.MethodGet, "/buckets/photos", "", 200},
 		{"bucket", http.MethodGet, "/buckets/none", "", 404},
 		{"snapshotBucket", http.MethodPost, "/buckets/photos/snapshot", "", 200},
+		{"setBucketCopies", http.MethodPost, "/buckets/photos/copies", `{"min":-1,"max":-1}`, 200},
+		{"setBucketCopies", http.MethodPost, "/buckets/photos/copies", `{"min":9,"max":9}`, 400},
+		{"resetBucketCopies", http.MethodDelete, "/buckets/photos/copies", "", 200},
 		{"giveBucket", http.MethodPost, "/buckets/photos/give", `{"account": "old"}`, 200},
 		{"giveBucket", http.MethodPost, "/buckets/photos/give", `{"account": "nobody"}`, 400},
 	}

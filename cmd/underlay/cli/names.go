@@ -42,7 +42,7 @@ func namesListCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		s.columns("NAME", "CHANGED", "BY", "VERSIONS", "ADDRESS")
+		s.columns("NAME", "CHANGED", "BY", "VERSIONS", "COPIES", "ADDRESS")
 		accountName := s.accountNames(ctx)
 		for _, n := range all {
 			current := n.Current()
@@ -51,7 +51,7 @@ func namesListCommand(g *globals) *cobra.Command {
 				address = "taken down"
 			}
 			s.row(n, n.Label, n.Label, human.Ago(current.At, time.Now()), accountName(current.By),
-				strconv.Itoa(len(n.Versions)), address)
+				strconv.Itoa(len(n.Versions)), ownCopies(n.Copies), address)
 		}
 		return nil
 	})

@@ -11,38 +11,6 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-func copiesCommand(g *globals) *cobra.Command {
-	var changes bool
-	cmd := &cobra.Command{
-		Use:   "copies [N|MIN-MAX|all]",
-		Short: "Show or change the cluster's number of copies",
-		Long: "Show or change the number of peers that hold each pin, object and published name, " +
-			"unless it has its own. Existing content follows in the background, and a copy is " +
-			"removed only when enough others are confirmed. \"underlay status\" has the progress.",
-		Example: "  underlay copies\n  underlay copies 2\n  underlay copies all",
-		PreRun:  func(_ *cobra.Command, args []string) { changes = len(args) > 0 },
-	}
-	return g.withSession(cmd, &changes, func(ctx context.Context, s *session, args []string) error {
-		var change wire.ReplicationChange
-		if len(args) > 0 {
-			low, high, err := human.ParseCopies(args[0])
-			if err != nil {
-				return usagef("%w", err)
-			}
-			change.Copies = &wire.CopyRange{Min: low, Max: high}
-		}
-		r, err := changeReplication(ctx, s, change)
-		if err != nil {
-			return err
-		}
-		if r.Copies.Min == 1 && changes {
-			s.note("with one copy, content is lost with the disk that holds it")
-		}
-		text := human.Copies(r.Copies.Min, r.Copies.Max)
-		return s.result(r.Copies, text, "Copies  "+text)
-	})
-}
-
 // changeReplication makes a change unless it is empty, and returns the result.
 func changeReplication(ctx context.Context, s *session,
 	change wire.ReplicationChange) (wire.Replication, error) {

@@ -43,7 +43,7 @@ func bucketsCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		s.columns("BUCKET", "ACCOUNT", "OBJECTS", "SIZE", "VERSIONING", "WEBSITE")
+		s.columns("BUCKET", "ACCOUNT", "OBJECTS", "SIZE", "VERSIONING", "COPIES", "WEBSITE")
 		accountName := s.accountNames(ctx)
 		for _, listed := range all {
 			objects, size := "-", "-" // if the policy denies a listing
@@ -69,7 +69,7 @@ func bucketsCommand(g *globals) *cobra.Command {
 				}
 			}
 			s.row(b, b.Name, b.Name, accountName(b.Account), objects, size,
-				cmp.Or(strings.ToLower(b.Versioning), "off"), site)
+				cmp.Or(strings.ToLower(b.Versioning), "off"), ownCopies(b.Copies), site)
 		}
 		return nil
 	})

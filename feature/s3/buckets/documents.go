@@ -34,6 +34,7 @@ const (
 	DeleteObject        Action = "s3:DeleteObject"
 	PutBucketWebsite    Action = "s3:PutBucketWebsite"
 	DeleteBucketWebsite Action = "s3:DeleteBucketWebsite"
+	SetCopies           Action = "s3:PutReplicationConfiguration"
 )
 
 // Act is an action with its arguments.

@@ -132,7 +132,7 @@ func (b *Bucket) Snapshot(ctx context.Context, may Permission) (root api.Cid, er
 			if err != nil || pinned.Of(owner).Defined() {
 				return nil, nil, err
 			}
-			return []records.Use{{Cid: root, Name: "s3://" + b.Name}}, nil, nil
+			return []records.Use{{Cid: root, Name: "s3://" + b.Name, CopiesOf: b.claimant()}}, nil, nil
 		})
 	return root, err
 }

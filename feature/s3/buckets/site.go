@@ -46,7 +46,11 @@ func (b *Bucket) Publish(ctx context.Context) error {
 	if err := b.setSite(ctx, func(s *Site) { *s = Site{On: true, IPNS: name.IPNS} }); err != nil {
 		return err
 	}
-	return records.Commit(ctx, b.s.o.State, b.note(siteNotes)) // for writes in the meantime
+	// The note is for writes in the meantime.
+	if err := records.Commit(ctx, b.s.o.State, b.note(siteNotes)); err != nil {
+		return err
+	}
+	return b.shareOwnCopies(ctx)
 }
 
 // checkFree refuses a name that follows another bucket.

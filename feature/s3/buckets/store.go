@@ -21,6 +21,7 @@ import (
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // Options are all required.
@@ -32,6 +33,8 @@ type Options struct {
 	Owner     func(account string) consensus.Owner // returns an account with its quota
 	Now       func() time.Time                     // by the clocks of all members
 	Documents Documents
+	// CheckCopies returns an error unless the cluster can give existing content these copies.
+	CheckCopies func(context.Context, replication.Copies) error
 }
 
 // Store manages a cluster's buckets. It is safe for concurrent use.
@@ -231,8 +234,12 @@ func (b *Bucket) Remove(ctx context.Context) error {
 		if err := b.takeDown(ctx); err != nil {
 			return err
 		}
-		err := records.Commit(ctx, b.s.o.State,
-			pinset.DelValueOp(b.s.buckets.Prefix+b.Name).IfRevision(b.revision))
+		ops, err := b.s.o.Pins.Policy().SetOwn(ctx, b.claimant(), replication.Copies{})
+		if err != nil {
+			return err
+		}
+		ops = append(ops, pinset.DelValueOp(b.s.buckets.Prefix+b.Name).IfRevision(b.revision))
+		err = records.Commit(ctx, b.s.o.State, ops...)
 		if err == nil {
 			return b.sweep(ctx)
 		}

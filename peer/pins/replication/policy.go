@@ -14,11 +14,13 @@ import (
 	"fmt"
 	"net/http"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/human"
 )
 
 // Copies is the least and the greatest number of holders of a pin. Both are -1 for every peer. The
@@ -35,6 +37,22 @@ func (c Copies) Check() error {
 			fmt.Errorf("replication of %d to %d peers is impossible", c.Min, c.Max))
 	}
 	return nil
+}
+
+// String returns "2", "2-3" or "all", and "default" for the zero value.
+func (c Copies) String() string {
+	if c == (Copies{}) {
+		return "default"
+	}
+	return human.Copies(c.Min, c.Max)
+}
+
+// Shown returns the copies as clients see them, or nil for the zero value.
+func (c Copies) Shown() *wire.CopyRange {
+	if c == (Copies{}) {
+		return nil
+	}
+	return &wire.CopyRange{Min: c.Min, Max: c.Max}
 }
 
 // defaults is the record of the cluster's default.
@@ -136,8 +154,11 @@ func (p *Policy) Own(ctx context.Context, owner string) (Copies, error) {
 // zero value it follows the default again, which a resource must commit when it is removed.
 func (p *Policy) SetOwn(ctx context.Context, owner string, c Copies) ([]pinset.Op, error) {
 	r, err := p.owners.Get(ctx, owner)
-	if err != nil || r.Value == c {
-		return nil, err
+	if err != nil {
+		return nil, fmt.Errorf("read the number of copies of %s: %w", owner, err)
+	}
+	if r.Value == c {
+		return nil, nil
 	}
 	if c == (Copies{}) {
 		return []pinset.Op{p.owners.Delete(r)}, nil

@@ -1,0 +1,78 @@
+package buckets
+
+import (
+	"context"
+	"fmt"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins/replication"
+)
+
+// claimant returns the owner of the bucket's claims.
+func (b *Bucket) claimant() string { return consensus.ForBucket + b.ID }
+
+// Copies returns the bucket's own number of copies, or the zero value if it follows the default.
+func (b *Bucket) Copies(ctx context.Context) (replication.Copies, error) {
+	return b.s.o.Pins.Policy().Own(consensus.WithStale(ctx), b.claimant())
+}
+
+// SetCopies gives the bucket and its website their own number of copies, or with the zero value the
+// cluster's default. Existing objects, versions and parts follow in the background.
+func (b *Bucket) SetCopies(ctx context.Context, copies replication.Copies) error {
+	if copies != (replication.Copies{}) {
+		if err := b.s.o.CheckCopies(ctx, copies); err != nil {
+			return err
+		}
+	}
+	consensus.Describe(ctx, "set the copies of the bucket %s to %s", b.Name, copies)
+	var now *Bucket
+	done, err := b.s.o.State.Transact(ctx, func(ctx context.Context) (_ []pinset.Op, err error) {
+		now, err = b.reload(ctx)
+		if err != nil {
+			return nil, err
+		}
+		ops, err := b.s.o.Pins.Policy().SetOwn(ctx, b.claimant(), copies)
+		if err != nil {
+			return nil, err
+		}
+		// The bucket's revision orders this change and a removal, which deletes the number.
+		return append(ops, b.s.buckets.Put(b.Name, now.Settings).IfRevision(now.revision)), nil
+	})
+	if err != nil {
+		return err
+	}
+	if err := b.s.o.State.WaitApplied(ctx, done.Index); err != nil {
+		return err
+	}
+	b.Settings = now.Settings
+	b.revision = done.Index
+	return b.setWebsiteCopies(ctx, copies)
+}
+
+// shareOwnCopies gives a new website the bucket's own number of copies, if there is one.
+func (b *Bucket) shareOwnCopies(ctx context.Context) error {
+	copies, err := b.Copies(ctx)
+	if err != nil || copies == (replication.Copies{}) {
+		return err
+	}
+	return b.setWebsiteCopies(ctx, copies)
+}
+
+// setWebsiteCopies changes the name that keeps versions of the bucket, and with them its objects.
+// It leaves a name alone that has been given away, or that shows other content by now.
+func (b *Bucket) setWebsiteCopies(ctx context.Context, copies replication.Copies) error {
+	if b.Site.IPNS == "" {
+		return nil
+	}
+	name, err := b.Website(ctx)
+	if err == nil && (b.Site.On || name.Gone != nil) {
+		_, err = b.s.o.Sites.Change(b.asOwner(consensus.AsSideEffect(ctx)), b.Site.IPNS,
+			wire.NameRequest{Copies: new(wire.CopyRange(copies))})
+	}
+	if err != nil && !isLost(err) {
+		return fmt.Errorf("set the copies of the website of %s: %w; repeat the request", b.Name, err)
+	}
+	return nil
+}

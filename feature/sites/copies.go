@@ -1,0 +1,50 @@
+package sites
+
+import (
+	"context"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/pins/replication"
+	"github.com/underlay/underlay/peer/shared/keys"
+)
+
+// This file keeps a name's own number of copies. It is stored in the cluster's policy under the
+// IPNS name, so it stays through a rename and a hand-over.
+
+// checkCopies refuses a number of copies that the cluster cannot provide.
+func (s *Sites) checkCopies(ctx context.Context, r request) error {
+	if r.Copies == nil || *r.Copies == (wire.CopyRange{}) {
+		return nil
+	}
+	return s.o.CheckCopies(ctx, replication.Copies(*r.Copies))
+}
+
+// storeCopies stores the number of a request, or deletes the number along with the name.
+func (s *Sites) storeCopies(ctx context.Context, st *step) error {
+	switch {
+	case len(st.after.Versions) == 0:
+	case st.request.Copies != nil:
+		st.copies = replication.Copies(*st.request.Copies)
+	default:
+		return nil
+	}
+	ops, err := s.o.Pins.Policy().SetOwn(ctx, consensus.ForName+st.after.IPNS, st.copies)
+	if err != nil {
+		return err
+	}
+	st.renumbered = len(ops) > 0
+	st.add(ops...)
+	return nil
+}
+
+// withCopies is publicName with the name's own number of copies.
+func (s *Sites) withCopies(ctx context.Context, n keys.Site) (wire.Name, error) {
+	copies, err := s.o.Pins.Policy().Own(consensus.WithStale(ctx), consensus.ForName+n.IPNS)
+	if err != nil {
+		return wire.Name{}, err
+	}
+	public := s.publicName(n)
+	public.Copies = copies.Shown()
+	return public, nil
+}
