@@ -11,7 +11,6 @@ import (
 	"time"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins/mover"
 )
@@ -109,9 +108,4 @@ func (p *Peer) serveRebalance(w http.ResponseWriter, r *http.Request) {
 		last = rebalanceLine{Error: "rebalance: " + err.Error(), Status: httperr.Status(err)}
 	}
 	_ = send(last) // the member is gone if this fails
-}
-
-// adoptCopies makes sure that the default number of copies includes a change of the settings.
-func (p *Peer) adoptCopies(ctx context.Context) error {
-	return p.pinset.Policy().Adopt(consensus.AsOperator(ctx), p.members.CommonCopies)
 }

@@ -7,11 +7,13 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -124,4 +126,39 @@ func (p *Peer) checkUpgraded(ctx context.Context, action string) error {
 func (p *Peer) DefaultCopies(ctx context.Context) (int, error) {
 	rules, err := p.pinset.Policy().For(consensus.WithStale(ctx), "")
 	return rules.Default.Max, err
+}
+
+// adoptingCopies returns the duty that connects the default with the members' settings.
+func (p *Peer) adoptingCopies() duty.Duty {
+	return duty.Duty{Name: "adopt the members' number of copies", Every: time.Second,
+		Do: func(ctx context.Context) (more bool, err error) { return false, p.adoptCopies(ctx) }}
+}
+
+// adoptCopies applies a change of the members' settings to the default, and logs the outcome.
+func (p *Peer) adoptCopies(ctx context.Context) error {
+	outcome, err := p.pinset.Policy().Adopt(consensus.AsOperator(ctx), p.commonSetting)
+	if err != nil {
+		return err
+	}
+	switch setting := p.opts.copies().String(); outcome {
+	case replication.Adopted:
+		p.logger.Warn("the members' settings have changed the number of copies, also for existing "+
+			"content", "copies", setting)
+	case replication.Overruled:
+		p.logger.Warn("the members' settings do not change the number of copies; use "+
+			`"underlay copies"`, "setting", setting)
+	}
+	return nil
+}
+
+func (p *Peer) commonSetting(ctx context.Context) (replication.Setting, error) {
+	ids, err := p.consensus.Peers(ctx)
+	if err != nil {
+		return replication.Setting{}, err
+	}
+	copies, err := p.members.CommonCopies(ctx)
+	if err != nil {
+		return replication.Setting{}, err
+	}
+	return replication.Setting{Copies: copies, Members: ids}, nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins/backup"
+	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // The limits of one commit of a restore.
@@ -249,7 +250,8 @@ func (j *restoreJob) currentValues(ctx context.Context) (gone, credentials []str
 			return httperr.With(http.StatusConflict, errValuesExist)
 		case of.Name == space.Access:
 			credentials = append(credentials, key)
-		case !saved[key] && of.Name != space.Audit: // a restore must not erase its own history
+		case of.Name == space.Audit: // a restore must not erase its own history
+		case !saved[key] && !replication.OutlastsRestore(key):
 			gone = append(gone, key)
 		}
 		return nil
@@ -274,7 +276,8 @@ func (j *restoreJob) writeValues(ctx context.Context, selected func(key string) 
 		return nil
 	}
 	err := j.read(backup.Visitor{Value: func(v backup.Value) error {
-		if !selected(v.Key) {
+		// A member of an earlier release saves the spaces that it does not know.
+		if !selected(v.Key) || space.Of(v.Key).Unsaved {
 			return nil
 		}
 		batch[v.Key] = v.Data

@@ -59,8 +59,9 @@ func (c Copies) Shown() *wire.CopyRange {
 type defaults struct {
 	Copies Copies `json:"copies"`
 	// First is the default when the record was made. Earlier releases stored it in their claims.
-	First   Copies `json:"first"`
-	Changed bool   `json:"changed,omitempty"` // since the record was made
+	First Copies `json:"first"`
+	// Commanded marks a default that the operator has chosen with Change, and not in the settings.
+	Commanded bool `json:"commanded,omitempty"`
 }
 
 // Pace bounds the transfers between members. Rates are in bytes per second; 0: no limit.
@@ -74,24 +75,34 @@ type Pace struct {
 // volume can write.
 func DefaultPace() Pace { return Pace{Balance: true, BalanceRate: 32 << 20} }
 
+// The keys of the decisions for the whole cluster.
+const (
+	defaultKey = space.Policy + "/copies"
+	paceKey    = space.Policy + "/pace"
+)
+
+// OutlastsRestore reports whether a value stays when a backup lacks it. Backups of earlier releases
+// say nothing about the default, so they must not undo the operator's choice.
+func OutlastsRestore(key string) bool { return key == defaultKey || key == paceKey }
+
 // Policy reads and changes the decisions. Its methods may be called from any goroutine. Reads are
 // linearizable unless their context allows stale ones.
 type Policy struct {
-	state    records.State
-	setting  Copies // of this peer; it holds until the cluster has a default
-	defaults records.Table[defaults]
-	owners   records.Table[Copies] // by the owner of claims
-	pace     records.Table[Pace]
-	adopted  records.Table[Copies] // the members' setting when it last became the default
+	state       records.State
+	setting     Copies // of this peer; it holds until the cluster has a default
+	defaults    records.Table[defaults]
+	owners      records.Table[Copies] // by the owner of claims
+	pace        records.Table[Pace]
+	lastSetting records.Table[Setting] // the last one that all members had
 }
 
 // New returns the policy of a peer with these copies in its settings.
 func New(state records.State, setting Copies) *Policy {
 	return &Policy{state: state, setting: setting,
-		defaults: records.NewTable[defaults](state, space.Policy+"/copies"),
-		owners:   records.NewTable[Copies](state, space.Policy+"/of/"),
-		pace:     records.NewTable[Pace](state, space.Policy+"/pace"),
-		adopted:  records.NewTable[Copies](state, space.Member+"/copies"),
+		defaults:    records.NewTable[defaults](state, defaultKey),
+		owners:      records.NewTable[Copies](state, space.Policy+"/of/"),
+		pace:        records.NewTable[Pace](state, paceKey),
+		lastSetting: records.NewTable[Setting](state, space.Member+"/copies"),
 	}
 }
 
@@ -137,7 +148,7 @@ func (p *Policy) withoutOwners(ctx context.Context) (Rules, error) {
 		return Rules{Default: p.setting, First: p.setting}, nil
 	}
 	return Rules{Default: r.Value.Copies, First: r.Value.First, Agreed: true,
-		Changed: r.Value.Changed}, nil
+		Commanded: r.Value.Commanded}, nil
 }
 
 // Own returns the copies that a resource has instead of the default, or the zero value. owner is
@@ -221,6 +232,6 @@ func (p *Policy) setDefault(ctx context.Context, c Copies) (pinset.Op, error) {
 		r.Value.First = p.setting
 	}
 	r.Value.Copies = c
-	r.Value.Changed = true
+	r.Value.Commanded = true
 	return p.defaults.Set(r), nil
 }

@@ -15,10 +15,11 @@ type Rules struct {
 	// Agreed is false while Default is only this peer's setting. Existing claims then keep their
 	// number.
 	Agreed bool
-	// First is the cluster's first default, and Changed reports whether it has had another one.
-	First   Copies
-	Changed bool
-	Owners  map[string]Copies // resources with their own number, by the owner of their claims
+	// First is the cluster's first default. Commanded reports whether the operator has chosen one
+	// since, other than by the settings.
+	First     Copies
+	Commanded bool
+	Owners    map[string]Copies // resources with their own number, by the owner of their claims
 }
 
 // CopiesOf returns the copies in the options of a pin.
@@ -42,13 +43,14 @@ func (r Rules) DefaultOf(owner string) Copies {
 
 // Follows reports whether a claim has no number of its own. Earlier releases did not record that.
 // Their claims follow if they have the first default. Resources could never ask for a number, so
-// their claims follow as soon as somebody has changed it.
+// their claims follow as soon as the operator has chosen one.
 func (r Rules) Follows(c pinset.Claim) bool {
 	if c.Copies != pinset.UnknownCopies {
 		return c.Copies == pinset.DefaultCopies
 	}
 	_, own := r.Owners[c.Owner]
-	return CopiesOf(c.Pin.PinOptions) == r.First || own || r.Changed && consensus.IsResource(c.Owner)
+	return CopiesOf(c.Pin.PinOptions) == r.First || own ||
+		r.Commanded && consensus.IsResource(c.Owner)
 }
 
 // Apply returns an entry with the current numbers in its claims, and whether any has changed.
@@ -66,5 +68,8 @@ func (r Rules) Apply(e pinset.Entry) (_ pinset.Entry, changed bool) {
 
 func (r Rules) outdated(c pinset.Claim) bool {
 	_, own := r.Owners[c.Owner]
+	if own && c.Copies == pinset.UnknownCopies { // it must still follow when that number is gone
+		return true
+	}
 	return (r.Agreed || own) && CopiesOf(c.Pin.PinOptions) != r.DefaultOf(c.Owner) && r.Follows(c)
 }

@@ -2,62 +2,94 @@ package replication
 
 import (
 	"context"
-	"time"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// adoptInterval is how often the leader compares the members' settings.
-const adoptInterval = time.Second
-
-// Adopting returns the duty that makes the copies in the members' settings the default, whenever
-// they have all changed to the same. common returns those copies, or the zero value if the members
-// differ. A default from Change thus stays until the settings change again.
-func (p *Policy) Adopting(common func(context.Context) (Copies, error)) duty.Duty {
-	return duty.Duty{Name: "adopt the members' number of copies", Every: adoptInterval,
-		Do: func(ctx context.Context) (more bool, err error) { return false, p.Adopt(ctx, common) }}
+// Setting is the number of copies that all members have in their settings.
+type Setting struct {
+	Copies  Copies    `json:"copies"` // the zero value if they differ
+	Members []peer.ID `json:"members"`
 }
 
-// Adopt is one run of Adopting.
-func (p *Policy) Adopt(ctx context.Context, common func(context.Context) (Copies, error)) error {
-	decide := func(ctx context.Context) ([]pinset.Op, error) {
+// Outcome is the effect of the members' setting on the default.
+type Outcome int
+
+// The outcomes. Each change of the setting has one, and later calls return Unchanged.
+const (
+	Unchanged Outcome = iota
+	Adopted           // the new setting has become the default
+	Overruled         // the default differs from the new setting, and stays
+)
+
+// Adopt makes the members' setting the default, whenever they all have a new one. There are two
+// exceptions, so that no content loses copies by accident. A default from Change stays. And
+// machines that have replaced all members cannot lower it; one of those must have changed its own
+// setting.
+func (p *Policy) Adopt(ctx context.Context,
+	common func(context.Context) (Setting, error)) (outcome Outcome, err error) {
+	decide := func(ctx context.Context) (ops []pinset.Op, _ error) {
+		outcome = Unchanged
 		setting, err := common(ctx)
-		if err != nil || setting == (Copies{}) {
+		if err != nil || setting.Copies == (Copies{}) {
 			return nil, err
 		}
-		return p.adoption(ctx, setting)
+		ops, outcome, err = p.adoption(ctx, setting)
+		return ops, err
 	}
 	if ops, err := decide(consensus.WithStale(ctx)); err != nil || len(ops) == 0 {
-		return err
+		return Unchanged, err
 	}
 	if err := p.state.Barrier(ctx); err != nil { // the members' records have no revisions
-		return err
+		return Unchanged, err
 	}
-	_, err := p.state.Transact(consensus.WithMaintenance(ctx), decide)
-	return err
+	if _, err := p.state.Transact(consensus.WithMaintenance(ctx), decide); err != nil {
+		return Unchanged, err
+	}
+	return outcome, nil
 }
 
-// adoption returns the operations that adopt a setting, or none if that has happened.
-func (p *Policy) adoption(ctx context.Context, setting Copies) ([]pinset.Op, error) {
-	adopted, err := p.adopted.Get(ctx, "")
+// adoption returns the operations that record a setting and apply it, or none if that has happened.
+func (p *Policy) adoption(ctx context.Context, setting Setting) ([]pinset.Op, Outcome, error) {
+	last, err := p.lastSetting.Get(ctx, "")
 	if err != nil {
-		return nil, err
+		return nil, Unchanged, err
 	}
 	current, err := p.defaults.Get(ctx, "")
 	if err != nil {
-		return nil, err
+		return nil, Unchanged, err
 	}
+	earlier := last.Value
+	last.Value = setting
+	record := p.lastSetting.Set(last)
+	replaced := !slices.ContainsFunc(setting.Members, earlier.has)
 	switch {
 	case current.Revision == 0:
-		current.Value = defaults{Copies: setting, First: setting}
-	case adopted.Value == setting:
-		return nil, nil
-	case adopted.Revision > 0: // otherwise a command or a restore has come first
-		current.Value.Copies = setting
-		current.Value.Changed = true
+		current.Value = defaults{Copies: setting.Copies, First: setting.Copies}
+		return []pinset.Op{record, p.defaults.Set(current)}, Unchanged, nil
+	case earlier.Copies == setting.Copies && earlier.hasMembersOf(setting):
+		return nil, Unchanged, nil
+	case earlier.Copies == setting.Copies, current.Value.Copies == setting.Copies,
+		last.Revision == 0: // a command or a restore has come first
+		return []pinset.Op{record}, Unchanged, nil
+	case current.Value.Commanded, replaced && setting.Copies.fewerThan(current.Value.Copies):
+		return []pinset.Op{record}, Overruled, nil
 	}
-	adopted.Value = setting
-	return []pinset.Op{p.adopted.Set(adopted), p.defaults.Set(current)}, nil
+	current.Value.Copies = setting.Copies
+	return []pinset.Op{record, p.defaults.Set(current)}, Adopted, nil
+}
+
+func (s Setting) has(member peer.ID) bool { return slices.Contains(s.Members, member) }
+
+func (s Setting) hasMembersOf(other Setting) bool {
+	return !slices.ContainsFunc(other.Members, func(id peer.ID) bool { return !s.has(id) })
+}
+
+// fewerThan reports whether a pin with the other copies may lose some with these.
+func (c Copies) fewerThan(other Copies) bool {
+	return c.Min > 0 && (other.Min < 0 || c.Min < other.Min || c.Max < other.Max)
 }
