@@ -100,9 +100,13 @@ func pinPage(c *call, pin pinned) error {
 	if err != nil {
 		return err
 	}
+	asked, err := c.asAsked(pin.Pin)
+	if err != nil {
+		return err
+	}
 	about := c.o.Contents(c.ctx, []api.Cid{pin.Cid})[pin.Cid]
 	d := pinData{pinned: pin, Size: sizeOf(about), Done: noticeOf(c.r), Owner: c.ownersOf(pin.Cid),
-		Change: changeOf(pin.Pin, c.form), Fault: failureText(c.failed)}
+		Change: changeOf(asked, c.form), Fault: failureText(c.failed)}
 	d.CanPin = c.can(pin.Path(), access.Pin)
 	d.CanAdd = c.can(pin.Path()+"/replace", access.Add|access.Pin)
 	d.addStatus(*found[0], about.Bytes)

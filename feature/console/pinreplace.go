@@ -32,7 +32,11 @@ func replacePin(c *call, old pinned) error {
 	if err := c.checkEditable(old.Cid); err != nil {
 		return err
 	}
-	options, err := optionsLike(old.Pin)
+	asked, err := c.asAsked(old.Pin)
+	if err != nil {
+		return err
+	}
+	options, err := optionsLike(asked)
 	if err != nil {
 		return err
 	}

@@ -27,6 +27,7 @@ type pinAPI interface {
 	pins.Scanner
 	Now() time.Time
 	PinRevision(ctx context.Context, c api.Cid) (api.Pin, uint64, error)
+	AskedCopies(ctx context.Context, c api.Cid) (low, high int, err error)
 	StatusOf(ctx context.Context, pins []api.Pin, filter api.TrackerStatus) (
 		[]*pinstatus.Status, error)
 	Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error)

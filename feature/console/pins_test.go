@@ -100,6 +100,12 @@ func (f *fakePins) PinRevision(_ context.Context, c api.Cid) (api.Pin, uint64, e
 	return api.Pin{}, 0, state.ErrNotFound
 }
 
+// AskedCopies implements pinAPI.
+func (f *fakePins) AskedCopies(ctx context.Context, c api.Cid) (low, high int, err error) {
+	pin, _, err := f.PinRevision(ctx, c)
+	return pin.ReplicationFactorMin, pin.ReplicationFactorMax, err
+}
+
 const peerID = "12D3KooWFta2AE7oiK1ioqjVAKajUJauZWfeM7R413K7ARtHRDAu"
 
 // StatusOf implements pinAPI.

@@ -216,6 +216,10 @@ func (c *call) repin(cid api.Cid, change func(*api.PinOptions)) error {
 		if err != nil {
 			return notPinned(cid, err)
 		}
+		pin, err = c.asAsked(pin)
+		if err != nil {
+			return err
+		}
 		o := pin.PinOptions
 		o.PinUpdate = api.CidUndef
 		change(&o)

@@ -14,14 +14,20 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // readCluster reads the pins of an IPFS Cluster. A member that has adopted the repository of an old
-// holder is preferred as a new holder.
+// holder is preferred as a new holder. IPFS Cluster stores its default in each pin, so pins with
+// this cluster's default number of copies follow it from now on.
 func (r *run) readCluster(ctx context.Context) error {
 	successors, err := r.connectCluster(ctx)
 	if err != nil {
 		return fmt.Errorf("list the peers of the IPFS Cluster: %w", err)
+	}
+	rules, err := r.o.Pinset.Policy().For(ctx, "")
+	if err != nil {
+		return err
 	}
 	body, err := r.getAPI(ctx, "/allocations?filter=all")
 	if err != nil {
@@ -37,6 +43,9 @@ func (r *run) readCluster(ctx context.Context) error {
 			return ctx.Err()
 		}
 		pin := pinOf(c, e)
+		if replication.CopiesOf(pin.PinOptions) == rules.Default {
+			replication.Copies{}.SetIn(&pin.PinOptions)
+		}
 		for _, old := range e.Allocations {
 			if successor := successors[old]; successor != "" {
 				pin.Allocations = append(pin.Allocations, successor)

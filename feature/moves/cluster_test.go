@@ -7,6 +7,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -15,6 +18,9 @@ import (
 func adoptCluster(t *testing.T, r *rig) {
 	first, second := r.addText(t, "first of a cluster"), r.addText(t, "second of a cluster")
 	shard := testkit.BlockCID("shard")
+	copies := func(n int) string {
+		return fmt.Sprintf(`"replication_factor_min":%d,"replication_factor_max":%[1]d`, n)
+	}
 	var brokeOff atomic.Bool
 	url := serveHTTP(t, func(w http.ResponseWriter, req *http.Request) {
 		if _, password, _ := req.BasicAuth(); password != "right" {
@@ -26,13 +32,13 @@ func adoptCluster(t *testing.T, r *rig) {
 			return
 		}
 		w.Header().Set("Trailer", "X-Stream-Error")
-		fmt.Fprintf(w, `{"cid":%q,"name":"first"}`+"\n", first)
+		fmt.Fprintf(w, `{"cid":%q,"name":"first",%s}`+"\n", first, copies(-1))
 		if !brokeOff.Swap(true) {
 			w.Header().Set("X-Stream-Error", "state unreadable")
 			return
 		}
 		fmt.Fprintf(w, `{"cid":%q,"type":"shard-pin"}`+"\n", shard)
-		fmt.Fprintf(w, `{"cid":%q}`+"\n", second)
+		fmt.Fprintf(w, `{"cid":%q,%s}`+"\n", second, copies(1))
 		fmt.Fprintln(w, `{"cid":"no CID"}`)
 	})
 	as := func(user string) wire.MoveRequest {
@@ -50,5 +56,11 @@ func adoptCluster(t *testing.T, r *rig) {
 	contains(t, done.Notes, "the node of unreachable: it has no TCP address")
 	if r.isPinned(t, shard) {
 		t.Error("a shard has a pin of its own")
+	}
+	for c, want := range map[string]int{first: 0, second: 1} { // the first has the default
+		low, _, err := r.peer.Pinset().AskedCopies(operator(t), api.NewCid(cid.MustParse(c)))
+		if err != nil || low != want {
+			t.Errorf("%s asks for %d copies, %v; want %d", c, low, err, want)
+		}
 	}
 }

@@ -55,5 +55,40 @@ func (p *Pinset) asked(ctx context.Context, c pinset.Claim) (api.Pin, error) {
 	return c.Pin, nil
 }
 
+// AskedCopies returns the copies of the claim that the owner of ctx edits, for RepinAt. Both are 0
+// if it follows the default. Without such a claim they are those of the pin.
+func (p *Pinset) AskedCopies(ctx context.Context, c api.Cid) (low, high int, err error) {
+	entry, err := p.currentEntry(ctx, c)
+	if err != nil {
+		return 0, 0, err
+	}
+	pin := entry.Pin
+	if claim, editable := consensus.OwnerOf(ctx).Edits(entry.Claims); editable {
+		pin, err = p.asked(ctx, claim)
+		if err != nil {
+			return 0, 0, err
+		}
+	}
+	return pin.ReplicationFactorMin, pin.ReplicationFactorMax, nil
+}
+
+// merged returns a claim that also satisfies another one, which it replaces. It follows the default
+// only if both do. into has no Pin if it is new.
+func (p *Pinset) merged(ctx context.Context, into, other pinset.Claim) (pinset.Claim, error) {
+	origin := pinset.DefaultCopies
+	for _, c := range []pinset.Claim{into, other} {
+		asked, err := p.asked(ctx, c)
+		if err != nil {
+			return pinset.Claim{}, err
+		}
+		if replication.CopiesOf(asked.PinOptions) != (replication.Copies{}) {
+			origin = pinset.OwnCopies
+		}
+	}
+	into.Pin = pinset.Strictest(into.Pin, other.Pin)
+	into.Copies = origin
+	return into, nil
+}
+
 // Policy returns the cluster's decisions about copies.
 func (p *Pinset) Policy() *replication.Policy { return p.o.Policy }

@@ -165,8 +165,12 @@ func (p *Pinset) handOverOps(ctx context.Context, c api.Cid, bytes uint64, from 
 		claim.Pin = old.Pin
 		if old.Owner == from && ofAccount(old) {
 			claim = to.ClaimOf(to.Name)
-			claim.Pin = pinset.Strictest(entry.Of(to.Name), old.Pin)
-			claim.Copies = max(entry.ClaimOf(to.Name).Copies, old.Copies) // an own number prevails
+			claim.Pin = entry.Of(to.Name)
+			claim.Copies = entry.ClaimOf(to.Name).Copies
+			claim, err = p.merged(ctx, claim, old)
+			if err != nil {
+				return nil, err
+			}
 		}
 		next = next.With(claim)
 	}

@@ -154,7 +154,10 @@ func (r repair) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tal
 		}
 		repaired = true
 		if t.roots == 0 {
-			entry = asAccountPin(entry, owner, charges)
+			entry, err = r.asAccountPin(ctx, entry, owner, charges)
+			if err != nil {
+				return nil, err
+			}
 			continue
 		}
 		payer := consensus.WithPayer(ctx, consensus.Owner{Name: t.root.Account})
@@ -173,17 +176,21 @@ func (r repair) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tal
 }
 
 // asAccountPin replaces the claim of a resource with one of the resource's account.
-func asAccountPin(e pinset.Entry, owner string, charges []pinset.Counted) pinset.Entry {
+func (r repair) asAccountPin(ctx context.Context, e pinset.Entry, owner string,
+	charges []pinset.Counted) (pinset.Entry, error) {
 	ofResource := func(c pinset.Claim) bool { return c.Owner == owner }
 	old := e.Claims[slices.IndexFunc(e.Claims, ofResource)]
 	old.Pin.Metadata = nil // the count of uses
-	claim := pinset.Claim{Owner: consensus.AccountOf(old)}
-	claim.Pin = pinset.Strictest(e.Of(claim.Owner), old.Pin)
-	claim.Copies = max(e.ClaimOf(claim.Owner).Copies, old.Copies) // an own number prevails
+	account := consensus.AccountOf(old)
+	claim := pinset.Claim{Owner: account, Pin: e.Of(account), Copies: e.ClaimOf(account).Copies}
+	claim, err := r.merged(ctx, claim, old)
+	if err != nil {
+		return e, err
+	}
 	if isCharged(charges, claim.Owner) {
 		claim.Account = claim.Owner
 	}
-	return e.With(claim).Without(ofResource)
+	return e.With(claim).Without(ofResource), nil
 }
 
 // chargeRepaired adds an account to the charges of a pin, if it has a quota. It may exceed that.
