@@ -48,5 +48,5 @@ func (c *call) changeDrain(method, action string) error {
 // drainText describes the drain of a member, which the leader may not have counted yet.
 func drainText(o wire.Overview, id string) string {
 	drain, _ := o.Drain(id)
-	return sentence(human.Drain(drain))
+	return "It is " + human.Drain(drain) + "."
 }

@@ -40,3 +40,22 @@ func TestRemoveMember(t *testing.T) {
 		}
 	}
 }
+
+// The overview shows the transfers, the drains and the roles of the members.
+func TestOverviewOfTransfers(t *testing.T) {
+	f := withLeader(&clusterAPI{t: t})
+	f.overview.Transfers = &wire.Transfers{Reason: wire.ForDrain, Pins: 3, Bytes: 2048, Rate: 1024,
+		SecondsLeft: 2, Drains: []wire.Drain{{Peer: "q", Pins: 4, Bytes: 3072, NoRoom: 1}}}
+	f.overview.Peers = append(f.overview.Peers,
+		wire.PeerOverview{Draining: true, Vitals: wire.Vitals{ID: "q", Name: "peer2",
+			Consensus: wire.ConsensusVitals{Spare: true}}},
+		wire.PeerOverview{Vitals: wire.Vitals{ID: "r", Name: "peer3", Edge: true}})
+	page := text(get(newConsole(t, f), "/ui/").Body.String())
+	for _, want := range []string{"draining: 3 pins and 2.0 KiB left, about 2s at 1.0 KiB/s",
+		"It is draining, 4 pins and 3.0 KiB left; no other peer that answers has room for 1 pin.",
+		"peer2 spare", "peer3 edge", "not known yet"} {
+		if !strings.Contains(page, want) {
+			t.Errorf("the page lacks %q: %s", want, page)
+		}
+	}
+}

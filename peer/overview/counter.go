@@ -199,7 +199,7 @@ func idleStatus(pin api.Pin, reports []report) pinstatus.Status {
 	s.PeerMap = make(map[string]api.PinInfoShort, len(reports))
 	for _, r := range reports {
 		status := reconcile.IdleStatus(pin, r.id)
-		if r.edge && status == api.TrackerStatusPinned && pin.IsPinEverywhere() {
+		if r.edge && status == api.TrackerStatusPinned {
 			status = api.TrackerStatusRemote
 		}
 		if !r.answers && status != api.TrackerStatusRemote {
