@@ -54,7 +54,7 @@ func (d *draft) best(beside []Member, eligible func(Member) bool) (best Member, 
 	if len(all) == 0 {
 		return Member{}, false
 	}
-	preferred := d.preferred()
+	preferred := d.preferred(all, d.Max-len(beside))
 	return slices.MinFunc(all, func(a, b Member) int {
 		order := cmp.Or(
 			cmp.Compare(place(d.Chosen, a.ID), place(d.Chosen, b.ID)),
@@ -68,16 +68,27 @@ func (d *draft) best(beside []Member, eligible func(Member) bool) (best Member, 
 	}), true
 }
 
-// preferred lists the members that save a transfer, the best first.
-func (d *draft) preferred() []peer.ID {
+// preferred lists the candidates that a request takes first for its missing holders, the best
+// first. They save a transfer, or have so much room that it is wasted unless they get every pin.
+func (d *draft) preferred(candidates []Member, missing int) []peer.ID {
 	if d.Write == nil {
 		return nil
 	}
+	ids := slices.Clip(d.Write.Prefer)
+	var room uint64
+	for _, m := range candidates {
+		room += m.Room
+	}
+	for _, m := range candidates {
+		if missing > 1 && m.Room >= room/uint64(missing) {
+			ids = append(ids, m.ID)
+		}
+	}
 	here, member := d.cluster.Member(d.Write.Here)
 	if !member || here.fill(0) > d.cluster.meanFill()+d.cluster.Band/2 {
-		return d.Write.Prefer
+		return ids
 	}
-	return append(slices.Clip(d.Write.Prefer), here.ID)
+	return append(ids, here.ID)
 }
 
 // place returns the position of a peer in a list. Peers that are not in it come last.
