@@ -44,7 +44,7 @@ type garbage struct {
 	renewed time.Time
 
 	// Only the goroutine that frees space uses these. They describe the last walk.
-	kept    int64
+	kept    int64  // without the blocks of running uploads
 	removed uint64 // the number of removed pins
 	next    time.Time
 }
@@ -178,6 +178,7 @@ func (k *Keeper) withMarks(ctx context.Context, sweep func(generation uint32) er
 	if err != nil {
 		return err
 	}
+	current := k.store.Generation()
 	roots := g.releasedBefore(generation)
 	if err := k.markNeeded(ctx); err != nil {
 		return fmt.Errorf("find out which blocks are needed: %w", err)
@@ -192,8 +193,15 @@ func (k *Keeper) withMarks(ctx context.Context, sweep func(generation uint32) er
 	if err != nil {
 		return fmt.Errorf("measure the unreferenced blocks: %w", err)
 	}
+	unmarked := found
+	if generation < current { // running uploads protect blocks, which are garbage if they fail
+		unmarked, err = k.store.Unused(ctx, current)
+		if err != nil {
+			return fmt.Errorf("measure the blocks of running uploads: %w", err)
+		}
+	}
 	g.walked(found, generation)
-	g.kept, g.removed = k.store.Stats().Kept, removed
+	g.kept, g.removed = k.store.Stats().Kept-(unmarked-found), removed
 	return nil
 }
 
