@@ -23,6 +23,7 @@ import (
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/secrets"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/holdings"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -180,8 +181,7 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 		Gone:      members.Gone(p.opts.Machines),
 		Replaced:  members.Replaced,
 		PinSize: func(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool) {
-			bytes, known, err := p.localPins.Size(ctx, pin, most)
-			return bytes, known && err == nil
+			return p.pinset.PinSize(ctx, pin, most)
 		},
 		Outside:         p.whyOutside,
 		ExpectsNoLeader: p.expectsNoLeader,
@@ -259,11 +259,13 @@ func (p *Peer) openPins(context.Context) error {
 		SizeOn: func(ctx context.Context, member peer.ID, c api.Cid) (uint64, error) {
 			return p.questions.size.Ask(ctx, member, c)
 		},
+		Blocks: p.node.Blockstore, Transport: p.Transport(),
 		Locker: p.node.Blockstore, Prefetcher: p.prefetcher, EarlyHolders: p.earlyHolders,
 		Holdings: p.holdings, Cluster: p.members.Cluster, Alive: p.members.Alive, Now: p.Now,
 		Promise: p.members.Promise, Policy: replication.New(p.consensus, p.opts.copies()),
 		AckReplicas: func() int { return p.tuning.Load().AckReplicas }, Logger: p.logger,
 	})
+	p.Handle("POST "+borrow.Path, borrow.Handler(p.pinset.Lend))
 	return nil
 }
 

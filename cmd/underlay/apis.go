@@ -128,6 +128,7 @@ func (d *daemon) rpcOptions() rpc.Options {
 		Files:    p.Files(),
 		Size:     p.RepoStat,
 		Prefetch: p.Prefetcher(),
+		Borrow:   p.Pinset(),
 		Copies:   p.DefaultCopies,
 		Dials:    reach.Networks(config.Prefixes(c.API.DialNetworks)),
 		Listener: d.listeners.api,

@@ -11,7 +11,7 @@ import (
 
 func TestDescribeReadsOnlyThisNode(t *testing.T) {
 	p := peertest.Start(t, nil)
-	node := nodeBlocks{node: p.Node(), pins: p.LocalPins()}
+	node := nodeBlocks{node: p.Node(), pins: p.LocalPins(), pinset: p.Pinset()}
 	root, leaf := peertest.AddTree(t, p, "here")
 	size, kind, known := node.Describe(t.Context(), api.NewCid(root.Cid()))
 	if !known || kind != "data" || size <= uint64(len(leaf.RawData())) {

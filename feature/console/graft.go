@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ipfs-cluster/ipfs-cluster/api"
 	uio "github.com/ipfs/boxo/ipld/unixfs/io"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -13,12 +14,14 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/pins"
 )
 
 // nodeBlocks reads and builds content on this peer's node.
 type nodeBlocks struct {
-	node *core.IpfsNode
-	pins *ipfs.LocalPins
+	node   *core.IpfsNode
+	pins   *ipfs.LocalPins
+	pinset *pins.Pinset
 }
 
 // graftTimeout limits the wait for folders that only other members hold.
@@ -28,17 +31,26 @@ const graftTimeout = 20 * time.Second
 // removes that entry. The copy is safe from garbage collection until release is called.
 func (s nodeBlocks) Graft(ctx context.Context, root cid.Cid, path string,
 	child cid.Cid) (_ cid.Cid, release func(), err error) {
-	defer s.node.Blockstore.PinLock(ctx).Unlock(ctx)
-	ctx, cancel := context.WithTimeout(ctx, graftTimeout)
-	defer cancel()
-	folder, err := s.node.DAG.Get(ctx, root)
-	if err == nil {
-		folder, err = graft(ctx, s.node.DAG, folder, strings.TrimPrefix(path, "/"), child)
-	}
+	var changed cid.Cid
+	release, err = s.pinset.Stage(ctx,
+		func(ctx context.Context, dag ipld.DAGService) ([]api.Cid, error) {
+			ctx, cancel := context.WithTimeout(ctx, graftTimeout)
+			defer cancel()
+			folder, err := dag.Get(ctx, root)
+			if err != nil {
+				return nil, err
+			}
+			folder, err = graft(ctx, dag, folder, strings.TrimPrefix(path, "/"), child)
+			if err != nil {
+				return nil, err
+			}
+			changed = folder.Cid()
+			return []api.Cid{api.NewCid(changed)}, nil
+		})
 	if err != nil {
 		return cid.Undef, nil, fmt.Errorf("change %s in %s: %w", path, root, err)
 	}
-	return folder.Cid(), s.pins.HoldPart(folder.Cid()), nil
+	return changed, release, nil
 }
 
 func graft(ctx context.Context, dag ipld.DAGService, folder ipld.Node, path string,

@@ -1,6 +1,7 @@
 package moves
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/pins/borrow"
 )
 
 const (
@@ -19,9 +21,9 @@ const (
 	pinBytes   = 70 << 10
 )
 
-// pinLocal pins content whose blocks are on this peer, and makes this peer a holder.
+// pinLocal pins content whose blocks are on this peer or its lender, and prefers that as a holder.
 func (r *run) pinLocal(ctx context.Context, pin api.Pin) error {
-	pin.Allocations = []peer.ID{r.o.ID}
+	pin.Allocations = []peer.ID{cmp.Or(borrow.Of(ctx).Lender(), r.o.ID)}
 	added, err := r.pin(ctx, pin)
 	if err != nil || !added || !r.dry {
 		return err

@@ -12,6 +12,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/gateway/website"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
@@ -51,7 +52,7 @@ func (s *Sites) root(ctx context.Context, v keys.SiteVersion) ipld.Node {
 	if err != nil {
 		return nil
 	}
-	node, err := s.o.DAG.Get(ctx, c)
+	node, err := s.o.DAG.Get(blocks.ForReader(ctx), c)
 	if err != nil {
 		return nil
 	}
@@ -60,7 +61,7 @@ func (s *Sites) root(ctx context.Context, v keys.SiteVersion) ipld.Node {
 
 // inspect returns the mistakes in the rule files of a website. Other content has none.
 func (s *Sites) inspect(ctx context.Context, v keys.SiteVersion) (warnings []keys.SiteWarning) {
-	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
+	ctx, cancel := context.WithTimeout(blocks.ForReader(ctx), inspectLimit)
 	defer cancel()
 	folder, err := unixfs.NewDirectoryFromNode(s.o.DAG, s.root(ctx, v))
 	if err != nil || v.Path != "" {

@@ -16,6 +16,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // Connector describes the embedded node in the types of IPFS Cluster.
@@ -90,7 +91,7 @@ func (c *Connector) Resolve(ctx context.Context, path string) (api.Cid, error) {
 	if err != nil {
 		return api.CidUndef, fmt.Errorf("resolve %q: %w", path, err)
 	}
-	resolved, rest, err := core.ResolvePath(ctx, p)
+	resolved, rest, err := core.ResolvePath(blocks.ForReader(ctx), p) // a full peer resolves too
 	if err != nil {
 		return api.CidUndef, fmt.Errorf("resolve %q: %w", path, err)
 	}

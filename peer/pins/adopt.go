@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins/borrow"
 )
 
 // ErrPinned reports a pin that its owner already has.
@@ -60,8 +61,11 @@ func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused [
 	}
 	if dry {
 		_, err = decide(ctx)
-	} else {
-		_, err = p.o.Consensus.Transact(ctx, decide)
+		return refused, err
+	}
+	_, err = p.o.Consensus.Transact(ctx, decide)
+	if loan := borrow.Of(ctx); loan != nil {
+		loan.Committed(errors.Is(err, consensus.ErrUnknownOutcome))
 	}
 	return refused, err
 }

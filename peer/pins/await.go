@@ -14,17 +14,19 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// awaitHolders returns the function that waits for the holders of a pin whose blocks are pinned
-// here. If this peer is not a holder, the reconciler keeps its copy until the holders have theirs.
-// claim has the options of the change that waits. The caller must not hold the node's pin lock
-// during the wait.
-func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64) func(context.Context) error {
-	receipt := holdings.Receipt{Pin: pin, Index: index, Here: !pin.IsRemotePin(p.o.ID)}
+// awaitHolders returns the function that waits for the holders of a pin whose blocks are on the
+// member source. If it is not a holder, its reconciler keeps its copy until the holders have
+// theirs. claim has the options of the change that waits. The caller must not hold the node's pin
+// lock during the wait.
+func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64,
+	source peer.ID) func(context.Context) error {
+	here := source == p.o.ID && !pin.IsRemotePin(p.o.ID)
+	receipt := holdings.Receipt{Pin: pin, Index: index, Here: here}
 	return func(ctx context.Context) error {
 		need := p.copiesToAck(pin, claim)
 		if !pin.IsPinEverywhere() {
 			receipt.Substitute = func(ctx context.Context, failing []peer.ID) bool {
-				return p.substitute(ctx, pin.Cid, need, failing) == nil
+				return p.substitute(ctx, pin.Cid, need, source, failing) == nil
 			}
 		}
 		return p.o.Holdings.WaitForCopies(ctx, receipt, need)
@@ -58,13 +60,14 @@ var errNoSubstitute = errors.New("no other member can hold the pin")
 
 // substitute adds holders to a pin, so that need of them can get it. The failing ones stay listed
 // until the mover drops them.
-func (p *Pinset) substitute(ctx context.Context, c api.Cid, need int, failing []peer.ID) error {
+func (p *Pinset) substitute(ctx context.Context, c api.Cid, need int, source peer.ID,
+	failing []peer.ID) error {
 	ctx = consensus.WithMaintenance(consensus.AsOperator(consensus.AsSideEffect(ctx)))
 	_, err := p.update(ctx, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		if !e.Pin.Defined() || e.Pin.IsPinEverywhere() {
 			return e, errNoSubstitute
 		}
-		w := p.wishFor(e, need, []peer.ID{p.o.ID})
+		w := p.wishFor(e, need, []peer.ID{source})
 		w.failing = failing
 		next, err := p.withHolders(ctx, e, e.Pin, w)
 		if err != nil {

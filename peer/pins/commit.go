@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
@@ -27,6 +28,24 @@ type tooFewPeers struct{ error }
 func (tooFewPeers) HTTPStatus() int { return http.StatusServiceUnavailable }
 
 func (e tooFewPeers) Unwrap() error { return e.error }
+
+// refusalOf returns the error for a pin that cannot get enough holders. If enough members answer,
+// they lack room, and a retry does not help.
+func refusalOf(pin placement.Pin, c placement.Cluster, err error) error {
+	answering := 0
+	for _, m := range c.Members {
+		if m.Presence == placement.Alive && !m.Edge {
+			answering++
+		} else if !m.Edge && m.Room > 0 { // it may return
+			return tooFewPeers{err}
+		}
+	}
+	if answering < pin.Write.Need {
+		return tooFewPeers{err}
+	}
+	return httperr.With(http.StatusInsufficientStorage, tooFewPeers{
+		fmt.Errorf("%w; add a peer, enlarge a disk or its storage.max, or remove pins", err)})
+}
 
 // pinned is a committed entry.
 type pinned struct {

@@ -62,11 +62,13 @@ func (p *Pinset) withHolders(ctx context.Context, e pinset.Entry, before api.Pin
 		e.Pin.Allocations = cluster.Stores()
 	}
 	if w.Need > 0 && (e.Bytes == 0 || before.Defined() && before.MaxDepth != e.Pin.MaxDepth) {
-		e.Bytes, err = p.o.Node.Weigh(ctx, e.Pin)
+		e.Bytes, err = p.weigh(ctx, e.Pin)
 		if err != nil {
 			return e, err
 		}
 	}
+	arrived := arrivalOf(ctx, e.Cid)
+	cluster = arrived.correct(cluster, &w.Write, p.o.ID, e.Bytes)
 	pin := placement.PinOf(e)
 	pin.Chosen = slices.Concat(w.chosen, pin.Chosen)
 	pin.Write = &w.Write
@@ -75,7 +77,10 @@ func (p *Pinset) withHolders(ctx context.Context, e pinset.Entry, before api.Pin
 	}
 	step := placement.Next(pin, cluster)
 	if err := placement.CheckWrite(pin, cluster, step); err != nil {
-		return e, tooFewPeers{fmt.Errorf("choose holders of %s: %w", e.Cid, err)}
+		return e, refusalOf(pin, cluster, fmt.Errorf("choose holders of %s: %w", e.Cid, err))
+	}
+	if err := arrived.doubt(cluster, step.Add, p.o.ID, e.Bytes); err != nil {
+		return e, err
 	}
 	p.o.Promise(step.Add, e.Bytes)
 	e.Pin.Allocations = step.Done(pin.Holders)

@@ -41,7 +41,7 @@ func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 			t.Errorf("the leaf is here: %t, %v; want %t", has, err, want)
 		}
 	}
-	if err := r.awaitHolders(pin, pin, 0)(consensus.AsOperator(t.Context())); !errors.Is(err,
+	if err := r.awaitHolders(pin, pin, 0, r.o.ID)(consensus.AsOperator(t.Context())); !errors.Is(err,
 		holdings.ErrTooFewHolders) {
 		t.Errorf("await: %v", err)
 	}
@@ -60,7 +60,7 @@ func TestAwaitHolders(t *testing.T) {
 		ReplicationFactorMax: 1})
 	pin.Allocations = append(pin.Allocations, stranger)
 
-	err := r.awaitHolders(pin, pin, 0)(consensus.AsOperator(t.Context()))
+	err := r.awaitHolders(pin, pin, 0, r.o.ID)(consensus.AsOperator(t.Context()))
 	if !errors.Is(err, holdings.ErrTooFewHolders) ||
 		!strings.Contains(err.Error(), stranger.String()) ||
 		!strings.Contains(err.Error(), "0 of 1") {
@@ -68,13 +68,13 @@ func TestAwaitHolders(t *testing.T) {
 	}
 	ended, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
 	cancel()
-	if err := r.awaitHolders(pin, pin, 0)(ended); !errors.Is(err, holdings.ErrTooFewHolders) ||
+	if err := r.awaitHolders(pin, pin, 0, r.o.ID)(ended); !errors.Is(err, holdings.ErrTooFewHolders) ||
 		!errors.Is(err, context.Canceled) {
 		t.Errorf("a cancelled wait: %v", err)
 	}
 	pin.Allocations = append(pin.Allocations, r.o.ID)
 	pin.ReplicationFactorMin, pin.ReplicationFactorMax = 2, 2
-	if err := r.awaitHolders(pin, pin, 0)(consensus.AsOperator(t.Context())); !errors.Is(err,
+	if err := r.awaitHolders(pin, pin, 0, r.o.ID)(consensus.AsOperator(t.Context())); !errors.Is(err,
 		holdings.ErrTooFewHolders) ||
 		!strings.Contains(err.Error(), "1 of 2") {
 		t.Errorf("a pin that only this peer holds: %v", err)

@@ -13,7 +13,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
-// Store stores blocks on this peer's node, and returns their roots. Blocks below them may be on
+// Store stores blocks with the given context, and returns their roots. Blocks below them may be on
 // other members.
 type Store = func(context.Context, ipld.DAGService) ([]api.Cid, error)
 
@@ -35,8 +35,8 @@ func (p *Pinset) storeAndCommit(ctx context.Context, owner string, store Store,
 	if store == nil {
 		return p.CommitUses(ctx, owner, nil, decide)
 	}
-	lock := p.lockPins(ctx)
-	defer lock.release(ctx)
+	ctx, lock, release := p.lockAndBorrow(ctx, owner)
+	defer release()
 	ctx, end := p.o.Prefetcher.Begin(ctx)
 	defer end()
 	roots, err := p.storeYielding(ctx, lock.held, store)
@@ -54,6 +54,17 @@ type pinLock struct {
 
 func (p *Pinset) lockPins(ctx context.Context) *pinLock {
 	return &pinLock{p.o.Locker, p.o.Locker.PinLock(ctx)}
+}
+
+// lockAndBorrow takes the pin lock and begins a loan, for content of an owner. end ends both.
+func (p *Pinset) lockAndBorrow(ctx context.Context,
+	owner string) (_ context.Context, lock *pinLock, end func()) {
+	lock = p.lockPins(ctx)
+	borrowing, endLoan := p.borrowFor(ctx, owner, api.PinOptions{}, lock.pause)
+	return borrowing, lock, func() {
+		lock.release(ctx)
+		endLoan()
+	}
 }
 
 func (l *pinLock) release(ctx context.Context) { l.held.Unlock(ctx) }
@@ -74,29 +85,39 @@ func (p *Pinset) storeYielding(ctx context.Context, lock blockstore.Unlocker,
 
 // Stage protects store's single root from garbage collection until release is called.
 func (p *Pinset) Stage(ctx context.Context, store Store) (release func(), err error) {
-	lock := p.o.Locker.PinLock(ctx)
-	defer lock.Unlock(ctx)
-	roots, err := p.storeYielding(ctx, lock, store)
+	lock := p.lockPins(ctx)
+	ctx, endLoan := p.Borrow(ctx, api.PinOptions{}, lock.pause)
+	roots, err := p.storeYielding(ctx, lock.held, store)
 	if err != nil {
+		lock.release(ctx)
+		endLoan()
 		return nil, err
 	}
-	return p.o.Node.HoldPart(roots[0].Cid), nil
+	endHold := p.o.Node.HoldPart(roots[0].Cid)
+	lock.release(ctx)
+	return func() {
+		endHold()
+		endLoan()
+	}, nil
 }
 
-// Uploads returns the store for the blocks of an upload, which is this peer's node. The holders
-// fetch blocks that are stored with the returned context while the upload runs. No collection
-// removes them before release is called. The caller calls stored before it pins them.
-func (p *Pinset) Uploads(ctx context.Context,
+// Uploads returns the store for the blocks of an upload with these options: this peer's node, or
+// another member's once it is full. The caller stores and pins them with the returned context. The
+// holders fetch them while the upload runs. No collection removes them before release is called.
+// The caller calls stored before it pins them.
+func (p *Pinset) Uploads(ctx context.Context, o api.PinOptions,
 	holders []peer.ID) (_ context.Context, to ipld.DAGService, stored, release func()) {
 	prefetcher := *p.o.Prefetcher
 	prefetcher.Holders = func(context.Context) ([]peer.ID, error) {
 		return p.o.EarlyHolders(holders), nil
 	}
 	lock := p.o.Locker.PinLock(ctx)
+	ctx, endLoan := p.Borrow(ctx, o, func(ctx context.Context) func() { return ipfs.Yield(ctx, lock) })
 	ctx, end := prefetcher.Begin(ctx)
 	release = sync.OnceFunc(func() {
 		end()
 		lock.Unlock(ctx)
+		endLoan()
 	})
 	return ctx, p.o.DAG, ipfs.Yield(ctx, lock), release
 }

@@ -1,7 +1,6 @@
 package pins
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,7 +44,8 @@ func (p NodePinset) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, err
 // PinAndCommit pins a CID on this peer's node and commits the pin to the cluster. First it fetches
 // missing blocks, unless pause is nil because the caller has just stored them. An existing pin
 // keeps its options except name, mode and expiry. await waits for the holders that an
-// acknowledgement needs, see awaitHolders.
+// acknowledgement needs, see awaitHolders. With a context from Borrow, another member takes this
+// peer's part if it has no room.
 //
 // The caller must hold the node's pin lock during PinAndCommit, so that no collection removes the
 // blocks before they are pinned. pause releases the lock until resume is called. The caller must
@@ -68,32 +68,27 @@ func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMod
 		}
 		wanted = pinset.Strictest(wanted, old.Pin) // other claims may need the whole DAG
 	}
-	if pause != nil {
-		if err := p.fetchMissing(ctx, wanted, pause); err != nil {
-			return nil, err
-		}
-	}
-	return p.pinHere(ctx, wanted, p.keepOptions(wanted.Cid, mode, name))
+	return p.pinContent(ctx, wanted, pause, p.keepOptions(wanted.Cid, mode, name))
 }
 
-// pinHere pins on this peer's node, which has all blocks, and commits the pin that decide returns
-// for the existing one. The locks and await are as in PinAndCommit.
-func (p *Pinset) pinHere(ctx context.Context, wanted api.Pin,
+// pinContent commits the pin that decide returns for the existing one. The locks, pause and await
+// are as in PinAndCommit.
+func (p *Pinset) pinContent(ctx context.Context, wanted api.Pin,
+	pause func(context.Context) (resume func()),
 	decide decision) (await func(context.Context) error, err error) {
-	// The lock keeps the local pin until this peer has applied the commit.
-	defer p.o.Node.Lock(wanted.Cid.Cid)()
-	if err := p.o.Node.PinLocally(ctx, wanted); err != nil {
-		return nil, err
-	}
-	done, err := p.commitClaim(ctx, wanted.Cid, decide)
-	if err == nil {
-		err = p.awaitApplied(ctx, done.index)
-	}
+	var done pinned
+	arrived, err := p.commitContent(ctx, []api.Pin{wanted}, pause, func(ctx context.Context) error {
+		done, err = p.commitClaim(ctx, wanted.Cid, decide)
+		if err != nil {
+			return err
+		}
+		return p.awaitApplied(ctx, done.index)
+	})
 	if err != nil {
-		p.rollBack(wanted, err)
 		return nil, err
 	}
-	return p.awaitHolders(done.Pin, done.Of(consensus.OwnerOf(ctx).Name), done.index), nil
+	claim := done.Of(consensus.OwnerOf(ctx).Name)
+	return p.awaitHolders(done.Pin, claim, done.index, arrived.source(wanted.Cid, p.o.ID)), nil
 }
 
 // maxLockedWait is how long a fetch may wait for a block under the pin lock. A waiting collection
@@ -134,11 +129,9 @@ func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin,
 }
 
 // Hold protects the DAG below c from garbage collection on this peer's node until release is
-// called. All its blocks must be here. It is not a pin, and does not survive a restart. The caller
-// holds the node's pin lock.
-func (p NodePinset) Hold(c cid.Cid) (release func()) {
-	return p.o.Node.Hold(api.PinCid(api.NewCid(c)))
-}
+// called. A lender protects the blocks that are not here. It is not a pin, and does not survive a
+// restart. The caller holds the node's pin lock.
+func (p NodePinset) Hold(c cid.Cid) (release func()) { return p.o.Node.HoldPart(c) }
 
 // Unpin removes the claim of the owner of ctx on a pin. The error is state.ErrNotFound when there
 // is none. Without other claims the holders remove their local pins in the background.
@@ -183,24 +176,38 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 		ops = append(ops, rest.Op())
 	}
 	pin.Cid, pin.PinUpdate = api.NewCid(to), api.NewCid(from)
-	if err := p.fetchMissing(ctx, pinset.Strictest(pin, entry.Pin), pause); err != nil {
-		return nil, err
-	}
-	entry, err = p.claim(ctx, entry, who.ClaimOf(who.Name), pin)
+	return p.commitUpdate(ctx, ops, entry, pin, pause)
+}
+
+// commitUpdate commits ops together with the claim of the owner of ctx on a pin, whose present
+// entry is given. The locks, pause and await are as in PinAndCommit.
+func (p *Pinset) commitUpdate(ctx context.Context, ops []pinset.Op, entry pinset.Entry, pin api.Pin,
+	pause func(context.Context) (resume func())) (await func(context.Context) error, err error) {
+	who := consensus.OwnerOf(ctx)
+	wanted := pinset.Strictest(pin, entry.Pin)
+	wanted.Allocations = pin.Allocations // they have most of the blocks
+	var done pinned
+	arrived, err := p.commitContent(ctx, []api.Pin{wanted}, pause, func(ctx context.Context) error {
+		next, err := p.claim(ctx, entry, who.ClaimOf(who.Name), pin)
+		if err != nil {
+			return err
+		}
+		commit, err := p.o.Consensus.CommitAtomic(ctx, append(ops, next.Op())...)
+		if err == nil {
+			err = commit.Err()
+		}
+		if err != nil {
+			return fmt.Errorf("commit update of pin %s to %s: %w", pin.PinUpdate, pin.Cid, err)
+		}
+		done = pinned{next, commit.Index}
+		return nil
+	})
 	if err != nil {
 		return nil, err
 	}
-	defer p.o.Node.Lock(to)()
-	if err := p.o.Node.PinLocally(ctx, entry.Pin); err != nil {
-		return nil, err
-	}
-	done, err := p.o.Consensus.CommitAtomic(ctx, append(ops, entry.Op())...)
-	if err = cmp.Or(err, done.Err()); err != nil {
-		p.rollBack(entry.Pin, err)
-		return nil, fmt.Errorf("commit update of pin %s to %s: %w", from, to, err)
-	}
-	p.o.Reconciler.Hint(to) // other peers may be the holders
-	return p.awaitHolders(entry.Pin, entry.Of(who.Name), done.Index), nil
+	p.o.Reconciler.Hint(pin.Cid.Cid) // other peers may be the holders
+	return p.awaitHolders(done.Pin, done.Of(who.Name), done.index, arrived.source(pin.Cid, p.o.ID)),
+		nil
 }
 
 // keepOptions returns the decision for a pin made by a kubo command. It keeps the options of an

@@ -8,13 +8,14 @@
 // mover transfers pins to other holders.
 //
 // Start reading at commitClaim in commit.go; claim.go has the rules. nodepinset.go serves
-// kubo's commands, and keep.go the features.
+// kubo's commands, and keep.go the features. Both bring their content through arrival.go.
 package pins
 
 import (
 	"context"
 	"errors"
 	"log/slog"
+	"net/http"
 	"slices"
 	"time"
 
@@ -41,9 +42,11 @@ import (
 type Options struct {
 	ID         peer.ID
 	Consensus  *consensus.Consensus
-	Node       *ipfs.LocalPins     // the local pins of this peer's node
-	DAG        ipld.DAGService     // of that node
-	Locker     blockstore.GCLocker // of that node
+	Node       *ipfs.LocalPins       // the local pins of this peer's node
+	DAG        ipld.DAGService       // of that node
+	Locker     blockstore.GCLocker   // of that node
+	Blocks     blockstore.Blockstore // of that node
+	Transport  http.RoundTripper     // to the member whose ID is the host of the URL
 	Prefetcher *prefetch.Prefetcher
 	Reconciler *reconcile.Reconciler
 	Holdings   *holdings.Holdings

@@ -9,6 +9,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
@@ -29,14 +31,18 @@ func (p *Pinset) Place(ctx context.Context, o api.PinOptions) ([]peer.ID, error)
 		Write: &placement.Write{Need: copies.Min, Here: p.o.ID}}
 	step := placement.Next(pin, cluster)
 	if err := placement.CheckWrite(pin, cluster, step); err != nil {
-		return nil, tooFewPeers{err}
+		return nil, refusalOf(pin, cluster, err)
 	}
 	return step.Add, nil
 }
 
-// Whole reports whether this peer's node has the whole DAG below a CID.
+// Whole reports whether the DAG below a CID is complete where the request has stored its blocks: on
+// this peer's node, or on its lender.
 func (p *Pinset) Whole(ctx context.Context, c api.Cid) (bool, error) {
-	_, whole, err := p.o.Node.Size(ctx, api.PinCid(c), 0)
+	if loan := borrow.Of(ctx); loan.Used() {
+		return loan.Whole(ctx, c)
+	}
+	_, whole, err := p.o.Node.Size(blocks.WithOverflow(ctx, nil), api.PinCid(c), 0)
 	return whole, err
 }
 
@@ -50,7 +56,7 @@ func (p *Pinset) PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions,
 		return nil, err
 	}
 	wanted := api.PinWithOpts(c, o)
-	_, complete, err := p.o.Node.Size(ctx, wanted, 0)
+	complete, err := p.Whole(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +65,7 @@ func (p *Pinset) PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions,
 		return func(context.Context) error { return nil }, err
 	}
 	decide := p.withOptions(ctx, c, o)
-	return p.pinHere(ctx, wanted, func(old api.Pin) (api.Pin, error) {
+	return p.pinContent(ctx, wanted, nil, func(old api.Pin) (api.Pin, error) {
 		pin, err := decide(old)
 		if len(pin.Allocations) == 0 {
 			pin.Allocations = holders

@@ -24,8 +24,8 @@ type Decide = func(context.Context) ([]records.Use, []pinset.Op, error)
 
 // CommitUses commits the operations that decide returns, together with an owner's claims on the
 // content whose use count changes: all or none. The owner has one claim on a CID, whatever the
-// count. gained is the content whose count may rise; CommitUses fetches and pins it on this peer
-// first.
+// count. gained is the content whose count may rise; CommitUses first fetches and pins it on this
+// peer, or on another member if this peer has no room.
 //
 // Its errors are those of consensus.Transact. await waits for the holders that an acknowledgement
 // needs.
@@ -37,8 +37,8 @@ func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []api.Cid,
 	if len(gained) == 0 { // without the pin lock, so that no collection delays a takedown
 		return p.commitUses(ctx, owner, nil, nil, decide)
 	}
-	lock := p.lockPins(ctx)
-	defer lock.release(ctx)
+	ctx, lock, end := p.lockAndBorrow(ctx, owner)
+	defer end()
 	return p.commitUses(ctx, owner, gained, lock.pause, decide)
 }
 
@@ -47,61 +47,47 @@ func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []api.Cid,
 func (p *Pinset) commitUses(ctx context.Context, owner string, gained []api.Cid,
 	pause func(context.Context) (resume func()),
 	decide Decide) (await func(context.Context) error, err error) {
-	var local []api.Pin
-	defer func() {
-		if err != nil {
-			for _, pin := range local {
-				p.rollBack(pin, err)
+	pins := make([]api.Pin, len(gained))
+	for i, c := range gained {
+		pins[i] = api.PinCid(c)
+	}
+	var done consensus.Commit
+	arrived, err := p.commitContent(ctx, pins, pause, func(ctx context.Context) error {
+		done, err = p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
+			uses, ops, err := decide(ctx)
+			if err != nil {
+				return nil, err
 			}
-		}
-	}()
-	for _, c := range gained { // first, because fetchMissing may take the pin lock again
-		defer p.o.Node.HoldPart(c.Cid)()
-		if err := p.fetchMissing(ctx, api.PinCid(c), pause); err != nil {
-			return nil, err
-		}
-	}
-	// The locks keep the local pins until this peer has applied the commit.
-	defer p.o.Node.LockAll(gained)()
-	for _, c := range gained {
-		pin := api.PinCid(c)
-		if err := p.o.Node.PinLocally(ctx, pin); err != nil {
-			return nil, err
-		}
-		local = append(local, pin)
-	}
-	done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
-		uses, ops, err := decide(ctx)
+			claimed, err := p.claimUses(ctx, owner, uses)
+			if err != nil {
+				return nil, err
+			}
+			return append(ops, claimed...), nil
+		})
 		if err != nil {
-			return nil, err
+			return err
 		}
-		claimed, err := p.claimUses(ctx, owner, uses)
-		if err != nil {
-			return nil, err
-		}
-		return append(ops, claimed...), nil
+		return p.awaitApplied(ctx, done.Index)
 	})
 	if err != nil {
 		return nil, err
 	}
-	if err := p.awaitApplied(ctx, done.Index); err != nil {
-		return nil, err
-	}
-	return p.awaitAll(ctx, owner, gained, done.Index), nil
+	return p.awaitAll(ctx, owner, arrived, done.Index), nil
 }
 
-// awaitAll returns the function that waits for the holders of content that is here. That includes
+// awaitAll returns the function that waits for the holders of arrived content. That includes
 // content with an unchanged claim, because the request may retry one whose wait has failed.
-func (p *Pinset) awaitAll(ctx context.Context, owner string, gained []api.Cid,
+func (p *Pinset) awaitAll(ctx context.Context, owner string, arrived arrivals,
 	index uint64) func(context.Context) error {
 	var waits []func(context.Context) error
 	var errs []error
-	for _, c := range gained {
+	for c := range arrived {
 		entry, err := p.o.Consensus.Local().Entry(ctx, c)
 		if err != nil {
 			errs = append(errs, err)
 		} else if entry.Pin.Defined() {
-			waits = append(waits, p.awaitHolders(entry.Pin, entry.Of(owner), index))
+			source := arrived.source(c, p.o.ID)
+			waits = append(waits, p.awaitHolders(entry.Pin, entry.Of(owner), index, source))
 		}
 		if !entry.Pin.Defined() || entry.Pin.IsRemotePin(p.o.ID) {
 			p.o.Reconciler.Hint(c.Cid) // it removes the local pin

@@ -42,8 +42,8 @@ type Cluster interface {
 	ChangePins(ctx context.Context, changes []pinset.Op) []error
 
 	Place(ctx context.Context, o api.PinOptions) ([]peer.ID, error)
-	Uploads(ctx context.Context, holders []peer.ID) (_ context.Context, to ipld.DAGService,
-		stored, release func())
+	Uploads(ctx context.Context, o api.PinOptions, holders []peer.ID) (_ context.Context,
+		to ipld.DAGService, stored, release func())
 	Whole(ctx context.Context, c api.Cid) (bool, error)
 	PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions, holders []peer.ID) (
 		await func(context.Context) error, err error)

@@ -125,7 +125,7 @@ func (f *fakeCluster) Place(context.Context, api.PinOptions) ([]peer.ID, error) 
 }
 
 // Uploads implements Cluster.
-func (f *fakeCluster) Uploads(ctx context.Context,
+func (f *fakeCluster) Uploads(ctx context.Context, _ api.PinOptions,
 	_ []peer.ID) (context.Context, ipld.DAGService, func(), func()) {
 	return ctx, mdtest.Mock(), func() {}, func() {}
 }

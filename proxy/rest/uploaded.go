@@ -68,9 +68,9 @@ func (u *uploaded) store(ctx context.Context, form *multipart.Reader,
 	if u.params.NoPin {
 		fetching = nil
 	}
-	storing, to, stored, release := u.cluster.Uploads(ctx, fetching)
+	ctx, to, stored, release := u.cluster.Uploads(ctx, u.params.PinOptions, fetching)
 	defer release()
-	u.blocks = ipld.NewBatch(storing, to)
+	u.blocks = ipld.NewBatch(ctx, to)
 	u.stored = stored
 	u.release = release
 	if u.params.Format == "car" {

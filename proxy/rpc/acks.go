@@ -3,8 +3,10 @@ package rpc
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"sync"
+	"syscall"
 
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -19,6 +21,7 @@ type acks struct {
 	adds   bool     // the command is an add, which stores whole DAGs
 	pauses bool     // the add is about to release the pin lock for a garbage collection
 	stores bool     // the command is an upload
+	files  bool     // the command uses the files
 	lock   *pinLock // the last lock the command took
 }
 
@@ -94,8 +97,16 @@ func NoteFailure(ctx context.Context, err error) error {
 		defer a.mu.Unlock()
 		a.refuse = status
 	}
+	if ok && a.files && errors.Is(err, syscall.ENOSPC) && !errors.Is(err, errFilesNeedRoom) {
+		return fmt.Errorf("%w (%w)", err, errFilesNeedRoom)
+	}
 	return err
 }
+
+// errFilesNeedRoom explains why a full peer refuses a change of the files, although others have
+// room.
+var errFilesNeedRoom = errors.New("the files are on every peer, and need room on the leader; " +
+	"content that is only added and pinned may be on any member")
 
 // refusal returns the status recorded by NoteFailure, or 0.
 func (a *acks) refusal() int {

@@ -36,7 +36,7 @@ func (a *filesAPI) change(w http.ResponseWriter, r *http.Request) {
 			return
 		case attempt == maxConflicts || !errors.Is(err, consensus.ErrConflict) ||
 			r.Context().Err() != nil:
-			answer.fail(w, err)
+			answer.fail(w, NoteFailure(r.Context(), err))
 			return
 		}
 	}

@@ -23,6 +23,7 @@ var patchCommands = sync.OnceFunc(func() {
 		}
 		parent.Subcommands[name] = &changed
 	}
+	patch(corecommands.Root, "add", withBoundWrites(corecommands.AddCmd.Run))
 	patch(corecommands.KeyCmd, "import", importKey)
 	patch(corecommands.LogCmd, "tail", corecommands.LogCmd.Subcommands["tail"].Run)
 	patch(corecommands.RepoCmd, "gc", corecommands.RepoCmd.Subcommands["gc"].Run)

@@ -33,6 +33,7 @@ type Options struct {
 	Files    Files          // of the cluster
 	Size     Sizer          // of Node's repository
 	Prefetch Prefetcher     // replicates uploads while they run
+	Borrow   Borrower       // stores content that does not fit on this peer; may be nil
 	Dials    reach.Rule     // addresses that clients may make Node connect to
 	Listener net.Listener   // for clients
 	Logger   *slog.Logger
@@ -77,7 +78,8 @@ func New(o Options) (*API, error) {
 		sync: newSync(o)}
 	common := func(next http.Handler) http.Handler {
 		return markReads(o.ForReads, settings.use(proxy.WithConsistency(
-			withAcks(announceUploads(o.Prefetch, requirePinset(o.Pinset, files.use(next)))))))
+			withAcks(borrowRoom(o.Borrow, announceUploads(o.Prefetch,
+				requirePinset(o.Pinset, files.use(next))))))))
 	}
 	alone := commandMux{
 		"repo/gc":   collectHere(kubo, o, uploadTimeout),

@@ -11,6 +11,7 @@ type traits struct {
 	files    filesUse
 	settings settingsUse
 	reads    bool   // only reads content, so it works on a full peer
+	stores   bool   // stores or fetches content, on another member if this peer is full
 	keys     bool   // uses the cluster's keys
 	dials    bool   // connects to an address in the request
 	items    bool   // reports errors for each argument; see requirePinset
@@ -53,9 +54,11 @@ const (
 func traitsOf(command string) traits {
 	switch command {
 	case "add":
-		return traits{files: filesJoined, upload: "pin"}
+		return traits{files: filesJoined, upload: "pin", stores: true}
 	case "dag/import":
-		return traits{upload: "pin-roots"}
+		return traits{upload: "pin-roots", stores: true}
+	case "block/put", "dag/put", "object/patch/add-link", "object/patch/rm-link", "pin/update":
+		return traits{stores: true}
 
 	case "refs/local", "repo/ls":
 		return traits{blocks: allBlocks}
@@ -65,7 +68,7 @@ func traitsOf(command string) traits {
 		"ls", "object/diff", "refs", "resolve":
 		return traits{blocks: offlineBlocks, reads: true}
 	case "pin/add":
-		return traits{blocks: offlineBlocks}
+		return traits{blocks: offlineBlocks, stores: true}
 
 	case "files/ls", "files/read", "files/stat":
 		return traits{files: filesRead, reads: true}
@@ -75,8 +78,10 @@ func traitsOf(command string) traits {
 		return traits{files: filesChanged}
 
 	case "key/gen", "key/import", "key/list", "key/ls", "key/rename", "key/rm", "key/sign",
-		"key/verify", "name/publish", "name/resolve":
+		"key/verify", "name/resolve":
 		return traits{keys: true}
+	case "name/publish":
+		return traits{keys: true, stores: true}
 
 	case "ping", "swarm/connect", "swarm/peering/add":
 		return traits{dials: true}

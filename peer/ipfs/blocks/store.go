@@ -87,9 +87,13 @@ func (s *Store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return look(s, hash, func() ([]byte, error) {
+	data, err := look(s, hash, func() ([]byte, error) {
 		return inClass(ctx, hash, s.Store.Get)
 	}, s.older.Get, s.Adopted.get)
+	if errors.Is(err, datastore.ErrNotFound) {
+		return fromOverflow(ctx, hash)
+	}
+	return data, err
 }
 
 // GetSize returns the block's size, or datastore.ErrNotFound.
@@ -98,15 +102,24 @@ func (s *Store) GetSize(ctx context.Context, key datastore.Key) (int, error) {
 	if err != nil {
 		return -1, err
 	}
-	return look(s, hash, func() (int, error) { return inClass(ctx, hash, s.Size) }, s.older.Size,
-		s.Adopted.size)
+	size, err := look(s, hash, func() (int, error) { return inClass(ctx, hash, s.Size) },
+		s.older.Size, s.Adopted.size)
+	if errors.Is(err, datastore.ErrNotFound) {
+		data, err := fromOverflow(ctx, hash)
+		if err != nil {
+			return -1, err
+		}
+		return len(data), nil
+	}
+	return size, err
 }
 
-// inClass reads a block in the class of ctx. A reader's cached block stays cached in a full store.
+// inClass reads a block in the class of ctx. In a full store, a cached block stays cached for a
+// reader, and for a request that has an overflow.
 func inClass[T any](ctx context.Context, hash multihash.Multihash,
 	read func(packs.Class, multihash.Multihash) (T, error)) (T, error) {
 	v, err := read(classOf(ctx), hash)
-	if errors.Is(err, syscall.ENOSPC) && ctx.Value(readerKey{}) != nil {
+	if errors.Is(err, syscall.ENOSPC) && (ctx.Value(readerKey{}) != nil || overflowOf(ctx) != nil) {
 		return read(packs.Cached, hash)
 	}
 	return v, err
@@ -155,6 +168,14 @@ func (s *Store) Put(ctx context.Context, key datastore.Key, value []byte) error 
 }
 
 func (s *Store) put(ctx context.Context, class packs.Class, all ...packs.Block) error {
+	err := s.putThrough(ctx, class, all)
+	if err != nil && s.note != nil {
+		err = s.note(ctx, err)
+	}
+	return err
+}
+
+func (s *Store) putHere(ctx context.Context, class packs.Class, all ...packs.Block) error {
 	err := s.Store.Put(class, all...)
 	if errors.Is(err, ErrFull) && ctx.Value(overKey{}) != nil && s.space.mayOverdraw() {
 		err = s.Store.PutAnyway(class, all...)
@@ -166,9 +187,6 @@ func (s *Store) put(ctx context.Context, class packs.Class, all ...packs.Block) 
 		if ctx.Value(noWaitKey{}) == nil && s.Relief.await(ctx) {
 			err = s.Store.Put(class, all...)
 		}
-	}
-	if err != nil && s.note != nil {
-		err = s.note(ctx, err)
 	}
 	return err
 }

@@ -1,0 +1,198 @@
+package borrow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/pins/placement"
+)
+
+// Options configure a Loan. All are required.
+type Options struct {
+	ID     peer.ID
+	Blocks blockstore.Blockstore // of this peer's node
+	// Transport sends requests to the member whose ID is the host of the URL.
+	Transport http.RoundTripper
+	Cluster   func(context.Context) (placement.Cluster, error)
+	Alive     func(peer.ID) bool
+	// Optional reports whether the content may be on other members only.
+	Optional func(context.Context) (bool, error)
+	// Pause releases the request's pin lock until resume is called.
+	Pause func(context.Context) (resume func())
+}
+
+// Loan is the space that one request borrows. It costs nothing while this peer has room. Its
+// methods may be called from any goroutine.
+type Loan struct {
+	o    Options
+	life context.Context // of the request
+
+	mu       sync.Mutex // held during an order
+	sessions map[peer.ID]*session
+	upload   upload
+	inDoubt  bool
+	ended    bool
+}
+
+type loanKey struct{}
+
+// Begin returns a context whose blocks go to another member once this peer is full. The caller
+// calls End after its commits, without the pin lock.
+func Begin(ctx context.Context, o Options) (context.Context, *Loan) {
+	l := &Loan{o: o, life: ctx}
+	return blocks.WithOverflow(context.WithValue(ctx, loanKey{}, l), l), l
+}
+
+// Of returns the loan of a request, or nil.
+func Of(ctx context.Context) *Loan {
+	l, _ := ctx.Value(loanKey{}).(*Loan)
+	return l
+}
+
+// Lender returns the member that has the blocks of the request, or "" while they are on this peer.
+// l may be nil.
+func (l *Loan) Lender() peer.ID {
+	if l == nil {
+		return ""
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.upload.lender == nil {
+		return ""
+	}
+	return l.upload.lender.lender
+}
+
+// Used reports whether blocks of the request have gone to another member. l may be nil.
+func (l *Loan) Used() bool { return l.Lender() != "" }
+
+// HoldAnywhere is Hold on the first member that has room. It tries the likely ones first, which may
+// have the blocks already. full is this peer's refusal, or nil if the loan is used.
+func (l *Loan) HoldAnywhere(ctx context.Context, pin api.Pin, likely []peer.ID,
+	full error) (lender peer.ID, bytes uint64, err error) {
+	asked, err := l.candidates(ctx, likely, full)
+	if err != nil {
+		return "", 0, err
+	}
+	err = full
+	for _, id := range asked {
+		bytes, err = l.Hold(ctx, id, pin)
+		replaceable := errors.Is(err, ErrLost) && id != l.Lender()
+		if !IsFull(err) && !replaceable {
+			return id, bytes, err
+		}
+	}
+	if IsFull(err) {
+		err = errNowhere(err)
+	}
+	return "", 0, err
+}
+
+// candidates returns the members for HoldAnywhere, or the error full if this peer may not borrow.
+func (l *Loan) candidates(ctx context.Context, likely []peer.ID, full error) ([]peer.ID, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.checkOptional(ctx, full); err != nil {
+		return nil, err
+	}
+	cluster, err := l.o.Cluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var asked []peer.ID
+	for _, m := range cluster.Members {
+		if m.ID != l.o.ID && Lends(m) && slices.Contains(likely, m.ID) {
+			asked = append(asked, m.ID)
+		}
+	}
+	if s := l.upload.lender; s != nil && !slices.Contains(asked, s.lender) {
+		asked = append(asked, s.lender)
+	}
+	return append(asked, choose(cluster, l.upload.bytes, append(slices.Clip(asked), l.o.ID))...), nil
+}
+
+// checkOptional returns this peer's refusal if it must hold the content itself.
+func (l *Loan) checkOptional(ctx context.Context, full error) error {
+	if l.upload.lender != nil {
+		return nil
+	}
+	optional, err := l.o.Optional(ctx)
+	if err != nil || optional {
+		return err
+	}
+	return full
+}
+
+func errNowhere(full error) error {
+	return fmt.Errorf("no member that answers has room for the content: %w", full)
+}
+
+// Hold makes a member fetch the content of a pin, and keep it until the outcome of its commit is
+// known. It returns the bytes of the content. The caller holds the pin lock, which Hold releases
+// meanwhile, and no lock of a CID.
+func (l *Loan) Hold(ctx context.Context, id peer.ID, pin api.Pin) (bytes uint64, err error) {
+	resume := l.o.Pause(ctx)
+	defer resume()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s, err := l.sessionWith(id)
+	if err != nil {
+		return 0, err
+	}
+	r, err := s.ask(ctx, order{Verb: verbHold, Cids: []cid.Cid{pin.Cid.Cid},
+		Direct: pin.MaxDepth == 0})
+	return r.Bytes, err
+}
+
+// sessionWith returns the session with a member. It stays open until End, because other members may
+// still fetch blocks from there.
+func (l *Loan) sessionWith(id peer.ID) (*session, error) {
+	if l.ended {
+		return nil, errors.New("the request has ended")
+	}
+	if s := l.sessions[id]; s != nil {
+		return s, nil
+	}
+	s, err := dial(l.life, l.o, id)
+	if err != nil {
+		return nil, err
+	}
+	if l.sessions == nil {
+		l.sessions = make(map[peer.ID]*session)
+	}
+	l.sessions[id] = s
+	return s, nil
+}
+
+// Committed notes the end of a commit. The blocks that were stored before it no longer follow the
+// request to another lender. If the outcome is in doubt, lenders keep its content until they know.
+func (l *Loan) Committed(inDoubt bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.upload.cids, l.upload.bytes = nil, 0
+	l.inDoubt = l.inDoubt || inDoubt
+}
+
+// End returns the space. A lender keeps committed content until enough holders have confirmed their
+// copies. End may be called twice.
+func (l *Loan) End() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range l.sessions {
+		if !l.inDoubt {
+			_, _ = s.ask(l.life, order{Verb: verbEnd}) // without it, the lender waits for the outcome
+		}
+		s.close()
+	}
+	l.sessions, l.upload, l.ended = nil, upload{}, true
+}

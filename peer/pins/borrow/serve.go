@@ -1,0 +1,122 @@
+package borrow
+
+import (
+	"context"
+	"encoding/gob"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	block "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// Space is the part of a lender's disk that one borrower uses. It gets one call at a time.
+type Space interface {
+	Put(context.Context, []block.Block) error
+	Get(context.Context, cid.Cid) (block.Block, error)
+	// Whole reports whether all blocks below a CID are there.
+	Whole(context.Context, api.Cid) (bool, error)
+	// Hold fetches the missing blocks of a pin, syncs all of them, and returns their bytes.
+	Hold(context.Context, api.Pin) (bytes uint64, err error)
+	// End ends the loan. Unless it is settled, the borrower may still commit a pin of held content.
+	End(ctx context.Context, settled bool)
+}
+
+// Handler serves the loans of other members at Path. lend begins one.
+func Handler(lend func(context.Context) Space) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		conn := http.NewResponseController(w)
+		if err := conn.EnableFullDuplex(); err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+			return
+		}
+		var reading sync.WaitGroup
+		defer reading.Wait()
+		defer func() { _ = conn.SetReadDeadline(time.Now()) }() // ends the reading
+		ctx, cancel := context.WithCancel(r.Context())
+		defer cancel()
+		orders := make(chan order)
+		reading.Go(func() {
+			defer cancel() // a fetch ends when its borrower is gone
+			defer close(orders)
+			readOrders(ctx, r.Body, orders)
+		})
+		serve(ctx, lend(ctx), orders, w)
+	})
+}
+
+func readOrders(ctx context.Context, body io.Reader, to chan<- order) {
+	for in := gob.NewDecoder(body); ; {
+		var o order
+		if in.Decode(&o) != nil || syncs.Send(ctx, to, o) != nil {
+			return
+		}
+	}
+}
+
+// serve carries out the orders of one borrower, and ends its loan.
+func serve(ctx context.Context, space Space, orders <-chan order, w http.ResponseWriter) {
+	// A failed write means that the borrower is gone, which closes orders.
+	conn, replies := http.NewResponseController(w), gob.NewEncoder(w)
+	_ = conn.Flush()
+	for o := range orders {
+		if o.Verb == verbEnd {
+			space.End(ctx, true)
+			_ = replies.Encode(reply{})
+			_ = conn.Flush()
+			return
+		}
+		r, err := carryOut(ctx, space, o)
+		if err != nil {
+			r = replyTo(err)
+		}
+		_ = replies.Encode(r)
+		_ = conn.Flush()
+	}
+	space.End(context.WithoutCancel(ctx), false)
+}
+
+func carryOut(ctx context.Context, space Space, o order) (reply, error) {
+	switch {
+	case o.Verb == verbPut && len(o.Cids) == len(o.Data):
+		return reply{}, put(ctx, space, o)
+	case o.Verb == verbGet && len(o.Cids) == 1:
+		found, err := space.Get(ctx, o.Cids[0])
+		if ipld.IsNotFound(err) {
+			return reply{Missing: true}, nil
+		}
+		if err != nil {
+			return reply{}, err
+		}
+		return reply{Data: found.RawData()}, nil
+	case o.Verb == verbHas && len(o.Cids) == 1:
+		whole, err := space.Whole(ctx, api.NewCid(o.Cids[0]))
+		return reply{Missing: !whole}, err
+	case o.Verb == verbHold && len(o.Cids) == 1:
+		mode := api.PinModeRecursive
+		if o.Direct {
+			mode = api.PinModeDirect
+		}
+		bytes, err := space.Hold(ctx, api.PinWithOpts(api.NewCid(o.Cids[0]), api.PinOptions{Mode: mode}))
+		return reply{Bytes: bytes}, err
+	}
+	return reply{}, fmt.Errorf("invalid order %q with %d CIDs", o.Verb, len(o.Cids))
+}
+
+func put(ctx context.Context, space Space, o order) (err error) {
+	all := make([]block.Block, len(o.Cids))
+	for i, c := range o.Cids {
+		all[i], err = block.NewBlockWithCid(o.Data[i], c)
+		if err != nil {
+			return err
+		}
+	}
+	return space.Put(ctx, all)
+}

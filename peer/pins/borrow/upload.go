@@ -1,0 +1,190 @@
+package borrow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	block "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+)
+
+// maxBatch is the number of bytes at which the blocks of a move are sent.
+const maxBatch = 4 << 20
+
+// upload is the blocks that a request has stored. They are all in one place, because a full member
+// soon removes the unreferenced blocks that it has.
+type upload struct {
+	lender *session // nil: they are on this peer
+	cids   []cid.Cid
+	bytes  uint64
+	tried  []peer.ID // as lenders
+}
+
+func (u *upload) note(stored []block.Block) {
+	for _, b := range stored {
+		u.cids = append(u.cids, b.Cid())
+	}
+	u.bytes += sizeOf(stored)
+}
+
+func sizeOf(all []block.Block) (bytes uint64) {
+	for _, b := range all {
+		bytes += uint64(len(b.RawData()))
+	}
+	return bytes
+}
+
+// Put implements blocks.Overflow.
+func (l *Loan) Put(ctx context.Context, all []block.Block, here func(context.Context) error) error {
+	if l.Used() {
+		return l.keep(ctx, all, nil)
+	}
+	full := here(blocks.WithoutWaiting(ctx))
+	if full != nil && !IsFull(full) {
+		return full
+	}
+	err := l.keep(ctx, all, full)
+	if err == nil || l.Used() {
+		return err
+	}
+	full = here(ctx) // waits until this peer has removed its garbage
+	switch {
+	case full == nil:
+		return l.keep(ctx, all, nil)
+	case IsFull(full):
+		return err
+	}
+	return full
+}
+
+// keep adds blocks to the upload, and sends them to its lender if it has one. If full is set, this
+// peer has refused them.
+func (l *Loan) keep(ctx context.Context, all []block.Block, full error) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	err := full
+	if s := l.upload.lender; s != nil {
+		err = send(ctx, s, all)
+	}
+	if IsFull(err) {
+		err = l.move(ctx, all, err)
+	}
+	if err == nil {
+		l.upload.note(all)
+	}
+	return err
+}
+
+// move sends the upload and more blocks to a new lender. full is the refusal of their present
+// place.
+func (l *Loan) move(ctx context.Context, more []block.Block, full error) error {
+	if err := l.checkOptional(ctx, full); err != nil {
+		return err
+	}
+	cluster, err := l.o.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	u := &l.upload
+	asked := choose(cluster, u.bytes+sizeOf(more), append(slices.Clip(u.tried), l.o.ID))
+	if u.lender != nil {
+		slices.Reverse(asked) // the upload is large
+	}
+	err = full
+	for _, id := range asked {
+		u.tried = append(u.tried, id)
+		err = l.moveTo(ctx, id, more)
+		if !IsFull(err) && !errors.Is(err, ErrLost) {
+			return err
+		}
+	}
+	if IsFull(err) {
+		return errNowhere(err)
+	}
+	return err
+}
+
+func (l *Loan) moveTo(ctx context.Context, id peer.ID, more []block.Block) error {
+	to, err := l.sessionWith(id)
+	if err != nil {
+		return err
+	}
+	var batch []block.Block
+	var bytes int
+	for _, c := range l.upload.cids {
+		b, err := l.read(ctx, c)
+		if err != nil {
+			return fmt.Errorf("pass the upload on to peer %s: %w", id, err)
+		}
+		batch = append(batch, b)
+		bytes += len(b.RawData())
+		if bytes < maxBatch {
+			continue
+		}
+		if err := send(ctx, to, batch); err != nil {
+			return err
+		}
+		batch, bytes = nil, 0
+	}
+	if err := send(ctx, to, append(batch, more...)); err != nil {
+		return err
+	}
+	l.upload.lender = to
+	return nil
+}
+
+func send(ctx context.Context, to *session, all []block.Block) error {
+	o := order{Verb: verbPut}
+	for _, b := range all {
+		o.Cids = append(o.Cids, b.Cid())
+		o.Data = append(o.Data, b.RawData())
+	}
+	_, err := to.ask(ctx, o)
+	return err
+}
+
+// Get implements blocks.Overflow.
+func (l *Loan) Get(ctx context.Context, c cid.Cid) (block.Block, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.upload.lender == nil {
+		return nil, ipld.ErrNotFound{Cid: c}
+	}
+	return l.read(ctx, c)
+}
+
+// Whole reports whether the lender of a used loan has all blocks below a CID.
+func (l *Loan) Whole(ctx context.Context, c api.Cid) (bool, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.upload.lender == nil {
+		return false, nil
+	}
+	r, err := l.upload.lender.ask(ctx, order{Verb: verbHas, Cids: []cid.Cid{c.Cid}})
+	if err != nil {
+		return false, err
+	}
+	return !r.Missing, nil
+}
+
+// read returns a block from the place of the upload.
+func (l *Loan) read(ctx context.Context, c cid.Cid) (block.Block, error) {
+	if l.upload.lender == nil {
+		return l.o.Blocks.Get(blocks.WithOverflow(ctx, nil), c)
+	}
+	r, err := l.upload.lender.ask(ctx, order{Verb: verbGet, Cids: []cid.Cid{c}})
+	if err != nil {
+		return nil, err
+	}
+	if r.Missing {
+		return nil, ipld.ErrNotFound{Cid: c}
+	}
+	return block.NewBlockWithCid(r.Data, c)
+}
