@@ -181,7 +181,7 @@ func (c *cluster) isOneCluster() {
 				}
 				ids[m.ID] = true
 			}
-			if first == nil {
+			if first == nil && len(ids) == len(c.has) { // otherwise some are still joining
 				first = ids
 			}
 			if len(ids) != len(c.has) || !maps.Equal(ids, first) {
