@@ -30,23 +30,28 @@ func TestOnePinConcernsOnlyItsHolders(t *testing.T) {
 			strings.Count(string(log), "/node/cluster/recover")
 	}
 	for name, ask := range map[string]func(){
-		"status":          func() { c.must(asker.Do(http.MethodGet, pin)) },
-		"status of some":  func() { c.must(asker.Do(http.MethodGet, asker.REST+"/pins?cids="+cid)) },
-		"recover":         func() { c.must(asker.Do(http.MethodPost, pin+"/recover")) },
-		"console":         func() { c.must(asker.Do(http.MethodGet, asker.API+"/ui/pins/"+cid)) },
-		"pinning service": func() { c.must(asker.RequestPin(cid, "requested")) },
+		"status":         func() { c.must(asker.Do(http.MethodGet, pin)) },
+		"status of some": func() { c.must(asker.Do(http.MethodGet, asker.REST+"/pins?cids="+cid)) },
+		"recover":        func() { c.must(asker.Do(http.MethodPost, pin+"/recover")) },
+		"console":        func() { c.must(asker.Do(http.MethodGet, asker.API+"/ui/pins/"+cid)) },
 	} {
-		ofHolder, ofOther := questions(holder), questions(other)
+		ofHolder := questions(holder)
 		ask()
-		Eventually(t, time.Minute, func() error {
-			if questions(holder) == ofHolder {
-				return errors.New(name + " has not asked the holder")
-			}
-			return nil
-		})
-		if questions(other) != ofOther {
-			t.Errorf("%s asks a member that does not hold the pin", name)
+		if questions(holder) == ofHolder {
+			t.Errorf("%s does not ask the holder", name)
 		}
+	}
+	request, err := asker.RequestPin(cid, "requested")
+	c.must(nil, err)
+	Eventually(t, time.Minute, func() error {
+		found, err := asker.PinRequest(request.RequestID)
+		if err == nil && found.Status != "pinned" {
+			return errors.New("the request is " + found.Status)
+		}
+		return err
+	})
+	if n := questions(other); n > 0 {
+		t.Errorf("a member that does not hold the pin was asked %d times", n)
 	}
 	info, err := asker.Status(cid)
 	if got := info.PeerMap[other.ID]; err != nil || got.Status != api.TrackerStatusRemote ||
