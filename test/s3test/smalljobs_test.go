@@ -61,12 +61,13 @@ func BenchmarkSmallJobs(b *testing.B) {
 		before := shown()
 		must(u.put(b, big, objectKey(objects/2), testkit.RandomBytes(100)))(b)
 		for shown() == before {
-			time.Sleep(100 * time.Millisecond)
+			time.Sleep(250 * time.Millisecond)
 		}
 	}
 	timeJob(b, server, "first publication of the website", 1, func() { must(u.publish(b, big))(b) })
 	awaitIdle(b, server)
-	timeJob(b, server, "one changed object, with 2-3 s of quiet", 3, change)
+	// Only once, because the leader then pauses for ten times as long as the publication took.
+	timeJob(b, server, "one changed object, with 2-3 s of quiet", 1, change)
 	measureCollection(b, server, p)
 }
 
