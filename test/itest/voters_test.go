@@ -18,6 +18,7 @@ const votesMove = 3 * time.Minute
 // makes an edge.
 func startInZones(t *testing.T, letters string, voters int) (*Cluster, map[*Peer]string) {
 	c := newCluster(t)
+	t.Cleanup(c.close)
 	zones := make(map[*Peer]string)
 	var addrs []string
 	for i, zone := range strings.Split(letters, "") {
