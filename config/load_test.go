@@ -251,7 +251,8 @@ func TestWhichFile(t *testing.T) {
 }
 
 func TestEdgeHasAShortFlag(t *testing.T) {
-	c, err := Load(LoadOptions{Flags: flags(t, "--edge", "--data-dir=/data")})
+	c, err := Load(LoadOptions{Flags: flags(t, "--edge", "--data-dir=/data",
+		"--cluster-peers=near.example:9096")})
 	if err != nil || !c.Cluster.Edge {
 		t.Errorf("--edge gives cluster.edge %v, %v", c.Cluster.Edge, err)
 	}

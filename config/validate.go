@@ -57,6 +57,8 @@ func (c Config) checkCombinations(fs *faults) {
 				"because cluster.peers are not all host:port"},
 		{(cluster.BootstrapExpect > 1 || cluster.BootstrapExpect == -1) && len(cluster.Peers) == 0,
 			"cluster.bootstrap_expect", "needs cluster.peers to find the others"},
+		{cluster.Edge && len(cluster.Peers) == 0,
+			"cluster.edge", "needs cluster.peers to find the members that hold the pins"},
 	} {
 		if rule.broken {
 			fs.note(rule.setting, rule.problem)

@@ -142,6 +142,8 @@ func TestValidate(t *testing.T) {
 				"cluster.peers are not all host:port"}},
 		{"number without places", func(c *Config) { c.Cluster.BootstrapExpect = 3 },
 			[]string{"cluster.bootstrap_expect: needs cluster.peers to find the others"}},
+		{"an edge alone", func(c *Config) { c.Cluster.Edge = true },
+			[]string{"cluster.edge: needs cluster.peers to find the members that hold the pins"}},
 		{"number below", func(c *Config) { c.Cluster.BootstrapExpect = -2 },
 			[]string{"cluster.bootstrap_expect: must be -1 or above, is -2"}},
 		{"joining without places", func(c *Config) { c.Cluster.BootstrapExpect = -1 },

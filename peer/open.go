@@ -236,7 +236,7 @@ func (p *Peer) openSettings(context.Context) error {
 func (p *Peer) openReconciler(context.Context) error {
 	p.reconciler = reconcile.New(reconcile.Options{
 		ID: p.ID(), Name: p.opts.Name, Node: p.node, Pins: p.localPins, Feed: p.consensus,
-		Workers: p.opts.PinWorkers, Released: p.keeper.Release, Logger: p.logger,
+		Edge: p.opts.Edge, Workers: p.opts.PinWorkers, Released: p.keeper.Release, Logger: p.logger,
 		Confirmed: func(ctx context.Context, pin api.Pin, index uint64) bool {
 			return p.holdings.Confirmed(ctx, pin, index)
 		},
@@ -249,9 +249,10 @@ func (p *Peer) openReconciler(context.Context) error {
 func (p *Peer) openPins(context.Context) error {
 	p.holdings = holdings.Open(holdings.Options{
 		Host: p.members.ForCalls(), Pinset: p.consensus, Local: p.reconciler,
-		LastKnown: p.members.LastKnown, Alive: p.members.Alive,
-		Stalled: func() time.Duration { return p.tuning.Load().AckTimeout },
-		Logger:  p.requests, Tracer: p.opts.Tracer,
+		LastKnown: p.members.LastKnown, Alive: p.members.Alive, WithoutEdges: p.members.WithoutEdges,
+		AckReplicas: func() int { return p.tuning.Load().AckReplicas },
+		Stalled:     func() time.Duration { return p.tuning.Load().AckTimeout },
+		Logger:      p.requests, Tracer: p.opts.Tracer,
 	})
 	p.onClose("questions about pins", p.holdings.Close)
 	p.pinset = pins.New(pins.Options{
@@ -278,9 +279,9 @@ func (p *Peer) openCalls(context.Context) error {
 func (p *Peer) openFiles(context.Context) (err error) {
 	p.files, err = files.Open(files.Options{
 		ID: p.ID(), Node: p.node, Consensus: p.consensus, Sync: p.localPins.SyncBlocks,
-		Transport: p.Transport(),
-		Alive:     p.members.Alive,
-		Logger:    p.logger, Reached: p.opts.FilesReached,
+		Transport: p.Transport(), Edge: p.opts.Edge, HeldElsewhere: p.filesHeldElsewhere,
+		Alive:  p.members.Alive,
+		Logger: p.logger, Reached: p.opts.FilesReached,
 	})
 	if err != nil {
 		return err

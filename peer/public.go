@@ -81,13 +81,13 @@ func (p *Peer) announces(c cid.Cid) bool {
 		return false
 	}
 	ctx := context.Background() // the call reads local state only
-	holders, err := p.consensus.Peers(ctx)
+	pin, err := p.consensus.Local().Get(ctx, api.NewCid(c))
 	if err != nil {
-		return true // a second announcement is better than none
+		pin = api.Pin{} // all storing members hold the files
 	}
-	if pin, err := p.consensus.Local().Get(ctx, api.NewCid(c)); err == nil && !pin.IsPinEverywhere() &&
-		len(pin.Allocations) > 0 {
-		holders = pin.Allocations
+	holders, err := p.holdings.Holders(ctx, pin)
+	if err != nil {
+		return !p.opts.Edge // a second announcement is better than none
 	}
 	order := placement.Rank(c.KeyString(), holders)
 	return slices.Contains(order[:min(announcers, len(order))], p.ID())

@@ -148,7 +148,14 @@ func (p *Membership) announce(ctx context.Context) error {
 		return nil
 	}
 	for {
-		if err := p.Announce(ctx); err != nil && ctx.Err() == nil {
+		err := p.checkBecomingEdge(ctx)
+		if errors.Is(err, errEdgeTooEarly) {
+			return err
+		}
+		if err == nil {
+			err = p.Announce(ctx)
+		}
+		if err != nil && ctx.Err() == nil {
 			p.o.Logger.Debug("could not announce this peer's addresses; retrying", "error", err)
 		}
 		if !syncs.Sleep(ctx, announceInterval) {

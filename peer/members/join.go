@@ -53,9 +53,13 @@ func (p *Membership) stayMember(ctx context.Context) error {
 }
 
 func (p *Membership) askToJoin(ctx context.Context, via peer.ID) error {
+	if err := p.checkJoinAsEdge(via); err != nil {
+		return fmt.Errorf("%w: %w", errWaiting, err)
+	}
 	self := p.self(ctx)
 	request := JoinRequest{Name: self.Name, Version: self.Version, Slot: self.Slot,
-		Machine: self.Machine, Tags: self.Tags, Edge: self.Edge, Voters: self.Voters}
+		Machine: self.Machine, Tags: self.Tags, Edge: self.Edge, Voters: self.Voters,
+		Copies: self.Copies}
 	for _, a := range self.Addrs {
 		request.Addrs = append(request.Addrs, api.NewMultiaddrWithValue(a))
 	}
@@ -93,8 +97,13 @@ func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 	if book[caller].Removed {
 		return JoinReply{Refused: "according to " + p.o.Name}, nil
 	}
+	if in.Edge {
+		if err := p.checkEdgeAllowed(ctx); err != nil {
+			return JoinReply{}, err
+		}
+	}
 	joining := member{ID: caller, Name: in.Name, Version: in.Version, Slot: in.Slot,
-		Machine: in.Machine, Tags: in.Tags, Edge: in.Edge, Voters: in.Voters}
+		Machine: in.Machine, Tags: in.Tags, Edge: in.Edge, Voters: in.Voters, Copies: in.Copies}
 	for _, a := range in.Addrs {
 		joining.Addrs = append(joining.Addrs, a.Value())
 	}

@@ -63,6 +63,7 @@ func (l *links) noteProcess(id peer.ID, other Hello) {
 	}
 	l.processes[other.Node] = other.Process
 	delete(l.failingSince, other.Node)
+	l.blocks.SetEdge(other.Node, other.Capacity.Edge)
 	if !l.banned[other.Node] {
 		defer l.blocks.Admit(other.Node, id)
 	}

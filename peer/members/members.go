@@ -140,7 +140,7 @@ func (p *Membership) hello(ctx context.Context) Hello {
 		Name: p.o.Name, Version: p.o.Version, Process: p.life.Process, Node: p.o.Node.Identity,
 		NodeAddrs: ipfs.Addrs(p.o.Node),
 		HasState:  p.o.Consensus.HasState(), HasLeader: p.o.Consensus.Status().Leader != "",
-		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.o.Capacity(ctx), Time: time.Now(),
+		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offered(ctx), Time: time.Now(),
 		Pins: pins, Vacant: vacant, Addrs: p.roster.knownAddrs(p.o.Host),
 		OnlyJoins: p.o.Expect == NeverFound,
 	}

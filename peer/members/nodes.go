@@ -11,7 +11,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// Nodes returns the addresses of the members' IPFS nodes, by member. Each address ends with the
+// Nodes returns the addresses of the storing members' IPFS nodes, by member. Each ends with the
 // node's identity. If a node has public addresses, only those are returned. Members without a
 // greeting since the start of this peer are missing.
 func (p *Membership) Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, error) {
@@ -21,7 +21,7 @@ func (p *Membership) Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, er
 	nodes := make(map[peer.ID][]api.Multiaddr)
 	ids, greetings := p.memberGreetings(ctx)
 	for i, s := range greetings {
-		if len(s.NodeAddrs) > 0 {
+		if len(s.NodeAddrs) > 0 && !s.Capacity.Edge {
 			nodes[ids[i]] = reachable(s.NodeAddrs)
 		}
 	}

@@ -103,10 +103,10 @@ func (p *Membership) Outdated(ctx context.Context) (map[peer.ID]string, error) {
 	return names, nil
 }
 
-// CommonCopies returns the number of copies in the members' settings, or the zero value if they
-// differ or one is unknown.
+// CommonCopies returns the number of copies in the settings of the storing members, or the zero
+// value if they differ or one is unknown.
 func (p *Membership) CommonCopies(ctx context.Context) (replication.Copies, error) {
-	ids, err := p.o.Consensus.Peers(ctx)
+	ids, err := p.Stores(ctx)
 	if err != nil {
 		return replication.Copies{}, err
 	}
@@ -114,10 +114,15 @@ func (p *Membership) CommonCopies(ctx context.Context) (replication.Copies, erro
 	if err != nil {
 		return replication.Copies{}, err
 	}
-	for _, id := range ids {
-		if theirs := book[id].Copies; theirs == nil || *theirs != p.o.Copies {
+	common := p.o.Copies
+	for i, id := range ids {
+		theirs := book[id].Copies
+		if i == 0 && p.o.Edge && theirs != nil {
+			common = *theirs
+		}
+		if theirs == nil || *theirs != common {
 			return replication.Copies{}, nil
 		}
 	}
-	return p.o.Copies, nil
+	return common, nil
 }

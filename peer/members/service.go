@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // serviceProtocol carries greetings, and the requests to join and to be removed.
@@ -67,6 +68,7 @@ type JoinRequest struct {
 	Tags   map[string]string
 	Edge   bool
 	Voters int
+	Copies *replication.Copies // see member; earlier releases omit it too
 }
 
 // JoinReply answers a JoinRequest.

@@ -23,7 +23,11 @@ func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64,
 	here := source == p.o.ID && !pin.IsRemotePin(p.o.ID)
 	receipt := holdings.Receipt{Pin: pin, Index: index, Here: here}
 	return func(ctx context.Context) error {
-		need := p.copiesToAck(pin, claim)
+		holders, err := p.o.Holdings.Holders(ctx, pin)
+		if err != nil {
+			return err
+		}
+		need := p.copiesToAck(pin, claim, holders)
 		if !pin.IsPinEverywhere() {
 			receipt.Substitute = func(ctx context.Context, failing []peer.ID) bool {
 				return p.substitute(ctx, pin.Cid, need, source, failing) == nil
@@ -35,16 +39,12 @@ func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64,
 
 // copiesToAck returns the number of copies that acknowledge a claim on a pin. Absent holders that
 // the claim does not need, and those that only a stricter claim asks for, do not raise it.
-func (p *Pinset) copiesToAck(pin, claim api.Pin) int {
+func (p *Pinset) copiesToAck(pin, claim api.Pin, holders []peer.ID) int {
 	if !claim.Defined() {
 		claim = pin
 	}
 	if claim.IsPinEverywhere() {
 		return p.o.AckReplicas()
-	}
-	holders := pin.Allocations
-	if pin.IsPinEverywhere() {
-		holders, _ = p.o.Consensus.Peers(context.Background()) // none outside a cluster
 	}
 	alive := 0
 	for _, id := range holders {

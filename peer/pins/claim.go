@@ -38,6 +38,11 @@ func (p *Pinset) claim(ctx context.Context, e pinset.Entry, made pinset.Claim,
 	if err := checkMode(wanted, e.Of(made.Owner)); err != nil {
 		return e, err
 	}
+	if !wanted.PinUpdate.Defined() { // an update inherits them
+		if err := p.checkChosen(ctx, wanted.UserAllocations, e.Pin.UserAllocations); err != nil {
+			return e, err
+		}
+	}
 	e, err = p.withFamily(ctx, e, wanted.PinUpdate)
 	if err != nil {
 		return e, err

@@ -27,13 +27,14 @@ func (p *Pinset) copiesFor(ctx context.Context, owner string,
 		return replication.Copies{}, 0, err
 	}
 	if asked.Min > 1 {
-		members, err := p.o.Consensus.Peers(ctx)
+		members, err := p.stores(ctx)
 		if err != nil {
 			return replication.Copies{}, 0, err
 		}
 		if asked.Min > len(members) {
 			return replication.Copies{}, 0,
-				badPin("replication-min is %d, and the cluster has %d peers", asked.Min, len(members))
+				badPin("replication-min is %d, and the cluster has %d peers that store pins", asked.Min,
+					len(members))
 		}
 	}
 	return copies, pinset.OwnCopies, nil

@@ -122,9 +122,9 @@ func (p *Pinset) sizeOnAnyHolder(ctx context.Context, pin api.Pin) uint64 {
 	if bytes, known, err := p.o.Node.Size(ctx, pin, 0); known && err == nil {
 		return bytes
 	}
-	members, _ := p.o.Consensus.Peers(ctx) // none outside a cluster
-	for _, id := range members {
-		if id == p.o.ID || pin.IsRemotePin(id) || !p.o.Alive(id) {
+	holders, _ := p.o.Holdings.Holders(ctx, pin) // none outside a cluster
+	for _, id := range holders {
+		if id == p.o.ID || !p.o.Alive(id) {
 			continue
 		}
 		if bytes, err := p.o.SizeOn(ctx, id, pin.Cid); err == nil && bytes > 0 {

@@ -75,7 +75,7 @@ func (p *Pinset) resolve(ctx context.Context, pins consensus.PinReader, d inDoub
 	case errors.Is(err, state.ErrNotFound):
 	case err != nil:
 		return false
-	case found.IsRemotePin(p.o.ID):
+	case !p.o.Reconciler.Wants(found):
 		if !p.o.Holdings.Confirmed(ctx, found, p.o.Consensus.Applied()) {
 			return false
 		}

@@ -86,7 +86,7 @@ func (p *Pinset) MergePins(ctx context.Context, pins []backup.Pin, remove []api.
 func (p *Pinset) commitSaved(ctx context.Context, pins []backup.Pin, remove []api.Cid,
 	stay func(pinset.Claim) bool) error {
 	ctx = withoutQuota(ctx)
-	members, err := p.o.Consensus.Peers(ctx)
+	members, err := p.stores(ctx)
 	if err != nil {
 		return err
 	}
@@ -190,7 +190,7 @@ func isCharged(charges []pinset.Counted, account string) bool {
 }
 
 // holdersOf returns the holders of a restored pin: the backup's, or new ones if some of them are
-// not members. An expired pin keeps its own.
+// not storing members. An expired pin keeps its own.
 func (p *Pinset) holdersOf(ctx context.Context, pin backup.Pin, entry pinset.Entry,
 	members []peer.ID) ([]peer.ID, error) {
 	stranger := func(id peer.ID) bool { return !slices.Contains(members, id) }

@@ -20,6 +20,9 @@ func (p *Pinset) Place(ctx context.Context, o api.PinOptions) ([]peer.ID, error)
 	if err != nil {
 		return nil, err
 	}
+	if err := p.checkChosen(ctx, o.UserAllocations, nil); err != nil {
+		return nil, err
+	}
 	cluster, err := p.o.Cluster(ctx)
 	if err != nil {
 		return nil, err

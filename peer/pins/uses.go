@@ -89,7 +89,7 @@ func (p *Pinset) awaitAll(ctx context.Context, owner string, arrived arrivals,
 			source := arrived.source(c, p.o.ID)
 			waits = append(waits, p.awaitHolders(entry.Pin, entry.Of(owner), index, source))
 		}
-		if !entry.Pin.Defined() || entry.Pin.IsRemotePin(p.o.ID) {
+		if !entry.Pin.Defined() || !p.o.Reconciler.Wants(entry.Pin) {
 			p.o.Reconciler.Hint(c.Cid) // it removes the local pin
 		}
 	}

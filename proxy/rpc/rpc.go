@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/boxo/blockservice"
 	cmds "github.com/ipfs/go-ipfs-cmds"
 	"github.com/ipfs/kubo/core"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -40,6 +41,8 @@ type Options struct {
 	Logs     Logs // for log/tail; nil: kubo's own
 	// Copies returns the usual number of holders of a pin; all peers if it is not positive.
 	Copies func(context.Context) (int, error)
+	// Stores lists the members that hold content, which are all but the edges.
+	Stores func(context.Context) ([]peer.ID, error)
 	// ForReads marks the context of commands that only read content. May be nil.
 	ForReads func(context.Context) context.Context
 }

@@ -18,12 +18,14 @@ import (
 	"github.com/ipfs/go-cid"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/accounts/accountstest"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/proxy"
+	"github.com/underlay/underlay/proxy/member"
 	"github.com/underlay/underlay/test/proxytest"
 )
 
@@ -87,6 +89,7 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 		Node: node, Repo: dir, Pinset: pinset, Keys: r.keys, Peers: r.self, Collect: r,
 		Settings: r.settings, Files: r.files,
 		Size: ipfs.NewConnector(node, pins, dir).RepoStat, Prefetch: noPrefetch{http.NotFoundHandler()},
+		Stores:   func(ctx context.Context) ([]peer.ID, error) { return member.Everyone(ctx, r.self) },
 		Copies:   func(context.Context) (int, error) { return -1, nil },
 		Listener: l, Logger: slog.New(slog.DiscardHandler),
 	}

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/bits"
 	"net/http"
@@ -12,7 +13,9 @@ import (
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/corerepo"
 	"github.com/ipfs/kubo/repo"
+	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy/member"
@@ -70,7 +73,11 @@ func statCluster(k kubo, o Options, blocks *clusterBlocks) http.Handler {
 		if err != nil {
 			return nil, err
 		}
-		sizes, err := askSizes(r.Context(), size, copies)
+		stores, err := o.Stores(r.Context())
+		if err != nil {
+			return nil, err
+		}
+		sizes, err := askSizes(r.Context(), size, stores, copies)
 		if err != nil {
 			return nil, err
 		}
@@ -81,10 +88,14 @@ func statCluster(k kubo, o Options, blocks *clusterBlocks) http.Handler {
 	})
 }
 
-// askSizes returns the combined size of all peers. It reports peers that do not answer as missing.
+// askSizes returns the combined size of some peers. It reports those that do not answer as missing.
 func askSizes(ctx context.Context, size *link.Question[struct{}, corerepo.SizeStat],
-	copies int) (corerepo.SizeStat, error) {
-	answers, err := size.All(ctx, struct{}{})
+	ids []peer.ID, copies int) (corerepo.SizeStat, error) {
+	answers := syncs.Parallel(ids, func(id peer.ID) link.Answer[corerepo.SizeStat] {
+		value, err := size.Ask(ctx, id, struct{}{})
+		return link.Answer[corerepo.SizeStat]{ID: id, Value: value, Err: err}
+	})
+	err := errors.New("all of them are edges")
 	var known []corerepo.SizeStat
 	for _, a := range answers {
 		if a.Err != nil {

@@ -277,3 +277,16 @@ func TestMemberThatHangsBesideAHealthyOne(t *testing.T) {
 		t.Errorf("the wider network was asked %d times", asked)
 	}
 }
+
+// A fetch waits for the first member that it asks, so that one must not be a distant edge.
+func TestEdgesAreAskedLast(t *testing.T) {
+	nodes := newCluster(t, 3)
+	asker, edge := nodes[0], nodes[1].host.ID()
+	asker.SetEdge(edge, true)
+	for range 50 { // the order of the others is random
+		links := asker.members.usable(t.Context(), nil)
+		if len(links) != 2 || links[1] != asker.members.known[edge].link(t.Context()) {
+			t.Fatalf("the edge is not the last of %d members", len(links))
+		}
+	}
+}

@@ -16,6 +16,7 @@ type members struct {
 	mu       sync.Mutex
 	fallback host.Host // see Exchange.UseFallback; may be nil
 	known    map[peer.ID]member
+	edges    map[peer.ID]bool // by node, see SetEdge
 	closed   bool
 }
 
@@ -86,6 +87,17 @@ func (m *members) Admit(node, id peer.ID) {
 	}
 }
 
+// SetEdge says whether a node belongs to an edge. Such a node has few blocks and may be far away,
+// so it is asked last, and is offered nothing.
+func (m *members) SetEdge(node peer.ID, edge bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.edges == nil {
+		m.edges = make(map[peer.ID]bool)
+	}
+	m.edges[node] = edge
+}
+
 // replace creates a member unless it is known with this fallback host, and returns the known one.
 func (m *members) replace(node, id peer.ID) (old member) {
 	m.mu.Lock()
@@ -112,21 +124,24 @@ func (m *members) expel(node peer.ID) (id peer.ID) {
 	return old.id
 }
 
-// usable lists the links for a request, the preferred one first if it is usable.
+// usable lists the links for a request, the preferred one first, and those to edges last.
 func (m *members) usable(ctx context.Context, preferred *link) []*link {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	out := make([]*link, 0, len(m.known))
-	for _, other := range m.known { // random map order spreads the load
-		l := other.link(ctx)
-		if !l.usable() {
-			continue
+	var edges []*link
+	for node, other := range m.known { // random map order spreads the load
+		switch l := other.link(ctx); {
+		case !l.usable():
+		case m.edges[node]:
+			edges = append(edges, l)
+		default:
+			out = append(out, l)
 		}
-		out = append(out, l)
-		if l == preferred {
-			last := len(out) - 1
-			out[0], out[last] = out[last], out[0]
-		}
+	}
+	out = append(out, edges...)
+	if i := slices.Index(out, preferred); i > 0 {
+		out[0], out[i] = out[i], out[0]
 	}
 	return out
 }

@@ -17,9 +17,9 @@ const (
 	maxOffers = 64
 )
 
-// Offer sends a small block to the members with these fallback hosts, or to all if there are none.
-// It saves them a request, and promises nothing: it never waits, and drops the block for a member
-// that is slow, full or of an earlier release.
+// Offer sends a small block to the members with these fallback hosts, or, if there are none, to all
+// but the edges. It saves them a request, and promises nothing: it never waits, and drops the block
+// for a member that is slow, full or of an earlier release.
 func (x *Exchange) Offer(block blocks.Block, to []peer.ID) {
 	if !fits(block.Cid()) || len(block.RawData()) > MaxOffer {
 		return
@@ -27,8 +27,8 @@ func (x *Exchange) Offer(block blocks.Block, to []peer.ID) {
 	m := x.members
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, other := range m.known {
-		if len(to) == 0 || slices.Contains(to, other.id) {
+	for node, other := range m.known {
+		if len(to) == 0 && !m.edges[node] || slices.Contains(to, other.id) {
 			other.route().offers.offer(block)
 		}
 	}

@@ -15,11 +15,19 @@ import (
 const confirmRound = time.Second
 
 // Confirmed reports whether other holders have the minimum number of copies of a pin, as of a log
-// index. This peer may then give up its own copy. A holder that fails or is slow has no copy.
+// index. This peer may then give up its own copy. A holder that fails or is slow has no copy. For
+// a pin on every peer, which only an edge gives up, the copies of an acknowledgement suffice.
 func (h *Holdings) Confirmed(ctx context.Context, pin api.Pin, index uint64) bool {
+	holders, err := h.Holders(ctx, pin)
+	if err != nil {
+		return false
+	}
 	need := max(pin.ReplicationFactorMin, 1)
+	if pin.IsPinEverywhere() {
+		need = max(min(h.o.AckReplicas(), len(holders)), 1)
+	}
 	var others []peer.ID
-	for _, id := range pin.Allocations {
+	for _, id := range holders {
 		if id != h.o.Host.ID() && h.o.Alive(id) && h.o.Pinset.IsMember(id) {
 			others = append(others, id)
 		}

@@ -39,7 +39,7 @@ type Local interface {
 		differs func(api.PinInfo, pinstatus.Progress) error, passed func(api.Cid) error) error
 }
 
-// Options configure Holdings. All but Tracer are required.
+// Options configure Holdings. All but WithoutEdges and Tracer are required.
 type Options struct {
 	Host   host.Host // of the private network
 	Pinset *consensus.Consensus
@@ -48,6 +48,10 @@ type Options struct {
 	LastKnown func(context.Context, peer.ID) api.PinInfoShort
 	// Alive reports whether a member answers.
 	Alive func(peer.ID) bool
+	// WithoutEdges returns those of some peers that are not edges; nil: there are no edges.
+	WithoutEdges func(context.Context, []peer.ID) ([]peer.ID, error)
+	// AckReplicas is the number of holders of an acknowledged pin.
+	AckReplicas func() int
 	// Stalled is how long a holder may make no progress before a wait for it fails.
 	Stalled func() time.Duration
 	Logger  *slog.Logger // logs the questions of other members

@@ -58,5 +58,5 @@ func (h *Holdings) mayHave(ctx context.Context, id peer.ID, s pinstatus.Status) 
 	if err != nil {
 		return false, fmt.Errorf("ask for its copy of %s: %w", s.Cid, err)
 	}
-	return !reply.Gone || reply.Surplus, nil
+	return !reply.Gone && !reply.Lacks || reply.Surplus, nil
 }

@@ -174,10 +174,14 @@ func (h *Holdings) surveyOf(ctx context.Context, pins []api.Pin,
 }
 
 // openReports returns a report for every member. about says whether to ask a member, and about
-// which CIDs; none: about all pins. end closes the reports.
+// which CIDs; none: about all pins. An edge is never asked. end closes the reports.
 func (h *Holdings) openReports(ctx context.Context,
 	about func(peer.ID) (cids []api.Cid, ask bool)) (reports []*report, end func(), err error) {
 	members, err := h.o.Pinset.Peers(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	stores, err := h.withoutEdges(ctx, members)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -186,8 +190,9 @@ func (h *Holdings) openReports(ctx context.Context,
 	var running sync.WaitGroup
 	reports = syncs.Parallel(members, func(id peer.ID) *report {
 		cids, ask := about(id)
-		if !ask {
-			return &report{id: id, name: id.String(), self: h.describe(ctx, id), whole: true}
+		edge := !slices.Contains(stores, id)
+		if edge || !ask {
+			return &report{id: id, name: id.String(), self: h.describe(ctx, id), edge: edge, whole: true}
 		}
 		return h.askSurvey(ctx, id, reconcile.Survey{Index: index, Cids: cids}, &running)
 	})
@@ -226,6 +231,7 @@ type report struct {
 	id   peer.ID
 	name string // the ID as text
 	self api.PinInfoShort
+	edge bool
 	in   *bufio.Reader
 
 	ahead surveyRecord // the latest record that was read
@@ -244,7 +250,11 @@ func (r *report) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Pro
 		r.whole = r.ahead.kind == surveyEnd
 	}
 	status = r.self
-	switch calm := reconcile.IdleStatus(pin, r.id); {
+	calm := reconcile.IdleStatus(pin, r.id)
+	if r.edge && calm == api.TrackerStatusPinned {
+		calm = api.TrackerStatusRemote
+	}
+	switch {
 	case r.err != nil && calm != api.TrackerStatusRemote: // remote follows from the pinset alone
 		status.Status = api.TrackerStatusClusterError
 		status.TS = time.Now()

@@ -35,7 +35,7 @@ var ErrTooFewHolders = httperr.With(http.StatusGatewayTimeout,
 type Receipt struct {
 	Pin   api.Pin
 	Index uint64 // log index of the commit, or a later one
-	Here  bool   // this peer is one of the holders and has the blocks
+	Here  bool   // the pin names this peer, or every peer, and the blocks are here
 	// Substitute, unless nil, gives the pin more holders, because some cannot get it. It reports
 	// whether it has found any.
 	Substitute func(ctx context.Context, failing []peer.ID) bool
@@ -111,16 +111,18 @@ func (h *Holdings) currentReceipt(ctx context.Context, r Receipt) (Receipt, erro
 // of them is no longer a holder.
 func (h *Holdings) waitForHolders(ctx context.Context, r Receipt, need int,
 	failing *substitutes) error {
-	holders, err := h.holders(ctx, r.Pin)
+	holders, err := h.Holders(ctx, r.Pin)
 	if err != nil {
 		return err
 	}
+	if len(holders) == 0 {
+		return fmt.Errorf("%w: only edges have %s", ErrTooFewHolders, r.Pin.Cid)
+	}
 	need = min(need, len(holders))
 	held := 0
-	if r.Here {
+	if r.Here && slices.Contains(holders, h.o.Host.ID()) {
 		held = 1
-		holders = slices.DeleteFunc(slices.Clone(holders),
-			func(id peer.ID) bool { return id == h.o.Host.ID() })
+		holders = slices.DeleteFunc(holders, func(id peer.ID) bool { return id == h.o.Host.ID() })
 	}
 	holds := func(ctx context.Context, id peer.ID) error {
 		return h.wait(ctx, id, r, func() bool { return failing.find(ctx, r, id) })
@@ -155,14 +157,6 @@ func countCopies(ctx context.Context, ids []peer.ID, held, need int,
 		}
 	}
 	return held, failure
-}
-
-// holders returns the members that should hold a pin.
-func (h *Holdings) holders(ctx context.Context, pin api.Pin) ([]peer.ID, error) {
-	if !pin.IsPinEverywhere() && len(pin.Allocations) > 0 {
-		return pin.Allocations, nil
-	}
-	return h.o.Pinset.Peers(ctx)
 }
 
 // wait waits until one member holds the pin, as long as it makes progress. It calls substituted if

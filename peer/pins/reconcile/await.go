@@ -26,7 +26,7 @@ type AwaitRequest struct {
 type AwaitReply struct {
 	Held bool // the peer has the pin's blocks and pins them
 	Gone bool // the pinset no longer wants the pin on the peer
-	// Surplus comes with Gone: other members should hold the pin, but the peer still has a copy.
+	// Surplus reports that other members should hold the pin, but the peer still has a copy.
 	Surplus bool
 	// Lacks reports that the peer has applied the index, and does not hold the pin yet.
 	Lacks  bool
@@ -68,17 +68,21 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 			if ctx.Err() != nil {
 				return AwaitReply{}, ctx.Err()
 			}
-			reply := r.progress(c)
-			reply.Lacks = r.lacks(ctx, c)
-			return reply, nil
+			return r.timedOut(ctx, c), nil
 		}
 	}
 }
 
-// lacks reports whether this node is sure that it does not hold c. A busy CID may be held already.
-func (r *Reconciler) lacks(ctx context.Context, c cid.Cid) bool {
-	reply, err := r.lookUp(ctx, c)
-	return err == nil && !reply.Held && !reply.Gone
+// timedOut returns the progress on c, and whether this node is sure that it does not hold c. A busy
+// CID may be held already.
+func (r *Reconciler) timedOut(ctx context.Context, c cid.Cid) AwaitReply {
+	reply := r.progress(c)
+	now, err := r.lookUp(ctx, c)
+	if err == nil && !now.Held && !now.Gone {
+		reply.Lacks = true
+		reply.Surplus = now.Surplus
+	}
+	return reply
 }
 
 // lookUp reports whether the pinset wants c here, and whether this node holds it. It does not take
@@ -101,6 +105,10 @@ func (r *Reconciler) lookUp(ctx context.Context, c cid.Cid) (AwaitReply, error) 
 }
 
 // lookUpUnwanted reports whether this peer keeps a copy of a pin that it need not hold.
+//
+// An edge never answers Gone about a pin that names it or every peer, because members of earlier
+// releases would acknowledge the pin at once. It reports a complete copy only while it is listed,
+// so that the mover knows where the content is.
 func (r *Reconciler) lookUpUnwanted(ctx context.Context, pin api.Pin) (AwaitReply, error) {
 	if !r.heldElsewhere(pin) {
 		return AwaitReply{Gone: true}, nil
@@ -109,7 +117,14 @@ func (r *Reconciler) lookUpUnwanted(ctx context.Context, pin api.Pin) (AwaitRepl
 	if err != nil {
 		return AwaitReply{}, err
 	}
-	return AwaitReply{Gone: true, Surplus: here}, nil
+	if pin.IsPinEverywhere() || pin.IsRemotePin(r.id) {
+		return AwaitReply{Gone: !pin.IsPinEverywhere(), Surplus: here}, nil
+	}
+	held, err := r.pins.Has(ctx, pin)
+	if err != nil {
+		return AwaitReply{}, err
+	}
+	return AwaitReply{Held: held, Surplus: here}, nil
 }
 
 // busy reports whether c is queued or an attempt runs.

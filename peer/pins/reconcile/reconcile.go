@@ -46,6 +46,7 @@ type Feed interface {
 type Options struct {
 	ID      peer.ID // of this peer
 	Name    string  // of this peer, for its status
+	Edge    bool    // this peer holds no pins, so all its copies are surplus
 	Node    *core.IpfsNode
 	Pins    *ipfs.LocalPins // local pins of that node
 	Feed    Feed
@@ -63,6 +64,7 @@ type Options struct {
 type Reconciler struct {
 	id     peer.ID
 	name   string
+	edge   bool
 	node   *core.IpfsNode
 	pins   *ipfs.LocalPins
 	feed   Feed
@@ -135,7 +137,7 @@ func (o operation) begin(status api.TrackerStatus, progress *merkledag.ProgressT
 // New returns a reconciler. Serve runs it.
 func New(o Options) *Reconciler {
 	return &Reconciler{
-		id: o.ID, name: o.Name, node: o.Node, pins: o.Pins, feed: o.Feed,
+		id: o.ID, name: o.Name, edge: o.Edge, node: o.Node, pins: o.Pins, feed: o.Feed,
 		surplus: newSurplus(), confirmed: o.Confirmed, released: o.Released, log: o.Logger,
 		failures: failureLog{log: o.Logger}, check: newStartCheck(),
 		queue:     newQueue(),
@@ -188,9 +190,9 @@ func (r *Reconciler) follow(ctx context.Context) error {
 	}
 }
 
-// wants reports whether the pin belongs on this peer's node. Meta pins only describe other pins.
-func (r *Reconciler) wants(pin api.Pin) bool {
-	return pin.Type != api.MetaType && !pin.IsRemotePin(r.id)
+// Wants reports whether the pin belongs on this peer's node. Meta pins only describe other pins.
+func (r *Reconciler) Wants(pin api.Pin) bool {
+	return pin.Type != api.MetaType && !r.edge && !pin.IsRemotePin(r.id)
 }
 
 // wanted reads the pin of c from the applied state. The pin is undefined if there is none.
@@ -202,7 +204,7 @@ func (r *Reconciler) wanted(ctx context.Context, c cid.Cid) (pin api.Pin, wanted
 	if err != nil {
 		return pin, false, fmt.Errorf("read pin %s: %w", c, err)
 	}
-	return pin, r.wants(pin), nil
+	return pin, r.Wants(pin), nil
 }
 
 // Hint queues a check of c. It never blocks.

@@ -82,7 +82,7 @@ func (r *Reconciler) differs(ctx context.Context, pin api.Pin) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return held != r.wants(pin), nil
+	return held != r.Wants(pin), nil
 }
 
 func (r *Reconciler) enqueueScanned(ctx context.Context, c cid.Cid) error {

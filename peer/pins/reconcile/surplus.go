@@ -98,7 +98,7 @@ func (r *Reconciler) SurplusBytes() uint64 {
 // heldElsewhere reports whether a pin has blocks, and is assigned to other members only. An
 // undefined pin is one that the pinset lacks.
 func (r *Reconciler) heldElsewhere(pin api.Pin) bool {
-	return pin.Defined() && pin.Type != api.MetaType && pin.IsRemotePin(r.id)
+	return pin.Defined() && pin.Type != api.MetaType && !r.Wants(pin)
 }
 
 // hasCopy reports whether this peer has a local pin of c, or at least its root block. A power cut

@@ -48,6 +48,9 @@ func (r *Reconciler) stateOf(ctx context.Context, pin api.Pin) (op operation, se
 	if calm := IdleStatus(pin, r.id); calm != api.TrackerStatusPinned {
 		return operation{status: calm}, true
 	}
+	if r.edge {
+		return operation{status: api.TrackerStatusRemote}, true
+	}
 	held, err := r.pins.Has(ctx, pin)
 	switch {
 	case err != nil:
@@ -64,7 +67,7 @@ func (r *Reconciler) stateOf(ctx context.Context, pin api.Pin) (op operation, se
 	return operation{status: api.TrackerStatusUnexpectedlyUnpinned, err: errUnexpectedlyUnpinned}, true
 }
 
-// IdleStatus is the status of a pin on a peer that has no work left on it.
+// IdleStatus is the status of a pin on a storing member with no work left on it.
 func IdleStatus(pin api.Pin, id peer.ID) api.TrackerStatus {
 	switch {
 	case pin.Type == api.MetaType:

@@ -5,7 +5,7 @@
 // operation. Its blocks are on the disks of a majority of the voters before the new root is
 // committed, and the acknowledgement follows the commit. An acknowledged change survives the loss
 // of any minority of the voters. Every peer then fetches the tree from the others, and garbage
-// collection keeps it.
+// collection keeps it. An edge keeps no tree, and reads from the others (edge.go).
 //
 // Not promised: content linked by files cp may not be stored on any peer.
 //

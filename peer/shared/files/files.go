@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ipfs/boxo/ipld/unixfs"
@@ -35,6 +36,11 @@ type Options struct {
 	Alive     func(peer.ID) bool // reports whether a member answers
 	Logger    *slog.Logger
 
+	// Edge makes this peer give up its trees, once HeldElsewhere reports that enough other members
+	// have theirs.
+	Edge          bool
+	HeldElsewhere func(context.Context) bool
+
 	// Reached is called at each step of a change. An error aborts the change there, as a crash would.
 	// It is for tests, and nil elsewhere.
 	Reached func(context.Context, Step) error
@@ -60,6 +66,8 @@ type Files struct {
 	// kuboRoot is the root that an earlier release stored under kubo's own key. Kubo does not start
 	// without its block.
 	kuboRoot cid.Cid
+	// released is set on an edge that has given up its trees. It reads them from the members.
+	released atomic.Bool
 
 	ctx     context.Context // ends with Close
 	end     context.CancelFunc
@@ -101,6 +109,9 @@ func Open(o Options) (*Files, error) {
 	}
 	for id, tree := range held {
 		f.system(id).held.tree = tree
+	}
+	if err := f.loadReleased(context.Background()); err != nil {
+		return nil, err
 	}
 	f.ctx, f.end = context.WithCancel(context.Background())
 	return f, nil

@@ -36,13 +36,16 @@ var ErrBehind = httperr.With(http.StatusServiceUnavailable,
 
 // Serve fetches the trees from the other members after every change, until ctx ends.
 func (f *Files) Serve(ctx context.Context) error {
+	if f.opts.Edge {
+		return f.serveAsEdge(ctx)
+	}
 	return records.Follow(ctx, f.opts.Consensus, space.Files, f.opts.Logger, f.fetchAll)
 }
 
 // fetchAll returns when this peer has the trees that it has applied.
 func (f *Files) fetchAll(ctx context.Context) error {
 	for {
-		err := f.each(func(s *system, now tree) error { return s.follow(ctx, now) })
+		err := f.followAll(ctx)
 		if err == nil {
 			f.pause(ctx, followPause)
 			return nil
@@ -55,6 +58,10 @@ func (f *Files) fetchAll(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+func (f *Files) followAll(ctx context.Context) error {
+	return f.each(func(s *system, now tree) error { return s.follow(ctx, now) })
 }
 
 // pause waits for d, or less if a caller waits for this peer to catch up. It returns false when ctx
@@ -153,7 +160,7 @@ func (f *Files) CatchUp(ctx context.Context) error {
 func (s *system) catchUp(ctx context.Context, now tree) error {
 	for {
 		grew := s.held.changed.Next()
-		if s.held.covers(now.Revision) {
+		if s.released.Load() || s.held.covers(now.Revision) {
 			return nil
 		}
 		s.awaited.Store(true)
@@ -169,6 +176,9 @@ func (s *system) catchUp(ctx context.Context, now tree) error {
 // Whole reports whether this peer has every tree completely, as of the last acknowledged change. It
 // waits for a running fetch like CatchUp.
 func (f *Files) Whole(ctx context.Context) (bool, error) {
+	if f.opts.Edge {
+		return false, nil // it gives up its copy
+	}
 	if err := f.opts.Consensus.Barrier(ctx); err != nil {
 		return false, err
 	}

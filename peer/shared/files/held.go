@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/go-datastore"
 	"github.com/ipfs/go-datastore/query"
@@ -53,13 +52,12 @@ type expectation struct {
 }
 
 func newHeld(store datastore.Datastore, id string) *held {
-	return &held{store: store, key: datastore.NewKey(heldKey + id),
-		tree: tree{Root: unixfs.EmptyDirNode().Cid()}}
+	return &held{store: store, key: datastore.NewKey(heldKey + id), tree: emptyTree()}
 }
 
 // loadHeld returns the trees that this peer has, by the IDs of their systems.
 func loadHeld(ctx context.Context, store datastore.Datastore) (map[string]tree, error) {
-	trees := map[string]tree{"": {Root: unixfs.EmptyDirNode().Cid()}}
+	trees := map[string]tree{"": emptyTree()}
 	for entry, err := range datastore.QueryIter(ctx, store, query.Query{Prefix: "/local"}) {
 		if id, ours := strings.CutPrefix(entry.Key, heldKey); err == nil && ours {
 			var stored tree

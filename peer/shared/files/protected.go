@@ -52,7 +52,9 @@ func (f *Files) Each(ctx context.Context, visit func(cid.Cid) error) error {
 // inUse returns the roots of all trees in use, and single blocks received from other peers.
 func (s *system) inUse(now tree) (roots, single []cid.Cid, err error) {
 	root, single := s.held.all()
-	roots = append(roots, root, now.Root)
+	if !s.released.Load() {
+		roots = append(roots, root, now.Root)
+	}
 	s.mu.Lock()
 	w := s.writer
 	if w == nil || w.obsolete(now) {

@@ -23,6 +23,8 @@ type tree struct {
 	Revision uint64  `json:"revision"`
 }
 
+func emptyTree() tree { return tree{Root: unixfs.EmptyDirNode().Cid()} }
+
 // treeRecord is the replicated form of a tree. The record supplies the revision.
 type treeRecord struct {
 	Root cid.Cid `json:"root"`
@@ -35,7 +37,7 @@ func (s *system) tree(ctx context.Context) (tree, error) {
 		return tree{}, fmt.Errorf("read the root of the files: %w", err)
 	}
 	if r.Revision == 0 {
-		return tree{Root: unixfs.EmptyDirNode().Cid()}, nil
+		return emptyTree(), nil
 	}
 	return tree{r.Value.Root, r.Revision}, nil
 }

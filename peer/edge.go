@@ -1,0 +1,34 @@
+package peer
+
+import (
+	"context"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// Stores lists the members that hold content, which are all but the edges.
+func (p *Peer) Stores(ctx context.Context) ([]peer.ID, error) { return p.members.Stores(ctx) }
+
+// filesHeldElsewhere reports whether enough storing members have the cluster's files for an edge to
+// give up its own copy. That is the number that acknowledges a pin.
+func (p *Peer) filesHeldElsewhere(ctx context.Context) bool {
+	stores, err := p.Stores(ctx)
+	if err != nil {
+		return false
+	}
+	held := 0
+	for _, whole := range syncs.Parallel(stores, func(id peer.ID) bool {
+		if !p.members.Alive(id) {
+			return false
+		}
+		whole, err := p.removals.withFiles.Ask(ctx, id, struct{}{})
+		return err == nil && whole
+	}) {
+		if whole {
+			held++
+		}
+	}
+	return held >= max(1, min(p.tuning.Load().AckReplicas, len(stores)))
+}

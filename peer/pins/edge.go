@@ -1,0 +1,35 @@
+package pins
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+// stores lists the members that are not edges.
+func (p *Pinset) stores(ctx context.Context) ([]peer.ID, error) {
+	everywhere := api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}
+	return p.o.Holdings.Holders(ctx, api.Pin{PinOptions: everywhere})
+}
+
+// checkChosen refuses an edge among the holders that a request chooses. One that was chosen before
+// it became an edge may stay, so that the pin's other options can still be changed.
+func (p *Pinset) checkChosen(ctx context.Context, chosen, before []peer.ID) error {
+	if len(chosen) == 0 {
+		return nil
+	}
+	cluster, err := p.o.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	for _, id := range chosen {
+		m, _ := cluster.Member(id)
+		if m.Edge && !slices.Contains(before, id) {
+			return badPin("user-allocations names %s, which is an edge and holds no pins; choose "+
+				"another peer", id)
+		}
+	}
+	return nil
+}

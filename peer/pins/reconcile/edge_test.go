@@ -1,0 +1,59 @@
+package reconcile
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+)
+
+// An edge keeps a copy only until others confirm theirs. It never says Gone about a pin that a
+// member of an earlier release expects there, because that one would acknowledge the pin.
+func TestEdgeGivesUpEveryCopy(t *testing.T) {
+	for name, c := range map[string]struct {
+		pin           func(tree) api.Pin
+		with, without AwaitReply // the answers with a copy and without
+	}{
+		"on every peer": {func(tr tree) api.Pin { return tr.pin(api.PinModeRecursive) },
+			AwaitReply{Lacks: true, Surplus: true}, AwaitReply{Lacks: true}},
+		"on the edge": {func(tr tree) api.Pin { return tr.pinOn(self) },
+			AwaitReply{Held: true, Surplus: true}, AwaitReply{Lacks: true}},
+		"on another peer": {func(tr tree) api.Pin { return tr.pinOn(other) },
+			AwaitReply{Gone: true, Surplus: true}, AwaitReply{Gone: true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := newRig(t)
+			g.edge = true
+			var confirmed atomic.Bool
+			g.confirm = func(api.Pin) bool { return confirmed.Load() }
+			tr := g.addTree(name)
+			pin := c.pin(tr)
+			g.pinLocally(pin)
+			g.feed.replace(pin)
+			close(g.feed.ready)
+			g.serve()
+			g.eventually("the pins are checked", func() bool { return g.Checked() == nil })
+			expect := func(want AwaitReply) {
+				t.Helper()
+				if got := g.ask(pin, 0, 10*time.Millisecond); got != want {
+					t.Errorf("the edge says %+v, want %+v", got, want)
+				}
+				if got := g.status(pin).Status; got != api.TrackerStatusRemote {
+					t.Errorf("the status is %s", got)
+				}
+			}
+			expect(c.with)
+			if !g.survives(tr) {
+				t.Fatal("the only copy was collected")
+			}
+			confirmed.Store(true)
+			g.eventually("the copy is given up", func() bool { return len(g.surplus.list()) == 0 })
+			if g.survives(tr) {
+				t.Error("the copy stays after the confirmation")
+			}
+			expect(c.without)
+		})
+	}
+}
