@@ -126,8 +126,8 @@ func TestFullHoldersKeepTheirPins(t *testing.T) {
 	}
 }
 
-// Both holders of a pin stay away until it has two others, on which it does not fit. Their copies
-// survive their return, a collection and an attempt to remove them, until the others have room.
+// Both holders of a pin stay away until it has two others, which then become full. Their copies
+// survive their return, a collection and a drain, until the others have room.
 func TestOnlyCopiesStayUntilOthersHaveThem(t *testing.T) {
 	t.Parallel()
 	c := startTwoCopies(t, "2s")
@@ -135,7 +135,6 @@ func TestOnlyCopiesStayUntilOthersHaveThem(t *testing.T) {
 	content := randomContent(4402, 4<<20)
 	cid := c.addOn(content, away...)
 	c.awaitCopiesAlert(false)
-	limitStorage(t, "3MB", stay...)
 	c.KillAll(away...)
 	Eventually(t, time.Minute, func() error {
 		if n, err := c.assignedTo(cid, stay...); err != nil || n != 2 {
@@ -143,6 +142,9 @@ func TestOnlyCopiesStayUntilOthersHaveThem(t *testing.T) {
 		}
 		return nil
 	})
+	limitStorage(t, "3MB", stay...)
+	u := c.shell()
+	u.must("peers", "drain", "--wait=false", away[0].ID, away[1].ID)
 	// A power cut may cost the local pins.
 	if err := os.RemoveAll(filepath.Join(away[1].dir, "data", "ipfs", "underlay-pins")); err != nil {
 		t.Fatal(err)
@@ -154,13 +156,14 @@ func TestOnlyCopiesStayUntilOthersHaveThem(t *testing.T) {
 			t.Fatalf("%s has dropped a copy that no holder has: %v", p.Name, err)
 		}
 	}
-	c.awaitCopiesAlert(true)
-	if _, err := stay[0].Do(http.MethodDelete, "/peers/"+away[0].ID); !isStatus(err, 409) {
-		t.Fatalf("the removal of a peer with a copy that no holder has: %v, want 409", err)
+	if got := u.run("", "peers", "rm", away[0].Name); got.code == 0 ||
+		!strings.Contains(got.stderr, "room") {
+		t.Fatalf("peers rm while the others lack room: %+v", got)
 	}
 
 	limitStorage(t, "1GB", stay...)
 	c.must(stay[0].Do(http.MethodPost, "/pins/"+cid+"/recover"))
+	u.must("peers", "drain", away[0].Name, away[1].Name)
 	Eventually(t, 2*time.Minute, func() error { return stay[0].PinnedOn(cid, 2) })
 	c.awaitCopiesAlert(false)
 	for _, p := range away {
@@ -183,10 +186,9 @@ func TestRemovalSparesTheLastCopy(t *testing.T) {
 	c := startTwoCopies(t, "0s")
 	asked, pair := c.Peers[0], c.Peers[3:]
 	single := c.addOn([]byte("one copy"), c.Peers[2])
-	u := c.shell()
-	if got := u.run("", "peers", "rm", c.Peers[2].Name); got.code == 0 ||
-		!strings.Contains(got.stderr, single) || !strings.Contains(got.stderr, "--force") {
-		t.Fatalf("peers rm of the only holder: %+v", got)
+	if _, err := asked.Do(http.MethodDelete, "/peers/"+c.Peers[2].ID); !isStatus(err, 409) ||
+		!strings.Contains(err.Error(), single) {
+		t.Fatalf("the removal of the only holder: %v, want a 409 that names its pin", err)
 	}
 
 	double := c.addOn(randomContent(4403, 2<<20), pair...)
@@ -214,6 +216,6 @@ func TestRemovalSparesTheLastCopy(t *testing.T) {
 		return asked.PinnedOn(double, 2)
 	})
 
-	u.must("peers", "rm", "--force", c.Peers[2].Name)
+	c.shell().must("peers", "rm", "--force", c.Peers[2].Name)
 	c.KillAll(c.Peers[2])
 }

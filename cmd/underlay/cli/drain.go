@@ -29,38 +29,56 @@ var errTooFewOthers = errors.New("too few other peers")
 func peersDrainCommand(g *globals) *cobra.Command {
 	var cancel, wait bool
 	cmd := &cobra.Command{
-		Use:   "drain NAME|ID",
-		Short: "Give the pins of a member to the others",
-		Long: "Give the pins of a member to the others, and no new ones to it. It stays a member and " +
-			"answers requests. It keeps the pins that are on every peer. The drain goes on if this " +
-			"command is interrupted.",
-		ValidArgsFunction: onlyFirst(g.completing(offerPeers)),
+		Use:   "drain NAME|ID...",
+		Short: "Give the pins of members to the others",
+		Long: "Give the pins of members to the others, and no new ones to them. They stay members and " +
+			"answer requests. They keep the pins that are on every peer. Name all that will leave, so " +
+			"that no pin moves twice. The drain goes on if this command is interrupted.",
+		ValidArgsFunction: g.completing(offerPeers),
 	}
-	cmd.Flags().BoolVar(&cancel, "cancel", false, "end the drain, so that the member holds pins again")
-	cmd.Flags().BoolVar(&wait, "wait", true, "wait until the others hold its pins")
-	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
-		id, err := findPeer(ctx, s, args[0])
-		if err != nil {
-			return err
-		}
-		if cancel {
-			if err := s.api.CancelDrain(ctx, id); err != nil {
+	cmd.Flags().BoolVar(&cancel, "cancel", false, "end the drain, so that the members hold pins again")
+	cmd.Flags().BoolVar(&wait, "wait", true, "wait until the others hold their pins")
+	return g.command(cmd, func(ctx context.Context, s *session, names []string) error {
+		ids := make([]string, len(names))
+		for i, name := range names {
+			var err error
+			ids[i], err = findPeer(ctx, s, name)
+			if err != nil {
 				return err
 			}
-			return s.result(wire.Drain{Peer: id}, "", args[0]+" holds pins again")
 		}
-		if err := s.api.Drain(ctx, id); err != nil {
-			return err
+		change, outcome := s.api.Drain, "is draining; see \"underlay status\""
+		if cancel {
+			change, outcome = s.api.CancelDrain, "holds pins again"
 		}
-		if !wait {
-			return s.result(wire.Drain{Peer: id}, "", args[0]+" is draining; see \"underlay status\"")
+		for i, id := range ids {
+			if err := change(ctx, id); err != nil {
+				return fmt.Errorf("%s: %w", names[i], err)
+			}
 		}
+		if wait && !cancel {
+			return awaitDrains(ctx, s, names, ids)
+		}
+		for i, id := range ids {
+			if err := s.result(wire.Drain{Peer: id}, "", names[i]+" "+outcome); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func awaitDrains(ctx context.Context, s *session, names, ids []string) error {
+	for i, id := range ids {
 		drain, err := awaitDrain(ctx, s, id)
 		if err != nil {
-			return fmt.Errorf("%s is not drained yet: %w", args[0], err)
+			return fmt.Errorf("%s is not drained yet: %w", names[i], err)
 		}
-		return s.result(drain, "", args[0]+" is drained")
-	})
+		if err := s.result(drain, "", names[i]+" is drained"); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // awaitDrain waits until a drain is done or cannot go on.
