@@ -8,8 +8,8 @@
 // skipped for a while. Members whose nodes are not connected use their fallback hosts. Only members
 // are served.
 //
-// Not promised: a member that gets a block later is not asked again. The wider network's exchange
-// notices such blocks.
+// Not promised: that a block is found at once when a member gets it later. Members are asked again
+// after growing pauses.
 //
 // Start reading at exchange.go. wire.go has the protocol, link.go one member's streams, and
 // offer.go the small blocks that are sent without a request.

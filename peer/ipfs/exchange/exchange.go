@@ -27,6 +27,7 @@ const (
 type Exchange struct {
 	*members
 	wider  exchange.Interface
+	final  bool          // wider has no blocks
 	pace   *rate.Limiter // limits new sessions in the wider network
 	blocks blockstore.Blockstore
 	server *server

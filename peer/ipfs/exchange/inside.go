@@ -10,10 +10,12 @@ import (
 )
 
 // MembersOnly returns an exchange that asks only the members. If none has a block, it is not found
-// after one round trip. It lives as long as this exchange, and closing it does nothing.
+// after one round trip, or after a few seconds if a member is slow. It lives as long as this
+// exchange, and closing it does nothing.
 func (x *Exchange) MembersOnly() exchange.SessionExchange {
 	members := *x
 	members.wider = emptyNetwork{x.wider}
+	members.final = true
 	return inside{&members}
 }
 

@@ -57,7 +57,8 @@ type link struct {
 	size     atomic.Int64 // recent average size of a block, which estimates the cost of a request
 	received atomic.Int64 // number of times the member has sent data
 	// lateAt equals received+1 while the member is too slow, and so gets no new requests.
-	lateAt atomic.Int64
+	lateAt    atomic.Int64
+	lateSince atomic.Int64 // Unix time in nanoseconds at which it last became too slow
 
 	skipUntil atomic.Int64 // no requests before this Unix time in nanoseconds
 
@@ -90,6 +91,13 @@ func (l *link) rest() { l.skipUntil.Store(time.Now().Add(restTime).UnixNano()) }
 
 // late reports whether the member was too slow and has sent nothing since.
 func (l *link) late() bool { return l.lateAt.Load() == l.received.Load()+1 }
+
+// markLate marks the member as too slow, unless it has sent data more than so many times.
+func (l *link) markLate(received int64) {
+	if l.lateAt.Swap(received+1) != received+1 {
+		l.lateSince.Store(time.Now().UnixNano())
+	}
+}
 
 // ask sends a request when the limit on open requests allows it. Like await, it gives up on a
 // silent member. The channel gets one reply, which may be an error, and must have room for it.
@@ -124,14 +132,14 @@ func (l *link) acquire(ctx context.Context, cost int64) error {
 			return err
 		}
 		if l.received.Load() == received {
-			l.lateAt.Store(received + 1)
+			l.markLate(received)
 			return errLate
 		}
 	}
 }
 
 // await waits for the reply to a request for a block, until the member has sent nothing for
-// patience. If there is no reply, it returns the value of l.received, for setting lateAt.
+// patience. If there is no reply, it returns the value of l.received, for markLate.
 func (l *link) await(ctx context.Context, replies <-chan reply,
 	patience time.Duration) (r reply, received int64, answered bool) {
 	for {

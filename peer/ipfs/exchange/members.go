@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -144,6 +145,27 @@ func (m *members) usable(ctx context.Context, preferred *link) []*link {
 		out[0], out[i] = out[i], out[0]
 	}
 	return out
+}
+
+func (m *members) none() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.known) == 0
+}
+
+// slow reports whether a member has become too slow since a time, or has only just done so and is
+// still skipped.
+func (m *members) slow(ctx context.Context, since time.Time) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, other := range m.known {
+		l := other.link(ctx)
+		began := time.Unix(0, l.lateSince.Load())
+		if began.After(since) || l.late() && time.Since(began) < bulkPatience {
+			return true
+		}
+	}
+	return false
 }
 
 func (m *members) close() {

@@ -77,13 +77,13 @@ func (s *session) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	if err != nil {
 		return nil, err
 	}
-	return network.GetBlock(ctx, c)
+	return s.search(ctx, network, c)
 }
 
 // GetBlocks implements exchange.Fetcher. It stores members' blocks before it returns them, several
 // at a time. The caller, which would store them one by one, then finds them already stored.
 func (s *session) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
-	if len(s.members.usable(ctx, nil)) == 0 {
+	if s.members.none() {
 		return s.fromNetwork(ctx, cids)
 	}
 	out := make(chan blocks.Block)
@@ -96,7 +96,7 @@ func (s *session) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.
 				return
 			}
 			if absent := s.fetch(ctx, part, out); len(absent) > 0 {
-				widely.Go(func() { s.fetchWidely(ctx, absent, out) })
+				widely.Go(func() { s.searchAll(ctx, absent, out) })
 			}
 		}
 	}()
@@ -142,22 +142,10 @@ func (s *session) fromNetwork(ctx context.Context, cids []cid.Cid) (<-chan block
 	return network.GetBlocks(ctx, cids)
 }
 
-func (s *session) fetchWidely(ctx context.Context, cids []cid.Cid, out chan<- blocks.Block) {
-	found, err := s.fromNetwork(ctx, cids)
-	if err != nil {
-		return // the caller counts the received blocks
-	}
-	for block := range found {
-		if syncs.Send(ctx, out, block) != nil {
-			return
-		}
-	}
-}
-
-// fromMembers returns the block if a member has it, or nil. If no member is likely to have it, one
+// askMembers returns the block if a member has it, or nil. If no member is likely to have it, one
 // is asked for the block and the others whether they have it. If the first sends nothing for
 // patience, the block comes from any other member that has it.
-func (s *session) fromMembers(ctx context.Context, c cid.Cid) blocks.Block {
+func (s *session) askMembers(ctx context.Context, c cid.Cid) blocks.Block {
 	if !fits(c) {
 		return nil
 	}
@@ -214,7 +202,7 @@ func (s *session) fromAny(ctx context.Context, c cid.Cid, first *link, silent ma
 		}
 		if block != nil {
 			if received, waits := silent[first]; waits {
-				first.lateAt.Store(received + 1)
+				first.markLate(received)
 			}
 			return block
 		}
@@ -228,7 +216,7 @@ func dropLate(silent map[*link]int64) {
 		received := l.received.Load()
 		silent[l] = received
 		if received == before {
-			l.lateAt.Store(received + 1)
+			l.markLate(received)
 			delete(silent, l)
 		}
 	}
@@ -249,7 +237,7 @@ func (s *session) get(ctx context.Context, c cid.Cid, l *link) blocks.Block {
 	l.ask(ctx, request{kindGet, c}, replies)
 	r, received, answered := l.await(ctx, replies, l.patience)
 	if !answered && ctx.Err() == nil {
-		l.lateAt.Store(received + 1)
+		l.markLate(received)
 	}
 	return s.accept(c, r)
 }

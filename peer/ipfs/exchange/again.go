@@ -1,0 +1,90 @@
+package exchange
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ipfs/boxo/exchange"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// The members are asked again after growing pauses, while the wider network is searched. The one
+// that has a block may have been slow or away, or may have got it since.
+const (
+	firstPause = 2 * time.Second
+	lastPause  = 30 * time.Second
+)
+
+// search returns a block from the wider network, or from a member if that is sooner.
+func (s *session) search(ctx context.Context, network exchange.Fetcher,
+	c cid.Cid) (blocks.Block, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var members sync.WaitGroup
+	var late blocks.Block
+	members.Go(func() {
+		defer cancel()
+		for n := 0; late == nil && syncs.Sleep(ctx, syncs.Backoff(firstPause, lastPause, n)); n++ {
+			late = s.fromMembers(ctx, c)
+		}
+	})
+	block, err := network.GetBlock(ctx, c)
+	cancel()
+	members.Wait()
+	if late != nil {
+		return late, nil
+	}
+	return block, err
+}
+
+// searchAll is search for several blocks. It sends each to out once.
+func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- blocks.Block) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	found, err := s.fromNetwork(ctx, cids)
+	if err != nil {
+		return // the caller counts the received blocks
+	}
+	missing := slices.Clone(cids)
+	pause := time.NewTimer(firstPause)
+	defer pause.Stop()
+	for n := 1; len(missing) > 0; {
+		select {
+		case block, more := <-found:
+			if !more {
+				return
+			}
+			before := len(missing)
+			missing = slices.DeleteFunc(missing, block.Cid().Equals)
+			if len(missing) < before && syncs.Send(ctx, out, block) != nil {
+				return
+			}
+		case <-pause.C:
+			missing = s.fetch(ctx, missing, out)
+			pause.Reset(syncs.Backoff(firstPause, lastPause, n))
+			n++
+		}
+	}
+}
+
+// fromMembers returns the block if a member has it, or nil. Without a wider network that answer is
+// final, so it waits for a member that has just become slow.
+func (s *session) fromMembers(ctx context.Context, c cid.Cid) blocks.Block {
+	if !s.final {
+		return s.askMembers(ctx, c)
+	}
+	for began := time.Now(); ; {
+		asked := time.Now()
+		skipped := s.members.slow(ctx, asked)
+		block := s.askMembers(ctx, c)
+		doubtful := skipped || s.members.slow(ctx, asked)
+		if block != nil || !doubtful || time.Since(began) > bulkPatience ||
+			!syncs.Sleep(ctx, patience/10) {
+			return block
+		}
+	}
+}

@@ -1,0 +1,99 @@
+package exchange
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ipfs/boxo/exchange"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/network"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// fetchers has the ways to fetch one block.
+func fetchers() map[string]func(context.Context, exchange.Fetcher, cid.Cid) error {
+	return map[string]func(context.Context, exchange.Fetcher, cid.Cid) error{
+		"GetBlock": func(ctx context.Context, f exchange.Fetcher, c cid.Cid) error {
+			_, err := f.GetBlock(ctx, c)
+			return err
+		},
+		"GetBlocks": func(ctx context.Context, f exchange.Fetcher, c cid.Cid) error {
+			found, err := f.GetBlocks(ctx, []cid.Cid{c})
+			if err != nil {
+				return err
+			}
+			count := 0
+			for range found {
+				count++
+			}
+			if count != 1 {
+				return errors.New("the block has not arrived once")
+			}
+			return ctx.Err()
+		},
+	}
+}
+
+// searching is a wider network that never finds a block.
+type searching struct {
+	*wider
+	asked func()
+}
+
+func (s searching) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	s.asked()
+	return s.wider.GetBlock(ctx, c)
+}
+
+func (s searching) GetBlocks(ctx context.Context, _ []cid.Cid) (<-chan blocks.Block, error) {
+	s.asked()
+	none := make(chan blocks.Block)
+	context.AfterFunc(ctx, func() { close(none) })
+	return none, nil
+}
+
+// A block that reaches a member while the wider network is searched comes from that member.
+func TestMembersAreAskedAgain(t *testing.T) {
+	for name, fetch := range fetchers() {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nodes := newCluster(t, 2)
+			block := makeBlocks(1, 100)[0]
+			nodes[0].Exchange.wider = searching{nodes[0].wider, func() { nodes[1].put(t, block) }}
+			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			defer cancel()
+			if err := fetch(ctx, nodes[0], block.Cid()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// Without the wider network, a block is not missing just because its only holder is slow.
+func TestInsideWaitsForASlowHolder(t *testing.T) {
+	for name, fetch := range fetchers() {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nodes := newCluster(t, 2)
+			block := makeBlocks(1, 100)[0]
+			nodes[1].put(t, block)
+			stall := sync.OnceFunc(func() { // until the member is skipped
+				for len(nodes[0].members.usable(t.Context(), nil)) > 0 &&
+					syncs.Sleep(t.Context(), 10*time.Millisecond) {
+				}
+			})
+			nodes[1].host.SetStreamHandler(Protocol, func(s network.Stream) {
+				stall()
+				nodes[1].server.handle(s)
+			})
+			if err := fetch(t.Context(), nodes[0].MembersOnly(), block.Cid()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
