@@ -109,7 +109,7 @@ func (p *Peer) heldBy(pins, copies int) error {
 // moves, and makes none.
 func TestRebalance(t *testing.T) {
 	t.Parallel()
-	c := Start(t)
+	c := Start(t, "--config", settingsFile(t, "storage: {max: 1GB}\n"))
 	const files = 30
 	c.pinOn(files, 1, c.Peers[0])
 	rebalance := func(query string) int {

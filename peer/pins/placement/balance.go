@@ -54,6 +54,9 @@ func (d *draft) follows(to, from Member, rest []Member) bool {
 // so the transfers come to an end. The rest is a margin for errors of measurement.
 const overshoot = 0.75
 
+// atMean is the share of a pin's size within which a member counts as being at the mean fill.
+const atMean = 0.1
+
 // levels reports whether a transfer brings the fill of two members closer, and keeps the zones.
 func (d *draft) levels(to, from Member, rest []Member) bool {
 	if from.fill(0)-to.fill(0) <= d.cluster.Band || separates(from, to, rest) {
@@ -64,5 +67,6 @@ func (d *draft) levels(to, from Member, rest []Member) bool {
 		return false
 	}
 	mean := d.cluster.meanFill()
-	return d.cluster.Aim == Level || from.fill(0) > mean && to.fill(0) < mean
+	margin := atMean * float64(d.Size)
+	return d.cluster.Aim == Level || from.fill(-margin) > mean && to.fill(margin) < mean
 }
