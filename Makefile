@@ -125,6 +125,9 @@ bench-names: ## compare keys and names with a plain single kubo (BENCH_ROUNDS=5)
 bench-files: ## compare the files commands through three peers with a plain single kubo (BENCH_ROUNDS=5)
 bench-gateway: ## compare the gateway with a bare net/http server, nginx and a plain kubo (BENCH_ROUNDS=5)
 bench-observe: ## what it costs writes that the peers are scraped by Prometheus and traced (BENCH_ROUNDS=100)
+bench-grow: ## what requests and idle peers cost with 3, 6 and 12 peers (BENCH_ROUNDS=3)
+bench-drain: ## compare a drain with a plain copy between two peers (BENCH_ROUNDS=3)
+bench-grow bench-drain \
 bench-pins bench-rpc bench-names bench-files bench-gateway bench-observe: bench-%: build
 	go test -run '^$$' -bench '(?i)$*' -benchtime 1x -timeout 6h ./bench
 
