@@ -29,7 +29,7 @@ func (c *Collector) Caution(ctx context.Context) string {
 }
 
 // lastCopies describes the members whose disks have the last copy of a pin. It leaves out a lone
-// peer, whose disk can never be replaced.
+// peer and pins that ask for one copy, because no wait would help them.
 func (c *Collector) lastCopies(ctx context.Context) (risks []string) {
 	const unknown = "the copies of the pins are not counted yet"
 	if totals, counted := c.counter.pins.Totals(); counted && len(totals.Groups) == 0 {
@@ -50,7 +50,7 @@ func (c *Collector) lastCopies(ctx context.Context) (risks []string) {
 	}
 	names, _ := c.peers.MemberNames(ctx) // on an error the IDs remain
 	for _, m := range cluster.Members {
-		if last := found.of(m.ID.String()).Last; last > 0 {
+		if last := found.scarce[m.ID.String()]; last > 0 {
 			risks = append(risks, "no peer but "+cmp.Or(names[m.ID], m.ID.String())+" has a copy of "+
 				human.Plural(last, "pin"))
 		}

@@ -12,10 +12,14 @@ type count struct {
 	pinstatus.Tally
 	peers    map[string]*wire.PeerCounts // by ID
 	byCopies map[int]int                 // pins that have been stored, by their reachable copies
+	// scarce counts, by ID, those of a member's last copies whose pins ask for more than one. New
+	// pins are left out, because under load there are always some.
+	scarce map[string]int
 }
 
 func newCount() *count {
-	return &count{peers: make(map[string]*wire.PeerCounts), byCopies: make(map[int]int)}
+	return &count{peers: make(map[string]*wire.PeerCounts), byCopies: make(map[int]int),
+		scarce: make(map[string]int)}
 }
 
 // add counts a number of pins with one status. A negative number takes them out again.
@@ -41,6 +45,9 @@ func (c *count) add(s pinstatus.Status, pins int) {
 		if held == 1 && info.Status == api.TrackerStatusPinned ||
 			held == 0 && info.Status == api.TrackerStatusClusterError {
 			p.Last += pins
+			if sum.Minimum != 1 && !sum.New {
+				addTo(c.scarce, id, pins)
+			}
 		}
 	}
 }
