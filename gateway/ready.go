@@ -31,6 +31,8 @@ func (r *readiness) why() error {
 	}
 	if r.draining.Load() {
 		reasons = append(reasons, errDraining)
+	} else if err := r.peer.Withdrawn(); err != nil {
+		reasons = append(reasons, err)
 	}
 	return errors.Join(reasons...)
 }

@@ -82,6 +82,8 @@ type Options struct {
 type Tuning struct {
 	AckReplicas int           // number of holders of an acknowledged pin
 	AckTimeout  time.Duration // how long a holder may make no progress before the request fails
+	// DrainDelay is how long load balancers need to notice a failed health check.
+	DrainDelay time.Duration
 	// RepinAfter is how long a member may be away before its pins get other holders; 0: forever.
 	RepinAfter  time.Duration
 	Space       blocks.Limits // limits on block storage

@@ -6,12 +6,15 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/pins/placement"
 )
 
 // removals lists the members whose removal this peer is deciding. A peer announces its own removal
@@ -20,6 +23,7 @@ import (
 type removals struct {
 	running   *link.Question[struct{}, []peer.ID]
 	withFiles *link.Question[struct{}, bool]
+	withdraw  *link.Question[struct{}, time.Duration]
 
 	mu  sync.Mutex
 	ids []peer.ID
@@ -32,7 +36,39 @@ func (p *Peer) openRemovals(context.Context) error {
 		func(ctx context.Context, _ struct{}) (bool, error) { return p.files.Whole(ctx) })
 	// Earlier releases cannot say, and follow the files like all members.
 	r.withFiles.Fallback = func(context.Context, peer.ID, struct{}) (bool, error) { return true, nil }
+	r.withdraw = link.NewQuestion(p, "/node/withdraw", link.QuestionTimeout, p.withdraw)
 	return nil
+}
+
+// removalTime is how long a removal may take after the load balancers have switched. If it has not
+// happened by then, the peer is ready again.
+const removalTime = 30 * time.Second
+
+// withdraw fails this peer's health checks, and returns how long load balancers need to notice.
+func (p *Peer) withdraw(context.Context, struct{}) (time.Duration, error) {
+	delay := p.tuning.Load().DrainDelay
+	if delay > 0 && p.opts.State != nil {
+		p.opts.State.Withdraw(delay + removalTime)
+	}
+	return delay, nil
+}
+
+// awaitWithdrawal gives load balancers time to leave a drained member. Once it is removed, it can
+// answer no request.
+func (p *Peer) awaitWithdrawal(ctx context.Context, id peer.ID) error {
+	cluster, err := p.members.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	if m, _ := cluster.Member(id); !m.Draining || m.Presence != placement.Alive {
+		return nil
+	}
+	delay, err := p.removals.withdraw.Ask(ctx, id, struct{}{})
+	if err != nil {
+		return keepMember("cannot take %s out of the load balancers: %w; try again", id, err)
+	}
+	syncs.Sleep(ctx, delay)
+	return ctx.Err()
 }
 
 func (r *removals) list(context.Context, struct{}) ([]peer.ID, error) {
@@ -54,11 +90,15 @@ func (r *removals) announce(id peer.ID) (done func()) {
 }
 
 // PeerRemove removes a member at an operator's request. The peer cannot rejoin on its own. Without
-// force, a connected member stays if it has the last copy of a pin or of the files.
+// force, a connected member stays if it has the last copy of a pin or of the files, and a draining
+// one first gets its drain delay.
 func (a API) PeerRemove(ctx context.Context, id peer.ID, force bool) error {
 	p := a.peer
 	defer p.removals.announce(id)()
 	if !force && p.consensus.IsMember(id) && p.members.Connected(id) {
+		if err := p.awaitWithdrawal(ctx, id); err != nil {
+			return err
+		}
 		if err := p.checkDispensable(ctx, id); err != nil {
 			return err
 		}

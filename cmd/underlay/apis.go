@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -51,7 +52,7 @@ func (d *daemon) readiness(ending context.Context) func() error {
 		if ending.Err() != nil {
 			return errEnding
 		}
-		if err := d.peer.Ready(); err != nil {
+		if err := cmp.Or(d.state.Withdrawn(), d.peer.Ready()); err != nil {
 			return err
 		}
 		if s := d.state.Now(); s.Refuses(peerstate.Leader) {

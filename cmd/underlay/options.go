@@ -107,6 +107,7 @@ func tuning(c config.Config) peer.Tuning {
 	cache, _ := config.ParseSpace(c.Storage.Cache)
 	return peer.Tuning{
 		AckReplicas: c.Cluster.AckReplicas, AckTimeout: c.Cluster.AckTimeout,
+		DrainDelay: c.DrainDelay,
 		RepinAfter: c.Cluster.RepinAfter, VerifyEvery: c.Storage.VerifyEvery,
 		Space: blocks.Limits{Max: most.Bytes, Share: most.Share, Cache: cache.Bytes},
 	}

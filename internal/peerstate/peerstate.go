@@ -95,6 +95,8 @@ const advice = "use another peer, or retry later"
 type Tracker struct {
 	now     atomic.Pointer[State]
 	changed syncs.Broadcast
+
+	withdrawn atomic.Pointer[time.Time] // until then
 }
 
 // New returns a tracker in the given phase.
@@ -114,6 +116,20 @@ func (t *Tracker) Now() *State { return t.now.Load() }
 func (t *Tracker) Set(s State) {
 	t.now.Store(&s)
 	t.changed.Wake()
+}
+
+// Withdraw makes the health checks fail for a while, so that load balancers choose other peers.
+// Requests are answered as before.
+func (t *Tracker) Withdraw(duration time.Duration) {
+	t.withdrawn.Store(new(time.Now().Add(duration)))
+}
+
+// Withdrawn returns the reason for the health checks after Withdraw, and otherwise nil.
+func (t *Tracker) Withdrawn() error {
+	if until := t.withdrawn.Load(); until != nil && time.Now().Before(*until) {
+		return errors.New("draining: this peer is about to leave the cluster")
+	}
+	return nil
 }
 
 // holdFor bounds how long a request waits for a phase that is about to end.

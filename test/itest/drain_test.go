@@ -73,6 +73,28 @@ func TestStopBehindABalancer(t *testing.T) {
 	v.stop()
 }
 
+// peers rm gives the pins of a running member to the others, and load balancers its drain_delay.
+// No visitor sees an error.
+func TestRemovalBehindABalancer(t *testing.T) {
+	t.Parallel()
+	c := Start(t, "--config", settingsFile(t, "drain_delay: 3s\n"))
+	leaving := c.Peers[2]
+	content := randomContent(2, 4096)
+	cid := c.addOn(content, leaving)
+	var gateways []string
+	for _, p := range c.Peers {
+		gateways = append(gateways, p.Gateway)
+	}
+	b := startChecked(t, gateways, "/readyz", 200*time.Millisecond)
+	v := startVisitors(t, 5, 20*time.Millisecond, b.URL+"/ipfs/"+cid, content)
+	v.awaitSteps(50)
+	c.shell().must("--api", c.Peers[0].API, "peers", "rm", leaving.Name)
+	c.AwaitEnd(leaving)
+	v.awaitSteps(50)
+	v.stop()
+	Eventually(t, time.Minute, func() error { return c.Peers[0].PinnedOn(cid, 1) })
+}
+
 // expectDraining checks that the peer is not ready, but answers requests.
 func expectDraining(t *testing.T, p *Peer, cid string, content []byte) {
 	t.Helper()
