@@ -19,6 +19,9 @@ func (p *LocalPins) ProtectAlso(more Keys) { p.protected = more }
 // ProtectNew protects the blocks that are stored or used from now on, until release is called.
 // Unlike the pin lock, it lets collections run.
 func (p *LocalPins) ProtectNew(ctx context.Context) (release func()) {
+	if locks, ok := p.node.Blockstore.(*generationLocks); ok {
+		_, _ = locks.next() // without a new generation, recent garbage is protected too
+	}
 	lock := p.node.Blockstore.PinLock(ctx)
 	if own, ok := lock.(*generationLock); ok {
 		own.Pause(ctx)

@@ -166,8 +166,11 @@ func TestUploadsThatDoNotFit(t *testing.T) {
 		if pins, err := small.Allocations(); err != nil || len(pins) > 0 {
 			t.Fatalf("after an upload that fits %s, the pins are %v, %v", refused.name, pins, err)
 		}
-		Eventually(t, time.Minute, func() error { return small.knowsEmpty(sizes) })
+		for _, p := range c.Peers { // others may still have a member's figure from before the upload
+			Eventually(t, time.Minute, func() error { return p.knowsEmpty(sizes) })
+		}
 	}
+	Eventually(t, time.Minute, func() error { return small.knowsEmpty(sizes) })
 	content := randomContent(4710, 5*mib)
 	cid := c.add(small, content, "")
 	if n, err := c.assignedTo(cid, c.Peers[:2]...); err != nil || n > 0 {
