@@ -38,6 +38,9 @@ func TestGrowAndShrink(t *testing.T) {
 		t.Skip("a long test; set UNDERLAY_FAULT=1")
 	}
 	g := startGrowth(t, machine{"a", 160}, machine{"b", 160}, machine{"c", 200})
+	g.command("copies", "2")
+	// At these rates the transfers take long enough for the kills to interrupt them.
+	g.command("balance", "--rate", "8MiB", "--drain-rate", "8MiB")
 	g.upload(g.Peers[0], 190<<20)
 	load := g.library.startLoad(t)
 	g.grow(machine{"a", 60}, machine{"b", 240}, machine{"c", 100}, machine{"a", 220},
@@ -61,15 +64,14 @@ func startGrowth(t *testing.T, first ...machine) *growth {
 		g.equip(p, first[i])
 	}
 	g.launch(g.Peers...)
-	g.command("copies", "2")
-	// At these rates the transfers take long enough for the kills to interrupt them.
-	g.command("balance", "--rate", "8MiB", "--drain-rate", "8MiB")
 	return g
 }
 
 func (g *growth) equip(p *Peer, m machine) {
 	g.machines[p] = m
+	p.Name = fmt.Sprint("host-", slices.Index(g.Peers, p)+1)
 	changeSettings(g.t, p, func(settings map[string]any) {
+		set(settings, "", "name", p.Name)
 		set(settings, "cluster", "tags", map[string]string{"zone": m.zone})
 		set(settings, "storage", "max", fmt.Sprint(m.mib, "MiB"))
 	})
@@ -85,9 +87,9 @@ func (g *growth) launch(peers ...*Peer) {
 }
 
 // command runs the command line against the first peer, which stays to the end.
-func (g *growth) command(args ...string) {
+func (g *growth) command(args ...string) (output string) {
 	g.t.Helper()
-	g.user.must(append([]string{"--api", g.Peers[0].API}, args...)...)
+	return g.user.must(append([]string{"--api", g.Peers[0].API}, args...)...)
 }
 
 // upload adds files through one peer, until the cluster has so many bytes.
@@ -103,12 +105,18 @@ func (g *growth) fileSize() int {
 	return least + g.random.IntN(least)
 }
 
-func (g *growth) grow(machines ...machine) {
-	moves := g.watchMoves()
+// join adds new peers.
+func (g *growth) join(machines ...machine) {
+	first := len(g.Peers)
 	for _, m := range machines {
 		g.equip(g.prepare(fmt.Sprint("peer", len(g.Peers)+1), 0, 1, 2), m)
 	}
-	g.launch(g.Peers[3:]...)
+	g.launch(g.Peers[first:]...)
+}
+
+func (g *growth) grow(machines ...machine) {
+	moves := g.watchMoves()
+	g.join(machines...)
 	g.crashDuringTransfers(g.leader)
 	g.crashDuringTransfers(func() *Peer { return g.Peers[4] })
 	g.crashDuringTransfers(func() *Peer { return g.Peers[1] })

@@ -15,6 +15,9 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
+// readInterval is the pace of each reader.
+const readInterval = 100 * time.Millisecond
+
 // library has the acknowledged files of a cluster, and the peers through which clients reach it.
 type library struct {
 	// using is held for reading during each request, so that no peer or file leaves in the middle.
@@ -125,7 +128,7 @@ func (l *library) startLoad(t testing.TB) *libraryLoad {
 	load := &libraryLoad{library: l, readers: newClients(t, 0)}
 	t.Cleanup(load.readers.expectNoFailures)
 	for i := range 4 {
-		load.readers.run(fmt.Sprint("reader ", i), 100*time.Millisecond,
+		load.readers.run(fmt.Sprint("reader ", i), readInterval,
 			func(int) error { return l.through(l.readAny) })
 	}
 	load.startWriters(t)
