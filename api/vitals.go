@@ -91,6 +91,8 @@ type ConsensusVitals struct {
 type DiskVitals struct {
 	Used uint64 `json:"used"`
 	Free uint64 `json:"free"`
+	// Garbage estimates the part of Used that no pin or file needs. It is freed on demand.
+	Garbage uint64 `json:"garbage,omitempty"`
 	// Cached is the part of Free that caches blocks for visitors. They are evicted on demand.
 	Cached uint64 `json:"cached"`
 	// Damaged is the number of damaged or lost blocks that no other peer has sent yet.
@@ -100,6 +102,14 @@ type DiskVitals struct {
 	// FullIn is the number of seconds until the disk is full, at the growth rate of the last few days;
 	// 0: unknown or never.
 	FullIn int64 `json:"full_in"`
+}
+
+// Room returns the bytes that pins and files may still take.
+func (d DiskVitals) Room() uint64 { return d.Free + d.Garbage }
+
+// Fill returns the share of the space that pins and files need, from 0 to 1.
+func (d DiskVitals) Fill() float64 {
+	return float64(d.Used-min(d.Used, d.Garbage)) / float64(max(1, d.Used+d.Free))
 }
 
 // MemoryVitals is the process's memory use and its limit; 0 means no limit.

@@ -77,7 +77,8 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 	}
 	v.Disk = wire.DiskVitals{
 		Used: repo.RepoSize, Free: repo.StorageMax - min(repo.RepoSize, repo.StorageMax),
-		Cached: uint64(space.Cached), Repaired: uint64(space.Repaired),
+		Garbage: min(repo.RepoSize, p.keeper.Garbage()),
+		Cached:  uint64(space.Cached), Repaired: uint64(space.Repaired),
 		Damaged: uint64(space.Missing), FullIn: int64(space.FullIn.Seconds()),
 	}
 	return v, nil

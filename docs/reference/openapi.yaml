@@ -1452,6 +1452,7 @@ components:
           properties:
             used: { type: integer }
             free: { type: integer, description: Bytes left for pins and files. }
+            garbage: { type: integer, description: "Estimate of the used bytes that no pin or file needs. They make room when space is needed." }
             cached: { type: integer, description: "Bytes that only visitors have read. They make room when space is needed." }
             damaged: { type: integer, description: Damaged or lost blocks that no other peer has sent yet. }
             repaired: { type: integer, description: Blocks that were repaired since the peer's start. }

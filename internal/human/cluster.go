@@ -38,7 +38,7 @@ func Fill(d wire.DiskVitals) string {
 	if d.Used+d.Free == 0 {
 		return "-"
 	}
-	return strconv.Itoa(int(100*float64(d.Used)/float64(d.Used+d.Free))) + "%"
+	return strconv.Itoa(int(100*d.Fill())) + "%"
 }
 
 // Drain describes the progress of a drain.

@@ -23,7 +23,7 @@ func (o draft) room() *wire.Room {
 	var free, size []uint64
 	for _, p := range o.Peers {
 		if p.Answers() && !p.Edge && (!p.Draining || !o.shared()) {
-			free = append(free, p.Disk.Free)
+			free = append(free, p.Disk.Room())
 			size = append(size, p.Disk.Used+p.Disk.Free)
 		}
 	}
@@ -76,7 +76,7 @@ func (o draft) diskAlerts(p wire.PeerOverview) []wire.Alert {
 		Repair: "Remove pins and run \"underlay gc\", raise storage.max, or enlarge the disk."}
 	fullIn := time.Duration(p.Disk.FullIn) * time.Second
 	switch all := p.Disk.Used + p.Disk.Free; {
-	case all > 0 && float64(p.Disk.Free) < lowDisk*float64(all):
+	case all > 0 && p.Disk.Fill() > 1-lowDisk:
 		a.Text = fmt.Sprintf("The disk of %s is nearly full.", p.Label())
 	case fullIn > 0 && fullIn < fullSoon:
 		a.Text = fmt.Sprintf("The disk of %s will be full in %s at the current rate.", p.Label(),

@@ -45,15 +45,11 @@ func TestGrowAndShrink(t *testing.T) {
 	}
 }
 
-// remove drains, stops and removes the member of a slot. It returns its machine, which still runs.
+// remove drains and removes the member of a slot. It returns its machine, which still runs.
 func (c *cluster) remove(slot string) *instance {
 	c.t.Helper()
 	leaving, other, name := c.has[slot], c.has["a"], clusterName+"-"+slot
-	_, err := other.run("underlay", "peers", "drain", name)
-	other.check(err)
-	_, err = leaving.run("systemctl", "stop", "underlay")
-	leaving.check(err)
-	_, err = other.run("underlay", "peers", "rm", name)
+	_, err := other.run("underlay", "peers", "rm", name)
 	other.check(err)
 	delete(c.has, slot)
 	return leaving

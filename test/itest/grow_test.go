@@ -181,7 +181,7 @@ func (g *growth) awaitRest() {
 		}
 		fills = nil
 		for _, p := range o.Peers {
-			fills = append(fills, 100*float64(p.Disk.Used)/float64(p.Disk.Used+p.Disk.Free))
+			fills = append(fills, 100*p.Disk.Fill())
 		}
 		if slices.Max(fills)-slices.Min(fills) > 10 {
 			return fmt.Errorf("the disks are filled to %.0f %%", fills)

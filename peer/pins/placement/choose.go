@@ -85,7 +85,8 @@ func (d *draft) preferred(candidates []Member, missing int) []peer.ID {
 		}
 	}
 	here, member := d.cluster.Member(d.Write.Here)
-	if !member || here.fill(0) > d.cluster.meanFill()+d.cluster.Band/2 {
+	before := here.fill(-float64(d.Size)) // its use includes the upload
+	if !member || before > d.cluster.meanFill()+d.cluster.Band/2 {
 		return ids
 	}
 	return append(ids, here.ID)
