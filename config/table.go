@@ -218,9 +218,8 @@ func (c *Config) clusterRows() []Setting {
 		fixed(&c.Cluster.Announce, "cluster.announce", "", checkRemotes,
 			"Addresses at which others reach this peer, host:port; empty: the detected ones."),
 		fixed(&c.Cluster.ReplicationMin, "cluster.replication_min", "-1", checkCopies,
-			"Minimum number of peers that hold a pin; -1: every peer. A change takes effect, also for "+
-				"existing content, once all members have it. It has none after `underlay copies N`, "+
-				"and a lower number has none if new machines have replaced all members."),
+			"Minimum number of peers that hold a pin; -1: every peer. A change applies, also to "+
+				"existing content, once all members have it. The command underlay copies overrules it."),
 		fixed(&c.Cluster.ReplicationMax, "cluster.replication_max", "-1", checkCopies,
 			"Maximum number of peers that hold a pin; -1: every peer. It changes like the minimum."),
 		live(&c.Cluster.AckReplicas, "cluster.ack_replicas", "2", atLeast(1),

@@ -2,7 +2,7 @@
 //
 // Its promises:
 //
-//   - An operation that Commit has acknowledged is synced on a majority of the peers and never
+//   - An operation that Commit has acknowledged is synced on a majority of the voters and never
 //     lost.
 //   - Every peer holds exactly the same pins.
 //   - A read after Barrier sees everything acknowledged before the call, on any peer.
