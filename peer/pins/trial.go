@@ -42,6 +42,9 @@ func (a *arrival) correct(c placement.Cluster, w *placement.Write, self peer.ID,
 	return c
 }
 
+// uncertainty is the room that a member may have lost since its last greeting.
+func uncertainty(m placement.Member) uint64 { return min(m.Size/10, 256<<20) }
+
 // doubt returns a doubtfulHolder if a new holder may have no room for the content. a may be nil.
 func (a *arrival) doubt(c placement.Cluster, added []peer.ID, self peer.ID, bytes uint64) error {
 	if a == nil {
@@ -50,7 +53,7 @@ func (a *arrival) doubt(c placement.Cluster, added []peer.ID, self peer.ID, byte
 	for _, id := range added {
 		m, _ := c.Member(id)
 		hasBlocks := id == self || id == a.lender || slices.Contains(a.fits, id)
-		if !hasBlocks && borrow.Lends(m) && m.Room < m.Coming+bytes {
+		if !hasBlocks && borrow.Lends(m) && m.Room < m.Coming+bytes+uncertainty(m) {
 			return &doubtfulHolder{a, id}
 		}
 	}
