@@ -3,24 +3,32 @@ package placement
 import (
 	"cmp"
 	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 )
 
 // improve replaces one holder of a pin that has its copies, if another member suits it better.
 func (d *draft) improve() {
 	fullestFirst := slices.SortedStableFunc(slices.Values(d.kept),
 		func(a, b Member) int { return cmp.Compare(b.fill(0), a.fill(0)) })
-	movable := slices.DeleteFunc(fullestFirst,
-		func(m Member) bool { return slices.Contains(d.Chosen, m.ID) })
-	if len(movable) == 0 {
-		return
-	}
-	chosen := func(to, _ Member, _ []Member) bool { return slices.Contains(d.Chosen, to.ID) }
-	if d.replace([]Member{d.worst()}, Zones, chosen) || d.replace(movable, Zones, separates) {
+	movable := without(fullestFirst, d.Chosen)
+	if len(movable) > 0 && d.replace([]Member{d.worstOf(movable)}, Zones, d.chosen) ||
+		d.replace(without(fullestFirst, d.binding()), Zones, separates) {
 		return
 	}
 	if !d.replace(movable, Balance, d.follows) {
 		d.replace(movable, Balance, d.levels)
 	}
+}
+
+func without(members []Member, ids []peer.ID) []Member {
+	return slices.DeleteFunc(slices.Clone(members),
+		func(m Member) bool { return slices.Contains(ids, m.ID) })
+}
+
+// chosen reports whether a transfer returns the pin to a holder that a user has asked for.
+func (d *draft) chosen(to, from Member, rest []Member) bool {
+	return slices.Contains(d.Chosen, to.ID) && !(d.Contested && separates(from, to, rest))
 }
 
 // replace gives the copy of the first possible holder to a member that is better for it, beside the

@@ -57,9 +57,10 @@ func (d *draft) best(beside []Member, eligible func(Member) bool) (best Member, 
 	preferred := d.preferred(all, d.Max-len(beside))
 	return slices.MinFunc(all, func(a, b Member) int {
 		order := cmp.Or(
-			cmp.Compare(place(d.Chosen, a.ID), place(d.Chosen, b.ID)),
+			cmp.Compare(place(d.binding(), a.ID), place(d.binding(), b.ID)),
 			cmp.Compare(a.Presence, b.Presence),
 			crowding(a, beside).compare(crowding(b, beside)),
+			cmp.Compare(place(d.Chosen, a.ID), place(d.Chosen, b.ID)),
 			cmp.Compare(place(preferred, a.ID), place(preferred, b.ID)))
 		if order != 0 {
 			return order
@@ -118,10 +119,11 @@ func (d *draft) worst() Member { return d.worstOf(d.kept) }
 func (d *draft) worstOf(holders []Member) Member {
 	return slices.MaxFunc(holders, func(a, b Member) int {
 		return cmp.Or(
-			cmp.Compare(place(d.Chosen, a.ID), place(d.Chosen, b.ID)),
+			cmp.Compare(place(d.binding(), a.ID), place(d.binding(), b.ID)),
 			cmp.Compare(a.Presence, b.Presence),
 			compareBool(a.Draining, b.Draining),
 			crowding(a, holders).compare(crowding(b, holders)),
+			cmp.Compare(place(d.Chosen, a.ID), place(d.Chosen, b.ID)),
 			compareFill(a, b, d.cluster.Band),
 			byScore(d.Key, a.ID, b.ID, float64(max(1, a.Size)), float64(max(1, b.Size))))
 	})

@@ -138,7 +138,7 @@ func Crowded(pin Pin, c Cluster) bool {
 	d := newDraft(pin, c)
 	for i, holder := range d.kept {
 		rest := slices.Delete(slices.Clone(d.kept), i, i+1)
-		if slices.Contains(pin.Chosen, holder.ID) || crowding(holder, rest) == (crowd{}) {
+		if slices.Contains(pin.binding(), holder.ID) || crowding(holder, rest) == (crowd{}) {
 			continue
 		}
 		if slices.ContainsFunc(c.Members, func(m Member) bool {

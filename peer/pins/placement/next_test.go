@@ -127,6 +127,10 @@ func TestImprovements(t *testing.T) {
 		{"zones are separated", "a:1 used=51, b:1, c:2", Pin{}, "a b", "+c -a"},
 		{"unless users chose them", "a:1, b:1, c:2", Pin{Chosen: ids("a b")}, "a b", ""},
 		{"a chosen holder returns", "a, b, c", Pin{Chosen: ids("a c")}, "a b", "+c -b"},
+		{"another owner's choice keeps the zones", "a:1, b:2, c:3, d:3",
+			Pin{Chosen: ids("c d"), Contested: true}, "a c", ""},
+		{"and yields to them", "a:1, c:3 used=51, d:3", Pin{Chosen: ids("d c"), Contested: true}, "c d",
+			"+a -c"},
 		{"disks are levelled", "a used=90, b, c used=10", Pin{}, "a b", "+c -a"},
 		{"not within the band", "a used=51, b, c used=48", Pin{Size: 1}, "a b", ""},
 		{"not if it turns the order round", "a used=60, b, c used=40", Pin{Size: 30}, "a b", ""},
@@ -164,6 +168,9 @@ func TestWrites(t *testing.T) {
 		{"so is a failing one", "a, b, c", Pin{Failing: ids("b"), Write: via("a", "")}, "a b", "+c"},
 		{"not for another claim", "a, b, c away, d", Pin{Min: 3, Max: 3, Write: via("a", "")}, "a b c",
 			""},
+		{"a drain is left to the mover", "a draining, b, c", Pin{Write: via("b", "")}, "a b c", ""},
+		{"zones come before another owner's choice", "a:1, c:3, d:3",
+			Pin{Chosen: ids("c d"), Contested: true, Write: &Write{}}, "a c d", "-d"},
 		{"fewer copies keep the zones", "a:1 used=70, b:1, c:2", Pin{Write: &Write{}}, "a b c", "-a"},
 	})
 }

@@ -17,7 +17,9 @@ type Pin struct {
 	Min, Max int    // copies
 	Holders  []peer.ID
 	Chosen   []peer.ID // holders that a user has asked for
-	Failing  []peer.ID // holders that cannot get the pin, for example because it does not fit
+	// Contested is set if some owners have not asked for those holders. Zones then come first.
+	Contested bool
+	Failing   []peer.ID // holders that cannot get the pin, for example because it does not fit
 	// Along is the transfer that a pin with the same key has made. This one makes it too.
 	Along Transfer
 	// Write is set while a request changes the pin.
@@ -43,7 +45,18 @@ func PinOf(e pinset.Entry) Pin {
 		Key: cmp.Or(e.Family, e.Cid.KeyString()), Size: e.Bytes,
 		Min: e.Pin.ReplicationFactorMin, Max: e.Pin.ReplicationFactorMax,
 		Holders: e.Pin.Allocations, Chosen: e.Pin.UserAllocations,
+		Contested: slices.ContainsFunc(e.Claims, func(c pinset.Claim) bool {
+			return len(c.Pin.UserAllocations) < len(e.Pin.UserAllocations)
+		}),
 	}
+}
+
+// binding returns the chosen holders that come before zones.
+func (p Pin) binding() []peer.ID {
+	if p.Contested {
+		return nil
+	}
+	return p.Chosen
 }
 
 // Step is a change of a pin's holders. The zero value changes nothing.

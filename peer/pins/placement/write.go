@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// forWrite gives a pin enough holders that answer. It drops holders only if the request has lowered
-// the number of copies.
+// forWrite gives a pin enough holders that answer. It drops only holders beyond the maximum, as
+// when the request has lowered the number of copies.
 func (d *draft) forWrite() {
 	need := d.Write.Need
 	want := need // absent holders are not replaced for the sake of another claim
@@ -19,10 +19,13 @@ func (d *draft) forWrite() {
 	// The figures may be outdated, so any member that may have room is better than a refusal.
 	d.addUntil(need, Silent, func(m Member) bool { return d.hasSomeRoom(m) && !m.Draining })
 	d.addUntil(need, Silent, d.hasSomeRoom)
-	for d.count(Alive) > d.Max {
-		answering := slices.DeleteFunc(slices.Clone(d.kept),
-			func(m Member) bool { return m.Presence != Alive })
-		d.drop(d.worstOf(answering).ID, Trim)
+	for { // a draining holder leaves only when the others have confirmed their copies
+		staying := slices.DeleteFunc(slices.Clone(d.kept),
+			func(m Member) bool { return m.Presence != Alive || m.Draining })
+		if len(staying) <= d.Max {
+			return
+		}
+		d.drop(d.worstOf(staying).ID, Trim)
 	}
 }
 
