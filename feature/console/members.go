@@ -31,7 +31,7 @@ func removeMember(c *call) error {
 // mustDrain reports whether a member has pins that others can take over.
 func mustDrain(o wire.Overview, p wire.PeerOverview) bool {
 	drain, _ := o.Drain(p.ID)
-	return p.Answers() && p.Counts.Assigned > drain.NoPeer
+	return p.Answers() && !drain.Done && p.Counts.Assigned > drain.NoPeer
 }
 
 // cancelDrain makes a draining member hold pins again.

@@ -86,7 +86,8 @@ func (m *Mover) Step(ctx context.Context) (pause time.Duration, err error) {
 	}
 	defer m.publish(s)
 	now := m.world.Now()
-	if m.schedule.notice(s.signature(), now) {
+	if m.schedule.notice(s.signature(), now) || m.schedule.noticePolicy(s.Revision, now,
+		m.round == nil) {
 		m.round = nil
 	}
 	switch {

@@ -13,6 +13,8 @@ const (
 	lastPause  = time.Hour
 	// blockedPause replaces lastPause while pins wait for room.
 	blockedPause = 30 * time.Second
+	// interruptPause is the least time between two rounds that are cut short for a bucket or a name.
+	interruptPause = time.Minute
 	// share is the least pause after such a round, as a multiple of the time that it took to read the
 	// pins.
 	share = 10
@@ -37,6 +39,9 @@ type schedule struct {
 	began     time.Time     // of the last round
 	took      time.Duration // to read all pins
 	idle      int           // rounds without work in a row
+
+	policy      uint64    // its revision at the last restart for its sake
+	interrupted time.Time // when that was
 }
 
 // notice starts over if the situation has changed, and reports whether it did. A round may first
@@ -46,6 +51,22 @@ func (s *schedule) notice(signature string, now time.Time) (restarted bool) {
 		return false
 	}
 	s.signature = signature
+	s.restart(now)
+	return true
+}
+
+// noticePolicy is notice for the copies of buckets and names. Any owner may change them, so they
+// rarely interrupt other work.
+func (s *schedule) noticePolicy(revision uint64, now time.Time,
+	betweenRounds bool) (restarted bool) {
+	if revision == s.policy || now.Before(s.began.Add(share*s.took)) {
+		return false
+	}
+	resting := betweenRounds && s.stage == stageCopies
+	if !resting && now.Before(s.interrupted.Add(interruptPause)) {
+		return false
+	}
+	s.policy, s.interrupted = revision, now
 	s.restart(now)
 	return true
 }

@@ -75,7 +75,8 @@ func (v *survey) count(stored pinset.Entry, mv move, s Situation) {
 	after.Holders = mv.step.Done(mv.Pin.Allocations)
 	for _, id := range mv.Pin.Allocations {
 		v.listed[id] += stored.Bytes + overhead
-		if drain := v.drains[id]; drain != nil {
+		// A member has no copy to give away if the pin did not fit on it.
+		if drain := v.drains[id]; drain != nil && !slices.Contains(mv.failing, id) {
 			countDrain(drain, after, slices.Contains(after.Holders, id), s)
 		}
 	}

@@ -1,0 +1,51 @@
+package mover
+
+import (
+	"testing"
+	"time"
+)
+
+// A pin that fits on no member does not keep its holders from leaving.
+func TestDrainIgnoresWhatNeverFitted(t *testing.T) {
+	w := newWorld(t, 1, 2)
+	for range 3 {
+		w.join("", 100*mib)
+	}
+	w.upload(w.hosts[0], mib, mib)
+	pin := &w.pins[0]
+	w.sizes[pin.Cid], pin.Bytes = 500*mib, 0
+	for _, h := range w.hosts {
+		h.discard(pin.Cid)
+	}
+	w.fetching = true
+	m := w.newMover()
+	w.runFor(m, time.Minute, func() {})
+	w.host(w.pins[0].Pin.Allocations[0]).draining = true
+	w.runFor(m, 2*time.Minute, func() {})
+	if drains := m.Status().Drains; len(drains) != 1 || !drains[0].Done {
+		t.Errorf("got the drains %+v, want one that is done", drains)
+	}
+}
+
+// An owner who keeps changing the copies of a bucket does not stop the balancing.
+func TestChangesOfOwnersStarveNothing(t *testing.T) {
+	w := newWorld(t, 1, 2)
+	for range 3 {
+		w.join("", 200*mib)
+	}
+	w.fillTo(nil, 200*mib)
+	w.join("", 200*mib)
+	w.runFor(w.newMover(), 2*time.Minute, func() { w.policy.Revision++ })
+	if spread := w.spread(); spread > 0.1 {
+		t.Errorf("the disks differ by %.0f points", 100*spread)
+	}
+}
+
+// runFor steps a mover for a time, and calls before ahead of each step.
+func (w *world) runFor(m *Mover, d time.Duration, before func()) {
+	for end := w.now.Add(d); w.now.Before(end); {
+		before()
+		w.step(m)
+		w.pass(100 * time.Millisecond)
+	}
+}
