@@ -179,7 +179,7 @@ func (l *Loan) sessionWith(id peer.ID) (*session, error) {
 func (l *Loan) Committed(inDoubt bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.upload.cids, l.upload.bytes = nil, 0
+	l.upload.cids, l.upload.bytes, l.upload.fixed = nil, 0, false
 	l.inDoubt = l.inDoubt || inDoubt
 }
 

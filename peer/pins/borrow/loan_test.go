@@ -119,6 +119,23 @@ func TestAllBlocksFollowToTheNextLender(t *testing.T) {
 	}
 }
 
+// Repeated blocks take no room, so they must take no memory, and must not be sent again.
+func TestRepeatedBlocksCountOnce(t *testing.T) {
+	b := newBorrower(t, newDisk(4))
+	same := []block.Block{block.NewBlock([]byte("zeros"))}
+	for range 1000 {
+		err := b.Put(t.Context(), same, func(ctx context.Context) error {
+			return b.own.PutMany(ctx, same)
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := b.store(t.Context(), 3); err != nil || !b.Used() {
+		t.Errorf("four distinct blocks have not moved to a lender with room for them: %v", err)
+	}
+}
+
 func TestFrozenLenderEndsTheUpload(t *testing.T) {
 	lender := newDisk(10)
 	b := newBorrower(t, lender)

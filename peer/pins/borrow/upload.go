@@ -15,23 +15,39 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// maxBatch is the number of bytes at which the blocks of a move are sent.
-const maxBatch = 4 << 20
+const (
+	// maxBatch is the number of bytes at which the blocks of a move are sent.
+	maxBatch = 4 << 20
+	// maxNoted bounds the memory of an upload. With more distinct blocks it stays where it is.
+	maxNoted = 1 << 19
+)
 
 // upload is the blocks that a request has stored. They are all in one place, because a full member
 // soon removes the unreferenced blocks that it has.
 type upload struct {
 	lender *session // nil: they are on this peer
-	cids   []cid.Cid
-	bytes  uint64
+	cids   map[cid.Cid]struct{}
+	bytes  uint64    // of those
+	fixed  bool      // it has too many blocks to move
 	tried  []peer.ID // as lenders
 }
 
 func (u *upload) note(stored []block.Block) {
-	for _, b := range stored {
-		u.cids = append(u.cids, b.Cid())
+	if u.fixed {
+		return
 	}
-	u.bytes += sizeOf(stored)
+	if u.cids == nil {
+		u.cids = make(map[cid.Cid]struct{})
+	}
+	for _, b := range stored {
+		if _, noted := u.cids[b.Cid()]; !noted {
+			u.cids[b.Cid()] = struct{}{}
+			u.bytes += uint64(len(b.RawData()))
+		}
+	}
+	if len(u.cids) > maxNoted {
+		u.cids, u.fixed = nil, true
+	}
 }
 
 func sizeOf(all []block.Block) (bytes uint64) {
@@ -85,6 +101,9 @@ func (l *Loan) keep(ctx context.Context, all []block.Block, full error) error {
 // move sends the upload and more blocks to a new lender. full is the refusal of their present
 // place.
 func (l *Loan) move(ctx context.Context, more []block.Block, full error) error {
+	if l.upload.fixed {
+		return full
+	}
 	if err := l.checkOptional(ctx, full); err != nil {
 		return err
 	}
@@ -118,7 +137,7 @@ func (l *Loan) moveTo(ctx context.Context, id peer.ID, more []block.Block) error
 	}
 	var batch []block.Block
 	var bytes int
-	for _, c := range l.upload.cids {
+	for c := range l.upload.cids {
 		b, err := l.read(ctx, c)
 		if err != nil {
 			return fmt.Errorf("pass the upload on to peer %s: %w", id, err)
