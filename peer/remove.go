@@ -63,6 +63,13 @@ func (p *Peer) awaitWithdrawal(ctx context.Context, id peer.ID) error {
 	if m, _ := cluster.Member(id); !m.Draining || m.Presence != placement.Alive {
 		return nil
 	}
+	// A removal that is refused anyway must not cost the load balancers a peer.
+	if err := p.members.AwaitOtherVoters(ctx, id); err != nil {
+		return fmt.Errorf("remove peer %s: %w", id, err)
+	}
+	if err := p.checkDispensable(ctx, id); err != nil {
+		return err
+	}
 	delay, err := p.removals.withdraw.Ask(ctx, id, struct{}{})
 	if err != nil {
 		return keepMember("cannot take %s out of the load balancers: %w; try again", id, err)

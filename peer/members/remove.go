@@ -26,7 +26,7 @@ const (
 // voter stays if the others could not go on without it.
 func (p *Membership) RemoveMember(ctx context.Context, id peer.ID) error {
 	consensus.Describe(ctx, "remove the member %s", id)
-	if err := p.awaitOtherVoters(ctx, id); err != nil {
+	if err := p.AwaitOtherVoters(ctx, id); err != nil {
 		return fmt.Errorf("remove peer %s: %w", id, err)
 	}
 	if err := p.setMember(ctx, member{ID: id, Removed: true}); err != nil {
@@ -35,9 +35,9 @@ func (p *Membership) RemoveMember(ctx context.Context, id peer.ID) error {
 	return p.o.Consensus.RmPeer(ctx, id)
 }
 
-// awaitOtherVoters returns nil when the cluster can do without a member's vote. It waits while
+// AwaitOtherVoters returns nil when the cluster can do without a member's vote. It waits while
 // another member may still get one.
-func (p *Membership) awaitOtherVoters(ctx context.Context, id peer.ID) error {
+func (p *Membership) AwaitOtherVoters(ctx context.Context, id peer.ID) error {
 	for giveUp := time.Now().Add(votersTimeout); ; {
 		book, err := p.currentBook(ctx)
 		if err != nil {

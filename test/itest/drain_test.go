@@ -77,7 +77,7 @@ func TestStopBehindABalancer(t *testing.T) {
 // No visitor sees an error.
 func TestRemovalBehindABalancer(t *testing.T) {
 	t.Parallel()
-	c := Start(t, "--config", settingsFile(t, "drain_delay: 3s\n"))
+	c := Start(t, "--config", settingsFile(t, "drain_delay: 4s\n"))
 	leaving := c.Peers[2]
 	content := randomContent(2, 4096)
 	cid := c.addOn(content, leaving)
@@ -85,10 +85,19 @@ func TestRemovalBehindABalancer(t *testing.T) {
 	for _, p := range c.Peers {
 		gateways = append(gateways, p.Gateway)
 	}
-	b := startChecked(t, gateways, "/readyz", 200*time.Millisecond)
+	u := c.shell()
+	c.Kill(c.Peers[1])
+	if got := u.run("", "--api", c.Peers[0].API, "peers", "rm", leaving.Name); got.code == 0 {
+		t.Fatalf("peers rm has left no majority: %+v", got)
+	}
+	if err := health(leaving); err != nil {
+		t.Errorf("after a refused removal: %v", err)
+	}
+	c.RestartReady(c.Peers[1])
+	b := startChecked(t, gateways, "/readyz", time.Second)
 	v := startVisitors(t, 5, 20*time.Millisecond, b.URL+"/ipfs/"+cid, content)
 	v.awaitSteps(50)
-	c.shell().must("--api", c.Peers[0].API, "peers", "rm", leaving.Name)
+	u.must("--api", c.Peers[0].API, "peers", "rm", leaving.Name)
 	c.AwaitEnd(leaving)
 	v.awaitSteps(50)
 	v.stop()
