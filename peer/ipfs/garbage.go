@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -42,6 +43,8 @@ type garbage struct {
 	// recent is the bytes released since the generation that a release began at renewed.
 	recent  int64
 	renewed time.Time
+
+	doubtful atomic.Bool // a collection has reset the estimate since the last walk
 
 	// Only the goroutine that frees space uses these. They describe the last walk.
 	kept    int64  // without the blocks of running uploads
@@ -94,12 +97,17 @@ func (k *Keeper) Garbage() uint64 {
 	return uint64(g.found + g.bytes)
 }
 
-// Collected notes a garbage collection, which has removed all that Garbage counts.
+// Collected notes the end of a garbage collection. It has probably removed all that Garbage counts,
+// but it may have failed, so another walk is due.
 func (k *Keeper) Collected() {
 	g := &k.garbage
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.found, g.released, g.bytes = 0, nil, 0
+	g.doubtful.Store(g.found+g.bytes > 0)
+	g.found, g.bytes = 0, 0
+	for i := range g.released {
+		g.released[i].bytes = 0
+	}
 }
 
 // releasedBefore returns the copies that were released before a generation.
@@ -127,6 +135,7 @@ func (g *garbage) walked(found int64, generation uint32) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.found = found
+	g.doubtful.Store(false)
 	g.since = time.Now()
 	g.released = slices.DeleteFunc(g.released, func(c releasedCopy) bool {
 		if c.generation < generation {
@@ -161,7 +170,7 @@ func (k *Keeper) tidyIsDue(shared bool) (bool, error) {
 	}
 	kept := k.store.Stats().Kept
 	space := float64(room + kept)
-	if g.releasesDue(space) {
+	if g.releasesDue(space) || shared && g.doubtful.Load() {
 		return true, nil
 	}
 	changed := float64(kept-g.kept) > growthShare*space ||
