@@ -12,7 +12,7 @@ import (
 func (p *Peer) Stores(ctx context.Context) ([]peer.ID, error) { return p.members.Stores(ctx) }
 
 // filesHeldElsewhere reports whether enough storing members have the cluster's files for an edge to
-// give up its own copy. That is the number that acknowledges a pin.
+// give up its own copy. That is the number that acknowledges a change of them.
 func (p *Peer) filesHeldElsewhere(ctx context.Context) bool {
 	stores, err := p.Stores(ctx)
 	if err != nil {
@@ -30,5 +30,5 @@ func (p *Peer) filesHeldElsewhere(ctx context.Context) bool {
 			held++
 		}
 	}
-	return held >= max(1, min(p.tuning.Load().AckReplicas, len(stores)))
+	return held >= max(1, min(len(p.consensus.Voters())/2+1, len(stores)))
 }

@@ -152,7 +152,7 @@ func (p *Peer) adoptCopies(ctx context.Context) error {
 }
 
 func (p *Peer) commonSetting(ctx context.Context) (replication.Setting, error) {
-	ids, err := p.consensus.Peers(ctx)
+	ids, err := p.members.Stores(ctx)
 	if err != nil {
 		return replication.Setting{}, err
 	}

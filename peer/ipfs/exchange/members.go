@@ -147,6 +147,18 @@ func (m *members) usable(ctx context.Context, preferred *link) []*link {
 	return out
 }
 
+// toEdge reports whether a link leads to an edge.
+func (m *members) toEdge(l *link) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for node, other := range m.known {
+		if l.member == node || l.member == other.id {
+			return m.edges[node]
+		}
+	}
+	return false
+}
+
 func (m *members) none() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

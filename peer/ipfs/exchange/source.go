@@ -15,7 +15,7 @@ type Source struct{ session *session }
 func (x *Exchange) NewSource() *Source { return &Source{&session{Exchange: x}} }
 
 // Get returns the block, or nil if no member sends it. Then absent is the number of members that
-// lack it. The others could not be asked. The only possible error is ctx's.
+// lack it, without edges. The others could not be asked. The only possible error is ctx's.
 func (s *Source) Get(ctx context.Context, c cid.Cid) (block blocks.Block, absent int, err error) {
 	if !fits(c) {
 		return nil, 0, nil
@@ -39,7 +39,9 @@ func (s *Source) Get(ctx context.Context, c cid.Cid) (block blocks.Block, absent
 			switch {
 			case r.err != nil:
 			case r.kind == answerAbsent:
-				absent++
+				if !s.session.members.toEdge(r.from) {
+					absent++
+				}
 			default:
 				if block := s.session.get(ctx, c, r.from); block != nil {
 					return block, 0, nil

@@ -33,7 +33,8 @@ type Options struct {
 	// Transport sends requests to the member whose ID is the host of the URL. Each member serves
 	// Files there, see ServeHTTP.
 	Transport http.RoundTripper
-	Alive     func(peer.ID) bool // reports whether a member answers
+	Alive     func(peer.ID) bool                       // reports whether a member answers
+	Stores    func(context.Context) ([]peer.ID, error) // lists the members that are no edges
 	Logger    *slog.Logger
 
 	// Edge makes this peer give up its trees, once HeldElsewhere reports that enough other members

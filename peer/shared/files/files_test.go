@@ -47,7 +47,8 @@ func newRig(t *testing.T) rig {
 	host, state := lone.OpenHost(t, t.TempDir())
 	<-state.Ready(t.Context())
 	return open(t, Options{ID: host.ID(), Node: ipfstest.New(t), Consensus: state,
-		Sync: func(context.Context) error { return nil }, Logger: slog.New(slog.DiscardHandler)})
+		Stores: state.Peers,
+		Sync:   func(context.Context) error { return nil }, Logger: slog.New(slog.DiscardHandler)})
 }
 
 func open(t *testing.T, o Options) rig {

@@ -18,9 +18,19 @@ func holdersBeside(self peer.ID, voters []peer.ID) (others []peer.ID, need int) 
 }
 
 // absenceQuorum returns how many members must lack a block to prove that no change has stored it.
+// This peer is one of them. Edges prove nothing, and hold a change only while they vote.
 func (s *system) absenceQuorum(ctx context.Context) int {
-	members, _ := s.opts.Consensus.Peers(ctx) // none outside a cluster
-	return overlapping(len(members), len(s.opts.Consensus.Voters()))
+	holders, err := s.opts.Stores(ctx)
+	if err != nil {
+		holders, _ = s.opts.Consensus.Peers(ctx) // none outside a cluster
+	}
+	voters := s.opts.Consensus.Voters()
+	holders = slices.Compact(slices.Sorted(slices.Values(slices.Concat(holders, voters))))
+	quorum := overlapping(len(holders), len(voters))
+	if s.opts.Edge {
+		quorum++
+	}
+	return quorum
 }
 
 // overlapping returns the size of any set of members that includes a holder of each change. Votes
