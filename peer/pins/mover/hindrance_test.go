@@ -14,13 +14,14 @@ func TestDrainIgnoresWhatNeverFitted(t *testing.T) {
 	w.upload(w.hosts[0], mib, mib)
 	pin := &w.pins[0]
 	w.sizes[pin.Cid], pin.Bytes = 500*mib, 0
-	for _, h := range w.hosts {
+	for _, id := range pin.Pin.Allocations {
+		h := w.host(id)
 		h.discard(pin.Cid)
+		h.full[pin.Cid] = true
+		h.tell(w.now)
 	}
-	w.fetching = true
+	w.host(pin.Pin.Allocations[0]).draining = true
 	m := w.newMover()
-	w.runFor(m, time.Minute, func() {})
-	w.host(w.pins[0].Pin.Allocations[0]).draining = true
 	w.runFor(m, 2*time.Minute, func() {})
 	if drains := m.Status().Drains; len(drains) != 1 || !drains[0].Done {
 		t.Errorf("got the drains %+v, want one that is done", drains)
