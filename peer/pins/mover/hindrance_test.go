@@ -50,3 +50,34 @@ func (w *world) runFor(m *Mover, d time.Duration, before func()) {
 		w.pass(100 * time.Millisecond)
 	}
 }
+
+// A rebalance on request has no limit, so its rounds follow each other faster than the members
+// report. It must not count a transfer twice and undo it. It also works while a member is away.
+func TestRebalanceUndoesNothing(t *testing.T) {
+	for seed := range uint64(40) {
+		w := newWorld(t, seed, 2)
+		w.policy.Pace.Balance = false
+		for i, size := range []uint64{200, 120, 160, 200} {
+			w.join(zoneOf(i), size*mib)
+		}
+		for range 80 {
+			w.upload(w.hosts[0], mib, mib)
+		}
+		small := w.join(zoneOf(1), 60*mib)
+		w.join("", 100*mib).up = seed%2 == 0
+		w.pass(reportEvery)
+		w.pass(time.Duration(w.rand.Int64N(int64(reportEvery))))
+		m := w.newMover()
+		l := m.listen()
+		for done := false; !done; _, done = m.takeUntold(l) {
+			w.step(m)
+		}
+		if small.received > small.used+mib {
+			t.Errorf("seed %d: the new host has received %d MiB, and kept %d", seed, small.received/mib,
+				small.used/mib)
+		}
+		if small.fill() < 0.1 {
+			t.Errorf("seed %d: the new host is filled to %.0f %%", seed, 100*small.fill())
+		}
+	}
+}

@@ -34,6 +34,7 @@ func (m *Mover) look(ctx context.Context) (Situation, error) {
 	switch {
 	case len(m.listeners) > 0:
 		s.Pace.BalanceRate = 0
+		s.Urgent = true
 	case !s.Pace.Balance || !lasting:
 		s.Band = math.Inf(1)
 	}
@@ -102,6 +103,14 @@ func (l ledger) unreported(c placement.Cluster) ledger {
 	return slices.DeleteFunc(l, func(e effect) bool {
 		m, member := c.Member(e.member)
 		return !member || m.Measured.After(e.at.Add(reportLag))
+	})
+}
+
+// awaits reports whether a member that answers has yet to report a transfer.
+func (l ledger) awaits(c placement.Cluster) bool {
+	return slices.ContainsFunc(l, func(e effect) bool {
+		m, _ := c.Member(e.member)
+		return m.Presence == placement.Alive
 	})
 }
 

@@ -95,6 +95,8 @@ func (m *Mover) Step(ctx context.Context) (pause time.Duration, err error) {
 		return 0, nil
 	case m.round == nil && now.Before(m.schedule.due):
 		return min(lookInterval, m.schedule.due.Sub(now)), nil
+	case m.round == nil && m.schedule.stage != stageCopies && m.ledger.awaits(s.Cluster):
+		return reportLag / 4, nil // until then, a transfer may count twice
 	case m.round == nil:
 		return 0, m.beginRound(ctx)
 	case !m.round.scanned:

@@ -23,11 +23,13 @@ type planner struct {
 	weighAll bool                          // otherwise only pins that may move are weighed
 	stuck    map[api.Cid][]peer.ID         // the members on which a pin does not fit
 	families map[string]placement.Transfer // the transfers of this pass
+	gained   map[peer.ID]bool              // members that balancing has given pins in this pass
 }
 
 // fresh returns the planner for another pass.
 func (p planner) fresh() *planner {
 	p.families = make(map[string]placement.Transfer)
+	p.gained = make(map[peer.ID]bool)
 	return &p
 }
 
@@ -106,6 +108,13 @@ func (p *planner) take(stored pinset.Entry, s Situation) move {
 	mv := p.plan(stored, s)
 	if stored.Bytes == 0 && !mv.step.Why.Needed() {
 		mv.step = placement.Step{} // nobody has it, so a transfer gains nothing
+	}
+	if mv.step.Why == placement.Balance {
+		if p.gained[mv.step.Drop[0]] && p.families[stored.Family].From == "" {
+			mv.step = placement.Step{} // its reports may count the gain a second time
+		} else {
+			p.gained[mv.step.Add[0]] = true
+		}
 	}
 	mv.project(s.Cluster)
 	if stored.Family != "" && len(mv.step.Add) == 1 && len(mv.step.Drop) == 1 {

@@ -89,6 +89,7 @@ func (m *Mover) lookOnRequest(ctx context.Context) (Situation, error) {
 			strings.Join(slices.Sorted(maps.Values(s.Outdated)), ", ")))
 	}
 	s.Band = placement.Band
+	s.Urgent = true
 	return s, nil
 }
 

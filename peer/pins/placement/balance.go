@@ -9,6 +9,9 @@ import (
 
 // improve replaces one holder of a pin that has its copies, if another member suits it better.
 func (d *draft) improve() {
+	if slices.ContainsFunc(d.kept, func(m Member) bool { return !m.measurable() }) {
+		return // that holder could not confirm its copy
+	}
 	fullestFirst := slices.SortedStableFunc(slices.Values(d.kept),
 		func(a, b Member) int { return cmp.Compare(b.fill(0), a.fill(0)) })
 	movable := without(fullestFirst, d.Chosen)

@@ -49,6 +49,9 @@ func (m Member) fill(change float64) float64 {
 	return (float64(m.Used+m.Coming) + change) / float64(m.Size)
 }
 
+// measurable reports whether the member takes part in balancing.
+func (m Member) measurable() bool { return m.Stores() && m.Presence == Alive && m.Size > 0 }
+
 func (m Member) fits(bytes uint64) bool { return m.Room > 0 && m.Room >= m.Coming+bytes }
 
 // Cluster is what placement knows about the cluster.
@@ -59,6 +62,8 @@ type Cluster struct {
 	Aim   Aim
 	// Band is the largest difference between two members' fill that needs no balancing.
 	Band float64
+	// Urgent lets all aims go on among the members that answer.
+	Urgent bool
 }
 
 // Aim says which steps Next may take. Each aim includes those before it.
@@ -104,7 +109,7 @@ func (c Cluster) Stores() (ids []peer.ID) {
 func (c Cluster) meanFill() float64 {
 	var used, size uint64
 	for _, m := range c.Members {
-		if m.Stores() && m.Size > 0 {
+		if m.measurable() {
 			used += m.Used + m.Coming
 			size += m.Size
 		}
@@ -116,7 +121,7 @@ func (c Cluster) meanFill() float64 {
 func (c Cluster) Uneven() bool {
 	lowest, highest := 1.0, 0.0
 	for _, m := range c.Members {
-		if m.Stores() && m.Size > 0 {
+		if m.measurable() {
 			lowest = min(lowest, m.fill(0))
 			highest = max(highest, m.fill(0))
 		}
@@ -128,7 +133,7 @@ func (c Cluster) Uneven() bool {
 // taken, because a restart must not set pins in motion.
 func (c Cluster) Settled() bool {
 	for _, m := range c.Members {
-		if m.Stores() && (m.Presence != Alive || m.Size == 0) {
+		if m.Stores() && !m.measurable() && !c.Urgent {
 			return false
 		}
 	}
