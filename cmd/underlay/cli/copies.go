@@ -53,12 +53,37 @@ func copiesCommand(g *globals) *cobra.Command {
 		case slices.Contains(args, followDefault):
 			return usagef("%q needs --bucket or --name", followDefault)
 		}
-		r, err := changeReplication(ctx, s, wire.ReplicationChange{Copies: wanted})
-		if err != nil {
-			return err
-		}
-		return showCopies(ctx, s, &r.Copies, wanted)
+		return clusterCopies(ctx, s, wanted)
 	})
+}
+
+// clusterCopies shows or changes the default. It warns if the content is unlikely to fit then.
+func clusterCopies(ctx context.Context, s *session, wanted *wire.CopyRange) error {
+	var before *wire.Room
+	if wanted != nil {
+		before = roomOf(ctx, s)
+	}
+	r, err := changeReplication(ctx, s, wire.ReplicationChange{Copies: wanted})
+	if err != nil {
+		return err
+	}
+	if before != nil {
+		content := before.Size - min(before.Size, before.Free)
+		if after := roomOf(ctx, s); after != nil && after.Size < content {
+			s.note("about %s are stored, but only %s fit with these copies; add room, or go back",
+				human.Size(content), human.Size(after.Size))
+		}
+	}
+	return showCopies(ctx, s, &r.Copies, wanted)
+}
+
+// roomOf returns the room of the cluster, or nil if it is not known.
+func roomOf(ctx context.Context, s *session) *wire.Room {
+	o, err := s.api.Overview(ctx)
+	if err != nil {
+		return nil
+	}
+	return o.Room
 }
 
 // parseCopiesArgument returns nil without an argument, and the zero value for the default.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -49,7 +50,7 @@ func peersDrainCommand(g *globals) *cobra.Command {
 		}
 		change, outcome := s.api.Drain, "is draining; see \"underlay status\""
 		if cancel {
-			change, outcome = s.api.CancelDrain, "holds pins again"
+			change, outcome = s.api.CancelDrain, "is not draining"
 		}
 		for i, id := range ids {
 			if err := change(ctx, id); err != nil {
@@ -72,6 +73,7 @@ func awaitDrains(ctx context.Context, s *session, names, ids []string) error {
 	for i, id := range ids {
 		drain, err := awaitDrain(ctx, s, id)
 		if err != nil {
+			noteDrains(s, names[i:])
 			return fmt.Errorf("%s is not drained yet: %w", names[i], err)
 		}
 		if err := s.result(drain, "", names[i]+" is drained"); err != nil {
@@ -79,6 +81,11 @@ func awaitDrains(ctx context.Context, s *session, names, ids []string) error {
 		}
 	}
 	return nil
+}
+
+// noteDrains says how to end the drains that outlast the command.
+func noteDrains(s *session, names []string) {
+	s.note("the drain goes on until \"underlay peers drain --cancel %s\"", strings.Join(names, " "))
 }
 
 // awaitDrain waits until a drain is done or cannot go on.
@@ -123,7 +130,8 @@ func removeDrained(ctx context.Context, s *session, id string) error {
 	if err != nil {
 		return err
 	}
-	if p, member := o.Peer(id); !member || !p.Answers() {
+	p, member := o.Peer(id)
+	if !member || !p.Answers() {
 		return s.api.RemovePeer(ctx, id)
 	}
 	_, wasDraining := o.Drain(id)
@@ -137,6 +145,7 @@ func removeDrained(ctx context.Context, s *session, id string) error {
 	}
 	drain, err := awaitDrain(ctx, s, id)
 	if err != nil && !errors.Is(err, errTooFewOthers) {
+		noteDrains(s, []string{p.Label()})
 		return fmt.Errorf("it is not drained yet: %w; --force removes it anyway", err)
 	}
 	if err := s.api.RemovePeer(ctx, id); err != nil {
@@ -146,7 +155,8 @@ func removeDrained(ctx context.Context, s *session, id string) error {
 		return err
 	}
 	if drain.NoPeer > 0 {
-		s.note("too few peers are left for the copies of %s; add a peer",
+		s.note("too few peers are left for the copies of %s, and new pins with as many are refused; "+
+			"add a peer, or lower the number with \"underlay copies\"",
 			human.Plural(drain.NoPeer, "pin"))
 	}
 	return nil
