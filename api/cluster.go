@@ -38,7 +38,7 @@ type PeerRequest struct {
 
 // Restored is the response to POST /restore.
 type Restored struct {
-	Values  int `json:"values"`  // committed
+	Values  int `json:"values"`  // committed, besides the numbers of copies and the pace
 	Pins    int `json:"pins"`    // committed
 	Removed int `json:"removed"` // pins that were not in the backup
 }

@@ -86,10 +86,8 @@ func (j *restoreJob) run(ctx context.Context) error {
 	if err := j.check(ctx); err != nil {
 		return err
 	}
-	if !j.keepsResources() {
-		if err := j.restoreValues(ctx); err != nil {
-			return err
-		}
+	if err := j.restoreValues(ctx); err != nil {
+		return err
 	}
 	restorePins := j.addPins
 	if j.Force {
@@ -119,7 +117,9 @@ func (j *restoreJob) check(ctx context.Context) error {
 }
 
 // keepsResources reports whether the restore leaves the records of all resources as they are.
-func (j *restoreJob) keepsResources() bool { return j.PinsOnly || j.Summary.Values == 0 }
+func (j *restoreJob) keepsResources() bool {
+	return j.PinsOnly || j.Summary.Values == j.Summary.Placement
+}
 
 // read reads the file from its start.
 func (j *restoreJob) read(v backup.Visitor) error {
@@ -217,6 +217,12 @@ func (j *restoreJob) flush(ctx context.Context) error {
 
 // restoreValues replaces the shared values with those in the file.
 func (j *restoreJob) restoreValues(ctx context.Context) error {
+	switch {
+	case j.PinsOnly:
+		return nil
+	case j.keepsResources(): // these need no secret
+		return j.writeValues(ctx, backup.IsPlacement, nil)
+	}
 	ours, err := j.peer.secrets.Accept(ctx, j.Summary.Seal)
 	if err != nil {
 		return err
@@ -269,7 +275,11 @@ func (j *restoreJob) writeValues(ctx context.Context, selected func(key string) 
 		if err := j.peer.pinset.CommitValues(ctx, batch, gone[:n]); err != nil {
 			return err
 		}
-		j.done.Values += len(batch)
+		for key := range batch {
+			if !backup.IsPlacement(key) {
+				j.done.Values++
+			}
+		}
 		gone = gone[n:]
 		clear(batch)
 		size = 0

@@ -26,6 +26,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/textfile"
 )
 
@@ -74,11 +75,14 @@ type footer struct {
 // Summary describes the content of a file.
 type Summary struct {
 	Values int
-	Seal   []byte // shows whether a cluster's secret can decrypt the values
-	Pins   int
-	Stock  bool      // written by stock IPFS Cluster, so it may be incomplete
-	Sorted bool      // by the bytes of the CIDs
-	Taken  time.Time // zero for a stock export
+	// Placement counts those of the values that only say where pins are kept. Every cluster has some,
+	// and none is sealed.
+	Placement int
+	Seal      []byte // shows whether a cluster's secret can decrypt the values
+	Pins      int
+	Stock     bool      // written by stock IPFS Cluster, so it may be incomplete
+	Sorted    bool      // by the bytes of the CIDs
+	Taken     time.Time // zero for a stock export
 }
 
 // Source is the content of a new backup. Values and Pins call their argument for each item, in
@@ -222,6 +226,9 @@ func (r *reader) value(line []byte) error {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	r.summary.Values++
+	if IsPlacement(v.Key) {
+		r.summary.Placement++
+	}
 	if r.visitor.Value == nil {
 		return nil
 	}
@@ -272,4 +279,10 @@ func checkComplete(p api.Pin) error {
 			"impossible", ErrIncomplete)
 	}
 	return nil
+}
+
+// IsPlacement reports whether a value only says where pins are kept.
+func IsPlacement(key string) bool {
+	name := space.Of(key).Name
+	return name == space.Policy || name == space.Member
 }
