@@ -11,6 +11,15 @@ import (
 // Stores lists the members that hold content, which are all but the edges.
 func (p *Peer) Stores(ctx context.Context) ([]peer.ID, error) { return p.members.Stores(ctx) }
 
+// KnownStores is Stores, but lists this peer while it is outside a cluster.
+func (p *Peer) KnownStores(ctx context.Context) ([]peer.ID, error) {
+	cluster, err := p.members.Cluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return cluster.Stores(), nil
+}
+
 // filesHeldElsewhere reports whether enough storing members have the cluster's files for an edge to
 // give up its own copy. That is the number that acknowledges a change of them.
 func (p *Peer) filesHeldElsewhere(ctx context.Context) bool {

@@ -131,7 +131,7 @@ func (d *daemon) rpcOptions() rpc.Options {
 		Prefetch: p.Prefetcher(),
 		Borrow:   p.Pinset(),
 		Copies:   p.DefaultCopies,
-		Stores:   p.Stores,
+		Stores:   p.KnownStores,
 		Dials:    reach.Networks(config.Prefixes(c.API.DialNetworks)),
 		Listener: d.listeners.api,
 		Logger:   d.log(logging.API),
