@@ -30,7 +30,8 @@ func (o draft) alerts() []wire.Alert {
 		all = append(all, wire.Alert{Kind: wire.AlertCopies,
 			Text: have(o.Copies.BelowMinimum) + " fewer copies than the minimum.",
 			Repair: "Replace no disk until this ends. Start the peers that are down, make room on the " +
-				"full ones, or add a peer. \"underlay pin ls --status=pinned,error\" shows the copies of each pin."})
+				"full ones, or add a peer. \"underlay pin ls --status=pinned,error\" shows the copies " +
+				"of each pin."})
 	}
 	var otherSecret []string
 	for _, p := range o.Peers {

@@ -13,7 +13,7 @@ type count struct {
 	peers    map[string]*wire.PeerCounts // by ID
 	byCopies map[int]int                 // pins that have been stored, by their reachable copies
 	// scarce counts, by ID, those of a member's last copies whose pins ask for more than one. New
-	// pins are left out, because under load there are always some.
+	// pins that other holders are fetching are left out, because under load there are always some.
 	scarce map[string]int
 }
 
@@ -45,7 +45,8 @@ func (c *count) add(s pinstatus.Status, pins int) {
 		if held == 1 && info.Status == api.TrackerStatusPinned ||
 			held == 0 && info.Status == api.TrackerStatusClusterError {
 			p.Last += pins
-			if sum.Minimum != 1 && !sum.New {
+			arriving := sum.New && len(sum.Holders) > 1
+			if sum.Minimum != 1 && !arriving {
 				addTo(c.scarce, id, pins)
 			}
 		}
