@@ -146,6 +146,18 @@ func showCopies(ctx context.Context, s *session, copies, wanted *wire.CopyRange)
 	return s.result(copiesResult{CopyRange: *copies}, text, "Copies  "+text)
 }
 
+// copiesColumn says whether a table of buckets or names shows their copies, as its last column but
+// one. It does if one of them has its own number.
+type copiesColumn bool
+
+// cells returns the cells of a row that the table shows.
+func (shown copiesColumn) cells(all ...string) []string {
+	if shown {
+		return all
+	}
+	return slices.Delete(all, len(all)-2, len(all)-1)
+}
+
 // ownCopies formats the number of copies of a bucket or a name.
 func ownCopies(copies *wire.CopyRange) string {
 	if copies == nil {

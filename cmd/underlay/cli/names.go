@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -42,7 +43,9 @@ func namesListCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		s.columns("NAME", "CHANGED", "BY", "VERSIONS", "COPIES", "ADDRESS")
+		copies := copiesColumn(slices.ContainsFunc(all,
+			func(n wire.Name) bool { return n.Copies != nil }))
+		s.columns(copies.cells("NAME", "CHANGED", "BY", "VERSIONS", "COPIES", "ADDRESS")...)
 		accountName := s.accountNames(ctx)
 		for _, n := range all {
 			current := n.Current()
@@ -50,8 +53,8 @@ func namesListCommand(g *globals) *cobra.Command {
 			if n.Gone != nil {
 				address = "taken down"
 			}
-			s.row(n, n.Label, n.Label, human.Ago(current.At, time.Now()), accountName(current.By),
-				strconv.Itoa(len(n.Versions)), ownCopies(n.Copies), address)
+			s.row(n, n.Label, copies.cells(n.Label, human.Ago(current.At, time.Now()),
+				accountName(current.By), strconv.Itoa(len(n.Versions)), ownCopies(n.Copies), address)...)
 		}
 		return nil
 	})

@@ -43,7 +43,10 @@ func bucketsCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		s.columns("BUCKET", "ACCOUNT", "OBJECTS", "SIZE", "VERSIONING", "COPIES", "WEBSITE")
+		copies := copiesColumn(slices.ContainsFunc(all,
+			func(b wire.Bucket) bool { return b.Copies != nil }))
+		s.columns(copies.cells("BUCKET", "ACCOUNT", "OBJECTS", "SIZE", "VERSIONING", "COPIES",
+			"WEBSITE")...)
 		accountName := s.accountNames(ctx)
 		for _, listed := range all {
 			objects, size := "-", "-" // if the policy denies a listing
@@ -68,8 +71,8 @@ func bucketsCommand(g *globals) *cobra.Command {
 					site = n.Address(s.gatewayURL(ctx))
 				}
 			}
-			s.row(b, b.Name, b.Name, accountName(b.Account), objects, size,
-				cmp.Or(strings.ToLower(b.Versioning), "off"), ownCopies(b.Copies), site)
+			s.row(b, b.Name, copies.cells(b.Name, accountName(b.Account), objects, size,
+				cmp.Or(strings.ToLower(b.Versioning), "off"), ownCopies(b.Copies), site)...)
 		}
 		return nil
 	})
