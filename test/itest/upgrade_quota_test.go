@@ -45,6 +45,8 @@ func TestCopiesAndQuotasDuringUpgrade(t *testing.T) {
 		c.must(c.Peers[2].Do(http.MethodDelete, "/pins/"+cid))
 		c.Unpinned(cid)
 	}
+	c.switchTo(c.Peers[0], "")
+	c.switchTo(c.Peers[2], "")
 	Eventually(t, time.Minute, func() error { return c.Peers[1].heldBy(len(all), 2) })
 }
 
@@ -58,12 +60,18 @@ func (c *Cluster) addEverywhere(label string, contents map[string]string) {
 	}
 }
 
-// awaitTwoCopies waits until every peer reports two copies of each content, and serves it.
+// awaitTwoCopies waits until every peer reports two copies of each content, and serves it. A pin
+// that was claimed while a holder was down has a third copy, until all members are upgraded.
 func (c *Cluster) awaitTwoCopies(contents map[string]string) {
 	c.t.Helper()
 	for cid, content := range contents {
 		for _, p := range c.Peers {
-			Eventually(c.t, time.Minute, func() error { return p.PinnedOn(cid, 2) })
+			Eventually(c.t, time.Minute, func() error {
+				if p.PinnedOn(cid, 3) == nil {
+					return nil
+				}
+				return p.PinnedOn(cid, 2)
+			})
 			if got, err := p.RPC("cat", cid); err != nil || got != content {
 				c.t.Errorf("%s through %s: %.40q, %v", cid, p.Name, got, err)
 			}
