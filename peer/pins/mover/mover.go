@@ -14,8 +14,12 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// lookInterval is how often an idle mover looks at the members.
-const lookInterval = time.Second
+const (
+	// lookInterval is the longest pause after a step.
+	lookInterval = time.Second
+	// idleInterval is how soon an idle leader notices new work, such as a drain.
+	idleInterval = 200 * time.Millisecond
+)
 
 // Mover changes the holders of pins. Its methods may be called from any goroutine.
 type Mover struct {
@@ -59,7 +63,7 @@ func (m *Mover) reset() {
 
 // Duty returns the duty that runs the mover while leads returns true.
 func (m *Mover) Duty(leads func() bool) duty.Duty {
-	return duty.Duty{Name: "change the holders of pins", Every: lookInterval, Paced: true,
+	return duty.Duty{Name: "change the holders of pins", Every: idleInterval, Paced: true,
 		Begin: m.reset,
 		Do: func(ctx context.Context) (more bool, err error) {
 			for leads() {
