@@ -17,7 +17,7 @@ const (
 	// The window bounds the pending moves. A member fetches them in turn with the pins of clients,
 	// which must not wait long. Large pins still overlap.
 	windowPins  = 512
-	windowBytes = 64 << 20
+	windowBytes = 192 << 20
 	windowLeast = 3
 	// stalledAfter is how long the pending moves may make no progress before they are given up.
 	stalledAfter = time.Minute
