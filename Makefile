@@ -89,6 +89,7 @@ fault: build ## run the long fault tests: kills, outages, fuzzing and, as root, 
 	UNDERLAY_FAULT=1 go test -v -count 1 -parallel 1 -timeout 180m ./test/itest
 	UNDERLAY_FAULT=1 go test -v -count 1 -parallel 1 -timeout 90m ./test/week
 	UNDERLAY_FAULT=1 go test -v -count 1 -timeout 180m ./consensus/...
+	UNDERLAY_FAULT=1 go test -count 1 -timeout 30m ./peer/pins/mover
 	internal/tools/fuzz.sh 600 7200
 
 race: race-units race-peers ## run the unit tests and real peers with the race detector (needs a C compiler)
@@ -124,6 +125,9 @@ bench-names: ## compare keys and names with a plain single kubo (BENCH_ROUNDS=5)
 bench-files: ## compare the files commands through three peers with a plain single kubo (BENCH_ROUNDS=5)
 bench-gateway: ## compare the gateway with a bare net/http server, nginx and a plain kubo (BENCH_ROUNDS=5)
 bench-observe: ## what it costs writes that the peers are scraped by Prometheus and traced (BENCH_ROUNDS=100)
+bench-grow: ## what requests and idle peers cost with 3, 6 and 12 peers (BENCH_ROUNDS=3)
+bench-drain: ## compare a drain with a plain copy between two peers (BENCH_ROUNDS=3)
+bench-grow bench-drain \
 bench-pins bench-rpc bench-names bench-files bench-gateway bench-observe: bench-%: build
 	go test -run '^$$' -bench '(?i)$*' -benchtime 1x -timeout 6h ./bench
 

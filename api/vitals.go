@@ -8,12 +8,19 @@ type Vitals struct {
 	Name    string            `json:"name"`
 	Version string            `json:"version"`
 	Tags    map[string]string `json:"tags,omitempty"` // its configured tags, such as its zone
+	Edge    bool              `json:"edge,omitempty"` // it neither votes nor holds pins
 	Started time.Time         `json:"started"`        // start of the process
 
 	Consensus ConsensusVitals `json:"consensus"`
 	Disk      DiskVitals      `json:"disk"`
 	Memory    MemoryVitals    `json:"memory"`
 	Pins      PinVitals       `json:"pins"`
+
+	// CopiesSetting is the number of copies in its settings, which may not be the one in use.
+	CopiesSetting *CopyRange `json:"copies_setting,omitempty"`
+
+	// Transfers is set on the leader, once it has counted the pins.
+	Transfers *Transfers `json:"transfers,omitempty"`
 
 	// Public is the node's state in the public IPFS network; nil: it does not join that network.
 	Public *PublicVitals `json:"public,omitempty"`
@@ -70,6 +77,7 @@ type ConsensusVitals struct {
 	Leader string `json:"leader"` // its ID; empty while there is none
 	Term   uint64 `json:"term"`
 	Voter  bool   `json:"voter"`
+	Spare  bool   `json:"spare,omitempty"` // as in Consensus
 	// Applied is the last applied log entry that holds operations.
 	Applied uint64 `json:"applied"`
 	// LastContactMs is the time since the leader's last message; negative if there never was one.
@@ -83,6 +91,8 @@ type ConsensusVitals struct {
 type DiskVitals struct {
 	Used uint64 `json:"used"`
 	Free uint64 `json:"free"`
+	// Garbage estimates the part of Used that no pin or file needs. It is freed on demand.
+	Garbage uint64 `json:"garbage,omitempty"`
 	// Cached is the part of Free that caches blocks for visitors. They are evicted on demand.
 	Cached uint64 `json:"cached"`
 	// Damaged is the number of damaged or lost blocks that no other peer has sent yet.
@@ -92,6 +102,14 @@ type DiskVitals struct {
 	// FullIn is the number of seconds until the disk is full, at the growth rate of the last few days;
 	// 0: unknown or never.
 	FullIn int64 `json:"full_in"`
+}
+
+// Room returns the bytes that pins and files may still take.
+func (d DiskVitals) Room() uint64 { return d.Free + d.Garbage }
+
+// Fill returns the share of the space that pins and files need, from 0 to 1.
+func (d DiskVitals) Fill() float64 {
+	return float64(d.Used-min(d.Used, d.Garbage)) / float64(max(1, d.Used+d.Free))
 }
 
 // MemoryVitals is the process's memory use and its limit; 0 means no limit.

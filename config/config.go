@@ -128,11 +128,13 @@ type Cluster struct {
 	AckReplicas    int
 	AckTimeout     time.Duration
 	Heartbeat      time.Duration
+	Voters         int
 	DeadAfter      time.Duration
 	RepinAfter     time.Duration
 	PinWorkers     int
 	Slot           string
 	Tags           map[string]string
+	Edge           bool
 }
 
 // Log configures the log, which goes to standard error.

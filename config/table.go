@@ -209,18 +209,19 @@ func (c *Config) clusterRows() []Setting {
 		fixed(&c.Cluster.Peers, "cluster.peers", "", checkPeers,
 			"Where to find other peers: host:port, dns:NAME:PORT, srv:NAME, file:PATH, "+
 				"ec2:TAG=VALUE,...:PORT; empty: a cluster of one."),
-		fixed(&c.Cluster.BootstrapExpect, "cluster.bootstrap_expect", "0", checkNotNegative,
+		fixed(&c.Cluster.BootstrapExpect, "cluster.bootstrap_expect", "0", atLeast(-1),
 			"Number of first members of a new cluster; 0: one for each of cluster.peers, which then must "+
-				"be host:port."),
+				"be host:port; -1: this peer only joins an existing cluster."),
 		fixed(&c.Cluster.Genesis, "cluster.genesis", "", optional(genesisProblem),
 			"Shared record of the first members, ssm:NAME for a parameter of AWS Systems Manager; empty: "+
 				"the peers agree among themselves."),
 		fixed(&c.Cluster.Announce, "cluster.announce", "", checkRemotes,
 			"Addresses at which others reach this peer, host:port; empty: the detected ones."),
 		fixed(&c.Cluster.ReplicationMin, "cluster.replication_min", "-1", checkCopies,
-			"Minimum number of peers that hold a pin; -1: every peer."),
+			"Minimum number of peers that hold a pin; -1: every peer. A change applies, also to "+
+				"existing content, once all members have it. The command underlay copies overrules it."),
 		fixed(&c.Cluster.ReplicationMax, "cluster.replication_max", "-1", checkCopies,
-			"Maximum number of peers that hold a pin; -1: every peer."),
+			"Maximum number of peers that hold a pin; -1: every peer. It changes like the minimum."),
 		live(&c.Cluster.AckReplicas, "cluster.ack_replicas", "2", atLeast(1),
 			"Number of peers that must hold the content before a pin is acknowledged; fewer if it has "+
 				"fewer holders."),
@@ -228,6 +229,9 @@ func (c *Config) clusterRows() []Setting {
 			"How long a request waits for these peers while they make no progress."),
 		fixed(&c.Cluster.Heartbeat, "cluster.heartbeat", "1s", atLeast(minHeartbeat),
 			"Heartbeat and election timeout of the consensus, at least 5ms."),
+		fixed(&c.Cluster.Voters, "cluster.voters", "5", checkVoters,
+			"Maximum number of members that vote, odd and at least 3; 0: all. If the members differ, "+
+				"the highest maximum applies."),
 		fixed(&c.Cluster.DeadAfter, "cluster.dead_after", "24h0m0s", checkNotNegative,
 			"Absence after which a member is removed, if three voters remain; 0s: never."),
 		live(&c.Cluster.RepinAfter, "cluster.repin_after", "30m0s", checkNotNegative,
@@ -241,6 +245,9 @@ func (c *Config) clusterRows() []Setting {
 		fixed(&c.Cluster.Tags, "cluster.tags", "", checkTags,
 			"Tags of this peer, such as zone: eu-1a. The holders of a pin differ in them as far as "+
 				"possible."),
+		fixed(&c.Cluster.Edge, "cluster.edge", "false", nil,
+			"Serve the gateway and the APIs, but neither vote nor hold pins, as suits a distant peer. The "+
+				"flag may be shortened to --edge."),
 	}
 }
 

@@ -70,6 +70,11 @@ func TestValidate(t *testing.T) {
 		want   []string
 	}{
 		{"defaults", func(*Config) {}, nil},
+		{"all vote", func(c *Config) { c.Cluster.Voters = 0 }, nil},
+		{"one voter", func(c *Config) { c.Cluster.Voters = 1 }, []string{
+			"cluster.voters: must be an odd number of at least 3, or 0 for all members, is 1"}},
+		{"even voters", func(c *Config) { c.Cluster.Voters = 4 }, []string{
+			"cluster.voters: must be an odd number of at least 3, or 0 for all members, is 4"}},
 		{"control character", func(c *Config) { c.Name = "a\nb" }, []string{"name: must not contain " +
 			"control characters"}},
 		{"name is no UTF-8", func(c *Config) { c.Name = "\xff" }, []string{"name: must not contain " +
@@ -137,8 +142,12 @@ func TestValidate(t *testing.T) {
 				"cluster.peers are not all host:port"}},
 		{"number without places", func(c *Config) { c.Cluster.BootstrapExpect = 3 },
 			[]string{"cluster.bootstrap_expect: needs cluster.peers to find the others"}},
-		{"number below", func(c *Config) { c.Cluster.BootstrapExpect = -1 },
-			[]string{"cluster.bootstrap_expect: must not be negative, is -1"}},
+		{"an edge alone", func(c *Config) { c.Cluster.Edge = true },
+			[]string{"cluster.edge: needs cluster.peers to find the members that hold the pins"}},
+		{"number below", func(c *Config) { c.Cluster.BootstrapExpect = -2 },
+			[]string{"cluster.bootstrap_expect: must be -1 or above, is -2"}},
+		{"joining without places", func(c *Config) { c.Cluster.BootstrapExpect = -1 },
+			[]string{"cluster.bootstrap_expect: needs cluster.peers to find the others"}},
 		{"places and number", func(c *Config) {
 			c.Cluster.Peers, c.Cluster.BootstrapExpect, c.Cluster.Genesis = []string{"ec2:role=peer:9096"},
 				3, "ssm:/underlay/genesis"

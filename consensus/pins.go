@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/space"
 )
 
 // PinReader reads the pinset.
@@ -57,12 +58,18 @@ type appliedState interface {
 	Applied() uint64
 	WaitApplied(ctx context.Context, index uint64) error
 	Len(context.Context) (uint64, error)
+	Entries(ctx context.Context, after api.Cid, limit int) ([]pinset.Entry, error)
 	ExpiredPins(ctx context.Context, now time.Time, limit int) ([]api.Cid, error)
 	Counted(api.Cid) ([]pinset.Counted, error)
 	Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.Cid, error)
 	Members(context.Context) ([]pinset.MemberRecord, error)
 	Next(context.Context) (pinset.Changes, error)
+	Unhandled() pinset.Changes
+	Totals() (_ pinset.Totals, counted bool)
+	KeepTotals(context.Context) error
 	NextValues(ctx context.Context, space string, seen uint64) (uint64, error)
+	Sums(prefix string) (map[string]space.Sum, error)
+	WatchValues(prefix string) *pinset.Watch
 	Removed(seen uint64) (cids []api.Cid, now uint64, ok bool)
 	Remembers(pinset.Position) bool
 	Recent(limit int) []pinset.Event

@@ -29,16 +29,18 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 	status := p.consensus.Status()
 	v := wire.Vitals{
 		ID: p.ID().String(), Name: p.opts.Name, Version: p.opts.Version, Tags: p.opts.Tags,
-		Started: p.started,
+		Edge: p.opts.Edge, Started: p.started,
 		Consensus: wire.ConsensusVitals{
 			Term: status.Term, Voter: status.Voter, Applied: status.Applied,
 			LastContactMs: status.LastContact.Milliseconds(),
 		},
-		Memory: memory(),
-		Pins:   p.reconciler.Unfinished(),
-		Apart:  p.members.Apart(),
-		Unmet:  p.members.UnreachableNodes(ctx),
+		Memory:    memory(),
+		Pins:      p.reconciler.Unfinished(),
+		Transfers: p.transfers(),
+		Apart:     p.members.Apart(),
+		Unmet:     p.members.UnreachableNodes(ctx),
 	}
+	v.CopiesSetting = new(wire.CopyRange(p.opts.copies()))
 	if status.Leader != "" {
 		v.Consensus.Leader = status.Leader.String()
 	}
@@ -53,6 +55,10 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 		v.Public = &wire.PublicVitals{Known: known}
 	}
 	var err error
+	v.Consensus.Spare, err = p.IsSpare(ctx)
+	if err != nil {
+		return v, err
+	}
 	v.SetAside, err = p.dir.Damaged()
 	if err != nil {
 		return v, fmt.Errorf("look for damaged data: %w", err)
@@ -71,7 +77,8 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 	}
 	v.Disk = wire.DiskVitals{
 		Used: repo.RepoSize, Free: repo.StorageMax - min(repo.RepoSize, repo.StorageMax),
-		Cached: uint64(space.Cached), Repaired: uint64(space.Repaired),
+		Garbage: min(repo.RepoSize, p.keeper.Garbage()),
+		Cached:  uint64(space.Cached), Repaired: uint64(space.Repaired),
 		Damaged: uint64(space.Missing), FullIn: int64(space.FullIn.Seconds()),
 	}
 	return v, nil
@@ -103,12 +110,25 @@ func resident() uint64 {
 	return 0
 }
 
+// IsSpare reports whether this peer lacks a vote by design, and not because it is new.
+func (p *Peer) IsSpare(ctx context.Context) (bool, error) {
+	spares, err := p.consensus.Spares(ctx)
+	if err != nil {
+		return false, err
+	}
+	return slices.Contains(spares, p.ID()), nil
+}
+
 // Caution returns a warning that names the new members still lacking a vote or their pins, or "".
 // No other disk may be replaced until it is empty. Caution asks no other peer.
 func (p *Peer) Caution(ctx context.Context) string {
 	names, err := p.members.MemberNames(ctx)
 	if err != nil {
 		return "" // the peer is in no cluster, which Ready reports
+	}
+	spares, err := p.consensus.Spares(ctx)
+	if err != nil {
+		return "do not replace another disk yet: " + err.Error()
 	}
 	voters := p.consensus.Voters()
 	called := make(map[string]int)
@@ -121,10 +141,11 @@ func (p *Peer) Caution(ctx context.Context) string {
 		if name == "" || called[name] > 1 { // such as a replaced member and its successor
 			name = strings.TrimSpace(name + " (" + id.String() + ")")
 		}
+		votes := slices.Contains(voters, id)
 		switch {
-		case len(voters) > 3 && len(voters)%2 == 0 && !p.members.Connected(id):
+		case votes && len(voters) > 3 && len(voters)%2 == 0 && !p.members.Alive(id):
 			why = append(why, name+" does not answer") // perhaps its successor was not recognised
-		case !slices.Contains(voters, id):
+		case !votes && !slices.Contains(spares, id):
 			why = append(why, name+" has no vote yet")
 		case p.isFetching(id):
 			why = append(why, name+" is still fetching its pins")
@@ -152,7 +173,7 @@ func (p *Peer) Links(ctx context.Context) (wire.Links, error) {
 		return found, err
 	}
 	for id := range names {
-		if id != p.ID() && p.members.Connected(id) {
+		if id != p.ID() && p.members.Alive(id) {
 			found.Peers = append(found.Peers, id.String())
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/metrics"
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -24,9 +23,10 @@ import (
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/secrets"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/holdings"
-	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/peer/pins/replication"
 	"github.com/underlay/underlay/peer/shared/files"
 	"github.com/underlay/underlay/peer/shared/ipns"
 	"github.com/underlay/underlay/peer/shared/keys"
@@ -76,7 +76,7 @@ func open(ctx context.Context, o Options, restored bool) (_ *Peer, err error) {
 	for _, open := range []func(context.Context) error{
 		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openIPNS,
 		p.openSettings, p.openReconciler, p.openMembers, p.openCalls, p.openPrefetcher, p.openPins,
-		p.openPlacement, p.listenToMembers, p.openAnnouncements, p.openFiles, p.openQuestions,
+		p.openMover, p.listenToMembers, p.openAnnouncements, p.openFiles, p.openQuestions,
 		p.openRemovals, p.registerResources, p.openLeaving, p.openOutages,
 	} {
 		if err := open(ctx); err != nil {
@@ -176,12 +176,12 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 		Logger:    logging.Named(p.logger, logging.Consensus),
 		Heartbeat: p.opts.Heartbeat,
 		DeadAfter: p.opts.DeadAfter,
-		Slot:      members.SlotOf,
+		Profile:   members.ProfileOf,
+		Draining:  members.Draining,
 		Gone:      members.Gone(p.opts.Machines),
 		Replaced:  members.Replaced,
 		PinSize: func(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool) {
-			bytes, known, err := p.localPins.Size(ctx, pin, most)
-			return bytes, known && err == nil
+			return p.pinset.PinSize(ctx, pin, most)
 		},
 		Outside:         p.whyOutside,
 		ExpectsNoLeader: p.expectsNoLeader,
@@ -236,7 +236,7 @@ func (p *Peer) openSettings(context.Context) error {
 func (p *Peer) openReconciler(context.Context) error {
 	p.reconciler = reconcile.New(reconcile.Options{
 		ID: p.ID(), Name: p.opts.Name, Node: p.node, Pins: p.localPins, Feed: p.consensus,
-		Workers: p.opts.PinWorkers, Logger: p.logger,
+		Edge: p.opts.Edge, Workers: p.opts.PinWorkers, Released: p.keeper.Release, Logger: p.logger,
 		Confirmed: func(ctx context.Context, pin api.Pin, index uint64) bool {
 			return p.holdings.Confirmed(ctx, pin, index)
 		},
@@ -248,9 +248,11 @@ func (p *Peer) openReconciler(context.Context) error {
 
 func (p *Peer) openPins(context.Context) error {
 	p.holdings = holdings.Open(holdings.Options{
-		Host: p.host, Pinset: p.consensus, Local: p.reconciler, LastKnown: p.members.LastKnown,
-		Stalled: func() time.Duration { return p.tuning.Load().AckTimeout },
-		Logger:  p.requests, Tracer: p.opts.Tracer,
+		Host: p.members.ForCalls(), Pinset: p.consensus, Local: p.reconciler,
+		LastKnown: p.members.LastKnown, Alive: p.members.Alive, WithoutEdges: p.members.WithoutEdges,
+		AckReplicas: func() int { return p.tuning.Load().AckReplicas },
+		Stalled:     func() time.Duration { return p.tuning.Load().AckTimeout },
+		Logger:      p.requests, Tracer: p.opts.Tracer,
 	})
 	p.onClose("questions about pins", p.holdings.Close)
 	p.pinset = pins.New(pins.Options{
@@ -258,30 +260,18 @@ func (p *Peer) openPins(context.Context) error {
 		SizeOn: func(ctx context.Context, member peer.ID, c api.Cid) (uint64, error) {
 			return p.questions.size.Ask(ctx, member, c)
 		},
+		Blocks: p.node.Blockstore, Transport: p.Transport(),
 		Locker: p.node.Blockstore, Prefetcher: p.prefetcher, EarlyHolders: p.earlyHolders,
-		Holdings: p.holdings, Candidates: p.members.Candidates, Alive: p.members.Alive, Now: p.Now,
-		ReplicationMin: p.opts.ReplicationMin, ReplicationMax: p.opts.ReplicationMax,
+		Holdings: p.holdings, Cluster: p.members.Cluster, Alive: p.members.Alive, Now: p.Now,
+		Promise: p.members.Promise, Policy: replication.New(p.consensus, p.opts.copies()),
 		AckReplicas: func() int { return p.tuning.Load().AckReplicas }, Logger: p.logger,
 	})
-	return nil
-}
-
-func (p *Peer) openPlacement(context.Context) error {
-	p.placement = placement.New(placement.Options{
-		ID: p.ID(), Pinset: p.consensus, Connected: p.members.Connected,
-		Candidates: p.members.Candidates, Room: p.members.Room,
-		NearlyFull: p.keeper.NearlyFull,
-		RepinAfter: func() time.Duration { return p.tuning.Load().RepinAfter },
-		Await: func(ctx context.Context, id peer.ID, pin api.Pin, index uint64) (gone bool, err error) {
-			return p.holdings.Wait(ctx, id, holdings.Receipt{Pin: pin, Index: index})
-		},
-		Logger: p.logger,
-	})
+	p.Handle("POST "+borrow.Path, borrow.Handler(p.pinset.Lend))
 	return nil
 }
 
 func (p *Peer) openCalls(context.Context) error {
-	p.calls = link.NewCalls(p.host, p.consensus.Peers)
+	p.calls = link.NewCalls(p.members.ForCalls(), p.consensus.Peers)
 	p.onClose("requests of members", p.calls.Close)
 	return nil
 }
@@ -289,10 +279,8 @@ func (p *Peer) openCalls(context.Context) error {
 func (p *Peer) openFiles(context.Context) (err error) {
 	p.files, err = files.Open(files.Options{
 		ID: p.ID(), Node: p.node, Consensus: p.consensus, Sync: p.localPins.SyncBlocks,
-		Transport: p.Transport(),
-		Connected: func(id peer.ID) bool {
-			return p.host.Network().Connectedness(id) == network.Connected
-		},
+		Transport: p.Transport(), Edge: p.opts.Edge, HeldElsewhere: p.filesHeldElsewhere,
+		Alive: p.members.Alive, Stores: p.Stores,
 		Logger: p.logger, Reached: p.opts.FilesReached,
 	})
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/genesis"
+	"github.com/underlay/underlay/peer/pins/replication"
 	"github.com/underlay/underlay/peer/shared/files"
 )
 
@@ -28,6 +29,7 @@ type Options struct {
 
 	Discovery members.Discovery // where other peers may be; nil: this one is a cluster of one
 	// Expect is the number of first members of a new cluster; 0: one at each address of Discovery.
+	// With members.NeverFound, the peer only joins.
 	Expect int
 	Record *genesis.Record // decides the first members; if nil, they vote
 
@@ -39,6 +41,8 @@ type Options struct {
 	DeadAfter      time.Duration     // how long a member may be away before it is removed; 0: forever
 	PinWorkers     int               // pins that are fetched at the same time
 	Tags           map[string]string // for placing pins, for example the zone
+	MaxVoters      int               // the most members that vote; 0: all
+	Edge           bool              // this peer neither votes nor holds pins
 	// Slot is the place in the cluster that this peer fills; empty: none in particular.
 	Slot     string
 	Machines members.Machines // facts about the peers' machines; may be nil
@@ -78,6 +82,8 @@ type Options struct {
 type Tuning struct {
 	AckReplicas int           // number of holders of an acknowledged pin
 	AckTimeout  time.Duration // how long a holder may make no progress before the request fails
+	// DrainDelay is how long load balancers need to notice a failed health check.
+	DrainDelay time.Duration
 	// RepinAfter is how long a member may be away before its pins get other holders; 0: forever.
 	RepinAfter  time.Duration
 	Space       blocks.Limits // limits on block storage
@@ -90,4 +96,8 @@ func (p *Peer) Tune(t Tuning) {
 	if p.keeper != nil {
 		p.keeper.Limit(t.Space)
 	}
+}
+
+func (o Options) copies() replication.Copies {
+	return replication.Copies{Min: o.ReplicationMin, Max: o.ReplicationMax}
 }

@@ -25,7 +25,7 @@ import (
 
 // API returns the cluster's Go API. It belongs to the peer.
 func (p *Peer) API() API {
-	return API{p.pinset, p.holdings, p.reconciler, p.members, p.placement, p.secrets, p}
+	return API{p.pinset, p.holdings, p.reconciler, p.members, p.secrets, p}
 }
 
 // Replicated returns the state that all members share. It belongs to the peer.
@@ -49,7 +49,8 @@ func (p *Peer) SharedKeys() *keys.Keys { return p.keys }
 // nodeIDs lists the IDs of the members' nodes, as far as this peer has met them.
 func (p *Peer) nodeIDs(ctx context.Context) []peer.ID {
 	nodes := []peer.ID{p.node.Identity}
-	for _, id := range p.consensus.Voters() {
+	ids, _ := p.consensus.Peers(ctx) // none outside a cluster
+	for _, id := range ids {
 		if node := p.members.LastKnown(ctx, id).IPFS; node != "" {
 			nodes = append(nodes, node)
 		}

@@ -47,6 +47,8 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		DeadAfter:      c.Cluster.DeadAfter,
 		PinWorkers:     c.Cluster.PinWorkers,
 		Tags:           c.Cluster.Tags,
+		MaxVoters:      c.Cluster.Voters,
+		Edge:           c.Cluster.Edge,
 		Slot:           c.Cluster.Slot,
 		Public:         c.PublicNetwork,
 		SitesDomain:    c.Gateway.SitesDomain,
@@ -105,6 +107,7 @@ func tuning(c config.Config) peer.Tuning {
 	cache, _ := config.ParseSpace(c.Storage.Cache)
 	return peer.Tuning{
 		AckReplicas: c.Cluster.AckReplicas, AckTimeout: c.Cluster.AckTimeout,
+		DrainDelay: c.DrainDelay,
 		RepinAfter: c.Cluster.RepinAfter, VerifyEvery: c.Storage.VerifyEvery,
 		Space: blocks.Limits{Max: most.Bytes, Share: most.Share, Cache: cache.Bytes},
 	}

@@ -48,6 +48,8 @@ type Machine struct {
 	advanced syncs.Broadcast // when applied changes
 	dirty    *dirtySet
 	spaces   *spaces
+	totals   runningTotals
+	watches  watches
 
 	// Only raft's goroutine uses these.
 	clients *clientTable
@@ -70,6 +72,7 @@ func Open(o Options) (*Machine, error) {
 	m := &Machine{
 		Store: s, scratch: o.Scratch, fatal: o.Fatal, done: o.Done,
 		dirty: newDirtySet(), spaces: newSpaces(),
+		totals: runningTotals{wanted: make(chan struct{}, 1)},
 	}
 	if err := m.load(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open state in %s: %w", o.Dir, err), s.close())
@@ -85,6 +88,9 @@ func (m *Machine) Close() error { return m.close() }
 // load reads the part of the state that the machine keeps in memory.
 func (m *Machine) load() error {
 	if err := m.buildIndexes(); err != nil {
+		return err
+	}
+	if err := m.buildSums(); err != nil {
 		return err
 	}
 	index, err := m.number(metaApplied)
@@ -108,6 +114,8 @@ func (m *Machine) load() error {
 	}); err != nil {
 		return err
 	}
+	m.totals.reset(index)
+	m.watches.loseAll()
 	m.spaces.changedAll(index)
 	m.setApplied(index)
 	return nil

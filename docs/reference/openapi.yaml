@@ -87,7 +87,8 @@ paths:
     post:
       operationId: rebalance
       summary: >-
-        Move pins from the fullest peers to the emptiest. Each move is reported when it is done.
+        Move pins from the fullest peers to the emptiest now, without a limit on the rate. Each move
+        is reported when it is done.
       parameters:
         - name: dry-run
           in: query
@@ -100,6 +101,52 @@ paths:
             application/json: { schema: { $ref: "#/components/schemas/Move" } }
         "204": { description: Nothing is to be moved. }
         "400": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
+  /replication:
+    get:
+      operationId: replication
+      summary: Show the default number of copies, and the pace of transfers between peers.
+      responses:
+        "200":
+          description: The cluster's decisions.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Replication" } }
+        "503": { $ref: "#/components/responses/Error" }
+    post:
+      operationId: changeReplication
+      summary: Change the fields that the request sets. Existing content follows in the background.
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/Replication" } }
+      responses:
+        "200":
+          description: All fields after the change. It is committed.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Replication" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
+  /peers/{peer}/drain:
+    parameters:
+      - { name: peer, in: path, required: true, schema: { type: string }, description: A member's ID. }
+    post:
+      operationId: drain
+      summary: Make a member give its pins to the others. The overview has the progress.
+      responses:
+        "204": { description: The drain has begun. }
+        "400": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
+    delete:
+      operationId: cancelDrain
+      summary: Let a member hold pins again.
+      responses:
+        "204": { description: The member is not draining. }
+        "400": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
   /events:
     get:
@@ -248,6 +295,9 @@ paths:
                 hosts: { type: array, items: { type: string }, description: Replaces the host names. }
                 keep: { type: integer, minimum: 0, maximum: 100, description: "Number of kept versions; 0: 10." }
                 keep_for: { type: string, description: "Time for which versions are kept, such as 90d; 0: for ever." }
+                copies:
+                  description: "Its own number of copies, for all versions; with min and max 0: the cluster's."
+                  allOf: [{ $ref: "#/components/schemas/CopyRange" }]
                 gone: { type: boolean, description: "Take the name down on all gateways, or bring it back." }
                 content: { type: boolean, description: "With `gone`: also deny the CIDs of all versions. Needs the scope admin." }
       responses:
@@ -628,6 +678,37 @@ paths:
             application/json: { schema: { $ref: "#/components/schemas/Bucket" } }
         "400": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
+  /buckets/{name}/copies:
+    parameters:
+      - { name: name, in: path, required: true, schema: { type: string } }
+    post:
+      operationId: setBucketCopies
+      summary: Give it and its website their own number of copies.
+      description: Existing objects, versions and parts of uploads follow in the background.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/CopyRange" }
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Bucket" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+    delete:
+      operationId: resetBucketCopies
+      summary: Make it and its website follow the cluster's number of copies.
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Bucket" } }
+        "403": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
   /access/s3keys:
     get:
       operationId: s3Keys
@@ -954,6 +1035,7 @@ components:
         versions: { type: array, items: { $ref: "#/components/schemas/Version" }, description: Latest first. The first one that is no preview is current. }
         keep: { type: integer }
         keep_for: { type: integer, description: Nanoseconds. }
+        copies: { $ref: "#/components/schemas/CopyRange" }
         gone:
           type: object
           required: [at]
@@ -1157,6 +1239,51 @@ components:
         from: { type: string }
         to: { type: string }
         error: { type: string, description: Reason why `from` still holds the pin; `to` may hold it too. }
+    CopyRange:
+      type: object
+      description: The least and the greatest number of holders. Both are -1 for every peer.
+      required: [min, max]
+      additionalProperties: false
+      properties: { min: { type: integer }, max: { type: integer } }
+    Replication:
+      type: object
+      additionalProperties: false
+      properties:
+        copies: { $ref: "#/components/schemas/CopyRange" }
+        balance: { type: boolean, description: Whether pins move from fuller to emptier peers. }
+        balance_rate: { type: integer, description: "Bytes per second for that; 0: no limit." }
+        drain_rate: { type: integer, description: "Bytes per second for drains and missing copies; 0: no limit." }
+    Transfers:
+      type: object
+      description: The leader's work on the holders of pins. Absent until it has counted them.
+      required: [pins, bytes, copied, rate]
+      additionalProperties: false
+      properties:
+        reason: { type: string, enum: [copies, drain, zones, balance], description: Absent while none run. }
+        pins: { type: integer, description: Pins that are left. }
+        bytes: { type: integer, description: Bytes that are left to copy. }
+        copied: { type: integer }
+        rate: { type: integer, description: Bytes per second since the work began. }
+        seconds_left: { type: integer }
+        outdated:
+          type: array
+          description: Members that must be upgraded before anything but missing copies is transferred.
+          items: { type: string }
+        unplaced: { type: integer, description: Pins below their minimum that no other member can take. }
+        crowded: { type: integer, description: "Pins with several holders in one zone, because other zones have no room." }
+        drains:
+          type: array
+          items:
+            type: object
+            required: [peer, done, pins, bytes]
+            additionalProperties: false
+            properties:
+              peer: { type: string }
+              done: { type: boolean, description: No pin lists it any more. }
+              pins: { type: integer, description: Pins that still list it. }
+              bytes: { type: integer }
+              no_room: { type: integer, description: Pins that fit on no other member that answers. }
+              no_peer: { type: integer, description: Pins that need more copies than there are other members. }
     Event:
       type: object
       required: [type, at]
@@ -1189,6 +1316,7 @@ components:
         leader: { type: string }
         state: { type: string }
         voter: { type: boolean }
+        spare: { type: boolean, description: "It lacks a vote by design: there are enough voters, or it is an edge." }
         term: { type: integer }
         applied: { type: integer }
         last_index: { type: integer }
@@ -1219,7 +1347,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, nodes, setaside, buckets, behind, expiry, version, secret] }
+              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, nodes, setaside, buckets, behind, expiry, version, secret, room, zones, unplaced, drain, settings, upgrade] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }
@@ -1234,6 +1362,40 @@ components:
             incomplete: { type: integer, description: Pins that no peer has fetched completely yet. }
             single: { type: integer, description: Pins with one copy. }
             below_minimum: { type: integer, description: "Pins with fewer copies than their minimum, except new ones that are being fetched." }
+        counts:
+          type: object
+          description: Numbers of pins by their progress. Absent until they are counted.
+          required: [total, held, in_progress, failing, unreachable, fewer]
+          additionalProperties: false
+          properties:
+            total: { type: integer }
+            held: { type: integer, description: Complete on all reachable holders. }
+            in_progress: { type: integer }
+            failing: { type: integer }
+            unreachable: { type: integer, description: All their holders are down. }
+            fewer: { type: integer, description: Held pins with some holders down. }
+            as_of: { type: string, format: date-time, description: Set if the counts are not current. }
+        may_lose:
+          type: object
+          description: How many peers may be lost right now. Absent until the copies are counted.
+          required: [peers, voters, content]
+          additionalProperties: false
+          properties:
+            peers: { type: integer, description: The smaller one of the other two. }
+            voters: { type: integer, description: Voters that answer beyond a majority. }
+            content: { type: integer, description: "The fewest reachable copies of any stored pin, less one." }
+        room:
+          type: object
+          description: Bytes of content that fit, with the default number of copies.
+          required: [copies, free, size]
+          additionalProperties: false
+          properties:
+            copies:
+              type: object
+              properties: { min: { type: integer }, max: { type: integer } }
+            free: { type: integer }
+            size: { type: integer, description: If all members were empty. }
+        transfers: { $ref: "#/components/schemas/Transfers" }
         verdict:
           type: object
           required: [grade, text, next]
@@ -1251,6 +1413,21 @@ components:
         name: { type: string }
         version: { type: string }
         tags: { type: object, additionalProperties: { type: string } }
+        edge: { type: boolean, description: It neither votes nor holds pins. }
+        draining: { type: boolean, description: It gives its pins to the others. }
+        copies_setting:
+          type: object
+          description: The number of copies in its settings, which may not be the one in use.
+          properties: { min: { type: integer }, max: { type: integer } }
+        counts:
+          type: object
+          description: Numbers of pins. Absent until they are counted.
+          required: [by_status, assigned, last]
+          additionalProperties: false
+          properties:
+            by_status: { type: object, additionalProperties: { type: integer } }
+            assigned: { type: integer, description: Pins that name it as a holder. }
+            last: { type: integer, description: Its pins without a reachable copy on another member. }
         started: { type: string, format: date-time }
         consensus:
           type: object
@@ -1260,6 +1437,7 @@ components:
             leader: { type: string }
             term: { type: integer }
             voter: { type: boolean }
+            spare: { type: boolean, description: "It lacks a vote by design: there are enough voters, or it is an edge." }
             applied: { type: integer }
             last_contact_ms: { type: integer }
             waiting:
@@ -1274,6 +1452,7 @@ components:
           properties:
             used: { type: integer }
             free: { type: integer, description: Bytes left for pins and files. }
+            garbage: { type: integer, description: "Estimate of the used bytes that no pin or file needs. They make room when space is needed." }
             cached: { type: integer, description: "Bytes that only visitors have read. They make room when space is needed." }
             damaged: { type: integer, description: Damaged or lost blocks that no other peer has sent yet. }
             repaired: { type: integer, description: Blocks that were repaired since the peer's start. }
@@ -1394,6 +1573,7 @@ components:
         account: { type: string }
         created: { type: string, format: date-time }
         versioning: { type: string, enum: [Enabled, Suspended] }
+        copies: { $ref: "#/components/schemas/CopyRange" }
         website: { type: string, description: IPNS name of the published name that follows it. }
         problem: { type: string, description: Why the last change was not published. }
         faults: { type: array, items: { type: string }, description: Stored settings that cannot be applied. }

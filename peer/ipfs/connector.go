@@ -16,6 +16,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // Connector describes the embedded node in the types of IPFS Cluster.
@@ -66,7 +67,8 @@ func (c *Connector) Collect(ctx context.Context,
 	store blockstore.GCBlockstore) (api.RepoGC, error) {
 	result := api.RepoGC{Keys: []api.IPFSRepoGC{}}
 	roots := func(context.Context) ([]cid.Cid, error) { return corerepo.BestEffortRoots(c.node) }
-	for r := range gc.GC(ctx, store, c.node.Repo.Datastore(), c.pins.CollectionPinner(), roots) {
+	store, pinner := c.pins.Marking(store)
+	for r := range gc.GC(ctx, store, c.node.Repo.Datastore(), pinner, roots) {
 		key := api.IPFSRepoGC{Key: api.NewCid(r.KeyRemoved)}
 		if r.Error != nil {
 			key.Error = r.Error.Error()
@@ -89,7 +91,7 @@ func (c *Connector) Resolve(ctx context.Context, path string) (api.Cid, error) {
 	if err != nil {
 		return api.CidUndef, fmt.Errorf("resolve %q: %w", path, err)
 	}
-	resolved, rest, err := core.ResolvePath(ctx, p)
+	resolved, rest, err := core.ResolvePath(blocks.ForReader(ctx), p) // a full peer resolves too
 	if err != nil {
 		return api.CidUndef, fmt.Errorf("resolve %q: %w", path, err)
 	}

@@ -62,6 +62,10 @@ func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context
 	if err != nil {
 		return err
 	}
+	if k.store.Relief.Wanted() { // one write may need more than the room that counts as enough
+		lack.Least = max(lack.Least, 1)
+		lack.Most = max(lack.Most, 1)
+	}
 	short := lack.Least
 	if short <= 0 {
 		return nil
@@ -99,25 +103,24 @@ func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context
 // free removes the oldest unreferenced blocks until the given bytes are free, and returns the
 // number of freed bytes. Unless all is true, it keeps recent blocks. It never stalls uploads.
 func (k *Keeper) free(ctx context.Context, bytes int64, all bool) (freed int64, err error) {
-	generation, err := k.locks.next()
-	if err != nil {
-		return 0, err
-	}
-	if err := k.markNeeded(ctx); err != nil {
-		return 0, fmt.Errorf("find out which blocks are needed: %w", err)
-	}
-	old := k.ages.note(time.Now(), generation)
-	if !all {
-		generation = old
-	}
-	return k.store.Sweep(ctx, generation, bytes)
+	err = k.withMarks(ctx, func(generation uint32) (err error) {
+		old := k.ages.note(time.Now(), generation)
+		if !all {
+			generation = old
+		}
+		freed, err = k.store.Sweep(ctx, generation, bytes)
+		return err
+	})
+	return freed, err
 }
 
 // markNeeded marks all blocks of pins and files as needed in this generation, and absent ones as
 // missing. If it cannot read some directories, it marks the rest and returns an error.
 func (k *Keeper) markNeeded(ctx context.Context) error {
-	w := markWalk{Keeper: k, seen: cid.NewSet()}
-	pinner := k.pins.CollectionPinner()
+	ctx, cancel := context.WithCancel(ctx) // ends the streams of pins
+	defer cancel()
+	w := markWalk{Keeper: k}
+	pinner := k.pins.collectionPinner()
 	for s := range pinner.RecursiveKeys(ctx, false) {
 		if s.Err != nil {
 			return s.Err
@@ -143,8 +146,8 @@ func (k *Keeper) markNeeded(ctx context.Context) error {
 
 type markWalk struct {
 	*Keeper
-	seen   *cid.Set // blocks with links
-	unread error    // the error of the first unreadable directory
+	seen   visits // blocks with links
+	unread error  // the error of the first unreadable directory
 }
 
 func (w *markWalk) block(c cid.Cid) error {
@@ -160,7 +163,7 @@ func (w *markWalk) block(c cid.Cid) error {
 }
 
 func (w *markWalk) tree(ctx context.Context, root cid.Cid) error {
-	wanted := func(c cid.Cid) bool { return c.Type() == cid.Raw || w.seen.Visit(c) }
+	wanted := func(c cid.Cid) bool { return c.Type() == cid.Raw || w.seen.visit(c) }
 	return Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
 		if c.Type() == cid.Raw {
 			return nil, w.block(c)

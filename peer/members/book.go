@@ -20,6 +20,7 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members/secrets"
+	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // The intervals at which a peer compares its record in the address book with its actual state, and
@@ -43,6 +44,13 @@ type member struct {
 	Secret  string         `json:"secret,omitempty"`
 	Removed bool           `json:"removed,omitempty"` // by an operator; it cannot rejoin on its own
 	Addrs   []ma.Multiaddr `json:"addrs"`
+	// Tags and Copies are from the peer's settings; earlier releases omit them.
+	Tags   map[string]string   `json:"tags,omitempty"`
+	Copies *replication.Copies `json:"copies,omitempty"`
+	// Edge marks a member that neither votes nor holds pins.
+	Edge bool `json:"edge,omitempty"`
+	// Voters is the limit of voters in the peer's settings. Earlier releases omit it, and have none.
+	Voters int `json:"voters,omitempty"`
 }
 
 // encode returns equal bytes for equal records.
@@ -123,7 +131,7 @@ func (p *Membership) Count(ctx context.Context) (n Count) {
 		case m.ID == p.o.Host.ID():
 		case m.Removed:
 			n.Removed++
-		case p.Connected(m.ID):
+		case p.Alive(m.ID):
 			n.Connected++
 		default:
 			n.Unreachable++
@@ -140,7 +148,14 @@ func (p *Membership) announce(ctx context.Context) error {
 		return nil
 	}
 	for {
-		if err := p.Announce(ctx); err != nil && ctx.Err() == nil {
+		err := p.checkBecomingEdge(ctx)
+		if errors.Is(err, errEdgeTooEarly) {
+			return err
+		}
+		if err == nil {
+			err = p.Announce(ctx)
+		}
+		if err != nil && ctx.Err() == nil {
 			p.o.Logger.Debug("could not announce this peer's addresses; retrying", "error", err)
 		}
 		if !syncs.Sleep(ctx, announceInterval) {
@@ -163,7 +178,7 @@ func (p *Membership) SecretsOfMembers(ctx context.Context) (all []secrets.Member
 		return nil, err
 	}
 	for _, id := range ids {
-		m := secrets.Member{Name: id.String(), Connected: p.Connected(id)}
+		m := secrets.Member{Name: id.String(), Connected: p.Alive(id)}
 		if record, ok := book[id]; ok {
 			m.Name = record.Name
 			m.Mark = record.Secret
@@ -182,6 +197,7 @@ func (p *Membership) self(ctx context.Context) member {
 	return member{
 		ID: p.o.Host.ID(), Name: p.o.Name, Version: p.o.Version, Addrs: p.o.Host.Addrs(), Slot: p.o.Slot,
 		Machine: p.machine.name(ctx), Secret: link.Mark(p.o.Secrets.Current()),
+		Tags: p.o.Tags, Copies: &p.o.Copies, Edge: p.o.Edge, Voters: p.o.MaxVoters,
 	}
 }
 
@@ -229,13 +245,18 @@ func (p *Membership) greetMembers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	spares, err := p.o.Consensus.Spares(ctx)
+	if err != nil {
+		return err
+	}
+	settled := append(p.o.Consensus.Voters(), spares...)
 	g, ctx := errgroup.WithContext(ctx)
 	for _, other := range members {
 		logging.NameMember(p.o.Logger, other.ID.String(), other.Name)
 		p.syncBan(other)
 		known := p.contactAt(other.ID.String())
 		if other.ID == p.o.Host.ID() || other.Removed ||
-			(p.connected(known) && recent(known.greeted, greetInterval) && !p.isNew(other.ID)) {
+			(p.connected(known) && recent(known.greeted, greetInterval) && !p.isNew(other.ID, settled)) {
 			continue
 		}
 		g.Go(func() error {
@@ -252,10 +273,10 @@ func (p *Membership) greetMembers(ctx context.Context) error {
 	return g.Wait()
 }
 
-// isNew reports whether a member lacks its vote or its pins. It is greeted more often, because an
-// operator waits for both.
-func (p *Membership) isNew(id peer.ID) bool {
-	return p.Fetching(id) || !slices.Contains(p.o.Consensus.Voters(), id)
+// isNew reports whether a member lacks its pins, or is not among the settled voters and spares. It
+// is greeted more often, because an operator waits for both.
+func (p *Membership) isNew(id peer.ID, settled []peer.ID) bool {
+	return p.Fetching(id) || !slices.Contains(settled, id)
 }
 
 // syncBan excludes or admits the nodes of a member, as its record says.

@@ -21,16 +21,22 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members/genesis"
+	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // Options describe this peer and its cluster.
 type Options struct {
 	Name, Version string
-	Slot          string    // the place in the cluster that this peer fills; empty: none in particular
-	Machines      Machines  // may be nil
-	Discovery     Discovery // nil: this peer is a cluster of one
-	Expect        int       // how many first members a new cluster has; 0: one at each address
-	Stays         bool      // this peer never leaves an empty cluster, see ErrJoinsOther
+	Slot          string   // the place in the cluster that this peer fills; empty: none in particular
+	Machines      Machines // may be nil
+	Tags          map[string]string
+	Copies        replication.Copies // in this peer's settings
+	MaxVoters     int                // in this peer's settings; 0: all members vote
+	Edge          bool               // this peer neither votes nor holds pins
+
+	Discovery Discovery // nil: this peer is a cluster of one
+	Expect    int       // how many first members a new cluster has; 0: one at each address
+	Stays     bool      // this peer never leaves an empty cluster, see ErrJoinsOther
 
 	Host      host.Host // of the private network
 	Key       crypto.PrivKey
@@ -46,8 +52,6 @@ type Options struct {
 	FoundingReached func(context.Context) error
 
 	Capacity func(context.Context) Capacity // of this peer
-	// Inherit gives the pins of one member to another.
-	Inherit func(ctx context.Context, from, to peer.ID) error
 	// Waiting receives the reason why this peer is in no cluster yet, nil when there is none.
 	Waiting func(why error)
 	Logger  *slog.Logger
@@ -100,7 +104,7 @@ func (p *Membership) Listen() (end func() error, err error) {
 func (p *Membership) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, serve := range []func(context.Context) error{
-		p.discover, p.redialMembers, p.foundOrWait, p.stayMember, p.announce,
+		p.discover, p.redialMembers, p.foundOrWait, p.stayMember, p.announce, p.pulse,
 	} {
 		g.Go(func() error { return serve(ctx) })
 	}
@@ -136,7 +140,8 @@ func (p *Membership) hello(ctx context.Context) Hello {
 		Name: p.o.Name, Version: p.o.Version, Process: p.life.Process, Node: p.o.Node.Identity,
 		NodeAddrs: ipfs.Addrs(p.o.Node),
 		HasState:  p.o.Consensus.HasState(), HasLeader: p.o.Consensus.Status().Leader != "",
-		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.o.Capacity(ctx), Time: time.Now(),
+		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offered(ctx), Time: time.Now(),
 		Pins: pins, Vacant: vacant, Addrs: p.roster.knownAddrs(p.o.Host),
+		OnlyJoins: p.o.Expect == NeverFound,
 	}
 }

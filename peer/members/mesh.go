@@ -225,6 +225,7 @@ func (p *Membership) founders() ([]peer.ID, error) {
 		return nil, fmt.Errorf("%w: waiting for peer discovery", errWaiting)
 	}
 	ids := []peer.ID{p.o.Host.ID()}
+	edges := map[peer.ID]bool{p.o.Host.ID(): p.o.Edge}
 	var silent []string
 	var refused error
 	counted := p.o.Expect > 0 // otherwise certain only if this peer's own address is listed
@@ -241,8 +242,9 @@ func (p *Membership) founders() ([]peer.ID, error) {
 			return nil, fmt.Errorf("%w: waiting for the cluster of %s to find a leader and admit this "+
 				"peer; it needs \"underlay recover-majority\" only if most of its members have lost "+
 				"their data (see docs/operate/backup.md)", errWaiting, addr)
-		default:
+		case !a.hello.OnlyJoins:
 			ids = append(ids, a.id)
+			edges[a.id] = a.hello.Capacity.Edge
 		}
 	}
 	slices.Sort(ids)
@@ -252,10 +254,13 @@ func (p *Membership) founders() ([]peer.ID, error) {
 		expect = len(ids) + len(silent)
 	}
 	switch {
-	case len(ids) >= expect:
-		return ids[:expect], nil
+	case len(ids) >= expect && expect != NeverFound:
+		return firstMembers(ids, edges, expect)
 	case refused != nil && len(ids) == 1:
 		return nil, refused
+	case expect == NeverFound:
+		return nil, fmt.Errorf("%w: waiting for a cluster to join, because cluster.bootstrap_expect "+
+			"is -1%s", errWaiting, noAnswer(silent))
 	case !counted && !p.triedAll():
 		return nil, fmt.Errorf("%w: trying the addresses of cluster.peers", errWaiting)
 	}
@@ -266,6 +271,22 @@ func (p *Membership) founders() ([]peer.ID, error) {
 			"cluster.peers; if one is its own, check cluster.listen and the firewall", err)
 	}
 	return nil, err
+}
+
+// firstMembers chooses n of the sorted peers, and as few edges as possible. An edge among them has
+// a vote until the first leader takes it.
+func firstMembers(ids []peer.ID, edges map[peer.ID]bool, n int) ([]peer.ID, error) {
+	chosen := slices.DeleteFunc(slices.Clone(ids), func(id peer.ID) bool { return edges[id] })
+	if len(chosen) == 0 {
+		return nil, fmt.Errorf("%w: waiting for a peer that is not an edge, because edges cannot found "+
+			"a cluster; see cluster.edge and cluster.peers", errWaiting)
+	}
+	for _, id := range ids {
+		if edges[id] {
+			chosen = append(chosen, id)
+		}
+	}
+	return slices.Sorted(slices.Values(chosen[:n])), nil
 }
 
 func noAnswer(addrs []string) string {

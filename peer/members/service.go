@@ -11,12 +11,13 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // serviceProtocol carries greetings, and the requests to join and to be removed.
 const serviceProtocol = "/underlay/peer/1"
 
-// Hello is a greeting. Peers exchange it when they connect, and every 15 seconds.
+// Hello is a greeting. Peers exchange it when they connect, and every two seconds.
 type Hello struct {
 	Name      string
 	Version   string
@@ -37,6 +38,8 @@ type Hello struct {
 	// Addrs are the addresses of the sender, and of the peers that it knows, on the private network.
 	Addrs []api.Multiaddr
 	Twin  *Twin // a twin of the receiver, if one is known
+	// OnlyJoins says that the sender is never among the first members.
+	OnlyJoins bool
 }
 
 // Life identifies a process among those with the same identity.
@@ -61,6 +64,11 @@ type JoinRequest struct {
 	Addrs   []api.Multiaddr // for the other peers
 	Slot    string          // see member
 	Machine string
+	// These decide about its vote. Earlier releases omit them.
+	Tags   map[string]string
+	Edge   bool
+	Voters int
+	Copies *replication.Copies // see member; earlier releases omit it too
 }
 
 // JoinReply answers a JoinRequest.

@@ -5,16 +5,17 @@
 // stay on this peer until its outcome is known.
 //
 // Not promised: that members follow the pinset. Package reconcile ensures that, and package
-// placement transfers pins to other holders.
+// mover transfers pins to other holders.
 //
 // Start reading at commitClaim in commit.go; claim.go has the rules. nodepinset.go serves
-// kubo's commands, and keep.go the features.
+// kubo's commands, and keep.go the features. Both bring their content through arrival.go.
 package pins
 
 import (
 	"context"
 	"errors"
 	"log/slog"
+	"net/http"
 	"slices"
 	"time"
 
@@ -34,15 +35,18 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/prefetch"
 	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // Options configure a Pinset. All are required.
 type Options struct {
 	ID         peer.ID
 	Consensus  *consensus.Consensus
-	Node       *ipfs.LocalPins     // the local pins of this peer's node
-	DAG        ipld.DAGService     // of that node
-	Locker     blockstore.GCLocker // of that node
+	Node       *ipfs.LocalPins       // the local pins of this peer's node
+	DAG        ipld.DAGService       // of that node
+	Locker     blockstore.GCLocker   // of that node
+	Blocks     blockstore.Blockstore // of that node
+	Transport  http.RoundTripper     // to the member whose ID is the host of the URL
 	Prefetcher *prefetch.Prefetcher
 	Reconciler *reconcile.Reconciler
 	Holdings   *holdings.Holdings
@@ -52,13 +56,15 @@ type Options struct {
 	// SizeOn returns the LocalSize of another member.
 	SizeOn func(ctx context.Context, member peer.ID, c api.Cid) (uint64, error)
 
-	Candidates func(context.Context) []placement.Candidate // connected members
-	Alive      func(context.Context) []peer.ID             // members seen recently
-	Now        func() time.Time                            // by the clocks of all members
+	Policy  *replication.Policy
+	Cluster func(context.Context) (placement.Cluster, error)
+	Alive   func(peer.ID) bool // reports whether a member answers
+	// Promise counts the bytes of a pin against the room of its new holders.
+	Promise func(holders []peer.ID, bytes uint64)
+	Now     func() time.Time // by the clocks of all members
 
-	ReplicationMin, ReplicationMax int        // the default for pins; -1: every member
-	AckReplicas                    func() int // number of holders of an acknowledged pin
-	Logger                         *slog.Logger
+	AckReplicas func() int // number of holders of an acknowledged pin
+	Logger      *slog.Logger
 }
 
 // Pinset changes pins on behalf of the owner of each call's context, see consensus.OwnerOf. Its

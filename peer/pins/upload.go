@@ -3,38 +3,49 @@ package pins
 import (
 	"context"
 	"crypto/rand"
+	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
 // Place chooses the holders of an upload before its CID is known. It refuses impossible options.
 func (p *Pinset) Place(ctx context.Context, o api.PinOptions) ([]peer.ID, error) {
-	low, high, err := p.factors(ctx, o)
+	copies, _, err := p.copiesFor(ctx, "", o)
 	if err != nil {
 		return nil, err
 	}
-	if low < 0 {
-		return p.o.Alive(ctx), nil
+	if err := p.checkChosen(ctx, o.UserAllocations, nil); err != nil {
+		return nil, err
 	}
-	o.ReplicationFactorMin, o.ReplicationFactorMax = low, high
-	preferred := o.UserAllocations
-	if len(preferred) == 0 {
-		preferred = []peer.ID{p.o.ID} // because it stores the blocks
-	}
-	holders, err := placement.Choose(rand.Text(), o, nil, preferred, p.o.Candidates(ctx))
+	cluster, err := p.o.Cluster(ctx)
 	if err != nil {
-		return nil, tooFewPeers{err}
+		return nil, err
 	}
-	return holders, nil
+	if copies.Min < 0 {
+		return slices.DeleteFunc(cluster.Stores(), func(id peer.ID) bool { return !p.o.Alive(id) }), nil
+	}
+	pin := placement.Pin{Key: rand.Text(), Min: copies.Min, Max: copies.Max, Chosen: o.UserAllocations,
+		Write: &placement.Write{Need: copies.Min, Here: p.o.ID}}
+	step := placement.Next(pin, cluster)
+	if err := placement.CheckWrite(pin, cluster, step); err != nil {
+		return nil, refusalOf(pin, cluster, err)
+	}
+	return step.Add, nil
 }
 
-// Whole reports whether this peer's node has the whole DAG below a CID.
+// Whole reports whether the DAG below a CID is complete where the request has stored its blocks: on
+// this peer's node, or on its lender.
 func (p *Pinset) Whole(ctx context.Context, c api.Cid) (bool, error) {
-	_, whole, err := p.o.Node.Size(ctx, api.PinCid(c), 0)
+	if loan := borrow.Of(ctx); loan.Used() {
+		return loan.Whole(ctx, c)
+	}
+	_, whole, err := p.o.Node.Size(blocks.WithOverflow(ctx, nil), api.PinCid(c), 0)
 	return whole, err
 }
 
@@ -48,7 +59,7 @@ func (p *Pinset) PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions,
 		return nil, err
 	}
 	wanted := api.PinWithOpts(c, o)
-	_, complete, err := p.o.Node.Size(ctx, wanted, 0)
+	complete, err := p.Whole(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +68,7 @@ func (p *Pinset) PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions,
 		return func(context.Context) error { return nil }, err
 	}
 	decide := p.withOptions(ctx, c, o)
-	return p.pinHere(ctx, wanted, func(old api.Pin) (api.Pin, error) {
+	return p.pinContent(ctx, wanted, nil, func(old api.Pin) (api.Pin, error) {
 		pin, err := decide(old)
 		if len(pin.Allocations) == 0 {
 			pin.Allocations = holders

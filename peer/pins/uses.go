@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/pins/placement"
 )
 
 // Decide returns the operations of a change, and the uses of content that they add or release. It
@@ -23,8 +24,8 @@ type Decide = func(context.Context) ([]records.Use, []pinset.Op, error)
 
 // CommitUses commits the operations that decide returns, together with an owner's claims on the
 // content whose use count changes: all or none. The owner has one claim on a CID, whatever the
-// count. gained is the content whose count may rise; CommitUses fetches and pins it on this peer
-// first.
+// count. gained is the content whose count may rise; CommitUses first fetches and pins it on this
+// peer, or on another member if this peer has no room.
 //
 // Its errors are those of consensus.Transact. await waits for the holders that an acknowledgement
 // needs.
@@ -36,8 +37,8 @@ func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []api.Cid,
 	if len(gained) == 0 { // without the pin lock, so that no collection delays a takedown
 		return p.commitUses(ctx, owner, nil, nil, decide)
 	}
-	lock := p.lockPins(ctx)
-	defer lock.release(ctx)
+	ctx, lock, end := p.lockAndBorrow(ctx, owner)
+	defer end()
 	return p.commitUses(ctx, owner, gained, lock.pause, decide)
 }
 
@@ -46,63 +47,49 @@ func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []api.Cid,
 func (p *Pinset) commitUses(ctx context.Context, owner string, gained []api.Cid,
 	pause func(context.Context) (resume func()),
 	decide Decide) (await func(context.Context) error, err error) {
-	var local []api.Pin
-	defer func() {
-		if err != nil {
-			for _, pin := range local {
-				p.rollBack(pin, err)
+	pins := make([]api.Pin, len(gained))
+	for i, c := range gained {
+		pins[i] = api.PinCid(c)
+	}
+	var done consensus.Commit
+	arrived, err := p.commitContent(ctx, pins, pause, func(ctx context.Context) error {
+		done, err = p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
+			uses, ops, err := decide(ctx)
+			if err != nil {
+				return nil, err
 			}
-		}
-	}()
-	for _, c := range gained { // first, because fetchMissing may take the pin lock again
-		defer p.o.Node.HoldPart(c.Cid)()
-		if err := p.fetchMissing(ctx, api.PinCid(c), pause); err != nil {
-			return nil, err
-		}
-	}
-	// The locks keep the local pins until this peer has applied the commit.
-	defer p.o.Node.LockAll(gained)()
-	for _, c := range gained {
-		pin := api.PinCid(c)
-		if err := p.o.Node.PinLocally(ctx, pin); err != nil {
-			return nil, err
-		}
-		local = append(local, pin)
-	}
-	done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
-		uses, ops, err := decide(ctx)
+			claimed, err := p.claimUses(ctx, owner, uses)
+			if err != nil {
+				return nil, err
+			}
+			return append(ops, claimed...), nil
+		})
 		if err != nil {
-			return nil, err
+			return err
 		}
-		claimed, err := p.claimUses(ctx, owner, uses)
-		if err != nil {
-			return nil, err
-		}
-		return append(ops, claimed...), nil
+		return p.awaitApplied(ctx, done.Index)
 	})
 	if err != nil {
 		return nil, err
 	}
-	if err := p.awaitApplied(ctx, done.Index); err != nil {
-		return nil, err
-	}
-	return p.awaitAll(ctx, owner, gained, done.Index), nil
+	return p.awaitAll(ctx, owner, arrived, done.Index), nil
 }
 
-// awaitAll returns the function that waits for the holders of content that is here. That includes
+// awaitAll returns the function that waits for the holders of arrived content. That includes
 // content with an unchanged claim, because the request may retry one whose wait has failed.
-func (p *Pinset) awaitAll(ctx context.Context, owner string, gained []api.Cid,
+func (p *Pinset) awaitAll(ctx context.Context, owner string, arrived arrivals,
 	index uint64) func(context.Context) error {
 	var waits []func(context.Context) error
 	var errs []error
-	for _, c := range gained {
+	for c := range arrived {
 		entry, err := p.o.Consensus.Local().Entry(ctx, c)
 		if err != nil {
 			errs = append(errs, err)
 		} else if entry.Pin.Defined() {
-			waits = append(waits, p.awaitHolders(entry.Pin, entry.Of(owner), index))
+			source := arrived.source(c, p.o.ID)
+			waits = append(waits, p.awaitHolders(entry.Pin, entry.Of(owner), index, source))
 		}
-		if !entry.Pin.Defined() || entry.Pin.IsRemotePin(p.o.ID) {
+		if !entry.Pin.Defined() || !p.o.Reconciler.Wants(entry.Pin) {
 			p.o.Reconciler.Hint(c.Cid) // it removes the local pin
 		}
 	}
@@ -120,6 +107,8 @@ type useChange struct {
 	more                int // the change of the use count
 	name                string
 	relabeled, uploaded bool
+	previous            api.Cid // see records.Use
+	copiesOf            string  // see records.Use
 }
 
 // sumUses returns one change for each CID. Decrements come first, to free their bytes.
@@ -143,6 +132,8 @@ func sumUses(uses []records.Use) []*useChange {
 			change.more++
 		}
 		change.name, change.uploaded = u.Name, u.Uploaded
+		change.previous = u.Previous
+		change.copiesOf = u.CopiesOf
 	}
 	slices.SortStableFunc(changes, func(a, b *useChange) int { return cmp.Compare(a.more, b.more) })
 	return changes
@@ -159,7 +150,7 @@ func (p *Pinset) claimUses(ctx context.Context, owner string,
 		if err != nil {
 			return nil, err
 		}
-		next, err := p.addUses(ctx, entry, owner, change.name, change.more)
+		next, err := p.addUses(ctx, entry, owner, *change)
 		if err != nil {
 			return nil, err
 		}
@@ -184,9 +175,10 @@ func temporary(owner string, now time.Time) func(pinset.Claim) bool {
 
 // addUses returns an entry with its owner's use count changed by the given number. Only a
 // new use needs holders.
-func (p *Pinset) addUses(ctx context.Context, entry pinset.Entry, owner, name string,
-	more int) (pinset.Entry, error) {
+func (p *Pinset) addUses(ctx context.Context, entry pinset.Entry, owner string,
+	change useChange) (pinset.Entry, error) {
 	pin := entry.Of(owner)
+	name, more := change.name, change.more
 	count := records.Uses(pin) + more
 	if count <= 0 {
 		rest := entry.Without(func(c pinset.Claim) bool { return c.Owner == owner })
@@ -194,7 +186,6 @@ func (p *Pinset) addUses(ctx context.Context, entry pinset.Entry, owner, name st
 	}
 	if !pin.Defined() {
 		pin = api.PinWithOpts(entry.Cid, api.PinOptions{Name: name})
-		pin.Allocations = []peer.ID{p.o.ID} // preferred, because it has the blocks
 	} else if more == 0 {
 		pin.Name = cmp.Or(name, pin.Name)
 	}
@@ -206,10 +197,41 @@ func (p *Pinset) addUses(ctx context.Context, entry pinset.Entry, owner, name st
 		}
 		pin.Metadata[records.UsesKey] = strconv.Itoa(count)
 	}
-	if more > 0 {
-		return p.Claim(ctx, entry, owner, pin)
-	}
 	claim := consensus.PayerOf(ctx).ClaimOf(owner)
 	claim.Pin = pin
+	if more > 0 {
+		return p.claimUse(ctx, entry, claim, change)
+	}
 	return entry.With(claim), nil
+}
+
+// claimUse is Claim for content that has arrived here. A version stays with the holders of the one
+// before it.
+func (p *Pinset) claimUse(ctx context.Context, entry pinset.Entry, claim pinset.Claim,
+	change useChange) (pinset.Entry, error) {
+	claim.Copies = entry.ClaimOf(claim.Owner).Copies
+	pin, err := p.asked(ctx, claim)
+	if err != nil {
+		return entry, err
+	}
+	if change.copiesOf != "" {
+		own, err := p.o.Policy.Own(ctx, change.copiesOf)
+		if err != nil {
+			return entry, err
+		}
+		own.SetIn(&pin.PinOptions)
+	}
+	pin.Allocations = []peer.ID{p.o.ID}
+	if change.previous.Defined() && entry.Family == "" && len(entry.Pin.UserAllocations) == 0 {
+		previous, err := p.o.Consensus.Local().Entry(ctx, change.previous)
+		if err != nil {
+			return entry, err
+		}
+		if len(previous.Pin.Allocations) > 0 {
+			entry.Family = placement.PinOf(previous).Key
+			entry.Pin.Allocations = nil // those of its upload keep their copies until the others confirm
+			pin.Allocations = previous.Pin.Allocations
+		}
+	}
+	return p.claim(ctx, entry, claim, pin)
 }

@@ -34,6 +34,7 @@ import (
 // Options configure the REST API. All fields are required unless noted.
 type Options struct {
 	Cluster       Cluster
+	Replicator    Replicator
 	Events        Events
 	Ending        context.Context // ends all event streams
 	Overview      *overview.Collector
@@ -48,6 +49,8 @@ type Options struct {
 	Accounts peer.Accounts // for restores
 	// Consensus returns this peer's raft status.
 	Consensus func() consensus.Status
+	// IsSpare reports whether this peer lacks a vote by design.
+	IsSpare func(context.Context) (bool, error)
 	// Verify checks all blocks of this peer and reports the progress. With repair it also waits until
 	// damaged blocks are replaced by copies from other peers.
 	Verify func(ctx context.Context, repair bool, report func(wire.BlockCheck)) error
@@ -131,6 +134,10 @@ func (a *handlers) routes() []access.Route {
 		{Pattern: "GET /peers", Handle: a.peers},
 		{Pattern: "POST /peers", Handle: Returns(a.peerAdd)},
 		{Pattern: "DELETE /peers/{peer}", Handle: NoContent(a.peerRemove)},
+		{Pattern: "POST /peers/{peer}/drain", Handle: NoContent(a.drain)},
+		{Pattern: "DELETE /peers/{peer}/drain", Handle: NoContent(a.drain)},
+		{Pattern: "GET /replication", Handle: Returns(a.replication)},
+		{Pattern: "POST /replication", Handle: Returns(a.changeReplication)},
 		{Pattern: "POST /add", Handle: a.add},
 		{Pattern: "GET /allocations", Handle: a.allocations},
 		{Pattern: "GET /allocations/{hash}", Handle: WithParam(cidParam, a.allocation)},

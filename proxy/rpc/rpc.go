@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/boxo/blockservice"
 	cmds "github.com/ipfs/go-ipfs-cmds"
 	"github.com/ipfs/kubo/core"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -33,11 +34,15 @@ type Options struct {
 	Files    Files          // of the cluster
 	Size     Sizer          // of Node's repository
 	Prefetch Prefetcher     // replicates uploads while they run
-	Copies   int            // holders of each pin; all peers if it is not positive
+	Borrow   Borrower       // stores content that does not fit on this peer; may be nil
 	Dials    reach.Rule     // addresses that clients may make Node connect to
 	Listener net.Listener   // for clients
 	Logger   *slog.Logger
 	Logs     Logs // for log/tail; nil: kubo's own
+	// Copies returns the usual number of holders of a pin; all peers if it is not positive.
+	Copies func(context.Context) (int, error)
+	// Stores lists the members that hold content, which are all but the edges.
+	Stores func(context.Context) ([]peer.ID, error)
 	// ForReads marks the context of commands that only read content. May be nil.
 	ForReads func(context.Context) context.Context
 }
@@ -76,7 +81,8 @@ func New(o Options) (*API, error) {
 		sync: newSync(o)}
 	common := func(next http.Handler) http.Handler {
 		return markReads(o.ForReads, settings.use(proxy.WithConsistency(
-			withAcks(announceUploads(o.Prefetch, requirePinset(o.Pinset, files.use(next)))))))
+			withAcks(borrowRoom(o.Borrow, announceUploads(o.Prefetch,
+				requirePinset(o.Pinset, files.use(next))))))))
 	}
 	alone := commandMux{
 		"repo/gc":   collectHere(kubo, o, uploadTimeout),

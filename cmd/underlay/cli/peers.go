@@ -10,17 +10,18 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/spf13/cobra"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
 func peersCommand(g *globals) *cobra.Command {
 	return commandGroup(&cobra.Command{
 		Use:   "peers",
-		Short: "List, add and remove members of the cluster",
+		Short: "List, add, drain and remove members of the cluster",
 	}, g.reading(&cobra.Command{
 		Use:   "ls",
 		Short: "List the members",
-	}, listPeers), peersAddCommand(g), peersRemoveCommand(g))
+	}, listPeers), peersAddCommand(g), peersDrainCommand(g), peersRemoveCommand(g))
 }
 
 func listPeers(ctx context.Context, s *session, _ []string) error {
@@ -29,15 +30,16 @@ func listPeers(ctx context.Context, s *session, _ []string) error {
 		return err
 	}
 	var leader string
-	var version map[string]string
-	s.columns("NAME", "ROLE", "STATE", "VERSION", "ID", "ADDRESS")
+	var seen wire.Overview
+	s.columns("NAME", "ROLE", "STATE", "VERSION", "ID", "ADDRESS", "ZONE", "FILL")
 	if s.forPeople() {
 		consensus, _ := s.api.Consensus(ctx) // on failure the table shows no leader
 		leader = consensus.Leader
-		version = versions(ctx, s)
+		seen, _ = s.api.Overview(ctx) // on failure it shows no versions, zones and fill
 	}
 	for _, id := range ids {
-		role := "member"
+		p, _ := seen.Peer(id.ID.String())
+		role := cmp.Or(lastingRole(p), "member")
 		state := "up"
 		address := "-"
 		if id.ID.String() == leader {
@@ -50,7 +52,12 @@ func listPeers(ctx context.Context, s *session, _ []string) error {
 			address = id.Addresses[0].String()
 		}
 		s.row(id, id.ID.String(), nameOf(id), role, state,
-			cmp.Or(version[id.ID.String()], "-"), id.ID.String(), address)
+			cmp.Or(p.Version, "-"), id.ID.String(), address, cmp.Or(p.Tags["zone"], "-"), fillOf(p))
+	}
+	for _, p := range seen.Peers {
+		if p.Draining {
+			s.printf("\n%s", describeDrain(seen, p))
+		}
 	}
 	for _, id := range ids {
 		if id.Error != "" && s.forPeople() {
@@ -137,23 +144,26 @@ func peersRemoveCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rm NAME|ID",
 		Short: "Remove a member from the cluster",
-		Long: "Remove a member from the cluster. Its process ends, and cannot join again before " +
-			"\"underlay peers add\" readmits it. The other peers fetch the content that it held. A " +
-			"running member stays if it has the last copy of some content.",
+		Long: "Remove a member from the cluster. A running member is drained first, so that no pin " +
+			"lacks a copy at any time. It then fails its health checks for its drain_delay, and ends. " +
+			"It cannot join again before " +
+			"\"underlay peers add\" readmits it. The pins of a member that is down get new holders " +
+			"afterwards.",
 		ValidArgsFunction: onlyFirst(g.completing(offerPeers)),
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "remove it even if content is lost with it")
+	cmd.Flags().BoolVar(&force, "force", false, "remove it at once, even if content is lost with it")
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
 		id, err := findPeer(ctx, s, args[0])
 		if err != nil {
 			return err
 		}
 		self, _ := s.api.ID(ctx) // first, because this peer may be the removed one
-		remove := s.api.RemovePeer
 		if force {
-			remove = s.api.ForceRemovePeer
+			err = s.api.ForceRemovePeer(ctx, id)
+		} else {
+			err = removeDrained(ctx, s, id)
 		}
-		if err := remove(ctx, id); err != nil {
+		if err != nil {
 			return err
 		}
 		left := slices.DeleteFunc(self.ClusterPeers, func(p peer.ID) bool { return p.String() == id })

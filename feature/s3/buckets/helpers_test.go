@@ -20,7 +20,7 @@ func OpenStore(t testing.TB) *Store {
 	check(t, err)
 	return New(Options{State: p.Replicated(), Pins: p.Pinset(), Sites: names,
 		DAG: p.Node().DAG, Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} },
-		Now: p.Now})
+		Now: p.Now, CheckCopies: p.CheckCopies})
 }
 
 func check(t testing.TB, err error) {
@@ -71,5 +71,20 @@ func isEmpty(t *testing.T, s *Store) {
 	}
 	if n, err := s.o.State.Local().Len(t.Context()); n != 0 || err != nil {
 		t.Errorf("got %d pins, %v, want none", n, err)
+	}
+}
+
+// checkCount compares the running totals with a listing.
+func (b *Bucket) checkCount(t *testing.T, when string) {
+	t.Helper()
+	var listed, size uint64
+	for o, err := range b.Current(consensus.AsOperator(t.Context())) {
+		check(t, err)
+		listed++
+		size += uint64(o.Size)
+	}
+	if objects, bytes, err := b.Count(); objects != listed || bytes != size || err != nil {
+		t.Fatalf("%s: counted %d objects of %d bytes, %v, want %d of %d", when, objects, bytes, err,
+			listed, size)
 	}
 }

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
-
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
@@ -48,7 +46,11 @@ func (b *Bucket) Publish(ctx context.Context) error {
 	if err := b.setSite(ctx, func(s *Site) { *s = Site{On: true, IPNS: name.IPNS} }); err != nil {
 		return err
 	}
-	return records.Commit(ctx, b.s.o.State, b.note(siteNotes)) // for writes in the meantime
+	// The note is for writes in the meantime.
+	if err := records.Commit(ctx, b.s.o.State, b.note(siteNotes)); err != nil {
+		return err
+	}
+	return b.shareOwnCopies(ctx)
 }
 
 // checkFree refuses a name that follows another bucket.
@@ -80,12 +82,15 @@ func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 // publish makes a name show the objects. It refuses a name that is not the bucket's and shows other
 // content. One that shows the same may be left from a request whose outcome was unknown.
 func (b *Bucket) publish(ctx context.Context, as wire.Name) (wire.Name, error) {
-	var root api.Cid
-	release, err := b.s.o.Pins.Stage(ctx, b.asFolder(&root, nil))
+	d := b.s.drafts.take(b.ID)
+	release, err := b.s.o.Pins.Stage(ctx, b.update(d, as.Current().Cid))
 	if err != nil {
+		d.discard()
 		return wire.Name{}, err
 	}
 	defer release()
+	root := d.root
+	b.s.drafts.keep(b.ID, d)
 	foreign := as.IPNS != "" && as.IPNS != b.Site.IPNS && as.Gone == nil
 	if foreign && as.Current().Cid != root.String() {
 		return wire.Name{}, inUse(as)
@@ -118,6 +123,7 @@ func (b *Bucket) takeDown(ctx context.Context) error {
 	if !b.Site.On {
 		return nil
 	}
+	b.s.drafts.take(b.ID).discard()
 	ctx = b.asOwner(consensus.AsSideEffect(ctx))
 	_, err := b.s.o.Sites.Change(ctx, b.Site.IPNS, wire.NameRequest{Gone: new(true)})
 	if isLost(err) {

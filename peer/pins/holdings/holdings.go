@@ -39,13 +39,19 @@ type Local interface {
 		differs func(api.PinInfo, pinstatus.Progress) error, passed func(api.Cid) error) error
 }
 
-// Options configure Holdings. All but Tracer are required.
+// Options configure Holdings. All but WithoutEdges and Tracer are required.
 type Options struct {
 	Host   host.Host // of the private network
 	Pinset *consensus.Consensus
 	Local  Local
 	// LastKnown describes an unresponsive member.
 	LastKnown func(context.Context, peer.ID) api.PinInfoShort
+	// Alive reports whether a member answers.
+	Alive func(peer.ID) bool
+	// WithoutEdges returns those of some peers that are not edges; nil: there are no edges.
+	WithoutEdges func(context.Context, []peer.ID) ([]peer.ID, error)
+	// AckReplicas is the number of holders of an acknowledged pin.
+	AckReplicas func() int
 	// Stalled is how long a holder may make no progress before a wait for it fails.
 	Stalled func() time.Duration
 	Logger  *slog.Logger // logs the questions of other members
@@ -112,9 +118,4 @@ func (h *Holdings) answerAwait(ctx context.Context,
 	reply, err := h.o.Local.Await(ctx, r)
 	span.Done(err)
 	return reply, err
-}
-
-// connected reports whether another member is connected.
-func (h *Holdings) connected(id peer.ID) bool {
-	return h.o.Host.Network().Connectedness(id) == network.Connected
 }

@@ -46,13 +46,16 @@ type Feed interface {
 type Options struct {
 	ID      peer.ID // of this peer
 	Name    string  // of this peer, for its status
+	Edge    bool    // this peer holds no pins, so all its copies are surplus
 	Node    *core.IpfsNode
 	Pins    *ipfs.LocalPins // local pins of that node
 	Feed    Feed
 	Workers int // number of concurrent fetches, excluding parked ones
 	// Confirmed reports whether enough other holders have a pin, as of a log index.
 	Confirmed func(ctx context.Context, pin api.Pin, index uint64) bool
-	Logger    *slog.Logger
+	// Released, unless nil, is called with each complete copy that this peer gives up to them.
+	Released func(root cid.Cid, bytes uint64)
+	Logger   *slog.Logger
 }
 
 // Reconciler makes the local pins follow the pinset. It is level-triggered: a hint only names a
@@ -61,6 +64,7 @@ type Options struct {
 type Reconciler struct {
 	id     peer.ID
 	name   string
+	edge   bool
 	node   *core.IpfsNode
 	pins   *ipfs.LocalPins
 	feed   Feed
@@ -70,6 +74,7 @@ type Reconciler struct {
 
 	surplus   *surplus
 	confirmed func(context.Context, api.Pin, uint64) bool
+	released  func(cid.Cid, uint64) // may be nil
 	// dropping is held from the decision to remove a copy until it is removed, so that lookUp does
 	// not confirm that copy. An attempt needs no such lock, because its CID is busy.
 	dropping sync.RWMutex
@@ -79,6 +84,9 @@ type Reconciler struct {
 	scanning atomic.Bool
 	check    *startCheck
 	changes  changes
+	// scansAsked counts the requests for a scan after the first one. scansDone is greater once a
+	// scan that began after all of them has ended.
+	scansAsked, scansDone atomic.Uint64
 
 	mu        sync.Mutex
 	failures  failureLog
@@ -112,6 +120,9 @@ func (o operation) shown() api.TrackerStatus {
 	return o.status
 }
 
+// full reports whether the latest attempt has found no room.
+func (o operation) full() bool { return errors.Is(o.err, syscall.ENOSPC) }
+
 // begin returns the operation with a new current step.
 func (o operation) begin(status api.TrackerStatus, progress *merkledag.ProgressTracker) operation {
 	before := o.shown()
@@ -126,8 +137,8 @@ func (o operation) begin(status api.TrackerStatus, progress *merkledag.ProgressT
 // New returns a reconciler. Serve runs it.
 func New(o Options) *Reconciler {
 	return &Reconciler{
-		id: o.ID, name: o.Name, node: o.Node, pins: o.Pins, feed: o.Feed,
-		surplus: newSurplus(), confirmed: o.Confirmed, log: o.Logger,
+		id: o.ID, name: o.Name, edge: o.Edge, node: o.Node, pins: o.Pins, feed: o.Feed,
+		surplus: newSurplus(), confirmed: o.Confirmed, released: o.Released, log: o.Logger,
 		failures: failureLog{log: o.Logger}, check: newStartCheck(),
 		queue:     newQueue(),
 		slots:     make(chan struct{}, o.Workers),
@@ -170,6 +181,7 @@ func (r *Reconciler) follow(ctx context.Context) error {
 			return fmt.Errorf("follow the pinset: %w", err)
 		}
 		if changes.All {
+			r.scansAsked.Add(1)
 			syncs.Notify(r.rescan)
 		}
 		for _, c := range changes.CIDs {
@@ -178,9 +190,9 @@ func (r *Reconciler) follow(ctx context.Context) error {
 	}
 }
 
-// wants reports whether the pin belongs on this peer's node. Meta pins only describe other pins.
-func (r *Reconciler) wants(pin api.Pin) bool {
-	return pin.Type != api.MetaType && !pin.IsRemotePin(r.id)
+// Wants reports whether the pin belongs on this peer's node. Meta pins only describe other pins.
+func (r *Reconciler) Wants(pin api.Pin) bool {
+	return pin.Type != api.MetaType && !r.edge && !pin.IsRemotePin(r.id)
 }
 
 // wanted reads the pin of c from the applied state. The pin is undefined if there is none.
@@ -192,7 +204,7 @@ func (r *Reconciler) wanted(ctx context.Context, c cid.Cid) (pin api.Pin, wanted
 	if err != nil {
 		return pin, false, fmt.Errorf("read pin %s: %w", c, err)
 	}
-	return pin, r.wants(pin), nil
+	return pin, r.Wants(pin), nil
 }
 
 // Hint queues a check of c. It never blocks.
@@ -264,7 +276,7 @@ func (r *Reconciler) RetryFull() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for c, op := range r.unsettled.operations {
-		if errors.Is(op.err, syscall.ENOSPC) {
+		if op.full() {
 			r.queue.add(c, false)
 		}
 	}

@@ -27,11 +27,13 @@ const (
 // changed. Individual changes are followed meanwhile.
 func (r *Reconciler) scanWhenAsked(ctx context.Context) error {
 	for {
+		asked := r.scansAsked.Load()
 		r.scanning.Store(true)
 		if err := r.scan(ctx); err != nil {
 			return err
 		}
 		r.scanning.Store(false)
+		r.scansDone.Store(asked + 1)
 		r.check.scanned()
 		select {
 		case <-r.rescan:
@@ -80,7 +82,7 @@ func (r *Reconciler) differs(ctx context.Context, pin api.Pin) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return held != r.wants(pin), nil
+	return held != r.Wants(pin), nil
 }
 
 func (r *Reconciler) enqueueScanned(ctx context.Context, c cid.Cid) error {

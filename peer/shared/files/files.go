@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ipfs/boxo/ipld/unixfs"
@@ -32,8 +33,14 @@ type Options struct {
 	// Transport sends requests to the member whose ID is the host of the URL. Each member serves
 	// Files there, see ServeHTTP.
 	Transport http.RoundTripper
-	Connected func(peer.ID) bool // reports whether a member is connected
+	Alive     func(peer.ID) bool                       // reports whether a member answers
+	Stores    func(context.Context) ([]peer.ID, error) // lists the members that are no edges
 	Logger    *slog.Logger
+
+	// Edge makes this peer give up its trees, once HeldElsewhere reports that enough other members
+	// have theirs.
+	Edge          bool
+	HeldElsewhere func(context.Context) bool
 
 	// Reached is called at each step of a change. An error aborts the change there, as a crash would.
 	// It is for tests, and nil elsewhere.
@@ -60,6 +67,8 @@ type Files struct {
 	// kuboRoot is the root that an earlier release stored under kubo's own key. Kubo does not start
 	// without its block.
 	kuboRoot cid.Cid
+	// released is set on an edge that has given up its trees. It reads them from the members.
+	released atomic.Bool
 
 	ctx     context.Context // ends with Close
 	end     context.CancelFunc
@@ -102,6 +111,9 @@ func Open(o Options) (*Files, error) {
 	for id, tree := range held {
 		f.system(id).held.tree = tree
 	}
+	if err := f.loadReleased(context.Background()); err != nil {
+		return nil, err
+	}
 	f.ctx, f.end = context.WithCancel(context.Background())
 	return f, nil
 }
@@ -138,12 +150,12 @@ func (f *Files) Close() error {
 }
 
 const (
-	// placeLimit bounds the wait for a connected leader.
+	// placeLimit bounds the wait for a leader that answers.
 	placeLimit = 10 * time.Second
 	placeRound = 10 * time.Millisecond
 )
 
-// Place returns the peer that makes changes, which is the leader. If no leader connects in time, or
+// Place returns the peer that makes changes, which is the leader. If no leader answers in time, or
 // outside a cluster, it returns this peer. That is safe, because only the commit decides whether a
 // change takes effect.
 func (f *Files) Place(ctx context.Context) peer.ID {
@@ -151,7 +163,7 @@ func (f *Files) Place(ctx context.Context) peer.ID {
 	defer cancel()
 	for {
 		leader := f.opts.Consensus.Status().Leader
-		if leader == f.opts.ID || leader != "" && f.opts.Connected(leader) {
+		if leader == f.opts.ID || leader != "" && f.opts.Alive(leader) {
 			return leader
 		}
 		if len(f.opts.Consensus.Voters()) == 0 || !syncs.Sleep(ctx, placeRound) {

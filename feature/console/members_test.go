@@ -1,0 +1,61 @@
+package console_test
+
+import (
+	"net/url"
+	"strings"
+	"testing"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+// Removing a member loses no content, whatever its state.
+func TestRemoveMember(t *testing.T) {
+	const down, drain, remove = "no route", "POST /peers/q/drain", "DELETE /peers/q"
+	for name, test := range map[string]struct {
+		failure    string
+		counts     *wire.PeerCounts
+		drain      wire.Drain
+		asks, says string
+	}{
+		"pins on every peer": {counts: &wire.PeerCounts{}, asks: remove},
+		"a holder":           {counts: &wire.PeerCounts{Assigned: 2}, asks: drain},
+		"no room elsewhere": {counts: &wire.PeerCounts{Assigned: 2},
+			drain: wire.Drain{Peer: "q", Pins: 2, NoRoom: 2}, asks: drain},
+		"too few other peers": {counts: &wire.PeerCounts{Assigned: 2},
+			drain: wire.Drain{Peer: "q", Pins: 2, NoPeer: 2}, asks: remove},
+		"down": {failure: down, counts: &wire.PeerCounts{Assigned: 2}, asks: remove},
+		"down with a last copy": {failure: down, counts: &wire.PeerCounts{Assigned: 2, Last: 1},
+			says: "peer2 may have the last copy of 1 pin"},
+		"not counted": {failure: down, says: "not counted yet"},
+	} {
+		api := &clusterAPI{t: t}
+		f := withLeader(api)
+		f.overview.Transfers = &wire.Transfers{Drains: []wire.Drain{test.drain}}
+		f.overview.Peers = append(f.overview.Peers, wire.PeerOverview{Error: test.failure,
+			Counts: test.counts, Vitals: wire.Vitals{ID: "q", Name: "peer2"}})
+		page := postForm(newConsole(t, f), "/ui/admin/members", url.Values{"id": {"q"}}).Body.String()
+		if asked := strings.Join(api.asked, ", "); asked != test.asks ||
+			!strings.Contains(text(page), test.says) {
+			t.Errorf("%s: asked %q, and shows %s", name, asked, text(page))
+		}
+	}
+}
+
+// The overview shows the transfers, the drains and the roles of the members.
+func TestOverviewOfTransfers(t *testing.T) {
+	f := withLeader(&clusterAPI{t: t})
+	f.overview.Transfers = &wire.Transfers{Reason: wire.ForDrain, Pins: 3, Bytes: 2048, Rate: 1024,
+		SecondsLeft: 2, Drains: []wire.Drain{{Peer: "q", Pins: 4, Bytes: 3072, NoRoom: 1}}}
+	f.overview.Peers = append(f.overview.Peers,
+		wire.PeerOverview{Draining: true, Vitals: wire.Vitals{ID: "q", Name: "peer2",
+			Consensus: wire.ConsensusVitals{Spare: true}}},
+		wire.PeerOverview{Vitals: wire.Vitals{ID: "r", Name: "peer3", Edge: true}})
+	page := text(get(newConsole(t, f), "/ui/").Body.String())
+	for _, want := range []string{"draining: 3 pins and 2.0 KiB left, about 2s at 1.0 KiB/s",
+		"It is draining, 4 pins and 3.0 KiB left; no other peer that answers has room for 1 pin.",
+		"peer2 spare", "peer3 edge", "not known yet"} {
+		if !strings.Contains(page, want) {
+			t.Errorf("the page lacks %q: %s", want, page)
+		}
+	}
+}

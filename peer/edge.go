@@ -1,0 +1,43 @@
+package peer
+
+import (
+	"context"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// Stores lists the members that hold content, which are all but the edges.
+func (p *Peer) Stores(ctx context.Context) ([]peer.ID, error) { return p.members.Stores(ctx) }
+
+// KnownStores is Stores, but lists this peer while it is outside a cluster.
+func (p *Peer) KnownStores(ctx context.Context) ([]peer.ID, error) {
+	cluster, err := p.members.Cluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return cluster.Stores(), nil
+}
+
+// filesHeldElsewhere reports whether enough storing members have the cluster's files for an edge to
+// give up its own copy. That is the number that acknowledges a change of them.
+func (p *Peer) filesHeldElsewhere(ctx context.Context) bool {
+	stores, err := p.Stores(ctx)
+	if err != nil {
+		return false
+	}
+	held := 0
+	for _, whole := range syncs.Parallel(stores, func(id peer.ID) bool {
+		if !p.members.Alive(id) {
+			return false
+		}
+		whole, err := p.removals.withFiles.Ask(ctx, id, struct{}{})
+		return err == nil && whole
+	}) {
+		if whole {
+			held++
+		}
+	}
+	return held >= max(1, min(len(p.consensus.Voters())/2+1, len(stores)))
+}
