@@ -39,8 +39,6 @@ func TestGrowAndShrink(t *testing.T) {
 	}
 	g := startGrowth(t, machine{"a", 160}, machine{"b", 160}, machine{"c", 200})
 	g.command("copies", "2")
-	// At these rates the transfers take long enough for the kills to interrupt them.
-	g.command("balance", "--rate", "8MiB", "--drain-rate", "8MiB")
 	g.upload(g.Peers[0], 190<<20)
 	load := g.library.startLoad(t)
 	g.grow(machine{"a", 60}, machine{"b", 240}, machine{"c", 100}, machine{"a", 220},
@@ -105,6 +103,11 @@ func (g *growth) fileSize() int {
 	return least + g.random.IntN(least)
 }
 
+// At slowRate the transfers outlast all kills, even on a busy machine.
+const slowRate, fastRate = "1MiB", "16MiB"
+
+func (g *growth) setRate(rate string) { g.command("balance", "--rate", rate, "--drain-rate", rate) }
+
 // join adds new peers.
 func (g *growth) join(machines ...machine) {
 	first := len(g.Peers)
@@ -116,10 +119,12 @@ func (g *growth) join(machines ...machine) {
 
 func (g *growth) grow(machines ...machine) {
 	moves := g.watchMoves()
+	g.setRate(slowRate)
 	g.join(machines...)
 	g.crashDuringTransfers(g.leader)
 	g.crashDuringTransfers(func() *Peer { return g.Peers[4] })
 	g.crashDuringTransfers(func() *Peer { return g.Peers[1] })
+	g.setRate(fastRate)
 	g.awaitRest()
 	g.expectThrift("growing", moves)
 }
@@ -130,10 +135,12 @@ func (g *growth) shrink(leaving ...*Peer) {
 	for _, p := range leaving {
 		drain = append(drain, p.Name)
 	}
+	g.setRate(slowRate)
 	g.command(drain...)
 	g.crashDuringTransfers(g.leader)
 	g.crashDuringTransfers(func() *Peer { return leaving[1] })
 	g.crashDuringTransfers(func() *Peer { return g.Peers[6] })
+	g.setRate(fastRate)
 	for _, p := range leaving {
 		g.library.shut(p)
 		g.command("peers", "rm", p.Name)
