@@ -5,8 +5,10 @@ import (
 	"context"
 	"crypto/rand"
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -200,4 +202,16 @@ func openTestDir(t testing.TB, root string) *datadir.Dir {
 	}
 	t.Cleanup(func() { d.Close() })
 	return d
+}
+
+// answerCalls serves the questions of other members until the test ends, as the daemon does.
+func (r *running) answerCalls() {
+	calls, handler := r.Calls()
+	server := &http.Server{Handler: handler}
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = server.Serve(calls) }) // it returns an error after Close
+	r.t.Cleanup(func() {
+		_ = server.Close()
+		serving.Wait()
+	})
 }

@@ -85,6 +85,7 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 	next := replaceOnly(t, options[2])
 
 	again := startPeer(t, options[2])
+	again.answerCalls() // the mover asks it for the size of the pin
 	again.awaitReady()
 	if again.ID() != next {
 		t.Fatalf("it takes part as %s, not as %s; it was %s", again.ID(), next, old)
