@@ -59,3 +59,33 @@ func TestSessionsBeginAtABoundedPace(t *testing.T) {
 		t.Errorf("%d sessions have begun", stock.begun)
 	}
 }
+
+// overdue is a context whose deadline has passed, but whose timer has not fired yet.
+type overdue struct{ context.Context }
+
+func (overdue) Deadline() (time.Time, bool) { return time.Now().Add(-time.Millisecond), true }
+
+// Clients compare the text of the error with kubo's.
+func TestWaitForATurnEndsWithTheContext(t *testing.T) {
+	fetchers := map[string]func(*Exchange) exchange.Fetcher{
+		"one call":  func(x *Exchange) exchange.Fetcher { return x },
+		"a session": func(x *Exchange) exchange.Fetcher { return x.NewSession(t.Context()) },
+	}
+	for name, fetcher := range fetchers {
+		t.Run(name, func(t *testing.T) {
+			paced := &Exchange{members: new(members), wider: &counting{},
+				pace: rate.NewLimiter(rate.Every(time.Hour), 1)}
+			if _, err := fetcher(paced).GetBlock(overdue{t.Context()}, cid.Undef); err != errNothing {
+				t.Errorf("with a free turn: %v, want the answer of the network", err)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+			defer cancel()
+			if _, err := fetcher(paced).GetBlock(ctx, cid.Undef); err != context.DeadlineExceeded {
+				t.Errorf("one block without a turn: %v", err)
+			}
+			if _, err := fetcher(paced).GetBlocks(ctx, []cid.Cid{cid.Undef}); err != ctx.Err() {
+				t.Errorf("several blocks without a turn: %v", err)
+			}
+		})
+	}
+}

@@ -2,7 +2,6 @@ package exchange
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -58,9 +57,13 @@ func (s *session) network(ctx context.Context) (exchange.Fetcher, error) {
 	return s.opened, nil
 }
 
+// awaitTurn waits for the rate limiter. It fails only when ctx has ended, and then as any other
+// fetch does. The limiter's Wait would give up before a deadline, with an error of its own.
 func (s *session) awaitTurn(ctx context.Context) error {
-	if err := s.pace.Wait(ctx); err != nil {
-		return fmt.Errorf("wait for a turn to ask the network: %w", err)
+	turn := s.pace.Reserve()
+	if delay := turn.Delay(); delay > 0 && !syncs.Sleep(ctx, delay) {
+		turn.Cancel()
+		return ctx.Err()
 	}
 	return nil
 }
