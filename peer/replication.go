@@ -3,9 +3,7 @@ package peer
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -114,12 +112,10 @@ func (p *Peer) checkUpgraded(ctx context.Context, action string) error {
 		return err
 	}
 	outdated, err := p.members.Outdated(ctx)
-	if err != nil || len(outdated) == 0 {
+	if err != nil {
 		return err
 	}
-	return httperr.With(http.StatusConflict,
-		fmt.Errorf("cannot %s during an upgrade; upgrade %s first",
-			action, strings.Join(slices.Sorted(maps.Values(outdated)), ", ")))
+	return outdated.Refuse(fmt.Errorf("cannot %s during an upgrade", action))
 }
 
 // DefaultCopies returns the greatest number of holders of a pin that names none; -1: every peer.
@@ -136,7 +132,7 @@ func (p *Peer) adoptingCopies() duty.Duty {
 
 // adoptCopies applies a change of the members' settings to the default, and logs the outcome.
 func (p *Peer) adoptCopies(ctx context.Context) error {
-	outcome, err := p.pinset.Policy().Adopt(consensus.AsOperator(ctx), p.commonSetting)
+	outcome, err := p.pinset.Policy().Adopt(consensus.AsOperator(ctx), p.members.CommonSetting)
 	if err != nil {
 		return err
 	}
@@ -149,16 +145,4 @@ func (p *Peer) adoptCopies(ctx context.Context) error {
 			`"underlay copies"`, "setting", setting)
 	}
 	return nil
-}
-
-func (p *Peer) commonSetting(ctx context.Context) (replication.Setting, error) {
-	ids, err := p.members.Stores(ctx)
-	if err != nil {
-		return replication.Setting{}, err
-	}
-	copies, err := p.members.CommonCopies(ctx)
-	if err != nil {
-		return replication.Setting{}, err
-	}
-	return replication.Setting{Copies: copies, Members: ids}, nil
 }

@@ -3,36 +3,20 @@ package members
 import (
 	"context"
 	"errors"
-	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// WithoutEdges returns those of some peers that are not edges. A peer's latest greeting decides, or
-// its record if it has not greeted this peer yet.
+// WithoutEdges returns those of some peers that are not edges.
 func (p *Membership) WithoutEdges(ctx context.Context, ids []peer.ID) ([]peer.ID, error) {
-	var book map[peer.ID]member // only read for peers without a greeting
+	lastHeard := p.lastHeard(ctx)
 	others := make([]peer.ID, 0, len(ids))
 	for _, id := range ids {
-		s, greeted := p.roster.latest(id)
-		edge := s.Capacity.Edge
-		switch {
-		case id == p.o.Host.ID():
-			edge = p.o.Edge
-		case !greeted:
-			if book == nil {
-				var err error
-				book, err = p.addressBook(ctx)
-				if err != nil {
-					return nil, err
-				}
-			}
-			edge = book[id].Edge
+		s, err := lastHeard(id)
+		if err != nil {
+			return nil, err
 		}
-		if !edge {
+		if !s.Capacity.Edge {
 			others = append(others, id)
 		}
 	}
@@ -65,11 +49,10 @@ var errEdgeTooEarly = errors.New("cluster.edge needs a newer release on all memb
 // checkEdgeAllowed returns errEdgeTooEarly if a member runs a release that knows no edges.
 func (p *Membership) checkEdgeAllowed(ctx context.Context) error {
 	outdated, err := p.Outdated(ctx)
-	if err != nil || len(outdated) == 0 {
+	if err != nil {
 		return err
 	}
-	return fmt.Errorf("%w; upgrade %s first", errEdgeTooEarly,
-		strings.Join(slices.Sorted(maps.Values(outdated)), ", "))
+	return outdated.Refuse(errEdgeTooEarly)
 }
 
 // checkBecomingEdge is checkEdgeAllowed for a member that has just been restarted as an edge. An
@@ -89,8 +72,8 @@ func (p *Membership) checkBecomingEdge(ctx context.Context) error {
 // to join cannot record that.
 func (p *Membership) checkJoinAsEdge(via peer.ID) error {
 	s, greeted := p.roster.latest(via)
-	if p.o.Edge && greeted && s.Capacity.Size == 0 {
-		return fmt.Errorf("%w; upgrade %s first", errEdgeTooEarly, s.Name)
+	if p.o.Edge && greeted && !s.upgraded() {
+		return Outdated{via: s.Name}.Refuse(errEdgeTooEarly)
 	}
 	return nil
 }

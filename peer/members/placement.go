@@ -1,10 +1,10 @@
 package members
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -18,19 +18,14 @@ import (
 // peer's applied state. Outside a cluster a peer knows only itself.
 func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
 	c := placement.Cluster{Band: placement.Band}
-	var book map[peer.ID]member // only read for members without a greeting
+	lastHeard := p.lastHeard(ctx)
 	for _, id := range p.sortedMembers(ctx) {
-		s, greeted := p.capacityOf(ctx, id)
-		if !greeted && book == nil {
-			var err error
-			book, err = p.addressBook(ctx)
-			if err != nil {
-				return placement.Cluster{}, err
-			}
+		s, err := lastHeard(id)
+		if err != nil {
+			return placement.Cluster{}, err
 		}
-		if !greeted {
-			s.Capacity.Tags = book[id].Tags
-			s.Capacity.Edge = book[id].Edge
+		if id == p.o.Host.ID() {
+			s = greeting{Hello: Hello{Capacity: p.o.Capacity(ctx)}, at: time.Now()}
 		}
 		m := s.forPlacement()
 		m.ID = id
@@ -40,12 +35,24 @@ func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
 	return p.withDepartures(ctx, c)
 }
 
-// capacityOf is greetingOf for callers that need only the capacity.
-func (p *Membership) capacityOf(ctx context.Context, id peer.ID) (_ greeting, known bool) {
-	if id == p.o.Host.ID() {
-		return greeting{Hello: Hello{Capacity: p.o.Capacity(ctx)}, at: time.Now()}, true
+// lastHeard returns a function for the latest greeting of a peer. Without one, it fills in the tags
+// and the role from the peer's record. For this peer it fills in only the role.
+func (p *Membership) lastHeard(ctx context.Context) func(peer.ID) (greeting, error) {
+	readBook := sync.OnceValues(func() (map[peer.ID]member, error) { return p.addressBook(ctx) })
+	return func(id peer.ID) (greeting, error) {
+		s, greeted := p.roster.latest(id)
+		if id == p.o.Host.ID() {
+			s.Capacity.Edge = p.o.Edge
+			return s, nil
+		}
+		if greeted {
+			return s, nil
+		}
+		book, err := readBook()
+		s.Capacity.Tags = book[id].Tags
+		s.Capacity.Edge = book[id].Edge
+		return s, err
 	}
-	return p.roster.latest(id)
 }
 
 func (s greeting) forPlacement() placement.Member {
@@ -84,35 +91,16 @@ func (p *Membership) withDepartures(ctx context.Context,
 // Promise counts the bytes of a new pin against the room of its holders, until their next greeting.
 func (p *Membership) Promise(holders []peer.ID, bytes uint64) { p.roster.promise(holders, bytes) }
 
-// Outdated returns the names of the members that run a release without a mover, by their IDs. They
-// choose holders by other rules, and do not know the cluster's policy.
-func (p *Membership) Outdated(ctx context.Context) (map[peer.ID]string, error) {
-	book, err := p.addressBook(ctx)
-	if err != nil {
-		return nil, err
-	}
-	names := make(map[peer.ID]string)
-	for _, id := range p.sortedMembers(ctx) {
-		s, greeted := p.roster.latest(id)
-		record, recorded := book[id]
-		upgraded := id == p.o.Host.ID() || s.Capacity.Size > 0 || !greeted && record.Copies != nil
-		if recorded && !upgraded {
-			names[id] = cmp.Or(record.Name, id.String())
-		}
-	}
-	return names, nil
-}
-
-// CommonCopies returns the number of copies in the settings of the storing members, or the zero
-// value if they differ or one is unknown.
-func (p *Membership) CommonCopies(ctx context.Context) (replication.Copies, error) {
+// CommonSetting returns the storing members, and the number of copies in their settings. That is
+// the zero value if they differ or one is unknown.
+func (p *Membership) CommonSetting(ctx context.Context) (replication.Setting, error) {
 	ids, err := p.Stores(ctx)
 	if err != nil {
-		return replication.Copies{}, err
+		return replication.Setting{}, err
 	}
 	book, err := p.addressBook(ctx)
 	if err != nil {
-		return replication.Copies{}, err
+		return replication.Setting{}, err
 	}
 	common := p.o.Copies
 	for i, id := range ids {
@@ -121,8 +109,8 @@ func (p *Membership) CommonCopies(ctx context.Context) (replication.Copies, erro
 			common = *theirs
 		}
 		if theirs == nil || *theirs != common {
-			return replication.Copies{}, nil
+			return replication.Setting{Members: ids}, nil
 		}
 	}
-	return common, nil
+	return replication.Setting{Copies: common, Members: ids}, nil
 }

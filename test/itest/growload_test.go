@@ -1,18 +1,13 @@
 package itest
 
 import (
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // readInterval is the pace of each reader.
@@ -148,21 +143,4 @@ func (load *libraryLoad) startWriters(t testing.TB) {
 func (load *libraryLoad) stop() {
 	load.writers.stop()
 	load.readers.stop()
-}
-
-// holdersByCID returns the IDs of each pin's holders.
-func (p *Peer) holdersByCID() (map[string][]string, error) {
-	body, err := p.Do(http.MethodGet, "/allocations")
-	if err != nil {
-		return nil, err
-	}
-	all := make(map[string][]string)
-	for line := range strings.Lines(string(body)) {
-		var pin api.Pin
-		if err := json.Unmarshal([]byte(line), &pin); err != nil {
-			return nil, err
-		}
-		all[pin.Cid.String()] = api.PeersToStrings(pin.Allocations)
-	}
-	return all, nil
 }

@@ -14,6 +14,14 @@ import (
 
 // holders returns the allocated peers of each pin, by the pin's name.
 func (p *Peer) holders() (map[string][]string, error) {
+	return p.holdersBy(func(pin api.Pin) string { return pin.Name })
+}
+
+func (p *Peer) holdersByCID() (map[string][]string, error) {
+	return p.holdersBy(func(pin api.Pin) string { return pin.Cid.String() })
+}
+
+func (p *Peer) holdersBy(key func(api.Pin) string) (map[string][]string, error) {
 	body, err := p.Do(http.MethodGet, "/allocations")
 	if err != nil {
 		return nil, err
@@ -24,9 +32,7 @@ func (p *Peer) holders() (map[string][]string, error) {
 		if err := json.Unmarshal([]byte(line), &pin); err != nil {
 			return nil, err
 		}
-		for _, id := range pin.Allocations {
-			all[pin.Name] = append(all[pin.Name], id.String())
-		}
+		all[key(pin)] = append(all[key(pin)], api.PeersToStrings(pin.Allocations)...)
 	}
 	return all, nil
 }

@@ -3,11 +3,7 @@ package mover
 import (
 	"context"
 	"errors"
-	"fmt"
-	"maps"
 	"net/http"
-	"slices"
-	"strings"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
@@ -26,6 +22,7 @@ const (
 
 var (
 	errSlowCaller = errors.New("the client reads the transfers too slowly; call again to continue")
+	errUpgrading  = errors.New("pins are not transferred during an upgrade")
 	errDeposed    = httperr.With(http.StatusServiceUnavailable,
 		errors.New("the leader has changed; call again to continue"))
 )
@@ -83,10 +80,8 @@ func (m *Mover) lookOnRequest(ctx context.Context) (Situation, error) {
 	if err != nil {
 		return Situation{}, err
 	}
-	if len(s.Outdated) > 0 {
-		return Situation{}, httperr.With(http.StatusConflict, fmt.Errorf("pins are not transferred "+
-			"during an upgrade; upgrade %s first",
-			strings.Join(slices.Sorted(maps.Values(s.Outdated)), ", ")))
+	if err := s.Outdated.Refuse(errUpgrading); err != nil {
+		return Situation{}, err
 	}
 	s.Band = placement.Band
 	s.Urgent = true

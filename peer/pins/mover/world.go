@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
@@ -40,8 +41,8 @@ type Situation struct {
 	placement.Cluster
 	Rules    replication.Rules
 	Pace     replication.Pace
-	Revision uint64             // changes with Rules and Pace
-	Outdated map[peer.ID]string // names of the members that run a release without a mover
+	Revision uint64 // changes with Rules and Pace
+	Outdated members.Outdated
 	// LostAfter is how long a member may be away before its pins get other holders; 0: forever.
 	LostAfter time.Duration
 }
