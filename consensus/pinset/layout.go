@@ -5,15 +5,18 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Layout describes the blocks of a pin, for choosing its holders.
+// Layout describes the blocks of a pin, for choosing its holders and for fetching them.
 type Layout struct {
 	Bytes uint64 // about the size of its distinct blocks; 0: unknown
 	// Family is the same for pins that share most of their blocks, such as the versions of a website;
 	// empty: none.
 	Family string
+	// Previous, if defined, is the version before the pin. Its holders fetch only the difference.
+	Previous api.Cid
 }
 
 // Copies says where the number of copies in a claim comes from. The numbers are part of the log
@@ -47,6 +50,7 @@ func (e Entry) WithCopies(change func(*Claim)) Entry {
 //	uvarint bytes
 //	uvarint length, family
 //	uvarint length, one byte of Copies for each claim
+//	uvarint length, CID of the previous version; left out if there is none
 //
 // Later releases may append to it.
 const layoutField protowire.Number = 101
@@ -63,8 +67,12 @@ func appendLayout(proto []byte, l Layout, claims []Claim) []byte {
 		return proto
 	}
 	b := appendBytes(binary.AppendUvarint(nil, l.Bytes), []byte(l.Family))
+	b = appendBytes(b, copies)
+	if l.Previous.Defined() {
+		b = appendBytes(b, l.Previous.Bytes())
+	}
 	proto = protowire.AppendTag(proto, layoutField, protowire.BytesType)
-	return protowire.AppendBytes(proto, appendBytes(b, copies))
+	return protowire.AppendBytes(proto, b)
 }
 
 // decodeLayout reads the layout field. It also returns the Copies of the claims.
@@ -76,5 +84,6 @@ func decodeLayout(field []byte) (l Layout, copies []byte, err error) {
 	if r.err != nil {
 		return Layout{}, nil, fmt.Errorf("layout: %w", r.err)
 	}
+	l.Previous, _ = api.CastCid(r.bytes()) // undefined if there is none
 	return l, copies, nil
 }

@@ -19,7 +19,7 @@ func entryWith(layout Layout, origins ...Copies) Entry {
 }
 
 func TestLayoutAndOriginsAreStored(t *testing.T) {
-	full := Layout{Bytes: 1 << 40, Family: testCid(2).KeyString()}
+	full := Layout{Bytes: 1 << 40, Family: testCid(2).KeyString(), Previous: testCid(3)}
 	for name, want := range map[string]Entry{
 		"nothing is known":         entryWith(Layout{}, UnknownCopies),
 		"only a layout":            entryWith(full, UnknownCopies),

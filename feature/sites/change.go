@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
@@ -40,7 +41,7 @@ func (s *Sites) Change(ctx context.Context, address string,
 		return wire.Name{}, err
 	}
 	if content, err := api.DecodeCid(r.Cid); err == nil {
-		c.gained = []api.Cid{content}
+		c.gained = []pins.Gain{{Cid: content, Previous: c.of.shown()}}
 	}
 	c.request = r.NameRequest
 	var warnings []keys.SiteWarning

@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/path"
 
 	wire "github.com/underlay/underlay/api"
@@ -16,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/replication"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
@@ -26,7 +26,7 @@ type change struct {
 	account string // the owner, unless the request hands the name over
 	request wire.NameRequest
 	newKey  bool        // the key is not stored yet
-	gained  []api.Cid   // content to fetch first
+	gained  []pins.Gain // content to fetch first
 	record  []pinset.Op // operations that store the caller's own IPNS record
 	// edit changes the name, and removes it by leaving no version. It runs again after a conflict.
 	edit func(context.Context, *keys.Site) error
@@ -228,12 +228,12 @@ func (st *step) unchanged() bool {
 func (st *step) uses() (uses []records.Use) {
 	had, has := contentOf(st.before.stored.Value), contentOf(st.after)
 	anew := st.before.Account != st.after.Account || st.before.Label != st.after.Label
-	previous, _ := api.DecodeCid(st.before.Current().Cid) // undefined for a new name
 	for c := range has {
-		uploaded := st.request.Uploaded && slices.Contains(st.gained, c)
+		uploaded := st.request.Uploaded &&
+			slices.ContainsFunc(st.gained, func(g pins.Gain) bool { return g.Cid == c })
 		if !had[c] || anew || uploaded {
 			uses = append(uses, records.Use{Cid: c, Name: st.after.Label, Relabel: had[c],
-				Uploaded: uploaded, Previous: previous})
+				Uploaded: uploaded, Previous: st.before.shown()})
 		}
 	}
 	for c := range had {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipns"
 
 	wire "github.com/underlay/underlay/api"
@@ -27,6 +28,12 @@ type name struct {
 }
 
 func (n name) exists() bool { return len(n.Versions) > 0 }
+
+// shown returns the content of the current version. It is undefined for a new name.
+func (n name) shown() api.Cid {
+	c, _ := api.DecodeCid(n.Current().Cid)
+	return c
+}
 
 // may reports whether the owner of ctx may see or change a name.
 func (n name) may(ctx context.Context, do consensus.Act) bool {

@@ -44,11 +44,13 @@ func (p *LocalPins) Lock(c cid.Cid) (unlock func()) {
 	return func() { p.locks.release(c) }
 }
 
-// LockAll is like Lock, for several CIDs. It takes the locks in a fixed order.
+// LockAll is like Lock, for several CIDs. It takes the locks in a fixed order, and skips
+// undefined CIDs.
 func (p *LocalPins) LockAll(cids []api.Cid) (unlock func()) {
 	cids = slices.Compact(slices.SortedFunc(slices.Values(cids), func(a, b api.Cid) int {
 		return strings.Compare(a.KeyString(), b.KeyString())
 	}))
+	cids = slices.DeleteFunc(cids, func(c api.Cid) bool { return !c.Defined() })
 	for _, c := range cids {
 		p.Lock(c.Cid)
 	}

@@ -11,12 +11,13 @@ import (
 )
 
 // countedDAG counts the nodes that are read in its session. It skips reading leaves that this
-// process has stored. It exists because a context holds only one tracker, and the tracker of a
-// command belongs to its client.
+// process has stored, and the parts of a base. It exists because a context holds only one tracker,
+// and the tracker of a command belongs to its client.
 type countedDAG struct {
 	ipld.DAGService
 	session  ipld.NodeGetter
 	store    *blocks.Store // may be nil
+	base     *difference   // may be nil
 	progress *merkledag.ProgressTracker
 }
 
@@ -25,6 +26,9 @@ func (d countedDAG) Session(context.Context) ipld.NodeGetter { return d }
 
 // Get implements ipld.NodeGetter.
 func (d countedDAG) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
+	if d.base.inBase(c) {
+		return leaf{}, nil
+	}
 	if d.store != nil && c.Type() == cid.Raw {
 		if size, err := d.store.Stored(c.Hash()); err == nil {
 			d.progress.Update(uint64(size))
@@ -34,6 +38,7 @@ func (d countedDAG) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 	node, err := d.session.Get(ctx, c)
 	if err == nil {
 		d.progress.Update(uint64(len(node.RawData())))
+		d.base.visit(ctx, node)
 	}
 	return node, err
 }

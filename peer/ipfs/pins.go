@@ -145,6 +145,13 @@ func (p *LocalPins) Whole(ctx context.Context, wanted api.Pin) (bool, error) {
 // the fetch. The caller holds the node's pin lock, or later checks that all blocks still exist.
 func (p *LocalPins) Fetch(ctx context.Context, pin api.Pin, progress *merkledag.ProgressTracker,
 	watch func(idle time.Duration) error) error {
+	return p.FetchOnto(ctx, pin, api.CidUndef, progress, watch)
+}
+
+// FetchOnto is Fetch, but skips the blocks that it finds in a base. That comes from Base, and may
+// be undefined. The caller then pins with PinOnto.
+func (p *LocalPins) FetchOnto(ctx context.Context, pin api.Pin, base api.Cid,
+	progress *merkledag.ProgressTracker, watch func(idle time.Duration) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	ctx = exchange.Bulk(ctx)
@@ -154,7 +161,7 @@ func (p *LocalPins) Fetch(ctx context.Context, pin api.Pin, progress *merkledag.
 	for _, origin := range pin.Origins {
 		helpers.Go(func() { p.dial(ctx, origin.Value()) })
 	}
-	err := p.fetch(ctx, pin, progress)
+	err := p.fetch(ctx, pin, base, progress)
 	if err != nil && context.Cause(ctx) != nil {
 		err = context.Cause(ctx)
 	}
@@ -166,7 +173,7 @@ func (p *LocalPins) Fetch(ctx context.Context, pin api.Pin, progress *merkledag.
 	return nil
 }
 
-func (p *LocalPins) fetch(ctx context.Context, pin api.Pin,
+func (p *LocalPins) fetch(ctx context.Context, pin api.Pin, base api.Cid,
 	progress *merkledag.ProgressTracker) error {
 	session := merkledag.NewSession(ctx, p.node.DAG)
 	root, err := session.Get(ctx, pin.Cid.Cid)
@@ -177,8 +184,9 @@ func (p *LocalPins) fetch(ctx context.Context, pin api.Pin,
 	if len(root.Links()) == 0 {
 		how = append(how, merkledag.Concurrency(1)) // one block needs no more workers
 	}
-	return merkledag.FetchGraph(ctx, pin.Cid.Cid, countedDAG{p.node.DAG, session, p.store, progress},
-		how...)
+	dag := countedDAG{DAGService: p.node.DAG, session: session, store: p.store,
+		base: newDifference(p.local, pin.Cid.Cid, base.Cid), progress: progress}
+	return merkledag.FetchGraph(ctx, pin.Cid.Cid, dag, how...)
 }
 
 // dial connects to an origin of a pin. A failure only costs time.

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/pins/borrow"
 )
@@ -16,6 +17,7 @@ import (
 // arrival is the content of a pin that a request is about to commit. One member has all its blocks.
 type arrival struct {
 	pin    api.Pin
+	base   api.Cid   // the local pin whose blocks the fetch has skipped; may be undefined
 	lender peer.ID   // that member, if this peer has no room
 	bytes  uint64    // as measured by the lender
 	fits   []peer.ID // further members that have fetched it, to prove that they have room
@@ -74,18 +76,31 @@ func (p *Pinset) needNotHold(ctx context.Context, owner string, o api.PinOptions
 
 // commitContent brings the content of some pins together, and protects it while commit runs. commit
 // returns once this peer has applied it, and may be called again after a refusal. Missing blocks
-// are fetched, unless pause is nil. The locks and pause are as in PinAndCommit.
+// are fetched, unless pause is nil; a pin's PinUpdate names an earlier version that may have most
+// of them. The locks and pause are as in PinAndCommit.
 func (p *Pinset) commitContent(ctx context.Context, pins []api.Pin,
 	pause func(context.Context) (resume func()),
-	commit func(context.Context) error) (_ arrivals, err error) {
+	commit func(context.Context) error) (arrivals, error) {
 	if len(pins) == 0 {
 		return nil, commit(ctx)
 	}
-	loan := borrow.Of(ctx)
 	ctx = blocks.WithOverflow(ctx, nil) // a local pin needs local blocks
 	for _, pin := range pins {
 		defer p.o.Node.HoldPart(pin.Cid.Cid)()
 	}
+	for {
+		all, err := p.gatherAndCommit(ctx, pins, pause, commit)
+		if !errors.Is(err, ipfs.ErrBaseGone) {
+			return all, err
+		}
+	}
+}
+
+// gatherAndCommit is one attempt of commitContent.
+func (p *Pinset) gatherAndCommit(ctx context.Context, pins []api.Pin,
+	pause func(context.Context) (resume func()),
+	commit func(context.Context) error) (_ arrivals, err error) {
+	loan := borrow.Of(ctx)
 	all := make(arrivals, len(pins))
 	for _, pin := range pins { // first, because it may take the pin lock again
 		all[pin.Cid], err = p.gather(ctx, loan, pin, pause)
@@ -99,6 +114,9 @@ func (p *Pinset) commitContent(ctx context.Context, pins []api.Pin,
 	ctx = context.WithValue(ctx, arrivalsKey{}, all)
 	for {
 		err := p.commitLocked(ctx, all, commit)
+		if errors.Is(err, ipfs.ErrBaseGone) {
+			return nil, err
+		}
 		doubt, inDoubt := errors.AsType[*doubtfulHolder](err)
 		if !inDoubt {
 			loan.Committed(errors.Is(err, consensus.ErrUnknownOutcome))
@@ -117,7 +135,7 @@ func (p *Pinset) gather(ctx context.Context, loan *borrow.Loan, pin api.Pin,
 	var refusal error
 	if !loan.Used() {
 		if pause != nil {
-			refusal = p.fetchMissing(ctx, pin, pause)
+			a.base, refusal = p.fetchVersion(ctx, pin, pause)
 		}
 		if loan == nil || !borrow.IsFull(refusal) {
 			return a, refusal
@@ -132,19 +150,30 @@ func (p *Pinset) gather(ctx context.Context, loan *borrow.Loan, pin api.Pin,
 	return a, err
 }
 
+// fetchVersion is fetchMissing with the earlier version of a pin as its base, if that is possible.
+func (p *Pinset) fetchVersion(ctx context.Context, pin api.Pin,
+	pause func(context.Context) (resume func())) (base api.Cid, err error) {
+	base, err = p.o.Node.Base(ctx, pin, pin.PinUpdate)
+	if err != nil {
+		return api.CidUndef, err
+	}
+	return base, p.fetchMissing(ctx, pin, base, pause)
+}
+
 // commitLocked calls commit while the content that is on this peer has local pins.
 func (p *Pinset) commitLocked(ctx context.Context, all arrivals,
 	commit func(context.Context) error) (err error) {
-	var here []api.Cid
+	var here, bases []api.Cid
 	for c, a := range all {
 		if a.lender == "" {
 			here = append(here, c)
+			bases = append(bases, a.base)
 		}
 	}
 	// The locks keep the local pins until this peer has applied the commit.
-	defer p.o.Node.LockAll(here)()
+	defer p.o.Node.LockAll(slices.Concat(here, bases))()
 	for _, c := range here {
-		if err := p.o.Node.PinLocally(ctx, all[c].pin); err != nil {
+		if err := p.o.Node.PinOnto(ctx, all[c].pin, all[c].base); err != nil {
 			return err
 		}
 		defer func() {

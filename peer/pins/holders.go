@@ -41,6 +41,7 @@ func (p *Pinset) withFamily(ctx context.Context, e pinset.Entry,
 	}
 	old, err := p.o.Consensus.Local().Entry(ctx, updated)
 	if err == nil && old.Pin.Defined() {
+		e.Previous = updated
 		e.Family = placement.PinOf(old).Key
 	}
 	return e, err

@@ -43,7 +43,11 @@ func (p *Pinset) storeAndCommit(ctx context.Context, owner string, store Store,
 	if err != nil {
 		return nil, err
 	}
-	return p.commitUses(ctx, owner, roots, lock.pause, decide)
+	gained := make([]Gain, len(roots))
+	for i, root := range roots {
+		gained[i].Cid = root
+	}
+	return p.commitUses(ctx, owner, gained, lock.pause, decide)
 }
 
 // pinLock is a held pin lock of the node, which keeps garbage collection out.

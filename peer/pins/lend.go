@@ -48,7 +48,7 @@ func (s *lentSpace) Hold(ctx context.Context, pin api.Pin) (uint64, error) {
 	p := s.p
 	lock := p.lockPins(ctx)
 	defer lock.release(ctx)
-	if err := p.fetchMissing(ctx, pin, lock.pause); err != nil {
+	if err := p.fetchMissing(ctx, pin, api.CidUndef, lock.pause); err != nil {
 		return 0, err
 	}
 	bytes, whole, err := p.o.Node.Size(ctx, pin, 0)

@@ -95,8 +95,9 @@ func (p *Pinset) pinContent(ctx context.Context, wanted api.Pin,
 // blocks every add.
 const maxLockedWait = 250 * time.Millisecond
 
-// fetchMissing fetches the missing blocks of a pin. The pin lock and pause are as in PinAndCommit.
-func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin,
+// fetchMissing fetches the missing blocks of a pin, as FetchOnto does. The pin lock and pause are as
+// in PinAndCommit.
+func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin, base api.Cid,
 	pause func(context.Context) (resume func())) error {
 	defer p.o.Node.HoldPart(pin.Cid.Cid)()
 	whole, err := p.o.Node.Has(ctx, pin)
@@ -106,7 +107,7 @@ func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin,
 	for !whole && err == nil {
 		var resume func()
 		progress, began := new(merkledag.ProgressTracker), time.Now()
-		err = p.o.Node.Fetch(ctx, pin, progress, func(idle time.Duration) error {
+		err = p.o.Node.FetchOnto(ctx, pin, base, progress, func(idle time.Duration) error {
 			fetched := progress.ProgressStat().Bytes
 			if err := p.o.Consensus.CheckSize(consensus.OwnerOf(ctx), fetched); err != nil {
 				return err
@@ -121,7 +122,8 @@ func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin,
 			return err
 		}
 		resume()
-		if err == nil { // a collection may have removed blocks meanwhile
+		// A collection may have removed blocks meanwhile. With a base, another fetch is the cheaper check.
+		if err == nil && !base.Defined() {
 			_, whole, err = p.o.Node.Size(ctx, pin, 0)
 		}
 	}
@@ -186,6 +188,7 @@ func (p *Pinset) commitUpdate(ctx context.Context, ops []pinset.Op, entry pinset
 	who := consensus.OwnerOf(ctx)
 	wanted := pinset.Strictest(pin, entry.Pin)
 	wanted.Allocations = pin.Allocations // they have most of the blocks
+	wanted.PinUpdate = pin.PinUpdate
 	var done pinned
 	arrived, err := p.commitContent(ctx, []api.Pin{wanted}, pause, func(ctx context.Context) error {
 		next, err := p.claim(ctx, entry, who.ClaimOf(who.Name), pin)

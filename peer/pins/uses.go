@@ -22,14 +22,20 @@ import (
 // may be called several times, as in consensus.Transact.
 type Decide = func(context.Context) ([]records.Use, []pinset.Op, error)
 
+// Gain is content whose use count may rise.
+type Gain struct {
+	Cid      api.Cid
+	Previous api.Cid // see records.Use
+}
+
 // CommitUses commits the operations that decide returns, together with an owner's claims on the
 // content whose use count changes: all or none. The owner has one claim on a CID, whatever the
-// count. gained is the content whose count may rise; CommitUses first fetches and pins it on this
-// peer, or on another member if this peer has no room.
+// count. CommitUses first fetches and pins the gained content on this peer, or on another member if
+// this peer has no room.
 //
 // Its errors are those of consensus.Transact. await waits for the holders that an acknowledgement
 // needs.
-func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []api.Cid,
+func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []Gain,
 	decide Decide) (await func(context.Context) error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, err
@@ -44,12 +50,13 @@ func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []api.Cid,
 
 // commitUses is CommitUses for a caller that holds the node's pin lock, unless gained is empty.
 // pause releases the lock until resume is called.
-func (p *Pinset) commitUses(ctx context.Context, owner string, gained []api.Cid,
+func (p *Pinset) commitUses(ctx context.Context, owner string, gained []Gain,
 	pause func(context.Context) (resume func()),
 	decide Decide) (await func(context.Context) error, err error) {
 	pins := make([]api.Pin, len(gained))
-	for i, c := range gained {
-		pins[i] = api.PinCid(c)
+	for i, g := range gained {
+		pins[i] = api.PinCid(g.Cid)
+		pins[i].PinUpdate = g.Previous
 	}
 	var done consensus.Commit
 	arrived, err := p.commitContent(ctx, pins, pause, func(ctx context.Context) error {
@@ -222,6 +229,9 @@ func (p *Pinset) claimUse(ctx context.Context, entry pinset.Entry, claim pinset.
 		own.SetIn(&pin.PinOptions)
 	}
 	pin.Allocations = []peer.ID{p.o.ID}
+	if change.previous.Defined() && !change.previous.Equals(entry.Cid) {
+		entry.Previous = change.previous
+	}
 	if change.previous.Defined() && entry.Family == "" && len(entry.Pin.UserAllocations) == 0 {
 		previous, err := p.o.Consensus.Local().Entry(ctx, change.previous)
 		if err != nil {

@@ -37,3 +37,15 @@ func Tree(t testing.TB, name string) (root, left, right *merkledag.ProtoNode) {
 	}
 	return root, left, right
 }
+
+// NextVersion returns a root that shares the left leaf of a Tree, and has another right one.
+func NextVersion(t testing.TB, of *merkledag.ProtoNode) (root, right *merkledag.ProtoNode) {
+	t.Helper()
+	name := string(of.Data()) + " right"
+	right = merkledag.NodeWithData([]byte(name + ", changed"))
+	root, err := of.UpdateNodeLink(name, right)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return root, right
+}

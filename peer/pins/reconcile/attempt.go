@@ -69,6 +69,7 @@ type attempt struct {
 	lock    pinLock
 	waiting bool    // is parked and has no slot
 	fetched api.Pin // the pin whose blocks are all here; undefined before a fetch
+	base    api.Cid // the local pin whose blocks that fetch has skipped; may be undefined
 }
 
 func (a *attempt) run(ctx context.Context) error {
@@ -94,7 +95,7 @@ func (a *attempt) run(ctx context.Context) error {
 
 // decide pins or unpins to match the pinset. If blocks are missing, it returns the pin to fetch.
 func (a *attempt) decide(ctx context.Context) (missing api.Pin, err error) {
-	defer a.pins.Lock(a.cid)()
+	defer a.pins.LockAll([]api.Cid{api.NewCid(a.cid), a.base})()
 	pin, wanted, err := a.wanted(ctx, a.cid)
 	if err != nil {
 		return api.Pin{}, err
@@ -119,11 +120,14 @@ func (a *attempt) pinIfWhole(ctx context.Context, pin api.Pin) (missing api.Pin,
 	if held || err != nil {
 		return api.Pin{}, err
 	}
-	here := a.fetched.Defined() && a.fetched.MaxDepth == pin.MaxDepth
-	if !here {
-		here, err = a.pins.Whole(ctx, pin)
+	if a.fetched.Defined() && a.fetched.MaxDepth == pin.MaxDepth {
+		err := a.pins.PinOnto(ctx, pin, a.base)
+		if !errors.Is(err, ipfs.ErrBaseGone) {
+			return api.Pin{}, err
+		}
+		a.fetched = api.Pin{}
 	}
-	if !here || err != nil {
+	if whole, err := a.pins.Whole(ctx, pin); !whole || err != nil {
 		return pin, err
 	}
 	return api.Pin{}, a.pins.PinLocally(ctx, pin)
@@ -175,10 +179,19 @@ func (a *attempt) fetchRoot(ctx context.Context, pin api.Pin) (found bool, err e
 
 // fetchRest fetches the missing blocks of a pin.
 func (a *attempt) fetchRest(ctx context.Context, pin api.Pin) error {
+	a.fetched = api.Pin{}
+	entry, err := a.feed.Local().Entry(ctx, pin.Cid)
+	if err != nil {
+		return fmt.Errorf("read pin %s: %w", pin.Cid, err)
+	}
+	a.base, err = a.pins.Base(ctx, pin, entry.Previous)
+	if err != nil {
+		return err
+	}
 	progress := a.mark(a.cid, api.TrackerStatusPinning)
 	began := time.Now()
 	resume := ipfs.Yield(ctx, a.lock.held)
-	err := a.pins.Fetch(ctx, pin, progress,
+	err = a.pins.FetchOnto(ctx, pin, a.base, progress,
 		func(idle time.Duration) error { return a.watch(ctx, idle) })
 	resume()
 	a.traceFetch(a.cid, began, err)
@@ -193,7 +206,7 @@ func (a *attempt) fetchRest(ctx context.Context, pin api.Pin) error {
 	// A collection may have removed fetched blocks while the pin lock was free.
 	a.lock.take(ctx)
 	defer ipfs.Yield(ctx, a.lock.held)()
-	return a.pins.Fetch(ctx, pin, new(merkledag.ProgressTracker), ipfs.GiveUpWhenStalled)
+	return a.pins.FetchOnto(ctx, pin, a.base, new(merkledag.ProgressTracker), ipfs.GiveUpWhenStalled)
 }
 
 // stillWanted returns errUnwanted when the pinset no longer wants the pin on this peer.

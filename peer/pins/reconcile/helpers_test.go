@@ -48,6 +48,7 @@ type feed struct {
 	mu      sync.Mutex
 	pins    map[cid.Cid]api.Pin
 	written map[cid.Cid]uint64 // the revisions
+	earlier api.Cid            // the previous version of every pin
 	broken  error              // fails every read of one pin
 	changes pinset.Changes
 	applied uint64
@@ -161,7 +162,8 @@ func (f *feed) Get(_ context.Context, c api.Cid) (api.Pin, error) {
 func (f *feed) Entry(_ context.Context, c api.Cid) (pinset.Entry, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return pinset.Entry{Cid: c, Pin: f.pins[c.Cid], Revision: f.written[c.Cid]}, f.broken
+	return pinset.Entry{Cid: c, Pin: f.pins[c.Cid], Revision: f.written[c.Cid],
+		Layout: pinset.Layout{Previous: f.earlier}}, f.broken
 }
 
 func (f *feed) Has(_ context.Context, c api.Cid) (bool, error) {

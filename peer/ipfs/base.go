@@ -1,0 +1,112 @@
+package ipfs
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+)
+
+// A new version of a website shares most of its blocks with the one before. If the node pins that
+// one, it is the base of the new pin, and a fetch visits only the blocks that differ.
+//
+// The skipped blocks count as unused, so only the base protects them. The new pin therefore enters
+// the table only while the base is still there. A collection reads the table at one instant, and
+// finds at least one of the two.
+
+// ErrBaseGone reports that the blocks that a fetch has skipped may be missing. The caller fetches
+// the pin again, without a base.
+var ErrBaseGone = errors.New("the earlier version is no longer pinned here")
+
+// Base returns previous if it can be the base of a pin, and otherwise the undefined CID. A node with
+// known damage relies on no base.
+func (p *LocalPins) Base(ctx context.Context, wanted api.Pin, previous api.Cid) (api.Cid, error) {
+	if !previous.Defined() || previous.Equals(wanted.Cid) || wanted.MaxDepth == 0 {
+		return api.CidUndef, nil
+	}
+	_, damaged := p.damaged.Load(wanted.Cid.Cid)
+	if damaged || p.store != nil && p.store.Stats().Missing > 0 {
+		return api.CidUndef, nil
+	}
+	if held, err := p.Has(ctx, api.PinCid(previous)); !held {
+		return api.CidUndef, err
+	}
+	return previous, nil
+}
+
+// PinOnto is PinLocally after FetchOnto. The caller holds the lock of the base too.
+func (p *LocalPins) PinOnto(ctx context.Context, wanted api.Pin, base api.Cid) error {
+	still, err := p.Base(ctx, wanted, base)
+	if err != nil {
+		return err
+	}
+	if still != base {
+		return ErrBaseGone
+	}
+	return p.PinLocally(ctx, wanted)
+}
+
+// difference finds blocks of a base during a walk over a new DAG. For each new node it reads the
+// one with the same path in the base, so its cost grows with the change only. A nil one finds none.
+type difference struct {
+	local ipld.NodeGetter
+
+	mu       sync.Mutex
+	shared   map[cid.Cid]bool    // these are in the base, with all blocks below them
+	replaces map[cid.Cid]cid.Cid // the counterparts of new nodes that are not visited yet
+}
+
+func newDifference(local ipld.NodeGetter, root, base cid.Cid) *difference {
+	if !base.Defined() {
+		return nil
+	}
+	return &difference{local: local, shared: map[cid.Cid]bool{base: true},
+		replaces: map[cid.Cid]cid.Cid{root: base}}
+}
+
+// inBase reports whether a block is known to be in the base.
+func (d *difference) inBase(c cid.Cid) bool {
+	if d == nil {
+		return false
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.shared[c]
+}
+
+// visit compares a new node with its counterpart, before the walk follows its links.
+func (d *difference) visit(ctx context.Context, node ipld.Node) {
+	if d == nil || len(node.Links()) == 0 {
+		return
+	}
+	counterpart := d.takeCounterpart(node.Cid())
+	if !counterpart.Defined() {
+		return
+	}
+	old, err := d.local.Get(ctx, counterpart)
+	if err != nil {
+		return // the walk visits all blocks below the node
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	named := make(map[string]cid.Cid)
+	for _, link := range old.Links() {
+		d.shared[link.Cid] = true
+		named[link.Name] = link.Cid
+	}
+	for _, link := range node.Links() {
+		if before, found := named[link.Name]; found && link.Name != "" && !d.shared[link.Cid] {
+			d.replaces[link.Cid] = before
+		}
+	}
+}
+
+func (d *difference) takeCounterpart(c cid.Cid) cid.Cid {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	defer delete(d.replaces, c)
+	return d.replaces[c]
+}

@@ -1,0 +1,151 @@
+package ipfs
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	ufsio "github.com/ipfs/boxo/ipld/unixfs/io"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/ipfs/kubo/core"
+)
+
+// addSite stores files by their paths. Its folders are sharded from 32 entries on.
+func addSite(t *testing.T, node *core.IpfsNode, files map[string]string) ipld.Node {
+	t.Helper()
+	entries := make(map[string]ipld.Node)
+	folders := make(map[string]map[string]string)
+	for path, content := range files {
+		name, rest, inFolder := strings.Cut(path, "/")
+		if !inFolder {
+			entries[name] = merkledag.NewRawNode([]byte(content))
+			continue
+		}
+		if folders[name] == nil {
+			folders[name] = make(map[string]string)
+		}
+		folders[name][rest] = content
+	}
+	for name, below := range folders {
+		entries[name] = addSite(t, node, below)
+	}
+	dir, err := ufsio.NewDirectory(node.DAG, ufsio.WithMaxLinks(32), ufsio.WithMaxHAMTFanout(16))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, entry := range entries {
+		err = errors.Join(err, node.DAG.Add(t.Context(), entry), dir.AddChild(t.Context(), name, entry))
+	}
+	root, unbuilt := dir.GetNode()
+	if err = errors.Join(err, unbuilt); err == nil {
+		err = node.DAG.Add(t.Context(), root)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return root
+}
+
+// pinVersion fetches and pins a version, and returns the number of blocks that it has visited.
+func pinVersion(t *testing.T, pins *LocalPins, pin api.Pin, previous api.Cid) int {
+	t.Helper()
+	ctx, progress := within(t, time.Minute), new(merkledag.ProgressTracker)
+	base, err := pins.Base(ctx, pin, previous)
+	if err == nil {
+		err = pins.FetchOnto(ctx, pin, base, progress, GiveUpWhenStalled)
+	}
+	if err == nil {
+		err = pins.PinOnto(ctx, pin, base)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, whole, err := pins.Size(ctx, pin, 0); !whole {
+		t.Fatalf("the version lacks blocks: %v", err)
+	}
+	return progress.Value()
+}
+
+func TestAVersionIsFetchedByDifference(t *testing.T) {
+	source, holder := newNode(t), newNode(t)
+	connect(t, source, holder)
+	pins, random := newPins(t, holder), rand.New(rand.NewPCG(1, 2))
+	path := func() string { // some folders are sharded, and some are not
+		return fmt.Sprintf("%d/%d/%d", random.IntN(3), random.IntN(2), random.IntN(20<<random.IntN(3)))
+	}
+	files := make(map[string]string)
+	for i := range 300 {
+		files[path()] = fmt.Sprint("file ", i)
+	}
+	previous := pinOf(addSite(t, source, files), api.PinModeRecursive)
+	all := pinVersion(t, pins, previous, api.CidUndef)
+	for i := range 20 {
+		switch p := path(); i % 3 {
+		case 0:
+			delete(files, p)
+		default:
+			files[p] = fmt.Sprint("change ", i)
+		}
+		next := pinOf(addSite(t, source, files), api.PinModeRecursive)
+		if next.Cid == previous.Cid {
+			continue
+		}
+		if visited := pinVersion(t, pins, next, previous.Cid); visited > all/4 {
+			t.Errorf("change %d: visited %d blocks of about %d", i, visited, all)
+		}
+		previous = next
+	}
+}
+
+func TestOnlyACompletePinIsABase(t *testing.T) {
+	files := map[string]string{"same/a": "a", "same/b": "b", "changed": "1"}
+	changed := maps.Clone(files)
+	changed["changed"] = "2"
+	for name, spoil := range map[string]func(pins *LocalPins, base, next api.Pin) error{
+		"unpinned": func(pins *LocalPins, base, _ api.Pin) error {
+			return pins.Unpin(t.Context(), base.Cid.Cid)
+		},
+		"pinned directly": func(pins *LocalPins, base, _ api.Pin) error {
+			base.MaxDepth = 0
+			return pins.PinLocally(t.Context(), base)
+		},
+		"damaged": func(pins *LocalPins, base, _ api.Pin) error {
+			pins.damaged.Store(base.Cid.Cid, true)
+			return nil
+		},
+		"the new version is damaged": func(pins *LocalPins, _, next api.Pin) error {
+			pins.damaged.Store(next.Cid.Cid, true)
+			return nil
+		},
+		"some block is lost": func(pins *LocalPins, _, _ api.Pin) error {
+			lost := merkledag.NewRawNode([]byte("lost")).Cid()
+			return pins.store.MarkMissing(lost.Type(), lost.Hash())
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			node := newNode(t)
+			pins := newPins(t, node)
+			base := pinOf(addSite(t, node, files), api.PinModeRecursive)
+			next := pinOf(addSite(t, node, changed), api.PinModeRecursive)
+			pinVersion(t, pins, base, api.CidUndef)
+			if got, err := pins.Base(t.Context(), next, base.Cid); got != base.Cid {
+				t.Fatalf("the base is %v, %v", got, err)
+			}
+			if err := spoil(pins, base, next); err != nil {
+				t.Fatal(err)
+			}
+			if err := pins.PinOnto(t.Context(), next, base.Cid); !errors.Is(err, ErrBaseGone) {
+				t.Errorf("pin onto the former base: %v", err)
+			}
+			if visited := pinVersion(t, pins, next, base.Cid); visited != 5 {
+				t.Errorf("visited %d of 5 blocks", visited)
+			}
+		})
+	}
+}
