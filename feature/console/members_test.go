@@ -49,8 +49,12 @@ func TestOverviewOfTransfers(t *testing.T) {
 	f.overview.Peers = append(f.overview.Peers,
 		wire.PeerOverview{Draining: true, Vitals: wire.Vitals{ID: "q", Name: "peer2",
 			Consensus: wire.ConsensusVitals{Spare: true}}},
-		wire.PeerOverview{Vitals: wire.Vitals{ID: "r", Name: "peer3", Edge: true}})
+		wire.PeerOverview{Vitals: wire.Vitals{ID: "r", Name: "peer3", Edge: true,
+			Disk: wire.DiskVitals{Free: 7 << 40}}})
 	page := text(get(newConsole(t, f), "/ui/").Body.String())
+	if strings.Contains(page, "7.0 TiB free") {
+		t.Errorf("the disk of an edge counts as free space: %s", page)
+	}
 	for _, want := range []string{"draining: 3 pins and 2.0 KiB left, about 2s at 1.0 KiB/s",
 		"It is draining, 4 pins and 3.0 KiB left; no other peer that answers has room for 1 pin.",
 		"peer2 spare", "peer3 edge", "not known yet"} {

@@ -18,7 +18,7 @@ import (
 
 // overviewData is the input of the template for the overview.
 type overviewData struct {
-	Used, Free uint64              // disk space on all peers
+	Used, Free uint64              // disk space on all peers but the edges
 	Actions    map[string][]action // by the kind of alert that they repair
 	Moved      bar                 // the progress of the transfers between members
 	Fetching   []fetching          // some of the copies in progress
@@ -63,8 +63,10 @@ func barOf(used, all uint64) bar {
 func overviewPage(c *call) error {
 	d := overviewData{Actions: make(map[string][]action)}
 	for _, p := range c.cluster.Peers {
-		d.Used += p.Disk.Used
-		d.Free += p.Disk.Free
+		if !p.Edge {
+			d.Used += p.Disk.Used
+			d.Free += p.Disk.Free
+		}
 	}
 	if t := c.cluster.Transfers; t != nil {
 		d.Moved = bar{Percent: barOf(t.Copied, t.Copied+t.Bytes).Percent} // a full bar is no warning
