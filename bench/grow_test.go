@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -8,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
@@ -195,26 +198,42 @@ func (c twoCopies) drain(b *testing.B, files, size int) float64 {
 		return err
 	})
 	leaving := c.Peers[2]
-	held := func() (n int) {
-		all, err := c.Peers[0].Do(http.MethodGet, "/allocations")
-		if err != nil {
-			b.Fatal(err)
-		}
-		return strings.Count(string(all), leaving.ID)
-	}
-	moving := held()
+	moving := c.listing(b, leaving)
 	began := time.Now()
 	if err := c.api.Drain(b.Context(), leaving.ID); err != nil {
 		b.Fatal(err)
 	}
-	closely(b, func() error {
-		if left := held(); left > 0 {
-			return fmt.Errorf("%d pins still list the peer", left)
-		}
-		return nil
-	})
+	// Reading all pins at each check would take much of the processors from the drain.
+	for left := moving; len(left) > 0; left = c.listing(b, leaving) {
+		closely(b, func() error {
+			pin, err := c.Peers[0].Allocation(left[len(left)-1])
+			if err == nil && slices.Contains(api.PeersToStrings(pin.Allocations), leaving.ID) {
+				return fmt.Errorf("%s still lists the peer", pin.Cid)
+			}
+			return err
+		})
+	}
 	took := time.Since(began)
-	return float64(moving*size) / (1 << 20) / took.Seconds()
+	return float64(len(moving)*size) / (1 << 20) / took.Seconds()
+}
+
+// listing returns the CIDs of the pins that list a peer.
+func (c twoCopies) listing(b *testing.B, holder *itest.Peer) (cids []string) {
+	all, err := c.Peers[0].Do(http.MethodGet, "/allocations")
+	if err != nil {
+		b.Fatal(err)
+	}
+	for line := range strings.Lines(string(all)) {
+		if !strings.Contains(line, holder.ID) {
+			continue
+		}
+		var pin struct{ Cid string }
+		if err := json.Unmarshal([]byte(line), &pin); err != nil {
+			b.Fatal(err)
+		}
+		cids = append(cids, pin.Cid)
+	}
+	return cids
 }
 
 // closely is itest.Eventually with short pauses, for a wait whose duration is measured.
