@@ -21,20 +21,28 @@ import (
 // the pin again, without a base.
 var ErrBaseGone = errors.New("the earlier version is no longer pinned here")
 
-// Base returns previous if it can be the base of a pin, and otherwise the undefined CID. A node with
-// known damage relies on no base.
+// Base returns previous if it can be the base of a pin, and otherwise the undefined CID. A node that
+// may have lost blocks relies on no base.
 func (p *LocalPins) Base(ctx context.Context, wanted api.Pin, previous api.Cid) (api.Cid, error) {
 	if !previous.Defined() || previous.Equals(wanted.Cid) || wanted.MaxDepth == 0 {
 		return api.CidUndef, nil
 	}
-	_, damaged := p.damaged.Load(wanted.Cid.Cid)
-	if damaged || p.store != nil && p.store.Stats().Missing > 0 {
-		return api.CidUndef, nil
+	if doubtful, err := p.mayLack(wanted.Cid.Cid); doubtful || err != nil {
+		return api.CidUndef, err
 	}
 	if held, err := p.Has(ctx, api.PinCid(previous)); !held {
 		return api.CidUndef, err
 	}
 	return previous, nil
+}
+
+// mayLack reports whether a pin is damaged, or the store has lost any blocks.
+func (p *LocalPins) mayLack(c cid.Cid) (bool, error) {
+	if _, damaged := p.damaged.Load(c); damaged || p.store == nil {
+		return damaged, nil
+	}
+	untrusted, err := p.store.Untrusted() // first, because its losses then become missing blocks
+	return untrusted || p.store.Stats().Missing > 0, err
 }
 
 // PinOnto is PinLocally after FetchOnto. The caller holds the lock of the base too.

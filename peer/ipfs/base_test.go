@@ -16,6 +16,16 @@ import (
 	"github.com/ipfs/kubo/core"
 )
 
+// trustedPins returns the pins of a node whose keeper has checked its new store.
+func trustedPins(t *testing.T, node *core.IpfsNode) *LocalPins {
+	t.Helper()
+	pins := newPins(t, node)
+	if err := pins.store.MarkTrusted(); err != nil {
+		t.Fatal(err)
+	}
+	return pins
+}
+
 // addSite stores files by their paths. Its folders are sharded from 32 entries on.
 func addSite(t *testing.T, node *core.IpfsNode, files map[string]string) ipld.Node {
 	t.Helper()
@@ -75,7 +85,7 @@ func pinVersion(t *testing.T, pins *LocalPins, pin api.Pin, previous api.Cid) in
 func TestAVersionIsFetchedByDifference(t *testing.T) {
 	source, holder := newNode(t), newNode(t)
 	connect(t, source, holder)
-	pins, random := newPins(t, holder), rand.New(rand.NewPCG(1, 2))
+	pins, random := trustedPins(t, holder), rand.New(rand.NewPCG(1, 2))
 	path := func() string { // some folders are sharded, and some are not
 		return fmt.Sprintf("%d/%d/%d", random.IntN(3), random.IntN(2), random.IntN(20<<random.IntN(3)))
 	}
@@ -130,7 +140,7 @@ func TestOnlyACompletePinIsABase(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			node := newNode(t)
-			pins := newPins(t, node)
+			pins := trustedPins(t, node)
 			base := pinOf(addSite(t, node, files), api.PinModeRecursive)
 			next := pinOf(addSite(t, node, changed), api.PinModeRecursive)
 			pinVersion(t, pins, base, api.CidUndef)
@@ -147,5 +157,16 @@ func TestOnlyACompletePinIsABase(t *testing.T) {
 				t.Errorf("visited %d of 5 blocks", visited)
 			}
 		})
+	}
+}
+
+func TestAnUncheckedStoreHasNoBase(t *testing.T) {
+	node := newNode(t)
+	pins := newPins(t, node)
+	base := pinOf(addTree(t, node, "first").root, api.PinModeRecursive)
+	pinVersion(t, pins, base, api.CidUndef)
+	next := pinOf(addTree(t, node, "second").root, api.PinModeRecursive)
+	if got, err := pins.Base(t.Context(), next, base.Cid); got.Defined() || err != nil {
+		t.Errorf("the base is %v, %v", got, err)
 	}
 }

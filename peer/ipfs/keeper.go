@@ -119,7 +119,7 @@ func (k *Keeper) Serve(ctx context.Context, u Upkeep) error {
 			}
 			return k.tidy(ctx, u)
 		}},
-		{checkEvery, nil, func() error { return k.checkPins(ctx, u.DropUnwanted) }},
+		{checkEvery, nil, func() error { return k.CheckPins(ctx, u.DropUnwanted) }},
 		{checkEvery, nil, func() error { return k.repair(ctx) }},
 		{checkEvery, nil, func() error { return k.store.Merge(ctx) }},
 		{findLostEvery, nil, k.store.FindLost},

@@ -324,7 +324,7 @@ func TestLostStoreIsMended(t *testing.T) {
 	k, _ := newKeeper(t, node)
 	expect(t, node, tr, false, "lost")
 	inOrder := func(context.Context) error { return nil }
-	if err := errors.Join(k.checkPins(within(t, time.Minute), inOrder),
+	if err := errors.Join(k.CheckPins(within(t, time.Minute), inOrder),
 		k.repair(within(t, time.Minute))); err != nil {
 		t.Fatal(err)
 	}

@@ -129,6 +129,10 @@ func (k *Keeper) markNeeded(ctx context.Context) error {
 			return err
 		}
 	}
+	// Otherwise a power cut could bring back a pin that was removed just before the stream began.
+	if err := pinner.Flush(ctx); err != nil {
+		return err
+	}
 	for s := range pinner.DirectKeys(context.WithValue(ctx, markingKey{}, true), false) {
 		if s.Err != nil {
 			return s.Err
@@ -194,8 +198,8 @@ func (k *Keeper) readNode(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 	return k.node.DAG.Get(ctx, c)
 }
 
-// checkPins finds missing blocks of pins and files after the index was rebuilt.
-func (k *Keeper) checkPins(ctx context.Context, dropUnwanted func(context.Context) error) error {
+// CheckPins finds missing blocks of pins and files after the index was built anew. Serve calls it.
+func (k *Keeper) CheckPins(ctx context.Context, dropUnwanted func(context.Context) error) error {
 	doubtful, err := k.store.Untrusted()
 	if err != nil || !doubtful || !k.checking.due() {
 		return err

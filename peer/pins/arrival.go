@@ -17,11 +17,12 @@ import (
 // arrival is the content of a pin that a request is about to commit. One member has all its blocks.
 type arrival struct {
 	pin    api.Pin
-	base   api.Cid   // the local pin whose blocks the fetch has skipped; may be undefined
-	lender peer.ID   // that member, if this peer has no room
-	bytes  uint64    // as measured by the lender
-	fits   []peer.ID // further members that have fetched it, to prove that they have room
-	full   []peer.ID // members that have failed to
+	base   api.Cid     // the local pin whose blocks the fetch has skipped; may be undefined
+	lender peer.ID     // that member, unless it is this peer
+	roomy  bool        // this peer may have room, but the lender has the earlier version
+	size   borrow.Size // as measured by the lender
+	fits   []peer.ID   // further members that have fetched it, to prove that they have room
+	full   []peer.ID   // members that have failed to
 }
 
 // arrivals are the content of one commit.
@@ -128,14 +129,15 @@ func (p *Pinset) gatherAndCommit(ctx context.Context, pins []api.Pin,
 	}
 }
 
-// gather makes one member have all blocks of a pin: this peer, or a lender if it has no room.
+// gather makes one member have all blocks of a pin: this peer, or a lender if it has no room or
+// lacks the earlier version.
 func (p *Pinset) gather(ctx context.Context, loan *borrow.Loan, pin api.Pin,
 	pause func(context.Context) (resume func())) (*arrival, error) {
 	a := &arrival{pin: pin}
 	var refusal error
 	if !loan.Used() {
 		if pause != nil {
-			a.base, refusal = p.fetchVersion(ctx, pin, pause)
+			refusal = p.fetchVersion(ctx, loan, a, pause)
 		}
 		if loan == nil || !borrow.IsFull(refusal) {
 			return a, refusal
@@ -146,18 +148,8 @@ func (p *Pinset) gather(ctx context.Context, loan *borrow.Loan, pin api.Pin,
 		return nil, err
 	}
 	likely := slices.Concat(entry.Pin.Allocations, pin.Allocations)
-	a.lender, a.bytes, err = loan.HoldAnywhere(ctx, pin, likely, refusal)
+	a.lender, a.size, err = loan.HoldAnywhere(ctx, pin, likely, refusal)
 	return a, err
-}
-
-// fetchVersion is fetchMissing with the earlier version of a pin as its base, if that is possible.
-func (p *Pinset) fetchVersion(ctx context.Context, pin api.Pin,
-	pause func(context.Context) (resume func())) (base api.Cid, err error) {
-	base, err = p.o.Node.Base(ctx, pin, pin.PinUpdate)
-	if err != nil {
-		return api.CidUndef, err
-	}
-	return base, p.fetchMissing(ctx, pin, base, pause)
 }
 
 // commitLocked calls commit while the content that is on this peer has local pins.
@@ -173,6 +165,9 @@ func (p *Pinset) commitLocked(ctx context.Context, all arrivals,
 	// The locks keep the local pins until this peer has applied the commit.
 	defer p.o.Node.LockAll(slices.Concat(here, bases))()
 	for _, c := range here {
+		if err := p.checkBase(ctx, all[c].pin, all[c].base); err != nil {
+			return err
+		}
 		if err := p.o.Node.PinOnto(ctx, all[c].pin, all[c].base); err != nil {
 			return err
 		}
@@ -188,8 +183,8 @@ func (p *Pinset) commitLocked(ctx context.Context, all arrivals,
 // PinSize returns the bytes of a pin that is being committed, if this peer or its lender has all
 // blocks. It may stop counting above most.
 func (p *Pinset) PinSize(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool) {
-	if a := arrivalOf(ctx, pin.Cid); a.measures(pin) {
-		return a.bytes, true
+	if a := arrivalOf(ctx, pin.Cid); a.measures(pin) && !a.size.Estimated {
+		return a.size.Bytes, true
 	}
 	bytes, known, err := p.o.Node.Size(ctx, pin, most)
 	return bytes, known && err == nil
@@ -198,7 +193,7 @@ func (p *Pinset) PinSize(ctx context.Context, pin api.Pin, most uint64) (bytes u
 // weigh estimates the bytes of a pin that is being committed; 0: unknown.
 func (p *Pinset) weigh(ctx context.Context, pin api.Pin) (uint64, error) {
 	if a := arrivalOf(ctx, pin.Cid); a.measures(pin) {
-		return max(1, a.bytes), nil
+		return max(1, a.size.Bytes), nil
 	}
 	return p.o.Node.Weigh(ctx, pin)
 }

@@ -14,10 +14,10 @@ import (
 	"github.com/underlay/underlay/peer/pins/borrow"
 )
 
-// lentSpace is this peer's store, for a request on a member without room.
+// lentSpace is this peer's store, for a request on another member.
 type lentSpace struct {
 	p        *Pinset
-	held     []api.Pin
+	held     []arrival
 	releases []func()
 }
 
@@ -44,26 +44,51 @@ func (s *lentSpace) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 func (s *lentSpace) Whole(ctx context.Context, c api.Cid) (bool, error) { return s.p.Whole(ctx, c) }
 
 // Hold implements borrow.Space.
-func (s *lentSpace) Hold(ctx context.Context, pin api.Pin) (uint64, error) {
+func (s *lentSpace) Hold(ctx context.Context, pin api.Pin) (borrow.Size, error) {
 	p := s.p
 	lock := p.lockPins(ctx)
 	defer lock.release(ctx)
-	if err := p.fetchMissing(ctx, pin, api.CidUndef, lock.pause); err != nil {
-		return 0, err
-	}
-	bytes, whole, err := p.o.Node.Size(ctx, pin, 0)
+	base, err := p.baseOf(ctx, pin)
 	if err != nil {
-		return 0, err
+		return borrow.Size{}, err
+	}
+	if err := p.fetchMissing(ctx, pin, base, lock.pause); err != nil {
+		return borrow.Size{}, err
+	}
+	release := p.o.Node.Hold(pin) // before the check of the base, whose part it takes
+	size, err := s.measure(ctx, pin, base)
+	if err != nil {
+		release()
+		return borrow.Size{}, err
+	}
+	s.held = append(s.held, arrival{pin: pin, base: base})
+	s.releases = append(s.releases, release)
+	return size, nil
+}
+
+// measure checks and syncs fetched content, and returns its size. Unless a quota needs the exact
+// size, it does not read the blocks of a base.
+func (s *lentSpace) measure(ctx context.Context, pin api.Pin,
+	base api.Cid) (size borrow.Size, err error) {
+	node, whole := s.p.o.Node, true
+	size.Estimated = base.Defined() && consensus.OwnerOf(ctx).MaxBytes == 0 &&
+		s.p.checkBase(ctx, pin, base) == nil
+	if size.Estimated {
+		size.Bytes, err = node.Weigh(ctx, pin)
+		whole = size.Bytes > 0
+	} else {
+		size.Bytes, whole, err = node.Size(ctx, pin, 0)
+	}
+	if err != nil {
+		return size, err
 	}
 	if !whole {
-		return 0, fmt.Errorf("blocks of %s are missing or damaged; try again", pin.Cid)
+		return size, fmt.Errorf("blocks of %s are missing or damaged; try again", pin.Cid)
 	}
-	if err := p.o.Node.SyncBlocks(ctx); err != nil {
-		return 0, fmt.Errorf("sync blocks of %s: %w", pin.Cid, err)
+	if err := node.SyncBlocks(ctx); err != nil {
+		return size, fmt.Errorf("sync blocks of %s: %w", pin.Cid, err)
 	}
-	s.held = append(s.held, pin)
-	s.releases = append(s.releases, p.o.Node.Hold(pin))
-	return bytes, nil
+	return size, nil
 }
 
 // End implements borrow.Space. The reconciler takes the held content over, like that of a local
@@ -81,21 +106,21 @@ func (s *lentSpace) End(ctx context.Context, settled bool) {
 	}
 	lock := s.p.lockPins(ctx)
 	defer lock.release(ctx)
-	for _, pin := range s.held {
-		if err := s.pinLocally(ctx, pin); err != nil {
+	for _, a := range s.held {
+		if err := s.pinLocally(ctx, a.pin, a.base); err != nil {
 			outcome = consensus.ErrUnknownOutcome // protects the blocks without a local pin
 		}
-		s.p.rollBack(pin, outcome)
+		s.p.rollBack(a.pin, outcome)
 	}
 }
 
 // pinLocally adds a local pin. It never turns a recursive one into a direct one.
-func (s *lentSpace) pinLocally(ctx context.Context, pin api.Pin) error {
+func (s *lentSpace) pinLocally(ctx context.Context, pin api.Pin, base api.Cid) error {
 	node := s.p.o.Node
-	defer node.Lock(pin.Cid.Cid)()
+	defer node.LockAll([]api.Cid{pin.Cid, base})()
 	status, err := node.Status(ctx, pin.Cid.Cid)
 	if err != nil || status == api.IPFSPinStatusRecursive {
 		return err
 	}
-	return node.PinLocally(ctx, pin)
+	return node.PinOnto(ctx, pin, base)
 }

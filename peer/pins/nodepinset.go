@@ -104,7 +104,7 @@ func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin, base api.Cid,
 	if !whole && err == nil && pin.Cid.Type() == cid.Raw { // one block needs no session
 		whole, err = p.o.Node.Whole(ctx, pin)
 	}
-	for !whole && err == nil {
+	for first := true; !whole && err == nil; first = false {
 		var resume func()
 		progress, began := new(merkledag.ProgressTracker), time.Now()
 		err = p.o.Node.FetchOnto(ctx, pin, base, progress, func(idle time.Duration) error {
@@ -122,8 +122,8 @@ func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin, base api.Cid,
 			return err
 		}
 		resume()
-		// A collection may have removed blocks meanwhile. With a base, another fetch is the cheaper check.
-		if err == nil && !base.Defined() {
+		// A collection may have removed blocks meanwhile. With a base, a second fetch checks faster.
+		if err == nil && !(first && base.Defined()) {
 			_, whole, err = p.o.Node.Size(ctx, pin, 0)
 		}
 	}

@@ -34,7 +34,7 @@ func (a *arrival) correct(c placement.Cluster, w *placement.Write, self peer.ID,
 		switch {
 		case m.ID == a.lender || slices.Contains(a.fits, m.ID):
 			c.Members[i].Room = max(1, m.Room)
-		case m.ID == self && a.lender == "": // it has the blocks
+		case m.ID == self && (a.lender == "" || a.roomy): // it has the blocks, or can get them
 		case m.ID == self || hopeless || slices.Contains(a.full, m.ID):
 			c.Members[i].Room = 0
 		}

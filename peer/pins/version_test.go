@@ -2,6 +2,7 @@ package pins
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -12,7 +13,9 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
 // publish commits a version of a name.
@@ -43,10 +46,21 @@ func (r *running) supply(block ipld.Node, meanwhile func() error) {
 
 // The shared block is removed, so a request that visits it waits.
 func TestRequestVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
-	for name, goes := range map[string]bool{"the earlier one stays": false, "it goes": true} {
+	for name, remove := range map[string]func(*running, api.Cid) error{
+		"the earlier one stays": nil,
+		"its local pin goes":    func(r *running, c api.Cid) error { return r.o.Node.Unpin(t.Context(), c.Cid) },
+		"the pinset loses it": func(r *running, c api.Cid) error {
+			_, err := r.CommitUses(consensus.AsOperator(t.Context()), consensus.ForName+"site", nil,
+				func(context.Context) ([]records.Use, []pinset.Op, error) {
+					return []records.Use{{Cid: c, Release: true}}, nil, nil
+				})
+			return err
+		},
+	} {
 		t.Run(name, func(t *testing.T) {
 			r := start(t)
 			r.o.Locker = r.node.Blockstore
+			ipfstest.Check(t, r.node, r.o.Node)
 			first, shared := r.addTree("first")
 			if err := r.publish(first, api.CidUndef); err != nil {
 				t.Fatal(err)
@@ -60,8 +74,8 @@ func TestRequestVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 			}
 			published := make(chan error, 1)
 			go func() { published <- r.publish(second, api.NewCid(first.Cid())) }()
-			if goes {
-				r.supply(added, func() error { return r.o.Node.Unpin(t.Context(), first.Cid()) })
+			if remove != nil {
+				r.supply(added, func() error { return remove(r, api.NewCid(first.Cid())) })
 				added = shared
 			}
 			r.supply(added, func() error { return nil })
@@ -73,5 +87,37 @@ func TestRequestVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 				t.Errorf("the holders learn of the earlier version %v, %v", entry.Previous, err)
 			}
 		})
+	}
+}
+
+func TestLenderMeasuresExactlyOnlyForAQuota(t *testing.T) {
+	r := start(t)
+	r.o.Locker = r.node.Blockstore
+	ipfstest.Check(t, r.node, r.o.Node)
+	first, shared := r.addTree("first")
+	second, added := testkit.NextVersion(t, first)
+	err := errors.Join(r.publish(first, api.CidUndef),
+		r.node.DAG.AddMany(t.Context(), []ipld.Node{second, added}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	bytes := uint64(len(second.RawData()) + len(shared.RawData()) + len(added.RawData()))
+	for name, row := range map[string]struct {
+		previous  api.Cid
+		quota     uint64
+		estimated bool
+	}{
+		"a version":            {api.NewCid(first.Cid()), 0, true},
+		"a version with quota": {api.NewCid(first.Cid()), 1 << 20, false},
+		"other content":        {api.CidUndef, 0, false},
+	} {
+		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: "ann", MaxBytes: row.quota})
+		space := r.Lend(ctx)
+		size, err := space.Hold(ctx,
+			api.PinWithOpts(api.NewCid(second.Cid()), api.PinOptions{PinUpdate: row.previous}))
+		if want := (borrow.Size{Bytes: bytes, Estimated: row.estimated}); size != want || err != nil {
+			t.Errorf("%s: %+v, %v; want %+v", name, size, err, want)
+		}
+		space.End(ctx, true)
 	}
 }

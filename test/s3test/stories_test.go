@@ -38,7 +38,7 @@ func TestStories(t *testing.T) {
 		{"website", website}, {"expiry", expiry}, {"accounts", accounts}, {"quota", quota},
 		{"links", links}, {"bad requests", badRequests}, {"backup", resticBackup},
 		{"empty body", emptyBody},
-		{"versions of a website", websiteVersions},
+		{"versions of a website", websiteVersions}, {"versions from elsewhere", versionsElsewhere},
 		{"name of a website", websiteName}, {"quota of a website", websiteQuota}, {"forms", forms},
 		{"copy source", copySource}, {"conditions", conditions}, {"export", export},
 		{"outage", outage},

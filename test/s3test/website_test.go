@@ -3,7 +3,6 @@ package s3test
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -16,12 +15,7 @@ func websiteVersions(t *testing.T, c *cluster, u user) {
 	must(u.put(t, b, "kept/file", []byte("kept")))(t)
 	must(u.publish(t, b))(t)
 	shown := func() string { return must(c.api.Name(t.Context(), *b))(t).Current().Cid }
-	holders := func() string {
-		ids := must(c.Peers[0].Allocation(shown()))(t).Allocations
-		slices.Sort(ids)
-		return fmt.Sprint(ids)
-	}
-	first := holders()
+	first := c.holdersOf(t, shown())
 	for i := range 3 {
 		before := shown()
 		must(u.put(t, b, fmt.Sprintf("changed/%d/file", i), []byte(before)))(t)
@@ -31,7 +25,7 @@ func websiteVersions(t *testing.T, c *cluster, u user) {
 			}
 			return nil
 		})
-		same(t, "the holders", holders(), first)
+		same(t, "the holders", c.holdersOf(t, shown()), first)
 	}
 	same(t, "the root", shown(), c.underlay(t, "s3", "snapshot", *b))
 	for _, p := range c.Peers {

@@ -13,6 +13,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/pins/placement"
 )
@@ -42,6 +43,12 @@ type Loan struct {
 	upload   upload
 	inDoubt  bool
 	ended    bool
+}
+
+// Size is the size of content that a lender holds.
+type Size struct {
+	Bytes     uint64
+	Estimated bool // it serves for choosing holders, but not for quotas
 }
 
 type loanKey struct{}
@@ -79,23 +86,23 @@ func (l *Loan) Used() bool { return l.Lender() != "" }
 // HoldAnywhere is Hold on the first member that has room. It tries the likely ones first, which may
 // have the blocks already. full is this peer's refusal, or nil if the loan is used.
 func (l *Loan) HoldAnywhere(ctx context.Context, pin api.Pin, likely []peer.ID,
-	full error) (lender peer.ID, bytes uint64, err error) {
+	full error) (lender peer.ID, size Size, err error) {
 	asked, err := l.candidates(ctx, likely, full)
 	if err != nil {
-		return "", 0, err
+		return "", Size{}, err
 	}
 	err = full
 	for _, id := range asked {
-		bytes, err = l.Hold(ctx, id, pin)
+		size, err = l.Hold(ctx, id, pin)
 		replaceable := errors.Is(err, ErrLost) && id != l.Lender()
 		if !IsFull(err) && !replaceable {
-			return id, bytes, err
+			return id, size, err
 		}
 	}
 	if IsFull(err) {
 		err = errNowhere(err)
 	}
-	return "", 0, err
+	return "", Size{}, err
 }
 
 // candidates returns the members for HoldAnywhere, or the error full if this peer may not borrow.
@@ -138,20 +145,22 @@ func errNowhere(full error) error {
 }
 
 // Hold makes a member fetch the content of a pin, and keep it until the outcome of its commit is
-// known. It returns the bytes of the content. The caller holds the pin lock, which Hold releases
-// meanwhile, and no lock of a CID.
-func (l *Loan) Hold(ctx context.Context, id peer.ID, pin api.Pin) (bytes uint64, err error) {
+// known. The pin's PinUpdate may name an earlier version, and the payer of ctx bounds the fetch.
+// The caller holds the pin lock, which Hold releases meanwhile, and no lock of a CID.
+func (l *Loan) Hold(ctx context.Context, id peer.ID, pin api.Pin) (Size, error) {
 	resume := l.o.Pause(ctx)
 	defer resume()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s, err := l.sessionWith(id)
 	if err != nil {
-		return 0, err
+		return Size{}, err
 	}
+	payer := consensus.PayerOf(ctx)
 	r, err := s.ask(ctx, order{Verb: verbHold, Cids: []cid.Cid{pin.Cid.Cid},
-		Direct: pin.MaxDepth == 0})
-	return r.Bytes, err
+		Direct: pin.MaxDepth == 0, Previous: pin.PinUpdate.Bytes(), Account: payer.Name,
+		MaxBytes: payer.MaxBytes})
+	return Size{r.Bytes, r.Estimated}, err
 }
 
 // sessionWith returns the session with a member. It stays open until End, because other members may

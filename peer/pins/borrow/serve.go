@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -23,8 +24,9 @@ type Space interface {
 	Get(context.Context, cid.Cid) (block.Block, error)
 	// Whole reports whether all blocks below a CID are there.
 	Whole(context.Context, api.Cid) (bool, error)
-	// Hold fetches the missing blocks of a pin, syncs all of them, and returns their bytes.
-	Hold(context.Context, api.Pin) (bytes uint64, err error)
+	// Hold fetches the missing blocks of a pin, syncs all of them, and returns their size. The
+	// owner of the context pays for them.
+	Hold(context.Context, api.Pin) (Size, error)
 	// End ends the loan. Unless it is settled, the borrower may still commit a pin of held content.
 	End(ctx context.Context, settled bool)
 }
@@ -100,14 +102,20 @@ func carryOut(ctx context.Context, space Space, o order) (reply, error) {
 		whole, err := space.Whole(ctx, api.NewCid(o.Cids[0]))
 		return reply{Missing: !whole}, err
 	case o.Verb == verbHold && len(o.Cids) == 1:
-		mode := api.PinModeRecursive
-		if o.Direct {
-			mode = api.PinModeDirect
-		}
-		bytes, err := space.Hold(ctx, api.PinWithOpts(api.NewCid(o.Cids[0]), api.PinOptions{Mode: mode}))
-		return reply{Bytes: bytes}, err
+		return hold(ctx, space, o)
 	}
 	return reply{}, fmt.Errorf("invalid order %q with %d CIDs", o.Verb, len(o.Cids))
+}
+
+func hold(ctx context.Context, space Space, o order) (reply, error) {
+	var opts api.PinOptions
+	if o.Direct {
+		opts.Mode = api.PinModeDirect
+	}
+	opts.PinUpdate, _ = api.CastCid(o.Previous) // undefined if there is none
+	ctx = consensus.WithOwner(ctx, consensus.Owner{Name: o.Account, MaxBytes: o.MaxBytes})
+	size, err := space.Hold(ctx, api.PinWithOpts(api.NewCid(o.Cids[0]), opts))
+	return reply{Bytes: size.Bytes, Estimated: size.Estimated}, err
 }
 
 func put(ctx context.Context, space Space, o order) (err error) {

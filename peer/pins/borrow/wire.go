@@ -30,12 +30,18 @@ type order struct {
 	Cids   []cid.Cid
 	Data   [][]byte
 	Direct bool // hold one block only
+	// Previous is the earlier version of held content, as bytes; empty: none.
+	Previous []byte
+	// Account pays for held content, and may have MaxBytes in all; 0: no limit.
+	Account  string
+	MaxBytes uint64
 }
 
 type reply struct {
-	Data    []byte
-	Missing bool   // the lender lacks a block
-	Bytes   uint64 // of held content
+	Data      []byte
+	Missing   bool   // the lender lacks a block
+	Bytes     uint64 // of held content
+	Estimated bool   // see Size
 
 	Error  string
 	Status int  // of the error; 0: none in particular

@@ -31,6 +31,7 @@ const (
 
 var (
 	errUnwanted  = errors.New("the pinset no longer wants it here")
+	errReplaced  = errors.New("the fetch of its next version needs it")
 	errAllParked = fmt.Errorf("%w, and %d others wait already", ipfs.ErrNoProgress, maxParked)
 )
 
@@ -70,6 +71,7 @@ type attempt struct {
 	waiting bool    // is parked and has no slot
 	fetched api.Pin // the pin whose blocks are all here; undefined before a fetch
 	base    api.Cid // the local pin whose blocks that fetch has skipped; may be undefined
+	next    cid.Cid // the version that has replaced this removed one; may be undefined
 }
 
 func (a *attempt) run(ctx context.Context) error {
@@ -77,6 +79,10 @@ func (a *attempt) run(ctx context.Context) error {
 	defer a.lock.drop(ctx)
 	for {
 		missing, err := a.decide(ctx)
+		if errors.Is(err, errReplaced) {
+			a.awaitSuccessor(ctx)
+			continue
+		}
 		if err != nil || !missing.Defined() {
 			return err
 		}
@@ -104,6 +110,9 @@ func (a *attempt) decide(ctx context.Context) (missing api.Pin, err error) {
 		a.mark(a.cid, api.TrackerStatusUnpinning)
 		if a.heldElsewhere(pin) {
 			return api.Pin{}, a.keepSurplus(ctx, a.cid)
+		}
+		if a.findSuccessor(ctx) {
+			return api.Pin{}, errReplaced
 		}
 		return api.Pin{}, a.unpin(ctx, a.cid)
 	}
@@ -178,13 +187,9 @@ func (a *attempt) fetchRoot(ctx context.Context, pin api.Pin) (found bool, err e
 }
 
 // fetchRest fetches the missing blocks of a pin.
-func (a *attempt) fetchRest(ctx context.Context, pin api.Pin) error {
+func (a *attempt) fetchRest(ctx context.Context, pin api.Pin) (err error) {
 	a.fetched = api.Pin{}
-	entry, err := a.feed.Local().Entry(ctx, pin.Cid)
-	if err != nil {
-		return fmt.Errorf("read pin %s: %w", pin.Cid, err)
-	}
-	a.base, err = a.pins.Base(ctx, pin, entry.Previous)
+	a.base, err = a.baseOf(ctx, pin)
 	if err != nil {
 		return err
 	}

@@ -47,9 +47,9 @@ type feed struct {
 
 	mu      sync.Mutex
 	pins    map[cid.Cid]api.Pin
-	written map[cid.Cid]uint64 // the revisions
-	earlier api.Cid            // the previous version of every pin
-	broken  error              // fails every read of one pin
+	written map[cid.Cid]uint64  // the revisions
+	earlier map[cid.Cid]cid.Cid // the previous versions
+	broken  error               // fails every read of one pin
 	changes pinset.Changes
 	applied uint64
 	news    chan struct{} // closed by the next change
@@ -59,7 +59,8 @@ type feed struct {
 
 func newFeed(t testing.TB) *feed {
 	return &feed{t: t, ready: make(chan struct{}), pins: make(map[cid.Cid]api.Pin),
-		written: make(map[cid.Cid]uint64), news: make(chan struct{})}
+		written: make(map[cid.Cid]uint64), earlier: make(map[cid.Cid]cid.Cid),
+		news: make(chan struct{})}
 }
 
 func (f *feed) change(edit func()) {
@@ -163,7 +164,7 @@ func (f *feed) Entry(_ context.Context, c api.Cid) (pinset.Entry, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return pinset.Entry{Cid: c, Pin: f.pins[c.Cid], Revision: f.written[c.Cid],
-		Layout: pinset.Layout{Previous: f.earlier}}, f.broken
+		Layout: pinset.Layout{Previous: api.NewCid(f.earlier[c.Cid])}}, f.broken
 }
 
 func (f *feed) Has(_ context.Context, c api.Cid) (bool, error) {

@@ -184,6 +184,9 @@ func (r *Reconciler) follow(ctx context.Context) error {
 			r.scansAsked.Add(1)
 			syncs.Notify(r.rescan)
 		}
+		for _, c := range changes.CIDs { // first, so that a removed version finds its successor
+			r.markQueued(c.Cid)
+		}
 		for _, c := range changes.CIDs {
 			r.enqueue(c.Cid, true)
 		}

@@ -7,12 +7,14 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
-// beginVersion pins a tree, and then a version that shares its left leaf. That leaf is removed, so
-// a fetch that visits it waits. The right leaf of the version has not arrived yet.
-func (g *rig) beginVersion() (first, second tree) {
+// twoVersions pins a tree, and stores the root of a version that shares its left leaf. That leaf is
+// removed, so a fetch that visits it waits. The right leaf of the version has not arrived yet.
+func (g *rig) twoVersions() (first, second tree) {
 	g.t.Helper()
+	ipfstest.Check(g.t, g.node, g.pins)
 	first = g.addTree("first")
 	g.feed.set(first.pin(api.PinModeRecursive))
 	g.awaitLocal(first.pin(api.PinModeRecursive), api.IPFSPinStatusRecursive)
@@ -22,26 +24,51 @@ func (g *rig) beginVersion() (first, second tree) {
 	second.left = first.left
 	second.root, second.right = testkit.NextVersion(g.t, first.root)
 	g.add(second.root)
-	g.feed.change(func() { g.feed.earlier = api.NewCid(first.root.Cid()) })
-	g.feed.set(second.pin(api.PinModeRecursive))
+	g.feed.change(func() { g.feed.earlier[second.root.Cid()] = first.root.Cid() })
 	return first, second
 }
 
 func TestHolderVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
-	g := startRig(t)
-	_, second := g.beginVersion()
-	g.supply(second.right)
-	g.awaitLocal(second.pin(api.PinModeRecursive), api.IPFSPinStatusRecursive)
+	for name, commit := range map[string]func(g *rig, first, second api.Pin){
+		"the earlier one stays": func(g *rig, _, second api.Pin) { g.feed.set(second) },
+		"one replaces the other": func(g *rig, first, second api.Pin) {
+			g.feed.change(func() {
+				delete(g.feed.pins, first.Cid.Cid)
+				g.feed.pins[second.Cid.Cid] = second
+				g.feed.changes.CIDs = append(g.feed.changes.CIDs, first.Cid, second.Cid)
+			})
+		},
+		"the holder lacks one in between": func(g *rig, first, second api.Pin) {
+			between := makeTree(g.t, "between").root.Cid()
+			g.feed.change(func() {
+				g.feed.earlier[second.Cid.Cid], g.feed.earlier[between] = between, first.Cid.Cid
+			})
+			g.feed.set(second)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := startRig(t)
+			first, second := g.twoVersions()
+			commit(g, first.pin(api.PinModeRecursive), second.pin(api.PinModeRecursive))
+			g.supply(second.right)
+			g.awaitLocal(second.pin(api.PinModeRecursive), api.IPFSPinStatusRecursive)
+			g.feed.remove(first.pin(api.PinModeRecursive))
+			g.awaitLocal(first.pin(api.PinModeRecursive), api.IPFSPinStatusUnpinned)
+		})
+	}
 }
 
 func TestHolderFetchesAllIfTheEarlierVersionGoes(t *testing.T) {
 	g := startRig(t)
-	first, second := g.beginVersion()
+	first, second := g.twoVersions()
+	g.feed.set(second.pin(api.PinModeRecursive))
 	g.eventually("the fetch has begun", func() bool {
 		return slices.Contains(g.node.Bitswap.GetWantlist(), second.right.Cid())
 	})
 	g.feed.remove(first.pin(api.PinModeRecursive))
-	g.awaitLocal(first.pin(api.PinModeRecursive), api.IPFSPinStatusUnpinned)
+	if err := g.DropUnwanted(t.Context()); err != nil { // as before a collection
+		t.Fatal(err)
+	}
 	g.supply(second.right)
 	g.supply(second.left)
 	g.awaitLocal(second.pin(api.PinModeRecursive), api.IPFSPinStatusRecursive)

@@ -3,6 +3,7 @@ package ipfstest
 
 import (
 	"context"
+	"log/slog"
 	"path/filepath"
 	"testing"
 	"time"
@@ -44,4 +45,13 @@ func Open(t testing.TB, dir string, configure ...func(*kuboconfig.Config) error)
 		}
 	})
 	return node
+}
+
+// Check does the first check of a new node's blocks, which its keeper does after some seconds.
+func Check(t testing.TB, node *core.IpfsNode, pins *ipfs.LocalPins) {
+	t.Helper()
+	keeper := ipfs.NewKeeper(node, pins, slog.New(slog.DiscardHandler))
+	if err := keeper.CheckPins(t.Context(), func(context.Context) error { return nil }); err != nil {
+		t.Fatalf("check the blocks: %v", err)
+	}
 }

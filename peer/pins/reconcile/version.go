@@ -1,0 +1,85 @@
+package reconcile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// This file finds and keeps the base of a version, so that only their difference is fetched.
+
+const (
+	// maxBack is the number of earlier versions among which a lagging holder looks for a base.
+	maxBack = 16
+	// successorWait is how long a removed version stays for the fetch of the next one.
+	successorWait = 10 * time.Second
+	successorPoll = 20 * time.Millisecond
+	// maxSearched bounds the search for the next version. With more work than that, none is found.
+	maxSearched = 64
+)
+
+// baseOf returns the latest earlier version of a pin that can be its base, or the undefined CID.
+func (r *Reconciler) baseOf(ctx context.Context, pin api.Pin) (api.Cid, error) {
+	version := pin.Cid
+	for range maxBack {
+		entry, err := r.feed.Local().Entry(ctx, version)
+		if err != nil {
+			return api.CidUndef, fmt.Errorf("read pin %s: %w", version, err)
+		}
+		version = entry.Previous
+		base, err := r.pins.Base(ctx, pin, version)
+		if err != nil || base.Defined() || !version.Defined() {
+			return base, err
+		}
+	}
+	return api.CidUndef, nil
+}
+
+// findSuccessor reports whether this peer has yet to fetch the version after a removed one. One
+// commit may replace one by the other. It finds that version only once.
+func (a *attempt) findSuccessor(ctx context.Context) bool {
+	if a.next.Defined() || a.cid.Type() == cid.Raw {
+		return false
+	}
+	for _, other := range a.fewUnsettled() {
+		entry, err := a.feed.Local().Entry(ctx, api.NewCid(other))
+		if err == nil && entry.Previous.Cid == a.cid && a.Wants(entry.Pin) {
+			a.next = other
+			return true
+		}
+	}
+	return false
+}
+
+// awaitSuccessor waits for the fetch of that version, unless the removed one returns. It gives up
+// the slot, which that fetch may need, and pauses the pin lock.
+func (a *attempt) awaitSuccessor(ctx context.Context) {
+	a.release()
+	a.lock.drop(ctx)
+	defer a.lock.take(ctx)
+	ctx, cancel := context.WithTimeout(ctx, successorWait)
+	defer cancel()
+	for a.busy(a.next) && errors.Is(a.stillWanted(ctx), errUnwanted) {
+		if !syncs.Sleep(ctx, successorPoll) {
+			return
+		}
+	}
+}
+
+// fewUnsettled lists the CIDs with outstanding work that may have links, unless there are many.
+func (r *Reconciler) fewUnsettled() []cid.Cid {
+	r.mu.Lock()
+	many := len(r.unsettled.operations) > maxSearched
+	r.mu.Unlock()
+	if many {
+		return nil
+	}
+	return slices.DeleteFunc(r.unsettledCids(), func(c cid.Cid) bool { return c.Type() == cid.Raw })
+}

@@ -1,0 +1,89 @@
+package pins
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/pins/borrow"
+	"github.com/underlay/underlay/peer/pins/placement"
+)
+
+// This file lets a request pin a new version by its difference from the one in its PinUpdate.
+
+// fetchVersion fetches the missing blocks of an arrival. If only other members hold the earlier
+// version, one of them does that, and becomes the lender. loan may be nil. The pin lock and pause
+// are as in PinAndCommit.
+func (p *Pinset) fetchVersion(ctx context.Context, loan *borrow.Loan, a *arrival,
+	pause func(context.Context) (resume func())) (err error) {
+	a.base, err = p.baseOf(ctx, a.pin)
+	if err != nil {
+		return err
+	}
+	if !a.base.Defined() && loan != nil && a.pin.PinUpdate.Defined() {
+		if lent, err := p.askEarlierHolder(ctx, loan, a, pause); lent || err != nil {
+			return err
+		}
+	}
+	return p.fetchMissing(ctx, a.pin, a.base, pause)
+}
+
+// askEarlierHolder makes a holder of the earlier version the lender of an arrival, unless this peer
+// has either version. If that member fails, lent is false and this peer can still do the work.
+func (p *Pinset) askEarlierHolder(ctx context.Context, loan *borrow.Loan, a *arrival,
+	pause func(context.Context) (resume func())) (lent bool, err error) {
+	if here, err := p.o.Node.Has(ctx, a.pin); here || err != nil {
+		return false, err
+	}
+	earlier, err := p.o.Consensus.Local().Entry(ctx, a.pin.PinUpdate)
+	if err != nil || !earlier.Pin.Defined() || p.o.Reconciler.Wants(earlier.Pin) {
+		return false, err
+	}
+	cluster, err := p.o.Cluster(ctx)
+	if err != nil {
+		return false, err
+	}
+	i := slices.IndexFunc(cluster.Members, func(m placement.Member) bool {
+		return !earlier.Pin.IsRemotePin(m.ID) && borrow.Lends(m) && m.Stores()
+	})
+	if i < 0 {
+		return false, nil
+	}
+	root := a.pin // first, so that content that is nowhere is searched only once
+	root.MaxDepth = 0
+	if err := p.fetchMissing(ctx, root, api.CidUndef, pause); err != nil {
+		return false, err
+	}
+	size, err := loan.Hold(ctx, cluster.Members[i].ID, a.pin)
+	if err != nil {
+		return false, ctx.Err()
+	}
+	a.lender, a.size, a.roomy = cluster.Members[i].ID, size, true
+	return true, nil
+}
+
+// baseOf returns the base for the fetch of a pin, or the undefined CID. The pinset must have it too,
+// because block rm spares only the blocks of such pins.
+func (p *Pinset) baseOf(ctx context.Context, pin api.Pin) (api.Cid, error) {
+	if !pin.PinUpdate.Defined() {
+		return api.CidUndef, nil
+	}
+	if listed, err := p.o.Consensus.Local().Has(ctx, pin.PinUpdate); !listed {
+		return api.CidUndef, err
+	}
+	return p.o.Node.Base(ctx, pin, pin.PinUpdate)
+}
+
+// checkBase returns ipfs.ErrBaseGone unless a result of baseOf still holds.
+func (p *Pinset) checkBase(ctx context.Context, pin api.Pin, base api.Cid) error {
+	if !base.Defined() {
+		return nil
+	}
+	still, err := p.baseOf(ctx, pin)
+	if err == nil && still != base {
+		return ipfs.ErrBaseGone
+	}
+	return err
+}
