@@ -57,7 +57,8 @@ func (p *Pinset) borrowFor(ctx context.Context, owner string, o api.PinOptions,
 	pause func(context.Context) (resume func())) (_ context.Context, end func()) {
 	ctx, loan := borrow.Begin(ctx, borrow.Options{ID: p.o.ID, Blocks: p.o.Blocks,
 		Transport: p.o.Transport, Cluster: p.o.Cluster, Alive: p.o.Alive, Pause: pause,
-		Optional: func(ctx context.Context) (bool, error) { return p.needNotHold(ctx, owner, o) }})
+		OverQuota: p.o.Consensus.OverBytes,
+		Optional:  func(ctx context.Context) (bool, error) { return p.needNotHold(ctx, owner, o) }})
 	return ctx, loan.End
 }
 
@@ -123,7 +124,13 @@ func (p *Pinset) gatherAndCommit(ctx context.Context, pins []api.Pin,
 			loan.Committed(errors.Is(err, consensus.ErrUnknownOutcome))
 			return all, err
 		}
-		if err := doubt.try(ctx, loan); err != nil {
+		if doubt.id == p.o.ID { // it is needed as a holder, so it fetches the content after all
+			doubt.pin.PinUpdate = api.CidUndef
+			all[doubt.pin.Cid], err = p.gather(ctx, loan, doubt.pin, pause)
+		} else {
+			err = doubt.try(ctx, loan)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

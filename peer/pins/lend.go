@@ -3,6 +3,7 @@ package pins
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
@@ -44,7 +45,8 @@ func (s *lentSpace) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 func (s *lentSpace) Whole(ctx context.Context, c api.Cid) (bool, error) { return s.p.Whole(ctx, c) }
 
 // Hold implements borrow.Space.
-func (s *lentSpace) Hold(ctx context.Context, pin api.Pin) (borrow.Size, error) {
+func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
+	patience time.Duration) (borrow.Size, error) {
 	p := s.p
 	lock := p.lockPins(ctx)
 	defer lock.release(ctx)
@@ -52,7 +54,7 @@ func (s *lentSpace) Hold(ctx context.Context, pin api.Pin) (borrow.Size, error) 
 	if err != nil {
 		return borrow.Size{}, err
 	}
-	if err := p.fetchMissing(ctx, pin, base, lock.pause); err != nil {
+	if err := p.fetchMissing(ctx, pin, base, patience, lock.pause); err != nil {
 		return borrow.Size{}, err
 	}
 	release := p.o.Node.Hold(pin) // before the check of the base, whose part it takes

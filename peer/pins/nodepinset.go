@@ -95,10 +95,10 @@ func (p *Pinset) pinContent(ctx context.Context, wanted api.Pin,
 // blocks every add.
 const maxLockedWait = 250 * time.Millisecond
 
-// fetchMissing fetches the missing blocks of a pin, as FetchOnto does. The pin lock and pause are as
-// in PinAndCommit.
+// fetchMissing fetches the missing blocks of a pin, as FetchOnto does. patience, unless 0, shortens
+// the wait for a block. The pin lock and pause are as in PinAndCommit.
 func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin, base api.Cid,
-	pause func(context.Context) (resume func())) error {
+	patience time.Duration, pause func(context.Context) (resume func())) error {
 	defer p.o.Node.HoldPart(pin.Cid.Cid)()
 	whole, err := p.o.Node.Has(ctx, pin)
 	if !whole && err == nil && pin.Cid.Type() == cid.Raw { // one block needs no session
@@ -109,8 +109,11 @@ func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin, base api.Cid,
 		progress, began := new(merkledag.ProgressTracker), time.Now()
 		err = p.o.Node.FetchOnto(ctx, pin, base, progress, func(idle time.Duration) error {
 			fetched := progress.ProgressStat().Bytes
-			if err := p.o.Consensus.CheckSize(consensus.OwnerOf(ctx), fetched); err != nil {
+			if err := p.o.Consensus.CheckSize(consensus.PayerOf(ctx), fetched); err != nil {
 				return err
+			}
+			if patience > 0 && idle > patience {
+				return ipfs.ErrNoProgress
 			}
 			inTheWay := time.Since(began) > ipfs.YieldAfter && p.o.Node.CollectionWaits(ctx)
 			if resume == nil && (idle > maxLockedWait || inTheWay) {

@@ -52,6 +52,9 @@ func (a *arrival) doubt(c placement.Cluster, added []peer.ID, self peer.ID, byte
 	}
 	for _, id := range added {
 		m, _ := c.Member(id)
+		if id == self && a.roomy {
+			return &doubtfulHolder{a, id}
+		}
 		hasBlocks := id == self || id == a.lender || slices.Contains(a.fits, id)
 		if !hasBlocks && borrow.Lends(m) && m.Room < m.Coming+bytes+uncertainty(m) {
 			return &doubtfulHolder{a, id}

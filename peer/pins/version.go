@@ -2,10 +2,12 @@ package pins
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/placement"
@@ -14,20 +16,20 @@ import (
 // This file lets a request pin a new version by its difference from the one in its PinUpdate.
 
 // fetchVersion fetches the missing blocks of an arrival. If only other members hold the earlier
-// version, one of them does that, and becomes the lender. loan may be nil. The pin lock and pause
-// are as in PinAndCommit.
+// version, one of them does that, and becomes the lender. It would not dial the origins of a pin.
+// loan may be nil. The pin lock and pause are as in PinAndCommit.
 func (p *Pinset) fetchVersion(ctx context.Context, loan *borrow.Loan, a *arrival,
 	pause func(context.Context) (resume func())) (err error) {
 	a.base, err = p.baseOf(ctx, a.pin)
 	if err != nil {
 		return err
 	}
-	if !a.base.Defined() && loan != nil && a.pin.PinUpdate.Defined() {
+	if !a.base.Defined() && loan != nil && a.pin.PinUpdate.Defined() && len(a.pin.Origins) == 0 {
 		if lent, err := p.askEarlierHolder(ctx, loan, a, pause); lent || err != nil {
 			return err
 		}
 	}
-	return p.fetchMissing(ctx, a.pin, a.base, pause)
+	return p.fetchMissing(ctx, a.pin, a.base, 0, pause)
 }
 
 // askEarlierHolder makes a holder of the earlier version the lender of an arrival, unless this peer
@@ -53,19 +55,25 @@ func (p *Pinset) askEarlierHolder(ctx context.Context, loan *borrow.Loan, a *arr
 	}
 	root := a.pin // first, so that content that is nowhere is searched only once
 	root.MaxDepth = 0
-	if err := p.fetchMissing(ctx, root, api.CidUndef, pause); err != nil {
+	if err := p.fetchMissing(ctx, root, api.CidUndef, 0, pause); err != nil {
 		return false, err
 	}
-	size, err := loan.Hold(ctx, cluster.Members[i].ID, a.pin)
-	if err != nil {
-		return false, ctx.Err()
+	holder := cluster.Members[i].ID
+	size, err := loan.TryHold(ctx, holder, a.pin)
+	switch {
+	case err == nil:
+		a.lender, a.size, a.roomy = holder, size, true
+		return true, nil
+	case errors.Is(err, consensus.ErrOverBytes):
+		return false, err
+	case borrow.IsFull(err):
+		a.full = append(a.full, holder)
 	}
-	a.lender, a.size, a.roomy = cluster.Members[i].ID, size, true
-	return true, nil
+	return false, ctx.Err()
 }
 
-// baseOf returns the base for the fetch of a pin, or the undefined CID. The pinset must have it too,
-// because block rm spares only the blocks of such pins.
+// baseOf returns the base for the fetch of a pin, or the undefined CID. Until the pin is committed,
+// the pinset must have its base, because block rm spares only the blocks of committed pins.
 func (p *Pinset) baseOf(ctx context.Context, pin api.Pin) (api.Cid, error) {
 	if !pin.PinUpdate.Defined() {
 		return api.CidUndef, nil

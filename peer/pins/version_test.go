@@ -114,7 +114,7 @@ func TestLenderMeasuresExactlyOnlyForAQuota(t *testing.T) {
 		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: "ann", MaxBytes: row.quota})
 		space := r.Lend(ctx)
 		size, err := space.Hold(ctx,
-			api.PinWithOpts(api.NewCid(second.Cid()), api.PinOptions{PinUpdate: row.previous}))
+			api.PinWithOpts(api.NewCid(second.Cid()), api.PinOptions{PinUpdate: row.previous}), 0)
 		if want := (borrow.Size{Bytes: bytes, Estimated: row.estimated}); size != want || err != nil {
 			t.Errorf("%s: %+v, %v; want %+v", name, size, err, want)
 		}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
@@ -28,6 +29,8 @@ type Options struct {
 	Alive     func(peer.ID) bool
 	// Optional reports whether the content may be on other members only.
 	Optional func(context.Context) (bool, error)
+	// OverQuota returns the error for content of so many bytes.
+	OverQuota func(consensus.Owner, uint64) *consensus.QuotaError
 	// Pause releases the request's pin lock until resume is called.
 	Pause func(context.Context) (resume func())
 }
@@ -148,6 +151,27 @@ func errNowhere(full error) error {
 // known. The pin's PinUpdate may name an earlier version, and the payer of ctx bounds the fetch.
 // The caller holds the pin lock, which Hold releases meanwhile, and no lock of a CID.
 func (l *Loan) Hold(ctx context.Context, id peer.ID, pin api.Pin) (Size, error) {
+	return l.hold(ctx, id, pin, 0)
+}
+
+// briefly is the wait for a block of a lender whose work this peer could do too.
+const briefly = 5 * time.Second
+
+// TryHold is Hold for a peer that may have room itself. The member soon gives up on a block that it
+// cannot find. TryHold fails if this peer must hold the content.
+func (l *Loan) TryHold(ctx context.Context, id peer.ID, pin api.Pin) (Size, error) {
+	optional, err := l.o.Optional(ctx)
+	if err != nil {
+		return Size{}, err
+	}
+	if !optional {
+		return Size{}, errors.New("this peer must hold the content")
+	}
+	return l.hold(ctx, id, pin, briefly)
+}
+
+func (l *Loan) hold(ctx context.Context, id peer.ID, pin api.Pin,
+	patience time.Duration) (Size, error) {
 	resume := l.o.Pause(ctx)
 	defer resume()
 	l.mu.Lock()
@@ -159,7 +183,10 @@ func (l *Loan) Hold(ctx context.Context, id peer.ID, pin api.Pin) (Size, error) 
 	payer := consensus.PayerOf(ctx)
 	r, err := s.ask(ctx, order{Verb: verbHold, Cids: []cid.Cid{pin.Cid.Cid},
 		Direct: pin.MaxDepth == 0, Previous: pin.PinUpdate.Bytes(), Account: payer.Name,
-		MaxBytes: payer.MaxBytes})
+		MaxBytes: payer.MaxBytes, Patience: patience})
+	if r.OverBytes > 0 {
+		return Size{}, l.o.OverQuota(payer, r.OverBytes)
+	}
 	return Size{r.Bytes, r.Estimated}, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
@@ -48,8 +49,10 @@ func (d *disk) Put(ctx context.Context, all []block.Block) error {
 }
 
 func (d *disk) Whole(ctx context.Context, c api.Cid) (bool, error) { return d.Has(ctx, c.Cid) }
-func (d *disk) Hold(context.Context, api.Pin) (Size, error)        { return Size{Bytes: 1}, nil }
-func (d *disk) End(_ context.Context, settled bool)                { d.ended <- settled }
+func (d *disk) Hold(context.Context, api.Pin, time.Duration) (Size, error) {
+	return Size{Bytes: 1}, nil
+}
+func (d *disk) End(_ context.Context, settled bool) { d.ended <- settled }
 
 // borrower is a peer with room for two blocks. All other members claim to have plenty.
 type borrower struct {

@@ -25,8 +25,8 @@ type Space interface {
 	// Whole reports whether all blocks below a CID are there.
 	Whole(context.Context, api.Cid) (bool, error)
 	// Hold fetches the missing blocks of a pin, syncs all of them, and returns their size. The
-	// owner of the context pays for them.
-	Hold(context.Context, api.Pin) (Size, error)
+	// owner of the context pays for them. patience, unless 0, shortens the wait for a block.
+	Hold(ctx context.Context, pin api.Pin, patience time.Duration) (Size, error)
 	// End ends the loan. Unless it is settled, the borrower may still commit a pin of held content.
 	End(ctx context.Context, settled bool)
 }
@@ -114,7 +114,7 @@ func hold(ctx context.Context, space Space, o order) (reply, error) {
 	}
 	opts.PinUpdate, _ = api.CastCid(o.Previous) // undefined if there is none
 	ctx = consensus.WithOwner(ctx, consensus.Owner{Name: o.Account, MaxBytes: o.MaxBytes})
-	size, err := space.Hold(ctx, api.PinWithOpts(api.NewCid(o.Cids[0]), opts))
+	size, err := space.Hold(ctx, api.PinWithOpts(api.NewCid(o.Cids[0]), opts), o.Patience)
 	return reply{Bytes: size.Bytes, Estimated: size.Estimated}, err
 }
 

@@ -86,7 +86,7 @@ func (s *session) ask(ctx context.Context, o order) (r reply, err error) {
 	case err != nil:
 		return reply{}, s.lost(err)
 	case r.err() != nil:
-		return reply{}, fmt.Errorf("on peer %s: %w", s.lender, r.err())
+		return r, fmt.Errorf("on peer %s: %w", s.lender, r.err())
 	}
 	return r, nil
 }

@@ -3,9 +3,11 @@ package borrow
 import (
 	"errors"
 	"syscall"
+	"time"
 
 	"github.com/ipfs/go-cid"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
 )
 
@@ -35,6 +37,7 @@ type order struct {
 	// Account pays for held content, and may have MaxBytes in all; 0: no limit.
 	Account  string
 	MaxBytes uint64
+	Patience time.Duration // see Space.Hold
 }
 
 type reply struct {
@@ -46,11 +49,17 @@ type reply struct {
 	Error  string
 	Status int  // of the error; 0: none in particular
 	Full   bool // the error is a lack of room
+	// OverBytes is the size at which the content has exceeded the quota; 0: it has not.
+	OverBytes uint64
 }
 
 // replyTo returns the reply that reports an error.
 func replyTo(err error) reply {
-	return reply{Error: err.Error(), Status: httperr.Status(err), Full: IsFull(err)}
+	r := reply{Error: err.Error(), Status: httperr.Status(err), Full: IsFull(err)}
+	if quota, over := errors.AsType[*consensus.QuotaError](err); over {
+		r.OverBytes = quota.Bytes
+	}
+	return r
 }
 
 // err is the inverse of replyTo.

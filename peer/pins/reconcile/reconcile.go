@@ -188,7 +188,7 @@ func (r *Reconciler) follow(ctx context.Context) error {
 			r.markQueued(c.Cid)
 		}
 		for _, c := range changes.CIDs {
-			r.enqueue(c.Cid, true)
+			r.queue.add(c.Cid, true)
 		}
 	}
 }

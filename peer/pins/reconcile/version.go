@@ -48,6 +48,9 @@ func (a *attempt) findSuccessor(ctx context.Context) bool {
 	if a.next.Defined() || a.cid.Type() == cid.Raw {
 		return false
 	}
+	if pinned, _ := a.isPinned(ctx, a.cid); !pinned { // the removal reports a failure
+		return false
+	}
 	for _, other := range a.fewUnsettled() {
 		entry, err := a.feed.Local().Entry(ctx, api.NewCid(other))
 		if err == nil && entry.Previous.Cid == a.cid && a.Wants(entry.Pin) {
