@@ -2,6 +2,7 @@ package overview
 
 import (
 	"fmt"
+	"strings"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
@@ -21,11 +22,15 @@ func (o draft) verdict() wire.Verdict {
 
 // content says whether all content can be read.
 func (o draft) content() string {
-	down := o.down()
+	down, damaged := o.down(), o.damaged()
+	held := o.Copies != nil && o.Copies.Away+o.Copies.Incomplete == 0
 	switch {
 	case len(down) == 0 && o.Pins == 0:
 		return "Everything works. Nothing is pinned yet."
-	case len(down) == 0 && o.Copies != nil && o.Copies.Away+o.Copies.Incomplete == 0:
+	case held && o.Pins > 0 && len(damaged) > 0 && o.soundCopies() == 0:
+		return strings.TrimSuffix(pinstatus.Availability(down, o.Pins, o.Copies), ".") +
+			", unless it needs a damaged block of " + strings.Join(damaged, " or ") + "."
+	case len(down) == 0 && held:
 		return "Everything is available."
 	}
 	return pinstatus.Availability(down, o.Pins, o.Copies)
@@ -39,6 +44,28 @@ func (o draft) down() (names []string) {
 		}
 	}
 	return names
+}
+
+// damaged returns the names of the storing peers that wait for the repair of blocks.
+func (o draft) damaged() (names []string) {
+	for _, p := range o.Peers {
+		if p.Answers() && !p.Edge && p.Disk.Damaged > 0 {
+			names = append(names, p.Label())
+		}
+	}
+	return names
+}
+
+// soundCopies returns the fewest reachable copies of any pin. It leaves out the damaged peers,
+// which do not know at once whose blocks they have lost. The pins must have been counted.
+func (o draft) soundCopies() int {
+	stores := 0
+	for _, p := range o.Peers {
+		if p.Answers() && !p.Edge {
+			stores++
+		}
+	}
+	return max(0, o.count.fewestCopies(stores)-len(o.damaged()))
 }
 
 // noMarginText is the warning that one more failure would lose the quorum.
@@ -64,13 +91,7 @@ func (o draft) margin() *wire.Margin {
 	if voters, online := o.votes(); o.Leader != "" {
 		m.Voters = max(0, online-(voters/2+1))
 	}
-	stores := 0
-	for _, p := range o.Peers {
-		if p.Answers() && !p.Edge {
-			stores++
-		}
-	}
-	m.Content = max(0, o.count.fewestCopies(stores)-1)
+	m.Content = max(0, o.soundCopies()-1)
 	m.Peers = min(m.Voters, m.Content)
 	return &m
 }

@@ -36,6 +36,32 @@ func unfinished(peers, down int, pins uint64, copies *wire.Copies) draft {
 	return o
 }
 
+// withDamage is cluster with damaged blocks on the first peer.
+func withDamage(peers, down int) draft {
+	o := unfinished(peers, down, 5, &wire.Copies{})
+	o.Peers[0].Disk.Damaged = 1
+	o.complete()
+	return o
+}
+
+func TestADamagedPeerIsNoCopyToRelyOn(t *testing.T) {
+	for _, row := range []struct {
+		peers, down, content int
+		text                 string
+	}{
+		{3, 0, 1, "Everything is available."},
+		{3, 1, 0, "peer3 is down. All content is still available."},
+		{3, 2, 0, "peer2 and peer3 are down. All content is still available, unless it needs a " +
+			"damaged block of peer1."},
+		{1, 0, 0, "All content is available, unless it needs a damaged block of peer1."},
+	} {
+		o := withDamage(row.peers, row.down)
+		if o.Verdict.Text != row.text || o.MayLose.Content != row.content {
+			t.Errorf("%d peers, %d down: %q, %+v", row.peers, row.down, o.Verdict.Text, o.MayLose)
+		}
+	}
+}
+
 func TestVerdict(t *testing.T) {
 	for name, test := range map[string]struct {
 		of         draft
