@@ -21,8 +21,8 @@ import (
 // the pin again, without a base.
 var ErrBaseGone = errors.New("the earlier version is no longer pinned here")
 
-// Base returns previous if it can be the base of a pin, and otherwise the undefined CID. A node that
-// may have lost blocks relies on no base.
+// Base returns previous if it can be the base of a pin, and otherwise the undefined CID. A node
+// that may have lost blocks relies on no base.
 func (p *LocalPins) Base(ctx context.Context, wanted api.Pin, previous api.Cid) (api.Cid, error) {
 	if !previous.Defined() || previous.Equals(wanted.Cid) || wanted.MaxDepth == 0 {
 		return api.CidUndef, nil
