@@ -13,6 +13,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
@@ -119,5 +120,33 @@ func TestLenderMeasuresExactlyOnlyForAQuota(t *testing.T) {
 			t.Errorf("%s: %+v, %v; want %+v", name, size, err, want)
 		}
 		space.End(ctx, true)
+	}
+}
+
+// Without these reasons the lender would wait a minute for the missing block.
+func TestLenderGivesUpEarly(t *testing.T) {
+	r := start(t)
+	r.o.Locker = r.node.Blockstore
+	root, leaf := r.addTree("incomplete")
+	if err := r.node.Blockstore.DeleteBlock(t.Context(), leaf.Cid()); err != nil {
+		t.Fatal(err)
+	}
+	for name, row := range map[string]struct {
+		quota    uint64
+		patience time.Duration
+		want     error
+	}{
+		"over the quota":             {1, 0, consensus.ErrOverBytes},
+		"the borrower can fetch too": {0, time.Millisecond, ipfs.ErrNoProgress},
+	} {
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: "ann", MaxBytes: row.quota})
+		space := r.Lend(ctx)
+		_, err := space.Hold(ctx, api.PinCid(api.NewCid(root.Cid())), row.patience)
+		if !errors.Is(err, row.want) {
+			t.Errorf("%s: %v, want %v", name, err, row.want)
+		}
+		space.End(ctx, true)
+		cancel()
 	}
 }
