@@ -244,23 +244,48 @@ func (g *growth) removeDownTo(total uint64) {
 }
 
 // expectAllStored checks that both holders of every file have all its blocks, after a collection.
+// It turns balancing off. A transfer may still end during the check, which then starts over.
 func (g *growth) expectAllStored() {
+	g.command("balance", "off")
 	for _, p := range g.running() {
 		g.must(nil, p.collect())
 	}
-	holders, err := g.Peers[0].holdersByCID()
-	g.must(nil, err)
-	for _, f := range g.library.list() {
-		if len(holders[f.cid]) != 2 {
-			g.t.Errorf("%s is on %v, want two holders", f.cid, holders[f.cid])
+	var lacking error
+	Eventually(g.t, time.Minute, func() error {
+		before, err := g.Peers[0].holdersByCID()
+		if err != nil {
+			return err
 		}
+		lacking = g.readFrom(before)
+		after, err := g.Peers[0].holdersByCID()
+		if err != nil {
+			return err
+		}
+		for _, f := range g.library.list() {
+			if len(after[f.cid]) != 2 || !slices.Equal(before[f.cid], after[f.cid]) {
+				return fmt.Errorf("%s was on %v and is on %v, want two holders", f.cid, before[f.cid],
+					after[f.cid])
+			}
+		}
+		return nil
+	})
+	if lacking != nil {
+		g.t.Error(lacking)
+	}
+}
+
+// readFrom reads every file from the disk of each of its holders.
+func (g *growth) readFrom(holders map[string][]string) (lacking error) {
+	for _, f := range g.library.list() {
 		for _, id := range holders[f.cid] {
 			got, err := g.peerOf(id).NodeRPC("cat", f.cid, "offline=true")
 			if err != nil || got != string(f.content()) {
-				g.t.Errorf("%s on %s: %d of %d bytes, %v", f.cid, g.peerOf(id).Name, len(got), f.size, err)
+				lacking = errors.Join(lacking,
+					fmt.Errorf("%s on %s: %d of %d bytes, %v", f.cid, g.peerOf(id).Name, len(got), f.size, err))
 			}
 		}
 	}
+	return lacking
 }
 
 // moveWatch counts from outside how often pins get another holder. Counters on the peers would be
