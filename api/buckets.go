@@ -2,12 +2,24 @@ package api
 
 import "time"
 
+// The kinds of buckets.
+const (
+	Private = "private" // objects are encrypted, and only the S3 API and share links serve them
+	OnIPFS  = "on-ipfs" // objects have CIDs, by which everybody can read them
+)
+
 // Bucket is a bucket of the S3 API.
 type Bucket struct {
 	Name       string    `json:"name"`
 	Account    string    `json:"account"` // the ID of its owner
 	Created    time.Time `json:"created"`
 	Versioning string    `json:"versioning,omitempty"` // Enabled or Suspended
+	// Kind is Private or OnIPFS. Earlier releases omit it, and have only buckets on IPFS.
+	Kind string `json:"kind,omitempty"`
+	// Unchosen marks a bucket that is on IPFS because nobody has chosen its kind.
+	Unchosen bool `json:"unchosen,omitempty"`
+	// Changing is set while some objects are not of the bucket's kind yet.
+	Changing *KindChange `json:"changing,omitempty"`
 	// Copies is the bucket's own number of copies; nil: the cluster's default.
 	Copies *CopyRange `json:"copies,omitempty"`
 	// Website is the IPNS name of the published name that follows the bucket.
@@ -21,6 +33,21 @@ type Bucket struct {
 	Bytes   *uint64 `json:"bytes,omitempty"`
 	// Cid is a folder of the bucket's objects, in the response to POST /buckets/NAME/snapshot.
 	Cid string `json:"cid,omitempty"`
+}
+
+// KindChange is the progress of rewriting the objects of a bucket, with their earlier versions.
+type KindChange struct {
+	Versions     uint64 `json:"versions"`
+	Bytes        uint64 `json:"bytes"`
+	DoneVersions uint64 `json:"done_versions"`
+	DoneBytes    uint64 `json:"done_bytes"`
+	// Problem says why a version could not be rewritten. The cluster keeps trying.
+	Problem string `json:"problem,omitempty"`
+}
+
+// KindRequest is the body of POST /buckets/NAME/kind.
+type KindRequest struct {
+	Kind string `json:"kind"` // Private or OnIPFS
 }
 
 // BucketRequest is the body of POST /buckets/NAME/give.

@@ -132,6 +132,15 @@ func IsResource(owner string) bool {
 		strings.HasPrefix(owner, ForBucket) || strings.HasPrefix(owner, forOther)
 }
 
+// PrivatePin begins the name of a bucket's claim on encrypted content.
+const PrivatePin = "private content of "
+
+// IsPrivate reports whether a bucket claims content that it has encrypted. Nobody else can use
+// its CID or its blocks.
+func IsPrivate(c pinset.Claim) bool {
+	return strings.HasPrefix(c.Owner, ForBucket) && strings.HasPrefix(c.Pin.Name, PrivatePin)
+}
+
 // AccountOf returns the account that a claim belongs to, for May.
 func AccountOf(c pinset.Claim) string {
 	switch {

@@ -10,6 +10,8 @@ import (
 	"github.com/multiformats/go-multihash"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/placement"
@@ -75,17 +77,20 @@ func (p *Peer) servePublic(ctx context.Context) error {
 }
 
 // announces reports whether this member announces a pin or a block of the files. All members
-// compute the same result without communicating.
+// compute the same result without communicating. Nobody announces private content.
 func (p *Peer) announces(c cid.Cid) bool {
 	if c.Prefix().MhType == multihash.IDENTITY { // the CID contains the content
 		return false
 	}
 	ctx := context.Background() // the call reads local state only
-	pin, err := p.consensus.Local().Get(ctx, api.NewCid(c))
+	entry, err := p.consensus.Local().Entry(ctx, api.NewCid(c))
 	if err != nil {
-		pin = api.Pin{} // all storing members hold the files
+		entry = pinset.Entry{} // all storing members hold the files
 	}
-	holders, err := p.holdings.Holders(ctx, pin)
+	if slices.ContainsFunc(entry.Claims, consensus.IsPrivate) {
+		return false
+	}
+	holders, err := p.holdings.Holders(ctx, entry.Pin)
 	if err != nil {
 		return !p.opts.Edge // a second announcement is better than none
 	}

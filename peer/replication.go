@@ -106,18 +106,6 @@ func (p *Peer) SetDraining(ctx context.Context, id peer.ID, draining bool) error
 	return p.members.SetDraining(ctx, id, draining)
 }
 
-// checkUpgraded refuses an action that members of earlier releases would ignore.
-func (p *Peer) checkUpgraded(ctx context.Context, action string) error {
-	if err := p.consensus.Barrier(ctx); err != nil {
-		return err
-	}
-	outdated, err := p.members.Outdated(ctx)
-	if err != nil {
-		return err
-	}
-	return outdated.Refuse(fmt.Errorf("cannot %s during an upgrade", action))
-}
-
 // DefaultCopies returns the greatest number of holders of a pin that names none; -1: every peer.
 func (p *Peer) DefaultCopies(ctx context.Context) (int, error) {
 	rules, err := p.pinset.Policy().For(consensus.WithStale(ctx), "")

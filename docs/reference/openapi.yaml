@@ -1573,6 +1573,18 @@ components:
         account: { type: string }
         created: { type: string, format: date-time }
         versioning: { type: string, enum: [Enabled, Suspended] }
+        kind: { type: string, enum: [private, on-ipfs] }
+        unchosen: { type: boolean, description: It is on IPFS because nobody has chosen its kind. }
+        changing:
+          type: object
+          description: Set while some objects or earlier versions are not of its kind yet.
+          required: [versions, bytes, done_versions, done_bytes]
+          properties:
+            versions: { type: integer }
+            bytes: { type: integer }
+            done_versions: { type: integer }
+            done_bytes: { type: integer }
+            problem: { type: string, description: Why a version could not be rewritten. The cluster keeps trying. }
         copies: { $ref: "#/components/schemas/CopyRange" }
         website: { type: string, description: IPNS name of the published name that follows it. }
         problem: { type: string, description: Why the last change was not published. }

@@ -24,10 +24,14 @@ func grantsOf(acl []byte) (string, error) {
 	return string(grants), err
 }
 
+// parsedACL returns the grants that are in effect.
 func parsedACL(b *buckets.Bucket) (auth.ACL, error) {
 	acl := auth.ACL{Owner: principal(b.Account)}
 	if err := json.Unmarshal([]byte(cmp.Or(b.Documents[docGrants], "[]")), &acl.Grantees); err != nil {
 		return auth.ACL{}, err
+	}
+	if accessBlockOf(b.Settings).IgnorePublicAcls {
+		acl.Grantees = slices.DeleteFunc(acl.Grantees, isPublicGrant)
 	}
 	acl.Grantees = slices.Insert(acl.Grantees, 0, auth.Grantee{Access: acl.Owner,
 		Permission: auth.PermissionFullControl, Type: types.TypeCanonicalUser})
@@ -51,7 +55,10 @@ func (store) PutBucketAcl(ctx context.Context, name string, acl []byte) error {
 	if err != nil {
 		return err
 	}
-	return putDocument(ctx, name, docGrants, grants)
+	return changeSettings(ctx, name, func(s *buckets.Settings) error {
+		s.Documents[docGrants] = grants
+		return checkBlockedACL(*s, acl)
+	})
 }
 
 // GetObjectAcl returns the ACL of the bucket. Objects have none of their own.

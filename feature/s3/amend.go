@@ -62,7 +62,13 @@ func (c *call) amendment() controllers.Controller {
 	case metrics.ActionGetBucketLifecycleConfiguration, metrics.ActionPutBucketLifecycleConfiguration,
 		metrics.ActionDeleteBucketLifecycle:
 		if failedWith(s3err.ErrNotImplemented) && c.acl().Owner != "" {
-			return c.lifecycle
+			return c.serveSetting(c.lifecycle())
+		}
+	case metrics.ActionGetBucketEncryption, metrics.ActionPutBucketEncryption,
+		metrics.ActionDeleteBucketEncryption, metrics.ActionGetPublicAccessBlock,
+		metrics.ActionPutPublicAccessBlock, metrics.ActionDeletePublicAccessBlock:
+		if failedWith(s3err.ErrNotImplemented) && c.acl().Owner != "" {
+			return c.serveSetting(c.privacySetting())
 		}
 	case metrics.ActionCreateBucket: // an ACL turns ACLs on, unless the request turns them off
 		if failedWith(s3err.ErrInvalidBucketAclWithObjectOwnership) && c.r.Header.Get(ownership) == "" {

@@ -7,12 +7,13 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
 // settingNames are the parameters that say which setting a request changes. The audit log shows no
 // others, because they may hold the signature of a presigned URL.
-const settingNames = "acl cors legal-hold lifecycle object-lock ownershipControls policy " +
-	"retention tagging versioning website"
+const settingNames = "acl cors encryption legal-hold lifecycle object-lock ownershipControls " +
+	"policy publicAccessBlock retention tagging versioning website"
 
 // audited returns a context whose changes are logged as the deeds of an account. Package buckets
 // describes them further.
@@ -41,4 +42,13 @@ func (c *call) summary() string {
 		}
 	}
 	return what
+}
+
+// concealKey takes the key of an object that may be private out of the audit log.
+func (c *call) concealKey(b *buckets.Bucket) {
+	action := consensus.ActionOf(c.ctx)
+	mayBePrivate := b.HadPrivate || c.r.Header.Get(encryptionHeader) != ""
+	if action != nil && mayBePrivate && c.Target(c.r) == "object" {
+		action.What = c.r.Method + " s3://" + b.Name + "/"
+	}
 }

@@ -89,8 +89,8 @@ func (c *call) checkConditionKeys() error {
 	if !has("prefix") && !has("delimiter") && !has("max-keys") {
 		return nil
 	}
-	settings := []string{"acl", "cors", "lifecycle", "object-lock", "ownershipControls", "policy",
-		"policyStatus", "tagging", "versioning", "website"}
+	settings := []string{"acl", "cors", "encryption", "lifecycle", "object-lock", "ownershipControls",
+		"policy", "policyStatus", "publicAccessBlock", "tagging", "versioning", "website"}
 	if !reads || c.Target(c.r) != "bucket" || slices.ContainsFunc(settings, has) {
 		return refusal(http.StatusBadRequest, "InvalidArgument",
 			"Only a listing takes prefix, delimiter and max-keys.")

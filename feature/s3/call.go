@@ -102,6 +102,7 @@ func (c *call) bucket(name string) (*buckets.Bucket, error) {
 	}
 	if c.firstBucket == nil {
 		c.firstBucket = b
+		c.concealKey(b)
 	}
 	return b, nil
 }
@@ -128,17 +129,20 @@ func onBucket(ctx context.Context, name string, f func(*call, *buckets.Bucket) e
 // unsupported refuses requests that the library would mistake for others, or serve without the
 // encryption that they ask for.
 func (c *call) unsupported() s3err.S3Error {
-	for _, name := range []string{"X-Amz-Server-Side-Encryption", "X-Amz-Write-Offset-Bytes",
+	for _, name := range []string{"X-Amz-Write-Offset-Bytes",
 		"X-Amz-Server-Side-Encryption-Customer-Algorithm"} {
 		if c.r.Header.Get(name) != "" {
 			return errUnsupported("The header " + name)
 		}
 	}
-	for _, name := range []string{"abac", "append", "encryption", "metadataConfiguration",
+	for _, name := range []string{"abac", "append", "metadataConfiguration",
 		"metadataTable", "renameObject", "session", "torrent"} {
 		if c.fast.QueryArgs().Has(name) {
 			return errUnsupported("The parameter " + name)
 		}
+	}
+	if c.fast.QueryArgs().Has("encryption") && c.Target(c.r) != "bucket" {
+		return errUnsupported("Changing the encryption of an object")
 	}
 	return nil
 }

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/versity/versitygw/s3api/middlewares"
 	"github.com/versity/versitygw/s3api/utils"
 
@@ -84,7 +83,7 @@ func checksummedBody(in any, content io.Reader) (checksummed, error) {
 // unless size is negative.
 func (s checksummed) source(algorithm string, size int64) buckets.Source {
 	algorithm = cmp.Or(algorithm, defaultChecksum)
-	return func(ctx context.Context, to ipld.DAGService) (buckets.Content, error) {
+	return func(ctx context.Context, to buckets.Target) (buckets.Content, error) {
 		if algorithm != s.algorithm {
 			r, err := utils.NewHashReader(s.Reader, "", hashType(algorithm))
 			if err != nil {

@@ -10,7 +10,8 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// withCopies returns a bucket as clients see it, with its own number of copies.
+// withCopies returns a bucket as clients see it, with its own number of copies, and the progress
+// of a change of its kind.
 func withCopies(ctx context.Context, b *buckets.Bucket) (wire.Bucket, error) {
 	copies, err := b.Copies(ctx)
 	if err != nil {
@@ -18,7 +19,8 @@ func withCopies(ctx context.Context, b *buckets.Bucket) (wire.Bucket, error) {
 	}
 	shown := b.Shown()
 	shown.Copies = copies.Shown()
-	return shown, nil
+	shown.Changing, err = b.Changing(ctx)
+	return shown, err
 }
 
 // setCopies gives a bucket its own number of copies, or with DELETE the cluster's default.

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/backend"
 	"github.com/versity/versitygw/s3err"
@@ -63,7 +62,7 @@ func (c *call) copySource(source, owner *string,
 // copyOfRange returns a source that copies a range of stored content.
 func copyOfRange(b *buckets.Bucket, c buckets.Content, from, length int64,
 	checksum string) buckets.Source {
-	return func(ctx context.Context, to ipld.DAGService) (buckets.Content, error) {
+	return func(ctx context.Context, to buckets.Target) (buckets.Content, error) {
 		r, err := b.Open(ctx, c, from, length)
 		if err != nil {
 			return c, err
@@ -73,7 +72,7 @@ func copyOfRange(b *buckets.Bucket, c buckets.Content, from, length int64,
 	}
 }
 
-// CopyObject reads the content only for a new kind of checksum.
+// CopyObject reads the content only for a new kind of checksum, or if only one side is private.
 func (store) CopyObject(ctx context.Context, in s3response.CopyObjectInput) (
 	out s3response.CopyObjectOutput, err error) {
 	err = onBucket(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
@@ -83,10 +82,10 @@ func (store) CopyObject(ctx context.Context, in s3response.CopyObjectInput) (
 		if err != nil {
 			return err
 		}
-		o, err := objectFields{in.Key, in.ContentType, in.ContentEncoding, in.ContentDisposition,
-			in.ContentLanguage, in.CacheControl, in.Expires, in.WebsiteRedirectLocation, in.Tagging,
-			in.Metadata, in.ObjectLockMode, in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus,
-		}.object(b)
+		o, err := c.newObject(b, objectFields{in.Key, in.ContentType, in.ContentEncoding,
+			in.ContentDisposition, in.ContentLanguage, in.CacheControl, in.Expires,
+			in.WebsiteRedirectLocation, in.Tagging, in.Metadata, in.ObjectLockMode,
+			in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus})
 		if err != nil {
 			return err
 		}
@@ -94,7 +93,8 @@ func (store) CopyObject(ctx context.Context, in s3response.CopyObjectInput) (
 			return err
 		}
 		if in.MetadataDirective != types.MetadataDirectiveReplace {
-			if home == b && was.Key == o.Key && !strings.Contains(*in.CopySource, versionQuery) {
+			onItself := home == b && was.Key == o.Key && !strings.Contains(*in.CopySource, versionQuery)
+			if onItself && !o.StaysPrivate {
 				return s3err.GetAPIError(s3err.ErrInvalidCopyDest)
 			}
 			delete(was.Headers, redirectHeader)
@@ -105,6 +105,10 @@ func (store) CopyObject(ctx context.Context, in s3response.CopyObjectInput) (
 		if in.TaggingDirective != types.TaggingDirectiveReplace {
 			o.Tags = was.Tags
 		}
+		if !was.IsPrivate() && o.Meta[buckets.CidMeta] == was.Root() { // the client has sent back what it was told
+			delete(o.Meta, buckets.CidMeta)
+		}
+		o.StaysPrivate = o.StaysPrivate || home == b && was.StaysPrivate // a rename publishes nothing
 		from := buckets.Same(was.Content)
 		if sum := string(in.ChecksumAlgorithm); sum != "" && sum != was.Checksum.Algorithm {
 			from = copyOfRange(home, was.Content, 0, was.Size, sum)

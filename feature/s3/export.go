@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/s3/buckets"
@@ -142,7 +141,7 @@ func putIfAbsent(ctx context.Context, b *buckets.Bucket, o buckets.Object, etag 
 		}
 		return absent(old)
 	}
-	from := func(ctx context.Context, to ipld.DAGService) (buckets.Content, error) {
+	from := func(ctx context.Context, to buckets.Target) (buckets.Content, error) {
 		c, err := checksummed{Reader: content}.source("", -1)(ctx, to)
 		if err != nil {
 			return c, err

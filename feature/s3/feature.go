@@ -31,7 +31,7 @@ type Service struct {
 func Open(p *peer.Peer, o Options) (*Service, error) {
 	store := buckets.New(buckets.Options{State: p.Replicated(), Pins: p.Pinset(), Sites: o.Sites,
 		DAG: p.Node().DAG, Owner: o.Accounts.Owner, Now: p.Now, Documents: NewDocuments(),
-		CheckCopies: p.CheckCopies})
+		CheckCopies: p.CheckCopies, CheckPrivacy: p.CheckPrivacy, Sealer: p.Secrets()})
 	if !o.Listens {
 		return &Service{buckets: store}, nil
 	}

@@ -6,49 +6,24 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/gofiber/fiber/v3"
 	"github.com/versity/versitygw/auth"
-	"github.com/versity/versitygw/s3api/controllers"
-	"github.com/versity/versitygw/s3api/middlewares"
-	"github.com/versity/versitygw/s3api/utils"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3response"
 
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
-// lifecycle reads, replaces or deletes the rules by which objects expire.
-func (c *call) lifecycle(ctx fiber.Ctx) (*controllers.Response, error) {
-	b, out := c.firstBucket, &controllers.Response{}
-	action := auth.PutLifecycleConfigurationAction
-	if c.r.Method == http.MethodGet {
-		action = auth.GetLifecycleConfigurationAction
+// lifecycle returns the setting with the rules by which objects expire.
+func (c *call) lifecycle() ownSetting {
+	return ownSetting{
+		reading: auth.GetLifecycleConfigurationAction, changing: auth.PutLifecycleConfigurationAction,
+		get:    storedDocument(docLifecycle, "NoSuchLifecycleConfiguration", "The bucket has no rules."),
+		put:    c.putLifecycle,
+		remove: func(b *buckets.Bucket) error { return c.storeRules(b, nil, "") },
 	}
-	err := auth.VerifyAccess(ctx, store{}, auth.AccessOptions{Acl: c.acl(), Acc: c.account(),
-		AclPermission: auth.PermissionFullControl, Bucket: b.Name, Actions: []auth.Action{action},
-		IsPublicRequest: utils.ContextKeyPublicBucket.IsSet(ctx)})
-	if err != nil {
-		return out, c.translate(err, b.Name)
-	}
-	switch {
-	case c.r.Method == http.MethodDelete:
-		out.MetaOpts = &controllers.MetaOptions{Status: http.StatusNoContent}
-		err = c.storeRules(b, nil, "")
-	case c.r.Method == http.MethodPut:
-		err = c.putLifecycle(ctx, b)
-	case b.Documents[docLifecycle] == "":
-		err = refusal(http.StatusNotFound, "NoSuchLifecycleConfiguration", "The bucket has no rules.")
-	default:
-		out.Data = []byte(b.Documents[docLifecycle])
-	}
-	return out, c.translate(err, b.Name)
 }
 
-func (c *call) putLifecycle(ctx fiber.Ctx, b *buckets.Bucket) error {
-	document := ctx.BodyRaw()
-	if err := middlewares.VerifyChecksums(false, true, false)(ctx); err != nil {
-		return err
-	}
+func (c *call) putLifecycle(b *buckets.Bucket, document []byte) error {
 	rules, err := parseRules(document)
 	if err != nil {
 		return err

@@ -40,10 +40,10 @@ func shownChecksum(u buckets.Upload, p buckets.Part) buckets.Checksum {
 func (store) CreateMultipartUpload(ctx context.Context, in s3response.CreateMultipartUploadInput) (
 	out s3response.InitiateMultipartUploadResult, err error) {
 	err = onBucket(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
-		o, err := objectFields{in.Key, in.ContentType, in.ContentEncoding, in.ContentDisposition,
-			in.ContentLanguage, in.CacheControl, in.Expires, in.WebsiteRedirectLocation, in.Tagging,
-			in.Metadata, in.ObjectLockMode, in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus,
-		}.object(b)
+		o, err := c.newObject(b, objectFields{in.Key, in.ContentType, in.ContentEncoding,
+			in.ContentDisposition, in.ContentLanguage, in.CacheControl, in.Expires,
+			in.WebsiteRedirectLocation, in.Tagging, in.Metadata, in.ObjectLockMode,
+			in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus})
 		if err != nil {
 			return err
 		}
@@ -56,6 +56,7 @@ func (store) CreateMultipartUpload(ctx context.Context, in s3response.CreateMult
 		if err != nil {
 			return err
 		}
+		c.setEncryptionHeader(u.Object.Content)
 		out.Bucket, out.Key, out.UploadId = b.Name, u.Key, u.ID
 		return nil
 	})
@@ -83,6 +84,7 @@ func (store) UploadPart(ctx context.Context, in *s3.UploadPartInput) (*s3.Upload
 		if err != nil {
 			return err
 		}
+		c.setEncryptionHeader(p.Content)
 		sum := shownChecksum(u, p)
 		if given != "" {
 			sum = buckets.Checksum{Algorithm: given, Value: content.sum()}
@@ -111,6 +113,7 @@ func (store) UploadPartCopy(ctx context.Context, in *s3.UploadPartCopyInput) (
 		if err != nil {
 			return err
 		}
+		c.setEncryptionHeader(p.Content)
 		out = *withChecksum(&s3response.CopyPartResult{ETag: etag(p.Content), LastModified: p.Modified},
 			shownChecksum(u, p))
 		return nil

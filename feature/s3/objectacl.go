@@ -27,6 +27,7 @@ type wantedACL struct {
 	grants  bool // it has grant headers
 	limited bool // it leaves out the public
 	private bool // it leaves out all other accounts
+	public  bool // it names everybody, or everybody with a key
 }
 
 // wantedACL reads the headers, the parameters of a presigned URL, and the fields of a form.
@@ -39,10 +40,13 @@ func (c *call) wantedACL() (w wantedACL) {
 		case strings.HasPrefix(name, grantPrefix):
 			reads := name == grantPrefix+"read" || name == grantPrefix+"full-control"
 			w.grants = true
+			w.public = w.public || strings.Contains(value, "/groups/global/")
 			grantsToAll = grantsToAll || reads && strings.Contains(value, "/global/AllUsers")
 		case name == aclHeader || name == aclField:
 			canned := types.ObjectCannedACL(value)
 			w.private = w.private || canned == types.ObjectCannedACLPrivate
+			w.public = w.public || strings.HasPrefix(value, "public-") ||
+				canned == types.ObjectCannedACLAuthenticatedRead
 			w.limited = w.limited || canned != types.ObjectCannedACLPublicRead &&
 				canned != types.ObjectCannedACLPublicReadWrite &&
 				canned != types.ObjectCannedACLBucketOwnerFullControl // leaves it to the bucket
@@ -100,7 +104,7 @@ func publicReads(b *buckets.Bucket, key string) (allowed, denied bool, err error
 	if b.Documents[docPolicy] == "" {
 		return false, false, nil
 	}
-	if b.Fault(docPolicy) != nil {
+	if b.Fault(docPolicy) != nil || isRestricted(b) {
 		return false, true, nil
 	}
 	policy, err := auth.ParsePolicyDocument([]byte(b.Documents[docPolicy]))
@@ -123,19 +127,25 @@ func publicReads(b *buckets.Bucket, key string) (allowed, denied bool, err error
 
 // checkACL refuses a new object whose ACL cannot be kept.
 func (c *call) checkACL(b *buckets.Bucket, key string) error {
+	if err := c.checkBlockedObjectACL(b); err != nil {
+		return err
+	}
 	setting, err := c.exposure(b, key)
 	if err != nil || setting == "" {
 		return err
 	}
 	return refusal(http.StatusBadRequest, "AccessControlListNotSupported", "The bucket's %s lets "+
-		"others read this object, whatever its ACL. Use a private bucket, or send no ACL or "+
-		"bucket-owner-full-control.", setting)
+		"others read this object, whatever its ACL. Use a bucket that is not public, or send no ACL "+
+		"or bucket-owner-full-control.", setting)
 }
 
 // PutObjectAcl accepts only a canned ACL that the object has through its bucket anyway.
 func (store) PutObjectAcl(ctx context.Context, in *s3.PutObjectAclInput) error {
 	return onBucket(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
 		if _, err := c.object(b, *in.Key, c.query("versionId")); err != nil {
+			return err
+		}
+		if err := c.checkBlockedObjectACL(b); err != nil {
 			return err
 		}
 		exposed, err := c.exposure(b, *in.Key)

@@ -43,7 +43,7 @@ func statementsFor(b *buckets.Bucket, who string) (statements []any) {
 	}
 	faulty := b.Fault(docPolicy) != nil
 	all, err := statementsOf([]byte(stored))
-	if err != nil || faulty && who != principal(b.Account) {
+	if err != nil || who != principal(b.Account) && (faulty || isRestricted(b)) {
 		return []any{aboutAllActions("Deny", "*", b.Name)}
 	}
 	for _, s := range all {
@@ -101,7 +101,7 @@ func (store) GetBucketPolicy(ctx context.Context, name string) ([]byte, error) {
 		switch {
 		case c.formFields() != nil && !c.knowsFormKey: // mayUpload decides, for the form's key
 			return policyOf(aboutAllActions("Allow", "*", name))
-		case !isOwner && b.Fault(docPolicy) == nil:
+		case !isOwner && b.Fault(docPolicy) == nil && !isRestricted(b):
 			return []byte(b.Documents[docPolicy]), nil
 		case !isOwner:
 			return policyOf(statementsFor(b, who)...)
@@ -126,7 +126,13 @@ func (store) PutBucketPolicy(ctx context.Context, name string, policy []byte) er
 	if err := checkPolicy(policy); err != nil {
 		return errPolicy(err)
 	}
-	return putDocument(ctx, name, docPolicy, string(policy))
+	return changeSettings(ctx, name, func(s *buckets.Settings) error {
+		s.Documents[docPolicy] = string(policy)
+		if accessBlockOf(*s).BlockPublicPolicy && isPublicPolicy(string(policy)) {
+			return errBlocked("policy", "BlockPublicPolicy")
+		}
+		return nil
+	})
 }
 
 func (store) DeleteBucketPolicy(ctx context.Context, name string) error {

@@ -24,7 +24,7 @@ import (
 const (
 	untyped        = "binary/octet-stream"
 	redirectHeader = "x-amz-website-redirect-location"
-	cidMeta        = "cid" // the metadata with the CID of an object
+	cidHeader      = "x-amz-ipfs-cid" // has the CID even if the metadata cid is the client's own
 	versionQuery   = "?versionId="
 )
 
@@ -47,7 +47,6 @@ func (d objectFields) object(b *buckets.Bucket) (o buckets.Object, err error) {
 		"cache-control": text(d.cache), "expires": text(d.expires), redirectHeader: text(d.redirect),
 	}, Lock: buckets.Lock{Mode: string(d.mode), Until: aws.ToTime(d.until), Legal: string(d.legal)}}
 	maps.DeleteFunc(o.Headers, func(_, value string) bool { return value == "" })
-	delete(o.Meta, cidMeta) // a client that copies metadata sends it back
 	for name, value := range o.Meta {
 		if !utf8.ValidString(value) {
 			return o, refusal(http.StatusBadRequest, "InvalidArgument", "The metadata %s is not UTF-8.",
@@ -61,6 +60,16 @@ func (d objectFields) object(b *buckets.Bucket) (o buckets.Object, err error) {
 		return o, s3err.GetAPIError(s3err.ErrMissingObjectLockConfigurationNoSpaces)
 	}
 	o.Tags, err = backend.ParseObjectTags(text(d.tags))
+	return o, err
+}
+
+// newObject returns the object that an upload or a copy asks for.
+func (c *call) newObject(b *buckets.Bucket, d objectFields) (buckets.Object, error) {
+	o, err := d.object(b)
+	if err != nil {
+		return o, err
+	}
+	o.StaysPrivate, err = c.wantsEncryption()
 	return o, err
 }
 
@@ -102,7 +111,13 @@ func (c *call) put(b *buckets.Bucket, o buckets.Object, from buckets.Source) (
 }
 
 func (c *call) setWriteHeaders(o buckets.Object) {
-	c.fast.Response.Header.Set("x-amz-meta-"+cidMeta, o.Root()) // set here so CORS exposes it
+	if root := o.Root(); root != "" { // set here so CORS exposes them
+		c.fast.Response.Header.Set(cidHeader, root)
+		if _, own := o.Meta[buckets.CidMeta]; !own {
+			c.fast.Response.Header.Set(metaPrefix+buckets.CidMeta, root)
+		}
+	}
+	c.setEncryptionHeader(o.Content)
 	c.setHeader("x-amz-version-id", o.ID)
 	if at, rule := c.firstBucket.Expiry(o); !at.IsZero() {
 		c.setHeader("x-amz-expiration",
@@ -114,10 +129,10 @@ func (c *call) setWriteHeaders(o buckets.Object) {
 func (store) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 	out s3response.PutObjectOutput, err error) {
 	err = onBucket(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
-		o, err := objectFields{in.Key, in.ContentType, in.ContentEncoding, in.ContentDisposition,
-			in.ContentLanguage, in.CacheControl, in.Expires, in.WebsiteRedirectLocation, in.Tagging,
-			in.Metadata, in.ObjectLockMode, in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus,
-		}.object(b)
+		o, err := c.newObject(b, objectFields{in.Key, in.ContentType, in.ContentEncoding,
+			in.ContentDisposition, in.ContentLanguage, in.CacheControl, in.Expires,
+			in.WebsiteRedirectLocation, in.Tagging, in.Metadata, in.ObjectLockMode,
+			in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus})
 		if denied := c.mayUpload(b, o); denied != nil { // first, to tell strangers nothing
 			return denied
 		}

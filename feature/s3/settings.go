@@ -15,14 +15,16 @@ import (
 
 // The documents of a bucket. Their names are stored.
 const (
-	docCORS      = "cors"
-	docGrants    = "grants"
-	docLifecycle = buckets.Lifecycle
-	docLock      = "lock"
-	docOwnership = "ownership"
-	docPolicy    = "policy"
-	docTags      = "tags"
-	docWebsite   = "website"
+	docAccessBlock = buckets.AccessBlock
+	docCORS        = "cors"
+	docEncryption  = "encryption"
+	docGrants      = "grants"
+	docLifecycle   = buckets.Lifecycle
+	docLock        = "lock"
+	docOwnership   = "ownership"
+	docPolicy      = "policy"
+	docTags        = "tags"
+	docWebsite     = "website"
 )
 
 func changeSettings(ctx context.Context, name string, edit func(*buckets.Settings) error) error {

@@ -51,6 +51,8 @@ type member struct {
 	Edge bool `json:"edge,omitempty"`
 	// Voters is the limit of voters in the peer's settings. Earlier releases omit it, and have none.
 	Voters int `json:"voters,omitempty"`
+	// Privacy marks a release that knows private objects.
+	Privacy bool `json:"privacy,omitempty"`
 }
 
 // encode returns equal bytes for equal records.
@@ -197,7 +199,7 @@ func (p *Membership) self(ctx context.Context) member {
 	return member{
 		ID: p.o.Host.ID(), Name: p.o.Name, Version: p.o.Version, Addrs: p.o.Host.Addrs(), Slot: p.o.Slot,
 		Machine: p.machine.name(ctx), Secret: link.Mark(p.o.Secrets.Current()),
-		Tags: p.o.Tags, Copies: &p.o.Copies, Edge: p.o.Edge, Voters: p.o.MaxVoters,
+		Tags: p.o.Tags, Copies: &p.o.Copies, Edge: p.o.Edge, Voters: p.o.MaxVoters, Privacy: true,
 	}
 }
 

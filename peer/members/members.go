@@ -142,6 +142,6 @@ func (p *Membership) hello(ctx context.Context) Hello {
 		HasState:  p.o.Consensus.HasState(), HasLeader: p.o.Consensus.Status().Leader != "",
 		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offered(ctx), Time: time.Now(),
 		Pins: pins, Vacant: vacant, Addrs: p.roster.knownAddrs(p.o.Host),
-		OnlyJoins: p.o.Expect == NeverFound,
+		OnlyJoins: p.o.Expect == NeverFound, Privacy: true,
 	}
 }

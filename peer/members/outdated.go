@@ -14,12 +14,25 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// Outdated has the names of the members that run a release without a mover, by their IDs. They
-// choose holders by other rules, and know neither edges nor the cluster's policy.
+// Outdated has the names of members that run an earlier release, by their IDs.
 type Outdated map[peer.ID]string
 
-// Outdated returns those members, from their latest greetings and this peer's applied state.
+// Outdated returns the members without a mover. They choose holders by other rules, and know
+// neither edges nor the cluster's policy.
 func (p *Membership) Outdated(ctx context.Context) (Outdated, error) {
+	return p.lacking(ctx, greeting.upgraded, func(m member) bool { return m.Copies != nil })
+}
+
+// WithoutPrivacy returns the members that know neither private objects nor keys for applications.
+func (p *Membership) WithoutPrivacy(ctx context.Context) (Outdated, error) {
+	return p.lacking(ctx, func(s greeting) bool { return s.Privacy },
+		func(m member) bool { return m.Privacy })
+}
+
+// lacking returns the members that lack an ability, by their latest greeting or else their record in
+// this peer's applied state.
+func (p *Membership) lacking(ctx context.Context, greets func(greeting) bool,
+	records func(member) bool) (Outdated, error) {
 	book, err := p.addressBook(ctx)
 	if err != nil {
 		return nil, err
@@ -28,8 +41,8 @@ func (p *Membership) Outdated(ctx context.Context) (Outdated, error) {
 	for _, id := range p.sortedMembers(ctx) {
 		s, greeted := p.roster.latest(id)
 		record, recorded := book[id]
-		upgraded := id == p.o.Host.ID() || s.upgraded() || !greeted && record.Copies != nil
-		if recorded && !upgraded {
+		able := id == p.o.Host.ID() || greets(s) || !greeted && records(record)
+		if recorded && !able {
 			names[id] = cmp.Or(record.Name, id.String())
 		}
 	}

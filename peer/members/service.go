@@ -40,6 +40,7 @@ type Hello struct {
 	Twin  *Twin // a twin of the receiver, if one is known
 	// OnlyJoins says that the sender is never among the first members.
 	OnlyJoins bool
+	Privacy   bool // the sender knows private objects
 }
 
 // Life identifies a process among those with the same identity.

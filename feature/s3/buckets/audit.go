@@ -11,8 +11,16 @@ import (
 // verb and the object's address.
 func (b *Bucket) onObject(ctx context.Context, verb, key string) context.Context {
 	ctx = consensus.AsFrequent(ctx)
-	consensus.Describe(ctx, "%s s3://%s/%s", verb, b.Name, key)
+	consensus.Describe(ctx, "%s %s", verb, b.Address(key))
 	return ctx
+}
+
+// Address names an object for logs, which must not have the keys of private objects.
+func (b *Bucket) Address(key string) string {
+	if b.HadPrivate {
+		return "an object in s3://" + b.Name
+	}
+	return "s3://" + b.Name + "/" + key
 }
 
 // describeDeletions describes the deletions that take effect in one commit. It names the first.
@@ -20,7 +28,7 @@ func (b *Bucket) describeDeletions(ctx context.Context, done []*Deletion) {
 	if len(done) == 0 {
 		return
 	}
-	what := "s3://" + b.Name + "/" + done[0].Key
+	what := b.Address(done[0].Key)
 	if done[0].Version != "" {
 		what = "version " + done[0].Version + " of " + what
 	}

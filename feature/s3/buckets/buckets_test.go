@@ -119,7 +119,7 @@ func TestRemovalDuringWrite(t *testing.T) {
 	s := OpenStore(t)
 	write := func(b *Bucket, meanwhile func() error) error {
 		_, err := b.put(consensus.AsOperator(t.Context()), Object{Key: "key"},
-			FromReader(strings.NewReader("text")), nil,
+			FromReader(strings.NewReader("text")), contentKey{}, nil,
 			func(context.Context, *change) error { return meanwhile() })
 		return err
 	}

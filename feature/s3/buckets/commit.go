@@ -20,6 +20,8 @@ type change struct {
 	uses []records.Use
 	ops  []pinset.Op
 	err  error // of a record with a damaged CID
+
+	notesKind bool // ops has the note for a change of the kind
 }
 
 func (c *change) add(op pinset.Op) { c.ops = append(c.ops, op) }
@@ -41,8 +43,17 @@ const maxPinName = 255
 
 // claim adds one use of content. The first use names the pin.
 func (c *change) claim(content Content, key string) {
-	name := "s3://" + c.Name + "/" + key
-	c.use(content, records.Use{Name: strings.ToValidUTF8(name[:min(len(name), maxPinName)], "")})
+	c.use(content, records.Use{Name: c.pinName(content, key)})
+}
+
+// pinName names the pin of content. Other accounts may see it, so it never names a private
+// object.
+func (b *Bucket) pinName(content Content, key string) string {
+	if content.IsPrivate() {
+		return consensus.PrivatePin + "s3://" + b.Name
+	}
+	name := "s3://" + b.Name + "/" + key
+	return strings.ToValidUTF8(name[:min(len(name), maxPinName)], "")
 }
 
 func (c *change) release(content Content) { c.use(content, records.Use{Release: true}) }
@@ -66,6 +77,7 @@ func (b *Bucket) transact(ctx context.Context, store pins.Store,
 func (b *Bucket) commit(ctx context.Context, store pins.Store,
 	decide func(context.Context, *change) error) error {
 	var noted bool
+	var kind Kind
 	err := b.transact(ctx, store, func(ctx context.Context, c *change) (err error) {
 		c.Bucket, err = b.reload(ctx)
 		if err != nil {
@@ -74,7 +86,7 @@ func (b *Bucket) commit(ctx context.Context, store pins.Store,
 		if err := decide(ctx, c); err != nil {
 			return err
 		}
-		noted = c.Site.On
+		noted, kind = c.Site.On, c.Kind
 		if noted && len(c.ops) > 0 {
 			c.add(b.note(siteNotes))
 		}
@@ -87,6 +99,9 @@ func (b *Bucket) commit(ctx context.Context, store pins.Store,
 	now, err := b.reload(ctx)
 	if err == nil && now.Closing { // any change of the settings cancels the removal
 		err = now.Change(ctx, func(*Settings) error { return nil })
+	}
+	if err == nil && now.Kind != kind { // the leader may have passed the changed records already
+		err = records.Commit(ctx, b.s.o.State, b.note(kindNotes))
 	}
 	switch {
 	case errors.Is(err, ErrNoBucket):

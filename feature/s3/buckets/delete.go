@@ -95,6 +95,7 @@ func (c *change) remove(ctx context.Context, head, o Object) error {
 		}
 		c.add(pinset.DelValueOp(before.at))
 		c.setHead(before, head.revision)
+		c.noteIfOtherKind(before)
 		return nil
 	}
 	return c.deleteHead(ctx, head)

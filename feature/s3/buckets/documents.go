@@ -11,8 +11,11 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Lifecycle is the name of the document that the Rules of a bucket come from.
-const Lifecycle = "lifecycle"
+// The names of the documents that this package depends on.
+const (
+	Lifecycle   = "lifecycle"    // the source of a bucket's Rules
+	AccessBlock = "access-block" // the source of Restricted
+)
 
 // Documents interprets the documents of buckets, see s3.Documents.
 type Documents interface {

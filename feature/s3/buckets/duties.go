@@ -17,6 +17,7 @@ import (
 const (
 	siteNotes = space.Bucket + "/publish/"
 	ruleNotes = space.Bucket + "/expire/"
+	kindNotes = space.Bucket + "/rewrite/"
 )
 
 const (
@@ -29,8 +30,9 @@ const (
 	minBackoff, backoffFactor = 5 * time.Second, 20
 )
 
-// These errors keep a note for a retry: after the next pause, or after the backoff.
+// These errors keep a note for a retry: at once, after the next pause, or after the backoff.
 var (
+	errMore   = errors.New("the work goes on after that for other buckets")
 	errLater  = errors.New("the work has to wait")
 	errNoRoom = errors.New("the work has to wait for room")
 )
@@ -39,7 +41,10 @@ func (b *Bucket) note(kind string) pinset.Op { return pinset.SetValueOp(kind+b.N
 
 // Duties returns the leader's background work for buckets.
 func (s *Store) Duties() []duty.Duty {
+	rewriting := s.onNotes("change the kind of buckets", kindNotes, (*Bucket).rewriteSome)
+	rewriting.Every, rewriting.Paced = quietPeriod/10, true
 	return []duty.Duty{
+		rewriting,
 		s.onNotes("publish buckets", siteNotes, (*Bucket).republish),
 		s.onNotes("expire objects", ruleNotes, (*Bucket).expire),
 		{Name: "tidy buckets", First: time.Minute, Every: time.Hour, Do: s.tidy},
@@ -91,6 +96,8 @@ func (w *noteWorker) round(ctx context.Context) (more bool, err error) {
 		}
 		began := time.Now()
 		switch err := w.finish(ctx, note); {
+		case errors.Is(err, errMore):
+			waiting[note.Key] = sighting{revision: note.Revision} // due, even if writes never pause
 		case errors.Is(err, errNoRoom):
 			backoff := minBackoff + backoffFactor*time.Since(began)
 			waiting[note.Key] = sighting{note.Revision, began, began.Add(backoff)}

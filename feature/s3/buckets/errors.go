@@ -19,6 +19,16 @@ const (
 	ErrLongKey   Error = "the key of an object must have at most 1024 bytes"
 	ErrBadID     Error = "this is not the ID of a version"
 	ErrBadCAR    Error = "import=car needs a CAR file with one root and all its blocks"
+
+	ErrBadKind    Error = "a bucket is either private or on-ipfs"
+	ErrPrivateCAR Error = "import=car needs a bucket on IPFS, and an upload without encryption"
+	ErrNeedsIPFS  Error = "a website or a snapshot needs a bucket on IPFS, and this one is private; " +
+		`use another bucket, or publish all its objects with "underlay s3 on-ipfs"`
+	ErrIsWebsite Error = "the bucket is a website, which cannot have private objects; use another " +
+		`bucket, or take it down with "aws s3api delete-bucket-website"`
+	ErrBlocked Error = "the bucket's public access block restricts it, so it stays private; lift " +
+		`that with "aws s3api delete-public-access-block"`
+	ErrWentPrivate Error = "the bucket became private during the upload; repeat it"
 )
 
 // Error implements error.
@@ -29,8 +39,10 @@ func (e Error) HTTPStatus() int {
 	switch e {
 	case ErrNoBucket, ErrNoKey, ErrNoVersion, ErrNoUpload:
 		return http.StatusNotFound
-	case ErrExists, ErrNotEmpty, ErrLocked:
+	case ErrExists, ErrNotEmpty, ErrLocked, ErrNeedsIPFS, ErrIsWebsite, ErrBlocked:
 		return http.StatusConflict
+	case ErrWentPrivate: // clients repeat the request
+		return http.StatusServiceUnavailable
 	}
 	return http.StatusBadRequest
 }

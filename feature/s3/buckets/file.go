@@ -31,7 +31,7 @@ const (
 // piece is a node of a file.
 type piece struct {
 	cid     cid.Cid
-	size    int64
+	size    int64 // of the file's bytes in it, without the counters of private leaves
 	dagSize uint64
 }
 
@@ -39,7 +39,12 @@ type piece struct {
 // already stored, so that joining parts reads no content.
 type tree struct {
 	batch  *ipld.Batch
+	key    contentKey
 	levels [][]piece // the pieces without a parent, leaves first
+}
+
+func newTree(ctx context.Context, to Target) *tree {
+	return &tree{batch: ipld.NewBatch(ctx, to.dag), key: to.key}
 }
 
 func (t *tree) add(ctx context.Context, level int, p piece) error {
@@ -83,11 +88,11 @@ func (t *tree) close(ctx context.Context, level int) error {
 }
 
 func (t *tree) addLeaf(ctx context.Context, data []byte) error {
-	leaf := merkledag.NewRawNode(data)
+	leaf := merkledag.NewRawNode(t.key.leaf(data))
 	if err := t.batch.Add(ctx, leaf); err != nil {
 		return err
 	}
-	return t.add(ctx, 0, piece{leaf.Cid(), int64(len(data)), uint64(len(data))})
+	return t.add(ctx, 0, piece{leaf.Cid(), int64(len(data)), uint64(len(leaf.RawData()))})
 }
 
 func (t *tree) finish(ctx context.Context) (Content, error) {
@@ -106,7 +111,8 @@ func (t *tree) finish(ctx context.Context) (Content, error) {
 		return Content{}, err
 	}
 	root := t.levels[level][0]
-	return Content{Cid: root.cid.String(), Size: root.size, DAGSize: root.dagSize}, nil
+	return Content{Cid: root.cid.String(), Size: root.size, DAGSize: root.dagSize,
+		SealedKey: t.key.sealed}, nil
 }
 
 // stickyReader remembers the first error of a reader. The chunker drops an error that comes with
@@ -126,8 +132,8 @@ func (s *stickyReader) Read(p []byte) (n int, _ error) {
 
 // FromReader returns a Source that stores the bytes of r. Their MD5 is the ETag.
 func FromReader(r io.Reader) Source {
-	return func(ctx context.Context, to ipld.DAGService) (Content, error) {
-		in, sum, t := &stickyReader{Reader: r}, md5.New(), &tree{batch: ipld.NewBatch(ctx, to)}
+	return func(ctx context.Context, to Target) (Content, error) {
+		in, sum, t := &stickyReader{Reader: r}, md5.New(), newTree(ctx, to)
 		var storing errgroup.Group // hashes each leaf while the next one is read
 		for leaves := chunk.NewSizeSplitter(in, leafBytes); in.err == nil; {
 			data, err := leaves.NextBytes()
@@ -161,13 +167,13 @@ func FromReader(r io.Reader) Source {
 }
 
 // oneLeaf stores a small file without the goroutines of a batch.
-func oneLeaf(ctx context.Context, to ipld.DAGService, data []byte, sum hash.Hash) (Content, error) {
-	leaf := merkledag.NewRawNode(data)
-	if err := to.Add(ctx, leaf); err != nil {
+func oneLeaf(ctx context.Context, to Target, data []byte, sum hash.Hash) (Content, error) {
+	leaf := merkledag.NewRawNode(to.key.leaf(data))
+	if err := to.dag.Add(ctx, leaf); err != nil {
 		return Content{}, fmt.Errorf("store the upload: %w", err)
 	}
-	return Content{Cid: leaf.Cid().String(), Size: int64(len(data)), DAGSize: uint64(len(data)),
-		ETag: hex.EncodeToString(sum.Sum(nil))}, nil
+	return Content{Cid: leaf.Cid().String(), Size: int64(len(data)), SealedKey: to.key.sealed,
+		DAGSize: uint64(len(leaf.RawData())), ETag: hex.EncodeToString(sum.Sum(nil))}, nil
 }
 
 // importCAR stores the blocks of a stored CAR file, and returns its root.

@@ -62,9 +62,13 @@ func isPath(key string) bool {
 	return !slices.ContainsFunc(strings.Split(strings.TrimSuffix(key, "/"), "/"), invalid)
 }
 
-// put adds an object, unless its key is not a valid path. A key ending in a slash is only a folder.
+// isOnIPFS reports whether a version has content that a folder may show.
+func (o Object) isOnIPFS() bool { return o.Exists() && !o.IsPrivate() }
+
+// put adds an object, unless it is private or its key is not a valid path. A key ending in a slash
+// is only a folder.
 func (f *folders) put(ctx context.Context, o Object) error {
-	if !isPath(o.Key) {
+	if !isPath(o.Key) || !o.isOnIPFS() {
 		return nil
 	}
 	path := strings.Split("/"+o.Key, "/")
@@ -124,6 +128,9 @@ func (b *Bucket) asFolder(root *api.Cid, may Permission) pins.Store {
 func (b *Bucket) Snapshot(ctx context.Context, may Permission) (root api.Cid, err error) {
 	if err := may(Act{Action: ListBucket}); err != nil {
 		return root, err
+	}
+	if b.IsPrivate() {
+		return root, ErrNeedsIPFS
 	}
 	owner := consensus.OwnerOf(ctx).Name
 	err = b.s.o.Pins.Keep(ctx, owner, b.asFolder(&root, may),

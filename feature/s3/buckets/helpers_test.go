@@ -20,7 +20,7 @@ func OpenStore(t testing.TB) *Store {
 	check(t, err)
 	return New(Options{State: p.Replicated(), Pins: p.Pinset(), Sites: names,
 		DAG: p.Node().DAG, Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} },
-		Now: p.Now, CheckCopies: p.CheckCopies})
+		Now: p.Now, CheckCopies: p.CheckCopies, CheckPrivacy: p.CheckPrivacy, Sealer: p.Secrets()})
 }
 
 func check(t testing.TB, err error) {

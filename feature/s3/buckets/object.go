@@ -8,6 +8,7 @@ import (
 	"iter"
 	"math"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -25,10 +26,20 @@ type Content struct {
 	Checksum Checksum `json:"sum,omitzero"`
 	// Imported is the root of the DAG in the file, if that was imported as a CAR file.
 	Imported string `json:"imported,omitempty"`
+	// SealedKey decrypts the leaves of private content. Only this cluster's secret opens it.
+	SealedKey string `json:"sealed,omitempty"`
 }
 
-// Root returns the CID that is reported to clients.
-func (c Content) Root() string { return cmp.Or(c.Imported, c.Cid) }
+// IsPrivate reports whether the content is encrypted.
+func (c Content) IsPrivate() bool { return c.SealedKey != "" }
+
+// Root returns the CID that is reported to clients. Private content has none.
+func (c Content) Root() string {
+	if c.IsPrivate() {
+		return ""
+	}
+	return cmp.Or(c.Imported, c.Cid)
+}
 
 // cids yields each CID that the content needs a claim on.
 func (c Content) cids() iter.Seq2[api.Cid, error] {
@@ -65,6 +76,8 @@ type Object struct {
 	Tags    map[string]string `json:"tags,omitempty"`
 	Lock    Lock              `json:"lock,omitzero"`
 	Upload  string            `json:"upload,omitempty"` // the multipart upload that made it
+	// StaysPrivate marks an object whose upload asked for encryption, whatever the bucket's kind.
+	StaysPrivate bool `json:"private,omitempty"`
 	// NullStamp, in the latest version, is the stamp of an earlier version whose ID is Null.
 	NullStamp int64 `json:"null,omitempty"`
 
@@ -87,6 +100,9 @@ func (o Object) Exists() bool { return o.Cid != "" }
 
 // IsMarker reports whether the version is a delete marker.
 func (o Object) IsMarker() bool { return o.Stamp != 0 && !o.Exists() }
+
+// isCAR reports whether the metadata asks to import the content as a CAR file.
+func (o Object) isCAR() bool { return strings.EqualFold(o.Meta["import"], "car") }
 
 // Modified returns the time of the write.
 func (o Object) Modified() time.Time { return time.Unix(0, o.Stamp).UTC() }

@@ -30,12 +30,18 @@ type reader struct {
 	dag        ipld.NodeGetter
 	todo       []piece // a stack: the next one is last
 	skip, left int64   // bytes of todo before the range, and in it
-	ready      [][]byte
+	key        contentKey
+	ready      []portion
 }
 
+// newReader returns a reader of files that have the same key, or none.
 func (b *Bucket) newReader(ctx context.Context, from, length int64,
 	files ...Content) (*reader, error) {
-	r := &reader{skip: from, left: length}
+	key, err := b.s.keyOf(files[0])
+	if err != nil {
+		return nil, fmt.Errorf("read an object in %s: %w", b.Name, err)
+	}
+	r := &reader{skip: from, left: length, key: key}
 	for _, file := range slices.Backward(files) {
 		c, err := cid.Decode(file.Cid)
 		if err != nil {
@@ -127,8 +133,7 @@ func (r *reader) fill() error {
 		if err != nil {
 			return errUnread(cids[0], err)
 		}
-		r.ready = append(r.ready, leaf.RawData()[parts[0][0]:parts[0][1]])
-		return nil
+		return r.addReady(leaf, parts[0])
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, fetchTimeout)
 	defer cancel()
@@ -137,8 +142,19 @@ func (r *reader) fill() error {
 		if err != nil {
 			return errUnread(cids[i], err)
 		}
-		r.ready = append(r.ready, leaf.RawData()[parts[i][0]:parts[i][1]])
+		if err := r.addReady(leaf, parts[i]); err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+func (r *reader) addReady(leaf ipld.Node, part [2]int64) error {
+	p, err := r.key.portionOf(leaf.RawData(), part[0], part[1])
+	if err != nil {
+		return errUnread(leaf.Cid(), err)
+	}
+	r.ready = append(r.ready, p)
 	return nil
 }
 
@@ -147,18 +163,17 @@ func (r *reader) Read(p []byte) (int, error) {
 	if err := r.fill(); err != nil {
 		return 0, err
 	}
-	n := copy(p, r.ready[0])
-	r.ready[0] = r.ready[0][n:]
-	if len(r.ready[0]) == 0 {
+	n := r.ready[0].take(p)
+	if len(r.ready[0].data) == 0 {
 		r.ready = r.ready[1:]
 	}
 	return n, nil
 }
 
-// WriteTo implements io.WriterTo. It does not copy the leaves.
+// WriteTo implements io.WriterTo. It copies only the leaves that it decrypts.
 func (r *reader) WriteTo(w io.Writer) (written int64, err error) {
 	for err = r.fill(); err == nil; err = r.fill() {
-		n, err := w.Write(r.ready[0])
+		n, err := r.ready[0].writeTo(w)
 		written += int64(n)
 		r.ready = r.ready[1:]
 		if err != nil {

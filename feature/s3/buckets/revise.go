@@ -131,7 +131,7 @@ func (r revision) entry(ctx context.Context, old ipld.Node, key string,
 		if err != nil {
 			return nil, err
 		}
-		if own.Exists() {
+		if own.isOnIPFS() {
 			return folder, nil
 		}
 	}
@@ -139,7 +139,7 @@ func (r revision) entry(ctx context.Context, old ipld.Node, key string,
 	if err != nil {
 		return nil, err
 	}
-	if !o.Exists() {
+	if !o.isOnIPFS() {
 		return nil, nil
 	}
 	return entryOf(o)

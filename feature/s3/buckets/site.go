@@ -28,6 +28,9 @@ func (b *Bucket) Website(ctx context.Context) (wire.Name, error) {
 
 // Publish publishes the bucket as a name of its account. The leader publishes later changes.
 func (b *Bucket) Publish(ctx context.Context) error {
+	if b.IsPrivate() {
+		return ErrNeedsIPFS
+	}
 	name, err := b.Website(ctx)
 	if err != nil && fault.Status(err) == http.StatusNotFound {
 		name, err = b.s.o.Sites.Get(b.asOwner(ctx), parse.Label(b.Name))
@@ -43,7 +46,12 @@ func (b *Bucket) Publish(ctx context.Context) error {
 		return err
 	}
 	consensus.Describe(ctx, "publish the bucket %s", b.Name)
-	if err := b.setSite(ctx, func(s *Site) { *s = Site{On: true, IPNS: name.IPNS} }); err != nil {
+	err = b.setSite(ctx, func(s *Site) { *s = Site{On: true, IPNS: name.IPNS} })
+	if errors.Is(err, ErrNeedsIPFS) { // it has become private meanwhile
+		b.Site = Site{On: true, IPNS: name.IPNS}
+		return errors.Join(err, b.takeDown(ctx))
+	}
+	if err != nil {
 		return err
 	}
 	// The note is for writes in the meantime.

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"strings"
 	"time"
@@ -35,6 +36,9 @@ type Options struct {
 	Documents Documents
 	// CheckCopies returns an error unless the cluster can give existing content these copies.
 	CheckCopies func(context.Context, replication.Copies) error
+	// CheckPrivacy refuses an action while a member does not know private objects.
+	CheckPrivacy func(ctx context.Context, action string) error
+	Sealer       records.Sealer // for the keys of private objects
 }
 
 // Store manages a cluster's buckets. It is safe for concurrent use.
@@ -49,7 +53,8 @@ type Store struct {
 func New(o Options) *Store {
 	checked, _ := lru.New[string, checkedDocuments](maxChecked) // fails only if the size is 0
 	return &Store{o: o, checked: checked,
-		buckets: records.NewTable[Settings](o.State, space.Bucket+"/named/")}
+		buckets: records.Table[Settings]{State: o.State, Prefix: space.Bucket + "/named/",
+			Codec: settingsCodec()}}
 }
 
 // The states of versioning. It is empty until it is first enabled.
@@ -68,6 +73,11 @@ type Settings struct {
 	Retain     Retain    `json:"retain,omitzero"`
 	Rules      []Rule    `json:"rules,omitempty"`
 	Site       Site      `json:"site,omitzero"`
+	Kind       Kind      `json:"kind,omitempty"`
+	// HadPrivate is set before the first private object, and stays.
+	HadPrivate bool `json:"had_private,omitempty"`
+	// Restricted buckets stay private, because their public access block says so.
+	Restricted bool `json:"restricted,omitempty"`
 	// Documents are settings that only package s3 reads, such as the policy.
 	Documents map[string]string `json:"documents"`
 	// Closing announces a removal, see [Bucket.Remove].
@@ -158,6 +168,10 @@ func (s *Store) Create(ctx context.Context, name string, with Settings) error {
 			return err
 		}
 	}
+	if err := s.checkKind(ctx, with.Kind); err != nil {
+		return err
+	}
+	with.HadPrivate = with.Kind == Private
 	with.ID = name + "~" + strings.ToLower(rand.Text()[:8])
 	with.Account, with.Created = consensus.OwnerOf(ctx).Name, s.o.Now().UTC()
 	if with.Documents == nil {
@@ -190,7 +204,8 @@ func (b *Bucket) reload(ctx context.Context) (*Bucket, error) {
 	return now, nil
 }
 
-// Change changes the settings. edit may be called several times.
+// Change changes the settings. edit may be called several times. After a change of the kind the
+// leader rewrites the objects, see [Bucket.Changing].
 func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 	var now *Bucket
 	done, err := b.s.o.State.Transact(ctx, func(ctx context.Context) (_ []pinset.Op, err error) {
@@ -199,10 +214,16 @@ func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 			return nil, err
 		}
 		now.Closing = false
+		before := now.Settings
+		before.Documents = maps.Clone(before.Documents)
 		if err := edit(&now.Settings); err != nil {
 			return nil, err
 		}
-		return []pinset.Op{b.s.buckets.Put(b.Name, now.Settings).IfRevision(now.revision)}, nil
+		ops, err := now.followKind(ctx, before)
+		if err != nil {
+			return nil, err
+		}
+		return append(ops, b.s.buckets.Put(b.Name, now.Settings).IfRevision(now.revision)), nil
 	})
 	if err != nil {
 		return err
@@ -295,7 +316,8 @@ func (b *Bucket) keyPrefix(kind string) string { return space.Object + "/" + b.I
 // Shown returns the bucket as clients see it.
 func (b *Bucket) Shown() wire.Bucket {
 	shown := wire.Bucket{Name: b.Name, Account: cmp.Or(b.Account, consensus.ByCluster),
-		Created: b.Created, Versioning: b.Versioning, Faults: b.Faults()}
+		Created: b.Created, Versioning: b.Versioning, Faults: b.Faults(),
+		Kind: string(cmp.Or(b.Kind, OnIPFS)), Unchosen: b.Kind == ""}
 	if b.Site.On {
 		shown.Website, shown.Problem = b.Site.IPNS, b.Site.Problem
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
@@ -20,7 +19,8 @@ type Upload struct {
 	Key   string    `json:"key"`
 	By    string    `json:"by,omitempty"`
 	Began time.Time `json:"began"`
-	// Object has the headers of the result, and the kind of checksum that the client has chosen.
+	// Object has the headers of the result, the kind of checksum that the client has chosen, and the
+	// key of all private parts.
 	Object Object `json:"object"`
 }
 
@@ -73,6 +73,11 @@ func (b *Bucket) Begin(ctx context.Context, o Object, by string) (Upload, error)
 	if err := checkKey(o.Key); err != nil {
 		return Upload{}, err
 	}
+	key, err := b.keyForNew(ctx, o)
+	if err != nil {
+		return Upload{}, err
+	}
+	o.SealedKey = key.sealed
 	u := Upload{ID: uuid.NewString(), Key: o.Key, By: by, Began: b.s.o.Now().UTC(), Object: o}
 	return u, b.commit(consensus.AsSideEffect(ctx), nil, func(_ context.Context, c *change) error {
 		c.add(b.uploads().Put(u.ID, u))
@@ -133,24 +138,62 @@ func (b *Bucket) Extents(ctx context.Context, o Object) (all []Extent, err error
 // PutPart stores a part, replacing any with the same number. It is as durable as an object.
 func (b *Bucket) PutPart(ctx context.Context, u Upload, number int32, from Source) (Part, error) {
 	p := Part{Number: number, Modified: b.s.o.Now().UTC()}
-	store := b.storeStep(from, &p.Content, false)
+	key, err := b.keyOfUpload(ctx, u)
+	if err != nil {
+		return p, err
+	}
+	store := b.storeStep(from, key, &p.Content, false)
 	ctx = b.onObject(ctx, "upload a part of", u.Key)
-	err := b.commit(ctx, store, func(ctx context.Context, c *change) error {
-		guard, err := b.upload(ctx, u.Key, u.ID)
-		if err != nil {
+	err = b.commit(ctx, store, func(ctx context.Context, c *change) error {
+		if err := c.checkNotExposed(p.Content); err != nil {
 			return err
 		}
-		old, err := b.parts(u.ID).Get(ctx, numbered(number))
-		if err != nil {
-			return err
-		}
-		c.release(old.Value.Content)
-		c.claim(p.Content, u.Key)
-		c.add(b.parts(u.ID).Put(old.ID, p))
-		c.add(b.uploads().Set(guard))
-		return nil
+		return c.setPart(ctx, u, p)
 	})
 	return p, err
+}
+
+// keyOfUpload returns the key for the parts of an upload. One that began before the bucket became
+// private gets it now.
+func (b *Bucket) keyOfUpload(ctx context.Context, u Upload) (contentKey, error) {
+	if u.Object.IsPrivate() || !b.IsPrivate() {
+		return b.s.keyOf(u.Object.Content)
+	}
+	key, err := b.s.newKey()
+	if err != nil {
+		return contentKey{}, err
+	}
+	var stored records.Record[Upload]
+	err = b.transact(consensus.AsSideEffect(ctx), nil, func(ctx context.Context, c *change) error {
+		stored, err = b.upload(ctx, u.Key, u.ID)
+		if err != nil {
+			return err
+		}
+		stored.Value.Object.SealedKey = cmp.Or(stored.Value.Object.SealedKey, key.sealed)
+		c.add(b.uploads().Set(stored))
+		return nil
+	})
+	if err != nil {
+		return contentKey{}, err
+	}
+	return b.s.keyOf(stored.Value.Object.Content)
+}
+
+// setPart stores the record of a part, and releases the part that it replaces.
+func (c *change) setPart(ctx context.Context, u Upload, p Part) error {
+	guard, err := c.upload(ctx, u.Key, u.ID)
+	if err != nil {
+		return err
+	}
+	old, err := c.parts(u.ID).Get(ctx, numbered(p.Number))
+	if err != nil {
+		return err
+	}
+	c.release(old.Value.Content)
+	c.claim(p.Content, u.Key)
+	c.add(c.parts(u.ID).Put(old.ID, p))
+	c.add(c.uploads().Set(guard))
+	return nil
 }
 
 // endUpload deletes an upload and releases its parts.
@@ -189,7 +232,15 @@ func (b *Bucket) Complete(ctx context.Context, u Upload, parts []Part,
 	for i, p := range parts {
 		files[i], extents[i] = p.Content, Extent{p.Size, p.Checksum.Value}
 	}
-	joined := func(ctx context.Context, to ipld.DAGService) (Content, error) {
+	now, err := b.Upload(ctx, u.Key, u.ID) // it may have got its key after the caller read it
+	if err != nil {
+		return o, err
+	}
+	key, err := b.keyOfUpload(ctx, now)
+	if err != nil {
+		return o, err
+	}
+	joined := func(ctx context.Context, to Target) (Content, error) {
 		c, err := b.join(ctx, to, files)
 		if err != nil {
 			return Content{}, err
@@ -197,7 +248,7 @@ func (b *Bucket) Complete(ctx context.Context, u Upload, parts []Part,
 		c.ETag, c.Checksum = o.ETag, o.Checksum
 		return c, nil
 	}
-	return b.put(ctx, o, joined, when, func(ctx context.Context, c *change) error {
+	return b.put(ctx, o, joined, key, when, func(ctx context.Context, c *change) error {
 		for i := 0; i < len(extents); i += batch {
 			c.add(b.layouts(u.ID).Put(numbered(int32(i)), layout{extents[i:min(i+batch, len(extents))]}))
 		}
@@ -216,38 +267,7 @@ func (b *Bucket) Completed(ctx context.Context, key, upload string) (Object, err
 	if o.Upload != upload || upload == "" {
 		return Object{}, ErrNoUpload
 	}
-	return o, b.transact(ctx, b.storeStep(Same(o.Content), new(Content), o.Imported != ""),
+	stored := func(context.Context, Target) (Content, error) { return o.Content, nil }
+	return o, b.transact(ctx, b.storeStep(stored, contentKey{}, new(Content), o.Imported != ""),
 		func(context.Context, *change) error { return nil })
-}
-
-// maxRecut bounds the bytes that join reads while the client waits.
-const maxRecut = 1 << 30
-
-// join concatenates files by linking their leaves. If a file ends within a leaf, that would give a
-// different CID from a single upload. join then rechunks the bytes, unless there are too many.
-func (b *Bucket) join(ctx context.Context, to ipld.DAGService, files []Content) (Content, error) {
-	size, aligned := int64(0), true
-	for _, file := range files {
-		aligned = aligned && size%leafBytes == 0
-		size += file.Size
-	}
-	r, err := b.newReader(ctx, 0, size, files...)
-	if err != nil {
-		return Content{}, err
-	}
-	defer r.Close()
-	if !aligned && size <= maxRecut {
-		return FromReader(r)(ctx, to)
-	}
-	t := &tree{batch: ipld.NewBatch(ctx, to)}
-	for r.left > 0 {
-		leaf, _, _, err := r.next()
-		if err != nil {
-			return Content{}, err
-		}
-		if err := t.add(ctx, 0, leaf); err != nil {
-			return Content{}, err
-		}
-	}
-	return t.finish(ctx)
 }

@@ -2,22 +2,10 @@ package buckets
 
 import (
 	"context"
-	"strings"
-
-	"github.com/ipfs-cluster/ipfs-cluster/api"
-	ipld "github.com/ipfs/go-ipld-format"
+	"maps"
 
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/peer/pins"
 )
-
-// Source stores the content of an object or a part.
-type Source func(context.Context, ipld.DAGService) (Content, error)
-
-// Same returns a Source for content that the cluster already has.
-func Same(c Content) Source {
-	return func(context.Context, ipld.DAGService) (Content, error) { return c, nil }
-}
 
 // Condition returns an error if a version must not be replaced or deleted. nil allows everything.
 type Condition func(Object) error
@@ -32,11 +20,15 @@ func (c Condition) check(o Object) error {
 // Put stores content as the latest version of o.Key, if the condition holds for the current one.
 // The metadata import=car also imports the content as a CAR file.
 func (b *Bucket) Put(ctx context.Context, o Object, from Source, when Condition) (Object, error) {
-	return b.put(ctx, o, from, when, func(context.Context, *change) error { return nil })
+	key, err := b.keyForNew(ctx, o)
+	if err != nil {
+		return o, err
+	}
+	return b.put(ctx, o, from, key, when, func(context.Context, *change) error { return nil })
 }
 
-// put is Put with further changes in the same commit.
-func (b *Bucket) put(ctx context.Context, o Object, from Source, when Condition,
+// put is Put with a given key, and with further changes in the same commit.
+func (b *Bucket) put(ctx context.Context, o Object, from Source, key contentKey, when Condition,
 	also func(context.Context, *change) error) (stored Object, err error) {
 	allowed := func(ctx context.Context) (Object, error) {
 		head, err := b.head(ctx, o.Key)
@@ -48,8 +40,11 @@ func (b *Bucket) put(ctx context.Context, o Object, from Source, when Condition,
 	if _, err := allowed(ctx); err != nil { // before the client sends the content
 		return o, err
 	}
-	store := b.storeStep(from, &o.Content, strings.EqualFold(o.Meta["import"], "car"))
+	store := b.storeStep(from, key, &o.Content, o.isCAR())
 	err = b.commit(b.onObject(ctx, "put", o.Key), store, func(ctx context.Context, c *change) error {
+		if err := c.checkNotExposed(o.Content); err != nil {
+			return err
+		}
 		if err := also(ctx, c); err != nil {
 			return err
 		}
@@ -57,34 +52,23 @@ func (b *Bucket) put(ctx context.Context, o Object, from Source, when Condition,
 		if err != nil {
 			return err
 		}
-		stored, err = c.push(ctx, head, o)
+		stored, err = c.push(ctx, head, withoutEcho(o, head))
 		return err
 	})
 	return stored, err
 }
 
-// storeStep returns the step of a commit that fills in a Content.
-func (b *Bucket) storeStep(from Source, c *Content, isCAR bool) pins.Store {
-	return func(ctx context.Context, to ipld.DAGService) (_ []api.Cid, err error) {
-		*c, err = from(ctx, to)
-		if err != nil {
-			return nil, err
-		}
-		c.Imported = "" // the source of a copy may have one
-		file, err := api.DecodeCid(c.Cid)
-		if err != nil {
-			return nil, err
-		}
-		if !isCAR {
-			return []api.Cid{file}, nil
-		}
-		root, err := b.importCAR(ctx, to, *c)
-		if err != nil {
-			return nil, err
-		}
-		c.Imported = root.String()
-		return []api.Cid{file, root}, nil
+// CidMeta is the metadata in which clients get the CID of an object, unless they set their own.
+const CidMeta = "cid"
+
+// withoutEcho drops a CID that a client has read as metadata and sent back, with a copy or a
+// changed version. It would hide the CID of later content.
+func withoutEcho(o, replaced Object) Object {
+	if own := o.Meta[CidMeta]; own != "" && (own == o.Root() || own == replaced.Root()) {
+		o.Meta = maps.Clone(o.Meta)
+		delete(o.Meta, CidMeta)
 	}
+	return o
 }
 
 // Fits returns an error if the bucket's account has no way to store content of the given size.
@@ -106,7 +90,9 @@ func (c *change) push(ctx context.Context, head, o Object) (Object, error) {
 	}
 	if head.revision != 0 && head.ID != o.ID {
 		c.add(c.objects().Put(c.earlierAt(o.Key, head.Stamp), head))
+		c.noteIfOtherKind(head)
 	}
+	c.noteIfOtherKind(o)
 	c.claim(o.Content, o.Key)
 	c.setHead(o, head.revision)
 	o.Latest = true
@@ -158,12 +144,17 @@ func (b *Bucket) Edit(ctx context.Context, key, id string, edit func(*Object) er
 		if err := edit(&o); err != nil {
 			return err
 		}
-		if o.Latest {
-			head = o
-		} else {
-			c.add(c.objects().Put(o.at, o))
-		}
-		c.setHead(head, head.revision)
+		c.replaceVersion(head, o)
 		return nil
 	})
+}
+
+// replaceVersion stores a changed version in its place.
+func (c *change) replaceVersion(head, o Object) {
+	if o.Latest {
+		head = o
+	} else {
+		c.add(c.objects().Put(o.at, o))
+	}
+	c.setHead(head, head.revision)
 }

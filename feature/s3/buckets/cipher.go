@@ -1,0 +1,140 @@
+package buckets
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"math/bits"
+
+	pool "github.com/libp2p/go-buffer-pool"
+)
+
+// Private content is encrypted before it becomes blocks. Each upload has a random key, which its
+// record keeps sealed. Each leaf is a random counter of 16 bytes, and then its bytes in AES-256-CTR
+// from that counter. So a leaf can be read from any offset, and parts can be joined without
+// reading them. The CID in the record authenticates all leaves.
+
+const (
+	keyBytes = 32
+	// keyPlace is the place that keys are sealed for. It names no record, so that a copy shares them.
+	keyPlace = "object key"
+)
+
+// contentKey encrypts the leaves of one upload. The zero value leaves them as they are.
+type contentKey struct {
+	sealed string // see Content.SealedKey
+	block  cipher.Block
+}
+
+// newKey returns a random key.
+func (s *Store) newKey() (contentKey, error) {
+	raw := make([]byte, keyBytes)
+	_, _ = rand.Read(raw) // never fails: it crashes the process instead
+	return s.sealKey(raw)
+}
+
+func (s *Store) sealKey(raw []byte) (contentKey, error) {
+	block, err := aes.NewCipher(raw)
+	if err != nil {
+		return contentKey{}, fmt.Errorf("use the key of a private object: %w", err)
+	}
+	return contentKey{base64.RawStdEncoding.EncodeToString(s.o.Sealer.Seal(keyPlace, raw)), block}, nil
+}
+
+// unsealKey returns the bytes of the key of private content.
+func (s *Store) unsealKey(c Content) ([]byte, error) {
+	sealed, err := base64.RawStdEncoding.DecodeString(c.SealedKey)
+	if err != nil {
+		return nil, fmt.Errorf("read the key of a private object: %w", err)
+	}
+	return s.o.Sealer.Open(keyPlace, sealed)
+}
+
+// keyOf returns the key of content, which is zero unless that is private.
+func (s *Store) keyOf(c Content) (contentKey, error) {
+	if !c.IsPrivate() {
+		return contentKey{}, nil
+	}
+	raw, err := s.unsealKey(c)
+	if err != nil {
+		return contentKey{}, err
+	}
+	block, err := aes.NewCipher(raw)
+	if err != nil {
+		return contentKey{}, fmt.Errorf("use the key of a private object: %w", err)
+	}
+	return contentKey{c.SealedKey, block}, nil
+}
+
+// leaf returns the block for some bytes of a file.
+func (k contentKey) leaf(data []byte) []byte {
+	if k.block == nil {
+		return data
+	}
+	leaf := make([]byte, aes.BlockSize+len(data))
+	counter := leaf[:aes.BlockSize]
+	_, _ = rand.Read(counter) // never fails
+	cipher.NewCTR(k.block, counter).XORKeyStream(leaf[aes.BlockSize:], data)
+	return leaf
+}
+
+// portion is a range of the bytes in a leaf. Caches share data, so it must not change.
+type portion struct {
+	data   []byte
+	stream cipher.Stream // decrypts data; nil: it is not encrypted
+}
+
+// portionOf returns the bytes of a file that a leaf has at from <= offset < to.
+func (k contentKey) portionOf(leaf []byte, from, to int64) (portion, error) {
+	head := 0
+	if k.block != nil {
+		head = aes.BlockSize
+	}
+	if int64(len(leaf)-head) < to {
+		return portion{}, fmt.Errorf("it has %d bytes, and its file needs %d", len(leaf), int64(head)+to)
+	}
+	p := portion{data: leaf[head:][from:to]}
+	if k.block != nil {
+		p.stream = k.streamAt(leaf[:head], from)
+	}
+	return p, nil
+}
+
+// streamAt returns the key stream of a leaf from an offset.
+func (k contentKey) streamAt(first []byte, offset int64) cipher.Stream {
+	var counter, skipped [aes.BlockSize]byte
+	low, carry := bits.Add64(binary.BigEndian.Uint64(first[8:]), uint64(offset/aes.BlockSize), 0)
+	binary.BigEndian.PutUint64(counter[:8], binary.BigEndian.Uint64(first)+carry)
+	binary.BigEndian.PutUint64(counter[8:], low)
+	stream := cipher.NewCTR(k.block, counter[:])
+	if rest := skipped[:offset%aes.BlockSize]; len(rest) > 0 {
+		stream.XORKeyStream(rest, rest)
+	}
+	return stream
+}
+
+// take moves the first bytes of the portion to a buffer, and counts them.
+func (p *portion) take(to []byte) int {
+	n := min(len(to), len(p.data))
+	if p.stream == nil {
+		copy(to, p.data)
+	} else {
+		p.stream.XORKeyStream(to[:n], p.data[:n])
+	}
+	p.data = p.data[n:]
+	return n
+}
+
+// writeTo writes all bytes of the portion.
+func (p *portion) writeTo(w io.Writer) (int, error) {
+	if p.stream == nil {
+		return w.Write(p.data)
+	}
+	plain := pool.Get(len(p.data))
+	defer pool.Put(plain)
+	return w.Write(plain[:p.take(plain)])
+}

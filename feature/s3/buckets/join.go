@@ -1,0 +1,42 @@
+package buckets
+
+import "context"
+
+// maxRecut bounds the bytes that join reads while the client waits.
+const maxRecut = 1 << 30
+
+// join concatenates files by linking their leaves. If a file ends within a leaf, that would give a
+// different CID from a single upload. join then rechunks the bytes, unless there are too many or
+// they are private.
+func (b *Bucket) join(ctx context.Context, to Target, files []Content) (_ Content, err error) {
+	size, aligned := int64(0), true
+	for i, file := range files {
+		if file.SealedKey != to.key.sealed { // it was stored before the bucket became private
+			files[i], err = rewrite(ctx, to, file)
+			if err != nil {
+				return Content{}, err
+			}
+		}
+		aligned = aligned && size%leafBytes == 0
+		size += file.Size
+	}
+	r, err := b.newReader(ctx, 0, size, files...)
+	if err != nil {
+		return Content{}, err
+	}
+	defer r.Close()
+	if !aligned && size <= maxRecut && to.key.block == nil {
+		return FromReader(r)(ctx, to)
+	}
+	t := newTree(ctx, to)
+	for r.left > 0 {
+		leaf, _, _, err := r.next()
+		if err != nil {
+			return Content{}, err
+		}
+		if err := t.add(ctx, 0, leaf); err != nil {
+			return Content{}, err
+		}
+	}
+	return t.finish(ctx)
+}

@@ -1,0 +1,148 @@
+package buckets
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// Kind says how a bucket stores objects. It is empty until somebody chooses, which means OnIPFS.
+type Kind string
+
+// The kinds of buckets.
+const (
+	Private Kind = wire.Private
+	OnIPFS  Kind = wire.OnIPFS
+)
+
+// IsPrivate reports whether the bucket encrypts all new objects.
+func (s Settings) IsPrivate() bool { return s.Kind == Private }
+
+// wantsPrivate reports whether a version, or the object of an upload, must be encrypted.
+func (s Settings) wantsPrivate(o Object) bool { return s.IsPrivate() || o.StaysPrivate }
+
+// isOtherKind reports whether the content of a version has to be rewritten.
+func (s Settings) isOtherKind(o Object) bool {
+	return o.Exists() && o.IsPrivate() != s.wantsPrivate(o)
+}
+
+// needsPrivacy reports whether members of earlier releases must keep out of the bucket.
+func (s Settings) needsPrivacy() bool { return s.HadPrivate || s.Documents[AccessBlock] != "" }
+
+// settingsCodec gives the record of such a bucket a version that earlier releases refuse to read. A
+// member that is rolled back then neither serves ciphertext nor stores plaintext.
+func settingsCodec() records.Codec[Settings] {
+	first, second := records.JSON[Settings](1), records.JSON[Settings](2)
+	return records.Codec[Settings]{
+		Encode: func(s Settings) ([]byte, error) {
+			if s.needsPrivacy() {
+				return second.Encode(s)
+			}
+			return first.Encode(s)
+		},
+		Decode: func(data []byte) (Settings, error) {
+			if bytes.HasPrefix(data, []byte(`{"version":2,`)) {
+				return second.Decode(data)
+			}
+			return first.Decode(data)
+		},
+	}
+}
+
+// checkKind returns an error unless the cluster can have a bucket of a kind.
+func (s *Store) checkKind(ctx context.Context, kind Kind) error {
+	switch kind {
+	case "", OnIPFS:
+		return nil
+	case Private:
+		return s.o.CheckPrivacy(ctx, "have private objects or public access blocks")
+	}
+	return fmt.Errorf("%.20q: %w", kind, ErrBadKind)
+}
+
+// SetKind chooses the kind of the bucket. It holds for new objects at once, and the leader rewrites
+// the others.
+func (b *Bucket) SetKind(ctx context.Context, kind Kind) error {
+	if kind == "" {
+		return ErrBadKind
+	}
+	consensus.Describe(ctx, "make the bucket %s %s", b.Name, kind)
+	return b.Change(ctx, func(s *Settings) error {
+		s.Kind = kind
+		return nil
+	})
+}
+
+// followKind checks changed settings against the bucket's kind, and completes them. It returns the
+// operations that start the rewriting of its objects.
+func (b *Bucket) followKind(ctx context.Context, before Settings) ([]pinset.Op, error) {
+	switch {
+	case b.Restricted && !b.IsPrivate():
+		return nil, ErrBlocked
+	case b.Site.On && b.IsPrivate() && before.IsPrivate():
+		return nil, ErrNeedsIPFS
+	case b.Site.On && b.IsPrivate():
+		return nil, ErrIsWebsite
+	case b.Kind != "" && b.Kind != Private && b.Kind != OnIPFS:
+		return nil, fmt.Errorf("%.20q: %w", b.Kind, ErrBadKind)
+	}
+	b.HadPrivate = b.HadPrivate || b.IsPrivate()
+	if b.needsPrivacy() && !before.needsPrivacy() {
+		if err := b.s.checkKind(ctx, Private); err != nil {
+			return nil, err
+		}
+	}
+	if b.IsPrivate() == before.IsPrivate() {
+		return nil, nil
+	}
+	return []pinset.Op{b.note(kindNotes)}, nil
+}
+
+// keyForNew returns the key for the content of a new object or upload; zero if it is on IPFS.
+func (b *Bucket) keyForNew(ctx context.Context, o Object) (contentKey, error) {
+	switch {
+	case !b.wantsPrivate(o):
+		return contentKey{}, nil
+	case o.isCAR():
+		return contentKey{}, ErrPrivateCAR
+	case b.Site.On:
+		return contentKey{}, ErrIsWebsite
+	}
+	if err := b.allowPrivate(ctx); err != nil {
+		return contentKey{}, err
+	}
+	return b.s.newKey()
+}
+
+// allowPrivate prepares a bucket on IPFS for its first private object.
+func (b *Bucket) allowPrivate(ctx context.Context) error {
+	if b.HadPrivate {
+		return nil
+	}
+	return b.Change(consensus.AsSideEffect(ctx), func(s *Settings) error {
+		s.HadPrivate = true
+		return nil
+	})
+}
+
+// checkNotExposed refuses content that was stored on IPFS for a bucket that is private by now.
+func (c *change) checkNotExposed(content Content) error {
+	if c.IsPrivate() && !content.IsPrivate() {
+		return ErrWentPrivate
+	}
+	return nil
+}
+
+// noteIfOtherKind tells the leader about a version that needs rewriting, and that this change adds
+// or moves. The leader may have passed its new place already.
+func (c *change) noteIfOtherKind(o Object) {
+	if c.isOtherKind(o) && !c.notesKind {
+		c.notesKind = true
+		c.add(c.note(kindNotes))
+	}
+}

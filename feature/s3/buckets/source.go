@@ -1,0 +1,71 @@
+package buckets
+
+import (
+	"context"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/peer/pins"
+)
+
+// Source stores the content of an object or a part.
+type Source func(context.Context, Target) (Content, error)
+
+// Target is where a Source stores content, and with which key.
+type Target struct {
+	bucket *Bucket
+	dag    ipld.DAGService
+	key    contentKey
+}
+
+// Same returns a Source for content that the cluster already has. It shares the blocks and their
+// key, unless only one of the content and the target is private.
+func Same(c Content) Source {
+	return func(ctx context.Context, to Target) (Content, error) {
+		if c.IsPrivate() == (to.key.block != nil) {
+			return c, nil
+		}
+		return rewrite(ctx, to, c)
+	}
+}
+
+// rewrite stores the bytes of content again, with the key of the target.
+func rewrite(ctx context.Context, to Target, c Content) (Content, error) {
+	r, err := to.bucket.Open(ctx, c, 0, c.Size)
+	if err != nil {
+		return Content{}, err
+	}
+	defer r.Close()
+	again, err := FromReader(r)(ctx, to)
+	if err != nil {
+		return Content{}, err
+	}
+	again.ETag, again.Checksum = c.ETag, c.Checksum
+	return again, nil
+}
+
+// storeStep returns the step of a commit that fills in a Content. It imports a CAR file only if
+// that is not private.
+func (b *Bucket) storeStep(from Source, key contentKey, c *Content, isCAR bool) pins.Store {
+	return func(ctx context.Context, to ipld.DAGService) (_ []api.Cid, err error) {
+		*c, err = from(ctx, Target{b, to, key})
+		if err != nil {
+			return nil, err
+		}
+		c.Imported = "" // the source of a copy may have one
+		file, err := api.DecodeCid(c.Cid)
+		if err != nil {
+			return nil, err
+		}
+		if !isCAR || c.IsPrivate() {
+			return []api.Cid{file}, nil
+		}
+		root, err := b.importCAR(ctx, to, *c)
+		if err != nil {
+			return nil, err
+		}
+		c.Imported = root.String()
+		return []api.Cid{file, root}, nil
+	}
+}

@@ -1,0 +1,70 @@
+package s3
+
+import (
+	"net/http"
+
+	"github.com/gofiber/fiber/v3"
+	"github.com/versity/versitygw/auth"
+	"github.com/versity/versitygw/s3api/controllers"
+	"github.com/versity/versitygw/s3api/middlewares"
+	"github.com/versity/versitygw/s3api/utils"
+
+	"github.com/underlay/underlay/feature/s3/buckets"
+)
+
+// ownSetting is a setting of buckets for which the library checks only the signature.
+type ownSetting struct {
+	reading, changing auth.Action
+	get               func(*buckets.Bucket) (document string, err error)
+	put               func(b *buckets.Bucket, document []byte) error
+	remove            func(*buckets.Bucket) error
+}
+
+// serveSetting returns the controller that reads, replaces or deletes a setting.
+func (c *call) serveSetting(s ownSetting) controllers.Controller {
+	return func(ctx fiber.Ctx) (*controllers.Response, error) {
+		out := &controllers.Response{}
+		return out, c.translate(c.applySetting(ctx, s, out), c.firstBucket.Name)
+	}
+}
+
+func (c *call) applySetting(ctx fiber.Ctx, s ownSetting, out *controllers.Response) error {
+	b, action := c.firstBucket, s.changing
+	if c.r.Method == http.MethodGet {
+		action = s.reading
+	}
+	err := auth.VerifyAccess(ctx, store{}, auth.AccessOptions{Acl: c.acl(), Acc: c.account(),
+		AclPermission: auth.PermissionFullControl, Bucket: b.Name, Actions: []auth.Action{action},
+		IsPublicRequest: utils.ContextKeyPublicBucket.IsSet(ctx)})
+	if err != nil {
+		return err
+	}
+	switch c.r.Method {
+	case http.MethodDelete:
+		out.MetaOpts = &controllers.MetaOptions{Status: http.StatusNoContent}
+		return s.remove(b)
+	case http.MethodPut:
+		document := ctx.BodyRaw()
+		if err := middlewares.VerifyChecksums(false, true, false)(ctx); err != nil {
+			return err
+		}
+		return s.put(b, document)
+	}
+	document, err := s.get(b)
+	if err != nil {
+		return err
+	}
+	out.Data = []byte(document)
+	return nil
+}
+
+// storedDocument returns the get function of a setting that is a document. Without the document it
+// fails with the given code and text.
+func storedDocument(kind, code, text string) func(*buckets.Bucket) (string, error) {
+	return func(b *buckets.Bucket) (string, error) {
+		if b.Documents[kind] == "" {
+			return "", refusal(http.StatusNotFound, code, "%s", text)
+		}
+		return b.Documents[kind], nil
+	}
+}

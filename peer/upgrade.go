@@ -1,0 +1,32 @@
+package peer
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/underlay/underlay/peer/members"
+)
+
+// checkUpgraded refuses an action that members without a mover would ignore.
+func (p *Peer) checkUpgraded(ctx context.Context, action string) error {
+	return p.refuseWith(ctx, p.members.Outdated, action)
+}
+
+// CheckPrivacy refuses an action while a member knows neither private objects nor keys for
+// applications.
+func (p *Peer) CheckPrivacy(ctx context.Context, action string) error {
+	return p.refuseWith(ctx, p.members.WithoutPrivacy, action)
+}
+
+// refuseWith refuses an action if find returns any member.
+func (p *Peer) refuseWith(ctx context.Context, find func(context.Context) (members.Outdated, error),
+	action string) error {
+	if err := p.consensus.Barrier(ctx); err != nil {
+		return err
+	}
+	outdated, err := find(ctx)
+	if err != nil {
+		return err
+	}
+	return outdated.Refuse(fmt.Errorf("cannot %s during an upgrade", action))
+}
