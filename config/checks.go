@@ -147,10 +147,16 @@ func checkDeniedStatus(fs *faults, path string, status int) {
 	}
 }
 
-func checkRegion(fs *faults, path, region string) {
-	if region == "" || strings.Trim(region, "abcdefghijklmnopqrstuvwxyz0123456789-") != "" {
-		fs.add(path, "must be lower-case letters, digits and hyphens, such as us-east-1")
-	}
+func regionProblem(region string) string {
+	return unless(strings.Trim(region, "abcdefghijklmnopqrstuvwxyz0123456789-") == "",
+		"must be lower-case letters, digits and hyphens, such as us-east-1")
+}
+
+func originProblem(origin string) string {
+	u, err := url.Parse(strings.Replace(origin, "*", "0", 1))
+	return unless(origin == "*" || err == nil && u.Host != "" && !strings.Contains(u.Host, "*") &&
+		strings.ToLower(u.Scheme+"://"+u.Host) == strings.Replace(origin, "*", "0", 1),
+		"must be * or a lower-case origin without a path, such as https://app.example.org")
 }
 
 func checkCopies(fs *faults, path string, n int) {

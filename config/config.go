@@ -101,10 +101,11 @@ type OIDC struct {
 
 // S3 configures the S3 API.
 type S3 struct {
-	Listen    string
-	Domain    string
-	Region    string
-	PublicURL weburl.URL
+	Listen      string
+	Domain      string
+	Region      string
+	CORSOrigins []string
+	PublicURL   weburl.URL
 }
 
 // PSA configures the pinning service.

@@ -42,7 +42,6 @@ func TestDefault(t *testing.T) {
 		API:    API{Listen: "127.0.0.1:9095", RESTListen: "127.0.0.1:9094"},
 		Access: Access{OIDC: OIDC{GroupsClaim: "groups"}},
 		PSA:    PSA{Listen: "127.0.0.1:9097"},
-		S3:     S3{Region: "us-east-1"},
 		Cluster: Cluster{
 			Listen: "[::]:9096", ReplicationMin: -1, ReplicationMax: -1, AckReplicas: 2,
 			AckTimeout: time.Minute,

@@ -47,7 +47,7 @@ func (g *Gateway) limitRows() []Setting {
 	return []Setting{
 		live(&g.TrustedProxies, "gateway.trusted_proxies", "", each(prefixProblem),
 			"Addresses and prefixes of load balancers whose headers name the client, such as 10.0.0.0/16; "+
-				"empty: none."),
+				"empty: none. Bucket policies use them too."),
 		live(&g.TrustedHeaders, "gateway.trusted_headers",
 			"X-Forwarded-For,X-Forwarded-Host,X-Forwarded-Proto", each(headerProblem),
 			"Headers that these balancers set themselves, of the three here and Forwarded. Clients can "+
@@ -191,8 +191,11 @@ func (c *Config) apiRows() []Setting {
 				"api."),
 		fixed(&c.S3.Domain, "s3.domain", "", optional(bucketDomainProblem),
 			"Domain whose subdomains are buckets, such as s3.example.org; empty: only paths name buckets."),
-		fixed(&c.S3.Region, "s3.region", "us-east-1", checkRegion,
-			"Region that clients must sign for; the same on all peers."),
+		fixed(&c.S3.Region, "s3.region", "", optional(regionProblem),
+			"Region that clients must sign for, the same on all peers; empty: any."),
+		fixed(&c.S3.CORSOrigins, "s3.cors_origins", "", each(originProblem),
+			"Websites that may use buckets without CORS rules, such as https://app.example.org, "+
+				"https://*.example.org or *; the same on all peers. They still need a key or a link."),
 		fixed(&c.S3.PublicURL, "s3.public_url", "", optional(urlProblem),
 			"URL that is printed with new keys, such as that of a load balancer; empty: that of s3.listen."),
 	}

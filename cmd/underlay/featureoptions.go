@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/feature/sites/certs"
 	"github.com/underlay/underlay/feature/sites/domains"
+	"github.com/underlay/underlay/gateway"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/metrics"
 	"github.com/underlay/underlay/peer/link"
@@ -33,7 +34,7 @@ func (d *daemon) accountsOptions() (accounts.Options, error) {
 	}
 	return accounts.Options{
 		Terms: accessTerms(conf, d.tokens), Kubo: d.node.API.Authorizations, OIDC: provider,
-		S3: accounts.S3{Region: conf.S3.Region,
+		S3: accounts.S3{Region: cmp.Or(conf.S3.Region, s3.DefaultRegion),
 			Endpoint: cmp.Or(conf.S3.PublicURL.Bare(), listenerURL(apiScheme(conf), conf.S3.Listen))},
 		State: d.state, Logger: d.log(logging.Access),
 	}, nil
@@ -80,7 +81,9 @@ func (d *daemon) domainSettings() domains.Settings {
 
 func (d *daemon) s3Options() (s3.Options, error) {
 	return s3.Options{Accounts: d.guard, Sites: d.sites, Listens: d.listeners.s3 != nil,
-		Region: d.conf.S3.Region, Domain: d.conf.S3.Domain, Logger: d.log(logging.API)}, nil
+		Region: d.conf.S3.Region, Domain: d.conf.S3.Domain, Origins: d.conf.S3.CORSOrigins,
+		Proxies: func() gateway.Trust { return trustedProxies(*d.settings.now.Load()) },
+		Logger:  d.log(logging.API)}, nil
 }
 
 func (d *daemon) movesOptions() (moves.Options, error) {

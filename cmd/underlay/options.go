@@ -190,11 +190,15 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	return o
 }
 
+func trustedProxies(c config.Config) gateway.Trust {
+	return gateway.Trust{Proxies: config.Prefixes(c.Gateway.TrustedProxies),
+		Headers: c.Gateway.TrustedHeaders}
+}
+
 // gatewayListenerOptions returns the options that the gateway needs before the peer is open.
 func (d *daemon) gatewayListenerOptions(c config.Config) gateway.Options {
 	return gateway.Options{
-		Trust: gateway.Trust{Proxies: config.Prefixes(c.Gateway.TrustedProxies),
-			Headers: c.Gateway.TrustedHeaders},
+		Trust:           trustedProxies(c),
 		State:           d.state,
 		Limits:          c.Gateway.Limits,
 		Unlimited:       config.Prefixes(c.Gateway.UnlimitedClients),

@@ -79,8 +79,10 @@ func (d *daemon) s3Listener(next *http.Handler) http.Handler {
 		return d.ready()
 	}, admitting)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s3.IsHealthCheck(r, d.conf.S3.Domain) {
-			checked.ServeHTTP(w, r)
+		if path := s3.HealthCheck(r, d.conf.S3.Domain); path != "" {
+			check := r.Clone(r.Context())
+			check.URL.Path = path
+			checked.ServeHTTP(w, check)
 		} else {
 			admitting.ServeHTTP(w, r)
 		}

@@ -70,31 +70,29 @@ func (c *call) amendment() controllers.Controller {
 		if failedWith(s3err.ErrNotImplemented) && c.acl().Owner != "" {
 			return c.serveSetting(c.privacySetting())
 		}
-	case metrics.ActionCreateBucket: // an ACL turns ACLs on, unless the request turns them off
-		if failedWith(s3err.ErrInvalidBucketAclWithObjectOwnership) && c.r.Header.Get(ownership) == "" {
-			c.fast.Request.Header.Set(ownership, string(types.ObjectOwnershipBucketOwnerPreferred))
-			return c.withBareGrantees(c.controllers.CreateBucket)
-		}
-		if isAboutGrantee(c.failed) {
-			return c.withBareGrantees(c.controllers.CreateBucket)
-		}
+	case metrics.ActionCreateBucket:
+		return c.reconsiderBucket()
 	case metrics.ActionPutBucketAcl:
 		if isAboutGrantee(c.failed) {
 			return c.withBareGrantees(c.controllers.PutBucketAcl)
 		}
 	case metrics.ActionGetBucketPolicy: // without the owner's statement
 		if c.failed == nil {
-			return replyWith(getDocument(&c.fast, c.firstBucket.Name, docPolicy,
-				s3err.ErrNoSuchBucketPolicy))
+			return c.showPolicy()
 		}
 	case metrics.ActionPutBucketPolicy:
 		if refused, ok := errors.AsType[s3err.APIError](c.failed); ok && refused.Code == malformedPolicy {
 			return c.reconsiderPolicy()
 		}
-	case metrics.ActionGetBucketCors: // faulty rules can be read
-		if failedWith(s3err.ErrNoSuchCORSConfiguration) {
+	case metrics.ActionGetBucketCors: // faulty rules can be read, and the cluster's cannot
+		if failedWith(s3err.ErrNoSuchCORSConfiguration) ||
+			c.failed == nil && c.firstBucket.Documents[docCORS] == "" {
 			return replyWith(getDocument(&c.fast, c.firstBucket.Name, docCORS,
 				s3err.ErrNoSuchCORSConfiguration))
+		}
+	case metrics.ActionGetObjectRetention:
+		if c.failed == nil {
+			return c.renameRetention()
 		}
 	case metrics.ActionDeleteObjects:
 		if c.failed == nil {
@@ -104,7 +102,24 @@ func (c *call) amendment() controllers.Controller {
 	if c.reply != nil && c.failed == nil {
 		return replyWith(c.reply, nil)
 	}
+	if c.acl().Owner != "" && failedWith(s3err.ErrNotImplemented) {
+		return c.absentSetting()
+	}
 	return nil
+}
+
+// reconsiderBucket amends the refusal of a new bucket for its ACL or its region, or returns nil.
+func (c *call) reconsiderBucket() controllers.Controller {
+	_, elsewhere := errors.AsType[s3err.InvalidLocationConstraintError](c.failed)
+	switch {
+	case errors.Is(c.failed, s3err.GetAPIError(s3err.ErrInvalidBucketAclWithObjectOwnership)) &&
+		c.r.Header.Get(ownership) == "": // an ACL turns ACLs on, unless the request turns them off
+		c.fast.Request.Header.Set(ownership, string(types.ObjectOwnershipBucketOwnerPreferred))
+	case !elsewhere && !isAboutGrantee(c.failed):
+		return nil
+	}
+	c.dropLocation()
+	return c.withBareGrantees(c.controllers.CreateBucket)
 }
 
 func replyWith(document any, err error) controllers.Controller {

@@ -37,6 +37,17 @@ func TestAPI(t *testing.T) {
 		"signature-v2":       testSignatureV2,
 		"links":              testLinks,
 		"forms":              testForms,
+		"regions":            testRegions,
+		"chosen-region":      testChosenRegion,
+		"cluster-origins":    testClusterOrigins,
+		"proxies":            testProxies,
+		"carriers":           testCarriers,
+		"link-parameters":    testLinkParameters,
+		"form-fields":        testFormFields,
+		"absent-settings":    testAbsentSettings,
+		"roots":              testRoots,
+		"extensions":         testExtensionsOfMinIO,
+		"policy-forms":       testPolicyForms,
 		"export":             testExport,
 	} {
 		t.Run(name, func(t *testing.T) {

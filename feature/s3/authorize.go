@@ -90,7 +90,9 @@ func (c *call) checkConditionKeys() error {
 		return nil
 	}
 	settings := []string{"acl", "cors", "encryption", "lifecycle", "object-lock", "ownershipControls",
-		"policy", "policyStatus", "publicAccessBlock", "tagging", "versioning", "website"}
+		"policy", "policyStatus", "publicAccessBlock", "tagging", "versioning", "website",
+		"accelerate", "analytics", "intelligent-tiering", "inventory", "logging", "metrics",
+		"notification", "replication", "requestPayment"}
 	if !reads || c.Target(c.r) != "bucket" || slices.ContainsFunc(settings, has) {
 		return refusal(http.StatusBadRequest, "InvalidArgument",
 			"Only a listing takes prefix, delimiter and max-keys.")
@@ -98,16 +100,34 @@ func (c *call) checkConditionKeys() error {
 	return nil
 }
 
-// mayUpload authorizes an upload. The library has not checked the key of a form, an ACL outside the
-// headers, or the tags and the lock of a form or an anonymous upload.
+// mayConfigure authorizes an action on a setting that the library does not implement.
+func (c *call) mayConfigure(action auth.Action) error {
+	name := c.firstBucket.Name
+	return c.translate(auth.VerifyAccess(c.routed, store{}, auth.AccessOptions{Acl: c.acl(),
+		Acc: c.account(), AclPermission: auth.PermissionFullControl, Bucket: name,
+		Actions: []auth.Action{action}, IsPublicRequest: c.isAnonymous()}), name)
+}
+
+// mayGiveACL refuses a new object with an ACL if the policy denies s3:PutObjectAcl. That needs no
+// Allow: such an ACL grants nothing, and many clients always send one.
+func (c *call) mayGiveACL(b *buckets.Bucket, key string) error {
+	if b.Documents[docPolicy] == "" || c.r.Header.Get(aclHeader) == "" && !c.wantedACL().grants {
+		return nil
+	}
+	policy, err := policyOf(append(statementsFor(b, c.account().Access),
+		aboutAllActions("Allow", "*", b.Name))...)
+	if err != nil {
+		return err
+	}
+	return auth.VerifyAccess(c.routed, fixedPolicy{policy: policy}, auth.AccessOptions{
+		Acc: c.account(), Bucket: b.Name, Object: key, Actions: []auth.Action{auth.PutObjectAclAction}})
+}
+
+// mayUpload authorizes an upload. The library has not checked the key of a form, or the tags and
+// the lock of a form or an anonymous upload.
 func (c *call) mayUpload(b *buckets.Bucket, o buckets.Object) error {
-	switch fields := c.formFields(); { // conditions on s3:x-amz-acl read the header
-	case fields != nil:
-		c.knowsFormKey = true
-		c.fast.Request.Header.Set(aclHeader, fields[aclField])
-	case c.query(aclHeader) != "":
-		c.fast.Request.Header.Set(aclHeader, c.query(aclHeader))
-	case !c.isAnonymous():
+	c.knowsFormKey = c.formFields() != nil
+	if !c.knowsFormKey && !c.isAnonymous() {
 		return nil
 	}
 	for action, needed := range map[auth.Action]bool{

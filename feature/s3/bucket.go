@@ -91,7 +91,7 @@ func (c *call) createAgain(name string, with buckets.Settings) error {
 	hasSettings := with.Versioning != "" || with.Documents[docGrants] != "" ||
 		with.Documents[docTags] != ""
 	ignoresACL := c.wantedACL().limited && b.Documents[docGrants] != ""
-	if c.o.Region == "us-east-1" && !hasSettings && !ignoresACL {
+	if c.region == DefaultRegion && !hasSettings && !ignoresACL {
 		return nil
 	}
 	return s3err.GetBucketErr(s3err.ErrBucketAlreadyOwnedByYou, name)

@@ -43,7 +43,7 @@ func testLifecycle(c caller) {
 	head := c.ask("HEAD /log")
 	written, err := http.ParseTime(head.header.Get("Last-Modified"))
 	check(c.t, err)
-	head.is(200, `expiry-date="`+written.Add(24*time.Hour).Format(http.TimeFormat))
+	head.is(200, `expiry-date="`+written.Add(48*time.Hour).Format("Mon, 02 Jan 2006 00:00:00 GMT"))
 	c.ask("DELETE ?lifecycle").is(204)
 	c.ask("HEAD /log").is(200, "!X-Amz-Expiration")
 }

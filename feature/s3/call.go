@@ -30,6 +30,8 @@ type call struct {
 	body   body
 	fast   fasthttp.RequestCtx
 	routed fiber.Ctx // valid while the library serves the request
+	region string
+	form   map[string]string // the fields of a form upload, before its signature is checked
 
 	key         accounts.S3Key  // zero: the request is anonymous
 	firstBucket *buckets.Bucket // later lookups of it cost nothing
@@ -130,13 +132,15 @@ func onBucket(ctx context.Context, name string, f func(*call, *buckets.Bucket) e
 // encryption that they ask for.
 func (c *call) unsupported() s3err.S3Error {
 	for _, name := range []string{"X-Amz-Write-Offset-Bytes",
-		"X-Amz-Server-Side-Encryption-Customer-Algorithm"} {
+		"X-Amz-Server-Side-Encryption-Customer-Algorithm",
+		"X-Amz-Copy-Source-Server-Side-Encryption-Customer-Algorithm"} {
 		if c.r.Header.Get(name) != "" {
 			return errUnsupported("The header " + name)
 		}
 	}
 	for _, name := range []string{"abac", "append", "metadataConfiguration",
-		"metadataTable", "renameObject", "session", "torrent"} {
+		"metadataTable", "renameObject", "session", "torrent", "metadataInventoryTable",
+		"metadataJournalTable"} {
 		if c.fast.QueryArgs().Has(name) {
 			return errUnsupported("The parameter " + name)
 		}
@@ -144,7 +148,7 @@ func (c *call) unsupported() s3err.S3Error {
 	if c.fast.QueryArgs().Has("encryption") && c.Target(c.r) != "bucket" {
 		return errUnsupported("Changing the encryption of an object")
 	}
-	return nil
+	return c.extensionOfMinIO()
 }
 
 // text returns the empty string for nil.

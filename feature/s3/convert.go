@@ -3,7 +3,9 @@ package s3
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -11,45 +13,90 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/gofiber/fiber/v3"
 	"github.com/versity/versitygw/s3err"
+
+	"github.com/underlay/underlay/gateway/forwarded"
 )
 
-// convert builds the library's request. It parses the headers again, because the library reads
-// metadata from their raw text.
+// convert builds the library's request.
 func (c *call) convert() s3err.S3Error {
-	r, head := c.r, bytes.NewBuffer(make([]byte, 0, 1024))
-	c.fast.Init2(connOf(r), nil, true)
-	c.fast.SetUserValue(callKey{}, c)
+	c.fast.Init2(c.o.Proxies.connOf(c.r), nil, true)
 	c.fast.Response.Header.SetNoDefaultContentType(true)
+	if err := c.upgradeSignature(); err != nil {
+		return err
+	}
+	if err := c.convertHead(); err != nil {
+		return err
+	}
+	c.adoptRegion(cmp.Or(c.query("X-Amz-Credential"), c.r.Header.Get("Authorization")))
+	if err := c.unpackQuery(); err != nil {
+		return err
+	}
+	length, err := c.readForm()
+	if err != nil {
+		return err
+	}
+	if length != 0 || c.r.Method == http.MethodPut {
+		c.fast.Request.SetBodyStream(&c.body, int(length))
+	}
+	if c.r.ContentLength < 0 && c.r.Method == http.MethodPut { // the library insists on a length
+		c.fast.Request.Header.Set("Content-Length", "0")
+	}
+	return c.unsupported()
+}
 
+// convertHead replaces the library's request with the head of c.r. It parses the headers again,
+// because the library reads metadata from their raw text.
+func (c *call) convertHead() s3err.S3Error {
+	r, head := c.r, bytes.NewBuffer(make([]byte, 0, 1024))
+	c.fast.Request.Reset()
+	c.fast.SetUserValue(callKey{}, c)
 	line, _ := fmt.Fprintf(head, "%s %s HTTP/1.1\r\nHost: %s\r\n", r.Method, r.RequestURI, r.Host)
 	_ = r.Header.Write(head) // a buffer does not fail
 	head.WriteString("\r\n")
 	if head.Len()-line > maxHeaderBytes {
 		return s3err.GetRequestHeaderSectionTooLargeErr(maxHeaderBytes)
 	}
-	fast := &c.fast.Request
-	if err := fast.Header.Read(bufio.NewReaderSize(head, head.Len())); err != nil {
+	if err := c.fast.Request.Header.Read(bufio.NewReaderSize(head, head.Len())); err != nil {
 		return s3err.GetAPIError(s3err.ErrCannotParseHTTPRequest)
 	}
-	length, err := c.expandForm()
-	if err != nil {
-		return err
-	}
-	if length != 0 || r.Method == http.MethodPut {
-		fast.SetBodyStream(&c.body, int(length))
-	}
-	if r.ContentLength < 0 && r.Method == http.MethodPut { // the library insists on a length
-		fast.Header.Set("Content-Length", "0")
-	}
-	return c.unsupported()
+	return nil
 }
 
-func connOf(r *http.Request) net.Conn {
-	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	conn := client{from: net.TCPAddrFromAddrPort(from)}
-	if r.TLS != nil {
-		return secureClient{conn, r.TLS}
+// runUnrouted runs steps of the library on the request, outside of its router.
+func (c *call) runUnrouted(steps ...fiber.Handler) s3err.S3Error {
+	ctx := c.app.AcquireCtx(&c.fast)
+	defer c.app.ReleaseCtx(ctx)
+	for _, step := range steps {
+		if err := step(ctx); err != nil {
+			return asS3Error(err)
+		}
+	}
+	return nil
+}
+
+// asS3Error converts an error of the library about a malformed request.
+func asS3Error(err error) s3err.S3Error {
+	if known, ok := errors.AsType[s3err.S3Error](err); ok {
+		return known
+	}
+	return refusal(http.StatusBadRequest, "InvalidRequest", "The request is malformed: %s.", err)
+}
+
+// Proxies returns the current trusted proxies. With nil there are none.
+type Proxies func() forwarded.Options
+
+// connOf returns the connection of a request's client, who may be behind trusted proxies.
+func (p Proxies) connOf(r *http.Request) net.Conn {
+	var trusted forwarded.Options
+	if p != nil {
+		trusted = p()
+	}
+	from, secure := trusted.Origin(r)
+	conn := client{from: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))}
+	if secure {
+		return secureClient{conn}
 	}
 	return conn
 }
@@ -63,13 +110,10 @@ type client struct {
 func (c client) RemoteAddr() net.Addr          { return c.from }
 func (client) SetReadDeadline(time.Time) error { return nil }
 
-type secureClient struct {
-	net.Conn
-	state *tls.ConnectionState
-}
+type secureClient struct{ net.Conn }
 
-func (secureClient) Handshake() error                       { return nil }
-func (c secureClient) ConnectionState() tls.ConnectionState { return *c.state }
+func (secureClient) Handshake() error                     { return nil }
+func (secureClient) ConnectionState() tls.ConnectionState { return tls.ConnectionState{} }
 
 // body is the body of a request. It returns S3 errors, because the library would mistake
 // io.ErrUnexpectedEOF for the end.

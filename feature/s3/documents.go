@@ -19,11 +19,12 @@ import (
 
 // Documents implements buckets.Documents. It works also while the S3 API is off.
 type Documents struct {
-	app *fiber.App // the library reads the conditions of a request from one of its contexts
+	app     *fiber.App // the library reads the conditions of a request from one of its contexts
+	proxies Proxies
 }
 
 // NewDocuments returns the interpreter of the buckets' documents.
-func NewDocuments() Documents { return Documents{fiber.New()} }
+func NewDocuments(proxies Proxies) Documents { return Documents{fiber.New(), proxies} }
 
 // Check implements buckets.Documents.
 func (Documents) Check(kind, document string) error {
@@ -58,7 +59,7 @@ func (d Documents) Permission(r *http.Request, b *buckets.Bucket) (buckets.Permi
 	}
 	who := auth.Account{Access: principal(consensus.OwnerOf(r.Context()).Name), Role: auth.RoleUser}
 	return func(act buckets.Act) error {
-		ctx := d.app.AcquireCtx(conditionsOf(r, act.List))
+		ctx := d.app.AcquireCtx(d.conditionsOf(r, act.List))
 		defer d.app.ReleaseCtx(ctx)
 		err := auth.VerifyAccess(ctx, fixedPolicy{policy: policy}, auth.AccessOptions{Acc: who,
 			Bucket: b.Name, Object: act.Key, Actions: []auth.Action{auth.Action(act.Action)}})
@@ -71,9 +72,9 @@ func (d Documents) Permission(r *http.Request, b *buckets.Bucket) (buckets.Permi
 }
 
 // conditionsOf returns a request with the values that the conditions of a policy can test.
-func conditionsOf(r *http.Request, list buckets.Query) *fasthttp.RequestCtx {
+func (d Documents) conditionsOf(r *http.Request, list buckets.Query) *fasthttp.RequestCtx {
 	var fast fasthttp.RequestCtx
-	fast.Init2(connOf(r), nil, true)
+	fast.Init2(d.proxies.connOf(r), nil, true)
 	fast.Request.Header.SetUserAgent(r.UserAgent())
 	fast.Request.Header.SetReferer(r.Referer())
 	fast.QueryArgs().Set("prefix", list.Prefix)

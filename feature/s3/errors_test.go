@@ -30,19 +30,25 @@ func TestErrorsByStatus(t *testing.T) {
 	}
 }
 
-func TestIsHealthCheck(t *testing.T) {
-	for _, c := range []struct {
-		method, url string
-		want        bool
-	}{
-		{"GET", "http://s3.test/healthz", true},
-		{"HEAD", "http://127.0.0.1/readyz", true},
-		{"PUT", "http://s3.test/healthz", false},
-		{"GET", "http://photos.s3.test/healthz", false},
-		{"GET", "http://s3.test/photos/healthz", false},
+func TestHealthCheck(t *testing.T) {
+	for _, c := range []struct{ method, url, want string }{
+		{"GET", "http://s3.test/healthz", "/healthz"},
+		{"HEAD", "http://127.0.0.1/readyz", "/readyz"},
+		{"PUT", "http://s3.test/healthz", ""},
+		{"GET", "http://photos.s3.test/healthz", ""},
+		{"GET", "http://s3.test/photos/healthz", ""},
+		{"GET", "http://s3.test/minio/health/live", "/healthz"},
+		{"HEAD", "http://s3.test/minio/health/ready", "/readyz"},
+		{"GET", "http://s3.test/minio/health/cluster", "/readyz"},
+		{"GET", "http://s3.test/minio/health/cluster/read", "/readyz"},
+		{"GET", "http://s3.test/minio/health/cluster?maintenance=true", ""},
+		{"GET", "http://s3.test/minio/health/live?X-Amz-Signature=0", ""},
+		{"DELETE", "http://s3.test/minio/health/live", ""},
+		{"GET", "http://s3.test/minio/health/other", ""},
+		{"GET", "http://photos.s3.test/minio/health/live", ""},
 	} {
-		if got := IsHealthCheck(httptest.NewRequest(c.method, c.url, nil), testDomain); got != c.want {
-			t.Errorf("%s %s: got %t", c.method, c.url, got)
+		if got := HealthCheck(httptest.NewRequest(c.method, c.url, nil), testDomain); got != c.want {
+			t.Errorf("%s %s: got %q, want %q", c.method, c.url, got, c.want)
 		}
 	}
 }

@@ -10,14 +10,16 @@ import (
 	"github.com/underlay/underlay/peer"
 )
 
-// Options configure S3. All are required, except Domain.
+// Options configure S3. Accounts, Sites and Logger are required.
 type Options struct {
 	Accounts *accounts.Guard
 	Sites    *sites.Sites // for buckets that are websites
 	// Listens is false on a peer without an S3 listener, which still does its duties for buckets.
 	Listens bool
-	Region  string
-	Domain  string // its subdomains are buckets
+	Region  string   // the only one that clients may sign for; empty: any
+	Domain  string   // its subdomains are buckets
+	Origins []string // of the websites that may use buckets without CORS rules
+	Proxies Proxies  // whose headers name the client for the conditions of policies
 	Logger  *slog.Logger
 }
 
@@ -30,13 +32,13 @@ type Service struct {
 // Open returns the buckets of a peer's cluster, and their API.
 func Open(p *peer.Peer, o Options) (*Service, error) {
 	store := buckets.New(buckets.Options{State: p.Replicated(), Pins: p.Pinset(), Sites: o.Sites,
-		DAG: p.Node().DAG, Owner: o.Accounts.Owner, Now: p.Now, Documents: NewDocuments(),
+		DAG: p.Node().DAG, Owner: o.Accounts.Owner, Now: p.Now, Documents: NewDocuments(o.Proxies),
 		CheckCopies: p.CheckCopies, CheckPrivacy: p.CheckPrivacy, Sealer: p.Secrets()})
 	if !o.Listens {
 		return &Service{buckets: store}, nil
 	}
 	handler, err := NewHandler(HandlerOptions{Buckets: store, Accounts: o.Accounts, Region: o.Region,
-		Domain: o.Domain, Logger: o.Logger})
+		Domain: o.Domain, Origins: o.Origins, Proxies: o.Proxies, Logger: o.Logger})
 	if err != nil {
 		return nil, err
 	}

@@ -14,8 +14,13 @@ import (
 
 // signedFields returns the fields that sign a form with the given conditions.
 func (c caller) signedFields(conditions string) map[string]string {
-	now := time.Now().UTC()
-	scope := []string{now.Format("20060102"), testRegion, "s3", "aws4_request"}
+	return c.signedAt(time.Now(), testRegion, conditions)
+}
+
+// signedAt is signedFields for a form that is valid for a day from a time.
+func (c caller) signedAt(now time.Time, region, conditions string) map[string]string {
+	now = now.UTC()
+	scope := []string{now.Format("20060102"), region, "s3", "aws4_request"}
 	fields := map[string]string{"x-amz-algorithm": "AWS4-HMAC-SHA256",
 		"x-amz-credential": c.key.ID + "/" + strings.Join(scope, "/"),
 		"x-amz-date":       now.Format("20060102T150405Z")}
@@ -24,7 +29,7 @@ func (c caller) signedFields(conditions string) map[string]string {
 	}
 	fields["policy"] = base64.StdEncoding.EncodeToString(fmt.Appendf(nil,
 		`{"expiration":%q,"conditions":[{"bucket":%q},%s]}`,
-		now.Add(time.Hour).Format(time.RFC3339), c.bucket, conditions))
+		now.Add(24*time.Hour).Format(time.RFC3339), c.bucket, conditions))
 	key := []byte("AWS4" + c.key.Secret)
 	for _, text := range append(scope, fields["policy"]) {
 		mac := hmac.New(sha256.New, key)
@@ -36,7 +41,8 @@ func (c caller) signedFields(conditions string) map[string]string {
 }
 
 // postForm uploads a file with the fields of a form and a key.
-func (c caller) postForm(fields map[string]string, key, filename, content string) answer {
+func (c caller) postForm(fields map[string]string, key, filename, content string,
+	headers ...string) answer {
 	c.t.Helper()
 	var body strings.Builder
 	form := multipart.NewWriter(&body)
@@ -49,7 +55,8 @@ func (c caller) postForm(fields map[string]string, key, filename, content string
 	check(c.t, err)
 	fmt.Fprint(file, content)
 	check(c.t, form.Close())
-	return c.anonymous().send("POST", body.String(), "Content-Type: "+form.FormDataContentType())
+	return c.anonymous().send("POST", body.String(),
+		append(headers, "Content-Type: "+form.FormDataContentType())...)
 }
 
 func testForms(c caller) {
@@ -76,4 +83,30 @@ func testForms(c caller) {
 		c.postForm(fields, "up/refused", "b.txt", hello).denied()
 	}
 	c.ask("GET").lists("Key", "drop/anonymous up/a.txt up/his")
+}
+
+func testFormFields(c caller) {
+	const conditions = `{"key":"a"},["starts-with","$x-amz-meta-date",""]`
+	for age, status := range map[time.Duration]int{0: 204, 23 * time.Hour: 204, 25 * time.Hour: 403} {
+		fields := c.signedAt(time.Now().Add(-age), testRegion, conditions)
+		date := fields["x-amz-date"]
+		fields["x-amz-meta-date"] = date
+		if c.postForm(fields, "a", "a", "\n"+date).is(status); status == 204 {
+			c.ask("GET /a").shows(200, "\n"+date).is(200, "X-Amz-Meta-Date: "+date)
+		}
+		fields["x-amz-date"] = time.Now().UTC().Add(time.Hour).Format("20060102T150405Z")
+		c.postForm(fields, "a", "a", hello).denied()
+	}
+	form, signed := c.carriers()["form"], c.signedFields(`{"key":"b"}`)
+	c.postForm(signed, "b", "b", hello, "X-Amz-Tagging: a=b").fails(400, "InvalidArgument")
+	signed["x-amz-tagging"] = "a=b"
+	c.postForm(signed, "b", "b", hello).is(403, "x-amz-tagging")
+	form("b", map[string]string{"Content-MD5": "1B2M2Y8AsgTpgAmY7PhCfg=="}).fails(400, "BadDigest")
+	form("b", map[string]string{"x-amz-copy-source": c.bucket + "/a"}).is(501)
+	form("b", map[string]string{"acl": "private", "x-amz-acl": "public-read"}).is(400)
+	c.ask("HEAD /b").is(404)
+	form("b", map[string]string{"x-amz-checksum-algorithm": "SHA1", "tagging": element("Tagging",
+		element("TagSet", element("Tag", element("Key", "k"), element("Value", "a b"))))}).
+		is(200, "X-Amz-Checksum-Sha1")
+	c.ask("GET /b?tagging").lists("Key|Value", "k a b")
 }

@@ -2,20 +2,16 @@ package s3
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
-	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
-	"reflect"
 	"strconv"
 	"strings"
 
 	"github.com/gofiber/fiber/v3"
-	"github.com/valyala/fasthttp"
-	"github.com/versity/versitygw/s3api"
-	"github.com/versity/versitygw/s3api/controllers"
+	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/versity/versitygw/s3api/middlewares"
 
 	"github.com/underlay/underlay/consensus"
@@ -34,42 +30,40 @@ const (
 	maxContent  = 5 << 30 // of a single-part object, and of a part
 )
 
-// HandlerOptions configure a Handler. All are required, except Domain.
+// HandlerOptions configure a Handler. Buckets, Accounts and Logger are required.
 type HandlerOptions struct {
 	Buckets  *buckets.Store
 	Accounts *accounts.Guard
-	Region   string
-	Domain   string // its subdomains are buckets
+	Region   string   // the only one that clients may sign for; empty: any
+	Domain   string   // its subdomains are buckets
+	Origins  []string // of the websites that may use buckets without CORS rules
+	Proxies  Proxies
 	Logger   *slog.Logger
 }
 
 // Handler serves the S3 API.
 type Handler struct {
-	o           HandlerOptions
-	route       fasthttp.RequestHandler
-	controllers controllers.S3ApiController
+	o       HandlerOptions
+	home    string                     // the region of requests that name none
+	router                             // of that region
+	routers *lru.Cache[string, router] // of other regions
+	limiter fiber.Handler
+	noRoot  middlewares.RootUserConfig // credentials that nobody knows
 }
 
 // NewHandler returns the handler.
-func NewHandler(o HandlerOptions) (*Handler, error) {
-	h := &Handler{o: o}
-	noRoot := middlewares.RootUserConfig{Access: rand.Text(), Secret: rand.Text()}
-	server, err := s3api.New(store{}, noRoot, o.Region, iam{guard: o.Accounts}, resultRecorder{}, nil,
-		nil,
-		nil, s3api.WithQuiet(), s3api.WithHostStyle(o.Domain), s3api.WithMiddleware("/", routeAndAmend),
-		s3api.WithConcurrencyLimiter(maxRequests, maxRequests))
-	if err != nil {
-		return nil, fmt.Errorf("set up the S3 API: %w", err)
+func NewHandler(o HandlerOptions) (h *Handler, err error) {
+	h = &Handler{o: o, home: cmp.Or(o.Region, DefaultRegion),
+		limiter: middlewares.RateLimiter(maxRequests, nil, nil),
+		noRoot:  middlewares.RootUserConfig{Access: rand.Text(), Secret: rand.Text()}}
+	h.routers, _ = lru.New[string, router](maxRegions) // fails only if the size is 0
+	if h.router, err = h.newRouter(h.home); err != nil {
+		return nil, err
 	}
-	// The library serves only on sockets of its own, and has no accessor for its router. A proxy to
-	// such a socket would copy every byte, and lose the context and the address of the client.
-	app := reflect.ValueOf(server).Elem().FieldByName("app")
-	if !app.IsValid() || app.Type() != reflect.TypeFor[*fiber.App]() {
-		return nil, errors.New("set up the S3 API: this version of versitygw has no router in app")
-	}
-	h.route, h.controllers = (*fiber.App)(app.UnsafePointer()).Handler(), server.Router.Ctrl
 	return h, nil
 }
+
+func (h *Handler) iam() iam { return iam{guard: h.o.Accounts} }
 
 // hostBucket returns the bucket in the host name of a request, if it has one.
 func (h *Handler) hostBucket(r *http.Request) (name string, ok bool) {
@@ -98,16 +92,14 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength == 0 && strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
 		w.WriteHeader(http.StatusContinue)
 	}
-	c := &call{Handler: h, ctx: asVisitor(r.Context()), r: r, header: w.Header(),
+	c := &call{Handler: h, ctx: asVisitor(r.Context()), r: r, header: w.Header(), region: h.home,
 		body: body{from: upload.Guard(w, r.Body, upload.Stall), left: maxDocument}}
 	c.ctx = c.audited(consensus.Anybody, accounts.KindAnybody) // until admit finds a key
-	err := c.upgradeSignature()
+	err := c.convert()
 	if err == nil {
-		err = c.convert()
-	}
-	if err == nil {
-		h.route(&c.fast)
-		err = c.body.err
+		err = c.route()
+	} else {
+		c.allowOrigin()
 	}
 	resp := &c.fast.Response
 	defer resp.Reset() // closes the content

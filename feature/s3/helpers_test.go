@@ -57,8 +57,8 @@ func startServer(t *testing.T) *server {
 	check(t, err)
 	names, err := sites.Open(p, sites.Options{Logger: logger})
 	check(t, err)
-	service, err := Open(p, Options{Accounts: guard, Sites: names, Listens: true, Region: testRegion,
-		Domain: testDomain, Logger: logger})
+	service, err := Open(p, Options{Accounts: guard, Sites: names, Listens: true, Domain: testDomain,
+		Logger: logger})
 	check(t, err)
 	web := httptest.NewServer(service.Handler())
 	t.Cleanup(web.Close)

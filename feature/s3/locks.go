@@ -3,10 +3,12 @@ package s3
 import (
 	"context"
 	"encoding/json"
+	"encoding/xml"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/versity/versitygw/auth"
+	"github.com/versity/versitygw/s3api/controllers"
 	"github.com/versity/versitygw/s3err"
 
 	"github.com/underlay/underlay/feature/s3/buckets"
@@ -67,6 +69,13 @@ func (store) GetObjectRetention(ctx context.Context, name, key, version string) 
 	}
 	return json.Marshal(types.ObjectLockRetention{Mode: types.ObjectLockRetentionMode(o.Lock.Mode),
 		RetainUntilDate: &o.Lock.Until})
+}
+
+// renameRetention returns the controller that gives the library's document S3's root element.
+func (c *call) renameRetention() controllers.Controller {
+	var document reply
+	err := xml.Unmarshal(c.fast.Response.Body(), &document)
+	return replyWith(rootOf("Retention", document.Content), err)
 }
 
 func (store) PutObjectLegalHold(ctx context.Context, name, key, version string, on bool) error {

@@ -30,7 +30,6 @@ type wantedACL struct {
 	public  bool // it names everybody, or everybody with a key
 }
 
-// wantedACL reads the headers, the parameters of a presigned URL, and the fields of a form.
 func (c *call) wantedACL() (w wantedACL) {
 	grantsToAll := false
 	add := func(name, value string) {
@@ -42,7 +41,7 @@ func (c *call) wantedACL() (w wantedACL) {
 			w.grants = true
 			w.public = w.public || strings.Contains(value, "/groups/global/")
 			grantsToAll = grantsToAll || reads && strings.Contains(value, "/global/AllUsers")
-		case name == aclHeader || name == aclField:
+		case name == aclHeader:
 			canned := types.ObjectCannedACL(value)
 			w.private = w.private || canned == types.ObjectCannedACLPrivate
 			w.public = w.public || strings.HasPrefix(value, "public-") ||
@@ -52,15 +51,10 @@ func (c *call) wantedACL() (w wantedACL) {
 				canned != types.ObjectCannedACLBucketOwnerFullControl // leaves it to the bucket
 		}
 	}
-	for _, given := range []map[string][]string{c.r.Header, c.r.URL.Query()} {
-		for name, values := range given {
-			for _, value := range values {
-				add(name, value)
-			}
+	for name, values := range c.r.Header {
+		for _, value := range values {
+			add(name, value)
 		}
-	}
-	for name, value := range c.formFields() {
-		add(name, value)
 	}
 	w.limited = w.limited || w.grants && !grantsToAll
 	return w
@@ -127,6 +121,9 @@ func publicReads(b *buckets.Bucket, key string) (allowed, denied bool, err error
 
 // checkACL refuses a new object whose ACL cannot be kept.
 func (c *call) checkACL(b *buckets.Bucket, key string) error {
+	if err := c.mayGiveACL(b, key); err != nil {
+		return err
+	}
 	if err := c.checkBlockedObjectACL(b); err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/s3api/controllers"
 	"github.com/versity/versitygw/s3api/middlewares"
-	"github.com/versity/versitygw/s3api/utils"
 
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
@@ -33,10 +32,7 @@ func (c *call) applySetting(ctx fiber.Ctx, s ownSetting, out *controllers.Respon
 	if c.r.Method == http.MethodGet {
 		action = s.reading
 	}
-	err := auth.VerifyAccess(ctx, store{}, auth.AccessOptions{Acl: c.acl(), Acc: c.account(),
-		AclPermission: auth.PermissionFullControl, Bucket: b.Name, Actions: []auth.Action{action},
-		IsPublicRequest: utils.ContextKeyPublicBucket.IsSet(ctx)})
-	if err != nil {
+	if err := c.mayConfigure(action); err != nil {
 		return err
 	}
 	switch c.r.Method {

@@ -3,7 +3,6 @@ package s3
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -126,42 +125,32 @@ func (store) PutBucketPolicy(ctx context.Context, name string, policy []byte) er
 	if err := checkPolicy(policy); err != nil {
 		return errPolicy(err)
 	}
+	return storePolicy(ctx, name, string(policy), string(callOf(ctx).fast.Request.Body()))
+}
+
+func (store) DeleteBucketPolicy(ctx context.Context, name string) error {
+	return storePolicy(ctx, name, "", "")
+}
+
+// storePolicy stores a policy, and its author's text if that differs.
+func storePolicy(ctx context.Context, name, policy, text string) error {
 	return changeSettings(ctx, name, func(s *buckets.Settings) error {
-		s.Documents[docPolicy] = string(policy)
-		if accessBlockOf(*s).BlockPublicPolicy && isPublicPolicy(string(policy)) {
+		s.Documents[docPolicy] = policy
+		delete(s.Documents, docPolicyText)
+		if text != policy {
+			s.Documents[docPolicyText] = text
+		}
+		if policy != "" && accessBlockOf(*s).BlockPublicPolicy && isPublicPolicy(policy) {
 			return errBlocked("policy", "BlockPublicPolicy")
 		}
 		return nil
 	})
 }
 
-func (store) DeleteBucketPolicy(ctx context.Context, name string) error {
-	return putDocument(ctx, name, docPolicy, "")
-}
-
-// reconsiderPolicy amends the refusal of a policy, or returns nil. It names an unsupported element,
-// and stores a single statement as a list, which the library and earlier releases need.
-func (c *call) reconsiderPolicy() controllers.Controller {
-	policy := c.fast.Request.Body()
-	if err := eachStatement(policy, checkElements); errors.Is(err, errNotObject) {
-		return nil
-	} else if err != nil {
-		return replyWith(nil, errPolicy(err))
+// showPolicy returns the controller that sends the bucket's policy.
+func (c *call) showPolicy() controllers.Controller {
+	if policy := writtenPolicy(c.firstBucket.Documents); policy != "" {
+		return replyWith([]byte(policy), nil)
 	}
-	top, err := membersOf(policy)
-	if err != nil {
-		return nil
-	}
-	if _, err := membersOf(top.get("Statement")); err != nil { // it is a list already
-		return nil
-	}
-	listed, err := json.Marshal(struct {
-		Version, Id json.RawMessage `json:",omitempty"`
-		Statement   []json.RawMessage
-	}{top.get("Version"), top.get("Id"), listOf(top.get("Statement"))})
-	if err != nil {
-		return nil
-	}
-	c.fast.Request.SetBody(listed)
-	return c.controllers.PutBucketPolicy
+	return replyWith(nil, s3err.GetBucketErr(s3err.ErrNoSuchBucketPolicy, c.firstBucket.Name))
 }

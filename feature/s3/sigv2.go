@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/hmac"
 	"crypto/sha1"
+	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 	"maps"
@@ -73,25 +74,35 @@ func (c *call) upgradeSignature() s3err.S3Error {
 	if inHeader && !isRecent(cmp.Or(date, r.Header.Get("X-Amz-Date"))) {
 		return s3err.GetAPIError(s3err.ErrRequestTimeTooSkewed)
 	}
+	if !inHeader {
+		dropPlaceholder(r.Header)
+	}
 	r.URL.RawQuery = query.Encode()
 	return c.signAgain(r, key)
 }
 
 // signAgain gives a request a version 4 signature, and makes it the call's.
 func (c *call) signAgain(r *http.Request, key accounts.S3Key) s3err.S3Error {
-	payload := "UNSIGNED-PAYLOAD"
+	payload := r.Header.Get(payloadHeader)
+	if len(payload) != 2*sha256.Size {
+		payload = unsignedPayload
+	}
 	if r.Header.Get("X-Amz-Trailer") != "" {
 		payload = "STREAMING-UNSIGNED-PAYLOAD-TRAILER"
 	}
 	r.URL.RawPath = escape(r.URL.Path)
-	r.Header.Set("X-Amz-Content-Sha256", payload)
-	r.Header.Del("Connection")
+	r.Header.Set(payloadHeader, payload)
+	// Only these need a signature. The library rewrites some other headers, such as Cookie.
+	signed := &http.Request{Method: r.Method, URL: r.URL, Host: r.Host, Header: r.Header.Clone()}
+	maps.DeleteFunc(signed.Header,
+		func(name string, _ []string) bool { return !strings.HasPrefix(name, amzPrefix) })
 	credentials := aws.Credentials{AccessKeyID: key.ID, SecretAccessKey: key.Secret}
-	err := v4.NewSigner().SignHTTP(c.ctx, credentials, r, payload, "s3", c.o.Region, time.Now(),
-		func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
+	err := v4.NewSigner().SignHTTP(c.ctx, credentials, signed, payload, "s3", c.region,
+		time.Now(), func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
 	if err != nil {
 		return byStatus(err)
 	}
+	maps.Copy(r.Header, signed.Header)
 	r.RequestURI = r.URL.RequestURI()
 	c.r = r
 	return nil

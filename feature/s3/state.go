@@ -18,10 +18,22 @@ func Unavailable(w http.ResponseWriter, _ *http.Request, s *peerstate.State) {
 	_, _ = w.Write(failure.XMLBody(w.Header().Get(request.Header), "")) // the client may be gone
 }
 
-// IsHealthCheck reports whether a request is for /healthz or /readyz of the listener. domain is
-// Options.Domain. On a bucket's host name these paths are keys, and a PUT creates a bucket.
-func IsHealthCheck(r *http.Request, domain string) bool {
+// HealthCheck returns "/healthz" or "/readyz" for a request to that path of the listener, or to its
+// counterpart in MinIO; otherwise "". domain is Options.Domain. On a bucket's host name these paths
+// are keys, a PUT creates a bucket, and a signed request is for the bucket "minio".
+func HealthCheck(r *http.Request, domain string) string {
 	h := Handler{o: HandlerOptions{Domain: domain}}
-	return (r.URL.Path == "/healthz" || r.URL.Path == "/readyz") && r.Method != http.MethodPut &&
-		h.Target(r) != "object"
+	if r.URL.Path == "/healthz" || r.URL.Path == "/readyz" {
+		if r.Method == http.MethodPut || h.Target(r) == "object" {
+			return ""
+		}
+		return r.URL.Path
+	}
+	switch probe := h.probeOfMinIO(r); {
+	case probe == "" || r.URL.Query().Get("maintenance") == "true":
+		return ""
+	case probe == "live":
+		return "/healthz"
+	}
+	return "/readyz"
 }

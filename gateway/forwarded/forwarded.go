@@ -51,11 +51,29 @@ func (o Options) Client(r *http.Request) Client {
 	return Client{Addr: peer.Addr().Unmap(), Proxy: o.IsProxy(peer.Addr().Unmap())}
 }
 
+// Origin returns the client's address, and whether the client uses TLS, for a request that has not
+// passed the handler of New. It does not change the request.
+func (o Options) Origin(r *http.Request) (addr netip.Addr, secure bool) {
+	sender := o.Client(r)
+	if !sender.Proxy {
+		return sender.Addr, r.TLS != nil
+	}
+	l := o.layer()
+	claim := l.read(r.Header)
+	secure = claim.proto == "https" || claim.proto == "" && r.TLS != nil
+	return l.origin(sender.Addr, claim.hops), secure
+}
+
 // New sets the RemoteAddr of each request to its client. next sees only trustworthy forwarding
 // headers, with one value each. The first request whose Proto or Host header is dropped is logged.
 func New(o Options, log *slog.Logger, next http.Handler) http.Handler {
-	l := layer{Options: o, trusts: make(map[string]bool), log: log, warned: new([2]sync.Once),
-		next: next}
+	l := o.layer()
+	l.log, l.warned, l.next = log, new([2]sync.Once), next
+	return l
+}
+
+func (o Options) layer() layer {
+	l := layer{Options: o, trusts: make(map[string]bool)}
 	for _, name := range o.Headers {
 		l.trusts[http.CanonicalHeaderKey(name)] = true
 	}

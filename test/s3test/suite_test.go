@@ -85,7 +85,7 @@ const sample = `^(Authentication_(sig|incorrect)|SignedStreaming|UnsignedStreami
 
 // TestSuite runs the client suite of versitygw. S3_SUITE is "all", or a pattern for its tests.
 func TestSuite(t *testing.T) {
-	c, dir := start(t, ""), t.TempDir()
+	c, dir := start(t, "s3: {region: "+region+"}"), t.TempDir()
 	check(t, manage(c.Peers[0].API, "create-user", "-a", rootKey, "-s", rootSecret, "-r", "admin"))
 	check(t, os.Symlink(must(os.Executable())(t), filepath.Join(dir, "versitygw")))
 	t.Chdir(dir)
@@ -138,6 +138,8 @@ func differences() map[string]string {
 		"an encoded question mark in the source of a copy is part of the key, as in AWS": `
 			Versioning_CopyObject_encoded_versionid_separator_invalid_versionId
 			Versioning_UploadPartCopy_encoded_versionid_separator_invalid_versionId`,
+		"a form is valid until its policy expires, as in AWS": `
+			PostObject_expired_due_to_date`,
 		"the attributes of a delete marker are refused like its content": `
 			Versioning_GetObjectAttributes_delete_marker`,
 	}

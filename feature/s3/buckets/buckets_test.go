@@ -151,13 +151,15 @@ func TestRemovalDuringWrite(t *testing.T) {
 func TestExpiry(t *testing.T) {
 	t.Parallel()
 	s, tags := OpenStore(t), map[string]string{"kind": "draft"}
+	noon := time.Now().UTC().Truncate(24 * time.Hour).Add(36 * time.Hour)
+	s.o.Now = func() time.Time { return noon }
 	b := s.Make(t, "expiry", Settings{Versioning: Enabled, Rules: []Rule{
 		{Prefix: "log", Days: 1, EarlierDays: 2, Markers: true, UploadDays: 3},
 		{Tags: tags, Above: new(int64(1)), EarlierDays: 1, EarlierKept: 1},
 	}})
 	put(t, b, Object{Key: "log"}, "l")
 	put(t, b, Object{Key: "log-held", Lock: Lock{Legal: "ON"}}, "h")
-	put(t, b, Object{Key: "log-kept", Lock: Lock{Until: time.Now().AddDate(0, 0, 9)}}, "k")
+	put(t, b, Object{Key: "log-kept", Lock: Lock{Until: noon.AddDate(0, 0, 9)}}, "k")
 	put(t, b, Object{Key: "text"}, "untagged")
 	for _, text := range []string{"1", "22", "333", "4444"} {
 		put(t, b, Object{Key: "text", Tags: tags}, text)
@@ -168,10 +170,11 @@ func TestExpiry(t *testing.T) {
 		day  int
 		want string // the sizes of all versions, and the number of uploads
 	}{
-		{0, "[1 1 1 4 3 2 1 8] 1"}, {1, "[0 1 0 1 0 1 4 3 1 8] 1"}, {2, "[0 1 0 1 0 1 4 3 1 8] 1"},
-		{4, "[0 0 1 0 1 4 3 1 8] 0"}, {5, "[0 1 0 1 4 3 1 8] 0"}, {10, "[0 1 0 4 3 1 8] 0"},
+		{1, "[1 1 1 4 3 2 1 8] 1"}, {2, "[0 1 0 1 0 1 4 3 1 8] 1"}, {3, "[0 1 0 1 0 1 4 3 1 8] 1"},
+		{4, "[0 1 0 1 0 1 4 3 1 8] 0"}, {5, "[0 0 1 0 1 4 3 1 8] 0"}, {6, "[0 1 0 1 4 3 1 8] 0"},
+		{10, "[0 1 0 4 3 1 8] 0"},
 	} {
-		s.o.Now = func() time.Time { return time.Now().AddDate(0, 0, step.day) }
+		s.o.Now = func() time.Time { return noon.AddDate(0, 0, step.day).Add(time.Hour) }
 		check(t, b.expire(consensus.AsOperator(t.Context())))
 		page, unlisted := b.List(consensus.AsOperator(t.Context()), Query{Versions: true, Limit: 100})
 		uploads, err := b.Uploads(consensus.AsOperator(t.Context()))

@@ -41,8 +41,13 @@ func (r Rule) selects(o Object) bool {
 		(r.Below == nil || o.Size < *r.Below)
 }
 
+// dueAfter returns the end of a period of days, rounded up to the next midnight UTC as in S3.
+func dueAfter(days int, since time.Time) time.Time {
+	return since.UTC().Truncate(24*time.Hour).AddDate(0, 0, days+1)
+}
+
 func elapsed(days int, since, now time.Time) bool {
-	return days > 0 && !now.Before(since.AddDate(0, 0, days))
+	return days > 0 && !now.Before(dueAfter(days, since))
 }
 
 // Expiry returns the time at which the latest version of a key expires, and the ID of that rule.
@@ -54,7 +59,7 @@ func (b *Bucket) Expiry(o Object) (earliest time.Time, rule string) {
 	for _, r := range b.Rules {
 		at := r.Date
 		if r.Days > 0 {
-			at = o.Modified().AddDate(0, 0, r.Days)
+			at = dueAfter(r.Days, o.Modified())
 		}
 		if o.Latest && r.selects(o) && !at.IsZero() && (earliest.IsZero() || at.Before(earliest)) {
 			earliest, rule = at, r.ID

@@ -1,0 +1,74 @@
+package s3
+
+import (
+	"regexp"
+	"strings"
+	"time"
+)
+
+func testAbsentSettings(c caller) {
+	for query, want := range map[string]string{
+		"accelerate":               "<AccelerateConfiguration ",
+		"logging":                  "<BucketLoggingStatus ",
+		"notification":             "<NotificationConfiguration ",
+		"requestPayment":           "<Payer>BucketOwner<",
+		"analytics":                "<ListBucketAnalyticsConfigurationResult ",
+		"intelligent-tiering":      "<ListBucketIntelligentTieringConfigurationsOutput ",
+		"inventory":                "<ListInventoryConfigurationsResult ",
+		"metrics":                  "<ListMetricsConfigurationsResult ",
+		"replication":              "ReplicationConfigurationNotFoundError",
+		"analytics&id=a":           "NoSuchConfiguration",
+		"intelligent-tiering&id=a": "NoSuchConfiguration",
+		"inventory&id=a":           "NoSuchConfiguration",
+		"metrics&id=a":             "NoSuchConfiguration",
+	} {
+		if got := c.ask("GET ?" + query); strings.HasPrefix(want, "<") {
+			got.is(200, want)
+		} else {
+			got.fails(404, want)
+		}
+		c.as(c.bob).ask("GET ?" + query).denied()
+		c.anonymous().ask("GET ?" + query).denied()
+		c.ask("GET //missing?"+query).fails(404, "NoSuchBucket")
+		c.send("PUT ?"+query, "<Configuration/>").fails(501, "NotImplemented")
+	}
+	c.setPolicy(rule("Allow", "*", "GetBucketLogging", ""), rule("Deny", "*", "GetBucketNotif*", ""))
+	c.anonymous().ask("GET ?logging").is(200)
+	c.ask("GET ?notification").denied()
+}
+
+// Some clients check the root element of a document.
+func testRoots(c caller) {
+	c = c.withNewBucket("-locked", "X-Amz-Bucket-Object-Lock-Enabled: true")
+	until := time.Now().UTC().Add(time.Hour).Format(time.RFC3339)
+	c.put("a", hello, "X-Amz-Object-Lock-Legal-Hold: ON", "X-Amz-Object-Lock-Mode: GOVERNANCE",
+		"X-Amz-Object-Lock-Retain-Until-Date: "+until)
+	c.setPolicy(rule("Allow", "bob", "GetObject", "/*"))
+	c.ask("GET /a?retention").lists("Mode|RetainUntilDate", "GOVERNANCE "+until)
+	root := regexp.MustCompile(`<(\w+)`)
+	for line, want := range map[string]string{
+		"GET /a?retention": "Retention", "GET /a?legal-hold": "LegalHold", "GET /a?tagging": "Tagging",
+		"GET /a?acl": "AccessControlPolicy", "GET ?acl": "AccessControlPolicy",
+		"GET ?object-lock": "ObjectLockConfiguration", "GET ?versioning": "VersioningConfiguration",
+		"GET ?ownershipControls": "OwnershipControls", "GET ?policyStatus": "PolicyStatus",
+		"GET ?location": "LocationConstraint", "GET ?versions": "ListVersionsResult",
+		"GET ?uploads": "ListMultipartUploadsResult", "POST /b?uploads": "InitiateMultipartUploadResult",
+	} {
+		if got := root.FindString(c.ask(line).is(200).body); got != "<"+want {
+			c.t.Errorf("%s: got %s>, want <%s>", line, got, want)
+		}
+	}
+}
+
+func testExtensionsOfMinIO(c caller) {
+	const admin = "User-Agent: MinIO (linux; amd64) madmin-go/3.0.70 mc/1"
+	c.ask("GET ?events=b&events=a&ping=10").is(501, "Watching for events is not supported")
+	c.ask("GET ?replication-metrics").is(501)
+	c.ask("PUT //minio").is(200)
+	c.send("PUT //minio/admin/v3/add-user", hello, admin).is(501, "admin API is not supported")
+	c.anonymous().ask("GET //minio/health/cluster?maintenance=true").is(501, "underlay status")
+	for _, key := range []string{"admin/v3/info", "health/live"} {
+		c.send("PUT //minio/"+key, hello).is(200)
+		c.ask("GET //minio/"+key).shows(200, hello)
+	}
+}

@@ -1,0 +1,103 @@
+package s3
+
+import (
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/gateway/forwarded"
+)
+
+// through returns a caller that uses a listener with other options.
+func (c caller) through(change func(*HandlerOptions)) caller {
+	options, other := c.Handler().o, *c.server
+	change(&options)
+	handler, err := NewHandler(options)
+	check(c.t, err)
+	web := httptest.NewServer(handler)
+	c.t.Cleanup(web.Close)
+	other.url, c.server = web.URL, &other
+	return c
+}
+
+func testChosenRegion(c caller) {
+	c = c.through(func(o *HandlerOptions) { o.Region = "main" })
+	c.sendFrom("main", "PUT /a", hello).is(200)
+	c.anonymous().ask(c.linkFrom("main", "GET /a?x-amz-checksum-mode=ENABLED")).is(200)
+	c.ask("GET /a").is(400, "<Region>main</Region>")
+	c.follow("GET /a?", "").is(400, "main")
+	c.follow("GET /a?x-amz-checksum-mode=ENABLED", "").is(400, "main")
+	c.postForm(c.signedFields(`{"key":"a"}`), "a", "a", hello).is(400, "main")
+	now := time.Now().UTC().Format(time.RFC1123Z)
+	c.anonymous().ask("GET /a", "Date: "+now,
+		"Authorization: AWS ann:"+c.signV2("GET", "", "", now, "/"+c.bucket+"/a")).is(200)
+	c.sendFrom("main", "PUT //elsewhere", located("other")).fails(400, "InvalidLocationConstraint")
+}
+
+func testClusterOrigins(c caller) {
+	const origin, allowed = "Origin: https://a.app.test", "Allow-Origin: https://a.app.test"
+	preflight := func(c caller, origin string) answer {
+		return c.anonymous().ask("OPTIONS /a", origin, "Access-Control-Request-Method: PUT",
+			"Access-Control-Request-Headers: content-type,x-amz-meta-a")
+	}
+	preflight(c, origin).is(403)
+	c = c.through(func(o *HandlerOptions) { o.Origins = []string{"https://*.app.test"} })
+	preflight(c, origin).is(200, allowed)
+	preflight(c, "Origin: https://other.test").is(403)
+	c.follow("PUT /a?x-amz-meta-a=b", hello, origin).is(200, allowed, "x-amz-version-id, ETag")
+	c.anonymous().ask("PUT /b?x-amz-meta-a=b&X-Amz-Signature=0", origin).is(400, allowed)
+	c.anonymous().ask("GET /a", origin).denied()
+	c.ask("GET ?cors").fails(404, "NoSuchCORSConfiguration")
+
+	own := element("CORSConfiguration", element("CORSRule", element("AllowedMethod", "GET"),
+		element("AllowedOrigin", "https://own.test")))
+	c.send("PUT ?cors", own).is(200)
+	preflight(c, origin).is(403)
+	c.storeUnchecked(docCORS, strings.ReplaceAll(own, "AllowedOrigin", "DeniedOrigin"))
+	preflight(c, origin).is(403)
+}
+
+func testProxies(c caller) {
+	c.put("a", hello)
+	c.setPolicy(
+		rule("Deny", "*", "GetObject", "/*", `,"Condition":{"Bool":{"aws:SecureTransport":"false"}}`),
+		rule("Deny", "*", "GetObject", "/*",
+			`,"Condition":{"NotIpAddress":{"aws:SourceIp":"192.0.2.7"}}`))
+	both := []string{forwarded.For, forwarded.Proto}
+	for _, row := range []struct {
+		proxy        string
+		headers      []string
+		from, scheme string
+		want         int
+	}{
+		{"127.0.0.1/32", both, "192.0.2.7", "https", 200},
+		{"127.0.0.1/32", both, "192.0.2.8, 192.0.2.7, 127.0.0.1", "https", 200},
+		{"127.0.0.1/32", both, "192.0.2.7, 192.0.2.8", "https", 403},
+		{"127.0.0.1/32", both, "192.0.2.7", "http", 403},
+		{"127.0.0.1/32", both[:1], "192.0.2.7", "https", 403},
+		{"127.0.0.1/32", both[1:], "192.0.2.7", "https", 403},
+		{"10.0.0.0/8", both, "192.0.2.7", "https", 403},
+	} {
+		proxies := func() forwarded.Options {
+			return forwarded.Options{Proxies: []netip.Prefix{netip.MustParsePrefix(row.proxy)},
+				Headers: row.headers}
+		}
+		headers := []string{forwarded.For + ": " + row.from, forwarded.Proto + ": " + row.scheme}
+		behind := c.through(func(o *HandlerOptions) { o.Proxies = proxies })
+		behind.ask("GET /a", headers...).is(row.want)
+		behind.follow("GET /a?x-amz-checksum-mode=ENABLED", "", headers...).is(row.want)
+
+		r := c.request("GET", "", headers...).WithContext(consensus.WithOwner(c.t.Context(),
+			consensus.Owner{Name: c.stored().Account, Confined: true}))
+		r.RemoteAddr = "127.0.0.1:1"
+		may, err := NewDocuments(proxies).Permission(r, c.stored())
+		check(c.t, err)
+		err = may(buckets.Act{Action: buckets.GetObject, Key: "a"})
+		if (err == nil) != (row.want == 200) {
+			c.t.Errorf("%v through another API: got %v", row, err)
+		}
+	}
+}

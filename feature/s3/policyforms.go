@@ -1,0 +1,114 @@
+package s3
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/gofiber/fiber/v3"
+	"github.com/versity/versitygw/auth"
+	"github.com/versity/versitygw/s3api/controllers"
+)
+
+// The library refuses some usual forms of a policy. The stored policy says the same in a form that
+// the library evaluates, because members of earlier releases pass it on unchanged.
+
+// docPolicyText is the policy as its author wrote it, if the stored one differs.
+const docPolicyText = "policy-text"
+
+// rewriter returns the replacements for one value of an element, such as Action.
+type rewriter func(element, value string) []string
+
+// rewritePolicy returns a policy with a list of statements, and with replaced actions and
+// resources. It fails for unknown and repeated elements, which it would drop.
+func rewritePolicy(policy []byte, replace rewriter) ([]byte, error) {
+	if err := eachStatement(policy, checkElements); err != nil {
+		return nil, err
+	}
+	top, _ := membersOf(policy) // checked above, as are the statements
+	out := struct {
+		Version, Id json.RawMessage `json:",omitempty"`
+		Statement   []map[string]any
+	}{Version: top.get("Version"), Id: top.get("Id"), Statement: []map[string]any{}}
+	for _, statement := range listOf(top.get("Statement")) {
+		elements, _ := membersOf(statement)
+		rewritten := make(map[string]any)
+		for _, e := range elements {
+			rewritten[e.name] = e.value
+			if strings.EqualFold(e.name, "Action") || strings.EqualFold(e.name, "Resource") {
+				values := []string{}
+				for _, value := range listOf(e.value) {
+					values = append(values, replace(strings.ToLower(e.name), textOf(value))...)
+				}
+				rewritten[e.name] = values
+			}
+		}
+		out.Statement = append(out.Statement, rewritten)
+	}
+	return json.Marshal(out)
+}
+
+// spellOut replaces a bare "*".
+func spellOut(element, value string) []string {
+	switch {
+	case value != "*":
+		return []string{value}
+	case element == "action":
+		return []string{string(auth.AllActions)}
+	}
+	return []string{auth.ResourceArnPrefix + "*"}
+}
+
+// forValidation replaces a resource whose wildcards match the name of a bucket with the kinds of
+// resource that it covers there. The library evaluates such wildcards, but does not accept them.
+func forValidation(bucket string) rewriter {
+	return func(element, value string) []string {
+		pattern, isARN := strings.CutPrefix(value, auth.ResourceArnPrefix)
+		name, _, hasKey := strings.Cut(pattern, "/")
+		switch arn := auth.ResourceArnPrefix + bucket; {
+		case element != "resource" || !isARN || !(auth.Resources{}).Match(name, bucket, nil):
+			return []string{value}
+		case hasKey:
+			return []string{arn + "/*"}
+		case strings.HasSuffix(name, "*"):
+			return []string{arn, arn + "/*"}
+		default:
+			return []string{arn}
+		}
+	}
+}
+
+// reconsiderPolicy amends the library's refusal of a policy, or returns nil. It names an
+// unsupported element, and stores a policy that the library refuses only for its form. The library
+// has authorized the request.
+func (c *call) reconsiderPolicy() controllers.Controller {
+	text, name := c.fast.Request.Body(), c.firstBucket.Name
+	policy, err := rewritePolicy(text, spellOut)
+	if errors.Is(err, errNotObject) {
+		return nil
+	} else if err != nil {
+		return replyWith(nil, errPolicy(err))
+	}
+	return func(fiber.Ctx) (*controllers.Response, error) {
+		out := &controllers.Response{MetaOpts: &controllers.MetaOptions{Status: http.StatusNoContent}}
+		sample, err := rewritePolicy(policy, forValidation(name))
+		if err != nil {
+			return out, err
+		}
+		if err := auth.ValidatePolicyDocument(sample, name, c.iam()); err != nil {
+			return out, err
+		}
+		return out, store{}.PutBucketPolicy(&c.fast, name, policy)
+	}
+}
+
+// writtenPolicy returns a bucket's policy as its author wrote it. A member of an earlier release
+// replaces and deletes a policy without its text.
+func writtenPolicy(documents map[string]string) string {
+	policy, err := rewritePolicy([]byte(documents[docPolicyText]), spellOut)
+	if err == nil && string(policy) == documents[docPolicy] {
+		return documents[docPolicyText]
+	}
+	return documents[docPolicy]
+}

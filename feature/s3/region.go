@@ -1,0 +1,90 @@
+package s3
+
+import (
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+
+	"github.com/gofiber/fiber/v3"
+	"github.com/valyala/fasthttp"
+	"github.com/versity/versitygw/s3api"
+	"github.com/versity/versitygw/s3api/controllers"
+	"github.com/versity/versitygw/s3err"
+	"github.com/versity/versitygw/s3response"
+)
+
+// A router of the library accepts signatures for one region. Unless the operator has chosen that,
+// each request gets the router of the region in its signature, where all buckets appear to be.
+
+const (
+	// DefaultRegion is the region of requests that name none, and the suggestion for new keys.
+	DefaultRegion = "us-east-1"
+	maxRegions    = 32 // whose routers are cached
+	maxRegionName = 64
+)
+
+// router is the library's API for one region.
+type router struct {
+	app         *fiber.App
+	serve       fasthttp.RequestHandler
+	controllers controllers.S3ApiController
+}
+
+func (h *Handler) newRouter(region string) (router, error) {
+	const routerLimit = 2 * maxRequests // never reached; h.limiter counts for all routers
+	server, err := s3api.New(formStore{}, h.noRoot, region, h.iam(), resultRecorder{}, nil, nil, nil,
+		s3api.WithQuiet(), s3api.WithHostStyle(h.o.Domain), s3api.WithMiddleware("/", h.limiter),
+		s3api.WithMiddleware("/", routeAndAmend), s3api.WithConcurrencyLimiter(routerLimit, routerLimit))
+	if err != nil {
+		return router{}, fmt.Errorf("set up the S3 API: %w", err)
+	}
+	// The library serves only on sockets of its own, and has no accessor for its router. A proxy to
+	// such a socket would copy every byte, and lose the context and the address of the client.
+	field := reflect.ValueOf(server).Elem().FieldByName("app")
+	if !field.IsValid() || field.Type() != reflect.TypeFor[*fiber.App]() {
+		return router{}, errors.New("set up the S3 API: this version of versitygw has no router in app")
+	}
+	app := (*fiber.App)(field.UnsafePointer())
+	return router{app, app.Handler(), server.Router.Ctrl}, nil
+}
+
+// route lets the library serve the request.
+func (c *call) route() s3err.S3Error {
+	r, ready := c.router, c.region == c.home
+	if !ready {
+		r, ready = c.routers.Get(c.region)
+	}
+	if !ready {
+		var err error
+		if r, err = c.newRouter(c.region); err != nil {
+			return byStatus(err)
+		}
+		c.routers.Add(c.region, r)
+	}
+	r.serve(&c.fast)
+	return c.body.err
+}
+
+// adoptRegion moves the request to the region of a credential, KEY/DATE/REGION/s3/aws4_request,
+// unless the operator has chosen one. The library refuses a malformed credential.
+func (c *call) adoptRegion(credential string) {
+	parts := strings.SplitN(credential, "/", 4)
+	if c.o.Region == "" && len(parts) == 4 && len(parts[2]) <= maxRegionName {
+		c.region = strings.Clone(parts[2])
+	}
+}
+
+// dropLocation removes the region from the body of CreateBucket, unless the operator has chosen
+// one. The library has checked the signature.
+func (c *call) dropLocation() {
+	var asked s3response.CreateBucketConfiguration
+	if c.o.Region != "" || xml.Unmarshal(c.fast.Request.Body(), &asked) != nil {
+		return
+	}
+	asked.LocationConstraint = nil
+	if document, err := xml.Marshal(asked); err == nil {
+		c.fast.Request.SetBody(document)
+	}
+}
