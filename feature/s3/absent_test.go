@@ -60,10 +60,32 @@ func testRoots(c caller) {
 	}
 }
 
+func testLiftedRetention(c caller) {
+	const bypass, none = "X-Amz-Bypass-Governance-Retention: true", "<Retention></Retention>"
+	c = c.withNewBucket("-locked", "X-Amz-Bucket-Object-Lock-Enabled: true")
+	until := time.Now().UTC().Add(time.Hour).Format(time.RFC3339)
+	c.setPolicy(rule("Allow", "bob", "PutObjectRetention", "/*"),
+		rule("Allow", "*", "PutObjectRetention", "/*"))
+	for mode, status := range map[string]int{"GOVERNANCE": 200, "COMPLIANCE": 403} {
+		at := "/a%20b?versionId=" + c.put("a%20b", hello, "X-Amz-Object-Lock-Mode: "+mode,
+			"X-Amz-Object-Lock-Retain-Until-Date: "+until).version()
+		c.send("PUT "+at+"&retention", none).denied()
+		c.as(c.bob).send("PUT "+at+"&retention", none, bypass).denied()
+		c.anonymous().send("PUT "+at+"&retention", none, bypass).denied()
+		c.send("PUT "+at+"&retention", element("Retention", element("Mode", mode)), bypass).is(400)
+		if c.send("PUT "+at+"&retention", none, bypass).is(status); status == 200 {
+			c.ask("DELETE " + at).is(204)
+		} else {
+			c.ask("DELETE " + at).denied()
+		}
+	}
+}
+
 func testExtensionsOfMinIO(c caller) {
 	const admin = "User-Agent: MinIO (linux; amd64) madmin-go/3.0.70 mc/1"
 	c.ask("GET ?events=b&events=a&ping=10").is(501, "Watching for events is not supported")
 	c.ask("GET ?replication-metrics").is(501)
+	c.ask("DELETE /a", "X-Minio-Force-Delete: true").is(501)
 	c.ask("PUT //minio").is(200)
 	c.send("PUT //minio/admin/v3/add-user", hello, admin).is(501, "admin API is not supported")
 	c.anonymous().ask("GET //minio/health/cluster?maintenance=true").is(501, "underlay status")

@@ -94,6 +94,10 @@ func (c *call) amendment() controllers.Controller {
 		if c.failed == nil {
 			return c.renameRetention()
 		}
+	case metrics.ActionPutObjectRetention:
+		if c.liftsRetention() {
+			return c.liftRetention
+		}
 	case metrics.ActionDeleteObjects:
 		if c.failed == nil {
 			return c.dropSuccesses()

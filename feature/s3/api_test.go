@@ -45,6 +45,7 @@ func TestAPI(t *testing.T) {
 		"link-parameters":    testLinkParameters,
 		"form-fields":        testFormFields,
 		"absent-settings":    testAbsentSettings,
+		"lifted-retention":   testLiftedRetention,
 		"roots":              testRoots,
 		"extensions":         testExtensionsOfMinIO,
 		"policy-forms":       testPolicyForms,

@@ -30,8 +30,10 @@ type call struct {
 	body   body
 	fast   fasthttp.RequestCtx
 	routed fiber.Ctx // valid while the library serves the request
-	region string
-	form   map[string]string // the fields of a form upload, before its signature is checked
+
+	// These are known before the signature is checked.
+	region, claimedKey string
+	form               map[string]string // the fields of a form upload
 
 	key         accounts.S3Key  // zero: the request is anonymous
 	firstBucket *buckets.Bucket // later lookups of it cost nothing

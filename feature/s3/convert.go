@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/gofiber/fiber/v3"
@@ -29,7 +30,8 @@ func (c *call) convert() s3err.S3Error {
 	if err := c.convertHead(); err != nil {
 		return err
 	}
-	c.adoptRegion(cmp.Or(c.query("X-Amz-Credential"), c.r.Header.Get("Authorization")))
+	_, credential, _ := strings.Cut(c.r.Header.Get("Authorization"), "Credential=")
+	c.adoptRegion(cmp.Or(c.query("X-Amz-Credential"), credential))
 	if err := c.unpackQuery(); err != nil {
 		return err
 	}

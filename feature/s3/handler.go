@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/gofiber/fiber/v3"
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -43,12 +44,13 @@ type HandlerOptions struct {
 
 // Handler serves the S3 API.
 type Handler struct {
-	o       HandlerOptions
-	home    string                     // the region of requests that name none
-	router                             // of that region
-	routers *lru.Cache[string, router] // of other regions
-	limiter fiber.Handler
-	noRoot  middlewares.RootUserConfig // credentials that nobody knows
+	o        HandlerOptions
+	home     string                     // the region of requests that name none
+	router                              // of that region
+	routers  *lru.Cache[string, router] // of other regions
+	building sync.Mutex                 // held while one of those is built
+	limiter  fiber.Handler
+	noRoot   middlewares.RootUserConfig // credentials that nobody knows
 }
 
 // NewHandler returns the handler.

@@ -4,12 +4,16 @@ import (
 	"context"
 	"encoding/json"
 	"encoding/xml"
+	"errors"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/gofiber/fiber/v3"
 	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/s3api/controllers"
 	"github.com/versity/versitygw/s3err"
+	"github.com/versity/versitygw/s3response"
 
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
@@ -57,6 +61,30 @@ func (store) PutObjectRetention(ctx context.Context, name, key, version string,
 	return editVersion(ctx, name, key, version, lockOfVersion, func(o *buckets.Object) {
 		o.Lock.Mode, o.Lock.Until = string(r.Mode), aws.ToTime(r.RetainUntilDate)
 	})
+}
+
+// liftsRetention reports whether the library has refused an empty retention for its missing date.
+func (c *call) liftsRetention() bool {
+	if _, invalid := errors.AsType[s3err.InvalidArgumentError](c.failed); !invalid {
+		return false
+	}
+	return c.acl().Owner != "" && schema{}.check(c.fast.Request.Body()) == nil
+}
+
+// liftRetention removes the retention of a version, under the rules for shortening it.
+func (c *call) liftRetention(ctx fiber.Ctx) (*controllers.Response, error) {
+	b, version, out := c.firstBucket, c.query("versionId"), &controllers.Response{}
+	key := strings.TrimPrefix(ctx.Path(), "/"+b.Name+"/")
+	if err := c.may(b, key, auth.PutObjectRetentionAction, auth.PermissionWrite); err != nil {
+		return out, err
+	}
+	err := auth.IsObjectLockRetentionPutAllowed(ctx, store{}, c.iam(), b.Name, key, version,
+		c.account(), &s3response.PutObjectRetentionInput{},
+		strings.EqualFold(ctx.Get("X-Amz-Bypass-Governance-Retention"), "true"))
+	if err != nil {
+		return out, err
+	}
+	return out, store{}.PutObjectRetention(&c.fast, b.Name, key, version, []byte("{}"))
 }
 
 func (store) GetObjectRetention(ctx context.Context, name, key, version string) ([]byte, error) {

@@ -39,6 +39,8 @@ func (c *call) extensionOfMinIO() s3err.S3Error {
 		return instead("The check for maintenance", "Use underlay status.")
 	case c.fast.QueryArgs().Has("events"):
 		return instead("Watching for events", "List the bucket instead.")
+	case c.r.Header.Get("X-Minio-Force-Delete") == "true" && c.Target(c.r) == "object":
+		return instead("Purging an object", "Delete its versions instead.")
 	}
 	for _, name := range []string{"lambdaArn", "replication-check", "replication-metrics",
 		"replication-reset", "replication-reset-status"} {

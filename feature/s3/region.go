@@ -9,6 +9,7 @@ import (
 
 	"github.com/gofiber/fiber/v3"
 	"github.com/valyala/fasthttp"
+	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/s3api"
 	"github.com/versity/versitygw/s3api/controllers"
 	"github.com/versity/versitygw/s3err"
@@ -52,19 +53,39 @@ func (h *Handler) newRouter(region string) (router, error) {
 
 // route lets the library serve the request.
 func (c *call) route() s3err.S3Error {
-	r, ready := c.router, c.region == c.home
-	if !ready {
-		r, ready = c.routers.Get(c.region)
-	}
-	if !ready {
-		var err error
-		if r, err = c.newRouter(c.region); err != nil {
-			return byStatus(err)
-		}
-		c.routers.Add(c.region, r)
+	r, err := c.routerOfRegion()
+	if err != nil {
+		return err
 	}
 	r.serve(&c.fast)
 	return c.body.err
+}
+
+// routerOfRegion returns the router for the request. A new one takes about a millisecond of CPU
+// time, so it needs an existing key, and only one is built at a time.
+func (c *call) routerOfRegion() (router, s3err.S3Error) {
+	if c.region == c.home {
+		return c.router, nil
+	}
+	if r, cached := c.routers.Get(c.region); cached {
+		return r, nil
+	}
+	if _, err := c.iam().GetUserAccount(c.claimedKey); errors.Is(err, auth.ErrNoSuchUser) {
+		return router{}, s3err.GetInvalidAccessKeyIdErr(c.claimedKey)
+	} else if err != nil {
+		return router{}, asS3Error(err)
+	}
+	c.building.Lock()
+	defer c.building.Unlock()
+	if r, cached := c.routers.Get(c.region); cached {
+		return r, nil
+	}
+	r, err := c.newRouter(c.region)
+	if err != nil {
+		return router{}, byStatus(err)
+	}
+	c.routers.Add(c.region, r)
+	return r, nil
 }
 
 // adoptRegion moves the request to the region of a credential, KEY/DATE/REGION/s3/aws4_request,
@@ -72,7 +93,7 @@ func (c *call) route() s3err.S3Error {
 func (c *call) adoptRegion(credential string) {
 	parts := strings.SplitN(credential, "/", 4)
 	if c.o.Region == "" && len(parts) == 4 && len(parts[2]) <= maxRegionName {
-		c.region = strings.Clone(parts[2])
+		c.claimedKey, c.region = parts[0], strings.Clone(parts[2])
 	}
 }
 

@@ -31,6 +31,11 @@ func testRegions(c caller) {
 			c.t.Errorf("HEAD for the region %q: got %q", region, got)
 		}
 	}
+	wrong.ID = "nobody"
+	c.as(wrong).sendFrom("nowhere", "GET /a", "").fails(403, "InvalidAccessKeyId")
+	if c.Handler().routers.Contains("nowhere") {
+		c.t.Error("a request without a key has made the peer build a router")
+	}
 	tags := element("Tags", element("Tag", element("Key", "k"), element("Value", "v")))
 	for suffix, region := range map[string]string{"-a": "main", "-b": testRegion, "-c": ""} {
 		created := c
