@@ -127,6 +127,17 @@ func (j *restoreJob) read(v backup.Visitor) error {
 	return err
 }
 
+// readValues calls f for each value of the file.
+func (j *restoreJob) readValues(f func(backup.Value) error) error {
+	return j.read(backup.Visitor{Value: func(saved backup.Value) error {
+		v, err := j.peer.openSaved(saved)
+		if err != nil {
+			return err
+		}
+		return f(v)
+	}})
+}
+
 // addPins commits the pins of the file.
 func (j *restoreJob) addPins(ctx context.Context) error {
 	add := func(p backup.Pin) error { return j.add(ctx, p) }
@@ -243,10 +254,10 @@ func (j *restoreJob) restoreValues(ctx context.Context) error {
 // currentValues returns the keys that the restore deletes, and those of accounts and credentials.
 func (j *restoreJob) currentValues(ctx context.Context) (gone, credentials []string, err error) {
 	saved := make(map[string]bool)
-	err = j.read(backup.Visitor{Value: func(v backup.Value) error {
+	err = j.readValues(func(v backup.Value) error {
 		saved[v.Key] = true
 		return nil
-	}})
+	})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -285,7 +296,7 @@ func (j *restoreJob) writeValues(ctx context.Context, selected func(key string) 
 		size = 0
 		return nil
 	}
-	err := j.read(backup.Visitor{Value: func(v backup.Value) error {
+	err := j.readValues(func(v backup.Value) error {
 		// A member of an earlier release saves the spaces that it does not know.
 		if !selected(v.Key) || space.Of(v.Key).Unsaved {
 			return nil
@@ -296,7 +307,7 @@ func (j *restoreJob) writeValues(ctx context.Context, selected func(key string) 
 			return nil
 		}
 		return commit()
-	}})
+	})
 	for err == nil && len(batch)+len(gone) > 0 {
 		err = commit()
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/feature/s3"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
 )
@@ -103,7 +104,8 @@ func namedAfterFile(e pinlist.Entry, roots []cid.Cid) pinlist.Entry {
 
 // takeRoot pins the root of a CAR file, or stores it as the object that it was exported from.
 func (r *run) takeRoot(ctx context.Context, c cid.Cid, e pinlist.Entry) error {
-	if !strings.HasPrefix(e.Name, "s3://") || e.Metadata["etag"] == "" {
+	isObject := strings.HasPrefix(e.Name, "s3://") && e.Metadata["etag"] != ""
+	if !isObject && !s3.IsConcealed(e.PinOptions) {
 		return r.pinLocal(ctx, pinOf(c, e))
 	}
 	err := r.storeObject(ctx, c, e.PinOptions)

@@ -18,6 +18,7 @@ import (
 	"github.com/ipld/go-car/v2/storage"
 
 	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/feature/s3"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
@@ -66,6 +67,7 @@ func (r *run) export(ctx context.Context) error {
 		return err
 	}
 	entries = r.withoutOwnFiles(entries, existing)
+	r.concealPrivate(entries)
 	files := filesFor(entries, existing, listedWhole(ctx, to, existing))
 	err = r.withWorkers(ctx, func(ctx context.Context) error {
 		for _, file := range files {
@@ -94,6 +96,21 @@ func (r *run) withoutOwnFiles(entries []*pinlist.Entry,
 		_, exists := existing[name]
 		return below && exists && isExported(name)
 	})
+}
+
+// concealPrivate takes the names and headers of private objects out of the entries.
+func (r *run) concealPrivate(entries []*pinlist.Entry) {
+	private := 0
+	for _, e := range entries {
+		e.PinOptions = s3.Conceal(e.PinOptions)
+		if s3.IsConcealed(e.PinOptions) {
+			private++
+		}
+	}
+	if private > 0 {
+		r.note("private objects stay encrypted (%d); only a cluster with this cluster's secret can "+
+			"adopt them", private)
+	}
 }
 
 // filesFor groups entries by the names of their files.

@@ -12,6 +12,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/feature/s3"
 )
 
 // storeObject puts an exported object into its bucket. It counts as a pin.
@@ -20,17 +21,24 @@ func (r *run) storeObject(ctx context.Context, c cid.Cid, as api.PinOptions) err
 		return err
 	}
 	return r.retry(ctx, func() error {
-		content, err := r.objectContent(ctx, c)
-		if err != nil {
-			return err
-		}
-		known, err := r.o.Buckets.AdoptObject(ctx, as, content)
+		known, err := r.adoptObject(ctx, c, as)
 		if err != nil {
 			return err
 		}
 		r.count(&r.record.Pins, known)
 		return nil
 	})
+}
+
+func (r *run) adoptObject(ctx context.Context, c cid.Cid, as api.PinOptions) (known bool, _ error) {
+	if s3.IsConcealed(as) {
+		return r.o.Buckets.AdoptConcealed(ctx, as, c.String(), r.dry)
+	}
+	content, err := r.objectContent(ctx, c)
+	if err != nil {
+		return false, err
+	}
+	return r.o.Buckets.AdoptObject(ctx, as, content)
 }
 
 // objectContent returns the bytes of a file, or nil in a dry run.

@@ -31,6 +31,7 @@ type selection struct {
 	objects  map[reference]bool // the content of current objects, by account
 	versions map[reference]bool // the content of readable names, by the owner of its claim
 	plain    map[string]int     // the number of plain pins, by the kind of resource behind them
+	private  bool               // some private content is not that of a current object
 }
 
 // reference is a CID and its owner.
@@ -49,6 +50,9 @@ func (r *run) selected(ctx context.Context) ([]*pinlist.Entry, error) {
 		return nil, cmp.Or(lookupErr, errors.New("no pin or published name matches the selection"))
 	}
 	s.notePlainPins()
+	if s.private {
+		r.note("earlier versions and parts of private objects are left out; copy them with an S3 client")
+	}
 	r.note("keys, accounts, settings, empty buckets, unfinished uploads, and the owners and numbers " +
 		"of copies of pins are left out; a backup has them")
 	return s.entries, nil
@@ -145,6 +149,11 @@ func (s *selection) addClaims(saved backup.Pin) error {
 			continue
 		}
 		pin := cmp.Or(stored.Pin, &saved.Pin)
+		claim.Pin = *pin
+		if consensus.IsPrivate(claim) { // its blocks are of no use without its record
+			s.private = s.private || s.hasAccount(account)
+			continue
+		}
 		e := pinlist.Entry{Cid: c, Timestamp: pin.Timestamp, PinOptions: api.PinOptions{
 			Name: pin.Name, Mode: pin.Mode, Metadata: pin.Metadata, ExpireAt: pin.ExpireAt}}
 		if saved.Type == api.MetaType {

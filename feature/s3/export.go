@@ -3,6 +3,7 @@ package s3
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -19,7 +20,8 @@ import (
 const metaPrefix = "x-amz-meta-"
 
 // Exporter lists objects for an export, and stores those of an adopted one. It describes an object
-// as a pin with the name s3://BUCKET/KEY and the object's headers as metadata.
+// as a pin with the name s3://BUCKET/KEY and the object's headers as metadata. The
+// description of a private object must pass through [Conceal] before it leaves the peer.
 type Exporter struct{ Buckets *buckets.Store }
 
 // EachObject calls f with the current objects of all buckets.
@@ -34,10 +36,44 @@ func (m Exporter) EachObject(ctx context.Context,
 			if err != nil {
 				return fmt.Errorf("list the bucket %s: %w", b.Name, err)
 			}
-			f(b.Account, o.Cid, api.PinOptions{Name: "s3://" + b.Name + "/" + o.Key, Metadata: headersOf(o)})
+			as, err := describe(b, o)
+			if err != nil {
+				return fmt.Errorf("describe %s: %w", b.Address(o.Key), err)
+			}
+			f(b.Account, o.Cid, as)
 		}
 	}
 	return nil
+}
+
+// sealedMeta is the metadata with the sealed record of a private object.
+const sealedMeta = "sealed"
+
+func describe(b *buckets.Bucket, o buckets.Object) (api.PinOptions, error) {
+	as := api.PinOptions{Name: "s3://" + b.Name + "/" + o.Key, Metadata: headersOf(o)}
+	if !o.IsPrivate() && !b.IsPrivate() {
+		return as, nil
+	}
+	sealed, err := b.SealPortable(o)
+	as.Metadata[sealedMeta] = base64.StdEncoding.EncodeToString(sealed)
+	return as, err
+}
+
+// Conceal returns the description of an object from EachObject for a list that others may read.
+// That of a private object has only its bucket and its sealed record.
+func Conceal(as api.PinOptions) api.PinOptions {
+	place, isObject := strings.CutPrefix(as.Name, "s3://")
+	if !isObject || as.Metadata[sealedMeta] == "" {
+		return as
+	}
+	bucket, _, _ := strings.Cut(place, "/")
+	return api.PinOptions{Name: consensus.PrivatePin + "s3://" + bucket,
+		Metadata: map[string]string{sealedMeta: as.Metadata[sealedMeta]}}
+}
+
+// IsConcealed reports whether a pin is the description of a private object.
+func IsConcealed(as api.PinOptions) bool {
+	return strings.HasPrefix(as.Name, consensus.PrivatePin) && as.Metadata[sealedMeta] != ""
 }
 
 func headersOf(o buckets.Object) map[string]string {
@@ -86,69 +122,98 @@ func objectOf(b *buckets.Bucket, key string, headers map[string]string) (buckets
 func (m Exporter) AdoptObject(ctx context.Context, as api.PinOptions,
 	content io.Reader) (known bool, err error) {
 	name, key, _ := strings.Cut(strings.TrimPrefix(as.Name, "s3://"), "/")
-	b, err := m.Buckets.Bucket(ctx, name)
-	if errors.Is(err, buckets.ErrNoBucket) {
-		if content == nil {
-			return false, nil
-		}
-		b, err = m.createBucket(ctx, name)
-	}
-	if err != nil {
+	b, err := m.ownBucket(ctx, name, "", content == nil)
+	if err != nil || b == nil {
 		return false, err
-	}
-	if b.Account != consensus.OwnerOf(ctx).Name {
-		return false, fmt.Errorf("the bucket %s belongs to another account; adopt as its owner", name)
 	}
 	o, err := objectOf(b, key, as.Metadata)
 	if err != nil {
 		return false, err
 	}
-	err = putIfAbsent(ctx, b, o, as.Metadata["etag"], content)
-	if errors.Is(err, errAdopted) {
-		return true, nil
+	o.ETag = as.Metadata["etag"] // not the MD5 after a multipart upload
+	if content == nil {
+		return putIfAbsent(ctx, b, o, nil)
 	}
-	return false, err
+	from := func(ctx context.Context, to buckets.Target) (buckets.Content, error) {
+		c, err := checksummed{Reader: content}.source("", -1)(ctx, to)
+		c.ETag = o.ETag
+		return c, err
+	}
+	return putIfAbsent(ctx, b, o, from)
 }
 
-// createBucket creates a bucket and returns it, even if a concurrent call was first.
-func (m Exporter) createBucket(ctx context.Context, name string) (*buckets.Bucket, error) {
-	err := m.Buckets.Create(ctx, name, buckets.Settings{})
-	if err != nil && !errors.Is(err, buckets.ErrExists) {
+// AdoptConcealed is AdoptObject for a private object whose blocks are below root. It stays private,
+// even in a bucket on IPFS.
+func (m Exporter) AdoptConcealed(ctx context.Context, as api.PinOptions, root string,
+	dry bool) (known bool, err error) {
+	sealed, err := base64.StdEncoding.DecodeString(as.Metadata[sealedMeta])
+	if err != nil {
+		return false, fmt.Errorf("its sealed record is damaged: %w", err)
+	}
+	p, err := m.Buckets.OpenPortable(sealed)
+	if err != nil {
+		return false, err
+	}
+	o := p.Object
+	if o.Cid != root {
+		return false, errors.New("its sealed record belongs to other content")
+	}
+	b, err := m.ownBucket(ctx, p.Bucket, p.Kind, dry)
+	if err != nil || b == nil {
+		return false, err
+	}
+	o.StaysPrivate = o.StaysPrivate || !b.IsPrivate()
+	if dry {
+		return putIfAbsent(ctx, b, o, nil)
+	}
+	return putIfAbsent(ctx, b, o, buckets.Same(o.Content))
+}
+
+// ownBucket returns a bucket of the owner of ctx. It creates a missing one with the given kind,
+// except in a dry run, where the result is nil.
+func (m Exporter) ownBucket(ctx context.Context, name string, kind buckets.Kind,
+	dry bool) (*buckets.Bucket, error) {
+	b, err := m.Buckets.Bucket(ctx, name)
+	if errors.Is(err, buckets.ErrNoBucket) {
+		if dry {
+			return nil, nil
+		}
+		err = m.Buckets.Create(ctx, name, buckets.Settings{Kind: kind})
+		if err == nil || errors.Is(err, buckets.ErrExists) { // a concurrent call may be first
+			b, err = m.Buckets.Bucket(ctx, name)
+		}
+	}
+	if err != nil {
 		return nil, err
 	}
-	return m.Buckets.Bucket(ctx, name)
+	if b.Account != consensus.OwnerOf(ctx).Name {
+		return nil, fmt.Errorf("the bucket %s belongs to another account; adopt as its owner", name)
+	}
+	return b, nil
 }
 
 var errAdopted = errors.New("the bucket has this object already")
 
-// putIfAbsent stores an object with the ETag of its source, which is not the MD5 after a multipart
-// upload. Without content it only checks the key.
-func putIfAbsent(ctx context.Context, b *buckets.Bucket, o buckets.Object, etag string,
-	content io.Reader) error {
+// putIfAbsent stores an object, unless the bucket has it with that ETag. Without a source it only
+// checks the key.
+func putIfAbsent(ctx context.Context, b *buckets.Bucket, o buckets.Object,
+	from buckets.Source) (known bool, err error) {
 	absent := func(old buckets.Object) error {
 		switch {
 		case !old.Exists():
 			return nil
-		case old.ETag == etag:
+		case old.ETag == o.ETag:
 			return errAdopted
 		}
 		return errors.New("the bucket has other content under this key")
 	}
-	if content == nil {
-		old, err := b.Get(ctx, o.Key, "")
-		if err != nil && !errors.Is(err, buckets.ErrNoKey) {
-			return err
-		}
-		return absent(old)
+	if from != nil {
+		_, err = b.Put(ctx, o, from, absent)
+	} else if old, missing := b.Get(ctx, o.Key, ""); !errors.Is(missing, buckets.ErrNoKey) {
+		err = cmp.Or(missing, absent(old))
 	}
-	from := func(ctx context.Context, to buckets.Target) (buckets.Content, error) {
-		c, err := checksummed{Reader: content}.source("", -1)(ctx, to)
-		if err != nil {
-			return c, err
-		}
-		c.ETag = etag
-		return c, nil
+	if errors.Is(err, errAdopted) {
+		return true, nil
 	}
-	_, err := b.Put(ctx, o, from, absent)
-	return err
+	return false, err
 }

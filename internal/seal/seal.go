@@ -20,6 +20,7 @@ const version = 1
 const (
 	Values   = "underlay sealed values 1" // the first data key of a cluster
 	DataKeys = "underlay data keys 1"     // seals the data keys themselves
+	Exports  = "underlay exports 1"       // seals data that other clusters with the secret can open
 	Mark     = "underlay secret mark 1"   // identifies the secret, and is public
 )
 

@@ -20,12 +20,8 @@ import (
 // A write that adds or moves a version of the other kind renews the bucket's note. The work is done
 // when the note has stayed the same during a whole pass.
 
-const (
-	// rewriters is the number of versions that are rewritten at a time.
-	rewriters = 16
-	// rewriteSlice is the time after which the leader saves its progress, and turns to other buckets.
-	rewriteSlice = time.Second
-)
+// rewriters is the number of keys that are rewritten at a time.
+const rewriters = 16
 
 // pass is the record of the leader's progress, from which the next one resumes.
 type pass struct {
@@ -143,12 +139,12 @@ func (b *Bucket) continuePass(ctx context.Context, p *pass) (ended bool, err err
 			return nil
 		})
 	}
-	until := time.Now().Add(rewriteSlice)
+	until, first := time.Now().Add(b.s.rewriteSlice), p.From
 	for head, err := range b.heads(ctx, p.From) {
 		if err != nil {
 			return false, err
 		}
-		if time.Now().After(until) {
+		if p.From != first && time.Now().After(until) {
 			return false, nil
 		}
 		others, err := b.versionsToRewrite(ctx, head, p)

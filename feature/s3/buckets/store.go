@@ -38,7 +38,7 @@ type Options struct {
 	CheckCopies func(context.Context, replication.Copies) error
 	// CheckPrivacy refuses an action while a member does not know private objects.
 	CheckPrivacy func(ctx context.Context, action string) error
-	Sealer       records.Sealer // for the keys of private objects
+	Sealer       Sealer
 }
 
 // Store manages a cluster's buckets. It is safe for concurrent use.
@@ -47,12 +47,14 @@ type Store struct {
 	buckets records.Table[Settings]
 	checked *lru.Cache[string, checkedDocuments] // by the name of the bucket
 	drafts  drafts
+	// rewriteSlice is the time after which a rewriting saves its progress, and yields to others.
+	rewriteSlice time.Duration
 }
 
 // New returns the store.
 func New(o Options) *Store {
 	checked, _ := lru.New[string, checkedDocuments](maxChecked) // fails only if the size is 0
-	return &Store{o: o, checked: checked,
+	return &Store{o: o, checked: checked, rewriteSlice: time.Second,
 		buckets: records.Table[Settings]{State: o.State, Prefix: space.Bucket + "/named/",
 			Codec: settingsCodec()}}
 }

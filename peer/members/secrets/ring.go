@@ -98,7 +98,7 @@ func (r ring) wrap() (w wrapped, err error) {
 		return w, fmt.Errorf("encode the data keys: %w", err)
 	}
 	for _, secret := range r.Secrets[:1+r.Late] {
-		s, err := wrapper(secret)
+		s, err := derived(secret, seal.DataKeys)
 		if err != nil {
 			return w, err
 		}
@@ -113,7 +113,7 @@ var errForeign = errors.New("the data keys of the cluster are sealed with anothe
 // open returns the ring, if one of the secrets opens it.
 func (w wrapped) open(secrets [][]byte) (r ring, err error) {
 	for _, secret := range secrets {
-		s, err := wrapper(secret)
+		s, err := derived(secret, seal.DataKeys)
 		if err != nil {
 			return r, err
 		}
@@ -127,8 +127,9 @@ func (w wrapped) open(secrets [][]byte) (r ring, err error) {
 	return r, errForeign
 }
 
-func wrapper(secret []byte) (*seal.Sealer, error) {
-	key, err := seal.Derive(secret, seal.DataKeys)
+// derived returns the sealer of a secret for one purpose.
+func derived(secret []byte, purpose string) (*seal.Sealer, error) {
+	key, err := seal.Derive(secret, purpose)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,8 @@
 // settings, ordered by key. Then come the pins in the form of the REST API, with the claims of
 // their owners, ordered by the bytes of their CIDs. The last line has the counts of both and a
 // checksum of everything before it, so that a truncated or damaged file is detected. Secrets among
-// the values are sealed, and need the cluster's secret.
+// the values are sealed, and need the cluster's secret. So do the values about private objects,
+// which are sealed together with their keys.
 //
 // Read also accepts the output of `ipfs-cluster-service state export`, which has only pins in any
 // order, and the first version of this format, which had no values. Both may be in UTF-16 with
@@ -63,6 +64,13 @@ type header struct {
 type Value struct {
 	Key  string `json:"value"`
 	Data []byte `json:"data"`
+	// Sealed replaces both fields if the key is confidential too.
+	Sealed []byte `json:"sealed,omitempty"`
+}
+
+// sealedValue is the line of a Value with Sealed. Earlier releases refuse a file with one.
+type sealedValue struct {
+	Sealed []byte `json:"sealed"`
 }
 
 // footer is the last line.
@@ -104,6 +112,9 @@ func Write(w io.Writer, s Source) error {
 	if err == nil {
 		err = s.Values(func(v Value) error {
 			end.Values++
+			if v.Sealed != nil {
+				return lines.Encode(sealedValue{v.Sealed})
+			}
 			return lines.Encode(v)
 		})
 	}
@@ -179,7 +190,9 @@ func (r *reader) take(line []byte) error {
 		return nil
 	}
 	r.add(line)
-	if !r.summary.Stock && bytes.HasPrefix(line, []byte(`{"value":`)) {
+	isValue := bytes.HasPrefix(line, []byte(`{"value":`)) ||
+		bytes.HasPrefix(line, []byte(`{"sealed":`))
+	if !r.summary.Stock && isValue {
 		return r.value(line)
 	}
 	return r.pin(line)

@@ -1,0 +1,69 @@
+package buckets
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// Sealer seals the keys of private objects, see secrets.Secrets.
+type Sealer interface {
+	records.Sealer
+	SealPortable(place string, plain []byte) ([]byte, error)
+	OpenPortable(place string, sealed []byte) ([]byte, error)
+}
+
+// Portable is a private object in an export.
+type Portable struct {
+	Bucket string `json:"bucket"`
+	Kind   Kind   `json:"kind,omitempty"` // of the bucket
+	Key    string `json:"key"`
+	Object Object `json:"object"`
+	// ContentKey replaces the object's sealed key, which needs the data keys of its cluster.
+	ContentKey []byte `json:"content_key,omitempty"`
+}
+
+// portablePlace is the place for which a Portable is sealed.
+const portablePlace = "exported object"
+
+// ErrOtherSecret reports a Portable that this cluster cannot open.
+var ErrOtherSecret = errors.New("it is a private object, and was exported by a cluster with " +
+	"another secret; adopt it in a cluster with that secret, or copy it with an S3 client")
+
+// SealPortable returns all that another cluster with the same secret needs for an object, besides
+// its blocks. It leaves out the lock and the version.
+func (b *Bucket) SealPortable(o Object) (_ []byte, err error) {
+	p := Portable{Bucket: b.Name, Kind: b.Kind, Key: o.Key, Object: Object{Content: o.Content,
+		Type: o.Type, Headers: o.Headers, Meta: o.Meta, Tags: o.Tags, StaysPrivate: o.StaysPrivate}}
+	p.Object.SealedKey = ""
+	if o.IsPrivate() {
+		if p.ContentKey, err = b.s.unsealKey(o.Content); err != nil {
+			return nil, err
+		}
+	}
+	plain, err := json.Marshal(p)
+	if err != nil {
+		return nil, fmt.Errorf("encode an object of %s: %w", b.Name, err)
+	}
+	return b.s.o.Sealer.SealPortable(portablePlace, plain)
+}
+
+// OpenPortable is the inverse of SealPortable. The content of its object is valid in this cluster.
+func (s *Store) OpenPortable(sealed []byte) (p Portable, err error) {
+	plain, err := s.o.Sealer.OpenPortable(portablePlace, sealed)
+	if err != nil {
+		return p, ErrOtherSecret
+	}
+	if err := json.Unmarshal(plain, &p); err != nil {
+		return p, fmt.Errorf("read an exported object: %w", err)
+	}
+	p.Object.Key = p.Key
+	if p.ContentKey == nil {
+		return p, nil
+	}
+	key, err := s.sealKey(p.ContentKey)
+	p.Object.SealedKey, p.ContentKey = key.sealed, nil
+	return p, err
+}
