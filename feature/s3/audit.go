@@ -8,6 +8,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/internal/request"
 )
 
 // settingNames are the parameters that say which setting a request changes. The audit log shows no
@@ -44,11 +45,25 @@ func (c *call) summary() string {
 	return what
 }
 
-// concealKey takes the key of an object that may be private out of the audit log.
-func (c *call) concealKey(b *buckets.Bucket) {
-	action := consensus.ActionOf(c.ctx)
-	mayBePrivate := b.HadPrivate || c.r.Header.Get(encryptionHeader) != ""
-	if action != nil && mayBePrivate && c.Target(c.r) == "object" {
+// ConcealKey takes the key of an object out of the log line and the span of a request, until the
+// handler knows that its bucket has no private objects. domain is Options.Domain.
+func ConcealKey(r *http.Request, domain string) {
+	h := Handler{o: HandlerOptions{Domain: domain}}
+	if h.Target(r) != "object" {
+		return
+	}
+	bucket, inHost := h.hostBucket(r)
+	if !inHost {
+		bucket, _, _ = strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+	}
+	request.SetPath(r.Context(), "/"+bucket+"/")
+}
+
+// logKeyUnlessPrivate decides whether the logs have the key of the request's object.
+func (c *call) logKeyUnlessPrivate(b *buckets.Bucket) {
+	if !b.HadPrivate && c.r.Header.Get(encryptionHeader) == "" {
+		request.SetPath(c.ctx, c.r.URL.Path)
+	} else if action := consensus.ActionOf(c.ctx); action != nil && c.Target(c.r) == "object" {
 		action.What = c.r.Method + " s3://" + b.Name + "/"
 	}
 }

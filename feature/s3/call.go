@@ -106,7 +106,7 @@ func (c *call) bucket(name string) (*buckets.Bucket, error) {
 	}
 	if c.firstBucket == nil {
 		c.firstBucket = b
-		c.concealKey(b)
+		c.logKeyUnlessPrivate(b)
 	}
 	return b, nil
 }

@@ -45,13 +45,15 @@ func Handler(o Options, next http.Handler) http.Handler {
 			return
 		}
 		began := time.Now()
-		path := r.URL.Path // handlers change the URL
-		ctx, span := o.start(context.WithValue(ctx, accountKey{}, &seen.account), r)
+		seen.path = r.URL.Path // handlers change the URL
+		ctx, span := o.start(context.WithValue(ctx, shownKey{}, &seen.shown), r)
 		defer func() {
+			span.SetName(r.Method + " " + route(seen.path))
+			span.Text("url.path", seen.path)
 			seen.describe(span)
 			if logged {
 				o.Logger.DebugContext(ctx, "request", "server", o.Server, "client", r.RemoteAddr, "method",
-					r.Method, "path", path, "account", seen.account,
+					r.Method, "path", seen.path, "account", seen.account,
 					"status", seen.Status, "bytes", seen.Bytes, "complete", seen.ended, "took", time.Since(began))
 			}
 		}()
@@ -79,13 +81,23 @@ func (s *served) Value(key any) any {
 	return s.Context.Value(key)
 }
 
-type accountKey struct{}
+// shown has the parts of a request's log line and span that its handler may set.
+type shown struct{ account, path string }
+
+type shownKey struct{}
 
 // SetAccount sets the account shown in the log line of ctx's request. Only the handler's goroutine
 // may call it.
 func SetAccount(ctx context.Context, account string) {
-	if into, ok := ctx.Value(accountKey{}).(*string); ok {
-		*into = account
+	if into, ok := ctx.Value(shownKey{}).(*shown); ok {
+		into.account = account
+	}
+}
+
+// SetPath is like SetAccount for the path, also in the span. It replaces a confidential one.
+func SetPath(ctx context.Context, path string) {
+	if into, ok := ctx.Value(shownKey{}).(*shown); ok {
+		into.path = path
 	}
 }
 
@@ -95,7 +107,7 @@ func (o Options) start(ctx context.Context, r *http.Request) (context.Context, S
 		return Start(ctx, "")
 	}
 	how := []trace.SpanStartOption{trace.WithSpanKind(trace.SpanKindServer), trace.WithAttributes(
-		attribute.String("http.request.method", r.Method), attribute.String("url.path", r.URL.Path),
+		attribute.String("http.request.method", r.Method),
 		attribute.String("client.address", r.RemoteAddr), attribute.String("underlay.server", o.Server))}
 	theirs := propagation.TraceContext{}.Extract(ctx, propagation.HeaderCarrier(r.Header))
 	if o.Public {
@@ -103,7 +115,7 @@ func (o Options) start(ctx context.Context, r *http.Request) (context.Context, S
 	} else {
 		ctx = theirs
 	}
-	return start(ctx, o.Tracer, r.Method+" "+route(r.URL.Path), how...)
+	return start(ctx, o.Tracer, r.Method, how...)
 }
 
 // below returns the request for next, with the span of ctx in the trace header. next may start
@@ -130,9 +142,9 @@ func route(path string) string {
 // recorder is the ResponseWriter that Handler passes to next.
 type recorder struct {
 	Recorder
-	served  served
-	ended   bool // false: the response was interrupted
-	account string
+	served served
+	ended  bool // false: the response was interrupted
+	shown
 }
 
 // describe adds the response to its span and ends the span.
