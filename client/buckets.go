@@ -27,6 +27,13 @@ func (c *Client) GiveBucket(ctx context.Context, name, account string) (wire.Buc
 		route("POST /buckets/{}/give", name).with(wire.BucketRequest{Account: account}))
 }
 
+// SetBucketKind makes a bucket api.Private or api.OnIPFS. The cluster then rewrites its objects,
+// which is done when Bucket returns no Changing.
+func (c *Client) SetBucketKind(ctx context.Context, name, kind string) (wire.Bucket, error) {
+	return call[wire.Bucket](ctx, c,
+		route("POST /buckets/{}/kind", name).with(wire.KindRequest{Kind: kind}))
+}
+
 // SetBucketCopies gives a bucket its own number of copies. With the zero value it follows the
 // cluster's default again. Existing objects follow in the background.
 func (c *Client) SetBucketCopies(ctx context.Context, name string,

@@ -678,6 +678,26 @@ paths:
             application/json: { schema: { $ref: "#/components/schemas/Bucket" } }
         "400": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
+  /buckets/{name}/kind:
+    parameters:
+      - { name: name, in: path, required: true, schema: { type: string } }
+    post:
+      operationId: setBucketKind
+      summary: Make it private, or put it on IPFS.
+      description: The kind holds for new objects at once. The others are rewritten in the background, see changing.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { type: object, required: [kind], properties: { kind: { type: string, enum: [private, on-ipfs] } } }
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Bucket" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
   /buckets/{name}/copies:
     parameters:
       - { name: name, in: path, required: true, schema: { type: string } }

@@ -26,6 +26,8 @@ func (s *Service) routes() []access.Route {
 			Handle: rest.WithParam(s.bucketParam, snapshotBucket)},
 		{Pattern: "POST /buckets/{name}/give", Row: give,
 			Handle: rest.WithParam(s.bucketParam, giveBucket)},
+		{Pattern: "POST /buckets/{name}/kind", Row: change,
+			Handle: rest.WithParam(s.bucketParam, setKind)},
 		{Pattern: "POST /buckets/{name}/copies", Row: change,
 			Handle: rest.WithParam(s.bucketParam, setCopies)},
 		{Pattern: "DELETE /buckets/{name}/copies", Row: change,
@@ -96,6 +98,24 @@ func giveBucket(r *http.Request, b *buckets.Bucket) (any, error) {
 		return nil, err
 	}
 	if err := b.Give(r.Context(), body.Account); err != nil {
+		return nil, err
+	}
+	return withCopies(r.Context(), b)
+}
+
+func setKind(r *http.Request, b *buckets.Bucket) (any, error) {
+	may, err := b.Permission(r)
+	if err != nil {
+		return nil, err
+	}
+	if err := may(buckets.Act{Action: buckets.SetKind}); err != nil {
+		return nil, err
+	}
+	var body wire.KindRequest
+	if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
+		return nil, err
+	}
+	if err := b.SetKind(r.Context(), buckets.Kind(body.Kind)); err != nil {
 		return nil, err
 	}
 	return withCopies(r.Context(), b)

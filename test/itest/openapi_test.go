@@ -158,6 +158,7 @@ func s3Examples(c *Cluster) []example {
 		{"buckets", http.MethodGet, "/buckets", "", 200},
 		{"bucket", http.MethodGet, "/buckets/photos", "", 200},
 		{"bucket", http.MethodGet, "/buckets/none", "", 404},
+		{"setBucketKind", http.MethodPost, "/buckets/photos/kind", `{"kind": "on-ipfs"}`, 200},
 		{"snapshotBucket", http.MethodPost, "/buckets/photos/snapshot", "", 200},
 		{"setBucketCopies", http.MethodPost, "/buckets/photos/copies", `{"min":-1,"max":-1}`, 200},
 		{"setBucketCopies", http.MethodPost, "/buckets/photos/copies", `{"min":9,"max":9}`, 400},

@@ -28,6 +28,8 @@ type overview struct {
 	Peers  []peerOverview `json:"peers"`
 	// Buckets has the names of the S3 buckets.
 	Buckets []string `json:"buckets,omitempty"`
+	// Unchosen has those that are on IPFS because nobody has chosen their kind.
+	Unchosen []string `json:"unchosen_buckets,omitempty"`
 	// Alerts are sorted by severity.
 	Alerts []client.Alert `json:"alerts"`
 	// MayLose is null while it is unknown.
@@ -93,6 +95,9 @@ func readOverview(ctx context.Context, s *session) (overview, error) {
 		all, _ := s.api.Buckets(ctx) // earlier releases have none
 		for _, b := range all {
 			o.Buckets = append(o.Buckets, b.Name)
+			if isUnchosen(b) {
+				o.Unchosen = append(o.Unchosen, b.Name)
+			}
 		}
 	}
 	for _, p := range seen.Peers {
@@ -183,6 +188,10 @@ func (o overview) print(s *session) {
 		s.printf("Buckets %d: %s, ...", n, strings.Join(o.Buckets[:5], ", "))
 	} else if n > 0 {
 		s.printf("Buckets %d: %s", n, strings.Join(o.Buckets, ", "))
+	}
+	if len(o.Unchosen) > 0 {
+		advice := Pasteable(s.Program, unchosenAdvice(o.Unchosen))
+		s.printf("        %s.", strings.ToUpper(advice[:1])+advice[1:])
 	}
 	counts := fmt.Sprintf("%d held, %d in progress, %d failing", o.Pins.Held, o.Pins.InProgress,
 		o.Pins.Failing)

@@ -3,17 +3,13 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
-	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
-	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/textfile"
 )
 
@@ -27,55 +23,12 @@ func s3Command(g *globals) *cobra.Command {
 		Short: "Manage the keys and buckets of the S3 API",
 		Long: "Manage the keys and buckets of the S3 API. Objects are for S3 clients such as aws, " +
 			"rclone and restic; \"underlay s3 key create\" prints their settings.",
-	}, keys, bucketsCommand(g), snapshotCommand(g), giveBucketCommand(g))
+	}, keys, bucketsCommand(g), privateCommand(g), onIPFSCommand(g), snapshotCommand(g),
+		giveBucketCommand(g))
 }
 
 func bucketName(arg string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(arg, "s3://"), "/")
-}
-
-func bucketsCommand(g *globals) *cobra.Command {
-	return g.reading(&cobra.Command{
-		Use:   "ls",
-		Short: "List buckets with their owners, sizes and websites",
-	}, func(ctx context.Context, s *session, _ []string) error {
-		all, err := s.api.Buckets(ctx)
-		if err != nil {
-			return err
-		}
-		copies := copiesColumn(slices.ContainsFunc(all,
-			func(b wire.Bucket) bool { return b.Copies != nil }))
-		s.columns(copies.cells("BUCKET", "ACCOUNT", "OBJECTS", "SIZE", "VERSIONING", "COPIES",
-			"WEBSITE")...)
-		accountName := s.accountNames(ctx)
-		for _, listed := range all {
-			objects, size := "-", "-" // if the policy denies a listing
-			b, err := s.api.Bucket(ctx, listed.Name)
-			switch refused, ok := errors.AsType[*client.Error](err); {
-			case ok && refused.Status == http.StatusForbidden:
-				b = listed
-			case err != nil:
-				return err
-			default:
-				objects = strconv.FormatUint(*b.Objects, 10)
-				size = human.Size(*b.Bytes)
-			}
-			for _, fault := range b.Faults {
-				s.warn("bucket %s: %s", b.Name, printable(fault))
-			}
-			site := "-"
-			if b.Problem != "" {
-				site = "outdated: " + b.Problem
-			} else if b.Website != "" {
-				if n, err := s.api.Name(ctx, b.Website); err == nil {
-					site = n.Address(s.gatewayURL(ctx))
-				}
-			}
-			s.row(b, b.Name, copies.cells(b.Name, accountName(b.Account), objects, size,
-				cmp.Or(strings.ToLower(b.Versioning), "off"), ownCopies(b.Copies), site)...)
-		}
-		return nil
-	})
 }
 
 func snapshotCommand(g *globals) *cobra.Command {

@@ -37,6 +37,7 @@ const (
 	DeleteObject        Action = "s3:DeleteObject"
 	PutBucketWebsite    Action = "s3:PutBucketWebsite"
 	DeleteBucketWebsite Action = "s3:DeleteBucketWebsite"
+	SetKind             Action = "s3:PutEncryptionConfiguration"
 	SetCopies           Action = "s3:PutReplicationConfiguration"
 )
 

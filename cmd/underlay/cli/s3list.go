@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+)
+
+func bucketsCommand(g *globals) *cobra.Command {
+	return g.reading(&cobra.Command{
+		Use:   "ls",
+		Short: "List buckets with their owners, sizes, websites and kinds",
+	}, listBuckets)
+}
+
+func listBuckets(ctx context.Context, s *session, _ []string) error {
+	all, err := s.api.Buckets(ctx)
+	if err != nil {
+		return err
+	}
+	copies := copiesColumn(slices.ContainsFunc(all,
+		func(b wire.Bucket) bool { return b.Copies != nil }))
+	s.columns(append(copies.cells("BUCKET", "ACCOUNT", "OBJECTS", "SIZE", "VERSIONING", "COPIES",
+		"WEBSITE"), "KIND")...)
+	accountName := s.accountNames(ctx)
+	var unchosen []string
+	for _, listed := range all {
+		objects, size := "-", "-" // if the policy denies a listing
+		b, err := s.api.Bucket(ctx, listed.Name)
+		switch {
+		case isStatus(err, http.StatusForbidden):
+			b = listed
+		case err != nil:
+			return err
+		default:
+			objects = strconv.FormatUint(*b.Objects, 10)
+			size = human.Size(*b.Bytes)
+		}
+		warnOfBucket(s, b)
+		if isUnchosen(b) {
+			unchosen = append(unchosen, b.Name)
+		}
+		s.row(b, b.Name, append(copies.cells(b.Name, accountName(b.Account), objects, size,
+			cmp.Or(strings.ToLower(b.Versioning), "off"), ownCopies(b.Copies), websiteCell(ctx, s, b)),
+			kindCell(b))...)
+	}
+	if len(unchosen) > 0 && s.forPeople() {
+		s.endTable()
+		s.note("%s", unchosenAdvice(unchosen))
+	}
+	return nil
+}
+
+func warnOfBucket(s *session, b wire.Bucket) {
+	for _, fault := range b.Faults {
+		s.warn("bucket %s: %s", b.Name, printable(fault))
+	}
+	if c := b.Changing; c != nil && c.Problem != "" {
+		s.warn("bucket %s: cannot rewrite %s", b.Name, printable(c.Problem))
+	}
+}
+
+func websiteCell(ctx context.Context, s *session, b wire.Bucket) string {
+	if b.Problem != "" {
+		return "outdated: " + b.Problem
+	}
+	if b.Website != "" {
+		if n, err := s.api.Name(ctx, b.Website); err == nil {
+			return n.Address(s.gatewayURL(ctx))
+		}
+	}
+	return "-"
+}
