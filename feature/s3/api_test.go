@@ -50,6 +50,11 @@ func TestAPI(t *testing.T) {
 		"extensions":         testExtensionsOfMinIO,
 		"policy-forms":       testPolicyForms,
 		"export":             testExport,
+		"encryption":         testEncryption,
+		"encrypted-uploads":  testEncryptedUploads,
+		"copies-across":      testCopiesAcrossKinds,
+		"access-block":       testAccessBlock,
+		"own-cid":            testOwnCid,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

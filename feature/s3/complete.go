@@ -44,6 +44,9 @@ func (c *call) complete(b *buckets.Bucket,
 	if err != nil {
 		return o, err
 	}
+	if err := c.checkEncryptionOf(b, u); err != nil {
+		return o, err
+	}
 	chosen := u.Object.Checksum
 	if in.ChecksumType != "" && in.ChecksumType != typeOf(chosen) {
 		return o, s3err.GetChecksumTypeMismatchOnMpErr(cmp.Or(typeOf(chosen), "null"))

@@ -4,7 +4,7 @@
 // Promise: a request sees every change that was acknowledged before it, through any peer. It asks
 // the leader once. An upload that is cut off or fails its checksum changes nothing.
 //
-// Not promised: encryption, replication rules, and the rest that docs/reference/s3.md lists.
+// Not promised: keys of KMS, replication rules, and the rest that docs/reference/s3.md lists.
 //
 // Start reading at handler.go, then call.go. amend.go adds the responses that the library lacks,
 // and authorize.go the checks.

@@ -45,6 +45,16 @@ func (c *call) wantsEncryption() (bool, error) {
 	return cmp.Or(wanted...) != "", nil
 }
 
+// checkEncryptionOf refuses a later request of an upload if it asks for encryption in vain.
+func (c *call) checkEncryptionOf(b *buckets.Bucket, u buckets.Upload) error {
+	wanted, err := c.wantsEncryption()
+	if wanted && !b.IsPrivate() && !u.Object.StaysPrivate {
+		return refusal(http.StatusBadRequest, "InvalidArgument",
+			"The upload began without encryption. Ask for it in CreateMultipartUpload.")
+	}
+	return err
+}
+
 // setEncryptionHeader tells the client that content is private.
 func (c *call) setEncryptionHeader(content buckets.Content) {
 	if content.IsPrivate() {

@@ -25,6 +25,9 @@ func withUpload(ctx context.Context, name, key, id *string,
 		if err != nil {
 			return err
 		}
+		if err := c.checkEncryptionOf(b, u); err != nil {
+			return err
+		}
 		return f(c, b, u)
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	wire "github.com/underlay/underlay/api"
 )
@@ -90,4 +91,57 @@ func s3Client(url string, key wire.S3Key) *s3.Client {
 	return s3.New(s3.Options{BaseEndpoint: &url, Region: key.Region, UsePathStyle: true,
 		HTTPClient:  http.DefaultClient,
 		Credentials: credentials.NewStaticCredentialsProvider(key.ID, key.Secret, "")})
+}
+
+// Nothing private is accepted while a member of the previous release is there, up or down. After a
+// rollback that member refuses the private bucket, and so serves no ciphertext.
+func TestPrivateBucketsDuringUpgrade(t *testing.T) {
+	old, c := releaseProgram(t, previousRelease), newCluster(t)
+	var urls []string
+	for i, p := range c.prepareThree() {
+		port := FreePorts(t)
+		p.env, urls = []string{"UNDERLAY_S3_LISTEN=" + localAddr(port)}, append(urls, localURL(port))
+		if i == 2 {
+			p.program = old
+		}
+	}
+	t.Cleanup(c.close)
+	c.RestartReady(c.Peers...)
+	var key wire.S3Key
+	c.Peers[0].postFor(t, "/access/s3keys", `{}`, &key)
+	ctx, bucket, last := t.Context(), new("secrets"), c.Peers[2]
+	ours, theirs := s3Client(urls[0], key), s3Client(urls[2], key)
+	c.must(ours.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: bucket}))
+	put := func(through *s3.Client, encryption types.ServerSideEncryption) error {
+		_, err := through.PutObject(ctx, &s3.PutObjectInput{Bucket: bucket, Key: new("a"),
+			Body: strings.NewReader("secret"), ServerSideEncryption: encryption})
+		return err
+	}
+	goPrivate := func() error {
+		_, err := c.Peers[0].post("/buckets/secrets/kind", `{"kind": "private"}`)
+		return err
+	}
+	for range 2 {
+		for _, err := range []error{goPrivate(), put(ours, types.ServerSideEncryptionAes256)} {
+			if err == nil || !strings.Contains(err.Error(), "upgrade "+last.Name+" first") {
+				t.Errorf("got %v, want a refusal that names %s", err, last.Name)
+			}
+		}
+		if last.running {
+			c.must(nil, put(theirs, ""))
+			c.Stop(last)
+			c.AwaitReady(c.running()...)
+		}
+	}
+	last.program = ""
+	c.RestartReady(last)
+	Eventually(t, time.Minute, goPrivate)
+	c.must(nil, put(ours, ""))
+
+	c.switchTo(last, old)
+	_, unread := theirs.GetObject(ctx, &s3.GetObjectInput{Bucket: bucket, Key: new("a")})
+	if unwritten := put(theirs, ""); unread == nil || unwritten == nil {
+		t.Errorf("a member that was rolled back has used the bucket: %v, %v", unread, unwritten)
+	}
+	expectObjects(t, ours, bucket, map[string]string{"a": "secret"})
 }

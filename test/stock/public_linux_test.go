@@ -144,6 +144,7 @@ func TestPublicNetworkWithoutBootstrapper(t *testing.T) {
 	for _, p := range c.Peers {
 		awaitPublic(t, p)
 	}
+	private := putPrivate(t, c.Peers[0])
 	var pins []string
 	for i, p := range c.Peers {
 		cid, err := p.Add(fmt.Appendf(nil, "pinned through peer %d", i), "cid-version=1")
@@ -162,6 +163,9 @@ func TestPublicNetworkWithoutBootstrapper(t *testing.T) {
 	}
 	if found := public[5].providers(visited); len(found) != 1 {
 		t.Errorf("got providers %v of content that a visitor has read, want only its owner", found)
+	}
+	if found := public[5].providers(private); len(found) > 0 {
+		t.Errorf("got providers %v of a private object, want none", found)
 	}
 	expectFound(t, c, public[5], pins, visited)
 }

@@ -3,7 +3,7 @@
 //
 // Promise: a write commits the record, the claim on the new content and the release of the old in
 // one step. It returns when as many peers hold the content as for a pin. Files have the CIDs of
-// `ipfs add --cid-version=1`.
+// `ipfs add --cid-version=1`, unless they are private: those are encrypted before they are stored.
 //
 // Not promised: that a listing is a snapshot, or that the caller may use a bucket. Package s3
 // authorizes its clients, and [Store.OwnBucket] with [Bucket.Permission] all others.
