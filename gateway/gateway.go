@@ -41,6 +41,9 @@ type Options struct {
 
 	// Sites has the published names.
 	Sites Sites
+	// Private serves links that no cache may keep, by their paths below gatewayconf.PrivatePath. It
+	// may be empty.
+	Private map[string]http.Handler
 
 	// Hosts define the content of each host name, in addition to the node's Gateway.PublicGateways.
 	// Names are in lower case and without ports. See gatewayconf.OtherHosts for wildcards.
@@ -116,7 +119,8 @@ func New(l net.Listener, o Options) *Gateway {
 	g := &Gateway{refusals: newRefusals()}
 	g.ready.peer = peerstate.OrReady(o.State)
 	g.stopping, g.stop = context.WithCancel(context.Background())
-	g.now.Store(&setup{o, through(http.HandlerFunc(notYet), headers(nil), g.ready.answer), nil})
+	starting := through(http.HandlerFunc(notYet), keepPrivate, headers(nil), g.ready.answer)
+	g.now.Store(&setup{o, starting, nil})
 	g.serving = httpserver.Options{
 		Name: "gateway",
 		Handler: o.Observe(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

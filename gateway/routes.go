@@ -44,9 +44,11 @@ func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 	names := newLocator(o, c.Backend, hosts, others)
 	files := content.New(c)
 	limit := g.limits(o)
+	privateLinks := names.privateLinks(o.Private, limit.Work)
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 
 	return through(http.HandlerFunc(serve),
+		keepPrivate,                      // no cache or log keeps anything of a private link
 		headers(cfg.Gateway.HTTPHeaders), // cross-origin pages can read every response
 		identifyClient(o),                // client, host and scheme are right behind any proxy
 		onOneHost,                        // each host has one canonical name
@@ -60,6 +62,7 @@ func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 			return hosts.servesFiles(r.Host) && files.ServeCached(w, r, content.Origin{})
 		}),
 		onCleanPath,             // before host names become a part of paths
+		privateLinks,            // they have no content path, and bypass the cache
 		names.ownPages(c.Pages), // gateway hosts have built-in pages
 		protocolLinks,           // ipfs:// links become paths
 		names.locate,            // from here on, all requests have a content path

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
 
@@ -120,6 +121,15 @@ func (fs *features) handlers() map[string]http.Handler {
 		if f.Path != "" {
 			handlers[f.Path] = f.Handler
 		}
+	}
+	return handlers
+}
+
+// gatewayHandlers returns the features' handlers on the public gateway, by their paths.
+func (fs *features) gatewayHandlers() map[string]http.Handler {
+	handlers := make(map[string]http.Handler)
+	for _, f := range fs.all {
+		maps.Copy(handlers, f.Gateway)
 	}
 	return handlers
 }

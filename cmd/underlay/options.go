@@ -173,6 +173,7 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	g := c.Gateway
 	o.Removals = p.Removals
 	o.Sites = d.sites
+	o.Private = d.features.gatewayHandlers()
 	o.Node = p.IPNS().PublicNode()
 	o.NamesOver = p.IPNS().Over
 	o.Held = p.API().Blocks()

@@ -92,6 +92,13 @@ func Unpublished(err error) *Cause {
 		"Ask the person who sent you the link.")}
 }
 
+// LinkEnded explains that a private link is not valid.
+func LinkEnded(err error) *Cause {
+	return &Cause{err, http.StatusNotFound, explained("This link does not work",
+		"It has expired or was revoked, or a part of it is missing.",
+		"Ask the person who sent you the link for a new one.")}
+}
+
 // TakenDown explains that a name was taken down.
 func TakenDown(err error) error {
 	return &Cause{err, http.StatusGone, explained("This is no longer shared",

@@ -1,0 +1,112 @@
+package gateway
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/underlay/underlay/gateway/pages"
+	"github.com/underlay/underlay/internal/gatewayconf"
+)
+
+func isPrivate(r *http.Request) bool {
+	return strings.HasPrefix(r.URL.Path, gatewayconf.PrivatePath)
+}
+
+// keepPrivate keeps the responses below gatewayconf.PrivatePath out of caches and search engines,
+// whichever step sends them. It hides the query from the steps that log the request's address.
+func keepPrivate(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !isPrivate(r) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		r.RequestURI, _, _ = strings.Cut(r.RequestURI, "?")
+		private := &privateResponse{ResponseWriter: w}
+		next.ServeHTTP(private, r)
+		private.mark() // for a response without a status or a body
+	})
+}
+
+// privateResponse sets its headers last, so that they replace those of the settings and of errors.
+type privateResponse struct {
+	http.ResponseWriter
+	marked bool
+}
+
+func (p *privateResponse) mark() {
+	if p.marked {
+		return
+	}
+	p.marked = true
+	h := p.Header()
+	h.Set("Cache-Control", "private, no-store")
+	// A CDN prefers these to Cache-Control.
+	h.Set("Cdn-Cache-Control", "no-store")
+	h.Set("Cloudflare-Cdn-Cache-Control", "no-store")
+	h.Set("Surrogate-Control", "no-store")
+	h.Del("Expires")
+	h.Set("Referrer-Policy", "no-referrer")
+	h.Set("X-Robots-Tag", "noindex, nofollow")
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (p *privateResponse) WriteHeader(status int) {
+	p.mark()
+	p.ResponseWriter.WriteHeader(status)
+}
+
+// Write implements io.Writer.
+func (p *privateResponse) Write(body []byte) (int, error) {
+	p.mark()
+	return p.ResponseWriter.Write(body)
+}
+
+// Flush implements http.Flusher.
+func (p *privateResponse) Flush() {
+	p.mark()
+	_ = http.NewResponseController(p.ResponseWriter).Flush() // the next Write reports a failure
+}
+
+// Unwrap lets http.ResponseController set deadlines.
+func (p *privateResponse) Unwrap() http.ResponseWriter { return p.ResponseWriter }
+
+// privateLinks serves the paths of Options.Private, through the step that bounds the work. The host
+// of a website keeps all its paths, so that nobody can show their own object under its name.
+func (l locator) privateLinks(handlers map[string]http.Handler, work step) step {
+	mux := http.NewServeMux()
+	for path, handler := range handlers {
+		mux.Handle(path, handler)
+	}
+	bounded := work(mux)
+	return shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
+		if !isPrivate(r) || !l.isGatewayHost(r) {
+			return false
+		}
+		pages.Explain(w, pages.LinkEnded(errors.New("the link is not valid")))
+		bounded.ServeHTTP(w, r)
+		return true
+	})
+}
+
+// isGatewayHost reports whether a request's host serves the files of all accounts, and no website.
+func (l locator) isGatewayHost(r *http.Request) bool {
+	if rule, named := l.hosts.of(r.Host); named {
+		return rule.DeserializedResponses && l.isOwnHost(r)
+	}
+	host := hostOnly(r.Host)
+	if !l.hosts.others || !l.hosts.deserialise || isContentHost(r.Host) || l.isSite(host) {
+		return false
+	}
+	if isAddress(host) {
+		return true
+	}
+	if address, moved, err := l.name(r); address != "" || moved != "" || err != nil {
+		return false
+	}
+	if l.hosts.noDNSLink || !strings.Contains(host, ".") {
+		return true
+	}
+	_, err := l.GetDNSLinkRecord(r.Context(), host)
+	return err != nil
+}
