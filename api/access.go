@@ -2,6 +2,7 @@ package api
 
 import (
 	"encoding/json"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -17,8 +18,21 @@ type Grant struct {
 	Parent    string    `json:"parent,omitempty"`  // the credential that issued the token
 	Account   string    `json:"account,omitempty"` // the ID of the account that it acts for
 	Bucket    string    `json:"bucket,omitempty"`  // the only bucket that an S3 key may use
+	// Kind is the kind of the buckets that an S3 key creates, [Private] or [OnIPFS]; empty: the
+	// cluster's default.
+	Kind string `json:"kind,omitempty"`
+	// ObjectsOnly forbids an S3 key to create, change or delete buckets, and to lift locks.
+	ObjectsOnly bool `json:"objects_only,omitempty"`
+	// NoDelete also forbids it to delete objects and versions.
+	NoDelete bool `json:"no_delete,omitempty"`
 	Quota
 	Token string `json:"token,omitempty"` // the secret, only in the response that creates it
+}
+
+// CreatesBuckets reports whether an S3 key may create buckets.
+func (g Grant) CreatesBuckets() bool {
+	has := func(scope string) bool { return slices.Contains(g.Scopes, scope) }
+	return !g.ObjectsOnly && (has("admin") || has("add") && has("pin"))
 }
 
 // Self is the identity of the caller, the response to GET /access/self.
@@ -55,6 +69,11 @@ type GrantRequest struct {
 	ExpireIn *string         `json:"expire_in,omitempty"` // such as 720h or 30d, instead of Expires
 	MaxPins  json.RawMessage `json:"max_pins,omitempty"`  // see Limit
 	MaxBytes json.RawMessage `json:"max_bytes,omitempty"`
+
+	// Only an S3 key has these, see [Grant]. NoDelete turns ObjectsOnly on.
+	Kind        string `json:"kind,omitempty"`
+	ObjectsOnly *bool  `json:"objects_only,omitempty"`
+	NoDelete    *bool  `json:"no_delete,omitempty"`
 }
 
 // Limit encodes a quota limit for a [GrantRequest]; 0 removes the limit.

@@ -70,4 +70,6 @@ type S3Key struct {
 	Secret   string `json:"secret"`
 	Endpoint string `json:"endpoint"` // empty: the responding peer does not serve S3
 	Region   string `json:"region"`
+	// DefaultKind is the kind of new buckets if the key has none; empty: nobody has chosen.
+	DefaultKind string `json:"default_kind,omitempty"`
 }

@@ -106,6 +106,7 @@ type S3 struct {
 	Region      string
 	CORSOrigins []string
 	PublicURL   weburl.URL
+	Buckets     string
 }
 
 // PSA configures the pinning service.

@@ -198,6 +198,9 @@ func (c *Config) apiRows() []Setting {
 				"https://*.example.org or *; the same on all peers. They still need a key or a link."),
 		fixed(&c.S3.PublicURL, "s3.public_url", "", optional(urlProblem),
 			"URL that is printed with new keys, such as that of a load balancer; empty: that of s3.listen."),
+		fixed(&c.S3.Buckets, "s3.buckets", "", oneOf("", "private", "on-ipfs"),
+			"Kind of a new bucket if neither the request nor the key chooses: private or on-ipfs; the same "+
+				"on all peers; empty: on IPFS, and marked as not chosen."),
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/feature/moves"
 	"github.com/underlay/underlay/feature/pinservice"
 	"github.com/underlay/underlay/feature/s3"
+	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/feature/sites/certs"
 	"github.com/underlay/underlay/feature/sites/domains"
@@ -34,7 +35,7 @@ func (d *daemon) accountsOptions() (accounts.Options, error) {
 	}
 	return accounts.Options{
 		Terms: accessTerms(conf, d.tokens), Kubo: d.node.API.Authorizations, OIDC: provider,
-		S3: accounts.S3{Region: cmp.Or(conf.S3.Region, s3.DefaultRegion),
+		S3: accounts.S3{Region: cmp.Or(conf.S3.Region, s3.DefaultRegion), DefaultKind: conf.S3.Buckets,
 			Endpoint: cmp.Or(conf.S3.PublicURL.Bare(), listenerURL(apiScheme(conf), conf.S3.Listen))},
 		State: d.state, Logger: d.log(logging.Access),
 	}, nil
@@ -82,8 +83,8 @@ func (d *daemon) domainSettings() domains.Settings {
 func (d *daemon) s3Options() (s3.Options, error) {
 	return s3.Options{Accounts: d.guard, Sites: d.sites, Listens: d.listeners.s3 != nil,
 		Region: d.conf.S3.Region, Domain: d.conf.S3.Domain, Origins: d.conf.S3.CORSOrigins,
-		Proxies: func() gateway.Trust { return trustedProxies(*d.settings.now.Load()) },
-		Logger:  d.log(logging.API)}, nil
+		Proxies:     func() gateway.Trust { return trustedProxies(*d.settings.now.Load()) },
+		DefaultKind: buckets.Kind(d.conf.S3.Buckets), Logger: d.log(logging.API)}, nil
 }
 
 func (d *daemon) movesOptions() (moves.Options, error) {
@@ -96,7 +97,7 @@ func (d *daemon) consoleOptions() (console.Options, error) {
 	// The private APIs are complete only after the last feature is open.
 	api := func(w http.ResponseWriter, r *http.Request) { d.private.ServeHTTP(w, r) }
 	return console.Options{
-		Overview: d.overview.Overview, Sites: d.sites, Buckets: d.s3.Buckets(),
+		Overview: d.overview.Overview, Sites: d.sites, Buckets: d.s3.Buckets(), Shares: d.s3.Shares(),
 		Commands: d.rpc.Clients, API: http.HandlerFunc(api), Links: d.links.Ask, Hours: hours.Ask,
 		Settings: d.settings.shown, Gateway: gatewayLinks(d.conf.Gateway),
 		Sessions: d.guard, AccountName: d.guard.AccountName,

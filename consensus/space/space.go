@@ -57,6 +57,7 @@ const (
 	Secret    = "secret"     // the data keys, sealed with the secret
 	Self      = "self"       // the key called self
 	Setting   = "setting"    // settings of the IPFS node
+	Share     = "share"      // links to private objects
 )
 
 // All returns all spaces.
@@ -89,6 +90,7 @@ func All() []Space {
 		{Name: Secret, Overwritten: true, Initial: true, Unsaved: true},
 		{Name: Self, Overwritten: true, Sealed: true},
 		{Name: Setting, Sealed: true},
+		{Name: Share, Overwritten: true, Unsaved: true, Urgent: true}, // no restore undoes a revocation
 	}
 }
 

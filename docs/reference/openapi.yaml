@@ -1556,6 +1556,9 @@ components:
         for: { type: string, description: Name or ID of the account that it acts for. A new name makes an account. }
         max_pins: { type: integer, minimum: 1, nullable: true, description: Most pins of the account at a time. }
         max_bytes: { type: integer, minimum: 1, nullable: true, description: Most bytes of these pins together. }
+        kind: { type: string, enum: [private, on-ipfs], description: Of the buckets that an S3 key creates. }
+        objects_only: { type: boolean, description: "An S3 key may not create, change or delete buckets, or lift locks." }
+        no_delete: { type: boolean, description: An S3 key may not delete objects either. }
     Credential:
       type: object
       required: [name, scopes, created, created_by]
@@ -1574,6 +1577,10 @@ components:
         used: { $ref: "#/components/schemas/Usage" }
         token: { type: string, description: "Secret of a token, only when it is created." }
         bucket: { type: string, description: The only one that an S3 key may use. }
+        kind: { type: string, enum: [private, on-ipfs], description: Of the buckets that an S3 key creates. }
+        default_kind: { type: string, description: "For a new S3 key, the setting s3.buckets." }
+        objects_only: { type: boolean }
+        no_delete: { type: boolean }
         secret: { type: string, description: Of a new S3 key. }
         endpoint: { type: string, description: For a new S3 key. }
         region: { type: string, description: For a new S3 key. }

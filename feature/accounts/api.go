@@ -122,6 +122,7 @@ func (g *Guard) show(ctx context.Context, c *credential) (shown wire.Grant, err 
 		CreatedBy: c.CreatedBy, Expires: c.Expires, Account: c.Account}
 	if kind, id := c.kindAndID(); kind == KindToken || kind == KindS3 {
 		shown.ID, shown.Bucket = id, c.Bucket
+		shown.Kind, shown.ObjectsOnly, shown.NoDelete = c.Kind, c.ObjectsOnly, c.NoDelete
 	}
 	if c.Parent != "" {
 		shown.Parent = (&credential{key: c.Parent}).String()
@@ -223,7 +224,7 @@ func (c *credential) apply(w wire.GrantRequest, now time.Time) error {
 		}
 		c.Hash = hash
 	}
-	return nil
+	return c.applyS3Terms(w)
 }
 
 func (c *credential) applyEnd(w wire.GrantRequest, now time.Time) error {

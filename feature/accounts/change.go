@@ -23,7 +23,11 @@ type edit struct {
 
 // put stores a credential or an account.
 func (e *edit) put(key string, record any) {
-	e.ops = append(e.ops, records.Table[any]{Codec: records.JSON[any](version)}.Put(key, record))
+	format := version
+	if c, ok := record.(*credential); ok {
+		format = c.version()
+	}
+	e.ops = append(e.ops, records.Table[any]{Codec: records.JSON[any](format)}.Put(key, record))
 }
 
 func (e *edit) delete(key string) { e.ops = append(e.ops, pinset.DelValueOp(key)) }

@@ -56,6 +56,7 @@ type credential struct {
 	// Sealed is the secret of an S3 key. Bucket, if set, is the only bucket the key may use.
 	Sealed []byte `json:"sealed,omitempty"`
 	Bucket string `json:"bucket,omitempty"`
+	s3Terms
 	limits
 }
 
@@ -124,7 +125,7 @@ func (b *snapshot) add(v pinset.Value) error {
 		b.accounts[id] = &a
 	default:
 		b.exists = b.exists || !strings.HasPrefix(v.Key, s3Keys)
-		c, err := records.JSON[credential](version).Decode(v.Data)
+		c, err := decodeCredential(v.Key, v.Data)
 		if err != nil {
 			return err
 		}

@@ -69,7 +69,11 @@ func (g *Guard) add(ctx context.Context, c *credential, w wire.GrantRequest) (wi
 	if err := c.apply(w, g.now()); err != nil {
 		return wire.Grant{}, err
 	}
-	consensus.Describe(ctx, "create %s %q: %s", c, c.Name, strings.Join(c.scopeNames(), " and "))
+	if err := g.checkUpgraded(ctx, c, w); err != nil {
+		return wire.Grant{}, err
+	}
+	consensus.Describe(ctx, "create %s %q: %s%s", c, c.Name, strings.Join(c.scopeNames(), " and "),
+		c.s3Terms)
 	err := g.registry.change(ctx, func(e *edit) error {
 		terms := g.terms.Load()
 		first := !e.exists && terms.open && terms.admin == nil && len(g.kuboUsers()) == 0
@@ -167,9 +171,12 @@ func (g *Guard) update(r *http.Request, key string,
 		if err := next.apply(w, g.now()); err != nil {
 			return err
 		}
+		if err := g.checkUpgraded(r.Context(), &next, w); err != nil {
+			return err
+		}
 		changed = &next
-		consensus.Describe(r.Context(), "change %s %q: %s, for %s, new password: %t", old, old.Name,
-			next.Scopes, cmp.Or(w.For, old.Account), w.Password != "")
+		consensus.Describe(r.Context(), "change %s %q: %s%s, for %s, new password: %t", old, old.Name,
+			next.Scopes, next.s3Terms, cmp.Or(w.For, old.Account), w.Password != "")
 		if !next.succeeds(old, g.now()) {
 			if err := g.checkLastAdmin(e.snapshot, old, r); err != nil {
 				return err

@@ -23,6 +23,7 @@ const s3Keys = prefix + "s3/"
 type S3 struct {
 	Sealer           records.Sealer // signatures need the secrets themselves, not their hashes
 	Endpoint, Region string         // for the holder of a new key
+	DefaultKind      string         // of new buckets; empty: nobody has chosen
 }
 
 // S3Key is a valid key of the S3 API.
@@ -31,6 +32,10 @@ type S3Key struct {
 	Owner           consensus.Owner
 	Bucket          string // the only bucket it may use; empty: any
 	Writes, Creates bool   // may write to buckets; may create buckets
+	Kind            string // of the buckets that it creates; empty: the cluster's default
+	// ObjectsOnly forbids changes of buckets, even with Creates, and the lifting of locks. NoDelete,
+	// which needs it, forbids deletions.
+	ObjectsOnly, NoDelete bool
 }
 
 // S3Key returns the key with an ID. If there is no valid one, the error has status 403.
@@ -45,7 +50,8 @@ func (g *Guard) S3Key(ctx context.Context, id string) (S3Key, error) {
 	}
 	secret, err := g.s3.Sealer.Open(c.key, c.Sealed)
 	return S3Key{ID: id, Secret: string(secret), Owner: c.owner(), Bucket: c.Bucket,
-		Writes: c.Scopes.Allows(access.Pin), Creates: c.Scopes.Allows(access.Add | access.Pin)}, err
+		Writes: c.Scopes.Allows(access.Pin), Creates: c.Scopes.Allows(access.Add | access.Pin),
+		Kind: c.Kind, ObjectsOnly: c.ObjectsOnly, NoDelete: c.NoDelete}, err
 }
 
 func (g *Guard) makeS3Key(r *http.Request, w wire.S3KeyRequest) (any, error) {
@@ -60,7 +66,8 @@ func (g *Guard) makeS3Key(r *http.Request, w wire.S3KeyRequest) (any, error) {
 	c.Scopes, c.Bucket = access.Add|access.Pin, w.Bucket
 	c.Sealed = s3.Sealer.Seal(c.key, []byte(w.Secret))
 	shown, err := g.add(r.Context(), c, w.GrantRequest)
-	return wire.S3Key{Grant: shown, Secret: w.Secret, Endpoint: s3.Endpoint, Region: s3.Region}, err
+	return wire.S3Key{Grant: shown, Secret: w.Secret, Endpoint: s3.Endpoint, Region: s3.Region,
+		DefaultKind: s3.DefaultKind}, err
 }
 
 func checkS3Key(w wire.S3KeyRequest) error {

@@ -13,6 +13,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/feature/s3/shares"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
@@ -29,6 +30,7 @@ func (c *Console) bucketRoutes() []access.Route {
 		c.route("GET", bucketsRoot, withLeader(bucketList)),
 		c.route("POST", bucketsRoot, withForm(createBucket)),
 		c.route("GET", bucketsRoot+"/{bucket}", withLeader(bucketPage)),
+		c.route("GET", bucketsRoot+"/{bucket}/object", withLeader(sendObject)),
 		c.route("POST", bucketsRoot+"/{bucket}", withForm(changeBucket)),
 		c.route("POST", bucketsRoot+"/{bucket}/upload", withUpload(uploadObjects)),
 	}
@@ -36,8 +38,9 @@ func (c *Console) bucketRoutes() []access.Route {
 
 // bucketsData is the input of the template for the list of buckets, and for a folder of one.
 type bucketsData struct {
-	CanChange bool
-	Rows      []objectRow
+	CanChange, CanMakeKeys bool
+	Done                   notice
+	Rows                   []objectRow
 
 	Bucket        *buckets.Bucket // nil in the list
 	Copies        *wire.CopyRange // the bucket's own number
@@ -45,10 +48,12 @@ type bucketsData struct {
 	Above         []anchor
 	Website, Next string
 	TakenDown     string // page of the website's name, if that is taken down
-}
 
-// objectRow is a bucket or folder, which has a Page, or an object.
-type objectRow struct{ Name, Note, Page, Key, Link, Download string }
+	State     wire.Bucket   // its kind
+	Links     []shares.Link // only at the top of the bucket
+	NewLink   *shares.Link  // the page shows it only once
+	Lifetimes []option
+}
 
 func bucketPath(name, prefix string) string {
 	return withQuery(bucketsRoot+"/"+name, url.Values{"prefix": {prefix}})
@@ -59,10 +64,16 @@ func bucketList(c *call) error {
 	if err != nil {
 		return err
 	}
-	d := bucketsData{CanChange: c.can(bucketsRoot, access.Add|access.Pin)}
+	d := bucketsData{CanChange: c.can(bucketsRoot, access.Add|access.Pin),
+		CanMakeKeys: c.can(keysRoot, access.Admin)}
 	for _, b := range all {
-		d.Rows = append(d.Rows, objectRow{Name: b.Name, Page: bucketPath(b.Name, ""),
-			Note: "of " + c.o.AccountName(b.Shown().Account) + ", made " + human.Ago(b.Created, time.Now())})
+		shown := b.Shown()
+		shown.Changing, err = b.Changing(c.ctx)
+		if err != nil {
+			return err
+		}
+		d.Rows = append(d.Rows, objectRow{Name: b.Name, Page: bucketPath(b.Name, ""), Bucket: &shown,
+			Note: "of " + c.o.AccountName(shown.Account) + ", made " + human.Ago(b.Created, time.Now())})
 	}
 	return c.show("buckets", "Buckets", d)
 }
@@ -82,8 +93,14 @@ func bucketPage(c *call) error {
 	if err != nil {
 		return err
 	}
-	d := bucketsData{CanChange: c.can(bucketsRoot, access.Add|access.Pin), Bucket: b,
-		Prefix: c.r.FormValue("prefix"), Above: []anchor{{Path: bucketsRoot, Title: "Buckets"}}}
+	return c.showBucket(b, may, bucketsData{Done: noticeOf(c.r)})
+}
+
+// showBucket shows a folder of a bucket, with the result of an action in d.
+func (c *call) showBucket(b *buckets.Bucket, may buckets.Permission, d bucketsData) error {
+	d.CanChange, d.Lifetimes = c.can(bucketsRoot, access.Add|access.Pin), lifetimes()
+	d.Bucket, d.State, d.Prefix = b, b.Shown(), c.r.FormValue("prefix")
+	d.Above = []anchor{{Path: bucketsRoot, Title: "Buckets"}}
 	q := buckets.Query{Prefix: d.Prefix, Delimiter: "/", After: c.r.FormValue("after"),
 		Limit: objectsShown}
 	if err := may(buckets.Act{Action: buckets.ListBucket, List: q}); err != nil {
@@ -93,11 +110,11 @@ func bucketPage(c *call) error {
 	if err != nil {
 		return err
 	}
-	copies, err := b.Copies(c.ctx)
-	if err != nil {
-		return err
+	if d.Prefix == "" {
+		if err := c.describeBucket(&d, may); err != nil {
+			return err
+		}
 	}
-	d.Copies = copies.Shown()
 	title := b.Name
 	at := ""
 	for name := range strings.SplitAfterSeq(d.Prefix, "/") {
@@ -111,10 +128,29 @@ func bucketPage(c *call) error {
 		d.Rows = append(d.Rows, objectRow{Name: folder[len(d.Prefix):], Page: bucketPath(b.Name, folder)})
 	}
 	for _, o := range page.Objects {
-		d.Rows = append(d.Rows, c.rowOfObject(o, d.Prefix, may))
+		d.Rows = append(d.Rows, c.rowOfObject(b, o, d.Prefix, may))
 	}
 	if page.More {
 		d.Next = withQuery(bucketPath(b.Name, d.Prefix), url.Values{"after": {page.Last}})
+	}
+	return c.show("buckets", title, d)
+}
+
+// describeBucket adds the parts that only the top of a bucket shows.
+func (c *call) describeBucket(d *bucketsData, may buckets.Permission) error {
+	b := d.Bucket
+	copies, err := b.Copies(c.ctx)
+	if err != nil {
+		return err
+	}
+	d.Copies = copies.Shown()
+	d.State.Changing, err = b.Changing(c.ctx)
+	if err != nil {
+		return err
+	}
+	d.Links, err = c.linksOf(b, may)
+	if err != nil {
+		return err
 	}
 	if b.Site.On {
 		switch name, err := b.Website(c.ctx); {
@@ -126,21 +162,7 @@ func bucketPage(c *call) error {
 			d.Website = name.Address(c.Gateway())
 		}
 	}
-	return c.show("buckets", title, d)
-}
-
-// rowOfObject returns the row of an object. It has links only if the user may read the object.
-func (c *call) rowOfObject(o buckets.Object, prefix string, may buckets.Permission) objectRow {
-	row := objectRow{Name: cmp.Or(o.Key[len(prefix):], "(this folder)"), Key: o.Key,
-		Note: human.Size(uint64(o.Size)) + ", " + human.Ago(o.Modified(), time.Now())}
-	if may(buckets.Act{Action: buckets.GetObject, Key: o.Key}) != nil {
-		return row
-	}
-	row.Link, row.Download = c.links(o.Cid, path.Base(o.Key), false)
-	if o.Imported != "" {
-		row.Link, _ = c.links(o.Imported, "", false)
-	}
-	return row
+	return nil
 }
 
 // bucketOf returns the bucket that is published as a name, if the user sees one.
@@ -158,7 +180,8 @@ func (c *call) bucketOf(n wire.Name) string {
 }
 
 func createBucket(c *call) error {
-	if err := c.o.Buckets.Create(c.ctx, c.r.FormValue("name"), buckets.Settings{}); err != nil {
+	with := buckets.Settings{Kind: buckets.Kind(c.r.FormValue("kind"))}
+	if err := c.o.Buckets.Create(c.ctx, c.r.FormValue("name"), with); err != nil {
 		return err
 	}
 	return c.seeOther(bucketPath(c.r.FormValue("name"), ""))
@@ -173,6 +196,17 @@ func changeBucket(c *call) error {
 	var act buckets.Act
 	var do func(context.Context) error
 	switch c.r.FormValue("do") {
+	case "share":
+		return shareObject(c, b, may)
+	case "unshare": // no policy keeps a link alive
+		if err := c.o.Shares.Revoke(c.ctx, b, c.r.FormValue("id")); err != nil {
+			return err
+		}
+		return c.done(next, "unshared")
+	case wire.Private, wire.OnIPFS:
+		act.Action = buckets.SetKind
+		kind := buckets.Kind(c.r.FormValue("do"))
+		do = func(ctx context.Context) error { return b.SetKind(ctx, kind) }
 	case "publish":
 		act.Action = buckets.PutBucketWebsite
 		do = b.Publish

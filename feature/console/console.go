@@ -15,6 +15,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/feature/s3/shares"
 	"github.com/underlay/underlay/internal/metrics"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy/access"
@@ -36,6 +37,7 @@ type Options struct {
 	Overview func(context.Context) (wire.Overview, error)
 	Sites    Sites
 	Buckets  *buckets.Store
+	Shares   *shares.Store
 	Commands http.Handler // the IPFS RPC API, under /api/v0/
 	API      http.Handler // the cluster's REST API, and the credentials under /access/
 	Links    Survey[wire.Links]

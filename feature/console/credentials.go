@@ -58,31 +58,41 @@ func rightsText(scopes []string) string {
 
 // createCredential creates the token or user that the form describes.
 func (c *call) createCredential(route string) (created wire.Grant, err error) {
+	wanted, err := c.grantRequest()
+	if err != nil {
+		return created, err
+	}
+	wanted.Scopes = strings.Split(c.form.Get("may"), ",")
+	err = c.callAPI(http.MethodPost, route, wanted, &created)
+	return created, err
+}
+
+// grantRequest returns the credential that the form describes, without its scopes.
+func (c *call) grantRequest() (wire.GrantRequest, error) {
 	wanted := wire.GrantRequest{Name: c.field("name"), Password: c.form.Get("password"),
-		For: c.field("for"), Scopes: strings.Split(c.form.Get("may"), ",")}
+		For: c.field("for")}
 	if text := c.field("bytes"); text != "" {
 		bytes, err := human.ParseSize(text)
 		if err != nil {
-			return created, badRequest("the size %s", err)
+			return wanted, badRequest("the size %s", err)
 		}
 		wanted.MaxBytes = wire.Limit(bytes)
 	}
 	if text := c.field("pins"); text != "" {
 		pins, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
-			return created, badRequest("the number of pins must be a whole number, not %q", text)
+			return wanted, badRequest("the number of pins must be a whole number, not %q", text)
 		}
 		wanted.MaxPins = wire.Limit(pins)
 	}
 	if text := c.field("days"); text != "" {
 		days, err := strconv.Atoi(text)
 		if err != nil || days < 1 {
-			return created, badRequest("%q is not a number of days", text)
+			return wanted, badRequest("%q is not a number of days", text)
 		}
 		wanted.ExpireIn = new(fmt.Sprintf("%dd", days))
 	}
-	err = c.callAPI(http.MethodPost, route, wanted, &created)
-	return created, err
+	return wanted, nil
 }
 
 // snippet returns shell commands that use a new token.

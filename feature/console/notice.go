@@ -62,6 +62,8 @@ func noticeOf(r *http.Request) notice {
 		return notice{Text: "Saved."}
 	case "revoked":
 		return notice{Text: "Access revoked."}
+	case "unshared":
+		return notice{Text: "The link is revoked."}
 	case "left":
 		return notice{Text: "The peer is no longer a member."}
 	case "draining":

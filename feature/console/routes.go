@@ -28,7 +28,7 @@ func (c *Console) pageRoutes() []access.Route {
 	unpinning := withOverview(withPin(unpinPage))
 	accountList := withLeader(accountsPage)
 	moves := withLeader(movesPage)
-	return slices.Concat(c.placeRoutes(), c.bucketRoutes(), []access.Route{
+	return slices.Concat(c.placeRoutes(), c.bucketRoutes(), c.keyRoutes(), []access.Route{
 		c.route("GET", Root+"{$}", withOverview(overviewPage)),
 		c.route("POST", Root+"retry", retryAll),
 		c.route("GET", pinsRoot, withOverview(pinsPage)),

@@ -43,6 +43,7 @@ func rows() []access.Route {
 		access.Row{Needs: access.Read, On: "one's own buckets"}.For(
 			"GET /ui/buckets",
 			"GET /ui/buckets/{bucket}",
+			"GET /ui/buckets/{bucket}/object",
 		),
 		access.Row{Needs: access.Add | access.Pin, On: "one's own buckets", Audited: true}.For(
 			"POST /ui/buckets",

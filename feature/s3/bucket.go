@@ -70,7 +70,7 @@ func (c *call) settingsOfNew(in *s3.CreateBucketInput, acl []byte) (buckets.Sett
 		return buckets.Settings{}, err
 	}
 	with := buckets.Settings{Documents: map[string]string{docGrants: grants,
-		docTags: encodeTags(tags)}}
+		docTags: encodeTags(tags)}, Kind: buckets.Kind(c.key.Kind)}
 	if c.r.Header.Get(ownership) != "" ||
 		in.ObjectOwnership != types.ObjectOwnershipBucketOwnerEnforced {
 		with.Documents[docOwnership] = string(in.ObjectOwnership)
@@ -89,7 +89,7 @@ func (c *call) createAgain(name string, with buckets.Settings) error {
 		return buckets.ErrExists
 	}
 	hasSettings := with.Versioning != "" || with.Documents[docGrants] != "" ||
-		with.Documents[docTags] != ""
+		with.Documents[docTags] != "" || with.IsPrivate() && !b.IsPrivate()
 	ignoresACL := c.wantedACL().limited && b.Documents[docGrants] != ""
 	if c.region == DefaultRegion && !hasSettings && !ignoresACL {
 		return nil

@@ -84,6 +84,8 @@ func (c *call) admit(bucket string) (err error) {
 			c.key.Bucket)
 	case !c.key.Writes && c.r.Method != http.MethodGet && c.r.Method != http.MethodHead:
 		return refusal(http.StatusForbidden, "AccessDenied", "This key may only read.")
+	case c.key.ObjectsOnly:
+		return c.checkObjectsOnly(bucket)
 	}
 	return nil
 }

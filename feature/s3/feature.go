@@ -2,10 +2,12 @@ package s3
 
 import (
 	"log/slog"
+	"net/http"
 
 	"github.com/underlay/underlay/feature"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/feature/s3/shares"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/peer"
 )
@@ -21,11 +23,14 @@ type Options struct {
 	Origins []string // of the websites that may use buckets without CORS rules
 	Proxies Proxies  // whose headers name the client for the conditions of policies
 	Logger  *slog.Logger
+	// DefaultKind is for new buckets if neither the request nor the key chooses; it may be empty.
+	DefaultKind buckets.Kind
 }
 
 // Service is a peer's part in the cluster's buckets.
 type Service struct {
 	buckets *buckets.Store
+	shares  *shares.Store
 	handler *Handler
 }
 
@@ -33,25 +38,32 @@ type Service struct {
 func Open(p *peer.Peer, o Options) (*Service, error) {
 	store := buckets.New(buckets.Options{State: p.Replicated(), Pins: p.Pinset(), Sites: o.Sites,
 		DAG: p.Node().DAG, Owner: o.Accounts.Owner, Now: p.Now, Documents: NewDocuments(o.Proxies),
-		CheckCopies: p.CheckCopies, CheckPrivacy: p.CheckPrivacy, Sealer: p.Secrets()})
+		CheckCopies: p.CheckCopies, CheckPrivacy: p.CheckPrivacy, Sealer: p.Secrets(),
+		DefaultKind: o.DefaultKind})
+	links := shares.New(p.Replicated(), store, p.Now)
 	if !o.Listens {
-		return &Service{buckets: store}, nil
+		return &Service{buckets: store, shares: links}, nil
 	}
 	handler, err := NewHandler(HandlerOptions{Buckets: store, Accounts: o.Accounts, Region: o.Region,
 		Domain: o.Domain, Origins: o.Origins, Proxies: o.Proxies, Logger: o.Logger})
 	if err != nil {
 		return nil, err
 	}
-	return &Service{buckets: store, handler: handler}, nil
+	return &Service{buckets: store, shares: links, handler: handler}, nil
 }
 
 // Feature describes S3 to the daemon.
 func (s *Service) Feature() feature.Feature {
-	return feature.Feature{Routes: s.routes(), Duties: s.buckets.Duties(), Resource: s.buckets}
+	return feature.Feature{Routes: s.routes(), Resource: s.buckets,
+		Duties:  append(s.buckets.Duties(), s.shares.Duty()),
+		Gateway: map[string]http.Handler{shares.Path: s.shares}}
 }
 
 // Buckets returns the store of buckets and objects.
 func (s *Service) Buckets() *buckets.Store { return s.buckets }
+
+// Shares returns the links to private objects.
+func (s *Service) Shares() *shares.Store { return s.shares }
 
 // Handler returns the handler for the S3 listener, or nil if there is none.
 func (s *Service) Handler() *Handler { return s.handler }

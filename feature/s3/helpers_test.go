@@ -26,6 +26,7 @@ import (
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/feature/sites"
+	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
@@ -38,6 +39,7 @@ const (
 // server is the S3 API of a real peer that is alone.
 type server struct {
 	*Service
+	peer     *peer.Peer
 	url      string
 	accounts http.Handler
 	ann, bob wire.S3Key // the keys of two ordinary accounts
@@ -62,7 +64,7 @@ func startServer(t *testing.T) *server {
 	check(t, err)
 	web := httptest.NewServer(service.Handler())
 	t.Cleanup(web.Close)
-	s := &server{Service: service, url: web.URL,
+	s := &server{Service: service, peer: p, url: web.URL,
 		accounts: guard.Wrap(guard.Feature().Handler, accounts.Private)}
 	s.ann = s.newKey(t, `{"id": "ann", "secret": "the secret of ann"}`)
 	s.bob = s.newKey(t, `{"id": "bob", "secret": "the secret of bob"}`)

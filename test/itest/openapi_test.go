@@ -154,6 +154,7 @@ func s3Examples(c *Cluster) []example {
 		{"s3Keys", http.MethodGet, "/access/s3keys", "", 200},
 		{"s3Key", http.MethodGet, "/access/s3keys/old", "", 200},
 		{"changeS3Key", http.MethodPut, "/access/s3keys/old", `{"scopes": ["read"]}`, 200},
+		{"changeS3Key", http.MethodPut, "/access/s3keys/old", `{"no_delete": true}`, 200},
 		{"revokeS3Key", http.MethodDelete, "/access/s3keys/old", "", 204},
 		{"buckets", http.MethodGet, "/buckets", "", 200},
 		{"bucket", http.MethodGet, "/buckets/photos", "", 200},

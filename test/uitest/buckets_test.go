@@ -28,6 +28,7 @@ func managesBucket(b *browser.Tab, c *itest.Cluster) {
 	}
 	b.Goto(p.API+"/ui/buckets", 1280, "light")
 	b.Type("#bucket", "trips")
+	b.Click("#on-ipfs")
 	b.Click("#create")
 	says(b, live, "h1", "trips")
 	b.Choose("#upload-folder", folder)
@@ -48,4 +49,54 @@ func managesBucket(b *browser.Tab, c *itest.Cluster) {
 	serves(browser.Evaluate[string](b, `document.querySelector(".share code").textContent`))
 	b.Click(".share button.grave")
 	says(b, live, "main", "There are no objects")
+}
+
+// sharesPrivateObject creates a key, makes a bucket private, and shares one of its objects.
+func sharesPrivateObject(b *browser.Tab, c *itest.Cluster) {
+	t := b.T.(*testing.T)
+	p := c.Peers[0]
+	file := filepath.Join(t.TempDir(), "plan #1.txt")
+	if err := os.WriteFile(file, []byte("the plan"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := p.Do(http.MethodPost, p.API+"/ui/buckets?name=earlier"); err != nil {
+		t.Fatal(err)
+	}
+	shot{"buckets", p.API + "/ui/buckets", "not chosen"}.check(b)
+	b.Click("#to-keys")
+	b.Type("#key-name", "backups")
+	b.Click("#create-key")
+	says(b, live, "#snippet", "AWS_SECRET_ACCESS_KEY")
+	b.Shoot("new-key")
+	shot{"keys", p.API + "/ui/admin/keys", "new buckets are private"}.check(b)
+	shot{"unchosen-bucket", p.API + "/ui/buckets/earlier", "cannot recall"}.check(b)
+	b.Click("#go-private")
+	says(b, live, "#no-website", "A website needs a bucket on IPFS")
+
+	b.Goto(p.API+"/ui/buckets", 1280, "light")
+	b.Type("#bucket", "plans")
+	b.Click("#create")
+	says(b, live, "#kind-title", "private")
+	b.Choose("#upload-files", file)
+	says(b, live, "#objects", "plan #1.txt")
+	preview := browser.Evaluate[string](b, `document.querySelector("#objects a").href`)
+	b.Click(".share summary")
+	b.Click(".share button[value=share]")
+	says(b, live, "#made", "shown only once")
+	b.Shoot("new-share-link")
+	link := browser.Evaluate[string](b, `document.querySelector("#made code").textContent`)
+	for _, url := range []string{preview, link} {
+		if got, err := p.Do(http.MethodGet, url); string(got) != "the plan" {
+			t.Errorf("GET %s: got %q, %v, want the file", url, got, err)
+		}
+	}
+	shot{"private-bucket", p.API + "/ui/buckets/plans", "Share links"}.check(b)
+	if browser.Evaluate[bool](b, `/\/ipfs\/|baf[ky]/.test(document.querySelector("main").innerHTML)`) {
+		t.Error("the page of a private bucket has a CID")
+	}
+	b.Click("button[value=unshare]")
+	says(b, live, "main", "The link is revoked")
+	if _, err := p.Do(http.MethodGet, link); err == nil {
+		t.Error("the revoked link still works")
+	}
 }

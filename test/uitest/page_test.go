@@ -64,6 +64,7 @@ func TestPages(t *testing.T) {
 	step(b, "add", c, adds)
 	step(b, "files", c, managesFiles)
 	step(b, "buckets", c, managesBucket)
+	step(b, "private bucket", c, sharesPrivateObject)
 	step(b, "long list", c, browsesLongList)
 }
 

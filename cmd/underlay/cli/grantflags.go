@@ -101,13 +101,13 @@ func limit(value string, parse func(string) (uint64, error)) (json.RawMessage, e
 	return wire.Limit(n), nil
 }
 
-// change returns the fields that the flags change.
-func (o *grantFlags) change() (r client.GrantRequest, err error) {
+// change returns the fields that the flags change. others says that further flags change something.
+func (o *grantFlags) change(others bool) (r client.GrantRequest, err error) {
 	if o.forever && o.expireIn != 0 {
 		return r, usagef("--expire-in and --no-expiry exclude each other")
 	}
 	if len(o.scopes) == 0 && o.expireIn == 0 && !o.forever && o.maxPins == "" && o.maxBytes == "" &&
-		o.account == "" {
+		o.account == "" && !others {
 		return r, usagef("nothing to change; use --scope, --for, --expire-in, --no-expiry, --max-pins " +
 			"or --max-bytes")
 	}

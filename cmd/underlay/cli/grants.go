@@ -23,7 +23,13 @@ type grants struct {
 	cells func(client.Grant) []string
 }
 
-func (k grants) listCommand() *cobra.Command {
+// column is a further column at the end of a list.
+type column struct {
+	head string
+	cell func(client.Grant) string
+}
+
+func (k grants) listCommand(last ...column) *cobra.Command {
 	return k.reading(&cobra.Command{
 		Use:   "ls",
 		Short: "List " + k.noun + "s with their scopes, expiry and usage",
@@ -32,12 +38,19 @@ func (k grants) listCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		s.columns(append(k.heads, "SCOPES", "CREATED", "BY", "EXPIRES", "PINS", "BYTES")...)
+		heads := append(k.heads, "SCOPES", "CREATED", "BY", "EXPIRES", "PINS", "BYTES")
+		for _, c := range last {
+			heads = append(heads, c.head)
+		}
+		s.columns(heads...)
 		for _, grant := range all {
 			pins, bytes := quotaCells(grant.Quota)
 			row := append(k.cells(grant), strings.Join(grant.Scopes, ","),
 				human.Ago(grant.Created, time.Now()), cmp.Or(grant.Parent, grant.CreatedBy),
 				human.Within(grant.Expires, time.Now()), pins, bytes)
+			for _, c := range last {
+				row = append(row, c.cell(grant))
+			}
 			s.row(grant, row[0], row...)
 		}
 		return nil
@@ -82,7 +95,7 @@ func (k grants) updateCommand() *cobra.Command {
 	}
 	flags := addGrantFlags(cmd, true)
 	return k.command(cmd, func(ctx context.Context, s *session, args []string) error {
-		change, err := flags.change()
+		change, err := flags.change(false)
 		if err != nil {
 			return err
 		}

@@ -99,8 +99,9 @@ func TestWarningsOfNewCredentials(t *testing.T) {
 	answers := map[string]string{
 		"/buckets":         `[{"name":"photos","account":"user ann"}]`,
 		"/access/accounts": `[{"id":"user kim","name":"kim"}]`,
-		"/access/s3keys":   `{"account":"user kim","scopes":["add","pin"],"endpoint":"http://s3"}`,
-		"/access/users":    `{"name":"kim","account":"user kim"}`,
+		"/access/s3keys": `{"account":"user kim","scopes":["add","pin"],"endpoint":"http://s3",
+			"default_kind":"private"}`,
+		"/access/users": `{"name":"kim","account":"user kim"}`,
 	}
 	password := filepath.Join(t.TempDir(), "password")
 	if err := os.WriteFile(password, []byte("correct horse"), 0o600); err != nil {

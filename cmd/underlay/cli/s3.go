@@ -17,7 +17,8 @@ func s3Command(g *globals) *cobra.Command {
 	k := grants{g, client.S3Keys, "key", []string{"ID", "NAME", "BUCKET"},
 		func(c client.Grant) []string { return []string{c.ID, c.Name, cmp.Or(c.Bucket, "all")} }}
 	keys := commandGroup(&cobra.Command{Use: "key", Short: "Create, list, change and revoke S3 keys"},
-		s3KeyCommand(g), k.listCommand(), k.updateCommand(), k.removeCommand())
+		s3KeyCommand(g), k.listCommand(column{"KIND", kindOfKey}, column{"LIMIT", limitOfKey}),
+		keyUpdateCommand(k), k.removeCommand())
 	return commandGroup(&cobra.Command{
 		Use:   "s3",
 		Short: "Manage the keys and buckets of the S3 API",
@@ -66,14 +67,16 @@ func s3KeyCommand(g *globals) *cobra.Command {
 		Long: "Create a key, and print the settings for aws, rclone and restic. The secret is not " +
 			"shown again. The key acts for your account, for the owner of --bucket, or for the account " +
 			"of --for. All keys of an account have the same buckets, so a new one replaces a lost one. " +
-			"--quiet prints only the variables.",
-		Example: "  eval \"$(underlay s3 key create -q)\"\n" +
-			"  underlay s3 key create --for backups --max-bytes 2TB\n" +
+			"Without --private or --on-ipfs, a terminal is asked; elsewhere the setting s3.buckets " +
+			"decides. --quiet prints only the variables.",
+		Example: "  eval \"$(underlay s3 key create --private -q)\"\n" +
+			"  underlay s3 key create --private --for backups --max-bytes 2TB\n" +
+			"  underlay s3 key create --bucket uploads --no-delete shop\n" +
 			"  underlay s3 key create --bucket photos --read-only viewer\n" +
 			"  underlay s3 key create --import OLDACCESSKEY < secret.txt",
 	}
 	var r wire.S3KeyRequest
-	flags := addGrantFlags(cmd, false)
+	flags, own := addGrantFlags(cmd, false), addKeyFlags(cmd)
 	readOnly := cmd.Flags().Bool("read-only", false, "allow only reads")
 	cmd.Flags().StringVar(&r.Bucket, "bucket", "", "allow only the bucket with this `name`")
 	cmd.Flags().StringVar(&r.ID, "import", "", "use an access `key` that clients already have; its "+
@@ -91,39 +94,63 @@ func s3KeyCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return createS3Key(ctx, s, r)
+		if err := own.apply(&r.GrantRequest); err != nil {
+			return err
+		}
+		return createS3Key(ctx, s, r, own.createsBuckets(r.Scopes))
 	})
 }
 
-func createS3Key(ctx context.Context, s *session, r wire.S3KeyRequest) error {
+// findBucket returns the bucket with a name, or the zero value.
+func findBucket(ctx context.Context, s *session, name string) (wire.Bucket, error) {
+	if name == "" {
+		return wire.Bucket{}, nil
+	}
+	all, err := s.api.Buckets(ctx)
+	if err != nil {
+		return wire.Bucket{}, err
+	}
+	for _, b := range all {
+		if b.Name == name {
+			return b, nil
+		}
+	}
+	return wire.Bucket{}, nil
+}
+
+func createS3Key(ctx context.Context, s *session, r wire.S3KeyRequest, createsBuckets bool) error {
 	if line := textfile.Lines(s.Stdin); r.ID != "" && line.Scan() {
 		r.Secret = strings.TrimSpace(line.Text())
 	}
-	var owner string // of the bucket
-	missing := r.Bucket != ""
 	r.Bucket = bucketName(r.Bucket)
-	if r.Bucket != "" {
-		all, err := s.api.Buckets(ctx)
+	existing, err := findBucket(ctx, s, r.Bucket)
+	if err != nil {
+		return err
+	}
+	r.For = cmp.Or(r.For, existing.Account)
+	if createsBuckets && existing.Name == "" && r.Kind == "" {
+		r.Kind, err = s.askKind()
 		if err != nil {
 			return err
-		}
-		for _, b := range all {
-			if b.Name == r.Bucket {
-				missing = false
-				owner = b.Account
-				r.For = cmp.Or(r.For, b.Account)
-			}
 		}
 	}
 	key, err := s.api.CreateS3Key(ctx, r)
 	if err != nil {
 		return err
 	}
-	if missing && r.For == "" {
+	switch missing := r.Bucket != "" && existing.Name == ""; {
+	case missing && !createsBuckets:
+		s.warn("the bucket %s does not exist, and this key cannot create it", r.Bucket)
+	case missing && r.For == "":
 		s.warn("the bucket %s does not exist. If this key creates it, it belongs to your account; "+
 			"--for names another one", r.Bucket)
 	}
-	noteLimits(ctx, s, key, owner)
+	noteLimits(ctx, s, key, existing.Account)
+	s.noteKind(key, existing)
+	return printS3Key(ctx, s, key)
+}
+
+func printS3Key(ctx context.Context, s *session, key wire.S3Key) error {
 	if key.Endpoint == "" { // without one, clients would send their data to Amazon
 		s.warn("this peer does not serve S3; set s3.listen to 127.0.0.1:9098 and restart it")
 		key.Endpoint = "http://127.0.0.1:9098"

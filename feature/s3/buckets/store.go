@@ -39,6 +39,7 @@ type Options struct {
 	// CheckPrivacy refuses an action while a member does not know private objects.
 	CheckPrivacy func(ctx context.Context, action string) error
 	Sealer       Sealer
+	DefaultKind  Kind // of a bucket that is created without one; may be empty
 }
 
 // Store manages a cluster's buckets. It is safe for concurrent use.
@@ -170,6 +171,7 @@ func (s *Store) Create(ctx context.Context, name string, with Settings) error {
 			return err
 		}
 	}
+	with.Kind = cmp.Or(with.Kind, s.o.DefaultKind)
 	if err := s.checkKind(ctx, with.Kind); err != nil {
 		return err
 	}

@@ -1,0 +1,98 @@
+package accounts
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// strictVersion is the format of an S3 key whose terms must not be ignored. A member of an earlier
+// release cannot read it, and so neither accepts nor rewrites the key.
+const strictVersion = 2
+
+// s3Terms are the choices for an S3 key besides its scopes and its bucket. They are stored.
+type s3Terms struct {
+	Kind        string `json:"kind,omitempty"` // of its new buckets; empty: the cluster's default
+	ObjectsOnly bool   `json:"objects_only,omitempty"`
+	NoDelete    bool   `json:"no_delete,omitempty"`
+}
+
+// version returns the format of a credential with these terms.
+func (t s3Terms) version() int {
+	if t.Kind == wire.Private || t.ObjectsOnly {
+		return strictVersion
+	}
+	return version
+}
+
+// String describes the terms for the audit log. It is empty or begins with a comma.
+func (t s3Terms) String() (text string) {
+	if t.Kind != "" {
+		text += ", new buckets " + t.Kind
+	}
+	if t.ObjectsOnly {
+		text += ", objects only"
+	}
+	if t.NoDelete {
+		text += ", no deletion"
+	}
+	return text
+}
+
+func decodeCredential(key string, data []byte) (credential, error) {
+	c, err := records.JSON[credential](version).Decode(data)
+	if err == nil || !strings.HasPrefix(key, s3Keys) {
+		return c, err
+	}
+	if strict, err := records.JSON[credential](strictVersion).Decode(data); err == nil {
+		return strict, nil
+	}
+	return credential{}, err
+}
+
+// createsBuckets reports whether an S3 key may create buckets.
+func (c *credential) createsBuckets() bool {
+	return c.Scopes.Allows(access.Add|access.Pin) && !c.ObjectsOnly
+}
+
+func hasS3Terms(w wire.GrantRequest) bool {
+	return w.Kind != "" || w.ObjectsOnly != nil || w.NoDelete != nil
+}
+
+// applyS3Terms copies the terms that a request sets. The scopes must be set first.
+func (c *credential) applyS3Terms(w wire.GrantRequest) error {
+	if !hasS3Terms(w) {
+		return nil
+	}
+	if w.NoDelete != nil {
+		c.NoDelete = *w.NoDelete
+	}
+	c.ObjectsOnly = c.ObjectsOnly || c.NoDelete // or a lifecycle rule could delete for it
+	if w.ObjectsOnly != nil {
+		c.ObjectsOnly = *w.ObjectsOnly
+	}
+	c.Kind = cmp.Or(w.Kind, c.Kind)
+	switch {
+	case !c.isS3():
+		return invalid("kind, objects_only, no_delete: only an S3 key has them")
+	case c.NoDelete && !c.ObjectsOnly:
+		return invalid("objects_only: a key that may not delete needs it; turn no_delete off too")
+	case w.Kind != "" && w.Kind != wire.Private && w.Kind != wire.OnIPFS:
+		return invalid("kind: must be %s or %s", wire.Private, wire.OnIPFS)
+	case w.Kind != "" && !c.createsBuckets():
+		return invalid("kind: it is for new buckets, and this key cannot create any; leave it out")
+	}
+	return nil
+}
+
+// checkUpgraded refuses a request for terms while a member would not know them.
+func (g *Guard) checkUpgraded(ctx context.Context, c *credential, w wire.GrantRequest) error {
+	if !hasS3Terms(w) || c.s3Terms == (s3Terms{}) {
+		return nil
+	}
+	return g.checkPrivacy(ctx, "limit an S3 key or choose its kind of bucket")
+}

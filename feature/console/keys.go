@@ -1,0 +1,143 @@
+package console
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+const (
+	// keysRoot is the path of the page of S3 keys.
+	keysRoot = adminRoot + "/keys"
+	// keysRoute is their route in the credentials API.
+	keysRoute = "/access/s3keys"
+)
+
+func (c *Console) keyRoutes() []access.Route {
+	page := withLeader(func(c *call) error { return c.showKeys(nil) })
+	return []access.Route{
+		c.route("GET", keysRoot, page),
+		c.route("POST", keysRoot, withForm(createKey).orShow(page)),
+		c.route("POST", keysRoot+"/revoke", withForm(revokeKey).orShow(page)),
+	}
+}
+
+// keysData is the input of the template for the page of S3 keys.
+type keysData struct {
+	Done    notice
+	Keys    []keyRow
+	Rights  []option
+	New     *wire.S3Key // the page shows it only once
+	Snippet string      // the variables for New
+}
+
+type keyRow struct {
+	wire.Grant
+	Owner, Can string
+}
+
+// keyRights lists the choices of what a key may do.
+func keyRights() []option {
+	return []option{
+		{"buckets", "manage buckets and objects"},
+		{"objects", "read, write and delete objects"},
+		{"keep", "read and write objects, but not delete them"},
+		{"read", "only read"},
+	}
+}
+
+// keyRightsText describes in words what a key may do.
+func keyRightsText(key wire.Grant) string {
+	scopes, _ := access.ParseScopes(key.Scopes) // the peer has written them
+	switch {
+	case !scopes.Allows(access.Pin):
+		return "only read"
+	case key.NoDelete:
+		return "read and write objects, but not delete them"
+	case key.ObjectsOnly:
+		return "read, write and delete objects"
+	case scopes.Allows(access.Admin):
+		return "manage the buckets and objects of all accounts"
+	case !key.CreatesBuckets():
+		return "manage existing buckets and their objects"
+	}
+	return "manage buckets and objects"
+}
+
+func (c *call) showKeys(created *wire.S3Key) error {
+	var all []wire.Grant
+	if err := c.callAPI(http.MethodGet, keysRoute, nil, &all); err != nil {
+		return err
+	}
+	d := keysData{Done: noticeOf(c.r), Rights: keyRights(), New: created}
+	for _, key := range all {
+		d.Keys = append(d.Keys, keyRow{key, c.o.AccountName(key.Account), keyRightsText(key)})
+	}
+	if created != nil {
+		d.Snippet = keySnippet(c.r, *created)
+	}
+	return c.show("keys", "S3 keys", d)
+}
+
+// keySnippet returns the variables for clients. They always name an endpoint, because clients would
+// otherwise send their data to Amazon.
+func keySnippet(r *http.Request, key wire.S3Key) string {
+	endpoint := "http://127.0.0.1:9098"
+	if at, err := url.Parse(key.Endpoint); err == nil && at.Host != "" {
+		if net.ParseIP(at.Hostname()).IsUnspecified() {
+			at.Scheme = access.Scheme(r) // a balancer may add TLS
+			at.Host = net.JoinHostPort((&url.URL{Host: r.Host}).Hostname(), at.Port())
+		}
+		endpoint = at.String()
+	}
+	return fmt.Sprintf("export AWS_ACCESS_KEY_ID=%s\nexport AWS_SECRET_ACCESS_KEY=%s\n"+
+		"export AWS_ENDPOINT_URL_S3=%s\nexport AWS_REGION=%s AWS_DEFAULT_REGION=%[4]s", key.ID,
+		key.Secret, endpoint, key.Region)
+}
+
+func createKey(c *call) error {
+	common, err := c.grantRequest()
+	if err != nil {
+		return err
+	}
+	wanted := wire.S3KeyRequest{GrantRequest: common, Bucket: c.field("bucket")}
+	switch c.form.Get("may") {
+	case "buckets":
+		wanted.Kind = c.form.Get("kind")
+	case "objects":
+		wanted.ObjectsOnly = new(true)
+	case "keep":
+		wanted.NoDelete = new(true)
+	case "read":
+		wanted.Scopes = []string{"read"}
+	default:
+		return badRequest("the form names no permission")
+	}
+	if wanted.Bucket != "" && wanted.For == "" { // the key acts for the bucket's owner
+		switch b, err := c.o.Buckets.OwnBucket(c.ctx, wanted.Bucket); {
+		case err == nil:
+			wanted.For = b.Shown().Account
+		case !errors.Is(err, buckets.ErrNoBucket):
+			return err
+		}
+	}
+	var created wire.S3Key
+	if err := c.callAPI(http.MethodPost, keysRoute, wanted, &created); err != nil {
+		return err
+	}
+	return c.showKeys(&created)
+}
+
+func revokeKey(c *call) error {
+	route := keysRoute + "/" + url.PathEscape(c.form.Get("id"))
+	if err := c.callAPI(http.MethodDelete, route, nil, nil); err != nil {
+		return err
+	}
+	return c.done(keysRoot, "revoked")
+}

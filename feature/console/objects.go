@@ -1,0 +1,87 @@
+package console
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"path"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/feature/s3/shares"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// objectRow is a bucket or folder, which has a Page, or an object.
+type objectRow struct {
+	Name, Note, Page, Key, Link, Download string
+
+	Private bool         // an object without a CID; its Link needs the user's session
+	Bucket  *wire.Bucket // of a bucket
+}
+
+// rowOfObject returns the row of an object. It has links only if the user may read the object.
+func (c *call) rowOfObject(b *buckets.Bucket, o buckets.Object, prefix string,
+	may buckets.Permission) objectRow {
+	row := objectRow{Name: cmp.Or(o.Key[len(prefix):], "(this folder)"), Key: o.Key,
+		Note:    human.Size(uint64(o.Size)) + ", " + human.Ago(o.Modified(), time.Now()),
+		Private: shares.IsPrivate(b, o)}
+	switch {
+	case may(buckets.Act{Action: buckets.GetObject, Key: o.Key}) != nil:
+	case row.Private:
+		row.Link = withQuery(bucketsRoot+"/"+b.Name+"/object", url.Values{"key": {o.Key}})
+		row.Download = withQuery(row.Link, url.Values{"download": {"true"}})
+	default:
+		row.Link, row.Download = c.links(o.Cid, path.Base(o.Key), false)
+		if o.Imported != "" {
+			row.Link, _ = c.links(o.Imported, "", false)
+		}
+	}
+	return row
+}
+
+// sendObject shows or downloads an object without the gateway.
+func sendObject(c *call) error {
+	b, may, err := c.ownBucket()
+	if err != nil {
+		return err
+	}
+	o, err := shares.Readable(c.ctx, b, may, c.r.URL.Query().Get("key"))
+	if err != nil {
+		return err
+	}
+	return shares.Send(c.w, c.r, b, o)
+}
+
+// lifetimes lists the choices of how long a share link is valid.
+func lifetimes() []option {
+	return []option{{"1h", "in an hour"}, {"1d", "in a day"}, {"7d", "in a week"},
+		{"30d", "in 30 days"}, {"365d", "in a year"}}
+}
+
+// shareObject creates a link, and shows it once.
+func shareObject(c *call, b *buckets.Bucket, may buckets.Permission) error {
+	lifetime, err := human.ParseDuration(c.field("lifetime"))
+	if err != nil {
+		return badRequest("the lifetime of a link must be a duration such as 1h or 7d")
+	}
+	link, err := c.o.Shares.Create(c.ctx, b, may, c.form.Get("key"), lifetime)
+	if err != nil {
+		return err
+	}
+	link.Address = c.Gateway() + link.Address
+	c.status = http.StatusCreated
+	return c.showBucket(b, may, bucketsData{NewLink: &link})
+}
+
+// linksOf returns the share links of a bucket. Those of objects that the policy hides have no key.
+func (c *call) linksOf(b *buckets.Bucket, may buckets.Permission) ([]shares.Link, error) {
+	links, err := c.o.Shares.List(c.ctx, b)
+	for i, link := range links {
+		if may(buckets.Act{Action: buckets.GetObject, Key: link.Key}) != nil {
+			links[i].Key = ""
+		}
+	}
+	return links, err
+}

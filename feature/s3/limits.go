@@ -1,0 +1,78 @@
+package s3
+
+import (
+	"encoding/xml"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/versity/versitygw/s3err"
+
+	"github.com/underlay/underlay/consensus"
+)
+
+// bypassHeader asks to delete a version under governance retention, or to shorten that.
+const bypassHeader = "x-amz-bypass-governance-retention"
+
+// checkObjectsOnly applies the limits of a key for objects only. It lists the allowed changes, so
+// that an operation of a later library is refused.
+func (c *call) checkObjectsOnly(bucket string) error {
+	if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead {
+		return nil
+	}
+	if c.routed == nil { // a refused request only looks for its CORS rules
+		return errLimit("The operation is not known yet.")
+	}
+	if strings.EqualFold(c.routed.Get(bypassHeader), "true") {
+		return errLimit("This key may not bypass a retention.")
+	}
+	switch c.operation() {
+	case "PUT object", "POST bucket", // the latter is a form
+		"POST object?uploads", "PUT object?uploadId", "POST object?uploadId", "DELETE object?uploadId",
+		"PUT object?tagging", "DELETE object?tagging",
+		"PUT object?retention": // without the bypass, the library only extends it
+		return nil
+	case "PUT object?legal-hold":
+		var hold types.ObjectLockLegalHold
+		err := xml.Unmarshal(c.routed.BodyRaw(), &hold)
+		if err != nil || hold.Status != types.ObjectLockLegalHoldStatusOn {
+			return errLimit("This key may only turn a legal hold on.")
+		}
+		return nil
+	case "DELETE object", "POST bucket?delete":
+		if c.key.NoDelete {
+			return errLimit("This key may not delete objects.")
+		}
+		return nil
+	case "PUT bucket": // rclone creates its bucket before an upload, and accepts only this refusal
+		b, err := c.o.Buckets.Bucket(consensus.WithStale(c.ctx), bucket)
+		if err == nil && b.Account == c.key.Owner.Name {
+			return s3err.GetBucketErr(s3err.ErrBucketAlreadyOwnedByYou, bucket)
+		}
+	}
+	return errLimit("This key is only for objects. It may not create, change or delete buckets.")
+}
+
+func errLimit(text string) error {
+	return refusal(http.StatusForbidden, "AccessDenied", "%s", text)
+}
+
+// operation returns the request in the form "PUT object?tagging", with all parameters that might
+// select an operation. The library's route decides between bucket and object, so that the two
+// cannot read an odd path differently.
+func (c *call) operation() string {
+	operation := c.r.Method + " bucket"
+	if c.routed.Route().Path == "/:bucket/*" {
+		operation = c.r.Method + " object"
+	}
+	for parameter := range c.fast.QueryArgs().All() {
+		name := string(parameter)
+		isArgument := slices.Contains([]string{"partNumber", "versionId"}, name) ||
+			strings.HasPrefix(strings.ToLower(name), "x-") // a signature, or a header in a link
+		if !isArgument {
+			operation += "?" + name
+		}
+	}
+	return operation
+}

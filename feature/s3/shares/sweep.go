@@ -1,0 +1,58 @@
+package shares
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/space"
+)
+
+// sweptAtOnce is the number of records that the leader reads and removes together.
+const sweptAtOnce = 250
+
+// Duty returns the leader's removal of the links that have ended.
+func (s *Store) Duty() duty.Duty {
+	return duty.Duty{Name: "remove ended share links", Every: time.Minute, Space: space.Share,
+		Do: s.sweep}
+}
+
+// sweep removes the ended links. It keeps those that it cannot judge, and reports them.
+func (s *Store) sweep(ctx context.Context) (more bool, err error) {
+	var failure error
+	for from := s.links.Prefix; ; {
+		page, err := s.state.ValuesBetween(ctx, from, s.links.Prefix+"\xff", sweptAtOnce)
+		if err != nil || len(page) == 0 {
+			return more, errors.Join(failure, err)
+		}
+		var ops []pinset.Op
+		for _, stored := range page {
+			switch err := s.check(ctx, stored); {
+			case err == nil:
+				more = true
+			case errors.Is(err, errEnded):
+				ops = append(ops, pinset.DelValueOp(stored.Key).IfRevision(stored.Revision))
+			default:
+				failure = err
+			}
+		}
+		if len(ops) > 0 {
+			if _, err := s.state.Commit(ctx, ops...); err != nil {
+				return more, err
+			}
+		}
+		from = page[len(page)-1].Key + "\x00"
+	}
+}
+
+// check returns errEnded if a stored link has ended.
+func (s *Store) check(ctx context.Context, stored pinset.Value) error {
+	read, err := s.links.Read([]pinset.Value{stored})
+	if err != nil {
+		return err
+	}
+	_, _, err = s.target(ctx, read[0].Value)
+	return err
+}
