@@ -44,6 +44,14 @@ func awsCommand(env environment) *cobra.Command {
 		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
 			return env.printLine(cloud.Secret(ctx, args[0]))
 		})
+	add("read PARAMETER", "Print a plain parameter, or an empty line if it does not exist",
+		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
+			return env.printLine(cloud.Parameter(args[0]).Read(ctx))
+		})
+	add("record PARAMETER VALUE", "Create a plain parameter, unless it exists",
+		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
+			return cloud.Parameter(args[0]).Create(ctx, args[1])
+		})
 	add("tag KEY", "Print a tag of this machine",
 		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
 			return env.printLine(cloud.Metadata(ctx, "tags/instance/"+args[0]))

@@ -75,7 +75,7 @@ func TestGoVersion(t *testing.T) {
 // TestCompose checks that the compose files use existing settings, and that Compose accepts ours.
 // test/boottest runs their services.
 func TestCompose(t *testing.T) {
-	known := make(map[string]bool)
+	known := map[string]bool{config.EnvFile: true}
 	for _, s := range config.Settings() {
 		known[s.Env] = true
 	}

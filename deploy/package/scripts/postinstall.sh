@@ -14,6 +14,14 @@ if [ -d /run/systemd/system ]; then
 fi
 # In a first installation, deb passes no earlier version, and rpm passes 1.
 if [ "${1:-}" = configure ] && [ -z "${2:-}" ] || [ "${1:-}" = 1 ]; then
+	# This is not in the packaged settings, which an upgrade would give to an existing peer.
+	settings=/etc/underlay/underlay.yaml
+	if [ ! -e /var/lib/underlay/cluster ] && grep -qs '^# Settings of this peer' "$settings" &&
+		! grep -q buckets "$settings"; then
+		sed -i '1a\
+# New buckets are private, unless a request or a key chooses on-ipfs. The same on all peers.\
+s3.buckets: private' "$settings"
+	fi
 	cat <<-END
 
 		underlay is installed. Next steps:
