@@ -49,7 +49,7 @@ BROWSERS := ./test/uitest ./test/browser
 COMPARISONS := ./test/restdiff ./test/rpcdiff
 STOCK := ./test/stock ./test/monitoring
 CLUSTERS := ./test/itest ./test/s3test ./test/week
-CLIENTS := '^Test(PagesInABrowser|ClientExamples|PinningServiceCompliance|Suite|Tools)$$'
+CLIENTS := '^Test(PagesInABrowser|ClientExamples|PinningServiceCompliance|Suite|Tools|MinIO)$$'
 # These have targets of their own.
 ELSEWHERE := ./test/docs ./test/deploy ./test/boottest ./test/contract ./bench
 UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(CLUSTERS) $(ELSEWHERE),$(patsubst $(shell go list -m)/%,./%,$(shell go list ./...)))
@@ -79,7 +79,7 @@ test-rpc: build stock ## compare the RPC API with a plain kubo's, request by req
 test-rest: build stock ## compare the REST API, its Go client and ipfs-cluster-ctl with a stock cluster, request by request
 	$(TEST_PROGRAMS) ./test/restdiff
 
-test-s3: ## test S3 with an SDK, restic, rclone and versitygw's suite (S3_SUITE=all S3_FILES=100000 S3_MIB=1000)
+test-s3: ## test S3 with an SDK, restic, rclone, mc and versitygw's suite, and compare it with MinIO (S3_SUITE=all S3_FILES=100000 S3_MIB=1000)
 	go test -v -count 1 -timeout 1h ./test/s3test
 
 fuzz: ## run every fuzz target for so many seconds, all of them for no more than so many (FUZZ='10 60')
