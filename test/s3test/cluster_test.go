@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -134,6 +135,14 @@ func (c *cluster) underlay(t testing.TB, args ...string) string {
 	return must(run(t, nil, itest.Underlay(t), append(args, "--api", c.Peers[0].API)...))(t)
 }
 
+// createKey returns the output of `underlay s3 key create`, without its warnings.
+func (c *cluster) createKey(t testing.TB, args ...string) string {
+	t.Helper()
+	out := c.underlay(t, append([]string{"s3", "key", "create"}, args...)...)
+	isWarning := func(line string) bool { return strings.HasPrefix(line, "underlay: ") }
+	return strings.Join(slices.DeleteFunc(strings.Split(out, "\n"), isWarning), "\n")
+}
+
 // user is a client with a key. It never repeats a request.
 type user struct {
 	*s3.Client
@@ -143,7 +152,7 @@ type user struct {
 // newUser creates a key with the arguments of `underlay s3 key create`.
 func (c *cluster) newUser(t testing.TB, args ...string) (u user) {
 	t.Helper()
-	out := c.underlay(t, append([]string{"s3", "key", "create", "--json"}, args...)...)
+	out := c.createKey(t, append([]string{"--json"}, args...)...)
 	check(t, json.Unmarshal([]byte(out), &u.key))
 	return u.at(c.url)
 }

@@ -15,7 +15,7 @@ import (
 // prints, but through the balancer.
 func (c *cluster) tool(t *testing.T, name string, env ...string) func(...string) (string, error) {
 	printed := strings.NewReplacer("export ", "", "'", "", c.Peers[0].S3, c.url).
-		Replace(c.underlay(t, "s3", "key", "create", "-q"))
+		Replace(c.createKey(t, "-q"))
 	path := testkit.Program(t, name, name)
 	env = append(env, strings.Fields(printed)...)
 	return func(args ...string) (string, error) { return run(t, env, path, args...) }
