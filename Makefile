@@ -131,9 +131,8 @@ bench-grow bench-drain \
 bench-pins bench-rpc bench-names bench-files bench-gateway bench-observe: bench-%: build
 	go test -run '^$$' -bench '(?i)$*' -benchtime 1x -timeout 6h ./bench
 
-bench-s3: ## compare S3 with the gateway and with SeaweedFS (BENCH_OBJECTS=5000 BENCH_MIB=100 BENCH_KEYS=1000000)
-	go test -run '^$$' -bench S3 -benchtime 1x -timeout 1h ./test/s3test
-	go test -run '^$$' -bench List -timeout 1h ./feature/s3/buckets
+bench-s3: build ## compare S3 with three MinIO servers, and private buckets with those on IPFS (BENCH_ROUNDS=5)
+	BUILT_PROGRAMS=underlay go test -exec 'unshare --net --map-root-user' -run '^$$' -bench S3 -benchtime 1x -timeout 1h ./test/s3test
 
 bench-console: build ## print how soon the console shows, with a million pins (BENCH_PINS=1000000 BENCH_ROUNDS=9)
 	go test -run '^$$' -bench Console -benchtime 1x -timeout 1h ./test/uitest

@@ -1,178 +1,171 @@
 package s3test
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
-	"io"
 	"net/http"
-	"os"
-	"os/exec"
-	"sync/atomic"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
-	"golang.org/x/sync/errgroup"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// server is a server under load. The client is cheap, because it shares the processors.
-type server struct {
-	name   string
-	urls   []string
-	pids   []int
-	key    aws.Credentials // without one, requests are not signed
-	signer *v4.Signer
-	client *http.Client
+// benchBucket is a bucket under load.
+type benchBucket struct {
+	*server
+	title, bucket string
+	against       *benchBucket   // its figures are compared with those of this one; may be nil
+	sent          map[string]int // the requests so far, by the name of the load
 }
 
-func newServer(name, id, secret string) *server {
-	return &server{name: name, key: aws.Credentials{AccessKeyID: id, SecretAccessKey: secret},
-		signer: v4.NewSigner(),
-		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64,
-			DisableCompression: true}}}
-}
-
-func (s *server) do(n int, method, path string, body []byte) error {
-	r, err := http.NewRequest(method, s.urls[n%len(s.urls)]+path, bytes.NewReader(body))
-	if err == nil && s.key.HasKeys() {
-		r.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
-		err = s.signer.SignHTTP(r.Context(), s.key, r, "UNSIGNED-PAYLOAD", "s3", region, time.Now())
-	}
-	if err != nil {
-		return err
-	}
-	answer, err := s.client.Do(r)
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	if _, err = io.Copy(io.Discard, answer.Body); answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s %s of %s: %s", method, path, s.name, answer.Status)
-	}
-	return err
-}
-
-// busy returns the processor time that the server has used.
-func (s *server) busy(b *testing.B) (sum time.Duration) {
-	for _, pid := range s.pids {
-		for _, ticks := range bytes.Fields(must(os.ReadFile(fmt.Sprintf("/proc/%d/stat",
-			pid)))(b))[13:15] {
-			sum += must(time.ParseDuration(string(ticks) + "0ms"))(b)
-		}
-	}
-	return sum
-}
-
-// measure prints the rate of n calls, each of so many units.
-func (s *server) measure(b *testing.B, what string, clients, n, units int, call func(int) error) {
-	var g errgroup.Group
-	var next, retries atomic.Int64
-	began, busy := time.Now(), s.busy(b)
-	for range clients {
-		g.Go(func() (err error) {
-			for i := int(next.Add(1)); i <= n && err == nil; i = int(next.Add(1)) {
-				err = call(i - 1)
-				for try := 0; err != nil && try < 10; try++ { // SeaweedFS fails some under load
-					retries.Add(1)
-					err = call(i - 1)
-				}
-			}
-			return err
-		})
-	}
-	check(b, g.Wait())
-	fmt.Printf("%-22s %-22s %6.0f/s, %9s of the servers' processors each, %d retries\n", s.name, what,
-		float64(n*units)/time.Since(began).Seconds(), (s.busy(b)-busy)/time.Duration(n*units),
-		retries.Load())
-}
-
-func (s *server) write(b *testing.B, objects, mib int) {
-	itest.Eventually(b, time.Minute, func() error { return s.do(0, "PUT", "/bench", nil) })
-	itest.Eventually(b, time.Minute, func() error {
-		return s.do(0, "PUT", "/bench/first", testkit.RandomBytes(4096))
-	})
-	s.measure(b, "PUT 4 KiB, 64 clients", 64, objects, 1, func(i int) error {
-		return s.do(i, "PUT", fmt.Sprint("/bench/", i), testkit.RandomBytes(4096))
-	})
-	large := testkit.RandomBytes(mib << 20)
-	s.measure(b, "PUT large, MiB", 1, 3, mib, func(i int) error {
-		for at := 0; at < len(large); at += 64 << 10 { // so that no block is stored already
-			binary.BigEndian.PutUint32(large[at:], uint32(i))
-		}
-		return s.do(0, "PUT", fmt.Sprint("/bench/large", i), large)
-	})
-}
-
-func (s *server) read(b *testing.B, objects, mib int, path func(key string) string) {
-	s.measure(b, "GET 4 KiB, 64 clients", 64, objects, 1, func(i int) error {
-		return s.do(i, "GET", path(fmt.Sprint(i)), nil)
-	})
-	s.measure(b, "GET large, MiB", 1, 6, mib, func(i int) error {
-		return s.do(0, "GET", path(fmt.Sprint("large", i%3)), nil)
-	})
-}
-
-// BenchmarkS3 writes and reads BENCH_OBJECTS small objects, and three of BENCH_MIB MiB.
+// BenchmarkS3 compares three peers with three MinIO servers, and private buckets with buckets on
+// IPFS. The buckets take turns for BENCH_ROUNDS rounds. Run it with -benchtime 1x, in an empty
+// network namespace.
 func BenchmarkS3(b *testing.B) {
-	objects, mib := testkit.EnvInt(b, "BENCH_OBJECTS", 5000), testkit.EnvInt(b, "BENCH_MIB", 100)
-	inBucket := func(key string) string { return "/bench/" + key }
-	for _, peers := range []string{"3", "1"} {
-		b.Run("peers="+peers, func(b *testing.B) {
-			c := start(b, "", "--peers", peers)
-			key := c.newUser(b).key
-			s, gateway := newServer("underlay, "+peers, key.ID, key.Secret), newServer("its gateway", "", "")
-			for _, p := range c.Peers {
-				s.urls, s.pids = append(s.urls, p.S3), append(s.pids, p.PID)
-				gateway.urls, gateway.pids = append(gateway.urls, p.Gateway), s.pids
+	rounds := max(1, testkit.EnvInt(b, "BENCH_ROUNDS", 5))
+	prepareNamespace(b)
+	minio := &benchBucket{server: startMinIO(b), title: "MinIO", bucket: "bench",
+		sent: make(map[string]int)}
+	itest.Eventually(b, time.Minute, func() error {
+		return minio.do(0, benchRequest{method: http.MethodPut, path: "/bench"}, nil)
+	})
+	c := startBenchCluster(b)
+	onIPFS, two := c.bucket(b, "on IPFS", minio), c.bucket(b, "two copies", minio)
+	c.underlay(b, "copies", "2", "--bucket", two.bucket)
+	all := []*benchBucket{minio, onIPFS}
+	if private := c.bucket(b, "private", onIPFS); c.makePrivate(b, private) {
+		all = append(all, private)
+	}
+	table := "| work | bucket | rate | CPU ms | against | ratio | spread |\n" +
+		"|---|---|---|---|---|---|---|\n"
+	for _, l := range benchLoads() {
+		b.Run(l.name, func(b *testing.B) {
+			buckets := all
+			if l.twoCopies {
+				buckets = append(slices.Clone(all), two)
 			}
-			s.write(b, objects, mib)
-			cids := make(map[string]string)
-			check(b, c.api.StatusAll(b.Context(), client.StatusOptions{}, func(p client.PinStatus) error {
-				cids[p.Name] = p.Cid
-				return nil
-			}))
-			itest.Eventually(b, time.Minute, func() error {
-				return c.Peers[0].PinnedOn(cids["s3://bench/large2"], len(c.Peers))
-			})
-			s.read(b, objects, mib, inBucket)
-			gateway.read(b, objects, mib, func(key string) string {
-				return "/ipfs/" + cids["s3://bench/"+key]
-			})
+			table += l.compare(b, buckets, rounds)
 		})
 	}
-	b.Run("seaweedfs", func(b *testing.B) {
-		s := startSeaweed(b)
-		s.write(b, objects, mib)
-		s.read(b, objects, mib, inBucket)
-	})
+	fmt.Printf("\n%d rounds. CPU time is for a request, or for a MiB.\n\n%s\n", rounds, table)
 }
 
-// startSeaweed starts one SeaweedFS with its defaults: one copy, and no sync.
-func startSeaweed(b *testing.B) *server {
-	if _, err := exec.LookPath("weed"); err != nil {
-		b.Skip("weed is not installed")
+// compare runs the rounds of a load, and returns a row of the table for each bucket.
+func (l load) compare(b *testing.B, buckets []*benchBucket, rounds int) (rows string) {
+	for _, on := range buckets {
+		if l.needs != nil && on.sent[l.needs.name] == 0 {
+			l.needs.run(b, on)
+		}
 	}
-	base, dir := itest.FreePorts(b), b.TempDir()
-	args := []string{"server", "-dir", dir, "-ip", "127.0.0.1", "-ip.bind", "127.0.0.1", "-s3",
-		"-master.telemetry=false", "-s3.port.iceberg=0", "-volume.max=32",
-		"-master.volumeSizeLimitMB=256",
-		"-s3.localSocket", dir + "/s3", "-filer.localSocket", dir + "/filer"}
-	for i, part := range []string{"s3", "master", "volume", "filer"} {
-		args = append(args, fmt.Sprintf("-%s.port=%d", part, base+i),
-			fmt.Sprintf("-%s.port.grpc=%d", part, base+10+i))
+	rates, cpu := make(map[*benchBucket][]float64), make(map[*benchBucket][]float64)
+	for round := range rounds {
+		for i := range buckets {
+			on := buckets[(round+i)%len(buckets)]
+			f := l.run(b, on)
+			rates[on], cpu[on] = append(rates[on], f.rate), append(cpu[on], f.cpu)
+		}
 	}
-	cmd := exec.CommandContext(b.Context(), "weed", args...)
-	cmd.Dir, cmd.Env = dir, []string{"HOME=" + dir, "TMPDIR=" + dir, "AWS_ACCESS_KEY_ID=" + rootKey,
-		"AWS_SECRET_ACCESS_KEY=" + rootSecret, "AWS_EC2_METADATA_DISABLED=true"}
-	check(b, cmd.Start())
-	b.Cleanup(func() { _ = cmd.Wait() }) // it was killed
-	s := newServer("SeaweedFS", rootKey, rootSecret)
-	s.urls, s.pids = []string{fmt.Sprint("http://127.0.0.1:", base)}, []int{cmd.Process.Pid}
-	return s
+	unit := "per s"
+	if l.mib > 0 {
+		unit = "MiB/s"
+	}
+	for _, on := range buckets {
+		comparison := "| |"
+		if on.against != nil {
+			ratios := make([]float64, rounds)
+			for i := range ratios {
+				ratios[i] = rates[on][i] / rates[on.against][i]
+			}
+			comparison = fmt.Sprintf("%s | %.2f | %.2f..%.2f", on.against.title, median(ratios),
+				slices.Min(ratios), slices.Max(ratios))
+		}
+		rows += fmt.Sprintf("| %s | %s | %.0f %s | %.3f | %s |\n", l.title, on.title,
+			median(rates[on]), unit, median(cpu[on]), comparison)
+	}
+	return rows
+}
+
+func median(values []float64) float64 {
+	v := slices.Sorted(slices.Values(values))
+	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
+}
+
+// benchCluster is three peers with a key.
+type benchCluster struct {
+	*cluster
+	user   user
+	server *server
+}
+
+func startBenchCluster(b *testing.B) benchCluster {
+	c := benchCluster{cluster: start(b, "")}
+	c.user = c.newUser(b)
+	c.server = newServer(b, c.user.key.ID, c.user.key.Secret)
+	for _, p := range c.Peers {
+		c.server.urls, c.server.pids = append(c.server.urls, p.S3), append(c.server.pids, p.PID)
+	}
+	return c
+}
+
+func (c benchCluster) bucket(b *testing.B, title string, against *benchBucket) *benchBucket {
+	name := c.user.makeBucket(b, strings.ToLower(strings.ReplaceAll(title, " ", "-")))
+	return &benchBucket{server: c.server, title: title, bucket: *name, against: against,
+		sent: make(map[string]int)}
+}
+
+// makePrivate makes an empty bucket private, and reports whether the program supports that.
+func (c benchCluster) makePrivate(b *testing.B, empty *benchBucket) bool {
+	_, err := c.user.PutBucketEncryption(b.Context(), &s3.PutBucketEncryptionInput{
+		Bucket: &empty.bucket,
+		ServerSideEncryptionConfiguration: &types.ServerSideEncryptionConfiguration{
+			Rules: []types.ServerSideEncryptionRule{{
+				ApplyServerSideEncryptionByDefault: &types.ServerSideEncryptionByDefault{
+					SSEAlgorithm: types.ServerSideEncryptionAes256}}}}})
+	if err != nil && strings.Contains(err.Error(), "NotImplemented") {
+		fmt.Println("This program has no private buckets.")
+		return false
+	}
+	check(b, err)
+	return true
+}
+
+// BenchmarkS3Memory prints the peak of a peer's anonymous memory while it stores and then serves an
+// object, for two sizes and both kinds of bucket.
+func BenchmarkS3Memory(b *testing.B) {
+	c, noise := startBenchCluster(b), testkit.RandomBytes(noiseBytes)
+	buckets := []*benchBucket{c.bucket(b, "on IPFS", nil)}
+	if private := c.bucket(b, "private", nil); c.makePrivate(b, private) {
+		buckets = append(buckets, private)
+	}
+	table := "| object | bucket | peak of PUT, MiB | peak of GET, MiB |\n|---|---|---|---|\n"
+	for _, mib := range []int64{largeBytes >> 20, 10 * largeBytes >> 20} {
+		for _, on := range buckets {
+			path := fmt.Sprint("/", on.bucket, "/", mib)
+			put := c.peakMemory(b, putOf(path, noise, mib<<20))
+			get := c.peakMemory(b, benchRequest{method: http.MethodGet, path: path, size: mib << 20})
+			table += fmt.Sprintf("| %d MiB | %s | %d | %d |\n", mib, on.title, put, get)
+		}
+	}
+	fmt.Printf("\n%s\n", table)
+}
+
+// peakMemory sends a request to the first peer, and returns the most MiB that it used meanwhile.
+func (c benchCluster) peakMemory(b *testing.B, q benchRequest) (peak int) {
+	defer c.server.settle(b)
+	done := make(chan error, 1)
+	go func() { done <- c.server.do(0, q, make([]byte, 256<<10)) }()
+	for {
+		peak = max(peak, must(c.Peers[0].Memory())(b)["anonymous"]>>10)
+		select {
+		case err := <-done:
+			check(b, err)
+			return peak
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
 }
