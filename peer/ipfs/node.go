@@ -81,6 +81,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 		Online:    true,
 		Permanent: true,
 		Routing:   routing,
+		Host:      withCoalescedTLS(libp2p.DefaultHostOption),
 		ExtraOpts: map[string]bool{
 			"pubsub": conf.Pubsub.Enabled.WithDefault(false),
 			"ipnsps": conf.Ipns.UsePubsub.WithDefault(false),
@@ -89,7 +90,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 	}
 	var gater privateGater
 	if !o.Public {
-		build.Host = gater.host
+		build.Host = withCoalescedTLS(gater.host)
 		if err := r.Datastore().Delete(ctx, core.TempBootstrapPeersKey); err != nil {
 			return nil, fmt.Errorf("forget the peers of the public IPFS network: %w", err)
 		}

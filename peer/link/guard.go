@@ -15,6 +15,8 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/transport/tcp"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+
+	"github.com/underlay/underlay/internal/coalesce"
 )
 
 // libp2p's own private networks have one pre-shared key for as long as the host runs. This file
@@ -36,9 +38,11 @@ type guard struct {
 func (g guard) Upgrade(ctx context.Context, t transport.Transport, raw manet.Conn,
 	dir network.Direction, id peer.ID, scope network.ConnManagementScope) (
 	transport.CapableConn, error) {
-	conn := &guarded{Conn: raw, secrets: g.secrets}
+	conn := newGuarded(raw, g.secrets)
 	if dir == network.DirOutbound {
-		conn.begin.Do(func() { conn.inner, conn.err = pnet.NewProtectedConn(g.secrets.Current(), raw) })
+		conn.begin.Do(func() {
+			conn.inner, conn.err = pnet.NewProtectedConn(g.secrets.Current(), conn.wire)
+		})
 	}
 	return g.Upgrader.Upgrade(ctx, t, conn, dir, id, scope)
 }
@@ -60,13 +64,14 @@ func (l guardedListener) Accept() (manet.Conn, network.ConnManagementScope, erro
 	if err != nil {
 		return nil, scope, err
 	}
-	return &guarded{Conn: raw, secrets: l.secrets}, scope, nil
+	return newGuarded(raw, l.secrets), scope, nil
 }
 
 // guarded is an encrypted connection. On an incoming one, the first bytes show which secret the
 // other side uses.
 type guarded struct {
 	manet.Conn
+	wire    net.Conn // Conn with coalesced writes
 	secrets *Secrets
 
 	begin   sync.Once
@@ -74,6 +79,12 @@ type guarded struct {
 	err     error
 	earlier bool // the other side has an earlier secret
 }
+
+func newGuarded(raw manet.Conn, secrets *Secrets) *guarded {
+	return &guarded{Conn: raw, wire: coalesce.Writes(raw), secrets: secrets}
+}
+
+func (c *guarded) Close() error { return c.wire.Close() }
 
 func (c *guarded) Read(b []byte) (int, error) {
 	c.begin.Do(c.recognise)
@@ -116,7 +127,7 @@ func (c *guarded) recognise() {
 			break
 		}
 	}
-	c.inner, c.err = pnet.NewProtectedConn(secret, &replayed{c.Conn, head})
+	c.inner, c.err = pnet.NewProtectedConn(secret, &replayed{c.wire, head})
 }
 
 // replayed is a connection that returns its first, already consumed bytes again.
