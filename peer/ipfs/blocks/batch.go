@@ -34,7 +34,7 @@ func (s *Store) Batch(context.Context) (datastore.Batch, error) {
 func (b *batch) Put(ctx context.Context, key datastore.Key, value []byte) error {
 	hash, err := hashOf(key)
 	if err == nil {
-		b.add(change{ctx, key, packs.Block{Hash: hash, Codec: codecOf(ctx), Data: value}})
+		b.add(change{ctx, key, blockOf(ctx, hash, value)})
 	}
 	return err
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/go-cid"
+	"github.com/multiformats/go-multihash"
 
 	block "github.com/ipfs/go-block-format"
 
@@ -18,6 +19,8 @@ type (
 	readerKey  struct{}
 	overKey    struct{}
 	unusedKey  struct{}
+	bufferKey  struct{}
+	copyKey    struct{}
 )
 
 // ForVisitor marks reads and writes for clients that only read, such as the gateway's visitors and
@@ -47,6 +50,23 @@ func WithOverdraft(ctx context.Context) context.Context {
 // or later.
 func IfUnusedSince(ctx context.Context, generation uint32) context.Context {
 	return context.WithValue(ctx, unusedKey{}, generation)
+}
+
+// IntoBuffer marks the read of one block. If the block is in a pack and fits into buffer, it is
+// read there, which saves the allocation. It is then valid only until the caller reuses buffer.
+func IntoBuffer(ctx context.Context, buffer []byte) context.Context {
+	return context.WithValue(ctx, bufferKey{}, buffer)
+}
+
+// AsCopies marks the writes of a holder that fetches a pin. No reader waits for these blocks, so
+// they take little of the page cache.
+func AsCopies(ctx context.Context) context.Context {
+	return context.WithValue(ctx, copyKey{}, true)
+}
+
+// blockOf returns a block that is put with ctx.
+func blockOf(ctx context.Context, hash multihash.Multihash, data []byte) packs.Block {
+	return packs.Block{Hash: hash, Codec: codecOf(ctx), Data: data, Copy: ctx.Value(copyKey{}) != nil}
 }
 
 func classOf(ctx context.Context) packs.Class {

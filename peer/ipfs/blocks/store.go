@@ -87,9 +87,12 @@ func (s *Store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := look(s, hash, func() ([]byte, error) {
-		return inClass(ctx, hash, s.Store.Get)
-	}, s.older.Get, s.Adopted.get)
+	buffer, _ := ctx.Value(bufferKey{}).([]byte)
+	get := func(class packs.Class, hash multihash.Multihash) ([]byte, error) {
+		return s.GetInto(buffer, class, hash)
+	}
+	data, err := look(s, hash, func() ([]byte, error) { return inClass(ctx, hash, get) },
+		s.older.Get, s.Adopted.get)
 	if errors.Is(err, datastore.ErrNotFound) {
 		return fromOverflow(ctx, hash)
 	}
@@ -164,7 +167,7 @@ func (s *Store) Put(ctx context.Context, key datastore.Key, value []byte) error 
 	if err != nil {
 		return err
 	}
-	return s.put(ctx, classOf(ctx), packs.Block{Hash: hash, Codec: codecOf(ctx), Data: value})
+	return s.put(ctx, classOf(ctx), blockOf(ctx, hash, value))
 }
 
 func (s *Store) put(ctx context.Context, class packs.Class, all ...packs.Block) error {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ipfs/boxo/blockstore"
 	block "github.com/ipfs/go-block-format"
+	pool "github.com/libp2p/go-buffer-pool"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -25,6 +26,8 @@ const (
 	// writeTimeout bounds a blocked write. Then the stream is reset.
 	writeTimeout = time.Minute
 	bufferSize   = 64 << 10
+	// usualBlock has room for a leaf of a file, in any of its usual forms.
+	usualBlock = 512 << 10
 )
 
 // server answers members from the node's own blocks, one request at a time on each stream. A block
@@ -131,7 +134,9 @@ func (s *server) serve(stream network.Stream) error {
 }
 
 func (s *server) reply(stream network.Stream, out *bufio.Writer, r request) error {
-	a, err := s.answer(r)
+	buffer := pool.Get(usualBlock)
+	defer pool.Put(buffer)
+	a, err := s.answer(r, buffer)
 	if err != nil {
 		return err
 	}
@@ -141,9 +146,9 @@ func (s *server) reply(stream network.Stream, out *bufio.Writer, r request) erro
 	return writeAnswer(out, a)
 }
 
-// answer reads the block. An unreadable block counts as absent, because the member may get it
-// elsewhere.
-func (s *server) answer(r request) (answer, error) {
+// answer reads the block, into buffer if it fits. An unreadable block counts as absent, because the
+// member may get it elsewhere.
+func (s *server) answer(r request, buffer []byte) (answer, error) {
 	if r.kind == kindHas {
 		has, err := s.blocks.Has(s.ending, r.cid)
 		if has && err == nil {
@@ -151,7 +156,7 @@ func (s *server) answer(r request) (answer, error) {
 		}
 		return answer{kind: answerAbsent}, s.ending.Err()
 	}
-	block, err := s.blocks.Get(s.ending, r.cid)
+	block, err := s.blocks.Get(blocks.IntoBuffer(s.ending, buffer), r.cid)
 	if errors.Is(err, context.Canceled) {
 		return answer{}, err
 	}

@@ -69,7 +69,7 @@ func crashes(t *testing.T, seed uint64) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m.all = append(m.all, Block{hash, cid.Raw, data})
+		m.all = append(m.all, Block{Hash: hash, Codec: cid.Raw, Data: data})
 	}
 	m.open(m.dir)
 	m.crash = 1 + m.random.IntN(20)

@@ -19,21 +19,26 @@ var errDamaged = errors.New("the stored copy is damaged")
 // Get returns a block in a new buffer, or ErrNotFound. Kept means that the caller needs the block
 // beyond this read, so a cached one is copied to a pack of kept blocks.
 func (s *Store) Get(class Class, hash multihash.Multihash) ([]byte, error) {
+	return s.GetInto(nil, class, hash)
+}
+
+// GetInto is Get, but reads the block into buffer if it fits.
+func (s *Store) GetInto(buffer []byte, class Class, hash multihash.Multihash) ([]byte, error) {
 	for {
 		at, err := s.find(hash)
 		if err != nil {
 			return nil, err
 		}
-		data, err := s.readPlace(at)
+		data, err := s.readPlace(buffer, at)
 		switch {
 		case err == nil && (class == Cached || at.class == Kept):
 			err = s.touch(class, hash, at)
 			if errors.Is(err, ErrNotFound) { // a collection has removed it meanwhile
-				err = s.Put(class, Block{hash, at.codec, data})
+				err = s.Put(class, Block{Hash: hash, Codec: at.codec, Data: data})
 			}
 			return data, err
 		case err == nil:
-			return data, s.Put(Kept, Block{hash, at.codec, data})
+			return data, s.Put(Kept, Block{Hash: hash, Codec: at.codec, Data: data})
 		case !errors.Is(err, errDamaged):
 			return nil, fmt.Errorf("read block %s: %w", hash.B58String(), err)
 		}
@@ -95,9 +100,12 @@ func (s *Store) find(hash multihash.Multihash) (at place, err error) {
 	return at, err
 }
 
-// readPlace reads and checks the copy of a block.
-func (s *Store) readPlace(at place) ([]byte, error) {
-	data := make([]byte, at.length)
+// readPlace reads and checks the copy of a block, into data if it fits.
+func (s *Store) readPlace(data []byte, at place) ([]byte, error) {
+	if data == nil || len(data) < int(at.length) {
+		data = make([]byte, at.length)
+	}
+	data = data[:at.length]
 	for {
 		file, err := s.file(at)
 		if err == nil {

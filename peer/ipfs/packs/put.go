@@ -17,6 +17,8 @@ type Block struct {
 	Hash  multihash.Multihash
 	Codec uint64
 	Data  []byte
+	// Copy marks a block that no reader waits for. If it is large, it soon leaves the page cache.
+	Copy bool
 }
 
 // Put stores blocks that are absent or damaged. They are on the disk after the next Sync. A cached
@@ -56,6 +58,7 @@ func (s *Store) put(room func(Class, int64) error, class Class, blocks []Block) 
 			return err
 		}
 	}
+	s.advise()
 	return s.syncEarly()
 }
 
@@ -104,7 +107,7 @@ func (s *Store) putAbsent(class Class, blocks []Block,
 // it if not.
 func (s *Store) putAgain(class Class, block Block, sum uint32, at place) error {
 	if at.class <= class && !at.damaged {
-		data, err := s.readPlace(at)
+		data, err := s.readPlace(nil, at)
 		if err == nil && bytes.Equal(data, block.Data) {
 			if err = s.touch(class, block.Hash, at); !errors.Is(err, ErrNotFound) {
 				return err
@@ -174,10 +177,7 @@ func (b batch) appendUsed(class Class, block Block, sum, used uint32) error {
 		return err
 	}
 	head := sectionHead(block.Codec, block.Hash, len(block.Data))
-	if _, err = w.buffer.Write(head); err == nil {
-		_, err = w.buffer.Write(block.Data)
-	}
-	if err != nil {
+	if err := w.write(head, block.Data); err != nil {
 		b.store.abandon(w)
 		return err
 	}
@@ -185,7 +185,11 @@ func (b batch) appendUsed(class Class, block Block, sum, used uint32) error {
 		pack: w.pack.number, offset: uint32(w.head) + uint32(len(head)), length: uint32(len(block.Data)),
 		sum: sum, used: used, class: class, codec: block.Codec,
 	}
-	w.head += int64(len(head) + len(block.Data))
+	end := w.head + int64(len(head)+len(block.Data))
+	if block.Copy && class == Kept && len(block.Data) >= minCopyBytes {
+		b.store.copies.add(extent{w.pack.number, w.head, end})
+	}
+	w.head = end
 	w.blocks = append(w.blocks, found{bytes.Clone(block.Hash), at})
 	b.live[w.pack] += weight(block.Hash, at.length)
 	return b.Set(blockKey(block.Hash), at.encode(), nil)

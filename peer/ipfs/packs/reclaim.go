@@ -120,7 +120,7 @@ func (s *Store) rewrite(f found) error {
 	if err != nil {
 		return err
 	}
-	data, err := s.readPlace(at)
+	data, err := s.readPlace(nil, at)
 	if errors.Is(err, errDamaged) {
 		_, err = s.markDamaged(f.hash, at, err)
 		return err
@@ -139,7 +139,8 @@ func (s *Store) rewrite(f found) error {
 		if err := b.forget(f.hash, now); err != nil {
 			return err
 		}
-		return b.appendUsed(now.class, Block{f.hash, now.codec, data}, now.sum, now.used)
+		moved := Block{Hash: f.hash, Codec: now.codec, Data: data}
+		return b.appendUsed(now.class, moved, now.sum, now.used)
 	})
 }
 

@@ -59,6 +59,7 @@ type Store struct {
 	dirty   map[*pack]bool
 	fresh   bool // the directory has a new entry that may not be synced
 	written uint64
+	copies  copies
 
 	syncing sync.Mutex // held by the caller that syncs
 	synced  uint64     // changes up to this number are on the disk

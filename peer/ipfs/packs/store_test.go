@@ -44,7 +44,7 @@ func block(t testing.TB, r *rand.ChaCha8, size int) Block {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Block{hash, cid.Raw, data}
+	return Block{Hash: hash, Codec: cid.Raw, Data: data}
 }
 
 func blocks(t testing.TB, seed byte, sizes ...int) []Block {

@@ -15,11 +15,19 @@ func syncData(f *os.File) error {
 	}
 }
 
-// dropPages asks the kernel to drop a file from the page cache, so that the next reads come from
-// the disk.
-func dropPages(path string) {
+// startWriting asks the kernel to write a part of a file to the disk, and does not wait for that.
+func startWriting(path string, from, length int64) {
 	if f, err := os.Open(path); err == nil {
-		_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
+		_ = unix.SyncFileRange(int(f.Fd()), from, length, unix.SYNC_FILE_RANGE_WRITE)
+		_ = f.Close()
+	}
+}
+
+// dropPages asks the kernel to drop a part of a file from the page cache, so that the next reads
+// come from the disk. The length 0 means the rest of the file. Unwritten pages stay.
+func dropPages(path string, from, length int64) {
+	if f, err := os.Open(path); err == nil {
+		_ = unix.Fadvise(int(f.Fd()), from, length, unix.FADV_DONTNEED)
 		_ = f.Close()
 	}
 }

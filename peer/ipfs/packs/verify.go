@@ -122,7 +122,7 @@ func (s *Store) verifyIndex(ctx context.Context) error {
 
 // verifyPack checks the current copies of blocks in a pack.
 func (s *Store) verifyPack(ctx context.Context, p *pack, pace Pace) error {
-	dropPages(s.path(p.number, p.class)) // so that the check reads the disk and not the page cache
+	dropPages(s.path(p.number, p.class), 0, 0) // so that the check reads the disk
 	blocks, err := s.contents(p)
 	if gone(err) {
 		return s.losePack(p.number, err)
@@ -182,7 +182,7 @@ func (s *Store) verifyBlock(ctx context.Context, hash multihash.Multihash, at pl
 	if err := pace(ctx, int(at.length)); err != nil {
 		return err
 	}
-	_, err := s.readPlace(at)
+	_, err := s.readPlace(nil, at)
 	if errors.Is(err, errDamaged) {
 		_, err = s.markDamaged(hash, at, err)
 	}

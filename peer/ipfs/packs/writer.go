@@ -9,11 +9,29 @@ import (
 
 // writer appends to a pack. Store.mu guards it.
 type writer struct {
-	pack   *pack
-	file   *os.File
-	buffer *bufio.Writer
-	blocks []found // all blocks of the pack
-	head   int64   // offset of the next section; data after pack.end is not in the index yet
+	pack    *pack
+	file    *os.File
+	buffer  *bufio.Writer
+	blocks  []found // all blocks of the pack
+	head    int64   // offset of the next section; data after pack.end is not in the index yet
+	advised int64   // the kernel was asked to write the bytes before this offset
+}
+
+// writeBuffer is the size of a writer's buffer.
+const writeBuffer = 128 << 10
+
+// write appends a section. A large block is not copied into the buffer.
+func (w *writer) write(head, data []byte) error {
+	if _, err := w.buffer.Write(head); err != nil {
+		return err
+	}
+	if len(data) > writeBuffer {
+		if err := w.buffer.Flush(); err != nil {
+			return err
+		}
+	}
+	_, err := w.buffer.Write(data)
+	return err
 }
 
 // writer returns the pack that takes the next block of a class.
@@ -49,7 +67,8 @@ func (s *Store) begin(class Class) (*writer, error) {
 	}
 	s.packs[p.number] = p
 	s.fresh = true
-	return &writer{pack: p, file: file, buffer: bufio.NewWriterSize(file, 256<<10), head: p.end}, nil
+	return &writer{pack: p, file: file, buffer: bufio.NewWriterSize(file, writeBuffer),
+		head: p.end}, nil
 }
 
 // reopen reopens a pack from an earlier process for appending.
@@ -69,7 +88,7 @@ func (s *Store) reopen(p *pack) (*writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &writer{pack: p, file: file, buffer: bufio.NewWriterSize(file, 256<<10), blocks: blocks,
+	return &writer{pack: p, file: file, buffer: bufio.NewWriterSize(file, writeBuffer), blocks: blocks,
 		head: p.end}, nil
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 
+	"github.com/underlay/underlay/internal/stack"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
@@ -32,6 +33,7 @@ func (answer await) serve(ctx context.Context, stream network.Stream) {
 		places <- struct{}{}
 		work.Go(func() {
 			defer func() { <-places }()
+			stack.Grow()
 			reply, err := answer(out.ctx, q.AwaitRequest)
 			if err != nil {
 				reply.Error = err.Error()

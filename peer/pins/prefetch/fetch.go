@@ -27,7 +27,7 @@ func (p *Prefetcher) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	if err := p.fetch(exchange.Bulk(r.Context()), cids); err != nil {
+	if err := p.fetch(blocks.AsCopies(exchange.Bulk(r.Context())), cids); err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}

@@ -13,8 +13,10 @@ import (
 	"github.com/ipfs/go-cid"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/underlay/underlay/internal/stack"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 const (
@@ -49,6 +51,7 @@ func (r *Reconciler) dispatch(ctx context.Context, g *errgroup.Group) {
 			return
 		}
 		g.Go(func() error {
+			stack.Grow()
 			a := attempt{Reconciler: r, cid: c, release: sync.OnceFunc(func() { <-r.slots }),
 				lock: pinLock{locker: r.node.Blockstore}}
 			defer func() { a.release() }()
@@ -196,7 +199,7 @@ func (a *attempt) fetchRest(ctx context.Context, pin api.Pin) (err error) {
 	progress := a.mark(a.cid, api.TrackerStatusPinning)
 	began := time.Now()
 	resume := ipfs.Yield(ctx, a.lock.held)
-	err = a.pins.FetchOnto(ctx, pin, a.base, progress,
+	err = a.pins.FetchOnto(blocks.AsCopies(ctx), pin, a.base, progress,
 		func(idle time.Duration) error { return a.watch(ctx, idle) })
 	resume()
 	a.traceFetch(a.cid, began, err)
