@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"runtime"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -93,6 +94,7 @@ func (c *Consensus) joinRound() (*round, error) {
 // runRounds runs rounds until no caller is waiting.
 func (c *Consensus) runRounds() {
 	for {
+		runtime.Gosched() // so that the barriers of runnable goroutines share this round
 		c.rounds.mu.Lock()
 		r := c.rounds.next
 		c.rounds.next = nil

@@ -27,6 +27,9 @@ type leaderWatch struct {
 	mu      sync.Mutex
 	id      peer.ID // empty: no leader
 	changed syncs.Broadcast
+	// The leader that raft named last. Its ID is decoded once, because most requests need it.
+	server  raft.ServerID
+	decoded peer.ID
 
 	changes atomic.Uint64 // leaders found so far
 }
@@ -80,9 +83,13 @@ func (w *leaderWatch) refresh() (peer.ID, <-chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	_, server := w.raft.LeaderWithID()
-	id, err := peer.Decode(string(server))
-	if err != nil || w.raft.State() == raft.Leader && w.hangs() {
-		id = "" // raft knows of no leader, or still names this peer while its disk is hung
+	if server != w.server {
+		w.server = server
+		w.decoded, _ = peer.Decode(string(server)) // empty after an error
+	}
+	id := w.decoded
+	if w.raft.State() == raft.Leader && w.hangs() {
+		id = "" // raft still names this peer while its disk is hung
 	}
 	if id != w.id {
 		w.id = id
