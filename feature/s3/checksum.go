@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/minio/crc64nvme"
 	"github.com/versity/versitygw/s3api/middlewares"
 	"github.com/versity/versitygw/s3api/utils"
 
@@ -79,17 +80,31 @@ func checksummedBody(in any, content io.Reader) (checksummed, error) {
 	return checksummed{r, want.Algorithm, r.Sum}, nil
 }
 
+// computeChecksum returns content with a checksum that nobody has sent.
+func computeChecksum(content io.Reader, algorithm string) (checksummed, error) {
+	if algorithm == defaultChecksum { // the library's takes half as long as the MD5 of the ETag
+		hash := crc64nvme.New()
+		sum := func() string { return utils.Base64SumString(hash.Sum(nil)) }
+		return checksummed{io.TeeReader(content, hash), algorithm, sum}, nil
+	}
+	r, err := utils.NewHashReader(content, "", hashType(algorithm))
+	if err != nil {
+		return checksummed{}, err
+	}
+	return checksummed{r, algorithm, r.Sum}, nil
+}
+
 // source returns the content as a Source, checksummed with algorithm. It must be size bytes long,
 // unless size is negative.
 func (s checksummed) source(algorithm string, size int64) buckets.Source {
 	algorithm = cmp.Or(algorithm, defaultChecksum)
 	return func(ctx context.Context, to buckets.Target) (buckets.Content, error) {
 		if algorithm != s.algorithm {
-			r, err := utils.NewHashReader(s.Reader, "", hashType(algorithm))
+			computed, err := computeChecksum(s.Reader, algorithm)
 			if err != nil {
 				return buckets.Content{}, err
 			}
-			s = checksummed{r, algorithm, r.Sum}
+			s = computed
 		}
 		c, err := buckets.FromReader(s)(ctx, to)
 		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {

@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/internal/httpserver"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/upload"
@@ -29,6 +30,8 @@ const (
 	// maxDocument bounds XML and JSON bodies, which the library reads into memory.
 	maxDocument = 4 << 20
 	maxContent  = 5 << 30 // of a single-part object, and of a part
+	// maxGathered is the size of the largest content that shares a write with its headers.
+	maxGathered = 256 << 10
 )
 
 // HandlerOptions configure a Handler. Buckets, Accounts and Logger are required.
@@ -121,6 +124,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if content == nil && r.Method != http.MethodHead {
 		content = bytes.NewReader(resp.Body())
 		c.setHeader("Content-Length", strconv.Itoa(len(resp.Body())))
+	}
+	if length := resp.Header.ContentLength(); 0 < length && length <= maxGathered {
+		httpserver.Gather(r)
 	}
 	w.WriteHeader(resp.StatusCode())
 	if content == nil {

@@ -16,6 +16,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+	pool "github.com/libp2p/go-buffer-pool"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/internal/request"
@@ -148,6 +149,9 @@ func FromReader(r io.Reader) Source {
 				return oneLeaf(ctx, to, data, sum)
 			}
 			storing.Go(func() error {
+				if to.key.block != nil { // the leaf is a copy, so the chunker may reuse data
+					defer pool.Put(data)
+				}
 				return request.Run(ctx, func() error { return t.addLeaf(ctx, data) })
 			})
 		}

@@ -12,12 +12,13 @@ import (
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+	pool "github.com/libp2p/go-buffer-pool"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 const (
-	// readAhead is the number of leaves that are fetched together.
+	// readAhead is the number of leaves that are fetched together, once one was not stored here.
 	readAhead = 8
 	// fetchTimeout bounds the wait for them.
 	fetchTimeout = time.Minute
@@ -32,6 +33,8 @@ type reader struct {
 	skip, left int64   // bytes of todo before the range, and in it
 	key        contentKey
 	ready      []portion
+	buffer     []byte // from the pool; has the ready leaf if that is stored here
+	remote     bool   // a leaf was not stored here
 }
 
 // newReader returns a reader of files that have the same key, or none.
@@ -62,7 +65,7 @@ func (b *Bucket) Open(ctx context.Context, c Content, from, length int64) (io.Re
 		return nil, err
 	}
 	if err := r.fill(); err != nil && err != io.EOF {
-		r.end()
+		_ = r.Close() // never fails
 		return nil, err
 	}
 	return r, nil
@@ -76,8 +79,8 @@ func errUnread(c cid.Cid, err error) error {
 	return fmt.Errorf("read block %s: %w", c, err)
 }
 
-func (r *reader) get(c cid.Cid) (ipld.Node, error) {
-	ctx, cancel := context.WithTimeout(r.ctx, fetchTimeout)
+func (r *reader) get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	return r.dag.Get(ctx, c)
 }
@@ -96,7 +99,7 @@ func (r *reader) next() (leaf piece, from, to int64, err error) {
 			r.skip, r.left = 0, r.left-(to-from)
 			return p, from, to, nil
 		}
-		node, err := r.get(p.cid)
+		node, err := r.get(r.ctx, p.cid)
 		if err != nil {
 			return p, 0, 0, errUnread(p.cid, err)
 		}
@@ -119,6 +122,34 @@ func (r *reader) fill() error {
 	if r.left == 0 {
 		return io.EOF
 	}
+	if r.remote {
+		return r.fetchLeaves()
+	}
+	return r.readLeaf()
+}
+
+// readLeaf makes the next leaf ready. Stored leaves pass through one buffer, which needs no
+// allocation and stays in the processor's cache.
+func (r *reader) readLeaf() error {
+	p, from, to, err := r.next()
+	if err != nil {
+		return err
+	}
+	if size := int(min(p.dagSize, 2*leafBytes)); len(r.buffer) < size {
+		pool.Put(r.buffer)
+		r.buffer = pool.Get(size)
+	}
+	leaf, err := r.get(blocks.IntoBuffer(r.ctx, r.buffer), p.cid)
+	if err != nil {
+		return errUnread(p.cid, err)
+	}
+	data := leaf.RawData()
+	r.remote = len(data) == 0 || len(r.buffer) == 0 || &data[0] != &r.buffer[0]
+	return r.addReady(leaf, [2]int64{from, to})
+}
+
+// fetchLeaves makes the next leaves ready, and asks for them together.
+func (r *reader) fetchLeaves() error {
 	var cids []cid.Cid
 	var parts [][2]int64
 	for r.left > 0 && len(cids) < readAhead {
@@ -127,13 +158,6 @@ func (r *reader) fill() error {
 			return err
 		}
 		cids, parts = append(cids, leaf.cid), append(parts, [2]int64{from, to})
-	}
-	if len(cids) == 1 { // needs no goroutines
-		leaf, err := r.get(cids[0])
-		if err != nil {
-			return errUnread(cids[0], err)
-		}
-		return r.addReady(leaf, parts[0])
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, fetchTimeout)
 	defer cancel()
@@ -186,8 +210,10 @@ func (r *reader) WriteTo(w io.Writer) (written int64, err error) {
 	return written, err
 }
 
-// Close implements io.Closer.
+// Close implements io.Closer. No read may be running.
 func (r *reader) Close() error {
 	r.end()
+	pool.Put(r.buffer)
+	r.buffer, r.ready = nil, nil
 	return nil
 }

@@ -1,0 +1,55 @@
+package buckets
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"testing"
+
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+)
+
+// halfHere is a DAG that returns some leaves in buffers of their own, as it does for fetched ones.
+type halfHere struct {
+	ipld.NodeGetter
+	here     int // the number of nodes that are stored here
+	together int // the number of nodes that were asked for together
+}
+
+func (d *halfHere) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
+	if d.here--; d.here < 0 {
+		ctx = blocks.IntoBuffer(ctx, nil)
+	}
+	return d.NodeGetter.Get(ctx, c)
+}
+
+func (d *halfHere) GetMany(ctx context.Context, cids []cid.Cid) <-chan *ipld.NodeOption {
+	d.together += len(cids)
+	return d.NodeGetter.GetMany(ctx, cids)
+}
+
+// Stored leaves are read one by one into a buffer. Reading ahead begins after the first other one.
+func TestOnlyFetchedLeavesAreReadAhead(t *testing.T) {
+	t.Parallel()
+	const leaves = 12
+	store, data := OpenStore(t), randomBytes(leaves*leafBytes-5)
+	for name, with := range map[string]Settings{"plain": {}, "private": {Kind: Private}} {
+		o := put(t, store.Make(t, name, with), Object{Key: "a"}, string(data))
+		for here, want := range map[int]int{0: leaves - 1, 5: leaves - 6, leaves: 0} {
+			dag, options := &halfHere{NodeGetter: store.o.DAG, here: 1 + here}, store.o
+			options.DAG = dag
+			r, err := (&Bucket{s: New(options)}).Open(t.Context(), o.Content, 3, o.Size-3)
+			check(t, err)
+			got, err := io.ReadAll(r)
+			check(t, err)
+			check(t, r.Close())
+			if !bytes.Equal(got, data[3:]) || dag.together != want {
+				t.Errorf("%s, %d leaves here: equal is %t with %d leaves read ahead, want %d", name, here,
+					bytes.Equal(got, data[3:]), dag.together, want)
+			}
+		}
+	}
+}
