@@ -131,7 +131,7 @@ bench-grow bench-drain \
 bench-pins bench-rpc bench-names bench-files bench-gateway bench-observe: bench-%: build
 	go test -run '^$$' -bench '(?i)$*' -benchtime 1x -timeout 6h ./bench
 
-bench-s3: build ## compare S3 with three MinIO servers, and private buckets with those on IPFS (BENCH_ROUNDS=5)
+bench-s3: build ## compare S3 with three MinIO servers, and private buckets with those on IPFS (BENCH_ROUNDS=3)
 	BUILT_PROGRAMS=underlay go test -exec 'unshare --net --map-root-user' -run '^$$' -bench S3 -benchtime 1x -timeout 1h ./test/s3test
 
 bench-console: build ## print how soon the console shows, with a million pins (BENCH_PINS=1000000 BENCH_ROUNDS=9)

@@ -111,7 +111,7 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 	return c.Conn.SetWriteDeadline(t)
 }
 
-// Close implements net.Conn. It first sends the buffered bytes, unless the other side does not read.
+// Close implements net.Conn. It first sends the buffered bytes, if the other side reads.
 func (c *conn) Close() error {
 	c.refuse(net.ErrClosed)
 	giveUp := time.AfterFunc(grace, func() { _ = c.Conn.Close() })

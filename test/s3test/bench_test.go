@@ -27,7 +27,7 @@ type benchBucket struct {
 // IPFS. The buckets take turns for BENCH_ROUNDS rounds. Run it with -benchtime 1x, in an empty
 // network namespace.
 func BenchmarkS3(b *testing.B) {
-	rounds := max(1, testkit.EnvInt(b, "BENCH_ROUNDS", 5))
+	rounds := max(1, testkit.EnvInt(b, "BENCH_ROUNDS", 3))
 	prepareNamespace(b)
 	minio := &benchBucket{server: startMinIO(b), title: "MinIO", bucket: "bench",
 		sent: make(map[string]int)}
@@ -37,10 +37,7 @@ func BenchmarkS3(b *testing.B) {
 	c := startBenchCluster(b)
 	onIPFS, two := c.bucket(b, "on IPFS", minio), c.bucket(b, "two copies", minio)
 	c.underlay(b, "copies", "2", "--bucket", two.bucket)
-	all := []*benchBucket{minio, onIPFS}
-	if private := c.bucket(b, "private", onIPFS); c.makePrivate(b, private) {
-		all = append(all, private)
-	}
+	all := []*benchBucket{minio, onIPFS, c.privateBucket(b, onIPFS)}
 	table := "| work | bucket | rate | CPU ms | against | ratio | spread |\n" +
 		"|---|---|---|---|---|---|---|\n"
 	for _, l := range benchLoads() {
@@ -118,30 +115,23 @@ func (c benchCluster) bucket(b *testing.B, title string, against *benchBucket) *
 		sent: make(map[string]int)}
 }
 
-// makePrivate makes an empty bucket private, and reports whether the program supports that.
-func (c benchCluster) makePrivate(b *testing.B, empty *benchBucket) bool {
+func (c benchCluster) privateBucket(b *testing.B, against *benchBucket) *benchBucket {
+	empty := c.bucket(b, "private", against)
 	_, err := c.user.PutBucketEncryption(b.Context(), &s3.PutBucketEncryptionInput{
 		Bucket: &empty.bucket,
 		ServerSideEncryptionConfiguration: &types.ServerSideEncryptionConfiguration{
 			Rules: []types.ServerSideEncryptionRule{{
 				ApplyServerSideEncryptionByDefault: &types.ServerSideEncryptionByDefault{
 					SSEAlgorithm: types.ServerSideEncryptionAes256}}}}})
-	if err != nil && strings.Contains(err.Error(), "NotImplemented") {
-		fmt.Println("This program has no private buckets.")
-		return false
-	}
 	check(b, err)
-	return true
+	return empty
 }
 
 // BenchmarkS3Memory prints the peak of a peer's anonymous memory while it stores and then serves an
 // object, for two sizes and both kinds of bucket.
 func BenchmarkS3Memory(b *testing.B) {
 	c, noise := startBenchCluster(b), testkit.RandomBytes(noiseBytes)
-	buckets := []*benchBucket{c.bucket(b, "on IPFS", nil)}
-	if private := c.bucket(b, "private", nil); c.makePrivate(b, private) {
-		buckets = append(buckets, private)
-	}
+	buckets := []*benchBucket{c.bucket(b, "on IPFS", nil), c.privateBucket(b, nil)}
 	table := "| object | bucket | peak of PUT, MiB | peak of GET, MiB |\n|---|---|---|---|\n"
 	for _, mib := range []int64{largeBytes >> 20, 10 * largeBytes >> 20} {
 		for _, on := range buckets {
