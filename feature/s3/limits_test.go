@@ -190,4 +190,6 @@ func testKeyTerms(c caller) {
 			c.t.Errorf("after %s: an earlier release reads the key with the error %v", step.change, err)
 		}
 	}
+	c.bucket += "1" // it is on IPFS, and a private key must not believe that it has created it
+	c.as(key).ask("PUT").fails(409, "BucketAlreadyOwnedByYou")
 }

@@ -1,6 +1,7 @@
 package itest
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -69,6 +70,7 @@ func TestShareLinks(t *testing.T) {
 
 	id, address := c.share(ann, "papers")
 	_, lasting := c.share(ann, "papers")
+	expectConsoleKeys(t, c, first)
 	expectLink(t, address, http.StatusOK, c.Peers...)
 	const object = "/ui/buckets/papers/object?key=" + sharedName
 	if got, err := ann.Do(http.MethodGet, ann.API+object); string(got) != sharedName {
@@ -86,6 +88,9 @@ func TestShareLinks(t *testing.T) {
 	Eventually(t, time.Minute, func() error { return health(c.Peers[1]) })
 	Eventually(t, time.Minute, func() error { // the paused peer may have been the leader
 		_, err := ann.Do(http.MethodPost, ann.API+"/ui/buckets/papers?do=unshare&id="+id)
+		if err != nil && strings.Contains(err.Error(), "no such link") { // an earlier try got through
+			return nil
+		}
 		return err
 	})
 	c.Resume(last)
@@ -103,6 +108,25 @@ func TestShareLinks(t *testing.T) {
 	c.KillAll(first, c.Peers[1])
 	expectLink(t, lasting, http.StatusServiceUnavailable, last)
 	c.RestartReady(first, c.Peers[1])
+}
+
+// expectConsoleKeys creates and revokes each kind of key for the bucket papers in the console.
+func expectConsoleKeys(t *testing.T, c *Cluster, p *Peer) {
+	var bucket wire.Bucket
+	c.must(nil, p.get("/buckets/papers", &bucket))
+	for may, want := range map[string]string{"buckets": "private false false 2",
+		"objects": " true false 2", "keep": " true true 2", "read": " false false 1"} {
+		c.postForm(p, "/ui/admin/keys",
+			url.Values{"name": {may}, "may": {may}, "kind": {"private"}, "bucket": {"papers"}})
+		var keys []wire.Grant
+		c.must(nil, p.get("/access/s3keys", &keys))
+		key := keys[len(keys)-1]
+		got := fmt.Sprintf("%s %t %t %d", key.Kind, key.ObjectsOnly, key.NoDelete, len(key.Scopes))
+		if len(keys) != 2 || got != want || key.Account != bucket.Account || key.Bucket != "papers" {
+			t.Errorf("%s: got the keys %+v, want a second one with %q", may, keys, want)
+		}
+		c.postForm(p, "/ui/admin/keys/revoke", url.Values{"id": {key.ID}})
+	}
 }
 
 // expectNoTrace checks that the audit log has a link, and that nothing has its token or its object.
