@@ -132,14 +132,12 @@ func IsResource(owner string) bool {
 		strings.HasPrefix(owner, ForBucket) || strings.HasPrefix(owner, forOther)
 }
 
-// PrivatePin begins the name of a bucket's claim on encrypted content.
+// PrivatePin begins the name of a claim on encrypted content. The name outlasts the record of an
+// object, if a restore brings back only its pin.
 const PrivatePin = "private content of "
 
-// IsPrivate reports whether a bucket claims content that it has encrypted. Nobody else can use
-// its CID or its blocks.
-func IsPrivate(c pinset.Claim) bool {
-	return strings.HasPrefix(c.Owner, ForBucket) && strings.HasPrefix(c.Pin.Name, PrivatePin)
-}
+// IsPrivate reports whether a claim is on encrypted content, which nobody needs to find.
+func IsPrivate(c pinset.Claim) bool { return strings.HasPrefix(c.Pin.Name, PrivatePin) }
 
 // AccountOf returns the account that a claim belongs to, for May.
 func AccountOf(c pinset.Claim) string {

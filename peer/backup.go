@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/seal"
 	"github.com/underlay/underlay/peer/pins/backup"
 )
 
@@ -25,8 +27,9 @@ func (p *Peer) Backup(ctx context.Context) (write func(io.Writer) error, err err
 	source := backup.Source{
 		Taken: time.Now(), Seal: proof,
 		Values: func(f func(backup.Value) error) error {
+			save := p.savedSealer(ctx)
 			return p.pinset.EachValue(ctx, func(key string, data []byte) error {
-				v, err := p.savedValue(ctx, key, data)
+				v, err := save(backup.Value{Key: key, Data: data})
 				if err != nil {
 					return err
 				}
@@ -38,34 +41,58 @@ func (p *Peer) Backup(ctx context.Context) (write func(io.Writer) error, err err
 	return func(w io.Writer) error { return backup.Write(w, source) }, nil
 }
 
-// savedPlace is the place for which a backup seals confidential values.
-const savedPlace = "backup value"
+// The places for which a backup seals its confidential values, and its own key for them.
+const (
+	savedPlace    = "backup value"
+	savedKeyPlace = "backup key"
+)
 
-// savedValue returns a value as a backup has it.
-func (p *Peer) savedValue(ctx context.Context, key string, data []byte) (backup.Value, error) {
-	v := backup.Value{Key: key, Data: data}
-	confidential, err := p.pinset.IsConfidential(ctx, key)
-	if err != nil || !confidential {
-		return v, err
+// savedSealer returns the function that gives values their form for one backup. Each backup has a
+// key of its own, because a data key may seal only some billions of values.
+func (p *Peer) savedSealer(ctx context.Context) func(backup.Value) (backup.Value, error) {
+	var own *seal.Sealer
+	return func(v backup.Value) (saved backup.Value, err error) {
+		confidential, err := p.pinset.IsConfidential(ctx, v.Key)
+		if err != nil || !confidential {
+			return v, err
+		}
+		if own == nil {
+			key := make([]byte, seal.KeyLen)
+			_, _ = rand.Read(key) // never fails: it crashes the process instead
+			saved.With = p.secrets.Seal(savedKeyPlace, key)
+			if own, err = seal.New(key); err != nil {
+				return saved, err
+			}
+		}
+		plain, err := json.Marshal(v)
+		saved.Sealed = own.Seal(savedPlace, plain)
+		return saved, err
 	}
-	plain, err := json.Marshal(v)
-	if err != nil {
-		return v, err
-	}
-	return backup.Value{Sealed: p.secrets.Seal(savedPlace, plain)}, nil
 }
 
-// openSaved is the inverse of savedValue.
-func (p *Peer) openSaved(saved backup.Value) (v backup.Value, err error) {
-	if saved.Sealed == nil {
-		return saved, nil
+// savedOpener returns the inverse of savedSealer's function, for one reading of a file.
+func (p *Peer) savedOpener() func(backup.Value) (backup.Value, error) {
+	var own *seal.Sealer
+	return func(saved backup.Value) (v backup.Value, err error) {
+		if saved.Sealed == nil {
+			return saved, nil
+		}
+		if own == nil {
+			key, err := p.secrets.Open(savedKeyPlace, saved.With)
+			if err != nil {
+				return v, httperr.With(http.StatusConflict, errOtherSecret)
+			}
+			if own, err = seal.New(key); err != nil {
+				return v, err
+			}
+		}
+		plain, err := own.Open(savedPlace, saved.Sealed)
+		if err != nil {
+			return v, err
+		}
+		err = json.Unmarshal(plain, &v)
+		return v, err
 	}
-	plain, err := p.secrets.Open(savedPlace, saved.Sealed)
-	if err != nil {
-		return v, httperr.With(http.StatusConflict, errOtherSecret)
-	}
-	err = json.Unmarshal(plain, &v)
-	return v, err
 }
 
 // hasPins reports whether the cluster has a pin.

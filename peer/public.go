@@ -87,7 +87,8 @@ func (p *Peer) announces(c cid.Cid) bool {
 	if err != nil {
 		entry = pinset.Entry{} // all storing members hold the files
 	}
-	if slices.ContainsFunc(entry.Claims, consensus.IsPrivate) {
+	isPublic := func(c pinset.Claim) bool { return !consensus.IsPrivate(c) }
+	if len(entry.Claims) > 0 && !slices.ContainsFunc(entry.Claims, isPublic) {
 		return false
 	}
 	holders, err := p.holdings.Holders(ctx, entry.Pin)

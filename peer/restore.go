@@ -97,7 +97,10 @@ func (j *restoreJob) run(ctx context.Context) error {
 		return err
 	}
 	// Even after a full restore, because a backup reads its values and its pins at different times.
-	return j.peer.pinset.Repair(ctx, j.Accounts.HasQuota)
+	if err := j.peer.pinset.Repair(ctx, j.Accounts.HasQuota); err != nil || j.keepsResources() {
+		return err
+	}
+	return j.peer.pinset.Restored(ctx)
 }
 
 // check refuses a restore that would replace pins without force, or that cannot replace them.
@@ -129,8 +132,9 @@ func (j *restoreJob) read(v backup.Visitor) error {
 
 // readValues calls f for each value of the file.
 func (j *restoreJob) readValues(f func(backup.Value) error) error {
+	open := j.peer.savedOpener()
 	return j.read(backup.Visitor{Value: func(saved backup.Value) error {
-		v, err := j.peer.openSaved(saved)
+		v, err := open(saved)
 		if err != nil {
 			return err
 		}
@@ -256,7 +260,7 @@ func (j *restoreJob) currentValues(ctx context.Context) (gone, credentials []str
 	saved := make(map[string]bool)
 	err = j.readValues(func(v backup.Value) error {
 		saved[v.Key] = true
-		return nil
+		return j.peer.pinset.CheckRestore(ctx, v.Key, v.Data)
 	})
 	if err != nil {
 		return nil, nil, err

@@ -67,7 +67,9 @@ func (r *run) export(ctx context.Context) error {
 		return err
 	}
 	entries = r.withoutOwnFiles(entries, existing)
-	r.concealPrivate(entries)
+	if err := r.concealPrivate(entries); err != nil {
+		return err
+	}
 	files := filesFor(entries, existing, listedWhole(ctx, to, existing))
 	err = r.withWorkers(ctx, func(ctx context.Context) error {
 		for _, file := range files {
@@ -99,10 +101,12 @@ func (r *run) withoutOwnFiles(entries []*pinlist.Entry,
 }
 
 // concealPrivate takes the names and headers of private objects out of the entries.
-func (r *run) concealPrivate(entries []*pinlist.Entry) {
+func (r *run) concealPrivate(entries []*pinlist.Entry) (err error) {
 	private := 0
 	for _, e := range entries {
-		e.PinOptions = s3.Conceal(e.PinOptions)
+		if e.PinOptions, err = s3.Conceal(e.PinOptions); err != nil {
+			return err
+		}
 		if s3.IsConcealed(e.PinOptions) {
 			private++
 		}
@@ -111,6 +115,7 @@ func (r *run) concealPrivate(entries []*pinlist.Entry) {
 		r.note("private objects stay encrypted (%d); only a cluster with this cluster's secret can "+
 			"adopt them", private)
 	}
+	return nil
 }
 
 // filesFor groups entries by the names of their files.

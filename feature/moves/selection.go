@@ -150,7 +150,7 @@ func (s *selection) addClaims(saved backup.Pin) error {
 		}
 		pin := cmp.Or(stored.Pin, &saved.Pin)
 		claim.Pin = *pin
-		if consensus.IsPrivate(claim) { // its blocks are of no use without its record
+		if ofBucket && consensus.IsPrivate(claim) { // its blocks are of no use without its record
 			s.private = s.private || s.hasAccount(account)
 			continue
 		}

@@ -57,6 +57,12 @@ func (c *call) putAccessBlock(b *buckets.Bucket, document []byte) error {
 	if err := xml.Unmarshal(document, &block); err != nil {
 		return s3err.GetAPIError(s3err.ErrMalformedXML)
 	}
+	if block.RestrictPublicBuckets && !b.IsPrivate() {
+		err := c.may(b, "", auth.PutEncryptionConfigurationAction, auth.PermissionFullControl)
+		if err != nil {
+			return err
+		}
+	}
 	complete, err := xml.Marshal(block)
 	if err != nil {
 		return fmt.Errorf("encode the public access block: %w", err)

@@ -47,6 +47,11 @@ func testAccessBlock(c caller) {
 	c.send("PUT ?policy", policy("Allow", "*")).is(403, "BlockPublicPolicy")
 	c.ask("GET ?encryption").is(404)
 
+	other := c.withNewBucket("-denied")
+	other.send("PUT ?policy", `{"Statement":[{"Effect":"Deny","Principal":"*",`+
+		`"Action":"s3:PutEncryptionConfiguration","Resource":"arn:aws:s3:::BUCKET"}]}`).is(204)
+	other.send("PUT ?publicAccessBlock", document("RestrictPublicBuckets", "true")).denied()
+
 	block("RestrictPublicBuckets")
 	stranger.ask("GET /a").denied()
 	bob.ask("GET /a").denied()

@@ -77,6 +77,9 @@ func (c *call) admit(bucket string) (err error) {
 		c.ctx = c.audited(c.key.Owner.Name, accounts.KindS3+" "+id)
 		c.ctx = consensus.WithOwner(c.ctx, c.key.Owner)
 		request.SetAccount(c.ctx, principal(c.key.Owner.Name))
+		if c.firstBucket != nil { // the library has looked for its CORS rules
+			c.logKeyUnlessPrivate(c.firstBucket)
+		}
 	}
 	switch {
 	case c.key.Bucket != "" && bucket != "" && bucket != c.key.Bucket:

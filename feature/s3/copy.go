@@ -105,7 +105,7 @@ func (store) CopyObject(ctx context.Context, in s3response.CopyObjectInput) (
 		if in.TaggingDirective != types.TaggingDirectiveReplace {
 			o.Tags = was.Tags
 		}
-		if !was.IsPrivate() && o.Meta[buckets.CidMeta] == was.Root() { // the client has sent back what it was told
+		if !was.IsPrivate() && o.Meta[buckets.CidMeta] == was.Root() { // the client has sent it back
 			delete(o.Meta, buckets.CidMeta)
 		}
 		o.StaysPrivate = o.StaysPrivate || home == b && was.StaysPrivate // a rename publishes nothing

@@ -114,6 +114,12 @@ func testEncryptedUploads(c caller) {
 	plain.sendPart(1, hello).is(200)
 	plain.complete(partElement(1, helloTag), encrypted).is(400, "began without encryption")
 	c.ask("PUT /renamed", "X-Amz-Copy-Source: BUCKET/put").hidesCid()
+	moved := c.beginUpload("moved") // as aws s3 mv does with a large object
+	moved.sendPart(1, "", "X-Amz-Copy-Source: BUCKET/put").hidesCid()
+	moved.complete(partElement(1, helloTag)).hidesCid()
+	if !c.storedObject("moved").StaysPrivate {
+		c.t.Error("a copy in parts has lost its encryption")
+	}
 	c.ask("PUT /source", copied, encrypted).hidesCid()
 	c.ask("GET ?encryption").is(404)
 }

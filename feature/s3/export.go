@@ -32,6 +32,10 @@ func (m Exporter) EachObject(ctx context.Context,
 		return err
 	}
 	for _, b := range all {
+		changing, err := b.Changing(ctx)
+		if err != nil {
+			return err
+		}
 		for o, err := range b.Current(ctx) {
 			if err != nil {
 				return fmt.Errorf("list the bucket %s: %w", b.Name, err)
@@ -39,6 +43,9 @@ func (m Exporter) EachObject(ctx context.Context,
 			as, err := describe(b, o)
 			if err != nil {
 				return fmt.Errorf("describe %s: %w", b.Address(o.Key), err)
+			}
+			if b.IsPrivate() && (changing != nil || !o.IsPrivate()) {
+				as.Metadata[sealedMeta] = unfinished
 			}
 			f(b.Account, o.Cid, as)
 		}
@@ -49,9 +56,12 @@ func (m Exporter) EachObject(ctx context.Context,
 // sealedMeta is the metadata with the sealed record of a private object.
 const sealedMeta = "sealed"
 
+// unfinished replaces the record in a private bucket that may still have plaintext.
+const unfinished = "-"
+
 func describe(b *buckets.Bucket, o buckets.Object) (api.PinOptions, error) {
 	as := api.PinOptions{Name: "s3://" + b.Name + "/" + o.Key, Metadata: headersOf(o)}
-	if !o.IsPrivate() && !b.IsPrivate() {
+	if !o.IsPrivate() {
 		return as, nil
 	}
 	sealed, err := b.SealPortable(o)
@@ -61,14 +71,17 @@ func describe(b *buckets.Bucket, o buckets.Object) (api.PinOptions, error) {
 
 // Conceal returns the description of an object from EachObject for a list that others may read.
 // That of a private object has only its bucket and its sealed record.
-func Conceal(as api.PinOptions) api.PinOptions {
+func Conceal(as api.PinOptions) (api.PinOptions, error) {
 	place, isObject := strings.CutPrefix(as.Name, "s3://")
 	if !isObject || as.Metadata[sealedMeta] == "" {
-		return as
+		return as, nil
 	}
 	bucket, _, _ := strings.Cut(place, "/")
+	if as.Metadata[sealedMeta] == unfinished {
+		return api.PinOptions{}, fmt.Errorf("%s: %w", bucket, buckets.ErrChanging)
+	}
 	return api.PinOptions{Name: consensus.PrivatePin + "s3://" + bucket,
-		Metadata: map[string]string{sealedMeta: as.Metadata[sealedMeta]}}
+		Metadata: map[string]string{sealedMeta: as.Metadata[sealedMeta]}}, nil
 }
 
 // IsConcealed reports whether a pin is the description of a private object.

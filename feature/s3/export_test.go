@@ -56,4 +56,16 @@ func testExport(c caller) {
 		c.t.Error("an adoption over other content succeeded")
 	}
 	c.ask("GET /b").shows(200, "newer")
+
+	c.private()
+	check(c.t, exporter.EachObject(asAnn, func(_, _ string, as api.PinOptions) {
+		if as.Name == "s3://adopted/b" {
+			pin = as
+		}
+	}))
+	if o := c.storedObject("b"); !o.IsPrivate() { // another test may have done the leader's work
+		if listed, err := Conceal(pin); err == nil {
+			c.t.Errorf("plaintext of a private bucket is exported as %+v", listed)
+		}
+	}
 }

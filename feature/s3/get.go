@@ -3,6 +3,7 @@ package s3
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -132,8 +133,13 @@ func (store) GetObject(ctx context.Context, in *s3.GetObjectInput) (*s3.GetObjec
 			return nil, err
 		}
 		c.setHeader("ETag", *etag(o.Content))
-		if err := checkRead(o, backend.PreConditions{IfMatch: in.IfMatch, IfNoneMatch: in.IfNoneMatch,
-			IfModSince: in.IfModifiedSince, IfUnmodeSince: in.IfUnmodifiedSince}); err != nil {
+		err = checkRead(o, backend.PreConditions{IfMatch: in.IfMatch, IfNoneMatch: in.IfNoneMatch,
+			IfModSince: in.IfModifiedSince, IfUnmodeSince: in.IfUnmodifiedSince})
+		if errors.Is(err, s3err.GetAPIError(s3err.ErrNotModified)) { // caches renew these
+			c.setHeader("Cache-Control", o.Headers["cache-control"])
+			c.setHeader("Expires", o.Headers["expires"])
+		}
+		if err != nil {
 			return nil, err
 		}
 		s, err := c.span(b, o, in.PartNumber)

@@ -111,6 +111,11 @@ func (store) UploadPartCopy(ctx context.Context, in *s3.UploadPartCopyInput) (
 		if err != nil {
 			return err
 		}
+		if home == b && was.StaysPrivate { // a rename publishes nothing
+			if u, err = b.KeepPrivate(c.ctx, u); err != nil {
+				return err
+			}
+		}
 		p, err := b.PutPart(c.ctx, u, *in.PartNumber,
 			copyOfRange(home, was.Content, from, min(length, was.Size-from), u.Object.Checksum.Algorithm))
 		if err != nil {

@@ -70,7 +70,10 @@ func (c *call) newObject(b *buckets.Bucket, d objectFields) (buckets.Object, err
 		return o, err
 	}
 	o.StaysPrivate, err = c.wantsEncryption()
-	return o, err
+	if err != nil {
+		return o, err
+	}
+	return o, b.CheckImport(o)
 }
 
 func etag(c buckets.Content) *string { return new(`"` + c.ETag + `"`) }

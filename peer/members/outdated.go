@@ -29,8 +29,8 @@ func (p *Membership) WithoutPrivacy(ctx context.Context) (Outdated, error) {
 		func(m member) bool { return m.Privacy })
 }
 
-// lacking returns the members that lack an ability, by their latest greeting or else their record in
-// this peer's applied state.
+// lacking returns the members that lack an ability, by their latest greeting or else their record
+// in this peer's applied state.
 func (p *Membership) lacking(ctx context.Context, greets func(greeting) bool,
 	records func(member) bool) (Outdated, error) {
 	book, err := p.addressBook(ctx)

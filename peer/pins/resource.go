@@ -34,25 +34,6 @@ type Resource interface {
 	HandOver(ctx context.Context, from string, to consensus.Owner) (int, error)
 }
 
-// Confidential is a Resource with records that only the cluster's secret may reveal, and not even
-// their keys. Backups seal those.
-type Confidential interface {
-	// Confidential reports whether this peer's value with a key is such a record.
-	Confidential(ctx context.Context, key string) (bool, error)
-}
-
-// IsConfidential asks all resources about the key of a value.
-func (p *Pinset) IsConfidential(ctx context.Context, key string) (bool, error) {
-	for _, r := range p.resources {
-		if c, ok := r.(Confidential); ok {
-			if is, err := c.Confidential(ctx, key); is || err != nil {
-				return is, err
-			}
-		}
-	}
-	return false, nil
-}
-
 // Kind describes a Resource.
 type Kind struct {
 	Name string // in the plural, such as "buckets"

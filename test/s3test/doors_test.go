@@ -82,7 +82,8 @@ func storeMarked(t *testing.T, c *cluster, u user) (kept, all []marked) {
 		m.put(t, u, "")
 	}
 	asked.put(t, u, types.ServerSideEncryptionAes256)
-	c.do(t, u, "PUT /vault/"+small.key+"?tagging", "<Tagging><TagSet></TagSet></Tagging>")
+	c.do(t, u, "PUT /vault/"+small.key+"?tagging", "<Tagging><TagSet></TagSet></Tagging>",
+		"Origin: http://site.test")
 	must(u.remove(t, &gone.bucket, gone.key))(t)
 	for _, m := range []marked{open, parts} {
 		at := "/vault/" + m.key + "?uploadId=" +

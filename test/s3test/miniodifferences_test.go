@@ -44,8 +44,6 @@ func otherResponses() []apidiff.Difference {
 	)
 	return []apidiff.Difference{
 		{Test: "objects", Step: "PUT #2", Field: "*", Why: "the owner may create it again, as in AWS"},
-		{Test: "objects", Step: "GET /a If-None-Match*", Field: "header Cache-Control",
-			Why: "the library does not repeat it with 304, so caches keep the stored one"},
 		{Test: "objects", Step: "*Checksum-Crc32*", Field: "status", Ours: "400 BadDigest", Why: asAWS},
 		{Test: "objects", Step: "*Copy-Source*", Field: "header Etag", Why: inBody},
 		{Test: "objects", Step: "POST ?delete", Field: "xml */DeleteMarker", Ours: "^false",

@@ -101,6 +101,8 @@ func changeKind(t *testing.T, c *cluster, u user) {
 	contains(t, c.underlay(t, "s3", "ls"), "on-ipfs?", "underlay s3 private BUCKET")
 	last := cids["object 39"]
 
+	earlier := filepath.Join(t.TempDir(), "backup")
+	c.underlay(t, "backup", earlier)
 	contains(t, c.underlay(t, "s3", "private", "--wait=false", *b), "cannot recall", "underlay gc")
 	leader := must(c.api.Overview(t.Context()))(t).Leader
 	itest.Eventually(t, time.Minute, func() error {
@@ -118,6 +120,8 @@ func changeKind(t *testing.T, c *cluster, u user) {
 	c.AwaitReady(c.Peers...)
 	contains(t, c.underlay(t, "s3", "private", *b), "changing is private")
 	expect(nil)
+	refused(run(t, nil, itest.Underlay(t), "restore", "--force", earlier, "--api",
+		c.Peers[0].API))(t, "before the bucket changing became private")
 	refused(c.api.SnapshotBucket(t.Context(), *b))(t, "needs a bucket on IPFS")
 
 	refused(run(t, nil, itest.Underlay(t), "s3", "on-ipfs", *b, "--api", c.Peers[0].API))(t, "--yes")

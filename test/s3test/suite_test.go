@@ -85,7 +85,13 @@ const sample = `^(Authentication_(sig|incorrect)|SignedStreaming|UnsignedStreami
 
 // TestSuite runs the client suite of versitygw. S3_SUITE is "all", or a pattern for its tests.
 func TestSuite(t *testing.T) {
-	c, dir := start(t, "s3: {region: "+region+"}"), t.TempDir()
+	for _, kind := range []string{wire.OnIPFS, wire.Private} {
+		t.Run(kind, func(t *testing.T) { passSuite(t, kind) })
+	}
+}
+
+func passSuite(t *testing.T, kind string) {
+	c, dir := start(t, fmt.Sprintf("s3: {region: %s, buckets: %s}", region, kind)), t.TempDir()
 	check(t, manage(c.Peers[0].API, "create-user", "-a", rootKey, "-s", rootSecret, "-r", "admin"))
 	check(t, os.Symlink(must(os.Executable())(t), filepath.Join(dir, "versitygw")))
 	t.Chdir(dir)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -22,9 +23,15 @@ func (c *cluster) tool(t *testing.T, name string, env ...string) func(...string)
 }
 
 func TestTools(t *testing.T) {
-	c := start(t, "")
-	t.Run("rclone", func(t *testing.T) { syncTwice(t, c) })
-	t.Run("restic", func(t *testing.T) { backUpWhileKilled(t, c) })
+	for _, kind := range []string{wire.OnIPFS, wire.Private} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			c := start(t, "s3: {buckets: "+kind+"}")
+			t.Run("rclone", func(t *testing.T) { syncTwice(t, c) })
+			same(t, "the kind", must(c.api.Bucket(t.Context(), "synced"))(t).Kind, kind)
+			t.Run("restic", func(t *testing.T) { backUpWhileKilled(t, c) })
+		})
+	}
 }
 
 // syncTwice syncs S3_FILES files.

@@ -20,7 +20,8 @@ const kindPoll = 300 * time.Millisecond
 const notRecalled = "going private cannot recall what has been public: other nodes and caches " +
 	"keep what they have fetched, and whoever knows a CID can read it there. Snapshots, versions " +
 	"of its website and other pins of the same content stay public here too, and earlier backups " +
-	"and events keep the names of the objects"
+	"and events keep the names of the objects. Those backups no longer restore this bucket, so " +
+	"take a new one afterwards"
 
 func privateCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
@@ -37,7 +38,8 @@ func privateCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if b.Changing == nil {
+		if b.Changing == nil { // it is empty
+			s.note(`the gateway serves objects that were deleted from it until "underlay gc"`)
 			return s.result(b, "", b.Name+" is private")
 		}
 		s.warn("%s", notRecalled)

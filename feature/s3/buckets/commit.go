@@ -5,6 +5,9 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	ipld "github.com/ipfs/go-ipld-format"
+
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -72,6 +75,20 @@ func (b *Bucket) transact(ctx context.Context, store pins.Store,
 		})
 }
 
+// awaitHolders returns when enough peers hold content that the bucket has claimed.
+func (b *Bucket) awaitHolders(ctx context.Context, content Content) error {
+	claimed := func(context.Context, ipld.DAGService) (roots []api.Cid, _ error) {
+		for root, err := range content.cids() {
+			if err != nil {
+				return nil, err
+			}
+			roots = append(roots, root)
+		}
+		return roots, nil
+	}
+	return b.transact(ctx, claimed, func(context.Context, *change) error { return nil })
+}
+
 // commit is like transact, but the bucket must still exist afterwards. decide sees the bucket's
 // latest settings.
 func (b *Bucket) commit(ctx context.Context, store pins.Store,
@@ -101,7 +118,7 @@ func (b *Bucket) commit(ctx context.Context, store pins.Store,
 		err = now.Change(ctx, func(*Settings) error { return nil })
 	}
 	if err == nil && now.Kind != kind { // the leader may have passed the changed records already
-		err = records.Commit(ctx, b.s.o.State, b.note(kindNotes))
+		err = b.renewKindNote(ctx)
 	}
 	switch {
 	case errors.Is(err, ErrNoBucket):

@@ -28,6 +28,8 @@ const (
 		`bucket, or take it down with "aws s3api delete-bucket-website"`
 	ErrBlocked Error = "the bucket's public access block restricts it, so it stays private; lift " +
 		`that with "aws s3api delete-public-access-block"`
+	ErrChanging Error = "the bucket is changing its kind; repeat this when " +
+		`"underlay s3 ls" shows that it is done`
 	ErrWentPrivate Error = "the bucket became private during the upload; repeat it"
 )
 
@@ -39,7 +41,7 @@ func (e Error) HTTPStatus() int {
 	switch e {
 	case ErrNoBucket, ErrNoKey, ErrNoVersion, ErrNoUpload:
 		return http.StatusNotFound
-	case ErrExists, ErrNotEmpty, ErrLocked, ErrNeedsIPFS, ErrIsWebsite, ErrBlocked:
+	case ErrExists, ErrNotEmpty, ErrLocked, ErrNeedsIPFS, ErrIsWebsite, ErrBlocked, ErrChanging:
 		return http.StatusConflict
 	case ErrWentPrivate: // clients repeat the request
 		return http.StatusServiceUnavailable

@@ -1,6 +1,7 @@
 package buckets
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -131,6 +132,9 @@ func (b *Bucket) Snapshot(ctx context.Context, may Permission) (root api.Cid, er
 	}
 	if b.IsPrivate() {
 		return root, ErrNeedsIPFS
+	}
+	if changing, err := b.Changing(ctx); changing != nil || err != nil {
+		return root, cmp.Or(err, error(ErrChanging))
 	}
 	owner := consensus.OwnerOf(ctx).Name
 	err = b.s.o.Pins.Keep(ctx, owner, b.asFolder(&root, may),

@@ -3,6 +3,7 @@ package buckets
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 
 	wire "github.com/underlay/underlay/api"
@@ -66,16 +67,44 @@ func (s *Store) checkKind(ctx context.Context, kind Kind) error {
 }
 
 // SetKind chooses the kind of the bucket. It holds for new objects at once, and the leader rewrites
-// the others.
+// the others. Choosing it again makes the leader look again.
 func (b *Bucket) SetKind(ctx context.Context, kind Kind) error {
 	if kind == "" {
 		return ErrBadKind
 	}
 	consensus.Describe(ctx, "make the bucket %s %s", b.Name, kind)
-	return b.Change(ctx, func(s *Settings) error {
-		s.Kind = kind
+	var repeats bool
+	err := b.Change(ctx, func(s *Settings) error {
+		repeats, s.Kind = s.Kind == kind, kind
 		return nil
 	})
+	if err != nil || !repeats || !b.HadPrivate {
+		return err
+	}
+	return b.renewKindNote(ctx)
+}
+
+func (b *Bucket) renewKindNote(ctx context.Context) error {
+	return b.commitOne(consensus.AsSideEffect(ctx), b.note(kindNotes))
+}
+
+// checkVersions restarts the rewriting if it has missed a version. That needs a restore, or a
+// writer that lags and then fails before it can renew the note.
+func (b *Bucket) checkVersions(ctx context.Context) error {
+	for o, err := range b.selected(ctx, Query{Versions: true}, "") {
+		if err != nil {
+			return err
+		}
+		if o.IsPrivate() { // a backup may have read the bucket before its first private object
+			if err := b.allowPrivate(ctx); err != nil {
+				return err
+			}
+		}
+		if b.isOtherKind(o) {
+			return b.renewKindNote(ctx)
+		}
+	}
+	return nil
 }
 
 // followKind checks changed settings against the bucket's kind, and completes them. It returns the
@@ -100,7 +129,32 @@ func (b *Bucket) followKind(ctx context.Context, before Settings) ([]pinset.Op, 
 	if b.IsPrivate() == before.IsPrivate() {
 		return nil, nil
 	}
+	b.Turned = b.s.o.Now().UTC()
 	return []pinset.Op{b.note(kindNotes)}, nil
+}
+
+// endIfEmpty deletes the note with a revision if the bucket has nothing to rewrite. Otherwise its
+// first objects would make it look unfinished.
+func (b *Bucket) endIfEmpty(ctx context.Context, note uint64) error {
+	some, err := b.s.o.State.ValuesBetween(consensus.WithStale(ctx), b.keyPrefix(""),
+		b.keyPrefix(endOfPrefix), 1)
+	if err != nil || len(some) > 0 {
+		return err
+	}
+	end := pinset.DelValueOp(kindNotes + b.Name).IfRevision(note)
+	err = b.commitOne(consensus.AsSideEffect(ctx), end)
+	if errors.Is(err, consensus.ErrConflict) { // a writer has renewed it
+		return nil
+	}
+	return err
+}
+
+// CheckImport refuses a new object that asks to be imported as a CAR file, and would be private.
+func (b *Bucket) CheckImport(o Object) error {
+	if o.isCAR() && b.wantsPrivate(o) {
+		return ErrPrivateCAR
+	}
+	return nil
 }
 
 // keyForNew returns the key for the content of a new object or upload; zero if it is on IPFS.
@@ -108,8 +162,6 @@ func (b *Bucket) keyForNew(ctx context.Context, o Object) (contentKey, error) {
 	switch {
 	case !b.wantsPrivate(o):
 		return contentKey{}, nil
-	case o.isCAR():
-		return contentKey{}, ErrPrivateCAR
 	case b.Site.On:
 		return contentKey{}, ErrIsWebsite
 	}

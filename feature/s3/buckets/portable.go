@@ -22,7 +22,7 @@ type Portable struct {
 	Key    string `json:"key"`
 	Object Object `json:"object"`
 	// ContentKey replaces the object's sealed key, which needs the data keys of its cluster.
-	ContentKey []byte `json:"content_key,omitempty"`
+	ContentKey []byte `json:"content_key"`
 }
 
 // portablePlace is the place for which a Portable is sealed.
@@ -32,16 +32,14 @@ const portablePlace = "exported object"
 var ErrOtherSecret = errors.New("it is a private object, and was exported by a cluster with " +
 	"another secret; adopt it in a cluster with that secret, or copy it with an S3 client")
 
-// SealPortable returns all that another cluster with the same secret needs for an object, besides
-// its blocks. It leaves out the lock and the version.
+// SealPortable returns all that another cluster with the same secret needs for a private object,
+// besides its blocks. It leaves out the lock and the version.
 func (b *Bucket) SealPortable(o Object) (_ []byte, err error) {
 	p := Portable{Bucket: b.Name, Kind: b.Kind, Key: o.Key, Object: Object{Content: o.Content,
 		Type: o.Type, Headers: o.Headers, Meta: o.Meta, Tags: o.Tags, StaysPrivate: o.StaysPrivate}}
 	p.Object.SealedKey = ""
-	if o.IsPrivate() {
-		if p.ContentKey, err = b.s.unsealKey(o.Content); err != nil {
-			return nil, err
-		}
+	if p.ContentKey, err = b.s.unsealKey(o.Content); err != nil {
+		return nil, err
 	}
 	plain, err := json.Marshal(p)
 	if err != nil {
@@ -60,9 +58,6 @@ func (s *Store) OpenPortable(sealed []byte) (p Portable, err error) {
 		return p, fmt.Errorf("read an exported object: %w", err)
 	}
 	p.Object.Key = p.Key
-	if p.ContentKey == nil {
-		return p, nil
-	}
 	key, err := s.sealKey(p.ContentKey)
 	p.Object.SealedKey, p.ContentKey = key.sealed, nil
 	return p, err

@@ -2,16 +2,12 @@ package buckets
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/state"
-
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins"
 )
@@ -95,29 +91,6 @@ func (s *Store) Needs(ctx context.Context, c pinset.Claim) error {
 	return httperr.With(http.StatusConflict, fmt.Errorf(
 		"%s was stored as %s; delete the objects of that bucket with this content, and their versions",
 		c.Pin.Cid, c.Pin.Name))
-}
-
-// Confidential implements pins.Confidential. It selects all records of a bucket that has had
-// private objects, and those that a removed bucket has left.
-func (s *Store) Confidential(ctx context.Context, key string) (bool, error) {
-	name, isBucket := strings.CutPrefix(key, s.buckets.Prefix)
-	rest, isObject := strings.CutPrefix(key, space.Object+"/")
-	if !isBucket && !isObject {
-		return false, nil
-	}
-	id, _, _ := strings.Cut(rest, "/")
-	if isObject {
-		name, _, _ = strings.Cut(id, "~")
-	}
-	stored, err := s.o.State.Value(consensus.WithStale(ctx), s.buckets.Prefix+name)
-	if errors.Is(err, state.ErrNotFound) {
-		return true, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	found, damaged := s.buckets.Read([]pinset.Value{stored})
-	return damaged != nil || found[0].Value.HadPrivate || isObject && found[0].Value.ID != id, nil
 }
 
 // HandOver gives the buckets of an account to another. Their claims move along with the account's

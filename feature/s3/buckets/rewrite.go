@@ -1,6 +1,7 @@
 package buckets
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -20,8 +22,12 @@ import (
 // A write that adds or moves a version of the other kind renews the bucket's note. The work is done
 // when the note has stayed the same during a whole pass.
 
-// rewriters is the number of keys that are rewritten at a time.
-const rewriters = 16
+const (
+	// rewriters is the number of keys that are rewritten at a time.
+	rewriters = 16
+	// The bounds of the pause after a pass with a failure, which grows with its duration.
+	firstRetry, lastRetry = 10 * time.Second, time.Hour
+)
 
 // pass is the record of the leader's progress, from which the next one resumes.
 type pass struct {
@@ -32,8 +38,11 @@ type pass struct {
 	// Versions and Bytes count the content before From.
 	Versions uint64 `json:"versions,omitempty"`
 	Bytes    uint64 `json:"bytes,omitempty"`
-	Failed   bool   `json:"failed,omitempty"`  // a version has not been rewritten in this pass
-	Problem  string `json:"problem,omitempty"` // the latest failure, in this pass or the one before
+	// Problem is a failure in this pass.
+	Problem string    `json:"problem,omitempty"`
+	Began   time.Time `json:"began"`
+	// Retry is set at the end of a pass with a Problem. A renewed note starts the next one earlier.
+	Retry time.Time `json:"retry,omitzero"`
 }
 
 // passID is the ID of the only pass of a bucket.
@@ -58,8 +67,12 @@ func (b *Bucket) currentPass(ctx context.Context) (_ records.Record[pass], note 
 	if err != nil {
 		return records.Record[pass]{}, 0, err
 	}
-	if p.Revision == 0 || p.Value.Private != b.IsPrivate() {
-		p.Value = pass{Private: b.IsPrivate(), Note: noted.Revision}
+	now, retry := b.s.o.Now(), p.Value.Retry
+	switch {
+	case p.Revision == 0 || p.Value.Private != b.IsPrivate():
+		p.Value = pass{Private: b.IsPrivate(), Note: noted.Revision, Began: now}
+	case !retry.IsZero() && (p.Value.Note != noted.Revision || now.After(retry)):
+		p.Value = pass{Private: b.IsPrivate(), Note: noted.Revision, Began: now, Again: true}
 	}
 	return p, noted.Revision, nil
 }
@@ -95,37 +108,44 @@ func (b *Bucket) rewriteSome(ctx context.Context) error {
 	if err != nil || note == 0 {
 		return err
 	}
+	if !p.Value.Retry.IsZero() {
+		return errLater
+	}
 	ended, err := b.continuePass(ctx, &p.Value)
 	if err != nil {
 		return err
 	}
-	op, result := b.passes().Delete(p), errMore
-	switch done := p.Value; {
+	switch now := b.s.o.Now(); {
 	case !ended:
-		op = b.passes().Set(p)
-	case done.Failed:
-		p.Value = pass{Private: done.Private, Note: note, Again: true, Problem: done.Problem}
-		op, result = b.passes().Set(p), errNoRoom
-	case done.Note != note:
-		p.Value = pass{Private: done.Private, Note: note, Again: true}
-		op = b.passes().Set(p)
-	case p.Revision == 0:
-		return nil
+	case p.Value.Problem != "":
+		p.Value.Note = note
+		p.Value.Retry = now.Add(min(firstRetry+backoffFactor*now.Sub(p.Value.Began), lastRetry))
+	case p.Value.Note != note:
+		p.Value = pass{Private: b.IsPrivate(), Note: note, Began: now, Again: true}
 	default:
-		result = nil
+		return b.endRewriting(ctx, p)
 	}
+	return cmp.Or(b.commitOne(ctx, b.passes().Set(p)), errMore)
+}
+
+func (b *Bucket) endRewriting(ctx context.Context, p records.Record[pass]) error {
+	if err := b.dropReplacements(ctx); err != nil || p.Revision == 0 {
+		return err
+	}
+	return b.commitOne(ctx, b.passes().Delete(p))
+}
+
+// commitOne commits an operation, and waits until this peer's reads see it.
+func (b *Bucket) commitOne(ctx context.Context, op pinset.Op) error {
 	done, err := b.s.o.State.CommitAtomic(ctx, op)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(done.Err(), b.s.o.State.WaitApplied(ctx, done.Index)); err != nil {
-		return err
-	}
-	return result
+	return cmp.Or(done.Err(), b.s.o.State.WaitApplied(ctx, done.Index))
 }
 
-// continuePass rewrites the next keys, and after the last one the unfinished uploads. A version that
-// fails does not stop the others.
+// continuePass rewrites the next keys, and after the last one the unfinished uploads. A version
+// that fails does not stop the others.
 func (b *Bucket) continuePass(ctx context.Context, p *pass) (ended bool, err error) {
 	var workers errgroup.Group
 	var failure sync.Once
@@ -134,7 +154,7 @@ func (b *Bucket) continuePass(ctx context.Context, p *pass) (ended bool, err err
 	run := func(work func() error) {
 		workers.Go(func() error {
 			if err := work(); err != nil {
-				failure.Do(func() { p.Failed, p.Problem = true, err.Error() })
+				failure.Do(func() { p.Problem = err.Error() })
 			}
 			return nil
 		})
@@ -185,90 +205,4 @@ func (b *Bucket) versionsToRewrite(ctx context.Context, head Object, p *pass) (o
 		}
 	}
 	return others, nil
-}
-
-// rewriteVersions rewrites versions of one key in turn, because they share the guard of its head.
-func (b *Bucket) rewriteVersions(ctx context.Context, all []Object) error {
-	var first error
-	for _, o := range all {
-		if err := b.rewriteVersion(ctx, o); err != nil && first == nil {
-			first = fmt.Errorf("an object of %d bytes from %s: %w", o.Size,
-				o.Modified().Format(time.RFC3339), err)
-		}
-	}
-	return first
-}
-
-// rewriteVersion replaces the content of a version, unless the version is gone or the bucket has
-// changed its kind again. Its ID, time, ETag and lock stay.
-func (b *Bucket) rewriteVersion(ctx context.Context, was Object) (err error) {
-	var key contentKey
-	if b.wantsPrivate(was) {
-		if key, err = b.s.newKey(); err != nil {
-			return err
-		}
-	}
-	var content Content
-	store := b.storeStep(Same(was.Content), key, &content, was.isCAR())
-	return b.commit(ctx, store, func(ctx context.Context, c *change) error {
-		head, o, err := c.find(ctx, was.Key, was.Version())
-		if errors.Is(err, ErrNoKey) || errors.Is(err, ErrNoVersion) {
-			return nil
-		}
-		if err != nil || o.Content != was.Content || !c.isOtherKind(o) {
-			return err
-		}
-		c.release(o.Content)
-		c.claim(content, o.Key)
-		o.Content = content
-		c.replaceVersion(head, o)
-		return nil
-	})
-}
-
-// encryptParts rewrites the parts that a private bucket still has on IPFS. In the other direction
-// an upload stays private until it is complete.
-func (b *Bucket) encryptParts(ctx context.Context) error {
-	if !b.IsPrivate() {
-		return nil
-	}
-	uploads, err := b.Uploads(ctx)
-	if err != nil {
-		return err
-	}
-	for _, u := range uploads {
-		if err := b.encryptPartsOf(ctx, u); err != nil && !errors.Is(err, ErrNoUpload) {
-			return fmt.Errorf("the unfinished upload %s: %w", u.ID, err)
-		}
-	}
-	return nil
-}
-
-func (b *Bucket) encryptPartsOf(ctx context.Context, u Upload) error {
-	key, err := b.keyOfUpload(ctx, u)
-	if err != nil {
-		return err
-	}
-	parts, err := b.Parts(ctx, u)
-	if err != nil {
-		return err
-	}
-	for _, was := range parts {
-		if was.IsPrivate() {
-			continue
-		}
-		p := was
-		store := b.storeStep(Same(was.Content), key, &p.Content, false)
-		err := b.commit(ctx, store, func(ctx context.Context, c *change) error {
-			now, err := c.parts(u.ID).Get(ctx, numbered(was.Number))
-			if err != nil || now.Value.Content != was.Content {
-				return err
-			}
-			return c.setPart(ctx, u, p)
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -49,6 +49,9 @@ func rewrite(ctx context.Context, to Target, c Content) (Content, error) {
 // that is not private.
 func (b *Bucket) storeStep(from Source, key contentKey, c *Content, isCAR bool) pins.Store {
 	return func(ctx context.Context, to ipld.DAGService) (_ []api.Cid, err error) {
+		if key.block == nil {
+			to = whileOnIPFS{to, b}
+		}
 		*c, err = from(ctx, Target{b, to, key})
 		if err != nil {
 			return nil, err
@@ -68,4 +71,23 @@ func (b *Bucket) storeStep(from Source, key contentKey, c *Content, isCAR bool) 
 		c.Imported = root.String()
 		return []api.Cid{file, root}, nil
 	}
+}
+
+// whileOnIPFS stops storing plaintext when its bucket has become private. Only large files come in
+// batches.
+type whileOnIPFS struct {
+	ipld.DAGService
+	bucket *Bucket
+}
+
+// AddMany implements ipld.DAGService.
+func (w whileOnIPFS) AddMany(ctx context.Context, nodes []ipld.Node) error {
+	now, err := w.bucket.reload(ctx)
+	if err != nil {
+		return err
+	}
+	if now.IsPrivate() {
+		return ErrWentPrivate
+	}
+	return w.DAGService.AddMany(ctx, nodes)
 }

@@ -13,6 +13,7 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 	ipld "github.com/ipfs/go-ipld-format"
+	"golang.org/x/sync/singleflight"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
@@ -50,6 +51,7 @@ type Store struct {
 	drafts  drafts
 	// rewriteSlice is the time after which a rewriting saves its progress, and yields to others.
 	rewriteSlice time.Duration
+	preparing    singleflight.Group // replacements of content, by the keys of their records
 }
 
 // New returns the store.
@@ -77,6 +79,8 @@ type Settings struct {
 	Rules      []Rule    `json:"rules,omitempty"`
 	Site       Site      `json:"site,omitzero"`
 	Kind       Kind      `json:"kind,omitempty"`
+	// Turned is when the bucket last became private, or ceased to be.
+	Turned time.Time `json:"turned,omitzero"`
 	// HadPrivate is set before the first private object, and stays.
 	HadPrivate bool `json:"had_private,omitempty"`
 	// Restricted buckets stay private, because their public access block says so.
@@ -102,10 +106,11 @@ type Bucket struct {
 
 	s        *Store
 	revision uint64
+	payer    *consensus.Owner // replaces the account, with other limits; nil: none
 }
 
 func (s *Store) bucketOf(r records.Record[Settings]) *Bucket {
-	return &Bucket{r.Value, r.ID, s, r.Revision}
+	return &Bucket{Settings: r.Value, Name: r.ID, s: s, revision: r.Revision}
 }
 
 // Bucket returns a bucket of any account, or ErrNoBucket.
@@ -212,6 +217,7 @@ func (b *Bucket) reload(ctx context.Context) (*Bucket, error) {
 // leader rewrites the objects, see [Bucket.Changing].
 func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 	var now *Bucket
+	var turns bool
 	done, err := b.s.o.State.Transact(ctx, func(ctx context.Context) (_ []pinset.Op, err error) {
 		now, err = b.reload(ctx)
 		if err != nil {
@@ -227,13 +233,17 @@ func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 		if err != nil {
 			return nil, err
 		}
+		turns = len(ops) > 0
 		return append(ops, b.s.buckets.Put(b.Name, now.Settings).IfRevision(now.revision)), nil
 	})
 	if err != nil {
 		return err
 	}
 	b.Settings, b.revision = now.Settings, done.Index
-	return b.s.o.State.WaitApplied(ctx, done.Index)
+	if err := b.s.o.State.WaitApplied(ctx, done.Index); err != nil || !turns {
+		return err
+	}
+	return b.endIfEmpty(ctx, done.Index)
 }
 
 // Remove deletes an empty bucket with its unfinished uploads, and takes its website down.
@@ -310,6 +320,9 @@ func (b *Bucket) Give(ctx context.Context, account string) error {
 func (b *Bucket) asOwner(ctx context.Context) context.Context {
 	if consensus.CheckOwner(ctx) != nil {
 		return ctx
+	}
+	if b.payer != nil {
+		return consensus.WithOwner(ctx, *b.payer)
 	}
 	return consensus.WithOwner(ctx, b.s.o.Owner(b.Account))
 }

@@ -148,7 +148,19 @@ func (b *Bucket) PutPart(ctx context.Context, u Upload, number int32, from Sourc
 		if err := c.checkNotExposed(p.Content); err != nil {
 			return err
 		}
-		return c.setPart(ctx, u, p)
+		guard, err := b.upload(ctx, u.Key, u.ID)
+		if err != nil {
+			return err
+		}
+		old, err := b.parts(u.ID).Get(ctx, numbered(number))
+		if err != nil {
+			return err
+		}
+		c.release(old.Value.Content)
+		c.claim(p.Content, u.Key)
+		c.add(b.parts(u.ID).Put(old.ID, p))
+		c.add(b.uploads().Set(guard))
+		return nil
 	})
 	return p, err
 }
@@ -159,9 +171,26 @@ func (b *Bucket) keyOfUpload(ctx context.Context, u Upload) (contentKey, error) 
 	if u.Object.IsPrivate() || !b.IsPrivate() {
 		return b.s.keyOf(u.Object.Content)
 	}
-	key, err := b.s.newKey()
+	u, err := b.encryptUpload(ctx, u, false)
 	if err != nil {
 		return contentKey{}, err
+	}
+	return b.s.keyOf(u.Object.Content)
+}
+
+// KeepPrivate changes an upload as if it had asked for encryption.
+func (b *Bucket) KeepPrivate(ctx context.Context, u Upload) (Upload, error) {
+	if u.Object.StaysPrivate {
+		return u, nil
+	}
+	return b.encryptUpload(ctx, u, true)
+}
+
+// encryptUpload gives an upload a key, unless it has one by now.
+func (b *Bucket) encryptUpload(ctx context.Context, u Upload, stays bool) (Upload, error) {
+	key, err := b.keyForNew(ctx, Object{StaysPrivate: true})
+	if err != nil {
+		return u, err
 	}
 	var stored records.Record[Upload]
 	err = b.transact(consensus.AsSideEffect(ctx), nil, func(ctx context.Context, c *change) error {
@@ -169,31 +198,13 @@ func (b *Bucket) keyOfUpload(ctx context.Context, u Upload) (contentKey, error) 
 		if err != nil {
 			return err
 		}
-		stored.Value.Object.SealedKey = cmp.Or(stored.Value.Object.SealedKey, key.sealed)
+		o := &stored.Value.Object
+		o.SealedKey = cmp.Or(o.SealedKey, key.sealed)
+		o.StaysPrivate = o.StaysPrivate || stays
 		c.add(b.uploads().Set(stored))
 		return nil
 	})
-	if err != nil {
-		return contentKey{}, err
-	}
-	return b.s.keyOf(stored.Value.Object.Content)
-}
-
-// setPart stores the record of a part, and releases the part that it replaces.
-func (c *change) setPart(ctx context.Context, u Upload, p Part) error {
-	guard, err := c.upload(ctx, u.Key, u.ID)
-	if err != nil {
-		return err
-	}
-	old, err := c.parts(u.ID).Get(ctx, numbered(p.Number))
-	if err != nil {
-		return err
-	}
-	c.release(old.Value.Content)
-	c.claim(p.Content, u.Key)
-	c.add(c.parts(u.ID).Put(old.ID, p))
-	c.add(c.uploads().Set(guard))
-	return nil
+	return stored.Value, err
 }
 
 // endUpload deletes an upload and releases its parts.
@@ -236,6 +247,7 @@ func (b *Bucket) Complete(ctx context.Context, u Upload, parts []Part,
 	if err != nil {
 		return o, err
 	}
+	o.StaysPrivate = now.Object.StaysPrivate
 	key, err := b.keyOfUpload(ctx, now)
 	if err != nil {
 		return o, err
@@ -267,7 +279,5 @@ func (b *Bucket) Completed(ctx context.Context, key, upload string) (Object, err
 	if o.Upload != upload || upload == "" {
 		return Object{}, ErrNoUpload
 	}
-	stored := func(context.Context, Target) (Content, error) { return o.Content, nil }
-	return o, b.transact(ctx, b.storeStep(stored, contentKey{}, new(Content), o.Imported != ""),
-		func(context.Context, *change) error { return nil })
+	return o, b.awaitHolders(ctx, o.Content)
 }

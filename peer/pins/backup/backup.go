@@ -66,11 +66,14 @@ type Value struct {
 	Data []byte `json:"data"`
 	// Sealed replaces both fields if the key is confidential too.
 	Sealed []byte `json:"sealed,omitempty"`
+	// With is the key for Sealed, itself sealed. Only the first such value of a file has it.
+	With []byte `json:"with,omitempty"`
 }
 
 // sealedValue is the line of a Value with Sealed. Earlier releases refuse a file with one.
 type sealedValue struct {
 	Sealed []byte `json:"sealed"`
+	With   []byte `json:"with,omitempty"`
 }
 
 // footer is the last line.
@@ -113,7 +116,7 @@ func Write(w io.Writer, s Source) error {
 		err = s.Values(func(v Value) error {
 			end.Values++
 			if v.Sealed != nil {
-				return lines.Encode(sealedValue{v.Sealed})
+				return lines.Encode(sealedValue{v.Sealed, v.With})
 			}
 			return lines.Encode(v)
 		})

@@ -1,0 +1,80 @@
+package buckets
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+var _ pins.Confidential = (*Store)(nil)
+
+// Confidential implements pins.Confidential. It selects all records of a bucket that has had
+// private objects, and those that a removed bucket has left.
+func (s *Store) Confidential(ctx context.Context, key string) (bool, error) {
+	name, isBucket := strings.CutPrefix(key, s.buckets.Prefix)
+	rest, isObject := strings.CutPrefix(key, space.Object+"/")
+	if !isBucket && !isObject {
+		return false, nil
+	}
+	id, _, _ := strings.Cut(rest, "/")
+	if isObject {
+		name, _, _ = strings.Cut(id, "~")
+	}
+	stored, err := s.o.State.Value(consensus.WithStale(ctx), s.buckets.Prefix+name)
+	if errors.Is(err, state.ErrNotFound) {
+		return true, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	found, damaged := s.buckets.Read([]pinset.Value{stored})
+	return damaged != nil || found[0].Value.HadPrivate || isObject && found[0].Value.ID != id, nil
+}
+
+// CheckRestore implements pins.Confidential. It refuses the record from before a bucket became
+// private. Its objects would be public again, or lost with their collected blocks.
+func (s *Store) CheckRestore(ctx context.Context, key string, data []byte) error {
+	name, isBucket := strings.CutPrefix(key, s.buckets.Prefix)
+	if !isBucket {
+		return nil
+	}
+	stored, err := s.o.State.Value(ctx, key)
+	if errors.Is(err, state.ErrNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	now, damaged := s.buckets.Codec.Decode(stored.Data) // a restore is the repair for that
+	saved, _ := s.buckets.Codec.Decode(data)            // an unreadable one is not private
+	if damaged != nil || !now.IsPrivate() || saved.IsPrivate() {
+		return nil
+	}
+	return fault.Errorf(http.StatusConflict, "the backup is from before the bucket %s became private, "+
+		"and would make it public or lose its objects; restore a later one, or remove that bucket "+
+		"first", name)
+}
+
+// Restored implements pins.Confidential. The leader may have taken a half-restored bucket for done.
+func (s *Store) Restored(ctx context.Context) error {
+	all, err := s.List(ctx)
+	if err != nil {
+		return err
+	}
+	for _, b := range all {
+		if err := b.checkVersions(ctx); err != nil {
+			return fmt.Errorf("check the objects of %s: %w", b.Name, err)
+		}
+	}
+	return nil
+}

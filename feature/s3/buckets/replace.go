@@ -1,0 +1,270 @@
+package buckets
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// Content is rewritten in two commits. The first claims the replacement, in a record of its own.
+// Only when enough peers hold that does the second release the original. Versions that share the
+// original share its replacement too, so a bucket does not grow.
+
+// replacements returns the table of rewritten content, by replacementID.
+func (b *Bucket) replacements() records.Table[Content] {
+	return records.NewTable[Content](b.s.o.State, b.keyPrefix("k/new/"))
+}
+
+// replacementID names the replacement of content. variant tells apart those that cannot be shared.
+func replacementID(of Content, variant string) string { return of.Cid + "/" + variant }
+
+// original is content that gets a replacement.
+type original struct {
+	Content
+	id      string // of the replacement
+	name    string // the object's key
+	imports bool   // the replacement is imported as a CAR file
+}
+
+// prepare stores the replacement of some content, unless it exists, and waits for its holders.
+func (b *Bucket) prepare(ctx context.Context, of original, key contentKey) error {
+	_, err, _ := b.s.preparing.Do(b.replacements().Prefix+of.id, func() (any, error) {
+		known, err := b.replacements().Get(consensus.WithStale(ctx), of.id)
+		if err != nil {
+			return nil, err
+		}
+		if known.Revision != 0 {
+			return nil, b.awaitHolders(ctx, known.Value)
+		}
+		err = b.storeReplacement(ctx, of, key)
+		if errors.Is(err, ErrBadCAR) { // it needed blocks that are gone, so it stays a plain file
+			of.imports = false
+			err = b.storeReplacement(ctx, of, key)
+		}
+		return nil, err
+	})
+	return err
+}
+
+// quotaAttempts bounds the attempts at a commit for which other workers have taken the room.
+const quotaAttempts = 4 * rewriters
+
+// storeReplacement raises the account's limits by what it needs, because a quota must not keep a
+// bucket public.
+func (b *Bucket) storeReplacement(ctx context.Context, of original, key contentKey) (err error) {
+	var content Content
+	from, roomy := Same(of.Content), *b
+	for range quotaAttempts {
+		roomy.payer, err = b.withRoomFor(ctx, of)
+		if err != nil {
+			return err
+		}
+		store := b.storeStep(from, key, &content, of.imports)
+		err = roomy.commit(ctx, store, func(ctx context.Context, c *change) error {
+			known, err := c.replacements().Get(ctx, of.id)
+			if err != nil || known.Revision != 0 {
+				return err
+			}
+			c.claim(content, of.name)
+			c.add(c.replacements().Put(of.id, content).IfRevision(0))
+			return nil
+		})
+		if _, refused := errors.AsType[*consensus.QuotaError](err); !refused || content.Cid == "" {
+			break
+		}
+		from = Same(content)
+	}
+	return err
+}
+
+// withRoomFor returns the bucket's account with limits that a replacement fits.
+func (b *Bucket) withRoomFor(ctx context.Context, of original) (*consensus.Owner, error) {
+	owner := b.s.o.Owner(b.Account)
+	if !owner.Limited() {
+		return &owner, nil
+	}
+	used, err := b.s.o.State.Usage(consensus.WithStale(ctx), owner.Name)
+	if err != nil {
+		return nil, err
+	}
+	pins, bytes := uint64(1), of.DAGSize+of.DAGSize/1000+100 // with the counters of private leaves
+	if of.imports {
+		pins, bytes = 2*pins, 2*bytes
+	}
+	if owner.MaxPins > 0 {
+		owner.MaxPins = max(owner.MaxPins, used.Pins+pins)
+	}
+	if owner.MaxBytes > 0 {
+		owner.MaxBytes = max(owner.MaxBytes, used.Bytes+bytes)
+	}
+	return &owner, nil
+}
+
+// replace moves the use of a record from its content to the prepared replacement, and returns that.
+// The record of the replacement goes with the last use of the original.
+func (c *change) replace(ctx context.Context, of original) (Content, error) {
+	old := of.Content
+	prepared, err := c.replacements().Get(ctx, of.id)
+	if err != nil {
+		return old, err
+	}
+	if prepared.Revision == 0 {
+		return old, errors.New("another leader has dropped its new content")
+	}
+	root, err := api.DecodeCid(old.Cid)
+	if err != nil {
+		return old, err
+	}
+	entry, err := c.s.o.State.Local().Entry(ctx, root)
+	if err != nil {
+		return old, err
+	}
+	if records.Uses(entry.Of(c.claimant())) > 1 {
+		c.add(c.replacements().Set(prepared)) // guards it
+	} else {
+		c.release(prepared.Value)
+		c.add(c.replacements().Delete(prepared))
+	}
+	content := prepared.Value
+	content.ETag, content.Checksum = old.ETag, old.Checksum
+	c.release(old)
+	c.claim(content, of.name)
+	return content, nil
+}
+
+// dropReplacements releases those that no version has come for.
+func (b *Bucket) dropReplacements(ctx context.Context) error {
+	left, err := b.replacements().All(consensus.WithStale(ctx))
+	if err != nil {
+		return err
+	}
+	for some := range slices.Chunk(left, batch) {
+		err := b.transact(ctx, nil, func(ctx context.Context, c *change) error {
+			for _, listed := range some {
+				r, err := c.replacements().Get(ctx, listed.ID)
+				if err != nil {
+					return err
+				}
+				c.release(r.Value)
+				c.add(c.replacements().Delete(r))
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// rewriteVersions rewrites versions of one key in turn, because they share the guard of its head.
+func (b *Bucket) rewriteVersions(ctx context.Context, all []Object) error {
+	var first error
+	for _, o := range all {
+		if err := b.rewriteVersion(ctx, o); err != nil && first == nil {
+			first = fmt.Errorf("an object of %d bytes from %s: %w", o.Size,
+				o.Modified().Format(time.RFC3339), err)
+		}
+	}
+	return first
+}
+
+// rewriteVersion replaces the content of a version, unless the version is gone or the bucket has
+// changed its kind again. Its ID, time, ETag and lock stay.
+func (b *Bucket) rewriteVersion(ctx context.Context, was Object) (err error) {
+	var key contentKey
+	if b.wantsPrivate(was) {
+		if key, err = b.s.newKey(); err != nil {
+			return err
+		}
+	}
+	imports := was.isCAR() && key.block == nil
+	of := original{was.Content, replacementID(was.Content, fmt.Sprint(imports)), was.Key, imports}
+	if err := b.prepare(ctx, of, key); err != nil {
+		return err
+	}
+	return b.commit(ctx, nil, func(ctx context.Context, c *change) error {
+		head, o, err := c.find(ctx, was.Key, was.Version())
+		if errors.Is(err, ErrNoKey) || errors.Is(err, ErrNoVersion) {
+			return nil
+		}
+		if err != nil || o.Content != was.Content || !c.isOtherKind(o) {
+			return err
+		}
+		o.Content, err = c.replace(ctx, of)
+		if err != nil {
+			return err
+		}
+		c.replaceVersion(head, o)
+		return nil
+	})
+}
+
+// encryptParts rewrites the parts that a private bucket still has on IPFS. In the other direction
+// an upload stays private until it is complete.
+func (b *Bucket) encryptParts(ctx context.Context) error {
+	if !b.IsPrivate() {
+		return nil
+	}
+	uploads, err := b.Uploads(ctx)
+	if err != nil {
+		return err
+	}
+	for _, u := range uploads {
+		if err := b.encryptPartsOf(ctx, u); err != nil && !errors.Is(err, ErrNoUpload) {
+			return fmt.Errorf("the unfinished upload %s: %w", u.ID, err)
+		}
+	}
+	return nil
+}
+
+func (b *Bucket) encryptPartsOf(ctx context.Context, u Upload) error {
+	key, err := b.keyOfUpload(ctx, u)
+	if err != nil {
+		return err
+	}
+	parts, err := b.Parts(ctx, u)
+	if err != nil {
+		return err
+	}
+	for _, was := range parts {
+		if was.IsPrivate() {
+			continue
+		}
+		if err := b.encryptPart(ctx, u, was, key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *Bucket) encryptPart(ctx context.Context, u Upload, was Part, key contentKey) error {
+	of := original{Content: was.Content, id: replacementID(was.Content, u.ID), name: u.Key}
+	if err := b.prepare(ctx, of, key); err != nil {
+		return err
+	}
+	return b.commit(ctx, nil, func(ctx context.Context, c *change) error {
+		guard, err := c.upload(ctx, u.Key, u.ID)
+		if err != nil {
+			return err
+		}
+		p, err := c.parts(u.ID).Get(ctx, numbered(was.Number))
+		if err != nil || p.Value.Content != was.Content {
+			return err
+		}
+		p.Value.Content, err = c.replace(ctx, of)
+		if err != nil {
+			return err
+		}
+		c.add(c.parts(u.ID).Set(p))
+		c.add(c.uploads().Set(guard))
+		return nil
+	})
+}

@@ -1,0 +1,52 @@
+package pins
+
+import (
+	"context"
+
+	"github.com/underlay/underlay/consensus"
+)
+
+// Confidential is a Resource with records that only the cluster's secret may reveal, and not even
+// their keys.
+type Confidential interface {
+	// Confidential reports whether this peer's value with a key is such a record. Backups seal those.
+	Confidential(ctx context.Context, key string) (bool, error)
+	// CheckRestore returns an error if a value of a backup would make private content public.
+	CheckRestore(ctx context.Context, key string, data []byte) error
+	// Restored is called when a restore has written all values and pins.
+	Restored(ctx context.Context) error
+}
+
+// eachConfidential calls f for the resources that are Confidential, until it fails.
+func (p *Pinset) eachConfidential(f func(Confidential) error) error {
+	for _, r := range p.resources {
+		if c, ok := r.(Confidential); ok {
+			if err := f(c); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// IsConfidential asks all resources about the key of a value.
+func (p *Pinset) IsConfidential(ctx context.Context, key string) (is bool, err error) {
+	err = p.eachConfidential(func(c Confidential) error {
+		says, err := c.Confidential(ctx, key)
+		is = is || says
+		return err
+	})
+	return is, err
+}
+
+// CheckRestore asks all resources about a value of a backup.
+func (p *Pinset) CheckRestore(ctx context.Context, key string, data []byte) error {
+	return p.eachConfidential(func(c Confidential) error { return c.CheckRestore(ctx, key, data) })
+}
+
+// Restored tells all resources that a restore has replaced their records.
+func (p *Pinset) Restored(ctx context.Context) error {
+	return p.eachConfidential(func(c Confidential) error {
+		return c.Restored(consensus.AsOperator(ctx))
+	})
+}
