@@ -52,7 +52,8 @@ func (o Options) Client(r *http.Request) Client {
 }
 
 // Origin returns the client's address, and whether the client uses TLS, for a request that has not
-// passed the handler of New. It does not change the request.
+// passed the handler of New. It does not change the request. It believes only the nearest proxy,
+// because the clients of an internal balancer are in the proxies' networks too.
 func (o Options) Origin(r *http.Request) (addr netip.Addr, secure bool) {
 	sender := o.Client(r)
 	if !sender.Proxy {
@@ -61,7 +62,7 @@ func (o Options) Origin(r *http.Request) (addr netip.Addr, secure bool) {
 	l := o.layer()
 	claim := l.read(r.Header)
 	secure = claim.proto == "https" || claim.proto == "" && r.TLS != nil
-	return l.origin(sender.Addr, claim.hops), secure
+	return l.origin(sender.Addr, claim.hops[max(0, len(claim.hops)-1):]), secure
 }
 
 // New sets the RemoteAddr of each request to its client. next sees only trustworthy forwarding
