@@ -60,6 +60,8 @@ func TestAPI(t *testing.T) {
 		"copies-across":      testCopiesAcrossKinds,
 		"access-block":       testAccessBlock,
 		"own-cid":            testOwnCid,
+		"link-targets":       testLinkTargets,
+		"retention-race":     testRetentionRace,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

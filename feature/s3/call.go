@@ -41,6 +41,8 @@ type call struct {
 	action      string          // the operation, once the library has responded
 	failed      error           // the error of that response
 
+	retentions map[versionID]buckets.Lock // those that the library has read
+
 	knowsFormKey bool // the library has passed a form on, after checking it without its key
 }
 

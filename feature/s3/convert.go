@@ -54,7 +54,7 @@ func (c *call) convertHead() s3err.S3Error {
 	r, head := c.r, bytes.NewBuffer(make([]byte, 0, 1024))
 	c.fast.Request.Reset()
 	c.fast.SetUserValue(callKey{}, c)
-	line, _ := fmt.Fprintf(head, "%s %s HTTP/1.1\r\nHost: %s\r\n", r.Method, r.RequestURI, r.Host)
+	line, _ := fmt.Fprintf(head, "%s %s HTTP/1.1\r\nHost: %s\r\n", r.Method, targetOf(r), r.Host)
 	_ = r.Header.Write(head) // a buffer does not fail
 	head.WriteString("\r\n")
 	if head.Len()-line > maxHeaderBytes {
@@ -64,6 +64,17 @@ func (c *call) convertHead() s3err.S3Error {
 		return s3err.GetAPIError(s3err.ErrCannotParseHTTPRequest)
 	}
 	return nil
+}
+
+// targetOf returns the path and the query of a request in a form that has no host. If "://" appears
+// anywhere, the library takes a leading //NAME for the host, and so for the bucket. The signature
+// covers only the header Host.
+func targetOf(r *http.Request) string {
+	target := r.RequestURI
+	if !strings.HasPrefix(target, "/") {
+		target = r.URL.RequestURI()
+	}
+	return strings.ReplaceAll(target, "://", "%3A//")
 }
 
 // runUnrouted runs steps of the library on the request, outside of its router.

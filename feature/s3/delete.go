@@ -17,9 +17,13 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
-func deletion(key, version, match *string, modified *time.Time, size *int64) *buckets.Deletion {
+func (c *call) deletion(key, version, match *string, modified *time.Time,
+	size *int64) *buckets.Deletion {
 	return &buckets.Deletion{Key: text(key), Version: text(version),
 		When: func(o buckets.Object) error {
+			if err := c.checkRetentionSeen(o); err != nil && text(version) != "" {
+				return err
+			}
 			if match != nil && !matches(*match, o) {
 				return s3err.GetPreconditionFailedErr(s3err.ConditionIfMatch)
 			}
@@ -43,7 +47,7 @@ func (store) DeleteObject(ctx context.Context,
 	}
 	return withBucket(ctx, *in.Bucket,
 		func(c *call, b *buckets.Bucket) (*s3.DeleteObjectOutput, error) {
-			d := deletion(in.Key, in.VersionId, in.IfMatch, in.IfMatchLastModifiedTime, in.IfMatchSize)
+			d := c.deletion(in.Key, in.VersionId, in.IfMatch, in.IfMatchLastModifiedTime, in.IfMatchSize)
 			if err := b.Delete(c.ctx, d); err != nil {
 				return nil, err
 			}
@@ -74,7 +78,7 @@ func (store) DeleteObjects(ctx context.Context,
 					continue
 				}
 			}
-			all = append(all, deletion(o.Key, o.VersionId, o.ETag, o.LastModifiedTime, o.Size))
+			all = append(all, c.deletion(o.Key, o.VersionId, o.ETag, o.LastModifiedTime, o.Size))
 		}
 		if err := b.Delete(c.ctx, all...); err != nil {
 			return out, err

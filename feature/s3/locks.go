@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"encoding/xml"
 	"errors"
+	"net/http"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -58,9 +59,30 @@ func (store) PutObjectRetention(ctx context.Context, name, key, version string,
 	if err != nil {
 		return err
 	}
-	return editVersion(ctx, name, key, version, lockOfVersion, func(o *buckets.Object) {
+	return editVersion(ctx, name, key, version, lockOfVersion, func(o *buckets.Object) error {
+		if err := callOf(ctx).checkRetentionSeen(*o); err != nil {
+			return err
+		}
 		o.Lock.Mode, o.Lock.Until = string(r.Mode), aws.ToTime(r.RetainUntilDate)
+		return nil
 	})
+}
+
+// versionID identifies a version within the bucket of a request.
+type versionID struct {
+	key   string
+	stamp int64
+}
+
+// checkRetentionSeen refuses to change or delete a version whose retention the library has not
+// judged. It does so before the commit, and a concurrent request may come in between.
+func (c *call) checkRetentionSeen(o buckets.Object) error {
+	seen := c.retentions[versionID{o.Key, o.Stamp}]
+	if o.Lock.Mode == "" || seen.Mode == o.Lock.Mode && seen.Until.Equal(o.Lock.Until) {
+		return nil
+	}
+	return refusal(http.StatusConflict, "OperationAborted",
+		"The retention of the object has changed during the request. Try again.")
 }
 
 // liftsRetention reports whether the library has refused an empty retention for its missing date.
@@ -95,6 +117,11 @@ func (store) GetObjectRetention(ctx context.Context, name, key, version string) 
 	if o.Lock.Mode == "" {
 		return nil, s3err.GetAPIError(s3err.ErrNoSuchObjectLockConfiguration)
 	}
+	c := callOf(ctx)
+	if c.retentions == nil {
+		c.retentions = make(map[versionID]buckets.Lock)
+	}
+	c.retentions[versionID{o.Key, o.Stamp}] = o.Lock
 	return json.Marshal(types.ObjectLockRetention{Mode: types.ObjectLockRetentionMode(o.Lock.Mode),
 		RetainUntilDate: &o.Lock.Until})
 }
@@ -107,8 +134,9 @@ func (c *call) renameRetention() controllers.Controller {
 }
 
 func (store) PutObjectLegalHold(ctx context.Context, name, key, version string, on bool) error {
-	return editVersion(ctx, name, key, version, lockOfVersion, func(o *buckets.Object) {
+	return editVersion(ctx, name, key, version, lockOfVersion, func(o *buckets.Object) error {
 		o.Lock.Legal = string(auth.ParseObjectLegalHoldOutput(&on).Status)
+		return nil
 	})
 }
 

@@ -47,14 +47,13 @@ func versionWith(ctx context.Context, name, key, version string,
 
 // editVersion changes a property of a version.
 func editVersion(ctx context.Context, name, key, version string, what property,
-	edit func(*buckets.Object)) error {
+	edit func(*buckets.Object) error) error {
 	return onBucket(ctx, name, func(c *call, b *buckets.Bucket) error {
 		return b.Edit(c.ctx, key, version, func(o *buckets.Object) error {
 			if err := checkEditable(b, *o, what); err != nil {
 				return err
 			}
-			edit(o)
-			return nil
+			return edit(o)
 		})
 	})
 }

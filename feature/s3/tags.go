@@ -40,16 +40,21 @@ func (store) PutObjectTagging(ctx context.Context, name, key, version string,
 	if err := mayUseVersion(ctx, name, key, auth.PutObjectVersionTaggingAction); err != nil {
 		return err
 	}
-	return editVersion(ctx, name, key, version, tagsOfVersion,
-		func(o *buckets.Object) { o.Tags = tags })
+	return editVersion(ctx, name, key, version, tagsOfVersion, withTags(tags))
 }
 
 func (store) DeleteObjectTagging(ctx context.Context, name, key, version string) error {
 	if err := mayUseVersion(ctx, name, key, auth.DeleteObjectVersionTaggingAction); err != nil {
 		return err
 	}
-	return editVersion(ctx, name, key, version, tagsOfVersion,
-		func(o *buckets.Object) { o.Tags = nil })
+	return editVersion(ctx, name, key, version, tagsOfVersion, withTags(nil))
+}
+
+func withTags(tags map[string]string) func(*buckets.Object) error {
+	return func(o *buckets.Object) error {
+		o.Tags = tags
+		return nil
+	}
 }
 
 func encodeTags(tags map[string]string) string {
