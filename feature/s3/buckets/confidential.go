@@ -1,6 +1,7 @@
 package buckets
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,28 +42,35 @@ func (s *Store) Confidential(ctx context.Context, key string) (bool, error) {
 	return damaged != nil || found[0].Value.HadPrivate || isObject && found[0].Value.ID != id, nil
 }
 
-// CheckRestore implements pins.Confidential. It refuses the record from before a bucket became
-// private. Its objects would be public again, or lost with their collected blocks.
+// CheckRestore implements pins.Confidential. It refuses a backup from before or during the last
+// change of a bucket's kind. That may make objects public again, and it names replaced blocks.
 func (s *Store) CheckRestore(ctx context.Context, key string, data []byte) error {
-	name, isBucket := strings.CutPrefix(key, s.buckets.Prefix)
-	if !isBucket {
+	name, isNote := strings.CutPrefix(key, kindNotes)
+	name, isRecord := strings.CutPrefix(name, s.buckets.Prefix)
+	if !isNote && !isRecord {
 		return nil
 	}
-	stored, err := s.o.State.Value(ctx, key)
+	stored, err := s.o.State.Value(ctx, s.buckets.Prefix+name)
 	if errors.Is(err, state.ErrNotFound) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	now, damaged := s.buckets.Codec.Decode(stored.Data) // a restore is the repair for that
-	saved, _ := s.buckets.Codec.Decode(data)            // an unreadable one is not private
-	if damaged != nil || !now.IsPrivate() || saved.IsPrivate() {
+	now, damaged := s.buckets.Codec.Decode(stored.Data)
+	if damaged != nil { // a restore is the repair for that
 		return nil
 	}
-	return fault.Errorf(http.StatusConflict, "the backup is from before the bucket %s became private, "+
-		"and would make it public or lose its objects; restore a later one, or remove that bucket "+
-		"first", name)
+	if isNote {
+		if _, err := s.o.State.Value(ctx, key); !errors.Is(err, state.ErrNotFound) {
+			return err // the change is still running
+		}
+	} else if saved, _ := s.buckets.Codec.Decode(data); saved.IsPrivate() == now.IsPrivate() {
+		return nil
+	}
+	return fault.Errorf(http.StatusConflict, "the backup is from before the bucket %s became %s, and "+
+		"would publish or lose its objects; restore a later one, or remove that bucket first", name,
+		cmp.Or(now.Kind, OnIPFS))
 }
 
 // Restored implements pins.Confidential. The leader may have taken a half-restored bucket for done.

@@ -72,6 +72,9 @@ func (b *Bucket) storeReplacement(ctx context.Context, of original, key contentK
 			if err != nil || known.Revision != 0 {
 				return err
 			}
+			if err := c.checkNotExposed(content); err != nil {
+				return err
+			}
 			c.claim(content, of.name)
 			c.add(c.replacements().Put(of.id, content).IfRevision(0))
 			return nil
@@ -179,6 +182,12 @@ func (b *Bucket) rewriteVersions(ctx context.Context, all []Object) error {
 // rewriteVersion replaces the content of a version, unless the version is gone or the bucket has
 // changed its kind again. Its ID, time, ETag and lock stay.
 func (b *Bucket) rewriteVersion(ctx context.Context, was Object) (err error) {
+	if b, err = b.reload(ctx); err != nil { // the pass may have read both long ago
+		return err
+	}
+	if _, _, due, err := b.findDue(ctx, was); !due {
+		return err
+	}
 	var key contentKey
 	if b.wantsPrivate(was) {
 		if key, err = b.s.newKey(); err != nil {
@@ -191,11 +200,8 @@ func (b *Bucket) rewriteVersion(ctx context.Context, was Object) (err error) {
 		return err
 	}
 	return b.commit(ctx, nil, func(ctx context.Context, c *change) error {
-		head, o, err := c.find(ctx, was.Key, was.Version())
-		if errors.Is(err, ErrNoKey) || errors.Is(err, ErrNoVersion) {
-			return nil
-		}
-		if err != nil || o.Content != was.Content || !c.isOtherKind(o) {
+		head, o, due, err := c.findDue(ctx, was)
+		if !due {
 			return err
 		}
 		o.Content, err = c.replace(ctx, of)
@@ -205,6 +211,15 @@ func (b *Bucket) rewriteVersion(ctx context.Context, was Object) (err error) {
 		c.replaceVersion(head, o)
 		return nil
 	})
+}
+
+// findDue is find for a version that the pass has read. due says that it still needs rewriting.
+func (b *Bucket) findDue(ctx context.Context, was Object) (head, o Object, due bool, err error) {
+	head, o, err = b.find(ctx, was.Key, was.Version())
+	if errors.Is(err, ErrNoKey) || errors.Is(err, ErrNoVersion) {
+		return head, o, false, nil
+	}
+	return head, o, err == nil && o.Content == was.Content && b.isOtherKind(o), err
 }
 
 // encryptParts rewrites the parts that a private bucket still has on IPFS. In the other direction

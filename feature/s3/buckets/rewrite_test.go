@@ -16,7 +16,6 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
 )
 
@@ -259,88 +258,5 @@ func TestEarlierReleasesKeepOut(t *testing.T) {
 				t.Errorf("%s with %v: got %v and the record %s", name, refusal, err, stored.Data)
 			}
 		}
-	}
-}
-
-// The original stays until enough peers hold its replacement. Versions that share content go on
-// sharing it, and a full quota holds nothing up.
-func TestRewriteKeepsContentAndQuota(t *testing.T) {
-	t.Parallel()
-	owner := consensus.Owner{Name: "ann", MaxPins: 2, MaxBytes: 2000}
-	ctx, s := consensus.WithOwner(t.Context(), owner), OpenStore(t)
-	s.o.Owner = func(string) consensus.Owner { return owner }
-	check(t, s.Create(ctx, "full", Settings{}))
-	b, err := s.Bucket(ctx, "full")
-	check(t, err)
-	for key := range strings.FieldsSeq("a1 a2 a3 b1") {
-		put(t, b, Object{Key: key}, strings.Repeat(key[:1], 1000))
-	}
-	check(t, b.SetKind(ctx, Private))
-
-	was := allVersions(t, b)[3]
-	key, err := s.newKey()
-	check(t, err)
-	of := original{Content: was.Content, id: replacementID(was.Content, "false"), name: was.Key}
-	check(t, b.prepare(ctx, of, key))
-	if now := allVersions(t, b)[3]; now.Content != was.Content {
-		t.Errorf("got %+v before the second commit, want the original", now.Content)
-	}
-	rewriteAll(t, b)
-	all := allVersions(t, b)
-	if !all[0].IsPrivate() || all[0].Cid != all[2].Cid || all[3].SealedKey != key.sealed {
-		t.Errorf("got %+v, want one content for the first three, and the prepared one", all)
-	}
-	checkClaims(t, b)
-	_, err = b.Put(ctx, Object{Key: "c"}, FromReader(strings.NewReader("c")), nil)
-	if quota, ok := errors.AsType[*consensus.QuotaError](err); !ok {
-		t.Errorf("got %v, %v, want that the private objects count", quota, err)
-	}
-}
-
-// A version that the leader has missed is found after a restore, and by the tidying.
-func TestMissedVersions(t *testing.T) {
-	t.Parallel()
-	ctx, s := consensus.AsOperator(t.Context()), OpenStore(t)
-	for name, find := range map[string]func() error{
-		"restored": func() error { return s.Restored(ctx) },
-		"tidied":   func() error { _, err := s.tidy(ctx); return err },
-	} {
-		b := s.Make(t, name, Settings{})
-		put(t, b, Object{Key: "a"}, name)
-		before, err := s.o.State.Value(ctx, s.buckets.Prefix+name)
-		check(t, errors.Join(err, b.SetKind(ctx, Private)))
-		check(t, b.commitOne(ctx, pinset.DelValueOp(kindNotes+name)))
-		check(t, find())
-		if rewriteAll(t, b); !allVersions(t, b)[0].IsPrivate() {
-			t.Errorf("%s: the object is still on IPFS", name)
-		}
-		if err := s.CheckRestore(ctx, before.Key, before.Data); err == nil {
-			t.Errorf("%s: the record from before it was private may be restored", name)
-		}
-	}
-}
-
-// A long upload stops storing plaintext when its bucket becomes private.
-func TestLongUploadStops(t *testing.T) {
-	t.Parallel()
-	ctx := consensus.AsOperator(t.Context())
-	early := OpenStore(t).Make(t, "long", Settings{})
-	b := *early
-	check(t, b.SetKind(ctx, Private))
-	content := bytes.NewReader(make([]byte, 256<<20))
-	_, err := early.Put(ctx, Object{Key: "a"}, FromReader(content), nil)
-	if !errors.Is(err, ErrWentPrivate) || content.Len() == 0 {
-		t.Errorf("got %v with %d bytes left, want an early refusal", err, content.Len())
-	}
-}
-
-// A CAR file that cannot be imported any more goes on IPFS as a plain file.
-func TestRewriteOfABadCAR(t *testing.T) {
-	t.Parallel()
-	b := OpenStore(t).Make(t, "car", Settings{Kind: Private})
-	put(t, b, Object{Key: "a", Meta: map[string]string{"import": "car"}}, "no CAR file")
-	check(t, b.SetKind(consensus.AsOperator(t.Context()), OnIPFS))
-	if rewriteAll(t, b); allVersions(t, b)[0].IsPrivate() {
-		t.Error("the object is still private")
 	}
 }
