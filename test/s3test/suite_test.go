@@ -99,7 +99,7 @@ func passSuite(t *testing.T, kind string) {
 		cmp.Or(os.Getenv("S3_SUITE"), sample)))(t)
 	out = regexp.MustCompile("\x1b[^m]*m").ReplaceAllString(out, "")
 	known := make(map[string]bool)
-	for _, names := range differences() {
+	for _, names := range differences(kind) {
 		for name := range strings.FieldsSeq(names) {
 			known[name] = true
 		}
@@ -120,8 +120,12 @@ func passSuite(t *testing.T, kind string) {
 }
 
 // differences returns the tests of the suite that fail, by reason.
-func differences() map[string]string {
+func differences(kind string) map[string]string {
+	websites := map[string]string{wire.Private: `
+		PutBucketWebsite_success PutBucketWebsite_success_redirect_all DeleteBucketWebsite_success
+		GetBucketWebsite_success GetBucketWebsite_success_redirect_all`}
 	return map[string]string{
+		"a website needs a bucket on IPFS": websites[kind],
 		"there is no API of versitygw for administrators; accounts have the REST API": `
 			IAM_user_access_denied IAM_userplus_access_denied IAM_CreateBucket_empty_owner_header
 			IAM_CreateBucket_non_existing_user IAM_CreateBucket_success`,
