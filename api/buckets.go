@@ -20,6 +20,9 @@ type Bucket struct {
 	Unchosen bool `json:"unchosen,omitempty"`
 	// Changing is set while some objects are not of the bucket's kind yet.
 	Changing *KindChange `json:"changing,omitempty"`
+	// Uncollected marks a private bucket whose old blocks the gateway serves until all members have
+	// collected garbage.
+	Uncollected bool `json:"uncollected,omitempty"`
 	// Copies is the bucket's own number of copies; nil: the cluster's default.
 	Copies *CopyRange `json:"copies,omitempty"`
 	// Website is the IPNS name of the published name that follows the bucket.

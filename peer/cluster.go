@@ -86,7 +86,9 @@ func (a API) Peers(ctx context.Context, f func(api.ID) error) error {
 
 // RepoGC collects garbage on the nodes of all members.
 func (a API) RepoGC(ctx context.Context) (api.GlobalRepoGC, error) {
+	done, untold := a.peer.pinset.Collecting(ctx) // an unreadable record must not stop a collection
 	answers, err := askAll(ctx, a.peer, a.peer.questions.collect, struct{}{})
+	complete := err == nil
 	all := api.GlobalRepoGC{PeerMap: make(map[string]api.RepoGC, len(answers))}
 	for _, answer := range answers {
 		if answer.Err != nil {
@@ -94,6 +96,14 @@ func (a API) RepoGC(ctx context.Context) (api.GlobalRepoGC, error) {
 				Error: answer.Err.Error()}
 		}
 		all.PeerMap[answer.ID.String()] = answer.Value
+		complete = complete && answer.Value.Error == "" && !slices.ContainsFunc(answer.Value.Keys,
+			func(key api.IPFSRepoGC) bool { return key.Error != "" })
+	}
+	if complete && untold == nil {
+		untold = done()
+	}
+	if untold != nil {
+		a.peer.logger.Warn("cannot record the collection for private content", "error", untold)
 	}
 	return all, err
 }

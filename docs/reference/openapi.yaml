@@ -1602,6 +1602,7 @@ components:
         versioning: { type: string, enum: [Enabled, Suspended] }
         kind: { type: string, enum: [private, on-ipfs] }
         unchosen: { type: boolean, description: It is on IPFS because nobody has chosen its kind. }
+        uncollected: { type: boolean, description: "It has become private, and the gateway serves its old blocks until POST /ipfs/gc succeeds on all members." }
         changing:
           type: object
           description: Set while some objects or earlier versions are not of its kind yet.

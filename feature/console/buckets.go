@@ -67,8 +67,7 @@ func bucketList(c *call) error {
 	d := bucketsData{CanChange: c.can(bucketsRoot, access.Add|access.Pin),
 		CanMakeKeys: c.can(keysRoot, access.Admin)}
 	for _, b := range all {
-		shown := b.Shown()
-		shown.Changing, err = b.Changing(c.ctx)
+		shown, err := b.ShownWithChange(c.ctx)
 		if err != nil {
 			return err
 		}
@@ -144,7 +143,7 @@ func (c *call) describeBucket(d *bucketsData, may buckets.Permission) error {
 		return err
 	}
 	d.Copies = copies.Shown()
-	d.State.Changing, err = b.Changing(c.ctx)
+	d.State, err = b.ShownWithChange(c.ctx)
 	if err != nil {
 		return err
 	}

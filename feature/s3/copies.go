@@ -17,9 +17,8 @@ func withCopies(ctx context.Context, b *buckets.Bucket) (wire.Bucket, error) {
 	if err != nil {
 		return wire.Bucket{}, err
 	}
-	shown := b.Shown()
+	shown, err := b.ShownWithChange(ctx)
 	shown.Copies = copies.Shown()
-	shown.Changing, err = b.Changing(ctx)
 	return shown, err
 }
 

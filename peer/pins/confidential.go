@@ -15,6 +15,8 @@ type Confidential interface {
 	CheckRestore(ctx context.Context, key string, data []byte) error
 	// Restored is called when a restore has written all values and pins.
 	Restored(ctx context.Context) error
+	// Collecting is called before all members collect garbage, and done only if they all succeed.
+	Collecting(ctx context.Context) (done func() error, err error)
 }
 
 // eachConfidential calls f for the resources that are Confidential, until it fails.
@@ -49,4 +51,26 @@ func (p *Pinset) Restored(ctx context.Context) error {
 	return p.eachConfidential(func(c Confidential) error {
 		return c.Restored(consensus.AsOperator(ctx))
 	})
+}
+
+// Collecting tells all resources that all members are about to collect garbage. The caller calls
+// done if they all succeed.
+func (p *Pinset) Collecting(ctx context.Context) (done func() error, err error) {
+	var all []func() error
+	err = p.eachConfidential(func(c Confidential) error {
+		one, err := c.Collecting(consensus.AsOperator(ctx))
+		all = append(all, one)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return func() error {
+		for _, one := range all {
+			if err := one(); err != nil {
+				return err
+			}
+		}
+		return nil
+	}, nil
 }

@@ -118,8 +118,9 @@ func changeKind(t *testing.T, c *cluster, u user) {
 		}
 	}
 	c.AwaitReady(c.Peers...)
-	contains(t, c.underlay(t, "s3", "private", *b), "changing is private")
+	contains(t, c.underlay(t, "s3", "private", "--no-gc", *b), "changing is private")
 	expect(nil)
+	remindsOfOldBlocks(t, c)
 	refused(run(t, nil, itest.Underlay(t), "restore", "--force", earlier, "--api",
 		c.Peers[0].API))(t, "before the bucket changing became private")
 	refused(c.api.SnapshotBucket(t.Context(), *b))(t, "needs a bucket on IPFS")
@@ -136,5 +137,21 @@ func changeKind(t *testing.T, c *cluster, u user) {
 	for _, p := range c.Peers {
 		r := newRequest(t, p.Gateway, "GET /ipfs/"+last, "", "Cache-Control: only-if-cached")
 		status(t, "the old CID on "+p.Name, exchange(t, r), "412")
+	}
+}
+
+// remindsOfOldBlocks checks that only a collection on all peers ends the reminder.
+func remindsOfOldBlocks(t *testing.T, c *cluster) {
+	const reminder = "have become private: changing"
+	down := c.Peers[2]
+	c.Stop(down)
+	c.AwaitReady(c.Peers[:2]...)
+	refused(run(t, nil, itest.Underlay(t), "gc", "--api", c.Peers[0].API))(t, down.Name)
+	c.RestartReady(down)
+	contains(t, c.underlay(t, "s3", "ls"), "private!", reminder)
+	contains(t, c.underlay(t, "status"), reminder)
+	c.underlay(t, "gc")
+	if out := c.underlay(t, "s3", "ls"); strings.Contains(out, reminder) {
+		t.Errorf("got %s after a collection on all peers", out)
 	}
 }

@@ -28,8 +28,7 @@ type overview struct {
 	Peers  []peerOverview `json:"peers"`
 	// Buckets has the names of the S3 buckets.
 	Buckets []string `json:"buckets,omitempty"`
-	// Unchosen has those that are on IPFS because nobody has chosen their kind.
-	Unchosen []string `json:"unchosen_buckets,omitempty"`
+	exposedBuckets
 	// Alerts are sorted by severity.
 	Alerts []client.Alert `json:"alerts"`
 	// MayLose is null while it is unknown.
@@ -95,10 +94,8 @@ func readOverview(ctx context.Context, s *session) (overview, error) {
 		all, _ := s.api.Buckets(ctx) // earlier releases have none
 		for _, b := range all {
 			o.Buckets = append(o.Buckets, b.Name)
-			if isUnchosen(b) {
-				o.Unchosen = append(o.Unchosen, b.Name)
-			}
 		}
+		o.exposedBuckets = exposedAmong(all)
 	}
 	for _, p := range seen.Peers {
 		o.Peers = append(o.Peers, newPeerOverview(p, p.ID == seen.Leader))
@@ -189,8 +186,8 @@ func (o overview) print(s *session) {
 	} else if n > 0 {
 		s.printf("Buckets %d: %s", n, strings.Join(o.Buckets, ", "))
 	}
-	if len(o.Unchosen) > 0 {
-		advice := Pasteable(s.Program, unchosenAdvice(o.Unchosen))
+	for _, advice := range o.advice() {
+		advice = Pasteable(s.Program, advice)
 		s.printf("        %s.", strings.ToUpper(advice[:1])+advice[1:])
 	}
 	counts := fmt.Sprintf("%d held, %d in progress, %d failing", o.Pins.Held, o.Pins.InProgress,

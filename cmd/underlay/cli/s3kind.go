@@ -23,6 +23,9 @@ const notRecalled = "going private cannot recall what has been public: other nod
 	"and events keep the names of the objects. Those backups no longer restore this bucket, so " +
 	"take a new one afterwards"
 
+const untilCollected = `the gateway serves the old blocks until an administrator runs ` +
+	`"underlay gc" while all peers are up`
+
 func privateCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "private BUCKET",
@@ -142,7 +145,7 @@ func awaitKind(ctx context.Context, s *session, b wire.Bucket) (wire.Bucket, err
 
 // removeOldBlocks collects garbage on all peers, or says that somebody has to.
 func removeOldBlocks(ctx context.Context, s *session, skip bool) error {
-	const until = `the gateway serves the old blocks until an administrator runs "underlay gc"`
+	const until = "all objects are encrypted, but " + untilCollected
 	if skip {
 		s.warn(until)
 		return nil
@@ -173,19 +176,53 @@ func kindCell(b wire.Bucket) string {
 	switch c := b.Changing; {
 	case isUnchosen(b):
 		return wire.OnIPFS + "?"
+	case b.Uncollected:
+		return b.Kind + "!"
 	case c != nil:
 		return fmt.Sprintf("%s (%d%%)", b.Kind, min(99, 100*c.DoneBytes/max(c.Bytes, 1)))
 	}
 	return b.Kind
 }
 
-// unchosenAdvice asks to choose the kind of some buckets.
-func unchosenAdvice(names []string) string {
+// someOf lists the first of some names.
+func someOf(names []string) string {
 	const shown = 5
 	list := strings.Join(names[:min(len(names), shown)], ", ")
 	if len(names) > shown {
 		list += fmt.Sprintf(" and %d more", len(names)-shown)
 	}
-	return "everybody can read these buckets through IPFS, and nobody has chosen that: " + list +
-		`. Run "underlay s3 private BUCKET" or "underlay s3 on-ipfs BUCKET"`
+	return list
+}
+
+// exposedBuckets names the buckets that are more public than their owners may think.
+type exposedBuckets struct {
+	// Unchosen ones are on IPFS because nobody has chosen their kind.
+	Unchosen []string `json:"unchosen_buckets,omitempty"`
+	// Uncollected ones are private, but their old blocks are still there.
+	Uncollected []string `json:"uncollected_buckets,omitempty"`
+}
+
+func exposedAmong(all []wire.Bucket) (e exposedBuckets) {
+	for _, b := range all {
+		if isUnchosen(b) {
+			e.Unchosen = append(e.Unchosen, b.Name)
+		}
+		if b.Uncollected {
+			e.Uncollected = append(e.Uncollected, b.Name)
+		}
+	}
+	return e
+}
+
+// advice says what to do about them.
+func (e exposedBuckets) advice() (all []string) {
+	if len(e.Unchosen) > 0 {
+		all = append(all, "everybody can read these buckets through IPFS, and nobody has chosen that: "+
+			someOf(e.Unchosen)+`. Run "underlay s3 private BUCKET" or "underlay s3 on-ipfs BUCKET"`)
+	}
+	if len(e.Uncollected) > 0 {
+		all = append(all, "these buckets have become private: "+someOf(e.Uncollected)+". But "+
+			untilCollected)
+	}
+	return all
 }

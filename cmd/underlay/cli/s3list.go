@@ -31,7 +31,6 @@ func listBuckets(ctx context.Context, s *session, _ []string) error {
 	s.columns(append(copies.cells("BUCKET", "ACCOUNT", "OBJECTS", "SIZE", "VERSIONING", "COPIES",
 		"WEBSITE"), "KIND")...)
 	accountName := s.accountNames(ctx)
-	var unchosen []string
 	for _, listed := range all {
 		objects, size := "-", "-" // if the policy denies a listing
 		b, err := s.api.Bucket(ctx, listed.Name)
@@ -45,16 +44,15 @@ func listBuckets(ctx context.Context, s *session, _ []string) error {
 			size = human.Size(*b.Bytes)
 		}
 		warnOfBucket(s, b)
-		if isUnchosen(b) {
-			unchosen = append(unchosen, b.Name)
-		}
 		s.row(b, b.Name, append(copies.cells(b.Name, accountName(b.Account), objects, size,
 			cmp.Or(strings.ToLower(b.Versioning), "off"), ownCopies(b.Copies), websiteCell(ctx, s, b)),
 			kindCell(b))...)
 	}
-	if len(unchosen) > 0 && s.forPeople() {
-		s.endTable()
-		s.note("%s", unchosenAdvice(unchosen))
+	s.endTable()
+	for _, advice := range exposedAmong(all).advice() {
+		if s.forPeople() {
+			s.note("%s", advice)
+		}
 	}
 	return nil
 }

@@ -81,11 +81,14 @@ func (b *Bucket) SetKind(ctx context.Context, kind Kind) error {
 	if err != nil || !repeats || !b.HadPrivate {
 		return err
 	}
+	if empty, err := b.isBlank(ctx); empty || err != nil {
+		return err
+	}
 	return b.renewKindNote(ctx)
 }
 
 func (b *Bucket) renewKindNote(ctx context.Context) error {
-	return b.commitOne(consensus.AsSideEffect(ctx), b.note(kindNotes))
+	return b.s.commitOne(consensus.AsSideEffect(ctx), b.note(kindNotes))
 }
 
 // checkVersions restarts the rewriting if it has missed a version. That needs a restore, or a
@@ -133,16 +136,21 @@ func (b *Bucket) followKind(ctx context.Context, before Settings) ([]pinset.Op, 
 	return []pinset.Op{b.note(kindNotes)}, nil
 }
 
+// isBlank reports whether the bucket has no records besides its settings.
+func (b *Bucket) isBlank(ctx context.Context) (bool, error) {
+	some, err := b.s.o.State.ValuesBetween(consensus.WithStale(ctx), b.keyPrefix(""),
+		b.keyPrefix(endOfPrefix), 1)
+	return len(some) == 0, err
+}
+
 // endIfEmpty deletes the note with a revision if the bucket has nothing to rewrite. Otherwise its
 // first objects would make it look unfinished.
 func (b *Bucket) endIfEmpty(ctx context.Context, note uint64) error {
-	some, err := b.s.o.State.ValuesBetween(consensus.WithStale(ctx), b.keyPrefix(""),
-		b.keyPrefix(endOfPrefix), 1)
-	if err != nil || len(some) > 0 {
+	if empty, err := b.isBlank(ctx); !empty || err != nil {
 		return err
 	}
 	end := pinset.DelValueOp(kindNotes + b.Name).IfRevision(note)
-	err = b.commitOne(consensus.AsSideEffect(ctx), end)
+	err := b.s.commitOne(consensus.AsSideEffect(ctx), end)
 	if errors.Is(err, consensus.ErrConflict) { // a writer has renewed it
 		return nil
 	}

@@ -57,7 +57,7 @@ func TestMissedVersions(t *testing.T) {
 		b := s.Make(t, name, Settings{})
 		put(t, b, Object{Key: "a"}, name)
 		check(t, b.SetKind(ctx, Private))
-		check(t, b.commitOne(ctx, pinset.DelValueOp(kindNotes+name)))
+		check(t, b.s.commitOne(ctx, pinset.DelValueOp(kindNotes+name)))
 		check(t, find())
 		if rewriteAll(t, b); !allVersions(t, b)[0].IsPrivate() {
 			t.Errorf("%s: the object is still on IPFS", name)

@@ -125,23 +125,31 @@ func (b *Bucket) rewriteSome(ctx context.Context) error {
 	default:
 		return b.endRewriting(ctx, p)
 	}
-	return cmp.Or(b.commitOne(ctx, b.passes().Set(p)), errMore)
+	return cmp.Or(b.s.commitOne(ctx, b.passes().Set(p)), errMore)
 }
 
 func (b *Bucket) endRewriting(ctx context.Context, p records.Record[pass]) error {
-	if err := b.dropReplacements(ctx); err != nil || p.Revision == 0 {
+	if err := b.dropReplacements(ctx); err != nil {
 		return err
 	}
-	return b.commitOne(ctx, b.passes().Delete(p))
+	if b.IsPrivate() {
+		if err := b.s.commitOne(ctx, b.marks().Put(oldBlocksID, struct{}{})); err != nil {
+			return err
+		}
+	}
+	if p.Revision == 0 {
+		return nil
+	}
+	return b.s.commitOne(ctx, b.passes().Delete(p))
 }
 
 // commitOne commits an operation, and waits until this peer's reads see it.
-func (b *Bucket) commitOne(ctx context.Context, op pinset.Op) error {
-	done, err := b.s.o.State.CommitAtomic(ctx, op)
+func (s *Store) commitOne(ctx context.Context, op pinset.Op) error {
+	done, err := s.o.State.CommitAtomic(ctx, op)
 	if err != nil {
 		return err
 	}
-	return cmp.Or(done.Err(), b.s.o.State.WaitApplied(ctx, done.Index))
+	return cmp.Or(done.Err(), s.o.State.WaitApplied(ctx, done.Index))
 }
 
 // continuePass rewrites the next keys, and after the last one the unfinished uploads. A version

@@ -1,0 +1,60 @@
+package buckets
+
+import (
+	"context"
+	"errors"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// The gateway serves the old blocks of a bucket that has become private until all members have
+// collected garbage. The bucket keeps a mark until then, so that its owner is told.
+
+// oldBlocksID is the ID of the mark.
+const oldBlocksID = "uncollected"
+
+func (b *Bucket) marks() records.Table[struct{}] {
+	return records.NewTable[struct{}](b.s.o.State, b.keyPrefix("k/"))
+}
+
+// Collecting implements pins.Confidential. It removes only the marks from before the collection.
+func (s *Store) Collecting(ctx context.Context) (done func() error, err error) {
+	all, err := s.List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var ops []pinset.Op
+	for _, b := range all {
+		mark, err := b.marks().Get(consensus.WithStale(ctx), oldBlocksID)
+		if err != nil {
+			return nil, err
+		}
+		if mark.Revision != 0 {
+			ops = append(ops, b.marks().Delete(mark))
+		}
+	}
+	return func() error {
+		for _, op := range ops {
+			err := s.commitOne(consensus.AsSideEffect(ctx), op)
+			if err != nil && !errors.Is(err, consensus.ErrConflict) {
+				return err
+			}
+		}
+		return nil
+	}, nil
+}
+
+// ShownWithChange is Shown with the state of a change of the kind.
+func (b *Bucket) ShownWithChange(ctx context.Context) (shown wire.Bucket, err error) {
+	shown = b.Shown()
+	shown.Changing, err = b.Changing(ctx)
+	if err != nil || shown.Changing != nil || !b.IsPrivate() {
+		return shown, err
+	}
+	mark, err := b.marks().Get(consensus.WithStale(ctx), oldBlocksID)
+	shown.Uncollected = mark.Revision != 0
+	return shown, err
+}
