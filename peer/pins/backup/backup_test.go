@@ -63,7 +63,8 @@ func testPins(t testing.TB) []api.Pin {
 
 // testValues returns values with unusual keys and data, ordered by key.
 func testValues() []Value {
-	return []Value{{"a", []byte{0, 255, '\n'}}, {"key/\"odd\" <ä>", []byte("sealed")}, {"z", []byte{}}}
+	return []Value{{Key: "a", Data: []byte{0, 255, '\n'}},
+		{Key: "key/\"odd\" <ä>", Data: []byte("sealed")}, {Key: "z", Data: []byte{}}}
 }
 
 // all returns a function that calls f for every item.
