@@ -101,8 +101,8 @@ race-units: race-mod
 	CGO_ENABLED=1 $(TEST) $(RACE) -short -skip ^TestContract $(UNITS)
 # The part that CI runs: concurrent packages that need neither kubo nor a libp2p host, and so build quickly.
 race-quick:
-	CGO_ENABLED=1 $(TEST) -race -short ./client ./consensus/raftstore ./gateway/hot ./peer/members/genesis \
-		$(addprefix ./internal/,coalesce httpserver logging metrics peerstate request syncs)
+	CGO_ENABLED=1 $(TEST) -race -short ./client ./consensus/raftstore ./gateway/hot ./peer/coalesce ./peer/members/genesis \
+		$(addprefix ./internal/,httpserver logging metrics peerstate request syncs)
 # A test may not notice a peer's report, so the peers write theirs to files.
 race-peers: race-mod stock
 	rm -f bin/race/report.*

@@ -16,7 +16,7 @@ import (
 
 	golibp2p "github.com/libp2p/go-libp2p"
 
-	"github.com/underlay/underlay/internal/coalesce"
+	"github.com/underlay/underlay/peer/coalesce"
 )
 
 // withCoalescedTLS returns a host whose TLS connections send many records in one system call. A

@@ -16,7 +16,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 
-	"github.com/underlay/underlay/internal/coalesce"
+	"github.com/underlay/underlay/peer/coalesce"
 )
 
 // libp2p's own private networks have one pre-shared key for as long as the host runs. This file

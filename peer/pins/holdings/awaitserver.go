@@ -7,8 +7,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 
-	"github.com/underlay/underlay/internal/stack"
 	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/peer/pins/stack"
 )
 
 const (
