@@ -26,6 +26,7 @@ func TestAPI(t *testing.T) {
 		"upload-lists":       testUploadLists,
 		"buckets":            testBuckets,
 		"lifecycle":          testLifecycle,
+		"transition-minimum": testTransitionMinimum,
 		"cors":               testCORS,
 		"website":            testWebsite,
 		"limited-keys":       testLimitedKeys,

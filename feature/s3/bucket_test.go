@@ -29,6 +29,22 @@ func testBuckets(c caller) {
 	c.withNewBucket("-second").ask("GET ?uploads").lists("Key", "")
 }
 
+// Terraform's provider waits until it reads back the minimum that it has sent with the rules.
+func testTransitionMinimum(c caller) {
+	const header, varies = "X-Amz-Transition-Default-Minimum-Object-Size: ", "varies_by_storage_class"
+	const usual = "all_storage_classes_128K"
+	rules := string(document(day))
+	for _, step := range []struct{ sent, want string }{{usual, usual}, {varies, varies}} {
+		c.send("PUT ?lifecycle", rules, header+step.sent).is(200, step.want)
+		c.ask("GET ?lifecycle").is(200, step.want)
+	}
+	c.send("PUT ?lifecycle", string(document("<ID>other</ID>"+day)), header+"small").
+		fails(400, "InvalidArgument")
+	c.ask("GET ?lifecycle").is(200, rules, varies)
+	c.send("PUT ?lifecycle", rules).is(200, usual)
+	c.ask("GET ?lifecycle").is(200, usual)
+}
+
 func testLifecycle(c caller) {
 	c.ask("GET ?lifecycle").fails(404, "NoSuchLifecycleConfiguration")
 	rules := string(document("<ID>old logs</ID><Prefix>log</Prefix>" + day))

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"encoding/xml"
 	"net/http"
+	"slices"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3response"
@@ -13,14 +15,26 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
+// minimumHeader says which objects are too small for transitions. Rules cannot have those, but
+// Terraform's provider always sends it, and waits until it reads it back.
+const minimumHeader = "x-amz-transition-default-minimum-object-size"
+
 // lifecycle returns the setting with the rules by which objects expire.
 func (c *call) lifecycle() ownSetting {
 	return ownSetting{
 		reading: auth.GetLifecycleConfigurationAction, changing: auth.PutLifecycleConfigurationAction,
-		get:    storedDocument(docLifecycle, "NoSuchLifecycleConfiguration", "The bucket has no rules."),
-		put:    c.putLifecycle,
-		remove: func(b *buckets.Bucket) error { return c.storeRules(b, nil, "") },
+		get: c.getLifecycle, put: c.putLifecycle,
+		remove: func(b *buckets.Bucket) error { return c.storeRules(b, nil, "", "") },
 	}
+}
+
+func (c *call) getLifecycle(b *buckets.Bucket) (string, error) {
+	get := storedDocument(docLifecycle, "NoSuchLifecycleConfiguration", "The bucket has no rules.")
+	document, err := get(b)
+	if err == nil {
+		c.showMinimum(b.Documents[docMinimum])
+	}
+	return document, err
 }
 
 func (c *call) putLifecycle(b *buckets.Bucket, document []byte) error {
@@ -28,12 +42,26 @@ func (c *call) putLifecycle(b *buckets.Bucket, document []byte) error {
 	if err != nil {
 		return err
 	}
-	return c.storeRules(b, rules, string(document))
+	minimum := types.TransitionDefaultMinimumObjectSize(c.r.Header.Get(minimumHeader))
+	if minimum != "" && !slices.Contains(minimum.Values(), minimum) {
+		return refusal(http.StatusBadRequest, "InvalidArgument", "The header %s must be one of %s.",
+			minimumHeader, minimum.Values())
+	}
+	if err := c.storeRules(b, rules, string(document), string(minimum)); err != nil {
+		return err
+	}
+	c.showMinimum(string(minimum))
+	return nil
 }
 
-func (c *call) storeRules(b *buckets.Bucket, rules []buckets.Rule, document string) error {
+func (c *call) showMinimum(given string) {
+	c.setHeader(minimumHeader,
+		cmp.Or(given, string(types.TransitionDefaultMinimumObjectSizeAllStorageClasses128k)))
+}
+
+func (c *call) storeRules(b *buckets.Bucket, rules []buckets.Rule, document, minimum string) error {
 	err := b.Change(c.ctx, func(s *buckets.Settings) error {
-		s.Rules, s.Documents[docLifecycle] = rules, document
+		s.Rules, s.Documents[docLifecycle], s.Documents[docMinimum] = rules, document, minimum
 		return nil
 	})
 	if err != nil {

@@ -21,6 +21,7 @@ const (
 	docGrants      = "grants"
 	docLifecycle   = buckets.Lifecycle
 	docLock        = "lock"
+	docMinimum     = "transition-minimum"
 	docOwnership   = "ownership"
 	docPolicy      = "policy"
 	docTags        = "tags"

@@ -22,6 +22,8 @@ func additionsToMinIO() []apidiff.Difference {
 		{Field: "header X-Amz-Server-Side-Encryption", On: []string{private}, Ours: "AES256",
 			Why: "a private object is encrypted"},
 		{Field: "*Checksum*", Ours: "^(CRC64NVME|FULL_OBJECT|[A-Za-z0-9+/]{11}=)", Why: checksum},
+		{Field: "header X-Amz-Transition-Default-Minimum-Object-Size", Ours: "all_storage_classes_128K",
+			Why: "S3 sends it with lifecycle rules, and Terraform's provider waits for it"},
 		{Field: "header X-Amz-Storage-Class", Ours: "STANDARD", Why: "there is one storage class"},
 		{Field: "header X-Amz-Object-Size", Why: "the library reports the size of an upload"},
 		{Field: "header X-Amz-Bucket-*", Why: "a bucket has an ARN and a region, as in AWS"},
