@@ -126,33 +126,6 @@ func (c *Consensus) RmPeer(ctx context.Context, id peer.ID) error {
 	return nil
 }
 
-// Handover transfers leadership to another voter. It does nothing if this peer does not lead or is
-// the only voter. It retries until ctx ends. Call it before Close, so that the cluster need not
-// wait for a timeout.
-func (c *Consensus) Handover(ctx context.Context) error {
-	for {
-		if c.raft.State() != raft.Leader || len(c.Voters()) < 2 {
-			return nil
-		}
-		err := c.transfer()
-		if err == nil || errors.Is(err, raft.ErrNotLeader) {
-			return nil
-		}
-		if pauseErr := c.pause(ctx, nil); pauseErr != nil {
-			return fmt.Errorf("hand over leadership: %w: %w", pauseErr, err)
-		}
-	}
-}
-
-// transfer makes one attempt, bounded by raft's election timeout.
-func (c *Consensus) transfer() error {
-	if !c.gate.Enter() {
-		return ErrClosed
-	}
-	defer c.gate.Leave()
-	return c.raft.LeadershipTransfer().Error()
-}
-
 // changeMember sends the change to the current leader and retries until ctx ends. Both changes are
 // idempotent.
 func (c *Consensus) changeMember(ctx context.Context, change memberChange, id peer.ID) error {
