@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // commandsOf returns the arguments of the commands in one section of a page.
@@ -58,7 +59,7 @@ func TestGrowPage(t *testing.T) {
 	readers.stop()
 	readers.expectNoFailures()
 	g.expectAllStored()
-	if status := g.command("status"); !strings.Contains(status, "1 peer may be lost") {
-		t.Errorf("status at the end:\n%s", status)
-	}
+	Eventually(t, 20*time.Second, func() error { // the overview may be a second old
+		return contains(g.command("status"), "1 peer may be lost")
+	})
 }

@@ -1,6 +1,7 @@
 package itest
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -120,12 +121,11 @@ func TestNoReplacementOfTheLiving(t *testing.T) {
 	c.RestartReady(fresh)
 
 	c.awaitReason(leader, fresh, "i-"+slot+" is running")
-	if out := c.shell().run("", "--api", leader.API, "status"); !strings.Contains(out.stdout,
-		"no vote: the vote of slot "+slot) {
-		t.Errorf("status lacks the reason why the new peer has no vote:\n%s%s", out.stdout, out.stderr)
-	} else if !strings.Contains(out.stdout, "Do not replace another disk yet: ") {
-		t.Errorf("status lets the next disk be replaced:\n%s", out.stdout)
-	}
+	Eventually(t, 20*time.Second, func() error { // the overview may be a second old
+		out := c.shell().run("", "--api", leader.API, "status").stdout
+		return errors.Join(contains(out, "no vote: the vote of slot "+slot),
+			contains(out, "Do not replace another disk yet: "))
+	})
 	cloud.set(func(e *ec2) { e.down = true })
 	c.awaitReason(leader, fresh, "EC2 is down")
 	cloud.awaitRequests(7)                                      // an attempt makes up to three
