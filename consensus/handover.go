@@ -27,8 +27,8 @@ func (c *Consensus) Handover(ctx context.Context) error {
 	return nil
 }
 
-// transfer makes one attempt, bounded by raft's election timeout. It succeeds as soon as this peer
-// has stepped down, whoever wins the election.
+// transfer makes one attempt, bounded by raft's election timeout. Success means only that this peer
+// has stepped down. It can still win the next election.
 func (c *Consensus) transfer() error {
 	if !c.gate.Enter() {
 		return ErrClosed
@@ -37,8 +37,8 @@ func (c *Consensus) transfer() error {
 	return c.raft.LeadershipTransfer().Error()
 }
 
-// winsAgain waits for the election that follows a transfer, and reports whether this peer has won
-// it. It stops waiting when too few voters are left for an election, or ctx ends.
+// winsAgain reports whether this peer wins the election after a transfer. It waits until a leader
+// is known, the quorum is lost or ctx ends.
 func (c *Consensus) winsAgain(ctx context.Context) bool {
 	for {
 		leader, changed := c.leaders.refresh()

@@ -1,7 +1,6 @@
 package itest
 
 import (
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -122,9 +121,11 @@ func TestNoReplacementOfTheLiving(t *testing.T) {
 
 	c.awaitReason(leader, fresh, "i-"+slot+" is running")
 	Eventually(t, 20*time.Second, func() error { // the overview may be a second old
-		out := c.shell().run("", "--api", leader.API, "status").stdout
-		return errors.Join(contains(out, "no vote: the vote of slot "+slot),
-			contains(out, "Do not replace another disk yet: "))
+		out := c.shell().run("", "--api", leader.API, "status")
+		if err := contains(out.stdout, "no vote: the vote of slot "+slot); err != nil {
+			return fmt.Errorf("%w%s", err, out.stderr)
+		}
+		return contains(out.stdout, "Do not replace another disk yet: ")
 	})
 	cloud.set(func(e *ec2) { e.down = true })
 	c.awaitReason(leader, fresh, "EC2 is down")
