@@ -93,14 +93,22 @@ func NoteFailure(ctx context.Context, err error) error {
 	a, ok := acksOf(ctx)
 	if status := fault.Status(err); ok && err != nil && (status > http.StatusInternalServerError ||
 		status == http.StatusForbidden) {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		a.refuse = status
+		a.refuseWith(ctx, status)
 	}
 	if ok && a.files && errors.Is(err, syscall.ENOSPC) && !errors.Is(err, errFilesNeedRoom) {
 		return fmt.Errorf("%w (%w)", err, errFilesNeedRoom)
 	}
 	return err
+}
+
+// refuseWith records the status of a failure. A command cancels its other work after a failure, so
+// cancelled work does not replace an earlier status.
+func (a *acks) refuseWith(ctx context.Context, status int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.refuse == 0 || !errors.Is(ctx.Err(), context.Canceled) {
+		a.refuse = status
+	}
 }
 
 // errFilesNeedRoom explains why a full peer refuses a change of the files, although others have

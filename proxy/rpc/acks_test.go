@@ -9,8 +9,10 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/test/proxytest"
 )
@@ -168,5 +170,33 @@ func TestAnswerKeepsTheEndOfItsConnection(t *testing.T) {
 			t.Errorf("draining %t: connection closed %t, %q, %v", drains, res.Close, body, err)
 		}
 		_ = res.Body.Close()
+	}
+}
+
+// An add stores several batches at once, and cancels the others when one fails.
+func TestCancelledWorkKeepsTheStatusOfItsCause(t *testing.T) {
+	for _, test := range []struct {
+		name         string
+		first, later error // later fails after the cancellation
+		want         int
+	}{
+		{"no room", syscall.ENOSPC, context.Canceled, http.StatusInsufficientStorage},
+		{"no room, and a lost connection", syscall.ENOSPC, consensus.ErrClosed,
+			http.StatusInsufficientStorage},
+		{"forbidden", fault.Errorf(http.StatusForbidden, "no"), context.Canceled, http.StatusForbidden},
+		{"in doubt", consensus.ErrUnknownOutcome, context.Canceled, http.StatusGatewayTimeout},
+		{"the peer stops", nil, context.Canceled, http.StatusServiceUnavailable},
+	} {
+		w := httptest.NewRecorder()
+		withAcks(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			ctx, cancel := context.WithCancel(r.Context())
+			_ = NoteFailure(ctx, test.first)
+			cancel()
+			_ = NoteFailure(ctx, test.later)
+			w.WriteHeader(http.StatusInternalServerError)
+		})).ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/api/v0/add", nil))
+		if w.Code != test.want {
+			t.Errorf("%s: status %d, want %d", test.name, w.Code, test.want)
+		}
 	}
 }
