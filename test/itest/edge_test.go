@@ -94,6 +94,11 @@ func (c edgeCluster) becomeEdgeWithOnlyCopy() {
 	}
 
 	limitStorage(t, "1GB", c.stores...)
+	for _, p := range c.Peers { // each chooses holders by the figures that it has heard
+		Eventually(t, time.Minute, func() error {
+			return p.knowsEmpty(map[*Peer]int{c.stores[0]: 1e9, c.stores[1]: 1e9})
+		})
+	}
 	c.must(c.stores[0].Do(http.MethodPost, "/pins/recover"))
 	Eventually(t, 2*time.Minute, func() error {
 		listed, err := c.assignedTo(only, c.edge)
