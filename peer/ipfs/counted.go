@@ -19,6 +19,7 @@ type countedDAG struct {
 	store    *blocks.Store // may be nil
 	base     *difference   // may be nil
 	progress *merkledag.ProgressTracker
+	gap      *firstGap // may be nil
 }
 
 // Session implements merkledag.SessionMaker.
@@ -35,6 +36,7 @@ func (d countedDAG) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 			return leaf{size: size}, nil
 		}
 	}
+	d.gap.check(ctx, c)
 	node, err := d.session.Get(ctx, c)
 	if err == nil {
 		d.progress.Update(uint64(len(node.RawData())))

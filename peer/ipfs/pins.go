@@ -185,7 +185,8 @@ func (p *LocalPins) fetch(ctx context.Context, pin api.Pin, base api.Cid,
 		how = append(how, merkledag.Concurrency(1)) // one block needs no more workers
 	}
 	dag := countedDAG{DAGService: p.node.DAG, session: session, store: p.store,
-		base: newDifference(p.local, pin.Cid.Cid, base.Cid), progress: progress}
+		base: newDifference(p.local, pin.Cid.Cid, base.Cid), progress: progress,
+		gap: newFirstGap(ctx, p.node.Blockstore)}
 	return merkledag.FetchGraph(ctx, pin.Cid.Cid, dag, how...)
 }
 

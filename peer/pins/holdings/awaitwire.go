@@ -25,6 +25,7 @@ const (
 	awaitGone
 	awaitSurplus // earlier releases neither set nor read this and the following
 	awaitLacks
+	awaitUnchecked
 )
 
 type awaitQuestion struct {
@@ -68,6 +69,9 @@ func (a awaitAnswer) append(to []byte) []byte {
 	if a.Lacks {
 		flags |= awaitLacks
 	}
+	if a.Unchecked {
+		flags |= awaitUnchecked
+	}
 	to = binary.AppendUvarint(to, a.number)
 	to = binary.AppendUvarint(to, flags)
 	to = binary.AppendUvarint(to, uint64(a.Blocks))
@@ -82,6 +86,7 @@ func readAnswer(r *bufio.Reader) (a awaitAnswer, err error) {
 	a.Gone = flags&awaitGone != 0
 	a.Surplus = flags&awaitSurplus != 0
 	a.Lacks = flags&awaitLacks != 0
+	a.Unchecked = flags&awaitUnchecked != 0
 	a.Blocks = int(f.number("blocks") & math.MaxInt32)
 	a.Error = f.errorText()
 	return a, f.err

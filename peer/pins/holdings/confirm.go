@@ -52,7 +52,7 @@ var errNoCopy = errors.New("the holder has no complete copy")
 // answer may hold it.
 func (h *Holdings) Lacks(ctx context.Context, id peer.ID, c api.Cid) bool {
 	reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: c, Timeout: lookUpRound})
-	return err == nil && !reply.Held && !reply.Surplus
+	return err == nil && !reply.Held && !reply.Surplus && !reply.Unchecked
 }
 
 // lookUpRound is the time-out of a question that does not wait for a fetch.

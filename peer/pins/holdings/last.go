@@ -2,9 +2,9 @@ package holdings
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -46,17 +46,29 @@ func (h *Holdings) LastCopies(ctx context.Context, id peer.ID,
 
 // mayHave reports whether a member has a copy of a pin, or has failed to say.
 func (h *Holdings) mayHave(ctx context.Context, id peer.ID, s pinstatus.Status) (bool, error) {
-	status := s.PeerMap[id.String()].Status
-	if status != api.TrackerStatusRemote {
-		return status == api.TrackerStatusPinned || status == api.TrackerStatusClusterError, nil
+	switch s.PeerMap[id.String()].Status {
+	case api.TrackerStatusPinned, api.TrackerStatusClusterError:
+		return true, nil
+	case api.TrackerStatusRemote:
+		reply, err := h.askForCopy(ctx, id, reconcile.AwaitRequest{Cid: s.Cid,
+			Index: h.o.Pinset.Applied(), Timeout: awaitRound})
+		if err == nil && reply.Error != "" {
+			err = fmt.Errorf("ask for its copy of %s: %s", s.Cid, reply.Error)
+		}
+		return !reply.Gone && !reply.Lacks || reply.Surplus, err
+	case api.TrackerStatusPinQueued, api.TrackerStatusPinning, api.TrackerStatusUnexpectedlyUnpinned:
+		reply, err := h.askForCopy(ctx, id, reconcile.AwaitRequest{Cid: s.Cid,
+			Timeout: time.Millisecond})
+		return reply.Held || reply.Unchecked || reply.Surplus, err
 	}
-	reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: s.Cid, Index: h.o.Pinset.Applied(),
-		Timeout: awaitRound})
-	if err == nil && reply.Error != "" {
-		err = errors.New(reply.Error)
-	}
+	return false, nil
+}
+
+func (h *Holdings) askForCopy(ctx context.Context, id peer.ID,
+	r reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
+	reply, err := h.Await(ctx, id, r)
 	if err != nil {
-		return false, fmt.Errorf("ask for its copy of %s: %w", s.Cid, err)
+		return reply, fmt.Errorf("ask for its copy of %s: %w", r.Cid, err)
 	}
-	return !reply.Gone && !reply.Lacks || reply.Surplus, nil
+	return reply, nil
 }

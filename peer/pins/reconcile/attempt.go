@@ -198,6 +198,7 @@ func (a *attempt) fetchRest(ctx context.Context, pin api.Pin) (err error) {
 	}
 	progress := a.mark(a.cid, api.TrackerStatusPinning)
 	began := time.Now()
+	ctx = ipfs.WhenMissing(ctx, func() { a.markIncomplete(a.cid) })
 	resume := ipfs.Yield(ctx, a.lock.held)
 	err = a.pins.FetchOnto(blocks.AsCopies(ctx), pin, a.base, progress,
 		func(idle time.Duration) error { return a.watch(ctx, idle) })

@@ -28,7 +28,11 @@ type AwaitReply struct {
 	Gone bool // the pinset no longer wants the pin on the peer
 	// Surplus reports that other members should hold the pin, but the peer still has a copy.
 	Surplus bool
-	// Lacks reports that the peer has applied the index, and does not hold the pin yet.
+	// Unchecked reports that the peer may have all blocks, but cannot confirm that yet, as after a
+	// crash.
+	Unchecked bool
+	// Lacks reports that the peer has applied the index, does not hold the pin yet, and is not
+	// checking a copy of it.
 	Lacks  bool
 	Blocks int    // blocks that it has fetched or checked so far
 	Error  string // the error of the latest attempt
@@ -78,11 +82,23 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 func (r *Reconciler) timedOut(ctx context.Context, c cid.Cid) AwaitReply {
 	reply := r.progress(c)
 	now, err := r.lookUp(ctx, c)
-	if err == nil && !now.Held && !now.Gone {
-		reply.Lacks = true
-		reply.Surplus = now.Surplus
+	if now.Gone {
+		return reply
 	}
+	reply.Surplus = now.Surplus
+	reply.Unchecked = err != nil || now.Held || r.unchecked(ctx, c)
+	reply.Lacks = !reply.Unchecked
 	return reply
+}
+
+// unchecked reports whether this node may have all blocks of a pin that it does not hold yet. An
+// edge checks no copies.
+func (r *Reconciler) unchecked(ctx context.Context, c cid.Cid) bool {
+	if op, _ := r.operation(c); r.edge || op.incomplete || op.err != nil {
+		return false
+	}
+	here, err := r.hasCopy(ctx, c)
+	return here || err != nil
 }
 
 // lookUp reports whether the pinset wants c here, and whether this node holds it. It does not take

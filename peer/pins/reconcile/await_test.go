@@ -116,9 +116,9 @@ func TestAwaitReportsProgressWhenItsTimeIsOver(t *testing.T) {
 	g := startRig(t)
 	pin := g.pinWithoutLeaf(makeTree(t, "stuck"))
 	stuck := AwaitReply{Lacks: true, Blocks: 2}
-	if reply := g.ask(pin, g.feed.index(), 20*time.Millisecond); reply != stuck {
-		t.Errorf("reply is %+v", reply)
-	}
+	g.eventually("it has missed the leaf", func() bool {
+		return g.ask(pin, g.feed.index(), 20*time.Millisecond) == stuck
+	})
 	g.Hint(pin.Cid.Cid) // the progress of the running attempt stays visible
 	if reply := g.ask(pin, g.feed.index(), 20*time.Millisecond); reply != stuck {
 		t.Errorf("reply after a hint is %+v", reply)
@@ -133,6 +133,25 @@ func TestAwaitReportsProgressWhenItsTimeIsOver(t *testing.T) {
 	if reply := g.ask(bad.pin(0), g.feed.index(), 20*time.Millisecond); reply.Error == "" ||
 		reply.Held || reply.Gone {
 		t.Errorf("reply after a failure is %+v", reply)
+	}
+}
+
+// A crash may cost the local pins. The mover takes a leaving holder off a pin that it lacks, so a
+// holder must not say that before it has missed a block.
+func TestCopyWithoutLocalPinIsUnchecked(t *testing.T) {
+	g := newRig(t)
+	whole, absent := g.addTree("whole").pin(0), makeTree(t, "absent").pin(0)
+	g.feed.set(whole, absent)
+	close(g.feed.ready)
+	if got := g.ask(whole, 0, time.Millisecond); got != (AwaitReply{Unchecked: true}) {
+		t.Errorf("before the check of a whole copy, the reply is %+v", got)
+	}
+	if got := g.ask(absent, 0, time.Millisecond); got != (AwaitReply{Lacks: true}) {
+		t.Errorf("without any block, the reply is %+v", got)
+	}
+	g.serve()
+	if got := g.ask(whole, 0); !got.Held {
+		t.Errorf("after the check, the reply is %+v", got)
 	}
 }
 

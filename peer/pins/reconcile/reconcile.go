@@ -104,6 +104,8 @@ type operation struct {
 	next     time.Time         // time of the next attempt, after a failure
 	progress *merkledag.ProgressTracker
 	place    *list.Element // its place among all operations, by age
+
+	incomplete bool // the running attempt has missed a block
 }
 
 // shown returns the status for users. After a failure it stays failed until an attempt succeeds,
@@ -236,6 +238,15 @@ func (r *Reconciler) mark(c cid.Cid, status api.TrackerStatus) *merkledag.Progre
 	op := r.unsettled.at(c).begin(status, new(merkledag.ProgressTracker))
 	r.unsettled.set(c, op)
 	return op.progress
+}
+
+// markIncomplete notes that the running attempt at c has missed a block.
+func (r *Reconciler) markIncomplete(c cid.Cid) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	op := r.unsettled.at(c)
+	op.incomplete = true
+	r.unsettled.set(c, op)
 }
 
 // finishAttempt records the result of an attempt and wakes its waiters. After a failure it

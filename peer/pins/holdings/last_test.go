@@ -1,0 +1,45 @@
+package holdings
+
+import (
+	"log/slog"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/peer/pins/reconcile"
+)
+
+// A holder that is still checking its copy may have the last one.
+func TestUnfinishedHolderMayHaveACopy(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		says reconcile.AwaitReply
+		has  bool
+	}{
+		{"it checks its copy", reconcile.AwaitReply{Unchecked: true}, true},
+		{"it has just finished", reconcile.AwaitReply{Held: true}, true},
+		{"it has missed a block", reconcile.AwaitReply{Lacks: true}, false},
+		{"an earlier release is fetching", reconcile.AwaitReply{Blocks: 1}, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			here, there := connectedHosts(t)
+			log := slog.New(slog.DiscardHandler)
+			holder := Open(Options{Host: there, Local: answering{reply: c.says}, Logger: log})
+			defer holder.Close()
+			h := open(t, here, slog.DiscardHandler)
+			for _, shown := range []api.TrackerStatus{api.TrackerStatusPinQueued,
+				api.TrackerStatusPinning, api.TrackerStatusUnexpectedlyUnpinned} {
+				var s pinstatus.Status
+				s.Cid = someCID(t)
+				s.PeerMap = map[string]api.PinInfoShort{there.ID().String(): {Status: shown}}
+				if has, err := h.mayHave(t.Context(), there.ID(), s); err != nil || has != c.has {
+					t.Errorf("with the status %s it may have a copy: %t, %v", shown, has, err)
+				}
+			}
+			if lacks := h.Lacks(t.Context(), there.ID(), someCID(t)); lacks == c.has {
+				t.Errorf("it lacks the pin: %t", lacks)
+			}
+		})
+	}
+}
