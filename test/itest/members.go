@@ -15,6 +15,10 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
+// StorageMax is the storage.max of peers that need room. With the daemon's default a test would
+// fail on a machine whose disk is more than 90% full.
+const StorageMax = "99%"
+
 // newCluster makes a cluster without peers. The test adds them with prepare and starts them with
 // Restart.
 func newCluster(t testing.TB) *Cluster {
@@ -49,13 +53,14 @@ func (c *Cluster) prepare(name string, contacts ...int) *Peer {
 	settings := fmt.Sprintf(`name: %s
 data_dir: %s
 public_network: false
+storage: {max: %s}
 gateway: {listen: "127.0.0.1:%d"}
 api: {listen: "127.0.0.1:%d", rest_listen: "127.0.0.1:%d"}
 psa: {listen: "127.0.0.1:%d"}
 cluster: {listen: "127.0.0.1:%d", secret: %s, peers: [%s]}
 ipfs: {Addresses: {Swarm: ["/ip4/127.0.0.1/tcp/%d"]}}
-`, name, filepath.Join(p.dir, "data"), base+80, base+95, base+94, base+97, base+96, secret,
-		strings.Join(addrs, ", "), base+1)
+`, name, filepath.Join(p.dir, "data"), StorageMax, base+80, base+95, base+94, base+97, base+96,
+		secret, strings.Join(addrs, ", "), base+1)
 	for file, content := range map[string]string{"underlay.yaml": settings, "underlay.log": ""} {
 		if err := os.WriteFile(filepath.Join(p.dir, file), []byte(content), 0o600); err != nil {
 			c.t.Fatal(err)

@@ -74,6 +74,7 @@ func (c *Cluster) prepareStored(t *testing.T, ports int) {
 		port := base + 100*i
 		p.dir, p.Gateway, p.REST, p.API, p.PSA = filepath.Join(c.Dir, p.Name), localURL(port+80),
 			localURL(port+94), localURL(port+95), localURL(port+97)
+		p.env = []string{"UNDERLAY_STORAGE_MAX=" + StorageMax}
 		c.Peers = append(c.Peers, p)
 		file := filepath.Join(p.dir, "underlay.yaml")
 		settings, err := os.ReadFile(file)

@@ -30,7 +30,7 @@ func TestWebsiteCatchesUpAfterAFullDisk(t *testing.T) {
 	// The hourly tidying makes one attempt in the first minute, so the test needs two.
 	c.Reconfigure(leader, "storage", "max", "50KiB")
 	c.awaitListed(t, "storage.max is 50.0 KiB")
-	c.Reconfigure(leader, "storage", "max", "90%")
+	c.Reconfigure(leader, "storage", "max", itest.StorageMax)
 	itest.Eventually(t, time.Minute, func() error {
 		if page, err := leader.Fetch("/ipns/site/"); len(page) != 200<<10 {
 			return fmt.Errorf("got a page of %d bytes, %v, want the new one", len(page), err)

@@ -111,7 +111,7 @@ func shrinkDisks(r *run) {
 	o.expectServed("the pin of full peers", "/ipfs/"+witness.cid, witness)
 	for _, p := range full {
 		o.notef("enlarge the disk of %s", p.Name)
-		r.cluster.Reconfigure(p, "storage", "max", "90%")
+		r.cluster.Reconfigure(p, "storage", "max", itest.StorageMax)
 	}
 	r.awaitRoom(full, true)
 	r.awaitCopies(o, witness.cid)
