@@ -37,7 +37,9 @@ type step struct {
 
 // rpc returns a step that posts a command, with parameters in the form name=value.
 func rpc(command string, params ...string) step {
-	return step{label: command, method: http.MethodPost, command: command, params: params}
+	// kubo collects blocks in the order of their files, which differs between file systems.
+	return step{label: command, method: http.MethodPost, command: command, params: params,
+		anyOrder: command == "repo/gc"}
 }
 
 func (s step) named(label string) step { s.label = label; return s }

@@ -123,7 +123,7 @@ func repoCases() []testCase {
 			rpc("add", "pin=false").with(content("repo gc unpinned")).capture("u", `"Hash":"(\w+)"`),
 			rpc("add", "pin=true").with(content("repo gc pinned")).capture("p",
 				`"Hash":"(\w+)"`).named("pinned"),
-			rpc("repo/gc", "stream-errors=true").inAnyOrder(),
+			rpc("repo/gc", "stream-errors=true"),
 			rpc("block/stat", "arg=$u", "offline=true").named("gone 1"),
 			rpc("block/stat", "arg=$u", "offline=true").named("gone 2"),
 			rpc("block/stat", "arg=$u", "offline=true").named("gone 3"),
