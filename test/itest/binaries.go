@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -80,8 +81,17 @@ func build(pkg string) (string, error) {
 	return once.(func() (string, error))()
 }
 
-// compile builds a package of the module in dir.
+// compile builds a package of the module in dir. Test processes take turns: otherwise one could
+// write a program that another is starting. The later one finds it up to date.
 func compile(dir, pkg, out string, flags ...string) error {
+	module, err := os.Open(dir)
+	if err != nil {
+		return fmt.Errorf("build %s: %w", pkg, err)
+	}
+	defer module.Close() // releases the lock
+	if err := syscall.Flock(int(module.Fd()), syscall.LOCK_EX); err != nil {
+		return fmt.Errorf("build %s: lock %s: %w", pkg, dir, err)
+	}
 	args := append([]string{"build", "-trimpath", "-ldflags", "-s -w", "-o", out}, flags...)
 	cmd := exec.Command("go", append(args, pkg)...)
 	cmd.Dir = dir
