@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 )
 
@@ -32,6 +31,8 @@ type Name struct {
 	KeepFor time.Duration `json:"keep_for,omitempty"`
 	// Copies is the name's own number of copies, for all its versions; nil: the cluster's default.
 	Copies *CopyRange `json:"copies,omitempty"`
+	// SPA marks a single-page app. Its index.html also serves the pages that have no file.
+	SPA bool `json:"spa,omitempty"`
 	// Gone is set while the name is taken down.
 	Gone *Takedown `json:"gone,omitempty"`
 	// Warnings are the mistakes in the current version. The response to a preview lists the preview's
@@ -56,27 +57,14 @@ type Version struct {
 	Undone bool `json:"undone,omitempty"`
 	// Denied marks content whose CID was also taken down.
 	Denied bool `json:"denied,omitempty"`
+	// Project identifies the project that built the version, if the publisher named one.
+	Project string `json:"project,omitempty"`
 }
 
 // Takedown records who took a name down, and when.
 type Takedown struct {
 	At time.Time `json:"at"`
 	By string    `json:"by,omitempty"`
-}
-
-// Warning is a mistake in the _redirects or _headers file of a website.
-type Warning struct {
-	File string `json:"file"`
-	Line int    `json:"line,omitempty"` // 0: the whole file
-	Text string `json:"text"`
-}
-
-// String returns the warning with its location.
-func (w Warning) String() string {
-	if w.Line == 0 {
-		return w.File + ": " + w.Text
-	}
-	return fmt.Sprintf("%s, line %d: %s", w.File, w.Line, w.Text)
 }
 
 // Current returns the version that the name points to, or the zero Version.
@@ -144,6 +132,8 @@ type NameRequest struct {
 	// name's pin replaces it.
 	Uploaded bool `json:"uploaded,omitempty"`
 	Preview  bool `json:"preview,omitempty"` // keeps the version without making it current
+	// Project identifies the project that built the content, such as the name of its package.
+	Project string `json:"project,omitempty"`
 
 	// Return makes a retained version or a preview current. It is a CID or ReturnPrevious.
 	Return string `json:"return,omitempty"`
@@ -156,6 +146,7 @@ type NameRequest struct {
 	Hosts   *[]string `json:"hosts,omitempty"` // replaces the custom domains
 	Keep    *int      `json:"keep,omitempty"`
 	KeepFor *string   `json:"keep_for,omitempty"` // a duration such as 90d; 0: forever
+	SPA     *bool     `json:"spa,omitempty"`      // sets or clears Name.SPA
 	// Copies gives all versions their own number of copies. The zero value is the cluster's default.
 	Copies *CopyRange `json:"copies,omitempty"`
 

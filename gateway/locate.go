@@ -23,6 +23,9 @@ import (
 // Name is a published name.
 type Name = content.Name
 
+// Earlier is a version of a name that is no longer current.
+type Earlier = content.Earlier
+
 // Sites has the published names. The node's name system must resolve the same addresses.
 type Sites interface {
 	// At returns the name with a label, a host name or a key, if there is one.

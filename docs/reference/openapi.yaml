@@ -294,6 +294,8 @@ paths:
                 account: { type: string, description: Hands the name over to the account with this name or ID. }
                 hosts: { type: array, items: { type: string }, description: Replaces the host names. }
                 keep: { type: integer, minimum: 0, maximum: 100, description: "Number of kept versions; 0: 10." }
+                spa: { type: boolean, description: "A single-page app: index.html also serves the pages that have no file." }
+                project: { type: string, description: "Identifies the project that built the content." }
                 keep_for: { type: string, description: "Time for which versions are kept, such as 90d; 0: for ever." }
                 copies:
                   description: "Its own number of copies, for all versions; with min and max 0: the cluster's."
@@ -1217,12 +1219,18 @@ components:
           items:
             type: object
             required: [file, text]
-            properties: { file: { type: string }, line: { type: integer }, text: { type: string } }
+            properties:
+              file: { type: string }
+              line: { type: integer }
+              text: { type: string }
+              kind: { type: string, description: Identifies the problem for programs. Empty for a mistake in a rule file. }
+              breaks: { type: boolean, description: Publishing would break the website. }
         hosts: { type: array, items: { type: string } }
         former: { type: array, items: { type: string }, description: Earlier labels. They still lead here. }
         versions: { type: array, items: { $ref: "#/components/schemas/Version" }, description: Latest first. The first one that is no preview is current. }
         keep: { type: integer }
         keep_for: { type: integer, description: Nanoseconds. }
+        spa: { type: boolean, description: "A single-page app: index.html also serves the pages that have no file." }
         copies: { $ref: "#/components/schemas/CopyRange" }
         gone:
           type: object
@@ -1365,6 +1373,7 @@ components:
         label: { type: string, description: Of a preview. }
         url: { type: string, description: "Of a preview, below `gateway.sites_domain`." }
         denied: { type: boolean, description: Taken down under its CID too. }
+        project: { type: string, description: Identifies the project that built the version. }
         undone: { type: boolean, description: "A return to `previous` has left it." }
     NameChange:
       type: object

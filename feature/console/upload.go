@@ -10,10 +10,10 @@ import (
 	"net/http"
 	"net/textproto"
 	"net/url"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/underlay/underlay/gateway/website"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
 	uploads "github.com/underlay/underlay/proxy/upload"
@@ -216,9 +216,7 @@ func (u *upload) isHidden(name string) bool {
 	if !u.several {
 		_, name, _ = strings.Cut(name, "/")
 	}
-	return slices.ContainsFunc(strings.Split(name, "/"), func(part string) bool {
-		return strings.HasPrefix(part, ".") && part != ".well-known"
-	})
+	return website.IsHidden(name)
 }
 
 func copyFile(form *multipart.Writer, name string, file *multipart.Part) error {

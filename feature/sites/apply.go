@@ -10,7 +10,7 @@ import (
 
 // This file applies a valid request to a name.
 
-// configures reports whether the request changes a name's label, title, hosts, retention or copies.
+// configures reports whether the request changes a name's label, title or settings.
 func (r request) configures() bool {
 	return r.Label != "" || r.Title != "" || r.Hosts != nil || r.Keep != nil || r.KeepFor != nil ||
 		r.Copies != nil
@@ -27,13 +27,14 @@ func (r request) version(n keys.Site) (keys.SiteVersion, error) {
 		return keys.SiteVersion{}, taken(r.Label)
 	}
 	if r.Return == "" {
-		return keys.SiteVersion{Cid: r.Cid, File: r.File, Preview: r.Preview}, nil
+		return keys.SiteVersion{Cid: r.Cid, File: r.File, Preview: r.Preview,
+			Project: r.Project}, nil
 	}
 	old, err := r.returnsTo(n)
 	if err != nil {
 		return keys.SiteVersion{}, err
 	}
-	return keys.SiteVersion{Cid: old.Cid, Path: old.Path, File: old.File}, nil
+	return keys.SiteVersion{Cid: old.Cid, Path: old.Path, File: old.File, Project: old.Project}, nil
 }
 
 // takesLabelOf reports whether the request gives the name the label of a preview.
@@ -91,6 +92,9 @@ func (r request) configure(n *keys.Site) {
 	}
 	if r.Hosts != nil {
 		n.Hosts = *r.Hosts
+	}
+	if r.SPA != nil {
+		n.SPA = *r.SPA
 	}
 	if r.Keep != nil {
 		n.Keep = *r.Keep

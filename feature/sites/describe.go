@@ -88,7 +88,7 @@ func (st *step) describeSettings(e *historyEntry) {
 		e.Undo = &undo{Hosts: new(append([]string{}, was.Hosts...))} // null would change nothing
 	case was.Keep != is.Keep, was.KeepFor != is.KeepFor:
 		e.Did = wire.DidSet // expired versions cannot be restored
-	case st.renumbered:
+	case st.renumbered, was.SPA != is.SPA:
 		e.Did = wire.DidSet
 	}
 }

@@ -6,8 +6,10 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/underlay/underlay/gateway"
+	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 // At implements gateway.Sites.
@@ -21,7 +23,23 @@ func (s *Sites) At(ctx context.Context, address string) (gateway.Name, bool, err
 		files[v.Cid] = v.File
 	}
 	return gateway.Name{Title: n.Called(), Files: files, Preview: n.Current().Label != "",
-		Addresses: append([]string{n.Label, n.IPNS}, n.Hosts...)}, true, nil
+		Addresses: append([]string{n.Label, n.IPNS}, n.Hosts...), SPA: n.SPA,
+		Earlier: earlier(n)}, true, nil
+}
+
+// earlier returns the replaced versions of a name that are whole folders and not denied.
+func earlier(n keys.Site) (all []gateway.Earlier) {
+	var replaced time.Time // zero for the current version
+	for _, v := range n.Versions {
+		if v.Preview {
+			continue
+		}
+		if !replaced.IsZero() && !v.Denied && v.Path == "" && v.File == "" {
+			all = append(all, gateway.Earlier{Cid: v.Cid, Replaced: replaced})
+		}
+		replaced = v.Since()
+	}
+	return all
 }
 
 // Reserves implements gateway.Sites. The subdomains of the sites' domain are reserved, except the

@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/gateway/website"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/shared/keys"
@@ -95,4 +96,12 @@ func (s *Sites) mistakesIn(ctx context.Context, file string, node ipld.Node) []w
 		return unreadable(err)
 	}
 	return website.Check(file, text)
+}
+
+// publicWarnings converts stored warnings to the type of the API.
+func publicWarnings(stored []keys.SiteWarning) (public []wire.Warning) {
+	for _, w := range stored {
+		public = append(public, wire.Warning{File: w.File, Line: w.Line, Text: w.Text, Kind: w.Kind})
+	}
+	return public
 }

@@ -12,29 +12,22 @@ func (s *Sites) publicName(n keys.Site) wire.Name {
 	public := wire.Name{
 		Label: n.Label, Title: n.Title, IPNS: n.IPNS, Account: n.Account, Plain: n.Plain,
 		Gateway: s.o.Domains.Gateway(), Hosts: n.Hosts, Former: n.Former,
-		Keep: n.Keep, KeepFor: n.KeepFor,
-	}
-	if !n.Plain {
-		public.URL = s.urlOf(n.Label)
+		Keep: n.Keep, KeepFor: n.KeepFor, SPA: n.SPA,
 	}
 	for _, v := range n.Versions {
 		public.Versions = append(public.Versions, wire.Version{
 			Cid: v.Cid, Path: v.Path, At: v.At, By: v.By, File: v.File,
-			Preview: v.Preview, Label: v.Label, URL: s.urlOf(v.Label),
-			Undone: v.Undone, Denied: v.Denied,
+			Preview: v.Preview, Label: v.Label,
+			Undone: v.Undone, Denied: v.Denied, Project: v.Project,
 		})
 	}
 	if n.Gone != nil {
 		public.Gone = &wire.Takedown{At: n.Gone.At, By: n.Gone.By}
 	}
-	for _, w := range n.Warnings {
-		public.Warnings = append(public.Warnings, wire.Warning{File: w.File, Line: w.Line, Text: w.Text})
-	}
+	public.Warnings = publicWarnings(n.Warnings)
+	s.addURLs(&public)
 	return public
 }
-
-// urlOf returns the URL of a label's own host, or "" if labels have none.
-func (s *Sites) urlOf(label string) string { return s.o.Domains.URL(s.o.Domains.HostOf(label)) }
 
 // publicChange returns an entry of the history.
 func publicChange(e historyEntry) wire.NameChange {

@@ -68,8 +68,8 @@ func checkFields(b wire.NameRequest) error {
 	switch {
 	case b == wire.NameRequest{Over: b.Over}:
 		return invalid("the body asks for no change; set cid, return, label, title, account, " +
-			"hosts, keep, keep_for, copies or gone")
-	case b.Cid == "" && (b.File != "" || b.Preview || b.Uploaded):
+			"hosts, keep, keep_for, copies, spa or gone")
+	case b.Cid == "" && (b.File != "" || b.Preview || b.Uploaded || b.Project != ""):
 		return invalid("cid: is missing")
 	case b.Cid != "" && b.Return != "":
 		return invalid("cid and return: only one version can become current")
@@ -83,6 +83,8 @@ func checkFields(b wire.NameRequest) error {
 		return invalid("title: must be one line of %d bytes at most", maxText)
 	case !isOneLine(b.File):
 		return invalid("file: must be one line of %d bytes at most", maxText)
+	case !isOneLine(b.Project):
+		return invalid("project: must be one line of %d bytes at most", maxText)
 	case b.Label != "":
 		return checkLabel(b.Label)
 	}

@@ -16,6 +16,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ipfs/boxo/blockservice"
 	boxo "github.com/ipfs/boxo/gateway"
@@ -58,6 +59,14 @@ type Name struct {
 	Addresses []string          // its label, key and hosts; denying one denies all
 	Files     map[string]string // file names of single-file versions, by CID
 	Preview   bool              // the address belongs to a preview
+	SPA       bool              // index.html also serves the pages that have no file
+	Earlier   []Earlier         // versions that were replaced and are not denied, latest first
+}
+
+// Earlier is a version of a name that is no longer current.
+type Earlier struct {
+	Cid      string
+	Replaced time.Time
 }
 
 // Handler serves content. Any goroutine may call its methods.
@@ -235,6 +244,7 @@ func (v *visit) resolve() error {
 	}
 	if published {
 		v.aliases = append(v.aliases, n.Addresses...)
+		v.name = n
 		v.title = n.Title
 		v.file = n.Files[all[1]]
 		v.caching = untilChanged

@@ -2,7 +2,6 @@ package content
 
 import (
 	"context"
-	"mime"
 	"net/http"
 	"net/url"
 	"strings"
@@ -53,61 +52,13 @@ type visit struct {
 	root        []string           // target without below
 	caching     string
 	aliases     []string    // all addresses of the name
+	name        Name        // zero unless the name is published
 	title, file string      // of a published name
 	headers     http.Header // from its _headers file
 }
 
 func reads(r *http.Request) bool {
 	return r.Method == http.MethodGet || r.Method == http.MethodHead
-}
-
-// formats are the values of ?format= with their media types. Other values may be meant for a page.
-var formats = [...][2]string{
-	{"raw", "application/vnd.ipld.raw"}, {"car", "application/vnd.ipld.car"},
-	{"tar", "application/x-tar"}, {"ipns-record", "application/vnd.ipfs.ipns-record"},
-	{"json", "application/json"}, {"dag-json", "application/vnd.ipld.dag-json"},
-	{"cbor", "application/cbor"}, {"dag-cbor", "application/vnd.ipld.dag-cbor"},
-}
-
-// parse reads the query and the requested format. The query has precedence over Accept.
-func (v *visit) parse() error {
-	if v.r.URL.RawQuery != "" {
-		v.query = v.r.URL.Query()
-		for _, f := range formats {
-			if v.query.Get("format") == f[0] {
-				v.format = f[0]
-			}
-		}
-	}
-	unknown := false
-	for element := range strings.SplitSeq(strings.Join(v.r.Header["Accept"], ","), ",") {
-		kind, _, _ := strings.Cut(element, ";")
-		kind = strings.TrimSpace(kind)
-		for _, f := range formats {
-			if kind == f[1] && (v.format == "" || v.format == f[0]) && !isExcluded(element) {
-				v.format = f[0]
-				v.accept = element
-				return nil
-			}
-		}
-		unknown = unknown || strings.HasPrefix(kind, "application/vnd.ip") && !isExcluded(element)
-	}
-	if unknown && v.format == "" {
-		return refuse(http.StatusBadRequest,
-			"the Accept header asks for a format that this gateway does not know")
-	}
-	return nil
-}
-
-// isExcluded reports whether an element of Accept has the weight 0.
-func isExcluded(element string) bool {
-	_, parameters, _ := mime.ParseMediaType(element)
-	return parameters["q"] != "" && strings.Trim(parameters["q"], "0.") == ""
-}
-
-// wantsFile reports whether a file or directory at the path is served as it is.
-func (v *visit) wantsFile() bool {
-	return v.format == "" || v.format == "json" || v.format == "cbor"
 }
 
 func (v *visit) isPublished() bool { return v.title != "" }
@@ -117,7 +68,7 @@ func (v *visit) hasSlash() bool    { return strings.HasSuffix(v.r.URL.Path, "/")
 func (v *visit) key() hot.Key {
 	k := hot.Key{Path: v.r.URL.Path, Filename: v.query.Get("filename"),
 		Download: v.query.Get("download"), Own: v.origin.Own != "", Subdomain: v.origin.Subdomain,
-		Rules: v.hasRules()}
+		Rules: v.hasRules(), SPA: v.name.SPA}
 	if v.aliases != nil {
 		k.Version = v.target.String() + "\x00" + v.title + "\x00" + v.file
 	}

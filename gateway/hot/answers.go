@@ -14,6 +14,7 @@ type Key struct {
 	Filename, Download string // from the query
 	Own, Subdomain     bool   // the kind of host
 	Rules              bool   // _redirects applies
+	SPA                bool   // the name is a single-page app
 }
 
 // Answer is the response for a whole file. It is immutable once cached.

@@ -34,6 +34,8 @@ type Site struct {
 	KeepFor  time.Duration `json:"keep_for,omitempty"` // 0: forever
 	Gone     *SiteTakedown `json:"gone,omitempty"`
 	Warnings []SiteWarning `json:"warnings,omitempty"` // about the current version
+	// SPA marks a single-page app. Its index.html also serves the pages that have no file.
+	SPA bool `json:"spa,omitempty"`
 }
 
 // SiteVersion is content that a published name leads to, or once led to.
@@ -47,6 +49,8 @@ type SiteVersion struct {
 	Label   string    `json:"label,omitempty"`   // the address of a preview
 	Undone  bool      `json:"undone,omitempty"`  // it was rolled back
 	Denied  bool      `json:"denied,omitempty"`  // its CID was taken down
+	// Project identifies the project that built the version, if the publisher named one.
+	Project string `json:"project,omitempty"`
 }
 
 // SiteTakedown records who took a published name down, and when.
@@ -60,6 +64,7 @@ type SiteWarning struct {
 	File string `json:"file"`
 	Line int    `json:"line,omitempty"` // 0: the whole file
 	Text string `json:"text"`
+	Kind string `json:"kind,omitempty"` // as in the API
 }
 
 // Sites returns the table of the published names, by IPNS name.
@@ -98,6 +103,9 @@ func (v SiteVersion) Target() string {
 	}
 	return "/ipfs/" + v.Cid
 }
+
+// Since returns the time when the version last became current.
+func (v SiteVersion) Since() time.Time { return v.At }
 
 // checkUnused returns an error if a published name with pinned versions needs a key.
 func (k *Keys) checkUnused(ctx context.Context, key Key) error {
