@@ -23,6 +23,7 @@ func (v *visit) conditions(content http.Header) (done bool, err error) {
 		h := v.setHeader(content)
 		h.Del("Content-Type")
 		h.Del("Content-Length")
+		h.Del("Content-Encoding")
 		v.w.WriteHeader(result.status)
 		return true, nil
 	}

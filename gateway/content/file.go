@@ -57,7 +57,9 @@ func (v *visit) serveFile(p place, h http.Header) error {
 	a := &hot.Answer{Root: p.cid(), Size: p.Size, Header: h}
 	if !certain {
 		h.Set("Cache-Control", "no-cache")
-	} else if !v.query.Has("go-get") { // which serves an index without the redirect
+	}
+	v.offerCompression(a, p)
+	if certain && !v.query.Has("go-get") { // which serves an index without the redirect
 		defer v.o.Cache.Keep(v.key(), a, v.generation)
 	}
 	return v.send(a, false)
@@ -93,6 +95,10 @@ func unreadable(err error) error {
 // send sends a file following RFC 9110 for conditional and range requests. ServeCached sets local:
 // the first bytes must then be on this peer. If it returns an error, nothing has been written.
 func (v *visit) send(a *hot.Answer, local bool) error {
+	a, err := v.compressed(a, local)
+	if err != nil {
+		return err
+	}
 	if done, err := v.conditions(a.Header); done {
 		return err
 	}
@@ -142,8 +148,10 @@ func (v *visit) sendPart(a *hot.Answer, p part, status int, local bool) error {
 			default:
 				maps.Copy(h, a.Header)
 			}
-			if status == http.StatusPartialContent {
+			if status == http.StatusPartialContent || a.Body != nil {
 				h["Content-Length"] = []string{strconv.FormatInt(p.length, 10)}
+			}
+			if status == http.StatusPartialContent {
 				h["Content-Range"] = []string{p.contentRange(a.Size)}
 			}
 			v.w.WriteHeader(status)

@@ -23,6 +23,14 @@ type Answer struct {
 	Body   []byte // in place of Root, for uncached responses
 	Size   int64
 	Header http.Header
+	// Variants are the compressed forms that clients can choose.
+	Variants []Variant
+}
+
+// Variant is the response for a compressed copy of a file.
+type Variant struct {
+	Compression
+	Header http.Header // without Content-Length
 }
 
 func weighAnswer(k Key, a *Answer) uint32 {
@@ -30,7 +38,7 @@ func weighAnswer(k Key, a *Answer) uint32 {
 	for name, values := range a.Header {
 		n += len(name) + len(strings.Join(values, "")) + nodeOverhead/4
 	}
-	return uint32(n)
+	return uint32(n * (1 + len(a.Variants))) // their headers are about the same
 }
 
 // Answer returns a cached response.
@@ -47,15 +55,12 @@ func (c *Cache) Answer(k Key) (*Answer, bool) {
 
 // Keep caches a response, unless the generation has changed since its request began.
 func (c *Cache) Keep(k Key, a *Answer, generation uint64) {
-	if c.off || c.o.Generation() != generation {
+	if c.off {
 		return
 	}
 	// These are substrings of the request line, which would otherwise stay in memory uncounted.
 	k.Path = strings.Clone(k.Path)
 	k.Filename = strings.Clone(k.Filename)
 	k.Download = strings.Clone(k.Download)
-	c.answers.Set(k, a)
-	if c.o.Generation() != generation { // as in load
-		c.answers.Invalidate(k)
-	}
+	c.answers.keep(k, a, generation, c.o.Generation)
 }

@@ -10,12 +10,13 @@ import (
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
-	"github.com/maypok86/otter/v2"
 )
 
 const (
-	// answersShare is the divisor for the share of memory that responses may use. Nodes get the rest.
+	// answersShare is the divisor for the share of memory that responses may use.
 	answersShare = 16
+	// compressedShare is the divisor for the share of compressed files. Nodes get the rest.
+	compressedShare = 4
 	// fileShare is the divisor for the share of memory that one file may use. The content of larger
 	// files is read from the disk.
 	fileShare = 2
@@ -48,10 +49,13 @@ type Cache struct {
 	off      bool
 	nodes    *store[cid.Cid, *Node]
 	answers  *store[Key, *Answer]
-	loading  sync.Map     // of *load, by CID
 	largest  int64        // largest file whose content is cached
 	ahead    atomic.Int64 // bytes being read ahead
 	maxAhead int64
+
+	compressed  *store[Compression, []byte]
+	largestCopy int64         // largest compressed file
+	compressing chan struct{} // has one value for each file that is being compressed
 
 	generation atomic.Uint64 // generation of the cached content
 	purging    sync.Mutex
@@ -64,10 +68,15 @@ func New(o Options) *Cache {
 		o.Memory = defaultMemory()
 	}
 	o.Memory = max(o.Memory, minMemory)
-	forAnswers := o.Memory / answersShare
+	forAnswers, forCompressed := o.Memory/answersShare, o.Memory/compressedShare
+	forNodes := o.Memory - forAnswers - forCompressed
 	return &Cache{o: o, off: off, largest: o.Memory / fileShare, maxAhead: o.Memory / aheadShare,
-		nodes:   newStore(o.Memory-forAnswers, func(_ cid.Cid, n *Node) uint32 { return n.weight }),
-		answers: newStore(forAnswers, weighAnswer)}
+		nodes:   newStore(forNodes, func(_ cid.Cid, n *Node) uint32 { return n.weight }),
+		answers: newStore(forAnswers, weighAnswer),
+		compressed: newStore(forCompressed, func(_ Compression, body []byte) uint32 {
+			return uint32(nodeOverhead + len(body))
+		}),
+		largestCopy: forCompressed / fileShare, compressing: make(chan struct{}, compressAtOnce)}
 }
 
 // defaultMemory returns a sixteenth of the process's memory limit, or of the machine's memory if
@@ -83,36 +92,10 @@ func defaultMemory() int64 {
 // Stats describe one part of a cache.
 type Stats struct{ Hits, Misses, Evictions, Bytes, Entries uint64 }
 
-// Stats returns the statistics of both parts, by name.
+// Stats returns the statistics of all parts, by name.
 func (c *Cache) Stats() map[string]Stats {
-	return map[string]Stats{"answers": c.answers.figures(), "nodes": c.nodes.figures()}
-}
-
-// store is one part of a cache.
-type store[K comparable, V any] struct {
-	*otter.Cache[K, V]
-	hits, misses, evictions atomic.Uint64
-}
-
-func newStore[K comparable, V any](bytes int64, weigh func(K, V) uint32) *store[K, V] {
-	s := new(store[K, V])
-	s.Cache = otter.Must(&otter.Options[K, V]{
-		MaximumWeight: uint64(bytes),
-		Weigher:       weigh,
-		// Run evictions in the calling goroutine, not in one of the cache's own.
-		Executor: func(work func()) { work() },
-		OnDeletion: func(e otter.DeletionEvent[K, V]) {
-			if e.WasEvicted() {
-				s.evictions.Add(1)
-			}
-		},
-	})
-	return s
-}
-
-func (s *store[K, V]) figures() Stats {
-	return Stats{s.hits.Load(), s.misses.Load(), s.evictions.Load(), s.WeightedSize(),
-		uint64(s.EstimatedSize())}
+	return map[string]Stats{"answers": c.answers.figures(), "nodes": c.nodes.figures(),
+		"compressed": c.compressed.figures()}
 }
 
 // Generation returns the current generation. It first empties the cache if the generation has
@@ -127,6 +110,7 @@ func (c *Cache) Generation() uint64 {
 	if c.generation.Load() != now {
 		c.answers.InvalidateAll()
 		c.nodes.InvalidateAll()
+		c.compressed.InvalidateAll()
 		c.generation.Store(now)
 	}
 	return now

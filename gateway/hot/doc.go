@@ -1,8 +1,9 @@
 // Package hot reads files from blocks, and keeps popular ones in memory.
 //
-// A [Cache] has two parts. Nodes are decoded blocks of files and directories. Answers are the
+// A [Cache] has three parts. Nodes are decoded blocks of files and directories. Answers are the
 // response headers for a file at one address, with the file's root. Bodies are built from nodes
-// each time, so an interrupted response leaves no partial content in the cache.
+// each time, so an interrupted response leaves no partial content in the cache. Compressed copies
+// of files are kept whole.
 //
 // Memory is bounded, and content that is requested once does not displace popular content. Requests
 // share no lock. A new generation empties the cache.

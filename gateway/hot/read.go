@@ -87,38 +87,8 @@ func (c *Cache) local(ctx context.Context, id cid.Cid, keep bool) (*Node, error)
 // Node returns a node from memory, from the disk or from another peer; see getNode for keep.
 // Concurrent callers share a load, but each one waits only as long as its own context lasts.
 func (c *Cache) Node(ctx context.Context, id cid.Cid, keep bool) (*Node, error) {
-	for ctx.Err() == nil {
-		if n, ok := c.inMemory(id); ok {
-			return n, nil
-		}
-		mine := &load{done: make(chan struct{})}
-		other, shared := c.loading.LoadOrStore(id, mine)
-		if !shared {
-			defer close(mine.done)
-			defer c.loading.Delete(id)
-			n, err := c.load(ctx, id, keep, c.o.Fetch)
-			if ctx.Err() == nil { // otherwise the others try for themselves
-				mine.node = n
-				mine.err = err
-			}
-			return n, err
-		}
-		select {
-		case <-other.(*load).done:
-			if l := other.(*load); l.node != nil || l.err != nil {
-				return l.node, l.err
-			}
-		case <-ctx.Done():
-		}
-	}
-	return nil, ctx.Err()
-}
-
-// load is an in-flight read of a node.
-type load struct {
-	done chan struct{}
-	node *Node
-	err  error
+	return c.nodes.share(ctx, id, func() (*Node, bool) { return c.inMemory(id) },
+		func() (*Node, error) { return c.load(ctx, id, keep, c.o.Fetch) })
 }
 
 // nodeWithTimeout is Node with Options.Timeout, for responses that have no other timeout.
@@ -140,10 +110,7 @@ func (c *Cache) load(ctx context.Context, id cid.Cid, keep bool, from getBlock) 
 	}
 	n := decode(b)
 	if !c.off && (keep || len(n.data) == 0) {
-		c.nodes.Set(id, n)
-		if c.o.Generation() != generation { // the cache may have been emptied before the Set
-			c.nodes.Invalidate(id)
-		}
+		c.nodes.keep(id, n, generation, c.o.Generation)
 	}
 	return n, nil
 }
