@@ -29,10 +29,10 @@ const gatewayMoment = 1500 * time.Millisecond
 
 // webServer is one of the compared servers.
 type webServer struct {
-	name    string
-	address string            // host:port
-	paths   map[string]string // URL paths by the names of the files
-	pids    func() []int
+	name     string
+	address  string                // host:port
+	requests map[string][]fetching // by gatewayCell.file
+	pids     func() []int
 }
 
 // gatewayCell is a kind of work.
@@ -52,32 +52,16 @@ func gatewayCells() (cells []gatewayCell) {
 			gatewayCell{"100 MiB", "100MiB", 0, connections, "MiB/s"},
 			gatewayCell{"64 KiB ranges in 100 MiB", "100MiB", 64 << 10, connections, "req/s"})
 	}
-	return slices.DeleteFunc(cells, func(c gatewayCell) bool {
-		return !strings.HasPrefix(c.what, os.Getenv(workVariable))
-	})
+	return cells
 }
 
 // BenchmarkGateway compares the gateway with a bare net/http server that has the files in memory,
 // with nginx, and with a plain kubo. All caches are warm.
 func BenchmarkGateway(b *testing.B) {
-	rounds := intSetting(b, roundsVariable, 5)
 	for range b.N {
 		files := map[string][]byte{"4KiB": random(4 << 10), "1MiB": random(1 << 20),
 			"100MiB": random(100 << 20)}
-		servers := startWebServers(b, files)
-		t := newGatewayTable(servers)
-		for round := range rounds {
-			for _, c := range gatewayCells() {
-				order := slices.Clone(servers)
-				if round%2 == 1 {
-					slices.Reverse(order)
-				}
-				for _, s := range order {
-					t.add(c, s, measureGateway(b, s, c, files))
-				}
-			}
-		}
-		fmt.Printf("\n### Gateways, %d rounds\n\n%s\n", rounds, t.markdown())
+		compareServers(b, "Gateways", startWebServers(b, files), gatewayCells())
 	}
 	b.ReportMetric(0, "ns/op") // hides a meaningless figure
 }
@@ -89,18 +73,19 @@ type gatewayFigures struct {
 	cpu       time.Duration // the server's processor time for a request
 }
 
-func measureGateway(b *testing.B, s webServer, c gatewayCell,
-	files map[string][]byte) gatewayFigures {
+func measureGateway(b *testing.B, s webServer, c gatewayCell) gatewayFigures {
 	b.Helper()
-	f := fetching{address: s.address, path: s.paths[c.file], content: files[c.file],
-		rangeOf: c.rangeOf}
+	all := slices.Clone(s.requests[c.file])
+	for i := range all {
+		all[i].rangeOf = c.rangeOf
+	}
 	pids := s.pids()
-	fetch(b, c.connections, f, gatewayMoment/10) // warms caches and buffers
+	fetch(b, s.address, c.connections, all, gatewayMoment/10) // warms caches and buffers
 	before := cpuTime(b, pids)
-	r := fetch(b, c.connections, f, gatewayMoment)
+	r := fetch(b, s.address, c.connections, all, gatewayMoment)
 	return gatewayFigures{
 		requests:  r.perSecond(),
-		mebibytes: r.perSecond() * float64(len(f.content)) / (1 << 20),
+		mebibytes: float64(r.bytes) / (1 << 20) / r.took.Seconds(),
 		cpu:       (cpuTime(b, pids) - before) / time.Duration(r.requests),
 	}
 }
@@ -120,15 +105,28 @@ func startWebServers(b *testing.B, files map[string][]byte) []webServer {
 	cluster := itest.Start(b, "--peers", "1")
 	peer := cluster.Peers[0]
 	ours := &side{name: "underlay", client: newClient(), hosts: []*host{{rpc: peer.API}}}
-	return []webServer{
-		startBareServer(b, dir, plain),
-		startFileServer(b, dir, plain),
-		{"kubo", hostPort(b, plainKubo.gateway), plainKubo.addAll(b, files), func() []int {
-			return plainKubo.hosts[0].pids
-		}},
-		{"underlay", hostPort(b, peer.Gateway), ours.addAll(b, files),
-			func() []int { return []int{peer.PID} }},
+	servers := []webServer{
+		startBareServer(b, dir),
+		startNginx(b, dir, false),
+		{name: "kubo", address: hostPort(b, plainKubo.gateway),
+			pids: func() []int { return plainKubo.hosts[0].pids }},
+		gatewayOf(b, "underlay", peer),
 	}
+	for i, paths := range []map[string]string{plain, plain, plainKubo.addAll(b, files),
+		ours.addAll(b, files)} {
+		s := &servers[i]
+		s.requests = make(map[string][]fetching)
+		for name, path := range paths {
+			s.requests[name] = []fetching{{host: s.address, path: path, content: files[name]}}
+		}
+	}
+	return servers
+}
+
+func gatewayOf(b *testing.B, name string, peer *itest.Peer) webServer {
+	b.Helper()
+	return webServer{name: name, address: hostPort(b, peer.Gateway),
+		pids: func() []int { return []int{peer.PID} }}
 }
 
 // addAll adds the files and returns their paths on a gateway.
@@ -145,14 +143,14 @@ func (s *side) addAll(b *testing.B, files map[string][]byte) map[string]string {
 	return paths
 }
 
-func startBareServer(b *testing.B, dir string, paths map[string]string) webServer {
+func startBareServer(b *testing.B, dir string) webServer {
 	b.Helper()
 	address := testkit.FreeAddr(b)
 	p := stock.Start(b, filepath.Join(b.TempDir(), "log"), nil, itest.Program(b, bareServerPackage),
 		address, dir)
 	p.StopAfter(b)
 	awaitServer(b, address, p)
-	return webServer{"bare", address, paths, func() []int { return []int{p.PID()} }}
+	return webServer{name: "bare", address: address, pids: func() []int { return []int{p.PID()} }}
 }
 
 // fileServerConfig has the defaults of Debian's nginx, except tcp_nopush. With that, some answers
@@ -172,12 +170,12 @@ http {
 	fastcgi_temp_path %[1]s/fastcgi;
 	uwsgi_temp_path %[1]s/uwsgi;
 	scgi_temp_path %[1]s/scgi;
-	server { listen %[2]s; root %[3]s; }
+	server { listen %[2]s; root %[3]s; %[4]s }
 }
 `
 
-// startFileServer starts nginx, or skips the benchmark if it is not installed.
-func startFileServer(b *testing.B, files string, paths map[string]string) webServer {
+// startNginx starts nginx, or skips the benchmark if it is not installed.
+func startNginx(b *testing.B, files string, precompressed bool) webServer {
 	b.Helper()
 	nginx, err := exec.LookPath("nginx")
 	if err != nil {
@@ -185,7 +183,11 @@ func startFileServer(b *testing.B, files string, paths map[string]string) webSer
 	}
 	dir, address := b.TempDir(), testkit.FreeAddr(b)
 	conf := filepath.Join(dir, "nginx.conf")
-	if err := os.WriteFile(conf, fmt.Appendf(nil, fileServerConfig, dir, address, files),
+	var more string
+	if precompressed {
+		more = "gzip_static on; gzip_vary on;"
+	}
+	if err := os.WriteFile(conf, fmt.Appendf(nil, fileServerConfig, dir, address, files, more),
 		0o600); err != nil {
 		b.Fatal(err)
 	}
@@ -193,7 +195,7 @@ func startFileServer(b *testing.B, files string, paths map[string]string) webSer
 		"-p", dir, "-c", conf)
 	p.StopAfter(b)
 	awaitServer(b, address, p)
-	return webServer{"nginx", address, paths, func() []int {
+	return webServer{name: "nginx", address: address, pids: func() []int {
 		return append(children(b, p.PID()), p.PID())
 	}}
 }

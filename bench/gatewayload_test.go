@@ -3,6 +3,7 @@ package bench
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -17,44 +18,49 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// fetching is the repeated request of a measurement.
+// fetching is a repeated request of a measurement.
 type fetching struct {
-	address string // host:port of the server
+	host    string
 	path    string
-	content []byte // the whole file
+	header  string // further lines, each with its line end
+	content []byte // the whole body
 	rangeOf int    // the length of random ranges; 0: the whole file
 }
 
 // fetched is the result of a measurement.
 type fetched struct {
 	requests int
+	bytes    int64 // of the bodies
 	took     time.Duration
 }
 
 func (f fetched) perSecond() float64 { return perSecond(f.requests, f.took) }
 
-// fetch repeats the request on this many connections until the time is over, and checks every byte.
-// It has its own small HTTP client, because a full one takes as much processor time as the servers
-// and hides their differences.
-func fetch(b *testing.B, connections int, f fetching, howLong time.Duration) fetched {
+// fetch repeats the requests in turn on this many connections until the time is over, and checks
+// every byte. It has its own small HTTP client, because a full one takes as much processor time as
+// the servers and hides their differences.
+func fetch(b *testing.B, address string, connections int, all []fetching,
+	howLong time.Duration) fetched {
 	b.Helper()
-	var requests atomic.Int64
+	var requests, received atomic.Int64
 	var g errgroup.Group
 	began := time.Now()
 	until := began.Add(howLong)
 	for range connections {
 		g.Go(func() error {
-			conn, err := net.Dial("tcp", f.address)
+			conn, err := net.Dial("tcp", address)
 			if err != nil {
 				return err
 			}
 			defer conn.Close()
 			c := &rawClient{conn: conn, in: bufio.NewReaderSize(conn, 4<<10),
-				buffer: make([]byte, min(len(f.content), 256<<10))}
-			for {
+				buffer: make([]byte, 256<<10)}
+			for i := 0; ; i++ {
+				f := all[i%len(all)]
 				if err := c.ask(f); err != nil {
-					return err
+					return fmt.Errorf("GET %s%s: %w", f.host, f.path, err)
 				}
+				received.Add(int64(cmp.Or(f.rangeOf, len(f.content))))
 				requests.Add(1)
 				if time.Now().After(until) {
 					return nil
@@ -65,9 +71,9 @@ func fetch(b *testing.B, connections int, f fetching, howLong time.Duration) fet
 	err := g.Wait()
 	took := time.Since(began)
 	if err != nil {
-		b.Fatalf("GET http://%s%s on %d connections: %v", f.address, f.path, connections, err)
+		b.Fatalf("%s on %d connections: %v", address, connections, err)
 	}
-	return fetched{requests: int(requests.Load()), took: took}
+	return fetched{requests: int(requests.Load()), bytes: received.Load(), took: took}
 }
 
 // rawClient is a persistent connection.
@@ -80,8 +86,8 @@ type rawClient struct {
 
 // ask sends one request and checks the answer.
 func (c *rawClient) ask(f fetching) error {
-	c.request = fmt.Appendf(c.request[:0], "GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: bench\r\n",
-		f.path, f.address)
+	c.request = fmt.Appendf(c.request[:0], "GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: bench\r\n%s",
+		f.path, f.host, f.header)
 	status, want := "200", f.content
 	if f.rangeOf > 0 {
 		from := rand.IntN(len(f.content) - f.rangeOf)

@@ -2,19 +2,38 @@ package bench
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 )
 
 // gatewayTable collects the figures of all servers.
 type gatewayTable struct {
 	servers []webServer
+	cells   []gatewayCell
 	figures map[gatewayCell]map[string][]gatewayFigures // of all rounds, by work and server
 }
 
-func newGatewayTable(servers []webServer) *gatewayTable {
-	return &gatewayTable{servers: servers, figures: make(map[gatewayCell]map[string][]gatewayFigures)}
+// compareServers measures the selected kinds of work on all servers, in alternating order.
+func compareServers(b *testing.B, title string, servers []webServer, cells []gatewayCell) {
+	b.Helper()
+	cells = slices.DeleteFunc(cells, func(c gatewayCell) bool {
+		return !strings.HasPrefix(c.what, os.Getenv(workVariable))
+	})
+	t := &gatewayTable{servers, cells, make(map[gatewayCell]map[string][]gatewayFigures)}
+	rounds := intSetting(b, roundsVariable, 5)
+	order := slices.Clone(servers)
+	for range rounds {
+		for _, c := range cells {
+			for _, s := range order {
+				t.add(c, s, measureGateway(b, s, c))
+			}
+		}
+		slices.Reverse(order)
+	}
+	fmt.Printf("\n### %s, %d rounds\n\n%s\n", title, rounds, t.markdown())
 }
 
 func (t *gatewayTable) add(c gatewayCell, s webServer, f gatewayFigures) {
@@ -48,7 +67,7 @@ func (t *gatewayTable) table(figure func(gatewayCell, gatewayFigures) float64,
 	}
 	fmt.Fprintf(&out, " %s / %s | spread |\n|---|---|---|%s---|---|\n", last, first,
 		strings.Repeat("---|", len(t.servers)))
-	for _, c := range gatewayCells() {
+	for _, c := range t.cells {
 		values := func(server string) (v []float64) {
 			for _, f := range t.figures[c][server] {
 				v = append(v, figure(c, f))

@@ -1,0 +1,7 @@
+package itest
+
+// Follower waits until there is a leader, and returns another running peer.
+func (c *Cluster) Follower() *Peer {
+	c.t.Helper()
+	return c.others(c.leader())[0]
+}
