@@ -63,7 +63,7 @@ func TestTimeoutHasAReason(t *testing.T) {
 		got := ask(t, "GET", g.url+path, "Accept", accepts)
 		page := string(got.body)
 		if got.StatusCode != 504 || !strings.Contains(page, "not found in time") ||
-			!strings.Contains(page, "no providers") || !strings.Contains(page, "?cid="+absent) {
+			strings.Contains(page, "no providers") || !strings.Contains(page, "?cid="+absent) {
 			t.Errorf("%s: status %d: %s", path, got.StatusCode, page[max(0, strings.Index(page, "<main")):])
 		}
 	}

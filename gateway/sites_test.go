@@ -124,7 +124,7 @@ func (r *running) expect(t *testing.T, address string, wanted ...string) {
 
 // The address of a removed name does not show the gateway's front page.
 func TestUnknownSite(t *testing.T) {
-	newShop(t).expect(t, "removed.sites.test/", "404 Not Found", "nothing is published")
+	newShop(t).expect(t, "removed.sites.test/", "404 Not Found", "Nothing is published")
 }
 
 func TestWebsiteOfAName(t *testing.T) {
@@ -152,7 +152,7 @@ func TestWebsiteOfAName(t *testing.T) {
 		s.expect(t, at+"/team?b=%2F", "301 Moved", "Location: "+base+"/about?a=1&b=%2F#team\n")
 		s.expect(t, at+"/old.html", "302 Found")
 		s.expect(t, at+"/app/a/b", "200 OK", "<start>")
-		s.expect(t, at+"/out", "404 Not", "line 6")
+		s.expect(t, at+"/out", "404 Not", "There is no")
 		s.expect(t, at+"/..%2f..%2fipfs/bafkqaaa", "400 Bad")
 		s.expect(t, at+"/robots.txt", "404 Not")
 	}
@@ -203,7 +203,7 @@ func TestSharedFolderAndItsZIP(t *testing.T) {
 	large := string(noise(600_000))
 	id := s.publish(t, folder(map[string]string{"Größe.pdf": large, "a/b.txt": "b", "a/empty": "",
 		"hall.jpg": "x", "secret": "secret", `..\up`: "up"}), version{})
-	s.expect(t, "shop.test/", "<title>My shop<", `src="/hall.jpg"`, `href="/a/"`, "600 kB",
+	s.expect(t, "shop.test/", "<title>My shop<", `src="/hall.jpg"`, `href="/a/"`, "585.9 KiB",
 		"!Index of", "max-age=0", "!stale-while")
 	deny(t, s.policy, "/ipfs/"+id+"/secret")
 	got := ask(t, "GET", s.url+"/ipns/my-shop/?download=zip")

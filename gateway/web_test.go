@@ -27,7 +27,7 @@ func TestRequestsOfTheWeb(t *testing.T) {
 		"logo.foo":   "image/svg+xml"} {
 		g.expect(t, at+name, "Content-Type: "+kind, "Resource-Policy: cross-origin", ": Accept-Ranges,")
 	}
-	g.expect(t, at, `%3E%3C,%3F/"`, `/post-v1.1/"`, `/large"`, "600 kB")
+	g.expect(t, at, `%3E%3C,%3F/"`, `/post-v1.1/"`, `/large"`, "585.9 KiB")
 	g.expect(t, at+url.PathEscape(odd), "%3E%3C,%3F/\n", "Allow-Origin: *\n")
 	g.expect(t, at+url.PathEscape(odd)+"/a", "within")
 	g.expect(t, at+"large?filename=a%20(%22).txt&format=tar", `filename="a (_).txt"`)

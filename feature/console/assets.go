@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"path"
 	"strings"
+
+	"github.com/underlay/underlay/internal/design"
 )
 
 // assetRoot is the path of the static files.
@@ -39,6 +41,9 @@ func loadAssets() assets {
 	entries, _ := static.ReadDir("static") // embedded files are always readable
 	for _, e := range entries {
 		content, _ := static.ReadFile("static/" + e.Name())
+		if e.Name() == "console.css" {
+			content = append([]byte(design.CSS), content...)
+		}
 		sum := sha256.Sum256(content)
 		ext := path.Ext(e.Name())
 		url := fmt.Sprintf("%s%s.%x%s", assetRoot, strings.TrimSuffix(e.Name(), ext), sum[:6], ext)

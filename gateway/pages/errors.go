@@ -94,6 +94,19 @@ func isFailure(r *http.Request, status int) bool {
 		r.Context().Err() == nil
 }
 
+// isAboutRequest reports whether the messages for a status describe the visitor's own request, or a
+// limit on it. All others may name resolvers, peers, files or CIDs, so only the log gets them.
+func isAboutRequest(status int) bool {
+	switch status {
+	case http.StatusBadRequest, http.StatusForbidden, http.StatusMethodNotAllowed,
+		http.StatusNotAcceptable, http.StatusPreconditionFailed, http.StatusRequestURITooLong,
+		http.StatusRequestedRangeNotSatisfiable, http.StatusTooManyRequests,
+		http.StatusNotImplemented:
+		return true
+	}
+	return false
+}
+
 // writeError writes an error.
 func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *holdErrors) {
 	h := w.Header()
@@ -103,9 +116,17 @@ func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *holdErr
 		h.Set("Retry-After", wait)
 	}
 	shown := p.explain(r, h, status, message)
-	if held.cause != nil && held.cause.status == status {
+	if isAboutRequest(status) {
+		shown.Detail = message
+	}
+	explained := held.cause != nil && held.cause.status == status
+	if explained {
 		shown = held.cause.problem
-	} else if isFailure(r, status) {
+	}
+	if explained || !isFailure(r, status) { // any visitor can cause these
+		p.Logger.Debug("gateway refused a request", "status", status, "method", r.Method,
+			"path", r.RequestURI, "error", message)
+	} else {
 		shown.RequestID = request.ID(r.Context())
 		if shown.RequestID == "" {
 			shown.RequestID = rand.Text()[:12]
@@ -120,7 +141,6 @@ func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *holdErr
 	}
 	h.Set("Cache-Control", "no-store")
 	shown.Status = status
-	shown.Detail = message
 	if !slices.Contains(h["Vary"], "Accept") {
 		h.Add("Vary", "Accept")
 	}

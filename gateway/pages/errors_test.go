@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -61,7 +63,7 @@ func TestErrorsAreExplained(t *testing.T) {
 				got.Header.Get("Vary") != "Accept" {
 				t.Errorf("status %d, headers %v", got.StatusCode, got.Header)
 			}
-			for _, want := range append(c.want, "message of &lt;boxo&gt;", http.StatusText(c.status)) {
+			for _, want := range append(c.want, http.StatusText(c.status)) {
 				if !strings.Contains(got.body, want) {
 					t.Errorf("the page lacks %q:\n%s", want, got.body[strings.Index(got.body, "<main"):])
 				}
@@ -76,6 +78,42 @@ func TestErrorsAreExplained(t *testing.T) {
 			checkOurs(t, got)
 		})
 	}
+}
+
+// Only messages about the visitor's own request are public. The log has all of them.
+func TestInternalMessagesStayInTheLog(t *testing.T) {
+	const message = "lookup _dnslink.nope. on 10.0.0.2:53"
+	public := []int{400, 403, 405, 406, 412, 414, 416, 429, 501}
+	var logged bytes.Buffer
+	p := newPages(t, Options{Logger: slog.New(slog.NewTextHandler(&logged,
+		&slog.HandlerOptions{Level: slog.LevelDebug}))})
+	check := func(status int, cause error, want bool) {
+		t.Helper()
+		h := p.Errors(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			if why, ok := errors.AsType[*Cause](cause); ok {
+				Explain(w, why)
+			}
+			http.Error(w, message, status)
+		}))
+		for _, accept := range []string{browserAccepts, "*/*", "application/json"} {
+			logged.Reset()
+			got := ask(t, h, "GET", "/ipns/nope", "Accept", accept)
+			if strings.Contains(got.body, message) != want || !strings.Contains(logged.String(), message) {
+				t.Errorf("%d as %s: the body is %.300q, the log %q", status, accept, got.body, &logged)
+			}
+		}
+	}
+	for status := 400; status < 600; status++ {
+		if http.StatusText(status) != "" {
+			check(status, nil, slices.Contains(public, status))
+		}
+	}
+	err := errors.New(message)
+	check(404, Unpublished(err), false)
+	check(404, Missing(err, "a", "/ipns/nope"), false)
+	check(404, LinkEnded(err), false)
+	check(410, TakenDown(err), false)
+	check(500, WebsiteMistake(err), true)
 }
 
 // The page and the log line of a gateway failure have the same request number.
@@ -123,7 +161,7 @@ func TestFormOfErrors(t *testing.T) {
 		{"JSON, without HTML errors", "application/json", "application/problem+json", plain},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got := ask(t, c.pages.Errors(failing(404, "Content-Disposition", "attachment", "Etag", `"x"`)),
+			got := ask(t, c.pages.Errors(failing(400, "Content-Disposition", "attachment", "Etag", `"x"`)),
 				"GET", "/x", "Accept", c.accept)
 			if kind := got.Header.Get("Content-Type"); kind != c.kind || got.Header.Get("Etag")+
 				got.Header.Get("Content-Disposition") != "" {
@@ -135,13 +173,13 @@ func TestFormOfErrors(t *testing.T) {
 					Title, Message string
 					Status         int
 				}
-				if err := json.Unmarshal([]byte(got.body), &told); err != nil || told.Status != 404 ||
+				if err := json.Unmarshal([]byte(got.body), &told); err != nil || told.Status != 400 ||
 					told.Title == "" || told.Message != "message of <boxo>" {
 					t.Errorf("%v: %s", err, got.body)
 				}
 			case strings.HasPrefix(c.kind, "text/plain"):
 				if !strings.HasPrefix(got.body, "message of <boxo>\n") ||
-					!strings.Contains(got.body, "404 Not Found") {
+					!strings.Contains(got.body, "400 Bad Request") {
 					t.Errorf("the text is %q", got.body)
 				}
 			}
@@ -191,7 +229,7 @@ func TestContentPasses(t *testing.T) {
 func TestLongMessagesAreCut(t *testing.T) {
 	p := newPages(t, Options{})
 	endless := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.WriteHeader(500)
+		w.WriteHeader(400)
 		for range 1000 {
 			_, _ = w.Write(bytes.Repeat([]byte("x"), 10_000))
 		}

@@ -2,7 +2,6 @@ package pages
 
 import (
 	"context"
-	"fmt"
 	"html/template"
 	gopath "path"
 	"slices"
@@ -83,7 +82,7 @@ func (p *Pages) List(ctx context.Context, l Listing) ([]byte, error) {
 		data.Last = e.Name
 	}
 	if !l.More && !l.Sample && l.After == "" {
-		data.Summary = human.Plural(len(l.Entries), "item") + ", " + size(total)
+		data.Summary = human.Plural(len(l.Entries), "item") + ", " + human.Size(total)
 	}
 	if l.Title != "" {
 		return p.render(ctx, "folder.html", data)
@@ -133,22 +132,3 @@ func (d *listingData) Pictures(wanted bool) []Entry {
 	}
 	return append(folders, files...)
 }
-
-// size formats a number of bytes.
-func size(n uint64) string {
-	if n < 1000 {
-		return fmt.Sprintf("%d B", n)
-	}
-	value := float64(n)
-	unit := 0
-	for value >= 999.5 && unit < len(units)-1 {
-		value /= 1000
-		unit++
-	}
-	if value < 9.95 {
-		return fmt.Sprintf("%.1f %s", value, units[unit])
-	}
-	return fmt.Sprintf("%.0f %s", value, units[unit])
-}
-
-var units = [...]string{"B", "kB", "MB", "GB", "TB", "PB", "EB"}

@@ -18,7 +18,8 @@ func TestListings(t *testing.T) {
 	}{
 		"by path": {Place{Path: root + "/sub/", Root: root}, []string{
 			`/<a href="` + root + `/sub">sub</a>`, `<a href="` + root + `/sub/..">..</a>`,
-			`<a href="` + root + `/sub/a/">a</a>`, `href="` + root + `?filename=a">bafy…ewhi</a>`}},
+			`<a href="` + root + `/sub/a/">a</a>`, `href="` + root + `?filename=a">bafy…ewhi</a>`,
+			`?filename=x%3f%23%25"`}},
 		"subdomain": {Place{Path: root + "/sub/", Host: "gw.example"}, []string{
 			`/ipfs/<a href="//gw.example` + root + `">`, `href="//gw.example` + root + `?filename=a"`}},
 		"website": {Place{Path: "/ipns/site.example/sub/", Host: "site.example", Website: true},
@@ -29,23 +30,11 @@ func TestListings(t *testing.T) {
 	} {
 		c.at.Below, c.at.CID = []string{"sub"}, id
 		page, err := newPages(t, Options{}).List(t.Context(), Listing{Place: c.at, Entries: entries})
-		for _, want := range append(c.want, "4 items, 1.5 kB", `/sub/x%3F%23%25"`, `"?download=zip"`,
+		for _, want := range append(c.want, "4 items, 1.5 KiB", `/sub/x%3F%23%25"`, `"?download=zip"`,
 			">z-[U&#43;202E]gnp.exe<", ">ę &lt;i&gt;.png<") {
 			if err != nil || !strings.Contains(string(page), want) {
 				t.Fatalf("%s: %v, no %s in\n%s", name, err, want, page)
 			}
-		}
-	}
-}
-
-func TestSize(t *testing.T) {
-	for n, want := range map[uint64]string{
-		0: "0 B", 999: "999 B", 1000: "1.0 kB", 9949: "9.9 kB", 9950: "10 kB", 999_499: "999 kB",
-		999_500:    "1.0 MB",
-		16_780_406: "17 MB", 5_000_000_000: "5.0 GB", 1 << 63: "9.2 EB",
-	} {
-		if got := size(n); got != want {
-			t.Errorf("%d bytes are %q, want %q", n, got, want)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/ipfs/boxo/gateway/assets"
 
 	"github.com/underlay/underlay/gateway/limits"
+	"github.com/underlay/underlay/internal/design"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -49,8 +50,9 @@ func New(o Options) (*Pages, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the pages' style: %w", err)
 	}
+	css = append([]byte(design.CSS), css...)
 	p := &Pages{Options: o, style: template.CSS(css)}
-	functions := template.FuncMap{"escape": Escape, "size": size, "short": assets.ShortHash,
+	functions := template.FuncMap{"escape": Escape, "size": human.Size, "short": assets.ShortHash,
 		"name": human.Visible}
 	p.templates, err = template.New("").Funcs(functions).ParseFS(files, "html/*.html")
 	if err != nil {

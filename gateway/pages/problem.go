@@ -15,7 +15,7 @@ type problem struct {
 	Status    int    `json:"status"`
 	What      string `json:"detail"`
 	Try       []step `json:"try,omitempty"`
-	Detail    string `json:"message,omitempty"` // the handler's own message
+	Detail    string `json:"message,omitempty"` // the handler's message, if visitors may see it
 	RequestID string `json:"request_id,omitempty"`
 }
 
@@ -34,8 +34,8 @@ type link struct {
 // StatusText returns the short name of the status.
 func (p problem) StatusText() string { return http.StatusText(p.Status) }
 
-// text returns the problem as plain text. It begins with the handler's message, which programs may
-// match.
+// text returns the problem as plain text. It begins with the handler's message, if that is public,
+// because programs may match it.
 func (p problem) text() string {
 	var b strings.Builder
 	if p.Detail != "" {
@@ -77,12 +77,15 @@ func Missing(err error, name, above string) error {
 	return &Cause{err, http.StatusNotFound, out}
 }
 
-// WebsiteMistake explains an invalid line in a website's rules.
+// WebsiteMistake explains an invalid line in a website's rules. Visitors see the text of err,
+// because the rules are public.
 func WebsiteMistake(err error) error {
-	return &Cause{err, http.StatusInternalServerError, explained("This website has a mistake",
+	out := explained("This website has a mistake",
 		"The page does not exist, and the website's file _redirects is invalid.",
 		"If it is your website, correct the named line and publish it again.",
-		"Otherwise tell its owner. The gateway's operator cannot correct it.")}
+		"Otherwise tell its owner. The gateway's operator cannot correct it.")
+	out.Detail = err.Error()
+	return &Cause{err, http.StatusInternalServerError, out}
 }
 
 // Unpublished explains that a name does not resolve.
