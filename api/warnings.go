@@ -2,9 +2,25 @@ package api
 
 import "fmt"
 
-// Warning is a mistake in the _redirects or _headers file of a website.
+// The values of Warning.Kind.
+const (
+	// WarnAbsolutePaths: the website has paths such as /app.js, but no host name of its own.
+	WarnAbsolutePaths = "absolute_paths"
+	// WarnSPA suggests NameRequest.SPA for a website that looks like a single-page app.
+	WarnSPA = "spa"
+	// WarnEmpty: the folder has no files.
+	WarnEmpty = "empty"
+	// WarnNoHomePage: a folder without index.html replaces a website.
+	WarnNoHomePage = "no_home_page"
+	// WarnOtherProject: the current version seems to come from another project.
+	WarnOtherProject = "other_project"
+	// WarnUnreadableRules: none of the rules in _redirects or _headers applies.
+	WarnUnreadableRules = "unreadable_rules"
+)
+
+// Warning is a problem of a website, such as a mistake in its _redirects or _headers file.
 type Warning struct {
-	File string `json:"file"`
+	File string `json:"file"`           // empty: the whole website
 	Line int    `json:"line,omitempty"` // 0: the whole file
 	Text string `json:"text"`
 	// Kind identifies the problem for programs. It is empty for a mistake in a rule file.
@@ -15,6 +31,9 @@ type Warning struct {
 
 // String returns the warning with its location.
 func (w Warning) String() string {
+	if w.File == "" {
+		return w.Text
+	}
 	if w.Line == 0 {
 		return w.File + ": " + w.Text
 	}

@@ -23,6 +23,13 @@ func (c *Client) ChangeName(ctx context.Context, address string,
 	return call[wire.Name](ctx, c, route("POST /names/{}", address).with(change))
 }
 
+// CheckName returns the warnings for a request with a CID, and changes nothing. The name need not
+// exist.
+func (c *Client) CheckName(ctx context.Context, address string,
+	change wire.NameRequest) ([]wire.Warning, error) {
+	return call[[]wire.Warning](ctx, c, route("POST /names/{}/check", address).with(change))
+}
+
 // RemoveName deletes a published name and its versions.
 func (c *Client) RemoveName(ctx context.Context, address string) error {
 	return c.do(ctx, route("DELETE /names/{}", address))

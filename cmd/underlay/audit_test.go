@@ -39,6 +39,7 @@ func auditExceptions() []auditException {
 		{reason: "they remove only unreferenced blocks", names: `POST /ipfs/gc, block/rm, repo/gc`},
 		{reason: "it removes only unreferenced blocks", names: `POST /ui/admin/collect`, marked: true},
 		{reason: "they change nothing", names: `
+			POST /names/{name}/check,
 			config/show, key/sign, pin/remote/ls, pin/remote/service/ls, ping with /ip4/...,
 			diag/cmds, diag/profile, diag/sys, log/ls, log/tail, pubsub/sub`},
 		{reason: "they change another service or the IPFS network, not the cluster", names: `

@@ -71,6 +71,7 @@ func (d *daemon) domainSettings() domains.Settings {
 	g := d.conf.Gateway
 	s := domains.Settings{Gateway: gatewayURL(g), Sites: g.SitesDomain, Resolver: g.DNSServer}
 	s.Hosts = func() []string { return slices.Collect(maps.Keys(d.settings.now.Load().Gateway.Hosts)) }
+	s.Subdomains = d.subdomainHosts
 	// Without a port in the gateway's URL, visitors use the standard ports, which may be forwarded.
 	u, err := url.Parse(s.Gateway)
 	if g.TLSListen == "" || err != nil || u.Port() == "" || u.Port() == "80" {
@@ -82,6 +83,15 @@ func (d *daemon) domainSettings() domains.Settings {
 		s.HTTPSPort = u.Port()
 	}
 	return s
+}
+
+// subdomainHosts returns the gateway's hosts that serve each name on a subdomain.
+func (d *daemon) subdomainHosts() []string {
+	node, err := d.peer.Node().Repo.Config()
+	if err != nil {
+		return nil // the node is closed
+	}
+	return gateway.SubdomainHosts(node.Gateway, d.settings.now.Load().Gateway.Hosts)
 }
 
 func (d *daemon) s3Options() (s3.Options, error) {

@@ -318,6 +318,31 @@ paths:
         "403": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
+  /names/{name}/check:
+    post:
+      operationId: checkName
+      summary: Check content before it is published. Nothing changes, and the name need not exist.
+      parameters:
+        - { name: name, in: path, required: true, schema: { type: string } }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              description: The body for `POST /names/{name}`.
+              required: [cid]
+              properties:
+                cid: { type: string }
+      responses:
+        "200":
+          description: The warnings. An interactive client asks first if one has `breaks`.
+          content:
+            application/json: { schema: { type: array, items: { $ref: "#/components/schemas/Warning" } } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
   /names/{name}/domains:
     get:
       operationId: nameDomains
@@ -1214,17 +1239,9 @@ components:
         gateway: { type: string, description: URL of the answering peer's gateway. }
         url: { type: string, description: Its address below `gateway.sites_domain`. }
         warnings:
-          description: Mistakes in `_redirects` and `_headers`.
+          description: Problems of the current version, such as mistakes in `_redirects` and `_headers`.
           type: array
-          items:
-            type: object
-            required: [file, text]
-            properties:
-              file: { type: string }
-              line: { type: integer }
-              text: { type: string }
-              kind: { type: string, description: Identifies the problem for programs. Empty for a mistake in a rule file. }
-              breaks: { type: boolean, description: Publishing would break the website. }
+          items: { $ref: "#/components/schemas/Warning" }
         hosts: { type: array, items: { type: string } }
         former: { type: array, items: { type: string }, description: Earlier labels. They still lead here. }
         versions: { type: array, items: { $ref: "#/components/schemas/Version" }, description: Latest first. The first one that is no preview is current. }
@@ -1390,6 +1407,18 @@ components:
         cid: { type: string, description: The new version. }
         was: { type: string, description: The earlier title. }
         undo: { type: object, description: The body for `POST /names/IPNS` that takes the change back. }
+    Warning:
+      type: object
+      required: [file, text]
+      properties:
+        file: { type: string, description: "Empty: the whole website." }
+        line: { type: integer }
+        text: { type: string }
+        kind:
+          type: string
+          description: Identifies the problem for programs. Missing for a mistake in one line of a rule file.
+          enum: [absolute_paths, spa, empty, no_home_page, other_project, unreadable_rules]
+        breaks: { type: boolean, description: Publishing would break the website. }
     Domain:
       type: object
       required: [host, url, state, text, records]

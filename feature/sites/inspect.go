@@ -2,8 +2,11 @@ package sites
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -60,48 +63,88 @@ func (s *Sites) root(ctx context.Context, v keys.SiteVersion) ipld.Node {
 	return node
 }
 
-// inspect returns the mistakes in the rule files of a website. Other content has none.
-func (s *Sites) inspect(ctx context.Context, v keys.SiteVersion) (warnings []keys.SiteWarning) {
+// inspect returns the problems of a website that depend only on its content. Other content has
+// none. [Sites.relevant] hides those that a name's settings solve.
+func (s *Sites) inspect(ctx context.Context, v keys.SiteVersion) []keys.SiteWarning {
 	ctx, cancel := context.WithTimeout(blocks.ForReader(ctx), inspectLimit)
 	defer cancel()
 	folder, err := unixfs.NewDirectoryFromNode(s.o.DAG, s.root(ctx, v))
 	if err != nil || v.Path != "" {
 		return nil
 	}
-	for _, file := range []string{website.RedirectsFile, website.HeadersFile} {
-		node, err := folder.Find(ctx, file)
-		if err != nil {
-			continue
-		}
-		mistakes := s.mistakesIn(ctx, file, node)
-		for _, m := range mistakes[:min(len(mistakes), maxWarnings)] {
-			warnings = append(warnings, keys.SiteWarning{File: file, Line: m.Line,
-				Text: fmt.Sprintf("%.200s", m.Reason)})
-		}
+	warnings := s.inspectRules(ctx, folder)
+	site := s.survey(ctx, folder, true)
+	if site.complete && len(site.files) == 0 {
+		warnings = append(warnings, keys.SiteWarning{Kind: wire.WarnEmpty,
+			Text: "the folder has no files, so visitors see nothing"})
+	}
+	if path := site.home.absolute; path != "" {
+		warnings = append(warnings, keys.SiteWarning{File: homeFile, Kind: wire.WarnAbsolutePaths,
+			Text: fmt.Sprintf("paths such as %.100s work only if the website has its own host name",
+				path)})
+	}
+	if site.isApp() && !s.hasCatchAll(ctx, folder) {
+		warnings = append(warnings, keys.SiteWarning{File: homeFile, Kind: wire.WarnSPA,
+			Text: "this looks like a single-page app. If it has routes, a reload of one returns 404 " +
+				"until you mark it as such: underlay publish --spa"})
 	}
 	return warnings
 }
 
-// mistakesIn returns the mistakes in one rule file.
-func (s *Sites) mistakesIn(ctx context.Context, file string, node ipld.Node) []website.Mistake {
-	unreadable := func(err error) []website.Mistake {
-		return []website.Mistake{{Reason: "cannot be read: " + err.Error()}}
+// inspectRules returns the mistakes in the rule files of a website.
+func (s *Sites) inspectRules(ctx context.Context, folder unixfs.Directory) []keys.SiteWarning {
+	var all []keys.SiteWarning
+	for _, file := range []string{website.RedirectsFile, website.HeadersFile} {
+		text, err := s.readFile(ctx, folder, file, website.MaxSize+1)
+		var mistakes []website.Mistake
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+		case err != nil:
+			mistakes = []website.Mistake{{Reason: "cannot be read: " + err.Error()}}
+		default:
+			mistakes = website.Check(file, text)
+		}
+		for _, m := range mistakes[:min(len(mistakes), maxWarnings)] {
+			w := keys.SiteWarning{File: file, Line: m.Line, Text: fmt.Sprintf("%.200s", m.Reason)}
+			if m.Line == 0 {
+				w.Kind = wire.WarnUnreadableRules
+			}
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+// hasCatchAll reports whether a rule of a website matches all paths.
+func (s *Sites) hasCatchAll(ctx context.Context, folder unixfs.Directory) bool {
+	text, _ := s.readFile(ctx, folder, website.RedirectsFile, website.MaxSize+1) // see inspectRules
+	rules, _ := website.ParseRedirects(text)
+	return slices.ContainsFunc(rules, func(r website.Redirect) bool {
+		_, matches := r.Target("/any/other/path")
+		return matches
+	})
+}
+
+// readFile returns the start of a file in a folder. The error is fs.ErrNotExist if there is none.
+func (s *Sites) readFile(ctx context.Context, folder unixfs.Directory, name string,
+	limit int64) ([]byte, error) {
+	node, err := folder.Find(ctx, name)
+	if err != nil {
+		return nil, err
 	}
 	reader, err := unixfs.NewDagReader(ctx, node, s.o.DAG)
 	if err != nil {
-		return unreadable(err)
+		return nil, err
 	}
-	text, err := io.ReadAll(io.LimitReader(reader, website.MaxSize+1))
-	if err != nil {
-		return unreadable(err)
-	}
-	return website.Check(file, text)
+	defer reader.Close()
+	return io.ReadAll(io.LimitReader(reader, limit))
 }
 
 // publicWarnings converts stored warnings to the type of the API.
 func publicWarnings(stored []keys.SiteWarning) (public []wire.Warning) {
 	for _, w := range stored {
-		public = append(public, wire.Warning{File: w.File, Line: w.Line, Text: w.Text, Kind: w.Kind})
+		public = append(public, wire.Warning{File: w.File, Line: w.Line, Text: w.Text, Kind: w.Kind,
+			Breaks: w.Kind == wire.WarnEmpty || w.Kind == wire.WarnUnreadableRules})
 	}
 	return public
 }

@@ -44,7 +44,7 @@ func TestMistakesInRuleFiles(t *testing.T) {
 	}
 	p.warnsOf(publish("_redirects", file("/a /b 301\n/alone\n")), "_redirects:2")
 	p.warnsOf(publish("_headers", file("/*\n  no colon\n")), "_headers:2")
-	p.warnsOf(publish("_headers", unixfs.EmptyDirNode()), "_headers:0")
+	p.warnsOf(publish("_headers", unixfs.EmptyDirNode()), "_headers:0", ":0") // also empty
 	p.warnsOf(publish("_redirects", file("/a /b 301\n")))
 	p.warnsOf(publish("redirects.txt", file("/alone\n")))
 	if n := publish("_redirects", file(strings.Repeat("/alone\n", 30))); len(n.Warnings) != 20 {

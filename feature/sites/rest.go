@@ -17,6 +17,7 @@ func (s *Sites) routes() []access.Route {
 	read := access.Row{Needs: access.Read, On: "names"}
 	check := access.Row{Needs: access.Read, On: "names", Does: access.Calls}
 	write := access.Row{Needs: access.Add | access.Pin, On: "names", Does: access.Looks, Audited: true}
+	try := access.Row{Needs: access.Add | access.Pin, On: "names", Does: access.Looks}
 	return []access.Route{
 		{Pattern: "GET /names", Row: read, Handle: rest.Returns(s.serveList)},
 		{Pattern: "GET /names/{name}", Row: read, Handle: rest.Returns(s.serveName)},
@@ -24,6 +25,7 @@ func (s *Sites) routes() []access.Route {
 		{Pattern: "GET /names/{name}/domains", Row: check, Handle: rest.Returns(s.serveDomains)},
 		{Pattern: "GET /history/names", Row: read, Handle: rest.Returns(s.serveHistory)},
 		{Pattern: "POST /names/{name}", Row: write, Handle: rest.Returns(s.serveChange)},
+		{Pattern: "POST /names/{name}/check", Row: try, Handle: rest.Returns(s.serveCheck)},
 		{Pattern: "DELETE /names/{name}", Row: write, Handle: rest.NoContent(s.serveRemove)},
 	}
 }
@@ -46,6 +48,15 @@ func (s *Sites) serveChange(r *http.Request) (any, error) {
 		return nil, err
 	}
 	return s.Change(r.Context(), r.PathValue("name"), body)
+}
+
+func (s *Sites) serveCheck(r *http.Request) (any, error) {
+	var body wire.NameRequest
+	if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
+		return nil, err
+	}
+	warnings, err := s.Check(r.Context(), r.PathValue("name"), body)
+	return append([]wire.Warning{}, warnings...), err // an empty list is not null
 }
 
 func (s *Sites) serveRemove(r *http.Request) error {

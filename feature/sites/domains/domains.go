@@ -8,6 +8,7 @@
 package domains
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -33,6 +34,8 @@ type Settings struct {
 	Hosts    func() []string
 	Sites    string // domain whose subdomains are labels; empty: there is none
 	Resolver string // host:port; empty: the system's
+	// Subdomains returns the hosts that serve each name at LABEL.ipns.HOST. It may be nil.
+	Subdomains func() []string
 	// HTTPPort and HTTPSPort are the ports that visitors use, if the gateway itself serves HTTPS.
 	HTTPPort, HTTPSPort string
 }
@@ -121,7 +124,7 @@ func (d *Domains) Serves(ctx context.Context, host string) (bool, error) {
 	if slices.Contains(d.own(), host) {
 		return true, nil
 	}
-	if _, ok, err := d.o.NameAt(ctx, host); ok || err != nil {
+	if _, ok, err := d.o.NameAt(ctx, cmp.Or(d.labelOf(host), host)); ok || err != nil {
 		return ok, err
 	}
 	n, _, err := d.o.NameAt(ctx, WWWCounterpart(host))
@@ -184,9 +187,14 @@ func (d *Domains) checkDNSLink(ctx context.Context, host, name string) error {
 const probePath = "/.well-known/underlay-name"
 
 // Wrap responds to domain check probes. It redirects visitors of a name to HTTPS once the host has
-// a certificate.
+// a certificate, and local browsers to the origin of a website.
 func (d *Domains) Wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if to := d.localOrigin(r); to != "" {
+			w.Header().Set("Cache-Control", "no-store")
+			http.Redirect(w, r, to, http.StatusFound)
+			return
+		}
 		plain := d.o.Certs != nil && r.TLS == nil && r.Header.Get("X-Forwarded-Proto") != "https"
 		if r.URL.Path != probePath && !plain {
 			next.ServeHTTP(w, r)

@@ -1,0 +1,156 @@
+package sites
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"unicode"
+
+	unixfs "github.com/ipfs/boxo/ipld/unixfs/io"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/gateway/website"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/shared/keys"
+)
+
+// Check returns the warnings for a request that publishes a CID, and changes nothing. The name need
+// not exist. It refuses a caller who may not publish there. The error has the status 503 if the
+// content cannot be read in time.
+func (s *Sites) Check(ctx context.Context, address string,
+	b wire.NameRequest) ([]wire.Warning, error) {
+	if b.Cid == "" {
+		return nil, invalid("cid: is missing")
+	}
+	r, err := parseRequest(b)
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.begin(ctx, address, true)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.admit(ctx, c.of, r); err != nil {
+		return nil, err
+	}
+	v, err := r.version(c.of.Site)
+	if err != nil {
+		return nil, err
+	}
+	if !s.canRead(ctx, v) {
+		return nil, httperr.With(http.StatusServiceUnavailable, fmt.Errorf("cannot check %s: it "+
+			"was not found within %s; pin it first", v.Cid, inspectLimit))
+	}
+	after := clone(c.of.Site)
+	after.Plain = false
+	r.apply(&after, v)
+	after.Warnings = s.inspect(ctx, v)
+	warnings := s.publicName(after).Warnings
+	if v.Preview { // visitors keep the current version
+		for i := range warnings {
+			warnings[i].Breaks = false
+		}
+		return warnings, nil
+	}
+	if slices.ContainsFunc(warnings, func(w wire.Warning) bool { return w.Kind == wire.WarnEmpty }) {
+		return warnings, nil
+	}
+	return append(warnings, s.compare(ctx, c.of.Site, v)...), nil
+}
+
+func (s *Sites) canRead(ctx context.Context, v keys.SiteVersion) bool {
+	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
+	defer cancel()
+	return s.root(ctx, v) != nil
+}
+
+// compare warns if a folder does not look like the next version of a name's current folder.
+func (s *Sites) compare(ctx context.Context, n keys.Site, next keys.SiteVersion) []wire.Warning {
+	current := n.Current()
+	if current.Path != "" || sameCID(current.Cid, next.Cid) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(blocks.ForReader(ctx), inspectLimit)
+	defer cancel()
+	from, fromErr := unixfs.NewDirectoryFromNode(s.o.DAG, s.root(ctx, current))
+	to, toErr := unixfs.NewDirectoryFromNode(s.o.DAG, s.root(ctx, next))
+	if fromErr != nil || toErr != nil {
+		return nil
+	}
+	if !lacks(ctx, from, homeFile) && lacks(ctx, to, homeFile) &&
+		lacks(ctx, to, website.RedirectsFile) {
+		return []wire.Warning{{Kind: wire.WarnNoHomePage, Breaks: true, Text: fmt.Sprintf("the folder "+
+			"has no %s, so a list of its files replaces the website %s", homeFile, n.Label)}}
+	}
+	named := current.Project != "" && next.Project != ""
+	if named && current.Project == next.Project {
+		return nil
+	}
+	was, is := s.survey(ctx, from, false), s.survey(ctx, to, false)
+	var text string
+	switch {
+	case named && !is.continues(was):
+		text = fmt.Sprintf("%s shows the project %q, and this replaces it with the project %q",
+			n.Label, current.Project, next.Project)
+	case !named && is.isUnrelatedTo(was):
+		text = fmt.Sprintf("%s shows the website %.80q, and this replaces it with %.80q", n.Label,
+			was.home.title, is.home.title)
+	default:
+		return nil
+	}
+	return []wire.Warning{{Kind: wire.WarnOtherProject, Breaks: true,
+		Text: text + "; to keep both, choose another name"}}
+}
+
+// lacks reports whether a folder certainly has no entry with a name.
+func lacks(ctx context.Context, folder unixfs.Directory, name string) bool {
+	_, err := folder.Find(ctx, name)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// continues reports whether a folder is evidently a new version of an old one. It has the same
+// title and most of the old paths. Without a title, most files must be unchanged.
+func (s survey) continues(old survey) bool {
+	kept := 0
+	for at, was := range old.files {
+		if is, ok := s.files[at]; ok && (s.home.title != "" || is == was) {
+			kept++
+		}
+	}
+	return s.home.title == old.home.title && 2*kept > len(old.files)
+}
+
+// isUnrelatedTo reports whether a website is evidently not a new version of an old one. Their
+// titles share no word, and most of the old pages are missing. Other files count only if there are
+// no pages, because websites with the same theme share them.
+func (s survey) isUnrelatedTo(old survey) bool {
+	is, was := wordsOf(s.home.title), wordsOf(old.home.title)
+	if len(is) == 0 || len(was) == 0 || !s.complete ||
+		slices.ContainsFunc(is, func(word string) bool { return slices.Contains(was, word) }) {
+		return false
+	}
+	paths := old.pages()
+	if len(paths) == 0 {
+		paths = slices.DeleteFunc(slices.Collect(maps.Keys(old.files)),
+			func(at string) bool { return at == homeFile })
+	}
+	missing := 0
+	for _, at := range paths {
+		if _, ok := s.files[at]; !ok {
+			missing++
+		}
+	}
+	return 2*missing > len(paths)
+}
+
+func wordsOf(title string) []string {
+	return strings.FieldsFunc(strings.ToLower(title), func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r)
+	})
+}

@@ -1,0 +1,181 @@
+package sites_test
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ipfs/boxo/ipld/unixfs"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/gateway/website"
+)
+
+// siteFiles has the text of files, by path. A path that ends with a slash is an empty folder.
+type siteFiles map[string]string
+
+// site stores a folder.
+func (p publisher) site(files siteFiles) ipld.Node {
+	root := unixfs.EmptyDirNode()
+	below := make(map[string]siteFiles)
+	for path, text := range files {
+		name, rest, nested := strings.Cut(path, "/")
+		if nested && below[name] == nil {
+			below[name] = siteFiles{}
+		}
+		if nested {
+			below[name][rest] = text
+		} else if name != "" {
+			p.check(p.Node().DAG.Add(p.admin, file(text)))
+			p.check(root.AddNodeLink(name, file(text)))
+		}
+	}
+	for name, files := range below {
+		p.check(root.AddNodeLink(name, p.site(files)))
+	}
+	p.check(p.Node().DAG.Add(p.admin, root))
+	return root
+}
+
+// kindsOf returns the kinds of warnings. Those that break a website end with "!".
+func kindsOf(warnings []wire.Warning) string {
+	var kinds []string
+	for _, w := range warnings {
+		if w.Breaks {
+			w.Kind += "!"
+		}
+		kinds = append(kinds, w.Kind)
+	}
+	return strings.Join(kinds, " ")
+}
+
+const appPage = `<title>App</title><script type="module" src="/app.js"></script><div id="app">`
+
+func TestCheckOfContent(t *testing.T) {
+	t.Parallel()
+	p := startPublisher(t)
+	for name, c := range map[string]struct {
+		files   siteFiles
+		request wire.NameRequest
+		want    string
+	}{
+		"a page":        {files: siteFiles{"index.html": "<h1>Hello</h1>"}},
+		"no files":      {files: siteFiles{}, want: "empty!"},
+		"empty folders": {files: siteFiles{"assets/": ""}, want: "empty!"},
+		"an empty preview": {files: siteFiles{}, request: wire.NameRequest{Preview: true},
+			want: "empty"},
+		"rules in a folder": {files: siteFiles{"_headers/a": "b"}, want: "unreadable_rules!"},
+		"too many rules": {files: siteFiles{"_redirects": strings.Repeat("#", website.MaxSize+1)},
+			want: "unreadable_rules!"},
+		"an app": {files: siteFiles{"index.html": appPage}, want: "spa"},
+		"an app with some rules": {files: siteFiles{"index.html": appPage, "_redirects": "/a /b"},
+			want: "spa"},
+		"a marked app": {files: siteFiles{"index.html": appPage},
+			request: wire.NameRequest{SPA: new(true)}},
+		"an app with a catch-all rule": {
+			files: siteFiles{"index.html": appPage, "_redirects": "/* /index.html 200"}},
+		"an app with pages":   {files: siteFiles{"index.html": appPage, "a/index.html": appPage}},
+		"a script with prose": {files: siteFiles{"index.html": appPage + strings.Repeat("word ", 30)}},
+	} {
+		c.request.Cid = p.site(c.files).Cid().String()
+		got, err := p.sites.Check(p.admin, "site", c.request)
+		if err != nil || kindsOf(got) != c.want {
+			t.Errorf("%s: %v, %v; want %q", name, got, err, c.want)
+		}
+	}
+	if names, err := p.sites.List(p.admin); err != nil || len(names) > 0 {
+		t.Errorf("the checks have made the names %v, %v", names, err)
+	}
+}
+
+func TestCheckOfAReplacement(t *testing.T) {
+	t.Parallel()
+	p := startPublisher(t)
+	site := func(title string, paths ...string) siteFiles {
+		files := siteFiles{"index.html": "<title>" + title + "</title>", "theme.css": "a"}
+		for _, path := range paths {
+			files[path] = title
+		}
+		return files
+	}
+	shop := site("The Shop", "cart/index.html", "terms.html")
+	for name, c := range map[string]struct {
+		was, is  siteFiles
+		projects [2]string
+		want     string
+	}{
+		"a new version":       {was: shop, is: site("The Shop", "cart/index.html", "new.html")},
+		"a new title":         {was: shop, is: site("Store", "cart/index.html", "terms.html")},
+		"new pages":           {was: shop, is: site("My shop", "basket.html")},
+		"new hashes":          {was: site("App 1", "1.js", "1.css"), is: site("App 2", "2.js", "2.css")},
+		"a redesign":          {shop, site("Store", "a.html"), [2]string{"shop", "shop"}, ""},
+		"another directory":   {shop, site("The Shop", "terms.html"), [2]string{"shop", "work"}, ""},
+		"the same content":    {shop, shop, [2]string{"shop", "work"}, ""},
+		"other shared files":  {was: siteFiles{"may.pdf": "a"}, is: siteFiles{"june.pdf": "b"}},
+		"another website":     {was: shop, is: site("Blog", "post.html"), want: "other_project!"},
+		"one unknown project": {shop, site("Blog", "post.html"), [2]string{"shop", ""}, "other_project!"},
+		"another app": {was: site("Shop", "1.js", "1.css"), is: site("Blog", "2.js", "2.css"),
+			want: "other_project!"},
+		"the same template": {site("Vite", "1.js", "1.css"), site("Vite", "2.js", "2.css"),
+			[2]string{"shop", "blog"}, "other_project!"},
+		"only a home page": {siteFiles{"index.html": "shop"}, siteFiles{"index.html": "blog"},
+			[2]string{"shop", "blog"}, "other_project!"},
+		"the sources": {shop, siteFiles{"dist/index.html": "a"}, [2]string{"shop", "shop"},
+			"no_home_page!"},
+		"nothing": {was: shop, is: siteFiles{}, want: "empty!"},
+	} {
+		p.change(p.admin, "site", wire.NameRequest{Cid: p.content(name)})
+		p.change(p.admin, "site",
+			wire.NameRequest{Cid: p.site(c.was).Cid().String(), Project: c.projects[0]})
+		got, err := p.sites.Check(p.admin, "site",
+			wire.NameRequest{Cid: p.site(c.is).Cid().String(), Project: c.projects[1]})
+		if err != nil || kindsOf(got) != c.want {
+			t.Errorf("%s: %v, %v; want %q", name, got, err, c.want)
+		}
+	}
+}
+
+// A check compares with the current version, so it needs the right to replace that.
+func TestCheckRefusesLikeAChange(t *testing.T) {
+	t.Parallel()
+	p := startPublisher(t)
+	content := p.content("first")
+	p.change(p.alice, "site", wire.NameRequest{Cid: content})
+	for _, c := range []struct {
+		who     consensus.Owner
+		request wire.NameRequest
+		want    []int
+	}{
+		{consensus.OwnerOf(p.bob), wire.NameRequest{Cid: content},
+			[]int{http.StatusForbidden, http.StatusConflict}},
+		{consensus.OwnerOf(p.alice), wire.NameRequest{Title: "Site"}, []int{http.StatusBadRequest}},
+		{consensus.OwnerOf(p.alice), wire.NameRequest{Cid: content, Over: wire.OverNothing},
+			[]int{http.StatusConflict}},
+	} {
+		_, err := p.sites.Check(consensus.WithOwner(t.Context(), c.who), "site", c.request)
+		if !slices.Contains(c.want, statusOf(err)) {
+			t.Errorf("%s, %+v: %v, want status %v", c.who.Name, c.request, err, c.want)
+		}
+	}
+}
+
+func TestTheSettingEndsTheSuggestion(t *testing.T) {
+	t.Parallel()
+	p := startPublisher(t)
+	app := p.site(siteFiles{"index.html": appPage}).Cid().String()
+	for _, c := range []struct {
+		request wire.NameRequest
+		want    string
+	}{
+		{wire.NameRequest{Cid: app}, "spa"},
+		{wire.NameRequest{SPA: new(true)}, ""},
+		{wire.NameRequest{SPA: new(false)}, "spa"},
+	} {
+		if got := p.change(p.admin, "site", c.request).Warnings; kindsOf(got) != c.want {
+			t.Errorf("%+v: %v, want %q", c.request, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,86 @@
+package sites
+
+import (
+	"bytes"
+	"strings"
+
+	"golang.org/x/net/html"
+)
+
+const (
+	homeFile = "index.html"
+	// maxHomeBytes bounds the part of a home page that is read.
+	maxHomeBytes = 1 << 20
+	// maxShellText bounds the text of a page that a script fills, such as "Loading".
+	maxShellText = 100
+)
+
+// homePage has the facts about a website's index.html that the checks need.
+type homePage struct {
+	title    string
+	absolute string // its first path that begins at the root of the host
+	script   bool   // it loads a script file or has a module
+	text     int    // bytes of the text that it shows without scripts
+}
+
+// isShell reports whether a script fills the page.
+func (p homePage) isShell() bool { return p.script && p.text <= maxShellText }
+
+// parseHomePage reads any text as HTML.
+func parseHomePage(text []byte) (page homePage) {
+	tokens := html.NewTokenizer(bytes.NewReader(text))
+	within := "" // the element that has just begun
+	for {
+		kind := tokens.Next()
+		token := tokens.Token()
+		switch kind {
+		case html.ErrorToken: // the end
+			return page
+		case html.StartTagToken, html.SelfClosingTagToken:
+			within = token.Data
+			page.addElement(token)
+		case html.TextToken:
+			page.addText(within, strings.Join(strings.Fields(token.Data), " "))
+		default:
+			within = ""
+		}
+	}
+}
+
+func (p *homePage) addElement(element html.Token) {
+	for _, a := range element.Attr {
+		value := strings.TrimSpace(a.Val)
+		switch a.Key {
+		case "src", "href", "srcset", "poster", "action":
+			if p.absolute == "" && isAbsolutePath(value) {
+				p.absolute = value
+			}
+		}
+		if element.Data == "script" && (a.Key == "src" || a.Key == "type" && value == "module") {
+			p.script = true
+		}
+	}
+}
+
+func (p *homePage) addText(within, text string) {
+	switch within {
+	case "script", "style", "noscript":
+	case "title":
+		if p.title == "" { // later ones belong to pictures
+			p.title = text
+		}
+	default:
+		p.text += len(text)
+	}
+}
+
+// isAbsolutePath reports whether a link needs the website at the root of its host. Paths of a
+// gateway do not.
+func isAbsolutePath(link string) bool {
+	for _, other := range []string{"//", "/ipfs/", "/ipns/"} {
+		if strings.HasPrefix(link, other) {
+			return false
+		}
+	}
+	return strings.HasPrefix(link, "/")
+}

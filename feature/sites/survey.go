@@ -1,0 +1,98 @@
+package sites
+
+import (
+	"context"
+	"errors"
+	"path"
+	"strings"
+
+	unixfs "github.com/ipfs/boxo/ipld/unixfs/io"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+)
+
+// maxSurveyed bounds the files and folders that a survey looks at.
+const maxSurveyed = 2000
+
+var errSurveyEnds = errors.New("the survey has seen enough")
+
+// survey is the outline of a folder.
+type survey struct {
+	home     homePage           // zero if there is none
+	files    map[string]cid.Cid // by path; those near the root come first if not all fit
+	complete bool
+}
+
+// survey lists a folder, as far as time and maxSurveyed allow. A brief survey ends as soon as it
+// can tell that the folder is neither empty nor a single-page app.
+func (s *Sites) survey(ctx context.Context, root unixfs.Directory, brief bool) survey {
+	found := survey{files: make(map[string]cid.Cid)}
+	if text, err := s.readFile(ctx, root, homeFile, maxHomeBytes); err == nil {
+		found.home = parseHomePage(text)
+	}
+	type folder struct {
+		unixfs.Directory
+		path string
+	}
+	seen := 0
+	for queue := []folder{{root, ""}}; len(queue) > 0; queue = queue[1:] {
+		err := queue[0].ForEachLink(ctx, func(link *ipld.Link) error {
+			if seen++; seen > maxSurveyed {
+				return errSurveyEnds
+			}
+			at := path.Join(queue[0].path, link.Name)
+			below, err := s.folderAt(ctx, link.Cid)
+			if err != nil {
+				return err
+			}
+			if below != nil {
+				queue = append(queue, folder{below, at})
+				return nil
+			}
+			found.files[at] = link.Cid
+			if brief && (!found.home.isShell() || isPage(at)) {
+				return errSurveyEnds
+			}
+			return nil
+		})
+		if err != nil {
+			return found
+		}
+	}
+	found.complete = true
+	return found
+}
+
+// folderAt returns the folder with a CID, or nil for other content.
+func (s *Sites) folderAt(ctx context.Context, c cid.Cid) (unixfs.Directory, error) {
+	if c.Type() != cid.DagProtobuf {
+		return nil, nil
+	}
+	node, err := s.o.DAG.Get(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	folder, err := unixfs.NewDirectoryFromNode(s.o.DAG, node)
+	if err != nil {
+		return nil, nil // it is not a folder
+	}
+	return folder, nil
+}
+
+// isPage reports whether a path is an HTML file, except for the home page and the error page.
+func isPage(at string) bool {
+	return strings.HasSuffix(at, ".html") && at != homeFile && at != "404.html"
+}
+
+// pages returns the paths of the pages.
+func (s survey) pages() (paths []string) {
+	for at := range s.files {
+		if isPage(at) {
+			paths = append(paths, at)
+		}
+	}
+	return paths
+}
+
+// isApp reports whether the only page is a home page that a script fills.
+func (s survey) isApp() bool { return s.home.isShell() && len(s.pages()) == 0 }
