@@ -43,6 +43,8 @@ func folder(texts map[string]string) files.Node {
 type version struct {
 	Cid, File string
 	Preview   bool
+	SPA       bool
+	Earlier   []Earlier
 }
 
 // shop is a gateway with one published name, at the label my-shop and the host shop.test.
@@ -82,6 +84,7 @@ func (s *shop) At(_ context.Context, address string) (Name, bool, error) {
 	n := Name{Title: "My shop", Addresses: []string{"my-shop", "shop.test"}}
 	if v := s.current.Load(); v != nil {
 		n.Files, n.Preview = map[string]string{v.Cid: v.File}, v.Preview
+		n.SPA, n.Earlier = v.SPA, v.Earlier
 	}
 	return n, slices.Contains(n.Addresses, address), nil
 }
@@ -107,15 +110,21 @@ func (s *shop) Resolve(ctx context.Context, p path.Path,
 // and header, must contain each of wanted, and none of those that begin with "!".
 func (r *running) expect(t *testing.T, address string, wanted ...string) {
 	t.Helper()
+	r.expectWith(t, nil, address, wanted...)
+}
+
+// expectWith is expect with the names and values of request headers.
+func (r *running) expectWith(t *testing.T, sent []string, address string, wanted ...string) {
+	t.Helper()
 	host, at, _ := strings.Cut(address, "/")
 	for range 2 {
-		got := ask(t, "GET", r.url+"/"+at, "Host", host)
+		got := ask(t, "GET", r.url+"/"+at, append([]string{"Host", host}, sent...)...)
 		var header strings.Builder
 		_ = got.Header.Write(&header)
 		text := got.Status + "\n" + strings.ReplaceAll(header.String(), "\r", "") + string(got.body)
 		for _, want := range wanted {
 			if want, not := strings.CutPrefix(want, "!"); strings.Contains(text, want) == not {
-				t.Errorf("%s: %q is there: %t\n%.1500s", address, want, not, text)
+				t.Errorf("%s %v: %q is there: %t\n%.1500s", address, sent, want, not, text)
 				return
 			}
 		}
@@ -152,7 +161,7 @@ func TestWebsiteOfAName(t *testing.T) {
 		s.expect(t, at+"/team?b=%2F", "301 Moved", "Location: "+base+"/about?a=1&b=%2F#team\n")
 		s.expect(t, at+"/old.html", "302 Found")
 		s.expect(t, at+"/app/a/b", "200 OK", "<start>")
-		s.expect(t, at+"/out", "404 Not", "There is no")
+		s.expect(t, at+"/out", "404 Not", "<lost>")
 		s.expect(t, at+"/..%2f..%2fipfs/bafkqaaa", "400 Bad")
 		s.expect(t, at+"/robots.txt", "404 Not")
 	}

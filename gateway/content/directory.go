@@ -53,6 +53,9 @@ func (v *visit) page(p place, kind string, build func(http.Header) ([]byte, erro
 
 // list sends the listing of a directory.
 func (v *visit) list(dir place) error {
+	if v.hasUnknownFormat() {
+		return v.unknownFormat()
+	}
 	if !v.path.Mutable() {
 		v.caching = forAWeek
 	}

@@ -24,9 +24,10 @@ import (
 func (v *visit) data(p place) error {
 	codec := p.cid().Type()
 	switch {
-	case p.inside:
-	case v.format == "json" && (codec == cid.DagCBOR || codec == plainCBOR),
-		v.format == "cbor" && (codec == cid.DagJSON || codec == plainJSON):
+	case v.hasUnknownFormat():
+		return v.unknownFormat()
+	case p.inside, v.settleForStored(codec):
+	case v.needsConversion(codec):
 		return refuse(http.StatusNotAcceptable, "converting to requested format is not supported")
 	case v.format == "" && (codec == cid.DagCBOR || codec == cid.DagJSON) &&
 		strings.Contains(v.r.Header.Get("Accept"), "text/html") && v.query.Get("download") != "true":
@@ -46,12 +47,14 @@ func (v *visit) data(p place) error {
 	return v.otherFormat()
 }
 
-// Codecs that package cid has no names for.
-const plainCBOR, plainJSON = 0x51, 0x200
-
 // otherFormat lets boxo's handler build the whole response. Conditions and ranges are applied here,
 // as for files.
 func (v *visit) otherFormat() error {
+	if strings.HasPrefix(v.format, "dag-") {
+		if p, err := v.walk(v.below); err == nil && !p.inside && v.settleForStored(p.cid().Type()) {
+			return v.site()
+		}
+	}
 	r := v.r.WithContext(context.WithValue(v.ctx, visitKey{}, v))
 	v.query.Del("uri")
 	if v.query.Has("entity-bytes") && !v.query.Has("dag-scope") {

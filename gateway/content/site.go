@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net/http"
 	"net/url"
 	gopath "path"
@@ -12,60 +13,96 @@ import (
 
 	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/pages"
-	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/gateway/website"
 )
 
 // hasRules reports whether _redirects applies.
 func (v *visit) hasRules() bool { return v.isPublished() || v.origin.Own != "" && v.format == "" }
 
-func (v *visit) sitePath() string { return "/" + strings.Join(v.below, "/") }
-
-// site serves the path as a part of a website. The first match wins: a forced rule, the content at
-// the path, a page at its clean URL, another rule, 404.html.
-func (v *visit) site() error {
-	var rule website.Redirect
-	var to string
-	var err error
-	if v.isPublished() {
-		if err = v.readHeaders(); err != nil {
-			return err
-		}
-		rule, to, err = v.rule(true)
-		if err != nil {
-			return err
-		}
-		if to != "" {
-			return v.follow(rule, to)
-		}
+// sitePath returns the requested path within the website, with its final slash.
+func (v *visit) sitePath() string {
+	path := "/" + strings.Join(v.below, "/")
+	if v.hasSlash() && len(v.below) > 0 {
+		path += "/"
 	}
-	p, missing := v.find(v.below)
+	return path
+}
+
+// partsOf is the inverse of sitePath. The parts never leave the root.
+func partsOf(path string) []string {
+	return strings.FieldsFunc(gopath.Clean("/"+path), func(c rune) bool { return c == '/' })
+}
+
+// site serves the path as a part of a website. Without a published name it follows the IPFS
+// specification, in which only a missing path gets a rule.
+func (v *visit) site() error {
+	if v.isPublished() {
+		return v.publishedSite()
+	}
+	p, missing := v.open(v.below...)
 	switch {
 	case missing == nil:
 		return v.show(p)
 	case !errors.Is(missing, errNoLink) || !v.hasRules():
 		return missing
-	case v.origin.Subdomain && !v.isPublished() && v.sitePath() == "/robots.txt":
+	case v.origin.Subdomain && slices.Equal(v.below, []string{"robots.txt"}):
 		v.o.Pages.ContentRobots(v.w, v.r)
 		return nil
 	}
-	rule, to, err = v.rule(false)
+	rule, err := v.rule(false)
+	switch {
+	case err != nil:
+		return err
+	case rule.Line == 0:
+		return missing
+	}
+	return v.follow(rule)
+}
+
+// publishedSite serves a path of a published name. The first match wins: a forced rule, the file, a
+// hashed file of an earlier version, another rule, a single-page app, 404.html, the folder's page.
+func (v *visit) publishedSite() error {
+	if err := v.readHeaders(); err != nil {
+		return err
+	}
+	p, failed := v.find(v.below)
+	hasFile := !v.lacksFile(p, failed) || failed == nil && v.wantsZIP()
+	rule, err := v.rule(hasFile)
 	if err != nil {
 		return err
 	}
-	if to != "" {
-		return v.follow(rule, to)
-	}
-	if v.isPublished() {
-		// The nearest one applies, so that each language can have its own.
-		for n := min(len(p.roots)-len(v.root)+1, len(v.below)); n >= 0; n-- {
-			if page, err := v.open(append(v.below[:n:n], "404.html")...); err == nil {
-				return v.errorPage(page, http.StatusNotFound)
-			}
+	if !hasFile && (rule.Line == 0 || rule.CatchAll) && website.IsHashed(v.sitePath()) {
+		v.bypassCache() // the response changes with the time and with the name's history
+		if old, ok := v.findEarlier(); ok {
+			return v.serveFile(old, old.header())
+		}
+		if !strings.HasSuffix(rule.To, gopath.Ext(v.sitePath())) {
+			v.dropFileHeaders() // a page must not get the long lifetime of hashed files
 		}
 	}
-	return missing
+	switch {
+	case rule.Line != 0:
+		return v.follow(rule)
+	case !hasFile:
+		return v.fallback(p, failed)
+	case failed != nil:
+		return failed
+	}
+	return v.show(p)
 }
+
+// lacksFile reports whether a result of find is certainly a missing path, or a folder without
+// index.html.
+func (v *visit) lacksFile(p place, err error) bool {
+	if err == nil && p.Kind == hot.Directory {
+		_, err = v.index(p)
+	}
+	return errors.Is(err, errNoLink)
+}
+
+// bypassCache keeps the response out of the answer cache, because it depends on more than its key.
+// The cache takes no response of another generation.
+func (v *visit) bypassCache() { v.generation = math.MaxUint64 }
 
 // find is open with clean URLs for published names: /about is about.html, unless there is a file
 // about or about/index.html. A single file is also found under its name.
@@ -78,17 +115,19 @@ func (v *visit) find(below []string) (place, error) {
 	if last == 0 && below[0] == v.file && errors.Is(err, errNoLink) {
 		return v.open()
 	}
-	lacks := err
-	if err == nil && p.Kind == hot.Directory {
-		_, lacks = v.index(p)
-	}
-	if errors.Is(lacks, errNoLink) {
+	if v.lacksFile(p, err) {
 		page, err := v.open(append(below[:last:last], below[last]+".html")...)
 		if !errors.Is(err, errNoLink) {
 			return page, err
 		}
 	}
 	return p, err
+}
+
+// isCleanURL reports whether p is the page about.html for the path about.
+func isCleanURL(below []string, p place) bool {
+	return p.Kind == hot.File && len(below) > 0 &&
+		strings.Join(p.below, "/") == strings.Join(below, "/")+".html"
 }
 
 func (v *visit) index(dir place) (place, error) {
@@ -100,8 +139,7 @@ func (v *visit) show(p place) error {
 	switch {
 	case p.Kind == hot.Other:
 		return v.data(p)
-	case v.isPublished() && v.hasSlash() && p.Kind == hot.File && len(v.below) > 0 &&
-		"/"+strings.Join(p.below, "/") == v.sitePath()+".html": // relative links would break
+	case v.isPublished() && v.hasSlash() && isCleanURL(v.below, p): // relative links would break
 		return v.redirect(pages.Escape(v.address(v.below)), http.StatusMovedPermanently)
 	case p.Kind != hot.Directory:
 		return v.serveFile(p, p.header())
@@ -122,84 +160,29 @@ func (v *visit) show(p place) error {
 	return v.serveFile(index, p.header())
 }
 
-// rulesFile returns the text of a rules file, or nil if the website has none.
-func (v *visit) rulesFile(name string) (text []byte, err error) {
-	p, err := v.open(name)
-	if _, denied := errors.AsType[*policy.Denied](err); denied || errors.Is(err, errNoLink) {
-		return nil, nil
-	}
-	if err != nil || p.Kind != hot.File {
-		return nil, err
-	}
-	err = v.o.Cache.Read(v.ctx, hot.Part{Root: p.cid(), Size: p.Size,
-		Length: min(p.Size, website.MaxSize+1)}, func(piece []byte) error {
-		text = append(text, piece...)
-		return nil
-	})
-	return text, err
-}
-
-// readHeaders reads the website's headers for the requested path.
-func (v *visit) readHeaders() error {
-	text, err := v.rulesFile(website.HeadersFile)
-	if err != nil {
-		return err
-	}
-	rules, _ := website.ParseHeaders(text) // the publisher was warned
-	path := v.sitePath()
-	if v.hasSlash() && len(v.below) > 0 {
-		path += "/"
-	}
-	v.headers = rules.For(path, v.origin.Own == "")
-	maps.DeleteFunc(v.headers, func(name string, _ []string) bool { return v.o.Fixed[name] != nil })
-	return nil
-}
-
-// rule returns the first matching rule of _redirects and its target, which is empty if none
-// matches. Published names skip invalid lines. Otherwise the specification requires an error.
-func (v *visit) rule(forced bool) (none website.Redirect, to string, err error) {
-	text, err := v.rulesFile(website.RedirectsFile)
-	if err != nil {
-		return none, "", err
-	}
-	rules, mistakes := website.ParseRedirects(text)
-	if !v.isPublished() {
-		if i := slices.IndexFunc(rules, func(r website.Redirect) bool { return r.Forced }); i >= 0 {
-			mistakes = append(mistakes, website.Mistake{File: website.RedirectsFile,
-				Line: rules[i].Line, Reason: "forced redirects work only under a published name"})
-		}
-		if len(mistakes) > 0 {
-			return none, "", pages.WebsiteMistake(fmt.Errorf("could not parse %w", mistakes[0]))
-		}
-	}
-	for _, r := range rules {
-		if r.Forced != forced || r.Proxies() {
-			continue
-		}
-		if to, ok := r.Target(v.sitePath()); ok {
-			return r, to, nil
-		}
-	}
-	return none, "", nil
-}
-
 // follow applies a rule to the response.
-func (v *visit) follow(rule website.Redirect, to string) error {
-	if rule.Status/100 == 3 {
+func (v *visit) follow(rule website.Match) error {
+	if to := rule.To; rule.Redirects() {
 		if strings.HasPrefix(to, "/") && !strings.HasPrefix(to, "//") {
 			to = pages.Escape(v.address(nil)) + to
 		}
 		return v.redirect(to, rule.Status)
 	}
-	u, err := url.Parse(to)
+	u, err := url.Parse(rule.To)
 	if err != nil {
 		return pages.WebsiteMistake(fmt.Errorf("_redirects: line %d: %w", rule.Line, err))
 	}
-	p, err := v.find(strings.FieldsFunc(gopath.Clean("/"+u.Path),
-		func(c rune) bool { return c == '/' }))
-	switch {
+	p, err := v.find(partsOf(u.Path))
+	if err != nil {
+		err = fmt.Errorf("_redirects: line %d: %w", rule.Line, err)
+	}
+	switch lacks := v.isPublished() && v.lacksFile(p, err); {
+	case lacks && rule.Status == http.StatusOK:
+		return v.notFound(p, err)
+	case lacks:
+		return v.refuseByRule(rule)
 	case err != nil:
-		return fmt.Errorf("_redirects: line %d: %w", rule.Line, err)
+		return err
 	case rule.Status == http.StatusOK:
 		return v.show(p)
 	}
@@ -218,9 +201,9 @@ func (v *visit) errorPage(p place, status int) (err error) {
 	if err := v.checkSize(p.Size); err != nil {
 		return err
 	}
+	v.dropFileHeaders()
 	a := &hot.Answer{Root: p.cid(), Size: p.Size, Header: p.header()}
 	maps.Copy(a.Header, v.headers)
-	a.Header.Del("Content-Encoding")
 	a.Header.Set("Content-Type", "text/html")
 	a.Header.Set("Content-Length", fmt.Sprint(p.Size))
 	if v.path.Mutable() {

@@ -4,69 +4,172 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"unicode"
 )
 
-// Headers are the rules of a _headers file: lines with a path, each followed by lines "Name: value"
-// or "! Name". The latter cancels the values of earlier lines.
-type Headers []header
+// maxHeaderBytes bounds the headers that a website adds to one response.
+const maxHeaderBytes = 64 << 10
 
-type header struct {
-	path        pattern
-	name, value string // no value: cancel
+// Headers are the rules of a _headers file: lines with a path, each followed by lines "Name: value"
+// or "! Name". The latter cancels the values of earlier lines. The zero value has no rules.
+type Headers struct {
+	blocks []block
+	index  index
+	count  int // of the headers in all blocks
 }
 
+// block is a path with its headers.
+type block struct {
+	path    pattern
+	headers []header
+}
+
+type header struct{ name, value string } // no value: cancel
+
 // ParseHeaders parses a _headers file.
-func ParseHeaders(text []byte) (rules Headers, mistakes []Mistake) {
-	var path pattern
-	mistakes = eachLine(HeadersFile, text, func(_ int, line string) (err error) {
-		line, cancels := strings.CutPrefix(line, "! ")
-		name, value, hasValue := strings.Cut(line, ":")
-		if line[0] == '/' || strings.HasPrefix(value, "//") ||
-			!hasValue && !cancels && !strings.Contains(line, " ") {
-			path, err = parsePattern(line)
-			return err
+func ParseHeaders(text []byte) (*Headers, []Mistake) {
+	found := &mistakes{file: HeadersFile}
+	rules := parseHeaders(text, found)
+	return rules, found.list()
+}
+
+func parseHeaders(text []byte, found *mistakes) *Headers {
+	all := new(Headers)
+	pathLine := 0     // the latest line with a path
+	var pathErr error // its mistake, which covers the headers below it
+	eachLine(text, Published, found, func(n int, line string) error {
+		if isPath(line) {
+			if n == pathLine+1 && pathLine > 0 && pathErr == nil {
+				found.add(pathLine, errors.New("this path has no headers; repeat them below each path"))
+			}
+			pathLine, pathErr = n, all.addPath(line)
+			return pathErr
 		}
-		name, value = http.CanonicalHeaderKey(strings.TrimSpace(name)), strings.TrimSpace(value)
+		h, err := parseHeader(line)
 		switch {
-		case name == "" || strings.Trim(strings.ToLower(name), nameCharacters) != "",
-			cancels != (value == ""), strings.ContainsFunc(value, unicode.IsControl):
-			return errors.New(`write a header as "Name: value"`)
-		case path == "":
+		case err != nil:
+			return err
+		case errors.Is(pathErr, errHost):
+			return nil
+		case pathLine == 0 || pathErr != nil:
 			return errors.New("a header needs a valid path above it, such as /*")
-		case name == "Basic-Auth":
-			return errors.New("the gateway asks for no passwords, and everybody can read this file")
-		case isReserved(name):
-			return fmt.Errorf("a website cannot set the header %s", name)
 		}
-		rules = append(rules, header{path, name, value})
-		return nil
+		return all.addHeader(h)
 	})
-	return rules, mistakes
+	return all
+}
+
+// isPath reports whether a line is meant as a path, even as an invalid one.
+func isPath(line string) bool {
+	_, value, hasValue := strings.Cut(line, ":")
+	return line[0] == '/' || strings.HasPrefix(value, "//") && !strings.Contains(line, " ") ||
+		!hasValue && line[0] != '!' && !strings.Contains(line, " ")
+}
+
+func (all *Headers) addPath(line string) error {
+	if strings.Contains(line, "*") && strings.ContainsAny(line, " \t") {
+		return errors.New("write a path alone on its line, and begin a comment with #")
+	}
+	path, err := parsePattern(line, Published)
+	if err != nil {
+		return err
+	}
+	if err := all.index.add(path); err != nil {
+		return err
+	}
+	all.blocks = append(all.blocks, block{path: path})
+	return nil
+}
+
+func parseHeader(line string) (header, error) {
+	line, cancels := strings.CutPrefix(line, "!")
+	name, value, _ := strings.Cut(line, ":")
+	name, value = http.CanonicalHeaderKey(strings.TrimSpace(name)), strings.TrimSpace(value)
+	switch {
+	case name == "" || strings.Trim(strings.ToLower(name), nameCharacters) != "",
+		cancels != (value == ""), strings.ContainsFunc(value, unicode.IsControl):
+		return header{}, errors.New(`write a header as "Name: value", on one line`)
+	case name == "Basic-Auth":
+		return header{}, errors.New("passwords are not supported, so everybody can read the " +
+			"website and this file; remove this line, and change the password")
+	case isReserved(name):
+		return header{}, fmt.Errorf("a website cannot set the header %s", name)
+	case len(name)+len(value) > maxHeaderBytes:
+		return header{}, fmt.Errorf("a header cannot be longer than %d bytes", maxHeaderBytes)
+	}
+	return header{name, value}, nil
 }
 
 const nameCharacters = "abcdefghijklmnopqrstuvwxyz0123456789-"
 
+// addHeader adds a header to the latest block.
+func (all *Headers) addHeader(h header) error {
+	b := &all.blocks[len(all.blocks)-1]
+	placeholders := 0
+	values, _ := b.path.match(string(b.path)) // for their names
+	for _, v := range values[:min(len(values), maxPlaceholders)] {
+		placeholders += strings.Count(h.value, v.name)
+	}
+	switch {
+	case all.count == maxRules:
+		return errTooMany
+	case max(placeholders, len(values)) > maxPlaceholders:
+		return fmt.Errorf("the header or its path has more than %d placeholders", maxPlaceholders)
+	}
+	all.count++
+	b.headers = append(b.headers, h)
+	return nil
+}
+
+// Memory estimates the bytes that the rules use in addition to the text of their file.
+func (all *Headers) Memory() int { return len(all.blocks)*ruleMemory + all.count*ruleMemory/2 }
+
 // For returns the headers for a decoded path. On an origin that the website shares with other
-// content, it returns only headers whose effect is limited to their own response.
-func (rules Headers) For(path string, shared bool) http.Header {
+// content, it returns only headers whose effect is limited to their own response. A name without
+// values removes the gateway's own header.
+func (all *Headers) For(path string, shared bool) http.Header {
 	h := make(http.Header)
-	for _, r := range rules {
-		if _, ok := r.path.match(path); !ok || shared && !isLocal(r.name) {
+	room := maxHeaderBytes
+	for _, i := range all.index.candidates(path) {
+		values, ok := all.blocks[i].path.match(path)
+		if !ok {
 			continue
 		}
-		switch {
-		case r.value == "":
-			delete(h, r.name)
-		case r.name == "Cache-Control" || r.name == "Content-Type":
-			h.Set(r.name, r.value) // two values would contradict each other
-		case !slices.Contains(h[r.name], r.value):
-			h[r.name] = slices.Clip(append(h[r.name], r.value))
+		continues := false // the block has set Cache-Control already
+		for _, line := range all.blocks[i].headers {
+			if shared && !isLocal(line.name) {
+				continue
+			}
+			line.value = fill(line.value, values, url.PathEscape)
+			if room -= len(line.name) + len(line.value); room < 0 {
+				return h
+			}
+			line.apply(h, continues)
+			continues = continues || line.name == "Cache-Control"
 		}
 	}
 	return h
+}
+
+// apply changes h. Lines of Cache-Control are joined within a block. A later block replaces them,
+// because two lifetimes would contradict each other.
+func (line header) apply(h http.Header, continues bool) {
+	switch name, value := line.name, line.value; {
+	case value == "" && (strings.HasPrefix(name, "Access-Control-") ||
+		name == "Cross-Origin-Resource-Policy"):
+		h[name] = nil
+	case value == "":
+		delete(h, name)
+	case name == "Cache-Control" && continues && h[name] != nil:
+		h.Set(name, h.Get(name)+", "+value)
+	case name == "Cache-Control" || name == "Content-Type":
+		h.Set(name, value)
+	case !slices.Contains(h[name], value):
+		h[name] = slices.Clip(append(h[name], value))
+	}
 }
 
 // isReserved reports whether a header belongs to the gateway, controls a proxy in front of it, or

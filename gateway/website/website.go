@@ -1,22 +1,55 @@
-// Package website parses the files _redirects and _headers of a website, for the gateway and for
-// warnings to the publisher.
+// Package website has the conventions of static websites: the files _redirects and _headers, and
+// the names of hidden and of hashed files. The gateway applies them, and publishing warns of
+// mistakes.
 //
 // The parsers return the valid rules of a file together with its mistakes, so one wrong line need
-// not disable the others.
+// not disable the others. Parsed rules are immutable.
+//
+// Start reading at Redirects.Choose.
 package website
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
-	"net/url"
+	"slices"
 	"strings"
+	"unicode/utf8"
+
+	"github.com/underlay/underlay/internal/textfile"
 )
 
-// The files with rules, in the root of a website, and their maximum size in bytes.
+// The files with rules, in the root of a website.
 const (
 	RedirectsFile = "_redirects"
 	HeadersFile   = "_headers"
-	MaxSize       = 64 << 10
 )
+
+const (
+	// MaxSize is the maximum size in bytes of a file with rules under a published name.
+	MaxSize = 2 << 20
+	// specifiedSize is the maximum size of _redirects in the IPFS specification.
+	specifiedSize = 64 << 10
+	// maxMistakes bounds the mistakes of a file, because one mistake is often on every line.
+	maxMistakes = 20
+)
+
+// Dialect selects the meaning of _redirects.
+type Dialect uint8
+
+// The dialects.
+const (
+	Published Dialect = iota // as on Netlify and Cloudflare Pages; for published names
+	Specified                // as in the IPFS specification; for CIDs and DNSLinks
+)
+
+// MaxSize returns the maximum size in bytes of a file with rules.
+func (d Dialect) MaxSize() int {
+	if d == Specified {
+		return specifiedSize
+	}
+	return MaxSize
+}
 
 // Mistake is a line of a file that has no effect.
 type Mistake struct {
@@ -33,75 +66,69 @@ func (m Mistake) Error() string {
 	return fmt.Sprintf("%s: line %d: %s", m.File, m.Line, m.Reason)
 }
 
-// Check returns the mistakes in the text of RedirectsFile or HeadersFile. The first MaxSize+1 bytes
-// of a file are enough.
-func Check(file string, text []byte) (mistakes []Mistake) {
+// Check returns the mistakes in the text of RedirectsFile or HeadersFile under a published name, in
+// the order of their lines. If there are more than 20, the last one counts the rest. The first
+// MaxSize+1 bytes of a file are enough.
+func Check(file string, text []byte) []Mistake {
+	found := &mistakes{file: file}
 	if file == HeadersFile {
-		_, mistakes = ParseHeaders(text)
-		return mistakes
+		parseHeaders(text, found)
+	} else {
+		parseRedirects(text, Published, found).findLoops(found)
 	}
-	rules, mistakes := ParseRedirects(text)
-	for _, r := range rules {
-		if r.Proxies() {
-			mistakes = append(mistakes, Mistake{file, r.Line,
-				"the gateway fetches no pages of other servers; redirect with the status 302"})
-		}
-	}
-	return mistakes
+	return found.list()
 }
+
+// mistakes collects the mistakes of one file.
+type mistakes struct {
+	file  string
+	first []Mistake // by line
+	count int
+}
+
+func (m *mistakes) add(line int, err error) {
+	m.count++
+	at, _ := slices.BinarySearchFunc(m.first, line, func(a Mistake, n int) int { return a.Line - n })
+	if at < maxMistakes {
+		m.first = slices.Insert(m.first, at, Mistake{m.file, line, fmt.Sprintf("%.200s", err)})
+		m.first = m.first[:min(len(m.first), maxMistakes)]
+	}
+}
+
+func (m *mistakes) list() []Mistake {
+	if m.count > maxMistakes {
+		m.first[maxMistakes-1].Reason = fmt.Sprintf("this line and %d later ones have no effect "+
+			"either; correct the others to see why", m.count-maxMistakes)
+	}
+	return m.first
+}
+
+var errEncoding = errors.New("the text is not in UTF-8; save the file in that encoding")
 
 // eachLine calls parse for the lines that are neither empty nor comments, and collects its errors.
-func eachLine(file string, text []byte, parse func(n int, line string) error) (all []Mistake) {
-	if len(text) > MaxSize {
-		return []Mistake{{file, 0, fmt.Sprintf("%s file size cannot exceed %d bytes", file[1:], MaxSize)}}
+func eachLine(data []byte, d Dialect, found *mistakes, parse func(n int, line string) error) {
+	if len(data) > d.MaxSize() {
+		found.add(0, fmt.Errorf("%s file size cannot exceed %d bytes, so none of its rules apply; "+
+			"replace similar lines with one that has a *", found.file[1:], d.MaxSize()))
+		return
 	}
-	for i, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
-		line = strings.TrimSpace(line)
-		if line == "" || line[0] == '#' {
-			continue
-		}
-		if err := parse(i+1, line); err != nil {
-			all = append(all, Mistake{file, i + 1, err.Error()})
+	data = textfile.Plain(data)
+	if bytes.IndexByte(data[:min(len(data), 2)], 0) >= 0 { // UTF-16 without a byte-order mark
+		found.add(0, errEncoding)
+		return
+	}
+	n := 0
+	for line := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").
+		Replace(string(data))) {
+		n++
+		switch line = strings.TrimSpace(line); {
+		case line == "" || line[0] == '#':
+		case d == Published && (!utf8.ValidString(line) || strings.Contains(line, "\x00")):
+			found.add(n, errEncoding)
+		default:
+			if err := parse(n, line); err != nil {
+				found.add(n, err)
+			}
 		}
 	}
-	return all
-}
-
-// pattern is a decoded path with placeholders such as :year, and at most one star.
-type pattern string
-
-func parsePattern(text string) (pattern, error) {
-	decoded, err := url.PathUnescape(text)
-	switch {
-	case !strings.HasPrefix(text, "/"):
-		return "", fmt.Errorf("the path %q must begin with /", text)
-	case err != nil:
-		return "", fmt.Errorf("the path %q has a stray %%; write it as %%25", text)
-	case strings.Count(decoded, "*") > 1:
-		return "", fmt.Errorf("the path %q has more than one *", text)
-	}
-	return pattern(decoded), nil
-}
-
-// match returns the names and values of the placeholders, if the path matches. The star is :splat.
-// A final slash makes no difference, except before a star.
-func (p pattern) match(path string) (values [][2]string, ok bool) {
-	for rest, more := string(p), true; rest != ""; {
-		want, after, _ := strings.Cut(rest, "/")
-		if strings.Contains(want, "*") {
-			prefix, suffix, _ := strings.Cut(rest, "*")
-			splat, begins := strings.CutPrefix(path, prefix)
-			splat, ends := strings.CutSuffix(splat, suffix)
-			return append(values, [2]string{":splat", splat}), more && begins && ends
-		}
-		var got string
-		got, path, more = strings.Cut(path, "/")
-		if len(want) > 1 && want[0] == ':' && got != "" {
-			values = append(values, [2]string{want, got})
-		} else if got != want {
-			return nil, false
-		}
-		rest = after
-	}
-	return values, path == ""
 }
