@@ -50,8 +50,8 @@ func TestWhichFileIsServed(t *testing.T) {
 			"/a /first\n/assets/* /assets/:splat 200\n/*.txt /index.html 200\n/secret.txt / 403!\n" +
 				"/gone /none 410\n/* /last 302!",
 			map[string]string{"/a": "Location: /first\n", "/assets/a.js": "<assets/a.js>",
-				"/assets/b.js": "404 Not|line 2", "/secret.txt": "403 Forb|<index.html>",
-				"/kept.txt": "Location: /last\n", "/gone": "410 Gone|line 5"}},
+				"/assets/b.js": "404 Not", "/secret.txt": "403 Forb|<index.html>",
+				"/kept.txt": "Location: /last\n", "/gone": "410 Gone|no longer shared"}},
 		{"stars", "index.html", "/blog/* /news/:splat",
 			map[string]string{"/blog": "Location: /news/\n", "/blog/": "Location: /news/\n",
 				"/blog/a/": "Location: /news/a/\n", "/blog/a": "Location: /news/a\n", "/blogs": "404 Not"}},

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/gateway/hot"
+	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/gateway/website"
 )
 
@@ -76,12 +77,14 @@ func (v *visit) notFound(p place, missing error) error {
 
 // refuseByRule serves the status of a rule whose target is no page.
 func (v *visit) refuseByRule(rule website.Match) error {
-	page, found, err := v.notFoundPage()
-	if err != nil || !found {
-		return refuse(rule.Status, "_redirects: line %d: the website does not serve this path",
-			rule.Line)
+	if page, found, _ := v.notFoundPage(); found { // the status is certain without the page
+		return v.errorPage(page, rule.Status)
 	}
-	return v.errorPage(page, rule.Status)
+	err := refuse(rule.Status, "_redirects: line %d: the website does not serve this path", rule.Line)
+	if rule.Status == http.StatusGone { // the usual page would blame the gateway's operator
+		return pages.TakenDown(err)
+	}
+	return err
 }
 
 // notFoundPage returns the 404.html nearest to the requested path, so that each language can have
