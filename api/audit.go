@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // AuditEntry is a line of the audit log.
 type AuditEntry struct {
@@ -12,6 +15,16 @@ type AuditEntry struct {
 	Via        string    `json:"via,omitempty"`        // ID of the receiving peer
 	What       string    `json:"what"`                 // the command or route
 	Detail     string    `json:"detail,omitempty"`     // what was changed
+}
+
+// Author names the author of the change for people. It adds the credential of a user, and that of a
+// request for the operator, unless the account has the same name.
+func (e AuditEntry) Author(names AccountNames) string {
+	person, isUser := strings.CutPrefix(e.Credential, "user ")
+	if !isUser && e.Account != "" || e.Credential == e.Account || person == names.Of(e.Account) {
+		person = ""
+	}
+	return names.Author(e.Account, person)
 }
 
 // AuditQuery selects entries of the audit log.

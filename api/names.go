@@ -33,6 +33,8 @@ type Name struct {
 	Copies *CopyRange `json:"copies,omitempty"`
 	// SPA marks a single-page app. Its index.html also serves the pages that have no file.
 	SPA bool `json:"spa,omitempty"`
+	// Editors are the accounts that the name is shared with. Tenants see none.
+	Editors []string `json:"editors,omitempty"`
 	// Gone is set while the name is taken down.
 	Gone *Takedown `json:"gone,omitempty"`
 	// Warnings are the mistakes in the current version. The response to a preview lists the preview's
@@ -59,7 +61,22 @@ type Version struct {
 	Denied bool `json:"denied,omitempty"`
 	// Project identifies the project that built the version, if the publisher named one.
 	Project string `json:"project,omitempty"`
+	// Person is the name of the user or token that acted for By. It is empty if By is its own account.
+	Person string `json:"person,omitempty"`
+	// MadeCurrent is set for a restored version, and for a preview that was published later. At, By
+	// and Person still describe its first upload.
+	MadeCurrent Stamp `json:"made_current,omitzero"`
 }
+
+// Stamp records the time and the author of a change. Its fields are those of Version.
+type Stamp struct {
+	At     time.Time `json:"at"`
+	By     string    `json:"by,omitempty"`
+	Person string    `json:"person,omitempty"`
+}
+
+// Latest returns the change that last made the version current, or that uploaded a preview.
+func (v Version) Latest() Stamp { return cmp.Or(v.MadeCurrent, Stamp{v.At, v.By, v.Person}) }
 
 // Takedown records who took a name down, and when.
 type Takedown struct {
@@ -142,6 +159,9 @@ type NameRequest struct {
 	Title string `json:"title,omitempty"`
 	// Account transfers the name to the account with this name or ID; "cluster" is the operator's.
 	Account string `json:"account,omitempty"`
+	// Share makes the account with this name or ID an editor, and Unshare ends that.
+	Share   string `json:"share,omitempty"`
+	Unshare string `json:"unshare,omitempty"`
 
 	Hosts   *[]string `json:"hosts,omitempty"` // replaces the custom domains
 	Keep    *int      `json:"keep,omitempty"`
@@ -156,35 +176,11 @@ type NameRequest struct {
 	Content bool `json:"content,omitempty"`
 }
 
-// The values of NameChange.Did. Each is the verb in a sentence of the form "person verb title".
-const (
-	DidPublish  = "published"
-	DidReplace  = "replaced"
-	DidPreview  = "previewed"
-	DidReturn   = "rolled back"
-	DidRename   = "renamed"
-	DidHandOver = "handed over"
-	DidSet      = "changed the settings of"
-	DidTakeDown = "took down"
-	DidRestore  = "brought back"
-	DidRemove   = "removed"
-)
-
-// NameChange is an entry in the name history. It reads as the sentence "By Did Title".
-type NameChange struct {
-	At      time.Time `json:"at"`
-	By      string    `json:"by,omitempty"` // an account; empty: the operator
-	Did     string    `json:"did"`
-	Title   string    `json:"title"` // the title after the change
-	IPNS    string    `json:"ipns"`
-	Account string    `json:"account,omitempty"` // the owner after the change
-	Cid     string    `json:"cid,omitempty"`     // the new version
-	Was     string    `json:"was,omitempty"`     // the earlier title of a renamed name
-	// Undo is the request to POST /names/IPNS that reverts the change; nil: there is none.
-	Undo *NameRequest `json:"undo,omitempty"`
-	// Credential names a token with the scope publish:NAME that has made the change for the account
-	// By, in the form "token ID". It is empty for other credentials.
-	Credential string `json:"credential,omitempty"`
+// NeedsOwner reports whether the request changes more than the content of a name and SPA. Editors
+// and tokens with the scope publish:NAME may not make such a request.
+func (r NameRequest) NeedsOwner() bool {
+	return r != NameRequest{Over: r.Over, Cid: r.Cid, File: r.File, Uploaded: r.Uploaded,
+		Preview: r.Preview, Project: r.Project, Return: r.Return, SPA: r.SPA}
 }
 
 // The values of Domain.State.

@@ -292,6 +292,8 @@ paths:
                 label: { type: string, description: The new label. The earlier one still leads here. }
                 title: { type: string }
                 account: { type: string, description: Hands the name over to the account with this name or ID. }
+                share: { type: string, description: Makes the account with this name or ID an editor. }
+                unshare: { type: string, description: Removes the editor with this name or ID. }
                 hosts: { type: array, items: { type: string }, description: Replaces the host names. }
                 keep: { type: integer, minimum: 0, maximum: 100, description: "Number of kept versions; 0: 10." }
                 spa: { type: boolean, description: "A single-page app: index.html also serves the pages that have no file." }
@@ -775,6 +777,22 @@ paths:
           content:
             application/json: { schema: { $ref: "#/components/schemas/Overview" } }
         "500": { $ref: "#/components/responses/Error" }
+  /access/directory:
+    get:
+      operationId: directory
+      summary: List the IDs and names of the accounts. A tenant gets only its own.
+      responses:
+        "200":
+          description: The accounts, by name.
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  required: [id, name]
+                  additionalProperties: false
+                  properties: { id: { type: string }, name: { type: string } }
   /access/self:
     get:
       operationId: self
@@ -1247,6 +1265,7 @@ components:
         versions: { type: array, items: { $ref: "#/components/schemas/Version" }, description: Latest first. The first one that is no preview is current. }
         keep: { type: integer }
         keep_for: { type: integer, description: Nanoseconds. }
+        editors: { type: array, items: { type: string }, description: The accounts that the name is shared with. }
         spa: { type: boolean, description: "A single-page app: index.html also serves the pages that have no file." }
         copies: { $ref: "#/components/schemas/CopyRange" }
         gone:
@@ -1384,6 +1403,16 @@ components:
         cid: { type: string }
         at: { type: string, format: date-time }
         by: { type: string, description: The account that published it. }
+        person: { type: string, description: "The user or token that acted for `by`, unless that is its own account." }
+        made_current:
+          description: The change that restored this version, or published this preview.
+          type: object
+          required: [at]
+          additionalProperties: false
+          properties:
+            at: { type: string, format: date-time }
+            by: { type: string }
+            person: { type: string }
         file: { type: string }
         path: { type: string, description: "The target, if that is a path below the CID or another name." }
         preview: { type: boolean }
@@ -1400,12 +1429,24 @@ components:
         at: { type: string, format: date-time }
         by: { type: string, description: "The account that has made the change, or `cluster` for a bucket's later versions." }
         credential: { type: string, description: "The token, if it has the scope `publish:NAME`." }
-        did: { type: string, enum: [published, replaced, previewed, rolled back, renamed, handed over, changed the settings of, took down, brought back, removed] }
+        did: { type: string, enum: [published, replaced, previewed, rolled back, renamed, handed over, shared, unshared, changed the settings of, took down, brought back, removed] }
         title: { type: string }
         ipns: { type: string }
         account: { type: string, description: The owner after the change. }
         cid: { type: string, description: The new version. }
         was: { type: string, description: The earlier title. }
+        person: { type: string, description: "The user or token that acted for `by`, unless that is its own account." }
+        editor: { type: string, description: The account that was added or removed as an editor. }
+        files:
+          description: How a new version differs from the one before. Absent if they differ in too many files.
+          type: object
+          required: [did, path]
+          additionalProperties: false
+          properties:
+            did: { type: string, enum: [added, replaced, renamed, moved, removed, changed] }
+            path: { type: string, description: The first file or folder. }
+            to: { type: string, description: Its new path. }
+            more: { type: integer, description: The number of others. }
         undo: { type: object, description: The body for `POST /names/IPNS` that takes the change back. }
     Warning:
       type: object

@@ -29,6 +29,7 @@ type account struct {
 	Name string `json:"name"` // display name
 	// Issuer is the OpenID Connect provider of a person. Records of earlier releases have none.
 	Issuer string `json:"issuer,omitempty"`
+	Tenure string `json:"tenure,omitempty"` // see TenureOf
 	limits
 	id       string // as in claims; [consensus.ByCluster] is the operator's
 	revision uint64 // of the limits
@@ -115,11 +116,14 @@ func (e *edit) store(c *credential, w wire.GrantRequest, now time.Time) error {
 	}
 	next := *old
 	next.Issuer = cmp.Or(next.Issuer, c.issuer)
+	if isNewUser := strings.HasPrefix(c.key, userKeys) && c.Account == ""; isNewUser && w.For == "" {
+		next.Tenure = randomHex(idBytes)
+	}
 	if err := next.limits.apply(w.MaxPins, w.MaxBytes); err != nil {
 		return err
 	}
 	if next.id == consensus.ByCluster && next.limits != (limits{}) {
-		return invalid("max_pins, max_bytes: the cluster has no quota")
+		return invalid("max_pins, max_bytes: the operator has no quota")
 	}
 	e.storeAccount(old, &next)
 	c.Account, c.limits = next.id, next.limits

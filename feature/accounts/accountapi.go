@@ -101,7 +101,7 @@ func (b *snapshot) changed(old *account, w wire.AccountRequest) (account, error)
 	case b.accounts[old.id] == nil:
 		return next, noAccount(old.id)
 	case old.id == consensus.ByCluster:
-		return next, invalid("the cluster's account has no other name or quota")
+		return next, invalid("the operator's account has no other name or quota")
 	case w.Name != "" && w.Name != old.Name:
 		if other, err := b.knownAccount(w.Name); other != nil || err != nil {
 			return next, refuse(http.StatusConflict, "name: %q is taken, or has the form of an ID", w.Name)
@@ -123,7 +123,8 @@ func (g *Guard) give(r *http.Request, w wire.GiveRequest) (any, error) {
 	}
 	given := wire.Given{From: cmp.Or(from, consensus.ByCluster),
 		To: cmp.Or(to.Name, consensus.ByCluster)}
-	consensus.Describe(r.Context(), "give all things of %s to %s", given.From, given.To)
+	names := wire.AccountNames(g.AccountName)
+	consensus.Describe(r.Context(), "give all things of %s to %s", names.Of(from), names.Of(to.Name))
 	// Nothing counts toward the caller's own quota.
 	ctx := consensus.WithOwner(r.Context(), consensus.Owner{Name: consensus.OwnerOf(r.Context()).Name})
 	if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {

@@ -25,12 +25,14 @@ const maxBody = 64 << 10
 func (g *Guard) routes() []access.Route {
 	ok := func(call fault.Call) fault.Handler { return fault.JSON(http.StatusOK, call) }
 	own := access.Row{Needs: access.Read, On: "the credential itself", Audited: true}
+	names := access.Row{Needs: access.Read, On: "the names of accounts"}
 	admin := access.Row{Needs: access.Admin, On: "credentials", Audited: true}
 	routes := admin.For("GET /access/{rest...}", "POST /access/{rest...}", "PUT /access/{rest...}",
 		"DELETE /access/{rest...}")
 	routes = append(routes, []access.Route{
 		{Pattern: "GET /access/self", Row: own, Handle: ok(g.self)},
 		{Pattern: "POST /token", Row: own, Handle: ok(g.issue)},
+		{Pattern: "GET /access/directory", Row: names, Handle: ok(g.directory)},
 		{Pattern: "GET /access/accounts", Handle: ok(g.accounts)},
 		{Pattern: "PUT /access/accounts/{id}", Handle: ok(withBody(g.changeAccount))},
 		{Pattern: "POST /access/accounts/{id}/give", Handle: ok(withBody(g.give))},

@@ -14,6 +14,7 @@ import (
 
 // callerContext returns the context in which a request acts for its caller.
 func (g *Guard) callerContext(r *http.Request, who Identity, row access.Row) context.Context {
+	who.person = g.registry.cached().personFor(who)
 	owner := who.Owner()
 	owner.Apart = owner.Confined && g.registry.tenants()
 	request.SetAccount(r.Context(), cmp.Or(owner.Name, consensus.ByCluster))

@@ -24,6 +24,7 @@ type Identity struct {
 
 	credential *credential // the token or user
 	kubo       *kuboUser   // only for KindKubo
+	person     string      // see PersonOf
 }
 
 // The kinds of Identity.

@@ -10,19 +10,25 @@ import (
 
 // This file applies a valid request to a name.
 
-// configures reports whether the request changes a name's label, title or settings.
+// configures reports whether the request changes a name's label, title or settings, or adds an
+// editor.
 func (r request) configures() bool {
 	return r.Label != "" || r.Title != "" || r.Hosts != nil || r.Keep != nil || r.KeepFor != nil ||
-		r.Copies != nil
+		r.Copies != nil || r.SPA != nil || r.Share != ""
+}
+
+// checkOver refuses a request that expects another current version.
+func (r request) checkOver(n keys.Site, names wire.AccountNames) error {
+	current := n.Current()
+	if r.Over != "" && !sameCID(r.Over, cmp.Or(current.Cid, current.Path, wire.OverNothing)) {
+		return changed(n, names)
+	}
+	return nil
 }
 
 // version returns the version that the request adds to a name, or the zero version. It fails if the
 // request does not fit the name's versions.
 func (r request) version(n keys.Site) (keys.SiteVersion, error) {
-	current := n.Current()
-	if r.Over != "" && !sameCID(r.Over, cmp.Or(current.Cid, current.Path, wire.OverNothing)) {
-		return keys.SiteVersion{}, changed(n)
-	}
 	if slices.ContainsFunc(n.Versions, r.takesLabelOf) {
 		return keys.SiteVersion{}, taken(r.Label)
 	}
@@ -61,8 +67,7 @@ func (r request) apply(n *keys.Site, v keys.SiteVersion) {
 	if r.Return == wire.ReturnPrevious {
 		n.Versions[slices.Index(n.Versions, n.Current())].Undone = true
 	}
-	v.At = r.at
-	v.By = r.by
+	v.At, v.By, v.Person = r.stamp.At, r.stamp.By, r.stamp.Person
 	switch {
 	case v.Preview:
 		addPreview(n, v)
@@ -107,7 +112,7 @@ func (r request) configure(n *keys.Site) {
 // takeDown takes a name down, and denies its versions if the request asks for that.
 func (r request) takeDown(n *keys.Site) {
 	if n.Gone == nil {
-		n.Gone = &keys.SiteTakedown{At: r.at, By: r.by}
+		n.Gone = &keys.SiteTakedown{At: r.stamp.At, By: r.stamp.By}
 	}
 	for i, v := range n.Versions {
 		if r.Content && v.Cid != "" {

@@ -34,6 +34,9 @@ func (s *Sites) Change(ctx context.Context, address string,
 	if err := s.admit(ctx, c.of, r); err != nil {
 		return wire.Name{}, err
 	}
+	if err := s.findEditor(ctx, c.of.Site, &r); err != nil {
+		return wire.Name{}, err
+	}
 	if err := s.checkCopies(ctx, r); err != nil {
 		return wire.Name{}, err
 	}
@@ -46,6 +49,11 @@ func (s *Sites) Change(ctx context.Context, address string,
 	c.request = r.NameRequest
 	var warnings []keys.SiteWarning
 	c.edit = func(ctx context.Context, n *keys.Site) (err error) {
+		if !c.of.may(ctx, consensus.Change) { // the share may have ended during the upload
+			if err := s.checkEditor(ctx, *n); err != nil {
+				return err
+			}
+		}
 		warnings, err = s.edit(ctx, n, r)
 		return err
 	}
@@ -66,6 +74,9 @@ func (s *Sites) edit(ctx context.Context, n *keys.Site, r request) ([]keys.SiteW
 			return nil, err
 		}
 	}
+	if err := r.checkOver(*n, s.names()); err != nil {
+		return nil, err
+	}
 	v, err := r.version(*n)
 	if err != nil {
 		return nil, err
@@ -75,8 +86,10 @@ func (s *Sites) edit(ctx context.Context, n *keys.Site, r request) ([]keys.SiteW
 			return nil, err
 		}
 	}
-	r.at = s.now()
-	r.by = consensus.ActorOf(ctx)
+	if err := r.changeEditors(n); err != nil {
+		return nil, err
+	}
+	r.stamp = s.stamp(ctx)
 	r.apply(n, v)
 	warnings := s.inspect(ctx, v)
 	if v.Cid != "" && !v.Preview {
@@ -91,6 +104,9 @@ func (s *Sites) Remove(ctx context.Context, address string) error {
 	c, err := s.begin(ctx, address, false)
 	if err != nil {
 		return err
+	}
+	if !c.of.may(ctx, consensus.Change) {
+		return s.onlyContent(c.of.Site)
 	}
 	c.edit = func(_ context.Context, n *keys.Site) error {
 		n.Versions = nil
@@ -113,7 +129,8 @@ func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 		c.account = consensus.OwnerOf(ctx).Name
 	}
 	v := versionAt(to)
-	v.At, v.By = s.now(), consensus.ActorOf(ctx)
+	stamp := s.stamp(ctx)
+	v.At, v.By, v.Person = stamp.At, stamp.By, stamp.Person
 	c.edit = func(ctx context.Context, n *keys.Site) error {
 		if to.String() == n.Target() {
 			return nil
@@ -128,7 +145,7 @@ func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 	return err
 }
 
-// begin finds the name for a change, and checks that the owner of ctx may change it.
+// begin finds the name for a change, and checks that the owner of ctx may change its content.
 func (s *Sites) begin(ctx context.Context, address string, create bool) (change, error) {
 	n, err := s.find(ctx, address)
 	if err != nil {
@@ -152,22 +169,30 @@ func (s *Sites) begin(ctx context.Context, address string, create bool) (change,
 	case !n.may(ctx, consensus.See):
 		return change{}, taken(address)
 	case !n.may(ctx, consensus.Change):
-		return change{}, forbidden("%s belongs to %s; choose another name, or ask to have it "+
-			"handed over", address, cmp.Or(n.Account, operator))
+		if err := s.checkEditor(ctx, n.Site); err != nil {
+			return change{}, err
+		}
 	}
 	return change{of: n, account: n.Account, newKey: newKey}, nil
 }
 
-// admit refuses the parts of a request that need more than the right to change the name.
+// admit refuses a request before its content is fetched. It checks the parts that need more than
+// the right to change the content.
 func (s *Sites) admit(ctx context.Context, n name, r request) error {
 	who := consensus.OwnerOf(ctx)
 	switch {
-	case who.Publishes != "" && (r.configures() || r.Account != "" || r.Gone != nil):
+	case who.Publishes != "" && (r.NeedsOwner() || r.SPA != nil && r.Cid == ""):
 		return forbidden("this token may only publish versions of %s", who.Publishes)
+	case r.NeedsOwner() && !n.may(ctx, consensus.Change):
+		return s.onlyContent(n.Site)
 	case who.Apart && r.Account != "":
 		return forbidden("only an administrator can hand a name over to another tenant")
-	case r.Hosts == nil:
-		return nil
+	}
+	if err := s.checkMembers(ctx, r); err != nil {
+		return err
+	}
+	if err := r.checkOver(n.Site, s.names()); err != nil || r.Hosts == nil {
+		return err
 	}
 	for _, host := range *r.Hosts {
 		if slices.Contains(n.Hosts, host) {
@@ -180,6 +205,17 @@ func (s *Sites) admit(ctx context.Context, n name, r request) error {
 		if err != nil {
 			return conflict("%s", err)
 		}
+	}
+	return nil
+}
+
+// checkMembers refuses settings that a member of an earlier release would ignore, and then drop.
+func (s *Sites) checkMembers(ctx context.Context, r request) error {
+	switch {
+	case r.Share != "":
+		return s.o.CheckUpgraded(ctx, "share a name")
+	case r.SPA != nil && *r.SPA:
+		return s.o.CheckUpgraded(ctx, "serve a single-page app")
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func (s *Sites) storeCopies(ctx context.Context, st *step) error {
 	return nil
 }
 
-// withCopies is publicName with the name's own number of copies.
+// withCopies is publicName with the name's own number of copies, and its editors.
 func (s *Sites) withCopies(ctx context.Context, n keys.Site) (wire.Name, error) {
 	copies, err := s.o.Pins.Policy().Own(consensus.WithStale(ctx), consensus.ForName+n.IPNS)
 	if err != nil {
@@ -46,5 +46,6 @@ func (s *Sites) withCopies(ctx context.Context, n keys.Site) (wire.Name, error) 
 	}
 	public := s.publicName(n)
 	public.Copies = copies.Shown()
+	public.Editors = s.editorsOf(ctx, n)
 	return public, nil
 }

@@ -36,6 +36,9 @@ func (st *step) describe() historyEntry {
 	default:
 		st.describeSettings(&e)
 	}
+	if e.Undo != nil && was.SPA != is.SPA {
+		e.Undo.SPA = new(was.SPA)
+	}
 	return e
 }
 
@@ -76,6 +79,15 @@ func (st *step) describeSettings(e *historyEntry) {
 	case was.Account != is.Account:
 		e.Did = wire.DidHandOver
 		e.Undo = &undo{Account: cmp.Or(was.Account, consensus.ByCluster)}
+		if slices.ContainsFunc(was.Editors, isAccount(is.Account)) {
+			e.Undo.Share = is.Account
+		}
+	case st.request.Share != "" && !slices.Equal(was.Editors, is.Editors):
+		e.Did, e.Editor = wire.DidShare, st.request.Share
+		e.Undo = &undo{Unshare: e.Editor}
+	case st.request.Unshare != "" && !slices.Equal(was.Editors, is.Editors):
+		e.Did, e.Editor = wire.DidUnshare, st.request.Unshare
+		e.Undo = &undo{Share: e.Editor}
 	case st.request.Label != "" && was.Label != is.Label, was.Title != is.Title:
 		e.Did = wire.DidRename
 		e.Was = was.Called()
@@ -88,7 +100,10 @@ func (st *step) describeSettings(e *historyEntry) {
 		e.Undo = &undo{Hosts: new(append([]string{}, was.Hosts...))} // null would change nothing
 	case was.Keep != is.Keep, was.KeepFor != is.KeepFor:
 		e.Did = wire.DidSet // expired versions cannot be restored
-	case st.renumbered, was.SPA != is.SPA:
+	case st.renumbered:
 		e.Did = wire.DidSet
+	case was.SPA != is.SPA:
+		e.Did = wire.DidSet
+		e.Undo = new(undo) // describe adds SPA
 	}
 }

@@ -29,16 +29,13 @@ func conflict(format string, args ...any) error {
 
 func taken(address string) error { return conflict("%s is taken; choose another one", address) }
 
-// operator is the name of the unnamed account in messages.
-const operator = "the cluster's operator"
-
 // changed returns the error for a publisher that lost to a concurrent change.
-func changed(n keys.Site) error {
+func changed(n keys.Site, names wire.AccountNames) error {
 	now := n.Current()
 	if now.At.IsZero() {
 		return conflict("%s now leads to %s; look at it, then try again", n.Label,
 			cmp.Or(now.Target(), wire.OverNothing))
 	}
 	return conflict("%s was changed by %s at %s and now leads to %s; look at that version, then try "+
-		"again", n.Label, cmp.Or(now.By, operator), now.At.Format(time.RFC3339), now.Target())
+		"again", n.Label, names.Author(now.By, now.Person), now.At.Format(time.RFC3339), now.Target())
 }

@@ -26,7 +26,10 @@ type historyEntry struct {
 	Was     string    `json:"was,omitempty"`     // the title before a rename
 	Undo    *undo     `json:"undo,omitempty"`    // nil: the change cannot be undone
 	// Credential is set for a token with the scope publish:NAME.
-	Credential string `json:"credential,omitempty"`
+	Credential string      `json:"credential,omitempty"`
+	Person     string      `json:"person,omitempty"` // the user or token that acted for By
+	Editor     string      `json:"editor,omitempty"` // the account that was added or removed
+	Files      *fileChange `json:"files,omitempty"`  // that a new version has changed
 }
 
 // undo is the stored form of the request that reverts a change.
@@ -39,6 +42,9 @@ type undo struct {
 	Hosts   *[]string `json:"hosts,omitempty"`
 	Gone    *bool     `json:"gone,omitempty"`
 	Content bool      `json:"content,omitempty"`
+	Share   string    `json:"share,omitempty"`
+	Unshare string    `json:"unshare,omitempty"`
+	SPA     *bool     `json:"spa,omitempty"`
 }
 
 // History returns the last changes of the name at an address, latest first. Without an address it
@@ -92,11 +98,15 @@ func (s *Sites) logChange(ctx context.Context, st *step) error {
 	}
 	id := s.changeID(st.after.IPNS)
 	if c := st.describe(); c.Did != "" {
-		c.At, c.By = s.now(), consensus.ActorOf(ctx)
+		stamp := s.stamp(ctx)
+		c.At, c.By, c.Person = stamp.At, stamp.By, stamp.Person
+		if c.Did == wire.DidReplace && !st.before.Plain { // the cluster may lack a plain name's content
+			c.Files = s.changedFiles(ctx, st.before.Current(), st.after.Current())
+		}
 		if a := consensus.ActionOf(ctx); a != nil && consensus.OwnerOf(ctx).Publishes != "" {
 			c.Credential = a.Credential
 		}
-		consensus.Describe(ctx, "%s %s", c.Did, c.Title)
+		consensus.Describe(ctx, "%s %s", publicChange(c).Action(s.names()), c.Title)
 		if st.renumbered && c.Did == wire.DidSet {
 			consensus.Describe(ctx, "set the copies of %s to %s", c.Title, st.copies)
 		}

@@ -15,11 +15,7 @@ func (s *Sites) publicName(n keys.Site) wire.Name {
 		Keep: n.Keep, KeepFor: n.KeepFor, SPA: n.SPA,
 	}
 	for _, v := range n.Versions {
-		public.Versions = append(public.Versions, wire.Version{
-			Cid: v.Cid, Path: v.Path, At: v.At, By: v.By, File: v.File,
-			Preview: v.Preview, Label: v.Label,
-			Undone: v.Undone, Denied: v.Denied, Project: v.Project,
-		})
+		public.Versions = append(public.Versions, publicVersion(v))
 	}
 	if n.Gone != nil {
 		public.Gone = &wire.Takedown{At: n.Gone.At, By: n.Gone.By}
@@ -29,13 +25,27 @@ func (s *Sites) publicName(n keys.Site) wire.Name {
 	return public
 }
 
+// publicVersion returns a version with the date and the author of its upload.
+func publicVersion(v keys.SiteVersion) wire.Version {
+	upload := v.Upload()
+	public := wire.Version{Cid: v.Cid, Path: v.Path, File: v.File, Project: v.Project,
+		At: upload.At, By: upload.By, Person: upload.Person,
+		Preview: v.Preview, Label: v.Label, Undone: v.Undone, Denied: v.Denied}
+	if v.Restored {
+		public.MadeCurrent = wire.Stamp{At: v.At, By: v.By, Person: v.Person}
+	}
+	return public
+}
+
 // publicChange returns an entry of the history.
 func publicChange(e historyEntry) wire.NameChange {
 	public := wire.NameChange{At: e.At, By: e.By, Did: e.Did, Title: e.Title, IPNS: e.IPNS,
-		Account: e.Account, Cid: e.Cid, Was: e.Was, Credential: e.Credential}
+		Account: e.Account, Cid: e.Cid, Was: e.Was, Credential: e.Credential,
+		Person: e.Person, Editor: e.Editor, Files: (*wire.FileChange)(e.Files)}
 	if u := e.Undo; u != nil {
 		public.Undo = &wire.NameRequest{Over: u.Over, Return: u.Return, Label: u.Label, Title: u.Title,
-			Account: u.Account, Hosts: u.Hosts, Gone: u.Gone, Content: u.Content}
+			Account: u.Account, Hosts: u.Hosts, Gone: u.Gone, Content: u.Content,
+			Share: u.Share, Unshare: u.Unshare, SPA: u.SPA}
 	}
 	return public
 }

@@ -35,7 +35,7 @@ func (n name) shown() api.Cid {
 	return c
 }
 
-// may reports whether the owner of ctx may see or change a name.
+// may reports whether the owner of ctx may see a name, or change it as its owner.
 func (n name) may(ctx context.Context, do consensus.Act) bool {
 	who := consensus.OwnerOf(ctx)
 	if who.Publishes != "" {
@@ -221,5 +221,6 @@ func (s *Sites) plainLabel(ctx context.Context, key keys.Key) (label, title stri
 func clone(n keys.Site) keys.Site {
 	n.Versions = slices.Clone(n.Versions)
 	n.Former = slices.Clone(n.Former)
+	n.Editors = slices.Clone(n.Editors)
 	return n
 }

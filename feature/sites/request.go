@@ -13,22 +13,24 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 // These limits keep a name within one replicated value.
 const (
-	maxKeep   = 100
-	maxHosts  = 20
-	maxFormer = 50
-	maxText   = 255 // bytes of a title or file name
+	maxKeep    = 100
+	maxHosts   = 20
+	maxFormer  = 50
+	maxEditors = 50
+	maxText    = 255 // bytes of a title or file name
 )
 
 // request is a valid wire.NameRequest in canonical form.
 type request struct {
 	wire.NameRequest
 	keepFor time.Duration
-	by      string
-	at      time.Time
+	tenure  string // of the account in Share
+	stamp   keys.SiteStamp
 }
 
 // parseRequest checks a request, and makes it canonical. Its errors have status 400.
@@ -68,11 +70,13 @@ func checkFields(b wire.NameRequest) error {
 	switch {
 	case b == wire.NameRequest{Over: b.Over}:
 		return invalid("the body asks for no change; set cid, return, label, title, account, " +
-			"hosts, keep, keep_for, copies, spa or gone")
+			"share, unshare, hosts, keep, keep_for, copies, spa or gone")
 	case b.Cid == "" && (b.File != "" || b.Preview || b.Uploaded || b.Project != ""):
 		return invalid("cid: is missing")
 	case b.Cid != "" && b.Return != "":
 		return invalid("cid and return: only one version can become current")
+	case b.Share != "" && b.Unshare != "":
+		return invalid("share and unshare: change one editor at a time")
 	case b.Content && !down:
 		return invalid("content: needs gone to be true")
 	case b.Keep != nil && (*b.Keep < 0 || *b.Keep > maxKeep):

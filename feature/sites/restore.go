@@ -21,7 +21,10 @@ import (
 // This file implements restore.Keeper. A name that was taken down stays down, even if the backup
 // lacks it. Package ipns makes the IPNS records follow the restored names.
 
-const keptDown = "names that were taken down"
+const (
+	keptDown     = "names that were taken down"
+	keptUnshared = "removals of editors"
+)
 
 // restoring is one restore.
 type restoring struct {
@@ -163,7 +166,8 @@ func (r *restoring) purge(id string, c *restore.Change) {
 	c.Also = append(c.Also, r.purgeOp(r.changeID(id), name, before, after))
 }
 
-// decideName keeps the takedown of a name. stays says that the backup lacks it.
+// decideName keeps the takedown of a name, and the removals of its editors. stays says that the
+// backup lacks the name.
 func (r *restoring) decideName(c *restore.Change, stays bool) error {
 	now, _ := r.published.Codec.Decode(c.Current.Data) // a restore repairs a damaged one
 	c.Describe("names", now.Called())
@@ -177,6 +181,14 @@ func (r *restoring) decideName(c *restore.Change, stays bool) error {
 	}
 	if err != nil {
 		return nil
+	}
+	if keepUnshared(&after, now) {
+		c.Kept(keptUnshared, after.Called())
+		data, err := r.published.Codec.Encode(after)
+		if err != nil {
+			return err
+		}
+		c.Set(data)
 	}
 	if stays {
 		isUsed := func(address string) bool { return r.used[address] }

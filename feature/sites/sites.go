@@ -6,9 +6,11 @@ import (
 
 	ipld "github.com/ipfs/go-ipld-format"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/sites/certs"
 	"github.com/underlay/underlay/feature/sites/domains"
 	"github.com/underlay/underlay/peer/pins"
@@ -30,6 +32,8 @@ type parts struct {
 	Now     func() time.Time // by the clocks of all members
 	// CheckCopies returns an error unless the cluster can give existing content these copies.
 	CheckCopies func(context.Context, replication.Copies) error
+	// CheckUpgraded refuses an action while a member would drop editors and SPA from a record.
+	CheckUpgraded func(ctx context.Context, action string) error
 }
 
 // Sites has the published names of a cluster. Its methods act for the owner of their context, and
@@ -45,6 +49,14 @@ type Sites struct {
 func newSites(o parts) *Sites {
 	return &Sites{o: o, published: keys.Sites(o.State), addresses: ipns.Addresses(o.State),
 		history: records.NewTable[historyEntry](o.State, space.NameLog+"/")}
+}
+
+// names returns the lookup of account names, for messages.
+func (s *Sites) names() wire.AccountNames { return s.o.State.AccountName }
+
+// stamp returns the time and the author for a change that ctx makes now.
+func (s *Sites) stamp(ctx context.Context) keys.SiteStamp {
+	return keys.SiteStamp{At: s.now(), By: consensus.ActorOf(ctx), Person: accounts.PersonOf(ctx)}
 }
 
 func (s *Sites) now() time.Time { return s.o.Now().UTC().Truncate(time.Millisecond) }

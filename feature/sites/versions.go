@@ -85,7 +85,7 @@ func contentKey(text string) string {
 }
 
 // addVersion puts a version first, and brings the name back. It replaces the kept versions and
-// previews with the same content.
+// previews with the same content, and keeps the date and the author of the oldest.
 func addVersion(n *keys.Site, v keys.SiteVersion) {
 	n.Gone = nil
 	current := n.Current()
@@ -93,6 +93,12 @@ func addVersion(n *keys.Site, v keys.SiteVersion) {
 		return
 	}
 	n.Warnings = nil
+	for _, old := range n.Versions {
+		if old.Target() == v.Target() && old.File == v.File {
+			v.Restored, v.First = true, old.Upload()
+			v.Project = cmp.Or(v.Project, old.Project)
+		}
+	}
 	n.Versions = slices.DeleteFunc(n.Versions, func(old keys.SiteVersion) bool {
 		return old.Target() == v.Target()
 	})
@@ -130,7 +136,7 @@ func trim(n *keys.Site, now time.Time) {
 		case !v.Preview && versionsLeft > 0 && !expired(replaced):
 			kept = append(kept, v)
 			versionsLeft--
-			replaced = v.At
+			replaced = v.Since()
 		}
 	}
 	if len(kept) == 0 && len(n.Versions) > 0 { // a name with only previews must not vanish

@@ -29,11 +29,11 @@ func auditCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		accountName := s.accountNames(ctx)
+		accounts := s.accountNames(ctx)
 		s.columns("WHEN", "BY", "FROM", "CHANGE")
 		for _, e := range entries {
-			s.row(e, e.ID, human.Ago(e.At, time.Now()), accountName(cmp.Or(e.Account, e.Credential)),
-				e.From, cmp.Or(e.Detail, e.What))
+			s.row(e, e.ID, human.Ago(e.At, time.Now()), e.Author(accounts), e.From,
+				cmp.Or(e.Detail, e.What))
 		}
 		return nil
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -39,7 +40,7 @@ func eventsCommand(g *globals) *cobra.Command {
 		f.s = s
 		f.names = make(map[string]string)
 		if s.forPeople() {
-			f.accountName = s.accountNames(ctx)
+			f.accounts = s.accountNames(ctx)
 			ids, _ := members(ctx, s) // on failure IDs are printed instead of names
 			for _, id := range ids {
 				f.names[id.ID.String()] = id.Peername
@@ -56,7 +57,7 @@ type follower struct {
 	left                int // events still to print; 0 or less: no limit
 	started             bool
 	names               map[string]string // peer names by ID
-	accountName         func(id string) string
+	accounts            wire.AccountNames
 }
 
 func (f *follower) run(ctx context.Context) error {
@@ -107,7 +108,7 @@ func (f *follower) line(e client.Event, raw []byte) error {
 		peer = ""
 	}
 	if e.By != "" && f.s.forPeople() {
-		by = "by " + f.accountName(e.By)
+		by = "by " + f.accounts.Author(e.By, "")
 	}
 	return f.s.result(json.RawMessage(raw), cmp.Or(e.Cid, e.Peer),
 		fmt.Sprintf("%s  %-10s  %s", e.At.Local().Format(time.DateTime), e.Type,

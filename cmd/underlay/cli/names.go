@@ -15,9 +15,6 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// operator is the account that changes made without a credential are attributed to.
-const operator = "cluster"
-
 func namesCommand(g *globals) *cobra.Command {
 	cmd := commandGroup(&cobra.Command{
 		Use:   "names",
@@ -25,8 +22,8 @@ func namesCommand(g *globals) *cobra.Command {
 		Long: "Manage the names of published content. \"underlay publish\" creates them. A NAME may " +
 			"also be one of its host names, or its IPNS name.",
 	}, namesLogCommand(g), namesRollbackCommand(g), namesRenameCommand(g), namesSetCommand(g),
-		namesCheckCommand(g), namesGiveCommand(g), namesHistoryCommand(g), namesDownCommand(g),
-		namesUpCommand(g), namesRemoveCommand(g))
+		namesCheckCommand(g), namesShareCommand(g), namesUnshareCommand(g), namesGiveCommand(g),
+		namesHistoryCommand(g), namesDownCommand(g), namesUpCommand(g), namesRemoveCommand(g))
 	for _, takesName := range cmd.Commands() {
 		takesName.ValidArgsFunction = g.completing(offerNames)
 	}
@@ -45,19 +42,41 @@ func namesListCommand(g *globals) *cobra.Command {
 		}
 		copies := copiesColumn(slices.ContainsFunc(all,
 			func(n wire.Name) bool { return n.Copies != nil }))
-		s.columns(copies.cells("NAME", "CHANGED", "BY", "VERSIONS", "COPIES", "ADDRESS")...)
-		accountName := s.accountNames(ctx)
+		accounts := s.accountNames(ctx)
+		header := copies.cells("NAME", "CHANGED", "BY", "VERSIONS", "COPIES", "ADDRESS")
+		hasNotes := slices.ContainsFunc(all, func(n wire.Name) bool { return notesOn(n, accounts) != "" })
+		if hasNotes {
+			header = append(header, "NOTES")
+		}
+		s.columns(header...)
 		for _, n := range all {
-			current := n.Current()
+			changed := n.Current().Latest()
 			address := n.Address(s.gatewayOf(n))
 			if n.Gone != nil {
 				address = "taken down"
 			}
-			s.row(n, n.Label, copies.cells(n.Label, human.Ago(current.At, time.Now()),
-				accountName(current.By), strconv.Itoa(len(n.Versions)), ownCopies(n.Copies), address)...)
+			cells := copies.cells(n.Label, human.Ago(changed.At, time.Now()),
+				accounts.Author(changed.By, changed.Person), strconv.Itoa(len(n.Versions)),
+				ownCopies(n.Copies), address)
+			if hasNotes {
+				cells = append(cells, notesOn(n, accounts))
+			}
+			s.row(n, n.Label, cells...)
 		}
 		return nil
 	})
+}
+
+// notesOn describes the settings that few names have.
+func notesOn(n wire.Name, accounts wire.AccountNames) string {
+	var notes []string
+	if n.SPA {
+		notes = append(notes, "single-page app")
+	}
+	if len(n.Editors) > 0 {
+		notes = append(notes, sharedWith(n, accounts))
+	}
+	return strings.Join(notes, "; ")
 }
 
 func namesLogCommand(g *globals) *cobra.Command {
@@ -70,32 +89,43 @@ func namesLogCommand(g *globals) *cobra.Command {
 			return about(args[0], err)
 		}
 		s.columns("CID", "PUBLISHED", "BY", "STATE")
-		accountName := s.accountNames(ctx)
+		accounts := s.accountNames(ctx)
 		for _, v := range n.Versions {
-			state := ""
+			var state []string
 			switch {
 			case v.Denied:
-				state = "denied"
+				state = append(state, "denied")
 			case v.Preview:
-				state = "preview at " + v.Address(s.gatewayOf(n))
+				state = append(state, "preview at "+v.Address(s.gatewayOf(n)))
 			case v == n.Current() && n.Gone == nil:
-				state = "current"
+				state = append(state, "current")
 			}
-			s.row(v, v.Cid, cmp.Or(v.Path, v.Cid), human.Ago(v.At, time.Now()), accountName(v.By), state)
+			if made := v.MadeCurrent; !made.At.IsZero() {
+				state = append(state, fmt.Sprintf("put live by %s %s",
+					accounts.Author(made.By, made.Person), human.Ago(made.At, time.Now())))
+			}
+			s.row(v, v.Cid, cmp.Or(v.Path, v.Cid), human.Ago(v.At, time.Now()),
+				accounts.Author(v.By, v.Person), strings.Join(state, ", "))
 		}
 		return nil
 	})
 }
 
-// accountNames returns a lookup from account IDs to names. If the caller may not list accounts, the
-// lookup returns the ID.
-func (s *session) accountNames(ctx context.Context) func(string) string {
-	all, _ := s.api.Accounts(ctx)
-	names := map[string]string{"": operator}
+// accountNames returns a lookup from account IDs to names. It returns the ID of an account that the
+// caller may not know.
+func (s *session) accountNames(ctx context.Context) wire.AccountNames {
+	names := make(map[string]string)
+	all, err := s.api.Directory(ctx)
 	for _, a := range all {
 		names[a.ID] = a.Name
 	}
-	return func(id string) string { return cmp.Or(names[id], id) }
+	if err != nil { // a peer of an earlier release lists accounts only for administrators
+		all, _ := s.api.Accounts(ctx)
+		for _, a := range all {
+			names[a.ID] = a.Name
+		}
+	}
+	return wire.AccountNames(func(id string) string { return cmp.Or(names[id], id) }).Of
 }
 
 func namesHistoryCommand(g *globals) *cobra.Command {
@@ -108,14 +138,11 @@ func namesHistoryCommand(g *globals) *cobra.Command {
 			return err
 		}
 		s.columns("WHEN", "WHO", "WHAT", "CID")
-		accountName := s.accountNames(ctx)
+		accounts := s.accountNames(ctx)
 		for _, c := range changes {
-			what := c.Did + " " + printable(c.Title)
-			who := accountName(c.By)
-			if c.Credential != "" && c.Credential != c.By {
-				who = c.Credential + " of " + who
-			}
-			s.row(c, what, human.Ago(c.At, time.Now()), who, what, c.Cid)
+			what := printable(c.Action(accounts) + " " + c.Title)
+			s.row(c, c.Did+" "+printable(c.Title), human.Ago(c.At, time.Now()), c.Author(accounts), what,
+				c.Cid)
 		}
 		return nil
 	})
@@ -156,7 +183,7 @@ func namesGiveCommand(g *globals) *cobra.Command {
 		Short: "Transfer a name to another account, with its versions and its key",
 	}, func(ctx context.Context, s *session, args []string) error {
 		return s.changeName(ctx, args[0], wire.NameRequest{Account: args[1]}, func(n wire.Name) string {
-			owner := cmp.Or(n.Account, operator)
+			owner := cmp.Or(n.Account, wire.OperatorID)
 			all, _ := s.api.Buckets(ctx) // only for the warning
 			for _, b := range all {
 				if b.Website == n.IPNS && b.Account != owner {
@@ -213,9 +240,10 @@ func namesSetCommand(g *globals) *cobra.Command {
 	var r wire.NameRequest
 	var hosts, keepFor string
 	var keep int
+	var spa bool
 	cmd := &cobra.Command{
 		Use:     "set NAME",
-		Short:   "Set the title and custom domains of a name, and which versions it keeps",
+		Short:   "Set the title, custom domains, kept versions and other settings of a name",
 		Example: "  underlay names set --host=www.example.org --keep=30 my-site",
 	}
 	flags := cmd.Flags()
@@ -225,11 +253,17 @@ func namesSetCommand(g *globals) *cobra.Command {
 	flags.IntVar(&keep, "keep", 0, "keep this `number` of versions; 0 is the default, 10")
 	flags.StringVar(&keepFor, "keep-for", "",
 		"keep versions for this `time`, such as 90d; 0: forever")
+	flags.BoolVar(&spa, "spa", false, "serve index.html for pages that have no file, as a "+
+		"single-page app needs; --spa=false ends that")
 	done := func(n wire.Name) string {
-		if hosts == "" {
-			return "changed " + n.Label
+		text := "changed " + n.Label
+		if n.SPA {
+			text += ", a single-page app"
 		}
-		return fmt.Sprintf("changed %s; \"underlay names check %[1]s\" shows the DNS records", n.Label)
+		if hosts != "" {
+			text += fmt.Sprintf("; \"underlay names check %s\" shows the DNS records", n.Label)
+		}
+		return text
 	}
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
 		if flags.Changed("host") {
@@ -241,8 +275,11 @@ func namesSetCommand(g *globals) *cobra.Command {
 		if flags.Changed("keep-for") {
 			r.KeepFor = &keepFor
 		}
+		if flags.Changed("spa") {
+			r.SPA = &spa
+		}
 		if r == (wire.NameRequest{}) {
-			return usagef("nothing to set: use --title, --host, --keep or --keep-for")
+			return usagef("nothing to set: use --title, --host, --keep, --keep-for or --spa")
 		}
 		return s.changeName(ctx, args[0], r, done)
 	})

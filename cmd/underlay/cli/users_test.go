@@ -19,7 +19,7 @@ func TestUsersAndQuotas(t *testing.T) {
 	var got []string
 	server := func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		if r.URL.Path == "/access/accounts" {
+		if r.URL.Path == "/access/accounts" || r.URL.Path == "/access/directory" {
 			return
 		}
 		got = append(got, strings.TrimSpace(r.Method+" "+r.URL.RequestURI()+" "+string(body)))

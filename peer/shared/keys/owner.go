@@ -8,6 +8,7 @@ import (
 
 	"github.com/ipfs/boxo/ipns"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -17,7 +18,7 @@ import (
 // owners is the prefix of the owners of names. Names of earlier releases have none.
 const owners = space.NameOwner + "/"
 
-// theCluster represents the unnamed account, in stored values and in messages.
+// theCluster represents the unnamed account, in stored values.
 const theCluster = "the cluster"
 
 func ownersIn(values records.State) records.Table[string] {
@@ -75,7 +76,7 @@ func check(ctx context.Context, owner string) error {
 	if consensus.OwnerOf(ctx).May(consensus.Change, consensus.AKey, owner) {
 		return nil
 	}
-	return &NotOwnerError{cmp.Or(owner, theCluster)}
+	return &NotOwnerError{cmp.Or(owner, wire.OperatorName)}
 }
 
 // SetOwner returns the operation that makes an account the owner of a name and its key.

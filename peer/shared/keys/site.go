@@ -36,9 +36,18 @@ type Site struct {
 	Warnings []SiteWarning `json:"warnings,omitempty"` // about the current version
 	// SPA marks a single-page app. Its index.html also serves the pages that have no file.
 	SPA bool `json:"spa,omitempty"`
+	// Editors may change the content, besides the owner.
+	Editors []SiteEditor `json:"editors,omitempty"`
 }
 
-// SiteVersion is content that a published name leads to, or once led to.
+// SiteEditor is an account that a published name is shared with.
+type SiteEditor struct {
+	Account string `json:"account"`
+	Tenure  string `json:"tenure,omitempty"` // of the account; the right ends when that changes
+}
+
+// SiteVersion is content that a published name leads to, or once led to. At, By and Person describe
+// the change that last made it current, because earlier releases expire versions by At.
 type SiteVersion struct {
 	Cid     string    `json:"cid"`
 	Path    string    `json:"path,omitempty"` // a path below Cid, or another name
@@ -51,6 +60,17 @@ type SiteVersion struct {
 	Denied  bool      `json:"denied,omitempty"`  // its CID was taken down
 	// Project identifies the project that built the version, if the publisher named one.
 	Project string `json:"project,omitempty"`
+	Person  string `json:"person,omitempty"` // the user or token that acted for By
+	// Restored marks a kept version or preview that was made current. First describes its upload.
+	Restored bool      `json:"restored,omitempty"`
+	First    SiteStamp `json:"first,omitzero"`
+}
+
+// SiteStamp records the time and the author of a change. Its fields are those of SiteVersion.
+type SiteStamp struct {
+	At     time.Time `json:"at"`
+	By     string    `json:"by,omitempty"`
+	Person string    `json:"person,omitempty"`
 }
 
 // SiteTakedown records who took a published name down, and when.
@@ -106,6 +126,14 @@ func (v SiteVersion) Target() string {
 
 // Since returns the time when the version last became current.
 func (v SiteVersion) Since() time.Time { return v.At }
+
+// Upload returns the change that first added the version to its name.
+func (v SiteVersion) Upload() SiteStamp {
+	if v.Restored {
+		return v.First
+	}
+	return SiteStamp{v.At, v.By, v.Person}
+}
 
 // checkUnused returns an error if a published name with pinned versions needs a key.
 func (k *Keys) checkUnused(ctx context.Context, key Key) error {

@@ -1,0 +1,71 @@
+package accounts
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// This file has the facts about accounts that their colleagues and other features need.
+
+// directory lists the IDs and names of the accounts, by name. A tenant gets only its own.
+func (g *Guard) directory(r *http.Request) (any, error) {
+	who := consensus.OwnerOf(r.Context())
+	list := []wire.AccountName{}
+	for _, a := range g.registry.cached().accountsWhere(func(a *account) bool {
+		return !who.Apart || a.id == cmp.Or(who.Name, consensus.ByCluster)
+	}) {
+		list = append(list, wire.AccountName{ID: a.id, Name: a.Name})
+	}
+	slices.SortStableFunc(list, func(x, y wire.AccountName) int {
+		return cmp.Compare(strings.ToLower(x.Name), strings.ToLower(y.Name))
+	})
+	return list, nil
+}
+
+// PersonOf returns the name of the user or token behind a request, for histories. It is empty if
+// the name of the account says the same.
+func PersonOf(ctx context.Context) string { return IdentityOf(ctx).person }
+
+// personFor returns the result of PersonOf for a caller. A session counts as the credential that
+// has started it.
+func (b *snapshot) personFor(who Identity) string {
+	c := who.credential
+	if c == nil {
+		return who.Name // of a client certificate, or of one of kubo's authorizations
+	}
+	c = cmp.Or(b.byKey[c.Parent], c)
+	if a := b.accounts[c.Account]; c.Account == c.String() || a != nil && a.Name == c.Name {
+		return ""
+	}
+	return c.Name
+}
+
+// TenureOf returns the tenure of the account with an ID, from this peer's applied state. It changes
+// when a new user takes over the account only because of its name. Rights that others have granted
+// to the account must end then, because the user may be another person.
+func TenureOf(ctx context.Context, s records.State, id string) (string, error) {
+	table := records.Table[account]{State: s, Prefix: accountKeys,
+		Codec: records.JSON[account](version)}
+	a, err := table.Get(consensus.WithStale(ctx), id)
+	if err != nil {
+		return "", fmt.Errorf("look up the account %s: %w", id, err)
+	}
+	return a.Value.Tenure, nil
+}
+
+// HasTenants reports whether the cluster keeps its accounts apart.
+func HasTenants(ctx context.Context, s records.State) (bool, error) {
+	v, err := s.Value(ctx, tenancyKey)
+	if err != nil {
+		return false, fmt.Errorf("look up whether accounts are tenants: %w", err)
+	}
+	return v.Revision != 0, nil // the record is deleted when nobody asks for tenants
+}
