@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+	"github.com/libp2p/go-libp2p/core/peer"
 )
 
 // rounds coalesces concurrent barriers: callers that arrive while a round runs share the next one.
@@ -35,6 +36,11 @@ func (c *Consensus) Barrier(ctx context.Context) error {
 		}
 		return nil
 	}
+	return c.barrier(ctx)
+}
+
+// barrier is Barrier for a context that needs the leader.
+func (c *Consensus) barrier(ctx context.Context) error {
 	if err := c.checkInCluster(); err != nil {
 		return err
 	}
@@ -114,7 +120,7 @@ func (c *Consensus) runRounds() {
 // readIndex asks the current leader for the read index and retries until ctx ends.
 func (c *Consensus) readIndex(ctx context.Context) (indexReply, error) {
 	return askLeader(ctx, c, "ReadIndex", struct{}{}, func() indexReply {
-		r := c.readIndexAsLeader()
+		r := c.readIndexAsLeader(c.id)
 		r.Term = 0 // a leader agrees with itself
 		return r
 	}, func(r indexReply) bool { return r.Code == codeOK })
@@ -123,8 +129,8 @@ func (c *Consensus) readIndex(ctx context.Context) (indexReply, error) {
 // readIndexAsLeader returns the applied index if it covers every acknowledged operation. A leader
 // acknowledges an operation after applying it, so the index covers its own. raft's barrier, once
 // per term, covers those of earlier leaders. A majority that still follows proves that no later
-// leader has acknowledged others.
-func (c *Consensus) readIndexAsLeader() indexReply {
+// leader has acknowledged others. The asking member may start a lease with the reply.
+func (c *Consensus) readIndexAsLeader(asking peer.ID) indexReply {
 	if !c.gate.Enter() {
 		return indexReply{Code: codeClosed}
 	}
@@ -137,6 +143,7 @@ func (c *Consensus) readIndexAsLeader() indexReply {
 		c.barrierTerm.Store(term)
 		c.guard.announce()
 	}
+	c.grants.Record(term, asking)
 	index := c.machine.Applied()
 	since := c.guard.acks.nextSeq()
 	for {

@@ -170,7 +170,7 @@ func (c Commit) Err() error {
 // Commit changes the pinset. Any goroutine of any peer may call it. All operations of one call are
 // in one log entry, in order. It returns when the entry is committed on a majority and applied on
 // this peer, so a read of Local sees it. It waits for a leader as long as ctx and CommitTimeout
-// allow.
+// allow. A change of a leased value also waits for the members' leases, see package lease.
 //
 // Nothing was changed if the error is only ErrNoLeader, ErrNotMember, ErrOverloaded, ErrDiskFull,
 // ErrInvalid, ErrNoOwner, ErrClosed or ctx's error. ErrUnknownOutcome, alone or joined with one of
@@ -222,13 +222,15 @@ func (c *Consensus) submit(ctx context.Context, atomic bool,
 	if len(ops) == 0 {
 		return Commit{Index: c.Applied()}, nil
 	}
+	c.lease.Announce(ctx, ops)
 	began := time.Now()
 	done, err := c.enqueue(ctx, atomic, ops)
 	c.counters.end(len(ops), done, err)
-	if err == nil {
-		c.opts.Observe.Commit(time.Since(began).Seconds())
+	if err != nil {
+		return done, err
 	}
-	return done, err
+	c.opts.Observe.Commit(time.Since(began).Seconds())
+	return done, c.settle(ctx, done, ops)
 }
 
 func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []pinset.Op) (Commit, error) {
@@ -271,12 +273,20 @@ func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []pinset.Op) (
 	return done, err
 }
 
-// await returns the call's result, or withdraws the call when ctx ends.
+// await returns the call's result, or withdraws the call when ctx ends or no leader is expected.
 func (c *Consensus) await(ctx, outer context.Context, call *call) (Commit, error) {
-	select {
-	case r := <-call.done:
-		return r.commit, r.err
-	case <-ctx.Done():
+	check := time.NewTicker(hopeInterval)
+	defer check.Stop()
+	for ctx.Err() == nil {
+		select {
+		case r := <-call.done:
+			return r.commit, r.err
+		case <-check.C:
+			if err := c.checkInCluster(); err != nil && c.batcher.queue.withdraw(call) {
+				return Commit{}, err
+			}
+		case <-ctx.Done():
+		}
 	}
 	if c.batcher.queue.withdraw(call) {
 		if err := outer.Err(); err != nil {

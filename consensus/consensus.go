@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -52,6 +53,8 @@ type Consensus struct {
 	electNow chan struct{} // wakes speedUpElections when connections or members change
 	disk     *diskWatch
 	rounds   rounds
+	lease    *lease.Lease
+	grants   lease.Grants // while this peer leads
 	counters counters
 	peerIDs  sync.Map // peer.ID by raft.ServerID
 
@@ -91,6 +94,7 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 		closing: make(chan struct{}),
 	}
 	c.succession = newSuccession(c)
+	c.lease = lease.New(leasing{c}, time.Now)
 	c.ctx, c.cancel = context.WithCancel(AsOperator(context.Background()))
 	c.stores, err = openStores(o, on, c.closing, c.disk.hasRoom)
 	if err != nil {
@@ -111,11 +115,12 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 		observe:  o.Observe.Batch,
 		toLeader: c.sendToLeader,
 		leader: func(ctx context.Context) error {
-			_, _, err := c.leaders.wait(ctx, c.closing)
+			_, _, err := c.leaders.wait(ctx, c.closing, nil)
 			return err
 		},
 	}
 	c.batcher.start(o.InFlight)
+	c.background.Go(func() { c.lease.Serve(c.ctx) })
 	if o.Frozen {
 		return c, nil
 	}

@@ -97,8 +97,9 @@ func (s *service) ProposeFor(ctx context.Context, in forwarded, out *proposeRepl
 }
 
 // ReadIndex returns the index that a linearizable read waits for.
-func (s *service) ReadIndex(_ context.Context, _ struct{}, out *indexReply) error {
-	*out = s.c.readIndexAsLeader()
+func (s *service) ReadIndex(ctx context.Context, _ struct{}, out *indexReply) error {
+	from, _ := rpc.GetRequestSender(ctx) // there is none without a stream
+	*out = s.c.readIndexAsLeader(from)
 	return nil
 }
 
@@ -145,8 +146,8 @@ func newForwarder(c *Consensus) (*forwarder, error) {
 
 func (f *forwarder) close() { f.host.RemoveStreamHandler(forwardProtocol) }
 
-// call invokes a method on the leader and cancels it when the leader changes. reached reports
-// whether the leader may have received it. The reply must not be used after an error.
+// call invokes a method on a member, usually the leader, until changed closes. reached reports
+// whether the member may have received it. The reply must not be used after an error.
 func (f *forwarder) call(ctx context.Context, leader peer.ID, changed <-chan struct{},
 	method string, args, out any) (reached bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)

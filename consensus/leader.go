@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -104,17 +105,29 @@ func (w *leaderWatch) refresh() (peer.ID, <-chan struct{}) {
 	return w.id, w.changed.Next()
 }
 
-// wait returns the leader as soon as there is one.
-func (w *leaderWatch) wait(ctx context.Context,
-	closing <-chan struct{}) (peer.ID, <-chan struct{}, error) {
+// hopeInterval is how often a waiting call checks whether a leader is still expected.
+const hopeInterval = 250 * time.Millisecond
+
+// wait returns the leader as soon as there is one. It fails once hopeless reports true, unless that
+// is nil.
+func (w *leaderWatch) wait(ctx context.Context, closing <-chan struct{},
+	hopeless func() bool) (peer.ID, <-chan struct{}, error) {
 	for {
 		// Ask raft each time: it sends no event when this peer itself stops being the leader.
 		id, changed := w.refresh()
 		if id != "" {
 			return id, changed, nil
 		}
+		var again <-chan time.Time
+		if hopeless != nil {
+			if hopeless() {
+				return "", nil, errNoMajority
+			}
+			again = time.After(hopeInterval)
+		}
 		select {
 		case <-changed:
+		case <-again:
 		case <-closing:
 			return "", nil, ErrClosed
 		case <-ctx.Done():
@@ -128,7 +141,7 @@ func (w *leaderWatch) wait(ctx context.Context,
 func askLeader[R any](ctx context.Context, c *Consensus, method string, args any, here func() R,
 	final func(R) bool) (none R, _ error) {
 	for {
-		leader, changed, err := c.leaders.wait(ctx, c.closing)
+		leader, changed, err := c.leaders.wait(ctx, c.closing, c.opts.ExpectsNoLeader)
 		if err != nil {
 			return none, c.noLeader(err)
 		}
@@ -154,6 +167,9 @@ var errNoMajority = fmt.Errorf("%w; most of its peers must run and reach each ot
 func (c *Consensus) noLeader(err error) error {
 	if c.isClosing() {
 		return ErrClosed
+	}
+	if errors.Is(err, ErrNoLeader) {
+		return err
 	}
 	if errors.Is(err, context.DeadlineExceeded) { // %.0w wraps it without its text
 		return fmt.Errorf("%w%.0w", errNoMajority, err)

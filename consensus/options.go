@@ -61,8 +61,10 @@ type Options struct {
 	// ErrNotMember and the reason. nil: there is none.
 	Outside func() error
 	// ExpectsNoLeader reports that a leader has been missing for longer than an election takes. Calls
-	// that need one then fail immediately with ErrNoLeader, until there is one. nil: they always wait.
+	// that need one then fail with ErrNoLeader, even those that are waiting. nil: they always wait.
 	ExpectsNoLeader func() bool
+	// Outdated returns the members of releases that lease only credentials. nil: there are none.
+	Outdated func(context.Context) ([]peer.ID, error)
 	// Frozen opens the state for stale reads only. The peer is not a member, and never campaigns. Host
 	// must be unreachable for other peers.
 	Frozen bool

@@ -40,7 +40,7 @@ func (c *Consensus) sendToLeader(ctx context.Context, entry []byte, of requests)
 		return proposal{}, c.noLeader(err)
 	}
 	for {
-		leader, changed, err := c.leaders.wait(ctx, c.closing)
+		leader, changed, err := c.leaders.wait(ctx, c.closing, c.opts.ExpectsNoLeader)
 		if err != nil {
 			return giveUp(err)
 		}

@@ -98,11 +98,15 @@ func (h hostRules) of(host string) (*boxo.PublicGateway, bool) {
 	return rule, ok
 }
 
-// servesFiles reports whether /ipfs/CID on this host is always the file of that CID. Other hosts
-// may have a website, or serve less.
-func (h hostRules) servesFiles(host string) bool {
+// servesFiles reports whether a request's path is always the content path of a file on its host.
+// Other hosts may have a website, or serve less.
+func (h hostRules) servesFiles(r *http.Request) bool {
+	if !isContentPath(r.URL.Path) {
+		return false
+	}
+	host, namespace := r.Host, r.URL.Path[:len("/ipfs")]
 	if rule, named := h.of(host); named {
-		return !rule.UseSubdomains && rule.DeserializedResponses && hasPath(rule, "/ipfs") &&
+		return !rule.UseSubdomains && rule.DeserializedResponses && hasPath(rule, namespace) &&
 			h.named[hostOnly(host)] == rule // a published name may have a host below a wildcard
 	}
 	return h.others && h.deserialise && isAddress(hostOnly(host))

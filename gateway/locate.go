@@ -28,8 +28,10 @@ type Earlier = content.Earlier
 
 // Sites has the published names. The node's name system must resolve the same addresses.
 type Sites interface {
-	// At returns the name with a label, a host name or a key, if there is one.
-	At(ctx context.Context, address string) (Name, bool, error)
+	content.Names
+	// CatchUp waits until this peer has all acknowledged names and denials. It returns at once if the
+	// peer has them, or has lost the cluster.
+	CatchUp(ctx context.Context)
 	// Reserves reports whether a host name is for published names only. Options.Hosts overrides it.
 	Reserves(host string) bool
 	// Wrap handles the requests that verify and secure a domain, and passes on all others.
@@ -44,6 +46,7 @@ type locator struct {
 	isSite    func(host string) bool
 	others    http.Handler                 // for requests that are not for content
 	websites  *lru.Cache[string, struct{}] // the hosts that had a DNSLink at their last lookup
+	routes    *routes
 }
 
 // knownWebsites is the number of hosts with a DNSLink that a gateway remembers.
@@ -55,7 +58,7 @@ func newLocator(o Options, backend boxo.IPFSBackend, hosts hostRules, others htt
 		_, listed := o.Hosts[host]
 		return !listed && o.Sites.Reserves(host)
 	}
-	return locator{backend, hosts, o.Sites.At, isSite, others, websites}
+	return locator{backend, hosts, o.Sites.At, isSite, others, websites, newRoutes(o.Sites)}
 }
 
 type originKey struct{}
@@ -107,6 +110,8 @@ func (l locator) locate(next http.Handler) http.Handler {
 			w.(*translation).passed = r.Context()
 		}))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		revision, _ := l.routes.revision()
+		asked := r.URL.Path
 		address, moved, err := l.name(r)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -145,6 +150,7 @@ func (l locator) locate(next http.Handler) http.Handler {
 		case !served:
 			http.NotFound(w, r)
 		default:
+			l.routes.learn(r, asked, route{address, origin, revision})
 			next.ServeHTTP(w, r.WithContext(context.WithValue(ctx, originKey{}, origin)))
 		}
 	})

@@ -103,6 +103,9 @@ type running struct {
 type noSites struct{}
 
 func (noSites) At(context.Context, string) (Name, bool, error) { return Name{}, false, nil }
+func (noSites) CatchUp(context.Context)                        {}
+func (noSites) Revision() (uint64, bool)                       { return 0, true }
+func (noSites) IsDirect(context.Context, string) bool          { return false }
 func (noSites) Reserves(string) bool                           { return false }
 func (noSites) Wrap(next http.Handler) http.Handler            { return next }
 

@@ -56,10 +56,15 @@ func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 		c.Pages.Errors,                   // errors have the client's format, and are not cached
 		g.ready.needRules,                // a peer that may not know the denials serves nothing
 		limit.Clients,                    // each client has limits
+		catchUp(o.Sites),                 // acknowledged names and denials are in force
 		o.Sites.Wrap,                     // certificate challenges, domain checks, HTTPS
-		// Cached files skip the steps below, if the host needs no lookup.
+		// Cached files skip the steps below, if the host needs no lookup or is a known name.
 		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
-			return hosts.servesFiles(r.Host) && files.ServeCached(w, r, content.Origin{})
+			if hosts.servesFiles(r) {
+				return files.ServeCached(w, r, r.URL.Path, content.Origin{})
+			}
+			path, origin, known := names.routes.translate(r)
+			return known && files.ServeCached(w, r, path, origin)
 		}),
 		onCleanPath,             // before host names become a part of paths
 		privateLinks,            // they have no content path, and bypass the cache
@@ -69,7 +74,7 @@ func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 		o.Policy.Wrap,           // denied paths cost no work
 		// Cached files of the other hosts need no slot either.
 		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
-			return !hosts.servesFiles(r.Host) && files.ServeCached(w, r, originOf(r))
+			return !hosts.servesFiles(r) && files.ServeCached(w, r, r.URL.Path, originOf(r))
 		}),
 		limit.Work, // concurrent requests are bounded
 	), c.Cache, nil
@@ -84,6 +89,14 @@ func shortCircuit(answered func(http.ResponseWriter, *http.Request) bool) step {
 			}
 		})
 	}
+}
+
+// catchUp holds requests back while this peer renews its lease.
+func catchUp(s Sites) step {
+	return shortCircuit(func(_ http.ResponseWriter, r *http.Request) bool {
+		s.CatchUp(r.Context())
+		return false
+	})
 }
 
 // identifyClient determines the client of a request.

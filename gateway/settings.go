@@ -19,7 +19,7 @@ func contentOptions(o Options, cfg *config.Config) (content.Options, error) {
 	}
 	gw := cfg.Gateway
 	c.Policy = o.Policy
-	c.Published = o.Sites.At
+	c.Names = o.Sites
 	c.Entries = o.Limits.MaxDirectoryEntries
 	c.Fixed = canonical(gw.HTTPHeaders)
 	c.Config = boxo.Config{

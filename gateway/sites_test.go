@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -55,6 +56,17 @@ type shop struct {
 	policy     *policy.Policy
 	current    atomic.Pointer[version] // nil: taken down
 	unreadable atomic.Bool             // the name resolves, but its record cannot be read
+	behind     atomic.Bool             // the peer may have missed a change
+	lookups    atomic.Int64            // of the record
+
+	mu       sync.Mutex
+	seen     shopState
+	revision uint64
+}
+
+type shopState struct {
+	*version
+	unreadable bool
 }
 
 func newShop(t *testing.T) *shop {
@@ -68,8 +80,21 @@ func newShop(t *testing.T) *shop {
 	return s
 }
 
-func (*shop) Reserves(host string) bool           { return strings.HasSuffix(host, ".sites.test") }
-func (*shop) Wrap(next http.Handler) http.Handler { return next }
+// Revision counts the changes since its previous call.
+func (s *shop) Revision() (revision uint64, usable bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now := (shopState{s.current.Load(), s.unreadable.Load()}); now != s.seen {
+		s.seen = now
+		s.revision++
+	}
+	return s.revision, !s.behind.Load()
+}
+
+func (*shop) CatchUp(context.Context)               {}
+func (*shop) IsDirect(context.Context, string) bool { return true }
+func (*shop) Reserves(host string) bool             { return strings.HasSuffix(host, ".sites.test") }
+func (*shop) Wrap(next http.Handler) http.Handler   { return next }
 
 func (s *shop) publish(t *testing.T, content files.Node, v version) string {
 	v.Cid = add(t, s.node, content).RootCid().String()
@@ -78,6 +103,7 @@ func (s *shop) publish(t *testing.T, content files.Node, v version) string {
 }
 
 func (s *shop) At(_ context.Context, address string) (Name, bool, error) {
+	s.lookups.Add(1)
 	if s.unreadable.Load() {
 		return Name{}, false, errors.New("the record is damaged")
 	}

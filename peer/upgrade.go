@@ -3,6 +3,10 @@ package peer
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/members"
 )
@@ -29,4 +33,10 @@ func (p *Peer) refuseWith(ctx context.Context, find func(context.Context) (membe
 		return err
 	}
 	return outdated.Refuse(fmt.Errorf("cannot %s during an upgrade", action))
+}
+
+// outdatedIDs returns the members of earlier releases.
+func (p *Peer) outdatedIDs(ctx context.Context) ([]peer.ID, error) {
+	outdated, err := p.members.Outdated(ctx)
+	return slices.Collect(maps.Keys(outdated)), err
 }

@@ -139,6 +139,9 @@ func (o Op) Urgent() bool {
 	return o.Removes() || o.Kind == OpSetValue && space.Of(o.Value.Key).Urgent
 }
 
+// Leased reports whether the operation changes a value that peers read under a lease.
+func (o Op) Leased() bool { return o.Value.Key != "" && space.Of(o.Value.Key).Leased }
+
 // hasRevision reports whether operations of this kind can have a condition.
 func (k OpKind) hasRevision() bool { return k != OpSetMember && k != OpDelMember }
 

@@ -4,7 +4,9 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"sync/atomic"
 
+	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -14,6 +16,7 @@ type spaces struct {
 	all     uint64            // index at which any value may have changed
 	last    map[string]uint64 // by space
 	updated syncs.Broadcast
+	leased  atomic.Uint64 // the latest index among the leased spaces
 }
 
 func newSpaces() *spaces { return &spaces{last: make(map[string]uint64)} }
@@ -26,8 +29,11 @@ func (s *spaces) changed(index uint64, keys []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, key := range keys {
-		space, _, _ := strings.Cut(key, "/")
-		s.last[space] = index
+		name, _, _ := strings.Cut(key, "/")
+		if s.last[name] != index && space.Of(name).Leased {
+			s.leased.Store(index)
+		}
+		s.last[name] = index
 	}
 	s.updated.Wake()
 }
@@ -37,9 +43,13 @@ func (s *spaces) changedAll(index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.all = index
+	s.leased.Store(index)
 	s.last = make(map[string]uint64)
 	s.updated.Wake()
 }
+
+// LastLeased returns the last entry that may have changed a leased value. It takes no lock.
+func (m *Machine) LastLeased() uint64 { return m.spaces.leased.Load() }
 
 // NextValues waits until a value of a space may have changed after entry seen, and returns the
 // entry for the next call. Read Values after it. The first call, with 0, returns immediately unless

@@ -16,6 +16,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -30,6 +31,12 @@ type State interface {
 	CommitAtomic(ctx context.Context, ops ...pinset.Op) (consensus.Commit, error)
 	Transact(ctx context.Context, decide func(context.Context) ([]pinset.Op, error)) (
 		consensus.Commit, error)
+}
+
+// Leased is a State for readers of leased values.
+type Leased interface {
+	State
+	Lease() *lease.Lease
 }
 
 // Sealer encrypts and decrypts values. A value is bound to its key.
@@ -171,6 +178,18 @@ func Commit(ctx context.Context, s State, ops ...pinset.Op) error {
 		return err
 	}
 	return done.Err()
+}
+
+// LastChange returns the last applied entry that may have changed a space, or seen if there is no
+// later one. It does not wait.
+func LastChange(s State, space string, seen uint64) (uint64, error) {
+	past, cancel := context.WithCancel(context.Background())
+	cancel()
+	at, err := s.NextValues(past, space, seen)
+	if errors.Is(err, context.Canceled) {
+		return seen, nil
+	}
+	return at, err
 }
 
 // retryPause is the pause before Follow retries a failed call.

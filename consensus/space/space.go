@@ -10,9 +10,11 @@ import "strings"
 // Space is one kind of replicated value.
 type Space struct {
 	Name string
-	// Flushed values reach the disk immediately, because they restrict access. After a crash a peer
-	// needs them before it has a leader, without which raft cannot replay the log.
+	// Flushed values reach the disk immediately, because they restrict access or keep websites up.
+	// After a crash a peer needs them before it has a leader, without which raft cannot replay the log.
 	Flushed bool
+	// Leased values are read without asking the leader, so their changes wait; see package lease.
+	Leased bool
 	// Overwritten values are replaced by a restore even without force, because every cluster in use
 	// has some.
 	Overwritten bool
@@ -66,20 +68,20 @@ const (
 // All returns all spaces.
 func All() []Space {
 	return []Space{
-		{Name: Access, Flushed: true, Overwritten: true},
-		{Name: Address},
+		{Name: Access, Flushed: true, Leased: true, Overwritten: true},
+		{Name: Address, Flushed: true, Leased: true},
 		{Name: Audit, Overwritten: true, Initial: true},
 		{Name: Backup, Overwritten: true, Initial: true, Unsaved: true, Sealed: true, Urgent: true},
 		{Name: Bucket},
 		{Name: By, Overwritten: true, Initial: true, Unsaved: true},
-		{Name: Cert, Overwritten: true, Initial: true, Sealed: true},
-		{Name: Deny, Flushed: true, Urgent: true},
+		{Name: Cert, Flushed: true, Overwritten: true, Initial: true, Sealed: true},
+		{Name: Deny, Flushed: true, Leased: true, Urgent: true},
 		{Name: Files},
-		{Name: IPNS},
+		{Name: IPNS, Leased: true},
 		{Name: Key, Sealed: true},
 		{Name: Member, Overwritten: true, Initial: true, Unsaved: true, Urgent: true},
 		{Name: Move, Overwritten: true, Unsaved: true, Sealed: true},
-		{Name: Name, Urgent: true},
+		{Name: Name, Flushed: true, Leased: true, Urgent: true},
 		{Name: NameLog, Overwritten: true},
 		{Name: NameOwner},
 		{Name: Node, Overwritten: true},
@@ -89,7 +91,7 @@ func All() []Space {
 		{Name: Public, Overwritten: true, Initial: true},
 		{Name: Purge, Overwritten: true, Unsaved: true},
 		{Name: Quota, Overwritten: true},
-		{Name: Record},
+		{Name: Record, Leased: true},
 		{Name: Removed, Overwritten: true},
 		{Name: Restore, Overwritten: true, Initial: true, Unsaved: true},
 		{Name: Secret, Overwritten: true, Initial: true, Unsaved: true},

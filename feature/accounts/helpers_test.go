@@ -31,7 +31,6 @@ type rig struct {
 	registry *Registry
 	guard    *Guard
 	handler  http.Handler
-	members  http.Handler // answers the other peers
 	log      *lockedBuffer
 	others   *[]*rig
 	ahead    *atomic.Int64 // of the members' clocks before this machine's
@@ -120,27 +119,7 @@ func (r *rig) MemberNames(context.Context) (map[peer.ID]string, error) {
 	return names, nil
 }
 
-func (r *rig) Transport() http.RoundTripper { return r }
-
-func (r *rig) Handle(_ string, h http.Handler) { r.members = h }
-
 func (r *rig) Now() time.Time { return time.Now().Add(time.Duration(r.ahead.Load())) }
-
-// RoundTrip implements http.RoundTripper. A disconnected peer does not answer.
-func (r *rig) RoundTrip(req *http.Request) (*http.Response, error) {
-	for _, other := range *r.others {
-		if other.id.String() != req.URL.Host {
-			continue
-		}
-		if other.values.IsCut() || r.values.IsCut() {
-			return nil, fmt.Errorf("no route to %s", other.id)
-		}
-		w := httptest.NewRecorder()
-		other.members.ServeHTTP(w, req)
-		return w.Result(), nil
-	}
-	return nil, fmt.Errorf("no peer %s", req.URL.Host)
-}
 
 // ask sends a request with a credential, which is a token, user:password, or empty.
 func (r *rig) ask(method, target, credential, body string) *httptest.ResponseRecorder {

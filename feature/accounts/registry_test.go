@@ -7,11 +7,11 @@ import (
 	"net/http"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit/sharedlog"
 )
@@ -28,7 +28,7 @@ func TestRevocationHoldsEverywhere(t *testing.T) {
 	asked := rigs[2].values.Barriers.Load()
 	began := time.Now()
 	rigs[1].want(http.StatusNoContent, "DELETE", "/access/tokens/"+id, admin, "")
-	if took := time.Since(began); took > leaseDuration/2 {
+	if took := time.Since(began); took > lease.Duration/2 {
 		t.Errorf("with all peers there a revocation takes %s", took)
 	}
 	for _, r := range rigs {
@@ -45,14 +45,16 @@ func TestRevocationHoldsOnAPeerThatIsCutOff(t *testing.T) {
 	_, admin := rigs[0].token("", `"admin"`)
 	id, token := rigs[0].token(admin, `"read"`)
 	away := rigs[2]
-	away.want(passed, "GET", "/id", token, "")
+	began := time.Now()
+	if err := away.values.Lease().Renew(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	away.values.Cut(true)
 	away.want(passed, "GET", "/id", token, "") // still trusted
-	began := time.Now()
 	rigs[0].want(http.StatusNoContent, "DELETE", "/access/tokens/"+id, admin, "")
-	if took := time.Since(began); took < leaseDuration {
+	if took := time.Since(began); took < lease.Duration {
 		t.Errorf("a revocation that a peer did not confirm is acknowledged after %s, while that peer "+
-			"may trust what it knew for %s", took, leaseDuration)
+			"may trust what it knew for %s", took, lease.Duration)
 	}
 	w := away.ask("GET", "/id", token, "")
 	if w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" {
@@ -69,56 +71,14 @@ func TestARepeatedRevocationWaitsForEverybody(t *testing.T) {
 	_, admin := rigs[0].token("", `"admin"`)
 	id, _ := rigs[0].token(admin, `"read"`)
 	rigs[0].want(http.StatusNoContent, "DELETE", "/access/tokens/"+id, admin, "")
-	rigs[1].values.Cut(true)
 	began := time.Now()
+	if err := rigs[1].values.Lease().Renew(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	rigs[1].values.Cut(true)
 	rigs[0].want(http.StatusNotFound, "DELETE", "/access/tokens/"+id, admin, "")
-	if took := time.Since(began); took < leaseDuration {
+	if took := time.Since(began); took < lease.Duration {
 		t.Errorf("answer after %s", took)
-	}
-}
-
-// A peer renews its trust in the background while requests arrive.
-func TestTrustIsRenewedInTheBackground(t *testing.T) {
-	r := newRigs(t, 1, nil)[0]
-	_, admin := r.token("", `"admin"`)
-	var shift atomic.Int64
-	r.registry.now = func() time.Time { return time.Now().Add(time.Duration(shift.Load())) }
-	r.want(passed, "GET", "/id", admin, "")
-	asked := r.values.Barriers.Load()
-	shift.Add(int64(leaseDuration * 3 / 4))
-	r.want(passed, "GET", "/id", admin, "")
-	deadline := time.After(10 * time.Second)
-	for tick := time.NewTicker(time.Millisecond); r.values.Barriers.Load() == asked; {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatal("the trust is not renewed")
-		}
-	}
-	shift.Add(int64(leaseDuration * 2))
-	asked = r.values.Barriers.Load()
-	r.want(passed, "GET", "/id", admin, "")
-	if now := r.values.Barriers.Load(); now == asked {
-		t.Error("a request is authorized by outdated credentials")
-	}
-}
-
-func TestWithin(t *testing.T) {
-	now := time.Now()
-	for name, c := range map[string]struct {
-		since time.Time
-		want  bool
-	}{
-		"never":                       {time.Time{}, false},
-		"now":                         {now, true},
-		"a second ago":                {now.Add(-time.Second), true},
-		"too long ago":                {now.Add(-leaseDuration), false},
-		"the clock on the wall alone": {now.Add(-leaseDuration).Round(0), false},
-		"the clock was set back":      {now.Add(time.Hour).Round(0), false},
-	} {
-		if got := within(c.since, now, leaseDuration); got != c.want {
-			t.Errorf("%s: %t, want %t", name, got, c.want)
-		}
 	}
 }
 

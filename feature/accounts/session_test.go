@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/consensus/lease"
 )
 
 // browse sends a request as a browser does, with the cookie of a session.
@@ -175,7 +177,7 @@ func TestConsoleWithoutLeader(t *testing.T) {
 	r := rigs[0]
 	session := r.signIn("ann", "ann's password")
 	r.values.Cut(true)
-	r.registry.known.Store(&known{snapshot: r.registry.cached()}) // the trust is over
+	r.values.AgeLease(lease.Duration) // the trust is over
 	for _, c := range []struct {
 		method, path, credential string
 		want                     int

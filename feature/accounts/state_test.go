@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/internal/peerstate"
 )
 
@@ -36,7 +37,7 @@ func TestConsoleOfAPeerThatMissedARevocation(t *testing.T) {
 	r := newRigs(t, 1, func(o *Options) { o.State = state })[0]
 	_, token := r.token("", `"admin"`)
 	r.values.Cut(true)
-	r.registry.known.Store(&known{snapshot: r.registry.cached()}) // as after a restart
+	r.values.AgeLease(lease.Duration) // as after a restart
 	state.Set(peerstate.State{Phase: peerstate.CatchingUp})
 	r.want(http.StatusServiceUnavailable, "GET", "/ui/", token, "")
 	state.Set(peerstate.State{Phase: peerstate.NoMajority})

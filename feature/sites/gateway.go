@@ -42,6 +42,17 @@ func earlier(n keys.Site) (all []gateway.Earlier) {
 	return all
 }
 
+// CatchUp implements gateway.Sites.
+func (s *Sites) CatchUp(ctx context.Context) { s.o.State.Lease().Await(ctx) }
+
+// Revision implements gateway.Sites.
+func (s *Sites) Revision() (revision uint64, usable bool) { return s.o.State.Lease().Revision() }
+
+// IsDirect implements gateway.Sites.
+func (s *Sites) IsDirect(ctx context.Context, address string) bool {
+	return s.o.IPNS.IsDirect(ctx, address)
+}
+
 // Reserves implements gateway.Sites. The subdomains of the sites' domain are reserved, except the
 // gateway's own host.
 func (s *Sites) Reserves(host string) bool {

@@ -16,7 +16,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/ipfs/boxo/blockservice"
 	boxo "github.com/ipfs/boxo/gateway"
@@ -26,6 +25,7 @@ import (
 	"github.com/ipfs/boxo/path"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/routing"
+	"github.com/maypok86/otter/v2"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/underlay/underlay/gateway/hot"
@@ -45,57 +45,54 @@ type Options struct {
 	Policy  *policy.Policy
 	Pages   *pages.Pages
 
-	// Published returns the name for a label, a host name or a key.
-	Published func(ctx context.Context, address string) (Name, bool, error)
+	Names     Names
 	ForBlocks func(context.Context) context.Context // prepares a context for reading blocks
 
 	Entries int         // on one page of a listing; 0: 10,000
 	Fixed   http.Header // the operator's headers, which websites cannot replace
 }
 
-// Name describes a published name.
-type Name struct {
-	Title     string            // not empty
-	Addresses []string          // its label, key and hosts; denying one denies all
-	Files     map[string]string // file names of single-file versions, by CID
-	Preview   bool              // the address belongs to a preview
-	SPA       bool              // index.html also serves the pages that have no file
-	Earlier   []Earlier         // versions that were replaced and are not denied, latest first
-}
-
-// Earlier is a version of a name that is no longer current.
-type Earlier struct {
-	Cid      string
-	Replaced time.Time
-}
-
 // Handler serves content. Any goroutine may call its methods.
 type Handler struct {
-	o      Options
-	dag    ipld.DAGService
-	others http.Handler        // boxo's
-	memory *semaphore.Weighted // bytes for the entries of all running listings and ZIP files
+	o           Options
+	dag         ipld.DAGService
+	others      http.Handler                      // boxo's
+	memory      *semaphore.Weighted               // bytes for the entries of all running listings and ZIP files
+	resolutions *otter.Cache[string, *resolution] // by address
 }
 
 // New returns a handler.
 func New(o Options) *Handler {
 	return &Handler{o: o, dag: merkledag.NewDAGService(o.Blocks),
 		others: boxo.NewHandler(o.Config, resolved{o.Backend}),
-		memory: semaphore.NewWeighted(entriesMemory)}
+		memory: semaphore.NewWeighted(entriesMemory), resolutions: newResolutions()}
 }
 
-// ServeCached serves a request for a file under a CID if its response is cached and its first bytes
-// are on this peer. Otherwise it writes nothing and returns false. New denials empty the cache.
-func (h *Handler) ServeCached(w http.ResponseWriter, r *http.Request, origin Origin) bool {
-	if !reads(r) || origin.Trustless || !strings.HasPrefix(r.URL.Path, "/ipfs/") ||
-		r.Header["Service-Worker"] != nil {
+// ServeCached serves a request for the file at a content path if its response is cached and its
+// first bytes are on this peer. A name must have been resolved since the last change of the names.
+// Otherwise it writes nothing and returns false. New denials empty the cache.
+func (h *Handler) ServeCached(w http.ResponseWriter, r *http.Request, contentPath string,
+	origin Origin) bool {
+	if !reads(r) || origin.Trustless || r.Header["Service-Worker"] != nil {
 		return false
 	}
 	v := visit{Handler: h, w: w, r: r, ctx: h.o.ForBlocks(r.Context()), origin: origin}
 	if v.parse() != nil || !v.wantsFile() {
 		return false
 	}
-	a, ok := h.o.Cache.Answer(v.key())
+	var named *resolution
+	if !strings.HasPrefix(contentPath, "/ipfs/") {
+		if named = h.recall(contentPath); named == nil {
+			return false
+		}
+		v.use(named)
+	}
+	key := v.key()
+	key.Path = contentPath
+	a, ok := h.o.Cache.Answer(key)
+	if ok && named != nil {
+		v.introduce(named, contentPath)
+	}
 	return ok && v.send(a, true) == nil
 }
 
@@ -212,6 +209,10 @@ func (v *visit) isVerifiable() bool {
 
 // resolve finds the version that the request gets, and how long caches may keep it.
 func (v *visit) resolve() error {
+	var revision uint64
+	if v.path.Mutable() {
+		revision, _ = v.o.Names.Revision() // first, so that a concurrent change outdates the result
+	}
 	target, ttl, _, err := v.o.Backend.ResolveMutable(v.ctx, v.path)
 	address := v.path.Segments()[1]
 	_, inDNS := errors.AsType[*net.DNSError](err)
@@ -233,25 +234,13 @@ func (v *visit) resolve() error {
 	if !v.path.Mutable() {
 		return nil
 	}
-	if ttl <= 0 {
-		ttl = unknownTTL
-	}
-	v.caching = fmt.Sprintf("public, max-age=%d", int(ttl.Seconds()))
-	v.aliases = []string{address}
-	n, published, err := v.o.Published(v.ctx, address)
+	named, err := v.newResolution(address, ttl)
 	if err != nil { // its headers and the rules for its other addresses would not apply
 		return refuse(http.StatusServiceUnavailable, "%w", err)
 	}
-	if published {
-		v.aliases = append(v.aliases, n.Addresses...)
-		v.name = n
-		v.title = n.Title
-		v.file = n.Files[all[1]]
-		v.caching = untilChanged
-		if n.Preview {
-			v.w.Header().Set("X-Robots-Tag", "noindex")
-		}
-	}
+	v.use(named)
+	v.markPreview()
+	v.remember(named, revision, ttl)
 	return v.allowed(v.below)
 }
 

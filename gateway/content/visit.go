@@ -51,6 +51,7 @@ type visit struct {
 	target      path.ImmutablePath // path with its name resolved
 	root        []string           // target without below
 	caching     string
+	version     string      // see resolution
 	aliases     []string    // all addresses of the name
 	name        Name        // zero unless the name is published
 	title, file string      // of a published name
@@ -66,13 +67,9 @@ func (v *visit) hasSlash() bool    { return strings.HasSuffix(v.r.URL.Path, "/")
 
 // key returns the response's cache key.
 func (v *visit) key() hot.Key {
-	k := hot.Key{Path: v.r.URL.Path, Filename: v.query.Get("filename"),
+	return hot.Key{Path: v.r.URL.Path, Version: v.version, Filename: v.query.Get("filename"),
 		Download: v.query.Get("download"), Own: v.origin.Own != "", Subdomain: v.origin.Subdomain,
 		Rules: v.hasRules(), SPA: v.name.SPA}
-	if v.aliases != nil {
-		k.Version = v.target.String() + "\x00" + v.title + "\x00" + v.file
-	}
-	return k
 }
 
 // address returns the decoded path by which the client reaches a path below the root.
@@ -108,25 +105,44 @@ func (v *visit) addSlash() error {
 
 // locate sets the headers that name the requested content.
 func (v *visit) locate(h http.Header) {
-	if text := v.path.String(); v.o.Config.DeprecatedXIpfsPath &&
-		!strings.ContainsFunc(text, isUnprintable) {
-		h.Set("X-Ipfs-Path", text)
-	}
-	parts := strings.Split(v.path.String(), "/")[2:]
-	switch id, err := cid.Decode(parts[0]); {
-	case !v.path.Mutable():
-		parts[0] = cid.NewCidV1(id.Type(), id.Hash()).String()
-	case err != nil && !strings.Contains(parts[0], "."):
-		return // a label means nothing to other gateways
+	text := v.path.String()
+	first := v.path.Segments()[1]
+	v.setLocation(h, text, rootURI(v.path.Namespace(), first), text[len("/ipfs/")+len(first):])
+}
+
+// rootURI returns the URI of a CID or name. It is empty for a label, which means nothing to other
+// gateways.
+func rootURI(namespace, root string) string {
+	switch id, err := cid.Decode(root); {
+	case namespace != path.IPNSNamespace:
+		root = cid.NewCidV1(id.Type(), id.Hash()).String()
+	case err != nil && !strings.Contains(root, "."):
+		return ""
 	case err != nil:
-		parts[0] = strings.ToLower(strings.TrimSuffix(parts[0], "."))
+		root = strings.ToLower(strings.TrimSuffix(root, "."))
 	}
-	for i, part := range parts {
-		parts[i] = escapeAll(part)
+	return namespace + "://" + escapeAll(root)
+}
+
+// setLocation is locate for a content path, the URI of its root, and the path below that.
+func (v *visit) setLocation(h http.Header, text, root, below string) {
+	if v.o.Config.DeprecatedXIpfsPath && !strings.ContainsFunc(text, isUnprintable) {
+		h["X-Ipfs-Path"] = []string{text}
 	}
-	if uri := v.path.Namespace() + "://" + strings.Join(parts, "/"); len(uri) <= 8<<10 {
-		h.Set("Ipfs-Uri", uri)
+	if root == "" {
+		return
 	}
+	if strings.ContainsFunc(below, isReserved) {
+		below = strings.ReplaceAll(escapeAll(below), "%2F", "/")
+	}
+	if uri := root + below; len(uri) <= 8<<10 {
+		h["Ipfs-Uri"] = []string{uri}
+	}
+}
+
+// isReserved reports whether a character must be encoded in the path of a URI.
+func isReserved(c rune) bool {
+	return !('a' <= c && c <= 'z' || '-' <= c && c <= '9' || 'A' <= c && c <= 'Z' || c == '_')
 }
 
 func isUnprintable(c rune) bool { return c < ' ' || c > '~' }

@@ -10,7 +10,7 @@ import (
 )
 
 // Without a quorum, requests about pins, names and settings fail in time with 503 and change
-// nothing. Only reads with consistency=stale succeed.
+// nothing. Only reads with consistency=stale succeed, and the gateway keeps serving names.
 func TestWithoutMajority(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
@@ -26,10 +26,11 @@ func TestWithoutMajority(t *testing.T) {
 
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	// expect sends a request in the background. Commits and reads wait 20 s for a leader.
-	expect := func(what, says string, limit time.Duration, request func() (any, error)) {
+	// expect sends a request in the background. It waits until the peer expects no leader, which is
+	// sooner than the 20 s of a commit's timeout.
+	expect := func(what, says string, request func() (any, error)) {
 		asking.Go(func() {
-			defer c.expectWithin(what+" without a quorum", time.Now(), limit)
+			defer c.expectWithin(what+" without a quorum", time.Now(), 18*time.Second)
 			_, err := request()
 			_, hasStatus := asStatus(err)
 			inTrailer := strings.Contains(what, "progress") && !hasStatus // the answer has begun
@@ -44,20 +45,19 @@ func TestWithoutMajority(t *testing.T) {
 		{"name/publish", "/ipfs/" + content, "resolve=false"}, {"key/gen", "key"}, {"key/list"},
 		{"config", "Pubsub.Router"}, {"config", "Pubsub.Router", "gossipsub"},
 	} {
-		expect(fmt.Sprint(args), `"Type":"error"`, 40*time.Second,
+		expect(fmt.Sprint(args), `"Type":"error"`,
 			func() (any, error) { return alone.RPC(args[0], args[1:]...) })
 	}
-	expect("the gateway", "", 40*time.Second,
-		func() (any, error) { return alone.Fetch("/ipns/" + name) })
+	c.must(nil, c.allShow("content", "/ipns/"+name))
 
 	awaitNoLeader(t, alone) // else the first commit would wait for the old one
 	for command, body := range map[string]string{"add?": "one", "add?w=true&progress=true": "two",
 		"block/put?pin=true": "three", "dag/put?pin=true": `"four"`} {
-		expect(command, "no leader", 30*time.Second,
+		expect(command, "no leader",
 			func() (any, error) { return alone.Upload(command, []byte(body)) })
 	}
 	for _, command := range []string{"pin/add", "pin/rm", "pin/ls"} {
-		expect(command, "no leader", 30*time.Second,
+		expect(command, "no leader",
 			func() (any, error) { return alone.RPC(command, block) })
 	}
 	shell := c.shell()

@@ -75,9 +75,9 @@ func TestPublishedEverywhereAtOnce(t *testing.T) {
 		"/ipfs/" + cid.NewCidV1(two.Type(), two.Hash()).String() + "/a.css"}
 	c.must(nil, c.allShow("two", forms...))
 	change("take down", `{"gone": true, "content": true}`, "410")
-	Eventually(t, 10*time.Second, func() error { return c.allShow("410", forms...) })
+	c.must(nil, c.allShow("410", forms...))
 	u.must("names", "up", "site")
-	Eventually(t, 10*time.Second, func() error { return c.allShow("two", forms...) })
+	c.must(nil, c.allShow("two", forms...))
 	c.must(nil, c.allShow("one", paths...))
 	if purged := strings.Join(cdn.Purged(), " "); strings.Count(purged, "/ipns/site") < 2 {
 		t.Errorf("purged: %s", purged)

@@ -50,15 +50,18 @@ func stateTable() []stateProbe {
 		{"gateway", "", "GET /readyz", content},
 		{"gateway", "", "GET /ipfs/$held", content},
 		{"gateway", "", "GET /ipfs/$denied", by{503, 503, 503, 200, 410, 410, 410}},
-		{"gateway", "", "GET /ipns/prices", leader},
-		{"gateway", "", "GET /ipns/unknown", by{503, 503, 503, 503, 503, 503, 404}},
-		{"site", "", "GET /", leader},
+		{"gateway", "", "GET /ipns/prices", content},
+		{"gateway", "", "GET /ipns/unknown", by{503, 503, 503, 404, 404, 404, 404}},
+		{"site", "", "GET /", content},
+		{"gateway", "", "GET /_underlay/share/$link", by{503, 503, 503, 503, 503, 503, 404}},
 		{"rpc", "", "GET /healthz", alive},
 		{"rpc", "", "POST /api/v0/id", status},
 		{"rpc", "", "POST /api/v0/cat?arg=$held", read},
 		{"rpc", "", "POST /api/v0/pin/rm?arg=$held", change},
 		{"rpc", "token", "POST /api/v0/pin/ls", leader},
 		{"rpc", "token", "POST /api/v0/files/ls", leader},
+		{"rpc", "token", "POST /api/v0/name/resolve?arg=prices", leader},
+		{"rpc", "token", "POST /api/v0/key/list", leader},
 		{"rest", "", "GET /readyz", leader},
 		{"rest", "", "GET /health", by{503, 503, 503, 503, 503, 503, 204}},
 		{"rest", "", "GET /health/consensus", status},
@@ -67,6 +70,8 @@ func stateTable() []stateProbe {
 		{"rest", "", "DELETE /pins/$held", change},
 		{"rest", "", "POST /access/tokens", change},
 		{"rest", "token", "GET /allocations", leader},
+		{"rest", "token", "GET /names/prices", leader},
+		{"rest", "token", "GET /deny", leader},
 		{"metrics", "", "GET /metrics", status},
 		{"psa", "", "GET /healthz", alive},
 		{"psa", "", "GET /readyz", leader},
@@ -173,7 +178,7 @@ func startStateTest(t *testing.T) *stateTest {
 		settingsFile(t, "gateway: {sites_domain: sites.example}"))}
 	p := s.Peers[0]
 	held, denied := s.add(p, []byte("held"), ""), s.add(p, []byte("denied"), "")
-	s.cids = strings.NewReplacer("$held", held, "$denied", denied)
+	s.cids = strings.NewReplacer("$held", held, "$denied", denied, "$link", strings.Repeat("a", 12))
 	s.must(p.post("/names/prices", fmt.Sprintf(`{"cid": %q}`, held)))
 	p.postFor(t, "/access/s3keys", `{"name": "test"}`, &s.key)
 	for _, cid := range []string{held, denied} {
@@ -190,10 +195,14 @@ func startStateTest(t *testing.T) *stateTest {
 func (s *stateTest) expect(p *Peer, state peerState, when string) {
 	s.t.Helper()
 	Eventually(s.t, time.Minute, func() error { return s.isIn(p, state) })
+	limit := 18 * time.Second // below the 20 s for which a request can wait for a leader
+	if state == isCutOff || state == isRestored || state == isAlone {
+		limit = 2 * time.Second // the peer knows that no leader will come
+	}
 	var asking sync.WaitGroup
 	for _, probe := range stateTable() {
 		asking.Go(func() {
-			if err := s.check(p, probe, probe.want[state]); err != nil {
+			if err := s.check(p, probe, probe.want[state], limit); err != nil {
 				s.t.Errorf("%s %s: %s %s, caller %q: %v", p.Name, when, probe.listener, probe.request,
 					probe.caller, err)
 			}
@@ -214,7 +223,8 @@ func (s *stateTest) isIn(p *Peer, state peerState) error {
 	case isRestored:
 		return errors.Join(p.waitsFor("restored disk"), s.says(p, "gateway", "GET /readyz", "ok"))
 	case isCutOff, isAlone:
-		return s.says(p, "gateway", "GET /ipns/prices", "no leader")
+		return errors.Join(s.says(p, "gateway", "GET /readyz", "ok"),
+			s.says(p, "s3", "GET /absent/key", "no leader"))
 	}
 	if err := s.says(p, "gateway", "GET /ipfs/$denied", "410"); err != nil {
 		return err
@@ -232,9 +242,8 @@ func (s *stateTest) says(p *Peer, listener, request, text string) error {
 }
 
 // check sends a request, and checks its status and the form of a refusal.
-func (s *stateTest) check(p *Peer, probe stateProbe, want int) error {
-	// The limit is below the 20 s for which a request can wait for a leader.
-	resp, body, err := s.ask(p, probe, 18*time.Second)
+func (s *stateTest) check(p *Peer, probe stateProbe, want int, limit time.Duration) error {
+	resp, body, err := s.ask(p, probe, limit)
 	if err != nil {
 		return err
 	}

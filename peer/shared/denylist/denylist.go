@@ -23,7 +23,7 @@ const maxRules = 10_000
 
 // Options configure the list. State and Apply are required.
 type Options struct {
-	State records.State
+	State records.Leased
 	// Apply replaces the rules that are in force.
 	Apply  func([]wire.DenyRule) error
 	Logger *slog.Logger
@@ -34,6 +34,7 @@ type Denylist struct {
 	o     Options
 	rules records.Table[record]
 	mu    sync.Mutex // held while rules are read and applied
+	seen  uint64     // log index of the rules in force
 }
 
 // Open loads and enforces the rules that this peer knows.
@@ -42,6 +43,7 @@ func Open(o Options) (*Denylist, error) {
 	if err := d.Enforce(context.Background()); err != nil {
 		return nil, fmt.Errorf("open the cluster's denylist: %w", err)
 	}
+	o.State.Lease().Derive(d.Enforce)
 	return d, nil
 }
 
@@ -51,16 +53,18 @@ func (d *Denylist) Serve(ctx context.Context) error {
 }
 
 // Enforce puts the rules that this peer has applied into force, without waiting for Serve.
-func (d *Denylist) Enforce(ctx context.Context) error { return d.apply(consensus.WithStale(ctx)) }
-
-// apply enforces the acknowledged rules, or this peer's cached ones if ctx is stale.
-func (d *Denylist) apply(ctx context.Context) error {
+func (d *Denylist) Enforce(ctx context.Context) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	rules, err := d.List(ctx)
+	at, err := records.LastChange(d.o.State, space.Deny, d.seen)
+	if err != nil || at == d.seen {
+		return err
+	}
+	rules, err := d.List(consensus.WithStale(ctx))
 	if err != nil {
 		return err
 	}
+	d.seen = at
 	if err := d.o.Apply(rules); err != nil { // per-rule errors; the other rules are enforced
 		d.o.Logger.Error("some rules of the cluster's denylist are not in force", "error", err)
 	}
@@ -84,9 +88,8 @@ func (d *Denylist) List(ctx context.Context) ([]wire.DenyRule, error) {
 	return rules, nil
 }
 
-// Add denies content. The rule is in force on this peer when Add returns, and on another peer once
-// that peer has applied it. It replaces a rule for the same content. The errors are ErrInvalid,
-// ErrFull and those of consensus.Transact.
+// Add denies content. When it returns, the rule is in force on every peer with a lease. It replaces
+// a rule for the same content. The errors are ErrInvalid, ErrFull and those of consensus.Transact.
 func (d *Denylist) Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, error) {
 	r, err := check(r)
 	if err != nil {
@@ -99,7 +102,7 @@ func (d *Denylist) Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, err
 	if err != nil {
 		return r, fmt.Errorf("deny %s: %w", r.Rule, err)
 	}
-	return r, d.applied(ctx)
+	return r, nil
 }
 
 // adding returns the operations that store a validated rule, and queue its purge.
@@ -130,14 +133,6 @@ func checkRoom(ctx context.Context, s records.State) error {
 	return nil
 }
 
-// applied enforces a change made through this peer, which may not have applied its log entry yet.
-func (d *Denylist) applied(ctx context.Context) error {
-	if err := d.apply(ctx); err != nil {
-		return fmt.Errorf("committed, but not yet in force on this peer: %w", err)
-	}
-	return nil
-}
-
 // Remove removes a rule, in any of its forms. The errors are ErrInvalid, ErrNotFound
 // and those of consensus.Transact.
 func (d *Denylist) Remove(ctx context.Context, rule string) error {
@@ -162,5 +157,5 @@ func (d *Denylist) Remove(ctx context.Context, rule string) error {
 	if err != nil {
 		return fmt.Errorf("no longer deny %s: %w", rule, err)
 	}
-	return d.applied(ctx)
+	return nil
 }

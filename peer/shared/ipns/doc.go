@@ -10,6 +10,6 @@
 // them as kubo does.
 //
 // Start reading at records.go (the stored values), then system.go (resolving), publish.go (kubo's
-// publisher), sign.go (the cluster's own records) and republish.go. All commands and the gateway
-// use [Service.Node].
+// publisher), sign.go (the cluster's own records) and republish.go. Commands use [Service.Node],
+// and the gateway uses [Service.PublicNode] (visitors.go).
 package ipns

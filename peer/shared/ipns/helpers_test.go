@@ -26,7 +26,7 @@ const patience = 20 * time.Second
 
 // shared is the replicated state, and its keys.
 type shared struct {
-	records.State
+	records.Leased
 	keys *keys.Keys
 	now  func() time.Time // by the clocks of all members
 }
@@ -46,7 +46,7 @@ func newNames(t testing.TB, s shared) *Service {
 	t.Helper()
 	node := ipfstest.New(t)
 	n, err := New(Options{
-		Node: node, Values: s.State, Keys: s.keys, Now: s.now,
+		Node: node, Values: s.Leased, Keys: s.keys, Now: s.now,
 		Logger: slog.New(slog.DiscardHandler),
 		Nodes:  func(context.Context) []peer.ID { return nil },
 		Note:   func(_ context.Context, err error) error { return err },

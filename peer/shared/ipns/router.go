@@ -16,8 +16,8 @@ import (
 // router is the node's routing together with the cluster's records.
 type router struct {
 	irouting.ProvideManyRouter
-	service  *Service
-	readOnly bool // new records go only to the network
+	service *Service
+	public  bool // for visitors, whose new records go only to the network
 }
 
 func (n *Service) readingRouter() *router { return &router{n.o.Node.Routing, n, true} }
@@ -31,13 +31,23 @@ func nameOf(key string) (ipns.Name, bool) {
 	return name, err == nil
 }
 
+// find returns the cluster's record of a name, see Service.find.
+func (r *router) find(ctx context.Context, name ipns.Name) (rec []byte, ours bool, err error) {
+	if r.public {
+		if ctx, err = r.service.forVisitor(ctx); err != nil {
+			return nil, false, err
+		}
+	}
+	return r.service.find(ctx, name)
+}
+
 // GetValue implements routing.ValueStore.
 func (r *router) GetValue(ctx context.Context, key string, o ...routing.Option) ([]byte, error) {
 	name, ok := nameOf(key)
 	if !ok {
 		return r.ProvideManyRouter.GetValue(ctx, key, o...)
 	}
-	rec, ours, err := r.service.find(ctx, name)
+	rec, ours, err := r.find(ctx, name)
 	if err != nil || ours {
 		return rec, err
 	}
@@ -55,7 +65,7 @@ func (r *router) SearchValue(ctx context.Context, key string,
 	if !ok {
 		return r.ProvideManyRouter.SearchValue(ctx, key, o...)
 	}
-	rec, ours, err := r.service.find(ctx, name)
+	rec, ours, err := r.find(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +106,7 @@ func (r *router) supersedes(key string, rec, old []byte) bool {
 // PutValue implements routing.ValueStore. The cluster stores a valid record if it is the newest.
 // The network gets it in any case, and its error is returned.
 func (r *router) PutValue(ctx context.Context, key string, rec []byte, o ...routing.Option) error {
-	if name, ok := nameOf(key); ok && !r.readOnly && r.service.validate(name, rec) == nil {
+	if name, ok := nameOf(key); ok && !r.public && r.service.validate(name, rec) == nil {
 		if err := r.service.put(ctx, name, rec); err != nil && !errors.Is(err, errOlder) {
 			return err
 		}

@@ -27,7 +27,7 @@ import (
 // Options configure the Service. All are required.
 type Options struct {
 	Node   *core.IpfsNode   // of this peer; New does not change it
-	Values records.State    // contains the records
+	Values records.Leased   // contains the records
 	Keys   *keys.Keys       // the leader republishes with them
 	Now    func() time.Time // by the clocks of all members
 	Logger *slog.Logger
@@ -46,9 +46,10 @@ type Options struct {
 // Service has the IPNS names of a cluster, on one peer.
 type Service struct {
 	o        Options
-	node     *core.IpfsNode // see Node
-	period   time.Duration  // pause between two publications of a record
-	lifetime time.Duration  // of a republished record
+	node     *core.IpfsNode     // see Node
+	wider    namesys.NameSystem // for names of other publishers
+	period   time.Duration      // pause between two publications of a record
+	lifetime time.Duration      // of a republished record
 	decoded  *lru.Cache[string, records.Record[keys.Site]]
 
 	ctx        context.Context // ends with Close
@@ -79,7 +80,8 @@ func New(o Options) (*Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.node.Namesys = n.Over(wider)
+	n.wider = wider
+	n.node.Namesys = &system{Service: n, wider: wider}
 	n.ctx, n.end = context.WithCancel(context.Background())
 	return n, nil
 }
@@ -103,28 +105,29 @@ func (n *Service) Close() error {
 	return nil
 }
 
-// Node returns a copy of the node for commands and the gateway, which resolves and publishes with
-// the cluster. It shares everything else with the node.
+// Node returns a copy of the node for commands, which resolves and publishes with the
+// cluster. It shares everything else with the node.
 func (n *Service) Node() *core.IpfsNode { return n.node }
 
-// PublicNode is Node for read-only clients. Records that they store with its routing go only to the
-// network.
+// PublicNode is Node for visitors. It resolves names as Over does. Records that visitors store with
+// its routing go only to the network.
 func (n *Service) PublicNode() *core.IpfsNode {
 	public := ipfs.CopyNode(n.node)
 	public.Routing = n.readingRouter()
+	public.Namesys = n.Over(n.wider)
 	return public
 }
 
-// Over returns a name system that resolves the cluster's names from its records, and other names
-// with wider.
+// Over returns a name system for visitors. It resolves the cluster's names under the lease, and
+// without a leader as this peer last knew them. It resolves other names with wider.
 func (n *Service) Over(wider namesys.NameSystem) namesys.NameSystem {
-	return &system{n, wider}
+	return &system{Service: n, wider: wider, public: true}
 }
 
 // Uncached returns the node's name system without its cache of other publishers' names.
 func (n *Service) Uncached() (namesys.NameSystem, error) {
 	wider, err := kubonode.Namesys(0, 0)(n.node.Routing, n.node.DNSResolver, n.node.Repo)
-	return n.Over(wider), err
+	return &system{Service: n, wider: wider}, err
 }
 
 // widerNames is kubo's name system with its cache, for names of other publishers.

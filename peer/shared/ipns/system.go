@@ -18,7 +18,8 @@ import (
 // with wider, one step at a time, because they may lead to a name of the cluster.
 type system struct {
 	*Service
-	wider namesys.NameSystem
+	wider  namesys.NameSystem
+	public bool // for visitors
 }
 
 var _ namesys.NameSystem = (*system)(nil)
@@ -64,6 +65,13 @@ func (s *system) resolve(ctx context.Context, p path.Path, o namesys.ResolveOpti
 	ttl time.Duration, out chan<- namesys.AsyncResult) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // stops a step that is left early
+	if s.public {
+		var err error
+		if ctx, err = s.forVisitor(ctx); err != nil {
+			_ = syncs.Send(ctx, out, namesys.AsyncResult{Err: err})
+			return
+		}
+	}
 	for found := range s.step(ctx, p, o) {
 		found.TTL = shorterTTL(ttl, found.TTL)
 		switch {

@@ -12,8 +12,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
@@ -23,6 +25,7 @@ type Log struct {
 	mu      sync.Mutex
 	entries []*raft.Log
 	members []*Member
+	grants  lease.Grants
 }
 
 // New makes an empty log.
@@ -39,6 +42,9 @@ type Member struct {
 	machine *pinset.Machine
 	applied int
 	cut     bool
+	id      peer.ID
+	lease   *lease.Lease
+	ahead   atomic.Int64 // of the lease's clock
 }
 
 // Join adds a member, until the test ends.
@@ -62,6 +68,8 @@ func (l *Log) Join(t testing.TB) *Member {
 	m := &Member{log: l, machine: machine}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	m.id = peer.ID(fmt.Sprint(len(l.members)))
+	m.openLease(t)
 	l.members = append(l.members, m)
 	m.catchUp()
 	return m
@@ -98,6 +106,7 @@ func (m *Member) Barrier(context.Context) error {
 	if m.IsCut() {
 		return fmt.Errorf("%w: cut off", consensus.ErrNoLeader)
 	}
+	m.log.grants.Record(1, m.id)
 	return nil // connected members have applied all entries
 }
 
@@ -121,6 +130,15 @@ func (m *Member) CommitAtomic(ctx context.Context, ops ...pinset.Op) (consensus.
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return consensus.Commit{}, err
 	}
+	done, err := m.commit(ops)
+	if err != nil || done.Err() != nil {
+		return done, err
+	}
+	return done, m.lease.Settle(ctx, done.Index, ops)
+}
+
+// commit appends an entry, and applies it on all connected members.
+func (m *Member) commit(ops []pinset.Op) (consensus.Commit, error) {
 	body, err := pinset.EncodeCall(true, ops...)
 	if err != nil {
 		return consensus.Commit{}, err

@@ -1,0 +1,50 @@
+package lease
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/space"
+)
+
+// Peers apply a new version of a website at slightly different times. A visitor behind a balancer
+// could get its page from one peer, and then miss its script on another. The members therefore learn
+// of such a change in advance, and ask the leader for each request until they have applied it.
+//
+// This is best effort: it misses a member that does not answer in time, and concurrent changes.
+
+// announceTimeout bounds the delay that a connected, silent member causes.
+const announceTimeout = 250 * time.Millisecond
+
+// expectation is an announced change.
+type expectation struct {
+	revision uint64 // before the change
+	since    time.Time
+}
+
+// Announce calls Expect on all members if ops change a published name. Call it before their commit.
+func (l *Lease) Announce(ctx context.Context, ops []pinset.Op) {
+	if !slices.ContainsFunc(ops, changes(space.Name)) {
+		return
+	}
+	l.Expect()
+	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
+	defer cancel()
+	var asking sync.WaitGroup
+	for _, member := range l.concerned(ctx, ops) {
+		asking.Go(func() { l.cluster.Expect(ctx, member) })
+	}
+	asking.Wait()
+}
+
+// Expect makes Recent ask the leader until a leased value changes, for one Duration at most.
+func (l *Lease) Expect() { l.expected.Store(&expectation{l.cluster.LastLeased(), l.now()}) }
+
+// expects reports whether an announced change is still missing at a revision.
+func (l *Lease) expects(revision uint64) bool {
+	e := l.expected.Load()
+	return e != nil && e.revision == revision && within(e.since, l.now(), Duration)
+}

@@ -1,0 +1,262 @@
+// Package lease lets a peer read some replicated values without a round trip to the leader.
+// Package space marks these values as leased: credentials, names and denials.
+//
+// A peer asks the leader, applies all earlier changes, and then trusts its state for [Duration]. A
+// change of a leased value is acknowledged once every member with a lease has applied it, or its
+// lease has expired. Only requests renew a lease, so an idle or absent member delays no change.
+//
+// Promise: while a peer holds its lease, it has every acknowledged change of a leased value.
+//
+// Not promised: anything about a peer without a lease. [Lease.Ensure] refuses then, while
+// [Lease.Await] and [Lease.Recent] let a peer without a leader use its last known state.
+//
+// Start reading at [Lease.Renew] and [Lease.Settle].
+package lease
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+const (
+	// Duration is the length of a lease. It starts just before the peer asks the leader. Earlier
+	// releases use the same length for credentials, so it must not change.
+	Duration = 2 * time.Second
+	// expiry is Duration with a margin for peers with slower clocks.
+	expiry = Duration + Duration/10
+	// askTimeout bounds a question to the leader.
+	askTimeout = 5 * time.Second
+	// patience is how long a renewal may take before it is overdue. It covers a usual election.
+	patience = 1500 * time.Millisecond
+	// step is the pause between two attempts of a renewal, and the unit in which patience is counted.
+	step = 100 * time.Millisecond
+)
+
+// Cluster is the consensus as a lease needs it.
+type Cluster interface {
+	// Barrier waits until this peer has applied every acknowledged change.
+	Barrier(ctx context.Context) error
+	// WaitApplied waits until this peer has applied a log entry.
+	WaitApplied(ctx context.Context, index uint64) error
+	// LastLeased returns the last applied entry that may have changed a leased value.
+	LastLeased() uint64
+	// HasLeader reports whether this peer knows a leader.
+	HasLeader() bool
+	// Others returns the members except this peer.
+	Others() []peer.ID
+	// Outdated returns the members of earlier releases. They lease only credentials, and acknowledge
+	// other changes without a wait.
+	Outdated(ctx context.Context) ([]peer.ID, error)
+	// Remaining returns the result of [Grants.Remaining] on the leader.
+	Remaining(ctx context.Context, members []peer.ID) ([]time.Duration, error)
+	// Confirm returns the result of [Lease.Confirm] on a member.
+	Confirm(ctx context.Context, member peer.ID, index uint64) error
+	// Expect calls [Lease.Expect] on a member, if it is connected.
+	Expect(ctx context.Context, member peer.ID)
+}
+
+// Lease is one peer's lease. Any goroutine may call its methods.
+type Lease struct {
+	cluster Cluster
+	now     func() time.Time
+
+	mu      sync.Mutex // held while derived values are updated, and while held is replaced
+	derived []func(context.Context) error
+	held    atomic.Pointer[grant]
+
+	expected atomic.Pointer[expectation] // see announce.go
+
+	wanted  chan struct{} // signals Serve to renew the lease
+	overdue atomic.Bool   // the running renewal has outlasted patience, or cannot succeed
+	changed syncs.Broadcast
+}
+
+// grant is the result of one renewal.
+type grant struct {
+	since time.Time // zero: there was none
+	mixed bool      // some members run an earlier release
+}
+
+// New returns a lease that is not held yet. now is this machine's clock. The caller runs Serve.
+func New(c Cluster, now func() time.Time) *Lease {
+	l := &Lease{cluster: c, now: now, wanted: make(chan struct{}, 1)}
+	l.held.Store(&grant{})
+	return l
+}
+
+// Derive extends the promise to a value in memory, such as compiled rules. update must bring it up
+// to date with this peer's applied state, and be cheap if nothing has changed.
+func (l *Lease) Derive(update func(context.Context) error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.derived = append(l.derived, update)
+}
+
+// updateDerived brings the derived values up to date. A caller's context may show an earlier state,
+// so it is not used.
+func (l *Lease) updateDerived() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, update := range l.derived {
+		if err := update(context.Background()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Renew asks the leader, and starts a new lease. This peer then has every change that was
+// acknowledged before the call. The errors are those of Barrier and of the derived values.
+func (l *Lease) Renew(ctx context.Context) error {
+	next := &grant{since: l.now()}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	if err := l.cluster.Barrier(ctx); err != nil {
+		return err
+	}
+	if err := l.updateDerived(); err != nil {
+		return err
+	}
+	outdated, err := l.cluster.Outdated(ctx)
+	next.mixed = err != nil || len(outdated) > 0
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if next.since.After(l.held.Load().since) {
+		l.held.Store(next)
+		l.changed.Wake()
+	}
+	return nil
+}
+
+// holds reports whether this peer has a lease. From the middle of the lease on, it requests the
+// next one.
+func (l *Lease) holds() bool {
+	since, now := l.held.Load().since, l.now()
+	if within(since, now, Duration/2) {
+		return true
+	}
+	syncs.Notify(l.wanted)
+	return within(since, now, Duration)
+}
+
+// within reports whether less than d has passed, by both clocks. The monotonic clock stops while a
+// machine is suspended, and the wall clock may be set.
+func within(since, now time.Time, d time.Duration) bool {
+	if since.IsZero() {
+		return false
+	}
+	passed, shown := now.Sub(since), now.Round(0).Sub(since.Round(0))
+	return passed < d && shown < d && shown >= 0
+}
+
+// Ensure returns nil once this peer has every acknowledged change of the credentials. It fails like
+// Renew.
+func (l *Lease) Ensure(ctx context.Context) error {
+	if l.holds() {
+		return nil
+	}
+	return l.Renew(ctx)
+}
+
+// Await waits until this peer holds its lease, or the renewal is overdue. Only the first requests
+// of an outage wait.
+func (l *Lease) Await(ctx context.Context) {
+	if l.holds() || l.overdue.Load() {
+		return
+	}
+	for changed := l.changed.Next(); !l.holds() && !l.overdue.Load(); changed = l.changed.Next() {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// Revision returns a number that changes with the leased values. usable reports that Recent would
+// return nil without a wait.
+func (l *Lease) Revision() (revision uint64, usable bool) {
+	held := l.holds() && !l.held.Load().mixed
+	revision = l.cluster.LastLeased() // second, because a renewal may raise it
+	return revision, held && !l.expects(revision) || l.overdue.Load() && !l.cluster.HasLeader()
+}
+
+// Recent returns nil once this peer has every acknowledged change of a leased value, or has lost
+// its leader. It fails if the peer has a leader and cannot catch up in time.
+func (l *Lease) Recent(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	for {
+		l.Await(ctx)
+		if _, usable := l.Revision(); usable {
+			return nil
+		}
+		attempt, cancel := context.WithTimeout(ctx, patience) // the leader may go meanwhile
+		err := l.Renew(attempt)
+		cancel()
+		if err == nil {
+			return nil
+		}
+		if !syncs.Sleep(ctx, step) {
+			return fmt.Errorf("catch up with the cluster: %w", err)
+		}
+	}
+}
+
+// Serve renews the lease for requests until ctx ends.
+func (l *Lease) Serve(ctx context.Context) {
+	defer l.setOverdue(true)
+	for {
+		select {
+		case <-l.wanted:
+		case <-ctx.Done():
+			return
+		}
+		if !within(l.held.Load().since, l.now(), Duration/2) {
+			l.insist(ctx)
+			l.setOverdue(false)
+		}
+	}
+}
+
+// insist tries to renew the lease until it succeeds or ctx ends.
+func (l *Lease) insist(ctx context.Context) {
+	var counting sync.WaitGroup
+	defer counting.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	counting.Go(func() {
+		// Steps are counted instead of time, so that a suspended process is still patient afterwards.
+		for range patience / step {
+			if !syncs.Sleep(ctx, step) {
+				return
+			}
+		}
+		l.setOverdue(true)
+	})
+	for {
+		err := l.Renew(ctx)
+		if err == nil && within(l.held.Load().since, l.now(), Duration) {
+			return
+		}
+		if err != nil && !errors.Is(err, context.DeadlineExceeded) { // no leader is expected
+			l.setOverdue(true)
+		}
+		if !syncs.Sleep(ctx, step) {
+			return
+		}
+	}
+}
+
+func (l *Lease) setOverdue(overdue bool) {
+	l.overdue.Store(overdue)
+	l.changed.Wake()
+}

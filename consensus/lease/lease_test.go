@@ -1,0 +1,229 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/pinset"
+)
+
+// world is a cluster of this peer and one other member, in virtual time.
+type world struct {
+	Grants
+	leaderless, lagging, silent, outdated, oldLeader atomic.Bool
+
+	barriers, announcements atomic.Int64
+	changes                 atomic.Uint64
+}
+
+const other = peer.ID("other")
+
+func (w *world) Barrier(ctx context.Context) error {
+	w.barriers.Add(1)
+	for w.leaderless.Load() || w.lagging.Load() {
+		if time.Sleep(10 * time.Millisecond); ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+func (*world) WaitApplied(context.Context, uint64) error { return nil }
+func (w *world) LastLeased() uint64                      { return w.changes.Load() }
+func (w *world) Expect(context.Context, peer.ID)         { w.announcements.Add(1) }
+func (*world) Others() []peer.ID                         { return []peer.ID{other} }
+func (w *world) HasLeader() bool                         { return !w.leaderless.Load() }
+
+func (w *world) Outdated(context.Context) ([]peer.ID, error) {
+	if w.outdated.Load() {
+		return w.Others(), nil
+	}
+	return nil, nil
+}
+
+func (w *world) Remaining(_ context.Context, members []peer.ID) ([]time.Duration, error) {
+	if w.oldLeader.Load() {
+		return nil, errors.New("no such method")
+	}
+	return w.Grants.Remaining(1, members), nil
+}
+
+func (w *world) Confirm(context.Context, peer.ID, uint64) error {
+	if w.silent.Load() || w.outdated.Load() {
+		return errors.New("no answer")
+	}
+	return nil
+}
+
+// inWorld runs a test with a served lease.
+func inWorld(t *testing.T, test func(*testing.T, *world, *Lease)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := new(world)
+		l := New(w, time.Now)
+		var serving sync.WaitGroup
+		serving.Go(func() { l.Serve(t.Context()) })
+		t.Cleanup(serving.Wait)
+		test(t, w, l)
+	})
+}
+
+func timed(t *testing.T, f func(context.Context) error) (time.Duration, error) {
+	began := time.Now()
+	err := f(t.Context())
+	return time.Since(began), err
+}
+
+// A change waits for a member only as long as its lease may last.
+func TestSettle(t *testing.T) {
+	for name, c := range map[string]struct {
+		key                         string
+		asked                       time.Duration // ago
+		silent, outdated, oldLeader bool
+		want                        time.Duration
+	}{
+		"all confirm":              {key: "name/a"},
+		"a value without a lease":  {key: "object/a", silent: true},
+		"a silent member":          {key: "deny/a", silent: true, want: expiry},
+		"silent for a second":      {key: "ipns/a", silent: true, asked: time.Second, want: 1200e6},
+		"down for long":            {key: "access/a", silent: true, asked: time.Minute},
+		"the leader cannot tell":   {"name/a", time.Minute, true, false, true, expiry},
+		"an old member and a name": {key: "name/a", outdated: true},
+		"an old member and a user": {key: "access/a", outdated: true, want: expiry},
+	} {
+		inWorld(t, func(t *testing.T, w *world, l *Lease) {
+			w.Record(1, other)
+			time.Sleep(c.asked)
+			w.silent.Store(c.silent)
+			w.outdated.Store(c.outdated)
+			w.oldLeader.Store(c.oldLeader)
+			took, err := timed(t, func(ctx context.Context) error {
+				return l.Settle(ctx, 1, []pinset.Op{pinset.DelValueOp(c.key)})
+			})
+			if took != c.want || err != nil {
+				t.Errorf("%s: took %s, want %s; error %v", name, took, c.want, err)
+			}
+		})
+	}
+}
+
+// Any member may have a lease from the previous leader.
+func TestNewLeaderAssumesLeases(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var g Grants
+		g.Record(1, other)
+		time.Sleep(time.Minute)
+		g.Record(3, "self")
+		time.Sleep(time.Second)
+		if got := g.Remaining(3, []peer.ID{other})[0]; got != expiry-time.Second {
+			t.Errorf("the lease may last for %s", got)
+		}
+	})
+}
+
+// Steady requests never wait, and cost one question a second. An idle peer asks nothing.
+func TestRenewal(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world, l *Lease) {
+		var updates atomic.Int64
+		l.Derive(func(context.Context) error { updates.Add(1); return nil })
+		l.Await(t.Context())
+		for range 100 {
+			if _, usable := l.Revision(); !usable {
+				t.Fatal("the lease has expired between two requests")
+			}
+			time.Sleep(step)
+		}
+		time.Sleep(time.Hour)
+		if n := w.barriers.Load(); n != 10 || updates.Load() != n {
+			t.Errorf("%d questions and %d updates for ten seconds of requests", n, updates.Load())
+		}
+	})
+}
+
+// A peer without a lease uses its last known state only if it has no leader.
+func TestWithoutALease(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world, l *Lease) {
+		w.leaderless.Store(true)
+		for _, want := range []time.Duration{patience, 0} {
+			if took, err := timed(t, l.Recent); took != want || err != nil {
+				t.Errorf("without a leader: took %s, want %s; error %v", took, want, err)
+			}
+		}
+		if l.Ensure(t.Context()) == nil {
+			t.Error("credentials are trusted without a leader")
+		}
+		w.lagging.Store(true)
+		w.leaderless.Store(false)
+		if _, usable := l.Revision(); usable || l.Recent(t.Context()) == nil {
+			t.Error("a peer that lags behind its leader resolves names")
+		}
+		w.lagging.Store(false)
+		time.Sleep(time.Minute) // it recovers without a request
+		w.leaderless.Store(true)
+		time.AfterFunc(time.Second, func() { w.leaderless.Store(false) })
+		if took, err := timed(t, l.Recent); took < time.Second || err != nil {
+			t.Errorf("a short election was not waited out: took %s; error %v", took, err)
+		}
+	})
+}
+
+// An earlier release acknowledges a name without waiting, so each request asks the leader.
+func TestMixedCluster(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world, l *Lease) {
+		w.outdated.Store(true)
+		l.Await(t.Context())
+		before := w.barriers.Load()
+		err := errors.Join(l.Recent(t.Context()), l.Recent(t.Context()), l.Ensure(t.Context()))
+		if _, usable := l.Revision(); usable || err != nil || w.barriers.Load() != before+2 {
+			t.Errorf("usable %t, %d questions, error %v", usable, w.barriers.Load()-before, err)
+		}
+		w.leaderless.Store(true)
+		if err := l.Recent(t.Context()); err != nil {
+			t.Errorf("without a leader: %v", err)
+		}
+	})
+}
+
+// Each request asks the leader while a new version is on its way, or until it is overdue.
+func TestAnnouncedChange(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world, l *Lease) {
+		for i, end := range []func(){func() { w.changes.Add(1) }, func() { time.Sleep(Duration) }} {
+			l.Await(t.Context())
+			l.Announce(t.Context(), []pinset.Op{pinset.DelValueOp("name-log/a")})
+			l.Announce(t.Context(), []pinset.Op{pinset.DelValueOp("name/a")})
+			if _, usable := l.Revision(); usable || w.announcements.Load() != int64(i+1) {
+				t.Errorf("usable %t after %d announcements", usable, w.announcements.Load())
+			}
+			end()
+			l.Await(t.Context())
+			if _, usable := l.Revision(); !usable {
+				t.Error("the announcement does not end")
+			}
+		}
+	})
+}
+
+func TestWithin(t *testing.T) {
+	now := time.Now()
+	for name, c := range map[string]struct {
+		since time.Time
+		want  bool
+	}{
+		"never":                       {time.Time{}, false},
+		"now":                         {now, true},
+		"a second ago":                {now.Add(-time.Second), true},
+		"too long ago":                {now.Add(-Duration), false},
+		"the clock on the wall alone": {now.Add(-Duration).Round(0), false},
+		"the clock was set back":      {now.Add(time.Hour).Round(0), false},
+	} {
+		if got := within(c.since, now, Duration); got != c.want {
+			t.Errorf("%s: %t, want %t", name, got, c.want)
+		}
+	}
+}

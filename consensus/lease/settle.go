@@ -1,0 +1,125 @@
+package lease
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// Settle waits until no peer trusts a state without the committed entry index, which has ops. It
+// returns immediately unless they change a leased value. The only error is ctx's.
+func (l *Lease) Settle(ctx context.Context, index uint64, ops []pinset.Op) error {
+	if !slices.ContainsFunc(ops, pinset.Op.Leased) {
+		return nil
+	}
+	all, cancel := context.WithTimeout(ctx, expiry) // every earlier lease has expired by then
+	defer cancel()
+	var waiting sync.WaitGroup
+	await := func(remaining time.Duration, confirm func(context.Context) error) {
+		waiting.Go(func() {
+			ctx, cancel := context.WithTimeout(all, remaining)
+			defer cancel()
+			for confirm(ctx) != nil && syncs.Sleep(ctx, step) {
+			}
+		})
+	}
+	await(expiry, func(ctx context.Context) error { return l.Confirm(ctx, index) })
+	members := l.concerned(all, ops)
+	for i, remaining := range l.remaining(all, members) {
+		if remaining > 0 {
+			await(remaining,
+				func(ctx context.Context) error { return l.cluster.Confirm(ctx, members[i], index) })
+		}
+	}
+	waiting.Wait()
+	return ctx.Err()
+}
+
+// concerned returns the other members that may have leased the values in ops.
+func (l *Lease) concerned(ctx context.Context, ops []pinset.Op) []peer.ID {
+	members := l.cluster.Others()
+	if len(members) == 0 || slices.ContainsFunc(ops, changes(space.Access)) {
+		return members
+	}
+	outdated, _ := l.cluster.Outdated(ctx) // after an error all members count
+	return slices.DeleteFunc(members, func(id peer.ID) bool { return slices.Contains(outdated, id) })
+}
+
+// changes selects the operations on the values of a space.
+func changes(name string) func(pinset.Op) bool {
+	prefix := name + "/"
+	return func(op pinset.Op) bool {
+		return op.Value.Key == name || strings.HasPrefix(op.Value.Key, prefix)
+	}
+}
+
+// remaining returns how long the lease of each member may still last.
+func (l *Lease) remaining(ctx context.Context, members []peer.ID) []time.Duration {
+	if len(members) == 0 {
+		return nil
+	}
+	times, err := l.cluster.Remaining(ctx, members)
+	if err != nil || len(times) != len(members) { // the leader is gone, or runs an earlier release
+		return slices.Repeat([]time.Duration{expiry}, len(members))
+	}
+	return times
+}
+
+// Confirm returns nil once this peer has applied an entry, and updated the derived values.
+func (l *Lease) Confirm(ctx context.Context, index uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, expiry)
+	defer cancel()
+	if err := l.cluster.WaitApplied(ctx, index); err != nil {
+		return err
+	}
+	return l.updateDerived()
+}
+
+// Grants is the leader's record of the leases. Its zero value is ready to use.
+type Grants struct {
+	mu    sync.Mutex
+	term  uint64
+	began time.Time // no lease of an earlier term has started later
+	asked map[peer.ID]time.Time
+}
+
+// Record notes a member's barrier, which may start a lease. The leader of term must call it before
+// it reads its applied index.
+func (g *Grants) Record(term uint64, member peer.ID) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.enter(term)
+	g.asked[member] = time.Now()
+}
+
+// Remaining returns how long the lease of each member may still last. It is not positive for a
+// member without one. Only the leader of term may call it.
+func (g *Grants) Remaining(term uint64, members []peer.ID) []time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.enter(term)
+	times := make([]time.Duration, len(members))
+	for i, id := range members {
+		since, asked := g.asked[id]
+		if !asked {
+			since = g.began
+		}
+		times[i] = expiry - time.Since(since)
+	}
+	return times
+}
+
+// enter starts afresh in a new term, because any member may have a lease from another leader.
+func (g *Grants) enter(term uint64) {
+	if term > g.term || g.asked == nil {
+		g.term, g.began, g.asked = term, time.Now(), make(map[peer.ID]time.Time)
+	}
+}

@@ -1,0 +1,37 @@
+package ipns
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/ipfs/boxo/path"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
+)
+
+// forVisitor returns a context whose reads of names need no leader. They see every acknowledged
+// change, unless this peer has lost its leader. After an error the context is ctx.
+func (n *Service) forVisitor(ctx context.Context) (context.Context, error) {
+	if consensus.IsStale(ctx) {
+		return ctx, nil
+	}
+	if err := n.o.Values.Lease().Recent(ctx); err != nil {
+		return ctx, httperr.With(http.StatusServiceUnavailable,
+			fmt.Errorf("read record of a name: %w", err))
+	}
+	return consensus.WithStale(ctx), nil
+}
+
+// IsDirect reports whether the cluster's own record leads from an address straight to a CID, in
+// this peer's applied state. Only a change of a leased value or the record's expiry changes such a
+// target.
+func (n *Service) IsDirect(ctx context.Context, address string) bool {
+	p, err := path.NewPathFromSegments(path.IPNSNamespace, address)
+	if err != nil {
+		return false
+	}
+	found, ours := (&system{Service: n}).ours(consensus.WithStale(ctx), p)
+	return ours && found.Err == nil && !found.Path.Mutable()
+}

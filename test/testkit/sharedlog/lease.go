@@ -1,0 +1,73 @@
+package sharedlog
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/lease"
+)
+
+// openLease gives the member a real lease, and serves it until the test ends.
+func (m *Member) openLease(t testing.TB) {
+	m.lease = lease.New(leasing{m},
+		func() time.Time { return time.Now().Add(time.Duration(m.ahead.Load())) })
+	var serving sync.WaitGroup
+	serving.Go(func() { m.lease.Serve(t.Context()) })
+	t.Cleanup(serving.Wait)
+}
+
+// Lease is consensus.Consensus.Lease.
+func (m *Member) Lease() *lease.Lease { return m.lease }
+
+// AgeLease advances the clock of the member's lease.
+func (m *Member) AgeLease(by time.Duration) { m.ahead.Add(int64(by)) }
+
+// leasing implements lease.Cluster.
+type leasing struct{ *Member }
+
+func (m leasing) WaitApplied(ctx context.Context, index uint64) error {
+	return m.machine.WaitApplied(ctx, index)
+}
+
+func (m leasing) LastLeased() uint64 { return m.machine.LastLeased() }
+
+func (m leasing) HasLeader() bool { return !m.IsCut() }
+
+func (leasing) Outdated(context.Context) ([]peer.ID, error) { return nil, nil }
+
+func (m leasing) members() []*Member {
+	m.log.mu.Lock()
+	defer m.log.mu.Unlock()
+	return slices.Clone(m.log.members)
+}
+
+func (m leasing) Others() (ids []peer.ID) {
+	for _, other := range m.members() {
+		if other != m.Member {
+			ids = append(ids, other.id)
+		}
+	}
+	return ids
+}
+
+func (m leasing) Remaining(_ context.Context, members []peer.ID) ([]time.Duration, error) {
+	return m.log.grants.Remaining(1, members), nil
+}
+
+func (m leasing) Confirm(ctx context.Context, member peer.ID, index uint64) error {
+	for _, other := range m.members() {
+		if other.id == member && !other.IsCut() {
+			return other.lease.Confirm(ctx, index)
+		}
+	}
+	return errors.New("no route to the member")
+}
+
+// Expect does nothing, because connected members apply an entry together.
+func (leasing) Expect(context.Context, peer.ID) {}
