@@ -111,7 +111,7 @@ func (c leasing) Confirm(ctx context.Context, member peer.ID, index uint64) erro
 }
 
 func (c leasing) Expect(ctx context.Context, member peer.ID) {
-	if c.host.Network().Connectedness(member) == network.Connected {
-		_, _ = c.forward.call(ctx, member, c.closing, "Expect", struct{}{}, new(struct{})) // best effort
+	if c.host.Network().Connectedness(member) == network.Connected { // best effort
+		_, _ = c.forward.call(ctx, member, c.closing, "Expect", struct{}{}, new(struct{}))
 	}
 }

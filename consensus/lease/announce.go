@@ -11,8 +11,8 @@ import (
 )
 
 // Peers apply a new version of a website at slightly different times. A visitor behind a balancer
-// could get its page from one peer, and then miss its script on another. The members therefore learn
-// of such a change in advance, and ask the leader for each request until they have applied it.
+// could get its page from one peer, and then miss its script on another. The members therefore
+// learn of such a change in advance, and ask the leader for each request until they have it.
 //
 // This is best effort: it misses a member that does not answer in time, and concurrent changes.
 

@@ -192,23 +192,32 @@ func (l *Lease) Revision() (revision uint64, usable bool) {
 // Recent returns nil once this peer has every acknowledged change of a leased value, or has lost
 // its leader. It fails if the peer has a leader and cannot catch up in time.
 func (l *Lease) Recent(ctx context.Context) error {
+	l.Await(ctx)
+	if l.usable() {
+		return nil
+	}
+	var watching sync.WaitGroup
+	defer watching.Wait()
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	for {
-		l.Await(ctx)
-		if _, usable := l.Revision(); usable {
-			return nil
+	watching.Go(func() { // the leader may go meanwhile
+		for syncs.Sleep(ctx, step) && !l.usable() {
 		}
-		attempt, cancel := context.WithTimeout(ctx, patience) // the leader may go meanwhile
-		err := l.Renew(attempt)
 		cancel()
-		if err == nil {
-			return nil
-		}
-		if !syncs.Sleep(ctx, step) {
-			return fmt.Errorf("catch up with the cluster: %w", err)
-		}
+	})
+	err := l.Renew(ctx)
+	if err != nil {
+		<-ctx.Done() // an immediate failure means no leader, which makes the renewal overdue
 	}
+	if err == nil || l.usable() {
+		return nil
+	}
+	return fmt.Errorf("catch up with the cluster: %w", err)
+}
+
+func (l *Lease) usable() bool {
+	_, usable := l.Revision()
+	return usable
 }
 
 // Serve renews the lease for requests until ctx ends.

@@ -11,7 +11,7 @@ import "strings"
 type Space struct {
 	Name string
 	// Flushed values reach the disk immediately, because they restrict access or keep websites up.
-	// After a crash a peer needs them before it has a leader, without which raft cannot replay the log.
+	// After a crash a peer needs them before it has a leader, and raft needs one to replay the log.
 	Flushed bool
 	// Leased values are read without asking the leader, so their changes wait; see package lease.
 	Leased bool

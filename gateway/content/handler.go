@@ -54,10 +54,11 @@ type Options struct {
 
 // Handler serves content. Any goroutine may call its methods.
 type Handler struct {
-	o           Options
-	dag         ipld.DAGService
-	others      http.Handler                      // boxo's
-	memory      *semaphore.Weighted               // bytes for the entries of all running listings and ZIP files
+	o      Options
+	dag    ipld.DAGService
+	others http.Handler        // boxo's
+	memory *semaphore.Weighted // bytes for the entries of all running listings and ZIP files
+
 	resolutions *otter.Cache[string, *resolution] // by address
 }
 
