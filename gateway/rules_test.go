@@ -91,6 +91,9 @@ func TestRulesUnderANameAndACID(t *testing.T) {
 		".ipfs.localhost"
 	s.expect(t, "shop.test/articles/9999", "Location: /archive/articles/9999\n")
 	s.expect(t, own+"/articles/1", "500 Int", "cannot exceed 65536")
+	if got := s.now.Load().cache.Stats()["rules"]; got.Misses != 3 || got.Hits != 5 {
+		t.Errorf("%+v, want each file parsed once for each dialect", got)
+	}
 }
 
 func TestHeadersOfAWebsite(t *testing.T) {

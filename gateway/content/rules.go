@@ -13,13 +13,6 @@ import (
 	"github.com/underlay/underlay/gateway/website"
 )
 
-// rules are a parsed _redirects or _headers file. They are immutable.
-type rules struct {
-	redirects *website.Redirects
-	headers   *website.Headers
-	mistakes  []website.Mistake
-}
-
 func (v *visit) dialect() website.Dialect {
 	if v.isPublished() {
 		return website.Published
@@ -34,7 +27,7 @@ func isAbsent(err error) bool {
 }
 
 // rulesIn returns the rules in a file of the website, or nil if it has no such file.
-func (v *visit) rulesIn(name string) (*rules, error) {
+func (v *visit) rulesIn(name string) (*hot.Rules, error) {
 	p, err := v.open(name)
 	if isAbsent(err) {
 		return nil, nil
@@ -42,26 +35,10 @@ func (v *visit) rulesIn(name string) (*rules, error) {
 	if err != nil || p.Kind != hot.File {
 		return nil, err
 	}
-	return v.parseRules(name, p)
-}
-
-// parseRules reads and parses a file with rules.
-func (v *visit) parseRules(name string, p place) (*rules, error) {
-	length := min(p.Size, int64(v.dialect().MaxSize())+1)
-	text := make([]byte, 0, length)
-	err := v.o.Cache.Read(v.ctx, hot.Part{Root: p.cid(), Size: p.Size, Length: length},
-		func(piece []byte) error {
-			text = append(text, piece...)
-			return nil
-		})
+	r, err := v.o.Cache.Rules(v.ctx,
+		hot.RulesFile{File: p.cid(), Size: p.Size, Name: name, Dialect: v.dialect()})
 	if err != nil {
-		return nil, unreadable(fmt.Errorf("read %s: %w", name, err))
-	}
-	r := new(rules)
-	if name == website.HeadersFile {
-		r.headers, r.mistakes = website.ParseHeaders(text)
-	} else {
-		r.redirects, r.mistakes = website.IndexRedirects(text, v.dialect())
+		return nil, unreadable(err)
 	}
 	return r, nil
 }
@@ -72,7 +49,7 @@ func (v *visit) readHeaders() error {
 	if r == nil {
 		return err
 	}
-	v.headers = r.headers.For(v.sitePath(), v.origin.Own == "")
+	v.headers = r.Headers.For(v.sitePath(), v.origin.Own == "")
 	maps.DeleteFunc(v.headers, func(name string, _ []string) bool { return v.o.Fixed[name] != nil })
 	return nil
 }
@@ -93,10 +70,10 @@ func (v *visit) rule(hasFile bool) (website.Match, error) {
 	if r == nil {
 		return website.Match{}, err
 	}
-	if !v.isPublished() && len(r.mistakes) > 0 {
-		return website.Match{}, pages.WebsiteMistake(fmt.Errorf("could not parse %w", r.mistakes[0]))
+	if !v.isPublished() && len(r.Mistakes) > 0 {
+		return website.Match{}, pages.WebsiteMistake(fmt.Errorf("could not parse %w", r.Mistakes[0]))
 	}
-	return r.redirects.Choose(v.sitePath(), hasFile, lookAhead{v}), nil
+	return r.Redirects.Choose(v.sitePath(), hasFile, lookAhead{v}), nil
 }
 
 // lookAhead tells the rules how the gateway would serve the client's next request.

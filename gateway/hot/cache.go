@@ -49,6 +49,7 @@ type Cache struct {
 	off      bool
 	nodes    *store[cid.Cid, *Node]
 	answers  *store[Key, *Answer]
+	rules    *store[RulesFile, *Rules]
 	largest  int64        // largest file whose content is cached
 	ahead    atomic.Int64 // bytes being read ahead
 	maxAhead int64
@@ -73,6 +74,7 @@ func New(o Options) *Cache {
 	return &Cache{o: o, off: off, largest: o.Memory / fileShare, maxAhead: o.Memory / aheadShare,
 		nodes:   newStore(forNodes, func(_ cid.Cid, n *Node) uint32 { return n.weight }),
 		answers: newStore(forAnswers, weighAnswer),
+		rules:   newStore(rulesMemory, func(_ RulesFile, r *Rules) uint32 { return r.weight }),
 		compressed: newStore(forCompressed, func(_ Compression, body []byte) uint32 {
 			return uint32(nodeOverhead + len(body))
 		}),
@@ -95,7 +97,7 @@ type Stats struct{ Hits, Misses, Evictions, Bytes, Entries uint64 }
 // Stats returns the statistics of all parts, by name.
 func (c *Cache) Stats() map[string]Stats {
 	return map[string]Stats{"answers": c.answers.figures(), "nodes": c.nodes.figures(),
-		"compressed": c.compressed.figures()}
+		"compressed": c.compressed.figures(), "rules": c.rules.figures()}
 }
 
 // Generation returns the current generation. It first empties the cache if the generation has
@@ -111,6 +113,7 @@ func (c *Cache) Generation() uint64 {
 		c.answers.InvalidateAll()
 		c.nodes.InvalidateAll()
 		c.compressed.InvalidateAll()
+		c.rules.InvalidateAll()
 		c.generation.Store(now)
 	}
 	return now
