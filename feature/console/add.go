@@ -33,6 +33,13 @@ const (
 
 // addData is the input of the template for uploads.
 type addData struct {
+	Audiences    []audience // the answers in plain sight
+	Expert       *audience  // the answer among the options, if any
+	Who, Project string     // the user's choice, or the default
+	Action       string
+	Lifetimes    []option
+	Link         *sharedUpload // the result for people who get the link
+
 	CanPin bool
 	Halted string            // why the cluster accepts no content now
 	Stored int               // stored files and folders
@@ -47,11 +54,25 @@ type addData struct {
 func addPage(c *call) error { return c.showAdd(addData{}) }
 
 func (c *call) showAdd(d addData) error {
-	d.CanPin = c.can(pinsRoot, access.Pin)
+	d.CanPin = c.can(pinsRoot, access.Pin) && !c.isTenant()
+	d.Audiences, d.Lifetimes, d.Action = c.audiences(), lifetimes(), addRoot
+	d.Who, d.Project = c.form.Get("who"), cmp.Or(c.field("project"), c.r.URL.Query().Get("project"))
+	if d.Project != "" || c.r.Method == http.MethodPost && c.r.URL.Path == addRoot {
+		d.Who = cmp.Or(d.Who, forCID)
+	}
+	if _, err := c.audienceOf(d.Who); err != nil && len(d.Audiences) > 0 {
+		d.Who = d.Audiences[0].Value
+	}
+	if last := len(d.Audiences) - 1; last > 0 {
+		d.Action = uploadRoot
+		if d.Audiences[last].Value == forCID {
+			d.Audiences, d.Expert = d.Audiences[:last], &d.Audiences[last]
+		}
+	}
 	if c.cluster.Leader == "" {
 		d.Halted = noLeader(c.cluster).Error()
 	}
-	return c.show("add", "Add content", d)
+	return c.show("add", "Add", d)
 }
 
 // add stores and pins an upload. The page lists the stored files, even after an error.
@@ -140,6 +161,12 @@ func (d *addData) note(c *call, o api.AddedOutput) {
 	if len(d.Files) < maxShown && o.Name != "" {
 		d.Files = append(d.Files, o)
 	}
+}
+
+// Offers reports whether the user may give an answer.
+func (d addData) Offers(who string) bool {
+	return d.Expert != nil && d.Expert.Value == who ||
+		slices.ContainsFunc(d.Audiences, func(a audience) bool { return a.Value == who })
 }
 
 // Hidden returns how many stored files and folders the page omits.

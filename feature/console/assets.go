@@ -47,13 +47,13 @@ func loadAssets() assets {
 		sum := sha256.Sum256(content)
 		ext := path.Ext(e.Name())
 		url := fmt.Sprintf("%s%s.%x%s", assetRoot, strings.TrimSuffix(e.Name(), ext), sum[:6], ext)
-		a[e.Name()] = asset{url, content, zip(zipper, content)}
+		a[e.Name()] = asset{url, content, compress(zipper, content)}
 	}
 	return a
 }
 
-// zip compresses content with a reusable writer, because each writer takes more than a megabyte.
-func zip(w *gzip.Writer, content []byte) []byte {
+// compress uses a reusable writer, because each writer takes more than a megabyte.
+func compress(w *gzip.Writer, content []byte) []byte {
 	var zipped bytes.Buffer
 	w.Reset(&zipped)
 	_, _ = w.Write(content) // writes to a buffer never fail

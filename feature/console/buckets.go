@@ -1,10 +1,7 @@
 package console
 
 import (
-	"cmp"
 	"context"
-	"mime"
-	"mime/multipart"
 	"net/http"
 	"net/url"
 	"path"
@@ -32,7 +29,8 @@ func (c *Console) bucketRoutes() []access.Route {
 		c.route("GET", bucketsRoot+"/{bucket}", withLeader(bucketPage)),
 		c.route("GET", bucketsRoot+"/{bucket}/object", withLeader(sendObject)),
 		c.route("POST", bucketsRoot+"/{bucket}", withForm(changeBucket)),
-		c.route("POST", bucketsRoot+"/{bucket}/upload", withUpload(uploadObjects)),
+		c.route("POST", bucketsRoot+"/{bucket}/upload", withUpload(withObjectFolder(uploadObjects))),
+		c.route("GET", bucketsRoot+"/{bucket}/upload", withLeader(withObjectFolder(askAboutObjects))),
 	}
 }
 
@@ -58,6 +56,9 @@ type bucketsData struct {
 func bucketPath(name, prefix string) string {
 	return withQuery(bucketsRoot+"/"+name, url.Values{"prefix": {prefix}})
 }
+
+// ForUploads reports whether the page shows private files, which are never meant for IPFS.
+func (d bucketsData) ForUploads() bool { return d.Bucket != nil && holdsPrivateFiles(d.Bucket) }
 
 func bucketList(c *call) error {
 	all, err := c.o.Buckets.List(c.ctx)
@@ -115,6 +116,9 @@ func (c *call) showBucket(b *buckets.Bucket, may buckets.Permission, d bucketsDa
 		}
 	}
 	title := b.Name
+	if d.ForUploads() {
+		title = "Private files"
+	}
 	at := ""
 	for name := range strings.SplitAfterSeq(d.Prefix, "/") {
 		if name != "" {
@@ -235,33 +239,4 @@ func changeBucket(c *call) error {
 		return err
 	}
 	return c.seeOther(next)
-}
-
-func uploadObjects(c *call) error {
-	b, may, err := c.ownBucket()
-	if err != nil {
-		return err
-	}
-	prefix := c.r.URL.Query().Get("prefix")
-	put := func(name string, part *multipart.Part) error {
-		o := buckets.Object{Key: prefix + name,
-			Type: cmp.Or(mime.TypeByExtension(path.Ext(name)), part.Header.Get("Content-Type"))}
-		if part.Header.Get("Content-Type") == emptyFolder {
-			o.Key += "/"
-		}
-		if err := may(buckets.Act{Action: buckets.PutObject, Key: o.Key}); err != nil {
-			return err
-		}
-		_, err := b.Put(c.ctx, o, buckets.FromReader(incoming{part}), func(old buckets.Object) error {
-			if old.Exists() && b.Versioning != "Enabled" {
-				return fault.Errorf(http.StatusConflict, "%q already exists; delete it first", o.Key)
-			}
-			return nil
-		})
-		return err
-	}
-	if err := c.upload.eachFile(put); err != nil {
-		return err
-	}
-	return c.seeOther(bucketPath(b.Name, prefix))
 }

@@ -32,11 +32,12 @@ type call struct {
 	r   *http.Request
 	ctx context.Context
 
-	cluster wire.Overview // set by withOverview and withLeader
-	form    url.Values    // set by withForm and withUpload
-	upload  *upload       // set by withUpload
-	failed  error         // for the page to show
-	status  int           // of the page, unless the call has failed
+	cluster wire.Overview     // set by withOverview and withLeader
+	form    url.Values        // set by withForm and withUpload
+	upload  *upload           // set by withUpload
+	failed  error             // for the page to show
+	counted map[*census]tally // the results that this request uses
+	status  int               // of the page, unless the call has failed
 }
 
 // handler serves a page or an action. If it returns an error, it has not written a response.
@@ -51,10 +52,15 @@ func (c *Console) serve(handle handler) http.HandlerFunc {
 }
 
 // orShow returns a handler that shows a page if the action fails, with the error and the user's
-// input. If the page fails too, the error of the action is the more useful one.
+// input. If the page fails too, the error of the action is the more useful one. A question has its
+// own page.
 func (action handler) orShow(page handler) handler {
 	return func(c *call) error {
 		err := action(c)
+		if q, ok := errors.AsType[*prompt](err); ok {
+			c.status = q.HTTPStatus()
+			return c.show("question", "Before you publish", q)
+		}
 		c.failed = err
 		if err != nil && page(c) != nil {
 			return err

@@ -71,6 +71,7 @@ type Sites interface {
 	List(ctx context.Context) ([]wire.Name, error)
 	Get(ctx context.Context, address string) (wire.Name, error)
 	Change(ctx context.Context, address string, r wire.NameRequest) (wire.Name, error)
+	Check(ctx context.Context, address string, r wire.NameRequest) ([]wire.Warning, error)
 	History(ctx context.Context, address string, limit int) ([]wire.NameChange, error)
 	Domains(ctx context.Context, address string) ([]wire.Domain, error)
 	Remove(ctx context.Context, address string) error
@@ -81,14 +82,15 @@ type Survey[T any] func(context.Context) (link.Answers[T], error)
 
 // Console serves the pages. It is safe for concurrent use.
 type Console struct {
-	o        Sources
-	assets   assets
-	projects projectCache
-	pictures *lru.Cache[string, []byte] // the small ones, by CID
-	scaling  sync.Mutex                 // held while an image is decoded
-	listings listings
-	pages    map[string]*template.Template // by template name
-	mux      http.ServeMux
+	o              Sources
+	assets         assets
+	projects       projectCache
+	byDate, byName census                     // of the two indexes that the list reads
+	pictures       *lru.Cache[string, []byte] // the small ones, by CID
+	scaling        sync.Mutex                 // held while an image is decoded
+	listings       listings
+	pages          map[string]*template.Template // by template name
+	mux            http.ServeMux
 }
 
 // New creates the console, which serves all paths below Root.

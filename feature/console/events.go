@@ -6,6 +6,7 @@ import (
 	"time"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 )
 
 // recentEvents is how many events the page shows when it opens.
@@ -25,6 +26,17 @@ type eventsData struct {
 	Recent []wire.Event // the latest first
 	Since  string
 	Kinds  []string
+}
+
+// IsObject reports whether an event is about an object of a bucket. The page hides those at first.
+func (eventsData) IsObject(e wire.Event) bool {
+	_, ok := bucketNamed(e.Name)
+	return ok
+}
+
+// ObjectPrefixes returns the beginnings of the names of objects, for the page's script.
+func (eventsData) ObjectPrefixes() string {
+	return objectPin + "," + consensus.PrivatePin + objectPin
 }
 
 // eventsPage shows the latest events. The page's script adds new ones.

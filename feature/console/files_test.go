@@ -288,7 +288,7 @@ func TestFilesScopes(t *testing.T) {
 		token := make(scopes)
 		for path, allowed := range map[string]bool{"/ui/add": c.adds, "/ui/files?path=/d": c.changes} {
 			w := get(h, path, "Authorization", token)
-			if offered := strings.Contains(w.Body.String(), "upload."); w.Code != http.StatusOK ||
+			if offered := strings.Contains(w.Body.String(), `class="upload`); w.Code != http.StatusOK ||
 				offered != allowed {
 				t.Errorf("%s with %s: %d, a form: %t", path, scopes, w.Code, offered)
 			}

@@ -76,10 +76,10 @@ func hashes(all []located) (cids []string) {
 	return cids
 }
 
-// findFiles searches the queued folders breadth first for entries whose names contain text, and
+// findFiles searches the queued folders breadth first for entries whose names match, and
 // returns up to a page. complete is false if it has reached a limit or an unreadable folder.
 func (c *Console) findFiles(ctx context.Context, queue []located,
-	text string) (found []located, complete bool) {
+	words matcher) (found []located, complete bool) {
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
 	for complete = true; len(queue) > 0; queue = queue[1:] {
@@ -93,7 +93,7 @@ func (c *Console) findFiles(ctx context.Context, queue []located,
 				continue
 			}
 			at := located{e, queue[0].place, path.Join(queue[0].path, e.Name)}
-			if containsFold(e.Name, text) {
+			if words.matches(e.Name) {
 				if len(found) == entriesShown {
 					return found, false
 				}

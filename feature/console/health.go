@@ -47,7 +47,7 @@ func hourJSON(c *call) error {
 		return err
 	}
 	if c.useGzip() {
-		body = zip(gzip.NewWriter(nil), body)
+		body = compress(gzip.NewWriter(nil), body)
 	}
 	return c.send(http.StatusOK, "application/json", "no-store", body)
 }

@@ -1,7 +1,9 @@
 package console
 
 import (
+	"cmp"
 	"net/http"
+	"net/url"
 	"path"
 	"strings"
 
@@ -12,7 +14,7 @@ import (
 // changed opens the page of a path after a change. The page of a name offers to undo the change.
 func (c *call) changed(pl place, p string) error {
 	if pl.name != nil {
-		return c.done(pl.page(p), "1")
+		return c.seeOther(withQuery(pl.page(p), url.Values{"done": {"1"}, leftOutField: c.leftOut()}))
 	}
 	return c.seeOther(pl.page(p))
 }
@@ -126,7 +128,12 @@ func outdated(what string) error {
 
 // uploadInto adds an upload to the folder p. Entries appear only when they are complete.
 func uploadInto(c *call, pl place, p string) (next string, err error) {
-	c.upload.onTop = func(name string) error { return pl.checkFree(path.Join(p, name)) }
+	c.upload.rename = func(name string) (string, error) { return c.nameFor(name, pl.hasIn(p)) }
+	if !c.replaces() {
+		c.upload.onTop = func(name string) error { return pl.checkFree(path.Join(p, name)) }
+	} else if folder, err := pl.stat(p); err != nil || !folder.isFolder() {
+		return "", cmp.Or(err, badRequest("%s is not a folder", pl.nameAt(p)))
+	}
 	return p, c.uploadTo(pl, p, pl.addInto)
 }
 

@@ -25,36 +25,29 @@ type nameRow struct {
 }
 
 // addNames adds the matching names to the first page of the list, and the files that a search
-// finds. It hides pins that only hold versions.
-func (c *call) addNames(d *pinsData) error {
-	all, err := c.o.Sites.List(c.ctx)
-	if err != nil {
-		return err
-	}
-	d.hidden = c.versionPins(all)
-	d.Total -= min(d.Total, uint64(len(d.hidden)))
+// finds.
+func (c *call) addNames(d *pinsData, all []wire.Name) {
 	if d.After+d.Before+d.Project+d.CID+d.Name+d.Meta != "" {
-		return nil
+		return
 	}
+	words := newMatcher(d.Text)
 	c.sortNames(all, d.Sort)
 	d.Top = !d.Searches()
 	if d.Text != "" {
-		folders, allKnown := c.foldersToSearch(all, d.hidden)
-		found, complete := c.findFiles(c.ctx, folders, d.Text)
+		folders, allKnown := c.foldersToSearch(all, d.hides)
+		found, complete := c.findFiles(c.ctx, folders, words)
 		d.Files = c.rows(found...)
 		if !allKnown || !complete {
 			d.Notes = append(d.Notes, "The search did not cover all folders, so there may be more files.")
 		}
 	}
 	all, d.Pager = pageOf(c.r, slices.DeleteFunc(all, func(n wire.Name) bool {
-		return !containsFold(n.Title+"\n"+n.Label+"\n"+n.Current().File+"\n"+
-			strings.Join(n.Hosts, "\n"), d.Text)
+		return !words.matches(append([]string{n.Title, n.Label, n.Current().File}, n.Hosts...)...)
 	}), d.url())
 	states := c.nameStates(all...)
 	for i, shown := range c.rows(c.tops(all)...) {
 		d.Names = append(d.Names, nameRow{shown, all[i], states[i]})
 	}
-	return nil
 }
 
 // tops returns the current versions of names. A version that is a path has no CID here.
@@ -108,10 +101,11 @@ func (c *call) sortNames(names []wire.Name, sort string) {
 
 // foldersToSearch returns the folders that a search opens. complete is false if a read has failed.
 func (c *call) foldersToSearch(names []wire.Name,
-	hidden map[api.Cid]bool) (tops []located, complete bool) {
+	hides func(api.Pin) bool) (tops []located, complete bool) {
 	tops = c.tops(names)
-	latest, _, err := pins.CollectMatches(c.ctx, c.o.Pins, pins.Query{ByDate: true, Backward: true,
-		Limit: searchedPins, Keep: func(p api.Pin) bool { return !hidden[p.Cid] }})
+	latest, _, err := pins.CollectMatches(c.ctx, c.listed(), pins.Query{ByDate: true, Backward: true,
+		Limit: searchedPins, Keep: func(p api.Pin) bool { return !hides(p) },
+		Stop: func(scanned int) bool { return scanned >= maxScanned }})
 	complete = err == nil
 	for _, p := range latest {
 		tops = append(tops, c.pinTop(nameOr(p.Name, p.Cid), p.Cid))

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,10 +21,11 @@ import (
 // names has fixed names and records changes. The browser tests use real ones.
 type names struct {
 	console.Sites
-	all     []wire.Name
-	changes []wire.NameChange
-	taken   int      // how many changes fail because of their label
-	asked   []string // addresses of changes
+	all      []wire.Name
+	changes  []wire.NameChange
+	warnings []wire.Warning
+	taken    int      // how many changes fail because of their label
+	asked    []string // addresses of changes
 }
 
 func (n *names) List(context.Context) ([]wire.Name, error) {
@@ -46,6 +48,10 @@ func (n *names) Change(_ context.Context, address string, _ wire.NameRequest) (w
 		return wire.Name{}, fault.With(http.StatusConflict, errors.New("taken"))
 	}
 	return wire.Name{IPNS: address}, nil
+}
+
+func (n *names) Check(context.Context, string, wire.NameRequest) ([]wire.Warning, error) {
+	return slices.Clone(n.warnings), nil
 }
 
 // Every upload gets a free label, whatever its name.

@@ -58,6 +58,10 @@ func noticeOf(r *http.Request) notice {
 	case "replaced":
 		return notice{Text: "New version uploaded. Undo restores the old one beside it.",
 			Undo: q.Get("undo")}
+	case "private":
+		return notice{Text: "Stored, and encrypted. Nobody gets a link until you share a file."}
+	case "cancelled":
+		return notice{Text: "Cancelled. Nothing was published."}
 	case "saved":
 		return notice{Text: "Saved."}
 	case "revoked":

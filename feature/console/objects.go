@@ -15,7 +15,7 @@ import (
 
 // objectRow is a bucket or folder, which has a Page, or an object.
 type objectRow struct {
-	Name, Note, Page, Key, Link, Download string
+	Name, Note, Page, Key, Kind, Link, Download string
 
 	Private bool         // an object without a CID; its Link needs the user's session
 	Bucket  *wire.Bucket // of a bucket
@@ -26,7 +26,7 @@ func (c *call) rowOfObject(b *buckets.Bucket, o buckets.Object, prefix string,
 	may buckets.Permission) objectRow {
 	row := objectRow{Name: cmp.Or(o.Key[len(prefix):], "(this folder)"), Key: o.Key,
 		Note:    human.Size(uint64(o.Size)) + ", " + human.Ago(o.Modified(), time.Now()),
-		Private: shares.IsPrivate(b, o)}
+		Private: shares.IsPrivate(b, o), Kind: kindOf(o.Key, "file")}
 	switch {
 	case may(buckets.Act{Action: buckets.GetObject, Key: o.Key}) != nil:
 	case row.Private:
@@ -60,11 +60,19 @@ func lifetimes() []option {
 		{"30d", "in 30 days"}, {"365d", "in a year"}}
 }
 
+func parseLifetime(text string) (time.Duration, error) {
+	lifetime, err := human.ParseDuration(text)
+	if err != nil || lifetime <= 0 || lifetime > shares.MaxLifetime {
+		return 0, badRequest("the lifetime of a link must be a duration such as 1h or 7d, up to a year")
+	}
+	return lifetime, nil
+}
+
 // shareObject creates a link, and shows it once.
 func shareObject(c *call, b *buckets.Bucket, may buckets.Permission) error {
-	lifetime, err := human.ParseDuration(c.field("lifetime"))
+	lifetime, err := parseLifetime(c.field("lifetime"))
 	if err != nil {
-		return badRequest("the lifetime of a link must be a duration such as 1h or 7d")
+		return err
 	}
 	link, err := c.o.Shares.Create(c.ctx, b, may, c.form.Get("key"), lifetime)
 	if err != nil {

@@ -117,7 +117,7 @@ func (c *call) sortedPage(s pinSearch, q pins.Query,
 	q.Backward = q.ByDate
 	q.Limit = maxSorted
 	q.Stop = stopAfter(scanTimeout)
-	found, span, err := pins.CollectMatches(c.ctx, c.o.Pins, q)
+	found, span, err := pins.CollectMatches(c.ctx, c.listed(), q)
 	if err != nil {
 		return l, false, err
 	}
@@ -189,13 +189,13 @@ func (c *Console) withStates(ctx context.Context, pins []api.Pin) ([]*pinRow, er
 }
 
 // source returns the source of the pins for a filter, and adapts the query to it.
-func (c *Console) source(filter api.TrackerStatus, q *pins.Query,
+func (c *call) source(filter api.TrackerStatus, q *pins.Query,
 	notes *[]string) pins.Scanner {
 	if filter == 0 {
-		return c.o.Pins
+		return c.listed()
 	}
 	q.Cursor = func(pin api.Pin) string { return pin.Cid.String() }
-	return unfinishedPins{c, filter, notes}
+	return unfinishedPins{c.Console, filter, notes}
 }
 
 // unfinishedPins is the source of the pins that some peer has not finished. Its cursors are CIDs.

@@ -55,8 +55,9 @@ type pinsData struct {
 	Fault    string // of the search
 	Missing  string // a CID that was searched for but is not pinned
 	Done     notice
-	Total    uint64 // pins in the pinset
+	Total    uint64 // pins in the unfiltered list; 0: unknown
 	Top      bool   // the first page of the unfiltered list
+	Private  string // page of the user's private files, if there are any
 	Names    []nameRow
 	Pager    pager // of the names
 	Files    []row // in folders, found by the search
@@ -91,7 +92,6 @@ func (c *call) showPins(d pinsData) (err error) {
 	d.Filters = pinFilters()
 	d.Sorts = pinSorts()
 	d.Self = d.url()
-	d.Total = c.cluster.Pins
 	d.CanPin = c.can(pinsRoot+"/selected", access.Pin)
 	if d.Missing == "" {
 		if err := c.addResults(&d); err != nil {
@@ -113,9 +113,16 @@ func (c *call) showPins(d pinsData) (err error) {
 
 // addResults adds a page of the names, files and pins that the search finds.
 func (c *call) addResults(d *pinsData) error {
+	names, versions, err := c.hideListedElsewhere(&d.pinSearch)
+	if err != nil {
+		return err
+	}
 	if d.State == "" {
-		if err := c.addNames(d); err != nil {
-			return err
+		c.addNames(d, names)
+	}
+	if d.Top {
+		if b, _ := c.privateFiles(); b != nil { // only for a link; Buckets reports the error
+			d.Private = bucketPath(b.Name, "")
 		}
 	}
 	l, err := c.listPins(d.pinSearch)
@@ -124,6 +131,9 @@ func (c *call) addResults(d *pinsData) error {
 		c.status = http.StatusBadRequest
 	} else if err != nil {
 		return err
+	}
+	if !d.Searches() {
+		d.Total = c.countListed(versions)
 	}
 	l.Notes = append(d.Notes, l.Notes...)
 	d.pinList = l

@@ -38,9 +38,10 @@ type fakePins struct {
 	mu        sync.Mutex                    // guards asked during parallel changes
 	asked     []string
 	scanned   int
-	owner     string // of all pins
-	resource  string // that owner's kind, if it is no account
-	stays     bool   // an unpin would be refused
+	owner     string                     // of all pins
+	claims    map[api.Cid][]pinset.Claim // replaces the owner
+	resource  string                     // that owner's kind, if it is no account
+	stays     bool                       // an unpin would be refused
 }
 
 // scanKey returns the position of a pin in the order of a query.
@@ -143,6 +144,9 @@ func (f *fakePins) Describe(_ context.Context, cids []api.Cid) map[api.Cid]conso
 
 // Owners implements pinAPI.
 func (f *fakePins) Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error) {
+	if claims, ok := f.claims[c]; ok {
+		return claims, nil
+	}
 	if _, _, err := f.PinRevision(ctx, c); err != nil {
 		return nil, err
 	}

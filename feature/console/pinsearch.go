@@ -15,7 +15,7 @@ const pinsRoot = Root + "pins"
 
 // pinSearch is a search in the list of content. The URL of the list contains it.
 type pinSearch struct {
-	Text    string // part of a name, of metadata or of a CID, or KEY=VALUE
+	Text    string // words of a name or of metadata, part of a CID, or KEY=VALUE
 	Project string
 	State   string // one of pinFilters
 	Sort    string // one of pinSorts
@@ -24,7 +24,7 @@ type pinSearch struct {
 	// After and Before are cursors. The page has the pins after or before that position.
 	After, Before string
 
-	hidden map[api.Cid]bool // versions of names
+	hides func(api.Pin) bool // for pins that are listed elsewhere; may be nil
 }
 
 // projectKey is the metadata key that groups pins into projects.
@@ -83,7 +83,7 @@ func (s pinSearch) needsSort() bool {
 
 // query returns the conditions of the search: those on the pin, and the one on its state.
 func (s pinSearch) query() (pins.Query, pinFilter, error) {
-	q := pins.Query{NamePrefix: s.Name, Meta: make(map[string]string), Keep: s.keeps}
+	q := pins.Query{NamePrefix: s.Name, Meta: make(map[string]string), Keep: s.keeps()}
 	if key, value, _ := strings.Cut(s.Meta, "="); key != "" {
 		q.Meta[key] = value
 	} else if s.Meta != "" {
@@ -100,24 +100,38 @@ func (s pinSearch) query() (pins.Query, pinFilter, error) {
 	return q, pinFilter{}, badRequest("unknown state %q", s.State)
 }
 
-// keeps reports whether a pin is visible, is in the project and matches the search text.
-func (s pinSearch) keeps(p api.Pin) bool {
-	return !s.hidden[p.Cid] && (s.Project == "" || p.Metadata[projectKey] == s.Project) &&
-		hasText(p, s.Text) && hasText(p, s.CID)
+// keeps returns a function that reports whether a pin is visible, is in the project and matches the
+// search text.
+func (s pinSearch) keeps() func(api.Pin) bool {
+	hasText, hasCID := pinMatcher(s.Text), pinMatcher(s.CID)
+	return func(p api.Pin) bool {
+		return (s.Project == "" || p.Metadata[projectKey] == s.Project) && hasText(p) && hasCID(p) &&
+			(s.hides == nil || !s.hides(p))
+	}
 }
 
-// hasText searches the name, the metadata and the CID of a pin.
-func hasText(p api.Pin, text string) bool {
-	if text == "" || containsFold(p.Name, text) {
-		return true
-	}
-	wantedKey, wantedValue, isPair := strings.Cut(text, "=")
-	for key, value := range p.Metadata {
-		if containsFold(value, text) || containsFold(key, text) ||
-			isPair && strings.EqualFold(key, wantedKey) && containsFold(value, wantedValue) {
+// pinMatcher returns a function that searches the name, the metadata and the CID of a pin.
+func pinMatcher(text string) func(api.Pin) bool {
+	words := newMatcher(text)
+	wantedKey, wantedValue, isPair := strings.Cut(fold(text), "=")
+	valueWords := newMatcher(wantedValue)
+	return func(p api.Pin) bool {
+		if text == "" {
 			return true
 		}
+		texts := []string{p.Name}
+		for key, value := range p.Metadata {
+			if isPair && fold(key) == wantedKey && valueWords.matches(value) {
+				return true
+			}
+			texts = append(texts, key, value)
+		}
+		return words.matches(texts...) || hasCIDPart(p, text)
 	}
+}
+
+// hasCIDPart reports whether a text is a part of a pin's CID, or its short form.
+func hasCIDPart(p api.Pin, text string) bool {
 	start, end, isShort := strings.Cut(text, "…") // as in the output of short
 	if !isShort && (len(text) < minCIDPart || strings.ContainsAny(text, " ._-")) {
 		return false
@@ -129,11 +143,6 @@ func hasText(p api.Pin, text string) bool {
 
 // minCIDPart is the minimum length of a text that is searched for in CIDs.
 const minCIDPart = 6
-
-// containsFold is a case-insensitive strings.Contains.
-func containsFold(s, part string) bool {
-	return strings.Contains(strings.ToLower(s), strings.ToLower(part))
-}
 
 // url returns the URL of the list with this search.
 func (s pinSearch) url() string {

@@ -119,12 +119,8 @@ func (c *call) allPins(s pinSearch) (cids []api.Cid, err error) {
 	if s.State == storedFilter {
 		return nil, badRequest("select these pins one by one, because their state can change")
 	}
-	if s.State == "" { // as in the list
-		names, err := c.o.Sites.List(c.ctx)
-		if err != nil {
-			return nil, err
-		}
-		s.hidden = c.versionPins(names)
+	if _, _, err := c.hideListedElsewhere(&s); err != nil {
+		return nil, err
 	}
 	q, filter, err := s.query()
 	if err != nil {

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -51,6 +52,9 @@ func (c *call) addWhole(options url.Values) (wire.NameRequest, error) {
 	err := c.feedAdder(options, func(o api.AddedOutput) {
 		req.Cid = o.Cid.String() // the root comes last
 	})
+	if err == nil && req.Cid == "" {
+		err = badRequest("the upload has only hidden files, which are not published")
+	}
 	if len(tops) > 0 {
 		req.Title = titleOf(tops[0])
 	}
@@ -63,7 +67,7 @@ func (c *call) addWhole(options url.Values) (wire.NameRequest, error) {
 // isOneFile reports whether the upload is a single file.
 func (c *call) isOneFile() bool {
 	return !c.upload.several && !strings.Contains(c.upload.first, "/") &&
-		c.upload.next.Header.Get("Content-Type") != emptyFolder
+		!isEmptyFolder(c.upload.next)
 }
 
 // titleOf returns the name of a file without its extension.
@@ -71,13 +75,35 @@ func titleOf(file string) string { return cmp.Or(strings.TrimSuffix(file, path.E
 
 // publishUpload publishes an upload under a new name.
 func publishUpload(c *call) error {
-	consensus.Describe(c.ctx, "uploaded %s to publish it", strings.Split(c.upload.first, "/")[0])
-	c.upload.public = true
-	req, err := c.addWhole(temporaryPin())
+	req, err := c.addPublic()
 	if err != nil {
 		return err
 	}
 	return c.createName(req)
+}
+
+// publishOrAsk is publishUpload, but offers to replace a name with the same title.
+func publishOrAsk(c *call) error {
+	req, err := c.addPublic()
+	if err != nil {
+		return err
+	}
+	req.Title = cmp.Or(c.field("name"), req.Title)
+	n, found, err := c.namesake(req)
+	switch {
+	case err != nil:
+		return err
+	case found:
+		return c.offerToReplace(n, req)
+	}
+	return c.createName(req)
+}
+
+// addPublic stores an upload for a new name, without its hidden files.
+func (c *call) addPublic() (wire.NameRequest, error) {
+	consensus.Describe(c.ctx, "uploaded %s to publish it", strings.Split(c.upload.first, "/")[0])
+	c.upload.public = true
+	return c.addWhole(temporaryPin())
 }
 
 // publishPin publishes pinned content under a new name. The pin is kept.
@@ -94,7 +120,7 @@ func publishPin(c *call, pin pinned) error {
 func (c *call) createName(req wire.NameRequest) error {
 	req.Over = wire.OverNothing
 	return withFreeLabel(req.Title, func(label string) error {
-		n, err := c.o.Sites.Change(c.ctx, label, req)
+		n, err := c.goLive(label, req, asNewName)
 		if err != nil {
 			return err
 		}
@@ -110,7 +136,8 @@ func withFreeLabel(title string, try func(label string) error) error {
 	stem = parse.Label(stem[:min(len(stem), parse.MaxLabel-random-1)])
 	for n, next := 1, stem; n <= numbered; n, next = n+1, fmt.Sprint(stem, "-", n+1) {
 		err := try(next)
-		if err == nil || fault.Status(err) >= http.StatusInternalServerError {
+		if _, asks := errors.AsType[*prompt](err); err == nil || asks ||
+			fault.Status(err) >= http.StatusInternalServerError {
 			return err
 		}
 	}
@@ -126,10 +153,18 @@ func (c *call) replaceName(n wire.Name) error {
 	if err != nil {
 		return err
 	}
-	req.Title = ""
 	req.Over = c.form.Get("over")
 	req.Preview = c.form.Has("preview")
-	after, err := c.o.Sites.Change(c.ctx, n.IPNS, req)
+	return c.addVersion(n, req)
+}
+
+// addVersion publishes stored content under an existing name, which keeps its title.
+func (c *call) addVersion(n wire.Name, req wire.NameRequest) error {
+	if n.Gone != nil {
+		return takenDown()
+	}
+	req.Title = ""
+	after, err := c.goLive(n.IPNS, req, asVersion)
 	if err == nil && !req.Preview && after.Current() == n.Current() {
 		return sameContent()
 	}

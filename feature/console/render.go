@@ -13,7 +13,6 @@ import (
 	"time"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/access"
@@ -114,6 +113,14 @@ func (v view) SignedIn() bool { return v.User.Session || v.HasPassword() }
 // HasPassword reports whether the user is a local one.
 func (v view) HasPassword() bool { return v.User.Kind == accounts.KindUser }
 
+// AddPath returns the target of the button Add. It keeps the project that the user has opened.
+func (v view) AddPath() string {
+	if project := v.Query.Get("project"); project != "" {
+		return withQuery(addRoot, url.Values{"project": {project}})
+	}
+	return addRoot
+}
+
 // Now returns the time of the cluster.
 func (v view) Now() time.Time { return v.o.Pins.Now() }
 
@@ -133,10 +140,9 @@ func (c *call) show(name, title string, data any) error {
 		Form:    form{Values: c.form, What: cmp.Or(c.form.Get("do"), path.Base(c.r.URL.Path))},
 		Version: c.o.Version}
 	if name != "signin" {
-		// The other pages show all accounts' resources. The errors of public pages have no owner.
-		tenant := consensus.CheckOwner(c.ctx) == nil && consensus.OwnerOf(c.ctx).Apart
+		tenant := c.isTenant() // the other pages show all accounts' resources
 		v.Path = section(c.r.URL.Path)
-		v.CanAdd = !tenant && c.can(Root+"add", access.Add)
+		v.CanAdd = len(c.audiences()) > 0
 		v.User = accounts.IdentityOf(c.ctx)
 		v.Nav = slices.DeleteFunc(navigation(), func(l anchor) bool {
 			return tenant && l.Path != bucketsRoot ||

@@ -28,7 +28,8 @@ func (c *Console) pageRoutes() []access.Route {
 	unpinning := withOverview(withPin(unpinPage))
 	accountList := withLeader(accountsPage)
 	moves := withLeader(movesPage)
-	return slices.Concat(c.placeRoutes(), c.bucketRoutes(), c.keyRoutes(), []access.Route{
+	parts := slices.Concat(c.addRoutes(), c.placeRoutes(), c.bucketRoutes(), c.keyRoutes())
+	return slices.Concat(parts, []access.Route{
 		c.route("GET", Root+"{$}", withOverview(overviewPage)),
 		c.route("POST", Root+"retry", retryAll),
 		c.route("GET", pinsRoot, withOverview(pinsPage)),
@@ -46,8 +47,6 @@ func (c *Console) pageRoutes() []access.Route {
 		c.route("POST", pinsRoot+"/{cid}/recover", withPin(recoverPin).orShow(pin)),
 		c.route("GET", pinsRoot+"/{cid}/unpin", withLeader(withPin(unpinPage))),
 		c.route("POST", pinsRoot+"/{cid}/unpin", withPinForm(unpin).orShow(unpinning)),
-		c.route("GET", Root+"add", withOverview(addPage)),
-		c.route("POST", Root+"add", withUpload(add).orShow(withOverview(addPage))),
 		c.route("GET", Root+"health", healthPage),
 		c.route("GET", Root+"health/hour", hourJSON),
 		c.route("GET", historyRoot, withOverview(historyPage)),
@@ -77,13 +76,25 @@ func (c *Console) pageRoutes() []access.Route {
 	})
 }
 
+// addRoutes lists the routes for new content.
+func (c *Console) addRoutes() []access.Route {
+	page := withOverview(addPage)
+	return []access.Route{
+		c.route("GET", addRoot, page),
+		c.route("GET", uploadRoot, withLeader(askAboutPrivate)),
+		c.route("POST", uploadRoot, withUpload(storeFor).orShow(page)),
+		c.route("POST", addRoot, withUpload(onlyFor(forCID, add)).orShow(page)),
+		c.route("POST", namesRoot, withUpload(onlyFor(forAnybody, publishUpload))),
+		c.route("POST", publishRoot, withForm(answerQuestion)),
+	}
+}
+
 // placeRoutes lists the routes of names and of the tree of `ipfs files`.
 func (c *Console) placeRoutes() []access.Route {
 	name := namePath("{name}")
 	item := withOverview(withPlace(itemPage))
 	routes := []access.Route{
 		c.route("GET", filesRoot, withLeader(withPlace(itemPage))),
-		c.route("POST", namesRoot, withUpload(publishUpload)),
 		c.route("GET", name, item),
 		c.route("POST", name, withForm(withPlace(changeName)).orShow(item)),
 		c.route("GET", name+"/domains", withPlace(domainsPage)),
@@ -93,6 +104,7 @@ func (c *Console) placeRoutes() []access.Route {
 			c.route("POST", base+"/folder", withForm(changeItem(makeFolder)).orShow(item)),
 			c.route("POST", base+"/move", withForm(changeItem(moveItem)).orShow(item)),
 			c.route("POST", base+"/remove", withForm(changeItem(removeItem)).orShow(item)),
+			c.route("GET", base+"/upload", withLeader(withPlace(askAboutEntries))),
 			c.route("POST", base+"/upload", withUpload(changeItem(uploadInto)).orShow(item)),
 			c.route("POST", base+"/replace", withUpload(changeItem(replaceItem)).orShow(item)),
 		}...)

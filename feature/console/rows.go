@@ -39,16 +39,23 @@ func rows() []access.Route {
 		access.Row{Needs: access.Add | access.Pin, On: "names", Shared: true, Audited: true}.For(
 			"POST /ui/names",
 			"POST /ui/names/{rest...}",
+			"POST /ui/publish",
 		),
 		access.Row{Needs: access.Read, On: "one's own buckets"}.For(
 			"GET /ui/buckets",
 			"GET /ui/buckets/{bucket}",
 			"GET /ui/buckets/{bucket}/object",
+			"GET /ui/buckets/{bucket}/upload",
+			"GET /ui/add",
+			"GET /ui/upload",
 		),
 		access.Row{Needs: access.Add | access.Pin, On: "one's own buckets", Audited: true}.For(
 			"POST /ui/buckets",
 			"POST /ui/buckets/{rest...}",
 		),
+		// Its handler keeps tenants to their buckets.
+		access.Row{Needs: access.Add | access.Pin, On: "one's own buckets, names and pins",
+			Audited: true}.For("POST /ui/upload"),
 		access.Row{Needs: access.Admin, On: "the cluster"}.For(
 			"GET /ui/admin",
 			"GET /ui/admin/{rest...}",

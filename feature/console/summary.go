@@ -61,7 +61,14 @@ func (s *summary) add(e wire.Event) bool {
 	if e.Name == uploadPin || s.versions[e.Cid] {
 		return true
 	}
+	bucket, isObject := bucketNamed(e.Name)
+	if isObject {
+		s.forget(e)
+	}
 	key := e.Type + " " + e.By
+	if isObject {
+		key += " " + bucket
+	}
 	line := s.latest[key]
 	begins := line == nil || line.from.Sub(e.At) > groupWithin
 	full := s.seen >= historyEvents || begins && len(s.lines) >= historyLines
@@ -70,27 +77,40 @@ func (s *summary) add(e wire.Event) bool {
 		return false
 	}
 	if begins {
-		line = &historyLine{Icon: "add", What: "pinned", to: e.At, cids: make(map[string]bool)}
-		if e.By != "" { // otherwise the author is unknown
-			line.Who = s.who(e.By)
-		}
-		switch {
-		case e.Type == wire.EventUnpinned:
-			line.Icon = "remove"
-			line.What = "unpinned"
-		case e.By == consensus.ByCluster:
-			line.Icon = "retry"
-			line.What = "moved to other peers"
-			line.Who = ""
-		}
+		line = s.newLine(e)
 		s.lines = append(s.lines, line)
 		s.latest[key] = line
 	}
 	s.oldest = e.At
 	line.from = e.At
-	s.name(line, e)
+	if !isObject {
+		s.name(line, e)
+	}
 	s.seen++
 	return true
+}
+
+// newLine returns a line for events like e. That of objects names only their bucket.
+func (s *summary) newLine(e wire.Event) *historyLine {
+	line := &historyLine{Icon: "add", What: "pinned", to: e.At, cids: make(map[string]bool)}
+	if e.By != "" { // otherwise the author is unknown
+		line.Who = s.who(e.By)
+	}
+	if bucket, ok := bucketNamed(e.Name); ok {
+		line.Icon = "archive"
+		line.What = "changed"
+		line.Pins = []*namedPin{{Path: bucketPath(bucket, ""), Name: "the bucket " + bucket}}
+	}
+	switch {
+	case e.Type == wire.EventUnpinned:
+		line.Icon = "remove"
+		line.What = "unpinned"
+	case e.By == consensus.ByCluster:
+		line.Icon = "retry"
+		line.What = "moved to other peers"
+		line.Who = ""
+	}
+	return line
 }
 
 // name adds the pin of an event to a line. Unpin events have no name, so it is taken from the
@@ -119,15 +139,19 @@ func (s *summary) name(line *historyLine, e wire.Event) {
 	}
 }
 
-// forget removes a temporary pin from the line of its unpin event. That event has no name, so the
-// pin is only recognized at the earlier event that created it.
+// forget removes a temporary pin or an object from the line of its unpin event. That event has no
+// name, so the pin is only recognized at the earlier event that created it.
 func (s *summary) forget(e wire.Event) {
 	for _, line := range s.lines {
+		if !line.cids[e.Cid] {
+			continue
+		}
 		if i := slices.IndexFunc(line.Pins, func(p *namedPin) bool { return p.CID == e.Cid }); i >= 0 {
 			line.Pins = slices.Delete(line.Pins, i, i+1)
-		} else if line.cids[e.Cid] {
+		} else {
 			line.More--
 		}
+		delete(line.cids, e.Cid) // it may have several pin events
 	}
 }
 

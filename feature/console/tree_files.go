@@ -62,6 +62,47 @@ func (c filesTree) remove(p string, folder bool) error {
 }
 
 func (c filesTree) addInto(folder string) error {
+	if c.replaces() {
+		return c.replaceIn(folder)
+	}
+	return c.store(folder)
+}
+
+// replaceIn stores an upload in a temporary folder. When it is complete, its entries take the place
+// of those with the same names.
+func (c filesTree) replaceIn(folder string) error {
+	temporary := temporaryIn(folder)
+	if err := c.mkdir(temporary); err != nil {
+		return err
+	}
+	if err := c.store(temporary); err != nil {
+		return errors.Join(err, c.discard(temporary))
+	}
+	for name := range c.upload.tops {
+		p := path.Join(folder, name)
+		exists, err := c.filesPlace().hasIn(folder)(name)
+		if exists {
+			err = c.mv(p, temporaryIn(temporary))
+		}
+		if err == nil {
+			err = c.mv(path.Join(temporary, name), p)
+		}
+		if err != nil {
+			return fmt.Errorf("replace %s; the old and the new content may be in %s: %w", p, temporary, err)
+		}
+	}
+	return c.discard(temporary)
+}
+
+func temporaryIn(folder string) string { return path.Join(folder, ".replacing-"+rand.Text()[:8]) }
+
+// discard removes a temporary folder, even if the browser has disconnected.
+func (c filesTree) discard(temporary string) error {
+	return c.runCommand(context.WithoutCancel(c.ctx), "files/rm",
+		url.Values{"arg": {temporary}, "recursive": {"true"}}, nil)
+}
+
+func (c filesTree) store(folder string) error {
 	options := url.Values{"to-files": {strings.TrimSuffix(folder, "/") + "/"}, "pin": {"false"},
 		"silent": {"true"}}
 	return c.feedCommand("add", options, nil)
@@ -73,7 +114,7 @@ func (c filesTree) swap(p string) error {
 	if p == "/" {
 		return errRoot()
 	}
-	temporary := path.Join(path.Dir(p), ".replacing-"+rand.Text()[:8])
+	temporary := temporaryIn(path.Dir(p))
 	name := ""
 	onTop := onlyOne()
 	c.upload.onTop = func(top string) error {
@@ -83,7 +124,7 @@ func (c filesTree) swap(p string) error {
 	if err := c.mkdir(temporary); err != nil {
 		return err
 	}
-	err := c.addInto(temporary)
+	err := c.store(temporary)
 	if err == nil { // p may have changed during the upload
 		err = c.checkUnchanged(c.filesPlace(), p)
 	}
@@ -96,6 +137,5 @@ func (c filesTree) swap(p string) error {
 	if _, failed := c.stat(p); failed != nil {
 		return errors.Join(err, failed) // the temporary folder still has the old version
 	}
-	return errors.Join(err, c.runCommand(context.WithoutCancel(c.ctx), "files/rm",
-		url.Values{"arg": {temporary}, "recursive": {"true"}}, nil))
+	return errors.Join(err, c.discard(temporary))
 }

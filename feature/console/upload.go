@@ -32,10 +32,14 @@ const (
 type upload struct {
 	// onTop is called with the name of each top-level file or folder. Its error ends the upload.
 	onTop func(name string) error
+	// rename returns the name under which a top-level file or folder is stored. It may be nil.
+	rename func(name string) (string, error)
 	// folder is prepended to the path of each file. It is empty, or ends with a slash.
 	folder string
-	public bool // hidden files are left out
-	begun  bool // some files may be stored
+	public bool            // hidden files are left out
+	begun  bool            // some files may be stored
+	left   []string        // the first names of those hidden files
+	tops   map[string]bool // the names of the top-level files and folders so far
 
 	parts   *multipart.Reader
 	next    *multipart.Part // the first file
@@ -62,7 +66,7 @@ func withUpload(handle handler) handler {
 		_ = http.NewResponseController(c.w).EnableFullDuplex() // HTTP/2 always has it
 		c.r.Body = uploads.Guard(c.w, c.r.Body, uploads.Stall)
 		c.form = make(url.Values)
-		c.upload = &upload{onTop: func(string) error { return nil }}
+		c.upload = &upload{onTop: func(string) error { return nil }, tops: make(map[string]bool)}
 		if err := c.upload.readFields(c.r, c.form); err != nil {
 			return err
 		}
@@ -183,20 +187,25 @@ func (u *upload) feed(ctx context.Context, use func(boundary string, form io.Rea
 
 // eachFile calls f for the files of the upload, and stops at the first error.
 func (u *upload) eachFile(f func(name string, file *multipart.Part) error) error {
-	last := ""
+	last, storedAs := "", ""
 	for part := u.next; ; {
 		name, _, err := u.nameOf(part)
 		if err != nil {
 			return err
 		}
-		if hidden := u.public && u.isHidden(name); name != "" && !hidden {
-			if top, _, _ := strings.Cut(name, "/"); top != last {
+		top, _, _ := strings.Cut(name, "/")
+		switch {
+		case name == "":
+		case u.public && website.IsHidden(u.belowRoot(name)):
+			u.leaveOut(u.belowRoot(name))
+		default:
+			if top != last {
 				last = top
-				if err := u.onTop(top); err != nil {
+				if storedAs, err = u.begin(top); err != nil {
 					return err
 				}
 			}
-			if err := f(name, part); err != nil {
+			if err := f(storedAs+name[len(top):], part); err != nil {
 				return err
 			}
 		}
@@ -210,18 +219,33 @@ func (u *upload) eachFile(f func(name string, file *multipart.Part) error) error
 	}
 }
 
-// isHidden reports whether a path has a part such as .git or .env. The one file or folder that the
-// user has chosen is never hidden.
-func (u *upload) isHidden(name string) bool {
+// begin announces a top-level file or folder, and returns the name under which it is stored.
+func (u *upload) begin(top string) (_ string, err error) {
+	if u.rename != nil {
+		if top, err = u.rename(top); err != nil {
+			return "", err
+		}
+	}
+	u.tops[top] = true
+	return top, u.onTop(top)
+}
+
+// belowRoot returns a path without the one file or folder that the user has chosen, which is never
+// hidden.
+func (u *upload) belowRoot(name string) string {
 	if !u.several {
 		_, name, _ = strings.Cut(name, "/")
 	}
-	return website.IsHidden(name)
+	return name
+}
+
+func isEmptyFolder(file *multipart.Part) bool {
+	return file.Header.Get("Content-Type") == emptyFolder
 }
 
 func copyFile(form *multipart.Writer, name string, file *multipart.Part) error {
 	contentType := "application/octet-stream"
-	if file.Header.Get("Content-Type") == emptyFolder {
+	if isEmptyFolder(file) {
 		contentType = emptyFolder
 	}
 	to, err := form.CreatePart(textproto.MIMEHeader{

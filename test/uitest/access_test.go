@@ -162,11 +162,12 @@ func showsFilesToReaders(b *browser.Tab, c *itest.Cluster) {
 func exceedsQuota(b *browser.Tab, c *itest.Cluster, admin string) {
 	b.SignIn("anybody", limitedToken(b.T, c.Peers[0], admin))
 	b.Goto(c.Peers[0].API+"/ui/add", wide, "light")
+	choosePin(b)
 	b.Choose("#upload-files", sparse(b.T, 5<<20))
 	b.Click("form.upload button.main")
 	says(b, time.Minute, "#outcome", "Upload failed")
 	shoot(b, "console-add-quota")
-	if status := b.StatusOf("/ui/add"); status != http.StatusInsufficientStorage {
+	if status := b.StatusOf("/ui/upload"); status != http.StatusInsufficientStorage {
 		b.T.Errorf("status %d", status)
 	}
 	says(b, live, "#outcome", "max_bytes")

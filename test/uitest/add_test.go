@@ -26,13 +26,20 @@ func attribute(b *browser.Tab, selector, name string) string {
 		fmt.Sprintf("document.querySelector(%q)?.getAttribute(%q) ?? ''", selector, name))
 }
 
+// choosePin opens the options of the page Add, and chooses a plain pin.
+func choosePin(b *browser.Tab) {
+	b.T.Helper()
+	b.Click("#options summary")
+	b.Click(".for-cid")
+}
+
 // adds checks that uploads get the same CIDs as with the command line, and that every peer serves
 // them.
 func adds(b *browser.Tab, c *itest.Cluster) {
 	t := b.T.(*testing.T)
 	page := c.Peers[0].API + "/ui/add"
 
-	shot{"add", page, "Drop files or a folder"}.check(b)
+	shot{"add", page, "Who may see it?"}.check(b)
 	t.Run("dropped", func(t *testing.T) { addsDropped(b.In(t), c, page) })
 	t.Run("keyboard", func(t *testing.T) { addsByKeyboard(b.In(t), c, page) })
 	t.Run("without scripts", func(t *testing.T) { addsWithoutScripts(b.In(t), c, page) })
@@ -52,7 +59,7 @@ func addsDropped(b *browser.Tab, c *itest.Cluster, page string) {
 		filepath.Join(dir, `a "quoted" 100%25 ü.txt`), filepath.Join(dir, "photos"))
 	says(b, live, ".chosen", "Selected: 5 files, 24.0 MiB")
 	shoot(b, "console-add-chosen")
-	b.Click("#options summary")
+	choosePin(b)
 	b.Type("#name", `holiday <b>"1"</b>`)
 	fill(b, "#copies", "2")
 	browser.Evaluate[bool](b, `(() => {
@@ -121,6 +128,8 @@ func addsByKeyboard(b *browser.Tab, c *itest.Cluster, page string) {
 	says(b, live, ".chosen", "Selected: 3 files")
 	b.TabTo("#options summary")
 	b.Key("\r")
+	b.TabTo(".for-cid input")
+	b.Key(" ")
 	b.TabTo("#version")
 	b.Key("0")
 	b.TabTo("#wrap") // checked by default for several files
@@ -158,7 +167,7 @@ func addsWithoutScripts(b *browser.Tab, c *itest.Cluster, page string) {
 	b.Goto(page, narrow, "light")
 	b.Choose("#upload-files", filepath.Join(dir, name))
 	b.Choose("#upload-folder", filepath.Join(dir, "d"))
-	b.Click("#options summary")
+	choosePin(b)
 	b.Click("#wrap")
 	b.Click("form.upload button.main")
 	says(b, time.Minute, "#outcome", "Uploaded and pinned")
@@ -201,6 +210,7 @@ func refusesAdd(b *browser.Tab, page string) {
 	b.Goto(page, wide, "light")
 	b.Click("form.upload button.main")
 	says(b, live, "#outcome", "Choose a file or a folder first.")
+	choosePin(b)
 	browser.Evaluate[string](b, "document.querySelector('#copies').innerHTML = '<option value=99>'")
 	b.Choose("#upload-files", sparse(b.T, 1<<30))
 	b.Click("form.upload button.main")

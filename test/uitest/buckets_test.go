@@ -35,6 +35,7 @@ func managesBucket(b *browser.Tab, c *itest.Cluster) {
 	says(b, live, "#objects", "day #1/")
 	b.Choose("#upload-folder", folder)
 	says(b, live, "#outcome", "already exists")
+	b.Click(".question button[value=cancel]")
 	b.Click("#publish")
 	says(b, live, "#website", "Published")
 	site := browser.Evaluate[string](b, `document.querySelector("#website a").href`)

@@ -110,7 +110,25 @@ func uploads(b *browser.Tab, c *itest.Cluster, page string) {
 		}
 	}
 	b.Choose("#upload-files", filepath.Join(dir, "one.txt"))
-	says(b, live, "#outcome", "one.txt already")
+	says(b, live, "#outcome", "“one.txt” already exists")
+	b.Click(".question button[value=cancel]")
+	for _, row := range [][3]string{{"keep", "one.txt", "one (2).txt"}, {"replace", odd, odd}} {
+		answer, source, name := row[0], row[1], row[2]
+		b.Choose("#upload-files",
+			filepath.Join(testkit.TempTree(b.T, map[string][]byte{source: []byte(answer)}), source))
+		b.Click(".question button[value=" + answer + "]")
+		says(b, time.Minute, "main:not(:has(.sending:not([hidden]))) #entries", name)
+		itest.Eventually(b.T, live, func() error {
+			if got, err := c.Peers[1].RPC("files/read", "arg=/"+odd+"/"+name); got != answer {
+				return fmt.Errorf("%s is %q, %v", name, got, err)
+			}
+			return nil
+		})
+		b.Goto(pageOf(page, "/"+odd), wide, "light")
+	}
+	if _, err := c.Peers[0].RPC("files/rm", "arg=/"+odd+"/one (2).txt"); err != nil {
+		b.T.Fatal(err)
+	}
 	b.NoFaults()
 	open := browser.Evaluate[string](b, "[...document.querySelectorAll('#entries li')].find(row => "+
 		"row.innerText.startsWith('one.txt')).querySelector('a.open').href")

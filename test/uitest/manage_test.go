@@ -35,16 +35,17 @@ func TestContentTasks(t *testing.T) {
 	t.Run("change many", func(t *testing.T) { changesMany(b.In(t), c, page) })
 }
 
-// uploadsIntoProject drops a folder on a project and copies its link, with one click.
+// uploadsIntoProject drops a folder on a project and copies its link, with two clicks.
 func uploadsIntoProject(b *browser.Tab, page string) {
 	dir := testkit.TempTree(b.T, website(b.T, "first edition"))
 	b.Goto(page+"?project=Festival", wide, "light")
 	b.Drop("main", filepath.Join(dir, "harbour-festival"))
-	says(b, time.Minute, "#outcome", "Uploaded and pinned")
-	link := attribute(b, "#outcome a.open", "href")
-	b.Click("#outcome .copy")
-	says(b, live, "#outcome .copy", "Copied")
-	within(b, "upload a folder and copy its link", 1)
+	b.Click("dialog .go button")
+	says(b, time.Minute, ".outcome", "Uploaded and pinned")
+	link := attribute(b, ".outcome a.open", "href")
+	b.Click(".outcome .copy")
+	says(b, live, ".outcome .copy", "Copied")
+	within(b, "upload a folder and copy its link", 2)
 	shoot(b, "console-published")
 	b.Goto(link, wide, "light")
 	says(b, live, "h1", "Harbour festival, first edition")
@@ -105,6 +106,7 @@ func addsAgain(b *browser.Tab, c *itest.Cluster, page string) {
 	b.Goto(c.Peers[0].API+"/ui/add", wide, "light")
 	b.Choose("#upload-folder", filepath.Join(dir, "harbour-festival"))
 	says(b, live, ".chosen", "Selected: 4 files")
+	choosePin(b)
 	b.Click("form.upload button.main")
 	says(b, time.Minute, "#outcome", "Uploaded and pinned")
 	pin, err := c.Peers[1].Allocation(cid)
@@ -133,7 +135,7 @@ func fillCluster(t *testing.T, b *browser.Tab, page string) {
 	}
 	add := strings.Replace(page, "/pins", "/add", 1)
 	b.Goto(add, wide, "light")
-	b.Click("#options summary")
+	choosePin(b)
 	b.Type("#project", "Festival photos")
 	b.Choose("#upload-files", files...)
 	says(b, live, ".chosen", "Selected: 12 files")
@@ -143,7 +145,8 @@ func fillCluster(t *testing.T, b *browser.Tab, page string) {
 	says(b, time.Minute, "#outcome", "Uploaded and pinned")
 	b.Goto(page+"?project=Tides", wide, "light")
 	b.Drop("main", filepath.Join(testkit.TempTree(t, dataset(6)), "tide-gauges"))
-	says(b, time.Minute, "#outcome", "Uploaded and pinned")
+	b.Click("dialog .go button")
+	says(b, time.Minute, ".outcome", "Uploaded and pinned")
 }
 
 // isCompact checks the height of a page with 50 long names on a phone.

@@ -20,9 +20,10 @@ const password = "a long password"
 // office is a person at the console of a cluster. Each task begins on the page Content.
 type office struct {
 	*browser.Tab
-	c   *itest.Cluster
-	dns *dnstest.Server
-	ui  string
+	c     *itest.Cluster
+	dns   *dnstest.Server
+	ui    string
+	token string // of an administrator
 }
 
 // The eight tasks of an office person take few clicks, and visitors of all gateways see the result.
@@ -32,7 +33,8 @@ func TestOffice(t *testing.T) {
 		"gateway: {dns_server: %q}\n", o.dns.Addr)})
 	o.c = itest.Start(t, "--config", filepath.Join(dir, "settings.yaml"))
 	o.ui = o.c.Peers[0].API + "/ui/"
-	o.closeCluster()
+	o.token = o.closeCluster()
+	o.c.As(o.token)
 	for _, task := range []struct {
 		name string
 		do   func(office)
@@ -42,6 +44,9 @@ func TestOffice(t *testing.T) {
 		{"colleague", office.invites}, {"who changed what", office.readsHistory},
 		{"own domain", office.addsDomain},
 		{"preview", office.previews}, {"change a folder", office.changesFolder},
+		{"add again", office.addsAgain}, {"broken website", office.isWarned},
+		{"only me", office.keepsPrivate}, {"by link", office.sharesByLink},
+		{"tenant", office.addsAsTenant},
 		{"earlier links", office.keepsEarlierLinks}, {"delete", office.deletes},
 	} {
 		t.Run(task.name, func(t *testing.T) {
@@ -54,8 +59,8 @@ func TestOffice(t *testing.T) {
 	}
 }
 
-// closeCluster makes Anna the first user, and gives the test a token.
-func (o office) closeCluster() {
+// closeCluster makes Anna the first user, and returns a token for the test.
+func (o office) closeCluster() string {
 	o.Goto(o.ui+"admin", wide, "light")
 	o.Type("#user-name", "Anna")
 	o.Type("#user-password", password+"\r")
@@ -63,7 +68,7 @@ func (o office) closeCluster() {
 	o.Type("#token-may", "do everything")
 	o.Type("#token-name", "Website build\r")
 	o.sees("#secret", "ul_")
-	o.c.As(browser.Evaluate[string](o.Tab, "document.querySelector('#secret').textContent"))
+	return browser.Evaluate[string](o.Tab, "document.querySelector('#secret').textContent")
 }
 
 func (o office) begin() {
@@ -98,10 +103,10 @@ func (o office) picture(name, want string) {
 	shot{name, url, want}.check(o.Tab)
 }
 
-// visitorsGet checks the answer of every gateway at a path, or at HOST/PATH.
+// visitorsGet checks the answer of every gateway at a path, at HOST/PATH or at a URL.
 func (o office) visitorsGet(address string, status int, text string) {
 	o.T.Helper()
-	host, path, _ := strings.Cut(address, "/")
+	host, path, _ := strings.Cut(strings.TrimPrefix(address, "http://"), "/")
 	for _, p := range o.c.Peers {
 		itest.Eventually(o.T, promptly, func() error {
 			req, err := http.NewRequest(http.MethodGet, p.Gateway+"/"+path, nil)
@@ -135,12 +140,14 @@ func (o office) publishes() {
 	for name, content := range photos(o.T, 3) {
 		tree["Spring fair/"+name] = content
 	}
+	o.Click("#add")
 	o.Choose("#upload-folder", filepath.Join(testkit.TempTree(o.T, tree), "Spring fair"))
+	o.Click(".go button")
 	o.did("Anna published Spring fair")
 	o.Click("#share .copy")
 	o.sees("#share .copy", "Copied")
-	within(o.Tab, "publish a folder and send the link", 3)
-	o.sees("#open", o.c.Peers[0].Gateway+"/ipns/spring-fair/")
+	within(o.Tab, "publish a folder and send the link", 4)
+	o.sees("#open", "http://spring-fair.ipns.localhost:")
 	o.visitorsGet("/ipns/spring-fair/Offers/Offer%20Miller.txt", 200, "Two stands")
 	archive := strings.TrimPrefix(attribute(o.Tab, "#download", "href"), o.c.Peers[0].Gateway)
 	o.visitorsGet(archive, 200, "PK\x03\x04")
@@ -155,7 +162,7 @@ func (o office) finds() {
 	o.picture("search", "Offer Miller.txt")
 	o.Click("#inside a.pin")
 	o.sees("pre.preview", "Two stands")
-	o.sees("#open", "/ipns/spring-fair/Offers/Offer%20Miller.txt")
+	o.sees("#open", "/Offers/Offer%20Miller.txt")
 }
 
 func (o office) renames() {
@@ -171,7 +178,7 @@ func (o office) renames() {
 }
 
 func (o office) replaces() {
-	o.Drop("main", o.file("Price list.txt", "Apples 3.00"))
+	o.drops("anybody", o.file("Price list.txt", "Apples 3.00"))
 	o.did("Anna published Price list")
 	o.begin()
 	o.open("price-list")
@@ -187,8 +194,9 @@ func (o office) replaces() {
 	o.visitorsGet("/ipns/price-list", 200, "3.50")
 	o.picture("name-file", "Prices in May.txt")
 
-	o.begin() // the same title again replaces nothing
-	o.Drop("main", o.file("Price list.txt", "Pears 2.00"))
+	o.begin() // the same title again replaces nothing unasked
+	o.drops("anybody", o.file("Price list.txt", "Pears 2.00"))
+	o.answers("“Price list” is already published", "new")
 	o.sees("#open", "/ipns/price-list-2")
 	o.visitorsGet("/ipns/price-list", 200, "3.50")
 }
@@ -263,8 +271,10 @@ func (o office) addsDomain() {
 	site["harbour-festival/_redirects"] = []byte("/plan /programme.html 301\n/tickets\n")
 	site["harbour-festival/.git/config"] = []byte("private")
 	site["harbour-festival/.well-known/security.txt"] = []byte("contact")
-	o.Choose("#upload-folder", filepath.Join(testkit.TempTree(o.T, site), "harbour-festival"))
+	o.drops("anybody", filepath.Join(testkit.TempTree(o.T, site), "harbour-festival"))
 	o.did("Anna published harbour-festival")
+	o.sees("#left-out", "Hidden files were left out: .git.")
+	shootAll(o.Tab, "left-out")
 	o.visitorsGet("/ipns/harbour-festival/.git/config", 404, "")
 	o.visitorsGet("/ipns/harbour-festival/.well-known/security.txt", 200, "contact")
 	o.sees("#warnings", "_redirects, line 2")

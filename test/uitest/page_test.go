@@ -50,6 +50,19 @@ func shoot(b *browser.Tab, name string) {
 	}
 }
 
+// shootAll takes screenshots of the page as it is, in all sizes and colours, if they are wanted.
+func shootAll(b *browser.Tab, name string) {
+	if !wantsScreenshots() {
+		return
+	}
+	for _, width := range []int64{narrow, wide} {
+		for _, scheme := range []string{"dark", "light"} {
+			b.Emulate(width, scheme)
+			b.Shoot(fmt.Sprintf("console-%s-%d-%s", name, width, scheme))
+		}
+	}
+}
+
 // step is a subtest that shares the browser and the cluster with others.
 func step(b *browser.Tab, name string, c *itest.Cluster, run func(*browser.Tab, *itest.Cluster)) {
 	b.T.(*testing.T).Run(name, func(t *testing.T) { run(b.In(t), c) })

@@ -24,10 +24,10 @@
     if (place.textContent !== text) place.textContent = text
   }
 
-  const isShown = ({ kind, peer }) => {
+  const isShown = ({ kind, peer, object }) => {
     const chosen = form.elements.peer.value
     return [...form.elements.kind].some(box => box.checked && box.value === kind) &&
-      (!chosen || !peer || peer === chosen)
+      (!object || form.elements.objects.checked) && (!chosen || !peer || peer === chosen)
   }
 
   const cell = (row, label, ...content) => {
@@ -54,6 +54,9 @@
     const row = document.createElement('tr')
     row.setAttribute('role', 'row')
     Object.assign(row.dataset, { kind: event.type, peer: event.peer ?? '', id: event.id ?? '' })
+    const prefixes = form.elements.objects.value.split(',')
+    if (event.cid && prefixes.some(start => event.name?.startsWith(start))) row.dataset.object = '1'
+    if (row.dataset.object && !form.elements.objects.checked) return // or they push others out
     const at = new Date(event.at)
     const time = { dateTime: event.at, title: at.toLocaleString() }
     cell(row, 'Time', element('time', at.toLocaleTimeString(), time))

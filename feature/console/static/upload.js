@@ -1,11 +1,12 @@
 // Uploads files and folders, chosen or dropped, in one request with a progress bar. Forms of the
 // class "once" start at once. The part #outcome of the response replaces that of this page; after a
-// redirect, the browser opens the new page.
+// redirect, the browser opens the new page. On a page without a form for them, dropped files open
+// the form of the page Add in a dialog.
 (() => {
   'use strict'
-  const forms = [...document.querySelectorAll('form.upload')]
-  const wholePage = forms.find(form => form.matches('.anywhere'))
-  const outcome = document.getElementById('outcome')
+  if (document.body.dataset.uploads) return // a page may load this script twice
+  document.body.dataset.uploads = 'ready'
+  const forms = () => [...document.querySelectorAll('form.upload')]
   let running = null // the request of the current upload
 
   const formatSize = n => {
@@ -19,7 +20,7 @@
     return `${n.toFixed(1)} ${units[i]}`
   }
 
-  const showError = text => {
+  const showErrorIn = (outcome, text) => {
     const notice = document.createElement('p')
     notice.className = 'notice grave'
     notice.setAttribute('role', 'alert')
@@ -47,10 +48,41 @@
   }
 
   const sizeOf = all => all.reduce((sum, [, file]) => sum + (file?.size ?? 0), 0)
-  const hasSeveralTops = all => new Set(all.map(([path]) => path.split('/')[0])).size > 1
+  // topsOf returns the names of the top-level files and folders, the latter with a slash.
+  const topsOf = all =>
+    [...new Set(all.map(([path, file]) => (file ? path : path + '/').match(/^[^/]*\/?/)[0]))]
+  const hasSeveralTops = all => topsOf(all).length > 1
+
+  const getPage = async url => {
+    const response = await fetch(url)
+    const text = response.status === 200 ? await response.text() : ''
+    return new DOMParser().parseFromString(text, 'text/html')
+  }
+
+  // findQuestion returns the server's question if names of an upload exist. Without it the upload
+  // begins, and the server refuses to replace them. The names go in parts that fit into a URL.
+  const findQuestion = async (form, names) => {
+    const who = form.querySelector('[name=who]:checked')?.value
+    if (!new URL(form.action).pathname.endsWith('/upload') || ['anybody', 'cid'].includes(who)) return
+    const perRequest = 25
+    if (who === 'link') names = names.slice(0, 2) // they become one file
+    for (let from = 0; from < names.length; from += perRequest) {
+      const url = new URL(form.action)
+      if (who) url.searchParams.set('who', who)
+      for (const name of names.slice(from, from + perRequest)) url.searchParams.append('name', name)
+      const question = (await getPage(url).catch(() => null))?.querySelector('.question')
+      if (!question) continue
+      const more = from + perRequest < names.length
+      if (more) question.querySelector('p').append(' Your answer applies to all files of the upload.')
+      return question
+    }
+  }
 
   const prepare = form => {
     const part = name => form.querySelector('.' + name)
+    const outcome = form.closest('.adding')?.querySelector('.outcome') ??
+      document.getElementById('outcome')
+    const showError = text => showErrorIn(outcome, text)
     const inputs = [...form.querySelectorAll('input[type=file]')]
     const submit = form.querySelector('button[type=submit]')
     const bar = form.querySelector('progress')
@@ -58,6 +90,20 @@
     const dropped = new Map() // by path, as in walk
     let wrapChosen = false // the user has changed the option
     wrap?.addEventListener('change', () => { wrapChosen = true })
+
+    // Only the options of the chosen answer are shown and sent.
+    const followAnswer = () => {
+      const who = form.querySelector('[name=who]:checked')
+      if (!who) return
+      submit.textContent = who.dataset.verb
+      for (const option of form.querySelectorAll('[data-for]')) {
+        option.hidden = !option.dataset.for.split(' ').includes(who.value)
+        option.querySelector('input, select').disabled = option.hidden
+      }
+    }
+    form.addEventListener('change', followAnswer)
+    addEventListener('pageshow', followAnswer) // the browser may have restored an answer
+    followAnswer()
 
     // chosen returns all files, sorted by path. The server needs the files of a folder in a row.
     const chosen = () => {
@@ -78,12 +124,13 @@
       const all = chosen()
       if (wrap && !wrapChosen) wrap.checked = hasSeveralTops(all)
       if (form.matches('.once')) {
-        if (all.length && !running) send(all)
+        if (all.length && !running) start(all)
         return
       }
       const files = all.length === 1 ? '1 file' : `${all.length} files`
-      const names = all.slice(0, 3).map(([path]) => path).join(', ')
-      const more = all.length > 3 ? ' ...' : ''
+      const tops = topsOf(all)
+      const names = tops.slice(0, 3).join(', ')
+      const more = tops.length > 3 ? ' ...' : ''
       part('chosen').textContent = all.length
         ? `Selected: ${files}, ${formatSize(sizeOf(all))}: ${names}${more}`
         : ''
@@ -98,10 +145,29 @@
         showError(error?.textContent.trim() || `This peer refuses the upload (${status}).`)
         return
       }
-      outcome.replaceChildren(...answer.childNodes)
+      show(...answer.childNodes)
+      if (status < 300) clear()
+    }
+
+    const show = (...parts) => {
+      outcome.replaceChildren(...parts)
       outcome.focus()
       outcome.scrollIntoView({ block: 'nearest' })
-      if (status < 300) clear()
+    }
+
+    // start asks before it sends files whose names exist, so that they are sent only once.
+    const start = async all => {
+      running = { abort () {} }
+      const question = await findQuestion(form, topsOf(all))
+      running = null
+      if (!question) return send(all)
+      if (form.matches('.once')) clear()
+      question.addEventListener('submit', event => {
+        event.preventDefault()
+        outcome.replaceChildren()
+        if (event.submitter.value !== 'cancel') send(all, event.submitter.value)
+      })
+      show(question)
     }
 
     const showProgress = (done, all) => {
@@ -115,11 +181,12 @@
         `file ${current + 1} of ${all.length}: ${all[current][0]}`
     }
 
-    const bodyOf = all => {
+    const bodyOf = (all, existing) => {
       const body = new FormData(form)
       body.delete('file')
       body.set('encoded', '1')
-      if (!wrap && hasSeveralTops(all)) body.set('wrap', '1')
+      if (existing) body.set('existing', existing)
+      if ((!wrap || wrap.disabled) && hasSeveralTops(all)) body.set('wrap', '1')
       for (const [path, file] of all) {
         const content = file ?? new Blob([], { type: 'application/x-directory' })
         body.append('file', content, encodeURIComponent(path))
@@ -127,7 +194,7 @@
       return body
     }
 
-    const send = all => {
+    const send = (all, existing) => {
       const request = running = new XMLHttpRequest()
       request.open('POST', form.action)
       request.responseType = 'document'
@@ -159,7 +226,7 @@
       part('sending').hidden = false
       if (submit) submit.disabled = true
       outcome.replaceChildren()
-      request.send(bodyOf(all))
+      request.send(bodyOf(all, existing))
       part('cancel').focus()
     }
 
@@ -172,7 +239,7 @@
     form.addEventListener('submit', event => {
       event.preventDefault()
       const all = chosen()
-      if (all.length && !running) send(all)
+      if (all.length && !running) start(all)
       else if (!running) showError('Choose a file or a folder first.')
     })
     form.take = async entries => {
@@ -184,17 +251,47 @@
       update()
     }
   }
-  forms.forEach(prepare)
+  forms().forEach(prepare)
+
+  // openDialog shows the form of the page Add above this page. Its IDs get a prefix, because this
+  // page may have the same ones.
+  const openDialog = async entries => {
+    const { href } = document.getElementById('add')
+    const adding = (await getPage(href).catch(() => null))?.querySelector('.adding:has(form)')
+    if (!adding) return location.assign(href) // that page says what is wrong
+    for (const name of ['id', 'for', 'aria-describedby']) {
+      for (const one of adding.querySelectorAll(`[${name}]`)) {
+        one.setAttribute(name, 'add-' + one.getAttribute(name))
+      }
+    }
+    const dialog = document.createElement('dialog')
+    dialog.setAttribute('aria-label', 'Add')
+    dialog.innerHTML = '<form class="head" method="dialog"><h2>Add</h2><button>Close</button></form>'
+    dialog.append(adding)
+    const keepWhileRunning = event => running && event.preventDefault()
+    dialog.addEventListener('cancel', keepWhileRunning)
+    dialog.firstChild.addEventListener('submit', keepWhileRunning)
+    dialog.addEventListener('close', () => running ? dialog.showModal() : dialog.remove())
+    document.body.append(dialog)
+    const form = adding.querySelector('form.upload')
+    prepare(form)
+    await form.take(entries)
+    dialog.showModal()
+    form.querySelector('[name=who]:checked').focus()
+  }
 
   // Files dropped outside all forms go to the form for the whole page. Without these handlers, the
   // browser would open the files.
-  const formUnder = event => event.target.closest?.('form.upload') ?? wholePage
-  const highlight = form => forms.forEach(one => one.classList.toggle('over', one === form))
+  const formUnder = event => document.querySelector('dialog form.upload') ??
+    event.target.closest?.('form.upload') ?? document.querySelector('form.upload.anywhere')
+  const highlight = target => {
+    for (const one of [...forms(), document.body]) one.classList.toggle('over', one === target)
+  }
   const hasFiles = event => event.dataTransfer?.types.includes('Files')
   addEventListener('dragover', event => {
     if (!hasFiles(event)) return
     event.preventDefault()
-    highlight(formUnder(event))
+    highlight(formUnder(event) ?? document.body)
   })
   addEventListener('dragleave', event => {
     if (!event.relatedTarget) highlight(null)
@@ -206,7 +303,9 @@
     const form = formUnder(event)
     // The items are only available until the first await.
     const entries = [...event.dataTransfer.items].map(i => i.webkitGetAsEntry()).filter(Boolean)
-    if (form && !running) form.take(entries)
+    if (running) return
+    if (form) form.take(entries)
+    else if (entries.length && document.getElementById('add')) openDialog(entries)
   })
   addEventListener('beforeunload', event => {
     if (running) event.preventDefault()

@@ -1,0 +1,108 @@
+package console
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+// This file has the one question of the page Add: who may see it?
+
+const (
+	addRoot = Root + "add"
+	// uploadRoot takes the uploads of that page. Earlier releases lack it, so none of them can take a
+	// private upload for a public one.
+	uploadRoot = Root + "upload"
+)
+
+// The values of the field "who".
+const (
+	forAnybody = "anybody" // a published name
+	forLink    = "link"    // a private object with a share link
+	forMe      = "me"      // a private object
+	forCID     = "cid"     // a pin
+)
+
+// audience is an answer to the question.
+type audience struct {
+	Value, Icon, Title, Text string
+	Verb                     string // on the button
+	store                    handler
+}
+
+// isTenant reports whether the user sees only their own resources. The errors of public pages have
+// no owner.
+func (c *call) isTenant() bool {
+	return consensus.CheckOwner(c.ctx) == nil && consensus.OwnerOf(c.ctx).Apart
+}
+
+// audiences returns the answers that the user may give. The first one is the default.
+func (c *call) audiences() (all []audience) {
+	const both = access.Add | access.Pin
+	canChoose := c.can(uploadRoot, both)
+	if canChoose && !c.isTenant() && c.can(namesRoot, both) {
+		all = append(all, audience{forAnybody, "website", "Anybody",
+			"At a readable link that stays the same. Earlier versions are kept.", "Publish", publishOrAsk})
+	}
+	if canChoose && c.o.Buckets != nil && c.can(bucketsRoot, both) {
+		others := "Administrators can open it too."
+		if accounts.IdentityOf(c.ctx).Anonymous() {
+			others = "Without a sign-in, all users of this console can open it too."
+		}
+		all = append(all, audience{forLink, "link", "People with the link",
+			"Stored encrypted. The link expires, and you can revoke it.", "Create link", shareUpload},
+			audience{forMe, "lock", "Only me", "Stored encrypted. " + others, "Store", keepUpload})
+	}
+	if !c.isTenant() && c.can(addRoot, access.Add) {
+		all = append(all, audience{forCID, "content", "Anybody who learns its CID",
+			"A plain IPFS pin without versions. Its link changes with the content.", "Pin", add})
+	}
+	return all
+}
+
+// audienceOf returns an answer. There is no default, because a mistake must not publish anything.
+func (c *call) audienceOf(who string) (audience, error) {
+	all := c.audiences()
+	if i := slices.IndexFunc(all, func(a audience) bool { return a.Value == who }); i >= 0 {
+		return all[i], nil
+	}
+	if slices.Contains([]string{forAnybody, forLink, forMe, forCID}, who) {
+		return audience{}, fault.Errorf(http.StatusForbidden,
+			"you may not add content for %q; choose another answer", who)
+	}
+	return audience{}, badRequest("choose who may see it")
+}
+
+// storeFor stores an upload as its field "who" says.
+func storeFor(c *call) error {
+	a, err := c.audienceOf(c.form.Get("who"))
+	if err != nil {
+		return err
+	}
+	if a.Value != forCID {
+		if c.field("project")+c.field("expires") != "" || cmp.Or(c.field("copies"), "0") != "0" ||
+			cmp.Or(c.field("version"), "1") != "1" {
+			return badRequest("only a plain pin has a project, copies, an expiry and a CID version; " +
+				"reset these options")
+		}
+	}
+	if c.field("name") != "" && (a.Value == forLink || a.Value == forMe) {
+		return badRequest("private files keep their own names; leave the name empty")
+	}
+	return a.store(c)
+}
+
+// onlyFor refuses a form that asks a route with a fixed audience for another one.
+func onlyFor(who string, handle handler) handler {
+	return func(c *call) error {
+		if asked := c.form.Get("who"); asked != "" && asked != who {
+			return badRequest("this address cannot add content for %q; send it to %s", asked, uploadRoot)
+		}
+		return handle(c)
+	}
+}

@@ -1,0 +1,68 @@
+package console
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/cases"
+	"golang.org/x/text/unicode/norm"
+)
+
+// matcher has the folded words of a search. All searches of the console use it.
+type matcher []string
+
+func newMatcher(search string) matcher { return strings.Fields(fold(search)) }
+
+// matches reports whether each word is part of one of the texts.
+func (m matcher) matches(texts ...string) bool {
+	if len(m) == 0 {
+		return true
+	}
+	all := fold(strings.Join(texts, "\n"))
+	return !slices.ContainsFunc(m, func(word string) bool { return !strings.Contains(all, word) })
+}
+
+// fold returns a text without case and accents, the same for its composed and decomposed forms.
+func fold(text string) string {
+	if !strings.ContainsFunc(text, func(r rune) bool { return r >= utf8.RuneSelf }) {
+		return strings.ToLower(text) // a search folds up to maxScannable names
+	}
+	var b strings.Builder
+	for _, r := range cases.Fold().String(norm.NFKD.String(text)) {
+		if plain := spelled(r); plain != "" {
+			b.WriteString(plain)
+		} else if !isAccent(r) {
+			b.WriteRune(r)
+		}
+	}
+	return norm.NFC.String(b.String()) // or a Korean syllable would match its longer siblings
+}
+
+// isAccent reports whether people omit a mark when they type: those of Latin, Greek and Cyrillic,
+// and the vowels of Hebrew and Arabic. The marks of other scripts make another letter.
+func isAccent(r rune) bool { return r < 0x700 && unicode.Is(unicode.Mn, r) }
+
+// spelled returns the plain spelling of a small letter that has no decomposed form, or "".
+func spelled(r rune) string {
+	switch r {
+	case 'æ':
+		return "ae"
+	case 'œ':
+		return "oe"
+	case 'ø':
+		return "o"
+	case 'đ', 'ð':
+		return "d"
+	case 'ł':
+		return "l"
+	case 'þ':
+		return "th"
+	case 'ı':
+		return "i"
+	case '’':
+		return "'"
+	}
+	return ""
+}

@@ -1,0 +1,181 @@
+package uitest
+
+import (
+	"archive/zip"
+	"bytes"
+	"net/http"
+	"path/filepath"
+	"strings"
+
+	"github.com/underlay/underlay/test/browser"
+	"github.com/underlay/underlay/test/testkit"
+)
+
+// drops drops files on the page, and says who may see them.
+func (o office) drops(who string, paths ...string) {
+	o.T.Helper()
+	o.Drop("main", paths...)
+	if o.sees("dialog .chosen", "Selected"); who != "anybody" {
+		o.Click("dialog .for-" + who)
+	}
+	o.Click("dialog .go button")
+}
+
+// answers waits for a question, and answers it.
+func (o office) answers(question, answer string) {
+	o.T.Helper()
+	o.sees(".question", question)
+	o.Click(".question button[value=" + answer + "]")
+}
+
+// lacks fails if the page has a text.
+func (o office) lacks(text string) {
+	o.T.Helper()
+	if page := browser.Evaluate[string](o.Tab, "document.body.innerText"); strings.Contains(page, text) {
+		o.T.Errorf("the page has %q: %s", text, page)
+	}
+}
+
+// addsAgain replaces a name, and an entry of a published folder, by adding them.
+func (o office) addsAgain() {
+	folder := func(text string) string {
+		return filepath.Join(testkit.TempTree(o.T, map[string][]byte{"Menu/day.txt": []byte(text)}), "Menu")
+	}
+	o.Drop("main", folder("soup"))
+	o.sees("dialog .chosen", "Menu/")
+	shootAll(o.Tab, "dialog")
+	checkAccessible(o.Tab)
+	o.Click("dialog .go button")
+	o.did("published Menu")
+	o.begin()
+	o.drops("anybody", folder("stew"))
+	o.sees(".question", "“Menu” is already published")
+	shootAll(o.Tab, "namesake")
+	o.visitorsGet("/ipns/menu/day.txt", 200, "soup")
+	o.Click(".question button[value=replace]")
+	o.did("replaced Menu")
+	o.visitorsGet("/ipns/menu/day.txt", 200, "stew")
+	o.Choose("#upload-files", o.file("day.txt", "salad"))
+	o.sees(".question", "“day.txt” already exists")
+	shootAll(o.Tab, "existing")
+	o.Click(".question button[value=replace]")
+	o.visitorsGet("/ipns/menu/day.txt", 200, "salad")
+}
+
+// isWarned replaces a website by a folder without a home page. It goes live only after a question.
+func (o office) isWarned() {
+	const site = "/ipns/harbour-festival/"
+	broken := filepath.Join(testkit.TempTree(o.T, map[string][]byte{"src/main.js": []byte("source"),
+		"src/.env": []byte("secret")}), "src")
+	o.open("harbour-festival")
+	o.Choose("#replace-file", broken)
+	o.sees(".question", "index.html")
+	shootAll(o.Tab, "breaks")
+	checkAccessible(o.Tab)
+	o.Click(".question button[value=cancel]")
+	o.did("Nothing was published")
+	o.lacks("Select all") // the temporary pin is gone
+	o.visitorsGet(site, 200, "second edition")
+	o.open("harbour-festival")
+	o.Choose("#replace-file", broken)
+	o.answers("may not work", "replace")
+	o.sees("#left-out", ".env")
+	o.visitorsGet(site+"main.js", 200, "source")
+	o.Loaded()
+	o.Click("#done button")
+	o.visitorsGet(site, 200, "second edition")
+}
+
+// fetches returns the body of a URL, as the signed-in user.
+func (o office) fetches(url string) string {
+	return browser.Evaluate[string](o.Tab, "fetch('"+url+"').then(r => r.text())")
+}
+
+// keepsPrivate stores and replaces a private file. It has no public block, and is no pin in Content.
+func (o office) keepsPrivate() {
+	o.drops("me", o.file("Salaries.txt", "first salaries"))
+	o.did("encrypted")
+	o.picture("private-files", "Salaries.txt")
+	o.begin()
+	o.drops("me", o.file("Salaries.txt", "second salaries"))
+	o.answers("“Salaries.txt” already exists", "replace")
+	o.did("encrypted")
+	if got := o.fetches(attribute(o.Tab, "#objects a.pin", "href")); got != "second salaries" {
+		o.T.Errorf("the private file has %q", got)
+	}
+	for _, content := range []string{"first salaries", "second salaries"} {
+		cid, err := o.c.Peers[0].Add([]byte(content), "only-hash=true&pin=false&cid-version=1")
+		if _, absent := o.c.Peers[0].RPC("block/stat", "arg="+cid, "offline=true"); err != nil ||
+			absent == nil {
+			o.T.Errorf("%q is a public block, %v", content, err)
+		}
+	}
+	o.begin()
+	o.sees("#private", "Private files")
+	o.lacks("s3://")
+	o.picture("content-private", "Private files")
+}
+
+// sharesByLink sends a folder as one link.
+func (o office) sharesByLink() {
+	o.Click("#add")
+	o.Choose("#upload-folder", filepath.Join(testkit.TempTree(o.T,
+		map[string][]byte{"Offer/a.txt": []byte("a"), "Offer/b/ü.txt": []byte("b")}), "Offer"))
+	o.Click(".for-link")
+	shootAll(o.Tab, "add-link")
+	o.Click(".go button")
+	o.sees("#made", "Your link to Offer.zip")
+	shootAll(o.Tab, "link")
+	checkAccessible(o.Tab)
+	link := strings.TrimPrefix(attribute(o.Tab, "#made a.open", "href"), o.c.Peers[0].Gateway)
+	body, err := o.c.Peers[1].Fetch(link)
+	if err != nil {
+		o.T.Fatal(err)
+	}
+	archive, err := zip.NewReader(bytes.NewReader(body), int64(len(body)))
+	if err != nil || len(archive.File) != 2 || archive.File[1].Name != "Offer/b/ü.txt" {
+		o.T.Errorf("the link leads to %q, %v", body, err)
+	}
+	o.Click("#made small a")
+	o.Click("[value=unshare]")
+	o.did("revoked")
+	o.visitorsGet(link, http.StatusNotFound, "")
+}
+
+// addsAsTenant checks that a tenant adds private files, and nothing else.
+func (o office) addsAsTenant() {
+	isolate := func(on string) {
+		if status := browser.Evaluate[int](o.Tab, `fetch('/access/tenants', {method: 'PUT', headers:
+			{'Content-Type': 'application/json', Authorization: 'Bearer `+o.token+`'},
+			body: '{"on": `+on+`}'}).then(r => r.status)`); status != http.StatusOK {
+			o.T.Fatalf("set tenants: status %d", status)
+		}
+	}
+	_, token, err := o.c.Peers[0].MakeToken("tenant", `"add", "pin"`)
+	if err != nil {
+		o.T.Fatal(err)
+	}
+	isolate("true")
+	defer isolate("false")
+	o.SignIn("anybody", token)
+	defer o.SignIn("Anna", password)
+	o.Goto(o.ui+"add", wide, "light")
+	o.sees(".who", "Only me")
+	o.lacks("Anybody")
+	shootAll(o.Tab, "add-tenant")
+	for _, who := range []string{"anybody", "cid"} {
+		if status := browser.Evaluate[int](o.Tab, `(() => {
+			const body = new FormData()
+			body.set('who', '`+who+`')
+			body.set('file', new Blob(['x']), 'x')
+			return fetch('/ui/upload', {method: 'POST', body}).then(r => r.status)
+		})()`); status != http.StatusForbidden {
+			o.T.Errorf("a tenant's upload for %s: status %d", who, status)
+		}
+	}
+	o.Choose("#upload-files", o.file("Salaries.txt", "of the tenant"))
+	o.Click(".go button")
+	o.sees("#made", "Your link to Salaries.txt") // Anna's file is no namesake
+	o.visitorsGet(strings.TrimPrefix(attribute(o.Tab, "#made a.open", "href"), o.c.Peers[0].Gateway),
+		200, "of the tenant")
+}
