@@ -63,9 +63,10 @@ func TenureOf(ctx context.Context, s records.State, id string) (string, error) {
 
 // HasTenants reports whether the cluster keeps its accounts apart.
 func HasTenants(ctx context.Context, s records.State) (bool, error) {
-	v, err := s.Value(ctx, tenancyKey)
+	table := records.Table[tenancy]{State: s, Codec: records.JSON[tenancy](0)}
+	t, err := table.Get(ctx, tenancyKey)
 	if err != nil {
 		return false, fmt.Errorf("look up whether accounts are tenants: %w", err)
 	}
-	return v.Revision != 0, nil // the record is deleted when nobody asks for tenants
+	return t.Value.on(), nil
 }

@@ -13,8 +13,9 @@ import (
 func (p publisher) shown(address string) string {
 	p.t.Helper()
 	n := p.get(address)
-	return fmt.Sprintf("%s %q of %q at %v: %s, gone %v, denied %v", n.Label, n.Title, n.Account,
-		n.Hosts, n.Current().Target(), n.Gone != nil, n.Current().Denied)
+	return fmt.Sprintf("%s %q of %q at %v: %s, gone %v, denied %v, SPA %v, editors %q", n.Label,
+		n.Title, n.Account, n.Hosts, n.Current().Target(), n.Gone != nil, n.Current().Denied, n.SPA,
+		n.Editors)
 }
 
 func (p publisher) history(address string, limit int) []wire.NameChange {
@@ -33,29 +34,35 @@ func TestEachChangeAndItsUndo(t *testing.T) {
 	down, up := request{Gone: new(true)}, request{Gone: new(false)}
 	deny := request{Gone: new(true), Content: true}
 	preview, oneDomain := request{Cid: third, Preview: true}, request{Hosts: &[]string{"b.test"}}
+	share := request{Share: "alice"}
 	const undone, final = false, true
 	for name, c := range map[string]struct {
 		requests []request // after the first version
 		did      string    // of the last request
 		final    bool
 	}{
-		"a new version":    {[]request{{Cid: second}}, wire.DidReplace, undone},
-		"the only version": {[]request{{Keep: new(1)}, {Cid: second}}, wire.DidReplace, final},
-		"a rollback":       {[]request{{Cid: second}, {Return: "previous"}}, wire.DidReturn, undone},
-		"a preview":        {[]request{preview}, wire.DidPreview, final},
-		"it goes live":     {[]request{preview, {Return: third}}, wire.DidReplace, undone},
-		"a new label":      {[]request{{Label: "renamed"}}, wire.DidRename, undone},
-		"a first title":    {[]request{{Title: "Prices"}}, wire.DidRename, undone},
-		"a first domain":   {[]request{{Hosts: &[]string{"a.test"}}}, wire.DidSet, undone},
-		"no more domains":  {[]request{oneDomain, {Hosts: &[]string{}}}, wire.DidSet, undone},
-		"fewer versions":   {[]request{{Keep: new(2)}}, wire.DidSet, final},
-		"a shorter time":   {[]request{{KeepFor: new("1d")}}, wire.DidSet, final},
-		"a new owner":      {[]request{{Account: "alice"}}, wire.DidHandOver, undone},
-		"a takedown":       {[]request{down}, wire.DidTakeDown, undone},
-		"a denial":         {[]request{deny}, wire.DidTakeDown, undone},
-		"a later denial":   {[]request{down, deny}, wire.DidTakeDown, final},
-		"bringing it back": {[]request{deny, up}, wire.DidRestore, undone},
-		"a denial ends":    {[]request{deny, {Cid: second}, up}, wire.DidRestore, final},
+		"a new version":     {[]request{{Cid: second}}, wire.DidReplace, undone},
+		"the only version":  {[]request{{Keep: new(1)}, {Cid: second}}, wire.DidReplace, final},
+		"a rollback":        {[]request{{Cid: second}, {Return: "previous"}}, wire.DidReturn, undone},
+		"a preview":         {[]request{preview}, wire.DidPreview, final},
+		"it goes live":      {[]request{preview, {Return: third}}, wire.DidReplace, undone},
+		"a new label":       {[]request{{Label: "renamed"}}, wire.DidRename, undone},
+		"a first title":     {[]request{{Title: "Prices"}}, wire.DidRename, undone},
+		"a first domain":    {[]request{{Hosts: &[]string{"a.test"}}}, wire.DidSet, undone},
+		"no more domains":   {[]request{oneDomain, {Hosts: &[]string{}}}, wire.DidSet, undone},
+		"fewer versions":    {[]request{{Keep: new(2)}}, wire.DidSet, final},
+		"a shorter time":    {[]request{{KeepFor: new("1d")}}, wire.DidSet, final},
+		"a new owner":       {[]request{{Account: "alice"}}, wire.DidHandOver, undone},
+		"a new editor":      {[]request{share}, wire.DidShare, undone},
+		"no more editors":   {[]request{share, {Unshare: "alice"}}, wire.DidUnshare, undone},
+		"an editor owns it": {[]request{share, {Account: "alice"}}, wire.DidHandOver, undone},
+		"an app":            {[]request{{SPA: new(true)}}, wire.DidSet, undone},
+		"an app's version":  {[]request{{Cid: second, SPA: new(true)}}, wire.DidReplace, undone},
+		"a takedown":        {[]request{down}, wire.DidTakeDown, undone},
+		"a denial":          {[]request{deny}, wire.DidTakeDown, undone},
+		"a later denial":    {[]request{down, deny}, wire.DidTakeDown, final},
+		"bringing it back":  {[]request{deny, up}, wire.DidRestore, undone},
+		"a denial ends":     {[]request{deny, {Cid: second}, up}, wire.DidRestore, final},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := shared.in(t)

@@ -67,12 +67,25 @@ func TestStoredNames(t *testing.T) {
 	}
 }
 
+// Editors and restored versions keep their stored form.
+func TestStoredEditorsAndRestores(t *testing.T) {
+	const may, june = `"at":"2026-05-01T10:00:00Z"`, `"at":"2026-06-01T10:00:00Z"`
+	n := reencode(t, newSites(parts{}).published.Codec, `{"version":1,"label":"a","versions":[`+
+		`{"cid":"bafya",`+june+`,"by":"team","person":"ben","restored":true,"first":{`+may+
+		`,"by":"anna"}}],"spa":true,"editors":[{"account":"team","tenure":"5f0c"}]}`)
+	checkJSON(t, publicVersion(n.Current()),
+		`{"cid":"bafya",`+may+`,"by":"anna","made_current":{`+june+`,"by":"team","person":"ben"}}`)
+}
+
 // The entries of the history are those of earlier releases, and the API shows all their fields.
 func TestStoredHistory(t *testing.T) {
 	const at = `"at":"2026-03-01T10:00:00.123Z",`
 	s := newSites(parts{})
 	for _, fields := range []string{
 		`"did":"previewed","title":"a","ipns":"k51","cid":"bafya","credential":"token 1"}`,
+		`"did":"shared","title":"a","ipns":"k51","undo":{"unshare":"bob"},"person":"al","editor":"bob"}`,
+		`"did":"replaced","title":"a","ipns":"k51","undo":{"share":"bob","spa":false},` +
+			`"files":{"did":"moved","path":"a","to":"b/a","more":1}}`,
 		`"did":"removed","title":"Prices","ipns":"k51"}`,
 		`"by":"bob","did":"replaced","title":"Prices","ipns":"k51","account":"alice","cid":"bafyb",` +
 			`"undo":{"over":"bafyb","return":"bafya"}}`,

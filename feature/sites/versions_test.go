@@ -35,6 +35,21 @@ func TestTrim(t *testing.T) {
 	}
 }
 
+// A version that a restored one has replaced ages from that moment, also for earlier releases, which
+// know only At.
+func TestTrimAfterARestore(t *testing.T) {
+	now := time.Now()
+	old := now.Add(-100 * time.Hour)
+	n := keys.Site{KeepFor: time.Hour, Versions: []keys.SiteVersion{{Cid: "b", At: now},
+		{Cid: "a", At: old, By: "anna"}}}
+	addVersion(&n, keys.SiteVersion{Cid: "a", At: now, By: "ben"})
+	trim(&n, now.Add(time.Minute))
+	if v := n.Current(); len(n.Versions) != 2 || v.Since() != now || v.At != now ||
+		v.Upload() != (keys.SiteStamp{At: old, By: "anna"}) {
+		t.Errorf("the versions are %+v", n.Versions)
+	}
+}
+
 func TestTrimKeepsTheOnlyPreview(t *testing.T) {
 	n := keys.Site{KeepFor: time.Second, Versions: []keys.SiteVersion{{At: time.Now(), Preview: true}}}
 	if trim(&n, time.Now().Add(time.Hour)); len(n.Versions) != 1 {
