@@ -46,11 +46,15 @@ func (p *Membership) offered(ctx context.Context) Capacity {
 // for its copies.
 var errEdgeTooEarly = errors.New("cluster.edge needs a newer release on all members")
 
-// checkEdgeAllowed returns errEdgeTooEarly if a member runs a release that knows no edges.
+// checkEdgeAllowed returns errEdgeTooEarly if a member runs a release that knows no edges. While
+// the release of a member is unknown it returns another error, and callers retry.
 func (p *Membership) checkEdgeAllowed(ctx context.Context) error {
 	outdated, err := p.Outdated(ctx)
 	if err != nil {
 		return err
+	}
+	if outdated.hasUnknown() {
+		return errors.New("cannot tell yet whether all members support cluster.edge")
 	}
 	return outdated.Refuse(errEdgeTooEarly)
 }

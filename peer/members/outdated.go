@@ -30,23 +30,50 @@ func (p *Membership) WithoutPrivacy(ctx context.Context) (Outdated, error) {
 }
 
 // lacking returns the members that lack an ability, by their latest greeting or else their record
-// in this peer's applied state.
+// in this peer's applied state. A member with neither may lack it too, and is among them.
 func (p *Membership) lacking(ctx context.Context, greets func(greeting) bool,
 	records func(member) bool) (Outdated, error) {
 	book, err := p.addressBook(ctx)
 	if err != nil {
 		return nil, err
 	}
+	ids, err := p.o.Consensus.Peers(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the members: %w", err)
+	}
+	others := slices.DeleteFunc(ids, func(id peer.ID) bool { return id == p.o.Host.ID() })
+	return p.roster.lacking(others, book, greets, records), nil
+}
+
+// lacking is Membership.lacking for some members and an address book.
+func (r *roster) lacking(ids []peer.ID, book map[peer.ID]member, greets func(greeting) bool,
+	records func(member) bool) Outdated {
 	names := make(Outdated)
-	for _, id := range p.sortedMembers(ctx) {
-		s, greeted := p.roster.latest(id)
+	for _, id := range ids {
+		s, greeted := r.latest(id)
 		record, recorded := book[id]
-		able := id == p.o.Host.ID() || greets(s) || !greeted && records(record)
-		if recorded && !able {
-			names[id] = cmp.Or(record.Name, id.String())
+		switch {
+		case greets(s), !greeted && records(record):
+		case greeted || recorded:
+			names[id] = cmp.Or(record.Name, s.Name, id.String())
+		default:
+			names[id] = id.String() + notHeardFrom
 		}
 	}
-	return names, nil
+	return names
+}
+
+// notHeardFrom ends the name of a member whose release is unknown.
+const notHeardFrom = " (not heard from yet)"
+
+// hasUnknown reports whether the release of a member is unknown.
+func (o Outdated) hasUnknown() bool {
+	for id, name := range o {
+		if name == id.String()+notHeardFrom {
+			return true
+		}
+	}
+	return false
 }
 
 // upgraded reports whether the greeting comes from a release with a mover.
