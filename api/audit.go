@@ -17,11 +17,14 @@ type AuditEntry struct {
 	Detail     string    `json:"detail,omitempty"`     // what was changed
 }
 
+// IsByUser reports whether the credential was a user with a password.
+func (e AuditEntry) IsByUser() bool { return strings.HasPrefix(e.Credential, "user ") }
+
 // Author names the author of the change for people. It adds the credential of a user, and that of a
 // request for the operator, unless the account has the same name.
 func (e AuditEntry) Author(names AccountNames) string {
-	person, isUser := strings.CutPrefix(e.Credential, "user ")
-	if !isUser && e.Account != "" || e.Credential == e.Account || person == names.Of(e.Account) {
+	person := strings.TrimPrefix(e.Credential, "user ")
+	if !e.IsByUser() && e.Account != "" || e.Credential == e.Account || person == names.Of(e.Account) {
 		person = ""
 	}
 	return names.Author(e.Account, person)

@@ -123,8 +123,7 @@ func (g *Guard) give(r *http.Request, w wire.GiveRequest) (any, error) {
 	}
 	given := wire.Given{From: cmp.Or(from, consensus.ByCluster),
 		To: cmp.Or(to.Name, consensus.ByCluster)}
-	names := wire.AccountNames(g.AccountName)
-	consensus.Describe(r.Context(), "give all things of %s to %s", names.Of(from), names.Of(to.Name))
+	consensus.Describe(r.Context(), "give all things of %s to %s", given.From, given.To)
 	// Nothing counts toward the caller's own quota.
 	ctx := consensus.WithOwner(r.Context(), consensus.Owner{Name: consensus.OwnerOf(r.Context()).Name})
 	if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {

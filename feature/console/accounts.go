@@ -11,7 +11,46 @@ import (
 const accountsRoot = adminRoot + "/accounts"
 
 // Routes of the accounts API.
-const accountsRoute, tenantsRoute = "/access/accounts", "/access/tenants"
+const (
+	accountsRoute  = "/access/accounts"
+	directoryRoute = "/access/directory"
+	tenantsRoute   = "/access/tenants"
+)
+
+// Names returns the lookup of account names.
+func (c *call) Names() wire.AccountNames { return c.o.AccountName }
+
+// Who returns the display name of an account.
+func (c *call) Who(account string) string { return c.Names().Of(account) }
+
+// AccountChoices returns the accounts that the user may know, for a list in a form. Accounts with
+// the same name also show their IDs.
+func (c *call) AccountChoices() (choices []option, err error) {
+	var all []wire.AccountName
+	if err := c.callAPI(http.MethodGet, directoryRoute, nil, &all); err != nil {
+		return nil, err
+	}
+	uses := make(map[string]int)
+	for _, a := range all {
+		uses[c.Who(a.ID)]++
+	}
+	for _, a := range all {
+		title := c.Who(a.ID)
+		if uses[title] > 1 {
+			title += " (" + a.ID + ")"
+		}
+		choices = append(choices, option{a.ID, title})
+	}
+	return choices, nil
+}
+
+// checkChosen refuses a form whose list of accounts was left empty.
+func checkChosen(account string) error {
+	if account == "" {
+		return badRequest("choose an account")
+	}
+	return nil
+}
 
 func accountsPage(c *call) error { return c.showAccounts(noticeOf(c.r)) }
 

@@ -179,7 +179,7 @@ func TestSettings(t *testing.T) {
 func TestAdminPages(t *testing.T) {
 	f := withLeader(&clusterAPI{t: t, answers: map[string]string{
 		"GET /access/tenants": `{}`,
-		"GET /access/accounts": `[{"id": "7", "name": "ada", "max_pins": 10,
+		"GET /access/accounts": `[{"id": "user ada", "name": "ada", "max_pins": 10,
 			"used": {"pins": 4}}]`,
 		"GET /access/users": `[{"name": "bob", "scopes": ["pin", "add"],
 			"created": "2026-03-11T11:00:00Z", "expires": "2026-03-11T14:00:00Z"}]`,
@@ -190,8 +190,8 @@ func TestAdminPages(t *testing.T) {
 	c := newConsole(t, f)
 	for path, want := range map[string]string{
 		"":          "bob can publish, add and remove content user, created 1h ago, expires in 2h",
-		"/accounts": "ada ID: 7. No user or token 4 of 10 pins",
-		"/audit":    "second ada, through peer1 1m ago first token 7 1h ago",
+		"/accounts": "ada ID: user ada. No user or token 4 of 10 pins",
+		"/audit":    "second ada , through peer1 1m ago first token 7 (the operator) 1h ago",
 		"/moves":    "done",
 	} {
 		w := get(c, "/ui/admin"+path)

@@ -1,6 +1,8 @@
 package console
 
 import (
+	"cmp"
+	"encoding/json"
 	"net/http"
 	"slices"
 	"strconv"
@@ -8,6 +10,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/link"
 )
 
@@ -71,7 +74,7 @@ func historyPage(c *call) error {
 	if err := c.o.Events.EventsBefore(c.ctx, s.until, s.add); err != nil {
 		return err
 	}
-	s.addChanges(c.nameLines(changes, now))
+	s.addChanges(c.changeLines(changes))
 	if s.more {
 		query.Set("until", strconv.FormatInt(s.oldest.UnixMicro(), 10))
 		d.Earlier = historyRoot + "?" + query.Encode()
@@ -115,12 +118,27 @@ func zoneOf(r *http.Request) *time.Location {
 	return time.FixedZone(name, minutes*60)
 }
 
-// Who returns the display name of an account.
-func (c *call) Who(account string) string {
-	if account == "" {
-		return "Operator"
+// changeLines describes changes of names. The latest change of each name can be undone.
+func (c *call) changeLines(changes []wire.NameChange) (lines []*historyLine) {
+	icons := map[string]string{wire.DidPublish: "link", wire.DidReplace: "upload",
+		wire.DidPreview: "open", wire.DidReturn: "undo", wire.DidRename: "rename",
+		wire.DidHandOver: "user", wire.DidShare: "user", wire.DidUnshare: "user",
+		wire.DidTakeDown: "bad", wire.DidRestore: "good", wire.DidRemove: "remove"}
+	now := c.o.Pins.Now()
+	seen := make(map[string]bool)
+	for _, did := range changes {
+		line := &historyLine{Icon: cmp.Or(icons[did.Did], "admin"), Who: did.Author(c.Names()),
+			What: human.Visible(did.Action(c.Names())), Was: did.Was,
+			Pins: []*namedPin{{Path: namePath(did.IPNS), Name: did.Title}},
+			When: human.Ago(did.At, now), from: did.At, to: did.At}
+		if !seen[did.IPNS] && c.mayUndo(did) {
+			undo, _ := json.Marshal(did.Undo) // never fails
+			line.Undo = string(undo)
+		}
+		lines = append(lines, line)
+		seen[did.IPNS] = true
 	}
-	return c.o.AccountName(account)
+	return lines
 }
 
 // mergeOutages merges the outages that the members have recorded. Members notice the same outage at

@@ -11,7 +11,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/proxy/access"
 )
 
 const (
@@ -31,6 +30,7 @@ type itemData struct {
 	Targets    []anchor // folders to move it into
 	Preview    preview
 	CanChange  bool
+	Limits     string    // explains the changes that the user cannot make
 	Versioned  bool      // each change is a new version of a name
 	Published  *nameData // only on the top page of a name
 	Begun      bool      // part of a failed upload may be stored
@@ -57,8 +57,8 @@ func itemPage(c *call, pl place) error {
 	}
 	at := located{e, pl, p}
 	d := itemData{row: c.rows(at)[0], Base: pl.Base, Path: p, Above: pl.crumbs(p),
-		CanChange: pl.Base == filesRoot && c.can(filesRoot+"/folder", access.Add|access.Pin),
-		Begun:     c.upload != nil && c.upload.begun && c.r.URL.Path == filesRoot+"/upload"}
+		CanChange: pl.Base == filesRoot && c.mayChangeFiles(), Limits: c.limitsOn(pl),
+		Begun: c.upload != nil && c.upload.begun && c.r.URL.Path == filesRoot+"/upload"}
 	d.Preview = c.previewOf(at, d.row, previewTimeout)
 	if pl.name != nil {
 		if err := c.describeName(&d, *pl.name); err != nil {

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/access"
 )
 
@@ -30,12 +29,63 @@ type nameData struct {
 	Changes            []*historyLine
 	Bucket             string // the bucket published under this name
 	CanManage, CanDeny bool
+	Sharing            sharingData // only if CanManage
+	Problems           []problem
 }
 
-// mayManage reports whether the user may change the names of an account.
-func (c *call) mayManage(account string) bool {
-	return c.can(namesRoot, access.Add|access.Pin) &&
-		consensus.OwnerOf(c.ctx).May(consensus.Change, consensus.AKey, account)
+// Asks reports whether the page has the field of an action, which then shows the action's error.
+func (d nameData) Asks(action string) bool {
+	switch action {
+	case "rename", "add-domain":
+		return d.CanManage && d.Gone == nil
+	case "share":
+		return len(d.Sharing.Colleagues) > 0 && !d.Sharing.Tenants
+	case "hand-over":
+		return len(d.Sharing.Heirs) > 0
+	}
+	return false
+}
+
+// problem is a group of warnings under one heading.
+type problem struct {
+	Kind, Title string
+	Warnings    []wire.Warning
+}
+
+// Suggests reports whether the problem is only a suggestion.
+func (p problem) Suggests() bool { return p.Kind == wire.WarnSPA }
+
+// problemsOf groups the warnings of a name, the worst first. Visitors see none of them while the
+// name is taken down.
+func problemsOf(n wire.Name) (found []problem) {
+	if n.Gone != nil {
+		return nil
+	}
+	all := []problem{
+		{Kind: wire.WarnAbsolutePaths, Title: "At this link the page may stay blank, or lack its styles"},
+		{Title: "This website has errors"},
+		{Kind: wire.WarnSPA, Title: "Is this a single-page app?"},
+	}
+	const others = 1
+	for _, w := range n.Warnings {
+		i := slices.IndexFunc(all, func(p problem) bool { return p.Kind == w.Kind })
+		if i < 0 {
+			i = others
+		}
+		all[i].Warnings = append(all[i].Warnings, w)
+	}
+	return slices.DeleteFunc(all, func(p problem) bool { return len(p.Warnings) == 0 })
+}
+
+// onlineState returns the state of a name that the gateways serve.
+func onlineState(n wire.Name) state {
+	switch problems := problemsOf(n); {
+	case len(problems) == 0 || problems[0].Suggests():
+		return state{"good", "online"}
+	case problems[0].Kind == wire.WarnAbsolutePaths:
+		return state{"warn", "may look broken"}
+	}
+	return state{"warn", "has errors"}
 }
 
 // describeName adds the versions and changes of a name to a page.
@@ -44,10 +94,10 @@ func (c *call) describeName(d *itemData, n wire.Name) error {
 	if err != nil {
 		return err
 	}
-	p := &nameData{Name: n, Changes: c.nameLines(changes, c.o.Pins.Now()),
+	p := &nameData{Name: n, Changes: c.changeLines(changes), Problems: problemsOf(n),
 		CanManage: c.mayManage(n.Account), CanDeny: c.can(adminRoot, access.Admin)}
 	d.Versioned = true
-	d.CanChange = p.CanManage && n.Gone == nil
+	d.CanChange = c.mayEdit(n)
 	if c.r.URL.Query().Has("done") && len(p.Changes) > 0 {
 		d.Done = p.Changes[0]
 	}
@@ -64,6 +114,12 @@ func (c *call) describeName(d *itemData, n wire.Name) error {
 	}
 	p.About = c.describe(c.ctx, cids...)
 	p.State = c.nameStates(n)[0]
+	if p.State.Class == "good" {
+		p.State.state = onlineState(n)
+	}
+	if p.CanManage {
+		p.Sharing = c.sharingOf(n)
+	}
 	d.Published = p
 	return nil
 }
@@ -113,8 +169,8 @@ func changeName(c *call, pl place) error {
 // checkLatest returns an error unless undo reverts the latest change of a name.
 func (c *call) checkLatest(pl place, undo string) error {
 	changes, err := c.o.Sites.History(c.ctx, pl.name.IPNS, 1)
-	if err == nil && (len(changes) == 0 || c.nameLines(changes, c.o.Pins.Now())[0].Undo != undo) &&
-		c.mayManage(pl.name.Account) { // otherwise the change fails with a clearer error
+	if err == nil && (len(changes) == 0 || c.changeLines(changes)[0].Undo != undo) &&
+		(c.mayManage(pl.name.Account) || c.mayEdit(*pl.name)) { // others get a clearer error
 		return outdated(pl.Title)
 	}
 	return err
@@ -136,7 +192,13 @@ func nameRequest(n wire.Name, do, value string, form url.Values) (req wire.NameR
 		req.Return = value
 		req.Over = form.Get("over")
 	case "hand-over":
-		req.Account = value
+		req.Account, err = value, checkChosen(value)
+	case "share":
+		req.Share, err = value, checkChosen(value)
+	case "unshare":
+		req.Unshare, err = value, checkChosen(value)
+	case "spa-on", "spa-off":
+		req.SPA = new(do == "spa-on")
 	case "add-domain", "remove-domain":
 		if pasted, err := url.Parse(value); err == nil && pasted.Host != "" {
 			value = pasted.Hostname()

@@ -2,9 +2,12 @@ package uitest
 
 import (
 	"encoding/json"
+	"net/url"
 	"path/filepath"
 	"strings"
 
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -29,7 +32,7 @@ func (o office) changesFolder() {
 	o.open("trade-fair")
 	o.Click("#folder summary")
 	o.Type("#new-folder", "Plans\r")
-	o.did("Anna replaced Trade fair")
+	o.did("Anna added Plans to Trade fair")
 	o.Choose("#upload-files", o.file("Hall.txt", "Hall 4"), o.file(odd, "odd"))
 	o.sees("#entries", odd)
 	o.Click(`#entries a.pin[href$="Hall.txt"]`)
@@ -37,13 +40,15 @@ func (o office) changesFolder() {
 	o.Click("#move summary")
 	shoot(o.Tab, "console-move")
 	o.Click(`#move button[value="/Plans/"]`)
-	o.did("Anna replaced Trade fair")
+	o.did("Anna moved Hall.txt to Plans/Hall.txt in Trade fair")
 	o.visitorsGet(moved, 200, "Hall 4")
 	o.visitorsGet("/ipns/trade-fair/Hall.txt", 404, "")
 	o.Choose("#replace-file", o.file("other.txt", "Hall 7"))
+	o.did("Anna replaced Plans/Hall.txt in Trade fair")
 	o.sees("pre.preview", "Hall 7")
 	o.Click("#remove summary")
 	o.Click("#remove button")
+	o.did("Anna removed Plans/Hall.txt from Trade fair")
 	o.sees(".empty", "This folder is empty.")
 	o.visitorsGet(moved, 404, "")
 	o.Click("#done button")
@@ -93,6 +98,61 @@ func (o office) keepsEarlierLinks() {
 	o.Choose("#replace-file", o.file("Handbook.txt", "third"))
 	o.did("Anna replaced")
 	o.visitorsGet("/ipns/"+key.ID, 200, "third")
+}
+
+// shares lets Ben edit a single-page app for a while.
+func (o office) shares() {
+	p := o.c.Peers[0]
+	app, err := p.AddTree(map[string][]byte{"app.js": []byte("0"), "prices.txt": []byte("3.00"),
+		"index.html": []byte(`<title>Shop</title><script type="module" src="/app.js"></script>`)})
+	if err != nil {
+		o.T.Fatal(err)
+	}
+	api, err := client.New(client.Options{URL: p.API, Token: o.token})
+	if err == nil {
+		_, err = api.ChangeName(o.T.Context(), "shop", wire.NameRequest{Cid: app})
+	}
+	if err != nil {
+		o.T.Fatal(err)
+	}
+	asBen := func(do func()) {
+		o.SignIn("Ben", password)
+		defer o.SignIn("Anna", password)
+		o.Goto(o.ui+"names/shop", wide, "light")
+		do()
+	}
+	asBen(func() { o.picture("name-of-another", "Ask Website build to share it with you") })
+	o.Goto(o.ui+"names/shop", wide, "light")
+	o.Type("#colleague", "Ben")
+	o.Click("#add-editor")
+	o.did("Anna added Ben as an editor of shop")
+	o.picture("name-shared", "Is this a single-page app?")
+	asBen(func() {
+		o.Click("#suggestion button")
+		o.sees(`#spa[aria-checked="true"]`, "Single-page app")
+		o.Loaded()
+		o.Click(`#entries a.pin[href$="prices.txt"]`)
+		o.sees("h1", "prices.txt")
+		o.Loaded()
+		link, err := url.Parse(attribute(o.Tab, "#open", "href"))
+		if err != nil {
+			o.T.Fatal(err)
+		}
+		o.Choose("#replace-file", o.file("new.txt", "3.50"))
+		o.did("Ben replaced prices.txt in shop")
+		o.visitorsGet(link.Host+link.Path, 200, "3.50")
+		o.Click("#done button")
+		o.did("Ben rolled back shop")
+		o.Goto(o.ui+"names/shop", wide, "light")
+		o.sees("#versions li:first-child", "Website build")
+		o.picture("name-of-an-editor", "Put live by Ben")
+	})
+	o.Goto(o.ui+"names/shop", wide, "light")
+	o.Click("#spa")
+	o.sees(`#spa[aria-checked="false"]`, "Single-page app")
+	o.Loaded()
+	o.Click(".editors button")
+	o.did("Anna removed Ben as an editor of shop")
 }
 
 // deletes keeps fewer versions of one name, and deletes another.

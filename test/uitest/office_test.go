@@ -42,7 +42,7 @@ func TestOffice(t *testing.T) {
 		{"publish", office.publishes}, {"find", office.finds}, {"rename", office.renames},
 		{"new version", office.replaces}, {"take back", office.takesBack},
 		{"colleague", office.invites}, {"who changed what", office.readsHistory},
-		{"own domain", office.addsDomain},
+		{"own domain", office.addsDomain}, {"share", office.shares},
 		{"preview", office.previews}, {"change a folder", office.changesFolder},
 		{"add again", office.addsAgain}, {"broken website", office.isWarned},
 		{"only me", office.keepsPrivate}, {"by link", office.sharesByLink},
@@ -231,7 +231,8 @@ func (o office) invites() {
 	o.begin()
 	o.open("price-list")
 	o.Click("#hand-over summary")
-	o.Type("#heir", "Ben\r")
+	o.Type("#heir", "Ben")
+	o.Click("#hand-over button")
 	o.sees("#owner", "Ben")
 
 	o.SignIn("Ben", password)
@@ -239,7 +240,7 @@ func (o office) invites() {
 	o.begin()
 	o.open("price-list")
 	o.Choose("#replace-file", o.file("Price list.txt", "Apples 35.00"))
-	o.did("Ben replaced Price list")
+	o.did("Ben replaced Prices in May.txt with Price list.txt in Price list")
 	o.begin()
 	o.open("trade-fair")
 	if browser.Evaluate[bool](o.Tab, "!!document.querySelector('#down, #replace, .undo')") {
@@ -256,7 +257,7 @@ func (o office) invites() {
 
 func (o office) readsHistory() {
 	o.Click(`.top a[href="/ui/history"]`)
-	o.sees(".history li", "Ben replaced Price list")
+	o.sees(".history li", "Ben replaced Prices in May.txt")
 	o.sees("#live", "Anna took down Price list")
 	within(o.Tab, "see who changed what", 1)
 	o.picture("history-names", "Anna published Spring fair")

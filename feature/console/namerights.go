@@ -1,0 +1,109 @@
+package console
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// This file decides which changes of names and files a page offers, and explains the missing ones.
+
+// lacksScopes explains a page to a user who may not publish at all.
+const lacksScopes = "You cannot change this, because you may not both add and remove content. " +
+	"Ask an administrator for that right."
+
+func (c *call) mayPublish() bool { return c.can(namesRoot, access.Add|access.Pin) }
+
+// mayManage reports whether the user may make all changes to the names of an account.
+func (c *call) mayManage(account string) bool {
+	return c.mayPublish() && consensus.OwnerOf(c.ctx).May(consensus.Change, consensus.AKey, account)
+}
+
+// mayEdit reports whether the user may change the content of a name now.
+func (c *call) mayEdit(n wire.Name) bool {
+	isEditor := c.mayPublish() && slices.Contains(n.Editors, consensus.OwnerOf(c.ctx).Name)
+	return n.Gone == nil && (isEditor || c.mayManage(n.Account))
+}
+
+// mayUndo reports whether the user may revert the latest change of a name.
+func (c *call) mayUndo(did wire.NameChange) bool {
+	switch {
+	case did.Undo == nil || !c.mayPublish():
+		return false
+	case c.mayManage(did.Account):
+		return true
+	case did.Undo.NeedsOwner():
+		return false
+	}
+	n, err := c.o.Sites.Get(consensus.WithStale(c.ctx), did.IPNS) // the history was just read
+	return err == nil && c.mayEdit(n)
+}
+
+// limitsOn tells the user which changes of a place are missing, and whom to ask. It is empty if the
+// user may make all.
+func (c *call) limitsOn(pl place) string {
+	n := pl.name
+	switch {
+	case n == nil && pl.Base != filesRoot:
+		return "The files in a pin cannot be changed. A published folder can."
+	case n == nil && c.mayChangeFiles(), n != nil && c.mayManage(n.Account):
+		return ""
+	case n == nil || !c.mayPublish():
+		return lacksScopes
+	}
+	owner, contact := c.Who(n.Account), c.contactFor(n.Account)
+	switch {
+	case n.Gone != nil:
+		return fmt.Sprintf("This belongs to %s. Ask %s to bring it back.", owner, contact)
+	case c.mayEdit(*n):
+		return fmt.Sprintf("This is shared with you, so you can change its content. Ask %s to rename "+
+			"it, give it a domain or take it down.", contact)
+	}
+	return fmt.Sprintf("You cannot change this, because it belongs to %s. Ask %s to share it with you.",
+		owner, contact)
+}
+
+func (c *call) mayChangeFiles() bool { return c.can(filesRoot+"/folder", access.Add|access.Pin) }
+
+// contactFor names the person to ask about the resources of an account.
+func (c *call) contactFor(account string) string {
+	if account == "" {
+		return "an administrator"
+	}
+	return c.Who(account)
+}
+
+// sharingData has the choices in the forms that share a name and hand it over.
+type sharingData struct {
+	Colleagues []option // who could become editors
+	Heirs      []option
+	Tenants    bool   // nothing can be shared
+	Fault      string // why there are no choices
+}
+
+// sharingOf returns the choices for the owner of a name.
+func (c *call) sharingOf(n wire.Name) (d sharingData) {
+	all, err := c.AccountChoices()
+	if err != nil { // the other parts of the page still work
+		return sharingData{Fault: "cannot list the accounts: " + err.Error()}
+	}
+	for _, a := range all {
+		if a.Value == n.Account || a.Value == wire.OperatorID && n.Account == "" {
+			continue
+		}
+		d.Heirs = append(d.Heirs, a)
+		if a.Value != wire.OperatorID && !slices.Contains(n.Editors, a.Value) {
+			d.Colleagues = append(d.Colleagues, a)
+		}
+	}
+	// Tenants cannot open this page. Without a leader, the form is refused anyway.
+	if c.can(adminRoot, access.Admin) && !consensus.IsStale(c.ctx) {
+		var tenants wire.Tenants
+		d.Tenants = c.callAPI(http.MethodGet, tenantsRoute, nil, &tenants) == nil && tenants.On
+	}
+	return d
+}
