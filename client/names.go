@@ -30,6 +30,11 @@ func (c *Client) CheckName(ctx context.Context, address string,
 	return call[[]wire.Warning](ctx, c, route("POST /names/{}/check", address).with(change))
 }
 
+// NameBlocks lists the blocks of a name's current version, for an upload with wire.FormatChanges.
+func (c *Client) NameBlocks(ctx context.Context, address string) (wire.NameBlocks, error) {
+	return call[wire.NameBlocks](ctx, c, route("GET /names/{}/blocks", address))
+}
+
 // RemoveName deletes a published name and its versions.
 func (c *Client) RemoveName(ctx context.Context, address string) error {
 	return c.do(ctx, route("DELETE /names/{}", address))

@@ -320,6 +320,26 @@ paths:
         "403": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
+  /names/{name}/blocks:
+    get:
+      operationId: nameBlocks
+      summary: List the blocks of the current version, which an upload with `format=car-changes` can leave out.
+      parameters:
+        - { name: name, in: path, required: true, schema: { type: string } }
+      responses:
+        "200":
+          description: The list of a very large version is incomplete.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [blocks]
+                additionalProperties: false
+                properties:
+                  base: { type: string, description: The CID of the version. Missing if an upload cannot build on it. }
+                  blocks: { type: array, items: { type: string } }
+        "404": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
   /names/{name}/check:
     post:
       operationId: checkName

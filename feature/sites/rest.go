@@ -17,12 +17,14 @@ func (s *Sites) routes() []access.Route {
 	read := access.Row{Needs: access.Read, On: "names"}
 	check := access.Row{Needs: access.Read, On: "names", Does: access.Calls}
 	write := access.Row{Needs: access.Add | access.Pin, On: "names", Does: access.Looks, Audited: true}
+	walk := access.Row{Needs: access.Read, On: "names", Does: access.Looks}
 	try := access.Row{Needs: access.Add | access.Pin, On: "names", Does: access.Looks}
 	return []access.Route{
 		{Pattern: "GET /names", Row: read, Handle: rest.Returns(s.serveList)},
 		{Pattern: "GET /names/{name}", Row: read, Handle: rest.Returns(s.serveName)},
 		{Pattern: "GET /names/{name}/history", Row: read, Handle: rest.Returns(s.serveHistory)},
 		{Pattern: "GET /names/{name}/domains", Row: check, Handle: rest.Returns(s.serveDomains)},
+		{Pattern: "GET /names/{name}/blocks", Row: walk, Handle: rest.Returns(s.serveBlocks)},
 		{Pattern: "GET /history/names", Row: read, Handle: rest.Returns(s.serveHistory)},
 		{Pattern: "POST /names/{name}", Row: write, Handle: rest.Returns(s.serveChange)},
 		{Pattern: "POST /names/{name}/check", Row: try, Handle: rest.Returns(s.serveCheck)},
@@ -73,4 +75,8 @@ func (s *Sites) serveHistory(r *http.Request) (any, error) {
 
 func (s *Sites) serveDomains(r *http.Request) (any, error) {
 	return s.Domains(r.Context(), r.PathValue("name"))
+}
+
+func (s *Sites) serveBlocks(r *http.Request) (any, error) {
+	return s.Blocks(r.Context(), r.PathValue("name"))
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
+	"strconv"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/files"
@@ -16,6 +18,26 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
 )
+
+// takeBase returns the base of an upload in the format wire.FormatChanges, and changes that format
+// to car. The CID is undefined for other formats.
+func takeBase(options url.Values) (api.Cid, error) {
+	if options.Get("format") != wire.FormatChanges {
+		if options.Has("base") {
+			return api.CidUndef, badRequest("parameter base needs format=%s", wire.FormatChanges)
+		}
+		return api.CidUndef, nil
+	}
+	base, err := api.DecodeCid(options.Get("base"))
+	if err != nil {
+		return api.CidUndef, badRequest("parameter base invalid: %w", err)
+	}
+	if noPin, _ := strconv.ParseBool(options.Get("no-pin")); noPin { // addParams checks the value
+		return api.CidUndef, badRequest("parameters base and no-pin exclude each other")
+	}
+	options.Set("format", "car")
+	return base, nil
+}
 
 // storeCARs stores the blocks of CAR files, pins their roots, and then emits the roots.
 func (u *uploaded) storeCARs(ctx context.Context, dir files.Directory,
@@ -43,11 +65,15 @@ func (u *uploaded) storeCARs(ctx context.Context, dir files.Directory,
 		return err
 	}
 	for i, o := range added {
+		u.roots = append(u.roots, o.Cid)
+		if u.base.Defined() { // the pin completes it, and chooses the holders
+			added[i].Allocations = nil
+			continue
+		}
 		whole, err := u.cluster.Whole(ctx, o.Cid)
 		if err != nil {
 			return fmt.Errorf("look for the blocks below %s: %w", o.Cid, err)
 		}
-		u.roots = append(u.roots, o.Cid)
 		added[i].Incomplete = !whole
 	}
 	if err := u.pin(ctx); err != nil {
@@ -85,7 +111,7 @@ func (u *uploaded) storeCAR(ctx context.Context, name string,
 	if err != nil {
 		return nil, err
 	}
-	if totals.Blocks == 0 {
+	if totals.Blocks == 0 && !u.base.Defined() {
 		return nil, badRequest("the CAR file %s has no blocks", name)
 	}
 	for _, root := range in.Roots {

@@ -47,6 +47,8 @@ type Cluster interface {
 	Whole(ctx context.Context, c api.Cid) (bool, error)
 	PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions, holders []peer.ID) (
 		await func(context.Context) error, err error)
+	PinChanged(ctx context.Context, c, base api.Cid, o api.PinOptions) (
+		await func(context.Context) error, err error)
 
 	Status(ctx context.Context, c api.Cid) (pinstatus.Status, error)
 	StatusLocal(ctx context.Context, c api.Cid) api.PinInfo

@@ -142,6 +142,12 @@ func (f *fakeCluster) PinUploaded(ctx context.Context, c api.Cid, o api.PinOptio
 	return func(context.Context) error { return nil }, err
 }
 
+// PinChanged implements Cluster.
+func (f *fakeCluster) PinChanged(ctx context.Context, c, _ api.Cid,
+	o api.PinOptions) (func(context.Context) error, error) {
+	return f.PinUploaded(ctx, c, o, nil)
+}
+
 // ScanPins ignores the query.
 func (f *fakeCluster) ScanPins(_ context.Context, _ pinset.Query,
 	emit func(api.Pin) error) (string, error) {

@@ -28,6 +28,7 @@ type uploaded struct {
 	adder.BaseDAGService
 	cluster   Cluster
 	params    api.AddParams
+	base      api.Cid // the pin whose blocks the upload may leave out; undefined: none
 	holders   []peer.ID
 	nameRoots bool // unnamed pins get the names of their files and folders
 
@@ -42,6 +43,10 @@ var _ adder.ClusterDAGService = (*uploaded)(nil)
 
 // newUpload parses the options of an upload and chooses its holders.
 func newUpload(ctx context.Context, cluster Cluster, options url.Values) (*uploaded, error) {
+	base, err := takeBase(options)
+	if err != nil {
+		return nil, err
+	}
 	params, err := addParams(options, cluster.Now())
 	if err != nil {
 		return nil, err
@@ -51,7 +56,7 @@ func newUpload(ctx context.Context, cluster Cluster, options url.Values) (*uploa
 		return nil, err
 	}
 	params.Mode = api.PinModeRecursive
-	return &uploaded{cluster: cluster, params: params, holders: holders,
+	return &uploaded{cluster: cluster, params: params, base: base, holders: holders,
 		names: make(map[api.Cid]string)}, nil
 }
 
@@ -65,7 +70,7 @@ func (u *uploaded) store(ctx context.Context, form *multipart.Reader,
 	}
 	defer dir.Close()
 	fetching := u.holders
-	if u.params.NoPin {
+	if u.params.NoPin || u.base.Defined() { // the holders of a base are preferred
 		fetching = nil
 	}
 	ctx, to, stored, release := u.cluster.Uploads(ctx, u.params.PinOptions, fetching)
@@ -214,7 +219,7 @@ func (u *uploaded) pin(ctx context.Context) error {
 		if u.nameRoots {
 			ctx = consensus.WithAddName(ctx, u.names[c])
 		}
-		await, err := u.cluster.PinUploaded(ctx, c, u.params.PinOptions, u.holders)
+		await, err := u.pinRoot(ctx, c)
 		if err != nil {
 			return fmt.Errorf("pin added root %s: %w", c, err)
 		}
@@ -227,4 +232,11 @@ func (u *uploaded) pin(ctx context.Context) error {
 		errs = append(errs, await(ctx))
 	}
 	return errors.Join(errs...)
+}
+
+func (u *uploaded) pinRoot(ctx context.Context, c api.Cid) (func(context.Context) error, error) {
+	if u.base.Defined() {
+		return u.cluster.PinChanged(ctx, c, u.base, u.params.PinOptions)
+	}
+	return u.cluster.PinUploaded(ctx, c, u.params.PinOptions, u.holders)
 }

@@ -67,6 +67,7 @@ func TestCommandLineOnASharedCluster(t *testing.T) {
 		{"CommandLineExitCodes", testCommandLineExitCodes},
 		{"CommandLineCompletion", testCommandLineCompletion},
 		{"CommandLineAtATerminal", testCommandLineAtATerminal},
+		{"PublishAsksFirst", testPublishAsksFirst},
 		{"ContentInAllForms", testContentInAllForms},
 		{"TimesInAllForms", testTimesInAllForms},
 		{"BadStarts", testBadStarts},

@@ -103,6 +103,13 @@ func (o *addOptions) upload(ctx context.Context, s *session, paths []string, que
 	if err != nil {
 		return nil, err
 	}
+	return o.send(ctx, s, content, total, query, each)
+}
+
+// send is upload for opened files of about total bytes. It closes them.
+func (o *addOptions) send(ctx context.Context, s *session, content files.Directory, total uint64,
+	query url.Values,
+	each func(added api.AddedOutput, root bool) error) (roots []api.AddedOutput, err error) {
 	defer content.Close()
 	err = s.api.Add(ctx, content, query, meter(s.bar, total), func(added api.AddedOutput) error {
 		if !added.Cid.Defined() {

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -10,18 +11,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/parse"
 )
 
 // publishOptions are the flags of publish.
 type publishOptions struct {
-	name, title              string
-	preview, replace, hidden bool
+	flags                              *pflag.FlagSet
+	name, title                        string
+	preview, replace, hidden, spa, yes bool
 }
 
 func publishCommand(g *globals) *cobra.Command {
@@ -31,20 +32,27 @@ func publishCommand(g *globals) *cobra.Command {
 		Short: "Publish a file or folder under a name",
 		Long: "Publish a file, a folder or a CID under a name. The address stays the same for all " +
 			"later versions, and \"underlay names\" goes back to an earlier one. The content is pinned " +
-			"as long as the name keeps the version.",
+			"as long as the name keeps the version. Only changes are sent, and the peer checks a website " +
+			"before it goes live.",
 		Example: "  underlay publish --name=price-list prices.pdf\n" +
 			"  underlay publish --name=my-site public/\n" +
+			"  underlay publish --name=my-app --spa dist/\n" +
 			"  underlay publish --name=my-site --preview public/",
 	}
 	flags := cmd.Flags()
+	o.flags = flags
 	flags.StringVar(&o.name, "name", "", "`name` of the address (default: derived from the file name)")
 	flags.StringVar(&o.title, "title", "", "display `text`, such as \"Price list\"")
 	flags.BoolVar(&o.preview, "preview", false, "keep this version and print its own address; "+
 		"visitors of the name see the current one")
 	flags.BoolVar(&o.replace, "force", false, "replace the current version even if somebody else "+
 		"publishes meanwhile")
-	flags.BoolVarP(&o.hidden, "hidden", "H", false, "include hidden files, such as .well-known")
-	ShowFirst(cmd, "", "name", "preview")
+	flags.BoolVarP(&o.hidden, "hidden", "H", false, "include all hidden files, even .env and .git; "+
+		".well-known is always included")
+	flags.BoolVar(&o.spa, "spa", false, "serve index.html for pages that have no file, as a "+
+		"single-page app needs; lasts until --spa=false")
+	flags.BoolVarP(&o.yes, "yes", "y", false, "do not ask before a version that may break the website")
+	ShowFirst(cmd, "", "name", "spa", "preview")
 	return g.command(cmd, o.publish)
 }
 
@@ -61,6 +69,9 @@ func (o *publishOptions) publish(ctx context.Context, s *session, args []string)
 	case info.IsDir():
 		abs, _ := filepath.Abs(what) // on failure --name is required
 		name = cmp.Or(name, parse.Label(filepath.Base(abs)))
+		change.Project = projectOf(ctx, what, o.name == "")
+	case o.spa:
+		return usagef("--spa needs a folder, but %s is a file", what)
 	default:
 		change.File = info.Name()
 		name = cmp.Or(name, parse.Label(strings.TrimSuffix(change.File, filepath.Ext(change.File))))
@@ -91,54 +102,84 @@ func (o *publishOptions) publishAs(ctx context.Context, s *session, what, name s
 	if !o.replace && !o.preview {
 		change.Over = cmp.Or(now.Current().Cid, now.Current().Path, wire.OverNothing)
 	}
+	if o.flags.Changed("spa") && o.spa != now.SPA { // a setting may need more rights than a version
+		change.SPA = &o.spa
+	}
 	change.Uploaded = change.Cid == ""
 	if change.Uploaded {
-		change.Cid, err = uploadFor(ctx, s, what, name, o.hidden)
+		change.Cid, err = o.upload(ctx, s, what, name, len(now.Versions) > 0)
 		if err != nil {
 			return err
 		}
 	}
-	n, err := s.api.ChangeName(ctx, name, change)
+	n, err := o.goLive(ctx, s, name, change)
 	if err != nil {
 		dropUpload(ctx, s, name, change)
-		return about(name, err)
+		return err
 	}
-	address := n.Address(s.gatewayOf(n))
+	address := s.addressOf(n)
 	if o.preview {
-		address = n.Versions[0].Address(s.gatewayOf(n))
-	}
-	for _, w := range n.Warnings {
-		s.note("warning: %s", printable(w.String()))
+		address = s.addressOfVersion(n, n.Versions[0])
+	} else if n.URL == "" && len(n.Hosts) > 0 {
+		s.note("its own address is %s", n.Hosts[0])
 	}
 	return s.result(n, address, address)
 }
 
-// uploadFor adds a file or folder for a name. Its own pin expires soon, because the name pins it.
-func uploadFor(ctx context.Context, s *session, path, name string, hidden bool) (string, error) {
-	if self, err := s.api.Self(ctx); err == nil && slices.Contains(self.Scopes, "add") &&
-		!slices.Contains(self.Scopes, "pin") && !slices.Contains(self.Scopes, "admin") {
-		// The upload would succeed, but could not be removed once the name is refused.
-		return "", &client.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("nothing was "+
-			"uploaded: publishing needs the scopes add and pin, or publish:%s", name)}
+// goLive checks a change and then makes it. If the peer cannot check, the warnings come afterwards.
+func (o *publishOptions) goLive(ctx context.Context, s *session, name string,
+	change wire.NameRequest) (wire.Name, error) {
+	warnings, unchecked := s.api.CheckName(ctx, name, change)
+	showWarnings(s, warnings)
+	if err := o.confirm(ctx, s, warnings); err != nil {
+		return wire.Name{}, err
 	}
-	o := addOptions{recursive: true, hidden: hidden}
-	query := map[string][]string{"name": {name}, "expire-in": {"1h"}, "cid-version": {"1"},
-		"raw-leaves": {"true"}, "recursive": {"true"}}
-	roots, err := o.upload(ctx, s, []string{path}, query,
-		func(api.AddedOutput, bool) error { return nil })
+	n, err := s.api.ChangeName(ctx, name, change)
+	if refusesField(err, "project") { // it only serves later checks
+		change.Project = ""
+		n, err = s.api.ChangeName(ctx, name, change)
+	}
+	if refusesField(err, "spa") {
+		return n, errors.New("the peer runs an earlier release without --spa; upgrade it, or add the " +
+			"line \"/* /index.html 200\" to the file _redirects")
+	}
 	if err != nil {
-		return "", err
+		return n, about(name, err)
 	}
-	if len(roots) == 0 {
-		return "", nil
+	if isStatus(unchecked, http.StatusNotFound) {
+		s.note("the peer runs an earlier release, so it did not check this version first")
+	} else if unchecked != nil {
+		s.note("this version was not checked first: %v", unchecked)
 	}
-	return roots[len(roots)-1].Cid.String(), nil
+	showWarnings(s, slices.DeleteFunc(slices.Clone(n.Warnings), func(w wire.Warning) bool {
+		return slices.ContainsFunc(warnings, func(shown wire.Warning) bool {
+			return shown.String() == w.String()
+		})
+	}))
+	return n, nil
 }
 
-// dropUpload removes the temporary pin made by uploadFor, but never a permanent one.
-func dropUpload(ctx context.Context, s *session, name string, change wire.NameRequest) {
-	pin, err := s.api.Allocation(ctx, change.Cid)
-	if err == nil && change.Uploaded && pin.Name == name && !pin.ExpireAt.IsZero() {
-		_, _ = s.api.Unpin(ctx, change.Cid) // otherwise it expires
+// refusesField reports whether a peer of an earlier release has refused a field of a request.
+func refusesField(err error, field string) bool {
+	return isStatus(err, http.StatusBadRequest) && strings.Contains(err.Error(), `"`+field+`"`) &&
+		strings.Contains(err.Error(), "unknown field")
+}
+
+// showWarnings prints warnings. --quiet hides only those that do not break the website.
+func showWarnings(s *session, warnings []wire.Warning) {
+	for _, w := range warnings {
+		if w.Breaks || !s.quiet {
+			s.warn("warning: %s", printable(w.String()))
+		}
 	}
+}
+
+// confirm asks on a terminal before a version breaks a website.
+func (o *publishOptions) confirm(ctx context.Context, s *session, warnings []wire.Warning) error {
+	in, ok := s.terminal()
+	if !ok || o.yes || !slices.ContainsFunc(warnings, func(w wire.Warning) bool { return w.Breaks }) {
+		return nil
+	}
+	fmt.Fprint(s.Stderr, "Publish anyway? [y/N] ")
+	return readYes(ctx, in)
 }

@@ -72,7 +72,7 @@ func websiteCell(ctx context.Context, s *session, b wire.Bucket) string {
 	}
 	if b.Website != "" {
 		if n, err := s.api.Name(ctx, b.Website); err == nil {
-			return n.Address(s.gatewayURL(ctx))
+			return s.addressOf(n)
 		}
 	}
 	return "-"

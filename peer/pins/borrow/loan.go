@@ -86,6 +86,9 @@ func (l *Loan) Lender() peer.ID {
 // Used reports whether blocks of the request have gone to another member. l may be nil.
 func (l *Loan) Used() bool { return l.Lender() != "" }
 
+// Pause releases the request's pin lock until resume is called.
+func (l *Loan) Pause(ctx context.Context) (resume func()) { return l.o.Pause(ctx) }
+
 // HoldAnywhere is Hold on the first member that has room. It tries the likely ones first, which may
 // have the blocks already. full is this peer's refusal, or nil if the loan is used.
 func (l *Loan) HoldAnywhere(ctx context.Context, pin api.Pin, likely []peer.ID,

@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/files"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/client"
+)
+
+// errNoBase means that all files must be sent.
+var errNoBase = errors.New("the peer cannot build on an earlier version")
+
+// uploadOptions returns the options of POST /add for a version of a name. The upload's own pin
+// expires soon, because the name pins it.
+func uploadOptions(name string) url.Values {
+	return url.Values{"name": {name}, "expire-in": {"1h"}, "cid-version": {"1"},
+		"raw-leaves": {"true"}, "recursive": {"true"}}
+}
+
+// upload adds a file or folder for a name, and returns its CID. Of a name that exists, it sends
+// only the changes.
+func (o *publishOptions) upload(ctx context.Context, s *session, path, name string,
+	exists bool) (string, error) {
+	if self, err := s.api.Self(ctx); err == nil && slices.Contains(self.Scopes, "add") &&
+		!slices.Contains(self.Scopes, "pin") && !slices.Contains(self.Scopes, "admin") {
+		// The upload would succeed, but could not be removed once the name is refused.
+		return "", &client.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("nothing was "+
+			"uploaded: publishing needs the scopes add and pin, or publish:%s", name)}
+	}
+	if info, err := os.Stat(path); err == nil && !info.IsDir() && !info.Mode().IsRegular() {
+		pipe, _, err := new(addOptions).open([]string{path}, nil) // it can be read only once
+		if err != nil {
+			return "", err
+		}
+		return sendVersion(ctx, s, pipe, 0, uploadOptions(name))
+	}
+	site, err := scanSite(path, o.hidden)
+	if err != nil {
+		return "", usagef("publish %s: %w", path, err)
+	}
+	site.report(s)
+	if exists {
+		if root, err := sendChanges(ctx, s, site, name); !errors.Is(err, errNoBase) {
+			return root, err
+		}
+	}
+	return sendVersion(ctx, s, site.content(), site.size, uploadOptions(name))
+}
+
+// sendChanges uploads the blocks that the name's current version lacks.
+func sendChanges(ctx context.Context, s *session, site *siteFiles, name string) (string, error) {
+	known, err := s.api.NameBlocks(ctx, name)
+	if err != nil || known.Base == "" { // a lasting fault fails the full upload too
+		return "", errNoBase
+	}
+	s.bar.show("looking for changes", 0, 0, "")
+	options := uploadOptions(name)
+	changes, err := findChanges(ctx, site.content(), options, known.Blocks)
+	if err != nil {
+		return "", fmt.Errorf("compare %s with the current version: %w", site.root.name, err)
+	}
+	defer changes.Close()
+	options.Set("format", wire.FormatChanges)
+	options.Set("base", known.Base)
+	car := files.FileEntry(site.root.name, files.NewReaderFile(changes))
+	root, err := sendVersion(ctx, s, files.NewSliceDirectory([]files.DirEntry{car}), changes.size,
+		options)
+	// A balancer has chosen a member of an earlier release, or the base is gone.
+	if isStatus(err, http.StatusBadRequest) || isStatus(err, http.StatusConflict) {
+		return "", errNoBase
+	}
+	return root, err
+}
+
+// sendVersion uploads one file or folder of about size bytes, and returns its CID.
+func sendVersion(ctx context.Context, s *session, content files.Directory, size uint64,
+	options url.Values) (string, error) {
+	roots, err := new(addOptions).send(ctx, s, content, size, options,
+		func(api.AddedOutput, bool) error { return nil })
+	if err != nil {
+		return "", err
+	}
+	if len(roots) == 0 {
+		return "", errors.New("add: the peer has not reported the CID of the upload")
+	}
+	return roots[len(roots)-1].Cid.String(), nil
+}
+
+// dropUpload removes the temporary pin of an upload, but never a permanent one.
+func dropUpload(ctx context.Context, s *session, name string, change wire.NameRequest) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stoppedTimeout)
+	defer cancel()
+	pin, err := s.api.Allocation(ctx, change.Cid)
+	if err == nil && change.Uploaded && pin.Name == name && !pin.ExpireAt.IsZero() {
+		_, _ = s.api.Unpin(ctx, change.Cid) // otherwise it expires
+	}
+}
