@@ -45,7 +45,7 @@ test-more: build stock ## run the rest of make check: browsers, stock programs, 
 	@$(MAKE) $(LANES) -j3 test-browsers test-stock test-comparisons deploy-check race-quick fuzz FUZZ='2 600'
 
 # Tests that need browsers or other projects' programs: whole packages, and individual tests in other packages.
-BROWSERS := ./test/uitest ./test/browser
+BROWSERS := ./test/uitest ./test/browser ./test/sites
 COMPARISONS := ./test/restdiff ./test/rpcdiff
 STOCK := ./test/stock ./test/monitoring
 CLUSTERS := ./test/itest ./test/s3test ./test/week
@@ -81,6 +81,9 @@ test-rest: build stock ## compare the REST API, its Go client and ipfs-cluster-c
 
 test-s3: ## test S3 with an SDK, restic, rclone, mc and versitygw's suite, and compare it with MinIO (S3_SUITE=all S3_FILES=100000 S3_MIB=1000)
 	go test -v -count 1 -timeout 1h ./test/s3test
+
+test-sites: build ## publish default builds of Vite, Hugo, Astro, Next and MkDocs, and visit them in a browser
+	UNDERLAY_ALL_SITES=1 BUILT_PROGRAMS=underlay $(TEST_PROGRAMS) -v ./test/sites
 
 fuzz: ## run every fuzz target for so many seconds, all of them for no more than so many (FUZZ='10 60')
 	internal/tools/fuzz.sh $(FUZZ)
