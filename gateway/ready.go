@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"sync/atomic"
 
+	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/internal/httpserver"
 	"github.com/underlay/underlay/internal/peerstate"
 )
@@ -67,5 +68,6 @@ func notYet(w http.ResponseWriter, _ *http.Request) { unavailable(w, errStarting
 func unavailable(w http.ResponseWriter, why error) {
 	w.Header().Set("Retry-After", "1")
 	w.Header().Set("Cache-Control", "no-store")
+	pages.Explain(w, pages.NotReady(why))
 	http.Error(w, why.Error(), http.StatusServiceUnavailable)
 }

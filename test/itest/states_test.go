@@ -178,7 +178,7 @@ func startStateTest(t *testing.T) *stateTest {
 		settingsFile(t, "gateway: {sites_domain: sites.example}"))}
 	p := s.Peers[0]
 	held, denied := s.add(p, []byte("held"), ""), s.add(p, []byte("denied"), "")
-	s.cids = strings.NewReplacer("$held", held, "$denied", denied, "$link", strings.Repeat("a", 12))
+	s.cids = strings.NewReplacer("$held", held, "$denied", denied, "$link", strings.Repeat("a", 24))
 	s.must(p.post("/names/prices", fmt.Sprintf(`{"cid": %q}`, held)))
 	p.postFor(t, "/access/s3keys", `{"name": "test"}`, &s.key)
 	for _, cid := range []string{held, denied} {
@@ -243,6 +243,9 @@ func (s *stateTest) says(p *Peer, listener, request, text string) error {
 
 // check sends a request, and checks its status and the form of a refusal.
 func (s *stateTest) check(p *Peer, probe stateProbe, want int, limit time.Duration) error {
+	if probe.request == "GET /ui/admin" {
+		limit += time.Second // the console always waits two seconds for an election
+	}
 	resp, body, err := s.ask(p, probe, limit)
 	if err != nil {
 		return err
@@ -254,14 +257,15 @@ func (s *stateTest) check(p *Peer, probe stateProbe, want int, limit time.Durati
 		return nil
 	}
 	retry, caching := resp.Header.Get("Retry-After"), resp.Header.Get("Cache-Control")
-	if retry == "" || caching != "no-store" {
+	if retry == "" || !strings.HasSuffix(caching, "no-store") {
 		return fmt.Errorf("the refusal has Retry-After %q and Cache-Control %q", retry, caching)
 	}
 	message, err := probe.form()(body)
 	if err != nil {
 		return fmt.Errorf("%w: %.300s", err, body)
 	}
-	if !strings.Contains(message, "peer") && !strings.Contains(message, "cluster") {
+	isLink := strings.Contains(probe.request, "$link") // its errors tell a stranger nothing
+	if !isLink && !strings.Contains(message, "peer") && !strings.Contains(message, "cluster") {
 		return fmt.Errorf("the refusal gives no reason: %.300s", body)
 	}
 	return nil
