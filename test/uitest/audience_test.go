@@ -59,6 +59,7 @@ func (o office) addsAgain() {
 	o.sees(".question", "“day.txt” already exists")
 	shootAll(o.Tab, "existing")
 	o.Click(".question button[value=replace]")
+	o.sees("#versions:has(li:nth-child(3))", "current")
 	o.visitorsGet("/ipns/menu/day.txt", 200, "salad")
 }
 
@@ -83,6 +84,7 @@ func (o office) isWarned() {
 	o.visitorsGet(site+"main.js", 200, "source")
 	o.Loaded()
 	o.Click("#done button")
+	o.did("rolled back")
 	o.visitorsGet(site, 200, "second edition")
 }
 
