@@ -47,7 +47,8 @@ func (c *call) audiences() (all []audience) {
 	canChoose := c.can(uploadRoot, both)
 	if canChoose && !c.isTenant() && c.can(namesRoot, both) {
 		all = append(all, audience{forAnybody, "website", "Anybody",
-			"At a readable link that stays the same. Earlier versions are kept.", "Publish", publishOrAsk})
+			"At a readable link that stays the same. Earlier versions are kept.",
+			"Publish", publishOrAsk})
 	}
 	if canChoose && c.o.Buckets != nil && c.can(bucketsRoot, both) {
 		others := "Administrators can open it too."

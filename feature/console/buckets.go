@@ -128,7 +128,8 @@ func (c *call) showBucket(b *buckets.Bucket, may buckets.Permission, d bucketsDa
 		}
 	}
 	for _, folder := range page.Folders {
-		d.Rows = append(d.Rows, objectRow{Name: folder[len(d.Prefix):], Page: bucketPath(b.Name, folder)})
+		d.Rows = append(d.Rows, objectRow{Name: folder[len(d.Prefix):],
+			Page: bucketPath(b.Name, folder)})
 	}
 	for _, o := range page.Objects {
 		d.Rows = append(d.Rows, c.rowOfObject(b, o, d.Prefix, may))

@@ -93,9 +93,11 @@ func TestSearchIgnoresAccentsAndOrder(t *testing.T) {
 	f := &fake{pins: somePins(2), names: names{all: []wire.Name{{IPNS: "k", Label: "offer",
 		Title: "Angebot Mu\u0308ller", Versions: []wire.Version{{Cid: exampleCID}}}}}}
 	f.pins.all[0].Name, f.pins.all[0].Metadata = "Müller", map[string]string{"Größe": "Angebot"}
-	for search, want := range map[string]int{"muller angebot": 2, "GROSSE=angebot": 1, "muller x": 0} {
+	for search, want := range map[string]int{"muller angebot": 2, "GROSSE=angebot": 1,
+		"muller x": 0} {
 		page := get(newConsole(t, f), "/ui/pins?q="+url.QueryEscape(search)).Body.String()
-		if got := strings.Count(page, `<li id="pin-`) + strings.Count(page, `<li id="name-`); got != want {
+		got := strings.Count(page, `<li id="pin-`) + strings.Count(page, `<li id="name-`)
+		if got != want {
 			t.Errorf("%q finds %d, want %d", search, got, want)
 		}
 	}

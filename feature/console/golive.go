@@ -68,7 +68,7 @@ func (c *call) namesake(req wire.NameRequest) (_ wire.Name, found bool, _ error)
 	label := parse.Label(req.Title)
 	all = slices.DeleteFunc(all, func(n wire.Name) bool {
 		file := n.Current().File
-		return n.Gone != nil || n.Plain || (file == "") != (req.File == "") ||
+		return n.Plain || (file == "") != (req.File == "") ||
 			n.Label != label && fold(n.Title) != fold(req.Title) && (file == "" || file != req.File) ||
 			!c.mayReplace(n)
 	})
@@ -80,7 +80,7 @@ func (c *call) namesake(req wire.NameRequest) (_ wire.Name, found bool, _ error)
 }
 
 // mayReplace reports whether the user may publish a version of a name that no bucket fills.
-func (c *call) mayReplace(n wire.Name) bool { return c.mayManage(n.Account) && c.bucketOf(n) == "" }
+func (c *call) mayReplace(n wire.Name) bool { return c.mayEdit(n) && c.bucketOf(n) == "" }
 
 // offerToReplace returns the question whether an upload is the next version of a name.
 func (c *call) offerToReplace(n wire.Name, req wire.NameRequest) error {

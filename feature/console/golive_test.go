@@ -12,8 +12,8 @@ import (
 func TestPrivateUploadsAreNeverPublic(t *testing.T) {
 	file := sent{field: "file", name: "secret", content: "x"}
 	for _, path := range []string{"/ui/add", "/ui/names", "/ui/upload"} {
-		forms := [][]sent{{{field: "who", content: "me"}, file}, {{field: "who", content: "link"}, file},
-			{{field: "who", content: "Me"}, file}}
+		forms := [][]sent{{{field: "who", content: "me"}, file},
+			{{field: "who", content: "link"}, file}, {{field: "who", content: "Me"}, file}}
 		if path == "/ui/upload" {
 			forms = append(forms, []sent{file}, []sent{file, {field: "who", content: "me"}},
 				[]sent{{field: "who", content: "anybody"}, {field: "expires", content: "7d"}, file})
@@ -48,7 +48,8 @@ func TestAsksBeforeBreaking(t *testing.T) {
 // A crafted link cannot put a text of its own into the notice about hidden files.
 func TestLeftOutShowsOnlyNames(t *testing.T) {
 	page := get(newConsole(t, new(fake)), "/ui/pins?left=.env&left=.call+this+number").Body.String()
-	if !strings.Contains(page, "<code>.env</code> and more.") || strings.Contains(page, "this number") {
+	if !strings.Contains(page, "<code>.env</code> and more.") ||
+		strings.Contains(page, "this number") {
 		t.Errorf("the page is %s", page)
 	}
 }

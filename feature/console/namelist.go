@@ -148,7 +148,7 @@ func (c *call) nameStates(names ...wire.Name) []pinState {
 		case n.Current().Target() == "":
 			s.state = state{"warn", "only a preview"}
 		case s.settled || s.Text == "":
-			s.state = state{"good", "online"}
+			s.state = onlineState(n)
 		}
 	}
 	return states

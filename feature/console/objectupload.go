@@ -68,6 +68,9 @@ func (f objectFolder) put(name, contentType string, content io.Reader) error {
 		if now.Exists() && !f.c.replaces() && b.Versioning != buckets.Enabled {
 			return fault.Errorf(http.StatusConflict, "%q already exists; delete it first", key)
 		}
+		if now.StaysPrivate && !o.StaysPrivate {
+			return outdated(key)
+		}
 		return nil
 	})
 	return err

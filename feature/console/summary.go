@@ -1,8 +1,6 @@
 package console
 
 import (
-	"cmp"
-	"encoding/json"
 	"slices"
 	"time"
 
@@ -167,30 +165,6 @@ func (s *summary) addChanges(lines []*historyLine) {
 	s.lines = slices.DeleteFunc(append(s.lines, lines...), func(l *historyLine) bool {
 		return len(l.Pins)+l.More == 0 || s.more && l.to.Before(s.oldest)
 	})
-}
-
-// nameLines describes changes of names. The latest change of each name can be undone.
-func (c *call) nameLines(changes []wire.NameChange, now time.Time) (lines []*historyLine) {
-	icons := map[string]string{wire.DidPublish: "link", wire.DidReplace: "upload",
-		wire.DidPreview: "open", wire.DidReturn: "undo", wire.DidRename: "rename",
-		wire.DidHandOver: "user", wire.DidTakeDown: "bad", wire.DidRestore: "good",
-		wire.DidRemove: "remove"}
-	seen := make(map[string]bool)
-	for _, did := range changes {
-		line := &historyLine{Icon: cmp.Or(icons[did.Did], "admin"), Who: c.Who(did.By), What: did.Did,
-			Pins: []*namedPin{{Path: namePath(did.IPNS), Name: did.Title}}, Was: did.Was,
-			When: human.Ago(did.At, now), from: did.At, to: did.At}
-		if did.Credential != "" && did.Credential != did.By {
-			line.Who = did.Credential + " of " + line.Who
-		}
-		if did.Undo != nil && !seen[did.IPNS] && c.mayManage(did.Account) {
-			undo, _ := json.Marshal(did.Undo) // never fails
-			line.Undo = string(undo)
-		}
-		lines = append(lines, line)
-		seen[did.IPNS] = true
-	}
-	return lines
 }
 
 // addOutages adds the outages within the page's time span.

@@ -88,7 +88,8 @@ func (c filesTree) replaceIn(folder string) error {
 			err = c.mv(path.Join(temporary, name), p)
 		}
 		if err != nil {
-			return fmt.Errorf("replace %s; the old and the new content may be in %s: %w", p, temporary, err)
+			return fmt.Errorf("replace %s; the old and the new content may be in %s: %w", p,
+				temporary, err)
 		}
 	}
 	return c.discard(temporary)

@@ -131,8 +131,8 @@ func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *holdErr
 		if shown.RequestID == "" {
 			shown.RequestID = rand.Text()[:12]
 		}
-		p.Logger.Error("gateway failed", "request", shown.RequestID, "status", status, "method", r.Method,
-			"path", r.RequestURI, "error", message)
+		p.Logger.Error("gateway failed", "request", shown.RequestID, "status", status,
+			"method", r.Method, "path", r.RequestURI, "error", message)
 	}
 	for _, name := range []string{"Content-Length", "Content-Encoding", "Content-Disposition", "Etag",
 		"Last-Modified", "Accept-Ranges", "Content-Location", "Expires", "Surrogate-Control",

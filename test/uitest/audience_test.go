@@ -31,7 +31,8 @@ func (o office) answers(question, answer string) {
 // lacks fails if the page has a text.
 func (o office) lacks(text string) {
 	o.T.Helper()
-	if page := browser.Evaluate[string](o.Tab, "document.body.innerText"); strings.Contains(page, text) {
+	page := browser.Evaluate[string](o.Tab, "document.body.innerText")
+	if strings.Contains(page, text) {
 		o.T.Errorf("the page has %q: %s", text, page)
 	}
 }
@@ -39,7 +40,8 @@ func (o office) lacks(text string) {
 // addsAgain replaces a name, and an entry of a published folder, by adding them.
 func (o office) addsAgain() {
 	folder := func(text string) string {
-		return filepath.Join(testkit.TempTree(o.T, map[string][]byte{"Menu/day.txt": []byte(text)}), "Menu")
+		return filepath.Join(testkit.TempTree(o.T,
+			map[string][]byte{"Menu/day.txt": []byte(text)}), "Menu")
 	}
 	o.Drop("main", folder("soup"))
 	o.sees("dialog .chosen", "Menu/")
@@ -93,7 +95,7 @@ func (o office) fetches(url string) string {
 	return browser.Evaluate[string](o.Tab, "fetch('"+url+"').then(r => r.text())")
 }
 
-// keepsPrivate stores and replaces a private file. It has no public block, and is no pin in Content.
+// keepsPrivate stores and replaces a private file. It has no public block, and is no listed pin.
 func (o office) keepsPrivate() {
 	o.drops("me", o.file("Salaries.txt", "first salaries"))
 	o.did("encrypted")

@@ -63,7 +63,8 @@
   // begins, and the server refuses to replace them. The names go in parts that fit into a URL.
   const findQuestion = async (form, names) => {
     const who = form.querySelector('[name=who]:checked')?.value
-    if (!new URL(form.action).pathname.endsWith('/upload') || ['anybody', 'cid'].includes(who)) return
+    const mayExist = new URL(form.action).pathname.endsWith('/upload')
+    if (!mayExist || ['anybody', 'cid'].includes(who)) return
     const perRequest = 25
     if (who === 'link') names = names.slice(0, 2) // they become one file
     for (let from = 0; from < names.length; from += perRequest) {
@@ -73,7 +74,7 @@
       const question = (await getPage(url).catch(() => null))?.querySelector('.question')
       if (!question) continue
       const more = from + perRequest < names.length
-      if (more) question.querySelector('p').append(' Your answer applies to all files of the upload.')
+      if (more) question.querySelector('p').append(' Your answer applies to the whole upload.')
       return question
     }
   }
@@ -266,7 +267,8 @@
     }
     const dialog = document.createElement('dialog')
     dialog.setAttribute('aria-label', 'Add')
-    dialog.innerHTML = '<form class="head" method="dialog"><h2>Add</h2><button>Close</button></form>'
+    dialog.innerHTML =
+      '<form class="head" method="dialog"><h2>Add</h2><button>Close</button></form>'
     dialog.append(adding)
     const keepWhileRunning = event => running && event.preventDefault()
     dialog.addEventListener('cancel', keepWhileRunning)
