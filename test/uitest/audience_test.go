@@ -55,7 +55,7 @@ func (o office) addsAgain() {
 	shootAll(o.Tab, "namesake")
 	o.visitorsGet("/ipns/menu/day.txt", 200, "soup")
 	o.Click(".question button[value=replace]")
-	o.did("replaced Menu")
+	o.did("Anna replaced")
 	o.visitorsGet("/ipns/menu/day.txt", 200, "stew")
 	o.Choose("#upload-files", o.file("day.txt", "salad"))
 	o.sees(".question", "“day.txt” already exists")
@@ -70,6 +70,10 @@ func (o office) isWarned() {
 	const site = "/ipns/harbour-festival/"
 	broken := filepath.Join(testkit.TempTree(o.T, map[string][]byte{"src/main.js": []byte("source"),
 		"src/.env": []byte("secret")}), "src")
+	pins := func() int {
+		return browser.Evaluate[int](o.Tab, "document.querySelectorAll('#pins > li').length")
+	}
+	before := pins()
 	o.open("harbour-festival")
 	o.Choose("#replace-file", broken)
 	o.sees(".question", "index.html")
@@ -77,7 +81,9 @@ func (o office) isWarned() {
 	checkAccessible(o.Tab)
 	o.Click(".question button[value=cancel]")
 	o.did("Nothing was published")
-	o.lacks("Select all") // the temporary pin is gone
+	if pins() != before {
+		o.T.Error("the temporary pin is left")
+	}
 	o.visitorsGet(site, 200, "second edition")
 	o.open("harbour-festival")
 	o.Choose("#replace-file", broken)
