@@ -6,6 +6,8 @@ import "fmt"
 const (
 	// WarnAbsolutePaths: the website has paths such as /app.js, but no host name of its own.
 	WarnAbsolutePaths = "absolute_paths"
+	// WarnGatewayPaths: the website loads files from /ipns/..., but has a host name of its own.
+	WarnGatewayPaths = "gateway_paths"
 	// WarnSPA suggests NameRequest.SPA for a website that looks like a single-page app.
 	WarnSPA = "spa"
 	// WarnEmpty: the folder has no files.

@@ -70,6 +70,8 @@ func TestCheckOfContent(t *testing.T) {
 		"rules in a folder": {files: siteFiles{"_headers/a": "b"}, want: "unreadable_rules!"},
 		"too many rules": {files: siteFiles{"_redirects": strings.Repeat("#", website.MaxSize+1)},
 			want: "unreadable_rules!"},
+		"paths of a gateway": {files: siteFiles{"index.html": `<img src="/ipns/site/a.png">`},
+			want: "gateway_paths"},
 		"an app": {files: siteFiles{"index.html": appPage}, want: "spa"},
 		"an app with some rules": {files: siteFiles{"index.html": appPage, "_redirects": "/a /b"},
 			want: "spa"},

@@ -2,6 +2,7 @@ package sites
 
 import (
 	"bytes"
+	"cmp"
 	"strings"
 
 	"golang.org/x/net/html"
@@ -19,6 +20,7 @@ const (
 type homePage struct {
 	title    string
 	absolute string // its first path that begins at the root of the host
+	gateway  string // the first file that it loads from /ipns/ or /ipfs/
 	script   bool   // it loads a script file or has a module
 	text     int    // bytes of the text that it shows without scripts
 }
@@ -52,9 +54,7 @@ func (p *homePage) addElement(element html.Token) {
 		value := strings.TrimSpace(a.Val)
 		switch a.Key {
 		case "src", "href", "srcset", "poster", "action":
-			if p.absolute == "" && isAbsolutePath(value) {
-				p.absolute = value
-			}
+			p.addLink(value, element.Data != "a")
 		}
 		if element.Data == "script" && (a.Key == "src" || a.Key == "type" && value == "module") {
 			p.script = true
@@ -74,13 +74,14 @@ func (p *homePage) addText(within, text string) {
 	}
 }
 
-// isAbsolutePath reports whether a link needs the website at the root of its host. Paths of a
-// gateway do not.
-func isAbsolutePath(link string) bool {
-	for _, other := range []string{"//", "/ipfs/", "/ipns/"} {
-		if strings.HasPrefix(link, other) {
-			return false
+// addLink records the path of a link, or of a file that the page loads.
+func (p *homePage) addLink(link string, loaded bool) {
+	switch {
+	case strings.HasPrefix(link, "/ipns/"), strings.HasPrefix(link, "/ipfs/"):
+		if loaded {
+			p.gateway = cmp.Or(p.gateway, link)
 		}
+	case strings.HasPrefix(link, "/") && !strings.HasPrefix(link, "//"):
+		p.absolute = cmp.Or(p.absolute, link)
 	}
-	return strings.HasPrefix(link, "/")
 }

@@ -14,6 +14,7 @@ func TestParseHomePage(t *testing.T) {
 		`<!-- <img src="/a"> --><script>x = '<img src="/a">'</script>`:                         {},
 		`<SCRIPT SRC=" /a.js"></SCRIPT><noscript>Enable scripts</noscript>`: {
 			absolute: "/a.js", script: true},
+		`<base href="/ipns/site/">`:                                  {gateway: "/ipns/site/"},
 		"<title>\n A &amp; B </title><svg><title>Icon</title></svg>": {title: "A & B"},
 	} {
 		if got := parseHomePage([]byte(text)); got != want {

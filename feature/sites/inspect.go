@@ -78,7 +78,11 @@ func (s *Sites) inspect(ctx context.Context, v keys.SiteVersion) []keys.SiteWarn
 		warnings = append(warnings, keys.SiteWarning{Kind: wire.WarnEmpty,
 			Text: "the folder has no files, so visitors see nothing"})
 	}
-	if path := site.home.absolute; path != "" {
+	if path := site.home.gateway; path != "" {
+		warnings = append(warnings, keys.SiteWarning{File: homeFile, Kind: wire.WarnGatewayPaths,
+			Text: fmt.Sprintf("paths such as %.100s do not work on the website's own host name; build "+
+				"it for the path /", path)})
+	} else if path := site.home.absolute; path != "" {
 		warnings = append(warnings, keys.SiteWarning{File: homeFile, Kind: wire.WarnAbsolutePaths,
 			Text: fmt.Sprintf("paths such as %.100s work only if the website has its own host name",
 				path)})

@@ -71,6 +71,10 @@ func testPublishAsksFirst(t *testing.T, c *Cluster) {
 			t.Errorf("after %s the setting is %t", step.flag, n.SPA)
 		}
 	}
+	testkit.WriteTree(t, u.dir, map[string]string{"blog/dist/index.html": `<img src="/ipns/dist/a">`})
+	if n := u.publishName("blog/dist"); n.URL != "" || len(n.Warnings) > 0 {
+		t.Errorf("a website for the gateway's path has the URL %q, and %v", n.URL, n.Warnings)
+	}
 	u.must("names", "rm", "dist")
 }
 

@@ -92,7 +92,8 @@ func needsOrigin(n keys.Site, label string) bool {
 	if label != n.Label && !slices.Contains(n.Former, label) {
 		return false
 	}
-	return n.SPA || slices.ContainsFunc(n.Warnings, func(w keys.SiteWarning) bool {
-		return w.Kind == wire.WarnAbsolutePaths
-	})
+	has := func(kind string) bool {
+		return slices.ContainsFunc(n.Warnings, func(w keys.SiteWarning) bool { return w.Kind == kind })
+	}
+	return has(wire.WarnAbsolutePaths) || n.SPA && !has(wire.WarnGatewayPaths)
 }

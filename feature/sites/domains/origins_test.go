@@ -15,6 +15,8 @@ func withSubdomains(gateway string, hosts ...string) *Domains {
 	names := map[string]keys.Site{
 		"absolute": {Label: "absolute", Warnings: []keys.SiteWarning{{Kind: wire.WarnAbsolutePaths}}},
 		"app":      {Label: "app", SPA: true},
+		"based": {Label: "based", SPA: true,
+			Warnings: []keys.SiteWarning{{Kind: wire.WarnGatewayPaths}}},
 		"relative": {Label: "relative"},
 		"draft":    {Label: "draft", Versions: []keys.SiteVersion{{Label: "draft"}}},
 		"pdf":      {Label: "pdf", Versions: []keys.SiteVersion{{Label: "pdf", File: "a.pdf"}}},
@@ -67,6 +69,7 @@ func TestLocalBrowsersGoToTheOrigin(t *testing.T) {
 		{"http://0.0.0.0:8080", "http://127.0.0.1:81/ipns/app/", page, "http://app.ipns.localhost:81/"},
 		{local, local + "/ipns/app/", "*/*", ""},
 		{local, local + "/ipns/relative/", page, ""},
+		{local, local + "/ipns/based/", page, ""},
 		{local, local + "/ipns/pdf", page, ""},
 		{local, local + "/ipns/none/", page, ""},
 		{"http://0.0.0.0:8080", "http://192.0.2.1:8080/ipns/app/", page, ""},
