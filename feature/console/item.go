@@ -57,7 +57,7 @@ func itemPage(c *call, pl place) error {
 	}
 	at := located{e, pl, p}
 	d := itemData{row: c.rows(at)[0], Base: pl.Base, Path: p, Above: pl.crumbs(p),
-		CanChange: pl.Base == filesRoot && c.mayChangeFiles(), Limits: c.limitsOn(pl),
+		CanChange: pl.Base == filesRoot && c.mayChangeFiles(), Limits: c.limitsOn(pl, p),
 		Begun: c.upload != nil && c.upload.begun && c.r.URL.Path == filesRoot+"/upload"}
 	d.Preview = c.previewOf(at, d.row, previewTimeout)
 	if pl.name != nil {

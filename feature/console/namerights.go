@@ -43,9 +43,9 @@ func (c *call) mayUndo(did wire.NameChange) bool {
 	return err == nil && c.mayEdit(n)
 }
 
-// limitsOn tells the user which changes of a place are missing, and whom to ask. It is empty if the
+// limitsOn tells the user which changes of a path are missing, and whom to ask. It is empty if the
 // user may make all.
-func (c *call) limitsOn(pl place) string {
+func (c *call) limitsOn(pl place, p string) string {
 	n := pl.name
 	switch {
 	case n == nil && pl.Base != filesRoot:
@@ -59,22 +59,24 @@ func (c *call) limitsOn(pl place) string {
 	switch {
 	case n.Gone != nil:
 		return fmt.Sprintf("This belongs to %s. Ask %s to bring it back.", owner, contact)
+	case c.mayEdit(*n) && p != "/":
+		return ""
 	case c.mayEdit(*n):
 		return fmt.Sprintf("This is shared with you, so you can change its content. Ask %s to rename "+
 			"it, give it a domain or take it down.", contact)
 	}
-	return fmt.Sprintf("You cannot change this, because it belongs to %s. Ask %s to share it with you.",
-		owner, contact)
+	return fmt.Sprintf("You cannot change this, because it belongs to %s. Ask %s to share it with "+
+		"you.", owner, contact)
 }
 
 func (c *call) mayChangeFiles() bool { return c.can(filesRoot+"/folder", access.Add|access.Pin) }
 
-// contactFor names the person to ask about the resources of an account.
+// contactFor names the people to ask about the resources of an account, which may be a program's.
 func (c *call) contactFor(account string) string {
 	if account == "" {
 		return "an administrator"
 	}
-	return c.Who(account)
+	return c.Who(account) + " or an administrator"
 }
 
 // sharingData has the choices in the forms that share a name and hand it over.

@@ -35,9 +35,11 @@ func TestRightsOnThePageOfAName(t *testing.T) {
 			`account</option><option value="user cy">cy</option></select>`,
 			`<option value="cluster">the operator</option>`, `!<option value="user ada"`}},
 		{"bob", nil, []string{replace, "!" + down, "!" + share, undo, `id="spa"`, `!id="add-domain"`,
-			`!id="delete"`, "shared with you", "Ask ada to rename"}},
-		{"bob", &wire.Takedown{}, []string{"!" + replace, `!id="up"`, "!" + undo, "Ask ada to bring"}},
-		{"cy", nil, []string{"!" + replace, "!" + share, "!" + undo, `!id="spa"`, "Ask ada to share"}},
+			`!id="delete"`, "shared with you", "administrator to rename"}},
+		{"bob", &wire.Takedown{}, []string{"!" + replace, `!id="up"`, "!" + undo,
+			"Ask ada or an administrator to bring"}},
+		{"cy", nil, []string{"!" + replace, "!" + share, "!" + undo, `!id="spa"`,
+			"Ask ada or an administrator to share"}},
 	} {
 		f := &fake{api: directory, names: names{
 			all: []wire.Name{{IPNS: "k", Account: "user ada", Editors: []string{"user bob"}, SPA: true,

@@ -190,7 +190,8 @@ func TestTenantsShareNothing(t *testing.T) {
 	anna, ben := o.token("anna", `"add","pin"`, "").Token, o.token("ben", `"add","pin"`, "").Token
 	directory := func() (names []string) {
 		var all []wire.AccountName
-		o.check(json.Unmarshal(o.send(o.guard.Feature().Handler, anna, "GET /access/directory", ""), &all))
+		body := o.send(o.guard.Feature().Handler, anna, "GET /access/directory", "")
+		o.check(json.Unmarshal(body, &all))
 		for _, a := range all {
 			names = append(names, a.Name)
 		}
@@ -220,7 +221,8 @@ func TestSettingsOfAPlainName(t *testing.T) {
 	p := startPublisher(t)
 	keys, _, err := p.Keys(p.alice, false)
 	p.check(err)
-	for label, r := range map[string]wire.NameRequest{"app": {SPA: new(true)}, "ours": {Share: "bob"}} {
+	settings := map[string]wire.NameRequest{"app": {SPA: new(true)}, "ours": {Share: "bob"}}
+	for label, r := range settings {
 		key := testKey(t)
 		p.check(keys.Put(label, key))
 		p.check(p.Node().Namesys.Publish(p.alice, key, p.path("/ipfs/"+p.content(label))))

@@ -65,26 +65,30 @@ func TestEachChangeAndItsUndo(t *testing.T) {
 		"a denial ends":     {[]request{deny, {Cid: second}, up}, wire.DidRestore, final},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := shared.in(t)
-			id := p.change(p.admin, parse.Label(name), request{Cid: p.content(name)}).IPNS
-			var was string
-			for _, r := range c.requests {
-				was = p.shown(id)
-				p.change(p.admin, id, r)
-			}
-			changes := p.history(id, 100)
-			last := changes[0]
-			if len(changes) != len(c.requests)+1 || last.Did != c.did || (last.Undo == nil) != c.final {
-				t.Fatalf("%d entries, and the last is %q with the undo %+v", len(changes), last.Did, last.Undo)
-			}
-			if c.final {
-				return
-			}
-			p.change(p.admin, id, *last.Undo)
-			if is := p.shown(id); is != was {
-				t.Errorf("the undo has left\n%s, want\n%s", is, was)
-			}
+			shared.in(t).checkUndo(name, c.requests, c.did, c.final)
 		})
+	}
+}
+
+// checkUndo makes changes to a new name. It checks the entry of the last one, and its undo.
+func (p publisher) checkUndo(name string, requests []wire.NameRequest, did string, final bool) {
+	id := p.change(p.admin, parse.Label(name), wire.NameRequest{Cid: p.content(name)}).IPNS
+	var was string
+	for _, r := range requests {
+		was = p.shown(id)
+		p.change(p.admin, id, r)
+	}
+	changes := p.history(id, 100)
+	last := changes[0]
+	if len(changes) != len(requests)+1 || last.Did != did || (last.Undo == nil) != final {
+		p.t.Fatalf("%d entries, and the last is %q with the undo %+v", len(changes), last.Did, last.Undo)
+	}
+	if final {
+		return
+	}
+	p.change(p.admin, id, *last.Undo)
+	if is := p.shown(id); is != was {
+		p.t.Errorf("the undo has left\n%s, want\n%s", is, was)
 	}
 }
 

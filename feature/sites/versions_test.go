@@ -35,8 +35,8 @@ func TestTrim(t *testing.T) {
 	}
 }
 
-// A version that a restored one has replaced ages from that moment, also for earlier releases, which
-// know only At.
+// A version that a restored one has replaced ages from that moment, also for earlier releases,
+// which know only At.
 func TestTrimAfterARestore(t *testing.T) {
 	now := time.Now()
 	old := now.Add(-100 * time.Hour)

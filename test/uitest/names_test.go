@@ -121,7 +121,7 @@ func (o office) shares() {
 		o.Goto(o.ui+"names/shop", wide, "light")
 		do()
 	}
-	asBen(func() { o.picture("name-of-another", "Ask Website build to share it with you") })
+	asBen(func() { o.picture("name-of-another", "Ask Website build or an administrator") })
 	o.Goto(o.ui+"names/shop", wide, "light")
 	o.Type("#colleague", "Ben")
 	o.Click("#add-editor")

@@ -1,0 +1,83 @@
+package itest
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/underlay/underlay/test/testkit"
+)
+
+// says runs a command, and checks that its output or its error has some texts.
+func (u *commandLine) says(command string, texts ...string) {
+	u.t.Helper()
+	out := u.run("", strings.Fields(command)...)
+	for _, text := range texts {
+		if !strings.Contains(out.stdout+out.stderr, text) {
+			u.t.Errorf("%s does not say %q: %+v", command, text, out)
+		}
+	}
+}
+
+// Two colleagues without the scope admin keep one website, and read each other's names.
+func TestColleaguesShareAName(t *testing.T) {
+	t.Parallel()
+	c := startWithAdmin(t, "", "--peers", "1")
+	admin, anna, ben := c.shell(), c.shell(), c.shell()
+	admin.env = append(admin.env, "UNDERLAY_TOKEN="+adminToken)
+	for name, u := range map[string]*commandLine{"anna": anna, "ben": ben} {
+		token := strings.TrimSpace(admin.must("token", "create", "-q", "--scope=add,pin", name))
+		u.env = append(u.env, "UNDERLAY_TOKEN="+token)
+		testkit.WriteTree(t, u.dir, map[string]string{"site/index.html": "Shop", "site/prices.txt": name})
+	}
+	const publish = "publish --name=shop site"
+	anna.must(strings.Fields(publish)...)
+	ben.says(publish, "ask anna to share it")
+	anna.says("names share shop ben", "shop is shared with ben")
+	ben.must(strings.Fields(publish)...)
+	c.must(nil, c.allShow("ben", "/ipns/shop/prices.txt"))
+	ben.says("names set --spa shop", "a single-page app")
+	ben.says("names down shop", "ask its owner, anna")
+	admin.must("names", "rollback", "shop")
+	ben.says("names log shop", "  anna  ", "put live by the operator")
+	ben.says("names ls", "  the operator  ", "single-page app; shared with ben")
+	anna.says("names history", "  ben  ", "replaced prices.txt in shop", "added ben as an editor of")
+	anna.says("names unshare shop ben", "shared with nobody")
+	ben.says(publish, "ask anna to share it")
+}
+
+// A member of the previous release would drop editors and SPA. It reads all other new fields.
+func TestSharingWaitsForTheUpgrade(t *testing.T) {
+	c, _ := startRelease(t, previousRelease)
+	for _, p := range c.Peers[:2] {
+		c.switchTo(p, "")
+	}
+	c.As(mustToken(t, c.Peers[0], `"admin"`))
+	_, _, err := c.Peers[0].MakeToken("ben", `"add","pin"`)
+	c.must(nil, err)
+	upgraded, old := c.Peers[0].REST+"/names/shop", c.Peers[2]
+	change := func(body string) error {
+		_, err := c.Peers[0].post(upgraded, body)
+		return err
+	}
+	for _, text := range []string{"one", "two", "one"} {
+		c.must(nil, change(`{"cid":"`+InlineCID(text)+`","file":"a.txt"}`))
+	}
+	settings := []string{`{"share":"ben"}`, `{"spa":true}`}
+	for _, body := range settings {
+		if err := change(body); err == nil || !strings.Contains(err.Error(), "upgrade peer3 first") {
+			t.Errorf("%s during the upgrade: %v", body, err)
+		}
+	}
+	var history []struct{ Did string }
+	c.must(nil, old.get("/names/shop/history", &history))
+	if len(history) != 3 {
+		t.Errorf("the old member reads the history %+v", history)
+	}
+	c.must(old.post(old.REST+"/names/shop", `{"return":"previous"}`))
+	c.must(nil, c.allShow("two", "/ipns/shop"))
+	c.switchTo(old, "")
+	for _, body := range settings {
+		Eventually(t, time.Minute, func() error { return change(body) })
+	}
+}
