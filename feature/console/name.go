@@ -114,9 +114,6 @@ func (c *call) describeName(d *itemData, n wire.Name) error {
 	}
 	p.About = c.describe(c.ctx, cids...)
 	p.State = c.nameStates(n)[0]
-	if p.State.Class == "good" {
-		p.State.state = onlineState(n)
-	}
 	if p.CanManage {
 		p.Sharing = c.sharingOf(n)
 	}
