@@ -81,6 +81,7 @@ func add(c *call) error {
 	if err != nil {
 		return err
 	}
+	c.ctx = consensus.WithAdd(c.ctx) // the guard marks only routes that need no other scope
 	var d addData
 	c.failed = c.feedAdder(options, func(o api.AddedOutput) { d.note(c, o) })
 	if c.failed != nil { // the roots before the failure may be pinned

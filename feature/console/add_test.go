@@ -27,6 +27,7 @@ type adder struct {
 	options url.Values
 	added   []string // paths; those of folders end with a slash
 	bytes   int64
+	isAdd   bool  // an existing pin would keep its options
 	fails   error // returned after the last file
 }
 
@@ -43,9 +44,9 @@ func examplePin(t *testing.T) api.Pin {
 }
 
 // Add is the option Add.
-func (a *adder) Add(_ context.Context, options url.Values, form *multipart.Reader,
+func (a *adder) Add(ctx context.Context, options url.Values, form *multipart.Reader,
 	added func(api.AddedOutput)) error {
-	a.options = options
+	a.options, a.isAdd = options, consensus.IsAdd(ctx)
 	dir, err := files.NewFileFromPartReader(form, "multipart/form-data")
 	if err != nil {
 		return err

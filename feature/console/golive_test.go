@@ -45,6 +45,20 @@ func TestAsksBeforeBreaking(t *testing.T) {
 	}
 }
 
+// An upload of content that is pinned already does not make that pin expire, or reset its options.
+func TestUploadsKeepExistingPins(t *testing.T) {
+	for _, to := range [][2]string{{"/ui/upload", "anybody"}, {"/ui/upload", "cid"},
+		{"/ui/names", ""}, {"/ui/names/k/replace?path=/", ""}} {
+		f := &fake{names: names{all: []wire.Name{{IPNS: "k",
+			Versions: []wire.Version{{Cid: exampleCID}}}}}}
+		kind, body := form(sent{field: "who", content: to[1]},
+			sent{field: "file", name: "d/f", content: "x"})
+		if post(newConsole(t, f), to[0], kind, body); !f.adder.isAdd {
+			t.Errorf("%q replaces an existing pin", to)
+		}
+	}
+}
+
 // A crafted link cannot put a text of its own into the notice about hidden files.
 func TestLeftOutShowsOnlyNames(t *testing.T) {
 	page := get(newConsole(t, new(fake)), "/ui/pins?left=.env&left=.call+this+number").Body.String()

@@ -64,6 +64,14 @@ func (c *call) addWhole(options url.Values) (wire.NameRequest, error) {
 	return req, err
 }
 
+// addTemporary is addWhole under a temporary pin. If the user has pinned the same content, that pin
+// keeps its options and does not expire.
+func (c *call) addTemporary() (wire.NameRequest, error) {
+	adding := *c
+	adding.ctx = consensus.WithAdd(c.ctx)
+	return adding.addWhole(temporaryPin())
+}
+
 // isOneFile reports whether the upload is a single file.
 func (c *call) isOneFile() bool {
 	return !c.upload.several && !strings.Contains(c.upload.first, "/") &&
@@ -103,7 +111,7 @@ func publishOrAsk(c *call) error {
 func (c *call) addPublic() (wire.NameRequest, error) {
 	consensus.Describe(c.ctx, "uploaded %s to publish it", strings.Split(c.upload.first, "/")[0])
 	c.upload.public = true
-	return c.addWhole(temporaryPin())
+	return c.addTemporary()
 }
 
 // publishPin publishes pinned content under a new name. The pin is kept.
@@ -149,7 +157,7 @@ func (c *call) replaceName(n wire.Name) error {
 	if n.Gone != nil {
 		return takenDown()
 	}
-	req, err := c.addWhole(temporaryPin())
+	req, err := c.addTemporary()
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/chromedp/kb"
+
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
@@ -128,8 +130,8 @@ func addsByKeyboard(b *browser.Tab, c *itest.Cluster, page string) {
 	says(b, live, ".chosen", "Selected: 3 files")
 	b.TabTo("#options summary")
 	b.Key("\r")
-	b.TabTo(".for-cid input")
-	b.Key(" ")
+	b.TabTo(".for-anybody input")
+	b.Key(kb.ArrowUp) // to the last answer
 	b.TabTo("#version")
 	b.Key("0")
 	b.TabTo("#wrap") // checked by default for several files

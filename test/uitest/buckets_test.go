@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"testing/fstest"
 
@@ -38,8 +37,8 @@ func managesBucket(b *browser.Tab, c *itest.Cluster) {
 	b.Click(".question button[value=cancel]")
 	b.Click("#publish")
 	says(b, live, "#website", "Published")
-	site := browser.Evaluate[string](b, `document.querySelector("#website a").href`)
-	serves(strings.TrimSuffix(site, "/") + "/day%20%231/notes%20&%20more.txt")
+	says(b, live, "#website a", "http://trips.ipns.localhost:")
+	serves(p.Gateway + "/ipns/trips/day%20%231/notes%20&%20more.txt")
 	b.Goto(p.API+"/ui/names/trips", 1280, "light")
 	says(b, live, "#bucket", "shows the bucket trips")
 	b.Click("#bucket a")
