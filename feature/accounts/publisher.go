@@ -49,7 +49,8 @@ func admitPublisher(r *http.Request, who Identity) *refusal {
 		}
 		query.Set("expire-in", "1h")
 		r.URL.RawQuery = query.Encode()
-	case "GET /names/" + name, "POST /names/" + name, "GET /access/self":
+	case "GET /names/" + name, "POST /names/" + name, "GET /access/self",
+		"GET /names/" + name + "/blocks", "POST /names/" + name + "/check":
 	default:
 		return refuse(http.StatusForbidden, "%s may only publish the name %s", who, name)
 	}

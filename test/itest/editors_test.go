@@ -1,6 +1,7 @@
 package itest
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -44,6 +45,19 @@ func TestColleaguesShareAName(t *testing.T) {
 	anna.says("names history", "  ben  ", "replaced prices.txt in shop", "added ben as an editor of")
 	anna.says("names unshare shop ben", "shared with nobody")
 	ben.says(publish, "ask anna to share it")
+
+	token := strings.TrimSpace(admin.must("token", "create", "-q", "--scope=publish:shop", "deploy"))
+	ben.env = append(ben.env, "UNDERLAY_TOKEN="+token)
+	if out := ben.run("", strings.Fields(publish+" --spa")...); out.code != 0 ||
+		strings.Contains(out.stderr, "not checked") {
+		t.Errorf("a publish token: %+v", out)
+	}
+	c.must(nil, c.allShow("ben", "/ipns/shop/prices.txt"))
+	for name, want := range map[string]int{"shop": http.StatusOK, "other": http.StatusForbidden} {
+		if got, _ := c.Peers[0].Try(http.MethodGet, "/names/"+name+"/blocks", token); got != want {
+			t.Errorf("a publish token lists the blocks of %s: status %d", name, got)
+		}
+	}
 }
 
 // A member of the previous release would drop editors and SPA. It reads all other new fields.
