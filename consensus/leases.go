@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -81,6 +82,10 @@ func (c leasing) Others() []peer.ID {
 		func(id peer.ID) bool { return id == c.id })
 }
 
+func (c leasing) Connected(member peer.ID) bool {
+	return c.host.Network().Connectedness(member) == network.Connected
+}
+
 func (c leasing) Outdated(ctx context.Context) ([]peer.ID, error) {
 	if c.opts.Outdated == nil {
 		return nil, nil
@@ -107,11 +112,12 @@ func (c leasing) Remaining(ctx context.Context, members []peer.ID) ([]time.Durat
 
 func (c leasing) Confirm(ctx context.Context, member peer.ID, index uint64) error {
 	_, err := c.forward.call(ctx, member, c.closing, "Confirm", index, new(struct{}))
+	if rpc.IsServerError(errors.Unwrap(err)) { // it has no such method
+		return lease.ErrOutdated
+	}
 	return err
 }
 
 func (c leasing) Expect(ctx context.Context, member peer.ID) {
-	if c.host.Network().Connectedness(member) == network.Connected { // best effort
-		_, _ = c.forward.call(ctx, member, c.closing, "Expect", struct{}{}, new(struct{}))
-	}
+	_, _ = c.forward.call(ctx, member, c.closing, "Expect", struct{}{}, new(struct{})) // best effort
 }

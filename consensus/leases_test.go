@@ -2,12 +2,15 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -43,6 +46,14 @@ func TestLeasesOfMembers(t *testing.T) {
 	writer.Expect(ctx, other.id)
 	if _, usable := other.Lease().Revision(); usable {
 		t.Error("the other follower does not expect the announced change")
+	}
+	err := writer.Confirm(ctx, other.id, done.Index+1000)
+	if err == nil || errors.Is(err, lease.ErrOutdated) {
+		t.Errorf("the confirmation of an entry that the other follower lacks: %v", err)
+	}
+	rpc.NewServer(other.Consensus.host, forwardProtocol) // it knows no method
+	if err := writer.Confirm(ctx, other.id, done.Index); !errors.Is(err, lease.ErrOutdated) {
+		t.Errorf("the confirmation by a member without that method: %v", err)
 	}
 	other.stop()
 	eventually(t, func() bool { return remaining() <= 0 })

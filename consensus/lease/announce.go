@@ -25,7 +25,8 @@ type expectation struct {
 	since    time.Time
 }
 
-// Announce calls Expect on all members if ops change a published name. Call it before their commit.
+// Announce calls Expect on the connected members if ops change a published name. Call it before
+// their commit.
 func (l *Lease) Announce(ctx context.Context, ops []pinset.Op) {
 	if !slices.ContainsFunc(ops, changes(space.Name)) {
 		return
@@ -34,8 +35,10 @@ func (l *Lease) Announce(ctx context.Context, ops []pinset.Op) {
 	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
 	defer cancel()
 	var asking sync.WaitGroup
-	for _, member := range l.concerned(ctx, ops) {
-		asking.Go(func() { l.cluster.Expect(ctx, member) })
+	for _, member := range l.cluster.Others() {
+		if l.cluster.Connected(member) {
+			asking.Go(func() { l.cluster.Expect(ctx, member) })
+		}
 	}
 	asking.Wait()
 }

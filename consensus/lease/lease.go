@@ -3,7 +3,7 @@
 //
 // A peer asks the leader, applies all earlier changes, and then trusts its state for [Duration]. A
 // change of a leased value is acknowledged once every member with a lease has applied it, or its
-// lease has expired. Only requests renew a lease, so an idle or absent member delays no change.
+// lease has expired. Only requests renew a lease, so an absent member delays no change.
 //
 // Promise: while a peer holds its lease, it has every acknowledged change of a leased value.
 //
@@ -40,6 +40,9 @@ const (
 	step = 100 * time.Millisecond
 )
 
+// ErrOutdated is the answer of a member of an earlier release, which cannot confirm an entry.
+var ErrOutdated = errors.New("the member runs an earlier release")
+
 // Cluster is the consensus as a lease needs it.
 type Cluster interface {
 	// Barrier waits until this peer has applied every acknowledged change.
@@ -52,14 +55,16 @@ type Cluster interface {
 	HasLeader() bool
 	// Others returns the members except this peer.
 	Others() []peer.ID
+	// Connected reports whether this peer has a connection to a member.
+	Connected(member peer.ID) bool
 	// Outdated returns the members of earlier releases. They lease only credentials, and acknowledge
 	// other changes without a wait.
 	Outdated(ctx context.Context) ([]peer.ID, error)
 	// Remaining returns the result of [Grants.Remaining] on the leader.
 	Remaining(ctx context.Context, members []peer.ID) ([]time.Duration, error)
-	// Confirm returns the result of [Lease.Confirm] on a member.
+	// Confirm returns the result of [Lease.Confirm] on a member, or ErrOutdated.
 	Confirm(ctx context.Context, member peer.ID, index uint64) error
-	// Expect calls [Lease.Expect] on a member, if it is connected.
+	// Expect calls [Lease.Expect] on a member.
 	Expect(ctx context.Context, member peer.ID)
 }
 

@@ -3,6 +3,7 @@ package lease
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -18,6 +19,9 @@ import (
 type world struct {
 	Grants
 	leaderless, lagging, silent, outdated, oldLeader atomic.Bool
+	// The other member is connected; is wrongly taken for outdated; has joined in an entry that this
+	// peer has not applied.
+	connected, mistaken, joined atomic.Bool
 
 	barriers, announcements atomic.Int64
 	changes                 atomic.Uint64
@@ -35,14 +39,28 @@ func (w *world) Barrier(ctx context.Context) error {
 	return nil
 }
 
-func (*world) WaitApplied(context.Context, uint64) error { return nil }
-func (w *world) LastLeased() uint64                      { return w.changes.Load() }
-func (w *world) Expect(context.Context, peer.ID)         { w.announcements.Add(1) }
-func (*world) Others() []peer.ID                         { return []peer.ID{other} }
-func (w *world) HasLeader() bool                         { return !w.leaderless.Load() }
+func (w *world) LastLeased() uint64              { return w.changes.Load() }
+func (w *world) Expect(context.Context, peer.ID) { w.announcements.Add(1) }
+func (w *world) HasLeader() bool                 { return !w.leaderless.Load() }
+func (w *world) Connected(peer.ID) bool          { return w.connected.Load() }
+
+func (w *world) WaitApplied(context.Context, uint64) error {
+	if w.joined.Load() {
+		time.Sleep(step)
+		w.joined.Store(false)
+	}
+	return nil
+}
+
+func (w *world) Others() []peer.ID {
+	if w.joined.Load() {
+		return nil
+	}
+	return []peer.ID{other}
+}
 
 func (w *world) Outdated(context.Context) ([]peer.ID, error) {
-	if w.outdated.Load() {
+	if w.outdated.Load() || w.mistaken.Load() {
 		return w.Others(), nil
 	}
 	return nil, nil
@@ -56,8 +74,11 @@ func (w *world) Remaining(_ context.Context, members []peer.ID) ([]time.Duration
 }
 
 func (w *world) Confirm(context.Context, peer.ID, uint64) error {
-	if w.silent.Load() || w.outdated.Load() {
+	if w.silent.Load() {
 		return errors.New("no answer")
+	}
+	if w.outdated.Load() {
+		return ErrOutdated
 	}
 	return nil
 }
@@ -83,33 +104,42 @@ func timed(t *testing.T, f func(context.Context) error) (time.Duration, error) {
 // A change waits for a member only as long as its lease may last.
 func TestSettle(t *testing.T) {
 	for name, c := range map[string]struct {
-		key                         string
-		asked                       time.Duration // ago
-		silent, outdated, oldLeader bool
-		want                        time.Duration
+		key   string
+		asked time.Duration // ago
+		facts string
+		want  time.Duration
 	}{
-		"all confirm":              {key: "name/a"},
-		"a value without a lease":  {key: "object/a", silent: true},
-		"a silent member":          {key: "deny/a", silent: true, want: expiry},
-		"silent for a second":      {key: "ipns/a", silent: true, asked: time.Second, want: 1200e6},
-		"down for long":            {key: "access/a", silent: true, asked: time.Minute},
-		"the leader cannot tell":   {"name/a", time.Minute, true, false, true, expiry},
-		"an old member and a name": {key: "name/a", outdated: true},
-		"an old member and a user": {key: "access/a", outdated: true, want: expiry},
+		"all confirm":                   {"name/a", 0, "", 0},
+		"a value without a lease":       {"object/a", 0, "silent", 0},
+		"a silent member":               {"deny/a", 0, "silent", expiry},
+		"silent for a second":           {"ipns/a", time.Second, "silent", 1200 * time.Millisecond},
+		"down for long":                 {"access/a", time.Minute, "silent", 0},
+		"the leader cannot tell":        {"name/a", time.Minute, "silent oldLeader", expiry},
+		"an old member and a name":      {"name/a", 0, "outdated", 0},
+		"an old member and a user":      {"access/a", 0, "outdated", expiry},
+		"an idle old member and a user": {"access/a", time.Minute, "outdated connected", 0},
+		"a member just upgraded":        {"deny/a", 0, "silent mistaken", expiry},
+		"a member just joined":          {"name/a", 0, "silent joined", expiry},
+		"an idle member and a name":     {"name/a", time.Minute, "silent connected", 0},
+		"an idle member and a user":     {"access/a", time.Minute, "silent connected", expiry},
 	} {
-		inWorld(t, func(t *testing.T, w *world, l *Lease) {
+		test := func(t *testing.T, w *world, l *Lease) {
 			w.Record(1, other)
 			time.Sleep(c.asked)
-			w.silent.Store(c.silent)
-			w.outdated.Store(c.outdated)
-			w.oldLeader.Store(c.oldLeader)
+			facts := map[string]*atomic.Bool{"silent": &w.silent, "outdated": &w.outdated,
+				"oldLeader": &w.oldLeader, "connected": &w.connected, "mistaken": &w.mistaken,
+				"joined": &w.joined}
+			for fact := range strings.FieldsSeq(c.facts) {
+				facts[fact].Store(true)
+			}
 			took, err := timed(t, func(ctx context.Context) error {
 				return l.Settle(ctx, 1, []pinset.Op{pinset.DelValueOp(c.key)})
 			})
 			if took != c.want || err != nil {
-				t.Errorf("%s: took %s, want %s; error %v", name, took, c.want, err)
+				t.Errorf("took %s, want %s; error %v", took, c.want, err)
 			}
-		})
+		}
+		t.Run(name, func(t *testing.T) { inWorld(t, test) })
 	}
 }
 
@@ -193,6 +223,7 @@ func TestMixedCluster(t *testing.T) {
 // Each request asks the leader while a new version is on its way, or until it is overdue.
 func TestAnnouncedChange(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world, l *Lease) {
+		w.connected.Store(true)
 		for i, end := range []func(){func() { w.changes.Add(1) }, func() { time.Sleep(Duration) }} {
 			l.Await(t.Context())
 			l.Announce(t.Context(), []pinset.Op{pinset.DelValueOp("name-log/a")})

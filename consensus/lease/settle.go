@@ -2,6 +2,7 @@ package lease
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -22,35 +23,38 @@ func (l *Lease) Settle(ctx context.Context, index uint64, ops []pinset.Op) error
 	}
 	all, cancel := context.WithTimeout(ctx, expiry) // every earlier lease has expired by then
 	defer cancel()
-	var waiting sync.WaitGroup
-	await := func(remaining time.Duration, confirm func(context.Context) error) {
-		waiting.Go(func() {
-			ctx, cancel := context.WithTimeout(all, remaining)
-			defer cancel()
-			for confirm(ctx) != nil && syncs.Sleep(ctx, step) {
-			}
-		})
+	// This peer comes first, because it may not know all members before it has the entry.
+	for l.Confirm(all, index) != nil && syncs.Sleep(all, step) {
 	}
-	await(expiry, func(ctx context.Context) error { return l.Confirm(ctx, index) })
-	members := l.concerned(all, ops)
+	members, credentials := l.cluster.Others(), slices.ContainsFunc(ops, changes(space.Access))
+	var waiting sync.WaitGroup
 	for i, remaining := range l.remaining(all, members) {
-		if remaining > 0 {
-			await(remaining,
-				func(ctx context.Context) error { return l.cluster.Confirm(ctx, members[i], index) })
-		}
+		waiting.Go(func() { l.settleWith(all, members[i], index, remaining, credentials) })
 	}
 	waiting.Wait()
 	return ctx.Err()
 }
 
-// concerned returns the other members that may have leased the values in ops.
-func (l *Lease) concerned(ctx context.Context, ops []pinset.Op) []peer.ID {
-	members := l.cluster.Others()
-	if len(members) == 0 || slices.ContainsFunc(ops, changes(space.Access)) {
-		return members
+// settleWith waits until a member has confirmed an entry, or its lease has expired, or ctx ends.
+func (l *Lease) settleWith(ctx context.Context, member peer.ID, index uint64,
+	remaining time.Duration, credentials bool) {
+	leased, cancel := context.WithTimeout(ctx, remaining)
+	defer cancel()
+	// Running requests renew no lease, but must be aborted when their credential is revoked.
+	if !credentials || !l.cluster.Connected(member) {
+		ctx = leased
 	}
-	outdated, _ := l.cluster.Outdated(ctx) // after an error all members count
-	return slices.DeleteFunc(members, func(id peer.ID) bool { return slices.Contains(outdated, id) })
+	for ctx.Err() == nil {
+		// Only the member itself knows its release for certain.
+		switch err := l.cluster.Confirm(ctx, member, index); {
+		case errors.Is(err, ErrOutdated) && credentials:
+			<-leased.Done()
+			return
+		case err == nil, errors.Is(err, ErrOutdated): // it leases nothing else
+			return
+		}
+		syncs.Sleep(ctx, step)
+	}
 }
 
 // changes selects the operations on the values of a space.

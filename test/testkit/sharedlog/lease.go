@@ -56,6 +56,11 @@ func (m leasing) Others() (ids []peer.ID) {
 	return ids
 }
 
+func (m leasing) Connected(member peer.ID) bool {
+	return slices.ContainsFunc(m.members(),
+		func(other *Member) bool { return other.id == member && !other.IsCut() })
+}
+
 func (m leasing) Remaining(_ context.Context, members []peer.ID) ([]time.Duration, error) {
 	return m.log.grants.Remaining(1, members), nil
 }
