@@ -18,7 +18,8 @@ func (m *Member) openLease(t testing.TB) {
 	m.lease = lease.New(leasing{m},
 		func() time.Time { return time.Now().Add(time.Duration(m.ahead.Load())) })
 	var serving sync.WaitGroup
-	serving.Go(func() { m.lease.Serve(t.Context()) })
+	ctx := t.Context() // a fuzz test forbids this call once its target runs
+	serving.Go(func() { m.lease.Serve(ctx) })
 	t.Cleanup(serving.Wait)
 }
 
