@@ -22,7 +22,7 @@ func (o office) previews() {
 	o.visitorsGet(own, 200, "second edition")
 	o.visitorsGet("/ipns/harbour-festival/", 200, "first edition")
 	o.Click("#versions button")
-	o.did("Anna replaced")
+	o.did("Anna changed .well-known and 2 more in harbour-festival")
 	o.visitorsGet("/ipns/harbour-festival/", 200, "second edition")
 }
 
