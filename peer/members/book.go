@@ -150,12 +150,9 @@ func (p *Membership) announce(ctx context.Context) error {
 		return nil
 	}
 	for {
-		err := p.checkBecomingEdge(ctx)
+		err := p.Announce(ctx)
 		if errors.Is(err, errEdgeTooEarly) {
 			return err
-		}
-		if err == nil {
-			err = p.Announce(ctx)
 		}
 		if err != nil && ctx.Err() == nil {
 			p.o.Logger.Debug("could not announce this peer's addresses; retrying", "error", err)
@@ -166,8 +163,14 @@ func (p *Membership) announce(ctx context.Context) error {
 	}
 }
 
-// Announce updates this peer's own record. It writes nothing if the record is unchanged.
-func (p *Membership) Announce(ctx context.Context) error { return p.setMember(ctx, p.self(ctx)) }
+// Announce updates this peer's own record. It writes nothing if the record is unchanged, or if this
+// peer may not become an edge yet.
+func (p *Membership) Announce(ctx context.Context) error {
+	if err := p.checkBecomingEdge(ctx); err != nil {
+		return err
+	}
+	return p.setMember(ctx, p.self(ctx))
+}
 
 // SecretsOfMembers reports the cluster secret of each member, from this peer's applied state.
 func (p *Membership) SecretsOfMembers(ctx context.Context) (all []secrets.Member, err error) {
