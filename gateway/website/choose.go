@@ -13,6 +13,8 @@ const (
 	maxHops = 20
 	// maxPath is the length of a path beyond which a chain of redirects counts as endless.
 	maxPath = 8 << 10
+	// maxSkipped bounds the bytes in the targets of rules that match a path but do not apply to it.
+	maxSkipped = 64 << 10
 )
 
 // Site describes a website to its rules. Paths are decoded, and relative to the website's root.
@@ -48,6 +50,7 @@ func (all *Redirects) Choose(path string, hasFile bool, site Site) Match {
 
 // first is Choose without looking ahead. A redirect does not apply to its own target.
 func (all *Redirects) first(path string, hasFile, mayRedirect bool, site Site) Match {
+	skipped := 0
 	for _, i := range all.index.candidates(path) {
 		r := all.rules[i]
 		redirects := r.status/100 == 3
@@ -62,6 +65,9 @@ func (all *Redirects) first(path string, hasFile, mayRedirect bool, site Site) M
 		// A rule such as "/assets/* /assets/:splat 200" exempts files from the later ones.
 		exempts := stays && r.status == http.StatusOK
 		if redirects && stays || hasFile && !r.forced && !exempts {
+			if skipped += len(to); skipped > maxSkipped {
+				break
+			}
 			continue
 		}
 		return Match{r.line, r.status, to, !r.from.isExact() && (!r.forced || exempts)}

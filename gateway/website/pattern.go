@@ -123,7 +123,7 @@ const maxPlaceholders = 32
 
 // fill replaces the placeholders in a text with their escaped values.
 func fill(text string, values []value, escape func(string) string) string {
-	if len(values) == 0 || !strings.Contains(text, ":") {
+	if !slices.ContainsFunc(values, func(v value) bool { return strings.Contains(text, v.name) }) {
 		return text
 	}
 	var pairs []string

@@ -161,6 +161,9 @@ func (r Redirect) target(path string, d Dialect) (string, bool) {
 	}
 	place, query, hasQuery := strings.Cut(r.to, "?")
 	place = fill(place, values, url.PathEscape)
+	if climbs(place) && !climbs(r.to[:end]) { // as /old-* would for /old-../other
+		return "", false
+	}
 	if strings.HasPrefix(place, "//") && !strings.HasPrefix(r.to, "//") {
 		place = "/" + strings.TrimLeft(place, "/") // visitors must not choose another host
 	}
@@ -168,4 +171,10 @@ func (r Redirect) target(path string, d Dialect) (string, bool) {
 		place += "?" + fill(query, values, url.QueryEscape)
 	}
 	return place, true
+}
+
+// climbs reports whether the path of a target has the part "..".
+func climbs(target string) bool {
+	path, _, _ := strings.Cut(target, "#")
+	return strings.Contains(path+"/", "/../")
 }

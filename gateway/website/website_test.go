@@ -2,6 +2,7 @@ package website
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -105,6 +106,10 @@ func TestTargets(t *testing.T) {
 		{"/:id/:idx /:idx-:id", "/1/2", "/2-1", same},
 		{"/a/* /to/:splat?q=:splat", "/a/a&b/c #", "/to/a&b/c%20%23?q=a%26b/c+%23", same},
 		{"/a* /:splat", "/a/example.org", "/example.org", same},
+		{"/old-* /new/:splat", "/old-../../other", "", same},
+		{"/:x.html /new/:x/a 200", "/...html", "", same},
+		{"/a* https://example.org/me/.:splat", "/a./other", "", same},
+		{"/old-* /new/:splat?q=:splat", "/old-..a", "/new/..a?q=..a", same},
 		{"/a/b/c /1\n/:x/b/* /2\n/a/* /3\n/a/b/d /4", "/a/b/d", "/2", same},
 		{"/a /a/", "/a", "/a/", same},
 		{"/a /a/\n/* /b 200", "/a/", "/b", "/a/"},
@@ -130,6 +135,26 @@ func TestIndexSkipsOtherFolders(t *testing.T) {
 	for _, path := range []string{"/a/7/", "/c/7/e/f"} {
 		if got := rules.index.candidates(path); len(got) != 1 {
 			t.Errorf("%s: %d candidates", path, len(got))
+		}
+	}
+}
+
+// Many rules that match a long path, but have no use for it, do not multiply the work.
+func TestLongPathsCostLittle(t *testing.T) {
+	const count = 1000
+	path := "/" + strings.Repeat("a ", 2000)
+	redirects, _ := IndexRedirects([]byte(lines(count, "/* /:splat?%d")), Published)
+	headers, _ := ParseHeaders([]byte("/*\n" + strings.Repeat(" X-A: a:b\n", count)))
+	for file, apply := range map[string]func(){
+		RedirectsFile: func() { redirects.Choose(path, false, noFiles{}) },
+		HeadersFile:   func() { headers.For(path, false) },
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		apply()
+		runtime.ReadMemStats(&after)
+		if used := after.TotalAlloc - before.TotalAlloc; used > uint64(count*len(path)/2) {
+			t.Errorf("%s: one request allocates %d bytes", file, used)
 		}
 	}
 }
