@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
@@ -90,5 +91,50 @@ func TestPublishToMixedReleases(t *testing.T) {
 	if _, stderr, code = command(t, members, append(publish, "--spa")...); code == 0 ||
 		!strings.Contains(stderr, "without --spa") {
 		t.Errorf("--spa: exit code %d, %q", code, stderr)
+	}
+}
+
+// Files are sent in full if the cluster cannot complete the changes, as when it has lost blocks of
+// the current version. A refused upload is removed, but not a pin that was there before it.
+func TestPublishAfterFailures(t *testing.T) {
+	const root = "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
+	const changes, full, unpin = "POST /add" + wire.FormatChanges, "POST /add", "DELETE /pins/" + root
+	dir := testkit.TempTree(t, map[string]string{"a": "a"})
+	for _, c := range []struct {
+		status   int // for the changes
+		lifetime time.Duration
+		want     []string
+	}{
+		{http.StatusConflict, time.Hour, []string{changes, full, unpin}},
+		{http.StatusGatewayTimeout, time.Hour, []string{changes, full, unpin}},
+		{http.StatusServiceUnavailable, time.Hour, []string{changes, full, unpin}},
+		{http.StatusInsufficientStorage, time.Hour, []string{changes}},
+		{http.StatusForbidden, time.Hour, []string{changes}},
+		{http.StatusConflict, 30 * 24 * time.Hour, []string{changes, full}},
+	} {
+		var got []string
+		peer := func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body) // a failure changes the requests that follow
+			request := r.Method + " " + r.URL.Path + r.URL.Query().Get("format")
+			if request == changes || request == full || request == unpin {
+				got = append(got, request)
+			}
+			switch request {
+			case "GET /names/site":
+				fmt.Fprintf(w, `{"label":"site","versions":[{"cid":%q}]}`, root)
+			case "GET /names/site/blocks":
+				fmt.Fprintf(w, `{"base":%q}`, root)
+			case changes:
+				w.WriteHeader(c.status)
+			case full, "GET /allocations/" + root:
+				fmt.Fprintf(w, `{"name":"site","cid":%q,"expire_at":%q}`+"\n", root,
+					time.Now().Add(c.lifetime).Format(time.RFC3339))
+			default:
+				w.WriteHeader(http.StatusForbidden)
+			}
+		}
+		if _, stderr, _ := command(t, peer, "publish", "--name=site", dir); !slices.Equal(got, c.want) {
+			t.Errorf("%+v: sent %q: %s", c, got, stderr)
+		}
 	}
 }

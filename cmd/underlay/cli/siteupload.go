@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/files"
@@ -16,14 +17,21 @@ import (
 	"github.com/underlay/underlay/client"
 )
 
+const (
+	// uploadLifetime is how long the pin of an upload lasts.
+	uploadLifetime = time.Hour
+	// clockSlack allows for a difference between the clocks of this machine and the cluster.
+	clockSlack = 5 * time.Minute
+)
+
 // errNoBase means that all files must be sent.
 var errNoBase = errors.New("the peer cannot build on an earlier version")
 
 // uploadOptions returns the options of POST /add for a version of a name. The upload's own pin
 // expires soon, because the name pins it.
 func uploadOptions(name string) url.Values {
-	return url.Values{"name": {name}, "expire-in": {"1h"}, "cid-version": {"1"},
-		"raw-leaves": {"true"}, "recursive": {"true"}}
+	return url.Values{"name": {name}, "expire-in": {uploadLifetime.String()},
+		"cid-version": {"1"}, "raw-leaves": {"true"}, "recursive": {"true"}}
 }
 
 // upload adds a file or folder for a name, and returns its CID. Of a name that exists, it sends
@@ -74,11 +82,20 @@ func sendChanges(ctx context.Context, s *session, site *siteFiles, name string) 
 	car := files.FileEntry(site.root.name, files.NewReaderFile(changes))
 	root, err := sendVersion(ctx, s, files.NewSliceDirectory([]files.DirEntry{car}), changes.size,
 		options)
-	// A balancer has chosen a member of an earlier release, or the base is gone.
-	if isStatus(err, http.StatusBadRequest) || isStatus(err, http.StatusConflict) {
+	if needsAllFiles(err) {
+		s.note("sending all files, because the changes were not enough: %v", err)
 		return "", errNoBase
 	}
 	return root, err
+}
+
+// needsAllFiles reports whether a full upload may succeed where one of changes has failed: a
+// balancer has chosen a member of an earlier release, the base is gone, or no peer has its blocks.
+func needsAllFiles(err error) bool {
+	answer, ok := errors.AsType[*client.Error](err)
+	return ok && slices.Contains([]int{http.StatusBadRequest, http.StatusConflict,
+		http.StatusInternalServerError, http.StatusBadGateway, http.StatusServiceUnavailable,
+		http.StatusGatewayTimeout}, answer.Status)
 }
 
 // sendVersion uploads one file or folder of about size bytes, and returns its CID.
@@ -95,12 +112,14 @@ func sendVersion(ctx context.Context, s *session, content files.Directory, size 
 	return roots[len(roots)-1].Cid.String(), nil
 }
 
-// dropUpload removes the temporary pin of an upload, but never a permanent one.
+// dropUpload removes the temporary pin of an upload. It leaves a pin that lasts longer, because the
+// user has pinned the same content before.
 func dropUpload(ctx context.Context, s *session, name string, change wire.NameRequest) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stoppedTimeout)
 	defer cancel()
 	pin, err := s.api.Allocation(ctx, change.Cid)
-	if err == nil && change.Uploaded && pin.Name == name && !pin.ExpireAt.IsZero() {
+	if err == nil && change.Uploaded && pin.Name == name && !pin.ExpireAt.IsZero() &&
+		time.Until(pin.ExpireAt) <= uploadLifetime+clockSlack {
 		_, _ = s.api.Unpin(ctx, change.Cid) // otherwise it expires
 	}
 }
