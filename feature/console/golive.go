@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"slices"
@@ -85,7 +86,7 @@ func (c *call) mayReplace(n wire.Name) bool { return c.mayEdit(n) && c.bucketOf(
 // offerToReplace returns the question whether an upload is the next version of a name.
 func (c *call) offerToReplace(n wire.Name, req wire.NameRequest) error {
 	current := n.Current()
-	req.Over = current.Cid
+	req.Over = cmp.Or(current.Cid, current.Path, wire.OverNothing)
 	q := c.questionFor(n.IPNS, req, asVersion)
 	q.Title = "“" + human.Visible(n.Called()) + "” is already published"
 	q.Link = &anchor{Path: namePath(n.IPNS), Title: n.Address(c.Gateway())}
@@ -101,6 +102,9 @@ func (c *call) offerToReplace(n wire.Name, req wire.NameRequest) error {
 	}
 	q.Text = "It was last changed " + human.Ago(current.At, c.o.Pins.Now()) + ". If you replace " +
 		"it, its link stays the same, and you can restore the earlier version."
+	if req.Over == wire.OverNothing {
+		q.Text = "It has only previews. If you replace it, your upload goes live at its link."
+	}
 	replace := reply{asVersion, "Replace", true}
 	if len(q.Warnings) > 0 {
 		replace = reply{asVersion, "Replace anyway", false}

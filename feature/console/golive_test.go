@@ -67,3 +67,20 @@ func TestLeftOutShowsOnlyNames(t *testing.T) {
 		t.Errorf("the page is %s", page)
 	}
 }
+
+// The offer to replace a name holds only for the version that the user was told about.
+func TestReplaceExpectsTheShownVersion(t *testing.T) {
+	for over, v := range map[string]wire.Version{exampleCID: {Cid: exampleCID},
+		"/ipns/example.org": {Path: "/ipns/example.org"},
+		wire.OverNothing:    {Cid: exampleCID, Preview: true}} {
+		f := &fake{names: names{all: []wire.Name{{IPNS: "k", Label: "dist",
+			Versions: []wire.Version{v}}}}}
+		kind, body := form(sent{field: "who", content: "anybody"},
+			sent{field: "file", name: "dist/index.html", content: "x"})
+		page := post(newConsole(t, f), "/ui/upload", kind, body).Body.String()
+		if !strings.Contains(page, `name="over" value="`+over+`"`) ||
+			strings.Contains(page, "last changed") && v.Preview {
+			t.Errorf("%+v: the question is %s", v, page)
+		}
+	}
+}
