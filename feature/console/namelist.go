@@ -95,7 +95,8 @@ func (c *call) sortNames(names []wire.Name, sort string) {
 		}
 		v := a.Current()
 		w := b.Current()
-		return cmp.Or(cmp.Compare(known[w.Cid].Bytes, known[v.Cid].Bytes), w.At.Compare(v.At))
+		return cmp.Or(cmp.Compare(known[w.Cid].Bytes, known[v.Cid].Bytes),
+			w.Latest().At.Compare(v.Latest().At))
 	})
 }
 

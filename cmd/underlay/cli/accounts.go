@@ -27,7 +27,7 @@ func accountCommand(g *globals) *cobra.Command {
 		Use:   "give FROM TO",
 		Short: "Transfer everything an account owns to another",
 		Long: "Transfer everything an account owns to another. Content and published addresses stay " +
-			"available. The operator's account is called cluster. If the command is interrupted, repeat it.",
+			"available. The operator has the ID cluster. If the command is interrupted, repeat it.",
 		Example: "  underlay account give ann ci-website",
 	}, giveAccount), g.command(&cobra.Command{
 		Use:       "tenants [on|off]",
@@ -46,7 +46,8 @@ func listAccounts(ctx context.Context, s *session, _ []string) error {
 	for _, a := range all {
 		pins, size := quotaCells(a.Quota)
 		credentials := cmp.Or(strings.Join(a.Credentials, ", "), "none")
-		s.row(a, a.ID, a.Name, a.ID, pins, size, credentials)
+		name := wire.AccountNames(func(string) string { return a.Name }).Of(a.ID)
+		s.row(a, a.ID, name, a.ID, pins, size, credentials)
 	}
 	return nil
 }

@@ -135,13 +135,15 @@ func denyListCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		accounts := s.accountNames(ctx)
 		s.columns("RULE", "STATUS", "CREATED", "BY", "REASON")
 		for _, r := range all {
 			status := "default"
 			if r.Status != 0 {
 				status = strconv.Itoa(r.Status)
 			}
-			s.row(r, printable(r.Rule), r.Rule, status, human.Ago(r.At, time.Now()), r.By, r.Reason)
+			s.row(r, printable(r.Rule), r.Rule, status, human.Ago(r.At, time.Now()), accounts.Of(r.By),
+				r.Reason)
 		}
 		return nil
 	})
