@@ -119,7 +119,7 @@ func TestPublishSendsOnlyChanges(t *testing.T) {
 	c := startWithAdmin(t, "access: {tenants: true}", "--peers", "5", "--copies", "2")
 	admin, u := c.shell(), newUser(t)
 	admin.env = append(admin.env, "UNDERLAY_TOKEN="+adminToken)
-	token := admin.must("token", "create", "-q", "--scope=add,pin", "--max-bytes=8MiB", "ci")
+	token := admin.must("token", "create", "-q", "--scope=publish:site", "--max-bytes=8MiB", "ci")
 	api, sent := collectingProxy(t, c)
 	u.env = append(u.env, "UNDERLAY_API="+api, "UNDERLAY_TOKEN="+strings.TrimSpace(token))
 	video := testkit.RandomBytes(1 << 20)
@@ -128,7 +128,9 @@ func TestPublishSendsOnlyChanges(t *testing.T) {
 		site[fmt.Sprintf("site/many/%0240d", i)] = nil
 	}
 	testkit.WriteTree(t, u.dir, site)
-	u.must("publish", "site")
+	if out := u.run("", "publish", "--spa", "site"); out.code != 0 || out.stderr != "" {
+		t.Fatalf("the first version: %+v", out)
+	}
 
 	var n wire.Name
 	for _, path := range []string{"index.html", fmt.Sprintf("many/%0240d", 7), "new/page.html"} {

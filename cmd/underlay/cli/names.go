@@ -51,7 +51,7 @@ func namesListCommand(g *globals) *cobra.Command {
 		s.columns(header...)
 		for _, n := range all {
 			changed := n.Current().Latest()
-			address := n.Address(s.gatewayOf(n))
+			address := s.addressOf(n)
 			if n.Gone != nil {
 				address = "taken down"
 			}
@@ -96,7 +96,7 @@ func namesLogCommand(g *globals) *cobra.Command {
 			case v.Denied:
 				state = append(state, "denied")
 			case v.Preview:
-				state = append(state, "preview at "+v.Address(s.gatewayOf(n)))
+				state = append(state, "preview at "+s.addressOfVersion(n, v))
 			case v == n.Current() && n.Gone == nil:
 				state = append(state, "current")
 			}
