@@ -1,6 +1,9 @@
 package gateway
 
 import (
+	"html"
+	"mime"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -45,5 +48,23 @@ func TestMarksInErrors(t *testing.T) {
 	got := ask(t, "GET", s.url+"/ipfs/"+id+"/invoice-%E2%80%AEgnp.exe", "Accept", "text/html")
 	if page := string(got.body); got.StatusCode != 404 || strings.Contains(page, "\u202e") {
 		t.Errorf("%s %s", got.Status, page)
+	}
+}
+
+// The link on an entry's CID saves the file under its own name.
+func TestListingLinksKeepNames(t *testing.T) {
+	s := newShop(t)
+	links := regexp.MustCompile(`/ipfs/[^"]*\?filename=[^"]*`)
+	for _, name := range []string{"annual report.txt", "Müller & Söhne+1.txt", "100%.txt", "a%20b.txt",
+		"50% größer.txt", "%ff.txt", "file-źł.txt"} {
+		id := s.publish(t, folder(map[string]string{name: "text"}), version{})
+		link := html.UnescapeString(links.FindString(string(ask(t, "GET", s.url+"/ipfs/"+id+"/").body)))
+		_, saved, err := mime.ParseMediaType(ask(t, "GET", s.url+link).Header.Get("Content-Disposition"))
+		if saved["filename"] != name {
+			t.Errorf("%s saves %q as %q: %v", link, name, saved["filename"], err)
+		}
+		if name == "file-źł.txt" && !strings.HasSuffix(link, "=file-%25C5%25BA%25C5%2582.txt") {
+			t.Errorf("the conformance suite refuses the link %s", link)
+		}
 	}
 }

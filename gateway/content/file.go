@@ -21,7 +21,7 @@ func (v *visit) serveFile(p place, h http.Header) error {
 	if err := v.checkSize(p.Size); err != nil {
 		return err
 	}
-	asked := v.query.Get("filename")
+	asked := v.filename()
 	name := v.file
 	saved := cmp.Or(asked, v.file)
 	if all := append(v.root[2:len(v.root):len(v.root)], p.below...); len(all) > 0 {

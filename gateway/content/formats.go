@@ -134,7 +134,7 @@ func (f *formatted) complete() {
 		h.Set("Cache-Control", v.caching)
 		h.Del("Last-Modified")
 	}
-	if name := v.query.Get("filename"); name != "" {
+	if name := v.filename(); name != "" {
 		kind, _, _ := strings.Cut(h.Get("Content-Disposition"), ";")
 		h.Set("Content-Disposition", disposition(kind, name))
 	}

@@ -65,9 +65,12 @@ func reads(r *http.Request) bool {
 func (v *visit) isPublished() bool { return v.title != "" }
 func (v *visit) hasSlash() bool    { return strings.HasSuffix(v.r.URL.Path, "/") }
 
+// filename returns the name under which the client wants to save the response, or "".
+func (v *visit) filename() string { return pages.Filename(v.query.Get("filename")) }
+
 // key returns the response's cache key.
 func (v *visit) key() hot.Key {
-	return hot.Key{Path: v.r.URL.Path, Version: v.version, Filename: v.query.Get("filename"),
+	return hot.Key{Path: v.r.URL.Path, Version: v.version, Filename: v.filename(),
 		Download: v.query.Get("download"), Own: v.origin.Own != "", Subdomain: v.origin.Subdomain,
 		Rules: v.hasRules(), SPA: v.name.SPA}
 }

@@ -38,7 +38,7 @@ func (v *visit) zip(dir place) error {
 	h.Set("Etag", `W/"`+dir.cid().String()+`.zip"`)
 	h.Set("Content-Type", "application/zip")
 	h.Set("Content-Disposition",
-		disposition("attachment", cmp.Or(v.query.Get("filename"), name+".zip")))
+		disposition("attachment", cmp.Or(v.filename(), name+".zip")))
 	if done, err := v.conditions(h); done {
 		return err
 	}

@@ -53,7 +53,7 @@ func New(o Options) (*Pages, error) {
 	css = append([]byte(design.CSS), css...)
 	p := &Pages{Options: o, style: template.CSS(css)}
 	functions := template.FuncMap{"escape": Escape, "size": human.Size, "short": assets.ShortHash,
-		"name": human.Visible}
+		"name": human.Visible, "filename": filenameInLink}
 	p.templates, err = template.New("").Funcs(functions).ParseFS(files, "html/*.html")
 	if err != nil {
 		return nil, fmt.Errorf("read the pages' templates: %w", err)
