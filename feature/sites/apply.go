@@ -80,7 +80,7 @@ func (r request) apply(n *keys.Site, v keys.SiteVersion) {
 	case *r.Gone:
 		r.takeDown(n)
 	default:
-		bringBack(n)
+		r.bringBack(n)
 	}
 }
 
@@ -122,8 +122,8 @@ func (r request) takeDown(n *keys.Site) {
 }
 
 // bringBack ends a takedown, and allows all versions again.
-func bringBack(n *keys.Site) {
-	n.Gone = nil
+func (r request) bringBack(n *keys.Site) {
+	endTakedown(n, r.stamp.At)
 	for i := range n.Versions {
 		n.Versions[i].Denied = false
 	}

@@ -27,14 +27,15 @@ func (s *Sites) At(ctx context.Context, address string) (gateway.Name, bool, err
 		Earlier: earlier(n)}, true, nil
 }
 
-// earlier returns the replaced versions of a name that are whole folders and not denied.
+// earlier returns the versions that were replaced since the latest takedown, if they are whole
+// folders and not denied.
 func earlier(n keys.Site) (all []gateway.Earlier) {
 	var replaced time.Time // zero for the current version
 	for _, v := range n.Versions {
 		if v.Preview {
 			continue
 		}
-		if !replaced.IsZero() && !v.Denied && v.Path == "" && v.File == "" {
+		if replaced.After(n.Back) && !v.Denied && v.Path == "" && v.File == "" {
 			all = append(all, gateway.Earlier{Cid: v.Cid, Replaced: replaced})
 		}
 		replaced = v.Since()

@@ -1,9 +1,13 @@
 package sites
 
 import (
+	"strings"
 	"testing"
+	"time"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/sites/domains"
+	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 func TestReserves(t *testing.T) {
@@ -23,6 +27,37 @@ func TestReserves(t *testing.T) {
 		s := newSites(parts{Options: Options{Hosts: hosts}})
 		if got := s.Reserves(c.host); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
+
+// A takedown ends the open tabs of all versions before it, however the name comes back.
+func TestEarlierVersionsEndWithATakedown(t *testing.T) {
+	for steps, want := range map[string]string{
+		"a b c":           "b a",
+		"a b up":          "a",
+		"a b down up":     "",
+		"a b down b":      "",
+		"a b down c":      "",
+		"a b down c d":    "c",
+		"a b down up c":   "b",
+		"a b down up a c": "a b",
+	} {
+		var n keys.Site
+		for i, step := range strings.Fields(steps) {
+			r := request{stamp: keys.SiteStamp{At: time.Unix(int64(1+i), 0)}}
+			v := keys.SiteVersion{Cid: step}
+			if step == "down" || step == "up" {
+				r.NameRequest, v = wire.NameRequest{Gone: new(step == "down")}, keys.SiteVersion{}
+			}
+			r.apply(&n, v)
+		}
+		var got []string
+		for _, v := range earlier(n) {
+			got = append(got, v.Cid)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("after %s: %q, want %q", steps, got, want)
 		}
 	}
 }

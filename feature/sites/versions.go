@@ -87,7 +87,7 @@ func contentKey(text string) string {
 // addVersion puts a version first, and brings the name back. It replaces the kept versions and
 // previews with the same content, and keeps the date and the author of the oldest.
 func addVersion(n *keys.Site, v keys.SiteVersion) {
-	n.Gone = nil
+	endTakedown(n, v.At)
 	current := n.Current()
 	if v.Target() == current.Target() && v.File == current.File && !current.Denied {
 		return
@@ -103,6 +103,13 @@ func addVersion(n *keys.Site, v keys.SiteVersion) {
 		return old.Target() == v.Target()
 	})
 	n.Versions = slices.Insert(n.Versions, 0, v)
+}
+
+// endTakedown puts a name back online, if it was taken down.
+func endTakedown(n *keys.Site, at time.Time) {
+	if n.Gone != nil {
+		n.Gone, n.Back = nil, at
+	}
 }
 
 // addPreview puts a preview first. It replaces a preview with the same content, and takes its

@@ -34,6 +34,8 @@ type Site struct {
 	KeepFor  time.Duration `json:"keep_for,omitempty"` // 0: forever
 	Gone     *SiteTakedown `json:"gone,omitempty"`
 	Warnings []SiteWarning `json:"warnings,omitempty"` // about the current version
+	// Back is the end of the latest takedown. Versions that were replaced by then stay offline.
+	Back time.Time `json:"back,omitzero"`
 	// SPA marks a single-page app. Its index.html also serves the pages that have no file.
 	SPA bool `json:"spa,omitempty"`
 	// Editors may change the content, besides the owner.
