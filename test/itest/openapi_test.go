@@ -217,6 +217,7 @@ func accessExamples(t *testing.T, c *Cluster) []example {
 		`{"password": "short"}`
 	return []example{
 		{"self", http.MethodGet, "/access/self", "", 200},
+		{"directory", http.MethodGet, "/access/directory", "", 200},
 		{"makeToken", http.MethodPost, "/access/tokens",
 			`{"name": "ci", "scopes": ["read"], "max_pins": 1, "max_bytes": 1}`, 201},
 		{"makeToken", http.MethodPost, "/access/tokens",

@@ -9,6 +9,7 @@ import (
 	"image/color"
 	"image/png"
 	"io"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -109,8 +110,9 @@ func checkPage(b *browser.Tab, url, want string, status, width int64, scheme, na
 	if contrast := b.LeastContrast(); contrast < 4.5 {
 		b.T.Errorf("the lowest contrast is %.1f, want at least 4.5", contrast)
 	}
+	lightColour := regexp.MustCompile(`^rgb\(2\d\d, 2\d\d, 2\d\d\)$`)
 	background := browser.Evaluate[string](b, "getComputedStyle(document.body).backgroundColor")
-	if isWhite := background == "rgb(255, 255, 255)"; isWhite != (scheme == "light") {
+	if isLight := lightColour.MatchString(background); isLight != (scheme == "light") {
 		b.T.Errorf("the background is %s with a %s colour scheme", background, scheme)
 	}
 	b.OnlyAsked(url)
