@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -13,34 +14,56 @@ import (
 	"github.com/underlay/underlay/internal/parse"
 )
 
-// contentPath returns the path of an argument: a CID, a path, a URL, or the name of a pin. A path
-// may follow a CID or a name.
+// contentPath returns the path of an argument: a CID, a path, a URL, or the name of a pin. For a
+// read-only command it may be a published name, or one of its addresses. A path may follow each.
 func (s *session) contentPath(ctx context.Context, arg string) (string, error) {
 	p, fault := parse.Path(arg)
 	if fault != nil && strings.Contains(arg, "/") { // CID/file
 		p, fault = parse.Path("/ipfs/" + arg)
 	}
+	if fault == nil && p.Mutable() { // /ipns/my-site is a label, or else the DNSLink of my.site
+		if found, err := s.pathAt(ctx, arg); found != "" || err != nil {
+			return found, err
+		}
+	}
 	if fault == nil {
 		return p.String(), s.checkNotName(ctx, arg, p.String())
 	}
-	root, err := s.pinNamed(ctx, arg)
-	if err != nil {
-		return "", err
-	}
-	if root != "" {
-		return "/ipfs/" + root, nil
+	if found, err := s.pathNamed(ctx, arg, ""); found != "" || err != nil {
+		return found, err
 	}
 	if name, below, ok := strings.Cut(arg, "/"); ok {
-		root, err := s.pinNamed(ctx, name)
-		if err != nil {
-			return "", err
+		if found, err := s.pathNamed(ctx, name, below); found != "" || err != nil {
+			return found, err
 		}
-		if root != "" {
-			return "/ipfs/" + strings.TrimRight(root+"/"+below, "/"), nil
-		}
+	}
+	if found, err := s.pathAt(ctx, arg); found != "" || err != nil {
+		return found, err
 	}
 	return "", fmt.Errorf("%w: %q is neither the name of a pin nor a CID, path or URL",
 		ErrNotFound, arg)
+}
+
+// pathNamed returns a path below a published name or a pin, or "" if there is neither. The label of
+// a name comes first, because a pin with that name may be an earlier version. A pin comes before
+// the name's other addresses, and before a plain name.
+func (s *session) pathNamed(ctx context.Context, name, below string) (string, error) {
+	n, err := s.published(ctx, name)
+	if err != nil {
+		return "", err
+	}
+	inName := pathIn(n, name, below)
+	if inName != "" && !n.Plain && (name == n.Label || slices.Contains(n.Former, name)) {
+		return inName, nil
+	}
+	root, err := s.pinNamed(ctx, name)
+	switch {
+	case root != "":
+		return "/ipfs/" + strings.TrimRight(root+"/"+below, "/"), nil
+	case inName != "" && errors.As(err, new(UsageError)): // several pins have the name
+		return inName, nil
+	}
+	return inName, err
 }
 
 // checkNotName refuses a change if an argument such as "before CID" is both a pasted line that
@@ -60,8 +83,8 @@ func (s *session) checkNotName(ctx context.Context, arg, path string) error {
 	return err
 }
 
-// pinNamed returns the CID of the pin with a name, or "" if there is none. If several match, a
-// read-only command takes the published name's current version; others refuse to choose.
+// pinNamed returns the CID of the pin with a name, or "" if there is none. It refuses to choose
+// among several, with a UsageError.
 func (s *session) pinNamed(ctx context.Context, name string) (string, error) {
 	if name == "" { // it would match all unnamed pins
 		return "", nil
@@ -78,9 +101,6 @@ func (s *session) pinNamed(ctx context.Context, name string) (string, error) {
 		return "", fmt.Errorf("look for a pin named %q: %w", name, err)
 	case len(found) < 2:
 		return strings.Join(found, ""), nil
-	}
-	if n, err := s.api.Name(ctx, name); err == nil && !s.changes && n.Current().Cid != "" {
-		return n.Current().Cid, nil
 	}
 	return "", usagef("%d pins have the name %q; use the CID of one of them: %s", len(found), name,
 		strings.Join(found, ", "))
