@@ -16,6 +16,10 @@ const (
 	WarnNoHomePage = "no_home_page"
 	// WarnOtherProject: the current version seems to come from another project.
 	WarnOtherProject = "other_project"
+	// WarnFollowsBucket: the next change of a bucket replaces the version.
+	WarnFollowsBucket = "follows_bucket"
+	// WarnPlaceholderHost: the home page loads its own files from a host such as example.org.
+	WarnPlaceholderHost = "placeholder_host"
 	// WarnUnreadableRules: none of the rules in _redirects or _headers applies.
 	WarnUnreadableRules = "unreadable_rules"
 )

@@ -1478,7 +1478,7 @@ components:
         kind:
           type: string
           description: Identifies the problem for programs. Missing for a mistake in one line of a rule file.
-          enum: [absolute_paths, gateway_paths, spa, empty, no_home_page, other_project, unreadable_rules]
+          enum: [absolute_paths, gateway_paths, spa, empty, no_home_page, other_project, follows_bucket, placeholder_host, unreadable_rules]
         breaks: { type: boolean, description: Publishing would break the website. }
     Domain:
       type: object

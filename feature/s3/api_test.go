@@ -29,6 +29,7 @@ func TestAPI(t *testing.T) {
 		"transition-minimum": testTransitionMinimum,
 		"cors":               testCORS,
 		"website":            testWebsite,
+		"website-settings":   testWebsiteSettings,
 		"limited-keys":       testLimitedKeys,
 		"application-keys":   testApplicationKeys,
 		"key-terms":          testKeyTerms,

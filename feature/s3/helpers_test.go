@@ -40,6 +40,7 @@ const (
 type server struct {
 	*Service
 	peer     *peer.Peer
+	names    *sites.Sites
 	url      string
 	accounts http.Handler
 	ann, bob wire.S3Key // the keys of two ordinary accounts
@@ -64,7 +65,7 @@ func startServer(t *testing.T) *server {
 	check(t, err)
 	web := httptest.NewServer(service.Handler())
 	t.Cleanup(web.Close)
-	s := &server{Service: service, peer: p, url: web.URL,
+	s := &server{Service: service, peer: p, names: names, url: web.URL,
 		accounts: guard.Wrap(guard.Feature().Handler, accounts.Private)}
 	s.ann = s.newKey(t, `{"id": "ann", "secret": "the secret of ann"}`)
 	s.bob = s.newKey(t, `{"id": "bob", "secret": "the secret of bob"}`)

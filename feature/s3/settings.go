@@ -25,7 +25,7 @@ const (
 	docOwnership   = "ownership"
 	docPolicy      = "policy"
 	docTags        = "tags"
-	docWebsite     = "website"
+	docWebsite     = buckets.SiteConfig
 )
 
 func changeSettings(ctx context.Context, name string, edit func(*buckets.Settings) error) error {
@@ -122,11 +122,12 @@ func (store) DeleteBucketOwnershipControls(ctx context.Context, name string) err
 }
 
 func (store) PutBucketWebsite(ctx context.Context, name string, settings []byte) error {
-	err := onBucket(ctx, name, func(c *call, b *buckets.Bucket) error { return b.Publish(c.ctx) })
-	if err != nil {
+	if err := checkWebsite(settings); err != nil {
 		return err
 	}
-	return putDocument(ctx, name, docWebsite, string(settings))
+	return onBucket(ctx, name, func(c *call, b *buckets.Bucket) error {
+		return b.PublishWith(c.ctx, string(settings))
+	})
 }
 
 func (store) GetBucketWebsite(ctx context.Context, name string) ([]byte, error) {

@@ -58,6 +58,11 @@ func (s *Sites) Check(ctx context.Context, address string,
 		}
 		return warnings, nil
 	}
+	follows, err := s.checkBucket(ctx, c.of)
+	if err != nil {
+		return nil, err
+	}
+	warnings = append(warnings, follows...)
 	if slices.ContainsFunc(warnings, func(w wire.Warning) bool { return w.Kind == wire.WarnEmpty }) {
 		return warnings, nil
 	}

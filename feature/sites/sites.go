@@ -44,6 +44,7 @@ type Sites struct {
 	published records.Table[keys.Site]
 	addresses records.Table[ipns.Address]
 	history   records.Table[historyEntry]
+	bucketOf  BucketFinder // nil: there are no buckets
 }
 
 func newSites(o parts) *Sites {

@@ -122,10 +122,11 @@ func passSuite(t *testing.T, kind string) {
 // differences returns the tests of the suite that fail, by reason.
 func differences(kind string) map[string]string {
 	websites := map[string]string{wire.Private: `
-		PutBucketWebsite_success PutBucketWebsite_success_redirect_all DeleteBucketWebsite_success
-		GetBucketWebsite_success GetBucketWebsite_success_redirect_all`}
+		PutBucketWebsite_success DeleteBucketWebsite_success GetBucketWebsite_success`}
 	return map[string]string{
 		"a website needs a bucket on IPFS": websites[kind],
+		"a website redirects with its file _redirects": `
+			PutBucketWebsite_success_redirect_all GetBucketWebsite_success_redirect_all`,
 		"there is no API of versitygw for administrators; accounts have the REST API": `
 			IAM_user_access_denied IAM_userplus_access_denied IAM_CreateBucket_empty_owner_header
 			IAM_CreateBucket_non_existing_user IAM_CreateBucket_success`,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -125,6 +126,11 @@ func (s *session) accountNames(ctx context.Context) wire.AccountNames {
 			names[a.ID] = a.Name
 		}
 	}
+	if isStatus(err, http.StatusForbidden) { // a token that may only publish knows its own name
+		if self, err := s.api.Self(ctx); err == nil && self.Account == self.Kind+" "+self.ID {
+			names[self.Account] = self.Name
+		}
+	}
 	return wire.AccountNames(func(id string) string { return cmp.Or(names[id], id) }).Of
 }
 
@@ -184,15 +190,20 @@ func namesGiveCommand(g *globals) *cobra.Command {
 	}, func(ctx context.Context, s *session, args []string) error {
 		return s.changeName(ctx, args[0], wire.NameRequest{Account: args[1]}, func(n wire.Name) string {
 			owner := cmp.Or(n.Account, wire.OperatorID)
-			all, _ := s.api.Buckets(ctx) // only for the warning
-			for _, b := range all {
-				if b.Website == n.IPNS && b.Account != owner {
+			for _, b := range s.bucketsOf(ctx, n) {
+				if b.Account != owner {
 					s.note("warning: bucket %s may no longer update it; see \"underlay s3 give\"", b.Name)
 				}
 			}
 			return n.Label + " belongs to " + printable(s.accountNames(ctx)(owner))
 		})
 	})
+}
+
+// bucketsOf returns the buckets that a name follows, as far as the caller may list them.
+func (s *session) bucketsOf(ctx context.Context, n wire.Name) []wire.Bucket {
+	all, _ := s.api.Buckets(ctx) // only for warnings
+	return slices.DeleteFunc(all, func(b wire.Bucket) bool { return b.Website != n.IPNS })
 }
 
 // changeName makes one change to a name, and prints the text that done returns.
@@ -216,13 +227,20 @@ func namesRollbackCommand(g *globals) *cobra.Command {
 		Long: "Make an earlier version current again, by default the one before the current. " +
 			"\"underlay names log\" lists them.",
 	}, func(ctx context.Context, s *session, args []string) error {
+		done := func(n wire.Name) string {
+			for _, b := range s.bucketsOf(ctx, n) {
+				s.note("warning: %s follows the bucket %s, whose next change replaces this version",
+					n.Label, b.Name)
+			}
+			return leadsNow(n)
+		}
 		if len(args) == 1 || args[1] == wire.ReturnPrevious {
-			return s.changeName(ctx, args[0], wire.NameRequest{Return: wire.ReturnPrevious}, leadsNow)
+			return s.changeName(ctx, args[0], wire.NameRequest{Return: wire.ReturnPrevious}, done)
 		}
 		if err := s.replaceNames(ctx, args[1:]); err != nil {
 			return err
 		}
-		return s.changeName(ctx, args[0], wire.NameRequest{Return: args[1]}, leadsNow)
+		return s.changeName(ctx, args[0], wire.NameRequest{Return: args[1]}, done)
 	})
 }
 

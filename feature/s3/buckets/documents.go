@@ -16,6 +16,7 @@ const (
 	Lifecycle   = "lifecycle"    // the source of a bucket's Rules
 	AccessBlock = "access-block" // the source of Restricted
 	ObjectLock  = "lock"         // the source of Retain
+	SiteConfig  = "website"      // names the error document
 )
 
 // Documents interprets the documents of buckets, see s3.Documents.

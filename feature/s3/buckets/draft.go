@@ -20,8 +20,9 @@ const maxDrafts = 4096
 // draft is the folder that this peer last built for a website, with the changes since. It is only
 // in memory, so the first publication after a restart or an election reads all objects.
 type draft struct {
-	root    api.Cid // undefined before the first build
-	changes *pinset.Watch
+	root     api.Cid // undefined before the first build
+	changes  *pinset.Watch
+	errorKey string // of the error document that it was built with
 }
 
 // drafts keeps the drafts between publications, by the ID of their bucket.
@@ -70,15 +71,16 @@ func (d *draft) discard() {
 
 // update returns the step that brings a draft up to date. shown is the CID that the website shows.
 // Only that folder is certain to be stored, so a draft of another one is built again.
-func (b *Bucket) update(d *draft, shown string) pins.Store {
+func (b *Bucket) update(d *draft, shown, errorKey string) pins.Store {
 	return func(ctx context.Context, to ipld.DAGService) ([]api.Cid, error) {
 		keys, known := b.changedKeys(d)
-		if !known || d.root.String() != shown {
+		if !known || d.root.String() != shown || d.errorKey != errorKey {
 			d.discard()
 			d.changes = b.s.o.State.WatchValues(b.keyPrefix(""))
-			return b.asFolder(&d.root, nil)(ctx, to)
+			d.errorKey = errorKey
+			return b.asFolder(&d.root, nil, errorKey)(ctx, to)
 		}
-		node, err := revision{b, linkingDAG{to}}.root(ctx, d.root.Cid, keys)
+		node, err := revision{b, linkingDAG{to}, errorKey}.root(ctx, d.root.Cid, keys)
 		if err != nil {
 			return nil, fmt.Errorf("change the folder of bucket %s: %w", b.Name, err)
 		}

@@ -87,10 +87,22 @@ func (f *folders) put(ctx context.Context, o Object) error {
 	return f.open[len(f.open)-1].AddChild(ctx, name, file)
 }
 
-func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission) error {
+func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission, errorKey string) error {
+	if errorKey != "" { // it comes first, so that a folder with its name replaces it
+		page, err := b.shownAt(ctx, errorFile, errorKey)
+		if err != nil {
+			return err
+		}
+		if err := f.put(ctx, page); err != nil {
+			return err
+		}
+	}
 	for o, err := range b.Current(ctx) {
 		if err != nil {
 			return err
+		}
+		if errorKey != "" && o.Key == errorFile {
+			continue
 		}
 		if may != nil {
 			if err := may(Act{Action: GetObject, Key: o.Key}); err != nil {
@@ -105,11 +117,11 @@ func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission) error {
 }
 
 // asFolder returns the step that stores the current objects as a folder. It reads no content.
-// Unless may is nil, it must allow reading each object.
-func (b *Bucket) asFolder(root *api.Cid, may Permission) pins.Store {
+// Unless may is nil, it must allow reading each object. errorKey may name an error document.
+func (b *Bucket) asFolder(root *api.Cid, may Permission, errorKey string) pins.Store {
 	return func(ctx context.Context, to ipld.DAGService) ([]api.Cid, error) {
 		f := &folders{dag: linkingDAG{to}}
-		if err := f.putAll(ctx, b, may); err != nil {
+		if err := f.putAll(ctx, b, may, errorKey); err != nil {
 			return nil, fmt.Errorf("make a folder of bucket %s: %w", b.Name, err)
 		}
 		if err := f.enter(ctx, ""); err != nil {
@@ -137,7 +149,7 @@ func (b *Bucket) Snapshot(ctx context.Context, may Permission) (root api.Cid, er
 		return root, cmp.Or(err, error(ErrChanging))
 	}
 	owner := consensus.OwnerOf(ctx).Name
-	err = b.s.o.Pins.Keep(ctx, owner, b.asFolder(&root, may),
+	err = b.s.o.Pins.Keep(ctx, owner, b.asFolder(&root, may, ""),
 		func(ctx context.Context) ([]records.Use, []pinset.Op, error) {
 			pinned, err := b.s.o.State.Local().Entry(ctx, root)
 			if err != nil || pinned.Of(owner).Defined() {

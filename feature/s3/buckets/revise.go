@@ -18,7 +18,8 @@ import (
 // their paths, and the result equals the folder that is built from all objects.
 type revision struct {
 	*Bucket
-	dag linkingDAG
+	dag      linkingDAG
+	errorKey string // of the error document; may be empty
 }
 
 // root returns the new root folder.
@@ -26,6 +27,9 @@ func (r revision) root(ctx context.Context, old cid.Cid, keys []string) (ipld.No
 	node, err := r.dag.Get(ctx, old)
 	if err != nil {
 		return nil, err
+	}
+	if slices.Contains(keys, r.errorKey) {
+		keys = append(slices.Clip(keys), errorFile)
 	}
 	keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !isPath(key) })
 	return r.folder(ctx, node, "", keys)
@@ -135,7 +139,7 @@ func (r revision) entry(ctx context.Context, old ipld.Node, key string,
 			return folder, nil
 		}
 	}
-	o, err := r.head(ctx, key)
+	o, err := r.shownAt(ctx, key, r.errorKey)
 	if err != nil {
 		return nil, err
 	}

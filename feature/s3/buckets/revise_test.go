@@ -31,10 +31,11 @@ func (d *countingDAG) Add(ctx context.Context, n ipld.Node) error {
 // siteModel compares a draft with the folder of all objects, and the totals with a listing.
 type siteModel struct {
 	*Bucket
-	t     *testing.T
-	ctx   context.Context
-	dag   *countingDAG
-	draft draft
+	t        *testing.T
+	ctx      context.Context
+	dag      *countingDAG
+	draft    draft
+	errorKey string
 }
 
 func newSiteModel(t *testing.T, with Settings) *siteModel {
@@ -48,7 +49,7 @@ func newSiteModel(t *testing.T, with Settings) *siteModel {
 // revise updates the draft, and returns the number of blocks that this has stored.
 func (m *siteModel) revise() int64 {
 	m.dag.stored.Store(0)
-	_, err := m.update(&m.draft, m.draft.root.String())(m.ctx, m.dag)
+	_, err := m.update(&m.draft, m.draft.root.String(), m.errorKey)(m.ctx, m.dag)
 	check(m.t, err)
 	return m.dag.stored.Load()
 }
@@ -61,7 +62,7 @@ func (m *siteModel) compare(when string) {
 		m.t.Fatalf("%s: the folder was built from all objects", when)
 	}
 	var want api.Cid
-	_, err := m.asFolder(&want, nil)(m.ctx, m.dag)
+	_, err := m.asFolder(&want, nil, m.errorKey)(m.ctx, m.dag)
 	check(m.t, err)
 	if m.draft.root != want {
 		m.t.Fatalf("%s: got the root %s, want %s", when, m.draft.root, want)
@@ -118,6 +119,38 @@ func TestRevisedFolderEqualsFullBuild(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestErrorDocumentIsTheErrorPage(t *testing.T) {
+	t.Parallel()
+	m := newSiteModel(t, Settings{})
+	m.errorKey = "errors/page.html"
+	m.revise()
+	cids := make(map[string]string) // by key
+	for _, step := range []struct{ do, key, shows string }{
+		{"put", m.errorKey, m.errorKey}, {"put", errorFile, m.errorKey},
+		{"put", m.errorKey, m.errorKey},
+		{"delete", m.errorKey, errorFile}, {"delete", errorFile, "nothing"},
+		{"put", errorFile + "/a", "a folder"}, {"put", m.errorKey, "a folder"},
+		{"delete", errorFile + "/a", m.errorKey},
+	} {
+		if step.do == "put" {
+			cids[step.key] = put(t, m.Bucket, Object{Key: step.key}, fmt.Sprint(cids)).Cid
+		} else {
+			check(t, m.Delete(m.ctx, &Deletion{Key: step.key}))
+		}
+		m.compare(fmt.Sprint(step))
+		root, err := m.dag.Get(m.ctx, m.draft.root.Cid)
+		check(t, err)
+		got := ""
+		link, _, err := root.ResolveLink([]string{errorFile})
+		if err == nil && link.Cid.Type() == cid.Raw {
+			got = link.Cid.String()
+		}
+		if got != cids[step.shows] {
+			t.Errorf("%v: %s is the file %q", step, errorFile, got)
+		}
 	}
 }
 

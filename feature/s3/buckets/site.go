@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
@@ -28,6 +29,11 @@ func (b *Bucket) Website(ctx context.Context) (wire.Name, error) {
 
 // Publish publishes the bucket as a name of its account. The leader publishes later changes.
 func (b *Bucket) Publish(ctx context.Context) error {
+	return b.PublishWith(ctx, b.Documents[SiteConfig])
+}
+
+// PublishWith is Publish with a new website configuration, which may be empty.
+func (b *Bucket) PublishWith(ctx context.Context, config string) error {
 	if b.IsPrivate() {
 		return ErrNeedsIPFS
 	}
@@ -41,12 +47,18 @@ func (b *Bucket) Publish(ctx context.Context) error {
 	if err := b.checkFree(ctx, name); err != nil {
 		return err
 	}
-	name, err = b.publish(consensus.AsSideEffect(ctx), name)
+	name, err = b.publish(consensus.AsSideEffect(ctx), name, errorKeyIn(config))
 	if err != nil {
 		return err
 	}
 	consensus.Describe(ctx, "publish the bucket %s", b.Name)
-	err = b.setSite(ctx, func(s *Site) { *s = Site{On: true, IPNS: name.IPNS} })
+	err = b.Change(ctx, func(s *Settings) error {
+		s.Site = Site{On: true, IPNS: name.IPNS}
+		if config != "" {
+			s.Documents[SiteConfig] = config
+		}
+		return nil
+	})
 	if errors.Is(err, ErrNeedsIPFS) { // it has become private meanwhile
 		b.Site = Site{On: true, IPNS: name.IPNS}
 		return errors.Join(err, b.takeDown(ctx))
@@ -75,6 +87,19 @@ func (b *Bucket) checkFree(ctx context.Context, name wire.Name) error {
 	return nil
 }
 
+// FollowedBy returns the bucket whose changes replace the versions of a name, or "".
+func (s *Store) FollowedBy(ctx context.Context, name wire.Name) (string, error) {
+	all, _, err := s.Readable(consensus.AsOperator(ctx)) // unreadable ones publish nothing
+	for _, b := range all {
+		mayPublish := b.Account == "" || b.Account == name.Account ||
+			slices.Contains(name.Editors, b.Account)
+		if b.Site.On && b.Site.IPNS == name.IPNS && mayPublish {
+			return b.Name, nil
+		}
+	}
+	return "", err
+}
+
 func inUse(name wire.Name) error {
 	return fault.Errorf(http.StatusConflict, "the published name %s is in use; take "+
 		"that website down, or choose another bucket", name.Label)
@@ -89,9 +114,9 @@ func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 
 // publish makes a name show the objects. It refuses a name that is not the bucket's and shows other
 // content. One that shows the same may be left from a request whose outcome was unknown.
-func (b *Bucket) publish(ctx context.Context, as wire.Name) (wire.Name, error) {
+func (b *Bucket) publish(ctx context.Context, as wire.Name, errorKey string) (wire.Name, error) {
 	d := b.s.drafts.take(b.ID)
-	release, err := b.s.o.Pins.Stage(ctx, b.update(d, as.Current().Cid))
+	release, err := b.s.o.Pins.Stage(ctx, b.update(d, as.Current().Cid, errorKey))
 	if err != nil {
 		d.discard()
 		return wire.Name{}, err
@@ -182,7 +207,7 @@ func (b *Bucket) updateName(ctx context.Context) (siteRefusal, error) {
 	case name.Gone != nil:
 		return siteRefusal{`its name was taken down; "underlay names up" brings it back`, errLater}, nil
 	}
-	_, err = b.publish(ctx, name)
+	_, err = b.publish(ctx, name, errorKeyIn(b.Documents[SiteConfig]))
 	_, overQuota := errors.AsType[*consensus.QuotaError](err)
 	switch {
 	case err == nil:

@@ -1,0 +1,32 @@
+package buckets
+
+import (
+	"context"
+	"encoding/xml"
+)
+
+// errorFile is the page that the gateway serves for missing paths. The folder of a website has the
+// bucket's error document under this name too.
+const errorFile = "404.html"
+
+// errorKeyIn returns the key of the error document in a website configuration, or "".
+func errorKeyIn(config string) string {
+	var parsed struct{ ErrorDocument struct{ Key string } }
+	if xml.Unmarshal([]byte(config), &parsed) != nil || checkKey(parsed.ErrorDocument.Key) != nil {
+		return "" // no object can have such a key
+	}
+	return parsed.ErrorDocument.Key
+}
+
+// shownAt returns the object that a website has at a key. For errorFile that is the error document,
+// if it exists.
+func (b *Bucket) shownAt(ctx context.Context, key, errorKey string) (Object, error) {
+	if key == errorFile && errorKey != "" {
+		page, err := b.head(ctx, errorKey)
+		if err != nil || page.isOnIPFS() {
+			page.Key = errorFile
+			return page, err
+		}
+	}
+	return b.head(ctx, key)
+}

@@ -1,0 +1,54 @@
+package s3
+
+import (
+	"slices"
+
+	"github.com/ipfs/go-cid"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+)
+
+func testWebsiteSettings(c caller) {
+	configure := func(parts ...string) answer {
+		return c.send("PUT ?website", element("WebsiteConfiguration", parts...))
+	}
+	index := element("IndexDocument", element("Suffix", "index.html"))
+	elsewhere := element("HostName", "other.test")
+	configure(element("IndexDocument", element("Suffix", "home.html"))).is(501, "must be index.html")
+	configure(element("RedirectAllRequestsTo", elsewhere)).is(501, "_redirects")
+	configure(index, element("RoutingRules", element("RoutingRule", element("Redirect", elsewhere)))).
+		is(501, "_redirects")
+	configure(index, element("Unknown", "a")).is(501, "Unknown")
+	c.ask("GET ?website").fails(404, "NoSuchWebsiteConfiguration")
+
+	ctx := consensus.AsOperator(c.t.Context())
+	c.put("error.html", hello)
+	var name wire.Name
+	ownPage := element("ErrorDocument", element("Key", "error.html"))
+	for _, errorDocument := range []string{ownPage, ""} {
+		configure(index, errorDocument).is(200)
+		var err error
+		name, err = c.stored().Website(ctx)
+		check(c.t, err)
+		root, err := c.peer.Node().DAG.Get(ctx, cid.MustParse(name.Current().Cid))
+		check(c.t, err)
+		if got := root.Tree("", 1); slices.Contains(got, "404.html") != (errorDocument != "") {
+			c.t.Errorf("with %q the website has the files %v", errorDocument, got)
+		}
+	}
+
+	warns := func(preview bool) bool {
+		warnings, err := c.names.Check(ctx, name.Label,
+			wire.NameRequest{Cid: name.Current().Cid, Preview: preview})
+		check(c.t, err)
+		return len(warnings) == 1 && warnings[0].Kind == wire.WarnFollowsBucket && warnings[0].Breaks
+	}
+	if !warns(false) || warns(true) {
+		c.t.Error("want a warning for a version over the bucket's website, and none for a preview")
+	}
+	c.ask("DELETE ?website").is(204)
+	if warns(false) {
+		c.t.Error("the warning outlasts the website")
+	}
+}
