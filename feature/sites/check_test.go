@@ -72,6 +72,15 @@ func TestCheckOfContent(t *testing.T) {
 			want: "unreadable_rules!"},
 		"paths of a gateway": {files: siteFiles{"index.html": `<img src="/ipns/site/a.png">`},
 			want: "gateway_paths"},
+		"a placeholder host": {files: siteFiles{"css/a.css": "", "index.html": `<img ` +
+			`src="http://example.org/no.png"><link rel=stylesheet href="https://example.org/css/a.css">`},
+			want: "placeholder_host"},
+		"a development server": {want: "placeholder_host",
+			files: siteFiles{"a.png": "", "index.html": `<img src="//localhost:1313/a.png?v=1">`}},
+		"files that it lacks": {files: siteFiles{"css/a.css": "",
+			"index.html": `<img src="http://example.org/css"><img src="http://example.org/css/b.css">`}},
+		"links to a placeholder": {files: siteFiles{"index.xml": "", "index.html": `<link ` +
+			`rel=alternate href="http://example.org/index.xml"><a href="http://example.org/index.xml">`}},
 		"an app": {files: siteFiles{"index.html": appPage}, want: "spa"},
 		"an app with some rules": {files: siteFiles{"index.html": appPage, "_redirects": "/a /b"},
 			want: "spa"},

@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 )
@@ -13,11 +14,11 @@ func TestParseHomePage(t *testing.T) {
 		`<img src="a.png"><img src="//cdn.test/a"><a href="/ipns/site/"><a href="/ipfs/bafy">`: {},
 		`<!-- <img src="/a"> --><script>x = '<img src="/a">'</script>`:                         {},
 		`<SCRIPT SRC=" /a.js"></SCRIPT><noscript>Enable scripts</noscript>`: {
-			absolute: "/a.js", script: true},
+			absolute: "/a.js", loadsAbsolute: "/a.js", script: true},
 		`<base href="/ipns/site/">`:                                  {gateway: "/ipns/site/"},
 		"<title>\n A &amp; B </title><svg><title>Icon</title></svg>": {title: "A & B"},
 	} {
-		if got := parseHomePage([]byte(text)); got != want {
+		if got := parseHomePage([]byte(text)); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %+v, want %+v", text, got, want)
 		}
 	}

@@ -78,15 +78,8 @@ func (s *Sites) inspect(ctx context.Context, v keys.SiteVersion) []keys.SiteWarn
 		warnings = append(warnings, keys.SiteWarning{Kind: wire.WarnEmpty,
 			Text: "the folder has no files, so visitors see nothing"})
 	}
-	if path := site.home.gateway; path != "" {
-		warnings = append(warnings, keys.SiteWarning{File: homeFile, Kind: wire.WarnGatewayPaths,
-			Text: fmt.Sprintf("paths such as %.100s do not work on the website's own host name; build "+
-				"it for the path /", path)})
-	} else if path := site.home.absolute; path != "" {
-		warnings = append(warnings, keys.SiteWarning{File: homeFile, Kind: wire.WarnAbsolutePaths,
-			Text: fmt.Sprintf("paths such as %.100s work only if the website has its own host name",
-				path)})
-	}
+	warnings = append(warnings, s.inspectPaths(ctx, folder, site.home)...)
+	warnings = append(warnings, s.inspectHosts(ctx, folder, site.home)...)
 	if site.isApp() && !s.hasCatchAll(ctx, folder) {
 		warnings = append(warnings, keys.SiteWarning{File: homeFile, Kind: wire.WarnSPA,
 			Text: "this looks like a single-page app. If it has routes, a reload of one returns 404 " +

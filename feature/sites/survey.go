@@ -81,7 +81,7 @@ func (s *Sites) folderAt(ctx context.Context, c cid.Cid) (unixfs.Directory, erro
 
 // isPage reports whether a path is an HTML file, except for the home page and the error page.
 func isPage(at string) bool {
-	return strings.HasSuffix(at, ".html") && at != homeFile && at != "404.html"
+	return strings.HasSuffix(at, ".html") && at != homeFile && at != errorFile
 }
 
 // pages returns the paths of the pages.

@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"fmt"
 	"slices"
 
 	wire "github.com/underlay/underlay/api"
@@ -38,8 +39,13 @@ func (s *Sites) relevant(n wire.Name) (warnings []wire.Warning) {
 		switch {
 		case w.Kind == wire.WarnSPA && n.SPA:
 			continue
-		case w.Kind == wire.WarnAbsolutePaths && hasHost, w.Kind == wire.WarnGatewayPaths && !hasHost:
+		case w.Kind == wire.WarnGatewayPaths && !hasHost:
 			continue
+		case w.Kind == wire.WarnAbsolutePaths && (n.URL != "" || w.File == errorFile):
+			continue // the error page only decides whether browsers are sent to the website's host
+		case w.Kind == wire.WarnAbsolutePaths && hasHost: // the address is still the gateway's path
+			w.Text += fmt.Sprintf("; open it at %s, once \"underlay names check %s\" finds its DNS "+
+				"records", n.Hosts[0], n.Label)
 		case w.Kind == wire.WarnAbsolutePaths:
 			w.Text += "; set gateway.sites_domain, add a custom domain, or build it with relative paths"
 		}
