@@ -1,13 +1,13 @@
 package peer
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
@@ -34,7 +34,7 @@ func (p *Peer) HandOver(ctx context.Context, from string,
 		n, err := r.HandOver(ctx, from, to)
 		if err != nil {
 			return nil, fmt.Errorf("hand over the %s of %s: %w; repeat the request to move the rest",
-				r.Kind().Name, cmp.Or(from, consensus.ByCluster), err)
+				r.Kind().Name, wire.AccountNames(p.consensus.AccountName).Of(from), err)
 		}
 		counts[r.Kind().Name] = n
 	}

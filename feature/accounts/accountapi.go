@@ -123,7 +123,8 @@ func (g *Guard) give(r *http.Request, w wire.GiveRequest) (any, error) {
 	}
 	given := wire.Given{From: cmp.Or(from, consensus.ByCluster),
 		To: cmp.Or(to.Name, consensus.ByCluster)}
-	consensus.Describe(r.Context(), "give all things of %s to %s", given.From, given.To)
+	consensus.Describe(r.Context(), "give all things of %s to %s", cmp.Or(from, wire.OperatorName),
+		cmp.Or(to.Name, wire.OperatorName))
 	// Nothing counts toward the caller's own quota.
 	ctx := consensus.WithOwner(r.Context(), consensus.Owner{Name: consensus.OwnerOf(r.Context()).Name})
 	if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {

@@ -239,3 +239,12 @@ func TestLongMessagesAreCut(t *testing.T) {
 		t.Errorf("%d bytes", len(got.body))
 	}
 }
+
+// The service that looks for content does not know the labels of this cluster.
+func TestTimeoutOfALabelHasNoDiagnostics(t *testing.T) {
+	p := newPages(t, Options{Diagnostics: "https://check.example"})
+	r := httptest.NewRequest(http.MethodGet, "/ipns/site/film", nil)
+	if text := p.explainTimeout(r).text(); strings.Contains(text, "check.example") {
+		t.Error(text)
+	}
+}

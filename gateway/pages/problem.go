@@ -212,7 +212,8 @@ func (p *Pages) explainTimeout(r *http.Request) problem {
 		"Try again in a few minutes. The peers that have it may be offline.",
 		"If it is your content, make sure that your node runs, is reachable from the internet and "+
 			"announces it.")
-	if root := rootOf(r); p.Diagnostics != "" && root != "" {
+	root := rootOf(r)
+	if _, err := cid.Decode(root); p.Diagnostics != "" && err == nil { // others know no labels
 		out.Try = append(out.Try, step{Text: "Find out which peers have it:", Link: &link{
 			URL:  strings.TrimSuffix(p.Diagnostics, "/") + "/?cid=" + url.QueryEscape(root),
 			Name: hostOf(p.Diagnostics), Away: true,

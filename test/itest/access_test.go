@@ -100,6 +100,15 @@ func TestCredentialsWithoutAMajority(t *testing.T) {
 	if status, err := last.Try(http.MethodGet, "/version", ""); err != nil || !isUnauthorized(status) {
 		t.Errorf("without a quorum or a credential: status %d, %v, want 401", status, err)
 	}
+	u := c.shell()
+	Eventually(t, 20*time.Second, func() error {
+		out := u.run("", "status", "--api", last.REST, "--token", token)
+		if out.code != 4 || !strings.Contains(out.stderr, "no leader") ||
+			!strings.Contains(out.stderr, "admin token") {
+			return fmt.Errorf("underlay status: %+v, want exit code 4, the cause and a remedy", out)
+		}
+		return nil
+	})
 	for _, p := range c.Peers[1:] {
 		c.Restart(p)
 	}

@@ -53,11 +53,20 @@ func TestColleaguesShareAName(t *testing.T) {
 		t.Errorf("a publish token: %+v", out)
 	}
 	c.must(nil, c.allShow("ben", "/ipns/shop/prices.txt"))
+	ben.says("names log shop", "put live by deploy")
 	for name, want := range map[string]int{"shop": http.StatusOK, "other": http.StatusForbidden} {
 		if got, _ := c.Peers[0].Try(http.MethodGet, "/names/"+name+"/blocks", token); got != want {
 			t.Errorf("a publish token lists the blocks of %s: status %d", name, got)
 		}
 	}
+
+	c.As(strings.TrimSpace(admin.must("token", "create", "-q", "--scope=add,pin", "carl")))
+	_, err := c.Peers[0].RPC("name/publish", "/ipfs/"+InlineCID("other"), "key=shop")
+	if err == nil || !strings.Contains(err.Error(), "belongs to anna") {
+		t.Errorf("publishing with the key of another account: %v", err)
+	}
+	admin.must("account", "give", "anna", "cluster")
+	admin.says("audit", " to the operator")
 }
 
 // A member of the previous release would drop editors and SPA. It reads all other new fields.

@@ -64,6 +64,22 @@ const (
 	needsTLS    = "Client sent an HTTP request to an HTTPS server."
 )
 
+// lacksLeaderToSignIn reports whether a peer has refused a credential because it has no leader.
+func lacksLeaderToSignIn(answer *client.Error) bool {
+	return answer != nil && answer.Status == http.StatusServiceUnavailable &&
+		strings.Contains(answer.Message, "cannot check the credential") &&
+		strings.Contains(answer.Message, "no leader")
+}
+
+// withoutLeader explains such a refusal by the peer at a URL.
+const withoutLeader = `the cluster has no leader, so the peer at %s cannot check your credential
+That peer runs. Most of the peers must run and reach each other: start those that are down.
+Until then, these work:
+  underlay status --token-file=FILE   shows which peers are down; FILE has the admin token of the
+                                      settings, api.admin_token_file or api.admin_token
+  underlay health                     needs no credential, and succeeds once there is a leader
+  the console                         can still be read with your password`
+
 // explain adds a remedy to an error.
 func (s *session) explain(err error) error {
 	answer, _ := errors.AsType[*client.Error](err)
@@ -88,6 +104,8 @@ func (s *session) explain(err error) error {
 	case answer != nil && answer.Status == http.StatusNotFound && answer.Message == noRoute:
 		return fmt.Errorf("%s does not support this command; it may run another version, or not be a "+
 			"peer: unknown API route", s.api.URL())
+	case lacksLeaderToSignIn(answer):
+		return &client.Error{Status: answer.Status, Message: fmt.Sprintf(withoutLeader, s.api.URL())}
 	case answer != nil && answer.Status == http.StatusConflict:
 		flags := strings.NewReplacer("force=true", "--force", "pins-only=true", "--pins-only")
 		return errors.New(flags.Replace(err.Error()))

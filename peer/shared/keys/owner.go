@@ -68,15 +68,20 @@ func (k *Keys) MayPublish(ctx context.Context, name ipns.Name,
 	if owner.Revision == 0 && !published {
 		return []pinset.Op{k.own(ctx, name).IfRevision(0)}, nil
 	}
-	return nil, check(ctx, owner.Value)
+	return nil, k.check(ctx, owner.Value)
 }
 
 // check returns an error if the owner of ctx may not change a name that belongs to owner.
-func check(ctx context.Context, owner string) error {
+func (k *Keys) check(ctx context.Context, owner string) error {
 	if consensus.OwnerOf(ctx).May(consensus.Change, consensus.AKey, owner) {
 		return nil
 	}
-	return &NotOwnerError{cmp.Or(owner, wire.OperatorName)}
+	// Tenants do not learn the names of other accounts.
+	named, ok := k.values.(interface{ AccountName(id string) string })
+	if !ok || consensus.OwnerOf(ctx).Apart {
+		return &NotOwnerError{"another account"}
+	}
+	return &NotOwnerError{wire.AccountNames(named.AccountName).Of(owner)}
 }
 
 // SetOwner returns the operation that makes an account the owner of a name and its key.
@@ -96,7 +101,7 @@ func (k *Keys) mayChange(ctx context.Context, key Key) (forget []pinset.Op, err 
 	if err != nil {
 		return nil, err
 	}
-	if err := check(ctx, owner.Value); err != nil {
+	if err := k.check(ctx, owner.Value); err != nil {
 		return nil, err
 	}
 	if owner.Revision > 0 {
