@@ -64,6 +64,10 @@ func (v *visit) list(dir place) error {
 		if err := v.firstEntries(dir, &l); err != nil {
 			return nil, fmt.Errorf("list directory %s: %w", dir.cid(), err)
 		}
+		var err error
+		if l.Size, err = dir.Node.Links.Size(); err != nil {
+			return nil, fmt.Errorf("measure directory %s: %w", dir.cid(), err)
+		}
 		if complete := v.describe(l.Entries); !complete || l.Sample { // a retry may do better
 			h.Del("Etag")
 			if !v.path.Mutable() {

@@ -42,6 +42,7 @@ func (p Place) Gateway() string {
 // Listing is one page of a directory.
 type Listing struct {
 	Place
+	Size    uint64  // with the blocks of the directories, as in the console
 	After   string  // the last name on the previous page
 	Entries []Entry // by name
 	More    bool    // another page follows
@@ -76,13 +77,11 @@ func (p *Pages) List(ctx context.Context, l Listing) ([]byte, error) {
 		data.Heading = name
 		data.At = data.At + name + "/"
 	}
-	total := uint64(0)
 	for _, e := range l.Entries {
-		total += e.Size
 		data.Last = e.Name
 	}
 	if !l.More && !l.Sample && l.After == "" {
-		data.Summary = human.Plural(len(l.Entries), "item") + ", " + human.Size(total)
+		data.Summary = human.Plural(len(l.Entries), "item") + ", " + human.Size(l.Size)
 	}
 	if l.Title != "" {
 		return p.render(ctx, "folder.html", data)

@@ -29,8 +29,9 @@ func TestListings(t *testing.T) {
 			`src="/ipns/fair/sub/%C4%99%20%3Ci%3E.png"`}},
 	} {
 		c.at.Below, c.at.CID = []string{"sub"}, id
-		page, err := newPages(t, Options{}).List(t.Context(), Listing{Place: c.at, Entries: entries})
-		for _, want := range append(c.want, "4 items, 1.5 KiB", `/sub/x%3F%23%25"`, `"?download=zip"`,
+		page, err := newPages(t, Options{}).List(t.Context(),
+			Listing{Place: c.at, Size: 2048, Entries: entries})
+		for _, want := range append(c.want, "4 items, 2.0 KiB", `/sub/x%3F%23%25"`, `"?download=zip"`,
 			">z-[U&#43;202E]gnp.exe<", ">ę &lt;i&gt;.png<") {
 			if err != nil || !strings.Contains(string(page), want) {
 				t.Fatalf("%s: %v, no %s in\n%s", name, err, want, page)
