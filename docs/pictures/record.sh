@@ -94,5 +94,5 @@ sandbox=()
 chromium --headless "${sandbox[@]}" --disable-gpu --disable-quic --no-first-run --hide-scrollbars \
 	--disable-background-networking --disable-component-update --disable-sync \
 	--host-resolver-rules='MAP * ~NOTFOUND, EXCLUDE 127.0.0.1' --user-data-dir=browser \
-	--window-size=1200,540 --screenshot=console.png "$UNDERLAY_API/ui/" 2>browser.log
+	--window-size=1200,640 --screenshot=console.png "$UNDERLAY_API/ui/" 2>browser.log
 pngquant --force --strip --output "$pictures/console.png" console.png
