@@ -128,7 +128,7 @@ func (d *daemon) consoleOptions() (console.Options, error) {
 		Overview: d.overview.Overview, Sites: d.sites, Buckets: d.s3.Buckets(), Shares: d.s3.Shares(),
 		Commands: d.rpc.Clients, API: http.HandlerFunc(api), Links: d.links.Ask, Hours: hours.Ask,
 		Settings: d.settings.shown, Gateway: gatewayLinks(d.conf.Gateway),
-		Sessions: d.guard, AccountName: d.guard.AccountName,
+		Sessions: d.guard, AccountName: d.guard.AccountName, CannotPublish: d.guard.CannotPublish,
 		Version: version(), Logger: d.log(logging.API),
 	}, nil
 }

@@ -78,6 +78,9 @@ func (c *call) showAdd(d addData) error {
 // add stores and pins an upload. The page lists the stored files, even after an error.
 func add(c *call) error {
 	options, err := c.addOptions()
+	if err == nil {
+		err = c.upload.forOthers()
+	}
 	if err != nil {
 		return err
 	}

@@ -72,8 +72,9 @@ func bucketList(c *call) error {
 		if err != nil {
 			return err
 		}
-		d.Rows = append(d.Rows, objectRow{Name: b.Name, Page: bucketPath(b.Name, ""), Bucket: &shown,
-			Note: "of " + c.o.AccountName(shown.Account) + ", made " + human.Ago(b.Created, time.Now())})
+		d.Rows = append(d.Rows, objectRow{Name: c.bucketTitle(b), Page: bucketPath(b.Name, ""),
+			Bucket: &shown,
+			Note:   "of " + c.o.AccountName(shown.Account) + ", made " + human.Ago(b.Created, time.Now())})
 	}
 	return c.show("buckets", "Buckets", d)
 }
@@ -101,6 +102,9 @@ func (c *call) showBucket(b *buckets.Bucket, may buckets.Permission, d bucketsDa
 	d.CanChange, d.Lifetimes = c.can(bucketsRoot, access.Add|access.Pin), lifetimes()
 	d.Bucket, d.State, d.Prefix = b, b.Shown(), c.r.FormValue("prefix")
 	d.Above = []anchor{{Path: bucketsRoot, Title: "Buckets"}}
+	if c.holdsOwnFiles(b) && !c.isTenant() {
+		c.section, d.Above = pinsRoot, []anchor{{Path: pinsRoot, Title: "Content"}}
+	}
 	q := buckets.Query{Prefix: d.Prefix, Delimiter: "/", After: c.r.FormValue("after"),
 		Limit: objectsShown}
 	if err := may(buckets.Act{Action: buckets.ListBucket, List: q}); err != nil {
@@ -115,10 +119,7 @@ func (c *call) showBucket(b *buckets.Bucket, may buckets.Permission, d bucketsDa
 			return err
 		}
 	}
-	title := b.Name
-	if d.ForUploads() {
-		title = "Private files"
-	}
+	title := c.bucketTitle(b)
 	at := ""
 	for name := range strings.SplitAfterSeq(d.Prefix, "/") {
 		if name != "" {

@@ -22,7 +22,7 @@ const (
 	// maxForm is the maximum size of most forms without files.
 	maxForm = 64 << 10
 	// electionTimeout is how long a page waits for a leader. An election takes about a second.
-	electionTimeout = 2 * time.Second
+	electionTimeout = 1500 * time.Millisecond
 )
 
 // call is one request to the console.
@@ -37,6 +37,7 @@ type call struct {
 	upload  *upload           // set by withUpload
 	failed  error             // for the page to show
 	counted map[*census]tally // the results that this request uses
+	section string            // the entry of the main menu, unless the path decides
 	status  int               // of the page, unless the call has failed
 }
 

@@ -47,8 +47,10 @@ type Options struct {
 	Sessions *accounts.Guard
 	// AccountName returns the name of the account with an ID.
 	AccountName func(id string) string
-	Version     string // of this program
-	Logger      *slog.Logger
+	// CannotPublish reports whether no credential of an account may change a name.
+	CannotPublish func(id string) bool
+	Version       string // of this program
+	Logger        *slog.Logger
 }
 
 // Sources are Options with the parts of the peer that the console shows. All are required.

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -39,8 +40,9 @@ func (c *call) isObject(p api.Pin) bool {
 	})
 }
 
-// hideListedElsewhere makes a search omit objects and the versions of names, and returns the names
-// with the number of those versions. A search for unfinished pins shows all, for their repair.
+// hideListedElsewhere makes a search omit objects, the versions of names and waiting uploads. It
+// returns the names, and the number of those versions and uploads. A search for unfinished pins
+// shows all, for their repair.
 func (c *call) hideListedElsewhere(s *pinSearch) (names []wire.Name, versions int, err error) {
 	if s.State != "" && s.State != storedFilter {
 		return nil, 0, nil
@@ -48,6 +50,7 @@ func (c *call) hideListedElsewhere(s *pinSearch) (names []wire.Name, versions in
 	names, err = c.o.Sites.List(c.ctx)
 	only := c.versionPins(names)
 	s.hides = func(p api.Pin) bool { return only[p.Cid] || c.isObject(p) }
+	err = cmp.Or(err, c.addWaiting(only))
 	return names, len(only), err
 }
 

@@ -132,7 +132,7 @@ func TestFilesPages(t *testing.T) {
 	tree["/z"] = 1
 	c := newConsole(t, &fake{commands: commands{tree: tree}})
 	for page, want := range map[string][2]string{"": {">z<", ">f00098<"},
-		"2": {">f00099<", ">f00198<"}, "101": {">f09999<", "Entries 10\u202f001 to 10\u202f001 of " +
+		"2": {">f00099<", ">f00198<"}, "101": {">f09999<", "Items 10\u202f001 to 10\u202f001 of " +
 			"10\u202f001"}, "999": {">f09999<", "Previous"}} {
 		w := get(c, "/ui/files?page="+page)
 		for _, text := range want {

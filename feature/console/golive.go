@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"time"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
@@ -56,6 +55,7 @@ func (c *call) questionFor(address string, req wire.NameRequest, checked string)
 		"title": {req.Title}, "over": {req.Over}, "checked": {checked}, leftOutField: c.leftOut()}
 	if req.Uploaded {
 		fields.Set("uploaded", "1")
+		c.markWaiting(req.Cid)
 	}
 	if req.Preview {
 		fields.Set("preview", "1")
@@ -64,6 +64,7 @@ func (c *call) questionFor(address string, req wire.NameRequest, checked string)
 }
 
 // namesake returns the name that an upload seems to be a new version of, if the user may change it.
+// The user's own names come first, and then the one with the label of the upload.
 func (c *call) namesake(req wire.NameRequest) (_ wire.Name, found bool, _ error) {
 	all, err := c.o.Sites.List(c.ctx)
 	label := parse.Label(req.Title)
@@ -75,6 +76,9 @@ func (c *call) namesake(req wire.NameRequest) (_ wire.Name, found bool, _ error)
 	})
 	if len(all) == 0 {
 		return wire.Name{}, false, err
+	}
+	if slices.ContainsFunc(all, c.owns) {
+		all = slices.DeleteFunc(all, func(n wire.Name) bool { return !c.owns(n) })
 	}
 	return all[max(0, slices.IndexFunc(all, func(n wire.Name) bool { return n.Label == label }))],
 		true, err
@@ -89,8 +93,14 @@ func (c *call) offerToReplace(n wire.Name, req wire.NameRequest) error {
 	req.Over = cmp.Or(current.Cid, current.Path, wire.OverNothing)
 	q := c.questionFor(n.IPNS, req, asVersion)
 	q.Title = "“" + human.Visible(n.Called()) + "” is already published"
+	replace := reply{asVersion, "Replace", true}
+	if !c.owns(n) {
+		owner := human.Visible(c.Who(n.Account))
+		q.Title += ", and belongs to " + owner
+		replace = reply{asVersion, "Replace " + owner + "’s", false}
+	}
 	q.Link = &anchor{Path: namePath(n.IPNS), Title: n.Address(c.Gateway())}
-	q.Answers = []reply{{asNewName, "Keep both", false}}
+	q.Answers = []reply{{asNewName, "Keep both", !c.owns(n)}}
 	if current.Cid == req.Cid {
 		q.Text = "It has the same content as your upload."
 		return q
@@ -105,9 +115,8 @@ func (c *call) offerToReplace(n wire.Name, req wire.NameRequest) error {
 	if req.Over == wire.OverNothing {
 		q.Text = "It has only previews. If you replace it, your upload goes live at its link."
 	}
-	replace := reply{asVersion, "Replace", true}
 	if len(q.Warnings) > 0 {
-		replace = reply{asVersion, "Replace anyway", false}
+		replace, q.Answers[0].Main = reply{asVersion, replace.Title + " anyway", false}, false
 	}
 	q.Answers = slices.Insert(q.Answers, 0, replace)
 	return q
@@ -126,7 +135,7 @@ func answerQuestion(c *call) error {
 	pin, _, err := c.o.Pins.PinRevision(c.ctx, content)
 	switch {
 	case do == cancelAnswer:
-		if left := pin.ExpireAt.Sub(c.o.Pins.Now()); req.Uploaded && left > 0 && left <= time.Hour {
+		if req.Uploaded && c.isTemporary(pin) {
 			_ = c.callAPI(http.MethodDelete, "/pins/"+req.Cid, nil, nil) // expires if this fails
 		}
 		return c.done(pinsRoot, "cancelled")

@@ -2,10 +2,13 @@ package console_test
 
 import (
 	"net/http"
+	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 )
 
 // No route stores a private or undecided upload as public blocks.
@@ -82,5 +85,54 @@ func TestReplaceExpectsTheShownVersion(t *testing.T) {
 			strings.Contains(page, "last changed") && v.Preview {
 			t.Errorf("%+v: the question is %s", v, page)
 		}
+	}
+}
+
+// Add offers the user's own name first, and names the owner of any other.
+func TestReplacePrefersTheOwnName(t *testing.T) {
+	versions := []wire.Version{{Cid: "earlier", File: "Prices.txt"}}
+	all := []wire.Name{{IPNS: "annas", Label: "prices", Title: "Prices", Account: "user anna",
+		Editors: []string{"user ben", "user cy"}, Versions: versions},
+		{IPNS: "bens", Label: "prices-2", Title: "Prices", Account: "user ben", Versions: versions}}
+	annas := []string{`value="annas"`, "belongs to anna", `value="replace">Replace anna’s`}
+	for who, parts := range map[consensus.Owner][]string{
+		{Name: "user ben", Confined: true}: {`value="bens"`, "!belongs to"},
+		{Name: "user ben"}:                 {`value="bens"`, "!belongs to"},
+		{Name: "user cy", Confined: true}:  annas,
+		{Name: "user root"}:                annas,
+	} {
+		kind, body := form(sent{field: "who", content: "anybody"},
+			sent{field: "file", name: "Prices.txt", content: "x"})
+		h := as(who, newConsole(t, &fake{names: names{all: all}}))
+		checkPage(t, who.Name, post(h, "/ui/upload", kind, body).Body.String(), parts...)
+	}
+}
+
+// A hidden file that was chosen by hand reaches nobody, and the user is told.
+func TestChosenHiddenFiles(t *testing.T) {
+	hidden := sent{field: "file", name: ".env", content: "x"}
+	send := func(path, who string, files ...sent) (*fake, *httptest.ResponseRecorder) {
+		f := &fake{names: names{all: []wire.Name{{IPNS: "k",
+			Versions: []wire.Version{{Cid: exampleCID}}}}}}
+		kind, body := form(append([]sent{{field: "who", content: who}}, files...)...)
+		return f, post(newConsole(t, f), path, kind, body)
+	}
+	for _, to := range [][2]string{{"/ui/upload", "anybody"}, {"/ui/upload", "cid"},
+		{"/ui/names/k/replace?path=/", ""}, {"/ui/names/k/upload?path=/", ""}} {
+		if f, w := send(to[0], to[1], hidden); w.Code != http.StatusBadRequest ||
+			!strings.Contains(w.Body.String(), "hidden files such as") || len(f.adder.added) > 0 {
+			t.Errorf("%q: %d, added %q", to, w.Code, f.adder.added)
+		}
+	}
+	for who, notice := range map[string]string{"anybody": "left=.env", "cid": "<code>.env</code>"} {
+		f, w := send("/ui/upload", who, hidden, sent{field: "file", name: "a.txt", content: "x"})
+		if !slices.Equal(f.adder.added, []string{"a.txt"}) ||
+			!strings.Contains(w.Header().Get("Location")+w.Body.String(), notice) {
+			t.Errorf("%s: %d, added %q, or no notice", who, w.Code, f.adder.added)
+		}
+	}
+	f, _ := send("/ui/upload", "anybody", sent{field: "file", name: ".output/a", content: "x"})
+	if !slices.Contains(f.adder.added, ".output/a") {
+		t.Errorf("a chosen folder with a dot: added %q", f.adder.added)
 	}
 }

@@ -86,9 +86,10 @@ func newConsole(t *testing.T, f *fake) *console.Console {
 		Options: console.Options{
 			Overview: f.Overview, Sites: &f.names, Commands: &f.commands, API: f.api,
 			Links: answers(f.links, f.err), Hours: answers(f.hours, f.err),
-			Settings:    func() ([]console.Setting, error) { return f.settings, nil },
-			AccountName: func(id string) string { return strings.TrimPrefix(id, "user ") },
-			Sessions:    &accounts.Guard{}, Gateway: console.Gateway{Port: "8080"},
+			Settings:      func() ([]console.Setting, error) { return f.settings, nil },
+			AccountName:   func(id string) string { return strings.TrimPrefix(id, "user ") },
+			CannotPublish: func(id string) bool { return id == "user vera" },
+			Sessions:      &accounts.Guard{}, Gateway: console.Gateway{Port: "8080"},
 			Version: "1.2.3", Logger: slog.New(slog.DiscardHandler),
 		},
 	})

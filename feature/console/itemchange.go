@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"net/http"
-	"net/url"
 	"path"
 	"strings"
 
@@ -14,7 +13,7 @@ import (
 // changed opens the page of a path after a change. The page of a name offers to undo the change.
 func (c *call) changed(pl place, p string) error {
 	if pl.name != nil {
-		return c.seeOther(withQuery(pl.page(p), url.Values{"done": {"1"}, leftOutField: c.leftOut()}))
+		return c.done(c.withLeftOut(pl.page(p)), "1")
 	}
 	return c.seeOther(pl.page(p))
 }
@@ -128,7 +127,8 @@ func outdated(what string) error {
 
 // uploadInto adds an upload to the folder p. Entries appear only when they are complete.
 func uploadInto(c *call, pl place, p string) (next string, err error) {
-	c.upload.rename = func(name string) (string, error) { return c.nameFor(name, pl.hasIn(p)) }
+	c.upload.inside = true
+	c.upload.rename = func(name string) (string, error) { return c.nameFor(name, pl.stateIn(p)) }
 	if !c.replaces() {
 		c.upload.onTop = func(name string) error { return pl.checkFree(path.Join(p, name)) }
 	} else if folder, err := pl.stat(p); err != nil || !folder.isFolder() {
@@ -153,7 +153,11 @@ func replaceItem(c *call, pl place, p string) (next string, err error) {
 // uploadTo calls store if the path p exists.
 func (c *call) uploadTo(pl place, p string, store func(p string) error) error {
 	consensus.Describe(c.ctx, "uploaded to %s", path.Join(pl.Title, p))
-	c.upload.public = pl.name != nil
+	if pl.name != nil {
+		if err := c.upload.forOthers(); err != nil {
+			return err
+		}
+	}
 	if p != "/" {
 		if err := c.checkUnchanged(pl, p); err != nil {
 			return err

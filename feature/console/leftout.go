@@ -1,13 +1,16 @@
 package console
 
 import (
+	"errors"
+	"io"
+	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/underlay/underlay/gateway/website"
 )
 
-// This file tells the user which hidden files an upload has left out.
+// This file leaves hidden files out of everything that others get, and tells the user.
 
 const (
 	// leftOutField has their names, in forms and in the URL of the next page.
@@ -16,13 +19,48 @@ const (
 	leftOutShown, leftOutLength = 5, 24
 )
 
-// leaveOut records the hidden part of a path.
-func (u *upload) leaveOut(path string) {
-	parts := strings.Split(path, "/")
-	name := parts[max(0, slices.IndexFunc(parts, website.IsHidden))]
-	if len(u.left) <= leftOutShown && !slices.Contains(u.left, name) {
-		u.left = append(u.left, name)
+// forOthers makes an upload leave out hidden files, and skips those at its beginning. It fails if
+// there are no other files.
+func (u *upload) forOthers() (err error) {
+	for u.public = true; u.first == "" || u.leavesOut(u.first); {
+		u.next, err = u.parts.NextPart()
+		if errors.Is(err, io.EOF) {
+			return badRequest("hidden files such as %q are never given to others, and the upload has "+
+				"nothing else; to send one, add it for “Only me” and share it from there", u.left[0])
+		}
+		if err != nil {
+			return unreadable(err)
+		}
+		if u.first, _, err = u.nameOf(u.next); err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+// leavesOut reports whether a file is left out, and records the hidden part of its path. The name
+// of a folder that becomes the root does not count.
+func (u *upload) leavesOut(path string) bool {
+	parts := strings.Split(path, "/")
+	if len(parts) > 1 && !u.several && !u.inside {
+		parts = parts[1:]
+	}
+	i := slices.IndexFunc(parts, website.IsHidden)
+	if !u.public || i < 0 {
+		return false
+	}
+	if len(u.left) <= leftOutShown && !slices.Contains(u.left, parts[i]) {
+		u.left = append(u.left, parts[i])
+	}
+	return true
+}
+
+// withLeftOut adds the names for the notice to the URL of the next page.
+func (c *call) withLeftOut(to string) string {
+	if len(c.leftOut()) == 0 {
+		return to
+	}
+	return withQuery(to, url.Values{leftOutField: c.leftOut()})
 }
 
 // leftOut returns the names that this upload, or the one before a question, has left out.
@@ -39,10 +77,15 @@ type omission struct {
 	More  bool
 }
 
-// LeftOut returns the notice for the page, or nil. Anybody can craft a link, so it has only short
-// names of hidden files, which cannot form a sentence.
-func (v view) LeftOut() *omission {
-	all := v.Query[leftOutField]
+// LeftOut returns the notice for the page after an upload, or nil.
+func (v view) LeftOut() *omission { return omissionOf(v.Query[leftOutField]) }
+
+// LeftOutNow returns the notice for the upload of this request, or nil.
+func (v view) LeftOutNow() *omission { return omissionOf(v.leftOut()) }
+
+// omissionOf returns the notice for some names, or nil. Anybody can craft a link, so it has only
+// short names of hidden files, which cannot form a sentence.
+func omissionOf(all []string) *omission {
 	if len(all) == 0 {
 		return nil
 	}

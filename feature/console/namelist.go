@@ -36,8 +36,9 @@ func (c *call) addNames(d *pinsData, all []wire.Name) {
 	if d.Text != "" {
 		folders, allKnown := c.foldersToSearch(all, d.hides)
 		found, complete := c.findFiles(c.ctx, folders, words)
-		d.Files = c.rows(found...)
-		if !allKnown || !complete {
+		private, allPrivate := c.findPrivate(words)
+		d.Files = append(private, c.rows(found...)...)
+		if !allKnown || !complete || !allPrivate {
 			d.Notes = append(d.Notes, "The search did not cover all folders, so there may be more files.")
 		}
 	}

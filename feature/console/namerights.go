@@ -13,8 +13,8 @@ import (
 // This file decides which changes of names and files a page offers, and explains the missing ones.
 
 // lacksScopes explains a page to a user who may not publish at all.
-const lacksScopes = "You cannot change this, because you may not both add and remove content. " +
-	"Ask an administrator for that right."
+const lacksScopes = "Your account is not allowed to make changes here. An administrator can " +
+	"allow it."
 
 func (c *call) mayPublish() bool { return c.can(namesRoot, access.Add|access.Pin) }
 
@@ -22,6 +22,9 @@ func (c *call) mayPublish() bool { return c.can(namesRoot, access.Add|access.Pin
 func (c *call) mayManage(account string) bool {
 	return c.mayPublish() && consensus.OwnerOf(c.ctx).May(consensus.Change, consensus.AKey, account)
 }
+
+// owns reports whether a name belongs to the user's own account.
+func (c *call) owns(n wire.Name) bool { return n.Account == consensus.OwnerOf(c.ctx).Name }
 
 // mayEdit reports whether the user may change the content of a name now.
 func (c *call) mayEdit(n wire.Name) bool {
@@ -52,6 +55,9 @@ func (c *call) limitsOn(pl place, p string) string {
 		return "The files in a pin cannot be changed. A published folder can."
 	case n == nil && c.mayChangeFiles(), n != nil && c.mayManage(n.Account):
 		return ""
+	case n != nil && !c.mayPublish() && slices.Contains(n.Editors, consensus.OwnerOf(c.ctx).Name):
+		return "This is shared with you, but your account is not allowed to make changes. An " +
+			"administrator can allow it."
 	case n == nil || !c.mayPublish():
 		return lacksScopes
 	}
@@ -83,8 +89,9 @@ func (c *call) contactFor(account string) string {
 type sharingData struct {
 	Colleagues []option // who could become editors
 	Heirs      []option
-	Tenants    bool   // nothing can be shared
-	Fault      string // why there are no choices
+	Unable     []string // editors whose accounts may not publish
+	Tenants    bool     // nothing can be shared
+	Fault      string   // why there are no choices
 }
 
 // sharingOf returns the choices for the owner of a name.
@@ -99,7 +106,15 @@ func (c *call) sharingOf(n wire.Name) (d sharingData) {
 		}
 		d.Heirs = append(d.Heirs, a)
 		if a.Value != wire.OperatorID && !slices.Contains(n.Editors, a.Value) {
+			if c.o.CannotPublish(a.Value) {
+				a.Title += " (may not make changes)"
+			}
 			d.Colleagues = append(d.Colleagues, a)
+		}
+	}
+	for _, editor := range n.Editors {
+		if c.o.CannotPublish(editor) {
+			d.Unable = append(d.Unable, editor)
 		}
 	}
 	// Tenants cannot open this page. Without a leader, the form is refused anyway.

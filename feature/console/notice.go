@@ -61,7 +61,8 @@ func noticeOf(r *http.Request) notice {
 	case "private":
 		return notice{Text: "Stored, and encrypted. Nobody gets a link until you share a file."}
 	case "cancelled":
-		return notice{Text: "Cancelled. Nothing was published."}
+		return notice{Text: "Cancelled. No link has changed. Anybody who knows the CID of your " +
+			"upload can still fetch it, until the next garbage collection."}
 	case "saved":
 		return notice{Text: "Saved."}
 	case "revoked":

@@ -2,7 +2,9 @@ package console
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"mime"
 	"mime/multipart"
@@ -19,6 +21,11 @@ type objectFolder struct {
 	bucket *buckets.Bucket
 	may    buckets.Permission
 	prefix string
+	stamps map[string]int64 // by key: the only versions that Replace may overwrite
+}
+
+func (c *call) folderOf(b *buckets.Bucket, may buckets.Permission, prefix string) objectFolder {
+	return objectFolder{c, b, may, prefix, make(map[string]int64)}
 }
 
 // withObjectFolder calls handle with the bucket and the prefix in the URL.
@@ -28,20 +35,26 @@ func withObjectFolder(handle func(objectFolder) error) handler {
 		if err != nil {
 			return err
 		}
-		return handle(objectFolder{c, b, may, c.r.URL.Query().Get("prefix")})
+		return handle(c.folderOf(b, may, c.r.URL.Query().Get("prefix")))
 	}
 }
 
-// uploadObjects stores each file of an upload as an object.
+// uploadObjects stores each file of an upload as an object. A website gets no hidden files.
 func uploadObjects(f objectFolder) error {
+	if f.bucket.Site.On {
+		f.c.upload.inside = true
+		if err := f.c.upload.forOthers(); err != nil {
+			return err
+		}
+	}
 	if err := f.putUpload(); err != nil {
 		return err
 	}
-	return f.c.seeOther(bucketPath(f.bucket.Name, f.prefix))
+	return f.c.seeOther(f.c.withLeftOut(bucketPath(f.bucket.Name, f.prefix)))
 }
 
 func (f objectFolder) putUpload() error {
-	f.c.upload.rename = func(top string) (string, error) { return f.c.nameFor(top, f.has) }
+	f.c.upload.rename = func(top string) (string, error) { return f.c.nameFor(top, f.stateOf) }
 	return f.c.upload.eachFile(func(name string, part *multipart.Part) error {
 		if isEmptyFolder(part) {
 			name += "/"
@@ -68,6 +81,9 @@ func (f objectFolder) put(name, contentType string, content io.Reader) error {
 		if now.Exists() && !f.c.replaces() && b.Versioning != buckets.Enabled {
 			return fault.Errorf(http.StatusConflict, "%q already exists; delete it first", key)
 		}
+		if now.Exists() && f.c.replaces() && now.Stamp != f.stamps[key] {
+			return changedMeanwhile(key)
+		}
 		if now.StaysPrivate && !o.StaysPrivate {
 			return outdated(key)
 		}
@@ -85,18 +101,31 @@ func (f objectFolder) latest(key string) (buckets.Object, error) {
 	return o, err
 }
 
-// has reports whether there is an object or a folder with a name, as far as the user may list them.
-func (f objectFolder) has(name string) (bool, error) {
-	q := buckets.Query{Prefix: f.prefix + name + "/", Limit: 1}
+// stateOf returns the state of the object and the folder with a name, as far as the user may list
+// them. It records the stamps of their objects.
+func (f objectFolder) stateOf(name string) (string, error) {
+	q := buckets.Query{Prefix: f.prefix + name + "/", Limit: maxListed}
 	if f.may(buckets.Act{Action: buckets.ListBucket, List: q}) != nil {
-		return false, nil
+		return "", nil
 	}
 	o, err := f.latest(f.prefix + name)
-	if err != nil || o.Exists() {
-		return o.Exists(), err
+	if err != nil {
+		return "", err
 	}
 	page, err := f.bucket.List(f.c.ctx, q)
-	return len(page.Objects) > 0, err
+	if o.Exists() {
+		o.Key = f.prefix + name
+		page.Objects = append(page.Objects, o)
+	}
+	if err != nil || len(page.Objects) == 0 {
+		return "", err
+	}
+	sum := sha256.New()
+	for _, o := range page.Objects {
+		f.stamps[o.Key] = o.Stamp
+		_, _ = fmt.Fprintf(sum, "%q %d\n", o.Key, o.Stamp) // never fails
+	}
+	return string(sum.Sum(nil)), nil
 }
 
 // askAboutObjects asks whether an upload should replace objects.
@@ -105,7 +134,7 @@ func askAboutObjects(f objectFolder) error { return f.ask(f.c.r.URL.Query()["nam
 func (f objectFolder) ask(names []string) error {
 	effect := "Replacing overwrites files with the same names, and ends their share links. "
 	if f.bucket.Versioning == buckets.Enabled {
-		return f.c.askAboutExisting(names, f.has, effect+"The bucket keeps their earlier versions.")
+		return f.c.askAboutExisting(names, f.stateOf, effect+"The bucket keeps their earlier versions.")
 	}
-	return f.c.askAboutExisting(names, f.has, effect+"It cannot be undone.")
+	return f.c.askAboutExisting(names, f.stateOf, effect+"It cannot be undone.")
 }

@@ -37,6 +37,9 @@ func replacePin(c *call, old pinned) error {
 		return err
 	}
 	options, err := optionsLike(asked)
+	if err == nil {
+		err = c.upload.forOthers()
+	}
 	if err != nil {
 		return err
 	}
@@ -51,7 +54,7 @@ func replacePin(c *call, old pinned) error {
 	if err != nil {
 		return fmt.Errorf("the upload is pinned as %s, but %w: %w", next.Cid, errOldPinKept, err)
 	}
-	return c.seeOther(pinsRoot + "/" + next.Cid + "?done=replaced&undo=" + undo)
+	return c.seeOther(c.withLeftOut(pinsRoot + "/" + next.Cid + "?done=replaced&undo=" + undo))
 }
 
 // optionsLike returns options for an add that creates a pin like an existing one.

@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/feature/s3/shares"
+	"github.com/underlay/underlay/gateway/website"
 	"github.com/underlay/underlay/internal/request"
 )
 
@@ -23,6 +24,8 @@ import (
 const (
 	// privatePrefix begins the names of these buckets. A random suffix follows.
 	privatePrefix = "private-files-"
+	// privateTitle is what the pages call them.
+	privateTitle = "Private files"
 	// defaultLifetime is how long the link to an upload is valid, unless the user chooses.
 	defaultLifetime = "30d"
 )
@@ -38,15 +41,29 @@ func holdsPrivateFiles(b *buckets.Bucket) bool {
 	return strings.HasPrefix(b.Name, privatePrefix) && b.IsPrivate()
 }
 
+// holdsOwnFiles reports whether a bucket is for the user's private uploads.
+func (c *call) holdsOwnFiles(b *buckets.Bucket) bool {
+	return b.Account == consensus.OwnerOf(c.ctx).Name && holdsPrivateFiles(b)
+}
+
+// bucketTitle returns the name of a bucket for people.
+func (c *call) bucketTitle(b *buckets.Bucket) string {
+	switch {
+	case c.holdsOwnFiles(b):
+		return privateTitle
+	case holdsPrivateFiles(b):
+		return privateTitle + " of " + c.Who(b.Account)
+	}
+	return b.Name
+}
+
 // privateFiles returns the bucket with the user's private uploads, or nil if there is none yet.
 func (c *call) privateFiles() (*buckets.Bucket, error) {
 	if c.o.Buckets == nil {
 		return nil, nil
 	}
 	all, _, err := c.o.Buckets.Readable(c.ctx)
-	if i := slices.IndexFunc(all, func(b *buckets.Bucket) bool {
-		return b.Account == consensus.OwnerOf(c.ctx).Name && holdsPrivateFiles(b)
-	}); i >= 0 {
+	if i := slices.IndexFunc(all, c.holdsOwnFiles); i >= 0 {
 		return all[i], err
 	}
 	return nil, err
@@ -66,7 +83,7 @@ func (c *call) openPrivateFiles() (objectFolder, error) {
 		return objectFolder{}, err
 	}
 	may, err := b.Permission(c.r)
-	return objectFolder{c, b, may, ""}, err
+	return c.folderOf(b, may, ""), err
 }
 
 // keepUpload stores an upload in the user's private files.
@@ -85,6 +102,9 @@ func keepUpload(c *call) error {
 func shareUpload(c *call) error {
 	lifetime, err := parseLifetime(cmp.Or(c.field("lifetime"), defaultLifetime))
 	if err != nil {
+		return err
+	}
+	if err := c.upload.forOthers(); err != nil {
 		return err
 	}
 	to, err := c.openPrivateFiles()
@@ -127,7 +147,7 @@ func (f objectFolder) putAsOne() (key string, err error) {
 	if !f.c.isOneFile() {
 		key, write = archiveName(key, u.several), u.writeArchive
 	}
-	key, err = f.c.nameFor(key, f.has)
+	key, err = f.c.nameFor(key, f.stateOf)
 	if err != nil {
 		return "", err
 	}
@@ -187,11 +207,12 @@ func askAboutPrivate(c *call) error {
 		return c.askNothing()
 	}
 	if who == forLink && (len(names) > 1 || strings.HasSuffix(names[0], "/")) {
-		names = []string{archiveName(strings.TrimSuffix(names[0], "/"), len(names) > 1)}
+		first := max(0, slices.IndexFunc(names, func(n string) bool { return !website.IsHidden(n) }))
+		names = []string{archiveName(strings.TrimSuffix(names[first], "/"), len(names) > 1)}
 	}
 	may, err := b.Permission(c.r)
 	if err != nil {
 		return err
 	}
-	return objectFolder{c, b, may, ""}.ask(names)
+	return c.folderOf(b, may, "").ask(names)
 }

@@ -52,9 +52,6 @@ func (c *call) addWhole(options url.Values) (wire.NameRequest, error) {
 	err := c.feedAdder(options, func(o api.AddedOutput) {
 		req.Cid = o.Cid.String() // the root comes last
 	})
-	if err == nil && req.Cid == "" {
-		err = badRequest("the upload has only hidden files, which are not published")
-	}
 	if len(tops) > 0 {
 		req.Title = titleOf(tops[0])
 	}
@@ -109,8 +106,10 @@ func publishOrAsk(c *call) error {
 
 // addPublic stores an upload for a new name, without its hidden files.
 func (c *call) addPublic() (wire.NameRequest, error) {
+	if err := c.upload.forOthers(); err != nil {
+		return wire.NameRequest{}, err
+	}
 	consensus.Describe(c.ctx, "uploaded %s to publish it", strings.Split(c.upload.first, "/")[0])
-	c.upload.public = true
 	return c.addTemporary()
 }
 

@@ -141,7 +141,7 @@ func (c *call) show(name, title string, data any) error {
 		Version: c.o.Version}
 	if name != "signin" {
 		tenant := c.isTenant() // the other pages show all accounts' resources
-		v.Path = section(c.r.URL.Path)
+		v.Path = cmp.Or(c.section, section(c.r.URL.Path))
 		v.CanAdd = len(c.audiences()) > 0
 		v.User = accounts.IdentityOf(c.ctx)
 		v.Nav = slices.DeleteFunc(navigation(), func(l anchor) bool {

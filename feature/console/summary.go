@@ -2,6 +2,7 @@ package console
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
@@ -62,6 +63,9 @@ func (s *summary) add(e wire.Event) bool {
 	bucket, isObject := bucketNamed(e.Name)
 	if isObject {
 		s.forget(e)
+	}
+	if strings.HasPrefix(bucket, privatePrefix) && isObject { // nobody else's business
+		return true
 	}
 	key := e.Type + " " + e.By
 	if isObject {

@@ -78,12 +78,14 @@ func (c filesTree) replaceIn(folder string) error {
 	if err := c.store(temporary); err != nil {
 		return errors.Join(err, c.discard(temporary))
 	}
+	for name := range c.upload.tops { // they may have changed during the upload
+		if err := c.checkShown(name, c.filesPlace().stateIn(folder)); err != nil {
+			return errors.Join(err, c.discard(temporary))
+		}
+	}
 	for name := range c.upload.tops {
 		p := path.Join(folder, name)
-		exists, err := c.filesPlace().hasIn(folder)(name)
-		if exists {
-			err = c.mv(p, temporaryIn(temporary))
-		}
+		err := c.moveAside(p, temporaryIn(temporary))
 		if err == nil {
 			err = c.mv(path.Join(temporary, name), p)
 		}
@@ -93,6 +95,24 @@ func (c filesTree) replaceIn(folder string) error {
 		}
 	}
 	return c.discard(temporary)
+}
+
+// moveAside moves the entry that an upload replaces, if there is one. Files has no conditional
+// change, so it checks the entry afterwards, and moves it back if it has just changed.
+func (c filesTree) moveAside(p, to string) error {
+	pl := c.filesPlace()
+	state, err := pl.stateIn(path.Dir(p))(path.Base(p))
+	if err == nil && state != "" {
+		err = c.mv(p, to)
+	}
+	if err != nil || state == "" {
+		return err
+	}
+	moved := func(string) (string, error) { return pl.stateIn(path.Dir(to))(path.Base(to)) }
+	if err := c.checkShown(path.Base(p), moved); err != nil {
+		return errors.Join(err, c.mv(to, p))
+	}
+	return nil
 }
 
 func temporaryIn(folder string) string { return path.Join(folder, ".replacing-"+rand.Text()[:8]) }

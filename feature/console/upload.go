@@ -13,7 +13,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/underlay/underlay/gateway/website"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
 	uploads "github.com/underlay/underlay/proxy/upload"
@@ -37,6 +36,7 @@ type upload struct {
 	// folder is prepended to the path of each file. It is empty, or ends with a slash.
 	folder string
 	public bool            // hidden files are left out
+	inside bool            // it goes into a folder, so its top-level names are part of the paths
 	begun  bool            // some files may be stored
 	left   []string        // the first names of those hidden files
 	tops   map[string]bool // the names of the top-level files and folders so far
@@ -194,11 +194,7 @@ func (u *upload) eachFile(f func(name string, file *multipart.Part) error) error
 			return err
 		}
 		top, _, _ := strings.Cut(name, "/")
-		switch {
-		case name == "":
-		case u.public && website.IsHidden(u.belowRoot(name)):
-			u.leaveOut(u.belowRoot(name))
-		default:
+		if name != "" && !u.leavesOut(name) {
 			if top != last {
 				last = top
 				if storedAs, err = u.begin(top); err != nil {
@@ -228,15 +224,6 @@ func (u *upload) begin(top string) (_ string, err error) {
 	}
 	u.tops[top] = true
 	return top, u.onTop(top)
-}
-
-// belowRoot returns a path without the one file or folder that the user has chosen, which is never
-// hidden.
-func (u *upload) belowRoot(name string) string {
-	if !u.several {
-		_, name, _ = strings.Cut(name, "/")
-	}
-	return name
 }
 
 func isEmptyFolder(file *multipart.Part) bool {

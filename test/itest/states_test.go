@@ -243,9 +243,6 @@ func (s *stateTest) says(p *Peer, listener, request, text string) error {
 
 // check sends a request, and checks its status and the form of a refusal.
 func (s *stateTest) check(p *Peer, probe stateProbe, want int, limit time.Duration) error {
-	if probe.request == "GET /ui/admin" {
-		limit += time.Second // the console always waits two seconds for an election
-	}
 	resp, body, err := s.ask(p, probe, limit)
 	if err != nil {
 		return err

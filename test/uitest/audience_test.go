@@ -79,8 +79,11 @@ func (o office) isWarned() {
 	o.sees(".question", "index.html")
 	shootAll(o.Tab, "breaks")
 	checkAccessible(o.Tab)
+	if list := o.fetches(o.ui + "pins"); strings.Count(list, `<li id="pin-`) != before {
+		o.T.Error("Content lists the upload that waits for an answer")
+	}
 	o.Click(".question button[value=cancel]")
-	o.did("Nothing was published")
+	o.did("until the next garbage collection")
 	if pins() != before {
 		o.T.Error("the temporary pin is left")
 	}
@@ -130,11 +133,13 @@ func (o office) keepsPrivate() {
 func (o office) sharesByLink() {
 	o.Click("#add")
 	o.Choose("#upload-folder", filepath.Join(testkit.TempTree(o.T,
-		map[string][]byte{"Offer/a.txt": []byte("a"), "Offer/b/ü.txt": []byte("b")}), "Offer"))
+		map[string][]byte{"Offer/a.txt": []byte("a"), "Offer/b/ü.txt": []byte("b"),
+			"Offer/.env": []byte("secret"), "Offer/b/.git/config": []byte("secret")}), "Offer"))
 	o.Click(".for-link")
 	shootAll(o.Tab, "add-link")
 	o.Click(".go button")
 	o.sees("#made", "Your link to Offer.zip")
+	o.sees("#left-out", "left out: .env, .git.")
 	shootAll(o.Tab, "link")
 	checkAccessible(o.Tab)
 	link := strings.TrimPrefix(attribute(o.Tab, "#made a.open", "href"), o.c.Peers[0].Gateway)

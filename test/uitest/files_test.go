@@ -26,7 +26,7 @@ func managesFiles(b *browser.Tab, c *itest.Cluster) {
 
 	t.Run("folder", func(t *testing.T) { makesFolder(b.In(t), c, page) })
 	t.Run("upload", func(t *testing.T) { uploads(b.In(t), c, page) })
-	shot{"files", page, "1 entry"}.check(b)
+	shot{"files", page, "1 item"}.check(b)
 	shot{"files-folder", pageOf(page, "/"+odd), "photos"}.check(b)
 	shot{"files-file", pageOf(page, "/"+odd+"/one.txt"), "Download"}.check(b)
 	t.Run("replace", func(t *testing.T) { replacesFile(b.In(t), c, page) })
@@ -189,7 +189,7 @@ func renamesByKeyboard(b *browser.Tab, c *itest.Cluster, page string) {
 func removes(b *browser.Tab, c *itest.Cluster, page string) {
 	b.Goto(pageOf(page, "/"+odd+"/photos"), wide, "light")
 	b.Click("#remove summary")
-	says(b, live, "#remove", "all 3 entries in it")
+	says(b, live, "#remove", "all 3 items in it")
 	shoot(b, "console-files-remove")
 	b.Click("#remove button")
 	says(b, live, "#entries", odd)
@@ -238,7 +238,7 @@ func looksAtLargeFolder(b *browser.Tab, c *itest.Cluster, page string) {
 		b.T.Fatal(err)
 	}
 	b.Goto(pageOf(page, "/large"), wide, "light")
-	says(b, live, ".pager", "Entries 1 to 100 of 1\u202f100")
+	says(b, live, ".pager", "Items 1 to 100 of 1\u202f100")
 	b.Click(".pager a[rel=next]")
 	says(b, live, "#entries", "file 00100")
 	checkAccessible(b)

@@ -151,6 +151,10 @@ func (o office) shares() {
 	o.Click("#spa")
 	o.sees(`#spa[aria-checked="false"]`, "Single-page app")
 	o.Loaded()
+	if fill := browser.Evaluate[string](o.Tab, "getComputedStyle(document.querySelector('#spa'), "+
+		"'::after').backgroundColor"); fill != "rgba(0, 0, 0, 0)" {
+		o.T.Errorf("the switch is off, but filled with %s", fill)
+	}
 	o.Click(".editors button")
 	o.did("Anna removed Ben as an editor of shop")
 }

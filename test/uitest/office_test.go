@@ -47,6 +47,8 @@ func TestOffice(t *testing.T) {
 		{"share", office.shares},
 		{"add again", office.addsAgain}, {"broken website", office.isWarned},
 		{"only me", office.keepsPrivate}, {"by link", office.sharesByLink},
+		{"find private", office.findsPrivate}, {"changed meanwhile", office.replacesOnlyWhatWasShown},
+		{"one size", office.seesOneSize}, {"reader", office.sharesWithAReader},
 		{"tenant", office.addsAsTenant},
 		{"earlier links", office.keepsEarlierLinks}, {"delete", office.deletes},
 	} {

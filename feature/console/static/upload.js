@@ -4,8 +4,6 @@
 // the form of the page Add in a dialog.
 (() => {
   'use strict'
-  if (document.body.dataset.uploads) return // a page may load this script twice
-  document.body.dataset.uploads = 'ready'
   const forms = () => [...document.querySelectorAll('form.upload')]
   let running = null // the request of the current upload
 
@@ -61,22 +59,29 @@
 
   // findQuestion returns the server's question if names of an upload exist. Without it the upload
   // begins, and the server refuses to replace them. The names go in parts that fit into a URL.
+  // The question gets the fields of all parts, which say what the answer may replace.
   const findQuestion = async (form, names) => {
     const who = form.querySelector('[name=who]:checked')?.value
     const mayExist = new URL(form.action).pathname.endsWith('/upload')
     if (!mayExist || ['anybody', 'cid'].includes(who)) return
     const perRequest = 25
-    if (who === 'link') names = names.slice(0, 2) // they become one file
+    if (who === 'link') names = names.slice(0, perRequest) // they become one file
+    let first
     for (let from = 0; from < names.length; from += perRequest) {
       const url = new URL(form.action)
       if (who) url.searchParams.set('who', who)
       for (const name of names.slice(from, from + perRequest)) url.searchParams.append('name', name)
       const question = (await getPage(url).catch(() => null))?.querySelector('.question')
       if (!question) continue
+      if (first) {
+        first.querySelector('form').append(...question.querySelectorAll('[name=shown]'))
+        continue
+      }
       const more = from + perRequest < names.length
       if (more) question.querySelector('p').append(' Your answer applies to the whole upload.')
-      return question
+      first = question
     }
+    return first
   }
 
   const prepare = form => {
@@ -165,8 +170,9 @@
       if (form.matches('.once')) clear()
       question.addEventListener('submit', event => {
         event.preventDefault()
+        const shown = new FormData(event.target).getAll('shown')
         outcome.replaceChildren()
-        if (event.submitter.value !== 'cancel') send(all, event.submitter.value)
+        if (event.submitter.value !== 'cancel') send(all, event.submitter.value, shown)
       })
       show(question)
     }
@@ -182,11 +188,15 @@
         `file ${current + 1} of ${all.length}: ${all[current][0]}`
     }
 
-    const bodyOf = (all, existing) => {
+    const bodyOf = (all, existing, shown = []) => {
       const body = new FormData(form)
       body.delete('file')
       body.set('encoded', '1')
       if (existing) body.set('existing', existing)
+      const perField = 4000 // the server limits the size and the number of fields
+      for (let from = 0; from < shown.length; from += perField) {
+        body.append('shown', shown.slice(from, from + perField).join(' '))
+      }
       if ((!wrap || wrap.disabled) && hasSeveralTops(all)) body.set('wrap', '1')
       for (const [path, file] of all) {
         const content = file ?? new Blob([], { type: 'application/x-directory' })
@@ -195,7 +205,7 @@
       return body
     }
 
-    const send = (all, existing) => {
+    const send = (all, existing, shown) => {
       const request = running = new XMLHttpRequest()
       request.open('POST', form.action)
       request.responseType = 'document'
@@ -227,7 +237,7 @@
       part('sending').hidden = false
       if (submit) submit.disabled = true
       outcome.replaceChildren()
-      request.send(bodyOf(all, existing))
+      request.send(bodyOf(all, existing, shown))
       part('cancel').focus()
     }
 

@@ -1,0 +1,13 @@
+package accounts
+
+import "github.com/underlay/underlay/proxy/access"
+
+// CannotPublish reports whether an account has valid credentials, but none with the scopes that
+// change a name. Sharing a name with it has no effect. S3 keys never change names.
+func (g *Guard) CannotPublish(id string) bool {
+	b, now := g.registry.cached(), g.now()
+	able := b.inUse(now, func(c *credential) bool {
+		return !c.isS3() && c.Scopes.Allows(access.Add|access.Pin)
+	})
+	return !able[id] && b.inUse(now, func(*credential) bool { return true })[id]
+}
