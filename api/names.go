@@ -18,8 +18,11 @@ type Name struct {
 	Plain bool `json:"plain,omitempty"`
 	// Gateway is the URL of the responding peer's gateway, for Address.
 	Gateway string `json:"gateway,omitempty"`
-	// URL is the name's own host, if the cluster has a domain for them (gateway.sites_domain).
+	// URL is the name's own host, below gateway.sites_domain or a public gateway with subdomains.
 	URL string `json:"url,omitempty"`
+	// LocalURL takes its place on a gateway that only its own machine reaches. It is a host below
+	// localhost, which browsers resolve and many other programs do not.
+	LocalURL string `json:"local_url,omitempty"`
 	// Hosts are the custom domains of the name.
 	Hosts []string `json:"hosts,omitempty"`
 	// Former are earlier labels. They still resolve to this name.
@@ -51,10 +54,11 @@ type Version struct {
 	By   string    `json:"by,omitempty"` // the account that published it
 	// File is the name of a single file, for downloads.
 	File string `json:"file,omitempty"`
-	// Preview marks a version that was never current. It has its own Label and URL.
-	Preview bool   `json:"preview,omitempty"`
-	Label   string `json:"label,omitempty"`
-	URL     string `json:"url,omitempty"`
+	// Preview marks a version that was never current. It has its own Label and URLs.
+	Preview  bool   `json:"preview,omitempty"`
+	Label    string `json:"label,omitempty"`
+	URL      string `json:"url,omitempty"`
+	LocalURL string `json:"local_url,omitempty"`
 	// Undone marks a version that was rolled back. ReturnPrevious skips it from then on.
 	Undone bool `json:"undone,omitempty"`
 	// Denied marks content whose CID was also taken down.

@@ -1275,7 +1275,8 @@ components:
         title: { type: string }
         plain: { type: boolean, description: "Only `ipfs name publish` has published it: it pins nothing, and its only address is the IPNS name." }
         gateway: { type: string, description: URL of the answering peer's gateway. }
-        url: { type: string, description: Its address below `gateway.sites_domain`. }
+        url: { type: string, description: Its own host below `gateway.sites_domain` or a public gateway with subdomains. }
+        local_url: { type: string, description: "Its own host below `localhost`, for browsers on the peer's machine." }
         warnings:
           description: Problems of the current version, such as mistakes in `_redirects` and `_headers`.
           type: array
@@ -1437,7 +1438,8 @@ components:
         path: { type: string, description: "The target, if that is a path below the CID or another name." }
         preview: { type: boolean }
         label: { type: string, description: Of a preview. }
-        url: { type: string, description: "Of a preview, below `gateway.sites_domain`." }
+        url: { type: string, description: "Of a preview, as for a name." }
+        local_url: { type: string, description: "Of a preview, as for a name." }
         denied: { type: boolean, description: Taken down under its CID too. }
         project: { type: string, description: Identifies the project that built the version. }
         undone: { type: boolean, description: "A return to `previous` has left it." }

@@ -164,7 +164,7 @@ func (c *call) describeBucket(d *bucketsData, may buckets.Permission) error {
 		case name.Gone != nil:
 			d.TakenDown = namePath(name.IPNS)
 		case err == nil:
-			d.Website = name.Address(c.Gateway())
+			d.Website = c.addressOf(name)
 		}
 	}
 	return nil

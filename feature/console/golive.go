@@ -99,7 +99,7 @@ func (c *call) offerToReplace(n wire.Name, req wire.NameRequest) error {
 		q.Title += ", and belongs to " + owner
 		replace = reply{asVersion, "Replace " + owner + "’s", false}
 	}
-	q.Link = &anchor{Path: namePath(n.IPNS), Title: n.Address(c.Gateway())}
+	q.Link = &anchor{Path: namePath(n.IPNS), Title: c.addressOf(n)}
 	q.Answers = []reply{{asNewName, "Keep both", !c.owns(n)}}
 	if current.Cid == req.Cid {
 		q.Text = "It has the same content as your upload."

@@ -63,7 +63,7 @@ func (c *call) rows(all ...located) []row {
 		}
 		d.Open, d.Download = c.links(at.Hash, file, d.Folder())
 		if n := at.place.name; n != nil {
-			d.Open = n.Address(c.Gateway())
+			d.Open = c.addressOf(*n)
 			if at.path != "/" {
 				d.Open = strings.TrimSuffix(d.Open, "/") + (&url.URL{Path: at.path}).EscapedPath()
 			}

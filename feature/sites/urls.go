@@ -14,34 +14,35 @@ func (s *Sites) addURLs(n *wire.Name) {
 		return w.Kind == wire.WarnGatewayPaths
 	})
 	if !n.Plain {
-		n.URL = s.urlOf(n.Label, forPath || n.Current().File != "")
+		n.URL, n.LocalURL = s.urlsOf(n.Label, forPath || n.Current().File != "")
 	}
 	for i, v := range n.Versions {
-		n.Versions[i].URL = s.urlOf(v.Label, forPath || v.File != "")
+		n.Versions[i].URL, n.Versions[i].LocalURL = s.urlsOf(v.Label, forPath || v.File != "")
 	}
 	n.Warnings = s.relevant(*n)
 }
 
-// urlOf returns the URL of a label's own host, or "" if it has none. Some content is fine below the
-// gateway's path: a single file, or a website that was built for that path. It gets its own host
-// only in the sites' domain.
-func (s *Sites) urlOf(label string, fineBelowPath bool) string {
+// urlsOf returns the URL of a label's own host, which is public, local or absent. Some content is
+// fine below the gateway's path: a single file, or a website that was built for that path. It gets
+// its own host only in the sites' domain.
+func (s *Sites) urlsOf(label string, fineBelowPath bool) (public, local string) {
 	if host := s.o.Domains.HostOf(label); host != "" || label == "" || fineBelowPath {
-		return s.o.Domains.URL(host)
+		return s.o.Domains.URL(host), ""
 	}
 	return s.o.Domains.SubdomainURL(label)
 }
 
 // relevant returns the warnings of a name that apply with its settings and this peer's.
 func (s *Sites) relevant(n wire.Name) (warnings []wire.Warning) {
-	hasHost := n.URL != "" || len(n.Hosts) > 0
+	hasURL := n.URL != "" || n.LocalURL != ""
+	hasHost := hasURL || len(n.Hosts) > 0
 	for _, w := range n.Warnings {
 		switch {
 		case w.Kind == wire.WarnSPA && n.SPA:
 			continue
 		case w.Kind == wire.WarnGatewayPaths && !hasHost:
 			continue
-		case w.Kind == wire.WarnAbsolutePaths && (n.URL != "" || w.File == errorFile):
+		case w.Kind == wire.WarnAbsolutePaths && (hasURL || w.File == errorFile):
 			continue // the error page only decides whether browsers are sent to the website's host
 		case w.Kind == wire.WarnAbsolutePaths && hasHost: // the address is still the gateway's path
 			w.Text += fmt.Sprintf("; open it at %s, once \"underlay names check %s\" finds its DNS "+

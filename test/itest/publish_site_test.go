@@ -72,8 +72,8 @@ func testPublishAsksFirst(t *testing.T, c *Cluster) {
 		}
 	}
 	testkit.WriteTree(t, u.dir, map[string]string{"blog/dist/index.html": `<img src="/ipns/dist/a">`})
-	if n := u.publishName("blog/dist"); n.URL != "" || len(n.Warnings) > 0 {
-		t.Errorf("a website for the gateway's path has the URL %q, and %v", n.URL, n.Warnings)
+	if n := u.publishName("blog/dist"); n.LocalURL != "" || len(n.Warnings) > 0 {
+		t.Errorf("a website for the gateway's path has the URL %q, and %v", n.LocalURL, n.Warnings)
 	}
 	u.must("names", "rm", "dist")
 }

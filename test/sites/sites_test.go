@@ -61,9 +61,9 @@ func visit(p project, peer *itest.Peer, v visitor) {
 	v.sees("Deep ")
 	v.Do(chromedp.Reload())
 	v.sees("Deep two")
-	v.Goto(n.URL, 1400, "light") // a terminal shows this address
+	v.Goto(n.LocalURL, 1400, "light") // a terminal shows this address
 	v.sees("Home two")
-	v.OnlyAsked(n.URL)
+	v.OnlyAsked(n.LocalURL)
 }
 
 // visitor is a person at a browser.

@@ -174,7 +174,7 @@ func listNames(p peer) (lines []string, err error) {
 		return nil, err
 	}
 	for _, n := range all {
-		n.Gateway, n.URL = "", "" // each peer has its own
+		n.Gateway, n.LocalURL = "", "" // each peer has its own
 		line, err := json.Marshal(n)
 		if err != nil {
 			return nil, err

@@ -57,28 +57,21 @@ func (s *session) gatewayOf(n wire.Name) string { return s.linkTo(cmp.Or(s.gatew
 
 // addressOf returns the link to a name for the user.
 func (s *session) addressOf(n wire.Name) string {
-	n.URL = s.usable(n, n.URL)
-	return n.Address(s.gatewayOf(n))
+	return cmp.Or(s.forBrowser(n, n.LocalURL), n.Address(s.gatewayOf(n)))
 }
 
 // addressOfVersion returns the link to one version of a name for the user.
 func (s *session) addressOfVersion(n wire.Name, v wire.Version) string {
-	v.URL = s.usable(n, v.URL)
-	return v.Address(s.gatewayOf(n))
+	return cmp.Or(s.forBrowser(n, v.LocalURL), v.Address(s.gatewayOf(n)))
 }
 
-// usable returns the URL of a name's own host, or "" if the reader may not reach it. A host below
-// localhost is only for a person on the peer's machine, because many programs cannot resolve it.
+// forBrowser returns a URL below localhost if a person on the peer's machine reads it, or else "".
 // Scripts get the gateway's path, which sends browsers on to that host.
-func (s *session) usable(n wire.Name, own string) string {
-	u, err := url.Parse(own)
-	if err != nil || !strings.HasSuffix(u.Hostname(), ".ipns.localhost") {
-		return own
-	}
+func (s *session) forBrowser(n wire.Name, local string) string {
 	if !IsTerminal(s.Stdout) || !s.forPeople() || s.gatewayOf(n) != n.Gateway {
 		return ""
 	}
-	return own
+	return local
 }
 
 // linkTo converts the URL that a peer reports for its gateway into one that the user's browser can

@@ -120,7 +120,7 @@ func (o *publishOptions) publishAs(ctx context.Context, s *session, what, name s
 	address := s.addressOf(n)
 	if o.preview {
 		address = s.addressOfVersion(n, n.Versions[0])
-	} else if n.URL == "" && len(n.Hosts) > 0 {
+	} else if n.URL == "" && n.LocalURL == "" && len(n.Hosts) > 0 {
 		s.note("its own address is %s", n.Hosts[0])
 	}
 	return s.result(n, address, address)

@@ -22,23 +22,23 @@ func (d *Domains) subdomainHosts() []string {
 	return d.o.Subdomains()
 }
 
-// SubdomainURL returns the URL of a label below a gateway host, or "" if no host serves subdomains.
-// It prefers the host in the gateway's URL. It uses localhost only if that URL is local too.
-func (d *Domains) SubdomainURL(label string) string {
+// SubdomainURL returns the URL of a label below a gateway host, if a host serves subdomains. It
+// prefers the host in the gateway's URL. It uses localhost only if that URL is local too.
+func (d *Domains) SubdomainURL(label string) (public, local string) {
 	hosts := d.subdomainHosts()
 	own := d.gateway.Hostname()
-	public := slices.IndexFunc(hosts, func(host string) bool { return host != localhost })
+	other := slices.IndexFunc(hosts, func(host string) bool { return host != localhost })
 	switch {
 	case d.o.Gateway == "":
-		return ""
+		return "", ""
 	case own != localhost && slices.Contains(hosts, own):
-		return d.URL(label + ".ipns." + own)
-	case public >= 0:
-		return d.URL(label + ".ipns." + hosts[public])
+		return d.URL(label + ".ipns." + own), ""
+	case other >= 0:
+		return d.URL(label + ".ipns." + hosts[other]), ""
 	case isLocal(own) && d.gateway.Scheme == "http" && slices.Contains(hosts, localhost):
-		return origin("http", label+".ipns."+localhost, d.gateway.Port()) + "/"
+		return "", origin("http", label+".ipns."+localhost, d.gateway.Port()) + "/"
 	}
-	return ""
+	return "", ""
 }
 
 // isLocal reports whether a host is one that names below localhost lead to.

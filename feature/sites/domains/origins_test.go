@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	wire "github.com/underlay/underlay/api"
@@ -44,8 +45,9 @@ func TestSubdomainURL(t *testing.T) {
 		{"https://gw.test:444", []string{"dweb.test", "gw.test"}, "https://a.ipns.gw.test:444/"},
 		{"", []string{"dweb.test"}, ""},
 	} {
-		if got := withSubdomains(c.gateway, c.hosts...).SubdomainURL("a"); got != c.want {
-			t.Errorf("%+v: got %q", c, got)
+		public, local := withSubdomains(c.gateway, c.hosts...).SubdomainURL("a")
+		if public+local != c.want || (local != "") != strings.Contains(c.want, "localhost") {
+			t.Errorf("%+v: got %q and %q", c, public, local)
 		}
 	}
 }

@@ -1,0 +1,28 @@
+package console
+
+import (
+	"cmp"
+	"net/netip"
+	"net/url"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+// addressOf returns the link to a name for the user's browser.
+func (c *call) addressOf(n wire.Name) string {
+	return cmp.Or(c.ifLocal(n.LocalURL), n.Address(c.Gateway()))
+}
+
+// AddressOfVersion returns the link to one version of a name for the user's browser.
+func (c *call) AddressOfVersion(v wire.Version) string {
+	return cmp.Or(c.ifLocal(v.LocalURL), v.Address(c.Gateway()))
+}
+
+// ifLocal returns a URL below localhost if the browser runs on this machine, or else "".
+func (c *call) ifLocal(local string) string {
+	host := (&url.URL{Host: c.r.Host}).Hostname()
+	if addr, _ := netip.ParseAddr(host); host != "localhost" && !addr.IsLoopback() {
+		return ""
+	}
+	return local
+}
