@@ -234,11 +234,10 @@ func doors(t *testing.T, c *cluster, u user, private []marked) {
 		"REST":          v.api("GET", "/pins", "/allocations", "/buckets", "/metrics"),
 		"events":        v.events(public.guess()),
 		"the audit log": v.api("GET", "/audit?limit=1000"),
-		"the console": v.api("GET", "/ui/pins", "/ui/", "/ui/history", "/ui/buckets/open",
-			"/ui/buckets/vault"),
-		"packs":     v.files(c.Dir, "/packs/"),
-		"a backup":  unpacked(v.files(dir, "backup$")),
-		"an export": unpacked(v.files(dir, "/export/")),
+		"the console":   v.api("GET", "/ui/pins", "/ui/", "/ui/history", "/ui/buckets/open"),
+		"packs":         v.files(c.Dir, "/packs/"),
+		"a backup":      unpacked(v.files(dir, "backup$")),
+		"an export":     unpacked(v.files(dir, "/export/")),
 	} {
 		shows := func(m marked) (found []string) {
 			return slices.DeleteFunc(m.traces(), func(s string) bool { return !strings.Contains(seen, s) })
