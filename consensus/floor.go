@@ -30,7 +30,10 @@ const (
 	termSkew = 60_000
 )
 
-var errBelowFloor = errors.New("the term began before this peer was started")
+var (
+	errBelowFloor = errors.New("the term began before this peer was started")
+	errLaterTerm  = errors.New("a member has a later term")
+)
 
 // termOf returns the term at which elections resume at a given time, given the latest known term.
 // Terms never decrease, so after one wrong clock they would stay ahead of all floors, perhaps for
@@ -49,15 +52,29 @@ func (g *guard) belowFloor(req *raft.RequestVoteRequest) bool {
 	return req.Term < g.floor && !req.LeadershipTransfer
 }
 
-// raiseTerm raises this peer's term above its floor, unless it knows a leader. The request names no
-// candidate and an empty log, so raft adopts its term and refuses the vote.
+// noteTerm remembers the term with which a member has refused this peer as its leader. raft steps
+// down then, but does not adopt the term. It relies on that member's next campaign, which voters
+// ignore if the member has no vote. The member would then depose every leader.
+func (g *guard) noteTerm(term uint64) {
+	for known := g.deposedBy.Load(); term > known; known = g.deposedBy.Load() {
+		g.deposedBy.CompareAndSwap(known, term)
+	}
+}
+
+// raiseTerm raises this peer's term to its floor and to the term that has deposed it, unless it
+// knows a leader. The request names no candidate and an empty log, so raft adopts its term and
+// refuses the vote.
 func (g *guard) raiseTerm() {
-	if g.raft.CurrentTerm() >= g.floor {
+	now, term := g.raft.CurrentTerm(), g.deposedBy.Load()
+	if now < g.floor {
+		term = max(term, g.floor, termOf(time.Now(), g.floor)) // the clock may have been set back
+	}
+	if now >= term {
 		return
 	}
 	g.pass(raft.RPC{RespChan: make(chan raft.RPCResponse, 1), Command: &raft.RequestVoteRequest{
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax},
-		Term:      max(g.floor, termOf(time.Now(), g.floor)), // the clock may have been set back
+		Term:      term,
 	}})
 }
 
@@ -68,6 +85,10 @@ func (g *guard) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	if g.belowFloor(req) {
 		syncs.Notify(g.low)
 		return errBelowFloor
+	}
+	if req.Term < g.deposedBy.Load() && !req.LeadershipTransfer {
+		syncs.Notify(g.low)
+		return errLaterTerm
 	}
 	return g.NetworkTransport.RequestVote(id, target, req, resp)
 }

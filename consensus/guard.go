@@ -38,7 +38,8 @@ type guard struct {
 	fatal      func(error)
 	raft       progress      // set by serve
 	floor      uint64        // see floor.go
-	low        chan struct{} // signalled when this peer campaigns below its floor
+	deposedBy  atomic.Uint64 // see noteTerm
+	low        chan struct{} // signalled when this peer campaigns below its floor or deposedBy
 	agreedTerm atomic.Uint64
 	halted     atomic.Pointer[error] // why this peer has left its cluster
 	rpcs       chan raft.RPC
@@ -154,6 +155,9 @@ func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	asked := g.acks.nextSeq()
 	err := g.NetworkTransport.AppendEntries(id, target, req, resp)
 	g.notices.reached(id, err == nil)
+	if err == nil && resp.Term > req.Term {
+		g.noteTerm(resp.Term)
+	}
 	if err != nil || !resp.Success {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -139,6 +140,7 @@ func TestVoters(t *testing.T) {
 		}},
 		{"a spare is like a voter", []string{"a", "b", "c alike", "c alike"}, "abc", loseAlikeVoter},
 		{"edges do not count as voters", []string{"e edge", "a", "b", "c"}, "abc", loseBesideEdge},
+		{"a spare has a later term", six, "abc", advanceSpare},
 		{"one voter with an edge", []string{"e edge", "a"}, "a", restartOnlyVoter},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -235,6 +237,25 @@ func loseBesideEdge(e *electorate) error {
 	voter.stop(true)
 	time.Sleep(e.opts.DeadAfter + simSettled)
 	return e.checkVoters([]peer.ID{e.peers[1].id, e.peers[2].id, voter.id})
+}
+
+// advanceSpare gives a spare a much later term, as a voter has that campaigned before it learned of
+// its demotion. The voters must adopt that term, or it deposes each of their leaders.
+func advanceSpare(e *electorate) error {
+	spare := e.inZone("a", false)[0].up()
+	term := spare.Status().Term + 10*termStep
+	spare.guard.pass(raft.RPC{RespChan: make(chan raft.RPCResponse, 1),
+		Command: &raft.RequestVoteRequest{Term: term, LeadershipTransfer: true,
+			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}})
+	if err := e.settle("abc"); err != nil {
+		return err
+	}
+	for _, p := range e.peers {
+		if s := p.up().Status(); s.Leader == "" || s.Term <= term {
+			return fmt.Errorf("%s follows %q in term %d, want a term after %d", p.id, s.Leader, s.Term, term)
+		}
+	}
+	return nil
 }
 
 // restartOnlyVoter checks that the voter stops at once, and that its next term is above its floor.
