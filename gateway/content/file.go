@@ -41,8 +41,8 @@ func (v *visit) serveFile(p place, h http.Header) error {
 	if p.ModTime.Unix() > 0 {
 		h.Set("Last-Modified", p.ModTime.UTC().Format(http.TimeFormat))
 	}
+	v.locate(h)
 	if !v.path.Mutable() {
-		v.locate(h)
 		h.Set("Cache-Control", forEver)
 	}
 	switch download := v.query.Get("download") == "true"; {

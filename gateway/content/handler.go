@@ -81,9 +81,9 @@ func (h *Handler) ServeCached(w http.ResponseWriter, r *http.Request, contentPat
 	if v.parse() != nil || !v.wantsFile() {
 		return false
 	}
-	var named *resolution
 	if !strings.HasPrefix(contentPath, "/ipfs/") {
-		if named = h.recall(contentPath); named == nil {
+		named := h.recall(contentPath)
+		if named == nil {
 			return false
 		}
 		v.use(named)
@@ -91,8 +91,8 @@ func (h *Handler) ServeCached(w http.ResponseWriter, r *http.Request, contentPat
 	key := v.key()
 	key.Path = contentPath
 	a, ok := h.o.Cache.Answer(key)
-	if ok && named != nil {
-		v.introduce(named, contentPath)
+	if ok {
+		v.markPreview()
 	}
 	return ok && v.send(a, true) == nil
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs/boxo/path"
 	"github.com/maypok86/otter/v2"
 )
 
@@ -57,7 +56,6 @@ type resolution struct {
 	// because a cached response has passed the denials of each.
 	version string
 
-	uri      string // see rootURI
 	revision uint64
 	until    time.Time
 }
@@ -100,12 +98,6 @@ func (v *visit) markPreview() {
 	}
 }
 
-// introduce sets the headers that Serve sets before it looks for a file.
-func (v *visit) introduce(n *resolution, contentPath string) {
-	v.setLocation(v.w.Header(), contentPath, n.uri, contentPath[len("/ipns/")+len(n.aliases[0]):])
-	v.markPreview()
-}
-
 // remember keeps a resolution for ServeCached, if only the cluster can change it. revision was read
 // before the name.
 func (v *visit) remember(n *resolution, revision uint64, ttl time.Duration) {
@@ -123,7 +115,6 @@ func (v *visit) remember(n *resolution, revision uint64, ttl time.Duration) {
 	address = strings.Clone(address)
 	kept.aliases = slices.Concat([]string{address}, n.aliases[1:])
 	kept.root = strings.Split(strings.Join(n.root, "/"), "/")
-	kept.uri = rootURI(path.IPNSNamespace, address)
 	v.resolutions.Set(address, &kept)
 }
 

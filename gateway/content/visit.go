@@ -110,7 +110,19 @@ func (v *visit) addSlash() error {
 func (v *visit) locate(h http.Header) {
 	text := v.path.String()
 	first := v.path.Segments()[1]
-	v.setLocation(h, text, rootURI(v.path.Namespace(), first), text[len("/ipfs/")+len(first):])
+	root, below := rootURI(v.path.Namespace(), first), text[len("/ipfs/")+len(first):]
+	if v.o.Config.DeprecatedXIpfsPath && !strings.ContainsFunc(text, isUnprintable) {
+		h["X-Ipfs-Path"] = []string{text}
+	}
+	if root == "" {
+		return
+	}
+	if strings.ContainsFunc(below, isReserved) {
+		below = strings.ReplaceAll(escapeAll(below), "%2F", "/")
+	}
+	if uri := root + below; len(uri) <= 8<<10 {
+		h["Ipfs-Uri"] = []string{uri}
+	}
 }
 
 // rootURI returns the URI of a CID or name. It is empty for a label, which means nothing to other
@@ -125,22 +137,6 @@ func rootURI(namespace, root string) string {
 		root = strings.ToLower(strings.TrimSuffix(root, "."))
 	}
 	return namespace + "://" + escapeAll(root)
-}
-
-// setLocation is locate for a content path, the URI of its root, and the path below that.
-func (v *visit) setLocation(h http.Header, text, root, below string) {
-	if v.o.Config.DeprecatedXIpfsPath && !strings.ContainsFunc(text, isUnprintable) {
-		h["X-Ipfs-Path"] = []string{text}
-	}
-	if root == "" {
-		return
-	}
-	if strings.ContainsFunc(below, isReserved) {
-		below = strings.ReplaceAll(escapeAll(below), "%2F", "/")
-	}
-	if uri := root + below; len(uri) <= 8<<10 {
-		h["Ipfs-Uri"] = []string{uri}
-	}
 }
 
 // isReserved reports whether a character must be encoded in the path of a URI.
