@@ -210,8 +210,8 @@ func (l locator) name(r *http.Request) (address, moved string, err error) {
 // hasLabel reports whether a published name has a label, and a gateway serves it as a subdomain.
 func (l locator) hasLabel(ctx context.Context, label, gateway string) (bool, error) {
 	rule, named := l.hosts.of(gateway)
-	if !named || !rule.UseSubdomains || !rule.DeserializedResponses || !hasPath(rule, "/ipns") ||
-		strings.Contains(label, ".") || label != strings.ToLower(label) {
+	if !named || !servesLabels(rule) || strings.Contains(label, ".") ||
+		label != strings.ToLower(label) {
 		return false, nil
 	}
 	_, has, err := l.published(ctx, label)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	boxo "github.com/ipfs/boxo/gateway"
 	"github.com/ipfs/kubo/config"
 )
 
@@ -11,11 +12,15 @@ import (
 // takes the node's settings and Options.Hosts, and leaves out wildcards and entries with a port.
 func SubdomainHosts(gw config.Gateway, hosts map[string]Host) (names []string) {
 	for name, rule := range newHostRules(gw, hosts).named {
-		if rule.UseSubdomains && rule.DeserializedResponses && hasPath(rule, "/ipns") &&
-			!strings.ContainsAny(name, "*:") {
+		if servesLabels(rule) && !strings.ContainsAny(name, "*:") {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
 	return names
+}
+
+// servesLabels reports whether a gateway host serves published names at LABEL.ipns.HOST.
+func servesLabels(rule *boxo.PublicGateway) bool {
+	return rule.UseSubdomains && rule.DeserializedResponses && hasPath(rule, "/ipns")
 }

@@ -44,10 +44,8 @@ func weighAnswer(k Key, a *Answer) uint32 {
 // Answer returns a cached response.
 func (c *Cache) Answer(k Key) (*Answer, bool) {
 	c.Generation()
-	a, ok := c.answers.GetIfPresent(k)
-	if ok {
-		c.answers.hits.Add(1)
-	} else {
+	a, ok := c.answers.get(k)
+	if !ok {
 		c.answers.misses.Add(1)
 	}
 	return a, ok

@@ -37,10 +37,7 @@ type Compression struct {
 // Compressed returns a copy if it is in memory. The copy is nil if the file has no useful one.
 func (c *Cache) Compressed(k Compression) (body []byte, known bool) {
 	c.Generation()
-	body, known = c.compressed.GetIfPresent(k)
-	if known {
-		c.compressed.hits.Add(1)
-	}
+	body, known = c.compressed.get(k)
 	return body, known || c.off // without a cache, each request would compress the file
 }
 

@@ -69,11 +69,7 @@ type getNode func(ctx context.Context, id cid.Cid, keep bool) (*Node, error)
 // inMemory returns a cached node.
 func (c *Cache) inMemory(id cid.Cid) (*Node, bool) {
 	c.Generation()
-	n, ok := c.nodes.GetIfPresent(id)
-	if ok {
-		c.nodes.hits.Add(1)
-	}
-	return n, ok
+	return c.nodes.get(id)
 }
 
 // local returns a node from memory or from the local disk.

@@ -34,11 +34,7 @@ type Rules struct {
 func (c *Cache) Rules(ctx context.Context, f RulesFile) (*Rules, error) {
 	cached := func() (*Rules, bool) {
 		c.Generation()
-		r, ok := c.rules.GetIfPresent(f)
-		if ok {
-			c.rules.hits.Add(1)
-		}
-		return r, ok
+		return c.rules.get(f)
 	}
 	return c.rules.share(ctx, f, cached, func() (*Rules, error) {
 		c.rules.misses.Add(1)

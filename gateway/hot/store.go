@@ -36,6 +36,15 @@ func (s *store[K, V]) figures() Stats {
 		uint64(s.EstimatedSize())}
 }
 
+// get returns a cached value, and counts the hit. The caller first checks the generation.
+func (s *store[K, V]) get(key K) (V, bool) {
+	value, ok := s.GetIfPresent(key)
+	if ok {
+		s.hits.Add(1)
+	}
+	return value, ok
+}
+
 // keep caches a value, unless the generation has changed since the work on it began.
 func (s *store[K, V]) keep(key K, value V, began uint64, generation func() uint64) {
 	if generation() != began {
