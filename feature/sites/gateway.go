@@ -38,7 +38,7 @@ func earlier(n keys.Site) (all []gateway.Earlier) {
 		if replaced.After(n.Back) && !v.Denied && v.Path == "" && v.File == "" {
 			all = append(all, gateway.Earlier{Cid: v.Cid, Replaced: replaced})
 		}
-		replaced = v.Since()
+		replaced = v.At
 	}
 	return all
 }

@@ -143,7 +143,7 @@ func trim(n *keys.Site, now time.Time) {
 		case !v.Preview && versionsLeft > 0 && !expired(replaced):
 			kept = append(kept, v)
 			versionsLeft--
-			replaced = v.Since()
+			replaced = v.At
 		}
 	}
 	if len(kept) == 0 && len(n.Versions) > 0 { // a name with only previews must not vanish

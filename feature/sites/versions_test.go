@@ -44,7 +44,7 @@ func TestTrimAfterARestore(t *testing.T) {
 		{Cid: "a", At: old, By: "anna"}}}
 	addVersion(&n, keys.SiteVersion{Cid: "a", At: now, By: "ben"})
 	trim(&n, now.Add(time.Minute))
-	if v := n.Current(); len(n.Versions) != 2 || v.Since() != now || v.At != now ||
+	if v := n.Current(); len(n.Versions) != 2 || v.At != now ||
 		v.Upload() != (keys.SiteStamp{At: old, By: "anna"}) {
 		t.Errorf("the versions are %+v", n.Versions)
 	}

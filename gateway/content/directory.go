@@ -26,13 +26,13 @@ const extraTime = 3 * time.Second
 
 func (v *visit) where(p place) pages.Place {
 	return pages.Place{Path: v.path.String(), Root: v.address(nil), Below: p.below, CID: p.cid(),
-		Host: v.origin.Own, Website: v.origin.Own != "" && !v.origin.Subdomain, Title: v.title}
+		Host: v.origin.Own, Website: v.origin.Own != "" && !v.origin.Subdomain, Title: v.name.Title}
 }
 
 // page sends one of the gateway's own pages about content. build may change its header.
 func (v *visit) page(p place, kind string, build func(http.Header) ([]byte, error)) error {
 	h := p.header()
-	h.Set("Etag", fmt.Sprintf(`"%s-%s_CID-%s"`, kind, v.o.Pages.DesignHash(v.title), p.cid()))
+	h.Set("Etag", fmt.Sprintf(`"%s-%s_CID-%s"`, kind, v.o.Pages.DesignHash(v.name.Title), p.cid()))
 	v.o.Pages.Secure(h)
 	done, err := v.conditions(h)
 	if done {

@@ -24,7 +24,7 @@ func (v *visit) fallback(p place, missing error) error {
 		return v.notFound(p, missing)
 	}
 	// A script gets 404 at the same address, so no cache may give it the page.
-	v.bypassCache()
+	v.uncached = true
 	v.dropFileHeaders()
 	h := v.w.Header()
 	h["Vary"] = append(slices.Clip(h["Vary"]), "Sec-Fetch-Dest")

@@ -59,7 +59,7 @@ func (v *visit) serveFile(p place, h http.Header) error {
 		h.Set("Cache-Control", "no-cache")
 	}
 	v.offerCompression(a, p)
-	if certain && !v.query.Has("go-get") { // which serves an index without the redirect
+	if certain && !v.uncached && !v.query.Has("go-get") { // go-get serves an index without a redirect
 		defer v.o.Cache.Keep(v.key(), a, v.generation)
 	}
 	return v.send(a, false)

@@ -88,7 +88,7 @@ func (v *visit) newResolution(address string, ttl time.Duration) (*resolution, e
 // use makes the visit one of a resolved name.
 func (v *visit) use(n *resolution) {
 	v.root, v.name, v.aliases, v.version = n.root, n.name, n.aliases, n.version
-	v.title, v.file, v.caching = n.name.Title, n.file, n.caching
+	v.file, v.caching = n.file, n.caching
 }
 
 // markPreview keeps a preview out of search engines.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"net/http"
 	"net/url"
 	gopath "path"
@@ -72,7 +71,7 @@ func (v *visit) publishedSite() error {
 		return err
 	}
 	if !hasFile && (rule.Line == 0 || rule.CatchAll) && website.IsHashed(v.sitePath()) {
-		v.bypassCache() // the response changes with the time and with the name's history
+		v.uncached = true // the response changes with the time and with the name's history
 		if old, ok := v.findEarlier(); ok {
 			return v.serveFile(old, old.header())
 		}
@@ -99,10 +98,6 @@ func (v *visit) lacksFile(p place, err error) bool {
 	}
 	return errors.Is(err, errNoLink)
 }
-
-// bypassCache keeps the response out of the answer cache, because it depends on more than its key.
-// The cache takes no response of another generation.
-func (v *visit) bypassCache() { v.generation = math.MaxUint64 }
 
 // find is open with clean URLs for published names: /about is about.html, unless there is a file
 // about or about/index.html. A single file is also found under its name.

@@ -40,6 +40,7 @@ type visit struct {
 	ctx        context.Context
 	origin     Origin
 	generation uint64 // of the cache, before anything was read
+	uncached   bool   // the response depends on more than its key, so the cache must not keep it
 	held       int64  // share of Handler.memory
 
 	query  url.Values
@@ -48,21 +49,21 @@ type visit struct {
 	path   path.Path
 	below  []string // the path after its CID or name
 
-	target      path.ImmutablePath // path with its name resolved
-	root        []string           // target without below
-	caching     string
-	version     string      // see resolution
-	aliases     []string    // all addresses of the name
-	name        Name        // zero unless the name is published
-	title, file string      // of a published name
-	headers     http.Header // from its _headers file
+	target  path.ImmutablePath // path with its name resolved
+	root    []string           // target without below
+	caching string
+	version string      // see resolution
+	aliases []string    // all addresses of the name
+	name    Name        // zero unless the name is published
+	file    string      // of a published single file
+	headers http.Header // from its _headers file
 }
 
 func reads(r *http.Request) bool {
 	return r.Method == http.MethodGet || r.Method == http.MethodHead
 }
 
-func (v *visit) isPublished() bool { return v.title != "" }
+func (v *visit) isPublished() bool { return v.name.Title != "" }
 func (v *visit) hasSlash() bool    { return strings.HasSuffix(v.r.URL.Path, "/") }
 
 // filename returns the name under which the client wants to save the response, or "".

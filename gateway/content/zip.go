@@ -30,7 +30,7 @@ func (v *visit) wantsZIP() bool { return v.query.Get("download") == "zip" }
 
 // zip sends a directory as a ZIP file, which every desktop opens.
 func (v *visit) zip(dir place) error {
-	name := cmp.Or(v.title, dir.cid().String())
+	name := cmp.Or(v.name.Title, dir.cid().String())
 	if len(dir.below) > 0 {
 		name = dir.below[len(dir.below)-1]
 	}

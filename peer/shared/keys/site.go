@@ -126,9 +126,6 @@ func (v SiteVersion) Target() string {
 	return "/ipfs/" + v.Cid
 }
 
-// Since returns the time when the version last became current.
-func (v SiteVersion) Since() time.Time { return v.At }
-
 // Upload returns the change that first added the version to its name.
 func (v SiteVersion) Upload() SiteStamp {
 	if v.Restored {
