@@ -20,8 +20,8 @@ type AuditEntry struct {
 // IsByUser reports whether the credential was a user with a password.
 func (e AuditEntry) IsByUser() bool { return strings.HasPrefix(e.Credential, "user ") }
 
-// Author names the author of the change for people. It adds the credential of a user, and that of a
-// request for the operator, unless the account has the same name.
+// Author returns the display name of the change's author. For users and for the operator it adds
+// the credential, unless the account has the same name.
 func (e AuditEntry) Author(names AccountNames) string {
 	person := strings.TrimPrefix(e.Credential, "user ")
 	if !e.IsByUser() && e.Account != "" || e.Credential == e.Account || person == names.Of(e.Account) {

@@ -60,8 +60,8 @@ type Options struct {
 	// leader at any moment. While there is a reason, calls that need a leader fail immediately with
 	// ErrNotMember and the reason. nil: there is none.
 	Outside func() error
-	// ExpectsNoLeader reports that a leader has been missing for longer than an election takes. Calls
-	// that need one then fail with ErrNoLeader, even those that are waiting. nil: they always wait.
+	// ExpectsNoLeader reports that a leader has been missing for longer than an election takes. New
+	// and waiting calls to the leader then fail with ErrNoLeader. nil: they always wait.
 	ExpectsNoLeader func() bool
 	// Outdated returns the members of releases that lease only credentials. nil: there are none.
 	Outdated func(context.Context) ([]peer.ID, error)

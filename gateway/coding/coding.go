@@ -25,8 +25,8 @@ const (
 	Gzip   Coding = "gzip"
 )
 
-// brotliLevel is a compromise, because the first visitor waits for the result. The highest level
-// saves another tenth, and takes fifty times as long.
+// brotliLevel is a compromise, because the first visitor waits for the result. Higher levels
+// save little more, and are much slower.
 const brotliLevel = 6
 
 // ErrUseless means that a coding does not give a usable, smaller copy of the content.

@@ -165,7 +165,7 @@ func refusesField(err error, field string) bool {
 		strings.Contains(err.Error(), "unknown field")
 }
 
-// showWarnings prints warnings. --quiet hides only those that do not break the website.
+// showWarnings prints warnings. --quiet hides all but the breaking ones.
 func showWarnings(s *session, warnings []wire.Warning) {
 	for _, w := range warnings {
 		if w.Breaks || !s.quiet {

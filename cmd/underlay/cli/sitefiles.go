@@ -62,8 +62,8 @@ func scanSite(at string, withHidden bool) (*siteFiles, error) {
 	return site, err
 }
 
-// list returns the entries of the folder at a path of the website. within has the real paths of the
-// folders that lead there, and ends with that of the folder itself.
+// list returns the entries of the folder at a path of the website. within has the real paths of its
+// parent folders, followed by its own.
 func (s *siteFiles) list(at string, within []string) (entries []siteEntry, err error) {
 	folder := within[len(within)-1]
 	found, err := os.ReadDir(folder)
@@ -133,7 +133,7 @@ func (s *siteFiles) resolve(e *siteEntry, f fs.DirEntry, within []string) (strin
 	return "", nil
 }
 
-// report says what was left out.
+// report lists the omitted entries.
 func (s *siteFiles) report(to *session) {
 	const few = 10
 	if len(s.hidden) > 0 {
