@@ -35,8 +35,15 @@ func Path(text string) (path.Path, error) {
 			return p, nil
 		}
 	}
+	for word := range strings.FieldsFuncSeq(text, isSeparator) {
+		if err := IDLength(word); err != nil {
+			return nil, err
+		}
+	}
 	return nil, fmt.Errorf("%q %w", text, ErrNoContent)
 }
+
+func isSeparator(r rune) bool { return r == '/' || unicode.IsSpace(r) }
 
 // isWrapping reports whether r is a space or a quote, which pasting may add around a text.
 func isWrapping(r rune) bool {
@@ -127,6 +134,9 @@ func newPath(namespace, root, below string) (path.Path, bool) {
 // rootOf corrects the case of a root, because keyboards may capitalize the first letter, and host
 // names are lower case.
 func rootOf(namespace, root string) (string, bool) {
+	if IDLength(root) != nil {
+		return "", false
+	}
 	switch namespace {
 	case path.IPFSNamespace:
 		for _, written := range []string{root, strings.ToLower(root)} {
