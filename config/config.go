@@ -64,7 +64,12 @@ type Gateway struct {
 	DeniedStatus     int
 	PurgeURL         weburl.URL
 	PurgeTokenFile   string
-	CacheMiB         int
+
+	CloudflareZone      string
+	CloudflareTokenFile string
+	CloudflareURL       weburl.URL
+
+	CacheMiB int
 }
 
 // API configures the private listeners.

@@ -38,6 +38,7 @@ func TestDefault(t *testing.T) {
 				MaxPathLength: 8192, MaxPathDepth: 256, MaxHeaderBytes: 16384, MaxDirectoryEntries: 10000,
 			},
 			DenylistInterval: time.Hour, DeniedStatus: 410,
+			CloudflareURL: "https://api.cloudflare.com/client/v4",
 		},
 		API:    API{Listen: "127.0.0.1:9095", RESTListen: "127.0.0.1:9094"},
 		Access: Access{OIDC: OIDC{GroupsClaim: "groups"}},

@@ -45,9 +45,9 @@ func (g *Gateway) addressRows() []Setting {
 
 func (g *Gateway) limitRows() []Setting {
 	return []Setting{
-		live(&g.TrustedProxies, "gateway.trusted_proxies", "", each(prefixProblem),
+		live(&g.TrustedProxies, "gateway.trusted_proxies", "", each(proxyProblem),
 			"Addresses and prefixes of load balancers whose headers name the client, such as 10.0.0.0/16; "+
-				"empty: none. Bucket policies use them too."),
+				"cloudflare: Cloudflare's published ranges; empty: none. Bucket policies use them too."),
 		live(&g.TrustedHeaders, "gateway.trusted_headers",
 			"X-Forwarded-For,X-Forwarded-Host,X-Forwarded-Proto", each(headerProblem),
 			"Headers that these balancers set themselves, of the three here and Forwarded. Clients can "+
@@ -135,6 +135,13 @@ func (g *Gateway) contentRows() []Setting {
 				"peers."),
 		fixed(&g.PurgeTokenFile, "gateway.purge_token_file", "", nil,
 			"File with the bearer token for that URL, read for each call."),
+		fixed(&g.CloudflareZone, "gateway.cloudflare_zone", "", optional(zoneProblem),
+			"ID of the Cloudflare zone to purge when content is denied or a name changes; empty: none. "+
+				"The same on all peers."),
+		fixed(&g.CloudflareTokenFile, "gateway.cloudflare_token_file", "", nil,
+			"File with an API token that has the permission Cache Purge in that zone, read for each call."),
+		fixed(&g.CloudflareURL, "gateway.cloudflare_url", "https://api.cloudflare.com/client/v4",
+			optional(cloudflareURLProblem), "URL of Cloudflare's API, for tests and proxies."),
 		fixed(&g.CacheMiB, "gateway.cache_mib", "0", atLeast(-1),
 			"Memory for popular files, in MiB; 0: a sixteenth of the machine's, -1: none."),
 	}

@@ -86,7 +86,8 @@ func (d *daemon) secrets(conf config.Config) []string {
 		found = append(found, string(now.admin), string(now.metrics))
 	}
 	for _, file := range []string{filepath.Join(conf.DataDir, "cluster", "secret"),
-		conf.Gateway.PurgeTokenFile, conf.Access.OIDC.ClientSecretFile} {
+		conf.Gateway.PurgeTokenFile, conf.Gateway.CloudflareTokenFile,
+		conf.Access.OIDC.ClientSecretFile} {
 		if raw, err := os.ReadFile(file); err == nil {
 			found = append(found, string(raw))
 		}

@@ -53,7 +53,7 @@ func (d *daemon) pinningOptions() (pinservice.Options, error) {
 func (d *daemon) sitesOptions() (sites.Options, error) {
 	g := d.conf.Gateway
 	o := sites.Options{Account: accounts.OwnerNamed, Hosts: d.domainSettings(),
-		HasCDN: g.PurgeURL != "", Logger: d.log(logging.Peer)}
+		HasCDN: g.HasCDN(), Logger: d.log(logging.Peer)}
 	if g.TLSListen == "" {
 		return o, nil
 	}

@@ -192,7 +192,7 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 }
 
 func trustedProxies(c config.Config) gateway.Trust {
-	return gateway.Trust{Proxies: config.Prefixes(c.Gateway.TrustedProxies),
+	return gateway.Trust{Proxies: c.Gateway.Proxies(),
 		Headers: c.Gateway.TrustedHeaders}
 }
 
