@@ -29,6 +29,9 @@ type check struct {
 	result wire.Domain
 	name   string // the IPNS name
 	want   route  // of the gateway
+	apex   bool   // the host is the top of a zone
+	// forwarded reports that another server redirects the host's visitors to the name's www host.
+	forwarded bool
 }
 
 // Check tests whether visitors to host reach the given IPNS name. If only the certificate is
@@ -39,12 +42,13 @@ func (d *Domains) Check(ctx context.Context, host, name string) wire.Domain {
 	c := check{Domains: d, name: name,
 		result: wire.Domain{Host: host, URL: d.URL(host), Records: []wire.DNSRecord{}}}
 	err := c.checkRoute(ctx)
-	if err == nil && c.result.State == wire.DomainWorks && d.o.Certs != nil {
+	if err == nil && c.result.State == wire.DomainWorks && d.o.Certs != nil && !c.forwarded {
 		err = c.checkCertificate(ctx)
 	}
 	if err != nil {
 		c.report(wire.DomainUnknown, "The check failed: %s.", err)
 	}
+	c.explainAlias()
 	return c.result
 }
 
@@ -59,7 +63,8 @@ func (c *check) checkRoute(ctx context.Context) (err error) {
 		return errors.New("the cluster does not know its public address; set gateway.public_url")
 	}
 	zone, server, zoneErr := c.zoneOf(ctx, host)
-	c.suggest(zone == host || strings.Count(host, ".") == 1) // even if the gateway has no route
+	c.apex = zone == host || isRegistrable(host)
+	c.suggest() // even if the gateway has no route
 	if err != nil {
 		return err
 	}
@@ -81,33 +86,6 @@ func (c *check) checkRoute(ctx context.Context) (err error) {
 		c.checkForeignRoute(ctx, seen)
 	}
 	return nil
-}
-
-// suggest lists the records that lead to the gateway. A zone apex cannot have a CNAME.
-func (c *check) suggest(top bool) {
-	add := func(kind, value string) {
-		c.result.Records = append(c.result.Records,
-			wire.DNSRecord{Name: c.result.Host, Type: kind, Value: value})
-	}
-	gateway := c.gateway.Hostname()
-	_, noIP := netip.ParseAddr(gateway)
-	switch {
-	case noIP != nil && !top:
-		add("CNAME", gateway+".")
-	case len(c.want.addrs) == 0:
-		add("ALIAS", gateway+".")
-	default:
-		for _, ip := range c.want.addrs {
-			add(typeOf(ip), ip.String())
-		}
-	}
-}
-
-func typeOf(ip netip.Addr) string {
-	if ip.Is4() {
-		return "A"
-	}
-	return "AAAA"
 }
 
 func (c *check) isGateway(ip netip.Addr) bool { return slices.Contains(c.want.addrs, ip) }
@@ -134,8 +112,7 @@ func (c *check) checkGateway(ctx context.Context, seen route) {
 			c.report(wire.DomainWorks, "%s works.", host)
 			return
 		case got.badCertificate:
-			c.report(wire.DomainCertificate, "The record is right, but the load balancer has no "+
-				"certificate for %s. Ask the operator to add one.", host)
+			c.reportBalancerCertificate()
 		case got.status != 0:
 			c.report(wire.DomainProxy, "The record is right, but a proxy before the gateway answers with "+
 				"status %d. Ask the operator to pass on requests for %s with their Host header.",
@@ -144,7 +121,13 @@ func (c *check) checkGateway(ctx context.Context, seen route) {
 	}
 }
 
-// checkForeignRoute checks a host that leads elsewhere. A CDN in front the gateway's route is fine.
+func (c *check) reportBalancerCertificate() {
+	c.report(wire.DomainCertificate, "The record is right, but the load balancer has no "+
+		"certificate for %s. Ask the operator to add one.", c.result.Host)
+}
+
+// checkForeignRoute checks a host with other addresses than the gateway's. They may be a CDN's, or
+// those that the gateway's balancer has given to the provider of a flattened record.
 func (c *check) checkForeignRoute(ctx context.Context, seen route) {
 	host, others := c.result.Host, c.foreignAddrs(seen)
 	wrong := func(kind string, to any) {
@@ -162,6 +145,12 @@ func (c *check) checkForeignRoute(ctx context.Context, seen route) {
 		switch {
 		case got.ours:
 			c.report(wire.DomainWorks, "%s works, through %s.", host, ip)
+		case got.gatewayCertificate:
+			c.reportBalancerCertificate()
+			return
+		case got.redirect == "www."+host:
+			c.checkForward(ctx, got.redirect)
+			return
 		case got.proxy:
 			c.report(wire.DomainProxy, "%s leads to a proxy or CDN at %s, which answers with status %d in "+
 				"the place of the gateway. Turn the proxy off (\"DNS only\"), or let it pass on all "+
@@ -177,7 +166,9 @@ func (c *check) checkForeignRoute(ctx context.Context, seen route) {
 // answer is the result of a probe. The zero value means no response.
 type answer struct {
 	status                      int
+	redirect                    string // the host in the Location header
 	ours, proxy, badCertificate bool
+	gatewayCertificate          bool // the bad certificate names the gateway's own host
 }
 
 // probeOrigin returns the origin to probe. The gateway's own HTTPS works only after a probe passes.
@@ -202,14 +193,22 @@ func (c *check) probe(ctx context.Context, ip netip.Addr) (a answer) {
 			return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(ip.String(), port))
 		}}
 	resp, err := transport.RoundTrip(req)
+	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return answer{badCertificate: true,
+			gatewayCertificate: bad.UnverifiedCertificates[0].VerifyHostname(c.gateway.Hostname()) == nil}
+	}
 	if err != nil {
-		return answer{badCertificate: errors.As(err, new(*tls.CertificateVerificationError))}
+		return a
 	}
 	defer resp.Body.Close()
+	if to, err := resp.Location(); err == nil {
+		a.redirect = strings.ToLower(to.Hostname())
+	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, int64(len(c.name))+1))
-	return answer{status: resp.StatusCode, ours: err == nil && string(body) == c.name,
-		proxy: slices.ContainsFunc([]string{"Via", "CF-Ray", "X-Cache", "Cache-Status", "Proxy-Status"},
-			func(header string) bool { return resp.Header.Get(header) != "" })}
+	a.status, a.ours = resp.StatusCode, err == nil && string(body) == c.name
+	a.proxy = slices.ContainsFunc([]string{"Via", "CF-Ray", "X-Cache", "Cache-Status", "Proxy-Status"},
+		func(header string) bool { return resp.Header.Get(header) != "" })
+	return a
 }
 
 // checkCertificate checks CAA records even if there is a certificate, because renewals need them.

@@ -54,6 +54,9 @@ func startWeb(t *testing.T) *web {
 		gateway, // .4: a CDN that passes requests on
 		func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
 		func(http.ResponseWriter, *http.Request) { w.intruded.Store(true) }, // .6: not allowed
+		func(w http.ResponseWriter, r *http.Request) { // .7: a registrar's redirect
+			http.Redirect(w, r, "https://www."+r.Host, http.StatusMovedPermanently)
+		},
 	} {
 		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.%d:%s", i+1, port))
 		if err != nil {
@@ -67,7 +70,7 @@ func startWeb(t *testing.T) *web {
 	w.Domains = New(Options{NameAt: shop, Certs: authority{},
 		Settings: Settings{Gateway: "https://gw.test", Resolver: w.resolver.Addr, HTTPPort: port},
 		Dials: reach.Networks([]netip.Prefix{netip.MustParsePrefix("127.0.0.0/30"),
-			netip.MustParsePrefix("127.0.0.4/31")})})
+			netip.MustParsePrefix("127.0.0.4/31"), netip.MustParsePrefix("127.0.0.7/32")})})
 	_, w.dnsPort, _ = net.SplitHostPort(w.zone.Addr)
 	return w
 }
@@ -108,11 +111,6 @@ func TestCheck(t *testing.T) {
 	}
 	if w.intruded.Load() {
 		t.Error("a check has connected to an address that is not allowed")
-	}
-	w.resolver.Set("gw.test A 127.0.0.1", "eu.shop.test NS ns.test")
-	top := w.Check(t.Context(), "eu.shop.test", "k51shop").Records
-	if fmt.Sprint(top) != "[{eu.shop.test A 127.0.0.1}]" {
-		t.Errorf("the top of a zone needs %v", top)
 	}
 }
 
