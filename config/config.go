@@ -100,6 +100,7 @@ type OIDC struct {
 	Issuer           string
 	ClientID         string
 	ClientSecretFile string
+	RequestScopes    []string
 	GroupsClaim      string
 	// Groups maps each group to its space-separated scopes.
 	Groups map[string]string

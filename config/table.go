@@ -182,13 +182,16 @@ func (c *Config) apiRows() []Setting {
 				"cluster while any peer has it. See docs/reference/access.md."),
 		fixed(&c.Access.OIDC.Issuer, "access.oidc.issuer", "", nil,
 			"URL of the OpenID Connect provider at which people sign in to the console; empty: none. See "+
-				"docs/reference/access.md."),
+				"docs/operate/sign-in.md."),
 		fixed(&c.Access.OIDC.ClientID, "access.oidc.client_id", "", nil,
 			"The cluster's client ID at the provider."),
 		fixed(&c.Access.OIDC.ClientSecretFile, "access.oidc.client_secret_file", "", nil,
 			"File with the cluster's client secret."),
+		fixed(&c.Access.OIDC.RequestScopes, "access.oidc.request_scopes", "", each(oauthScope),
+			"OAuth scopes to request besides openid; empty: profile, email and, if the provider lists "+
+				"it, groups."),
 		fixed(&c.Access.OIDC.GroupsClaim, "access.oidc.groups_claim", "groups", nil,
-			"Claim of the provider with the groups of a person."),
+			"Claim with the groups of a person: its name, or a path such as realm_access.roles."),
 		fixed(&c.Access.OIDC.Groups, "access.oidc.groups", "", nil,
 			"Scopes of each group, separated by spaces, such as staff: add pin. Others cannot sign in."),
 		fixed(&c.PSA.Listen, "psa.listen", "127.0.0.1:9097", nil,

@@ -74,7 +74,7 @@ func (c Config) checkCombinations(fs *faults) {
 func (o OIDC) check(fs *faults) {
 	const at = "access.oidc."
 	if o.Issuer == "" {
-		if o.ClientID != "" || o.ClientSecretFile != "" || len(o.Groups) > 0 {
+		if o.ClientID != "" || o.ClientSecretFile != "" || len(o.RequestScopes)+len(o.Groups) > 0 {
 			fs.add(at+"issuer", "must be set for the other settings of access.oidc")
 		}
 		return
@@ -91,6 +91,13 @@ func (o OIDC) check(fs *faults) {
 			fs.add(at+need.name, "must be set with access.oidc.issuer")
 		}
 	}
+}
+
+// oauthScope checks the syntax of a scope, as in section 3.3 of RFC 6749.
+func oauthScope(scope string) string {
+	illegal := func(c rune) bool { return c <= ' ' || c > '~' || c == '"' || c == '\\' }
+	return unless(scope != "" && !strings.ContainsFunc(scope, illegal),
+		"must be one scope, such as groups; separate several with commas")
 }
 
 func (c Config) checkReplication(fs *faults) {

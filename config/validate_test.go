@@ -292,6 +292,8 @@ func TestCheckOIDC(t *testing.T) {
 		"no client":     {func(o *OIDC) { o.ClientID = "" }, "access.oidc.client_id"},
 		"no secret":     {func(o *OIDC) { o.ClientSecretFile = "" }, "access.oidc.client_secret_file"},
 		"no groups":     {func(o *OIDC) { o.Groups = nil }, "access.oidc.groups"},
+		"only scopes": {func(o *OIDC) { *o = OIDC{RequestScopes: []string{"email"}} },
+			"access.oidc.issuer"},
 	} {
 		o := whole
 		c.edit(&o)
@@ -302,4 +304,13 @@ func TestCheckOIDC(t *testing.T) {
 			t.Errorf("%s: %v, want %q", name, text, c.want)
 		}
 	}
+}
+
+func TestRequestScopes(t *testing.T) {
+	c := Default(env(nil))
+	c.Access.OIDC = OIDC{Issuer: "https://a.example", ClientID: "c", ClientSecretFile: "f",
+		GroupsClaim: "groups", Groups: map[string]string{"ops": "admin"},
+		RequestScopes: []string{"federated:id", "https://a.example/groups", "email groups"}}
+	wantLines(t, c.Validate(), "access.oidc.request_scopes[2]: must be one scope, such as groups; "+
+		"separate several with commas")
 }

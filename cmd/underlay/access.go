@@ -121,7 +121,7 @@ func certificates(conf config.API) tlsfiles.Files {
 // oidcOptions reads the client's secret, and the scopes of each group.
 func oidcOptions(conf config.OIDC) (o accounts.OIDC, err error) {
 	o = accounts.OIDC{Issuer: conf.Issuer, ClientID: conf.ClientID, GroupsClaim: conf.GroupsClaim,
-		Groups: make(map[string]access.Scopes)}
+		RequestScopes: conf.RequestScopes, Groups: make(map[string]access.Scopes)}
 	secret, err := conf.ReadClientSecret()
 	if err != nil {
 		return o, err

@@ -12,7 +12,7 @@ import (
 func TestDirectoryNamesAPerson(t *testing.T) {
 	p, r := newIDP(t), newRigs(t, 1, nil)[0]
 	r.token("", `"admin"`)
-	p.claims = map[string]any{"sub": "4f2a", "groups": "staff", "email": "anna@example.org"}
+	p.Claims = map[string]any{"sub": "4f2a", "groups": "staff", "email": "anna@example.org"}
 	r.useProvider(p, "groups", map[string]access.Scopes{"staff": access.Read})
 	session, _ := r.logIn()
 	var all []wire.AccountName

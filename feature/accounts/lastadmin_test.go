@@ -42,7 +42,7 @@ func TestWaysToLoseTheLastAdmin(t *testing.T) {
 				r.token(admin, `"admin"`, c.other)
 			} else if c.other == "person" {
 				p := newIDP(t)
-				p.claims = map[string]any{"sub": "1", "groups": "ops"}
+				p.Claims = map[string]any{"sub": "1", "groups": "ops"}
 				r.useProvider(p, "groups", map[string]access.Scopes{"ops": access.Admin})
 				r.logIn()
 			}

@@ -7,16 +7,19 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/test/testkit/oidctest"
 )
 
+func newIDP(t *testing.T) *oidctest.Provider { return oidctest.New(t, "", oidctest.Product{}) }
+
 // loginRigs returns two peers of a closed cluster that sign in at a provider.
-func loginRigs(t *testing.T) (p *idp, rigs []*rig) {
+func loginRigs(t *testing.T) (p *oidctest.Provider, rigs []*rig) {
 	t.Helper()
 	p = newIDP(t)
-	p.claims = map[string]any{"sub": "248289", "email": "jane@example.org",
+	p.Claims = map[string]any{"sub": "248289", "email": "jane@example.org",
 		"groups": []string{"staff", "ops"}}
 	rigs = newRigs(t, 2, func(o *Options) {
-		o.OIDC = OIDC{Issuer: p.server.URL, ClientID: "underlay", ClientSecret: idpSecret,
+		o.OIDC = OIDC{Issuer: p.Issuer, ClientID: "underlay", ClientSecret: oidctest.Secret,
 			GroupsClaim: "groups", Groups: map[string]access.Scopes{"ops": access.Admin,
 				"staff": access.Add, "guests": access.Read}}
 	})
@@ -38,6 +41,13 @@ func (r *rig) beginLogin(cookies ...*http.Cookie) *http.Request {
 	if err != nil {
 		r.t.Fatal(err)
 	}
+	return r.visitProvider(to, append(cookies, state)...)
+}
+
+// visitProvider opens a URL of the provider, and returns the request with which the browser comes
+// back.
+func (r *rig) visitProvider(to string, cookies ...*http.Cookie) *http.Request {
+	r.t.Helper()
 	browser := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse
 	}}
@@ -51,7 +61,7 @@ func (r *rig) beginLogin(cookies ...*http.Cookie) *http.Request {
 		r.t.Fatalf("the provider answers %s and sends to %q", resp.Status, back)
 	}
 	req := httptest.NewRequest("GET", back, nil)
-	for _, c := range append(cookies, state) {
+	for _, c := range cookies {
 		req.AddCookie(c)
 	}
 	return req
@@ -74,7 +84,7 @@ func TestLogin(t *testing.T) {
 		owner.Name != "jane@example.org" {
 		t.Errorf("the account is %+v", owner)
 	}
-	p.claims["groups"] = "guests"
+	p.Claims["groups"] = "guests"
 	if _, _, err = rigs[0].guard.FinishLogin(rigs[1].beginLogin()); err != nil {
 		t.Fatal(err)
 	}
@@ -97,16 +107,16 @@ func TestRefusedLogins(t *testing.T) {
 		"a forged cookie": {func(q *http.Request) {
 			q.Header.Set("Cookie", loginCookie+"=e30")
 		}, "began in another browser"},
-		"an expired code": {func(*http.Request) { clear(p.codes) }, "invalid_grant"},
+		"an expired code": {func(*http.Request) { clear(p.Codes) }, "invalid_grant"},
 		"a refusal of the provider": {func(q *http.Request) { q.URL.RawQuery += "&error=access_denied" },
 			"access_denied"},
-		"no mapped group": {func(*http.Request) { p.claims["groups"] = []string{"others"} },
+		"no mapped group": {func(*http.Request) { p.Claims["groups"] = []string{"others"} },
 			"in no group that may use this cluster"},
-		"another nonce": {func(*http.Request) { p.claims["nonce"] = "x" }, "belongs to another sign-in"},
-		"another audience": {func(*http.Request) { p.claims["nonce"] = nil; p.claims["aud"] = "x" },
+		"another nonce": {func(*http.Request) { p.Claims["nonce"] = "x" }, "belongs to another sign-in"},
+		"another audience": {func(*http.Request) { p.Claims["nonce"] = nil; p.Claims["aud"] = "x" },
 			"is not valid"},
 	} {
-		p.claims = map[string]any{"sub": "1", "groups": []string{"ops"}}
+		p.Claims = map[string]any{"sub": "1", "groups": []string{"ops"}}
 		req := r.beginLogin()
 		c.edit(req)
 		if _, cookie, err := r.guard.FinishLogin(req); cookie != nil || err == nil ||
@@ -120,7 +130,7 @@ func TestRefusedLogins(t *testing.T) {
 func TestProviderDown(t *testing.T) {
 	p, rigs := loginRigs(t)
 	r := rigs[0]
-	p.server.Close()
+	p.Server.Close()
 	if _, _, err := r.guard.BeginLogin(httptest.NewRequest("GET", "/", nil), "/ui/"); err == nil ||
 		!strings.Contains(err.Error(), "sign in with a password") {
 		t.Errorf("the provider is down: %v", err)

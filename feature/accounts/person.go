@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -22,48 +21,36 @@ type person struct {
 	scopes                access.Scopes
 }
 
-// personOf returns the person whom the claims of an ID token describe.
-func (p *provider) personOf(subject string, claims map[string]any) (who person, err error) {
+// personOf returns the person whom the claims describe. No scopes means that the person is in no
+// configured group. If the groups are unknown, it returns an error instead.
+func (p *provider) personOf(sent claims) (who person, err error) {
+	subject := sent.subject
 	invisible := func(c rune) bool { return c <= ' ' || c > '~' }
 	if subject == "" || len(subject) > 255 || strings.ContainsFunc(subject, invisible) {
-		return who, refuse(http.StatusBadGateway, "the provider's subject %q is not 1 to 255 visible "+
-			"ASCII characters", subject)
+		return who, refuse(http.StatusBadGateway, "the provider's subject %s is not 1 to 255 visible "+
+			"ASCII characters", quote(subject, maxShownValue))
 	}
-	dropUnverified(claims)
 	who = person{issuer: p.Issuer, subject: subject, name: subject}
 	for _, claim := range []string{"email", "preferred_username", "name"} {
-		if name, _ := claims[claim].(string); name != "" && checkName(name, tokenNames) == nil {
+		name, _ := sent.get(claim).(string)
+		if checkName(name, tokenNames) == nil && !sent.unverified(name) {
 			who.name = name
 			break
 		}
 	}
-	for group, scopes := range p.Groups {
-		if hasGroup(claims[p.GroupsClaim], group) {
-			who.scopes |= scopes
+	value := sent.get(p.GroupsClaim)
+	groups, ok := groupsIn(value)
+	if marker := sent.withheld(p.GroupsClaim); marker != "" {
+		return who, p.groupsWithheld(who, marker)
+	} else if !ok {
+		return who, p.notGroups(who, value)
+	}
+	for _, group := range groups {
+		if !sent.unverified(group) {
+			who.scopes |= p.Groups[group]
 		}
 	}
 	return who, nil
-}
-
-// dropUnverified removes an e-mail address that the provider marks as unverified, from all claims.
-// Anybody may have entered it. Some providers send the mark as a string, and some send none.
-func dropUnverified(claims map[string]any) {
-	verified := claims["email_verified"]
-	if verified == nil || verified == true || verified == "true" {
-		return
-	}
-	address, _ := claims["email"].(string)
-	for name, value := range claims {
-		if text, ok := value.(string); ok && strings.EqualFold(text, address) {
-			delete(claims, name)
-		}
-	}
-}
-
-// hasGroup reports whether a claim names a group. The claim is a list or a single name.
-func hasGroup(claim any, group string) bool {
-	list, _ := claim.([]any)
-	return claim == group || slices.Contains(list, any(group))
 }
 
 // personID returns the ID of a person's credential and account. It is the subject, unless that
@@ -98,9 +85,7 @@ func (g *Guard) admitPerson(ctx context.Context, who person) (*credential, error
 
 // refusePerson ends the sessions and tokens of a person without a group, and returns the refusal.
 // The credential stays, without scopes, because the removal of the last one would open the cluster.
-func (g *Guard) refusePerson(ctx context.Context, who person) error {
-	refused := refuse(http.StatusForbidden, "%s is in no group that may use this cluster; an "+
-		"administrator can add one in access.oidc.groups", who.name)
+func (g *Guard) refusePerson(ctx context.Context, who person, refused *refusal) error {
 	action := new(consensus.Action)
 	err := g.registry.change(consensus.WithAction(ctx, action), func(e *edit) error {
 		old := e.byKey[personKeys+e.personID(who)]

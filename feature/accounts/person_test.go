@@ -12,12 +12,13 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/oidctest"
 )
 
 // useProvider gives the peer other settings, as a restart does.
-func (r *rig) useProvider(p *idp, groupsClaim string, groups map[string]access.Scopes) {
+func (r *rig) useProvider(p *oidctest.Provider, groupsClaim string, groups map[string]access.Scopes) {
 	r.guard = newGuard(r.t, r.registry, Options{Terms: Terms{Open: true}, Logger: r.guard.logger,
-		OIDC: OIDC{Issuer: p.server.URL, ClientID: "underlay", ClientSecret: idpSecret,
+		OIDC: OIDC{Issuer: p.Issuer, ClientID: "underlay", ClientSecret: oidctest.Secret,
 			GroupsClaim: groupsClaim, Groups: groups}})
 	r.handler = r.guard.Wrap(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(passed)
@@ -48,7 +49,7 @@ func TestRemovalFromAllGroups(t *testing.T) {
 	p, rigs := loginRigs(t)
 	for name, groups := range map[string]any{"no group": []string{}, "no claim": nil,
 		"only unknown groups": []string{"others"}} {
-		p.claims["groups"] = "ops"
+		p.Claims["groups"] = "ops"
 		session, before := rigs[0].logIn()
 		var issued struct{ Token string }
 		rigs[0].decode(rigs[0].browse("POST", "/token", session).Body.String(), &issued)
@@ -60,12 +61,12 @@ func TestRemovalFromAllGroups(t *testing.T) {
 				}
 			}
 		}
-		p.claims["groups"] = groups
+		p.Claims["groups"] = groups
 		if _, _, err := rigs[0].guard.FinishLogin(rigs[0].beginLogin()); err == nil {
 			t.Fatalf("%s: signed in", name)
 		}
 		ended("after the refusal")
-		p.claims["groups"] = "ops"
+		p.Claims["groups"] = "ops"
 		if _, after := rigs[0].logIn(); after.Account != before.Account {
 			t.Errorf("%s: returns as %q, was %q", name, after.Account, before.Account)
 		}
@@ -77,10 +78,10 @@ func TestRemovalFromAllGroups(t *testing.T) {
 func TestRemovalOfTheOnlyPerson(t *testing.T) {
 	p, r := newIDP(t), newRigs(t, 1, nil)[0]
 	r.useProvider(p, "groups", map[string]access.Scopes{"ops": access.Admin})
-	p.claims = map[string]any{"sub": "1", "groups": "ops"}
+	p.Claims = map[string]any{"sub": "1", "groups": "ops"}
 	session, _ := r.logIn()
 	r.inSession(session, r.signOut)
-	p.claims["groups"] = nil
+	p.Claims["groups"] = nil
 	if _, _, err := r.guard.FinishLogin(r.beginLogin()); err == nil {
 		t.Fatal("signed in")
 	}
@@ -98,9 +99,9 @@ func TestSubjectsOfSeveralIssuers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newRigs(t, 1, nil)[0]
 			r.token("", `"admin"`)
-			providers := []*idp{newIDP(t), newIDP(t), newIDP(t)}
+			providers := []*oidctest.Provider{newIDP(t), newIDP(t), newIDP(t)}
 			accountAt := func(i int) string {
-				providers[i].claims = map[string]any{"sub": "7", "groups": "staff"}
+				providers[i].Claims = map[string]any{"sub": "7", "groups": "staff"}
 				r.useProvider(providers[i], "groups", map[string]access.Scopes{"staff": access.Pin})
 				_, self := r.logIn()
 				return self.Account
@@ -110,7 +111,7 @@ func TestSubjectsOfSeveralIssuers(t *testing.T) {
 			} else { // nobody signs in before the provider changes
 				r.storeRaw(stored)
 				r.useProvider(providers[0], "groups", nil)
-				r.awaitValue(accountKeys+"oidc 7", providers[0].server.URL)
+				r.awaitValue(accountKeys+"oidc 7", providers[0].Issuer)
 			}
 			second, third := accountAt(1), accountAt(2)
 			if second == "oidc 7" || third == "oidc 7" || second == third {
@@ -162,7 +163,7 @@ func TestUnreadableRecordsAreTaken(t *testing.T) {
 	}
 	r.useProvider(p, "groups", map[string]access.Scopes{"staff": access.Pin})
 	for _, subject := range []string{"7", "8"} {
-		p.claims = map[string]any{"sub": subject, "groups": "staff"}
+		p.Claims = map[string]any{"sub": subject, "groups": "staff"}
 		if _, _, err := r.guard.FinishLogin(r.beginLogin()); err == nil {
 			t.Errorf("subject %s has signed in", subject)
 		}
@@ -183,7 +184,7 @@ func TestUnverifiedAddress(t *testing.T) {
 		verified any
 		trusted  bool
 	}{{true, true}, {"true", true}, {nil, true}, {false, false}, {"false", false}, {0, false}} {
-		p.claims = map[string]any{"sub": "1", "groups": "staff", "email": address,
+		p.Claims = map[string]any{"sub": "1", "groups": "staff", "email": address,
 			"preferred_username": strings.ToUpper(address), "name": "Eve", "email_verified": c.verified}
 		r.useProvider(p, "groups", map[string]access.Scopes{"staff": access.Read})
 		if _, self := r.logIn(); strings.EqualFold(self.Name, address) != c.trusted {

@@ -1,122 +1,118 @@
 package accounts
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/base64"
-	"encoding/json"
-	"net/http"
 	"net/http/httptest"
-	"net/url"
+	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/test/testkit/oidctest"
 )
 
-// idp is a small OpenID Connect provider. It signs in whoever asks, as the person with claims.
-type idp struct {
-	t      *testing.T
-	server *httptest.Server
-	key    *ecdsa.PrivateKey
-	claims map[string]any
-	codes  map[string]url.Values // the requests of valid codes
-}
-
-const idpSecret = "the client's secret"
-
-func newIDP(t *testing.T) *idp {
+// tryLogin signs in a member of ops with some settings, and follows all redirects to the provider.
+func tryLogin(t *testing.T, p *oidctest.Provider, edit func(*OIDC)) (*rig, error) {
 	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
+	p.Claims = oidctest.Claims{"sub": "1", "groups": "ops"}
+	r := newRigs(t, 1, func(o *Options) {
+		o.OIDC = OIDC{Issuer: p.Server.URL, ClientID: p.ClientID, ClientSecret: oidctest.Secret,
+			GroupsClaim: "groups", Groups: map[string]access.Scopes{"ops": access.Admin}}
+		edit(&o.OIDC)
+	})[0]
+	next, set, err := r.guard.BeginLogin(httptest.NewRequest("GET", "http://cluster.example/", nil),
+		"/ui/files")
+	for err == nil && next != "/ui/files" {
+		if len(p.Requested) > 2 {
+			t.Fatalf("the browser is in a loop: %q", p.Requested)
+		}
+		next, set, err = r.guard.FinishLogin(r.visitProvider(next, set))
 	}
-	p := &idp{t: t, key: key, codes: make(map[string]url.Values)}
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /.well-known/openid-configuration", p.discovery)
-	mux.HandleFunc("GET /authorize", p.authorize)
-	mux.HandleFunc("POST /token", p.token)
-	mux.HandleFunc("GET /keys", p.keys)
-	p.server = httptest.NewServer(mux)
-	t.Cleanup(p.server.Close)
-	return p
+	return r, err
 }
 
-func (p *idp) write(w http.ResponseWriter, v any) {
-	w.Header().Set("Content-Type", "application/json")
-	if err := json.NewEncoder(w).Encode(v); err != nil {
-		p.t.Error(err)
+func TestRequestedScopes(t *testing.T) {
+	const plain, withGroups = "openid profile email", "openid profile email groups"
+	noProfile := oidctest.Dex()
+	noProfile.Accepted = []string{"openid"}
+	for name, c := range map[string]struct {
+		product       oidctest.Product
+		setting, want []string
+		refused       bool
+	}{
+		"no list":             {oidctest.Product{}, nil, []string{plain}, false},
+		"not listed":          {oidctest.Google(), nil, []string{plain}, false},
+		"listed":              {oidctest.Dex(), nil, []string{withGroups}, false},
+		"listed but rejected": {oidctest.Keycloak("groups"), nil, []string{withGroups, plain}, false},
+		"rejected twice":      {noProfile, nil, []string{withGroups, plain}, true},
+		"a setting":           {oidctest.Dex(), []string{"email"}, []string{"openid email"}, false},
+		"a setting with openid": {oidctest.Dex(), []string{"openid", "groups"},
+			[]string{"openid groups"}, false},
+		"a rejected setting": {oidctest.Keycloak("groups"), []string{"groups"},
+			[]string{"openid groups"}, true},
+	} {
+		p := oidctest.New(t, "", c.product)
+		_, err := tryLogin(t, p, func(o *OIDC) { o.RequestScopes = c.setting })
+		if !slices.Equal(p.Requested, c.want) || (err != nil) != c.refused {
+			t.Errorf("%s: requested %q, want %q: %v", name, p.Requested, c.want, err)
+		}
 	}
 }
 
-func (p *idp) discovery(w http.ResponseWriter, _ *http.Request) {
-	u := p.server.URL
-	p.write(w, map[string]any{"issuer": u, "authorization_endpoint": u + "/authorize",
-		"token_endpoint": u + "/token", "jwks_uri": u + "/keys",
-		"id_token_signing_alg_values_supported": []string{"ES256"}})
+// The person and the log get the provider's own error, and a remedy.
+func TestErrorsOfTheProvider(t *testing.T) {
+	for name, c := range map[string]struct {
+		edit func(*oidctest.Provider, *OIDC)
+		says []string // nil: no error
+	}{
+		"a rejected scope": {func(p *oidctest.Provider, o *OIDC) {
+			p.Product, o.RequestScopes = oidctest.OktaCustom(), []string{"groups"}
+		}, []string{"invalid_scope", "cannot grant openid groups", "access.oidc.request_scopes"}},
+		"a scope that Entra rejects": {func(p *oidctest.Provider, o *OIDC) {
+			p.Product, o.RequestScopes = oidctest.Entra("roles"), []string{"groups"}
+		}, []string{"invalid_client", "cannot grant openid groups", "request_scopes"}},
+		"a wrong secret": {func(_ *oidctest.Provider, o *OIDC) { o.ClientSecret = "old" },
+			[]string{"invalid_client", "wrong client or secret", "client_secret_file"}},
+		"the secret only in the body": {func(p *oidctest.Provider, _ *OIDC) { p.SecretInBody = true },
+			nil},
+		"an error that uses up the code": {func(p *oidctest.Provider, _ *OIDC) {
+			p.TokenError = oidctest.Claims{"error": "server_error",
+				"error_description": "too many groups\n" + strings.Repeat("x", 9999)}
+		}, []string{"server_error", "too many groups", "administrator"}},
+		"another spelling of the issuer": {func(p *oidctest.Provider, _ *OIDC) { p.Issuer += "/" },
+			[]string{"calls its issuer", "access.oidc.issuer to that exact text"}},
+		"Entra for all tenants": {func(p *oidctest.Provider, _ *OIDC) { p.Issuer += "/{tenantid}/v2.0" },
+			[]string{"{tenantid}", "the ID of one tenant"}},
+		"a wrong realm": {func(_ *oidctest.Provider, o *OIDC) { o.Issuer += "/realms/x" },
+			[]string{"404", "access.oidc.issuer"}},
+	} {
+		p := newIDP(t)
+		r, err := tryLogin(t, p, func(o *OIDC) { c.edit(p, o) })
+		if (err == nil) != (c.says == nil) {
+			t.Errorf("%s: %v", name, err)
+			continue
+		}
+		for _, want := range c.says {
+			if text := err.Error(); !strings.Contains(text, want) || len(text) > 2*maxShownError ||
+				strings.Contains(text, "\n") || !strings.Contains(r.log.String(), want) {
+				t.Errorf("%s: want %q in the error %q and the log %s", name, want, text, r.log)
+			}
+		}
+	}
 }
 
-func (p *idp) authorize(w http.ResponseWriter, r *http.Request) {
-	q := r.URL.Query()
-	if q.Get("client_id") != "underlay" || q.Get("response_type") != "code" ||
-		q.Get("code_challenge_method") != "S256" {
-		http.Error(w, "unexpected request", http.StatusBadRequest)
-		return
+func TestRefusedLoginsCannotFloodTheLog(t *testing.T) {
+	_, rigs := loginRigs(t)
+	r, now := rigs[0], time.Now()
+	r.guard.attempts = newAttempts(func() time.Time { return now })
+	for range 2 * attemptBurst {
+		if _, _, err := r.guard.FinishLogin(httptest.NewRequest("GET", ReturnPath, nil)); err == nil {
+			t.Fatal("signed in")
+		}
 	}
-	code := rand.Text()
-	p.codes[code] = q
-	http.Redirect(w, r, q.Get("redirect_uri")+"?"+url.Values{"code": {code},
-		"state": {q.Get("state")}}.Encode(), http.StatusFound)
-}
-
-func (p *idp) token(w http.ResponseWriter, r *http.Request) {
-	asked, known := p.codes[r.FormValue("code")]
-	delete(p.codes, r.FormValue("code"))
-	id, secret, _ := r.BasicAuth()
-	challenge := sha256.Sum256([]byte(r.FormValue("code_verifier")))
-	secret, _ = url.QueryUnescape(secret)
-	if !known || id != "underlay" || secret != idpSecret ||
-		base64.RawURLEncoding.EncodeToString(challenge[:]) != asked.Get("code_challenge") {
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusBadRequest)
-		_, _ = w.Write([]byte(`{"error": "invalid_grant"}`))
-		return
+	if lines := strings.Count(r.log.String(), "refused a sign-in"); lines != attemptBurst {
+		t.Errorf("the log has %d refusals, want %d", lines, attemptBurst)
 	}
-	claims := map[string]any{"iss": p.server.URL, "aud": "underlay", "nonce": asked.Get("nonce"),
-		"iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix()}
-	for name, value := range p.claims {
-		claims[name] = value
-	}
-	p.write(w, map[string]any{"access_token": "unused", "token_type": "Bearer",
-		"id_token": p.sign(claims)})
-}
-
-func (p *idp) keys(w http.ResponseWriter, _ *http.Request) {
-	point, err := p.key.PublicKey.Bytes()
-	if err != nil {
-		p.t.Error(err)
-		return
-	}
-	p.write(w, map[string]any{"keys": []any{map[string]string{"kty": "EC", "crv": "P-256",
-		"alg": "ES256", "use": "sig", "kid": "1", "x": base64.RawURLEncoding.EncodeToString(point[1:33]),
-		"y": base64.RawURLEncoding.EncodeToString(point[33:])}}})
-}
-
-// sign returns a JSON Web Token.
-func (p *idp) sign(claims map[string]any) string {
-	payload, err := json.Marshal(claims)
-	if err != nil {
-		p.t.Error(err)
-	}
-	text := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"ES256","kid":"1"}`)) + "." +
-		base64.RawURLEncoding.EncodeToString(payload)
-	hash := sha256.Sum256([]byte(text))
-	r, s, err := ecdsa.Sign(rand.Reader, p.key, hash[:])
-	if err != nil {
-		p.t.Error(err)
-	}
-	signature := make([]byte, 64)
-	r.FillBytes(signature[:32])
-	s.FillBytes(signature[32:])
-	return text + "." + base64.RawURLEncoding.EncodeToString(signature)
+	r.logIn()
+	r.signIn("ann", "ann's password")
 }

@@ -49,14 +49,15 @@ func toProvider(c *call) error {
 	return c.enter(provider, cookie)
 }
 
-// fromProvider begins the session of a user who returns from the provider.
+// fromProvider begins the session of a user who returns from the provider, or sends the browser
+// there again.
 func fromProvider(c *call) error {
-	next, session, err := c.o.Sessions.FinishLogin(c.r)
+	next, cookie, err := c.o.Sessions.FinishLogin(c.r)
 	if err != nil { // a planted session would block the next attempt too
 		accounts.RemovePlanted(c.w, c.r)
 		return err
 	}
-	return c.enter(nextPage(next), session)
+	return c.enter(next, cookie) // toProvider has checked the page
 }
 
 // accountPage shows the user's own account.
