@@ -1,0 +1,206 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"html"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/cookiejar"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/feature/accounts/accountstest"
+	"github.com/underlay/underlay/feature/console"
+	"github.com/underlay/underlay/test/proxytest"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/oidctest"
+)
+
+// recipes returns the settings on the page about the sign-in, by heading.
+func recipes(t *testing.T) map[string]config.OIDC {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "operate", "sign-in.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := make(map[string]config.OIDC)
+	example := regexp.MustCompile(`(?m)^ {4}access:\n(?: {4}.*\n)+`)
+	for _, section := range regexp.MustCompile(`(?m)^#+ `).Split(string(page), -1) {
+		heading, _, _ := strings.Cut(section, "\n")
+		settings := example.FindString(section)
+		if settings == "" {
+			continue
+		}
+		dir := testkit.TempTree(t, map[string]string{"underlay.yaml": settings})
+		conf, err := config.Load(config.LoadOptions{File: filepath.Join(dir, "underlay.yaml"),
+			Getenv: func(name string) (string, bool) { return dir, name == "HOME" }})
+		if err != nil {
+			t.Fatalf("%s: %v", heading, err)
+		}
+		all[heading] = conf.Access.OIDC
+	}
+	return all
+}
+
+// serveSignIn serves the console with a recipe's settings and another issuer. It returns the URL.
+func serveSignIn(t *testing.T, conf config.OIDC, issuer string) string {
+	t.Helper()
+	conf.Issuer, conf.ClientSecretFile = issuer, filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(conf.ClientSecretFile, []byte(oidctest.Secret), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	provider, err := oidcOptions(conf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	guard := accountstest.NewGuard(t, proxytest.NewNetwork().Join(t, "one"),
+		accounts.Options{Terms: accounts.Terms{AdminToken: matrixAdmin}, OIDC: provider})
+	pages := console.New(console.Sources{Options: console.Options{Sessions: guard,
+		Logger:   slog.New(slog.DiscardHandler),
+		Overview: func(context.Context) (wire.Overview, error) { return wire.Overview{}, nil }}})
+	if err := guard.UseRoutes(append(guard.Feature().Routes, pages.Feature().Routes...)); err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(guard.Wrap(pages, accounts.Private))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+// signIn follows the console's link to the provider in a new browser. If there is a form, it posts
+// it to the provider's page. It returns the scopes of the session, or else the refusal.
+func signIn(t *testing.T, base string, form url.Values) string {
+	t.Helper()
+	const wanted = "/ui/wanted"
+	jar, _ := cookiejar.New(nil) // never fails
+	browser := http.Client{Jar: jar, CheckRedirect: func(r *http.Request, via []*http.Request) error {
+		if r.URL.Path == wanted || len(via) > 10 {
+			return http.ErrUseLastResponse
+		}
+		return nil
+	}}
+	read := func(resp *http.Response, err error) (*http.Response, []byte) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		body, err := io.ReadAll(resp.Body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return resp, body
+	}
+	resp, page := read(browser.Get(base + accounts.SignInPath + "/provider?next=" + wanted))
+	if form != nil {
+		resp, page = read(browser.PostForm(resp.Request.URL.String(), form))
+	}
+	var self wire.Self
+	if _, body := read(browser.Get(base + "/access/self")); json.Unmarshal(body, &self) != nil {
+		t.Fatalf("the session is %s", body)
+	}
+	fault := regexp.MustCompile(`id="fault">([^<]*)</p>`).FindSubmatch(page)
+	if fault != nil && len(self.Scopes) == 0 {
+		return html.UnescapeString(string(fault[1]))
+	}
+	if resp.Header.Get("Location") != wanted {
+		t.Fatalf("the sign-in ends with %s: %s", resp.Status, page)
+	}
+	return strings.Join(self.Scopes, " ")
+}
+
+// The scopes of the groups in the recipes, as the API lists them.
+const operatorScopes, editorScopes = "read pin add admin", "read pin add"
+
+// visitor is a person, with the scopes that they get or a part of their refusal.
+type visitor struct {
+	oidctest.Person
+	want string
+}
+
+func (v visitor) check(t *testing.T, got string) {
+	t.Helper()
+	if admitted := v.want == operatorScopes || v.want == editorScopes; admitted && got != v.want ||
+		!strings.Contains(got, v.want) {
+		t.Errorf("%+v: got %q", v, got)
+	}
+}
+
+func inGroups(want string, groups ...string) visitor {
+	return visitor{oidctest.Person{Groups: groups}, want}
+}
+
+// staff returns the visitors of a recipe with two groups.
+func staff(operators, editors string, more ...visitor) []visitor {
+	return append(more, inGroups(operatorScopes, "everyone", operators),
+		inGroups(editorScopes, editors), inGroups(`has "<b>others".`, "<b>others"),
+		inGroups("The provider sent no claim"))
+}
+
+// Each recipe admits the right people at a provider that behaves as its vendor describes.
+func TestSignInRecipes(t *testing.T) {
+	const groupID = "aaaaaaaa-0000-1111-2222-bbbbbbbbbbbb"
+	named, many := staff("operators", "editors"), strings.Fields(strings.Repeat("x ", 200))
+	tests := map[string]struct {
+		product  oidctest.Product
+		visitors []visitor
+	}{
+		"Dex":                         {oidctest.Dex(), named},
+		"Org authorization server":    {oidctest.OktaOrg(), named},
+		"Custom authorization server": {oidctest.OktaCustom(), named},
+		"App roles":                   {oidctest.Entra("roles"), named},
+		"Group IDs": {oidctest.Entra("groups"), staff(groupID, "cccccccc-0000-1111-2222-dddddddddddd",
+			inGroups("more than 200 groups", append(many, groupID)...))},
+		"A whole Workspace": {oidctest.Google(), []visitor{
+			{oidctest.Person{Domain: "example.org"}, editorScopes},
+			{oidctest.Person{Domain: "example.net"}, `has "example.net"`},
+			{oidctest.Person{Email: "eve@example.org"}, `no claim "hd"`}}},
+		"Single addresses": {oidctest.Google(), []visitor{
+			{oidctest.Person{Email: "ann@example.org", Domain: "example.org"}, operatorScopes},
+			{oidctest.Person{Email: "eve@example.org", Domain: "example.org"}, `has "eve@example.org"`},
+			{oidctest.Person{Email: "ann@example.org", Unverified: true}, "not verified"}}},
+		"Group paths": {oidctest.Keycloak("groups"), staff("/operators", "/web/editors",
+			inGroups(`has "/interns/operators"`, "/interns/operators"))},
+		"Realm roles":  {oidctest.Keycloak("realm_access", "roles"), named},
+		"Client roles": {oidctest.Keycloak("resource_access", "underlay", "roles"), named},
+	}
+	all := recipes(t)
+	if len(all) != len(tests) {
+		t.Errorf("the page has %d recipes, and this test %d", len(all), len(tests))
+	}
+	for heading, c := range tests {
+		t.Run(heading, func(t *testing.T) {
+			conf := all[heading]
+			issuer, err := url.Parse(conf.Issuer)
+			if err != nil || conf.Issuer == "" {
+				t.Fatalf("the recipe has the issuer %q: %v", conf.Issuer, err)
+			}
+			p := oidctest.New(t, issuer.Path, c.product)
+			p.ClientID = conf.ClientID
+			base := serveSignIn(t, conf, p.Issuer)
+			for i, v := range c.visitors {
+				p.Person = v.Person
+				p.Person.Subject, p.Person.Email = fmt.Sprint(i), cmp.Or(v.Email, "kim@example.org")
+				v.check(t, signIn(t, base, nil))
+			}
+		})
+	}
+}
+
+func TestRequestScopesReachTheProvider(t *testing.T) {
+	p, conf := oidctest.New(t, "", oidctest.Dex()), recipes(t)["Dex"]
+	p.Person = oidctest.Person{Subject: "1", Groups: []string{"operators"}}
+	conf.RequestScopes = []string{"email"}
+	inGroups(`no claim "groups" for the scopes "openid", "email".`).check(t,
+		signIn(t, serveSignIn(t, conf, p.Issuer), nil))
+}
