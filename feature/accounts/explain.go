@@ -64,9 +64,9 @@ func discoveryFailed(err error) *refusal {
 	if strings.Contains(other.Discovered, "{tenantid}") { // Entra's endpoints for all tenants
 		remedy = "that URL, with the ID of one tenant"
 	}
-	return refuse(http.StatusBadGateway, "the provider calls its issuer %s, not %q; an administrator "+
-		"must set access.oidc.issuer to %s", quote(other.Discovered, maxShownError), other.Provided,
-		remedy)
+	return refuse(http.StatusBadGateway, "the provider calls its issuer %s, not %q; an "+
+		"administrator must set access.oidc.issuer to %s", quote(other.Discovered, maxShownError),
+		other.Provided, remedy)
 }
 
 func exchangeFailed(err error, l login) *refusal {
@@ -116,15 +116,15 @@ func (p *provider) missingClaim(sent claims) string {
 
 func (p *provider) groupsWithheld(who person, marker string) *refusal {
 	return refuse(http.StatusForbidden, "the groups of %s are unknown, because the provider sent %q "+
-		"instead of the claim %q. Microsoft Entra does that for more than 200 groups. An administrator "+
-		"must limit the claim to the groups assigned to the application, or use app roles", who.name,
-		marker, p.GroupsClaim)
+		"instead of the claim %q. Microsoft Entra does that for more than 200 groups. An "+
+		"administrator must limit the claim to the groups assigned to the application, or use app "+
+		"roles", who.name, marker, p.GroupsClaim)
 }
 
 func (p *provider) notGroups(who person, value any) *refusal {
 	text, _ := json.Marshal(value) // it was decoded from JSON
-	return refuse(http.StatusForbidden, "the groups of %s are unknown, because the claim %q is %s; an "+
-		"administrator must set access.oidc.groups_claim to a claim with a name or a list of names",
+	return refuse(http.StatusForbidden, "the groups of %s are unknown, because the claim %q is %s; "+
+		"an administrator must set access.oidc.groups_claim to a claim with a name or a list of names",
 		who.name, p.GroupsClaim, quote(string(text), maxShownError))
 }
 
@@ -159,6 +159,6 @@ func (p *provider) noClaim(sent claims, l login) string {
 	if sent.info != nil {
 		text += ". UserInfo has " + listSome(claimPaths(sent.info, pathDepth))
 	}
-	return text + ". If you are in a group, an administrator must make the provider send the claim, " +
-		"or change groups_claim or request_scopes in access.oidc; see docs/operate/sign-in.md"
+	return text + ". If you are in a group, an administrator must make the provider send the " +
+		"claim, or change groups_claim or request_scopes in access.oidc; see docs/operate/sign-in.md"
 }

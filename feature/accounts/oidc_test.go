@@ -112,7 +112,8 @@ func TestRefusedLogins(t *testing.T) {
 			"access_denied"},
 		"no mapped group": {func(*http.Request) { p.Claims["groups"] = []string{"others"} },
 			"in no group that may use this cluster"},
-		"another nonce": {func(*http.Request) { p.Claims["nonce"] = "x" }, "belongs to another sign-in"},
+		"another nonce": {func(*http.Request) { p.Claims["nonce"] = "x" },
+			"belongs to another sign-in"},
 		"another audience": {func(*http.Request) { p.Claims["nonce"] = nil; p.Claims["aud"] = "x" },
 			"is not valid"},
 	} {

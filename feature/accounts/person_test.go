@@ -16,7 +16,8 @@ import (
 )
 
 // useProvider gives the peer other settings, as a restart does.
-func (r *rig) useProvider(p *oidctest.Provider, groupsClaim string, groups map[string]access.Scopes) {
+func (r *rig) useProvider(p *oidctest.Provider, groupsClaim string,
+	groups map[string]access.Scopes) {
 	r.guard = newGuard(r.t, r.registry, Options{Terms: Terms{Open: true}, Logger: r.guard.logger,
 		OIDC: OIDC{Issuer: p.Issuer, ClientID: "underlay", ClientSecret: oidctest.Secret,
 			GroupsClaim: groupsClaim, Groups: groups}})

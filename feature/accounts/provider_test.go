@@ -81,7 +81,7 @@ func TestErrorsOfTheProvider(t *testing.T) {
 		}, []string{"server_error", "too many groups", "administrator"}},
 		"another spelling of the issuer": {func(p *oidctest.Provider, _ *OIDC) { p.Issuer += "/" },
 			[]string{"calls its issuer", "access.oidc.issuer to that exact text"}},
-		"Entra for all tenants": {func(p *oidctest.Provider, _ *OIDC) { p.Issuer += "/{tenantid}/v2.0" },
+		"all Entra tenants": {func(p *oidctest.Provider, _ *OIDC) { p.Issuer += "/{tenantid}/v2.0" },
 			[]string{"{tenantid}", "the ID of one tenant"}},
 		"a wrong realm": {func(_ *oidctest.Provider, o *OIDC) { o.Issuer += "/realms/x" },
 			[]string{"404", "access.oidc.issuer"}},
