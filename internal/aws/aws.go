@@ -3,13 +3,14 @@
 // signals its stack. It also watches for EC2 termination notices, and stores backups.
 //
 // Credentials and region come from the environment, the shared AWS files or the instance, as with
-// every AWS tool. AWS_ENDPOINT_URL sets one endpoint for all services, which the tests use.
-// AWS_ENDPOINT_URL_S3 sets one for S3 alone.
+// every AWS tool. So do custom endpoints: AWS_ENDPOINT_URL_S3 and its siblings set one for a
+// service, and AWS_ENDPOINT_URL for all others.
 //
 // Start reading at [Open].
 package aws
 
 import (
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/base64"
@@ -39,10 +40,9 @@ const ec2Version = "2016-11-15"
 type Cloud struct {
 	self        *imds.Client
 	credentials aws.CredentialsProvider
-	region      string
-	at          string        // one endpoint for all services; empty: each has its own
-	objectsAt   *string       // a custom endpoint for S3, or nil
-	interval    time.Duration // pause between two checks while waiting
+	region      string            // may be empty if S3 has a custom endpoint
+	custom      map[string]string // the configured endpoints, by service
+	interval    time.Duration     // pause between two checks while waiting
 
 	domain atomic.Pointer[string] // the partition's domain, cached from the metadata
 }
@@ -62,25 +62,27 @@ func OpenIn(ctx context.Context, region string) (*Cloud, error) {
 		return nil, fmt.Errorf("read the AWS settings: %w", err)
 	}
 	c := &Cloud{self: self, credentials: conf.Credentials, region: conf.Region,
-		at: aws.ToString(conf.BaseEndpoint), interval: 2 * time.Second}
-	c.objectsAt = s3.NewFromConfig(conf).Options().BaseEndpoint
-	if c.region == "" && c.objectsAt != nil && c.at == "" { // other servers of S3 expect this one
-		c.region = "us-east-1"
+		interval: 2 * time.Second}
+	if c.custom, err = customEndpoints(ctx, conf); err != nil {
+		return nil, fmt.Errorf("read the AWS settings: %w", err)
 	}
-	if c.region == "" {
-		where, err := c.self.GetRegion(ctx, nil)
-		if err != nil {
-			return nil, fmt.Errorf("find the AWS region: set AWS_REGION, or run on EC2: %w", err)
-		}
-		c.region = where.Region
+	if c.custom["s3"] != "" && c.custom["s3"] != c.custom["ec2"] {
+		return c, nil // another server of S3 needs no region, and this machine may not be on EC2
+	}
+	if c.region, err = c.home(ctx); err != nil {
+		return nil, err
 	}
 	return c, nil
 }
 
 // S3 returns the options of an S3 client. With a custom endpoint the bucket is part of the path.
 func (c *Cloud) S3() s3.Options {
-	return s3.Options{Region: c.region, Credentials: c.credentials, BaseEndpoint: c.objectsAt,
-		UsePathStyle: c.objectsAt != nil}
+	// Other servers of S3 expect us-east-1.
+	o := s3.Options{Region: cmp.Or(c.region, "us-east-1"), Credentials: c.credentials}
+	if at := c.custom["s3"]; at != "" {
+		o.BaseEndpoint, o.UsePathStyle = &at, true
+	}
+	return o
 }
 
 // Parameter is a parameter of Systems Manager that is written only once.
@@ -130,10 +132,33 @@ func isFault(err error, codes ...string) bool {
 	return ok && slices.Contains(codes, fault.Code)
 }
 
-// Secret returns the value of a parameter, decrypted if it is a SecureString. It needs
-// ssm:GetParameter.
+// Secret returns the value of a parameter, decrypted if it is a SecureString. NAME:VERSION selects
+// an earlier value. It needs ssm:GetParameter.
 func (c *Cloud) Secret(ctx context.Context, name string) (string, error) {
 	return c.value(ctx, name, true)
+}
+
+// IsMissing reports whether a parameter or its version does not exist.
+func IsMissing(err error) bool {
+	return isFault(err, "ParameterNotFound", "ParameterVersionNotFound")
+}
+
+// MaxSecret is the size of the largest parameter. Above half of it, AWS charges for the parameter.
+const MaxSecret = 8 << 10
+
+// SaveSecret stores a new version of a SecureString, and returns its number. key is a KMS key, or
+// empty for that of AWS. It needs ssm:PutParameter.
+func (c *Cloud) SaveSecret(ctx context.Context, name, value, key string) (version int, err error) {
+	in := map[string]any{"Name": name, "Value": value, "Type": "SecureString", "Overwrite": true,
+		"Tier": "Intelligent-Tiering"}
+	if key != "" {
+		in["KeyId"] = key
+	}
+	var got struct{ Version int }
+	if err := c.parameter(ctx, "PutParameter", in, &got); err != nil {
+		return 0, fmt.Errorf("write parameter %s: %w", name, err)
+	}
+	return got.Version, nil
 }
 
 // Put stores a file of up to 5 GB as an object s3://BUCKET/KEY. It needs s3:PutObject. It returns
@@ -169,7 +194,7 @@ func (c *Cloud) Put(ctx context.Context, file, object string) error {
 func (c *Cloud) objects(ctx context.Context) (*s3.Client, error) {
 	o := c.S3()
 	if o.BaseEndpoint == nil {
-		endpoint, err := c.endpoint(ctx, "s3")
+		endpoint, err := c.endpoint(ctx, "s3", o.Region)
 		if err != nil {
 			return nil, err
 		}

@@ -129,12 +129,12 @@ func TestSecretsAndObjects(t *testing.T) {
 		!strings.Contains(err.Error(), "404") {
 		t.Errorf("into a bucket that is not there: %v", err)
 	}
-	request(t, http.MethodPut, cloud.at+"/bucket")
+	request(t, http.MethodPut, cloud.custom["s3"]+"/bucket")
 	if err := cloud.Put(t.Context(), file, "s3://bucket/a b/2026-01-01T00:00.backup"); err != nil {
 		t.Fatal(err)
 	}
 	if got := request(t, http.MethodGet,
-		cloud.at+"/bucket/a%20b/2026-01-01T00:00.backup"); got != "the pins" {
+		cloud.custom["s3"]+"/bucket/a%20b/2026-01-01T00:00.backup"); got != "the pins" {
 		t.Errorf("stored is %q", got)
 	}
 	for _, object := range []string{"bucket/key", "s3://bucket", "s3:///key", "s3://bucket/"} {
@@ -275,7 +275,7 @@ func TestDomainFromMetadata(t *testing.T) {
 	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", server.URL)
 	t.Setenv("AWS_ACCESS_KEY_ID", "")
 	t.Setenv("AWS_REGION", "new-1")
-	got, err := open(t).endpoint(t.Context(), "ec2")
+	got, err := open(t).endpoint(t.Context(), "ec2", "new-1")
 	if want := "https://ec2.new-1.aws.example"; err != nil || got != want {
 		t.Errorf("got %s, %v; want %s", got, err, want)
 	}

@@ -18,8 +18,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
-	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -91,7 +89,11 @@ func (c *Cloud) call(ctx context.Context, service string, header http.Header,
 
 func (c *Cloud) send(ctx context.Context, service string, header http.Header,
 	body []byte) ([]byte, error) {
-	endpoint, err := c.endpoint(ctx, service)
+	region, err := c.home(ctx)
+	if err != nil {
+		return nil, err
+	}
+	endpoint, err := c.endpoint(ctx, service, region)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +108,7 @@ func (c *Cloud) send(ctx context.Context, service string, header http.Header,
 	}
 	sum := sha256.Sum256(body)
 	if err := v4.NewSigner().SignHTTP(ctx, credentials, req, hex.EncodeToString(sum[:]), service,
-		c.region, time.Now()); err != nil {
+		region, time.Now()); err != nil {
 		return nil, fmt.Errorf("sign the request: %w", err)
 	}
 	res, err := http.DefaultClient.Do(req)
@@ -119,40 +121,6 @@ func (c *Cloud) send(ctx context.Context, service string, header http.Header,
 		return nil, faultOf(res.StatusCode, answer)
 	}
 	return answer, err
-}
-
-// endpoint returns the URL of a service in this region.
-func (c *Cloud) endpoint(ctx context.Context, service string) (string, error) {
-	if c.at != "" {
-		return c.at, nil
-	}
-	domain, err := c.partitionDomain(ctx)
-	if err != nil {
-		return "", err
-	}
-	return "https://" + service + "." + c.region + "." + domain, nil
-}
-
-// partitionDomain returns the domain of the region's partition, such as amazonaws.eu. With an
-// instance role, the metadata has it even for partitions that are newer than this program.
-// Otherwise it comes from the SDK's list of partitions.
-func (c *Cloud) partitionDomain(ctx context.Context) (string, error) {
-	if domain := c.domain.Load(); domain != nil {
-		return *domain, nil
-	}
-	if keys, err := c.credentials.Retrieve(ctx); err == nil &&
-		keys.Source == ec2rolecreds.ProviderName {
-		if domain, err := c.Metadata(ctx, "services/domain"); err == nil && domain != "" {
-			c.domain.Store(&domain)
-			return domain, nil
-		}
-	}
-	at, err := s3.NewDefaultEndpointResolverV2().ResolveEndpoint(ctx,
-		s3.EndpointParameters{Region: &c.region})
-	if err != nil {
-		return "", fmt.Errorf("find the endpoints of AWS region %q: %w", c.region, err)
-	}
-	return strings.TrimPrefix(at.URI.Host, "s3."+c.region+"."), nil
 }
 
 // faultOf reads an error response: Systems Manager's JSON, or one of two XML formats.

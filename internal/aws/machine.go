@@ -41,29 +41,6 @@ func (c *Cloud) Metadata(ctx context.Context, name string) (string, error) {
 	return strings.TrimSpace(string(value)), nil
 }
 
-// ErrNotAwaited reports a stack that is not waiting for a resource, or has none of that name.
-var ErrNotAwaited = errors.New("the stack does not wait for it")
-
-// Signal reports success to a CloudFormation stack that waits for this machine in one of its
-// resources. It returns ErrNotAwaited if the stack does not wait. It needs
-// cloudformation:SignalResource.
-func (c *Cloud) Signal(ctx context.Context, stack, resource string) error {
-	me, err := c.Metadata(ctx, "instance-id")
-	if err != nil {
-		return err
-	}
-	err = c.query(ctx, "cloudformation", "2010-05-15", "SignalResource", url.Values{
-		"StackName": {stack}, "LogicalResourceId": {resource}, "UniqueId": {me}, "Status": {"SUCCESS"},
-	}, nil)
-	if isFault(err, "ValidationError") {
-		err = fmt.Errorf("%w: %w", ErrNotAwaited, err)
-	}
-	if err != nil {
-		return fmt.Errorf("signal %s of stack %s: %w", resource, stack, err)
-	}
-	return nil
-}
-
 // DrainHook is the lifecycle hook with which an auto scaling group lets a machine drain before it
 // terminates the machine.
 const DrainHook = "drain"
