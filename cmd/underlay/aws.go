@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/cmd/underlay/cli"
+	"github.com/underlay/underlay/cmd/underlay/ownsettings"
+	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/internal/aws"
 )
 
@@ -17,10 +20,10 @@ func awsCommand(env environment) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "aws",
 		Short: "Tools for a peer on EC2",
-		Long: "Tools for a peer on EC2; the boot scripts of deploy/aws use them. Credentials and " +
-			"region come from the environment, the shared AWS files, or the instance profile.",
+		Long: "Tools for a peer on EC2; the boot scripts of deploy/aws use them. Credentials, region " +
+			"and endpoints come from the environment, the shared AWS files, or the instance profile.",
 	}
-	add := func(use, short string, run func(context.Context, *aws.Cloud, []string) error) {
+	add := func(use, short string, run awsAction) {
 		cmd.AddCommand(&cobra.Command{
 			Use: use, Short: short,
 			RunE: func(cmd *cobra.Command, args []string) error {
@@ -32,6 +35,15 @@ func awsCommand(env environment) *cobra.Command {
 			},
 		})
 	}
+	addMachineTools(env, add)
+	addSettingsTools(env, add)
+	return cmd
+}
+
+// awsAction is the work of one subcommand.
+type awsAction func(ctx context.Context, cloud *aws.Cloud, args []string) error
+
+func addMachineTools(env environment, add func(use, short string, run awsAction)) {
 	add("attach VOLUME", "Attach an EBS volume to this machine, once it is free, and print its device",
 		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
 			say := func(what string) { fmt.Fprintln(env.stderr, "waiting:", what) }
@@ -62,18 +74,62 @@ func awsCommand(env environment) *cobra.Command {
 		})
 	add("signal STACK RESOURCE", "Signal to a CloudFormation stack that this machine is ready",
 		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
-			err := cloud.Signal(ctx, args[0], args[1])
-			if errors.Is(err, aws.ErrNotAwaited) { // as in most boots
-				fmt.Fprintln(env.stderr, err)
-				return nil
-			}
-			return err
+			return env.signalled(cloud.Signal(ctx, args[0], args[1]))
+		})
+	add("fail STACK RESOURCE", "Signal to a CloudFormation stack that this machine cannot start",
+		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
+			return env.signalled(cloud.SignalFailure(ctx, args[0], args[1]))
 		})
 	add("put FILE s3://BUCKET/KEY", "Upload a file of up to 5 GB to S3",
 		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
 			return cloud.Put(ctx, args[0], args[1])
 		})
-	return cmd
+}
+
+func addSettingsTools(env environment, add func(use, short string, run awsAction)) {
+	of := func(cloud *aws.Cloud, stack string) ownsettings.Stack {
+		return ownsettings.Stack{Cloud: cloud, Name: stack, Inspect: env.inspectSettings, Warn: env.warn}
+	}
+	add("save-settings STACK FILE", "Check and store your own settings, and print their version",
+		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
+			version, err := of(cloud, args[0]).Save(ctx, args[1])
+			return env.printLine(strconv.Itoa(version), usageIfInvalid(err))
+		})
+	add("check-settings STACK VERSION", "Check stored settings, and the secrets that they name",
+		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
+			return usageIfInvalid(of(cloud, args[0]).Check(ctx, args[1]))
+		})
+	add("apply-settings STACK VERSION FILE DIRECTORY",
+		"Add stored settings to a settings file, and put their secrets into a directory",
+		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
+			return usageIfInvalid(of(cloud, args[0]).Apply(ctx, args[1], args[2], args[3]))
+		})
+}
+
+// inspectSettings finds the faults that a peer would report only at its start.
+func (e environment) inspectSettings(conf config.Config) error {
+	if err := e.checkAccess(conf); err != nil {
+		return err
+	}
+	_, err := oidcOptions(conf.Access.OIDC)
+	return err
+}
+
+// usageIfInvalid gives invalid settings their exit code, which tells scripts that a retry is useless.
+func usageIfInvalid(err error) error {
+	if invalid, ok := errors.AsType[ownsettings.Invalid](err); ok {
+		return wrongSettings(invalid)
+	}
+	return err
+}
+
+// signalled returns the error of a signal. A stack that does not wait is none, as in most boots.
+func (e environment) signalled(err error) error {
+	if errors.Is(err, aws.ErrNotAwaited) {
+		fmt.Fprintln(e.stderr, err)
+		return nil
+	}
+	return err
 }
 
 // printLine prints a line, or returns err.
