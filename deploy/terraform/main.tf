@@ -41,6 +41,10 @@ resource "aws_cloudformation_stack" "cluster" {
     Volumes               = join(",", [for slot in local.slots : lookup(var.volumes, slot, "new")])
     BackupTo              = var.backup_to
     BackupKeyArn          = var.backup_key_arn
+    AdoptFrom             = var.adopt_from
+    ExportTo              = var.export_to
+    MoveKeyArn            = var.move_key_arn
+    SettingsVersion       = var.settings_version
     AlarmEmail            = var.alarm_email
   }
   timeouts { # the stack waits up to half an hour for each machine

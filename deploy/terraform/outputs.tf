@@ -18,6 +18,16 @@ output "s3_url" {
   value       = local.outputs.S3Url
 }
 
+output "gateway_dns_name" {
+  description = "The public balancer, as the target of your own DNS records."
+  value       = local.outputs.GatewayDnsName
+}
+
+output "api_dns_name" {
+  description = "The private balancer, as the target of your own DNS records."
+  value       = local.outputs.ApiDnsName
+}
+
 output "admin_token" {
   description = "ARN of the secret with the admin token of the private API. aws secretsmanager get-secret-value shows it."
   value       = lookup(local.outputs, "AdminToken", null)

@@ -162,6 +162,30 @@ variable "backup_key_arn" {
   default     = ""
 }
 
+variable "adopt_from" {
+  description = "s3://BUCKET or s3://BUCKET/PREFIX, which the machines may read for underlay adopt and restore. Empty: none."
+  type        = string
+  default     = ""
+}
+
+variable "export_to" {
+  description = "s3://BUCKET or s3://BUCKET/PREFIX, which the machines may write for underlay export. Empty: none."
+  type        = string
+  default     = ""
+}
+
+variable "move_key_arn" {
+  description = "Your KMS key, if it encrypts these two buckets."
+  type        = string
+  default     = ""
+}
+
+variable "settings_version" {
+  description = "The version of your own settings that underlay aws save-settings has printed. A change replaces the machines one by one."
+  type        = string
+  default     = "none"
+}
+
 variable "alarm_email" {
   description = "Email address for alarms. Empty: none."
   type        = string

@@ -1,7 +1,6 @@
 package boottest
 
 import (
-	"encoding/json"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -33,39 +32,33 @@ func (r *region) serveCall(w http.ResponseWriter, req *http.Request) {
 		http.ServeFile(w, req, file)
 		return
 	}
-	by := r.caller(req)
-	if by == nil || !strings.Contains(req.Header.Get("Authorization"),
-		"Credential="+by.accessKey()+"/") {
+	by, signed := r.caller(req), req.Header.Get("Authorization")
+	if !strings.Contains(signed, "Credential="+operatorKey+"/") &&
+		(by == nil || !strings.Contains(signed, "Credential="+by.accessKey()+"/")) {
 		answerFault(w, &fault{http.StatusForbidden, "AuthFailure",
 			"the credentials are not those of the calling instance"})
 		return
 	}
-	target, isParameter := strings.CutPrefix(req.Header.Get("X-Amz-Target"), "AmazonSSM.")
 	var answer any
 	var err error
 	switch {
-	case isParameter:
-		answer, err = r.parameter(by, target, req.Body)
+	case strings.HasPrefix(req.Header.Get("X-Amz-Target"), "AmazonSSM."):
+		r.parameter(by, w, req)
+		return
 	case req.Method == http.MethodPut: // an object
 		r.objects[strings.TrimPrefix(req.URL.Path, "/")], err = io.ReadAll(req.Body)
 	default:
 		answer, err = r.query(by, req)
 	}
-	switch refused, isFault := errors.AsType[*fault](err); {
-	case isFault && isParameter:
-		w.WriteHeader(refused.status)
-		err = json.NewEncoder(w).Encode(map[string]string{"__type": refused.code,
-			"message": refused.message})
-	case isFault:
+	if refused, isFault := errors.AsType[*fault](err); isFault {
 		answerFault(w, refused)
 		return
-	case err == nil && isParameter:
-		err = json.NewEncoder(w).Encode(answer)
-	case err == nil:
+	}
+	if err == nil {
 		err = xml.NewEncoder(w).Encode(answer)
 	}
 	if err != nil {
-		r.t.Errorf("answer %s: %v", by.id, err)
+		r.t.Errorf("answer %s: %v", req.RemoteAddr, err)
 	}
 }
 
@@ -77,30 +70,12 @@ func answerFault(w http.ResponseWriter, f *fault) {
 }
 
 // parameter answers a request to Systems Manager.
-func (r *region) parameter(by *instance, action string, body io.Reader) (any, error) {
-	var request struct {
-		Name, Value string
-		Overwrite   bool
-	}
-	if err := json.NewDecoder(body).Decode(&request); err != nil {
-		return nil, refuse("ValidationException", "%v", err)
-	}
-	value, exists := r.parameters[request.Name]
-	switch {
-	case action == "GetParameter" && !exists:
-		return nil, refuse("ParameterNotFound", "%s", request.Name)
-	case action == "GetParameter":
-		return map[string]any{"Parameter": map[string]string{"Name": request.Name, "Value": value}}, nil
-	case action != "PutParameter":
-		return nil, refuse("InvalidAction", "%s", action)
-	case exists && !request.Overwrite:
-		return nil, refuse("ParameterAlreadyExists", "%s", request.Name)
-	}
-	r.parameters[request.Name] = request.Value
-	if r.onWrite != nil && request.Name == genesisName {
+func (r *region) parameter(by *instance, w http.ResponseWriter, req *http.Request) {
+	before := len(r.store.Versions(genesisName))
+	r.store.ServeHTTP(w, req) // the short answer stays in the server's buffer
+	if r.onWrite != nil && len(r.store.Versions(genesisName)) > before {
 		r.onWrite(by)
 	}
-	return map[string]int{"Version": 1}, nil
 }
 
 // query answers a request to EC2 or CloudFormation.
@@ -127,6 +102,10 @@ func (r *region) query(by *instance, req *http.Request) (any, error) {
 			XMLName xml.Name `xml:"AttachVolumeResponse"`
 			Status  string   `xml:"status"`
 		}{Status: "attached"}, nil
+	case "DescribeStacks":
+		return struct {
+			XMLName xml.Name `xml:"DescribeStacksResponse"`
+		}{}, nil
 	case "SignalResource":
 		return r.signal(by, req)
 	default:
@@ -141,6 +120,9 @@ func (r *region) signal(by *instance, req *http.Request) (any, error) {
 			resource) {
 		return nil, refuse("ValidationError", "stack %s does not wait for %s", req.FormValue("StackName"),
 			resource)
+	}
+	if status := req.FormValue("Status"); status != "SUCCESS" {
+		resource += " " + status
 	}
 	r.signals = append(r.signals, signalled{resource, req.FormValue("UniqueId"), time.Now()})
 	return struct {

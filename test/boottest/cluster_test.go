@@ -35,6 +35,7 @@ type cluster struct {
 	balancer *balancer
 	client   *http.Client
 	copies   string // the stack's parameter; release applies it
+	settings string // the same for SettingsVersion; empty: none
 	userData string
 	image    string // the root file system of new instances
 
@@ -91,7 +92,7 @@ func (c *cluster) release(file string) {
 	c.region.mu.Lock()
 	defer c.region.mu.Unlock()
 	c.packages[path] = file
-	c.userData = userData(c.t, c.name, "http://"+regionAddr+path, sum, c.copies)
+	c.userData = userData(c.t, c.name, "http://"+regionAddr+path, sum, c.copies, c.settings)
 }
 
 // launch boots a new instance for a slot, with the slot's volume.

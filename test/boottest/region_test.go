@@ -1,7 +1,6 @@
 package boottest
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -11,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const (
@@ -19,6 +20,7 @@ const (
 	clusterName = "boot"
 	secretName  = "/underlay/" + clusterName + "/secret"
 	genesisName = "/underlay/" + clusterName + "/genesis-1"
+	operatorKey = "operator" // the ID of the operator's access key
 )
 
 // The states of an instance, as EC2 names them.
@@ -35,16 +37,16 @@ const (
 type region struct {
 	t *testing.T
 
-	mu         sync.Mutex
-	instances  map[string]*instance
-	volumes    map[string]*volume
-	parameters map[string]string
-	packages   map[string]string // files by the path of their URL
-	objects    map[string][]byte // the contents of buckets, by BUCKET/KEY
-	signals    []signalled
-	addrs      int                // the number of used addresses
-	refused    map[string]int     // refused requests to attach a volume, by instance
-	onWrite    func(by *instance) // called after the write of the first members, before its answer
+	mu        sync.Mutex
+	instances map[string]*instance
+	volumes   map[string]*volume
+	store     testkit.ParameterStore
+	packages  map[string]string // files by the path of their URL
+	objects   map[string][]byte // the contents of buckets, by BUCKET/KEY
+	signals   []signalled
+	addrs     int                // the number of used addresses
+	refused   map[string]int     // refused requests to attach a volume, by instance
+	onWrite   func(by *instance) // called after the write of the first members, before its answer
 }
 
 // signalled is a signal to a stack.
@@ -60,9 +62,8 @@ func openRegion(t *testing.T) *region {
 		t: t, instances: make(map[string]*instance), volumes: make(map[string]*volume),
 		packages: make(map[string]string), refused: make(map[string]int),
 		objects: make(map[string][]byte),
-		parameters: map[string]string{
-			secretName: "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"},
 	}
+	r.store.Put(secretName, "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff")
 	serve(t, imdsAddr+":80", http.HandlerFunc(r.serveMetadata))
 	serve(t, regionAddr+":80", http.HandlerFunc(r.serveCall))
 	return r
@@ -173,7 +174,12 @@ func (r *region) genesis() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	// The previous release uses a name without an ID.
-	return cmp.Or(r.parameters[genesisName], r.parameters["/underlay/"+clusterName+"/genesis"])
+	for _, name := range []string{genesisName, "/underlay/" + clusterName + "/genesis"} {
+		if versions := r.store.Versions(name); len(versions) > 0 {
+			return versions[0].Value
+		}
+	}
+	return ""
 }
 
 // attempts returns the number of an instance's refused requests to attach a volume.
@@ -210,5 +216,5 @@ func (r *region) sorted() []*instance {
 func (r *region) forgetGenesis() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.parameters, genesisName)
+	r.store.Delete(genesisName)
 }

@@ -11,9 +11,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// rawUserData returns the template's user data with its variables, and the text that it gains with
-// a number of copies.
-func rawUserData(t *testing.T) (text, copiesFile string) {
+// rawUserData returns the template's user data with its variables, and the texts of the optional
+// ones. Each has its condition and its two values.
+func rawUserData(t *testing.T) (text string, optional map[string][3]string) {
 	t.Helper()
 	raw, err := os.ReadFile(filepath.Join(root, "deploy/aws/cluster.yaml"))
 	if err != nil {
@@ -36,23 +36,24 @@ func rawUserData(t *testing.T) (text, copiesFile string) {
 		t.Fatal(err)
 	}
 	sub := template.Resources.Machine.Properties.LaunchTemplateData.UserData.Sub
-	var variables struct {
-		If [3]string `yaml:"CopiesFile"` // the condition and its two values
-	}
-	if err := sub[1].Decode(&variables); err != nil {
+	if err := sub[1].Decode(&optional); err != nil {
 		t.Fatal(err)
 	}
-	return sub[0].Value, variables.If[1]
+	return sub[0].Value, optional
 }
 
 // userData returns the template's user data for a stack. url and sum are those of the package.
-func userData(t *testing.T, stack, url, sum, copies string) string {
+func userData(t *testing.T, stack, url, sum, copies, settings string) string {
 	t.Helper()
-	text, copiesFile := rawUserData(t)
-	if copies == everyPeer {
-		copiesFile = ""
+	text, optional := rawUserData(t)
+	holds := map[string]bool{"HasCopies": copies != everyPeer, "HasSettings": settings != ""}
+	for name, choice := range optional {
+		value := choice[2]
+		if holds[choice[0]] {
+			value = choice[1]
+		}
+		text = strings.Replace(text, "${"+name+"}", value, 1)
 	}
-	text = strings.Replace(text, "${CopiesFile}", copiesFile, 1)
 	region := "AWS_REGION='${AWS::Region}'\n"
 	if !strings.HasPrefix(text, "#cloud-config\n") || !strings.Contains(text, region) {
 		t.Fatalf("got user data\n%s\nwant a cloud-config with the region", text)
@@ -67,7 +68,7 @@ func userData(t *testing.T, stack, url, sum, copies string) string {
 		"${AWS::StackName}", stack, "${AWS::Region}", regionName, "${PackageUrl}", url,
 		"${PackageSha256}", sum,
 		"${SecretParameter}", secretName, "${AdminTokenParameter}", "", "${MetricsTokenParameter}", "",
-		"${Backups}", "backups", "${BackupLine}", "", "${Copies}", copies,
+		"${Backups}", "backups", "${SettingsVersion}", settings, "${Copies}", copies,
 		"${Renewal}", "", "${GatewayName}", "gateway.test", "${GatewayKind}", "subdomain",
 	).Replace(text)
 	if strings.Contains(text, "${") {

@@ -74,9 +74,11 @@ func (e evaluation) userData() string {
 func (e evaluation) resolve(v any) any {
 	switch v := v.(type) {
 	case []any:
-		resolved := make([]any, len(v))
-		for i, element := range v {
-			resolved[i] = e.resolve(element)
+		resolved := make([]any, 0, len(v))
+		for _, element := range v {
+			if value := e.resolve(element); value != "<AWS::NoValue>" {
+				resolved = append(resolved, value)
+			}
 		}
 		return resolved
 	case map[string]any:
@@ -95,7 +97,7 @@ func (e evaluation) resolve(v any) any {
 // call returns the result of a function. Any other map with one key stays a map.
 func (e evaluation) call(function string, argument any) any {
 	switch function {
-	case "Ref":
+	case "Ref", "Fn::GetAtt":
 		return e.ref(argument.(string))
 	case "Condition":
 		return e.holds(argument)

@@ -42,6 +42,7 @@ var creators = map[string]string{
 	"AWS::Route53::RecordSetGroup":              "",
 	"AWS::S3::Bucket":                           "s3 CreateBucket",
 	"AWS::SecretsManager::Secret":               "secretsmanager CreateSecret",
+	"AWS::SSM::Parameter":                       "ssm PutParameter",
 	"AWS::SNS::Topic":                           "sns CreateTopic",
 }
 

@@ -130,7 +130,7 @@ func TestSlotsChangeOneByOne(t *testing.T) {
 	if found := tmpl.of("AWS::AutoScaling::AutoScalingGroup"); len(found) != len(slots()) {
 		t.Fatalf("got %d slots, want %d", len(found), len(slots()))
 	}
-	var previous any
+	var previous any = "Links" // which the machines read
 	for i, slot := range slots() {
 		slot = strings.ToUpper(slot)
 		r := tmpl.Resources["Slot"+slot]

@@ -30,7 +30,10 @@ func TestRequestsAreWithinLimits(t *testing.T) {
 	ctx, genesis := t.Context(), cloud.Parameter("/underlay/prod/genesis-sg-1")
 	_, taggedErr := cloud.Tagged(ctx, map[string]string{"underlay:cluster": "prod"})
 	_, secretErr := cloud.Secret(ctx, "/underlay/prod/secret")
+	_, saveErr := cloud.SaveSecret(ctx, "/underlay/prod/settings", "log.level: debug", "arn:key")
+	_, stackErr := cloud.StackParameters(ctx, "prod")
 	for _, err := range []error{
+		saveErr, stackErr, cloud.SignalFailure(ctx, "prod", "SlotA"),
 		taggedErr, secretErr, genesis.Create(ctx, "12D3KooW"), cloud.Signal(ctx, "prod", "SlotA"),
 		cloud.CompleteTermination(ctx), cloud.Gone(ctx, "123456789012/us-east-1/"+instanceID),
 		cloud.Attach(ctx, "vol-0123456789abcdef0", func(string) {}),
@@ -53,7 +56,7 @@ func TestRequestsAreWithinLimits(t *testing.T) {
 	}
 	slices.Sort(calls)
 	if want := []string{"AttachVolume", "CompleteLifecycleAction", "DescribeInstances",
-		"DescribeVolumes", "GetParameter", "PutParameter",
+		"DescribeStacks", "DescribeVolumes", "GetParameter", "PutParameter",
 		"SignalResource"}; !slices.Equal(slices.Compact(calls), want) {
 		t.Errorf("got calls %v, want %v", calls, want)
 	}

@@ -97,8 +97,8 @@ func TestEarlierStacksStay(t *testing.T) {
 		if names := changed(before, after); names != nil {
 			t.Errorf("%v: the update changes %v", params, names)
 		}
-		if got, want := len(after.resources()), len(before.resources()); got != want {
-			t.Errorf("%v: got %d resources, want %d", params, got, want)
+		if got, want := len(after.resources()), len(before.resources())+1; got != want {
+			t.Errorf("%v: got %d resources, want %d with Links", params, got, want)
 		}
 		if got, want := after.output("PeerVolumes"), before.output("PeerVolumes"); got != want {
 			t.Errorf("%v: got PeerVolumes %v, want %v", params, got, want)

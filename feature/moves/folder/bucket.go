@@ -29,6 +29,7 @@ type Bucket struct {
 	s3     atomic.Pointer[s3.Client] // for the bucket's region
 	name   *string
 	prefix string      // empty, or ends with a slash
+	own    bool        // the requests have the peer's own credentials
 	md5    atomic.Bool // the server has refused a CRC32
 }
 
@@ -36,12 +37,13 @@ type Bucket struct {
 func openBucket(ctx context.Context, place string, with Options) (*Bucket, error) {
 	access := with.S3
 	o := s3.Options{Region: cmp.Or(access.Region, "us-east-1")}
-	if access.Endpoint == "" && access.Key == "" {
-		own, err := cloud.OpenIn(ctx, access.Region)
+	own := access.Endpoint == "" && access.Key == ""
+	if own {
+		account, err := cloud.OpenIn(ctx, access.Region)
 		if err != nil {
 			return nil, fmt.Errorf("no key was given for %s, and the peer has none: %w", place, err)
 		}
-		o = own.S3()
+		o = account.S3()
 	}
 	if access.Endpoint != "" {
 		o.BaseEndpoint, o.UsePathStyle = &access.Endpoint, true
@@ -59,7 +61,7 @@ func openBucket(ctx context.Context, place string, with Options) (*Bucket, error
 	})
 	withSlash := strings.TrimSuffix(strings.TrimPrefix(place, "s3://"), "/") + "/"
 	name, prefix, _ := strings.Cut(withSlash, "/")
-	b := &Bucket{name: &name, prefix: prefix}
+	b := &Bucket{name: &name, prefix: prefix, own: own}
 	b.s3.Store(s3.New(o))
 	return b, nil
 }
@@ -95,6 +97,11 @@ func (b *Bucket) do(request func(*s3.Client) error) error {
 	case "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException":
 		return fmt.Errorf("bucket %s is not in the region %s; set its region and endpoint: %w",
 			*b.name, client.Options().Region, err)
+	case "AccessDenied", "Forbidden": // the response to HEAD has no body with a code
+		if b.own {
+			return fmt.Errorf("%w; allow this to the peer's AWS role, which the stack does with "+
+				"AdoptFrom, ExportTo and BackupTo", err)
+		}
 	}
 	return err
 }

@@ -1,0 +1,164 @@
+package deploy
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/test/itest"
+)
+
+// withLinks evaluates the template with the options whose bits are set.
+func withLinks(t *testing.T, tmpl template, bits int) evaluation {
+	params := map[string]string{"GatewayBalancer.DNSName": "prod-Gatew-1.elb.example",
+		"ClusterBalancer.DNSName": "internal-prod-Clust-1.elb.example"}
+	for i, option := range [][2]string{{"CertificateArn", "arn:gateway"},
+		{"GatewayName", "ipfs.example.org"}, {"ApiCertificateArn", "arn:api"},
+		{"ApiName", "api.example.org"}, {"HostedZoneId", "Z1"}} {
+		if bits>>i&1 == 1 {
+			params[option[0]] = option[1]
+		}
+	}
+	return evaluate(t, tmpl, params)
+}
+
+// target returns the target group to which the stack forwards a URL, or nil.
+func (e evaluation) target(link any) any {
+	u, err := url.Parse(strings.ToLower(fmt.Sprint(link)))
+	if err != nil {
+		return nil
+	}
+	balancer := ""
+	for name, own := range map[string]string{"GatewayBalancer": e.params["GatewayName"],
+		"ClusterBalancer": e.params["ApiName"]} {
+		// A certificate covers only the operator's name.
+		if u.Hostname() == strings.ToLower(cmp.Or(own, e.params[name+".DNSName"])) {
+			balancer = "<" + name + ">"
+		}
+	}
+	port := cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
+	for _, r := range e.resources() {
+		if at(r, "LoadBalancerArn") == balancer && equal(at(r, "Port"), port) &&
+			at(r, "Protocol") == strings.ToUpper(u.Scheme) {
+			return at(r, "DefaultActions", 0, "TargetGroupArn")
+		}
+	}
+	return nil
+}
+
+// For each combination of names and certificates, the outputs and the peers' links lead to a
+// listener that forwards them.
+func TestLinksMatchListeners(t *testing.T) {
+	tmpl := readTemplate(t, "cluster.yaml")
+	booted := make(map[any]config.Config) // by the stack's links
+	for bits := range 1 << 5 {
+		e := withLinks(t, tmpl, bits)
+		if !e.accepted() {
+			continue
+		}
+		links := at(e.resources()["Links"], "Value")
+		conf, known := booted[links]
+		if !known {
+			m := machineOf(t, e)
+			m.mustBoot()
+			conf = m.settings()
+			booted[links] = conf
+		}
+		for _, c := range [][2]any{
+			{e.output("GatewayUrl"), "<GatewayTargets>"}, {conf.Gateway.PublicURL, "<GatewayTargets>"},
+			{e.output("RpcUrl"), "<ClusterTargets>"}, {e.output("RestUrl"), "<ClusterTargets>"},
+			{e.output("S3Url"), "<S3Targets>"}, {conf.S3.PublicURL, "<S3Targets>"},
+		} {
+			if got := e.target(c[0]); got != c[1] {
+				t.Errorf("options %05b: %q leads to %v, want %v", bits, c[0], got, c[1])
+			}
+		}
+		name := at(e.resources()["Links"], "Name")
+		genesis := tagsOf(resource{Properties: e.resources()["SlotA"].(map[string]any)})
+		if name != genesis["underlay:genesis"]+"-links" {
+			t.Fatalf("got the links in %v, where the script does not look", name)
+		}
+	}
+}
+
+// A peer with the stack's settings prints links to the stack's listeners, wherever it prints one.
+func TestPeerPrintsTheLinks(t *testing.T) {
+	tmpl := readTemplate(t, "cluster.yaml")
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"issuer":"http://%s","authorization_endpoint":"http://%[1]s/auth"}`, r.Host)
+	}))
+	defer provider.Close()
+	for name, bits := range map[string]int{"nothing": 0, "names alone": 0b01110, "all": 0b11111} {
+		t.Run(name, func(t *testing.T) {
+			e := withLinks(t, tmpl, bits)
+			m := machineOf(t, e)
+			m.mustBoot()
+			conf := m.settings()
+			rest, _ := url.Parse(strings.ToLower(fmt.Sprint(e.output("RestUrl"))))
+			m.write("peer.yaml", fmt.Sprintf("gateway.public_url: %s\ns3.public_url: %s\n"+
+				"storage.max: %s\napi.hosts: [%s]\naccess.oidc: {issuer: %q, client_id: c, "+
+				"client_secret_file: %s, groups: {staff: read}}", conf.Gateway.PublicURL,
+				conf.S3.PublicURL, itest.StorageMax, rest.Hostname(), provider.URL, conf.Cluster.SecretFile))
+			p := itest.Start(t, "--peers", "1", "--config", filepath.Join(m.dir, "peer.yaml")).Peers[0]
+			gateway := strings.ToLower(fmt.Sprint(e.output("GatewayUrl")))
+			printed := func(what, got, want string) {
+				if !strings.Contains(got, want) {
+					t.Errorf("%s: got %s, want %s in it", what, got, want)
+				}
+			}
+			printed("publish", mustCommand(t, p, "publish", "--name=list", filepath.Join(m.dir, "links")),
+				gateway+"/ipns/")
+			printed("the console", throughBalancer(t, p, rest, "/ui/names/list"), gateway+"/ipns/")
+			printed("the sign-in", throughBalancer(t, p, rest, accounts.SignInPath+"/provider"),
+				"redirect_uri="+url.QueryEscape(rest.String()+accounts.ReturnPath))
+			printed("s3 key create", mustCommand(t, p, "s3", "key", "create", "app"),
+				"AWS_ENDPOINT_URL_S3="+strings.ToLower(fmt.Sprint(e.output("S3Url"))))
+		})
+	}
+}
+
+// throughBalancer gets a page as the private balancer does. It returns the redirect and the body.
+func throughBalancer(t *testing.T, p *itest.Peer, balancer *url.URL, path string) string {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, p.API+path, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Host = balancer.Host
+	req.Header.Set("X-Forwarded-Proto", balancer.Scheme)
+	res, err := http.DefaultTransport.RoundTrip(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer res.Body.Close()
+	body, _ := io.ReadAll(res.Body) // a part fails the comparison
+	return res.Header.Get("Location") + "\n" + string(body)
+}
+
+// command runs the command line against a peer, without AWS variables.
+func command(t *testing.T, p *itest.Peer, args ...string) (string, error) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), itest.Underlay(t), append(args, "--api", p.API)...)
+	cmd.Env = []string{"HOME=" + t.TempDir()}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func mustCommand(t *testing.T, p *itest.Peer, args ...string) string {
+	t.Helper()
+	out, err := command(t, p, args...)
+	if err != nil {
+		t.Fatalf("underlay %v: %v\n%s", args, err, out)
+	}
+	return out
+}
