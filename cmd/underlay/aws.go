@@ -115,7 +115,7 @@ func (e environment) inspectSettings(conf config.Config) error {
 	return err
 }
 
-// usageIfInvalid gives invalid settings their exit code, which tells scripts that a retry is useless.
+// usageIfInvalid gives invalid settings their exit code, so that scripts can tell them apart.
 func usageIfInvalid(err error) error {
 	if invalid, ok := errors.AsType[ownsettings.Invalid](err); ok {
 		return wrongSettings(invalid)

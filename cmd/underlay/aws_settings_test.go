@@ -30,10 +30,14 @@ cluster: {tags: {zone: eu-central-1a}}
 backup: {to: "s3://saved/prod"}
 `
 	describedStack = `<DescribeStacksResponse><DescribeStacksResult><Stacks><member><Parameters>
-<member><ParameterKey>GatewayName</ParameterKey><ParameterValue>ipfs.example.org</ParameterValue></member>
-<member><ParameterKey>GatewayKind</ParameterKey><ParameterValue>subdomain</ParameterValue></member>
-<member><ParameterKey>BackupTo</ParameterKey><ParameterValue>s3://saved/prod</ParameterValue></member>
-<member><ParameterKey>KeyArn</ParameterKey><ParameterValue>arn:key</ParameterValue></member>
+<member><ParameterKey>GatewayName</ParameterKey>
+  <ParameterValue>ipfs.example.org</ParameterValue></member>
+<member><ParameterKey>GatewayKind</ParameterKey>
+  <ParameterValue>subdomain</ParameterValue></member>
+<member><ParameterKey>BackupTo</ParameterKey>
+  <ParameterValue>s3://saved/prod</ParameterValue></member>
+<member><ParameterKey>KeyArn</ParameterKey>
+  <ParameterValue>arn:key</ParameterValue></member>
 </Parameters></member></Stacks></DescribeStacksResult></DescribeStacksResponse>`
 )
 

@@ -28,7 +28,8 @@ func machineOf(t *testing.T, e evaluation) machine {
 		"AdminTokenParameter": "/token"})
 	m.write(bootFile, cloudConfig(t, e.userData())[bootFile])
 	m.write("links", fmt.Sprint(at(e.resources()["Links"], "Value")))
-	m.add("underlay", `[ "$*" != "aws read /underlay/prod/genesis-1-links" ] || cat "$UNDERLAY_ROOT/links"
+	m.add("underlay", `[ "$*" != "aws read /underlay/prod/genesis-1-links" ] ||
+	cat "$UNDERLAY_ROOT/links"
 `+fakeProgram)
 	return m
 }

@@ -23,7 +23,8 @@ func rulesFor(written []byte) config.Base {
 		"comes from the stack's parameter AdminTokenParameter": {"api.admin_token",
 			"api.admin_token_file", "api.trust_network"},
 		"comes from the stack's parameter MetricsTokenParameter": {"api.metrics_token_file"},
-		"comes from the stack's parameter SecretParameter":       {"cluster.secret", "cluster.secret_file"},
+		"comes from the stack's parameter SecretParameter": {"cluster.secret",
+			"cluster.secret_file"},
 		"comes from the stack's parameter Copies": {"cluster.replication_min",
 			"cluster.replication_max"},
 	} {
@@ -38,8 +39,8 @@ func rulesFor(written []byte) config.Base {
 	}
 }
 
-// exampleBase stands for the settings that aws-boot writes for a stack with these parameters. It has
-// only those that the operator's settings can conflict with, or depend on.
+// exampleBase stands for the settings that aws-boot writes for a stack with these parameters. It
+// has only those that the operator's settings can conflict with, or depend on.
 func exampleBase(parameters map[string]string) []byte {
 	text := []byte("name: example\ndata_dir: /var/lib/underlay\ns3.listen: 127.0.0.1:9098\n" +
 		"cluster.tags: {zone: of-the-machine}\n")

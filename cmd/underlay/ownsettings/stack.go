@@ -1,8 +1,9 @@
 // Package ownsettings keeps the operator's own settings for the machines of an AWS stack.
 //
-// They are a settings file in the SecureString /underlay/STACK/settings. The stack names one version
-// of it, so an edit reaches no machine by accident, and a rollback restores the earlier settings. A
-// setting that names a file has the value ssm:NAME, for the parameter /underlay/STACK/settings/NAME.
+// They are a settings file in the SecureString /underlay/STACK/settings. The stack names one
+// version of it, so an edit reaches no machine by accident, and a rollback restores the earlier
+// settings. A setting that names a file has the value ssm:NAME, for the parameter
+// /underlay/STACK/settings/NAME.
 //
 // The same checks run before a version is stored, and on each machine. Errors never show a secret.
 //
@@ -147,7 +148,8 @@ func (s Stack) resolve(ctx context.Context, base []byte, own config.Document,
 			return conf, fmt.Errorf("%s: %w", path, err)
 		}
 		if problem != "" {
-			faults = append(faults, &config.Fault{Setting: path, Problem: problem, Source: conf.Source(path)})
+			faults = append(faults,
+				&config.Fault{Setting: path, Problem: problem, Source: conf.Source(path)})
 		}
 		*files[path] = local
 	}
