@@ -17,7 +17,8 @@ var ErrPinned = errors.New("pinned already")
 
 // Adopt commits pins of different CIDs in one step, with their timestamps. Their allocations are
 // the preferred holders. It leaves out each pin that has an error in refused. Existing claims are
-// kept, with ErrPinned, unless they become recursive or expire later. A dry run commits nothing.
+// kept, with ErrPinned, unless they become recursive or expire later. They do get a name and
+// options that they lack, with ErrCompleted or ErrKeepsMore. A dry run commits nothing.
 func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused []error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, err
@@ -34,13 +35,10 @@ func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused [
 			if err != nil {
 				return nil, err
 			}
-			if old.Defined() && (old.MaxDepth != 0 || pin.MaxDepth == 0) {
-				if !extends(pin, old) {
-					refused[i] = ErrPinned
-					continue
-				}
-				old.ExpireAt, old.Timestamp = pin.ExpireAt, pin.Timestamp
-				pin = old
+			pin, changes, known := p.adopted(old, pin, entry.ClaimOf(who).Pin.ReplicationFactorMin)
+			if !changes {
+				refused[i] = known
+				continue
 			}
 			entry, refused[i] = p.Claim(ctx, entry, who, pin)
 			if errors.As(refused[i], new(tooFewPeers)) { // not specific to this pin
@@ -55,7 +53,7 @@ func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused [
 				claim.Pin.Timestamp = pin.Timestamp
 				entry = entry.With(claim)
 			}
-			ops = append(ops, entry.Op())
+			ops, refused[i] = append(ops, entry.Op()), known
 		}
 		return ops, nil
 	}
@@ -68,6 +66,26 @@ func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused [
 		loan.Committed(errors.Is(err, consensus.ErrUnknownOutcome))
 	}
 	return refused, err
+}
+
+// adopted returns the claim that results from adopting a pin, and whether it differs from the old
+// one. Known is nil if the pin is new or extended, and otherwise matches ErrPinned.
+func (p *Pinset) adopted(old, pin api.Pin, copies int) (next api.Pin, changes bool, known error) {
+	if !old.Defined() || old.MaxDepth == 0 && pin.MaxDepth != 0 {
+		return pin, true, nil
+	}
+	next, changes = completed(old, pin, copies)
+	changes = changes && (old.ExpireAt.IsZero() || old.ExpireAt.After(p.o.Now()))
+	switch {
+	case extends(pin, old):
+		next.ExpireAt, next.Timestamp = pin.ExpireAt, pin.Timestamp
+		return next, true, nil
+	case keepsMore(old, pin):
+		return next, changes, ErrKeepsMore
+	case changes:
+		return next, true, ErrCompleted
+	}
+	return old, false, ErrPinned
 }
 
 // extends reports whether a pin has the mode of old, is not older, and expires later. Sources
