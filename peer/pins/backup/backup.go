@@ -292,6 +292,9 @@ func (r *reader) pin(line []byte) error {
 
 func (r *reader) decodePin(line []byte) (p Pin, err error) {
 	if r.summary.Stock { // its own types know all forms that IPFS Cluster writes
+		if err := checkLimits(line); err != nil {
+			return p, err
+		}
 		err = json.Unmarshal(line, &p)
 		return p, err
 	}
