@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
@@ -21,7 +21,8 @@ import (
 // holder is preferred as a new holder. IPFS Cluster stores its default in each pin, so pins with
 // this cluster's default number of copies follow it from now on.
 func (r *run) readCluster(ctx context.Context) error {
-	successors, err := r.connectCluster(ctx)
+	source := &server{run: r}
+	successors, err := r.connectCluster(ctx, source)
 	if err != nil {
 		return fmt.Errorf("list the peers of the IPFS Cluster: %w", err)
 	}
@@ -29,17 +30,14 @@ func (r *run) readCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	body, err := r.getAPI(ctx, "/allocations?filter=all")
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	err = pinlist.Read(body, api.PinOptions{}, func(e pinlist.Entry) error {
-		c, err := cid.Decode(e.Cid)
-		if err := cmp.Or(e.Err, err); err != nil {
-			return r.report(ctx, fmt.Sprintf("pin %d", e.Number), e.Name, err)
-		}
-		if e.Shard { // the pin of their root covers them
+	reported := make(map[string]bool) // a retry reads the list from its start
+	take := func(e pinlist.Entry) error {
+		c, err := e.Root()
+		if err != nil {
+			if key := e.Cid + " " + err.Error(); !reported[key] {
+				reported[key] = true
+				return r.report(ctx, fmt.Sprintf("pin %d", e.Number), e.Name, err)
+			}
 			return ctx.Err()
 		}
 		pin := pinOf(c, e)
@@ -52,6 +50,9 @@ func (r *run) readCluster(ctx context.Context) error {
 			}
 		}
 		return r.pinRemote(ctx, pin)
+	}
+	err = source.readAPI(ctx, "/allocations", "filter=all", func(body io.Reader) error {
+		return pinlist.Read(body, api.PinOptions{}, take)
 	})
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = fmt.Errorf("the list of pins was cut off; repeat the move: %w", err)
@@ -61,22 +62,21 @@ func (r *run) readCluster(ctx context.Context) error {
 
 // connectCluster connects to the nodes of an IPFS Cluster. It maps each old peer to the member that
 // has adopted its repository.
-func (r *run) connectCluster(ctx context.Context) (map[string]peer.ID, error) {
+func (r *run) connectCluster(ctx context.Context, source *server) (map[string]peer.ID, error) {
 	earlier, err := r.all(ctx)
 	if err != nil {
 		return nil, err
 	}
-	body, err := r.getAPI(ctx, "/peers")
+	var peers []clusterPeer
+	err = source.readAPI(ctx, "/peers", "", func(body io.Reader) (err error) {
+		peers, err = readPeers(body)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
-	defer body.Close()
 	successors := make(map[string]peer.ID)
-	for peers := json.NewDecoder(body); peers.More(); {
-		var old clusterPeer
-		if err := peers.Decode(&old); err != nil {
-			return nil, err
-		}
+	for _, old := range peers {
 		for _, m := range earlier {
 			if old.IPFS.ID != "" && m.Value.Identity == old.IPFS.ID {
 				successors[old.ID], _ = peer.Decode(m.Value.Peer) // this program has written it
@@ -98,12 +98,24 @@ type clusterPeer struct {
 	}
 }
 
+func readPeers(body io.Reader) (peers []clusterPeer, err error) {
+	for in := json.NewDecoder(body); ; {
+		var old clusterPeer
+		if err := in.Decode(&old); errors.Is(err, io.EOF) {
+			return peers, nil
+		} else if err != nil {
+			return nil, err
+		}
+		peers = append(peers, old)
+	}
+}
+
 // addNodeOf adds the TCP addresses of a peer's node. It fails only if none of them is usable.
 func (r *run) addNodeOf(ctx context.Context, old clusterPeer) error {
 	added := false
 	failure := errors.New("it has no TCP address")
 	for _, addr := range old.IPFS.Addresses {
-		if !strings.Contains(addr, "/tcp/") { // a node has dozens of others
+		if !strings.Contains(addr, "/tcp/") || parse.IDLength(addr) != nil { // it has dozens of others
 			continue
 		}
 		if err := r.addNode(ctx, addr); err != nil {

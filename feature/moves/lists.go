@@ -8,16 +8,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/feature/moves/pinlist"
-	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/internal/human"
 )
 
 // opener opens a file that a list names.
@@ -26,28 +29,129 @@ type opener func(ctx context.Context, name string) (io.ReadCloser, error)
 // readFile reads a CAR file or a list.
 func (r *run) readFile(ctx context.Context) error {
 	place := cmp.Or(r.request.From, r.file(r.id, "list"))
-	file, err := r.open(ctx, place)
+	openFile := r.openLocal
+	if isWeb(place) {
+		openFile = r.openOnWeb
+	}
+	car, list, err := openFile(ctx, place)
 	if err != nil {
 		return err
 	}
-	defer file.Close()
-	in := bufio.NewReader(file)
-	head, _ := in.Peek(16) // a shorter file is a list
-	if beginsCAR(head) {
-		return r.readCAR(ctx, in, pinlist.Entry{CAR: place})
+	if car != nil {
+		defer car.Close()
+		return r.readCAR(ctx, bufio.NewReader(car), pinlist.Entry{CAR: place})
 	}
-	if beginsCompressed(head) {
-		return errors.New("the file is compressed; unpack it first")
+	defer list.Close()
+	if err := r.checkList(ctx, fromStart(list)); err != nil {
+		return err
 	}
-	entries := 0
-	err = pinlist.Read(in, api.PinOptions{}, func(e pinlist.Entry) error {
-		entries++
+	return pinlist.Read(fromStart(list), api.PinOptions{}, func(e pinlist.Entry) error {
 		return r.take(ctx, e, r.open)
 	})
-	if err == nil && entries == 0 {
+}
+
+// headBytes is enough to recognize the kind of a file.
+const headBytes = 64
+
+func fromStart(file *os.File) io.Reader { return io.NewSectionReader(file, 0, math.MaxInt64) }
+
+// openLocal opens a file, and returns it either as a CAR file or as a list.
+func (r *run) openLocal(_ context.Context, path string) (car io.ReadCloser, list *os.File,
+	err error) {
+	file, err := folder.OpenRegular(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	head, _ := bufio.NewReader(fromStart(file)).Peek(headBytes) // a shorter file is a list
+	if beginsCAR(head) {
+		return file, nil, nil
+	}
+	return nil, file, nil
+}
+
+// openOnWeb is openLocal for a URL. It downloads a list, because that is read twice.
+func (r *run) openOnWeb(ctx context.Context, url string) (car io.ReadCloser, list *os.File,
+	err error) {
+	err = (&server{run: r}).retry(ctx, func() error {
+		body, err := r.getOnce(ctx, url, "", "*/*")
+		if err != nil {
+			return err
+		}
+		in := bufio.NewReader(body)
+		head, err := in.Peek(headBytes)
+		if beginsCAR(head) {
+			car = readCloser{in, body}
+			return nil
+		}
+		defer body.Close()
+		if err != nil && !errors.Is(err, io.EOF) {
+			return fmt.Errorf("download the list: %w", err)
+		}
+		list, err = r.saveList(in)
+		return err
+	})
+	return car, list, err
+}
+
+type readCloser struct {
+	io.Reader
+	io.Closer
+}
+
+// webListBytes bounds a list from the web, which the peer keeps on its disk meanwhile.
+const webListBytes = 4 << 30
+
+// saveList copies a list into a file that disappears when it is closed.
+func (r *run) saveList(from io.Reader) (*os.File, error) {
+	file, err := os.CreateTemp(r.o.Dir, "download")
+	if err != nil {
+		return nil, err
+	}
+	_ = os.Remove(file.Name()) // it has just been created
+	size, err := io.Copy(file, io.LimitReader(from, webListBytes+1))
+	if size > webListBytes {
+		err = fmt.Errorf("it is larger than %d GiB; adopt it as a file", webListBytes>>30)
+	}
+	if err != nil {
+		_ = file.Close() // its content is not needed
+		return nil, fmt.Errorf("download the list: %w", err)
+	}
+	return file, nil
+}
+
+// checkList reads a list without pinning. It reports each invalid entry, and then refuses the whole
+// list, because the other entries may be misread too.
+func (r *run) checkList(ctx context.Context, list io.Reader) error {
+	in := bufio.NewReader(list)
+	head, _ := in.Peek(headBytes) // the list may be shorter
+	if beginsSpreadsheet(head) {
+		return errors.New("the file is a spreadsheet; save it as CSV in UTF-8")
+	}
+	if beginsCompressed(head) {
+		return errors.New("the file is compressed; unpack it first, or save a spreadsheet as CSV")
+	}
+	entries, faults := 0, 0
+	notes, err := pinlist.ReadWithNotes(in, api.PinOptions{}, func(e pinlist.Entry) error {
+		entries++
+		_, err := e.Root()
+		if err != nil {
+			faults++
+		}
+		return r.report(ctx, e.Place(), e.Name, err)
+	})
+	for _, note := range notes {
+		r.note("%s", note)
+	}
+	switch {
+	case err != nil:
+		return fmt.Errorf("nothing was pinned: %w", err)
+	case faults > 0:
+		return fmt.Errorf("nothing was pinned, because the list has %s; correct or remove each, and "+
+			"repeat the move", human.Plural(faults, "invalid item"))
+	case entries == 0 && len(notes) == 0:
 		return errors.New("the list is empty")
 	}
-	return err
+	return nil
 }
 
 // beginsCAR recognizes the header of a CAR file by its first key.
@@ -55,6 +159,13 @@ func beginsCAR(head []byte) bool {
 	keys := []string{"\xa2eroots", "\xa1gversion", "\xa2gversion"}
 	return slices.ContainsFunc(keys,
 		func(key string) bool { return bytes.Contains(head, []byte(key)) })
+}
+
+// beginsSpreadsheet recognizes the files of Excel and of OpenDocument by their first part.
+func beginsSpreadsheet(head []byte) bool {
+	parts := []string{"[Content_Types].xml", "_rels/", "docProps/", "xl/", "mimetype"}
+	return bytes.HasPrefix(head, []byte("\xd0\xcf\x11\xe0")) || bytes.HasPrefix(head, []byte("PK")) &&
+		slices.ContainsFunc(parts, func(p string) bool { return bytes.Contains(head, []byte("\x00"+p)) })
 }
 
 // beginsCompressed recognizes gzip, zip, zstd and xz.
@@ -71,7 +182,8 @@ func (r *run) open(ctx context.Context, name string) (io.ReadCloser, error) {
 	case isWeb(name):
 	case isWeb(from):
 		base, _ := url.Parse(from) // isWeb has parsed it
-		name = base.ResolveReference(&url.URL{Path: name}).String()
+		path, query, _ := strings.Cut(name, "?")
+		name = base.ResolveReference(&url.URL{Path: path, RawQuery: query}).String()
 	case filepath.IsAbs(name):
 		return folder.OpenRegular(name)
 	case from == "":
@@ -79,7 +191,7 @@ func (r *run) open(ctx context.Context, name string) (io.ReadCloser, error) {
 	default:
 		return folder.OpenRegular(filepath.Join(filepath.Dir(from), name))
 	}
-	return r.get(ctx, name, "", "*/*")
+	return (&server{run: r}).get(ctx, name, "", "*/*")
 }
 
 // pinOf returns the pin of an entry, without options that name peers or pins of another cluster.
@@ -93,12 +205,10 @@ func pinOf(c cid.Cid, e pinlist.Entry) api.Pin {
 
 // take adopts an entry of a list.
 func (r *run) take(ctx context.Context, e pinlist.Entry, open opener) error {
-	c, err := cidOf(e)
+	c, err := e.Root()
 	switch {
 	case err != nil:
-		return r.report(ctx, fmt.Sprintf("line %d", e.Number), e.Name, err)
-	case e.Shard: // the pin of their root covers them
-		return nil
+		return r.report(ctx, e.Place(), e.Name, err)
 	case needsRecord(e):
 		if claimed, err := r.isClaimed(ctx, c, e); err != nil || !claimed {
 			r.note("skipped earlier versions and parts of private objects; restore a backup with their " +
@@ -126,22 +236,4 @@ func (r *run) take(ctx context.Context, e pinlist.Entry, open opener) error {
 		})
 	}
 	return ctx.Err()
-}
-
-// cidOf returns the CID of an entry. It is undefined if the entry names only a CAR file.
-func cidOf(e pinlist.Entry) (cid.Cid, error) {
-	if e.Err != nil {
-		return cid.Undef, e.Err
-	}
-	if e.Cid == "" && e.CAR != "" {
-		return cid.Undef, nil
-	}
-	c, err := parse.CID(e.Cid)
-	if errors.Is(err, parse.ErrNoContent) { // its advice includes paths
-		return cid.Undef, fmt.Errorf("%q is not a CID", e.Cid)
-	}
-	if err != nil {
-		return cid.Undef, fmt.Errorf("%w; \"underlay pin add\" takes paths", err)
-	}
-	return c, nil
 }

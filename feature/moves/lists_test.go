@@ -29,6 +29,8 @@ func TestAdoptions(t *testing.T) {
 		{"list", adoptList}, {"many problems", listManyProblems}, {"bad files", refuseBadFiles},
 		{"gateways", adoptFromGateways}, {"list on the web", adoptListOnTheWeb},
 		{"private address", refusePrivateAddress}, {"folder", adoptFolder},
+		{"whole lists", refuseWholeLists}, {"notes", noteWhatListsLose}, {"repetition", completePins},
+		{"outages", surviveOutages}, {"Retry-After", obeyRetryAfter}, {"restart", surviveRestart},
 		{"service", adoptService}, {"failing services", refuseFailingServices},
 		{"cluster", adoptCluster}, {"repository", adoptRepository}, {"bucket", moveThroughBucket},
 	} {
@@ -56,16 +58,15 @@ func adoptList(t *testing.T, r *rig) {
 		widened + " direct",
 		widened + " recursive",
 		fmt.Sprintf(`{"cid":%q,"expire_at":"2020-01-01T00:00:00Z"}`, expired),
-		"a slip",
 		"relative.car",
 		fmt.Sprintf(`{"cid":%q,"name":%q}`, expired, strings.Repeat("n", pinBytes)),
 	}, "\n")
-	r.expect(t, wire.MoveRequest{List: list, DryRun: true}, counts{pins: 4, refused: 3})
+	r.expect(t, wire.MoveRequest{List: list, DryRun: true}, counts{pins: 4, refused: 2})
 	if r.isPinned(t, named) {
 		t.Error("a dry run has pinned")
 	}
-	done := r.expect(t, wire.MoveRequest{List: list}, counts{pins: 4, refused: 3})
-	contains(t, done.Problems, "line 7", "by absolute path", "too large")
+	done := r.expect(t, wire.MoveRequest{List: list}, counts{pins: 4, refused: 2})
+	contains(t, done.Problems, "by absolute path", "too large")
 	contains(t, done.Notes, "skipped 1 pin that had expired")
 	if pin := r.pinned(t, named); pin.Name != "report" {
 		t.Errorf("the pin is called %q, want its first name", pin.Name)
@@ -76,14 +77,14 @@ func adoptList(t *testing.T, r *rig) {
 	if r.pinned(t, widened).Mode != api.PinModeRecursive || r.isPinned(t, expired) {
 		t.Error("want the later recursive pin, and not the expired one")
 	}
-	r.expect(t, wire.MoveRequest{List: list}, counts{pins: 4, known: 4, refused: 3})
+	r.expect(t, wire.MoveRequest{List: list}, counts{pins: 4, known: 4, refused: 2})
 }
 
 // The record lists the first problems, and the peer keeps all.
 func listManyProblems(t *testing.T, r *rig) {
 	const slips = maxListed + 2
-	done := r.expect(t, wire.MoveRequest{List: strings.Repeat("a slip\n", slips)},
-		counts{refused: slips})
+	done := r.finish(t, wire.MoveRequest{List: strings.Repeat("a slip\n", slips)})
+	contains(t, done.Problems, "line 7", "is not a CID")
 	file, err := r.Problems(done)
 	must(t, err)
 	defer file.Close()

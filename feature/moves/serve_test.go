@@ -51,7 +51,7 @@ func TestRestart(t *testing.T) {
 	t.Parallel()
 	r := newIdleRig(t)
 	shutDown := r.serve(t)
-	list := r.addText(t, "early") + "\n" + testkit.BlockCID("late") + "\na slip"
+	list := r.addText(t, "early") + "\n" + testkit.BlockCID("late") + "\nrelative.car"
 	id := r.start(t, wire.MoveRequest{List: list, Patience: "1h"})
 	r.await(t, id, isSecuring)
 	shutDown()

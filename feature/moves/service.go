@@ -1,6 +1,7 @@
 package moves
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,11 +12,11 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/parse"
 )
 
 // servicePage is a response of a pinning service to GET /pins, latest first.
@@ -30,7 +31,7 @@ type serviceRequest struct {
 	Delegates         []string
 	Pin               struct {
 		Cid, Name string
-		Meta      map[string]any
+		Meta      map[string]json.RawMessage
 	}
 }
 
@@ -56,10 +57,10 @@ func (t *serviceTime) UnmarshalJSON(raw []byte) error {
 
 // readService reads the pins of a pinning service, and connects to their delegates.
 func (r *run) readService(ctx context.Context) error {
-	limit := 1000
+	source, limit := &server{run: r}, 1000
 	nextPage := func(before time.Time) (servicePage, error) {
 		for {
-			page, err := r.retryPage(ctx, before, limit)
+			page, err := source.getPage(ctx, before, limit)
 			if httperr.Status(err) != http.StatusBadRequest || limit == 10 {
 				return page, err
 			}
@@ -69,7 +70,7 @@ func (r *run) readService(ctx context.Context) error {
 	delegates := make(map[string]bool)
 	unseen, err := eachRequest(nextPage, func(s serviceRequest) error {
 		for _, addr := range s.Delegates {
-			if !delegates[addr] {
+			if !delegates[addr] && parse.IDLength(addr) == nil {
 				delegates[addr] = true
 				_ = r.addNode(ctx, addr) // services name their private addresses too
 			}
@@ -85,7 +86,7 @@ func (r *run) readService(ctx context.Context) error {
 
 // takeRequest pins the content of a request. A dry run warns if the service does not have it yet.
 func (r *run) takeRequest(ctx context.Context, s serviceRequest) error {
-	c, err := cid.Decode(s.Pin.Cid)
+	c, err := pinlist.Entry{Cid: s.Pin.Cid}.Root()
 	if err != nil {
 		return r.report(ctx, "request "+s.RequestID, s.Pin.Name, err)
 	}
@@ -101,39 +102,31 @@ func (r *run) takeRequest(ctx context.Context, s serviceRequest) error {
 	return r.pinRemote(ctx, pin)
 }
 
-// retryPage is getPage, repeated if the response is cut off or comes from a failing proxy.
-func (r *run) retryPage(ctx context.Context, before time.Time,
-	limit int) (page servicePage, err error) {
-	err = r.retry(ctx, func() (err error) {
-		page, err = r.getPage(ctx, before, limit)
-		status := httperr.Status(err)
-		if status == http.StatusBadGateway || status == http.StatusGatewayTimeout ||
-			errors.Is(err, io.ErrUnexpectedEOF) {
-			return httperr.With(http.StatusServiceUnavailable, err)
-		}
-		return err
-	})
-	return page, err
-}
+// pageBytes bounds a page, which has at most 1000 requests.
+const pageBytes = 128 << 20
 
-func (r *run) getPage(ctx context.Context, before time.Time,
+// getPage asks for all statuses, because the default is only "pinned".
+func (s *server) getPage(ctx context.Context, before time.Time,
 	limit int) (page servicePage, err error) {
-	path := fmt.Sprintf("/pins?limit=%d&status=queued,pinning,pinned,failed", limit)
+	query := fmt.Sprintf("limit=%d&status=queued,pinning,pinned,failed", limit)
 	if !before.IsZero() {
-		path += "&before=" + url.QueryEscape(before.UTC().Format(time.RFC3339Nano))
+		query += "&before=" + url.QueryEscape(before.UTC().Format(time.RFC3339Nano))
 	}
-	body, err := r.getAPI(ctx, path)
-	if err != nil {
-		return page, err
+	err = s.readAPI(ctx, "/pins", query, func(body io.Reader) error {
+		var raw json.RawMessage
+		err := json.NewDecoder(io.LimitReader(body, pageBytes)).Decode(&raw)
+		if err := cmp.Or(err, parse.JSONDepth(raw)); err != nil {
+			return fmt.Errorf("read the answer of the pinning service: %w", err)
+		}
+		if err := json.Unmarshal(raw, &page); err != nil {
+			return fmt.Errorf("read the answer of the pinning service: %w", err)
+		}
+		return nil
+	})
+	if err == nil && page.Count == nil {
+		err = fmt.Errorf("%s does not answer like a pinning service", redacted(s.run.request.From))
 	}
-	defer body.Close()
-	if err := json.NewDecoder(io.LimitReader(body, 128<<20)).Decode(&page); err != nil {
-		return page, fmt.Errorf("read the answer of the pinning service: %w", err)
-	}
-	if page.Count == nil {
-		return page, fmt.Errorf("%s does not answer like a pinning service", redacted(r.request.From))
-	}
-	return page, nil
+	return page, err
 }
 
 // eachRequest calls f once for each request of a service. Paging is by time alone, and requests

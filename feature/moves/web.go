@@ -9,10 +9,10 @@ import (
 	"net/http"
 	"path/filepath"
 	"strings"
+	"time"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/folder"
-	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -31,8 +31,49 @@ func (r *run) openFolder(ctx context.Context, place string) (folder.Folder, erro
 		Data: filepath.Dir(r.o.Dir)})
 }
 
-// get returns the body at a URL. It retries if the server limits the rate.
+// get returns the body at a URL of a gateway. It retries if the gateway limits the rate.
 func (r *run) get(ctx context.Context, url, token, accept string) (io.ReadCloser, error) {
+	return (&server{run: r, isGateway: true}).get(ctx, url, token, accept)
+}
+
+// get returns the body at a URL. It retries until the body begins.
+func (s *server) get(ctx context.Context, url, token, accept string) (body io.ReadCloser,
+	err error) {
+	err = s.retry(ctx, func() (err error) {
+		body, err = s.run.getOnce(ctx, url, token, accept)
+		return err
+	})
+	return body, err
+}
+
+// readAPI passes a response from the API of the source to read. It begins again if the connection
+// breaks.
+func (s *server) readAPI(ctx context.Context, path, query string,
+	read func(io.Reader) error) error {
+	url := below(s.run.request.From, "/pins", path, query)
+	return s.retry(ctx, func() error {
+		body, err := s.run.getOnce(ctx, url, s.run.request.Token, "application/json")
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		return read(body)
+	})
+}
+
+// below returns a URL below the address of a server. The address may end with a usual path, and may
+// have a query, such as a token.
+func below(address, usual, path, query string) string {
+	address, _, _ = strings.Cut(address, "#")
+	base, own, _ := strings.Cut(address, "?")
+	base = strings.TrimSuffix(base, "/")
+	if strings.Count(base, "/") > len("//") { // the host may have the name of the path
+		base = strings.TrimSuffix(base, usual)
+	}
+	return strings.TrimSuffix(base+path+"?"+strings.Trim(query+"&"+own, "&"), "?")
+}
+
+func (r *run) getOnce(ctx context.Context, url, token, accept string) (io.ReadCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, weburl.Hide(err)
@@ -41,27 +82,17 @@ func (r *run) get(ctx context.Context, url, token, accept string) (io.ReadCloser
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
-	var body io.ReadCloser
-	err = r.retry(ctx, func() error {
-		resp, err := r.web.Do(req)
-		if err != nil {
-			return weburl.Hide(err)
-		}
-		if resp.StatusCode >= http.StatusMultipleChoices {
-			defer resp.Body.Close()
-			refusal := fmt.Errorf("%s answers %s%s", redacted(url), resp.Status, explanation(resp.Body))
-			return httperr.With(resp.StatusCode, refusal)
-		}
-		body = checkedBody{resp.Body, resp}
-		return nil
-	})
-	return body, err
-}
-
-// getAPI sends a request to the API of the source.
-func (r *run) getAPI(ctx context.Context, path string) (io.ReadCloser, error) {
-	base := strings.TrimSuffix(strings.TrimSuffix(r.request.From, "/"), "/pins")
-	return r.get(ctx, base+path, r.request.Token, "application/json")
+	resp, err := r.web.Do(req)
+	if err != nil {
+		return nil, weburl.Hide(err)
+	}
+	if resp.StatusCode >= http.StatusMultipleChoices {
+		defer resp.Body.Close()
+		return nil, refusal{
+			fmt.Errorf("%s answers %s%s", redacted(url), resp.Status, explanation(resp.Body)),
+			resp.StatusCode, retryAfter(resp.Header, time.Now())}
+	}
+	return checkedBody{resp.Body, resp}, nil
 }
 
 // explanation returns the reason in an error response from a pinning service or an IPFS Cluster,

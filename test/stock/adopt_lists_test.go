@@ -150,10 +150,12 @@ func listStory(t *testing.T, from, to operator) {
 		_, _ = w.Write(testkit.TextCAR("something else"))
 	}))
 	defer wrong.Close()
-	list := writeFile(t, t.TempDir(), "pins.csv",
-		[]byte("cid,name\n"+wanted+",\"a, b\"\n"+strings.Repeat("slip,x\n", 12)))
-	to.move("1 pin, 1 to fetch, 12 refused", "adopt", "--dry-run", list)
-	to.move("1 pin, 12 refused", "adopt", list, "--gateway", wrong.URL, "--gateway", from.on.Gateway)
+	table := "cid,name\n" + wanted + ",\"a, b\"\n"
+	to.fails("12 invalid items", "adopt",
+		writeFile(t, t.TempDir(), "slips.csv", []byte(table+strings.Repeat("slip,x\n", 12))))
+	list := writeFile(t, t.TempDir(), "pins.csv", []byte(table))
+	to.move("1 pin, 1 to fetch", "adopt", "--dry-run", list)
+	to.move("1 pin", "adopt", list, "--gateway", wrong.URL, "--gateway", from.on.Gateway)
 	to.expectPin(wanted, "a, b")
 	if _, err := to.on.NodeRPC("block/stat", "offline=true",
 		textBlock("something else").Cid().String()); err == nil {

@@ -17,10 +17,12 @@ import (
 	"github.com/spf13/cobra"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/internal/textfile"
+	"github.com/underlay/underlay/peer/pins/backup"
 )
 
 func adoptCommand(g *globals) *cobra.Command {
@@ -129,6 +131,31 @@ func readList(in io.Reader) (string, error) {
 		raw, err = textfile.Decode(raw)
 	}
 	return string(raw), err
+}
+
+// otherList returns the text of a file, unless it is a backup, a complete export of IPFS Cluster,
+// or no text. The restore reports the faults of those.
+func otherList(path string) (list string, ok bool) {
+	file, err := folder.OpenRegular(path)
+	if err != nil {
+		return "", false
+	}
+	defer file.Close()
+	list, err = readList(file)
+	if err != nil || backup.HasHeader(strings.NewReader(list)) {
+		return "", false
+	}
+	_, err = backup.Read(strings.NewReader(list), backup.Visitor{})
+	return list, err != nil
+}
+
+// adoptList adopts a list, and waits for the result.
+func adoptList(ctx context.Context, s *session, list string) error {
+	m, err := s.api.StartMove(ctx, wire.MoveRequest{List: list})
+	if err != nil {
+		return err
+	}
+	return followMove(ctx, s, m.ID)
 }
 
 // hasRelativePaths reports whether a list refers to files by relative paths.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,6 +17,7 @@ import (
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/internal/weburl"
 )
 
 // change is a line of a bulk request.
@@ -25,8 +27,8 @@ type change struct {
 	api.PinOptions
 }
 
-// changeMany pins or unpins the CIDs from standard input. After a failed line it continues, and
-// returns an error at the end.
+// changeMany pins or unpins the CIDs from standard input. A fault of the whole list, such as a
+// missing page, changes nothing. After a failed line it continues, and returns an error at the end.
 func changeMany(ctx context.Context, s *session, op string, query url.Values, wait bool) error {
 	if wait {
 		return usagef("--wait cannot be used with -; \"underlay pin ls --status\" shows the progress")
@@ -35,13 +37,17 @@ func changeMany(ctx context.Context, s *session, op string, query url.Values, wa
 	if err := template.FromQuery(query); err != nil {
 		return UsageError{err}
 	}
+	list, err := readWholeList(s)
+	if err != nil {
+		return err
+	}
 	body, writer := io.Pipe()
 	var faults []client.BulkResult
 	read := make(chan error, 1)
 	go func() { // ends when body is closed
 		defer writer.Close()
 		var err error
-		faults, err = writeChanges(writer, s.Stdin, template)
+		faults, err = writeChanges(writer, bytes.NewReader(list), template)
 		read <- err
 	}()
 	defer body.Close()
@@ -67,7 +73,7 @@ func changeMany(ctx context.Context, s *session, op string, query url.Values, wa
 		return err
 	}
 	_ = body.Close() // never fails
-	err := <-read
+	err = <-read
 	for _, fault := range faults {
 		err = errors.Join(err, show(fault))
 	}
@@ -75,6 +81,23 @@ func changeMany(ctx context.Context, s *session, op string, query url.Values, wa
 		err = fmt.Errorf("%d of %s failed", failed, human.Plural(done, "line"))
 	}
 	return err
+}
+
+// readWholeList returns the list on standard input after it has checked it and shown its notes.
+func readWholeList(s *session) ([]byte, error) {
+	list, err := io.ReadAll(s.Stdin)
+	if err != nil {
+		return nil, fmt.Errorf("read standard input: %w", err)
+	}
+	notes, err := pinlist.ReadWithNotes(bytes.NewReader(list), api.PinOptions{},
+		func(pinlist.Entry) error { return nil })
+	if err != nil {
+		return nil, fmt.Errorf("nothing was changed: %s", printable(err.Error()))
+	}
+	for _, note := range notes {
+		s.note("%s", printable(note))
+	}
+	return list, nil
 }
 
 // writeChanges writes a change for each entry of a list, on the line with the entry's number. It
@@ -85,6 +108,12 @@ func writeChanges(w io.Writer, in io.Reader,
 	written := 0
 	out := json.NewEncoder(buffered)
 	err = pinlist.Read(in, template.PinOptions, func(e pinlist.Entry) error {
+		if template.Op == "unpin" && pinlist.InOption(e.Err) {
+			e.Err, e.PinOptions = nil, template.PinOptions
+		}
+		if e.Cid == "" && e.Err == nil {
+			e.Err = fmt.Errorf("%s is a CAR file; use \"underlay adopt\"", weburl.URL(e.CAR))
+		}
 		if e.Err != nil {
 			faults = append(faults,
 				client.BulkResult{Line: e.Number, Status: http.StatusBadRequest, Error: e.Err.Error()})

@@ -96,8 +96,12 @@ func importCommand(g *globals) *cobra.Command {
 		Use:   "import FILE",
 		Short: "Import pins from \"ipfs-cluster-service state export\"",
 		Long: "Import the pins in a file from \"ipfs-cluster-service state export\". Existing pins " +
-			"stay, but take the options of the file if it has them too.",
+			"stay, but take the options of the file if it has them too. Any other list of pins is " +
+			"read as by \"underlay adopt\".",
 	}, func(ctx context.Context, s *session, args []string) error {
+		if list, ok := otherList(args[0]); ok {
+			return adoptList(ctx, s, list)
+		}
 		return sendBackup(ctx, s, args[0], restoreFlags{}, true)
 	})
 }

@@ -1,6 +1,7 @@
 package pinlist
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -12,34 +13,53 @@ import (
 	"github.com/underlay/underlay/internal/textfile"
 )
 
-// explain replaces an error of the JSON decoder with one that names the mistake in raw, and its
-// remedy.
-func explain(err error, raw []byte) error {
-	if err == nil {
-		return nil
+// optionError is a fault in an option of an entry.
+type optionError struct{ error }
+
+func (e optionError) Unwrap() error { return e.error }
+
+// InOption reports whether the error of an entry concerns only an option, and not its CID.
+func InOption(err error) bool { return errors.As(err, new(optionError)) }
+
+func notCID(text string) error {
+	if text == "pending" { // Pinata
+		return errors.New("the service has not computed the CID yet; save the list again")
 	}
+	return fmt.Errorf("%.100q is not a CID", text)
+}
+
+// explainLine names the mistake in a line of invalid JSON, and its remedy.
+func explainLine(raw []byte) error {
 	if at, problem := syntaxFault(raw); problem != "" {
 		return fmt.Errorf("column %d has %s", utf8.RuneCount(raw[:at])+1, problem)
 	}
-	if errors.As(err, new(*json.SyntaxError)) {
-		return errors.New("the object is incomplete; write each on one line, or put them into an array")
+	return errors.New("the JSON is incomplete")
+}
+
+// explainLines names the mistake in invalid JSON that begins on a line.
+func explainLines(raw []byte, line int) error {
+	at, problem := syntaxFault(raw)
+	if problem == "" {
+		return fmt.Errorf("the JSON breaks off in line %d; the file is truncated, or a comma or a "+
+			"quote is missing", line+bytes.Count(raw, []byte("\n")))
 	}
+	return fmt.Errorf("line %d has %s", line+bytes.Count(raw[:at], []byte("\n")), problem)
+}
+
+// explainValue replaces an error of the JSON decoder with one that names the field.
+func explainValue(label string, err error) error {
 	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
-	if !ok {
-		return err
+	switch {
+	case errors.As(err, new(*json.SyntaxError)):
+		return fmt.Errorf("%s must be a list in brackets or an object in braces", label)
+	case !ok:
+		return fmt.Errorf("%s: %w", label, err)
+	case wrong.Type.Kind() == reflect.Slice:
+		return fmt.Errorf("%s must be a list in brackets", label)
+	case wrong.Type.Kind() == reflect.String:
+		return fmt.Errorf("the values in %s must be texts in quotes", label)
 	}
-	field := cmp.Or(wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:], "the item")
-	switch kind := wrong.Type.Kind(); {
-	case kind == reflect.String:
-		return fmt.Errorf("%s must be a text in quotes", field)
-	case kind == reflect.Slice:
-		return fmt.Errorf("%s must be a list in brackets", field)
-	case kind == reflect.Map, kind == reflect.Struct:
-		return fmt.Errorf("%s must be an object in braces", field)
-	case wrong.Value == "string":
-		return fmt.Errorf("%s must be a number; remove its quotes", field)
-	}
-	return fmt.Errorf("%s must be a whole number", field)
+	return fmt.Errorf("%s must be an object in braces", label)
 }
 
 // syntaxFault describes the first character that JSON does not allow in raw, and returns its

@@ -6,172 +6,149 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
+	"unicode/utf8"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/underlay/underlay/internal/parse"
 )
 
-// lineCounter tracks the current line number.
-type lineCounter struct {
-	io.Reader
-	line int
-}
-
-func (c *lineCounter) Read(p []byte) (int, error) {
-	n, err := c.Reader.Read(p)
-	c.line += bytes.Count(p[:n], []byte("\n"))
-	return n, err
-}
-
-func readArray(in *lineCounter, defaults api.PinOptions, f func(Entry) error) error {
-	items := json.NewDecoder(in)
-	if _, err := items.Token(); err != nil {
-		return fmt.Errorf("read the array: %w", err)
-	}
-	for number := 1; items.More(); number++ {
-		var raw json.RawMessage
-		if err := items.Decode(&raw); err != nil {
-			rest, _ := io.ReadAll(items.Buffered())
-			rest = bytes.TrimLeft(rest, ", \t\r\n")
-			if at, problem := syntaxFault(rest); problem != "" {
-				return fmt.Errorf("line %d has %s", in.line-bytes.Count(rest[at:], []byte("\n")), problem)
-			}
-			return fmt.Errorf("read item %d of the array: %w", number, err)
+// readJSON reads objects and arrays, one after the other, until something else follows.
+func (l *list) readJSON(s *scanner) error {
+	for s.atJSON() {
+		read := l.readObject
+		if s.peek() == '[' {
+			read = l.readArray
 		}
-		e := Entry{Number: number, PinOptions: defaults}
-		if json.Unmarshal(raw, &e.Cid) != nil {
-			e.Err = explain(e.decode(raw), raw)
-		}
-		if err := f(e); err != nil {
+		if err := read(s); err != nil {
 			return err
 		}
 	}
-	_, err := items.Token()
-	rest, _ := io.ReadAll(io.LimitReader(io.MultiReader(items.Buffered(), in), 4<<10))
-	for line := range strings.Lines(string(rest)) {
-		if !isComment(line) {
-			err = io.ErrUnexpectedEOF
+	return s.err
+}
+
+// readObject reads an object. A broken one ends the list, unless it has a line to itself.
+func (l *list) readObject(s *scanner) error {
+	line := s.line
+	raw := s.value()
+	if err := cmp.Or(s.err, checkText(raw, line)); err != nil {
+		return err
+	}
+	if json.Valid(raw) {
+		return l.readValue(raw, line, 0)
+	}
+	if bytes.Contains(raw, []byte("\n")) || s.peek() == '"' {
+		return explainLines(raw, line)
+	}
+	return l.refuse(line, explainLine(raw))
+}
+
+// readArray reads an array item by item, because it may be large.
+func (l *list) readArray(s *scanner) error {
+	s.next()
+	for first := true; s.peek() != ']'; first = false {
+		if s.peek() == 0 {
+			return cmp.Or(s.err, errors.New("the list does not end with the bracket of its array"))
+		}
+		if !first {
+			if c, _ := s.next(); c != ',' {
+				return fmt.Errorf("a comma is missing before line %d", s.line)
+			}
+		}
+		s.peek()
+		line := s.line
+		raw := s.value()
+		if err := cmp.Or(s.err, checkText(raw, line)); err != nil {
+			return err
+		}
+		if !json.Valid(raw) {
+			return explainLines(raw, line)
+		}
+		if err := l.readValue(bytes.TrimSpace(raw), 0, 1); err != nil {
+			return err
 		}
 	}
-	if err != nil {
-		return errors.New("the list does not end with the bracket of its array")
+	s.next()
+	return nil
+}
+
+// checkText refuses JSON that a decoder would garble, or take long to read.
+func checkText(raw []byte, line int) error {
+	if err := parse.JSONDepth(raw); err != nil {
+		return fmt.Errorf("the JSON in line %d %w", line, err)
+	}
+	if !utf8.Valid(raw) {
+		return fmt.Errorf("the JSON in line %d is not in UTF-8; save the file in that encoding", line)
 	}
 	return nil
 }
 
-// responseStart matches a listing from Pinata, a pinning service, or `ipfs pin ls --enc=json`.
-var responseStart = regexp.MustCompile(`^\s*{\s*("count"\s*:\s*\d+\s*,\s*)?"(rows|results|Keys)"`)
+// refuse emits an item that cannot be read.
+func (l *list) refuse(line int, err error) error {
+	it := l.newItem(line)
+	it.Err = err
+	return l.emit(it)
+}
 
-// readResponses reads such listings, one page after the other.
-func readResponses(in io.Reader, defaults api.PinOptions, f func(Entry) error) error {
-	number, total := 0, 0
-	for pages := json.NewDecoder(in); pages.More(); {
-		var page struct {
-			Count         int
-			Rows, Results []json.RawMessage
-			Keys          map[string]json.RawMessage
-		}
-		if err := pages.Decode(&page); err != nil {
-			return fmt.Errorf("read the JSON after item %d: %w", number, err)
-		}
-		total = max(total, page.Count)
-		keys := slices.Sorted(maps.Keys(page.Keys))
-		for i, raw := range slices.Concat(make([]json.RawMessage, len(keys)), page.Rows, page.Results) {
-			number++
-			e := Entry{Number: number, PinOptions: defaults}
-			if i < len(keys) {
-				e.Cid, raw = keys[i], page.Keys[keys[i]]
-			}
-			var kind struct{ Type string }
-			if json.Unmarshal(raw, &kind) == nil && kind.Type == "indirect" { // its root is listed
-				continue
-			}
-			e.Err = explain(e.decode(raw), raw)
-			if err := f(e); err != nil {
+// maxLevels is how deep pins may be nested in a list. Each level decodes its content again.
+const maxLevels = 6
+
+// readValue reads valid JSON: a pin, an array, or a response with pins. The line is 0 in an array.
+func (l *list) readValue(raw []byte, line, level int) error {
+	switch {
+	case raw[0] == '"':
+		return l.readRecord([]field{member("cid", raw)}, line)
+	case raw[0] == '[' && level < maxLevels:
+		for _, item := range itemsOf(raw) {
+			if err := l.readValue(item, 0, level+1); err != nil {
 				return err
 			}
 		}
+		return nil
+	case raw[0] != '{':
+		return l.refuse(line, errors.New("the item must be a CID in quotes, or an object in braces"))
 	}
-	if number < total {
-		return fmt.Errorf("the list has only %d of %d pins; append its other pages", number, total)
+	record := membersOf(raw)
+	if pin := flattened(record); isPin(pin) {
+		return l.readRecord(pin, line)
 	}
-	return nil
+	return l.readResponse(record, line, level)
 }
 
-// link is a CID as a string, or as {"/": CID}.
-type link string
-
-func (l *link) UnmarshalJSON(raw []byte) error {
-	if raw[0] != '{' {
-		return json.Unmarshal(raw, (*string)(l))
-	}
-	var object map[string]string
-	err := json.Unmarshal(raw, &object)
-	*l = link(object["/"])
-	return err
+func (l *list) readRecord(record []field, line int) error {
+	it := l.newItem(line)
+	l.fields.apply(it, record)
+	return l.emit(it)
 }
 
-// decode reads an object from IPFS Cluster, the pinning service API, or a provider's listing.
-func (e *Entry) decode(raw []byte) error {
-	o := struct {
-		*Entry
-		Cid                  link           `json:"cid"`
-		PinHash              link           `json:"ipfs_pin_hash"`
-		Mode                 string         `json:"mode"`
-		Metadata             map[string]any `json:"metadata"`
-		Root, Hash, IpfsHash link
-		Meta                 map[string]any
-		Type                 any
-		Pin                  json.RawMessage
-	}{Entry: e}
-	e.Origins, e.UserAllocations = slices.Clone(e.Origins), slices.Clone(e.UserAllocations)
-	if err := json.Unmarshal(raw, &o); err != nil {
-		return err
-	}
-	e.Cid = string(cmp.Or(o.Cid, o.PinHash, o.IpfsHash, o.Root, o.Hash, link(e.Cid)))
-	if e.Cid == "" && o.Pin != nil {
-		return e.decode(o.Pin)
-	}
-	if e.Cid == "" && e.CAR == "" {
-		return errors.New("the object has no field cid")
-	}
-	if o.PinHash != "" { // Pinata
-		name, _ := o.Metadata["name"].(string)
-		e.Name = cmp.Or(name, e.Name)
-		o.Metadata, _ = o.Metadata["keyvalues"].(map[string]any)
-	}
-	e.AddMetadata(o.Metadata)
-	e.AddMetadata(o.Meta)
-	e.Shard = o.Type == api.ShardType.String() || o.Type == api.ClusterDAGType.String()
-	switch {
-	case o.Type == api.MetaType.String(): // the root of shards
-		e.Mode = api.PinModeRecursive
-	case o.Mode == "recursive", o.Mode == "direct":
-		e.Mode = api.PinModeFromString(o.Mode)
-	case o.Mode != "":
-		return fmt.Errorf("the mode %q is neither recursive nor direct", o.Mode)
-	case o.Type == "direct": // kubo
-		e.Mode = api.PinModeDirect
-	}
-	return nil
+// itemsOf returns the items of a valid array.
+func itemsOf(raw []byte) (items []json.RawMessage) {
+	_ = json.Unmarshal(raw, &items) // it is valid
+	return items
 }
 
-// AddMetadata adds decoded JSON values. Non-string values are stored as JSON.
-func (e *Entry) AddMetadata(more map[string]any) {
-	if len(more) == 0 {
-		return
+// membersOf returns the members of a valid object, sorted by label.
+func membersOf(raw []byte) []field {
+	var members map[string]json.RawMessage
+	_ = json.Unmarshal(raw, &members) // it is valid
+	record := make([]field, 0, len(members))
+	for _, label := range slices.Sorted(maps.Keys(members)) {
+		record = append(record, member(label, members[label]))
 	}
-	e.Metadata = maps.Collect(maps.All(e.Metadata)) // the defaults are shared
-	for key, value := range more {
-		text, ok := value.(string)
-		if !ok {
-			raw, _ := json.Marshal(value) // it came from JSON
-			text = string(raw)
+	return record
+}
+
+// flattened returns the members of an object, followed by those of its parts that describe the same
+// pin. The pinning service API has such a part in "pin", and Pinata's first API in "metadata".
+func flattened(record []field) []field {
+	ofPinata := slices.ContainsFunc(record, func(f field) bool { return f.name == "ipfspinhash" })
+	var own, inner []field
+	for _, f := range record {
+		if f.isObject() && (f.name == "pin" || f.name == "metadata" && ofPinata) {
+			inner = append(inner, membersOf([]byte(f.text))...)
+		} else {
+			own = append(own, f)
 		}
-		e.Metadata[key] = text
 	}
+	return append(own, inner...)
 }

@@ -1,31 +1,31 @@
-// Package pinlist reads lists of pins as people and services write them: a CID on each line, JSON
-// lines, a JSON array, a saved JSON response, or a table with a header. Lines that begin with # are
-// comments.
+// Package pinlist reads lists of pins as people, tools and services write them: JSON in any layout,
+// a table with a header, or lines in the format of a known program.
+//
+// It reads by format, and never searches a line for something that looks like a CID. An item that
+// fits no format has an error. JSON and tables share the field names in fields.go; start there.
 package pinlist
 
 import (
 	"bufio"
-	"bytes"
-	"cmp"
 	"errors"
+	"fmt"
 	"io"
-	"regexp"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
 	"github.com/underlay/underlay/internal/parse"
-	"github.com/underlay/underlay/internal/textfile"
 )
 
 // Entry is an item of a list. Its JSON is a line that Read understands.
 type Entry struct {
-	Number int   `json:"-"` // line number or array position, from 1
-	Err    error `json:"-"` // the item cannot be read
+	Number  int   `json:"-"` // line number or position, from 1; it grows with each entry
+	InArray bool  `json:"-"` // Number is a position
+	Err     error `json:"-"` // the item cannot be read
 
 	Cid string `json:"cid"` // as written
 	api.PinOptions
@@ -35,7 +35,6 @@ type Entry struct {
 	CARBytes    int64      `json:"car_bytes,omitempty"` // its size, in the list of an export
 	Published   *Published `json:"published,omitempty"`
 	KeptBy      *Keeper    `json:"kept_by,omitempty"`
-	Shard       bool       `json:"-"` // a part of a sharded IPFS Cluster pin
 }
 
 // Keeper says why the exporting cluster kept the content of an entry.
@@ -51,132 +50,137 @@ type Published struct {
 	File  string `json:"file,omitempty"`
 }
 
+// Place says where the entry is, such as "line 3".
+func (e Entry) Place() string {
+	if e.InArray {
+		return fmt.Sprint("item ", e.Number)
+	}
+	return fmt.Sprint("line ", e.Number)
+}
+
+// Root returns the CID of an entry, or its error. The CID is undefined if the entry names only a
+// CAR file.
+func (e Entry) Root() (cid.Cid, error) {
+	if e.Err != nil || e.Cid == "" && e.CAR != "" {
+		return cid.Undef, e.Err
+	}
+	c, err := parse.CID(e.Cid)
+	switch {
+	case errors.Is(err, parse.ErrNoContent): // its advice includes paths
+		return cid.Undef, notCID(e.Cid)
+	case err != nil && isContent(e.Cid):
+		return cid.Undef, fmt.Errorf("%w; list the CID alone to pin all of it, or use "+
+			"\"underlay pin add PATH\"", err)
+	}
+	return c, err
+}
+
 // Read calls f for each entry until f fails. Entries have the default options unless they name
-// their own. An invalid entry does not end the list.
+// their own. An invalid entry does not end the list, but a fault of the whole list may come after
+// valid entries. Items that are not pins, such as deleted files, are skipped.
 func Read(r io.Reader, defaults api.PinOptions, f func(Entry) error) error {
-	in := bufio.NewReader(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))
-	skipped := skipComments(in)
-	if start, _ := in.Peek(1); string(start) == "[" {
-		return readArray(&lineCounter{in, skipped + 1}, defaults, f)
-	}
-	if start, _ := in.Peek(256); responseStart.Match(start) {
-		return readResponses(in, defaults, f)
-	}
-	var columns *table
-	blank := strings.NewReader(strings.Repeat("\n", skipped)) // keeps the line numbers
-	lines := textfile.Lines(io.MultiReader(blank, in))
-	begun := false // until set, a header may still follow a title
-	for number, more := 1, lines.Scan(); more; number++ {
-		text := lines.Text()
-		line := strings.TrimSpace(text)
-		more = lines.Scan()
-		// The first cell of a row may begin like a comment.
-		doubtful := isComment(line) && columns != nil && columns.cid > 0 && columns.isRow(text)
-		if isComment(line) && !doubtful {
-			continue
-		}
-		if !begun {
-			_, notPath := parse.Path(line)
-			begun = notPath == nil || line[0] == '{'
-		}
-		if !begun {
-			columns = header(text)
-			if columns != nil {
-				begun = true
-				continue
-			}
-		}
-		e := Entry{Number: number, PinOptions: defaults}
-		switch {
-		case doubtful:
-			e.Err = errors.New("the row begins like a comment; put its first cell in quotes, or remove it")
-		case columns != nil:
-			for ; more && columns.continues(text, lines.Text()); more = lines.Scan() {
-				text += "\n" + lines.Text()
-				number++
-			}
-			e.Err = columns.read(&e, text)
-		case line[0] == '{':
-			e.Err = explain(e.decode([]byte(line)), []byte(text))
-		default:
-			e.Err = e.readPlain(line)
-		}
-		if err := f(e); err != nil {
-			return err
-		}
-	}
-	return lines.Err()
+	_, err := ReadWithNotes(r, defaults, f)
+	return err
 }
 
-// isComment reports whether a line has no entry: it is a comment, a code fence, an empty row, or
-// a spreadsheet's separator hint.
-func isComment(line string) bool {
-	line = strings.TrimFunc(line, func(r rune) bool { return r <= ' ' || textfile.IsInvisible(r) })
-	return strings.Trim(line, ",; \t") == "" || line[0] == '#' || strings.HasPrefix(line, "// ") ||
-		textfile.IsFence(line) || strings.HasPrefix(line, "sep=") && len(line) <= len("sep=;")
+// ReadWithNotes is Read. Its notes tell the user about skipped items, dropped fields and pages that
+// may be missing.
+func ReadWithNotes(r io.Reader, defaults api.PinOptions,
+	f func(Entry) error) (notes []string, err error) {
+	l := &list{defaults: defaults, f: f, fields: newFields()}
+	in := &scanner{line: 1,
+		in: bufio.NewReader(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))}
+	err = l.readJSON(in)
+	if err == nil {
+		err = l.readText(in.in, in.line)
+	}
+	if err == nil && l.items < l.total {
+		err = fmt.Errorf("the list has only %d of %d pins; append its other pages", l.items, l.total)
+	}
+	return l.notes.texts(), err
 }
 
-// skipComments skips the comments at the start, and the indentation of an array. It returns the
-// number of skipped lines.
-func skipComments(in *bufio.Reader) (lines int) {
-	for n := 1; ; n++ {
-		start, err := in.Peek(n)
-		switch {
-		case err != nil:
-			return lines
-		case string(bytes.TrimSpace(start)) == "[":
-			_, _ = in.Discard(n - 1) // they are buffered
-			return lines
-		case start[n-1] != '\n':
-		case !isComment(string(start)) || bytes.ContainsRune(bytes.TrimSpace(start), '\r'):
-			return lines
-		default:
-			_, _ = in.Discard(n)
-			lines, n = lines+1, 0
-		}
-	}
+// list is one Read in progress.
+type list struct {
+	defaults api.PinOptions
+	f        func(Entry) error
+	fields   fields
+	notes    notes
+	last     int // the number of the latest item
+	items    int // skipped ones included
+	total    int // according to the list itself
 }
 
-// readPlain reads the location of a CAR file, a CID with an optional name, or a line of `ipfs add`
-// or `ipfs pin ls --names`.
-func (e *Entry) readPlain(line string) error {
-	if f := strings.SplitN(line+" ", " ", 3); f[1] == "recursive" || f[1] == "direct" {
-		e.Cid, e.Mode = f[0], api.PinModeFromString(f[1])
-		e.Name = cmp.Or(strings.TrimSpace(f[2]), e.Name)
+// item is an entry that is being read.
+type item struct {
+	Entry
+	notes *notes
+	skip  string // why it is not a pin
+	doubt string // why its content may be missing
+}
+
+// newItem begins the item on a line, or the next item of an array if the line is 0.
+func (l *list) newItem(line int) *item {
+	l.last = max(l.last+1, line)
+	return &item{notes: &l.notes,
+		Entry: Entry{Number: l.last, InArray: line == 0, PinOptions: l.defaults}}
+}
+
+// emit passes an item on, unless it is to be skipped.
+func (l *list) emit(it *item) error {
+	l.items++
+	if it.skip != "" {
+		l.notes.count("skipped %s "+it.skip, it.Entry)
 		return nil
 	}
-	line, _, _ = strings.Cut(strings.ReplaceAll(line, "\t#", " #"), " #")
-	e.Cid = strings.TrimSpace(line)
-	words := strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t,;", r) })
-	named := len(words) > 1 && isCID(words[0])
-	if file, _, _ := strings.Cut(e.Cid, "?"); IsCAR(file) && !named {
-		e.Cid, e.CAR = "", e.Cid
-		return nil
-	}
-	if len(words) < 2 || words[0] == "added" || words[1] == "indirect" {
-		return nil
-	}
-	switch cids := slices.DeleteFunc(slices.Clone(words), func(w string) bool { return !isCID(w) }); {
-	case len(cids) == len(words) && len(slices.Compact(cids)) > 1:
-		return errors.New("the line has several CIDs; put each on its own line")
-	case len(cids) > 0 && !isCID(e.Cid):
-		return errors.New("a table needs a header that calls one column cid, such as cid,name")
-	case named:
-		_, rest, _ := strings.Cut(e.Cid, words[0])
-		if name := nameColumn.FindStringSubmatch(rest); name != nil && name[1] != "-" {
-			e.Name = cmp.Or(e.Name, name[1])
+	if it.CAR == "" && (it.Err == nil || InOption(it.Err)) {
+		if err := checkCID(it.Cid); err != nil {
+			it.Err = err
 		}
+	}
+	if it.doubt != "" && it.Err == nil {
+		l.notes.count("the content of %s may be missing, "+it.doubt, it.Entry)
+	}
+	return l.f(it.Entry)
+}
+
+// carCodec is the multicodec for the hash of a whole CAR file.
+const carCodec = 0x0202
+
+// checkCID refuses a text that [parse.CID] would accept, but that is not the CID of content.
+func checkCID(text string) error {
+	if len(strings.Fields(text)) > 1 {
+		return notCID(text)
+	}
+	c, err := parse.CID(text)
+	switch {
+	case errors.Is(err, parse.ErrTooLong):
+		return err
+	case err != nil: // Root reports it
+	case c.Type() == cid.Libp2pKey:
+		return fmt.Errorf("%s is a peer ID or an IPNS name; list the CID of the content", c)
+	case c.Type() == carCodec:
+		return fmt.Errorf("%s is the hash of a CAR file; list the root CID of the upload", c)
 	}
 	return nil
 }
-
-// nameColumn finds the name after a CID. Listings have further columns after it.
-var nameColumn = regexp.MustCompile(`^[,;]?\s+\|?\s*(.*?)(?:\t|  | ?\| |$)`)
 
 func isCID(text string) bool {
 	_, err := parse.CID(text)
 	return err == nil
 }
 
+// isContent reports whether a text is a CID, a path or the address of one.
+func isContent(text string) bool {
+	_, err := parse.Path(text)
+	return err == nil
+}
+
 // IsCAR reports whether a name has the suffix of CAR files.
 func IsCAR(name string) bool { return strings.HasSuffix(strings.ToLower(name), ".car") }
+
+// locatesCAR reports whether a text is the path or the URL of a CAR file.
+func locatesCAR(text string) bool {
+	file, _, _ := strings.Cut(text, "?")
+	return IsCAR(file)
+}

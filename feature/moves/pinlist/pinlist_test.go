@@ -1,113 +1,221 @@
 package pinlist
 
 import (
+	"bytes"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
+	"maps"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"golang.org/x/text/encoding/unicode"
 
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/parse"
 )
 
-// The lists have these CIDs in the place of @a and @b.
-const cidA, cidB = "bafkqaalb", "bafkqaalc"
+func expand(text string) string {
+	return strings.NewReplacer(
+		"@car", "bagbaiera4oymiquy7qobjgx36tejs35zeqt24qpemsnzgtfeswmrw6csxbkq",
+		"@a", "bafkqaalb", "@b", "bafkqaalc", "@c", "bafkqaald",
+		"@old", "QmdfTbBqBPQ7VNxZEYEj14VmRuZBkqFbiwReogJgS1zR1n",
+		"@new", "12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA",
+		"@key", "bafzbeihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku").Replace(text)
+}
 
-func lists() map[string][2]string {
-	return map[string][2]string{
-		"comments":     {"# mine\r\na # first\r\n\r\n b \n", "2 a|4 b"},
-		"pin ls":       {"a recursive my #1\nb direct \n", "1 a my #1|2 b direct"},
-		"CAR files":    {"/my x.car\nhttp://h/y.car?s=1", "1 car=/my x.car|2 car=http://h/y.car?s=1"},
-		"table":        {"Name,CID\n\"x, y\",a\n\"z,b\n,@b", "2 a x, y|3 fault|4 @b"},
-		"spreadsheet":  {"\ufeffIPFS Hash;File Name\na;x", "2 a x"},
-		"title":        {"sep=;\n// a\nMy pins\n\nName;CID\n;\nx;a", "3 My pins|7 a x"},
-		"tabs":         {"name\tcid\n\ta", "2 a"},
-		"UTF-16":       {"\xff\xfe[\x00\"\x00a\x00\"\x00]\x00", "1 a"},
-		"array":        {` [{"cid":"a","name":"x"}, 7, "b"]`, "1 a x|2 fault|3 b"},
-		"fenced":       {"```\na\n```", "2 a"},
-		"fenced array": {"# mine\n```json\n [\"a\"]\n```\n", "1 a"},
-		"cut array":    {`["a"`, "1 a|error"},
-		"slips": {`{"cid":"a","replication_factor_min":"1"}` + "\n" + `{"cid":"b","mode":"x"}` + "\nc",
-			"1 fault|2 fault|3 c"},
-		"link":    {`{"root":{"/":"a"}}`, "1 a"},
-		"service": {`{"pin":{"cid":"a","name":"x","meta":{"k":"v"}}}` + "\nb", "1 a x v|2 b"},
-		"Pinata":  {`[{"ipfs_pin_hash":"a","metadata":{"name":"x","keyvalues":{"k":1}}}]`, "1 a x 1"},
-		"shards": {`[{"cid":"a","type":"meta-pin","mode":"direct"},{"cid":"b","type":"shard-pin"}]`,
-			"1 a|2 b shard"},
-		"hash sign":    {"name,cid\n#1,@a\n\"#2\",@a\n# x, y\nb,@b", "2 fault|3 @a #2|5 @b b"},
-		"disabled row": {"cid,name\n# @a,x\n@b,y", "3 @b y"},
-		"more cells":   {"cid,name\n@a,x, y\n@b,z,", "2 fault|3 @b z"},
-		"line break":   {"cid,name\n@a,\"x\n\n# y\"\n@b,z", "2 @a x # y|5 @b z"},
-		"break before": {"name,cid\n\"x\ny\",@a\nz,@b", "2 @a x y|4 @b z"},
-		"other header": {"File Name,IPFS CID,Size\nx,@a,3", "2 @a x"},
-		"several CIDs": {"@a @b\n@a,@b\n@a # @b", "1 fault|2 fault|3 @a"},
-		"names":        {"@a my x\n@b\ty.car\n@a, z # c", "1 @a my x|2 @b y.car|3 @a z"},
-		"listings":     {"@a  x  all\n@a  -  all\n@a | y | PIN\n@a |  | PIN", "1 @a x|2 @a|3 @a y|4 @a"},
-		"kubo":         {"added @a @b\n@a indirect through @b", "1 @a|2 @a"},
-		"rows":         {`{"count":1,"rows":[{"ipfs_pin_hash":"a","metadata":{"name":"x"}}]}`, "1 a x"},
-		"one page":     {"{\n \"count\": 2,\n \"results\": [{\"pin\":{\"cid\":\"a\"}}]}", "1 a|error"},
-		"two pages": {`{"count":2,"results":[{"pin":{"cid":"a"}}]}{"results":[{"pin":{"cid":"b"}}]}`,
-			"1 a|2 b"},
-		"saved pin ls": {`{"Keys":{"a":{"Type":"direct","Name":"x"},"b":{"Type":"indirect"},"c":{}}}`,
-			"1 a x direct|3 c"},
+func shapes() map[string]shape {
+	all := ofPrograms()
+	for _, more := range []map[string]shape{ofServices(), ofPeople(), slips()} {
+		maps.Copy(all, more)
+	}
+	return all
+}
+
+// summary returns a text for each entry of a list, for each note, and for its error.
+func summary(list io.Reader) (texts []string) {
+	notes, err := ReadWithNotes(list, api.PinOptions{}, func(e Entry) error {
+		texts = append(texts, describe(e))
+		return nil
+	})
+	if err != nil {
+		return append(texts, "error: "+err.Error())
+	}
+	for _, note := range notes {
+		texts = append(texts, "note: "+note)
+	}
+	return texts
+}
+
+func describe(e Entry) string {
+	c, err := e.Root()
+	if err != nil {
+		return "fault: " + err.Error()
+	}
+	parts := []string{"car=" + e.CAR, e.Name}
+	if c.Defined() {
+		parts[0] = c.String()
+	}
+	if e.Mode == api.PinModeDirect {
+		parts = append(parts, "direct")
+	}
+	if e.ReplicationFactorMin != 0 {
+		parts = append(parts, "copies="+human.Copies(e.ReplicationFactorMin, e.ReplicationFactorMax))
+	}
+	if !e.ExpireAt.IsZero() {
+		parts = append(parts, fmt.Sprint("ends=", e.ExpireAt.Year()))
+	}
+	if !e.Timestamp.IsZero() {
+		parts = append(parts, fmt.Sprint("from=", e.Timestamp.Year()))
+	}
+	for _, key := range slices.Sorted(maps.Keys(e.Metadata)) {
+		parts = append(parts, key+"="+e.Metadata[key])
+	}
+	return strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), " ")
+}
+
+// matches compares a summary with its expected parts. A part of a message stands for the message.
+func matches(got []string, want string) bool {
+	parts := strings.Split(strings.ReplaceAll(expand(want), " | ", "\x00"), "|")
+	return slices.EqualFunc(got, parts, func(got, want string) bool {
+		want = strings.ReplaceAll(want, "\x00", " | ")
+		if kind, part, isMessage := strings.Cut(want, ": "); isMessage {
+			return strings.HasPrefix(got, kind+": ") && strings.Contains(got, part)
+		}
+		return got == want
+	})
+}
+
+// savings returns the forms in which programs save one list.
+func savings(list string) map[string]string {
+	windows := strings.ReplaceAll(list, "\n", "\r\n")
+	utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(windows)
+	all := map[string]string{"as it is": list, "with a mark": "\ufeff" + list, "on Windows": windows,
+		"in UTF-16": utf16, "on an old Mac": strings.ReplaceAll(list, "\n", "\r")}
+	var indented bytes.Buffer
+	if json.Indent(&indented, []byte(list), "", "\t") == nil {
+		all["indented"] = indented.String()
+	}
+	return all
+}
+
+func TestShapes(t *testing.T) {
+	for name, c := range shapes() {
+		for how, list := range savings(expand(c.list)) {
+			if got := summary(strings.NewReader(list)); !matches(got, c.want) {
+				t.Errorf("%s, %s: got %q, want %q", name, how, got, c.want)
+			}
+		}
 	}
 }
 
-func TestRead(t *testing.T) {
-	for name, c := range lists() {
+func TestPlaces(t *testing.T) {
+	for list, want := range map[string]string{
+		"# a\n@a\n\n@b":                       "line 2, line 4",
+		"title\ncid,name\n@a,\"x\ny\"\n@b,z":  "line 3, line 5",
+		"\n" + clusterJSON + `{"cid":"@b"}`:   "line 2, line 24",
+		"# a\n[\n\"@a\",\n\n\"@b\"]\n\n@c":    "item 1, item 2, line 7",
+		`{"rows":[{"cid":"@a"},{"cid":"x"}]}`: "item 1, item 2",
+	} {
 		var got []string
-		defaults := api.PinOptions{Metadata: map[string]string{"shared": "map"}}
-		expand := strings.NewReplacer("@a", cidA, "@b", cidB).Replace
-		err := Read(strings.NewReader(expand(c[0])), defaults, func(e Entry) error {
-			if c, err := parse.CID(e.Cid); err == nil {
-				e.Cid = c.String()
-			}
-			text := fmt.Sprintln(e.Number, e.Cid, e.Name, e.Metadata["k"])
-			switch {
-			case e.Err != nil:
-				text = fmt.Sprint(e.Number, " fault")
-			case e.CAR != "":
-				text += "car=" + e.CAR
-			case e.Shard:
-				text += "shard"
-			case e.Mode == api.PinModeDirect:
-				text += "direct"
-			}
-			got = append(got, strings.Join(strings.Fields(text), " "))
+		err := Read(strings.NewReader(expand(list)), api.PinOptions{}, func(e Entry) error {
+			got = append(got, e.Place())
 			return nil
 		})
-		if err != nil {
-			got = append(got, "error")
-		}
-		if got := strings.Join(got, "|"); got != expand(c[1]) {
-			t.Errorf("%s: got %q, want %q", name, got, c[1])
+		if err != nil || strings.Join(got, ", ") != want {
+			t.Errorf("%q: got %q, %v, want %s", list, got, err, want)
 		}
 	}
 }
 
-func TestSlipsAreNamed(t *testing.T) {
+func TestEntriesDoNotChangeTheDefaults(t *testing.T) {
+	origin, _ := api.NewMultiaddr("/ip4/192.0.2.1/tcp/1")
+	options := func() api.PinOptions {
+		return api.PinOptions{Name: "default", Metadata: map[string]string{"k": "v"},
+			Origins: []api.Multiaddr{origin}}
+	}
+	defaults, got := options(), ""
+	list := `{"cid":"@a","name":"x","meta":{"l":"w"},"origins":["/ip4/192.0.2.2/tcp/2"]}` + "\n@b y"
+	err := Read(strings.NewReader(expand(list)), defaults, func(e Entry) error {
+		got += fmt.Sprint(describe(e), e.Origins)
+		return nil
+	})
+	want := expand("@a x k=v l=w[/ip4/192.0.2.2/tcp/2]@b default k=v[/ip4/192.0.2.1/tcp/1]")
+	if err != nil || got != want || !reflect.DeepEqual(defaults, options()) {
+		t.Errorf("got %s, %v, and the defaults %+v", got, err, defaults)
+	}
+}
+
+func TestEntriesOfExportsComeBack(t *testing.T) {
+	want := Entry{Number: 1, Cid: expand("@key"), CAR: "x.car", CARBytes: 5 << 30,
+		Timestamp: time.Date(2024, 1, 2, 3, 4, 5, 6, time.UTC), Allocations: []string{"x"},
+		Published: &Published{"a", "b", "c"}, KeptBy: &Keeper{"d", "e"},
+		PinOptions: api.PinOptions{Name: " x\n", Mode: api.PinModeDirect, ShardSize: 7,
+			Metadata: map[string]string{"/": "v"}, ExpireAt: time.Date(2090, 1, 2, 3, 4, 5, 0, time.UTC)}}
+	line, _ := json.Marshal(want)
+	var got Entry
+	notes, err := ReadWithNotes(bytes.NewReader(line), api.PinOptions{}, func(e Entry) error {
+		got = e
+		return nil
+	})
+	if err != nil || notes != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("%s: got %+v, %q, %v", line, got, notes, err)
+	}
+}
+
+// A broken connection must not look like the end of a list, or like a slip in its last line.
+func TestReadErrorsEndTheList(t *testing.T) {
+	lists := []string{`{"cid":"@a"}` + "\n", `["@a",`, `{"cid":"@`, "@a\nbaf", "cid\n@a\n"}
+	for _, list := range lists {
+		broken := io.MultiReader(strings.NewReader(expand(list)), iotest.ErrReader(io.ErrUnexpectedEOF))
+		err := Read(broken, api.PinOptions{}, func(e Entry) error {
+			_, err := e.Root()
+			return err
+		})
+		if !errors.Is(err, io.ErrUnexpectedEOF) {
+			t.Errorf("%q: got %v", list, err)
+		}
+	}
+}
+
+func TestLimits(t *testing.T) {
+	deep := strings.Repeat(`{"pin":`, 9000) + `{"cid":"@a"}` + strings.Repeat("}", 9000)
+	word, huge := "z"+strings.Repeat("2", parse.MaxID), "z"+strings.Repeat("2", 300_000)
+	const tooDeep, tooLong = "nested more than 64 levels", "too long for a CID"
 	for list, want := range map[string]string{
-		`{"cid":"a","replication_factor_min":"1"}`: "replication_factor_min must be a number; remove",
-		`{"cid":"a","name":2024}`:                  "name must be a text in quotes",
-		`{"cid":“a”}`:                              "column 8 has a typographic quote (“)",
-		"{\"cid\":\u00a0\"a\"}":                    "column 8 has a non-breaking space",
-		`{"id":"a"}`:                               "no field cid",
-		cidA + ",x":                                "needs a header",
-		"x;" + cidA:                                "needs a header",
-		`{"cid":"a",}`:                             "column 12 has the character }; check the commas",
-		"{\n":                                      "the object is incomplete",
-		"# a\n[\n\"a\",\n{\n'cid':'b'}\n]\n":       "line 5 has the character '",
+		deep:                           tooDeep,
+		"[" + deep + "]":               tooDeep,
+		"@a\n" + deep:                  tooDeep,
+		strings.Repeat("[", 9000):      tooDeep,
+		word:                           tooLong,
+		"cid\n" + word:                 tooLong,
+		huge:                           "longer than 128 KiB",
+		`["` + huge + `"]`:             tooLong,
+		`{"Keys":{"` + huge + `":{}}}`: tooLong,
+		"{\"cid\":\"caf\xe9\"}":        "not in UTF-8",
+		"cid,name\n@a,caf\xe9":         "not in UTF-8",
+		"c\x00i\x00d\x00\n\x00":        "UTF-16 without a byte-order mark",
+
+		`{"cid":"@a","pin_update":"` + huge + `"}`:         tooLong,
+		`{"cid":"@a","user_allocations":["` + huge + `"]}`: tooLong,
+		`{"cid":"@a","origins":["/p2p/` + huge + `"]}`:     tooLong,
 	} {
-		err := Read(strings.NewReader(list), api.PinOptions{}, func(e Entry) error { return e.Err })
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: got %v, want %q", list, err, want)
+		got := strings.Join(summary(strings.NewReader(expand(list))), "|")
+		if !strings.Contains(got, want) || len(got) > 300 {
+			t.Errorf("%.50q: got %.400q, want %q", list, got, want)
 		}
 	}
 }
 
 func FuzzRead(f *testing.F) {
-	for _, c := range lists() {
-		f.Add(c[0])
+	for _, c := range shapes() {
+		f.Add(expand(c.list))
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		last := 0
@@ -118,5 +226,24 @@ func FuzzRead(f *testing.F) {
 			last = e.Number
 			return nil
 		})
+		// The layout of JSON must not change its pins.
+		var compact, indented bytes.Buffer
+		if json.Compact(&compact, []byte(text)) != nil || !isOneOf(compact.Bytes()[0], "{[") ||
+			json.Indent(&indented, compact.Bytes(), "", " ") != nil {
+			return
+		}
+		if a, b := pinsOf(&compact), pinsOf(&indented); !slices.Equal(a, b) {
+			t.Errorf("got %q from compact JSON, and %q from indented", a, b)
+		}
 	})
+}
+
+func pinsOf(list io.Reader) (pins []string) {
+	_ = Read(list, api.PinOptions{}, func(e Entry) error {
+		if _, err := e.Root(); err == nil {
+			pins = append(pins, describe(e))
+		}
+		return nil
+	})
+	return pins
 }

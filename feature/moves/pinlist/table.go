@@ -1,52 +1,108 @@
 package pinlist
 
 import (
-	"cmp"
 	"encoding/csv"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 )
 
-// table has the separator and the columns of a CSV file; -1: none.
+// The separators of tables that are not CSV.
+const (
+	pipes  = '|' // Markdown
+	spaces = ' ' // two or more, as in `underlay pin ls`
+)
+
+// table has the separator and the columns of a table.
 type table struct {
-	comma     rune
-	cid, name int
-	width     int
+	separator rune
+	columns   []field // without texts
+	cid       int
 }
 
 // header returns nil unless a line names a column of CIDs.
 func header(line string) *table {
-	plain := strings.NewReplacer("_", "", " ", "")
-	for _, comma := range ",;\t" {
-		t := &table{comma: comma}
-		cells, _ := t.cells(plain.Replace(strings.ToLower(line))) // an invalid line is not a header
-		column := func(names ...string) int {
-			for _, name := range names {
-				if i := slices.Index(cells, name); i >= 0 {
-					return i
-				}
-			}
-			return -1
+	var widest *table
+	for _, separator := range []rune{',', ';', '\t', pipes, spaces} {
+		t := &table{separator: separator}
+		labels, _ := t.cells(line) // an invalid line is not a header
+		for _, label := range labels {
+			t.columns = append(t.columns, cell(strings.TrimSpace(label), ""))
 		}
-		t.width = len(cells)
-		t.cid = column("cid", "ipfscid", "ipfspinhash", "ipfshash", "rootcid", "root", "hash")
-		t.name = column("name", "filename", "title")
-		if t.cid >= 0 {
-			return t
+		t.cid = t.column(cidNames + " " + looseCIDNames + " " + carName)
+		if t.cid >= 0 && (widest == nil || len(t.columns) > len(widest.columns)) {
+			widest = t
 		}
 	}
-	return nil
+	return widest
+}
+
+// column returns the index of the column with the first of these names, or -1.
+func (t *table) column(names string) int {
+	for name := range strings.FieldsSeq(names) {
+		if i := slices.IndexFunc(t.columns, func(c field) bool { return c.name == name }); i >= 0 {
+			return i
+		}
+	}
+	return -1
+}
+
+// repeated returns the label of a known column that the table has twice, or "".
+func (t *table) repeated(known fields) string {
+	for i, c := range t.columns {
+		if _, isKnown := known[c.name]; isKnown && t.column(c.name) != i {
+			return c.label
+		}
+	}
+	return ""
 }
 
 func (t *table) cells(line string) ([]string, error) {
+	switch t.separator {
+	case pipes:
+		return cellsBetweenPipes(line), nil
+	case spaces:
+		return t.alignedCells(line)
+	}
 	r := csv.NewReader(strings.NewReader(line))
-	r.Comma, r.TrimLeadingSpace = t.comma, t.comma != '\t'
+	r.Comma, r.TrimLeadingSpace = t.separator, t.separator != '\t'
 	cells, err := r.Read()
 	if parse, ok := errors.AsType[*csv.ParseError](err); ok {
 		return nil, parse.Err // its line number is always 1
 	}
 	return cells, err
+}
+
+func cellsBetweenPipes(line string) []string {
+	const escaped = "\x00" // no line has it
+	line = strings.ReplaceAll(strings.TrimSpace(line), `\|`, escaped)
+	cells := strings.Split(strings.TrimSuffix(strings.TrimPrefix(line, "|"), "|"), "|")
+	for i := range cells {
+		cells[i] = strings.ReplaceAll(strings.TrimSpace(cells[i]), escaped, "|")
+	}
+	return cells
+}
+
+var gap = regexp.MustCompile(` {2,}`)
+
+// alignedCells cuts a line at its gaps. Surplus gaps are a part of the name.
+func (t *table) alignedCells(line string) (cells []string, err error) {
+	line = strings.TrimSpace(line)
+	gaps := gap.FindAllStringIndex(line, -1)
+	surplus := len(gaps) + 1 - len(t.columns)
+	if name := t.column("name"); name >= 0 && surplus > 0 {
+		gaps = slices.Delete(gaps, name, name+surplus)
+	}
+	if surplus < 0 && (surplus < -1 || t.columns[len(t.columns)-1].name != "error") {
+		return nil, errors.New("the row has fewer cells than the header; write - in an empty one")
+	}
+	from := 0
+	for _, g := range append(gaps, []int{len(line), len(line)}) {
+		cells = append(cells, withoutDash(line[from:g[0]]))
+		from = g[1]
+	}
+	return cells, nil
 }
 
 // isRow reports whether a line is a valid row with a CID.
@@ -61,24 +117,38 @@ const rowBytes = 16 << 10
 // continues reports whether the next line belongs to a quoted cell of a row. A forgotten quote must
 // not swallow the following rows.
 func (t *table) continues(row, next string) bool {
-	if strings.Count(row, `"`)%2 == 0 || len(row) > rowBytes {
+	isCSV := t.separator != pipes && t.separator != spaces
+	if !isCSV || strings.Count(row, `"`)%2 == 0 || len(row)+len(next) > rowBytes {
 		return false
 	}
 	_, err := t.cells(row + `"`)
 	return err == nil && !t.isRow(next)
 }
 
-func (t *table) read(e *Entry, line string) error {
-	cells, err := t.cells(line)
-	if len(cells) > t.width && (t.cid > 0 || t.name >= 0) &&
-		strings.TrimSpace(strings.Join(cells[t.width:], "")) != "" {
-		return errors.New("the row has more cells than the header; put a name with a separator in quotes")
+// record returns the fields of a row. It returns nil for a rule, and for the header of a further
+// page.
+func (t *table) record(row string) ([]field, error) {
+	if strings.Trim(row, "|-=+:,; \t") == "" {
+		return nil, nil
 	}
-	if t.cid < len(cells) {
-		e.Cid = strings.TrimSpace(cells[t.cid])
+	cells, err := t.cells(row)
+	width := len(t.columns)
+	switch {
+	case err != nil:
+		return nil, err
+	case slices.EqualFunc(cells, t.columns,
+		func(text string, c field) bool { return strings.TrimSpace(text) == c.label }):
+		return nil, nil
+	case len(cells) > width && strings.TrimSpace(strings.Join(cells[width:], "")) != "":
+		return nil, errors.New("the row has more cells than the header; put a name with a separator " +
+			"in quotes")
 	}
-	if 0 <= t.name && t.name < len(cells) {
-		e.Name = cmp.Or(cells[t.name], e.Name)
+	record := slices.Clone(t.columns[:min(width, len(cells))])
+	for i := range record {
+		record[i].text = cells[i]
+		if record[i].label == "" {
+			record[i].label = "a column without a label"
+		}
 	}
-	return err
+	return record, nil
 }

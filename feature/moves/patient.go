@@ -1,0 +1,93 @@
+package moves
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// server decides which failures of a web server are retried, and when. One goroutine uses it.
+type server struct {
+	run *run
+	// isGateway limits retries to 429 and 503. A gateway returns the other errors for content that
+	// it cannot find, and the next gateway may have it.
+	isGateway bool
+	reached   bool // so a refused connection means a restart, and not a wrong address
+}
+
+// refusal is a response with an error status.
+type refusal struct {
+	error
+	status int
+	wait   time.Duration // from Retry-After
+}
+
+func (e refusal) HTTPStatus() int { return e.status }
+
+// retryAfter returns the time that a response asks a client to wait.
+func retryAfter(h http.Header, now time.Time) time.Duration {
+	text := h.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
+		return time.Duration(seconds) * time.Second
+	}
+	at, err := http.ParseTime(text)
+	if err != nil {
+		return 0
+	}
+	if sent, err := http.ParseTime(h.Get("Date")); err == nil { // the clocks may differ
+		now = sent
+	}
+	return max(0, at.Sub(now))
+}
+
+// retry repeats f while the server fails in a way that may pass, within the move's patience.
+func (s *server) retry(ctx context.Context, f func() error) error {
+	var notBefore time.Time
+	return s.run.retry(ctx, func() error {
+		if wait := time.Until(notBefore); wait > 0 && !syncs.Sleep(ctx, wait) {
+			return ctx.Err()
+		}
+		err := f()
+		refused, _ := errors.AsType[refusal](err)
+		s.reached = s.reached || err == nil || refused.status != 0 || isBroken(err)
+		switch {
+		case err == nil || ctx.Err() != nil || !s.mayRecover(err):
+			return err
+		case refused.wait > s.run.patience:
+			return fmt.Errorf("%s, and asks to wait %s; repeat the move then, or raise its patience",
+				err.Error(), human.Span(refused.wait)) // without the status, which would be retried
+		}
+		notBefore = time.Now().Add(refused.wait)
+		return httperr.With(http.StatusServiceUnavailable, err)
+	})
+}
+
+func (s *server) mayRecover(err error) bool {
+	if s.isGateway || transient(err) {
+		return transient(err)
+	}
+	if refused, ok := errors.AsType[refusal](err); ok {
+		return refused.status == http.StatusRequestTimeout ||
+			refused.status >= http.StatusInternalServerError && refused.status != http.StatusNotImplemented
+	}
+	return isBroken(err) || s.reached && errors.As(err, new(*net.OpError))
+}
+
+// isBroken reports whether an established connection has ended early or fallen silent.
+func isBroken(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op != "dial" && op.Timeout() {
+		return true
+	}
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+}

@@ -1,0 +1,207 @@
+package pinlist
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// meaning is one thing that a field of an object, or a column of a table, may say about a pin.
+type meaning struct {
+	// names are in the form of normal. If an item has several, the first one with a value counts.
+	names string
+	set   func(*item, field) error
+}
+
+const (
+	// cidNames always hold a CID. The fields in looseCIDNames may hold other hashes and addresses.
+	cidNames      = "cid ipfscid ipfspinhash ipfshash rootcid contentid"
+	looseCIDNames = "root hash url uri ipfsurl gatewayurl link"
+	carName       = "car"
+	linkNames     = "cid rootcid root hash link pinupdate"
+)
+
+// meanings is the table of field names, in the order in which they apply.
+func meanings() []meaning {
+	return []meaning{
+		{cidNames + " " + looseCIDNames, setCID},
+		{"name filename pinname metadataname title key", setName},
+		{"dateunpinned unpinnedat deletedat deleted", setDeleted},
+		{"status state", setStatus},
+		{"peermap", setPeerStatuses},
+		{"maxdepth", setDepth},
+		{"mode", setMode},
+		{"type", setType},
+		{"copies replication replicationfactor", setCopies},
+		{"replicationfactormin", number(func(it *item, n int) { it.ReplicationFactorMin = n })},
+		{"replicationfactormax", number(func(it *item, n int) { it.ReplicationFactorMax = n })},
+		{"expireat expiresat expires expiry", setExpiry},
+		{"timestamp datepinned timepinned created createdat insertedat added date", setTimestamp},
+		{"metadata", setMetadata},
+		{"meta", setMetadata},
+		{"keyvalues metadatakeyvalues", setMetadata},
+		{"origins", ids(func(it *item) any { return &it.Origins })},
+		{"allocations", ids(func(it *item) any { return &it.Allocations })},
+		{"userallocations", ids(func(it *item) any { return &it.UserAllocations })},
+		{"pinupdate", setUpdate},
+		{"shardsize", number(func(it *item, n int) { it.ShardSize = uint64(max(n, 0)) })},
+		{carName, func(it *item, f field) error { return f.textTo(&it.CAR) }},
+		{"carbytes", number(func(it *item, n int) { it.CARBytes = int64(n) })},
+		{"published", func(it *item, f field) error { return f.objectTo(&it.Published) }},
+		{"keptby", func(it *item, f field) error { return f.objectTo(&it.KeptBy) }},
+	}
+}
+
+// normal returns a label in lower case, with only its letters and digits.
+func normal(label string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			return unicode.ToLower(r)
+		}
+		return -1
+	}, label)
+}
+
+// among reports whether a word is one of the words in a text.
+func among(word, words string) bool {
+	for w := range strings.FieldsSeq(words) {
+		if w == word {
+			return true
+		}
+	}
+	return false
+}
+
+// field is a member of an object, or a cell under its column's label.
+type field struct {
+	label string // as written
+	name  string // in normal form
+	text  string // a string without its quotes, or else JSON; empty for null
+	isRaw bool   // text is a JSON object or array
+}
+
+func cell(label, text string) field { return field{label: label, name: normal(label), text: text} }
+
+// member returns a field for valid JSON. A link, {"/": CID}, becomes its CID.
+func member(label string, raw json.RawMessage) field {
+	f := field{label: label, name: normal(label)}
+	switch raw[0] {
+	case '"', 'n':
+		_ = json.Unmarshal(raw, &f.text) // it is a string or null
+	case '{', '[':
+		var link map[string]string
+		if len(bytes.TrimSpace(raw[1:len(raw)-1])) == 0 {
+			f.text = string([]byte{raw[0], raw[len(raw)-1]})
+		} else if among(f.name, linkNames) && json.Unmarshal(raw, &link) == nil && link["/"] != "" {
+			f.text = link["/"]
+			return f
+		} else {
+			f.text = string(raw)
+		}
+		f.isRaw = true
+	default:
+		f.text = string(raw)
+	}
+	return f
+}
+
+func (f field) isEmpty() bool {
+	return strings.TrimSpace(f.text) == "" || f.isRaw && len(f.text) == len("{}")
+}
+
+func (f field) isObject() bool { return f.isRaw && f.text[0] == '{' }
+
+// word returns the text of a field for comparison with keywords.
+func (f field) word() string { return strings.ToLower(strings.TrimSpace(f.text)) }
+
+func (f field) textTo(to *string) error {
+	if f.isRaw {
+		return fmt.Errorf("%s must be a text in quotes", f.label)
+	}
+	*to = f.text
+	return nil
+}
+
+func (f field) objectTo(to any) error {
+	if !f.isObject() {
+		return errDropped
+	}
+	return f.decode(to)
+}
+
+func (f field) decode(to any) error {
+	if err := json.Unmarshal([]byte(f.text), to); err != nil {
+		return explainValue(f.label, err)
+	}
+	return nil
+}
+
+// errDropped is the result of a meaning that does not fit the value of a field.
+var errDropped = errors.New("the field is dropped")
+
+// fields finds the meaning of a name.
+type fields map[string]rankedMeaning
+
+type rankedMeaning struct {
+	meaning
+	row, rank int // of the meaning in the table, and of the name among all names
+}
+
+func newFields() fields {
+	all := make(fields)
+	for row, m := range meanings() {
+		for name := range strings.FieldsSeq(m.names) {
+			all[name] = rankedMeaning{m, row, len(all)}
+		}
+	}
+	return all
+}
+
+// apply sets an item from its fields, and notes those that it drops. It reorders record.
+func (all fields) apply(it *item, record []field) {
+	record = slices.DeleteFunc(record, func(f field) bool {
+		_, known := all[f.name]
+		if !known && !f.isEmpty() {
+			it.notes.drop(f.label)
+		}
+		return !known || f.isEmpty()
+	})
+	slices.SortStableFunc(record, func(a, b field) int { return all[a.name].rank - all[b.name].rank })
+	taken, takenRow := field{}, -1
+	for _, f := range record {
+		m := all[f.name]
+		if m.row == takenRow {
+			if f.text != taken.text {
+				it.notes.drop(f.label)
+			}
+			continue
+		}
+		err := m.set(it, f)
+		if errors.Is(err, errDropped) {
+			it.notes.drop(f.label)
+			continue
+		}
+		taken, takenRow = f, m.row
+		if err != nil && it.Err == nil {
+			it.Err = optionError{err}
+		}
+	}
+	if it.Cid == "" && it.CAR == "" {
+		it.Err = errors.New("the item has no CID")
+	}
+}
+
+// isPin reports whether the members of an object describe one pin.
+func isPin(record []field) bool {
+	return slices.ContainsFunc(record, func(f field) bool {
+		if f.isEmpty() || f.isRaw {
+			return false
+		}
+		return f.name == carName || among(f.name, cidNames) ||
+			among(f.name, looseCIDNames) && (isContent(f.text) || locatesCAR(f.text))
+	})
+}

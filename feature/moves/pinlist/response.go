@@ -1,0 +1,111 @@
+package pinlist
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The members of a response that tell about its other pages.
+const (
+	totalNames = "count total totalcount totalfiles totalitems"
+	moreNames  = "nextpagetoken nexttoken nextcursor nextpage next cursor hasmore"
+)
+
+// response describes an object that is not a pin itself, such as one page of a service's listing.
+type response struct {
+	found   []field // members with pins, at any level; their labels are paths
+	total   int
+	more    string // the label of a member that announces another page
+	isBlank bool   // it has an empty list
+	isOther bool   // it has content that is unknown
+}
+
+// readResponse reads the one member of an object that has pins.
+func (l *list) readResponse(record []field, line, level int) error {
+	var r response
+	r.search(record, "", level)
+	switch {
+	case len(r.found) > 1:
+		return fmt.Errorf("the JSON has CIDs in both %.60s and %.60s; keep only the pins, for example "+
+			"with jq .%.60[1]s", r.found[0].label, r.found[1].label)
+	case len(r.found) == 0 && (r.isOther || !r.isBlank):
+		return l.refuse(line, fmt.Errorf("the object has no field cid, and no list of objects with "+
+			"one; its fields are: %.100s", labelsOf(record)))
+	}
+	l.total = max(l.total, r.total)
+	l.notes.more = ""
+	if len(r.found) == 0 {
+		return nil
+	}
+	l.notes.more = r.more
+	pins := r.found[0]
+	if pins.name != keysName || !pins.isObject() {
+		return l.readValue([]byte(pins.text), 0, level+1)
+	}
+	for _, key := range membersOf([]byte(pins.text)) {
+		record := []field{cell("cid", key.label)}
+		if key.isObject() {
+			record = append(record, membersOf([]byte(key.text))...)
+		}
+		if err := l.readRecord(record, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keysName is the object in which kubo lists pins by CID. Other such objects have peer IDs as keys.
+const keysName = "keys"
+
+func (r *response) search(record []field, path string, level int) {
+	for _, f := range record {
+		f.label = path + f.label
+		switch {
+		case among(f.name, totalNames) && !f.isRaw:
+			n, _ := strconv.Atoi(f.word()) // anything else is no total
+			r.total = max(r.total, n)
+		case among(f.name, moreNames):
+			if !f.isEmpty() && f.word() != "false" {
+				r.more = fmt.Sprintf("%.60s", f.label)
+			}
+		case f.isEmpty():
+			r.isBlank = r.isBlank || f.isRaw || among(f.name, "files rows results")
+		case !f.isRaw:
+			_, notNumber := strconv.Atoi(f.text)
+			r.isOther = r.isOther || notNumber != nil && f.text != "true"
+		case level >= maxLevels:
+			r.isOther = true
+		case f.isObject():
+			inner := membersOf([]byte(f.text))
+			if f.name == keysName || isPin(flattened(inner)) {
+				r.found = append(r.found, f)
+			} else {
+				r.search(inner, f.label+".", level+1)
+			}
+		case hasPins(f):
+			r.found = append(r.found, f)
+		default:
+			r.isOther = true
+		}
+	}
+}
+
+// hasPins reports whether an array has pins. Bare strings count only under a name that says so,
+// because older peer IDs look like CIDs.
+func hasPins(array field) bool {
+	return among(array.name, "pins cids") ||
+		slices.ContainsFunc(itemsOf([]byte(array.text)), func(item json.RawMessage) bool {
+			return item[0] == '{' && isPin(flattened(membersOf(item)))
+		})
+}
+
+func labelsOf(record []field) string {
+	var labels []string
+	for _, f := range record {
+		labels = append(labels, f.label)
+	}
+	return strings.Join(labels, ", ")
+}

@@ -1,0 +1,187 @@
+package pinlist
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/underlay/underlay/internal/textfile"
+)
+
+const (
+	// lineBytes bounds a line that is not JSON.
+	lineBytes = 128 << 10
+	// titleLines is the number of lines that may come before the header of a table.
+	titleLines = 10
+)
+
+// lines reads a text with one line of lookahead.
+type lines struct {
+	scanner *bufio.Scanner
+	number  int // of the latest line that take has returned
+	more    bool
+}
+
+// ahead returns the next line, or "" at the end.
+func (in *lines) ahead() string {
+	if !in.more {
+		return ""
+	}
+	return in.scanner.Text()
+}
+
+func (in *lines) take() string {
+	text := in.ahead()
+	in.number++
+	in.more = in.scanner.Scan()
+	return text
+}
+
+// numbered is a line with its number.
+type numbered struct {
+	number int
+	text   string
+}
+
+// text is the part of a list that is read line by line.
+type text struct {
+	*list
+	in     *lines
+	table  *table     // nil before its header
+	titles []numbered // lines without content, while a header may still follow
+}
+
+// readText reads the rest of a list, which begins on a line.
+func (l *list) readText(r io.Reader, line int) error {
+	blank := strings.NewReader(strings.Repeat("\n", line-1)) // keeps the line numbers in errors
+	in := &lines{scanner: textfile.Lines(io.MultiReader(blank, r))}
+	in.more = in.scanner.Scan()
+	t := &text{list: l, in: in}
+	for in.more {
+		if err := t.readLine(in.take()); err != nil {
+			return err
+		}
+	}
+	if err := in.scanner.Err(); err != nil {
+		return err
+	}
+	return t.refuseTitles()
+}
+
+// jsonPart matches a line from the inside of indented JSON.
+var jsonPart = regexp.MustCompile(`^(?:"[^"]*"\s*:|[\]}],?$|[\[{]$)`)
+
+func (t *text) readLine(raw string) error {
+	line, number := strings.TrimSpace(raw), t.in.number
+	isJSON := t.table == nil && line != "" && isOneOf(line[0], "{[")
+	switch {
+	case strings.ContainsRune(line, 0):
+		return fmt.Errorf("line %d is binary, or UTF-16 without a byte-order mark; save the list as "+
+			"text in UTF-8", number)
+	case len(line) > lineBytes && !isJSON:
+		return fmt.Errorf("line %d is longer than %d KiB", number, lineBytes>>10)
+	case t.table != nil:
+		return t.readRow(raw)
+	case isComment(line), uploadsHeader.MatchString(line):
+		return nil
+	case jsonPart.MatchString(line):
+		return fmt.Errorf("line %d is a part of indented JSON; restore its beginning, and remove any "+
+			"text before it", number)
+	case t.items == 0 && !isJSON && !hasContent(line):
+		if t.table = header(raw); t.table != nil {
+			return t.beginTable()
+		}
+		if len(t.titles) < titleLines {
+			t.titles = append(t.titles, numbered{number, line})
+			return nil
+		}
+	}
+	if err := t.refuseTitles(); err != nil {
+		return err
+	}
+	if isJSON {
+		return t.readJSONLine([]byte(raw))
+	}
+	return t.readPlain(line)
+}
+
+// beginTable checks the header, and skips the lines above it.
+func (t *text) beginTable() error {
+	if len(t.titles) > 0 {
+		t.notes.add(fmt.Sprintf("skipped the text above the header in line %d", t.in.number))
+	}
+	t.titles = nil
+	if label := t.table.repeated(t.fields); label != "" {
+		return fmt.Errorf("the header has two columns %q; remove or rename one", label)
+	}
+	return nil
+}
+
+// refuseTitles emits the lines that were held back, because no header has followed them.
+func (t *text) refuseTitles() error {
+	for _, title := range t.titles {
+		it := t.newItem(title.number)
+		it.Cid = withoutComment(title.text) // it is not valid
+		if err := t.emit(it); err != nil {
+			return err
+		}
+	}
+	t.titles = nil
+	return nil
+}
+
+func (t *text) readJSONLine(raw []byte) error {
+	if err := checkText(raw, t.in.number); err != nil {
+		return err
+	}
+	if !json.Valid(raw) {
+		return t.refuse(t.in.number, explainLine(raw))
+	}
+	return t.readValue(bytes.TrimSpace(raw), t.in.number, 0)
+}
+
+func (t *text) readRow(row string) error {
+	number := t.in.number
+	if isComment(row) {
+		if t.table.cid == 0 || !t.table.isRow(row) {
+			return nil
+		}
+		return t.refuse(number,
+			errors.New("the row begins like a comment; put its first cell in quotes, or remove it"))
+	}
+	for t.in.more && t.table.continues(row, t.in.ahead()) {
+		row += "\n" + t.in.take()
+	}
+	record, err := t.table.record(row)
+	switch {
+	case err != nil:
+		return t.refuse(number, err)
+	case record == nil:
+		return nil
+	}
+	return t.readRecord(record, number)
+}
+
+// isComment reports whether a line has no entry: it is a comment, a code fence, an empty row, or
+// a spreadsheet's separator hint.
+func isComment(line string) bool {
+	line = strings.TrimFunc(line, func(r rune) bool { return r <= ' ' || textfile.IsInvisible(r) })
+	return strings.Trim(line, ",; \t") == "" || line[0] == '#' || strings.HasPrefix(line, "// ") ||
+		textfile.IsFence(line) || strings.HasPrefix(line, "sep=") && len(line) <= len("sep=;")
+}
+
+// hasContent reports whether a line mentions a CID or a CAR file, and so is no title or header.
+func hasContent(line string) bool {
+	return locatesCAR(withoutComment(line)) || slices.ContainsFunc(wordsOf(line), isContent)
+}
+
+// wordsOf returns the words or cells of a line.
+func wordsOf(line string) []string {
+	return strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t,;|", r) })
+}

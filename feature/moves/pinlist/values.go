@@ -1,0 +1,249 @@
+package pinlist
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/parse"
+)
+
+// This file has the functions in the table of field names. None gets an empty field.
+
+func setCID(it *item, f field) error {
+	switch text := strings.TrimSpace(f.text); {
+	case f.isRaw:
+		return errDropped
+	case among(f.name, looseCIDNames) && locatesCAR(text):
+		it.CAR = text
+	default:
+		it.Cid = text
+	}
+	return nil
+}
+
+func setName(it *item, f field) error { return f.textTo(&it.Name) }
+
+// setDeleted reads a flag, or the date of a deletion in any form.
+func setDeleted(it *item, f field) error {
+	switch word := f.word(); {
+	case among(word, "false no 0 - null none nan n/a") || strings.HasPrefix(word, "0001-01-01"):
+	case among(word, "true yes") || strings.ContainsAny(word, "123456789"):
+		it.skip = skipDeleted
+	default:
+		return fmt.Errorf("%s: %.40q is neither a date nor true or false", f.label, f.text)
+	}
+	return nil
+}
+
+// goneStatuses mean that the owner no longer wants a pin.
+const goneStatuses = "unpinned unpinning unpin_queued unpin_error deleted removed gc"
+
+// setStatus keeps a pin that is queued or has failed, because its owner still asks for it.
+func setStatus(it *item, f field) error {
+	switch word := f.word(); {
+	case f.isRaw:
+		return errDropped
+	case among(word, goneStatuses):
+		it.skip = skipDeleted
+	case word != "pinned":
+		it.doubt = "because the source has a status other than pinned"
+	}
+	return nil
+}
+
+// setPeerStatuses reads the status of a pin on each peer of an IPFS Cluster.
+func setPeerStatuses(it *item, f field) error {
+	var peers map[string]struct{ Status string }
+	if err := f.decode(&peers); err != nil {
+		return err
+	}
+	var statuses []string
+	for _, p := range peers {
+		statuses = append(statuses, p.Status)
+	}
+	it.setStatuses(statuses)
+	return nil
+}
+
+// setStatuses skips a CID that no peer of an IPFS Cluster is meant to hold.
+func (it *item) setStatuses(statuses []string) {
+	it.notes.add(noteStatus)
+	gone, wanted := false, false
+	for _, status := range statuses {
+		status = strings.ToLower(status)
+		isGone := among(status, goneStatuses)
+		gone = gone || isGone
+		wanted = wanted || !isGone && status != "remote"
+	}
+	if gone && !wanted {
+		it.skip = skipDeleted
+	}
+}
+
+func setDepth(it *item, f field) error {
+	if f.word() == "0" {
+		it.Mode = api.PinModeDirect
+	}
+	return nil
+}
+
+func setMode(it *item, f field) error {
+	switch word := f.word(); {
+	case among(word, "recursive direct indirect"):
+		return setType(it, f)
+	case len(word) >= len("644") && strings.Trim(word, "01234567") == "": // a file's, in `ipfs add`
+		return errDropped
+	}
+	return fmt.Errorf("the mode %.40q is neither recursive nor direct", f.text)
+}
+
+// setType reads the types of kubo and of IPFS Cluster. Services put media types there.
+func setType(it *item, f field) error {
+	switch word := f.word(); {
+	case word == api.DataType.String():
+	case word == "recursive", word == api.MetaType.String(): // the root of shards
+		it.Mode = api.PinModeRecursive
+	case word == "direct":
+		it.Mode = api.PinModeDirect
+	case word == "indirect", strings.HasPrefix(word, "indirect through "):
+		it.skip = skipIndirect
+	case word == api.ShardType.String(), word == api.ClusterDAGType.String():
+		it.skip = skipShard
+	default:
+		return errDropped
+	}
+	return nil
+}
+
+func setCopies(it *item, f field) error {
+	if f.word() == "0" { // the default
+		return nil
+	}
+	low, high, err := human.ParseCopies(fmt.Sprintf("%.40s", f.word()))
+	if err != nil {
+		return fmt.Errorf("%s: %w", f.label, err)
+	}
+	it.ReplicationFactorMin, it.ReplicationFactorMax = low, high
+	return nil
+}
+
+func number(set func(*item, int)) func(*item, field) error {
+	return func(it *item, f field) error {
+		n, err := strconv.Atoi(f.word())
+		if err != nil {
+			return fmt.Errorf("%s must be a whole number", f.label)
+		}
+		set(it, n)
+		return nil
+	}
+}
+
+func setExpiry(it *item, f field) error {
+	switch word := f.word(); {
+	case among(word, "never ∞ - 0"):
+		it.ExpireAt = time.Time{}
+		return nil
+	case word == "now", strings.HasPrefix(word, "in "):
+		return fmt.Errorf("%s: %.40q is rounded, and counts from an unknown time; use the output of "+
+			"\"pin ls --json\", or write the date", f.label, f.text)
+	}
+	at, ok := timeOf(f.word())
+	if !ok {
+		return fmt.Errorf("%s: %.40q is not a time such as 2030-12-31 or 2030-12-31T23:00:00Z",
+			f.label, f.text)
+	}
+	it.ExpireAt = at
+	return nil
+}
+
+// setTimestamp drops a date that it cannot read, because no content depends on it.
+func setTimestamp(it *item, f field) error {
+	at, ok := timeOf(f.word())
+	if !ok {
+		return errDropped
+	}
+	it.Timestamp = at
+	return nil
+}
+
+// timeOf reads a date, or the seconds or milliseconds since 1970. Smaller numbers may be the days
+// of a spreadsheet.
+func timeOf(text string) (at time.Time, ok bool) {
+	switch n, err := strconv.ParseInt(text, 10, 64); {
+	case err != nil:
+		at, err = human.ParseTime(text)
+		if at.Unix() <= 0 { // IPFS Cluster writes both the year 1 and 1970 for no time
+			at = time.Time{}
+		}
+		return at, err == nil
+	case 1e9 <= n && n < 1e10:
+		return time.Unix(n, 0).UTC(), true
+	case 1e12 <= n && n < 1e13:
+		return time.UnixMilli(n).UTC(), true
+	}
+	return time.Time{}, false
+}
+
+// setMetadata reads an object, which a table has as JSON in a cell.
+func setMetadata(it *item, f field) error {
+	var values map[string]json.RawMessage
+	if parse.JSONDepth(f.text) != nil || f.decode(&values) != nil {
+		return errDropped
+	}
+	it.AddMetadata(values)
+	return nil
+}
+
+// AddMetadata adds JSON values. Those that are not strings are stored as JSON.
+func (e *Entry) AddMetadata(more map[string]json.RawMessage) {
+	if len(more) == 0 {
+		return
+	}
+	e.Metadata = maps.Collect(maps.All(e.Metadata)) // the defaults are shared
+	for key, raw := range more {
+		var text string
+		if raw[0] != '"' || json.Unmarshal(raw, &text) != nil {
+			var compact bytes.Buffer
+			_ = json.Compact(&compact, raw) // it came from JSON
+			text = compact.String()
+		}
+		e.Metadata[key] = text
+	}
+}
+
+// ids returns the function for a list of peer IDs or addresses.
+func ids(target func(*item) any) func(*item, field) error {
+	return func(it *item, f field) error {
+		var texts []string
+		if err := f.decode(&texts); err != nil {
+			return err
+		}
+		for _, text := range texts {
+			if err := parse.IDLength(text); err != nil {
+				return fmt.Errorf("%s: %w", f.label, err)
+			}
+		}
+		// The decoder reuses a slice, and the defaults are shared.
+		it.Origins, it.UserAllocations = slices.Clone(it.Origins), slices.Clone(it.UserAllocations)
+		return f.decode(target(it))
+	}
+}
+
+func setUpdate(it *item, f field) error {
+	c, err := parse.CID(f.text)
+	if err != nil {
+		return fmt.Errorf("%s: %w", f.label, cmp.Or(parse.IDLength(f.text), notCID(f.text)))
+	}
+	it.PinUpdate = api.NewCid(c)
+	return nil
+}
