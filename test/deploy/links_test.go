@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -105,11 +106,10 @@ func TestPeerPrintsTheLinks(t *testing.T) {
 			m.mustBoot()
 			conf := m.settings()
 			rest, _ := url.Parse(strings.ToLower(fmt.Sprint(e.output("RestUrl"))))
-			m.write("peer.yaml", fmt.Sprintf("gateway.public_url: %s\ns3.public_url: %s\n"+
-				"storage.max: %s\napi.hosts: [%s]\naccess.oidc: {issuer: %q, client_id: c, "+
-				"client_secret_file: %s, groups: {staff: read}}", conf.Gateway.PublicURL,
-				conf.S3.PublicURL, itest.StorageMax, rest.Hostname(), provider.URL, conf.Cluster.SecretFile))
-			p := itest.Start(t, "--peers", "1", "--config", filepath.Join(m.dir, "peer.yaml")).Peers[0]
+			p := startPeer(t, fmt.Sprintf("gateway.public_url: %s\ns3.public_url: %s\napi.hosts: [%s]\n"+
+				"access.oidc: {issuer: %q, client_id: c, client_secret_file: %s, groups: {staff: read}}",
+				conf.Gateway.PublicURL, conf.S3.PublicURL, rest.Hostname(), provider.URL,
+				conf.Cluster.SecretFile))
 			gateway := strings.ToLower(fmt.Sprint(e.output("GatewayUrl")))
 			printed := func(what, got, want string) {
 				if !strings.Contains(got, want) {
@@ -143,6 +143,17 @@ func throughBalancer(t *testing.T, p *itest.Peer, balancer *url.URL, path string
 	defer res.Body.Close()
 	body, _ := io.ReadAll(res.Body) // a part fails the comparison
 	return res.Header.Get("Location") + "\n" + string(body)
+}
+
+// startPeer runs a cluster of one peer with these settings.
+func startPeer(t *testing.T, settings string) *itest.Peer {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "peer.yaml")
+	err := os.WriteFile(file, []byte("storage.max: "+itest.StorageMax+"\n"+settings), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return itest.Start(t, "--peers", "1", "--config", file).Peers[0]
 }
 
 // command runs the command line against a peer, without AWS variables.

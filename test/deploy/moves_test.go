@@ -12,7 +12,6 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,7 +19,6 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/feature/moves/folder"
-	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -101,11 +99,15 @@ func (g *guardedS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g.minio.ServeHTTP(w, r)
 }
 
-// use switches to the role of a stack with one parameter.
-func (g *guardedS3) use(t *testing.T, parameter, value string) {
+// use switches to the role of a stack whose parameters of these names are the place.
+func (g *guardedS3) use(t *testing.T, place string, names ...string) {
+	params := make(map[string]string)
+	for _, name := range names {
+		params[name] = place
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.role = evaluate(t, readTemplate(t, "cluster.yaml"), map[string]string{parameter: value})
+	g.role = evaluate(t, readTemplate(t, "cluster.yaml"), params)
 	g.called = make(map[string]string)
 }
 
@@ -128,9 +130,7 @@ func (g *guardedS3) expect(t *testing.T, operations string) {
 // A real peer exports and adopts with the stack's role, and the role allows no more than that.
 func TestRoleAllowsMoves(t *testing.T) {
 	g := startGuardedS3(t)
-	m := newMachine(t)
-	m.write("peer.yaml", "storage.max: "+itest.StorageMax)
-	p := itest.Start(t, "--peers", "1", "--config", filepath.Join(m.dir, "peer.yaml")).Peers[0]
+	p := startPeer(t, "")
 	large := make([]byte, 9<<20) // needs two parts
 	_, _ = rand.Read(large)      // never fails
 	root, err := p.Add(large, "")
@@ -144,9 +144,9 @@ func TestRoleAllowsMoves(t *testing.T) {
 		}
 	}
 
-	g.use(t, "ExportTo", "")
+	g.use(t, "")
 	refused("ExportTo", "export", "s3://moves/out")
-	g.use(t, "ExportTo", "s3://moves/out")
+	g.use(t, "s3://moves/out", "ExportTo")
 	mustCommand(t, p, "export", "s3://moves/out/today")
 	mustCommand(t, p, "export", "s3://moves/out/today")
 	refused("AccessDenied", "export", "s3://moves/outside")
@@ -165,14 +165,34 @@ func TestRoleAllowsMoves(t *testing.T) {
 	g.expect(t, "[AbortMultipartUpload CompleteMultipartUpload CreateMultipartUpload ListObjectsV2 "+
 		"PutObject UploadPart]")
 
-	g.use(t, "AdoptFrom", "s3://moves/out/today")
+	g.use(t, "s3://moves/out/today", "AdoptFrom")
 	mustCommand(t, p, "adopt", "s3://moves/out/today")
 	refused("AdoptFrom", "adopt", "s3://moves/out/other")
 	refused("ExportTo", "export", "s3://moves/out/today/again")
-	g.use(t, "AdoptFrom", "s3://moves")
+	g.use(t, "s3://moves", "AdoptFrom")
 	mustCommand(t, p, "adopt", "s3://moves/out/today/"+root+".car")
 	refused("no CID in x-amz-meta-cid", "adopt", "--kind", "filebase", "s3://moves/out/other")
 	g.expect(t, "[GetObject HeadObject ListObjectsV2]")
+}
+
+// A new cluster restores the backup of another one with the right to read it.
+func TestRoleAllowsRestore(t *testing.T) {
+	const place, secret = "s3://moves/saved", "cluster.secret: " + clusterSecret
+	g := startGuardedS3(t)
+	g.use(t, place, "AdoptFrom", "ExportTo")
+	old := startPeer(t, secret+"\nbackup: {every: 0s, to: '"+place+"'}")
+	root, err := old.Add([]byte("saved"), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	mustCommand(t, old, "backup")
+	g.use(t, place, "AdoptFrom")
+	p := startPeer(t, secret)
+	mustCommand(t, p, "restore", "--yes", place)
+	if got, err := p.Fetch("/ipfs/" + root); string(got) != "saved" {
+		t.Errorf("got %q, %v, want the saved content", got, err)
+	}
+	g.expect(t, "[GetObject ListObjectsV2]")
 }
 
 // The places of moves must not widen the policy, and their key works only through S3.
