@@ -26,6 +26,7 @@ func adoptEarlierVersions(t *testing.T, op operator) {
 	for _, kept := range []struct{ file, ipns, names string }{
 		{"12-flatfs", "k51qzi5uqu5dhd93yuxlw9gmbdco9g7ufg1bk88suno53f332vtfnxi7rluamo", ""},
 		{"12-badgerds", "k51qzi5uqu5dhtz72wbgk531laydwh4npjk3uebehadpwo4s0q0kn9sddsts0h", ""},
+		{"16-pebbleds", "k51qzi5uqu5di5e4kxa5c415eybh2a5iu2h90yls0pec1n2ljxwx2xxwliw5rz", "reportblock"},
 		{"18-pebbleds", "k51qzi5uqu5dmacd5aab8hvcjqjbesruxagknjcn8l5keorkvt8rmbgjo4wxx5", "reportblock"},
 	} {
 		archive, err := zip.OpenReader(filepath.Join("testdata", kept.file+".zip"))

@@ -41,8 +41,7 @@ func (r *Repo) openDatabase(s spec) (db database, err error) {
 	case "levelds":
 		db, err = levelds.NewDatastore(dir, &levelds.Options{ReadOnly: true, ErrorIfMissing: true})
 	case "pebbleds":
-		db, err = pebbleds.NewDatastore(dir,
-			pebbleds.WithPebbleOpts(&pebble.Options{ReadOnly: true, FS: sharedLocks{vfs.Default}}))
+		db, err = openPebble(dir)
 	case "badgerds":
 		o := badgerds.DefaultOptions
 		o.ReadOnly = true
@@ -57,6 +56,14 @@ func (r *Repo) openDatabase(s spec) (db database, err error) {
 		return nil, fmt.Errorf("open %s: %w; if kubo has crashed, start and stop it once", s.Path, err)
 	}
 	return db, nil
+}
+
+func openPebble(dir string) (database, error) {
+	if isOldPebble(dir) {
+		return openOldPebble(dir)
+	}
+	return pebbleds.NewDatastore(dir,
+		pebbleds.WithPebbleOpts(&pebble.Options{ReadOnly: true, FS: sharedLocks{vfs.Default}}))
 }
 
 // sharedLocks lets Pebble lock a directory that it may not write to.
