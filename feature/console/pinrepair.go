@@ -39,7 +39,8 @@ func (c *call) storeMissing(wanted api.Cid) error {
 	name := c.upload.first
 	c.upload.onTop = onlyOne()
 	if strings.HasSuffix(name, ".car") {
-		return c.feedCommand("dag/import", url.Values{"pin-roots": {"false"}}, nil)
+		options := url.Values{"pin-roots": {"false"}, "allow-big-block": {"true"}}
+		return c.feedCommand("dag/import", options, nil)
 	}
 	options := formatOf(wanted)
 	options.Set("pin", "false")

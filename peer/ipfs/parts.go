@@ -106,8 +106,11 @@ func replacePinner(_ pin.Pinner, life fx.Lifecycle, own nodeRepo, dag ipld.DAGSe
 	return p
 }
 
-// replaceBlocks passes the codecs of blocks to the store. A datastore never gets them.
-func replaceBlocks(base node.BaseBlocks) node.BaseBlocks { return blocks.WithCodecs(base) }
+// replaceBlocks refuses blocks that are too large to copy, whichever way they come. It also passes
+// the codecs of blocks to the store, because a datastore never gets them.
+func replaceBlocks(base node.BaseBlocks) node.BaseBlocks {
+	return blocks.WithLimit(blocks.WithCodecs(base))
+}
 
 func replaceExchange(wider boxoexchange.Interface, life fx.Lifecycle, h host.Host,
 	store blockstore.Blockstore) boxoexchange.Interface {

@@ -6,6 +6,6 @@
 // is needed it removes cached blocks, oldest first. A block is cached if it has only been used with
 // ForVisitor contexts.
 //
-// Start reading at store.go. space.go has the limits, and adopted.go the repositories of kubo.
-// Package blockfiles reads the earlier formats.
+// Start reading at store.go. space.go has the limits on space, limit.go the one on a block, and
+// adopted.go the repositories of kubo. Package blockfiles reads the earlier formats.
 package blocks

@@ -6,7 +6,7 @@
 // member has is requested from the wider network after one round trip. Each block is checked
 // against its CID. A member that is down, slow or wrong costs a bounded time, once, and then is
 // skipped for a while. Members whose nodes are not connected use their fallback hosts. Only members
-// are served.
+// are served. A request for a single block that is too large to send fails with that reason.
 //
 // Not promised: that a block is found at once when a member gets it later. Members are asked again
 // after growing pauses.

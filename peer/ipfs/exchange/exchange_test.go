@@ -92,7 +92,7 @@ func TestStrangersAreNotServed(t *testing.T) {
 func TestWrongAnswers(t *testing.T) {
 	answers := map[string][]byte{
 		"other content":    append([]byte{answerBlock, 0, 0, 0, 5}, "wrong"...),
-		"too large":        binary.BigEndian.AppendUint32([]byte{answerBlock}, MaxBlock+1),
+		"too large":        binary.BigEndian.AppendUint32([]byte{answerBlock}, 1<<30),
 		"nonsense":         {99},
 		"more than wanted": {answerAbsent, answerAbsent},
 	}

@@ -50,7 +50,7 @@ type question struct {
 type link struct {
 	host     host.Host
 	member   peer.ID
-	protocol protocol.ID
+	speaks   []protocol.ID // the preferred one first
 	patience time.Duration
 
 	flight   *semaphore.Weighted
@@ -69,8 +69,8 @@ type link struct {
 	running sync.WaitGroup
 }
 
-func newLink(h host.Host, member peer.ID, id protocol.ID, patience time.Duration) *link {
-	l := &link{host: h, member: member, protocol: id, patience: patience,
+func newLink(h host.Host, member peer.ID, patience time.Duration, speaks ...protocol.ID) *link {
+	l := &link{host: h, member: member, speaks: speaks, patience: patience,
 		flight: semaphore.NewWeighted(flightBytes)}
 	l.size.Store(256 << 10)
 	return l
@@ -216,7 +216,7 @@ func (l *link) pipe(ctx context.Context) (*pipe, error) {
 	timed, cancel := context.WithTimeout(network.WithNoDial(ctx, "members are connected already"),
 		openTimeout)
 	defer cancel()
-	stream, err := l.host.NewStream(timed, l.member, l.protocol)
+	stream, err := l.host.NewStream(timed, l.member, l.speaks...)
 	if err != nil {
 		if ctx.Err() == nil {
 			l.rest()

@@ -33,8 +33,11 @@ type member struct {
 type route struct{ prompt, bulk, offers *link }
 
 func newRoute(h host.Host, id peer.ID) route {
-	return route{newLink(h, id, Protocol, patience), newLink(h, id, Protocol, bulkPatience),
-		newLink(h, id, offerProtocol, patience)}
+	return route{
+		prompt: newLink(h, id, patience, largeProtocol, Protocol),
+		bulk:   newLink(h, id, bulkPatience, largeProtocol, Protocol),
+		offers: newLink(h, id, patience, offerProtocol),
+	}
 }
 
 type bulkKey struct{}

@@ -9,10 +9,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	blocks "github.com/ipfs/go-block-format"
+	block "github.com/ipfs/go-block-format"
 	"github.com/libp2p/go-libp2p/core/network"
 
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // pipe is a stream with its open questions.
@@ -23,10 +24,10 @@ type pipe struct {
 	ended  chan struct{}
 
 	mu     sync.Mutex
-	fresh  []question     // not sent yet
-	sent   []question     // without an answer, oldest first
-	offers []blocks.Block // not sent yet
-	err    error          // why the stream has ended
+	fresh  []question    // not sent yet
+	sent   []question    // without an answer, oldest first
+	offers []block.Block // not sent yet
+	err    error         // why the stream has ended
 }
 
 func (p *pipe) send(q question) error {
@@ -84,8 +85,8 @@ func (p *pipe) writePending(out *bufio.Writer) error {
 	if err != nil {
 		return err
 	}
-	for _, block := range offers {
-		if err := writeOffer(out, block); err != nil {
+	for _, offer := range offers {
+		if err := writeOffer(out, offer); err != nil {
 			return err
 		}
 	}
@@ -98,7 +99,7 @@ func (p *pipe) writePending(out *bufio.Writer) error {
 }
 
 // take returns the next questions and offers. It marks the questions as sent.
-func (p *pipe) take() (batch []question, offers []blocks.Block, err error) {
+func (p *pipe) take() (batch []question, offers []block.Block, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	batch = p.fresh
@@ -141,6 +142,17 @@ func (h countingReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// allowForSize extends the deadline if the next answer is a large block, so that it needs no faster
+// connection than the others.
+func (p *pipe) allowForSize(in *bufio.Reader) error {
+	size := min(peekSize(in), blocks.MaxSize)
+	if size <= earlierMaxBlock {
+		return nil
+	}
+	return p.stream.SetReadDeadline(time.Now().Add(stallTimeout / earlierMaxBlock *
+		time.Duration(size)))
+}
+
 func (p *pipe) readOne(in *bufio.Reader) error {
 	if _, err := in.Peek(1); err != nil {
 		return err
@@ -152,6 +164,9 @@ func (p *pipe) readOne(in *bufio.Reader) error {
 	}
 	q := p.sent[0]
 	p.mu.Unlock()
+	if err := p.allowForSize(in); err != nil {
+		return err
+	}
 	a, err := readAnswer(in, q.kind)
 	if err != nil {
 		return err

@@ -5,6 +5,8 @@ import (
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
+
+	store "github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // Reserve has blocks that no member may have yet, such as those of a backup that is being restored.
@@ -35,7 +37,11 @@ func (m *members) fromReserve(ctx context.Context, c cid.Cid) (blocks.Block, err
 	if data == nil || err != nil {
 		return nil, err
 	}
-	return blocks.NewBlockWithCid(data, c)
+	b, err := blocks.NewBlockWithCid(data, c)
+	if err != nil {
+		return nil, err
+	}
+	return store.Saved{Block: b}, nil
 }
 
 // fromCluster returns the block if a member or the reserve has it, or nil.

@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/internal/syncs"
+	store "github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 const (
@@ -31,6 +32,7 @@ type session struct {
 	*Exchange
 	lifetime  context.Context // ends the session; nil: it serves a single call
 	preferred atomic.Pointer[link]
+	tooLarge  sync.Map // has the CIDs of the blocks that a member cannot send
 
 	opening sync.Mutex
 	opened  exchange.Fetcher // in the wider network; nil until needed, as in most sessions
@@ -75,6 +77,9 @@ func (s *session) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, err
+	}
+	if _, ok := s.tooLarge.Load(c); ok { // the wider network has even lower limits
+		return nil, store.TooLargeError{Cid: c}
 	}
 	network, err := s.network(ctx)
 	if err != nil {
@@ -247,6 +252,9 @@ func (s *session) get(ctx context.Context, c cid.Cid, l *link) blocks.Block {
 
 // accept returns the block of a reply, or nil if it has none.
 func (s *session) accept(c cid.Cid, r reply) blocks.Block {
+	if r.kind == answerTooLarge {
+		s.tooLarge.Store(c, true)
+	}
 	if r.err != nil || r.kind != answerBlock {
 		return nil
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/protocol"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // Protocol is a stream with requests in one direction and their answers, in order, in the other.
@@ -21,24 +23,29 @@ const Protocol protocol.ID = "/underlay/blocks/1"
 // request that is followed by its block, in the form of an answer.
 const offerProtocol protocol.ID = "/underlay/blocks/2"
 
+// largeProtocol is Protocol with blocks of up to blocks.MaxSize, and with answerTooLarge. Members
+// of earlier releases lack it. They would end the stream at a block of more than earlierMaxBlock.
+const largeProtocol protocol.ID = "/underlay/blocks/3"
+
 // Kinds of requests.
 const (
-	kindGet   = 1 // answered by answerAbsent or answerBlock
+	kindGet   = 1 // answered by answerAbsent, answerBlock or answerTooLarge
 	kindHas   = 2 // answered by answerAbsent or answerPresent
 	kindOffer = 3 // not answered
 )
 
 // Kinds of answers.
 const (
-	answerAbsent  = 0
-	answerPresent = 1
-	answerBlock   = 2
+	answerAbsent   = 0
+	answerPresent  = 1
+	answerBlock    = 2
+	answerTooLarge = 3 // an earlier release has stored the block, or an adopted repository has it
 )
 
 const (
 	maxCID = 128
-	// MaxBlock is the size of the largest block that is exchanged; bitswap sends none larger either.
-	MaxBlock = 4 << 20
+	// earlierMaxBlock is the size of the largest block that is sent without largeProtocol.
+	earlierMaxBlock = 4 << 20
 )
 
 var errMalformed = errors.New("malformed message")
@@ -109,7 +116,8 @@ func readAnswer(r *bufio.Reader, to byte) (answer, error) {
 		return answer{}, err
 	}
 	switch {
-	case kind == answerAbsent, kind == answerPresent && to == kindHas:
+	case kind == answerAbsent, kind == answerPresent && to == kindHas,
+		kind == answerTooLarge && to == kindGet:
 		return answer{kind: kind}, nil
 	case kind != answerBlock || to != kindGet:
 		return answer{}, fmt.Errorf("%w: answer of kind %d to a request of kind %d",
@@ -120,7 +128,7 @@ func readAnswer(r *bufio.Reader, to byte) (answer, error) {
 		return answer{}, noEOF(err)
 	}
 	length := binary.BigEndian.Uint32(size[:])
-	if length > MaxBlock {
+	if length > blocks.MaxSize {
 		return answer{}, fmt.Errorf("%w: a block of %d bytes", errMalformed, length)
 	}
 	data := make([]byte, length)
@@ -128,6 +136,18 @@ func readAnswer(r *bufio.Reader, to byte) (answer, error) {
 		return answer{}, noEOF(err)
 	}
 	return answer{kind: answerBlock, data: data}, nil
+}
+
+// peekSize returns the size of the block in the next answer, or 0. readAnswer reports any error.
+func peekSize(r *bufio.Reader) uint32 {
+	if kind, err := r.Peek(1); err != nil || kind[0] != answerBlock {
+		return 0
+	}
+	head, err := r.Peek(5)
+	if err != nil {
+		return 0
+	}
+	return binary.BigEndian.Uint32(head[1:])
 }
 
 // noEOF replaces io.EOF within a message by io.ErrUnexpectedEOF.

@@ -138,8 +138,8 @@ func (s *system) list(ctx context.Context, cids []cid.Cid) ([]byte, error) {
 			if err != nil {
 				return nil, fmt.Errorf("read block %s of the change: %w", c, err)
 			}
-			item.inline = true
 			item.data = block.RawData()
+			item.inline = len(item.data) <= inlineLimit // earlier releases refuse a list with a large one
 		}
 		item.appendTo(&out)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/peer/ipfs/exchange"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // HoldPath is the path of requests to hold blocks. The body is a list of items:
@@ -68,7 +68,7 @@ func readHoldItem(r *bufio.Reader) (holdItem, error) {
 	if length == 0 {
 		return holdItem{cid: c}, nil
 	}
-	data, err := readPart(r, length-1, exchange.MaxBlock)
+	data, err := readPart(r, length-1, blocks.MaxSize)
 	if err != nil {
 		return holdItem{}, err
 	}
