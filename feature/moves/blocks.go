@@ -2,15 +2,17 @@ package moves
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/verifcid"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
-	"github.com/multiformats/go-multihash"
+	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/peer/ipfs"
+	store "github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // walk calls visit once for each block of a pin, depth first. visit returns the block's links.
@@ -21,8 +23,6 @@ func walk(ctx context.Context, pin api.Pin, visit func(cid.Cid) ([]cid.Cid, erro
 	}
 	return ipfs.Walk(ctx, pin.Cid.Cid, cid.NewSet().Visit, visit)
 }
-
-func isInline(c cid.Cid) bool { return c.Prefix().MhType == multihash.IDENTITY }
 
 // block returns a block of this peer. A dry run also looks in the source repository, which is not
 // part of the store.
@@ -36,14 +36,21 @@ func (r *run) block(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	return r.o.Node.Blockstore.Get(ctx, c)
 }
 
-// links returns the links of a block that this peer has, or would have after a dry run.
+// links returns the links of a block that this peer has, or would have after a dry run. It fails
+// for a block that no other peer would take from this one.
 func (r *run) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
-	if links, ok := r.dryLinks.Load(string(c.Hash())); ok {
-		return links.([]cid.Cid), nil
+	if err := checkCID(c); err != nil {
+		return nil, err
+	}
+	if b, ok := r.dryBlocks.Load(string(c.Hash())); ok {
+		return b.(dryBlock).links, b.(dryBlock).err
 	}
 	if c.Type() == cid.Raw {
-		here, err := r.o.Node.Blockstore.Has(ctx, c)
-		if err != nil || here {
+		size, err := r.o.Node.Blockstore.GetSize(ctx, c)
+		if err == nil {
+			return nil, store.CheckSize(c, size)
+		}
+		if !ipld.IsNotFound(err) {
 			return nil, err
 		}
 	}
@@ -51,8 +58,21 @@ func (r *run) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	if err != nil {
 		return nil, missing{fmt.Errorf("block %s is missing or damaged", c)}
 	}
-	return ipfs.DecodeLinks(b)
+	if err := store.CheckSize(c, len(b.RawData())); err != nil {
+		return nil, err
+	}
+	return decodeLinks(b)
 }
+
+// checkCID refuses a CID that no peer accepts, such as one with a weak hash.
+func checkCID(c cid.Cid) error {
+	if err := verifcid.ValidateCid(verifcid.DefaultAllowlist, c); err != nil {
+		return fmt.Errorf("block %s: %w", c, err)
+	}
+	return nil
+}
+
+func isTooLarge(err error) bool { return errors.As(err, new(store.TooLargeError)) }
 
 // checkComplete returns nil if this peer has all blocks of a pin.
 func (r *run) checkComplete(ctx context.Context, pin api.Pin) error {
@@ -65,29 +85,19 @@ func (r *run) checkComplete(ctx context.Context, pin api.Pin) error {
 
 // store stores a block, unless it is here.
 func (r *run) store(ctx context.Context, b blocks.Block) error {
-	if err := verifcid.ValidateCid(verifcid.DefaultAllowlist, b.Cid()); err != nil {
-		return fmt.Errorf("block %s: %w", b.Cid(), err)
+	if err := checkCID(b.Cid()); err != nil {
+		return err
 	}
 	here, err := r.o.Node.Blockstore.Has(ctx, b.Cid())
 	if err != nil || here {
 		return err
 	}
 	if r.dry {
-		return r.storeLinks(b)
+		r.storeLinks(b)
+		return nil
 	}
 	if err := r.o.Node.Blocks.AddBlock(ctx, b); err != nil {
 		return fatal{fmt.Errorf("store block %s: %w", b.Cid(), err)}
-	}
-	r.copied(len(b.RawData()))
-	return nil
-}
-
-// storeLinks is store for a dry run. It keeps only the links of a block, in memory.
-func (r *run) storeLinks(b blocks.Block) error {
-	links, err := ipfs.DecodeLinks(b)
-	_, again := r.dryLinks.LoadOrStore(string(b.Cid().Hash()), links) // even if it has no valid ones
-	if err != nil || again {
-		return err
 	}
 	r.copied(len(b.RawData()))
 	return nil

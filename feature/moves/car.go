@@ -1,7 +1,6 @@
 package moves
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -21,9 +20,6 @@ import (
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
 )
-
-// placeholderRoot is the usual root of a CAR file that has none.
-const placeholderRoot = "bafkqaaa"
 
 // openCAR reads the header of a CAR file.
 func openCAR(file io.Reader) (*carfile.File, error) {
@@ -46,46 +42,47 @@ func importCAR(ctx context.Context, in *carfile.File, store func(blocks.Block) e
 
 // takeCAR adopts the CAR file of an entry.
 func (r *run) takeCAR(ctx context.Context, e pinlist.Entry, open opener) error {
+	if c, err := parse.CID(e.Cid); err == nil && e.Published != nil {
+		r.afterwards(func(ctx context.Context) error { return r.foresee(ctx, pinOf(c, e)) })
+	}
 	file, err := open(ctx, e.CAR)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	return r.readCAR(ctx, bufio.NewReader(file), e)
+	return r.readCAR(ctx, file, e)
 }
 
-// readCAR stores the blocks of a file, unless its roots are here. It pins the CID of the entry, or
-// the roots under the name of the file. A DAG may be spread over several files.
+// readCAR stores the blocks of a file, unless this peer holds its roots. It pins the CID of the
+// entry, or the roots under the name of the file. A DAG may be spread over several files.
 func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) error {
 	in, err := openCAR(file)
 	if err != nil {
 		return err
 	}
-	roots := slices.DeleteFunc(in.Roots, func(c cid.Cid) bool { return c.String() == placeholderRoot })
+	roots := in.Roots
 	if c, err := parse.CID(e.Cid); err == nil {
 		roots = []cid.Cid{c}
 	} else {
 		e = namedAfterFile(e, roots)
 	}
-	partial := func(c cid.Cid) bool { return r.checkComplete(ctx, pinOf(c, e)) != nil }
-	if len(roots) == 0 || slices.ContainsFunc(roots, partial) {
+	if len(roots) == 0 {
+		return r.readRootless(ctx, in, redacted(e.CAR))
+	}
+	lacks := func(c cid.Cid) bool {
+		held, _ := r.o.Local.Has(ctx, pinOf(c, e)) // after an error the file is read
+		return !held
+	}
+	if slices.ContainsFunc(roots, lacks) {
 		err := importCAR(ctx, in, func(b blocks.Block) error { return r.store(ctx, b) })
 		if err != nil {
 			return err
 		}
 	}
-	if e.Published != nil { // the name pins it
-		return nil
-	}
-	if len(roots) == 0 {
-		r.note("%s has no root; its blocks stay only as parts of other pins", redacted(e.CAR))
-	}
 	for _, c := range roots {
-		if partial(c) {
-			r.afterwards(func(ctx context.Context) error { return r.takeRoot(ctx, c, e) })
-			continue
-		}
-		if err := r.takeRoot(ctx, c, e); err != nil {
+		if e.Published != nil { // the name pins it
+			r.shards.add(pinOf(c, e))
+		} else if err := r.takeWhenComplete(ctx, c, e); err != nil {
 			return err
 		}
 	}

@@ -22,6 +22,7 @@ func (r *run) download(ctx context.Context, pin api.Pin) (here bool, err error) 
 	if r.heldByMember(ctx, pin) {
 		return false, nil
 	}
+	var tooLarge error
 	for _, gateway := range r.request.Gateways {
 		err = r.downloadFrom(ctx, gateway, pin)
 		if err == nil {
@@ -30,6 +31,12 @@ func (r *run) download(ctx context.Context, pin api.Pin) (here bool, err error) 
 		if errors.As(err, new(fatal)) {
 			return false, err
 		}
+		if isTooLarge(err) {
+			tooLarge = err
+		}
+	}
+	if tooLarge != nil { // the holders would search in vain
+		return false, tooLarge
 	}
 	r.note("no gateway has sent %s: %v", pin.Cid, err)
 	return false, ctx.Err()
@@ -88,7 +95,7 @@ func (r *run) downloadFrom(ctx context.Context, gateway string, pin api.Pin) err
 func (r *run) expect(ctx context.Context, expected map[string]bool, cids []cid.Cid) {
 	for _, c := range cids {
 		expected[string(c.Hash())] = true
-		if isInline(c) {
+		if ipfs.IsInline(c) {
 			below, _ := r.links(ctx, c) // checkComplete reports the error
 			r.expect(ctx, expected, below)
 		}

@@ -131,6 +131,9 @@ func (r *run) linkOne(ctx context.Context, dag ipld.DAGService, top *mfs.Directo
 	if !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
+	if err := r.checkSizes(ctx, api.PinCid(api.NewCid(e.Cid))); err != nil {
+		return err
+	}
 	node, err := dag.Get(ctx, e.Cid)
 	if err != nil || r.dry {
 		return err

@@ -9,8 +9,11 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipns"
 	pinner "github.com/ipfs/boxo/pinning/pinner"
+	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multihash"
 
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
@@ -83,6 +86,9 @@ func (r *run) readRepo(ctx context.Context) error {
 		return err
 	}
 	defer state.Close()
+	if err := r.findOversized(ctx); err != nil {
+		return err
+	}
 	for _, step := range []func(context.Context, *kuborepo.State) error{
 		r.takePins, r.takeKeys, r.takeFiles, r.takeSettings,
 	} {
@@ -98,6 +104,33 @@ func (r *run) readRepo(ctx context.Context) error {
 		errors.New("\"ipfs add --nocopy\" has left them outside; add their files again"))
 }
 
+// findOversized sets r.oversized. It costs much less than a walk of all pins.
+func (r *run) findOversized(ctx context.Context) error {
+	err := r.repo.Each(ctx, func(hash multihash.Multihash) error {
+		size, _ := r.repo.Size(hash) // a pin that needs an unreadable block is incomplete
+		return blocks.CheckSize(cid.Undef, size)
+	})
+	r.oversized = isTooLarge(err)
+	if err != nil && !r.oversized {
+		return fmt.Errorf("list the blocks of %s: %w", r.repo.Dir, err)
+	}
+	return nil
+}
+
+// checkSizes refuses content of the repository that has a block that is too large.
+func (r *run) checkSizes(ctx context.Context, pin api.Pin) error {
+	if !r.oversized {
+		return nil
+	}
+	return walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) {
+		links, err := r.links(ctx, c)
+		if !isTooLarge(err) { // the holders report other faults
+			return links, nil
+		}
+		return nil, err
+	})
+}
+
 func (r *run) takePins(ctx context.Context, state *kuborepo.State) error {
 	return r.pinAll(ctx, func(ctx context.Context) error {
 		return state.Pins(ctx, func(p pinner.Pinned, damage error) error {
@@ -108,7 +141,11 @@ func (r *run) takePins(ctx context.Context, state *kuborepo.State) error {
 			if p.Mode == pinner.Direct {
 				options.Mode = api.PinModeDirect
 			}
-			return r.pinLocal(ctx, api.PinWithOpts(api.NewCid(p.Key), options))
+			pin := api.PinWithOpts(api.NewCid(p.Key), options)
+			if err := r.checkSizes(ctx, pin); err != nil {
+				return r.report(ctx, pin.Cid.String(), pin.Name, err)
+			}
+			return r.pinLocal(ctx, pin)
 		})
 	})
 }

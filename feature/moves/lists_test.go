@@ -185,7 +185,7 @@ func adoptFolder(t *testing.T, r *rig) {
 		t.Errorf("copied %d bytes, and planned %d", done.Bytes, planned.Bytes)
 	}
 	contains(t, done.Problems, "forged.car", "not a CAR file", "dangling.car")
-	contains(t, done.Notes, "z.car has no root", "packed.car.gz: skipped", "no pins.ndjson lists it")
+	contains(t, done.Notes, "packed.car.gz: skipped", "no pins.ndjson lists it")
 	if r.pinned(t, split.Cid().String()).Name != "a" || r.hasBlock(t, testkit.BlockCID("true")) {
 		t.Error("want the split DAG under the name of its file, and no forged block")
 	}

@@ -25,10 +25,10 @@ const (
 func (r *run) pinLocal(ctx context.Context, pin api.Pin) error {
 	pin.Allocations = []peer.ID{cmp.Or(borrow.Of(ctx).Lender(), r.o.ID)}
 	added, err := r.pin(ctx, pin)
-	if err != nil || !added || !r.dry {
+	if err != nil || !added {
 		return err
 	}
-	return r.report(ctx, pin.Cid.String(), pin.Name, r.checkComplete(ctx, pin))
+	return r.foresee(ctx, pin)
 }
 
 // pinRemote is fetchAndPin, in the background if it may take long.
@@ -45,20 +45,22 @@ func (r *run) fetchAndPin(ctx context.Context, pin api.Pin) error {
 	if !r.dry && len(r.request.Gateways) > 0 {
 		here, err := r.download(ctx, pin)
 		if err != nil {
-			return err
+			return r.report(ctx, pin.Cid.String(), pin.Name, err)
 		}
 		if here {
 			return r.pinLocal(ctx, pin)
 		}
 	}
 	added, err := r.pin(ctx, pin)
-	if err != nil {
+	if err != nil || !added || !r.dry {
 		return err
 	}
-	if added && r.dry && r.checkComplete(ctx, pin) != nil {
+	err = r.checkComplete(ctx, pin)
+	if errors.As(err, new(missing)) {
 		r.count(&r.record.Pending, false)
+		return nil
 	}
-	return nil
+	return r.report(ctx, pin.Cid.String(), pin.Name, err)
 }
 
 // pin adds a pin to the next batch, unless it is a duplicate or has expired.

@@ -36,7 +36,10 @@ type run struct {
 	web      *http.Client
 	work     *errgroup.Group // during withWorkers
 	repo     *kuborepo.Repo  // the source, if it is one
-	dryLinks sync.Map        // a dry run keeps the links of blocks here, by hash
+
+	oversized bool     // the repository has a block that is too large
+	dryBlocks sync.Map // a dry run keeps a dryBlock for each new block here, by hash
+	shards    shards
 
 	failedWrites atomic.Int32 // of an export, since the last successful one
 
@@ -113,6 +116,9 @@ func (r *run) adopt(ctx context.Context, source func(context.Context) error) err
 		r.advise(err)
 		return err
 	}
+	if err := r.foreseeRoom(ctx); err != nil {
+		return err
+	}
 	return r.awaitHolders(ctx)
 }
 
@@ -151,7 +157,7 @@ func (r *run) readSource(ctx context.Context, source func(context.Context) error
 			return err
 		}
 	}
-	return nil
+	return r.checkStrays(ctx)
 }
 
 // catchUp waits until this peer has applied all commits, those of the move included.

@@ -7,6 +7,12 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/carfile"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The content of most objects, with its ETag, its CRC32, and its CID from `ipfs add`.
@@ -191,6 +197,10 @@ func testRefusals(c caller) {
 	c.send("PUT /a?append", hello).fails(501, "NotImplemented")
 	c.send("PUT /a", hello, "X-Amz-Object-Lock-Legal-Hold: ON").fails(400, "InvalidRequest")
 	c.send("PUT /a", "not a CAR file", "X-Amz-Meta-Import: car").is(400, "import=car needs")
+	huge := testkit.TextCAR(strings.Repeat("x", blocks.MaxSize+1))
+	c.send("PUT /a", string(huge), "X-Amz-Meta-Import: car").is(400, "is too large")
+	rootless := testkit.CAR([]cid.Cid{cid.MustParse(carfile.Placeholder)}, nil)
+	c.send("PUT /a", string(rootless), "X-Amz-Meta-Import: car").is(400, "with one root")
 	c.ask("GET /a?versionId=short").fails(400, "InvalidArgument")
 	c.ask("GET").lists("Key", "")
 }

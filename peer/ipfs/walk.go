@@ -15,6 +15,7 @@ import (
 	cidlink "github.com/ipld/go-ipld-prime/linking/cid"
 	"github.com/ipld/go-ipld-prime/multicodec"
 	"github.com/ipld/go-ipld-prime/traversal"
+	"github.com/multiformats/go-multihash"
 )
 
 // LocalDAG returns the nodes in a store. It never fetches a block.
@@ -29,6 +30,9 @@ func Links(node ipld.Node) (targets []cid.Cid) {
 	}
 	return targets
 }
+
+// IsInline reports whether a CID contains its block.
+func IsInline(c cid.Cid) bool { return c.Prefix().MhType == multihash.IDENTITY }
 
 // Matches reports whether data is the block of a CID.
 func Matches(c cid.Cid, data []byte) bool {

@@ -58,11 +58,17 @@ func (u *uploaded) storeCARs(ctx context.Context, dir files.Directory,
 	if err := it.Err(); err != nil {
 		return err
 	}
-	if len(added) == 0 {
+	if len(added)+len(u.rootless) == 0 {
 		return errNoFile
 	}
 	if err := u.flush(); err != nil {
 		return err
+	}
+	if err := u.checkStrays(ctx, added); err != nil {
+		return err
+	}
+	if len(added) == 0 { // clients expect a line
+		return emitAll(u.rootless, emit)
 	}
 	for i, o := range added {
 		u.roots = append(u.roots, o.Cid)
@@ -89,8 +95,11 @@ func (u *uploaded) storeCAR(ctx context.Context, name string,
 	if err != nil {
 		return nil, badRequest("%s is not a CAR file: %w", name, err)
 	}
-	if len(in.Roots) == 0 {
-		return nil, badRequest("the CAR file %s has no root", name)
+	tracked := len(in.Roots) == 0 && !u.params.NoPin
+	if tracked && len(u.rootless) == 0 {
+		if u.unheld, err = u.cluster.Unheld(ctx); err != nil {
+			return nil, err
+		}
 	}
 	sizes := make(map[cid.Cid]uint64)
 	for _, root := range in.Roots {
@@ -99,6 +108,9 @@ func (u *uploaded) storeCAR(ctx context.Context, name string,
 	totals, err := in.Import(ctx, func(block blocks.Block) error {
 		if _, root := sizes[block.Cid()]; root {
 			sizes[block.Cid()] = fileSize(block)
+		}
+		if tracked {
+			u.strays.Add(name, block.Cid())
 		}
 		if err := u.Add(ctx, &merkledag.RawNode{Block: block}); err != nil {
 			return fmt.Errorf("store block %s: %w", block.Cid(), err)
@@ -114,6 +126,11 @@ func (u *uploaded) storeCAR(ctx context.Context, name string,
 	if totals.Blocks == 0 && !u.base.Defined() {
 		return nil, badRequest("the CAR file %s has no blocks", name)
 	}
+	if len(in.Roots) == 0 {
+		u.rootless = append(u.rootless, wire.Added{AddedOutput: api.AddedOutput{
+			Name: name, Cid: api.NewCid(cid.MustParse(carfile.Placeholder)), Bytes: totals.Bytes,
+		}})
+	}
 	for _, root := range in.Roots {
 		roots = append(roots, wire.Added{AddedOutput: api.AddedOutput{
 			Name: name, Cid: api.NewCid(root), Bytes: totals.Bytes, Size: sizes[root],
@@ -121,6 +138,25 @@ func (u *uploaded) storeCAR(ctx context.Context, name string,
 		}})
 	}
 	return roots, nil
+}
+
+// checkStrays refuses an upload if a file without a root has blocks that neither its roots nor an
+// earlier pin keep.
+func (u *uploaded) checkStrays(ctx context.Context, added []wire.Added) error {
+	var roots []cid.Cid
+	for _, o := range added {
+		roots = append(roots, o.Cid.Cid)
+	}
+	for _, root := range append(roots, u.unheld...) {
+		if _, err := u.strays.Reach(ctx, root, u.cluster.StoredLinks); err != nil {
+			return err
+		}
+	}
+	if left := u.strays.Left(ctx, u.cluster.StoredLinks); len(left) > 0 {
+		return badRequest("the CAR file %s: %w; upload it together with the file that has the root, "+
+			"or with no-pin=true and pin the root afterwards", left[0].File, left[0])
+	}
+	return nil
 }
 
 // fileSize returns the size of the file or directory with this root block; 0: it is neither.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -45,6 +46,8 @@ type Cluster interface {
 	Uploads(ctx context.Context, o api.PinOptions, holders []peer.ID) (_ context.Context,
 		to ipld.DAGService, stored, release func())
 	Whole(ctx context.Context, c api.Cid) (bool, error)
+	Unheld(ctx context.Context) ([]cid.Cid, error)
+	StoredLinks(ctx context.Context, c cid.Cid) ([]cid.Cid, error)
 	PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions, holders []peer.ID) (
 		await func(context.Context) error, err error)
 	PinChanged(ctx context.Context, c, base api.Cid, o api.PinOptions) (

@@ -19,6 +19,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	mdtest "github.com/ipfs/boxo/ipld/merkledag/test"
+	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -134,6 +135,12 @@ func (f *fakeCluster) Uploads(ctx context.Context, _ api.PinOptions,
 func (f *fakeCluster) Whole(_ context.Context, c api.Cid) (bool, error) {
 	return !f.lacking[c.String()], nil
 }
+
+// Unheld implements Cluster.
+func (f *fakeCluster) Unheld(context.Context) ([]cid.Cid, error) { return nil, nil }
+
+// StoredLinks implements Cluster.
+func (f *fakeCluster) StoredLinks(context.Context, cid.Cid) ([]cid.Cid, error) { return nil, nil }
 
 // PinUploaded implements Cluster.
 func (f *fakeCluster) PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions,

@@ -19,6 +19,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/peer/ipfs/carfile"
 )
 
 var errNoFile = badRequest("the upload has no file")
@@ -37,6 +38,10 @@ type uploaded struct {
 	release func()
 	roots   []api.Cid
 	names   map[api.Cid]string // of the roots
+
+	strays   carfile.Strays // the blocks of CAR files without a root
+	unheld   []cid.Cid      // the pins that this peer lacked before the first such file
+	rootless []wire.Added   // those files
 }
 
 var _ adder.ClusterDAGService = (*uploaded)(nil)

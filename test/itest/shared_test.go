@@ -50,6 +50,9 @@ func TestAddsAndReadsOnASharedCluster(t *testing.T) {
 		{"AddOfManyFilesThroughBalancer", testAddOfManyFilesThroughBalancer},
 		{"TreeThroughStockClients", testTreeThroughStockClients},
 		{"CollectionsDuringUploads", testCollectionsDuringUploads},
+		{"RESTAddOfShards", testRESTAddOfShards},
+		{"LargeBlocks", testLargeBlocks},
+		{"LargestBlockInFiles", testLargestBlockInFiles},
 	})
 }
 

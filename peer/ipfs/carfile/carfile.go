@@ -1,29 +1,43 @@
 // Package carfile imports CAR files of version 1 or 2, for uploads, buckets and adoptions.
 //
-// Promise: a block is passed on only if it matches its CID, and a file that ends inside a block is
-// an error.
+// Promise: a block is passed on only if it matches its CID, and is small enough to be copied. A
+// file that ends inside a block, or before the size that its header states, is an error. Zeros
+// after the last block are padding, as in the pieces of Filecoin.
 //
 // Not promised: that a file has a root, a block, or all blocks of its roots. Each caller has its
-// own rules for that.
+// own rules for that. [Strays] finds the blocks that no root keeps.
 //
 // Start with [Open], and then call [File.Import].
 package carfile
 
 import (
+	"bufio"
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"math"
+	"slices"
 
-	blocks "github.com/ipfs/go-block-format"
+	block "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/ipld/go-car/v2"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
+
+// Placeholder is the CID of no content. The specification recommends it as the root of a file that
+// has none.
+const Placeholder = "bafkqaaa"
+
+var errAfterPadding = errors.New("the file has zeros in place of a block, and then more data")
 
 // File is a CAR file whose header has been read.
 type File struct {
-	Roots []cid.Cid
+	Roots []cid.Cid // without the Placeholder
 
-	source *countingReader
+	source *source
 	blocks *car.BlockReader
 }
 
@@ -33,8 +47,8 @@ type Totals struct {
 	Bytes  uint64
 }
 
-// BlockError reports a block that is unreadable, or does not match its CID. If the file ends inside
-// the block, Err is io.ErrUnexpectedEOF.
+// BlockError reports a block that is unreadable, too large, or does not match its CID. If the file
+// is truncated, Err is io.ErrUnexpectedEOF.
 type BlockError struct {
 	Number int // from 1
 	Err    error
@@ -49,47 +63,148 @@ func (e *BlockError) Unwrap() error { return e.Err }
 // Open reads the header of a CAR file. It never seeks, because uploads have a Seek method that
 // always fails.
 func Open(r io.Reader) (*File, error) {
-	source := &countingReader{reader: r}
-	reader, err := car.NewBlockReader(source)
+	from, err := newSource(r)
 	if err != nil {
 		return nil, err
 	}
-	return &File{Roots: reader.Roots, source: source, blocks: reader}, nil
+	reader, err := car.NewBlockReader(from)
+	if err != nil {
+		return nil, err
+	}
+	roots := slices.DeleteFunc(reader.Roots, cid.MustParse(Placeholder).Equals)
+	return &File{Roots: roots, source: from, blocks: reader}, nil
 }
 
 // Import calls store for each block, in the order of the file. It stops at the first error, which
 // is a *BlockError, or the unchanged error of store or ctx.
-func (f *File) Import(ctx context.Context, store func(blocks.Block) error) (Totals, error) {
+func (f *File) Import(ctx context.Context, store func(block.Block) error) (Totals, error) {
 	var totals Totals
 	for ctx.Err() == nil {
-		start := f.source.bytes
-		block, err := f.blocks.Next()
-		if err == io.EOF && f.source.bytes == start {
+		b, err := f.next(ctx)
+		if err == io.EOF {
 			return totals, nil
 		}
-		if err == io.EOF { // the file ends after the length of a block
-			err = io.ErrUnexpectedEOF
+		if err != nil && err == ctx.Err() {
+			return totals, err
 		}
 		if err != nil {
 			return totals, &BlockError{Number: totals.Blocks + 1, Err: err}
 		}
-		if err := store(block); err != nil {
+		if err := store(b); err != nil {
 			return totals, err
 		}
 		totals.Blocks++
-		totals.Bytes += uint64(len(block.RawData()))
+		totals.Bytes += uint64(len(b.RawData()))
 	}
 	return totals, ctx.Err()
 }
 
-// countingReader counts the bytes that it reads.
-type countingReader struct {
-	reader io.Reader
-	bytes  int64
+// next returns the next block, or io.EOF after the last one.
+func (f *File) next(ctx context.Context) (block.Block, error) {
+	first, err := f.source.peek()
+	if err != nil {
+		return nil, err
+	}
+	if first == 0 { // no section has this length
+		return nil, f.skipPadding(ctx)
+	}
+	c, content, size, err := f.blocks.NextReader()
+	if err != nil {
+		return nil, truncated(err)
+	}
+	if err := blocks.CheckSize(c, int(min(size, math.MaxInt32))); err != nil {
+		return nil, err
+	}
+	data := make([]byte, size)
+	if _, err := io.ReadFull(content, data); err != nil {
+		return nil, truncated(err)
+	}
+	sum, err := c.Prefix().Sum(data)
+	if err != nil {
+		return nil, fmt.Errorf("hash %s: %w", c, err)
+	}
+	if !sum.Equals(c) {
+		return nil, fmt.Errorf("mismatch between the CID %s and its content, which has %s", c, sum)
+	}
+	return block.NewBlockWithCid(data, c)
 }
 
-func (c *countingReader) Read(p []byte) (int, error) {
-	n, err := c.reader.Read(p)
-	c.bytes += int64(n)
+// truncated turns any end of the file within a section into io.ErrUnexpectedEOF.
+func truncated(err error) error {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}
+
+// skipPadding reads the rest of the file, and returns io.EOF if it has only zeros. Stopping at the
+// first zero would silently drop the blocks after a hole.
+func (f *File) skipPadding(ctx context.Context) error {
+	buffer := make([]byte, 32<<10)
+	for ctx.Err() == nil {
+		n, err := f.source.Read(buffer)
+		if bytes.Count(buffer[:n], []byte{0}) != n {
+			return errAfterPadding
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// source reads a file up to the end of its blocks. Only a file of version 2 states where that is,
+// and go-car does not notice if it ends earlier.
+type source struct {
+	in   *bufio.Reader
+	left int64 // bytes until that end; negative: it is the end of the file
+}
+
+func newSource(r io.Reader) (*source, error) {
+	s := &source{in: bufio.NewReader(r), left: -1}
+	head, err := s.in.Peek(car.PragmaSize + car.HeaderSize)
+	if err != nil && err != io.EOF {
+		return nil, err
+	}
+	rest, isVersion2 := bytes.CutPrefix(head, car.Pragma)
+	if !isVersion2 {
+		return s, nil
+	}
+	var header car.Header
+	if _, err := header.ReadFrom(bytes.NewReader(rest)); err != nil {
+		return nil, err
+	}
+	s.left = int64(header.DataOffset + header.DataSize)
+	if s.left < 0 {
+		return nil, fmt.Errorf("its header states a size of %d bytes", header.DataSize)
+	}
+	return s, nil
+}
+
+// Read implements io.Reader.
+func (s *source) Read(p []byte) (int, error) {
+	if _, err := s.peek(); err != nil {
+		return 0, err
+	}
+	if s.left < 0 {
+		return s.in.Read(p)
+	}
+	n, err := s.in.Read(p[:min(int64(len(p)), s.left)])
+	s.left -= int64(n)
 	return n, err
+}
+
+// peek returns the next byte without consuming it.
+func (s *source) peek() (byte, error) {
+	if s.left == 0 {
+		return 0, io.EOF
+	}
+	next, err := s.in.Peek(1)
+	if err == io.EOF && s.left > 0 {
+		return 0, io.ErrUnexpectedEOF
+	}
+	if err != nil {
+		return 0, err
+	}
+	return next[0], nil
 }

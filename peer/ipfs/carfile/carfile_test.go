@@ -48,16 +48,22 @@ type failingSeeker struct{ io.Reader }
 
 func (failingSeeker) Seek(int64, int) (int64, error) { return 0, errors.New("cannot seek") }
 
-func TestImport(t *testing.T) {
+// importCase is a file, and the result of its import.
+type importCase struct {
+	name     string
+	file     io.Reader
+	stored   []string
+	badBlock int   // 0: none
+	cause    error // nil: any
+}
+
+func importCases(t *testing.T) []importCase {
 	first, both := carOf(t, "one"), carOf(t, "one", "two")
 	errNetwork := errors.New("connection lost")
-	for _, c := range []struct {
-		name     string
-		file     io.Reader
-		stored   []string
-		badBlock int   // 0: none
-		cause    error // nil: any
-	}{
+	const prefix = car.PragmaSize + car.HeaderSize
+	second, zeros := version2(t, both), make([]byte, 100_000)
+	padded := slices.Concat(second[:prefix], first, zeros[:len(both)-len(first)], []byte("index"))
+	return []importCase{
 		{name: "version 1", file: bytes.NewReader(both), stored: []string{"one", "two"}},
 		{name: "version 2 with an index", file: bytes.NewReader(version2(t, both)),
 			stored: []string{"one", "two"}},
@@ -70,15 +76,29 @@ func TestImport(t *testing.T) {
 			stored: []string{"one"}, badBlock: 2, cause: io.ErrUnexpectedEOF},
 		{name: "wrong hash", file: bytes.NewReader(bytes.Replace(both, []byte("two"), []byte("owt"), 1)),
 			stored: []string{"one"}, badBlock: 2},
-		{name: "block without a CID", file: bytes.NewReader(slices.Concat(first, []byte{0})),
-			stored: []string{"one"}, badBlock: 2},
+		{name: "one trailing zero", file: bytes.NewReader(slices.Concat(first, []byte{0})),
+			stored: []string{"one"}},
+		{name: "padded", file: bytes.NewReader(slices.Concat(first, zeros)), stored: []string{"one"}},
+		{name: "version 2, padded inside", file: bytes.NewReader(padded), stored: []string{"one"}},
+		{name: "version 2, padded outside", file: bytes.NewReader(slices.Concat(second, zeros)),
+			stored: []string{"one", "two"}},
+		{name: "block after zeros", file: bytes.NewReader(slices.Concat(first, zeros, both[len(first):])),
+			stored: []string{"one"}, badBlock: 2, cause: errAfterPadding},
+		{name: "version 2 ends between blocks", file: bytes.NewReader(second[:prefix+len(first)]),
+			stored: []string{"one"}, badBlock: 2, cause: io.ErrUnexpectedEOF},
+		{name: "ends inside a CID", file: bytes.NewReader(both[:len(first)+9]),
+			stored: []string{"one"}, badBlock: 2, cause: io.ErrUnexpectedEOF},
 		{name: "block of 1 GiB", file: bytes.NewReader(slices.Concat(first,
 			[]byte("\x80\x80\x80\x80\x04"))),
 			stored: []string{"one"}, badBlock: 2},
 		{name: "reading fails", file: io.MultiReader(bytes.NewReader(first),
 			iotest.ErrReader(errNetwork)),
 			stored: []string{"one"}, badBlock: 2, cause: errNetwork},
-	} {
+	}
+}
+
+func TestImport(t *testing.T) {
+	for _, c := range importCases(t) {
 		t.Run(c.name, func(t *testing.T) {
 			file, err := Open(c.file)
 			if err != nil {
@@ -143,6 +163,7 @@ func TestImportStopsForItsCaller(t *testing.T) {
 func FuzzImport(f *testing.F) {
 	both := carOf(f, "one", "two")
 	f.Add(both)
+	f.Add(append(both, 0, 0))
 	f.Add(version2(f, both))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		file, err := Open(bytes.NewReader(raw))

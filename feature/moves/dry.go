@@ -1,0 +1,79 @@
+package moves
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/ipfs"
+)
+
+// A dry run stores and commits nothing. This file finds the problems that a real run meets only by
+// doing so.
+
+// dryBlock is all that a dry run keeps of a block.
+type dryBlock struct {
+	links []cid.Cid
+	err   error // why it cannot be decoded; as in a real run, that matters only if a pin needs it
+}
+
+// storeLinks is store for a dry run. It keeps only the links of a block, in memory.
+func (r *run) storeLinks(b blocks.Block) {
+	links, err := decodeLinks(b)
+	if _, again := r.dryBlocks.LoadOrStore(string(b.Cid().Hash()), dryBlock{links, err}); !again {
+		r.copied(len(b.RawData()))
+	}
+}
+
+// decodeLinks is ipfs.DecodeLinks with the block's CID in its error.
+func decodeLinks(b blocks.Block) ([]cid.Cid, error) {
+	links, err := ipfs.DecodeLinks(b)
+	if err != nil {
+		return nil, fmt.Errorf("block %s cannot be decoded: %w", b.Cid(), err)
+	}
+	return links, nil
+}
+
+// foresee lists a pin in a dry run if its holders could not get all blocks from this peer.
+func (r *run) foresee(ctx context.Context, pin api.Pin) error {
+	if !r.dry {
+		return nil
+	}
+	return r.report(ctx, pin.Cid.String(), pin.Name, r.checkComplete(ctx, pin))
+}
+
+// foreseeRoom lists the new content of a dry run if it does not fit on the peers, or in the quota
+// of its account.
+func (r *run) foreseeRoom(ctx context.Context) error {
+	if !r.dry {
+		return nil
+	}
+	err := errors.Join(r.o.Pinset.CheckRoom(ctx, r.record.Bytes), r.checkQuota(ctx))
+	return r.report(ctx, "the new content", "", err)
+}
+
+// checkQuota counts only the bytes of new blocks, so the content may need more.
+func (r *run) checkQuota(ctx context.Context) error {
+	account := consensus.PayerOf(ctx)
+	if !account.Limited() {
+		return nil
+	}
+	used, err := r.o.State.Usage(ctx, account.Name)
+	if err != nil {
+		return fatal{err}
+	}
+	pins := uint64(max(0, r.record.Pins-r.record.Known))
+	if pins > 0 && account.MaxPins > 0 && used.Pins+pins > account.MaxPins {
+		return fmt.Errorf("over quota: the account has %d of %d pins (max_pins), and this adds %d",
+			used.Pins, account.MaxPins, pins)
+	}
+	if r.record.Bytes > 0 && account.MaxBytes > 0 && used.Bytes+r.record.Bytes > account.MaxBytes {
+		return r.o.State.OverBytes(account, r.record.Bytes)
+	}
+	return nil
+}

@@ -1,0 +1,158 @@
+package moves
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/peer/ipfs/carfile"
+)
+
+// A DAG may be split into many CAR files, its shards, which arrive in any order. Some splitters
+// name the root in every shard, and others only in the first or the last one.
+
+// shards is the knowledge of a run about the DAGs in its CAR files.
+type shards struct {
+	strays carfile.Strays
+
+	listing sync.Once
+	unheld  []cid.Cid // the pins that this peer lacked before the first file without a root
+	listErr error
+
+	mu    sync.Mutex
+	roots map[carRoot]bool // all that the files have named
+
+	verdicts map[carRoot]error // of checkLateRoot; only the deferred steps use it
+}
+
+// carRoot is a root of a CAR file, with the depth of its pin.
+type carRoot struct {
+	cid    cid.Cid
+	direct bool
+}
+
+func rootOf(pin api.Pin) carRoot { return carRoot{pin.Cid.Cid, pin.MaxDepth == 0} }
+
+// add notes a root, and reports whether it is new.
+func (s *shards) add(pin api.Pin) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.roots == nil {
+		s.roots = make(map[carRoot]bool)
+	}
+	known := s.roots[rootOf(pin)]
+	s.roots[rootOf(pin)] = true
+	return !known
+}
+
+// takeWhenComplete takes a root now if its first file has completed it, and otherwise after all
+// files. A walk for every shard would take quadratic time.
+func (r *run) takeWhenComplete(ctx context.Context, c cid.Cid, e pinlist.Entry) error {
+	pin := pinOf(c, e)
+	if r.shards.add(pin) && r.checkComplete(ctx, pin) == nil {
+		return r.takeRoot(ctx, c, e)
+	}
+	r.afterwards(func(ctx context.Context) error {
+		if usable, err := r.checkLateRoot(ctx, pin); !usable {
+			return err
+		}
+		return r.takeRoot(ctx, c, e)
+	})
+	return nil
+}
+
+// checkLateRoot reports whether a root may be pinned, and otherwise lists it once. A root that only
+// lacks blocks is pinned, because other nodes may have them.
+func (r *run) checkLateRoot(ctx context.Context, pin api.Pin) (bool, error) {
+	if r.shards.verdicts == nil {
+		r.shards.verdicts = make(map[carRoot]error)
+	}
+	if verdict, known := r.shards.verdicts[rootOf(pin)]; known {
+		return verdict == nil, nil
+	}
+	verdict := r.checkComplete(ctx, pin)
+	if errors.As(verdict, new(missing)) {
+		verdict = nil
+	}
+	r.shards.verdicts[rootOf(pin)] = verdict
+	return verdict == nil, r.report(ctx, pin.Cid.String(), pin.Name, verdict)
+}
+
+// readRootless stores the blocks of a file without a root, for checkStrays.
+func (r *run) readRootless(ctx context.Context, in *carfile.File, name string) error {
+	s := &r.shards
+	s.listing.Do(func() { s.unheld, s.listErr = r.o.Pinset.Unheld(ctx) })
+	if s.listErr != nil {
+		return fatal{s.listErr}
+	}
+	var stored []cid.Cid
+	err := importCAR(ctx, in, func(b blocks.Block) error {
+		stored = append(stored, b.Cid())
+		return r.store(ctx, b)
+	})
+	if err != nil {
+		return err
+	}
+	if len(stored) == 0 {
+		return errors.New("it has no root and no blocks")
+	}
+	for _, c := range stored {
+		s.strays.Add(name, c)
+	}
+	return nil
+}
+
+// checkStrays lists the files without a root whose blocks a garbage collection would remove. All
+// other work of the source has ended.
+func (r *run) checkStrays(ctx context.Context) error {
+	s := &r.shards
+	roots := slices.Collect(maps.Keys(s.roots))
+	for c, recursive := range r.seen {
+		roots = append(roots, carRoot{c.Cid, !recursive})
+	}
+	for _, root := range roots {
+		if root.direct {
+			s.strays.Forget(root.cid)
+		} else if _, err := s.strays.Reach(ctx, root.cid, r.links); err != nil {
+			return err
+		}
+	}
+	if err := r.completeEarlierPins(ctx); err != nil {
+		return err
+	}
+	for _, left := range s.strays.Left(ctx, r.links) {
+		err := fmt.Errorf(`%w; adopt it with its other files, or list it as {"cid":ROOT,"car":PATH}`,
+			left)
+		if err := r.report(ctx, left.File, "", err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// completeEarlierPins makes the move wait for the existing pins that its files add blocks to.
+func (r *run) completeEarlierPins(ctx context.Context) error {
+	for _, c := range r.shards.unheld {
+		needs, err := r.shards.strays.Reach(ctx, c, r.links)
+		if err != nil {
+			return err
+		}
+		if !needs {
+			continue
+		}
+		r.count(&r.record.Pins, true)
+		r.awaitLater(c)
+		if err := r.foresee(ctx, api.PinCid(api.NewCid(c))); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,115 @@
+package carfile
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/ipfs"
+)
+
+// Links returns the links of a stored block. It must not fetch the block.
+type Links func(context.Context, cid.Cid) ([]cid.Cid, error)
+
+// Strays tracks the blocks of files without a root. Such a file is either a shard of a DAG whose
+// root is named elsewhere, or its content is lost at the next garbage collection. Add all blocks,
+// call Reach for each root that is kept, and then Left. The zero value is ready, and any goroutine
+// may use it.
+type Strays struct {
+	mu      sync.Mutex
+	blocks  map[string]stray // by hash, as in the store
+	visited map[cid.Cid]bool // by all calls of Reach
+}
+
+type stray struct {
+	cid   cid.Cid
+	file  string
+	order int
+}
+
+// StrayError reports a file without a root whose blocks no root reaches.
+type StrayError struct {
+	File   string
+	Blocks int
+	// Top is the last of these blocks to which none of the others links: the likely root. It is
+	// undefined if blocks in other files link to all of them.
+	Top cid.Cid
+}
+
+// Error implements error.
+func (e StrayError) Error() string {
+	text := fmt.Sprintf("it has no root, and no pin keeps %s in it", human.Plural(e.Blocks, "block"))
+	if e.Top.Defined() {
+		text += fmt.Sprintf(" (the top one is %s)", e.Top)
+	}
+	return text
+}
+
+// Add notes a block of a file without a root.
+func (s *Strays) Add(file string, c cid.Cid) {
+	if ipfs.IsInline(c) {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.blocks == nil {
+		s.blocks = make(map[string]stray)
+		s.visited = make(map[cid.Cid]bool)
+	}
+	s.blocks[string(c.Hash())] = stray{c, file, len(s.blocks)}
+}
+
+// Forget forgets one block, because a direct pin keeps it.
+func (s *Strays) Forget(c cid.Cid) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.blocks, string(c.Hash()))
+}
+
+// Reach forgets the blocks at and below a root, and reports whether there were any. It skips
+// missing blocks. All calls together read each block at most once, and none when no stray is left.
+func (s *Strays) Reach(ctx context.Context, root cid.Cid, links Links) (bool, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := len(s.blocks)
+	wanted := func(c cid.Cid) bool { return len(s.blocks) > 0 && !s.visited[c] }
+	err := ipfs.Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
+		s.visited[c] = true
+		delete(s.blocks, string(c.Hash()))
+		below, _ := links(ctx, c) // the blocks below an unreadable one stay strays
+		return below, nil
+	})
+	return len(s.blocks) < before, err
+}
+
+// Left returns an error for each file that still has strays, sorted by name.
+func (s *Strays) Left(ctx context.Context, links Links) []StrayError {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	linked := make(map[string]bool)
+	for _, b := range s.blocks {
+		below, _ := links(ctx, b.cid) // only for the hint at the root
+		for _, c := range below {
+			linked[string(c.Hash())] = true
+		}
+	}
+	files := make(map[string]StrayError)
+	inOrder := func(a, b stray) int { return cmp.Compare(a.order, b.order) }
+	for _, b := range slices.SortedFunc(maps.Values(s.blocks), inOrder) {
+		e := files[b.file]
+		e.File = b.file
+		e.Blocks++
+		if !linked[string(b.cid.Hash())] {
+			e.Top = b.cid
+		}
+		files[b.file] = e
+	}
+	byName := func(a, b StrayError) int { return cmp.Compare(a.File, b.File) }
+	return slices.SortedFunc(maps.Values(files), byName)
+}

@@ -1,0 +1,46 @@
+package pins
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/internal/human"
+)
+
+// CheckRoom returns an error if the members have no room for so many new bytes, in the default
+// number of copies. It assumes that the content can be spread over them in any way.
+func (p *Pinset) CheckRoom(ctx context.Context, bytes uint64) error {
+	wanted, _, err := p.copiesFor(ctx, "", api.PinOptions{})
+	if err != nil {
+		return err
+	}
+	cluster, err := p.o.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	var stores int
+	var room uint64
+	for _, m := range cluster.Members {
+		if !m.Stores() {
+			continue
+		}
+		free := m.Room
+		if m.Size == 0 { // it has not reported its room
+			free = math.MaxUint64
+		}
+		stores++
+		room += min(free, bytes) // a member holds one copy at most
+	}
+	copies := min(wanted.Min, stores)
+	if copies < 0 {
+		copies = stores
+	}
+	if needed := uint64(copies) * bytes; room < needed {
+		return fmt.Errorf("the peers lack %s of room for the copies; run \"underlay gc\", raise "+
+			"storage.max, or add peers", human.Size(needed-room))
+	}
+	return nil
+}
