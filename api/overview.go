@@ -135,6 +135,7 @@ const (
 	AlertSetAside = "setaside" // damaged data was set aside
 	AlertBehind   = "behind"   // a peer has not applied the latest changes
 	AlertExpiry   = "expiry"   // a certificate expires soon
+	AlertHTTPS    = "https"    // a host of the gateway has no certificate
 	AlertVersion  = "version"  // peers run different versions
 	AlertBuckets  = "buckets"  // a bucket has a setting that cannot be applied
 	AlertSecret   = "secret"   // a peer's settings lack the current secret

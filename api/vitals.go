@@ -42,6 +42,9 @@ type Vitals struct {
 	// Expiring lists the certificates that expire within two weeks and are not being renewed.
 	Expiring []Certificate `json:"expiring,omitempty"`
 
+	// Uncertified lists the gateway's hosts without a valid certificate from its authority.
+	Uncertified []string `json:"uncertified,omitempty"`
+
 	// SecretDiffers reports that the secret in the peer's settings is not the one in use.
 	SecretDiffers bool `json:"secret_differs,omitempty"`
 

@@ -88,7 +88,7 @@ func (d *daemon) completeAPIs(ctx context.Context) error {
 	if d.guard.LocksOut(accessTerms(d.conf, d.tokens)) {
 		return cli.UsageError{Err: errNoCredentials(d.conf)}
 	}
-	d.expiry = &expiry{files: d.certs, unrenewed: d.sites.FailedRenewals, logger: d.logger}
+	d.expiry = &expiry{files: d.certs, problems: d.sites.CertificateProblems, logger: d.logger}
 	d.rest = rest.New(d.restOptions(ctx))
 	for _, route := range d.routes() {
 		if route.Forwarded {
@@ -155,6 +155,7 @@ func (s vitals) Vitals(ctx context.Context) (wire.Vitals, error) {
 	v.Backup = s.d.backups.Vitals(ctx)
 	v.Gateway = gatewayURL(s.d.conf.Gateway)
 	v.Expiring = s.d.expiry.soon()
+	v.Uncertified = s.d.expiry.uncertified()
 	v.SecretDiffers = s.d.settings.secretDiffers(s.Secrets().Network.Current())
 	return v, err
 }

@@ -18,14 +18,16 @@ const (
 	expiryReminder = 24 * time.Hour // between log lines about one certificate
 )
 
-// expiry watches the certificates that the peer does not renew automatically.
+// expiry watches the certificates that the peer does not renew automatically, and the hosts of
+// the gateway that lack one.
 type expiry struct {
-	files     *tlsfiles.Watched // nil: none
-	unrenewed func(context.Context) ([]wire.Certificate, error)
-	logger    *slog.Logger
+	files    *tlsfiles.Watched // nil: none
+	problems func(context.Context) (late []wire.Certificate, missing []string, err error)
+	logger   *slog.Logger
 
 	mu      sync.Mutex
 	gateway []wire.Certificate // cached, because reading decrypts every certificate
+	missing []string
 }
 
 // all returns the watched certificates.
@@ -38,6 +40,13 @@ func (e *expiry) all() (all []wire.Certificate) {
 	return append(all, e.gateway...)
 }
 
+// uncertified returns the gateway's hosts without a certificate.
+func (e *expiry) uncertified() []string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.missing
+}
+
 // soon returns the certificates that need a warning.
 func (e *expiry) soon() []wire.Certificate {
 	return slices.DeleteFunc(e.all(),
@@ -48,9 +57,9 @@ func (e *expiry) soon() []wire.Certificate {
 func (e *expiry) Serve(ctx context.Context) error {
 	logged := make(map[wire.Certificate]time.Time)
 	for ok := true; ok; ok = syncs.Sleep(ctx, expiryInterval) {
-		if late, err := e.unrenewed(ctx); err == nil { // the leader logs any error
+		if late, missing, err := e.problems(ctx); err == nil { // the leader logs any error
 			e.mu.Lock()
-			e.gateway = late
+			e.gateway, e.missing = late, missing
 			e.mu.Unlock()
 		}
 		for _, c := range e.soon() {

@@ -134,7 +134,7 @@ func (d *daemon) watchMetrics(ctx context.Context) {
 	d.meter.Watch(d.peer)
 	d.meter.WatchReady(d.gateway.Ready, func() bool { return d.ready() == nil })
 	d.meter.WatchCluster(d.leadersOverview, d.peer.Moved)
-	d.meter.WatchCertificates(d.expiry.all)
+	d.meter.WatchCertificates(d.expiry.all, d.expiry.uncertified)
 	d.meter.WatchBuckets(func() ([]string, error) { return d.s3.Buckets().Faulty(ctx) })
 	d.meter.WatchBackups(func() *wire.BackupVitals { return d.backups.Vitals(ctx) }, d.peer.Now)
 }

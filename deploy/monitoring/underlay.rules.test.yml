@@ -465,6 +465,20 @@ tests:
             exp_annotations:
               summary: "The api certificate of one expires within two weeks."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-certificate-expires
+  - name: UnderlayCertificateMissing
+    interval: 1m
+    input_series:
+      - {series: 'underlay_certificates_missing{cluster="prod", instance="one"}', values: '2x15'}
+      - {series: 'underlay_certificates_missing{cluster="prod", instance="two"}', values: '2x15'}
+      - {series: 'underlay_certificates_missing{cluster="test", instance="one"}', values: '1 0x14'}
+    alert_rule_test:
+      - alertname: UnderlayCertificateMissing
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod}
+            exp_annotations:
+              summary: "2 hosts of the gateway have no valid certificate."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-host-has-no-certificate
   - name: UnderlayGatewayErrors
     interval: 1m
     input_series:

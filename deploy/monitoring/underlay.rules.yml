@@ -276,6 +276,14 @@ groups:
         annotations:
           summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires within two weeks."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-certificate-expires
+      - alert: UnderlayCertificateMissing
+        expr: |
+          max by (cluster) (underlay_certificates_missing) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} hosts of the gateway have no valid certificate."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-host-has-no-certificate
   - name: underlay-gateway
     rules:
       - alert: UnderlayGatewayErrors

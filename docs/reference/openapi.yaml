@@ -378,6 +378,33 @@ paths:
             application/json: { schema: { type: array, items: { $ref: "#/components/schemas/Domain" } } }
         "404": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
+  /certificates:
+    get:
+      operationId: certificates
+      summary: List the gateway's certificates, and the hosts that wait for one.
+      responses:
+        "200":
+          description: One entry for each host; none without `gateway.tls_listen`.
+          content:
+            application/json: { schema: { type: array, items: { $ref: "#/components/schemas/HostCertificate" } } }
+        "503": { $ref: "#/components/responses/Error" }
+  /certificates/{host}/renew:
+    post:
+      operationId: renewCertificate
+      summary: Order a new certificate for a host now.
+      description: Returns 429 if the order would strain the authority's limits, and 409 without `gateway.tls_listen`.
+      parameters:
+        - { name: host, in: path, required: true, schema: { type: string } }
+      responses:
+        "200":
+          description: The order is due. It has ended when `GET /certificates` no longer shows `ordering`.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/HostCertificate" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+        "429": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
   /names/{name}/history:
     get:
       operationId: nameHistory
@@ -1482,6 +1509,18 @@ components:
           description: Identifies the problem for programs. Missing for a mistake in one line of a rule file.
           enum: [absolute_paths, gateway_paths, spa, empty, no_home_page, other_project, follows_bucket, placeholder_host, unreadable_rules]
         breaks: { type: boolean, description: Publishing would break the website. }
+    HostCertificate:
+      type: object
+      required: [host, state]
+      additionalProperties: false
+      properties:
+        host: { type: string }
+        state: { type: string, enum: [valid, missing, earlier_authority] }
+        authority: { type: string, description: The host and path of the ACME server that has issued it. }
+        end: { type: string, format: date-time }
+        next: { type: string, format: date-time, description: When the next order is due. }
+        ordering: { type: boolean, description: An order is due or running. }
+        error: { type: string, description: Why the last order has failed. }
     Domain:
       type: object
       required: [host, url, state, text, records]
@@ -1753,7 +1792,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, nodes, setaside, buckets, behind, expiry, version, secret, room, zones, unplaced, drain, settings, upgrade, backup] }
+              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, unplaced, drain, settings, upgrade, backup] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }
@@ -1900,6 +1939,7 @@ components:
               name: { type: string, description: "The file, or the gateway's host." }
               end: { type: string, format: date-time }
         secret_differs: { type: boolean, description: The secret in its settings is not the one in use. }
+        uncertified: { type: array, items: { type: string }, description: Hosts of the gateway without a valid certificate from its authority. }
         faulty_buckets: { type: array, items: { type: string }, description: Buckets with a stored setting that cannot be applied. }
         unmet:
           type: array

@@ -2,10 +2,8 @@ package sites
 
 import (
 	"context"
-	"crypto/tls"
 	"log/slog"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/feature"
@@ -33,7 +31,7 @@ func Open(p *peer.Peer, o Options) (*Sites, error) {
 	var issued *certs.Certs
 	if o.HTTPS != nil {
 		issued = certs.Open(certs.Options{Settings: *o.HTTPS, State: p.Replicated(),
-			Sealer: p.Secrets(), Serves: domains.New(hosts).Serves, Now: p.Now, Logger: o.Logger})
+			Sealer: p.Secrets(), Hosts: domains.New(hosts), Now: p.Now, Logger: o.Logger})
 		hosts.Certs = issued
 	}
 	s := newSites(parts{Options: o, State: p.Replicated(), IPNS: p.IPNS(), Keys: p.SharedKeys(),
@@ -45,21 +43,11 @@ func Open(p *peer.Peer, o Options) (*Sites, error) {
 
 // Feature describes the published names to the daemon.
 func (s *Sites) Feature() feature.Feature {
-	f := feature.Feature{Routes: s.routes(), Duties: s.Duties(), Resource: s}
+	f := feature.Feature{Routes: append(s.routes(), s.certificateRoutes()...), Duties: s.Duties(),
+		Resource: s}
 	if s.o.Certs != nil {
 		f.Duties = append(f.Duties, s.o.Certs.Duties()...)
 		f.Close = s.o.Certs.Close
 	}
 	return f
-}
-
-// TLS returns the configuration of the gateway's HTTPS listener. It needs Options.HTTPS.
-func (s *Sites) TLS() *tls.Config { return s.o.Certs.TLS() }
-
-// FailedRenewals returns the gateway's certificates whose renewal has failed or is overdue.
-func (s *Sites) FailedRenewals(ctx context.Context) ([]wire.Certificate, error) {
-	if s.o.Certs == nil {
-		return nil, nil
-	}
-	return s.o.Certs.FailedRenewals(ctx)
 }

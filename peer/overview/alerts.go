@@ -48,7 +48,8 @@ func (o draft) alerts() []wire.Alert {
 				"file, and reload the peer. Keep a copy for your backups."})
 	}
 	all = append(all, slices.Concat(o.roomAlerts(), o.transferAlerts(), o.zoneAlerts(),
-		o.settingAlerts(), o.bucketAlerts(), o.backupAlerts())...)
+		o.settingAlerts(), o.bucketAlerts(), o.certificateAlerts(),
+		o.backupAlerts())...)
 	if o.caution != "" {
 		all = append(all, wire.Alert{Kind: wire.AlertVote,
 			Text: strings.ToUpper(o.caution[:1]) + o.caution[1:] + "."})
@@ -157,7 +158,7 @@ func addExpiryAlerts(p wire.PeerOverview, add func(kind, repair, format string, 
 		repair := "Replace the file; the peer reads it without a restart."
 		when := "has expired"
 		if c.Use == wire.CertGateway {
-			repair = "Its renewal fails; the leader's log has the reason."
+			repair = "Its renewal fails; \"underlay certs ls\" shows the reason."
 		}
 		if left := time.Until(c.End); left > 0 {
 			when = "expires in " + human.Span(left)

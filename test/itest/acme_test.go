@@ -147,6 +147,18 @@ func (a *pebble) await(t *testing.T, p *Peer, url string) (serial string) {
 	return serial
 }
 
+// awaitOther waits until a URL has a new certificate, and returns its serial number.
+func (a *pebble) awaitOther(t *testing.T, p *Peer, url, old string) (serial string) {
+	t.Helper()
+	Eventually(t, time.Minute, func() error {
+		if serial = a.await(t, p, url); serial == old {
+			return fmt.Errorf("the certificate is still %s", old)
+		}
+		return nil
+	})
+	return serial
+}
+
 func TestCertificates(t *testing.T) {
 	t.Parallel()
 	a := startPebble(t, time.Hour)
@@ -168,6 +180,11 @@ func TestCertificates(t *testing.T) {
 	first := a.await(t, rest[1], "http://www.shop.test/")
 	t.Logf("FIGURE first certificate after %v", time.Since(began))
 	u.must("names", "check", "shop")
+	u.must("certs", "renew", "www.shop.test")
+	if audit := u.must("audit"); !strings.Contains(audit, "www.shop.test/renew") {
+		t.Errorf("the audit log lacks the renewal:\n%s", audit)
+	}
+	first = a.awaitOther(t, rest[1], "https://www.shop.test/", first)
 
 	a.challenge(rest[0], true)
 	a.await(t, rest[1], "https://shop.test/") // the first visitor orders it
@@ -219,13 +236,50 @@ func TestCertificateIsRetriedAndRenewed(t *testing.T) {
 		}
 		return nil
 	})
-	a.route.Store(new(p.gatewayAddr))
-	const address = "https://shop.test/"
-	first := a.await(t, p, address)
 	Eventually(t, time.Minute, func() error {
-		if a.await(t, p, address) == first {
-			return fmt.Errorf("the certificate is still %s", first)
+		metrics, err := p.Do(http.MethodGet, p.API+"/metrics")
+		status, list := u.run("", "status"), u.run("", "certs", "ls")
+		if !strings.Contains(string(metrics), "\nunderlay_certificates_missing 1\n") ||
+			!strings.Contains(status.stdout, "shop.test") || !strings.Contains(list.stdout, "missing") {
+			return fmt.Errorf("the failure is not reported everywhere: %+v, %+v, %v", status, list, err)
 		}
 		return nil
 	})
+	a.route.Store(new(p.gatewayAddr))
+	const address = "https://shop.test/"
+	a.awaitOther(t, p, address, a.await(t, p, address))
+}
+
+// Members of both releases serve the certificates that the other one has obtained.
+func TestCertificatesDuringUpgrade(t *testing.T) {
+	releaseProgram(t, previousRelease) // skips the test before Pebble starts
+	a := startPebble(t, time.Hour)
+	a.dns.Set("shop.sites.test A 127.0.0.1")
+	c, old := startRelease(t, previousRelease, "UNDERLAY_CONFIG="+a.settings)
+	c.learnIDs()
+	u := c.shell()
+	testkit.WriteTree(t, u.dir, map[string]string{"shop/index.html": "shop"})
+	u.must("publish", "shop")
+	a.route.Store(new(c.Peers[0].gatewayAddr))
+	const address = "https://shop.sites.test/"
+	first := a.await(t, c.Peers[0], address)
+	for _, p := range c.Peers {
+		c.switchTo(p, "")
+	}
+	Eventually(t, time.Minute, func() error {
+		list, err := c.Peers[0].Do(http.MethodGet, c.Peers[0].REST+"/certificates")
+		if !strings.Contains(string(list), `"authority"`) || strings.Contains(string(list), "ordering") {
+			return fmt.Errorf("the leader has not adopted the certificate: %s, %v", list, err)
+		}
+		return nil
+	})
+	if serial := a.await(t, c.Peers[0], address); serial != first {
+		t.Error("the upgrade has replaced the certificate")
+	}
+	back := c.others(c.leader())[0]
+	c.switchTo(back, old)
+	a.route.Store(new(back.gatewayAddr))
+	upgraded := c.others(back)[0]
+	c.must(upgraded.post(upgraded.REST+"/certificates/shop.sites.test/renew", ""))
+	a.awaitOther(t, back, address, first)
 }

@@ -107,9 +107,12 @@ func (m *Meter) WatchReady(gateway, api func() bool) {
 	}))
 }
 
-// WatchCertificates adds the remaining lifetime of certificates. It may be called once.
-func (m *Meter) WatchCertificates(all func() []wire.Certificate) {
+// WatchCertificates adds the remaining lifetime of certificates, and the number of hosts without
+// one. It may be called once.
+func (m *Meter) WatchCertificates(all func() []wire.Certificate, missing func() []string) {
 	m.Registry.MustRegister(collector(func(to sink) {
+		to.gauge("underlay_certificates_missing", float64(len(missing())),
+			"Hosts of the gateway without a valid certificate from its authority.")
 		never := math.Inf(1)
 		left := map[string]float64{wire.CertAPI: never, wire.CertClientCA: never, wire.CertGateway: never}
 		for _, c := range all() {

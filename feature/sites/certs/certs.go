@@ -2,12 +2,12 @@
 //
 // Promise: certificates, their keys, the ACME account and open challenges are sealed records. Every
 // peer serves every certificate and answers every challenge. An order outlives the peer that began
-// it. Only hosts that the gateway serves get a certificate.
+// it, and so do the authority's limits. Only hosts that the gateway serves get a certificate.
 //
-// Not promised: a new certificate without a leader. Existing ones are served.
+// Not promised: a new certificate without a leader, or on a full disk. Existing ones are served.
 //
 // Start reading at [Certs.TLS], which records a certificate request, then order.go, where the
-// leader orders it.
+// leader orders it. record.go has the schedule, and authority.go the calls of certmagic.
 package certs
 
 import (
@@ -15,19 +15,15 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/caddyserver/certmagic"
-	"go.uber.org/zap"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
@@ -52,23 +48,21 @@ type Settings struct {
 	HTTP, HTTPS string         // host:port
 }
 
+// Hosts are the host names of the gateway, see domains.Domains.
+type Hosts interface {
+	Serves(ctx context.Context, host string) (bool, error)
+	Lists(ctx context.Context, host string) (bool, error)
+	Own() []string
+}
+
 // Options are all required.
 type Options struct {
 	Settings
 	State  records.State
 	Sealer records.Sealer
-	Serves func(ctx context.Context, host string) (bool, error)
+	Hosts  Hosts
 	Now    func() time.Time
 	Logger *slog.Logger
-}
-
-// record is the certificate of a host, or a request for one.
-type record struct {
-	PEM      string    `json:"pem,omitempty"` // the chain and the key
-	End      time.Time `json:"end,omitzero"`
-	Due      time.Time `json:"due,omitzero"` // when to order next
-	Failures int       `json:"failures,omitempty"`
-	Error    string    `json:"error,omitempty"` // of the last order
 }
 
 // parsed caches the parsed certificate for one revision of a record.
@@ -79,50 +73,37 @@ type parsed struct {
 
 // Certs are the certificates of a cluster. Any goroutine may use them.
 type Certs struct {
-	o      Options
-	hosts  records.Table[record]
-	cache  *certmagic.Cache // stays empty; certmagic needs one
-	magic  *certmagic.Config
-	issuer *certmagic.ACMEIssuer
-	parsed sync.Map // by host
+	o         Options
+	started   time.Time
+	hosts     records.Table[record]
+	authority *authority
+	parsed    sync.Map // by host
+	unsaved   sync.Map // by host: a *tls.Certificate that is issued, but not stored yet
+
+	starting sync.Mutex    // held while a duty starts jobs
+	slots    chan struct{} // one element for each job
+	busy     sync.Map      // the hosts of the jobs
+	jobs     sync.WaitGroup
 
 	mu         sync.Mutex
-	ordering   map[string]bool
-	orders     sync.WaitGroup
 	unreadable logging.Throttle
 }
 
 // Open returns the certificates. It makes no connections. The caller runs Duties, and calls Close
 // after they have ended.
 func Open(o Options) *Certs {
-	c := &Certs{o: o, ordering: make(map[string]bool), hosts: records.Table[record]{State: o.State,
-		Prefix: space.Cert + "/host/", Codec: records.JSON[record](1), Sealer: o.Sealer},
+	return &Certs{o: o, started: o.Now(), slots: make(chan struct{}, maxJobs),
+		authority: newAuthority(o.Settings, newStorage(o)),
+		hosts: records.Table[record]{State: o.State, Prefix: space.Cert + "/host/",
+			Codec: records.JSON[record](1), Sealer: o.Sealer},
 		unreadable: logging.Throttle{Logger: o.Logger, Works: "all certificates are readable again",
 			Fails: "some certificates are unreadable; each is ordered again at its host's next visit"}}
-	quiet := zap.NewNop() // order logs the results
-	c.cache = certmagic.NewCache(certmagic.CacheOptions{Logger: quiet,
-		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return c.magic, nil }})
-	c.magic = certmagic.New(c.cache, certmagic.Config{Storage: newStorage(o), Logger: quiet})
-	// certmagic finds these ports in use, and leaves the challenges to their listeners.
-	host, plain := hostAndPort(o.HTTP)
-	_, secure := hostAndPort(o.HTTPS)
-	c.issuer = certmagic.NewACMEIssuer(c.magic, certmagic.ACMEIssuer{CA: o.Directory,
-		TestCA: o.Directory, Email: o.Email, Agreed: true, TrustedRoots: o.Roots, ListenHost: host,
-		AltHTTPPort: plain, AltTLSALPNPort: secure, Logger: quiet})
-	c.magic.Issuers = []certmagic.Issuer{c.issuer}
-	return c
-}
-
-func hostAndPort(address string) (string, int) {
-	host, text, _ := net.SplitHostPort(address) // the settings were validated
-	port, _ := strconv.Atoi(text)
-	return host, port
 }
 
 // Close waits for running orders, which stop when the duties' context is cancelled.
 func (c *Certs) Close() error {
-	c.orders.Wait()
-	c.cache.Stop()
+	c.jobs.Wait()
+	c.authority.close()
 	return nil
 }
 
@@ -133,10 +114,10 @@ func (c *Certs) Wrap(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		served, err := c.o.Serves(r.Context(), (&url.URL{Host: r.Host}).Hostname())
+		served, err := c.o.Hosts.Serves(r.Context(), (&url.URL{Host: r.Host}).Hostname())
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		} else if !served || !c.issuer.HandleHTTPChallenge(w, r) {
+		} else if !served || !c.authority.issuer.HandleHTTPChallenge(w, r) {
 			next.ServeHTTP(w, r)
 		}
 	})
@@ -153,17 +134,17 @@ func (c *Certs) forHello(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	ctx, cancel := context.WithTimeout(hello.Context(), handshakeWait)
 	defer cancel()
 	host := strings.ToLower(hello.ServerName)
-	if served, err := c.o.Serves(ctx, host); err != nil || !served {
+	if served, err := c.o.Hosts.Serves(ctx, host); err != nil || !served {
 		return nil, err // without an error, the client gets the alert "unrecognized name"
 	}
 	if slices.Equal(hello.SupportedProtos, []string{challengeProtocol}) {
-		return c.magic.GetCertificateWithContext(ctx, hello)
+		return c.authority.magic.GetCertificateWithContext(ctx, hello)
 	}
 	for {
 		if cert := c.valid(ctx, host); cert != nil {
 			return cert, nil
 		}
-		if err := c.Order(ctx, host); err != nil && !errors.Is(err, errOrdered) {
+		if err := c.request(ctx, host, lastRetry); err != nil && !errors.Is(err, errOrdered) {
 			return nil, err
 		}
 		if !syncs.Sleep(ctx, pollEvery) {
@@ -174,6 +155,9 @@ func (c *Certs) forHello(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 
 // valid returns a host's unexpired certificate from this peer's applied state, or nil.
 func (c *Certs) valid(ctx context.Context, host string) *tls.Certificate {
+	if cert, ok := c.unsaved.Load(host); ok {
+		return cert.(*tls.Certificate)
+	}
 	ctx = consensus.WithStale(ctx)
 	stored, err := c.o.State.Value(ctx, c.hosts.Prefix+host)
 	if err != nil {
@@ -182,12 +166,12 @@ func (c *Certs) valid(ctx context.Context, host string) *tls.Certificate {
 	found, _ := c.parsed.Load(host)
 	known, _ := found.(parsed)
 	if known.revision != stored.Revision {
-		r, _ := c.hosts.Get(ctx, host) // Order replaces an unreadable record
-		cert, err := tls.X509KeyPair([]byte(r.Value.PEM), []byte(r.Value.PEM))
+		r, _ := c.hosts.Get(ctx, host) // request replaces an unreadable record
+		cert, err := parsePEM(r.Value.PEM)
 		if err != nil {
 			return nil
 		}
-		known = parsed{r.Revision, &cert}
+		known = parsed{r.Revision, cert}
 		c.parsed.Store(host, known)
 	}
 	if c.o.Now().After(known.cert.Leaf.NotAfter) {
@@ -198,26 +182,3 @@ func (c *Certs) valid(ctx context.Context, host string) *tls.Certificate {
 
 // Has reports whether a host has a valid certificate.
 func (c *Certs) Has(ctx context.Context, host string) bool { return c.valid(ctx, host) != nil }
-
-var errOrdered = errors.New("the certificate is ordered; it usually comes within a minute")
-
-// Order asks the leader for a certificate, and does not wait. It returns nil if the host has one,
-// and otherwise an error describing the state of the order.
-func (c *Certs) Order(ctx context.Context, host string) error {
-	if c.Has(ctx, host) {
-		return nil
-	}
-	r, err := c.hosts.Get(consensus.WithStale(ctx), host)
-	switch {
-	case r.Revision == 0 || err != nil:
-		// Certificates are the cluster's, and a visitor's handshake has no owner.
-		err := records.Commit(consensus.AsOperator(ctx), c.o.State, c.hosts.Set(r))
-		if err != nil && !errors.Is(err, consensus.ErrConflict) {
-			return fmt.Errorf("the certificate cannot be ordered now: %w", err)
-		}
-	case r.Value.Error != "" && c.o.Now().Before(r.Value.Due):
-		return fmt.Errorf("the order of the certificate failed; the next attempt is at %s: %s",
-			r.Value.Due.UTC().Format("15:04:05 MST"), r.Value.Error)
-	}
-	return errOrdered
-}

@@ -2,21 +2,10 @@ package certs
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/tls"
-	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"time"
 
-	"github.com/caddyserver/certmagic"
-
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/records"
@@ -25,165 +14,242 @@ import (
 )
 
 const (
-	maxOrders  = 4
-	orderLimit = 3 * time.Minute
-	// firstRetry is the pause after a failed order. It quadruples with each failure, up to about an
-	// hour, because authorities rate-limit failed orders.
-	firstRetry = 15 * time.Second
-	lastRetry  = 64 * time.Minute
-	// maxFailures stops ordering for a host without a valid certificate, until its next visitor.
-	maxFailures = 5
+	maxJobs = 4
+	// The pauses between requests for renewal information, as RFC 9773 suggests them.
+	usualAdvicePause = 6 * time.Hour
+	minAdvicePause   = time.Minute
+	maxAdvicePause   = 24 * time.Hour
+	// lastSaveLimit bounds the last attempt to store a result while the peer stops.
+	lastSaveLimit = 2 * time.Second
 )
+
+// hostRecord is a record with its host and revision.
+type hostRecord = records.Record[record]
 
 // Duties returns the leader's work: one duty reacts to new requests, the other runs on a timer.
 func (c *Certs) Duties() []duty.Duty {
 	return []duty.Duty{
-		{Name: "order certificates", Every: pollEvery, Space: space.Cert, Do: c.orderDue},
-		{Name: "renew certificates", Every: 5 * time.Second, Do: c.orderDue},
+		{Name: "order certificates", Every: pollEvery, Space: space.Cert, Do: c.startDue},
+		{Name: "renew certificates", Every: 5 * time.Second, Do: c.startDue},
 	}
 }
 
-// readableHosts returns the records of the hosts, and logs unreadable ones. The next visitor of
-// such a host orders a new certificate.
-func (c *Certs) readableHosts(ctx context.Context) ([]records.Record[record], error) {
-	var faults error
-	all, err := c.hosts.Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
-		faults = errors.Join(faults, u.Err)
-	})
-	if err != nil {
-		return nil, err
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.unreadable.Note(faults)
-	return all, nil
-}
-
-// orderDue starts the orders that are due. It does not wait, so that a slow one delays no other.
-func (c *Certs) orderDue(ctx context.Context) (more bool, err error) {
-	all, err := c.readableHosts(ctx)
+// startDue starts the work that is due. It does not wait, so that a slow order delays no other.
+func (c *Certs) startDue(ctx context.Context) (more bool, err error) {
+	c.starting.Lock()
+	defer c.starting.Unlock()
+	all, err := c.all(ctx)
 	if err != nil {
 		return false, err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	// An order may open an account, so the issuers of all old certificates are determined first.
+	if changed, err := c.chooseAuthority(ctx, all); changed || err != nil {
+		return true, err
+	}
+	now, held := c.o.Now(), c.heldUntil(all)
+	var failures []error
 	for _, r := range all {
-		if c.ordering[r.ID] || c.o.Now().Before(r.Value.Due) {
+		due := r.Value.needsAdvice(now) || !now.Before(r.Value.Due)
+		if !due || now.Before(held) || r.Value.Authority != c.authority.name {
 			continue
 		}
-		if len(c.ordering) == maxOrders {
-			return true, nil
+		if _, busy := c.busy.Load(r.ID); busy || len(c.slots) == maxJobs {
+			more = true
+			continue
 		}
-		c.ordering[r.ID] = true
-		c.orders.Go(func() {
-			if err := c.order(ctx, r.ID); err != nil && ctx.Err() == nil {
-				c.o.Logger.Warn("could not get a certificate; retrying", "host", r.ID, "error", err)
-			}
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			delete(c.ordering, r.ID)
-		})
+		err := c.start(ctx, r, now)
+		switch {
+		case errors.Is(err, consensus.ErrConflict):
+			more = true
+		case errors.Is(err, consensus.ErrDiskFull):
+			return false, fmt.Errorf("order no certificate for %s: %w", r.ID, err)
+		case err != nil:
+			failures = append(failures, fmt.Errorf("order no certificate for %s: %w", r.ID, err))
+		}
 	}
-	return false, nil
+	return more, errors.Join(failures...)
 }
 
-// FailedRenewals returns the certificates whose renewal has failed or is overdue.
-func (c *Certs) FailedRenewals(ctx context.Context) (late []wire.Certificate, err error) {
-	all, err := c.readableHosts(ctx)
-	if err != nil {
-		return nil, err
-	}
+// heldUntil returns the end of the pause that the authority has asked of all hosts.
+func (c *Certs) heldUntil(all []hostRecord) (until time.Time) {
 	for _, r := range all {
-		if v := r.Value; v.PEM != "" && (v.Failures > 0 || c.o.Now().Sub(v.Due) > orderLimit) {
-			late = append(late, wire.Certificate{Use: wire.CertGateway, Name: r.ID, End: v.End})
+		if r.Value.HoldsAll && r.Value.Authority == c.authority.name {
+			until = latest(until, r.Value.Hold)
 		}
 	}
-	return late, nil
+	return until
+}
+
+// chooseAuthority directs the records to this peer's authority, and reports whether one changed.
+func (c *Certs) chooseAuthority(ctx context.Context, all []hostRecord) (changed bool, err error) {
+	for _, r := range all {
+		v, now := &r.Value, c.o.Now()
+		if v.Authority == c.authority.name || !v.yieldsTo(c.started, now) {
+			continue
+		}
+		if v.PEM != "" && v.Issuer == "" {
+			if v.Issuer, v.Assumed, err = c.authority.issuerOfOld(ctx); err != nil {
+				return changed, err
+			}
+			if cert, err := parsePEM(v.PEM); err == nil {
+				v.Begin = cert.Leaf.NotBefore
+			} else {
+				*v = record{}
+			}
+		}
+		v.choose(c.authority.name, c.started, now)
+		if err := c.commit(ctx, r); err != nil && !errors.Is(err, consensus.ErrConflict) {
+			return changed, fmt.Errorf("record the authority for %s: %w", r.ID, err)
+		}
+		changed = true
+	}
+	return changed, nil
+}
+
+// start records a job for a host, and then runs it. A peer that cannot write thus asks nothing of
+// the authority, and two leaders cannot start the same order.
+func (c *Certs) start(ctx context.Context, r hostRecord, now time.Time) error {
+	wanted, err := c.isWanted(ctx, r, now)
+	if err != nil {
+		return err
+	}
+	job := c.order
+	switch {
+	case !wanted && !now.Before(r.Value.Due):
+		return records.Commit(ctx, c.o.State, c.hosts.Delete(r))
+	case r.Value.needsAdvice(now):
+		job, r.Value.Advice.Check = c.askAdvice, now.Add(usualAdvicePause)
+	default:
+		r.Value.begin(now)
+	}
+	if err := c.commit(ctx, r); err != nil {
+		return err
+	}
+	c.slots <- struct{}{}
+	c.busy.Store(r.ID, true)
+	c.jobs.Go(func() {
+		job(ctx, r)
+		c.busy.Delete(r.ID)
+		<-c.slots
+	})
+	return nil
+}
+
+// isWanted reports whether the orders for a host go on.
+func (c *Certs) isWanted(ctx context.Context, r hostRecord, now time.Time) (bool, error) {
+	if r.Value.Failures >= maxFailures && !r.Value.isValid(now) && !r.Value.Demanded {
+		return c.o.Hosts.Lists(ctx, r.ID)
+	}
+	return c.o.Hosts.Serves(ctx, r.ID)
 }
 
 // order gets or renews the certificate of a host, and records the result.
-func (c *Certs) order(ctx context.Context, host string) error {
-	r, err := c.hosts.Get(ctx, host)
-	if err != nil || r.Revision == 0 || c.o.Now().Before(r.Value.Due) {
-		return err
+func (c *Certs) order(ctx context.Context, r hostRecord) {
+	host, v := r.ID, r.Value
+	// Authorities refuse to replace the certificate of another account, so some retries do without.
+	replaces := v.isValid(c.o.Now()) && !v.isForeign() && !v.Advice.From.IsZero() && v.Failures%3 != 0
+	o := c.authority.order(ctx, host, v.PEM, replaces)
+	switch {
+	case o.err == nil:
+		c.o.Logger.Info("got a certificate", "host", host, "until", o.cert.Leaf.NotAfter)
+		c.unsaved.Store(host, o.cert)
+		defer c.unsaved.Delete(host)
+	case ctx.Err() != nil:
+		return // the next leader retries
+	default:
+		c.o.Logger.Warn("could not get a certificate; retrying", "host", host, "error", o.err)
 	}
-	served, err := c.o.Serves(ctx, host)
-	if err != nil {
-		return err
-	}
-	if !served || r.Value.Failures >= maxFailures && c.o.Now().After(r.Value.End) {
-		return records.Commit(ctx, c.o.State, c.hosts.Delete(r))
-	}
-	issued, err := c.issue(ctx, host)
-	if err != nil {
-		r.Value.Due = c.o.Now().Add(syncs.Backoff(firstRetry, lastRetry, 2*r.Value.Failures))
-		r.Value.Failures++
-		r.Value.Error = fmt.Sprintf("%.1000s", err)
-		return errors.Join(err, records.Commit(ctx, c.o.State, c.hosts.Set(r)))
-	}
-	c.o.Logger.Info("got a certificate", "host", host, "until", issued.End)
-	return records.Commit(ctx, c.o.State, c.hosts.Put(host, issued))
+	ended := c.o.Now()
+	c.save(ctx, host, func(stored *record) {
+		if stored.Authority == "" { // an earlier release has written or removed the record
+			*stored = v
+		}
+		// A failure counts only for the order that is still the latest.
+		if stored.Authority == v.Authority && (o.err == nil || stored.Tried.Equal(v.Tried)) {
+			stored.finish(o, ended)
+		}
+	})
 }
 
-// issue gets a certificate for a new key. It is due for renewal after two thirds of its lifetime.
-func (c *Certs) issue(ctx context.Context, host string) (r record, err error) {
-	ctx, cancel := context.WithTimeout(ctx, orderLimit)
+// askAdvice asks the authority when to renew a certificate, and records the answer.
+func (c *Certs) askAdvice(ctx context.Context, r hostRecord) {
+	cert, err := parsePEM(r.Value.PEM)
+	if err != nil {
+		return // chooseAuthority and order store only readable ones
+	}
+	info, err := c.authority.advice(ctx, cert)
+	var change func(*record)
+	switch window := info.SuggestedWindow; {
+	case errors.Is(err, errNotIssued) && r.Value.Assumed:
+		change = func(v *record) {
+			v.Issuer, v.Assumed, v.Due = earlierAuthority, false, latest(c.o.Now(), v.allowed())
+		}
+	case errors.Is(err, errNoAdvice) || ctx.Err() != nil:
+		return
+	case err != nil:
+		c.o.Logger.Warn("could not get renewal information; retrying", "host", r.ID, "error", err)
+		return
+	default:
+		pause := usualAdvicePause
+		if info.RetryAfter != nil {
+			pause = min(max(time.Until(*info.RetryAfter), minAdvicePause), maxAdvicePause)
+		}
+		if info.ExplanationURL != "" && !window.Start.Equal(r.Value.Advice.From) {
+			c.o.Logger.Info("the authority has scheduled a renewal", "host", r.ID, "from", window.Start,
+				"explanation", info.ExplanationURL)
+		}
+		change = func(v *record) {
+			v.Assumed, v.Advice.Check = false, c.o.Now().Add(pause)
+			v.advise(window.Start, window.End, info.SelectedTime)
+		}
+	}
+	c.save(ctx, r.ID, func(v *record) {
+		if v.PEM == r.Value.PEM && v.Authority == r.Value.Authority {
+			change(v)
+		}
+	})
+}
+
+// save changes a host's record. It retries until the peer stops, so a full disk or a lost majority
+// discards no result.
+func (c *Certs) save(ctx context.Context, host string, change func(*record)) {
+	always := func(v *record) error { change(v); return nil }
+	for failures := 0; ctx.Err() == nil; failures++ {
+		_, err := c.update(ctx, host, always)
+		if err == nil {
+			return
+		}
+		if failures == 0 && ctx.Err() == nil {
+			c.o.Logger.Warn("could not store the authority's answer; retrying", "host", host, "error", err)
+		}
+		syncs.Sleep(ctx, syncs.Backoff(pollEvery, 5*time.Second, failures))
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastSaveLimit)
 	defer cancel()
-	if err := c.issuer.PreCheck(ctx, []string{host}, false); err != nil {
-		return r, err
+	if _, err := c.update(ctx, host, always); err != nil {
+		c.o.Logger.Warn("could not store the authority's answer; the next leader asks again",
+			"host", host, "error", err)
 	}
-	request, key, err := newRequest(host)
-	if err != nil {
-		return r, fmt.Errorf("make the request for a certificate: %w", err)
-	}
-	issued, err := c.issuer.Issue(ctx, request)
-	if err != nil {
-		return r, err
-	}
-	cert, err := tls.X509KeyPair(issued.Certificate, key)
-	if err != nil {
-		return r, fmt.Errorf("read the new certificate: %w", err)
-	}
-	end := cert.Leaf.NotAfter
-	return record{PEM: string(key) + string(issued.Certificate), End: end,
-		Due: end.Add(-end.Sub(cert.Leaf.NotBefore) / 3)}, nil
 }
 
-func newRequest(host string) (request *x509.CertificateRequest, keyPEM []byte, err error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, nil, err
+// update changes the current record of a host, unless change fails or changes nothing.
+func (c *Certs) update(ctx context.Context, host string, change func(*record) error) (record, error) {
+	for {
+		r, err := c.hosts.Get(ctx, host)
+		if err != nil && r.Revision == 0 { // an unreadable record is replaced
+			return record{}, err
+		}
+		before := r.Value
+		if err := change(&r.Value); err != nil || r.Value == before {
+			return r.Value, err
+		}
+		if err := c.commit(ctx, r); !errors.Is(err, consensus.ErrConflict) {
+			return r.Value, err
+		}
 	}
-	der, err := x509.CreateCertificateRequest(rand.Reader,
-		&x509.CertificateRequest{DNSNames: []string{host}}, key)
-	if err != nil {
-		return nil, nil, err
-	}
-	request, err = x509.ParseCertificateRequest(der)
-	if err != nil {
-		return nil, nil, err
-	}
-	keyPEM, err = certmagic.PEMEncodePrivateKey(key)
-	return request, keyPEM, err
 }
 
-// Issuers returns the certificate authority's CAA identities, if it publishes them.
-func (c *Certs) Issuers(ctx context.Context) ([]string, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.o.Directory, nil)
-	if err != nil {
-		return nil, err
-	}
-	resp, err := (&http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
-		TLSClientConfig: &tls.Config{RootCAs: c.o.Roots}}).RoundTrip(req)
-	if err != nil {
-		return nil, fmt.Errorf("ask the certificate authority: %w", err)
-	}
-	defer resp.Body.Close()
-	var directory struct {
-		Meta struct{ CAAIdentities []string }
-	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&directory); err != nil {
-		return nil, fmt.Errorf("read the directory of the certificate authority: %w", err)
-	}
-	return directory.Meta.CAAIdentities, nil
+// commit stores a record if it has not changed. Certificates are the cluster's, whoever asks.
+func (c *Certs) commit(ctx context.Context, r hostRecord) error {
+	return records.Commit(consensus.AsOperator(ctx), c.o.State, c.hosts.Set(r))
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -171,5 +172,28 @@ func TestUnreadableName(t *testing.T) {
 	d.Wrap(http.NotFoundHandler()).ServeHTTP(w, visit)
 	if w.Code != http.StatusServiceUnavailable {
 		t.Errorf("a visitor without HTTPS gets %d", w.Code)
+	}
+}
+
+func TestHostsThatNeedACertificate(t *testing.T) {
+	hosts := []string{"dweb.example.org", "*.example.org", "gw.internal", "a.localhost", "10.0.0.1"}
+	for gateway, want := range map[string]string{
+		"https://gw.test":          "[dweb.example.org gw.test]",
+		"https://dweb.example.org": "[dweb.example.org]",
+		"http://0.0.0.0:8080":      "[dweb.example.org]",
+	} {
+		d := New(Options{Settings: Settings{Gateway: gateway,
+			Hosts: func() []string { return slices.Clone(hosts) }}})
+		if got := fmt.Sprint(d.Own()); got != want {
+			t.Errorf("with %s: %s, want %s", gateway, got, want)
+		}
+	}
+	d := New(Options{NameAt: func(context.Context, string) (keys.Site, bool, error) {
+		return keys.Site{Hosts: []string{"shop.test"}}, true, nil
+	}})
+	for host, want := range map[string]bool{"shop.test": true, "shop.sites.test": false} {
+		if got, err := d.Lists(t.Context(), host); got != want || err != nil {
+			t.Errorf("%s is listed: %v, %v", host, got, err)
+		}
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"strings"
 
 	"github.com/miekg/dns"
+	"golang.org/x/net/publicsuffix"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
@@ -114,6 +115,28 @@ func (d *Domains) own() []string {
 		return []string{d.gateway.Hostname()}
 	}
 	return append(d.o.Hosts(), d.gateway.Hostname())
+}
+
+// Own returns the gateway's host names that need a certificate before their first visitor: that of
+// its URL, and the others that are public and have no wildcard.
+func (d *Domains) Own() []string {
+	hosts := slices.DeleteFunc(d.own(), func(host string) bool {
+		valid, ok := parse.Host(host)
+		_, public := publicsuffix.PublicSuffix(host)
+		return !ok || valid != host || within(host, localhost) || !public && host != d.gateway.Hostname()
+	})
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
+// Lists reports whether the settings or a name list a host. Labels and www counterparts are served
+// without that, and may have no DNS record.
+func (d *Domains) Lists(ctx context.Context, host string) (bool, error) {
+	if slices.Contains(d.Own(), host) {
+		return true, nil
+	}
+	n, _, err := d.o.NameAt(ctx, host)
+	return slices.Contains(n.Hosts, host), err
 }
 
 // Serves reports whether a domain belongs to the gateway or a name, or is its www counterpart.

@@ -1,0 +1,169 @@
+package certs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/httperr"
+)
+
+// all returns the records in this peer's applied state, and an empty one for each of the gateway's
+// own hosts that has none. It logs unreadable records; a host's next visitor replaces its record.
+func (c *Certs) all(ctx context.Context) ([]hostRecord, error) {
+	var faults error
+	unreadable := make(map[string]uint64)
+	all, err := c.hosts.Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
+		faults = errors.Join(faults, u.Err)
+		unreadable[u.ID] = u.Revision
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, host := range c.o.Hosts.Own() {
+		if !slices.ContainsFunc(all, func(r hostRecord) bool { return r.ID == host }) {
+			all = append(all, hostRecord{ID: host, Revision: unreadable[host]})
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.unreadable.Note(faults)
+	return all, nil
+}
+
+// List returns the hosts that have a certificate or wait for one, sorted by name.
+func (c *Certs) List(ctx context.Context) ([]wire.HostCertificate, error) {
+	if err := c.o.State.Barrier(ctx); err != nil {
+		return nil, err
+	}
+	all, err := c.all(ctx)
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(all, func(a, b hostRecord) int { return strings.Compare(a.ID, b.ID) })
+	list, held := []wire.HostCertificate{}, c.heldUntil(all)
+	for _, r := range all {
+		// A host whose name cannot be read stays in the list.
+		if served, err := c.o.Hosts.Serves(ctx, r.ID); served || err != nil {
+			list = append(list, c.describe(r.ID, r.Value, held))
+		}
+	}
+	return list, nil
+}
+
+func (c *Certs) describe(host string, r record, held time.Time) wire.HostCertificate {
+	now, next := c.o.Now(), latest(r.Due, held)
+	d := wire.HostCertificate{Host: host, State: wire.CertValid, Authority: r.Issuer, End: r.End,
+		Next: next, Ordering: r.Running || !now.Before(next), Error: r.Error}
+	switch {
+	case !r.isValid(now):
+		d.State = wire.CertMissing
+	case r.isForeign():
+		d.State = wire.CertEarlierAuthority
+	}
+	return d
+}
+
+// Problems returns the certificates whose renewal has failed or is overdue, and the hosts without a
+// valid certificate from the current authority. A host is left out during its first order, unless
+// it is the gateway's own and has no certificate at all.
+func (c *Certs) Problems(ctx context.Context) (late []wire.Certificate, missing []string,
+	err error) {
+	all, err := c.all(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	now, own := c.o.Now(), c.o.Hosts.Own()
+	for _, r := range all {
+		v := r.Value
+		stuck := v.Error != "" || now.Sub(v.Due) > orderLimit || v.Failures > 1 ||
+			v.Running && now.Sub(v.Tried) > orderLimit
+		if !stuck && (v.isValid(now) || v.PEM == "" && !slices.Contains(own, r.ID)) {
+			continue
+		}
+		if served, err := c.o.Hosts.Serves(ctx, r.ID); !served && err == nil {
+			continue
+		}
+		if v.PEM != "" {
+			late = append(late, wire.Certificate{Use: wire.CertGateway, Name: r.ID, End: v.End})
+		}
+		if !v.isValid(now) || v.isForeign() {
+			missing = append(missing, r.ID)
+		}
+	}
+	slices.Sort(missing)
+	return late, missing, nil
+}
+
+// Renew asks the leader for a new certificate now, and does not wait. The error has the status 404
+// if the gateway does not serve the host, and 429 if the order would strain the authority's limits.
+func (c *Certs) Renew(ctx context.Context, host string) (wire.HostCertificate, error) {
+	served, err := c.o.Hosts.Serves(ctx, host)
+	if err != nil {
+		return wire.HostCertificate{}, err
+	}
+	if !served {
+		return wire.HostCertificate{}, httperr.With(http.StatusNotFound, fmt.Errorf("the gateway does "+
+			"not serve the host %q; \"underlay certs ls\" lists the hosts", host))
+	}
+	all, err := c.all(ctx)
+	if err != nil {
+		return wire.HostCertificate{}, err
+	}
+	held := c.heldUntil(all)
+	r, err := c.update(ctx, host, func(r *record) error {
+		now := c.o.Now()
+		if r.Running && now.Sub(r.Tried) < orderLimit {
+			return nil
+		}
+		if limit, until := r.demand(now, held); limit != "" {
+			return httperr.With(http.StatusTooManyRequests, fmt.Errorf("cannot renew the certificate "+
+				"of %s: %s; try again after %s", host, limit, timeText(until)))
+		}
+		return nil
+	})
+	return c.describe(host, r, held), err
+}
+
+func timeText(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 MST") }
+
+var errOrdered = errors.New("the certificate is ordered; it usually comes within a minute")
+
+// Order asks the leader for a certificate, for a host that has passed its check. It does not wait.
+// It returns nil if the host has one, and otherwise an error describing the state of the order.
+func (c *Certs) Order(ctx context.Context, host string) error {
+	if c.Has(ctx, host) {
+		return nil
+	}
+	return c.request(ctx, host, checkedRetry)
+}
+
+// request is Order for a host without a certificate. It shortens the pause after a failed order to
+// longest, as far as the authority's limits allow.
+func (c *Certs) request(ctx context.Context, host string, longest time.Duration) error {
+	r, err := c.hosts.Get(consensus.WithStale(ctx), host)
+	v, now := &r.Value, c.o.Now()
+	retry := earliest(v.Due, latest(v.Tried.Add(longest), v.allowed()))
+	early := !v.Tried.IsZero() && now.Before(v.Due) && !now.Before(retry)
+	switch {
+	case r.Revision == 0 || err != nil || early:
+		v.Due = now
+		if err := c.commit(ctx, r); err != nil && !errors.Is(err, consensus.ErrConflict) {
+			return fmt.Errorf("the certificate cannot be ordered now: %w", err)
+		}
+	case v.Error != "" && !v.Running && now.Before(v.Due):
+		return fmt.Errorf("the order of the certificate failed; the next attempt is at %s: %s",
+			timeText(v.Due), v.Error)
+	}
+	return errOrdered
+}
+
+// Issuers returns the certificate authority's CAA identities, if it publishes them.
+func (c *Certs) Issuers(ctx context.Context) ([]string, error) { return c.authority.caaNames(ctx) }

@@ -1,0 +1,115 @@
+package certs
+
+import (
+	"crypto/tls"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mholt/acmez/v3/acme"
+	"go.uber.org/zap/zapcore"
+)
+
+// maxPause is the longest Retry-After that an exchange waits for, unless the certificate may be
+// issued already. A longer one ends the exchange, and is recorded.
+const maxPause = 10 * time.Second
+
+// watcher follows one exchange with the authority through the log of certmagic's ACME client. That
+// client ignores Retry-After on errors, retries a 503 at once, and takes no transport of ours. It
+// logs each response before it acts, on the caller's goroutine. The tests pin the messages.
+type watcher struct {
+	done      <-chan struct{}
+	abort     func()
+	impatient bool // any 4xx ends the exchange
+
+	finalizing bool
+	url        string // of the last response
+	status     int
+	retryAfter time.Duration // of the last response, if it is an error
+	refusal    error         // why the watcher has ended the exchange
+	refusals   int           // failed authorizations
+}
+
+// Write implements zapcore.Core.
+func (w *watcher) Write(entry zapcore.Entry, fields []zapcore.Field) error {
+	switch entry.Message {
+	case "challenge failed":
+		w.refusals++
+	case "validations succeeded; finalizing order":
+		w.finalizing = true
+	case "http request":
+		var header http.Header
+		var method string
+		for _, f := range fields {
+			switch f.Key {
+			case "method":
+				method = f.String
+			case "url":
+				w.url = f.String
+			case "status_code":
+				w.status = int(f.Integer)
+			case "response_headers":
+				header, _ = f.Interface.(http.Header)
+			}
+		}
+		// The client asks for renewal information between two downloads of a new certificate. It goes
+		// on without an answer, and a pause there could lose the certificate.
+		if !w.finalizing || method != http.MethodGet {
+			w.obey(header)
+		}
+	}
+	return nil
+}
+
+// obey keeps the client from repeating a request too early. The client itself gives up on a 429.
+func (w *watcher) obey(header http.Header) {
+	w.retryAfter = 0
+	if w.status < http.StatusBadRequest {
+		return
+	}
+	w.retryAfter = retryAfter(header.Get("Retry-After"), time.Now())
+	repeats := w.status >= http.StatusInternalServerError
+	switch {
+	case repeats && (w.retryAfter <= maxPause || w.finalizing):
+		select {
+		case <-time.After(w.retryAfter):
+		case <-w.done:
+		}
+	case repeats || w.impatient:
+		w.refusal = fmt.Errorf("the authority returns status %d for %s", w.status, w.url)
+		w.abort()
+	}
+}
+
+// retryAfter returns the pause in a Retry-After header, which has seconds or a date, or else 0.
+func retryAfter(value string, now time.Time) time.Duration {
+	if seconds, err := strconv.ParseUint(value, 10, 64); err == nil {
+		return time.Duration(min(seconds, uint64(maxHold/time.Second))) * time.Second
+	}
+	if at, err := http.ParseTime(value); err == nil {
+		return min(max(at.Sub(now), 0), maxHold)
+	}
+	return 0
+}
+
+// isAboutCertificate reports whether the last request asked for a certificate's information.
+func (w *watcher) isAboutCertificate(cert *tls.Certificate) bool {
+	id, err := acme.ARIUniqueIdentifier(cert.Leaf)
+	return err == nil && strings.HasSuffix(w.url, id)
+}
+
+// Enabled implements zapcore.Core.
+func (*watcher) Enabled(zapcore.Level) bool { return true }
+
+// With implements zapcore.Core.
+func (w *watcher) With([]zapcore.Field) zapcore.Core { return w }
+
+// Check implements zapcore.Core.
+func (w *watcher) Check(e zapcore.Entry, checked *zapcore.CheckedEntry) *zapcore.CheckedEntry {
+	return checked.AddCore(e, w)
+}
+
+// Sync implements zapcore.Core.
+func (*watcher) Sync() error { return nil }
