@@ -118,6 +118,9 @@ func (f field) isObject() bool { return f.isRaw && f.text[0] == '{' }
 // word returns the text of a field for comparison with keywords.
 func (f field) word() string { return strings.ToLower(strings.TrimSpace(f.text)) }
 
+// whole is word without the decimal place that spreadsheets add to a whole number.
+func (f field) whole() string { return strings.TrimSuffix(f.word(), ".0") }
+
 func (f field) textTo(to *string) error {
 	if f.isRaw {
 		return fmt.Errorf("%s must be a text in quotes", f.label)

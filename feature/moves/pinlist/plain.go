@@ -140,7 +140,7 @@ func (it *item) readTyped(line string) error {
 		return errors.New("the line has several CIDs; put each on its own line")
 	case isContent(first):
 		it.Cid = first
-		return it.readName(rest)
+		return it.readName(line[len(first):])
 	case slices.ContainsFunc(words, isCID):
 		return errNoHeader
 	default:
@@ -153,8 +153,12 @@ var errNoHeader = errors.New("a table needs a header that calls one column cid, 
 
 // readName reads the text after a CID. With more columns, any of them may be the name.
 func (it *item) readName(rest string) error {
-	name := strings.TrimSpace(strings.TrimPrefix(strings.TrimSpace(rest), "|"))
-	if strings.Contains(name, "\t") || strings.Contains(name, "| ") {
+	name := strings.TrimSpace(rest)
+	separator := "| "
+	if name != "" && isOneOf(name[0], ",;|") {
+		separator, name = name[:1], strings.TrimSpace(name[1:])
+	}
+	if strings.Contains(name, "\t") || strings.Contains(name, separator) {
 		return errNoHeader
 	}
 	it.Name = cmp.Or(it.Name, withoutDash(name))

@@ -65,6 +65,7 @@ func ofPrograms() map[string]shape {
 		"cluster status": {"@a | x:\n    > @old : PINNED | 2024\n    > b   : PIN_ERROR: no\n" +
 			"@b:\n    > a : REMOTE\n@c:\n    > a : UNPINNED\n    > b : REMOTE",
 			"@a x|@b|note: skipped 1 item that the owner|note: no modes"},
+		"cluster status, no name": {"@a:\n    > a : PINNED", "@a|note: no modes"},
 		"cluster status, JSON": {`{"cid":"@a","name":"x","peer_map":{"@old":{"status":"pinned"}}}` +
 			`{"cid":"@b","peer_map":{"@old":{"status":"unpinned"}}}`,
 			"@a x|note: skipped 1 item that the owner|note: no modes"},
@@ -76,8 +77,9 @@ func ofPrograms() map[string]shape {
 			"@b  -  recursive  all  3d ago  never\n@c  z  recursive  2  1s ago  in 3d",
 			"@a x  y direct copies=2-3|@b copies=all|fault: is rounded|note: list: PINNED"},
 		"underlay pin ls, grep": {"@a  x     direct     2    2s ago  never", "@a x direct copies=2"},
-		"underlay pin ls --status": {"CID  NAME  HELD  PEERS  ERROR\n@a  x  3/3  pinned",
-			"@a x|note: list: HELD, PEERS"},
+		"underlay pin ls --status": {"CID        NAME  HELD  PEERS   ERROR\n" +
+			"@a  é  y  3/3   pinned\n@b        3/3   pinned\n@c  a long name  3/3   pinned",
+			"@a é  y|@b|@c a long name|note: list: HELD, PEERS"},
 
 		"w3 ls --shards": {"@a\n└─┬ shards\n  ├── @car\n  └── @car\n\n@b\n└── shards\n",
 			"@a|@b|note: skipped 2 items of the type shard"},
@@ -146,7 +148,7 @@ func ofPeople() map[string]shape {
 		"fenced":       {"```\n@a\n```", "@a"},
 		"fenced array": {"# mine\n```json\n [\"@a\"]\n```\n", "@a"},
 		"arrays":       {`[{"cid":"@a","name":2024}]` + "\n[\"@b\"]", "@a 2024|@b"},
-		"mixed":        {`{"cid":"@a"}` + "\n@b\n" + `{"cid":"@c","copies":"2"}`, "@a|@b|@c copies=2"},
+		"mixed":        {`{"cid":"@a"}` + "\n@b\n" + `{"cid":"@c","copies":"2.0"}`, "@a|@b|@c copies=2"},
 
 		"table":       {"Name,CID\n\"x, y\",@a\n,@b\nName,CID\nz,@c", "@a x, y|@b|@c z"},
 		"spreadsheet": {"IPFS Hash;File Name;Size\n@a;x;3", "@a x|note: list: Size"},
@@ -169,6 +171,7 @@ func slips() map[string]shape {
 		"no CID":       {"a slip\nsee @a", "fault: \"a slip\" is not a CID|fault: needs a header"},
 		"several CIDs": {"@a @b\n@a,@b", "fault: several CIDs|fault: several CIDs"},
 		"no header":    {"@a,x\nx;@a\n@a\t3\tx", "fault: a header|fault: a header|fault: a header"},
+		"more columns": {"@a, x, 3\n@a ; x ; 3", "fault: a header|fault: a header"},
 		"peer IDs":     {"@key\n@new", "fault: is a peer ID|fault: is not a CID"},
 		"a shard":      {"@car", "fault: hash of a CAR file"},
 

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // The separators of tables that are not CSV.
@@ -19,6 +20,7 @@ type table struct {
 	separator rune
 	columns   []field // without texts
 	cid       int
+	starts    []int // with spaces: where the columns after the first begin, in characters
 }
 
 // header returns nil unless a line names a column of CIDs.
@@ -29,6 +31,9 @@ func header(line string) *table {
 		labels, _ := t.cells(line) // an invalid line is not a header
 		for _, label := range labels {
 			t.columns = append(t.columns, cell(strings.TrimSpace(label), ""))
+		}
+		for _, g := range gap.FindAllStringIndex(strings.TrimSpace(line), -1) {
+			t.starts = append(t.starts, utf8.RuneCountInString(strings.TrimSpace(line)[:g[1]]))
 		}
 		t.cid = t.column(cidNames + " " + looseCIDNames + " " + carName)
 		if t.cid >= 0 && (widest == nil || len(t.columns) > len(widest.columns)) {
@@ -86,9 +91,29 @@ func cellsBetweenPipes(line string) []string {
 
 var gap = regexp.MustCompile(` {2,}`)
 
-// alignedCells cuts a line at its gaps. Surplus gaps are a part of the name.
+// cellsBelowHeader returns nil unless each cell of a line begins where its label does.
+func (t *table) cellsBelowHeader(line string) (cells []string) {
+	row, from := []rune(line), 0
+	for _, to := range append(slices.Clone(t.starts), len(row)) {
+		to = max(from, min(to, len(row)))
+		padded := string(row[from:to])
+		text := strings.TrimSpace(padded)
+		if !strings.HasPrefix(padded, text) || to < len(row) && !strings.HasSuffix(padded, "  ") {
+			return nil
+		}
+		cells, from = append(cells, withoutDash(text)), to
+	}
+	return cells
+}
+
+// alignedCells cuts a line below the labels, or else at its gaps. Surplus gaps are a part of the
+// name.
 func (t *table) alignedCells(line string) (cells []string, err error) {
 	line = strings.TrimSpace(line)
+	below := t.cellsBelowHeader(line)
+	if len(below) == len(t.columns) && !gap.MatchString(below[t.cid]) {
+		return below, nil
+	}
 	gaps := gap.FindAllStringIndex(line, -1)
 	surplus := len(gaps) + 1 - len(t.columns)
 	if name := t.column("name"); name >= 0 && surplus > 0 {

@@ -178,7 +178,8 @@ func isComment(line string) bool {
 
 // hasContent reports whether a line mentions a CID or a CAR file, and so is no title or header.
 func hasContent(line string) bool {
-	return locatesCAR(withoutComment(line)) || slices.ContainsFunc(wordsOf(line), isContent)
+	return locatesCAR(withoutComment(line)) ||
+		slices.ContainsFunc(wordsOf(strings.TrimSuffix(line, ":")), isContent)
 }
 
 // wordsOf returns the words or cells of a line.

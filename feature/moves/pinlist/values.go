@@ -126,10 +126,10 @@ func setType(it *item, f field) error {
 }
 
 func setCopies(it *item, f field) error {
-	if f.word() == "0" { // the default
+	if f.whole() == "0" { // the default
 		return nil
 	}
-	low, high, err := human.ParseCopies(fmt.Sprintf("%.40s", f.word()))
+	low, high, err := human.ParseCopies(fmt.Sprintf("%.40s", f.whole()))
 	if err != nil {
 		return fmt.Errorf("%s: %w", f.label, err)
 	}
@@ -139,7 +139,7 @@ func setCopies(it *item, f field) error {
 
 func number(set func(*item, int)) func(*item, field) error {
 	return func(it *item, f field) error {
-		n, err := strconv.Atoi(f.word())
+		n, err := strconv.Atoi(f.whole())
 		if err != nil {
 			return fmt.Errorf("%s must be a whole number", f.label)
 		}
