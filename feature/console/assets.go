@@ -11,6 +11,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/underlay/underlay/gateway/coding"
 	"github.com/underlay/underlay/internal/design"
 )
 
@@ -95,11 +96,10 @@ func withoutHash(name string) string {
 	return strings.TrimSuffix(stem, path.Ext(stem)) + ext
 }
 
-// useGzip reports whether the client accepts gzip, and sets the headers accordingly. It ignores
-// weights such as gzip;q=0, because browsers send none.
+// useGzip reports whether the client accepts gzip, and sets the headers accordingly.
 func (c *call) useGzip() bool {
 	c.w.Header().Set("Vary", "Accept-Encoding")
-	accepts := strings.Contains(c.r.Header.Get("Accept-Encoding"), "gzip")
+	accepts := coding.ParseAccepted(c.r.Header.Values("Accept-Encoding")).Weight(coding.Gzip) > 0
 	if accepts {
 		c.w.Header().Set("Content-Encoding", "gzip")
 	}
