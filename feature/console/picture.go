@@ -3,7 +3,6 @@ package console
 import (
 	"bytes"
 	"context"
-	"errors"
 	"image"
 	"image/color"
 	_ "image/gif"
@@ -19,8 +18,6 @@ import (
 const (
 	// smallSide and largeSide are the longer sides of the pictures in the list and on a pin's page.
 	smallSide, largeSide = 96, 720
-	// maxPixels limits the memory for decoding, which is up to four bytes a pixel.
-	maxPixels = 26_000_000
 	// maxCached is how many small pictures are cached. Each has a few kilobytes.
 	maxCached = 500
 	// samples is how many source pixels are averaged per output pixel, along each axis.
@@ -78,10 +75,7 @@ func (c *Console) content(ctx context.Context, cid string, length int) (data []b
 
 // shrink scales an image down until its longer side fits, and encodes it as JPEG.
 func shrink(file []byte, side int) ([]byte, error) {
-	size, _, err := image.DecodeConfig(bytes.NewReader(file))
-	if err == nil && size.Width*size.Height > maxPixels {
-		err = errors.New("the image has too many pixels")
-	}
+	err := checkSize(file)
 	var whole image.Image
 	if err == nil {
 		whole, _, err = image.Decode(bytes.NewReader(file))
