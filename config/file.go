@@ -57,6 +57,9 @@ func (l *loader) decode(path string, data []byte) error {
 	if len(doc.Content) == 0 || isNull(doc.Content[0]) {
 		return nil
 	}
+	if err := CheckNesting(&doc); err != nil {
+		return fmt.Errorf("read settings file %s: %w", path, err)
+	}
 	f := fileReader{loader: l, file: filepath.Base(path), table: l.config.table(),
 		lines: make(map[string]int)}
 	f.section(doc.Content[0], "")

@@ -169,5 +169,9 @@ func checkIPFS(fs *faults, path string, settings KuboSettings) {
 		fs.add(path, "make a kubo configuration: %v", err)
 		return
 	}
-	*fs = append(*fs, mergeIPFS(base, settings)...)
+	found := mergeIPFS(base, settings)
+	if len(found) == 0 {
+		found = checkValues(base)
+	}
+	*fs = append(*fs, found...)
 }

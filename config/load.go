@@ -129,6 +129,10 @@ func (l *loader) setText(s Setting, text, source string) {
 
 // mergeIPFS merges the kubo settings of one source over those of earlier ones.
 func (l *loader) mergeIPFS(settings map[string]any, source func(path string) string) {
+	if err := valueNesting(settings, 1, len(pathIPFS)); err != nil {
+		l.faults.addFrom(source(pathIPFS), pathIPFS, "a setting %v", err)
+		return
+	}
 	nested, bad := expandDotted(settings)
 	for _, f := range bad {
 		f.Source = source(f.Setting)

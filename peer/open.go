@@ -122,7 +122,7 @@ func openSecrets(dir *datadir.Dir, o Options) (*secrets.Secrets, error) {
 func (p *Peer) openLocalSettings(context.Context) error {
 	p.localSettings = settings.OpenLocal(settings.LocalOptions{
 		File: p.dir.Settings(), Write: disk.WritePrivate, Public: p.opts.Public,
-		Own: p.opts.ConfigureIPFS, Sealer: p.secrets, Logger: p.logger,
+		Own: p.opts.ConfigureIPFS, Faults: p.opts.CheckIPFS, Sealer: p.secrets, Logger: p.logger,
 	})
 	return nil
 }

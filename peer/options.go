@@ -58,10 +58,12 @@ type Options struct {
 	Dials       reach.Rule // which origins of pins the node connects to
 	// ConfigureIPFS is applied to the node's default configuration at every start.
 	ConfigureIPFS func(*kuboconfig.Config) error
-	CloseTimeout  time.Duration // bound on closing the embedded node
-	Version       string        // of this program
-	Logger        *slog.Logger
-	Tracer        trace.Tracer // nil: nothing is traced
+	// CheckIPFS lists the values that changes through the API must not add; may be nil.
+	CheckIPFS    func(*kuboconfig.Config) []error
+	CloseTimeout time.Duration // bound on closing the embedded node
+	Version      string        // of this program
+	Logger       *slog.Logger
+	Tracer       trace.Tracer // nil: nothing is traced
 
 	// Observe receives durations and sizes of commits and disk writes.
 	Observe consensus.Observers

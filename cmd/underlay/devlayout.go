@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/underlay/underlay/cmd/underlay/cli"
+	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/textfile"
 )
@@ -151,6 +152,9 @@ func (c *devCluster) givenSettings() (map[string]any, error) {
 		return nil, fmt.Errorf("read %s: %w", c.config, err)
 	}
 	if err := yaml.Unmarshal(raw, &doc); err != nil {
+		return nil, fmt.Errorf("read %s: %w", c.config, err)
+	}
+	if err := config.CheckNesting(&doc); err != nil {
 		return nil, fmt.Errorf("read %s: %w", c.config, err)
 	}
 	if len(doc.Content) > 0 { // otherwise the file is empty

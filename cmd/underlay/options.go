@@ -56,6 +56,7 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		Stays:          d.stays,
 		Dials:          reach.Networks(config.Prefixes(c.API.DialNetworks)),
 		ConfigureIPFS:  func(base *kuboconfig.Config) error { return nodeSettings(c, base) },
+		CheckIPFS:      config.CheckIPFSValues,
 		CloseTimeout:   c.ShutdownTimeout / 2,
 		Version:        version(),
 		Logger:         d.log(logging.Peer),

@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs-shipyard/nopfs"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/internal/textfile"
 )
 
@@ -105,6 +106,10 @@ func (r *reader) rule(line []byte, number, place int) {
 	}
 	if len(line) > maxLineBytes {
 		r.fault(number, "the line is too long")
+		return
+	}
+	if err := parse.Words(line); err != nil {
+		r.fault(number, err.Error())
 		return
 	}
 	if namesContent(line) && !bytes.HasPrefix(withoutSign(line), []byte("//")) {

@@ -11,6 +11,9 @@ const (
 	MaxID = 2 << 10
 	// MaxDepth is how deep lists and objects may be nested in settings and in lists of pins.
 	MaxDepth = 64
+	// MaxSettingName is the longest name of a setting together with those of its sections, in bytes.
+	// It leaves room for a prefix in the key of a replicated value.
+	MaxSettingName = 500
 )
 
 var (
@@ -25,6 +28,17 @@ func IDLength(text string) error {
 	if len(text) > MaxID {
 		return fmt.Errorf("%.20q... %w: it has %d bytes, and the limit is %d", text, ErrTooLong,
 			len(text), MaxID)
+	}
+	return nil
+}
+
+// Nesting refuses a setting whose path has too many levels or bytes.
+func Nesting(depth, length int) error {
+	switch {
+	case depth > MaxDepth:
+		return ErrTooDeep
+	case length > MaxSettingName:
+		return fmt.Errorf("has a name of more than %d bytes, counting its sections", MaxSettingName)
 	}
 	return nil
 }

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"io"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"github.com/ipfs/boxo/verifcid"
 	"github.com/ipfs/go-cid"
@@ -67,4 +69,20 @@ func FuzzJSONDepth(f *testing.F) {
 			t.Errorf("depth %d: %v", deepest, err)
 		}
 	})
+}
+
+func TestWords(t *testing.T) {
+	digits := strings.Repeat("2", MaxID)
+	for text, refused := range map[string]bool{
+		"z" + digits: true, "/ipfs/k" + digits + "/a": true, "a\n/p2p/Qm" + digits: true,
+		`"1` + digits + `"`: true, "K" + digits: true, "Z" + digits: true,
+		"z" + digits[1:]: false, "b" + digits: false, "z" + digits[1:] + " z" + digits[1:]: false,
+	} {
+		_, read := io.ReadAll(WordReader(iotest.HalfReader(strings.NewReader(text))))
+		for _, err := range []error{Words(text), read} {
+			if errors.Is(err, ErrTooLong) != refused {
+				t.Errorf("%.20q of %d bytes: %v", text, len(text), err)
+			}
+		}
+	}
 }

@@ -4,14 +4,16 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/parse"
 )
 
 // CheckURL refuses ambiguous URLs: an invalid query, which Go would ignore, text that is not UTF-8,
 // and repeated parameters, of which Go would use only the first. Parameters in repeatable may occur
-// several times.
+// several times. It also applies [CheckIDs].
 func CheckURL(r *http.Request, repeatable ...string) error {
 	if !utf8.ValidString(r.URL.Path) {
 		return Errorf(http.StatusBadRequest, "path %q is not UTF-8", r.URL.Path)
@@ -29,6 +31,26 @@ func CheckURL(r *http.Request, repeatable ...string) error {
 			if !utf8.ValidString(value) {
 				return Errorf(http.StatusBadRequest, "parameter %q invalid: %q is not UTF-8", name, value)
 			}
+		}
+	}
+	return CheckIDs(r)
+}
+
+// CheckIDs refuses a URL with a word that is too long to be decoded as an ID. Names and metadata of
+// pins may have any words.
+func CheckIDs(r *http.Request) error {
+	if len(r.URL.Path)+len(r.URL.RawQuery) <= parse.MaxID {
+		return nil
+	}
+	if err := parse.Words(r.URL.Path); err != nil {
+		return Errorf(http.StatusBadRequest, "path invalid: %w", err)
+	}
+	for name, values := range r.URL.Query() {
+		if strings.HasSuffix(name, "name") || strings.HasPrefix(name, "meta") {
+			continue
+		}
+		if err := parse.Words(strings.Join(values, " ")); err != nil {
+			return Errorf(http.StatusBadRequest, "parameter %.40q invalid: %w", name, err)
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -93,6 +94,9 @@ func (a *Addressed) Send(id peer.ID, w http.ResponseWriter, r *http.Request) {
 
 // Find returns the member with the given ID or name.
 func Find(ctx context.Context, peers link.Members, name string) (peer.ID, error) {
+	if err := parse.IDLength(name); err != nil {
+		return "", fault.With(http.StatusBadRequest, err)
+	}
 	names, err := peers.MemberNames(ctx)
 	if err != nil {
 		return "", fmt.Errorf("look for peer %q: %w", name, err)

@@ -100,8 +100,8 @@ func New(o Options) (*API, error) {
 	whole[""] = common(byBlocks(own, withLinkCache(cluster)))
 	addressed := member.Address(o.Peers, named, alone, whole, o.Logger)
 	serveMembers(o, addressed, commandMux{"repo/stat": alone["repo/stat"], "": withLinkCache(members)})
-	return &API{Clients: checkOptions(checkDials(o.Dials, o.Node.DNSResolver,
-		routeReplace(o.Peers, routeFiles(o.Files, addressed))))}, nil
+	return &API{Clients: checkOptions(checkIDs(checkDials(o.Dials, o.Node.DNSResolver,
+		routeReplace(o.Peers, routeFiles(o.Files, addressed)))))}, nil
 }
 
 // nodes are copies of the embedded node. Kubo's commands run on them, and see the blocks and pins

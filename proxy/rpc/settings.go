@@ -76,6 +76,10 @@ func (s settingsAPI) change(w http.ResponseWriter, r *http.Request) {
 		writeFailure(w, fmt.Errorf("read the request: %w", err))
 		return
 	}
+	if err := checkNesting(r, body); err != nil {
+		writeFailure(w, err)
+		return
+	}
 	var done *recording
 	node := s.node
 	if strings.HasPrefix(commandOf(r), "swarm/filters/") { // they change the running node too

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -113,6 +114,7 @@ func testTimesInAllForms(t *testing.T, c *Cluster) {
 func TestLimitsOfInputs(t *testing.T) {
 	c := Start(t)
 	checks := limitChecks(t, c.Peers[0], c.shell())
+	maps.Copy(checks, costlyChecks(t, c.Peers[0], c.shell()))
 	page, err := os.ReadFile(filepath.Join(root(), "docs", "reference", "limits.md"))
 	if err != nil {
 		t.Fatal(err)
@@ -134,7 +136,7 @@ func TestLimitsOfInputs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		most *= map[string]int{"KiB": 1 << 10, "MiB": 1 << 20, "characters": 1}[unit]
+		most *= map[string]int{"KiB": 1 << 10, "MiB": 1 << 20, "characters": 1, "bytes": 1, "levels": 1}[unit]
 		if !check.beyond && !check.accepts(most-check.slack) {
 			t.Errorf("%s: an input of %s is refused", input, cells[1])
 		}

@@ -73,6 +73,7 @@ func TestCommandLineOnASharedCluster(t *testing.T) {
 		{"PublishAsksFirst", testPublishAsksFirst},
 		{"ContentInAllForms", testContentInAllForms},
 		{"TimesInAllForms", testTimesInAllForms},
+		{"UnusableSettings", testUnusableSettings},
 		{"BadStarts", testBadStarts},
 	})
 }

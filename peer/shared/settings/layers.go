@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"slices"
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
@@ -33,8 +34,9 @@ func private() []Path {
 type layers struct {
 	public bool // the node joins the public network
 	// own applies the operator's own configuration; may be nil.
-	own  func(*kuboconfig.Config) error
-	base Tree // the default
+	own    func(*kuboconfig.Config) error
+	faults func(*kuboconfig.Config) []error // may be nil
+	base   Tree                             // the default
 }
 
 // locked lists the paths that the API cannot change on this peer.
@@ -111,6 +113,25 @@ func (l layers) ownChanges(tree Tree) ([]Change, error) {
 		return nil, err
 	}
 	return Diff(before, after), nil
+}
+
+// newFaults returns the faults of next that before does not have.
+func (l layers) newFaults(before, next Tree) error {
+	if l.faults == nil {
+		return nil
+	}
+	was, wasErr := kuboconfig.FromMap(before)
+	is, isErr := kuboconfig.FromMap(next)
+	if err := errors.Join(wasErr, isErr); err != nil {
+		return err
+	}
+	known := make(map[string]bool)
+	for _, fault := range l.faults(was) {
+		known[fault.Error()] = true
+	}
+	return errors.Join(slices.DeleteFunc(l.faults(is), func(fault error) bool {
+		return known[fault.Error()]
+	})...)
 }
 
 // refusal marks a forbidden change, which has changed nothing.

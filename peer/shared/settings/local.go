@@ -25,7 +25,10 @@ type LocalOptions struct {
 	Write  func(file string, data []byte) error
 	Public bool // the node joins the public network
 	// Own applies the operator's own configuration; may be nil.
-	Own    func(*kuboconfig.Config) error
+	Own func(*kuboconfig.Config) error
+	// Faults lists the values that kubo would fail on or misread; may be nil. A change must not add
+	// one. Those that the cluster has stored already stay until somebody changes them.
+	Faults func(*kuboconfig.Config) []error
 	Sealer records.Sealer
 	Logger *slog.Logger
 }
@@ -47,7 +50,7 @@ type stored struct {
 // OpenLocal reads the settings of the peer's last run. Without the file the peer gets them from the
 // cluster.
 func OpenLocal(o LocalOptions) *Local {
-	l := &Local{o: o, layers: layers{public: o.Public, own: o.Own}}
+	l := &Local{o: o, layers: layers{public: o.Public, own: o.Own, faults: o.Faults}}
 	raw, err := os.ReadFile(o.File)
 	if errors.Is(err, fs.ErrNotExist) {
 		return l

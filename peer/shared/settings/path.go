@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/parse"
 )
 
 // Path is the sequence of JSON field names that leads to a value in a tree. It is never empty.
@@ -54,4 +55,18 @@ func parseKey(key string) (Path, error) {
 		p = append(p, name)
 	}
 	return p, nil
+}
+
+// checkNesting refuses changes whose keys would have too many levels or bytes.
+func checkNesting(changes []Change) error {
+	for _, c := range changes {
+		length := 0
+		for _, name := range c.Path {
+			length += len(name) + 1
+		}
+		if err := parse.Nesting(len(c.Path), length); err != nil {
+			return fmt.Errorf("a setting in %.40s %w", c.Path[0], err)
+		}
+	}
+	return nil
 }

@@ -163,6 +163,9 @@ func (s *Settings) attempt(ctx context.Context,
 	if len(changes) == 0 {
 		return false, nil
 	}
+	if err := checkNesting(changes); err != nil {
+		return false, refusal(err)
+	}
 	over := s.local.over
 	next, err := s.local.layers.effective(over.with(changes))
 	if err != nil {
@@ -170,6 +173,9 @@ func (s *Settings) attempt(ctx context.Context,
 	}
 	if err := s.local.layers.refuse(changes, after, next); err != nil {
 		return false, err
+	}
+	if err := s.local.layers.newFaults(before, next); err != nil {
+		return false, refusal(err)
 	}
 	if err := s.commit(ctx, over, changes); err != nil {
 		return false, err

@@ -17,6 +17,7 @@ import (
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
+	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/seal"
 )
@@ -358,4 +359,23 @@ func TestDamagedFileKeepsNoPeerFromItsWork(t *testing.T) {
 	}
 	again.sync()
 	again.wantValue("floodsub", "Pubsub", "Router")
+}
+
+// An earlier release may have stored a value that is refused now.
+func TestStoredFaultBlocksNoOtherSetting(t *testing.T) {
+	cluster := newFakeCluster()
+	earlier, a := newPeer(t, cluster, t.TempDir(), nil), newPeer(t, cluster, t.TempDir(), nil)
+	a.local.layers.faults = config.CheckIPFSValues
+	if err := earlier.set("Datastore.StorageMax", "10 gigabytes"); err != nil {
+		t.Fatal(err)
+	}
+	if err := a.set("Datastore.GCPeriod", "daily"); err == nil {
+		t.Error("a new fault is accepted")
+	}
+	if err := errors.Join(a.set("Datastore.GCPeriod", "2h"),
+		a.set("Datastore.StorageMax", "10GB")); err != nil {
+		t.Fatal(err)
+	}
+	a.wantValue("2h", "Datastore", "GCPeriod")
+	a.wantValue("10GB", "Datastore", "StorageMax")
 }
