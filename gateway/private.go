@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/gateway/pages"
+	"github.com/underlay/underlay/internal/cachetag"
 	"github.com/underlay/underlay/internal/gatewayconf"
 )
 
@@ -22,24 +23,11 @@ func keepPrivate(next http.Handler) http.Handler {
 			return
 		}
 		r.RequestURI, _, _ = strings.Cut(r.RequestURI, "?")
-		private := &privateResponse{ResponseWriter: w}
-		next.ServeHTTP(private, r)
-		private.mark() // for a response without a status or a body
+		serveWithLastWord(next, w, r, markPrivate)
 	})
 }
 
-// privateResponse sets its headers last, so that they replace those of the settings and of errors.
-type privateResponse struct {
-	http.ResponseWriter
-	marked bool
-}
-
-func (p *privateResponse) mark() {
-	if p.marked {
-		return
-	}
-	p.marked = true
-	h := p.Header()
+func markPrivate(h http.Header) {
 	h.Set("Cache-Control", "private, no-store")
 	// A CDN prefers these to Cache-Control.
 	h.Set("Cdn-Cache-Control", "no-store")
@@ -48,28 +36,9 @@ func (p *privateResponse) mark() {
 	h.Del("Expires")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("X-Robots-Tag", "noindex, nofollow")
+	h.Del(cachetag.Header)
+	h.Del(cachetag.SurrogateHeader)
 }
-
-// WriteHeader implements http.ResponseWriter.
-func (p *privateResponse) WriteHeader(status int) {
-	p.mark()
-	p.ResponseWriter.WriteHeader(status)
-}
-
-// Write implements io.Writer.
-func (p *privateResponse) Write(body []byte) (int, error) {
-	p.mark()
-	return p.ResponseWriter.Write(body)
-}
-
-// Flush implements http.Flusher.
-func (p *privateResponse) Flush() {
-	p.mark()
-	_ = http.NewResponseController(p.ResponseWriter).Flush() // the next Write reports a failure
-}
-
-// Unwrap lets http.ResponseController set deadlines.
-func (p *privateResponse) Unwrap() http.ResponseWriter { return p.ResponseWriter }
 
 // privateLinks serves the paths of Options.Private, through the step that bounds the work. The host
 // of a website keeps all its paths, so that nobody can show their own object under its name.

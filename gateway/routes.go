@@ -48,6 +48,7 @@ func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 
 	return through(http.HandlerFunc(serve),
+		answerChecks,                     // a check of the CDN can tell fresh responses
 		keepPrivate,                      // no cache or log keeps anything of a private link
 		headers(cfg.Gateway.HTTPHeaders), // cross-origin pages can read every response
 		identifyClient(o),                // client, host and scheme are right behind any proxy

@@ -13,6 +13,7 @@ import (
 
 	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/limits"
+	"github.com/underlay/underlay/internal/cachetag"
 )
 
 // checkArchive refuses impossible TARs and CARs, which boxo would report as server errors. It
@@ -33,6 +34,18 @@ func (v *visit) checkArchive(p place) error {
 			"entity-bytes ends before it begins in this file of %d bytes", n.Size)
 	}
 	return nil
+}
+
+// isArchiveOf reports whether the requested format may contain blocks below the end of a path.
+func (v *visit) isArchiveOf(p place) bool {
+	return p.cid().Type() != cid.Raw &&
+		(v.format == "tar" || v.format == "car" && v.query.Get("dag-scope") != "block")
+}
+
+// tagArchive makes every rule purge the response. Its header is sent before its blocks are known.
+func (v *visit) tagArchive() {
+	v.tags.Add(cachetag.More)
+	v.tags.Write()
 }
 
 // isReversed reports whether a range of a file has a negative length. Negative offsets count from

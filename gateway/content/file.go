@@ -59,6 +59,10 @@ func (v *visit) serveFile(p place, h http.Header) error {
 		h.Set("Cache-Control", "no-cache")
 	}
 	v.offerCompression(a, p)
+	v.tags.CopyTo(h)
+	for _, variant := range a.Variants {
+		v.tags.CopyTo(variant.Header)
+	}
 	if certain && !v.uncached && !v.query.Has("go-get") { // go-get serves an index without a redirect
 		defer v.o.Cache.Keep(v.key(), a, v.generation)
 	}

@@ -31,6 +31,7 @@ import (
 	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/gateway/policy"
+	"github.com/underlay/underlay/internal/cachetag"
 	"github.com/underlay/underlay/internal/httperr"
 )
 
@@ -74,7 +75,8 @@ func New(o Options) *Handler {
 // Otherwise it writes nothing and returns false. New denials empty the cache.
 func (h *Handler) ServeCached(w http.ResponseWriter, r *http.Request, contentPath string,
 	origin Origin) bool {
-	if !reads(r) || origin.Trustless || r.Header["Service-Worker"] != nil {
+	if !reads(r) || origin.Trustless || r.Header["Service-Worker"] != nil ||
+		r.Header[cachetag.CheckHeader] != nil { // its answer needs the whole response header
 		return false
 	}
 	v := visit{Handler: h, w: w, r: r, ctx: h.o.ForBlocks(r.Context()), origin: origin}
@@ -102,6 +104,9 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, origin Origin) {
 	v := &visit{Handler: h, w: w, r: r, origin: origin, generation: h.o.Cache.Generation(),
 		ctx: blockservice.ContextWithSession(h.o.ForBlocks(r.Context()), h.o.Blocks)}
 	defer func() { h.memory.Release(v.held) }()
+	v.tags = cachetag.For(w.Header())
+	v.tags.AddPath(r.URL.Path)
+	v.tags.Write()
 	if err := v.serve(); err != nil {
 		if why, ok := errors.AsType[*pages.Cause](err); ok {
 			pages.Explain(w, why)
@@ -141,6 +146,9 @@ func (v *visit) serve() error {
 		// A CAR proves that a path is missing, so that is not an error here.
 		if err != nil && statusOf(err) != http.StatusNotFound {
 			return err
+		}
+		if v.isArchiveOf(p) {
+			v.tagArchive()
 		}
 		return v.otherFormat()
 	}
@@ -210,11 +218,14 @@ func (v *visit) isVerifiable() bool {
 
 // resolve finds the version that the request gets, and how long caches may keep it.
 func (v *visit) resolve() error {
+	defer v.tags.Write()
 	var revision uint64
+	ctx := v.ctx
 	if v.path.Mutable() {
+		ctx = policy.WithTrace(ctx, v.tags.AddPath)
 		revision, _ = v.o.Names.Revision() // first, so that a concurrent change outdates the result
 	}
-	target, ttl, _, err := v.o.Backend.ResolveMutable(v.ctx, v.path)
+	target, ttl, _, err := v.o.Backend.ResolveMutable(ctx, v.path)
 	address := v.path.Segments()[1]
 	_, inDNS := errors.AsType[*net.DNSError](err)
 	switch _, denied := errors.AsType[*policy.Denied](err); {
@@ -240,6 +251,9 @@ func (v *visit) resolve() error {
 		return refuse(http.StatusServiceUnavailable, "%w", err)
 	}
 	v.use(named)
+	for _, alias := range v.aliases {
+		v.tags.AddName(alias)
+	}
 	v.markPreview()
 	v.remember(named, revision, ttl)
 	return v.allowed(v.below)

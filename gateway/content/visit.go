@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/pages"
+	"github.com/underlay/underlay/internal/cachetag"
 )
 
 // Values of Cache-Control.
@@ -42,6 +43,9 @@ type visit struct {
 	generation uint64 // of the cache, before anything was read
 	uncached   bool   // the response depends on more than its key, so the cache must not keep it
 	held       int64  // share of Handler.memory
+	// tags name everything that the response depends on. It is nil in ServeCached, whose responses
+	// bring their own.
+	tags *cachetag.Set
 
 	query  url.Values
 	format string // as in ?format=; empty: the content's native format

@@ -70,9 +70,12 @@ func (v *visit) open(below ...string) (place, error) {
 	return p, nil
 }
 
-// walk follows a path below the root. It does not read the block at its end.
+// walk follows a path below the root. It does not read the block at its end. The response
+// gets the tags of the path, as far as it exists.
 func (v *visit) walk(below []string) (place, error) {
 	p := place{below: below, roots: []cid.Cid{v.target.RootCid()}}
+	defer v.tags.Write()
+	v.tags.AddCID(p.cid(), below...)
 	if state := retrieval.StateFromContext(v.ctx); state != nil {
 		state.SetPhase(retrieval.PhasePathResolution)
 	}
@@ -93,6 +96,7 @@ func (v *visit) walk(below []string) (place, error) {
 			within = nil
 		}
 		p.roots = append(p.roots, next)
+		v.tags.AddCID(next)
 	}
 	return p, v.o.Policy.CheckBlock(p.cid())
 }

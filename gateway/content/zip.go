@@ -34,6 +34,7 @@ func (v *visit) zip(dir place) error {
 	if len(dir.below) > 0 {
 		name = dir.below[len(dir.below)-1]
 	}
+	v.tagArchive()
 	h := dir.header()
 	h.Set("Etag", `W/"`+dir.cid().String()+`.zip"`)
 	h.Set("Content-Type", "application/zip")

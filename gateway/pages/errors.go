@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/underlay/underlay/internal/cachetag"
 	"github.com/underlay/underlay/internal/request"
 )
 
@@ -17,10 +18,10 @@ const mostMessage = 4 << 10
 // Errors replaces next's errors with explanations, as HTML, JSON or plain text. An error is a
 // response with a status of 400 or more, and with plain text or no body, as http.Error writes it.
 // Other responses pass unchanged, such as a website's own page for a 404. No cache may store an
-// error.
+// error. Errors and redirects get cache tags, for a cache that stores them anyway.
 func (p *Pages) Errors(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		held := &holdErrors{ResponseWriter: w}
+		held := &holdErrors{ResponseWriter: w, r: r}
 		next.ServeHTTP(held, r)
 		if held.status != 0 {
 			p.writeError(w, r, held)
@@ -31,6 +32,7 @@ func (p *Pages) Errors(next http.Handler) http.Handler {
 // holdErrors passes a response on unless it is an error.
 type holdErrors struct {
 	http.ResponseWriter
+	r       *http.Request
 	begun   bool
 	status  int // of an error, otherwise 0
 	message strings.Builder
@@ -49,6 +51,9 @@ func Explain(w http.ResponseWriter, cause *Cause) {
 
 // WriteHeader implements http.ResponseWriter.
 func (h *holdErrors) WriteHeader(status int) {
+	if !h.begun && status >= 300 {
+		cachetag.Ensure(h.Header(), h.r, status)
+	}
 	if !h.begun && status >= 400 && plain(h.Header()) {
 		h.begun = true
 		h.status = status

@@ -7,6 +7,7 @@ import (
 	"html/template"
 	"net/http"
 
+	"github.com/underlay/underlay/internal/cachetag"
 	"github.com/underlay/underlay/internal/textfile"
 )
 
@@ -99,6 +100,7 @@ func fixed(contentType string, body []byte) http.Handler {
 		h.Set("Content-Type", contentType)
 		h.Set("Content-Length", length)
 		h.Set("Cache-Control", "public, max-age=300")
+		cachetag.Ensure(h, r, http.StatusOK)
 		h.Set("X-Content-Type-Options", "nosniff")
 		_, _ = w.Write(body) // the client is gone if this fails
 	})

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/cachetag"
 )
 
 // digest is the SHA-256 of a rule's target.
@@ -27,14 +29,8 @@ func (h hashes) has(d digest) bool {
 }
 
 // digestsOf returns the two double hashes of a path below a CID, or below a domain if c is
-// undefined. The older form hashes the CID in base32, the newer one its multihash in base58.
+// undefined.
 func digestsOf(c cid.Cid, domain, below string) []digest {
-	older, newer := domain, "/ipns/"+domain
-	if c.Defined() {
-		older, newer = cid.NewCidV1(c.Type(), c.Hash()).String(), c.Hash().B58String()
-	}
-	if below != "" {
-		newer += "/" + below
-	}
-	return []digest{sha256.Sum256([]byte(older + "/" + below)), sha256.Sum256([]byte(newer))}
+	older, newer := cachetag.DoubleHashes(c, domain, below)
+	return []digest{older, newer}
 }

@@ -26,6 +26,8 @@ type list struct {
 	size   int             // number of rules
 	faults int             // number of invalid lines
 	faulty []fault         // the first invalid lines
+
+	otherLines []string // the text of the rules for nopfs
 }
 
 // content is the input of nopfs.

@@ -20,13 +20,25 @@ type allowedNames struct {
 	policy *Policy
 }
 
+type traceKey struct{}
+
+// WithTrace returns a context in which the Resolve of [Policy.Names] calls a function with each
+// path on the way, including a denied one.
+func WithTrace(ctx context.Context, passed func(path string)) context.Context {
+	return context.WithValue(ctx, traceKey{}, passed)
+}
+
 // Resolve implements namesys.Resolver.
 func (n allowedNames) Resolve(ctx context.Context, p path.Path,
 	options ...namesys.ResolveOption) (namesys.Result, error) {
 	o := namesys.ProcessResolveOptions(options)
 	step := append(options[:len(options):len(options)], namesys.ResolveWithDepth(1))
 	found := namesys.Result{Path: p}
+	passed, traced := ctx.Value(traceKey{}).(func(string))
 	for depth := 1; ; depth++ {
+		if traced {
+			passed(found.Path.String())
+		}
 		if err := n.policy.refuse(found.Path.String(), n.policy.Path(found.Path)); err != nil {
 			return namesys.Result{}, err
 		}

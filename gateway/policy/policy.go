@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +31,10 @@ type Options struct {
 	CopyDir string
 	// Status is the status of denied content whose rule has none: 410 or 451; 0: 410.
 	Status int
+	// Changed is called with the cache tags of the rules that lists have gained or lost, once that is
+	// in force. It is not called for the first version of the lists that Open gets, or every new peer
+	// would empty the CDN. Replace ignores it.
+	Changed func(tags []string)
 
 	Client *http.Client // fetches the lists; nil: a default client
 	Logger *slog.Logger // nil discards
@@ -47,6 +52,8 @@ type Policy struct {
 	log  *slog.Logger
 	next chan Options // new sources for Serve
 
+	changed func(tags []string) // may be nil
+
 	mu      sync.Mutex // held while the rules change
 	status  int
 	dirs    []*directory
@@ -61,6 +68,7 @@ type Policy struct {
 // that cannot be read. [Policy.Serve] keeps the lists up to date.
 func Open(o Options) *Policy {
 	p := &Policy{log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), next: make(chan Options, 1)}
+	p.changed = o.Changed
 	p.rules.Store(&rules{})
 	p.take(o)
 	return p
@@ -104,12 +112,14 @@ func (p *Policy) take(o Options) {
 
 // Serve keeps the lists up to date until ctx ends, and then returns nil.
 func (p *Policy) Serve(ctx context.Context) error {
-	for {
-		stop := p.follow(ctx)
+	for replaced := false; ; replaced = true {
+		stop := p.follow(ctx, replaced)
 		select {
 		case o := <-p.next:
 			stop()
+			before := p.lists()
 			p.take(o)
+			p.report(before, p.lists())
 		case <-ctx.Done():
 			stop()
 			return nil
@@ -118,32 +128,40 @@ func (p *Policy) Serve(ctx context.Context) error {
 }
 
 // follow polls the current sources until stop is called. Only Serve changes the sources.
-func (p *Policy) follow(ctx context.Context) (stop func()) {
+// replaced says that they come from Replace.
+func (p *Policy) follow(ctx context.Context, replaced bool) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	poll := func(check func() (changed bool, next time.Duration)) {
+	poll := func(lists func() []*list, check func() (changed bool, next time.Duration)) {
 		for ctx.Err() == nil {
+			before := lists()
 			changed, next := check()
 			if changed {
 				p.renew()
+			}
+			if isFirst := slices.Contains(before, nil); changed && (replaced || !isFirst) {
+				p.report(before, lists())
 			}
 			syncs.Sleep(ctx, next)
 		}
 	}
 	for _, d := range p.dirs {
-		running.Go(func() { poll(func() (bool, time.Duration) { return d.scan(false), scanEvery }) })
+		running.Go(func() {
+			poll(func() []*list { return d.result.Load().lists },
+				func() (bool, time.Duration) { return d.scan(false), scanEvery })
+		})
 	}
 	for _, s := range p.fetched {
-		running.Go(func() { poll(func() (bool, time.Duration) { return s.refresh(ctx) }) })
+		running.Go(func() {
+			poll(func() []*list { return []*list{s.list.Load()} },
+				func() (bool, time.Duration) { return s.refresh(ctx) })
+		})
 	}
 	return func() { cancel(); running.Wait() }
 }
 
-// renew puts the current lists of all sources into force.
-func (p *Policy) renew() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	lists := append([]*list(nil), p.entries...)
+// lists returns the lists of the directories and the URLs. The caller is Serve, or holds mu.
+func (p *Policy) lists() (lists []*list) {
 	for _, d := range p.dirs {
 		lists = append(lists, d.result.Load().lists...)
 	}
@@ -152,6 +170,14 @@ func (p *Policy) renew() {
 			lists = append(lists, l)
 		}
 	}
+	return lists
+}
+
+// renew puts the current lists of all sources into force.
+func (p *Policy) renew() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	lists := slices.Concat(p.entries, p.lists())
 	next := &rules{lists: lists, status: p.status, generation: p.rules.Load().generation + 1}
 	p.rules.Store(next)
 	size := 0

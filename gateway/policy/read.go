@@ -142,6 +142,7 @@ func (r *reader) match() error {
 			continue
 		}
 		r.size++
+		r.otherLines = append(r.otherLines, left[0].RawValue)
 		r.certain = r.certain || namesContent([]byte(left[0].RawValue))
 		left = left[1:]
 	}

@@ -176,9 +176,10 @@ func (line header) apply(h http.Header, continues bool) {
 // affects neighbouring hosts.
 func isReserved(name string) bool {
 	switch name {
-	case "Accept-Ranges", "Age", "Alt-Svc", "Clear-Site-Data", "Connection", "Content-Length",
-		"Content-Location", "Content-Range", "Date", "Etag", "Ipfs-Uri", "Keep-Alive", "Last-Modified",
-		"Location", "Set-Cookie", "Trailer", "Transfer-Encoding", "Upgrade", "Vary", "X-Request-Id":
+	case "Accept-Ranges", "Age", "Alt-Svc", "Cache-Tag", "Clear-Site-Data", "Connection",
+		"Content-Length", "Content-Location", "Content-Range", "Date", "Etag", "Ipfs-Uri", "Keep-Alive",
+		"Last-Modified", "Location", "Set-Cookie", "Trailer", "Transfer-Encoding", "Upgrade", "Vary",
+		"X-Request-Id":
 		return true
 	}
 	return slices.ContainsFunc([]string{"Proxy-", "Surrogate-", "X-Accel-", "X-Ipfs-", "X-Lighttpd-",

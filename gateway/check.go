@@ -1,0 +1,29 @@
+package gateway
+
+import (
+	"net/http"
+	"regexp"
+	"strings"
+
+	"github.com/underlay/underlay/internal/cachetag"
+)
+
+// checkWord matches the values of cachetag.CheckHeader. A CDN may show them to other visitors.
+var checkWord = regexp.MustCompile(`^[0-9A-Za-z]{1,32}$`)
+
+// answerChecks returns the word of "underlay cdn check", which shows that a response is fresh.
+func answerChecks(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		word := r.Header[cachetag.CheckHeader]
+		if len(word) != 1 || !checkWord.MatchString(word[0]) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		// After a 304, a cache may serve its old copy with the old word.
+		r.Header.Del("If-None-Match")
+		r.Header.Del("If-Modified-Since")
+		serveWithLastWord(next, w, r, func(h http.Header) {
+			h.Set(cachetag.CheckHeader, word[0]+" "+strings.Join(h["Cache-Control"], ", "))
+		})
+	})
+}
