@@ -146,6 +146,7 @@ const (
 	AlertSettings = "settings" // the members' settings name different numbers of copies
 	AlertUpgrade  = "upgrade"  // transfers wait until all members are upgraded
 	AlertBackup   = "backup"   // backups are old, failing or damaged, or a restore cannot read one
+	AlertPurge    = "purge"    // purges of the CDN fail or wait
 )
 
 // Verdict summarizes the state of the cluster in words.

@@ -53,6 +53,18 @@ type Vitals struct {
 
 	// Backup is nil if the peer does not know. An overview merges these into [Overview.Backup].
 	Backup *BackupVitals `json:"backup,omitempty"`
+
+	// Purges is set on the leader, if its settings name a CDN.
+	Purges *PurgeVitals `json:"purges,omitempty"`
+}
+
+// PurgeVitals describes the purges that the CDN has not confirmed.
+type PurgeVitals struct {
+	Waiting int `json:"waiting"`
+	// Longest is the time that the oldest one has waited for this leader, in seconds.
+	Longest float64 `json:"longest"`
+	// Failures has the errors of the last calls to the hook and to Cloudflare, if they failed.
+	Failures []string `json:"failures,omitempty"`
 }
 
 // BackupVitals sums up the backups with content. It names no destination and no cause of a failure;

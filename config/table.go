@@ -131,8 +131,8 @@ func (g *Gateway) contentRows() []Setting {
 		live(&g.DeniedStatus, "gateway.denied_status", "410", checkDeniedStatus,
 			"Status for denied content whose rule has none: 410, or 451 for legal reasons."),
 		fixed(&g.PurgeURL, "gateway.purge_url", "", optional(urlProblem),
-			"URL to call when content is denied, so that a CDN purges it; empty: none. The same on all "+
-				"peers."),
+			"URL to call when content is denied or a name changes, so that a CDN purges it; empty: none. "+
+				"The same on all peers."),
 		fixed(&g.PurgeTokenFile, "gateway.purge_token_file", "", nil,
 			"File with the bearer token for that URL, read for each call."),
 		fixed(&g.CloudflareZone, "gateway.cloudflare_zone", "", optional(zoneProblem),

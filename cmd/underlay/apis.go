@@ -153,6 +153,7 @@ func (s vitals) Vitals(ctx context.Context) (wire.Vitals, error) {
 	v, err := s.Peer.Vitals(ctx)
 	v.FaultyBuckets, _ = s.d.s3.Buckets().Faulty(ctx) // an error must not make this peer look down
 	v.Backup = s.d.backups.Vitals(ctx)
+	v.Purges = s.d.purgeVitals()
 	v.Gateway = gatewayURL(s.d.conf.Gateway)
 	v.Expiring = s.d.expiry.soon()
 	v.Uncertified = s.d.expiry.uncertified()

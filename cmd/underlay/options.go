@@ -118,7 +118,8 @@ func tuning(c config.Config) peer.Tuning {
 // the gateway.
 func (d *daemon) openGateway() (err error) {
 	d.policy = policy.Open(d.policyOptions(d.conf))
-	o := denylist.Options{State: d.peer.Replicated(), Apply: d.deny, Logger: d.log(logging.Gateway)}
+	o := denylist.Options{State: d.peer.Replicated(), Apply: d.deny, RuleFor: d.sites.RuleFor,
+		Logger: d.log(logging.Gateway)}
 	d.denylist, err = denylist.Open(o)
 	if err != nil {
 		return err
@@ -149,6 +150,7 @@ func (d *daemon) policyOptions(c config.Config) policy.Options {
 		Interval: c.Gateway.DenylistInterval,
 		CopyDir:  filepath.Join(c.DataDir, "fetched-denylists"),
 		Status:   c.Gateway.DeniedStatus,
+		Changed:  d.listsChanged(),
 		Logger:   d.log(logging.Gateway),
 	}
 }

@@ -42,6 +42,8 @@ type daemon struct {
 	node      *kuboconfig.Config // as of startup
 	policy    *policy.Policy
 	denylist  *denylist.Denylist
+	purger    *cdn.Purger
+	lists     *cdn.Lists
 	apis
 	features
 	runFile *runfile.Entry // nil: none
@@ -111,6 +113,7 @@ func (d *daemon) openServices(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("read the node's settings: %w", err)
 	}
+	d.openPurges()
 	if err := d.openCoreAPIs(); err != nil {
 		return err
 	}
@@ -136,15 +139,14 @@ func (d *daemon) watchMetrics(ctx context.Context) {
 	d.meter.WatchCluster(d.leadersOverview, d.peer.Moved)
 	d.meter.WatchCertificates(d.expiry.all, d.expiry.uncertified)
 	d.meter.WatchBuckets(func() ([]string, error) { return d.s3.Buckets().Faulty(ctx) })
+	d.meter.WatchPurges(d.purgeVitals)
 	d.meter.WatchBackups(func() *wire.BackupVitals { return d.backups.Vitals(ctx) }, d.peer.Now)
 }
 
 // duties lists everything that only the leader does for the cluster, apart from the membership
 // management inside package consensus.
 func (d *daemon) duties() []duty.Duty {
-	hook := cdn.Hook{URL: d.conf.Gateway.PurgeURL, TokenFile: d.conf.Gateway.PurgeTokenFile}
-	purging := cdn.Purging(d.peer.Replicated(), hook, d.log(logging.Gateway))
-	own := []duty.Duty{purging, d.overview.Watching()}
+	own := append(d.purger.Duties(), d.overview.Watching())
 	return slices.Concat(d.peer.Duties(), own, d.features.duties())
 }
 
@@ -157,7 +159,7 @@ func (d *daemon) tasks(ending context.Context) []task {
 		return stopStatus(d.settings.drainDelay(), d.conf.ShutdownTimeout)
 	}
 	tasks := []task{
-		p.Serve, d.meter.History.Serve, d.policy.Serve, d.denylist.Serve,
+		p.Serve, d.meter.History.Serve, d.policy.Serve, d.denylist.Serve, d.lists.Serve,
 		d.expiry.Serve, d.overview.Serve, d.greet, d.keepAnnounced,
 		func(ctx context.Context) error { return p.FollowState(ctx, d.enforceRules) },
 		func(ctx context.Context) error {

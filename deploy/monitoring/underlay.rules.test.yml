@@ -505,6 +505,25 @@ tests:
             exp_annotations:
               summary: "The gateway on one rejects 2 requests a second, because it is overloaded."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-gateway-is-full
+  - name: UnderlayPurgesWait
+    interval: 1m
+    input_series:
+      - {series: 'underlay_cdn_purge_wait_seconds{cluster="prod", instance="one"}', values: '0+60x9'}
+      - {series: 'underlay_cdn_purge_wait_seconds{cluster="busy", instance="one"}', values: '12x9'}
+      - {series: 'underlay_cdn_purge_failing{cluster="busy", instance="one"}', values: '0x9'}
+      - {series: 'underlay_cdn_purge_failing{cluster="test", instance="one"}', values: '1x9'}
+    alert_rule_test:
+      - alertname: UnderlayPurgesWait
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod}
+            exp_annotations:
+              summary: "Purges fail or wait, so the CDN may still serve denied or replaced content."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#purges-fail-or-wait
+          - exp_labels: {severity: warning, cluster: test}
+            exp_annotations:
+              summary: "Purges fail or wait, so the CDN may still serve denied or replaced content."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#purges-fail-or-wait
   - name: UnderlayBucketFaulty
     interval: 1m
     input_series:

@@ -304,6 +304,15 @@ groups:
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-gateway-is-full
   - name: underlay-s3
     rules:
+      - alert: UnderlayPurgesWait
+        expr: |
+          max by (cluster) (underlay_cdn_purge_wait_seconds) > 120
+            or max by (cluster) (underlay_cdn_purge_failing) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "Purges fail or wait, so the CDN may still serve denied or replaced content."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#purges-fail-or-wait
       - alert: UnderlayBucketFaulty
         expr: |
           max by (cluster) (underlay_s3_faulty_buckets) > 0

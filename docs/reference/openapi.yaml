@@ -1792,7 +1792,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, unplaced, drain, settings, upgrade, backup] }
+              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, unplaced, drain, settings, upgrade, backup, purge] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }
@@ -1940,6 +1940,14 @@ components:
               end: { type: string, format: date-time }
         secret_differs: { type: boolean, description: The secret in its settings is not the one in use. }
         uncertified: { type: array, items: { type: string }, description: Hosts of the gateway without a valid certificate from its authority. }
+        purges:
+          type: object
+          description: The purges that the CDN has not confirmed. Only on a leader with a CDN.
+          required: [waiting, longest]
+          properties:
+            waiting: { type: integer }
+            longest: { type: number, description: Seconds that the oldest has waited for this leader. }
+            failures: { type: array, items: { type: string }, description: Errors of the last calls. }
         faulty_buckets: { type: array, items: { type: string }, description: Buckets with a stored setting that cannot be applied. }
         unmet:
           type: array

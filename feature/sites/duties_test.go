@@ -93,7 +93,8 @@ func (p publisher) purged() purge {
 		}
 	}))
 	hook := cdn.Hook{URL: weburl.URL(server.URL)}
-	_, err := cdn.Purging(p.Replicated(), hook, slog.New(slog.DiscardHandler)).Do(p.admin)
+	o := cdn.Options{State: p.Replicated(), Hook: hook, Logger: slog.New(slog.DiscardHandler)}
+	_, err := cdn.New(o).Duties()[0].Do(p.admin)
 	server.Close()
 	p.check(err)
 	return got

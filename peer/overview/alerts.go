@@ -49,7 +49,7 @@ func (o draft) alerts() []wire.Alert {
 	}
 	all = append(all, slices.Concat(o.roomAlerts(), o.transferAlerts(), o.zoneAlerts(),
 		o.settingAlerts(), o.bucketAlerts(), o.certificateAlerts(),
-		o.backupAlerts())...)
+		o.backupAlerts(), o.purgeAlerts())...)
 	if o.caution != "" {
 		all = append(all, wire.Alert{Kind: wire.AlertVote,
 			Text: strings.ToUpper(o.caution[:1]) + o.caution[1:] + "."})

@@ -20,9 +20,9 @@ func denyCommand(g *globals) *cobra.Command {
 		Use:   "deny",
 		Short: "Deny content on all gateways",
 		Long: "Deny content on the gateways of all peers. A RULE is a CID, the name of a pin, a " +
-			"path that begins with /ipfs/ or /ipns/, or a hash in the form //HASH, as in denylists. A " +
-			"path includes everything below it. A CID is denied wherever it appears. The private APIs " +
-			"still serve denied content.",
+			"path that begins with /ipfs/ or /ipns/, an address of a published name, or a hash in the " +
+			"form //HASH, as in denylists. A path includes everything below it. A CID is denied " +
+			"wherever it appears. The private APIs still serve denied content.",
 	}, denyAddCommand(g), denyRemoveCommand(g), denyListCommand(g))
 }
 
@@ -33,7 +33,7 @@ func denyAddCommand(g *globals) *cobra.Command {
 		Use:   "add RULE...",
 		Short: "Deny content",
 		Long: "Deny content. The new rule replaces an earlier one for the same content. The peers also " +
-			"purge the content from the CDN, if gateway.purge_url is set.",
+			"purge the content from the CDN, if gateway.cloudflare_zone or gateway.purge_url is set.",
 		Example: "  underlay deny add --reason='ticket 17' bafybei...\n" +
 			"  underlay deny add --legal /ipns/example.org/page.html\n" +
 			"  underlay deny add --content 'hxxps://gw[.]example/ipfs/bafybei.../login.html'",

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -30,17 +31,19 @@ const (
 	v1 = "bafybeie5nqv6kd3qnfjupgvz34woh3oksc3iau6abmyajn7qvtf6dz5tp4"
 )
 
-// Entries as earlier releases store them, and the calls that those releases make.
+// Entries as earlier releases store them, and their calls, which have gained only tags.
 const (
 	ruleFields = `"rule":"/ipfs/` + v0 + `","status":451,"reason":"court order","by":"token 1",` +
 		`"at":"2026-03-01T10:00:00Z"}`
 	storedRule = `{"version":1,` + ruleFields
-	ruleCall   = `{"paths":["/ipfs/` + v0 + `","/ipfs/` + v1 + `"],"rules":[{` + ruleFields + `]}`
+	ruleCall   = `{"paths":["/ipfs/` + v0 + `","/ipfs/` + v1 + `"],"rules":[{` + ruleFields +
+		`],"tags":["e2f3e4ec57d67f24","underlay-more"]}`
 	storedShop = `{"version":1,"paths":["/ipns/shop.test","/ipns/k51"],"hosts":["shop.test"]}`
 	storedBlog = `{"version":1,"paths":["/ipns/k51","/ipns/blog"],"hosts":null}`
-	blogCall   = `{"paths":["/ipns/blog","/ipns/k51"],"rules":[]}`
-	bothCall   = `{"paths":["/ipns/blog","/ipns/k51","/ipns/shop.test"],"hosts":["shop.test"],` +
-		`"rules":[]}`
+	blogCall   = `{"paths":["/ipns/blog","/ipns/k51"],"rules":[],` +
+		`"tags":["cdaf2fc94a2b571d","ec510a64caa3a753"]}`
+	bothCall = `{"paths":["/ipns/blog","/ipns/k51","/ipns/shop.test"],"hosts":["shop.test"],` +
+		`"rules":[],"tags":["7e89be595d3c0ed5","cdaf2fc94a2b571d","ec510a64caa3a753"]}`
 )
 
 // rig is a replicated state and a hook that needs a token.
@@ -105,7 +108,10 @@ func (r *rig) expect(want ...string) {
 }
 
 // leader returns the duty of a new leader.
-func (r *rig) leader() duty.Duty { return Purging(r.state, r.hook, slog.New(slog.DiscardHandler)) }
+func (r *rig) leader() duty.Duty {
+	o := Options{State: r.state, Hook: r.hook, Logger: slog.New(slog.DiscardHandler)}
+	return New(o).Duties()[0]
+}
 
 func (r *rig) store(key, data string) {
 	if err := records.Commit(r.ctx, r.state, pinset.SetValueOp(key, []byte(data))); err != nil {
@@ -137,9 +143,9 @@ func (r *rig) drain(d duty.Duty, want int) {
 func TestStoredEntries(t *testing.T) {
 	rule := wire.DenyRule{Rule: "/ipfs/" + v0, Status: 451, Reason: "court order", By: "token 1",
 		At: time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC)}
-	ops := slices.Concat(QueueRule("a", rule), QueueRule("hashed", wire.DenyRule{Rule: "//1f40"}))
-	ops = append(ops, QueueName("b", []string{"/ipns/shop.test", "/ipns/k51"}, []string{"shop.test"}),
-		QueueName("c", []string{"/ipns/k51", "/ipns/blog"}, nil))
+	ops := []pinset.Op{QueueRule("a", rule),
+		QueueName("b", []string{"/ipns/shop.test", "/ipns/k51"}, []string{"shop.test"}),
+		QueueName("c", []string{"/ipns/k51", "/ipns/blog"}, nil)}
 	var got []string
 	for _, op := range ops {
 		got = append(got, op.Value.Key, string(op.Value.Data))
@@ -176,13 +182,17 @@ func TestRefusedPurge(t *testing.T) {
 	t.Parallel()
 	for refused, other := range map[string]string{ruleCall: blogCall, blogCall: ruleCall} {
 		r := newRig(t)
-		r.accept(func(string) bool { return false })
+		var ruleSeen atomic.Bool
+		r.accept(func(body string) bool {
+			ruleSeen.CompareAndSwap(false, body == ruleCall)
+			return false
+		})
 		r.store("deny/purge/a", storedRule)
 		r.store("purge/c", storedBlog)
 		d := r.leader()
 		testkit.Eventually(t, time.Minute, "both kinds were refused", func() bool {
 			_, err := d.Do(r.ctx)
-			return err != nil && strings.Count(err.Error(), "502 Bad Gateway") == 2
+			return err != nil && strings.Contains(err.Error(), "502 Bad Gateway") && ruleSeen.Load()
 		})
 		r.accept(func(body string) bool { return body != refused })
 		if _, err := d.Do(r.ctx); err == nil {

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"sync"
 	"time"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -14,117 +17,146 @@ import (
 	"github.com/underlay/underlay/internal/logging"
 )
 
-const (
-	// ruleDelay is the time between a rule's commit and its purge. By then the other peers no longer
-	// serve the content, so the CDN cannot fetch it again. Names need no delay, because each peer asks
-	// the leader before it resolves one.
-	ruleDelay = time.Second
-	// batch is the number of entries in one call of the hook.
-	batch = 100
-)
-
-// Purging returns the leader's duty that empties the queue. If the hook has no URL, it drops the
-// entries. An entry is deleted only after the hook's response, so a new leader may repeat a call.
-func Purging(s records.State, hook Hook, logger *slog.Logger) duty.Duty {
-	rules := newPurger(ruleEntries(s), "denied content", ruleDelay, hook, logger)
-	names := newPurger(nameEntries(s), "earlier versions of names", 0, hook, logger)
-	do := func(ctx context.Context) (bool, error) {
-		// A hook that refuses one kind of entry still gets the other.
-		moreRules, rulesErr := rules.purge(ctx)
-		moreNames, namesErr := names.purge(ctx)
-		return moreRules || moreNames, errors.Join(rulesErr, namesErr)
-	}
-	return duty.Duty{Name: "purge the CDN", Every: 100 * time.Millisecond, Do: do}
+// Options configure a Purger. State and Logger are required.
+type Options struct {
+	State      records.State
+	Hook       Hook
+	Cloudflare Cloudflare
+	Logger     *slog.Logger
 }
 
-// purger sends one kind of entry to the hook. Only one goroutine at a time may use it.
-type purger[E entry] struct {
-	entries records.Table[E]
-	what    string // the content that the entries purge, for messages
-	delay   time.Duration
-	hook    Hook
-	logger  *slog.Logger
+// target is a receiver of purges. Only one goroutine at a time may use it.
+type target interface {
+	// send sends some of the entries, in their order, and returns those that are confirmed now. It
+	// may return some together with an error, and none without one.
+	send(ctx context.Context, due []*pending) (confirmed []*pending, err error)
+}
 
-	seen       map[uint64]time.Time // when each revision among the entries was first read
+// Purger empties the queue while this peer leads. Any goroutine may use it.
+type Purger struct {
+	o       Options
+	targets map[string]target // by the name in messages
+
+	mu         sync.Mutex
+	queue      []*pending       // as last read
+	failures   map[string]error // the last failure of each target, until it succeeds
 	unreadable logging.Throttle
 }
 
-func newPurger[E entry](entries records.Table[E], what string, delay time.Duration, hook Hook,
-	logger *slog.Logger) *purger[E] {
-	return &purger[E]{entries: entries, what: what, delay: delay, hook: hook, logger: logger,
-		unreadable: logging.Throttle{Logger: logger,
-			Fails: "a purge is unreadable; the CDN may still serve " + what,
-			Works: "no purge of " + what + " is unreadable any more"}}
+// New returns a purger. Without a hook and without Cloudflare, it drops the entries.
+func New(o Options) *Purger {
+	p := &Purger{o: o, targets: make(map[string]target), failures: make(map[string]error),
+		unreadable: logging.Throttle{Logger: o.Logger,
+			Fails: "a purge is unreadable; the CDN may still serve its content",
+			Works: "no purge is unreadable any more"}}
+	if o.Cloudflare.Zone != "" {
+		p.targets["Cloudflare"] = newZone(o.Cloudflare)
+	}
+	if o.Hook.URL != "" || len(p.targets) == 0 {
+		p.targets["the CDN"] = o.Hook
+	}
+	return p
 }
 
-// purge sends one batch of the due entries, and reports whether any entry is left.
-func (p *purger[E]) purge(ctx context.Context) (more bool, err error) {
-	pending, err := p.read(ctx)
+// Duties returns the leader's duties, one for each target. An entry is deleted only after all have
+// confirmed it, so a new leader may repeat a call.
+func (p *Purger) Duties() (all []duty.Duty) {
+	for name := range p.targets {
+		do := func(ctx context.Context) (bool, error) { return p.purge(ctx, name) }
+		all = append(all,
+			duty.Duty{Name: "purge " + name, Every: 100 * time.Millisecond, Do: do})
+	}
+	return all
+}
+
+// purge sends due entries to one target, and reports whether any entry is left.
+func (p *Purger) purge(ctx context.Context, name string) (more bool, err error) {
+	due, err := p.due(ctx, name)
 	if err != nil {
-		return false, fmt.Errorf("read the purges of %s: %w", p.what, err)
+		return false, fmt.Errorf("read the queue of purges: %w", err)
 	}
-	due := p.due(pending, time.Now())
-	if len(due) == 0 {
-		return len(pending) > 0, nil
+	confirmed, failed := p.targets[name].send(ctx, due)
+	if len(confirmed) > 0 && (p.o.Hook.URL != "" || p.o.Cloudflare.Zone != "") {
+		p.o.Logger.Info("purged "+name, "changes", len(confirmed))
 	}
-	if err := p.send(ctx, due); err != nil {
-		return true, fmt.Errorf("the CDN may still serve %s: %w", p.what, err)
+	deletes, more := p.note(name, confirmed, failed)
+	if len(deletes) > 0 {
+		if _, err := p.o.State.Commit(ctx, deletes...); err != nil {
+			return true, fmt.Errorf("mark purges as done: %w", err)
+		}
 	}
-	var deletes []pinset.Op
-	for _, r := range due {
-		deletes = append(deletes, p.entries.Delete(r)) // a replaced entry stays, and is sent again
+	if failed != nil {
+		return true, fmt.Errorf("%s may still serve denied or replaced content: %w", name, failed)
 	}
-	if _, err := p.entries.State.Commit(ctx, deletes...); err != nil {
-		return true, fmt.Errorf("mark the purges of %s as done: %w", p.what, err)
-	}
-	return len(pending) > len(due), nil
+	return more, nil
 }
 
-// read returns the readable entries. The others stay for a leader of a later release.
-func (p *purger[E]) read(ctx context.Context) ([]records.Record[E], error) {
-	var faults []error
-	pending, err := p.entries.Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
-		faults = append(faults, u.Err)
-	})
+// due reads the queue, and returns the entries that have waited for their delay and that a target
+// has not confirmed. The wait counts from the first read, so it depends on no other peer's clock.
+func (p *Purger) due(ctx context.Context, name string) (due []*pending, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	queue, unreadable, err := readQueue(consensus.WithStale(ctx), p.o.State)
 	if err != nil {
 		return nil, err
 	}
-	p.unreadable.Note(errors.Join(faults...))
-	return pending, nil
-}
-
-// due returns the first batch of the entries that have waited for the delay. The wait counts from
-// the first call with an entry, so it depends on no other peer's clock.
-func (p *purger[E]) due(pending []records.Record[E], now time.Time) []records.Record[E] {
-	var due []records.Record[E]
-	seen := make(map[uint64]time.Time)
-	for _, r := range pending {
-		since, known := p.seen[r.Revision]
-		if !known {
-			since = now
+	p.unreadable.Note(errors.Join(unreadable...))
+	known := make(map[identity]*pending, len(p.queue))
+	for _, e := range p.queue {
+		known[e.identity] = e
+	}
+	for i, e := range queue {
+		if earlier := known[e.identity]; earlier != nil {
+			e, queue[i] = earlier, earlier
 		}
-		seen[r.Revision] = since
-		if len(due) < batch && now.Sub(since) >= p.delay {
-			due = append(due, r)
+		if time.Since(e.seen) >= e.delay && !slices.Contains(e.confirmedBy, name) {
+			due = append(due, e)
 		}
 	}
-	p.seen = seen
-	return due
+	p.queue = queue
+	if len(queue) == 0 { // another leader may have sent them
+		clear(p.failures)
+	}
+	return due, nil
 }
 
-// send calls the hook once for all entries, if there is a hook.
-func (p *purger[E]) send(ctx context.Context, due []records.Record[E]) error {
-	if p.hook.URL == "" {
-		return nil
+// note records the result of a send. It returns the deletions of the entries that all targets have
+// confirmed, and whether others are left.
+func (p *Purger) note(name string, confirmed []*pending, failed error) (deletes []pinset.Op,
+	more bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if failed != nil {
+		p.failures[name] = failed
+	} else if len(confirmed) > 0 {
+		delete(p.failures, name)
 	}
-	m := newMessage()
-	for _, r := range due {
-		r.Value.addTo(m)
+	for _, e := range confirmed {
+		e.confirmedBy = append(e.confirmedBy, name)
 	}
-	if err := p.hook.call(ctx, m); err != nil {
-		return err
+	for _, e := range p.queue {
+		if len(e.confirmedBy) == len(p.targets) && len(deletes) < batch {
+			deletes = append(deletes, e.deletion) // a replaced entry stays, and is sent again
+		}
 	}
-	p.logger.Info("purged the CDN of "+p.what, "paths", len(m.Paths), "hosts", len(m.Hosts),
-		"rules", len(m.Rules))
-	return nil
+	return deletes, len(p.queue) > len(deletes)
+}
+
+// Vitals returns the state of the queue as the duties last saw it. It is outdated unless this peer
+// leads.
+func (p *Purger) Vitals() *wire.PurgeVitals {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	v := new(wire.PurgeVitals)
+	for _, e := range p.queue {
+		if len(e.confirmedBy) < len(p.targets) {
+			v.Waiting++
+			v.Longest = max(v.Longest, time.Since(e.seen).Seconds())
+		}
+	}
+	for _, err := range p.failures {
+		v.Failures = append(v.Failures, err.Error())
+	}
+	slices.Sort(v.Failures)
+	return v
 }

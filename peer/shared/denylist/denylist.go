@@ -25,8 +25,10 @@ const maxRules = 10_000
 type Options struct {
 	State records.Leased
 	// Apply replaces the rules that are in force.
-	Apply  func([]wire.DenyRule) error
-	Logger *slog.Logger
+	Apply func([]wire.DenyRule) error
+	// RuleFor returns the rule for an address of a published name, and other texts unchanged.
+	RuleFor func(ctx context.Context, text string) (string, error)
+	Logger  *slog.Logger
 }
 
 // Denylist is the cluster's list. Any goroutine may use it.
@@ -91,8 +93,11 @@ func (d *Denylist) List(ctx context.Context) ([]wire.DenyRule, error) {
 // Add denies content. When it returns, the rule is in force on every peer with a lease. It replaces
 // a rule for the same content. The errors are ErrInvalid, ErrFull and those of consensus.Transact.
 func (d *Denylist) Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, error) {
-	r, err := check(r)
-	if err != nil {
+	var err error
+	if r.Rule, err = d.ruleFor(ctx, r.Rule); err != nil {
+		return r, err
+	}
+	if r, err = check(r); err != nil {
 		return r, err
 	}
 	consensus.Describe(ctx, "deny %s", r.Rule)
@@ -103,6 +108,14 @@ func (d *Denylist) Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, err
 		return r, fmt.Errorf("deny %s: %w", r.Rule, err)
 	}
 	return r, nil
+}
+
+// ruleFor applies Options.RuleFor, if it is set.
+func (d *Denylist) ruleFor(ctx context.Context, text string) (string, error) {
+	if d.o.RuleFor == nil || len(text) > maxRuleBytes { // canonical refuses a long text
+		return text, nil
+	}
+	return d.o.RuleFor(ctx, text)
 }
 
 // adding returns the operations that store a validated rule, and queue its purge.
@@ -118,7 +131,7 @@ func adding(ctx context.Context, s records.State, r wire.DenyRule) ([]pinset.Op,
 		}
 	}
 	stored.Value = recordOf(r)
-	return append([]pinset.Op{rules.Set(stored)}, cdn.QueueRule(id, r)...), nil
+	return []pinset.Op{rules.Set(stored), cdn.QueueRule(id, r)}, nil
 }
 
 // checkRoom returns ErrFull if the list cannot take another rule.
@@ -133,11 +146,14 @@ func checkRoom(ctx context.Context, s records.State) error {
 	return nil
 }
 
-// Remove removes a rule, in any of its forms. The errors are ErrInvalid, ErrNotFound
-// and those of consensus.Transact.
+// Remove removes a rule, in any of its forms, and queues its purge. The errors are ErrInvalid,
+// ErrNotFound and those of consensus.Transact.
 func (d *Denylist) Remove(ctx context.Context, rule string) error {
-	rule, err := canonical(rule)
+	rule, err := d.ruleFor(ctx, rule)
 	if err != nil {
+		return err
+	}
+	if rule, err = canonical(rule); err != nil {
 		return err
 	}
 	consensus.Describe(ctx, "no longer deny %s", rule)
@@ -145,7 +161,7 @@ func (d *Denylist) Remove(ctx context.Context, rule string) error {
 		old, err := d.rules.Get(ctx, idOf(rule))
 		switch {
 		case old.Revision != 0: // even if it is unreadable
-			return []pinset.Op{d.rules.Delete(old)}, nil
+			return []pinset.Op{d.rules.Delete(old), cdn.QueueRemoval(old.ID, rule)}, nil
 		case err != nil:
 			return nil, err
 		}

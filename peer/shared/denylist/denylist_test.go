@@ -112,7 +112,8 @@ func TestRulesReachAllPeers(t *testing.T) {
 	}
 }
 
-// A rule and its purge are stored as earlier releases store them. A hashed rule has no purge.
+// A rule and its purge are stored as earlier releases store them. A removal has a purge that they
+// do not see, because they would report it as a new rule.
 func TestStoredRule(t *testing.T) {
 	const stored = `{"version":1,"rule":"/ipfs/` + v0 + `","status":451,"reason":"court order",` +
 		`"by":"token 1","at":"2026-03-01T10:00:00Z"}`
@@ -134,8 +135,13 @@ func TestStoredRule(t *testing.T) {
 			t.Errorf("%s has %s, %v, want %s", prefix, got.Data, err, stored)
 		}
 	}
-	if purges, err := state.Values(ctx, "deny/purge/"); err != nil || len(purges) != 1 {
-		t.Errorf("%d purges, %v, want one", len(purges), err)
+	if err := d.Remove(ctx, hash); err != nil {
+		t.Fatal(err)
+	}
+	for prefix, want := range map[string]int{"deny/purge/": 2, "deny/stale/": 1} {
+		if purges, err := state.Values(ctx, prefix); err != nil || len(purges) != want {
+			t.Errorf("%s has %d purges, %v, want %d", prefix, len(purges), err, want)
+		}
 	}
 }
 

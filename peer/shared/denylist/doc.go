@@ -3,7 +3,7 @@
 //
 // Promise: an acknowledged rule is in force on the gateway of every peer as soon as that peer has
 // applied its log entry. After a restart or on a new disk it is in force before the gateway serves
-// requests. Each new rule is committed together with its purge, see package cdn.
+// requests. Each change is committed together with its purge, see package cdn.
 //
 // Not promised: a peer that is cut off from the others does not learn new rules, even after a
 // restart.

@@ -164,7 +164,8 @@ func canonicalRoot(namespace, root string) (string, error) {
 		}
 		domain := strings.ToLower(strings.TrimSuffix(root, "."))
 		if !strings.Contains(domain, ".") || strings.ContainsAny(domain, " *?") {
-			return "", fmt.Errorf("%w: %q is neither a key nor a domain", ErrInvalid, root)
+			return "", fmt.Errorf("%w: %q is neither a key nor a domain, nor the label of a published "+
+				"name", ErrInvalid, root)
 		}
 		return domain, nil
 	}

@@ -6,6 +6,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/shared/cdn"
 )
 
 // takenDown is the reason recorded in the rules that published names create and remove.
@@ -36,7 +37,7 @@ func Reinstate(ctx context.Context, s records.State, rule string) ([]pinset.Op, 
 	if err != nil || old.Value.Reason != takenDown {
 		return nil, err
 	}
-	return []pinset.Op{rules.Delete(old)}, nil
+	return []pinset.Op{rules.Delete(old), cdn.QueueRemoval(old.ID, old.Value.Rule)}, nil
 }
 
 // Key returns the same text for all forms of a content path.

@@ -1,0 +1,19 @@
+package meter
+
+import wire "github.com/underlay/underlay/api"
+
+// WatchPurges adds the state of the purges, while vitals returns one. It may be called once.
+func (m *Meter) WatchPurges(vitals func() *wire.PurgeVitals) {
+	m.Registry.MustRegister(collector(func(to sink) {
+		v := vitals()
+		if v == nil {
+			return
+		}
+		to.gauge("underlay_cdn_purges_waiting", float64(v.Waiting),
+			"Purges that the CDN has not confirmed."+onLeader)
+		to.gauge("underlay_cdn_purge_wait_seconds", v.Longest,
+			"Time that the oldest of them has waited for this leader."+onLeader)
+		to.flag("underlay_cdn_purge_failing", len(v.Failures) > 0,
+			"1 if the last call to the CDN has failed, else 0."+onLeader)
+	}))
+}

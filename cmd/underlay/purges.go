@@ -1,0 +1,33 @@
+package main
+
+import (
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/peer/shared/cdn"
+)
+
+// openPurges prepares the purges of the CDN.
+func (d *daemon) openPurges() {
+	g, state, logger := d.conf.Gateway, d.peer.Replicated(), d.log(logging.Gateway)
+	d.lists = &cdn.Lists{State: state, Logger: logger}
+	d.purger = cdn.New(cdn.Options{State: state, Logger: logger,
+		Hook: cdn.Hook{URL: g.PurgeURL, TokenFile: g.PurgeTokenFile},
+		Cloudflare: cdn.Cloudflare{URL: g.CloudflareURL, Zone: g.CloudflareZone,
+			TokenFile: g.CloudflareTokenFile}})
+}
+
+// listsChanged returns the receiver of changes of the denylists, or nil without a CDN.
+func (d *daemon) listsChanged() func(tags []string) {
+	if !d.conf.Gateway.HasCDN() {
+		return nil
+	}
+	return d.lists.Changed
+}
+
+// purgeVitals returns the state of the purges if this peer leads and has a CDN, and otherwise nil.
+func (d *daemon) purgeVitals() *wire.PurgeVitals {
+	if !d.conf.Gateway.HasCDN() || !d.peer.Replicated().Leads() {
+		return nil
+	}
+	return d.purger.Vitals()
+}

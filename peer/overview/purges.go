@@ -1,0 +1,37 @@
+package overview
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// purgePatience is how long a purge may wait for a CDN's rate limit without an alert.
+const purgePatience = 2 * time.Minute
+
+// purgeAlerts returns an alert if the leader's purges fail or wait.
+func (o draft) purgeAlerts() []wire.Alert {
+	leader, ok := o.Peer(o.Leader)
+	if !ok || leader.Purges == nil || leader.Purges.Waiting == 0 {
+		return nil
+	}
+	v := leader.Purges
+	waited := time.Duration(v.Longest * float64(time.Second))
+	a := wire.Alert{Kind: wire.AlertPurge, Text: fmt.Sprintf(
+		"The CDN may still serve denied or replaced content: it has not confirmed %s.",
+		human.Plural(v.Waiting, "purge"))}
+	switch {
+	case len(v.Failures) > 0:
+		a.Repair = "The leader retries. Its last attempt: " +
+			strings.ReplaceAll(strings.Join(v.Failures, "; "), "\n", "; ") + "."
+	case waited > purgePatience:
+		a.Repair = "The oldest has waited " + human.Span(waited) + ", because the CDN limits the " +
+			"rate of purges. If one is urgent, purge the cache by hand."
+	default:
+		return nil
+	}
+	return []wire.Alert{a}
+}

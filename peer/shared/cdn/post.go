@@ -1,0 +1,54 @@
+package cdn
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/underlay/underlay/internal/textfile"
+	"github.com/underlay/underlay/internal/weburl"
+)
+
+const (
+	// callTimeout bounds a call.
+	callTimeout = 30 * time.Second
+	// answerBytes bounds how much of a response is read.
+	answerBytes = 64 << 10
+)
+
+// post sends JSON with the bearer token in a file, if one is named. It follows no redirect, and
+// returns as much of the response's body as has arrived.
+func post(ctx context.Context, url, tokenFile string, body any) (*http.Response, []byte, error) {
+	encoded, err := json.Marshal(body)
+	if err != nil {
+		return nil, nil, fmt.Errorf("encode a purge: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(encoded))
+	if err != nil {
+		return nil, nil, weburl.Hide(err)
+	}
+	req.Header.Set("Content-Type", "application/json")
+	if tokenFile != "" {
+		token, err := textfile.Read(tokenFile)
+		if err != nil {
+			return nil, nil, fmt.Errorf("read the token: %w", err)
+		}
+		req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
+	}
+	// Calls are rare, so no connection stays open.
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
+	resp, err := transport.RoundTrip(req)
+	if err != nil {
+		return nil, nil, weburl.Hide(err)
+	}
+	defer resp.Body.Close()
+	answer, _ := io.ReadAll(io.LimitReader(resp.Body, answerBytes)) // the status may be enough
+	return resp, answer, nil
+}
