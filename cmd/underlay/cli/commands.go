@@ -50,7 +50,7 @@ func Complete(root *cobra.Command, env Environment) {
 		lsCommand(g), getCommand(g), catCommand(g), pinCommand(g), s3Command(g),
 		peersCommand(g), copiesCommand(g), balanceCommand(g),
 		idCommand(g), healthCommand(g), gcCommand(g), eventsCommand(g), auditCommand(g),
-		tokenCommand(g), userCommand(g), denyCommand(g), useCommand(g),
+		tokenCommand(g), userCommand(g), denyCommand(g), cdnCommand(g), useCommand(g),
 		secretCommand(g), accountCommand(g), certsCommand(g))
 	AddToGroup(root, GroupRepair, backupCommand(g), backupsCommand(g), restoreCommand(g),
 		importCommand(g), adoptCommand(g), exportCommand(g), movesCommand(g),

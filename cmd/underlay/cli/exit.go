@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/cmd/underlay/cli/cdncheck"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -60,7 +61,7 @@ func ExitCode(err error) int {
 		return exitUsage
 	case errors.Is(err, ErrNotFound):
 		return exitNotFound
-	case errors.Is(err, client.ErrUnreachable):
+	case errors.Is(err, client.ErrUnreachable), errors.Is(err, cdncheck.ErrUnreachable):
 		return exitUnreachable
 	}
 	return exitFailed

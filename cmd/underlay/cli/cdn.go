@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/underlay/underlay/cmd/underlay/cli/cdncheck"
+	"github.com/underlay/underlay/internal/human"
+)
+
+func cdnCommand(g *globals) *cobra.Command {
+	return commandGroup(&cobra.Command{
+		Use:   "cdn",
+		Short: "Check the CDN in front of the gateway",
+	}, cdnCheckCommand(g))
+}
+
+func cdnCheckCommand(g *globals) *cobra.Command {
+	var purge bool
+	cmd := &cobra.Command{
+		Use:   "check HOST [NAME]",
+		Short: "Find mistakes in the cache rules of a host name",
+		Long: "Send requests through the CDN at HOST, a host name or URL of the gateway or of a " +
+			"website. The check finds caches that keep errors, names or other formats under a page's " +
+			"address, or that make browsers keep them. It uses addresses that no visitor uses, and " +
+			"reads the front page of one published NAME (default: the cluster's first). It takes " +
+			"about 15 seconds. The exit code is 1 if it finds a mistake, and 4 if HOST is unreachable.",
+		Example: "  underlay cdn check gw.example.org\n  underlay cdn check --purge gw.example.org shop",
+	}
+	cmd.Flags().BoolVar(&purge, "purge", false, "also deny a random file for a moment, to see that "+
+		"the CDN drops it; needs the scope admin")
+	return g.withSession(cmd, &purge, func(ctx context.Context, s *session, args []string) error {
+		base, err := baseURL(args[0])
+		if err != nil {
+			return err
+		}
+		o := cdncheck.Options{URL: base, Name: s.firstName}
+		if len(args) > 1 {
+			o.Name = func(context.Context) (string, error) { return args[1], nil }
+		}
+		if purge {
+			o.Allow = s.api.Allow
+			o.Deny = func(ctx context.Context, rule string) error {
+				_, err := s.api.Deny(ctx, rule, 0, "a check of the CDN")
+				return err
+			}
+		}
+		return s.checkCDN(ctx, o)
+	})
+}
+
+// baseURL returns the URL of a host name, or of a URL without a path.
+func baseURL(arg string) (string, error) {
+	if !strings.Contains(arg, "://") {
+		arg = "https://" + arg
+	}
+	u, err := url.Parse(strings.TrimSuffix(arg, "/"))
+	if err != nil || u.Host == "" || u.String() != u.Scheme+"://"+u.Host ||
+		u.Scheme != "http" && u.Scheme != "https" {
+		return "", usagef("HOST must be a host name, or a URL without a path, such as " +
+			"https://gw.example.org")
+	}
+	return u.String(), nil
+}
+
+// firstName returns the label of a published name that visitors can open, or "".
+func (s *session) firstName(ctx context.Context) (string, error) {
+	names, err := s.api.Names(ctx)
+	if err != nil {
+		return "", fmt.Errorf("find a published name for the check, or give one as NAME: %w", err)
+	}
+	for _, n := range names {
+		if !n.Plain && n.Gone == nil && n.Current().Cid != "" {
+			return n.Label, nil
+		}
+	}
+	return "", nil
+}
+
+// checkCDN prints the findings of a check, and returns an error if any is a mistake.
+func (s *session) checkCDN(ctx context.Context, o cdncheck.Options) error {
+	mistakes := 0
+	o.Found = func(f cdncheck.Finding) {
+		label, short := f.Result, ""
+		if f.Result == cdncheck.Failed {
+			mistakes++
+			label, short = "FAILED", f.Check
+		}
+		line := fmt.Sprintf("%-8s%s: %s", label, f.Check, printable(f.Text))
+		if f.Repair != "" {
+			line += "\n        " + f.Repair
+		}
+		_ = s.result(f, short, line) // finish reports a failed write
+	}
+	err := cdncheck.Run(ctx, o)
+	if mistakes > 0 {
+		return cmp.Or(err, fmt.Errorf("%s of %s failed; see docs/operate/cloudflare.md",
+			human.Plural(mistakes, "check"), o.URL))
+	}
+	return err
+}

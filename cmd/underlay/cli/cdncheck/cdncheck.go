@@ -1,0 +1,193 @@
+// Package cdncheck finds mistakes in the rules of a cache in front of the gateway.
+//
+// Each request carries a random word that the gateway returns, so a response with another word
+// comes from a cache. This works with every CDN.
+//
+// Promise: the check leaves no wrong response under an address that visitors use. Its files are
+// random, and are contained in their CIDs. It requests a real page only as a browser would.
+//
+// Start reading at [Run], then checks.go.
+package cdncheck
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ipfs/go-cid"
+	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/cachetag"
+)
+
+// ErrUnreachable means that the host does not respond, or reports that it is unavailable.
+var ErrUnreachable = errors.New("cannot reach the gateway")
+
+// Results of a Finding.
+const (
+	OK      = "ok"
+	Failed  = "failed"
+	Skipped = "skipped"
+)
+
+// Finding is the result of one check.
+type Finding struct {
+	Check  string `json:"check"`
+	Result string `json:"result"`
+	Text   string `json:"text"`
+	Repair string `json:"repair,omitempty"`
+}
+
+// Options configure a check. Only Deny and Allow may be nil.
+type Options struct {
+	URL string // scheme and host
+	// Name returns a name to request below /ipns/, or "". It is not called for a website's host.
+	Name func(context.Context) (string, error)
+	// Deny and Allow change the cluster's rules. Without them the purge is not checked.
+	Deny, Allow func(ctx context.Context, rule string) error
+	Found       func(Finding)
+}
+
+// checker is one run.
+type checker struct {
+	Options
+	client *http.Client
+	// page is the path of a published page; empty: there is none.
+	page string
+	// missing is a path that returns an error.
+	missing string
+}
+
+// Run checks a host, and reports each finding as it comes. An error means that the check is
+// incomplete.
+func Run(ctx context.Context, o Options) error {
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment}
+	defer transport.CloseIdleConnections()
+	c := &checker{Options: o, client: &http.Client{Transport: transport, Timeout: time.Minute}}
+	checks, err := c.plan(ctx)
+	if err != nil {
+		return err
+	}
+	for _, check := range checks {
+		f, err := check(ctx)
+		if err != nil {
+			return err
+		}
+		o.Found(f)
+	}
+	return nil
+}
+
+type check = func(context.Context) (Finding, error)
+
+// plan returns the checks for the kind of the host.
+func (c *checker) plan(ctx context.Context) ([]check, error) {
+	f := newFile()
+	first, err := c.get(ctx, f.path, "")
+	switch {
+	case err != nil:
+		return nil, err
+	case !first.fresh:
+		return nil, fmt.Errorf("%s returned status %d without the header %s; check that it leads to "+
+			"a gateway of this release, and that the CDN lets this program and the header pass",
+			c.URL, first.status, cachetag.CheckHeader)
+	case first.body != f.text && c.Deny != nil:
+		return nil, fmt.Errorf("%s serves no files below /ipfs/; check the purge with the gateway's "+
+			"host name", c.URL)
+	case first.body != f.text: // a website
+		c.page, c.missing = "/", "/.well-known/"+rand.Text()
+		return []check{c.errorPages, c.browsers, c.names}, nil
+	}
+	name, err := c.Name(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if name != "" {
+		c.page = "/ipns/" + name + "/"
+	}
+	c.missing = newFile().path + "/missing.png"
+	return []check{c.files, c.formats, c.query, c.errorPages, c.browsers, c.names, c.purge}, nil
+}
+
+// file is a random file that every gateway can serve, because its CID contains it.
+type file struct{ path, text string }
+
+func newFile() file {
+	text := rand.Text()
+	sum, _ := multihash.Encode([]byte(text), multihash.IDENTITY) // never fails
+	return file{"/ipfs/" + cid.NewCidV1(cid.Raw, sum).String(), text}
+}
+
+// response is the answer to one request.
+type response struct {
+	status     int
+	kind, body string
+	word       string // of the request that reached the gateway
+	fresh      bool   // that was this request
+	// sent and received are the Cache-Control of the gateway and of the CDN.
+	sent, received string
+}
+
+// get requests a path, with an Accept header unless that is empty. It follows redirects.
+func (c *checker) get(ctx context.Context, path, accept string) (r response, err error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.URL+path, nil)
+	if err != nil {
+		return r, fmt.Errorf("request %s: %w", path, err)
+	}
+	word := rand.Text()
+	req.Header.Set(cachetag.CheckHeader, word)
+	req.Header.Set("User-Agent", "underlay-cdn-check")
+	if accept != "" {
+		req.Header.Set("Accept", accept)
+	}
+	resp, err := c.client.Do(req)
+	if err != nil {
+		return r, fmt.Errorf("%w: %w", ErrUnreachable, err)
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
+	if err != nil {
+		return r, fmt.Errorf("%w: read %s: %w", ErrUnreachable, req.URL, err)
+	}
+	if resp.StatusCode >= http.StatusInternalServerError ||
+		resp.StatusCode == http.StatusTooManyRequests {
+		return r, fmt.Errorf("%w: %s returned %s", ErrUnreachable, req.URL, resp.Status)
+	}
+	r = response{status: resp.StatusCode, kind: resp.Header.Get("Content-Type"), body: string(body),
+		received: strings.Join(resp.Header["Cache-Control"], ", ")}
+	r.word, r.sent, _ = strings.Cut(resp.Header.Get(cachetag.CheckHeader), " ")
+	r.fresh = r.word == word
+	return r, nil
+}
+
+// tries is the number of requests in which a cache must show a hit. A CDN may have several.
+const tries = 4
+
+// fill requests a path until the response comes from a cache, and returns the last one.
+func (c *checker) fill(ctx context.Context, path string) (r response, err error) {
+	for range tries {
+		if r, err = c.get(ctx, path, ""); err != nil || !r.fresh {
+			break
+		}
+	}
+	return r, err
+}
+
+// lifetime returns the first of the named lifetimes that a Cache-Control has, or 0.
+func lifetime(cacheControl string, names ...string) time.Duration {
+	for _, name := range names {
+		for directive := range strings.SplitSeq(strings.ToLower(cacheControl), ",") {
+			value, has := strings.CutPrefix(strings.TrimSpace(directive), name+"=")
+			if seconds, err := strconv.ParseUint(value, 10, 32); has && err == nil {
+				return time.Duration(seconds) * time.Second
+			}
+		}
+	}
+	return 0
+}

@@ -1,0 +1,201 @@
+package cdncheck
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+const (
+	// longestWait bounds the wait for a page to expire, and for a purge.
+	longestWait = time.Minute
+	// grace covers caches that count in whole seconds.
+	grace = 2 * time.Second
+)
+
+// Repairs, in the words of Cloudflare's dashboard.
+const (
+	followOrigin = `Set the Edge TTL to "Use cache-control header if present, bypass cache if ` +
+		`not", without a status code TTL.`
+	bypassFormats = "Bypass the cache if Accept contains application/vnd.ip or application/x-tar."
+)
+
+func passed(check, text string) (Finding, error) { return Finding{check, OK, text, ""}, nil }
+
+func skipped(check, text string) (Finding, error) { return Finding{check, Skipped, text, ""}, nil }
+
+func failed(check, text, repair string) (Finding, error) {
+	return Finding{check, Failed, text, repair}, nil
+}
+
+// files checks that immutable content is cached at all.
+func (c *checker) files(ctx context.Context) (Finding, error) {
+	switch r, err := c.fill(ctx, newFile().path); {
+	case err != nil:
+		return Finding{}, err
+	case r.fresh:
+		return failed("files", "every request for a file reaches the gateway",
+			`Make the whole host name "Eligible for cache".`)
+	}
+	return passed("files", "content below /ipfs/ is cached")
+}
+
+// formats checks that a file and the formats that Accept selects never replace each other.
+func (c *checker) formats(ctx context.Context) (Finding, error) {
+	for _, format := range []string{"application/vnd.ipld.car", "application/vnd.ipld.raw",
+		"application/x-tar"} {
+		f := newFile()
+		if _, err := c.get(ctx, f.path, format); err != nil {
+			return Finding{}, err
+		}
+		plain, err := c.fill(ctx, f.path)
+		if err != nil {
+			return Finding{}, err
+		}
+		if strings.HasPrefix(plain.kind, format) {
+			return failed("formats", "after one request for "+format+", all visitors get that format "+
+				"in place of the file", bypassFormats+" "+followOrigin)
+		}
+		again, err := c.get(ctx, f.path, format)
+		if err != nil {
+			return Finding{}, err
+		}
+		if !strings.HasPrefix(again.kind, format) {
+			return failed("formats", "a request for "+format+" gets "+again.kind, bypassFormats)
+		}
+	}
+	return passed("formats", "Accept selects other formats, and they do not replace the file")
+}
+
+// query checks that the query is a part of the cache key.
+func (c *checker) query(ctx context.Context) (Finding, error) {
+	f := newFile()
+	if _, err := c.fill(ctx, f.path); err != nil {
+		return Finding{}, err
+	}
+	switch r, err := c.get(ctx, f.path+"?format=car", ""); {
+	case err != nil:
+		return Finding{}, err
+	case !strings.HasPrefix(r.kind, "application/vnd.ipld.car"):
+		return failed("query", "?format=car and the file share one cached response",
+			"Keep the whole query string in the cache key.")
+	}
+	return passed("query", "each query has its own cached response")
+}
+
+// errorPages checks that an error is not cached.
+func (c *checker) errorPages(ctx context.Context) (Finding, error) {
+	switch r, err := c.fill(ctx, c.missing); {
+	case err != nil:
+		return Finding{}, err
+	case r.status < http.StatusBadRequest:
+		return skipped("errors", "the website has a page for every path")
+	case !r.fresh:
+		return failed("errors", fmt.Sprintf("a %d is cached, so a passing fault would stay", r.status),
+			followOrigin)
+	}
+	return passed("errors", "errors are not cached")
+}
+
+// openPage requests the page under a new query, and returns that path. why says why the page cannot
+// be checked.
+func (c *checker) openPage(ctx context.Context) (path string, r response, why string, err error) {
+	if c.page == "" {
+		return "", r, "no name is published; publish one, and check again", nil
+	}
+	path = c.page + "?underlay-check=" + rand.Text()
+	switch r, err = c.get(ctx, path, ""); {
+	case err != nil:
+	case r.status != http.StatusOK:
+		err = fmt.Errorf("%s returned status %d; check a host or a name with a front page",
+			c.URL+c.page, r.status)
+	case !r.fresh:
+		why = "the cache ignores the query, or keeps an old redirect"
+	}
+	return path, r, why, err
+}
+
+// browsers checks that the CDN does not lengthen the time for which browsers keep a page.
+func (c *checker) browsers(ctx context.Context) (Finding, error) {
+	switch _, r, why, err := c.openPage(ctx); {
+	case err != nil:
+		return Finding{}, err
+	case why != "":
+		return skipped("browsers", why)
+	case lifetime(r.received, "max-age") > lifetime(r.sent, "max-age"):
+		return failed("browsers", fmt.Sprintf("browsers get %q for a name in place of %q, and no "+
+			"purge reaches them", r.received, r.sent), `Set the Browser TTL to "Respect origin".`)
+	}
+	return passed("browsers", "browsers get the gateway's lifetime for a name")
+}
+
+// names checks that a page below a name expires when the gateway says so.
+func (c *checker) names(ctx context.Context) (Finding, error) {
+	path, first, why, err := c.openPage(ctx)
+	wait := lifetime(first.sent, "s-maxage", "max-age")
+	switch {
+	case err != nil:
+		return Finding{}, err
+	case c.page == "":
+		return skipped("names", why)
+	case why != "":
+		return failed("names", why, "Keep the whole query string in the cache key. "+followOrigin)
+	case wait > longestWait:
+		return skipped("names", fmt.Sprintf("%s may be cached for %s; check another name", c.page, wait))
+	case !syncs.Sleep(ctx, wait+grace):
+		return Finding{}, ctx.Err()
+	}
+	switch later, err := c.get(ctx, path, ""); {
+	case err != nil:
+		return Finding{}, err
+	case later.word == first.word:
+		return failed("names", fmt.Sprintf("%s is still cached after its lifetime of %s", c.page, wait),
+			followOrigin)
+	}
+	return passed("names", fmt.Sprintf("%s expires after %s", c.page, wait))
+}
+
+// purge checks that the CDN drops a denied file.
+func (c *checker) purge(ctx context.Context) (_ Finding, err error) {
+	if c.Deny == nil {
+		return skipped("purge", "add --purge to check that denied content leaves the cache")
+	}
+	f := newFile()
+	switch r, err := c.fill(ctx, f.path); {
+	case err != nil:
+		return Finding{}, err
+	case r.fresh:
+		return skipped("purge", "files are not cached")
+	}
+	if err := c.Deny(ctx, f.path); err != nil {
+		return Finding{}, fmt.Errorf("deny a file for the check: %w", err)
+	}
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), longestWait)
+		defer cancel()
+		if left := c.Allow(ctx, f.path); left != nil {
+			err = errors.Join(err, fmt.Errorf("remove the rule %s of the check: %w", f.path, left))
+		}
+	}()
+	for began := time.Now(); time.Since(began) < longestWait && syncs.Sleep(ctx, time.Second/2); {
+		switch r, err := c.get(ctx, f.path, ""); {
+		case err != nil:
+			return Finding{}, err
+		case r.status == http.StatusGone, r.status == http.StatusUnavailableForLegalReasons:
+			return passed("purge", "a denied file left the cache after "+
+				time.Since(began).Round(time.Second).String())
+		}
+	}
+	if ctx.Err() != nil {
+		return Finding{}, ctx.Err()
+	}
+	return failed("purge", "a denied file is still cached after a minute",
+		"Set gateway.cloudflare_zone or gateway.purge_url on all peers. "+
+			`"underlay status" shows failed purges.`)
+}
