@@ -53,7 +53,8 @@ type resolution struct {
 	file    string
 	caching string
 	// version has everything above that a cached response depends on. The aliases are a part of it,
-	// because a cached response has passed the denials of each. So are the tags of the names on the way.
+	// because a cached response has passed the denials of each. So are the tags of the names on the
+	// way.
 	version string
 
 	revision uint64
@@ -80,8 +81,8 @@ func (v *visit) newResolution(address string, ttl time.Duration) (*resolution, e
 		n.name, n.file, n.caching = name, name.Files[v.root[1]], untilChanged
 		n.aliases = append(n.aliases, name.Addresses...)
 	}
-	n.version = strings.Join(slices.Concat(
-		[]string{strings.Join(n.root, "/"), n.name.Title, n.file, v.tags.String()}, n.aliases[1:]), "\x00")
+	n.version = strings.Join(slices.Concat([]string{strings.Join(n.root, "/"), n.name.Title, n.file,
+		v.tags.String()}, n.aliases[1:]), "\x00")
 	return n, nil
 }
 
