@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"encoding/pem"
 	"fmt"
 	"io"
@@ -26,7 +27,8 @@ import (
 // pebble is the ACME test server with its DNS server. Both stay on loopback.
 type pebble struct {
 	dns      *dnstest.Server
-	settings string // for the peers
+	settings string            // a file for the peers
+	gateway  map[string]string // the settings in its section gateway
 	roots    *x509.CertPool
 	// route returns the address that gets a challenge over TLS or HTTP; empty: none.
 	route atomic.Pointer[func(secure bool) string]
@@ -68,9 +70,11 @@ func startPebble(t *testing.T, lifetime time.Duration) *pebble {
 		a.roots.AppendCertsFromPEM(root)
 		return err
 	})
-	a.settings = settingsFile(t, fmt.Sprintf("gateway: {tls_listen: '127.0.0.1:8443', sites_domain: "+
-		"sites.test, dns_server: %q, acme_directory: 'https://%s/dir', acme_roots_file: %q}\n"+
-		"ipfs: {Gateway: {NoDNSLink: true}}", a.dns.Addr, listen, filepath.Join(dir, "cert")))
+	a.gateway = map[string]string{"tls_listen": "127.0.0.1:8443", "sites_domain": "sites.test",
+		"dns_server": a.dns.Addr, "acme_directory": "https://" + listen + "/dir",
+		"acme_roots_file": filepath.Join(dir, "cert")}
+	section, _ := json.Marshal(a.gateway) // strings always encode
+	a.settings = settingsFile(t, "gateway: "+string(section)+"\nipfs: {Gateway: {NoDNSLink: true}}")
 	return a
 }
 
@@ -252,10 +256,21 @@ func TestCertificateIsRetriedAndRenewed(t *testing.T) {
 
 // Members of both releases serve the certificates that the other one has obtained.
 func TestCertificatesDuringUpgrade(t *testing.T) {
-	releaseProgram(t, previousRelease) // skips the test before Pebble starts
-	a := startPebble(t, time.Hour)
+	old := releaseProgram(t, previousRelease)
+	a, c := startPebble(t, time.Hour), newCluster(t)
 	a.dns.Set("shop.sites.test A 127.0.0.1")
-	c, old := startRelease(t, previousRelease, "UNDERLAY_CONFIG="+a.settings)
+	for _, p := range c.prepareThree() {
+		p.program = old
+		changeSettings(t, p, func(settings map[string]any) {
+			for key, value := range a.gateway {
+				set(settings, "gateway", key, value)
+			}
+			set(settings, "gateway", "tls_listen", p.gatewayAddr(true))
+			set(settings, "ipfs", "Gateway", map[string]any{"NoDNSLink": true})
+		})
+	}
+	t.Cleanup(c.close)
+	c.RestartReady(c.Peers...)
 	c.learnIDs()
 	u := c.shell()
 	testkit.WriteTree(t, u.dir, map[string]string{"shop/index.html": "shop"})

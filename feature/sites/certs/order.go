@@ -161,7 +161,8 @@ func (c *Certs) order(ctx context.Context, r hostRecord) {
 	}
 	ended := c.o.Now()
 	c.save(ctx, host, func(stored *record) {
-		if stored.Authority == "" { // an earlier release has written or removed the record
+		// An earlier release may have written or removed the record, or renewed the certificate.
+		if stored.Authority == "" && (o.err == nil || stored.PEM == v.PEM) {
 			*stored = v
 		}
 		// A failure counts only for the order that is still the latest.
@@ -233,7 +234,8 @@ func (c *Certs) save(ctx context.Context, host string, change func(*record)) {
 }
 
 // update changes the current record of a host, unless change fails or changes nothing.
-func (c *Certs) update(ctx context.Context, host string, change func(*record) error) (record, error) {
+func (c *Certs) update(ctx context.Context, host string,
+	change func(*record) error) (record, error) {
 	for {
 		r, err := c.hosts.Get(ctx, host)
 		if err != nil && r.Revision == 0 { // an unreadable record is replaced

@@ -50,9 +50,9 @@ func (c *check) explainAlias() {
 	if n := len(c.want.aliases); n > 0 {
 		balancer = c.want.aliases[n-1]
 	}
-	r.Text += fmt.Sprintf(" Providers call this record ALIAS, ANAME or a flattened CNAME; in Route 53 "+
-		"it is an alias to %s. If yours has none, use the domain www.%s, and redirect %[2]s to it. "+
-		"Enter no IP addresses unless the operator says that they never change.", balancer, r.Host)
+	r.Text += fmt.Sprintf(" Providers call this record ALIAS, ANAME or a flattened CNAME; in "+
+		"Route 53 it is an alias to %s. If yours has none, use the domain www.%s, and redirect %[2]s "+
+		"to it. Enter no IP addresses unless the operator says that they are fixed.", balancer, r.Host)
 }
 
 // checkForward checks a host whose visitors are redirected to its www host by another server.
