@@ -45,6 +45,18 @@ func customEndpoints(ctx context.Context, conf aws.Config) (map[string]string, e
 	return found, nil
 }
 
+// S3EndpointOfEnvironment returns the endpoint that the variables set for S3, or "". It reads no
+// shared file.
+func S3EndpointOfEnvironment(ctx context.Context) (string, error) {
+	env, err := config.NewEnvConfig()
+	if err != nil {
+		return "", fmt.Errorf("read the AWS settings: %w", err)
+	}
+	custom, err := customEndpoints(ctx,
+		aws.Config{ConfigSources: []any{env}, BaseEndpoint: &env.BaseEndpoint})
+	return custom["s3"], err
+}
+
 // customEndpoint follows AWS's order: the service's variable, AWS_ENDPOINT_URL, the service's section
 // in the shared config file, and the profile's endpoint_url.
 func customEndpoint(ctx context.Context, conf aws.Config, id string) (string, error) {

@@ -31,7 +31,11 @@ func backupsCommand(g *globals) *cobra.Command {
 			"names damaged and missing files, and the content that is lost with them; it fails if there " +
 			"is any. The next backup writes lost blocks again, if the cluster has them.",
 	}, func(ctx context.Context, s *session, args []string) error {
-		return s.showJob(ctx, wire.BackupRequest{Kind: wire.JobCheck, BackupPlace: s.backupPlace(args)})
+		at, err := s.backupPlace(ctx, args)
+		if err != nil {
+			return err
+		}
+		return s.showJob(ctx, wire.BackupRequest{Kind: wire.JobCheck, BackupPlace: at})
 	})
 	cmd.AddCommand(check, pruneCommand(g), stopJobCommand(g))
 	return cmd
@@ -66,18 +70,22 @@ func stopJobCommand(g *globals) *cobra.Command {
 }
 
 // backupPlace returns the place in the optional argument of a command.
-func (s *session) backupPlace(args []string) (at wire.BackupPlace) {
+func (s *session) backupPlace(ctx context.Context, args []string) (at wire.BackupPlace, err error) {
 	if len(args) > 0 {
 		at.From = absolute(args[0])
 	}
 	if strings.HasPrefix(at.From, "s3://") {
-		at.S3 = s.s3Access()
+		at.S3, err = s.s3Access(ctx)
 	}
-	return at
+	return at, err
 }
 
 func listSnapshots(ctx context.Context, s *session, args []string) error {
-	found, err := s.api.Snapshots(ctx, s.backupPlace(args))
+	at, err := s.backupPlace(ctx, args)
+	if err != nil {
+		return err
+	}
+	found, err := s.api.Snapshots(ctx, at)
 	if err == nil && len(found.All) == 0 {
 		s.note("%s has no snapshots", printable(found.Place))
 	} else if err == nil {

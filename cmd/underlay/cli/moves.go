@@ -19,6 +19,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/internal/aws"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/internal/textfile"
@@ -175,11 +176,12 @@ func (g *globals) moving(cmd *cobra.Command, r *wire.MoveRequest,
 		"without progress (default 2m)")
 	detach := cmd.Flags().Bool("no-wait", false, "return at once; see \"underlay moves\"")
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
-		if err := prepare(s, args); err != nil {
-			return err
+		err := prepare(s, args)
+		if err == nil && strings.HasPrefix(r.From+r.To, "s3://") {
+			r.S3, err = s.s3Access(ctx)
 		}
-		if strings.HasPrefix(r.From+r.To, "s3://") {
-			r.S3 = s.s3Access()
+		if err != nil {
+			return err
 		}
 		m, err := s.api.StartMove(ctx, *r)
 		if err != nil {
@@ -193,11 +195,11 @@ func (g *globals) moving(cmd *cobra.Command, r *wire.MoveRequest,
 }
 
 // s3Access returns the access to buckets in the usual AWS variables.
-func (s *session) s3Access() wire.S3Access {
+func (s *session) s3Access(ctx context.Context) (wire.S3Access, error) {
+	endpoint, err := aws.S3EndpointOfEnvironment(ctx)
 	env := func(name string) string { return variable(s.Lookup, "AWS_"+name) }
-	return wire.S3Access{Endpoint: cmp.Or(env("ENDPOINT_URL_S3"), env("ENDPOINT_URL")),
-		Region: cmp.Or(env("REGION"), env("DEFAULT_REGION")), Key: env("ACCESS_KEY_ID"),
-		Secret: env("SECRET_ACCESS_KEY"), Session: env("SESSION_TOKEN")}
+	return wire.S3Access{Endpoint: endpoint, Region: cmp.Or(env("REGION"), env("DEFAULT_REGION")),
+		Key: env("ACCESS_KEY_ID"), Secret: env("SECRET_ACCESS_KEY"), Session: env("SESSION_TOKEN")}, err
 }
 
 // followMove shows the progress of a move until it ends.

@@ -50,7 +50,11 @@ func restoreCommand(g *globals) *cobra.Command {
 		case named && r.Snapshot == "":
 			return usagef("--snapshot is empty")
 		case isDestination(args):
-			r.BackupPlace = s.backupPlace(args)
+			at, err := s.backupPlace(ctx, args)
+			if err != nil {
+				return err
+			}
+			r.BackupPlace = at
 			return s.restoreSnapshot(ctx, how, r)
 		case named || r.Wait:
 			return usagef("--snapshot and --wait need a destination, and %s is no directory here; end "+
