@@ -45,8 +45,10 @@ func newRig(t *testing.T) *rig {
 }
 
 // newIdleRig returns a rig whose moves wait for serve.
-func newIdleRig(t *testing.T) *rig {
-	r, logger := &rig{peer: peertest.Start(t, withSecret)}, slog.New(slog.DiscardHandler)
+func newIdleRig(t *testing.T) *rig { return newIdleRigOn(t, peertest.Start(t, withSecret)) }
+
+func newIdleRigOn(t *testing.T, p *peer.Peer) *rig {
+	r, logger := &rig{peer: p}, slog.New(slog.DiscardHandler)
 	var err error
 	r.accounts, err = accounts.Open(r.peer, accounts.Options{Logger: logger})
 	must(t, err)

@@ -23,10 +23,12 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/ipfs"
 	store "github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
 // countingStore counts the questions about blocks.
@@ -281,10 +283,15 @@ func repoWithBlock(t *testing.T, b blocks.Block) string {
 	return dir
 }
 
-// A real run ends when the account is full.
-func TestDryRunFindsAFullQuota(t *testing.T) {
+// A real run ends when the account or the peer is full.
+func TestDryRunFindsALackOfRoom(t *testing.T) {
 	t.Parallel()
-	r := newRig(t)
+	const room = 4 << 20
+	r := newIdleRigOn(t, peertest.Start(t, func(o *peer.Options) {
+		withSecret(o)
+		o.Space.Max = room
+	}))
+	r.serve(t)
 	var q wire.MoveRequest
 	for says, account := range map[string]consensus.Owner{
 		"max_pins":  {Name: "user ann", MaxPins: 1},
@@ -297,5 +304,10 @@ func TestDryRunFindsAFullQuota(t *testing.T) {
 			done := r.await(t, started.ID, wire.MoveStatus.Ended)
 			contains(t, fmt.Sprint(done.Error, done.Problems), says)
 		}
+	}
+	q.From = tempFile(t, "large.car", testkit.TextCAR(string(make([]byte, room+1))))
+	for _, q.DryRun = range []bool{true, false} {
+		done := r.finish(t, q)
+		contains(t, fmt.Sprint(done.Error, done.Problems), "storage.max")
 	}
 }

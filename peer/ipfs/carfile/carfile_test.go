@@ -62,6 +62,7 @@ func importCases(t *testing.T) []importCase {
 	errNetwork := errors.New("connection lost")
 	const prefix = car.PragmaSize + car.HeaderSize
 	second, zeros := version2(t, both), make([]byte, 100_000)
+	holed := slices.Concat(first, zeros, both[len(first):])
 	padded := slices.Concat(second[:prefix], first, zeros[:len(both)-len(first)], []byte("index"))
 	return []importCase{
 		{name: "version 1", file: bytes.NewReader(both), stored: []string{"one", "two"}},
@@ -82,7 +83,7 @@ func importCases(t *testing.T) []importCase {
 		{name: "version 2, padded inside", file: bytes.NewReader(padded), stored: []string{"one"}},
 		{name: "version 2, padded outside", file: bytes.NewReader(slices.Concat(second, zeros)),
 			stored: []string{"one", "two"}},
-		{name: "block after zeros", file: bytes.NewReader(slices.Concat(first, zeros, both[len(first):])),
+		{name: "block after zeros", file: bytes.NewReader(holed),
 			stored: []string{"one"}, badBlock: 2, cause: errAfterPadding},
 		{name: "version 2 ends between blocks", file: bytes.NewReader(second[:prefix+len(first)]),
 			stored: []string{"one"}, badBlock: 2, cause: io.ErrUnexpectedEOF},

@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -55,8 +56,9 @@ func TestEarlierReleasesGetNoLargeBlock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = stream.Write(append([]byte{kindGet, byte(large.Cid().ByteLen())}, large.Cid().Bytes()...))
-	if err := errors.Join(err, stream.CloseWrite()); err != nil {
+	out := bufio.NewWriter(stream)
+	err = writeRequest(out, request{kindGet, large.Cid()})
+	if err := errors.Join(err, out.Flush(), stream.CloseWrite()); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := io.ReadAll(stream); err != nil || !bytes.Equal(got, []byte{answerAbsent}) {
