@@ -90,8 +90,9 @@ func cell(label, text string) field { return field{label: label, name: normal(la
 func member(label string, raw json.RawMessage) field {
 	f := field{label: label, name: normal(label)}
 	switch raw[0] {
-	case '"', 'n':
-		_ = json.Unmarshal(raw, &f.text) // it is a string or null
+	case 'n':
+	case '"':
+		f.text = unquoted(raw)
 	case '{', '[':
 		var link map[string]string
 		if len(bytes.TrimSpace(raw[1:len(raw)-1])) == 0 {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"unicode/utf8"
 
@@ -121,30 +120,64 @@ func (l *list) readRecord(record []field, line int) error {
 	return l.emit(it)
 }
 
-// itemsOf returns the items of a valid array.
+// itemsOf returns the items of a valid array, or the names and values of a valid object in turn.
+// It takes a fraction of the time of a decoder.
 func itemsOf(raw []byte) (items []json.RawMessage) {
-	_ = json.Unmarshal(raw, &items) // it is valid
+	from, depth, quoted := 1, 0, false
+	for i := 1; i < len(raw); i++ {
+		switch c := raw[i]; {
+		case c == '"':
+			quoted = !quoted
+		case quoted && c == '\\':
+			i++
+		case quoted:
+		case depth == 0 && isOneOf(c, ",:]}"):
+			if item := bytes.TrimSpace(raw[from:i]); len(item) > 0 {
+				items = append(items, item)
+			}
+			from = i + 1
+		case c == '{', c == '[':
+			depth++
+		case c == '}', c == ']':
+			depth--
+		}
+	}
 	return items
 }
 
-// membersOf returns the members of a valid object, sorted by label.
+// membersOf returns the members of a valid object.
 func membersOf(raw []byte) []field {
-	var members map[string]json.RawMessage
-	_ = json.Unmarshal(raw, &members) // it is valid
-	record := make([]field, 0, len(members))
-	for _, label := range slices.Sorted(maps.Keys(members)) {
-		record = append(record, member(label, members[label]))
+	items := itemsOf(raw)
+	record := make([]field, 0, len(items)/2)
+	for pair := range slices.Chunk(items, 2) {
+		record = append(record, member(unquoted(pair[0]), pair[1]))
 	}
 	return record
+}
+
+// unquoted returns the text of a valid string.
+func unquoted(raw []byte) string {
+	if bytes.IndexByte(raw, '\\') < 0 {
+		return string(raw[1 : len(raw)-1])
+	}
+	var text string
+	_ = json.Unmarshal(raw, &text) // it is valid
+	return text
 }
 
 // flattened returns the members of an object, followed by those of its parts that describe the same
 // pin. The pinning service API has such a part in "pin", and Pinata's first API in "metadata".
 func flattened(record []field) []field {
 	ofPinata := slices.ContainsFunc(record, func(f field) bool { return f.name == "ipfspinhash" })
+	isPart := func(f field) bool {
+		return f.isObject() && (f.name == "pin" || f.name == "metadata" && ofPinata)
+	}
+	if !slices.ContainsFunc(record, isPart) {
+		return record
+	}
 	var own, inner []field
 	for _, f := range record {
-		if f.isObject() && (f.name == "pin" || f.name == "metadata" && ofPinata) {
+		if isPart(f) {
 			inner = append(inner, membersOf([]byte(f.text))...)
 		} else {
 			own = append(own, f)

@@ -232,6 +232,12 @@ func FuzzRead(f *testing.F) {
 			json.Indent(&indented, compact.Bytes(), "", " ") != nil {
 			return
 		}
+		var items []json.RawMessage
+		if json.Unmarshal(indented.Bytes(), &items) == nil &&
+			!slices.EqualFunc(items, itemsOf(indented.Bytes()),
+				func(a, b json.RawMessage) bool { return bytes.Equal(a, b) }) {
+			t.Errorf("got the items %q, want %q", itemsOf(indented.Bytes()), items)
+		}
 		if a, b := pinsOf(&compact), pinsOf(&indented); !slices.Equal(a, b) {
 			t.Errorf("got %q from compact JSON, and %q from indented", a, b)
 		}

@@ -169,6 +169,9 @@ func (it *item) readName(rest string) error {
 var comment = regexp.MustCompile(`\s#(?:\s|$)|(?:\t|\s\s)#\D|^(\S+)\s+#\D`)
 
 func withoutComment(line string) string {
+	if !strings.Contains(line, "#") { // the pattern is slow
+		return line
+	}
 	switch at := comment.FindStringSubmatchIndex(line); {
 	case at == nil:
 		return line

@@ -148,6 +148,7 @@ func ofPeople() map[string]shape {
 		"fenced":       {"```\n@a\n```", "@a"},
 		"fenced array": {"# mine\n```json\n [\"@a\"]\n```\n", "@a"},
 		"arrays":       {`[{"cid":"@a","name":2024}]` + "\n[\"@b\"]", "@a 2024|@b"},
+		"escapes":      {`[{"name":"\"},:\\","c\u0069d":"@a"}]`, `@a "},:\`},
 		"mixed":        {`{"cid":"@a"}` + "\n@b\n" + `{"cid":"@c","copies":"2.0"}`, "@a|@b|@c copies=2"},
 
 		"table":       {"Name,CID\n\"x, y\",@a\n,@b\nName,CID\nz,@c", "@a x, y|@b|@c z"},
