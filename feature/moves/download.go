@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	blocks "github.com/ipfs/go-block-format"
@@ -54,11 +53,11 @@ func (r *run) heldByMember(ctx context.Context, pin api.Pin) bool {
 
 // downloadFrom accepts only blocks that an earlier one links to.
 func (r *run) downloadFrom(ctx context.Context, gateway string, pin api.Pin) error {
-	base := strings.TrimSuffix(strings.TrimSuffix(gateway, "/"), "/ipfs")
-	url := base + "/ipfs/" + pin.Cid.String() + "?format=car"
+	query := "format=car"
 	if pin.MaxDepth == 0 {
-		url += "&dag-scope=block"
+		query += "&dag-scope=block"
 	}
+	url := below(gateway, "/ipfs", "/ipfs/"+pin.Cid.String(), query)
 	body, err := r.get(ctx, url, "", "application/vnd.ipld.car; version=1; order=dfs; dups=n")
 	if err != nil {
 		return err

@@ -68,7 +68,8 @@ func completePins(t *testing.T, r *rig) {
 		t.Errorf("a dry run has named the pin %q", name)
 	}
 	before := r.pinned(t, bare).Timestamp
-	r.expect(t, wire.MoveRequest{List: list}, counts{pins: 3, known: 3})
+	done := r.expect(t, wire.MoveRequest{List: list}, counts{pins: 3, known: 3})
+	contains(t, done.Notes, "name or options that they lack", "stay recursive or permanent")
 	for c, want := range map[string]string{bare: "new new", named: "own own", exported: "new "} {
 		pin := r.pinned(t, c)
 		if got := pin.Name + " " + pin.Metadata["k"]; got != want || !pin.ExpireAt.IsZero() ||
@@ -79,4 +80,20 @@ func completePins(t *testing.T, r *rig) {
 	if after := r.pinned(t, bare).Timestamp; after.Sub(before).Abs() >= time.Second {
 		t.Errorf("the date of the pin has changed from %s to %s", before, after)
 	}
+}
+
+// Pinata's dedicated gateways take their token in the query.
+func keepQueryOfGateway(t *testing.T, r *rig) {
+	const text = "behind a token"
+	c := testkit.BlockCID(text)
+	url := serveHTTP(t, func(w http.ResponseWriter, req *http.Request) {
+		if req.URL.Path != "/ipfs/"+c || req.FormValue("format") != "car" ||
+			req.FormValue("pinataGatewayToken") != "a/b" {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		_, _ = w.Write(testkit.TextCAR(text))
+	})
+	r.expect(t, wire.MoveRequest{List: c, Patience: "1s",
+		Gateways: []string{url + "/ipfs/?pinataGatewayToken=a%2Fb"}}, counts{pins: 1})
 }

@@ -30,6 +30,7 @@ func TestAdoptions(t *testing.T) {
 		{"gateways", adoptFromGateways}, {"list on the web", adoptListOnTheWeb},
 		{"private address", refusePrivateAddress}, {"folder", adoptFolder},
 		{"whole lists", refuseWholeLists}, {"notes", noteWhatListsLose}, {"repetition", completePins},
+		{"gateway with a query", keepQueryOfGateway},
 		{"outages", surviveOutages}, {"Retry-After", obeyRetryAfter}, {"restart", surviveRestart},
 		{"service", adoptService}, {"failing services", refuseFailingServices},
 		{"cluster", adoptCluster}, {"repository", adoptRepository}, {"bucket", moveThroughBucket},

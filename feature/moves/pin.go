@@ -119,6 +119,7 @@ func (r *run) flush(ctx context.Context) error {
 	for i, pin := range r.batch {
 		known := errors.Is(refused[i], pins.ErrPinned)
 		if known || refused[i] == nil {
+			r.noteExisting(refused[i])
 			r.count(&r.record.Pins, known)
 			r.addPending(pin.Cid)
 			continue
@@ -131,4 +132,15 @@ func (r *run) flush(ctx context.Context) error {
 	r.batchSize = 0
 	r.flushed = time.Now()
 	return nil
+}
+
+// noteExisting says what an adoption has done to an existing pin.
+func (r *run) noteExisting(result error) {
+	switch {
+	case errors.Is(result, pins.ErrCompleted):
+		r.note("some existing pins get the name or options that they lack")
+	case errors.Is(result, pins.ErrKeepsMore):
+		r.note("some existing pins stay recursive or permanent, although they are direct or expire " +
+			"at the source; to change that, unpin them and repeat the move")
+	}
 }
