@@ -76,7 +76,7 @@ type outcome struct {
 	err  error
 
 	refusals   int           // failed authorizations
-	retryAfter time.Duration // 0: the authority has asked for no pause
+	retryAfter time.Duration // up to maxHold; 0: the authority has asked for no pause
 	limitsAll  bool          // the pause applies to every host
 }
 

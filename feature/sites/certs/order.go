@@ -81,10 +81,11 @@ func (c *Certs) heldUntil(all []hostRecord) (until time.Time) {
 }
 
 // chooseAuthority directs the records to this peer's authority, and reports whether one changed.
+// It also drops a schedule from a wrong clock, which could outlast the certificate.
 func (c *Certs) chooseAuthority(ctx context.Context, all []hostRecord) (changed bool, err error) {
 	for _, r := range all {
 		v, now := &r.Value, c.o.Now()
-		if v.Authority == c.authority.name || !v.yieldsTo(c.started, now) {
+		if !v.isAhead(now) && (v.Authority == c.authority.name || !v.yieldsTo(c.started, now)) {
 			continue
 		}
 		if v.PEM != "" && v.Issuer == "" {

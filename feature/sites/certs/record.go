@@ -19,6 +19,8 @@ const (
 	checkedRetry = time.Hour
 	// maxHold bounds Retry-After. No limit of Let's Encrypt lasts longer.
 	maxHold = 7 * 24 * time.Hour
+	// maxSharedHold bounds a pause for all hosts. Let's Encrypt's shared limits last three hours.
+	maxSharedHold = 24 * time.Hour
 	// maxFailures ends the orders for an unlisted host without a certificate, until its next visitor.
 	maxFailures = 5
 
@@ -105,8 +107,17 @@ func (r record) yieldsTo(started, now time.Time) bool {
 	return r.Authority == "" || started.After(r.Chosen) || now.Sub(r.Due) > time.Hour
 }
 
-// choose directs the orders to an authority. The failures and limits at another one do not count.
+// isAhead reports whether the record has a time that was written by a clock far ahead of now.
+func (r record) isAhead(now time.Time) bool {
+	limit := now.Add(time.Hour)
+	return latest(r.Tried, r.Chosen, r.Advice.Check.Add(-maxAdvicePause)).After(limit) ||
+		r.Due.After(latest(r.End, limit.Add(maxHold)))
+}
+
+// choose directs the orders to an authority, and begins their schedule anew. It keeps the schedule
+// of a record that had no authority, unless its certificate is another one's.
 func (r *record) choose(authority string, started, now time.Time) {
+	started = earliest(started, now) // the clock may have been set back since
 	if r.Authority == "" && (r.PEM == "" || r.Issuer == authority) {
 		r.Authority, r.Chosen = authority, started
 		return
@@ -137,7 +148,10 @@ func (r *record) finish(o outcome, now time.Time) {
 	r.Refusals = r.Refusals.Add(time.Duration(o.refusals-refusalsPerOrder) * refusalRefill)
 	if o.err != nil {
 		r.Running, r.Error = false, fmt.Sprintf("%.1000s", o.err)
-		r.Hold, r.HoldsAll = now.Add(min(o.retryAfter, maxHold)), o.limitsAll
+		r.Hold, r.HoldsAll = now.Add(o.retryAfter), o.limitsAll
+		if r.HoldsAll {
+			r.Hold = earliest(r.Hold, now.Add(maxSharedHold))
+		}
 		r.retryLater(now)
 		return
 	}
