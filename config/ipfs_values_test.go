@@ -97,3 +97,15 @@ func TestEveryTextOfKuboIsChecked(t *testing.T) {
 	}
 	walk(reflect.TypeFor[kubo.Config](), "", func(v any) any { return v })
 }
+
+func TestProfilesOfKuboHaveNoFault(t *testing.T) {
+	for name, profile := range kubo.Profiles {
+		c, err := kubo.InitWithIdentity(kubo.Identity{})
+		if err == nil {
+			err = profile.Transform(c)
+		}
+		if faults := CheckIPFSValues(c); err != nil || len(faults) > 0 {
+			t.Errorf("%s: %v, %v", name, err, faults)
+		}
+	}
+}

@@ -136,7 +136,8 @@ func TestLimitsOfInputs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		most *= map[string]int{"KiB": 1 << 10, "MiB": 1 << 20, "characters": 1, "bytes": 1, "levels": 1}[unit]
+		most *= map[string]int{"KiB": 1 << 10, "MiB": 1 << 20, "characters": 1, "bytes": 1,
+			"levels": 1}[unit]
 		if !check.beyond && !check.accepts(most-check.slack) {
 			t.Errorf("%s: an input of %s is refused", input, cells[1])
 		}
