@@ -209,3 +209,22 @@ func FuzzClaims(f *testing.F) {
 		}
 	})
 }
+
+// Some providers repeat a credential in their error. Neither the page nor the log may show it.
+func TestRefusalsHideCredentials(t *testing.T) {
+	for name, change := range map[string]func(*oidctest.Provider){
+		"the client's secret": func(p *oidctest.Provider) {
+			p.TokenError = oidctest.Claims{"error": "server_error",
+				"error_description": "bad " + oidctest.Secret}
+		},
+		"the access token": func(p *oidctest.Provider) {
+			p.UserInfo = func(w http.ResponseWriter, r *http.Request) {
+				http.Error(w, "bad "+strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "), 401)
+			}
+		},
+	} {
+		if _, text := signInAgain(t, "groups", change); !strings.Contains(text, "bad [hidden]") {
+			t.Errorf("%s: got %s", name, text)
+		}
+	}
+}

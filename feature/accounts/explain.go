@@ -41,6 +41,14 @@ func quote(text string, limit int) string {
 // shownError quotes an error, which may contain a response of the provider.
 func shownError(err error) string { return quote(strings.TrimSpace(err.Error()), maxShownError) }
 
+// hide removes a credential from a provider's error. Some repeat the one that they refuse.
+func hide(text, credential string) string {
+	if credential == "" {
+		return text
+	}
+	return strings.ReplaceAll(text, credential, "[hidden]")
+}
+
 // listSome quotes the first values of a list, and counts the others.
 func listSome(values []string) string {
 	var shown []string
@@ -69,14 +77,14 @@ func discoveryFailed(err error) *refusal {
 		other.Provided, remedy)
 }
 
-func exchangeFailed(err error, l login) *refusal {
+func (p *provider) exchangeFailed(err error, l login) *refusal {
 	denied, ok := errors.AsType[*oauth2.RetrieveError](err)
 	if !ok || denied.ErrorCode == "" || denied.Response.StatusCode >= http.StatusInternalServerError {
 		return refuse(http.StatusBadGateway, "the provider did not finish the sign-in: %s; try again "+
-			"later", shownError(err))
+			"later", shownError(errors.New(hide(err.Error(), p.ClientSecret))))
 	}
 	return invalid("the provider refused the sign-in: %s",
-		explainError(denied.ErrorCode, denied.ErrorDescription, l))
+		explainError(denied.ErrorCode, hide(denied.ErrorDescription, p.ClientSecret), l))
 }
 
 // explainError returns the provider's own error and description, with a remedy.

@@ -114,7 +114,7 @@ func (p *provider) claims(r *http.Request, l login) (sent claims, err error) {
 	ctx := oidc.ClientContext(r.Context(), p.client)
 	token, err := exchange(ctx, p.config(r, found, l), r.URL.Query().Get("code"), l)
 	if err != nil {
-		return sent, exchangeFailed(err, l)
+		return sent, p.exchangeFailed(err, l)
 	}
 	raw, _ := token.Extra("id_token").(string)
 	if raw == "" {
@@ -137,7 +137,7 @@ func (p *provider) claims(r *http.Request, l login) (sent claims, err error) {
 		return sent, nil
 	}
 	if sent.info, err = p.userInfo(ctx, found, token, id.Subject); err != nil {
-		return sent, p.userInfoFailed(sent, err)
+		return sent, p.userInfoFailed(sent, errors.New(hide(err.Error(), token.AccessToken)))
 	}
 	return sent, nil
 }
