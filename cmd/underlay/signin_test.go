@@ -57,6 +57,12 @@ func recipes(t *testing.T) map[string]config.OIDC {
 // serveSignIn serves the console with a recipe's settings and another issuer. It returns the URL.
 func serveSignIn(t *testing.T, conf config.OIDC, issuer string) string {
 	t.Helper()
+	return serveSignInWith(t, conf, issuer, slog.New(slog.DiscardHandler))
+}
+
+// serveSignInWith is serveSignIn with a logger for the console.
+func serveSignInWith(t *testing.T, conf config.OIDC, issuer string, logger *slog.Logger) string {
+	t.Helper()
 	conf.Issuer, conf.ClientSecretFile = issuer, filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(conf.ClientSecretFile, []byte(oidctest.Secret), 0o600); err != nil {
 		t.Fatal(err)
@@ -68,7 +74,7 @@ func serveSignIn(t *testing.T, conf config.OIDC, issuer string) string {
 	guard := accountstest.NewGuard(t, proxytest.NewNetwork().Join(t, "one"),
 		accounts.Options{Terms: accounts.Terms{AdminToken: matrixAdmin}, OIDC: provider})
 	pages := console.New(console.Sources{Options: console.Options{Sessions: guard,
-		Logger:   slog.New(slog.DiscardHandler),
+		Logger:   logger,
 		Overview: func(context.Context) (wire.Overview, error) { return wire.Overview{}, nil }}})
 	if err := guard.UseRoutes(append(guard.Feature().Routes, pages.Feature().Routes...)); err != nil {
 		t.Fatal(err)
@@ -203,4 +209,22 @@ func TestRequestScopesReachTheProvider(t *testing.T) {
 	conf.RequestScopes = []string{"email"}
 	inGroups(`no claim "groups" for the scopes "openid", "email".`).check(t,
 		signIn(t, serveSignIn(t, conf, p.Issuer), nil))
+}
+
+// Anybody can repeat a sign-in while the provider fails. Only the guard logs it, within a limit.
+func TestFailureOfTheProviderIsLoggedOnce(t *testing.T) {
+	for step, fail := range map[string]func(*oidctest.Provider){
+		"discovery document": func(p *oidctest.Provider) { p.Server.Close() },
+		"UserInfo":           func(p *oidctest.Provider) { p.UserInfo = http.NotFound },
+	} {
+		p := oidctest.New(t, "", oidctest.OktaOrg())
+		p.Person.Subject = "1"
+		fail(p)
+		var log strings.Builder
+		base := serveSignInWith(t, recipes(t)["Dex"], p.Issuer, slog.New(slog.NewTextHandler(&log, nil)))
+		inGroups(step).check(t, signIn(t, base, nil))
+		if log.Len() > 0 {
+			t.Errorf("%s: the console has logged %s", step, log.String())
+		}
+	}
 }

@@ -58,7 +58,7 @@ func (g *Guard) Provider() string {
 }
 
 // BeginLogin returns the URL of the provider at which a person signs in, and a cookie that
-// FinishLogin needs.
+// FinishLogin needs. Both log their errors.
 func (g *Guard) BeginLogin(r *http.Request, next string) (_ string, _ *http.Cookie, err error) {
 	if g.provider == nil {
 		return "", nil, refuse(http.StatusNotFound, "no OpenID Connect provider is configured")

@@ -36,6 +36,7 @@ type call struct {
 	form    url.Values        // set by withForm and withUpload
 	upload  *upload           // set by withUpload
 	failed  error             // for the page to show
+	logged  bool              // the guard logs the errors of this call, within a limit
 	counted map[*census]tally // the results that this request uses
 	section string            // the entry of the main menu, unless the path decides
 	status  int               // of the page, unless the call has failed

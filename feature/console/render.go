@@ -151,7 +151,10 @@ func (c *call) show(name, title string, data any) error {
 	}
 	if c.failed != nil {
 		v.Form.Fault = errorText(c.failed)
-		c.status = fault.Log(c.o.Logger, "console request failed", c.r, c.failed)
+		c.status = fault.Status(c.failed)
+		if !c.logged {
+			fault.Log(c.o.Logger, "console request failed", c.r, c.failed)
+		}
 		if c.status == http.StatusServiceUnavailable {
 			c.w.Header().Set("Retry-After", fault.RetryAfter)
 		}

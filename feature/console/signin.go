@@ -42,6 +42,7 @@ func (c *call) enter(next string, cookie *http.Cookie) error {
 
 // toProvider sends the browser to the OpenID Connect provider.
 func toProvider(c *call) error {
+	c.logged = true
 	provider, cookie, err := c.o.Sessions.BeginLogin(c.r, nextPage(c.r.URL.Query().Get("next")))
 	if err != nil {
 		return err
@@ -52,6 +53,7 @@ func toProvider(c *call) error {
 // fromProvider begins the session of a user who returns from the provider, or sends the browser
 // there again.
 func fromProvider(c *call) error {
+	c.logged = true
 	next, cookie, err := c.o.Sessions.FinishLogin(c.r)
 	if err != nil { // a planted session would block the next attempt too
 		accounts.RemovePlanted(c.w, c.r)
