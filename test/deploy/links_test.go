@@ -1,9 +1,11 @@
 package deploy
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"io"
+	"mime/multipart"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -118,8 +120,12 @@ func TestPeerPrintsTheLinks(t *testing.T) {
 			}
 			printed("publish", mustCommand(t, p, "publish", "--name=list", filepath.Join(m.dir, "links")),
 				gateway+"/ipns/")
-			printed("the console", throughBalancer(t, p, rest, "/ui/names/list"), gateway+"/ipns/")
-			printed("the sign-in", throughBalancer(t, p, rest, accounts.SignInPath+"/provider"),
+			printed("add", mustCommand(t, p, "add", filepath.Join(m.dir, "links")), gateway+"/ipfs/")
+			printed("the console", throughBalancer(t, p, rest, "/ui/names/list", ""), gateway+"/ipns/")
+			for who, path := range map[string]string{"link": "/_underlay/share/", "cid": "/ipfs/"} {
+				printed("an upload for "+who, throughBalancer(t, p, rest, "/ui/upload", who), gateway+path)
+			}
+			printed("the sign-in", throughBalancer(t, p, rest, accounts.SignInPath+"/provider", ""),
 				"redirect_uri="+url.QueryEscape(rest.String()+accounts.ReturnPath))
 			printed("s3 key create", mustCommand(t, p, "s3", "key", "create", "app"),
 				"AWS_ENDPOINT_URL_S3="+strings.ToLower(fmt.Sprint(e.output("S3Url"))))
@@ -127,13 +133,25 @@ func TestPeerPrintsTheLinks(t *testing.T) {
 	}
 }
 
-// throughBalancer gets a page as the private balancer does. It returns the redirect and the body.
-func throughBalancer(t *testing.T, p *itest.Peer, balancer *url.URL, path string) string {
+// throughBalancer gets a page as the private balancer does, or uploads a file if there is an
+// audience. It returns the redirect and the body.
+func throughBalancer(t *testing.T, p *itest.Peer, balancer *url.URL, path, audience string) string {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, p.API+path, nil)
+	method, upload := http.MethodGet, new(bytes.Buffer)
+	form := multipart.NewWriter(upload)
+	if audience != "" {
+		method = http.MethodPost
+		_ = form.WriteField("who", audience) // a buffer never fails
+		file, _ := form.CreateFormFile("file", "note.txt")
+		fmt.Fprint(file, "a note")
+		_ = form.Close()
+	}
+	req, err := http.NewRequestWithContext(t.Context(), method, p.API+path, upload)
 	if err != nil {
 		t.Fatal(err)
 	}
+	req.Header.Set("Content-Type", form.FormDataContentType())
+	req.Header.Set("Origin", balancer.String())
 	req.Host = balancer.Host
 	req.Header.Set("X-Forwarded-Proto", balancer.Scheme)
 	res, err := http.DefaultTransport.RoundTrip(req)
