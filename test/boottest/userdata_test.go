@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -36,8 +37,12 @@ func rawUserData(t *testing.T) (text string, optional map[string][3]string) {
 		t.Fatal(err)
 	}
 	sub := template.Resources.Machine.Properties.LaunchTemplateData.UserData.Sub
-	if err := sub[1].Decode(&optional); err != nil {
-		t.Fatal(err)
+	optional = make(map[string][3]string)
+	for pair := range slices.Chunk(sub[1].Content, 2) {
+		if name, value := pair[0].Value, pair[1]; value.Tag == "!If" {
+			optional[name] = [3]string{value.Content[0].Value, value.Content[1].Value,
+				value.Content[2].Value}
+		}
 	}
 	return sub[0].Value, optional
 }
@@ -61,7 +66,7 @@ func userData(t *testing.T, stack, url, sum, copies, settings string) string {
 	before, _, _ := strings.Cut(text, region)
 	indent := before[strings.LastIndex(before, "\n")+1:]
 	text = strings.Replace(text, region, region+indent+"AWS_ENDPOINT_URL='http://"+regionAddr+"'\n", 1)
-	token := text[strings.Index(text, `: "${!ADMIN_TOKEN_PARAMETER`):]
+	token := text[strings.Index(text, `: "${Dollar}{ADMIN_TOKEN_PARAMETER`):]
 	// The tests' clients have no token.
 	text = strings.Replace(text, token[:strings.Index(token, "\n")+1], "\n", 1)
 	text = strings.NewReplacer(

@@ -150,14 +150,15 @@ func (e evaluation) ref(name string) any {
 	return value
 }
 
-// sub resolves the arguments of Fn::Sub: a text, and perhaps a map of variables.
+// sub resolves the arguments of Fn::Sub: a text, and perhaps a map of variables. It also resolves a
+// variable inside an escape, because the machines of earlier templates boot only then.
 func (e evaluation) sub(arguments []any) string {
-	variable := regexp.MustCompile(`\$\{[^}]*\}`)
+	variable := regexp.MustCompile(`\$\{(!|[^}]*\})`)
 	return variable.ReplaceAllStringFunc(arguments[0].(string), func(found string) string {
-		name := found[2 : len(found)-1]
-		if literal, is := strings.CutPrefix(name, "!"); is {
-			return "${" + literal + "}"
+		if found == "${!" {
+			return "${"
 		}
+		name := found[2 : len(found)-1]
 		if value := at(arguments, 1, name); value != nil {
 			return fmt.Sprint(e.resolve(value))
 		}

@@ -33,7 +33,8 @@ type slot struct {
 	Index, Number      int    // counted from 0 and from 1
 	Zone               int    // the index in Zones and SubnetIds
 	Added              bool   // it is not among the first slots
-	Padding            string // extends a list of the first slots' volumes up to this slot
+	// These extend a list of the first slots' volumes up to this slot, with "new" and with "".
+	News, Blanks string
 }
 
 func newSlot(i int) slot {
@@ -47,7 +48,8 @@ func newSlot(i int) slot {
 		s.Next = strings.ToUpper(slots()[i+1])
 	}
 	if s.Added {
-		s.Padding = strings.Join(slices.Repeat([]string{"new"}, s.Number-firstSlots), ",")
+		s.Blanks = strings.Repeat("/", s.Number-firstSlots)
+		s.News = strings.ReplaceAll(s.Blanks, "/", "/new")[1:]
 	}
 	return s
 }
@@ -119,7 +121,8 @@ func compact(t *testing.T, source []byte) string {
 	return out
 }
 
-// flow returns a node on one line, without optional spaces.
+// flow returns a node on one line, without optional spaces. A text with a colon keeps its quotes,
+// because some YAML parsers in tools for AWS need them there.
 func flow(n *yaml.Node) string {
 	tag := ""
 	if n.Style&yaml.TaggedStyle != 0 {

@@ -3,6 +3,7 @@ package deploy
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -95,5 +96,22 @@ func TestInstallChecksThePackage(t *testing.T) {
 					c.installs, out)
 			}
 		})
+	}
+}
+
+// Without a parameter for the admin token, the machines read the one that the stack has generated.
+func TestUserDataNamesTheAdminToken(t *testing.T) {
+	tmpl := readTemplate(t, "cluster.yaml")
+	if nested := regexp.MustCompile(`\$\{[^}]*\$\{`).FindString(tmpl.body); nested != "" {
+		t.Errorf("got %q; AWS does not document a variable of Fn::Sub inside another", nested)
+	}
+	for given, want := range map[string]string{"/own": "/own",
+		"": "/aws/reference/secretsmanager/underlay/prod/admin-token"} {
+		e := evaluate(t, tmpl, map[string]string{"AWS::StackName": "prod", "AdminTokenParameter": given})
+		got, err := newFakes(t, t.TempDir()).run("set -u\n" + cloudConfig(t, e.userData())[bootFile] +
+			`printf %s "$ADMIN_TOKEN_PARAMETER"`)
+		if got != want || err != nil {
+			t.Errorf("with %q: got %q, %v, want %s", given, got, err, want)
+		}
 	}
 }
