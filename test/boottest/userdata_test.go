@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -26,7 +25,7 @@ func rawUserData(t *testing.T) (text string, optional map[string][3]string) {
 				Properties struct {
 					LaunchTemplateData struct {
 						UserData struct {
-							Sub [2]yaml.Node `yaml:"Fn::Base64"` // the text and its variables
+							Join [2]yaml.Node `yaml:"Fn::Base64"` // a separator and the two parts
 						} `yaml:"UserData"`
 					} `yaml:"LaunchTemplateData"`
 				} `yaml:"Properties"`
@@ -36,15 +35,12 @@ func rawUserData(t *testing.T) (text string, optional map[string][3]string) {
 	if err := yaml.Unmarshal(raw, &template); err != nil {
 		t.Fatal(err)
 	}
-	sub := template.Resources.Machine.Properties.LaunchTemplateData.UserData.Sub
-	optional = make(map[string][3]string)
-	for pair := range slices.Chunk(sub[1].Content, 2) {
-		if name, value := pair[0].Value, pair[1]; value.Tag == "!If" {
-			optional[name] = [3]string{value.Content[0].Value, value.Content[1].Value,
-				value.Content[2].Value}
-		}
+	parts := template.Resources.Machine.Properties.LaunchTemplateData.UserData.Join[1].Content
+	sub := parts[1].Content // the text and its variables
+	if err := sub[1].Decode(&optional); err != nil {
+		t.Fatal(err)
 	}
-	return sub[0].Value, optional
+	return parts[0].Value + sub[0].Value, optional
 }
 
 // userData returns the template's user data for a stack. url and sum are those of the package.
@@ -66,7 +62,7 @@ func userData(t *testing.T, stack, url, sum, copies, settings string) string {
 	before, _, _ := strings.Cut(text, region)
 	indent := before[strings.LastIndex(before, "\n")+1:]
 	text = strings.Replace(text, region, region+indent+"AWS_ENDPOINT_URL='http://"+regionAddr+"'\n", 1)
-	token := text[strings.Index(text, `: "${Dollar}{ADMIN_TOKEN_PARAMETER`):]
+	token := text[strings.Index(text, `: "${ADMIN_TOKEN_PARAMETER`):]
 	// The tests' clients have no token.
 	text = strings.Replace(text, token[:strings.Index(token, "\n")+1], "\n", 1)
 	text = strings.NewReplacer(
