@@ -12,8 +12,8 @@ import (
 
 // pngHeader returns the beginning of a PNG with colours and transparency.
 func pngHeader(width, height uint32, bits, interlace byte) []byte {
-	chunk := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32([]byte("IHDR"), width), height)
-	chunk = append(chunk, bits, 6, 0, 0, interlace)
+	chunk := binary.BigEndian.AppendUint32([]byte("IHDR"), width)
+	chunk = append(binary.BigEndian.AppendUint32(chunk, height), bits, 6, 0, 0, interlace)
 	return binary.BigEndian.AppendUint32(append([]byte("\x89PNG\r\n\x1a\n\x00\x00\x00\x0d"), chunk...),
 		crc32.ChecksumIEEE(chunk))
 }
