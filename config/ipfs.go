@@ -23,26 +23,27 @@ import (
 // underlay manages itself, and each combination with which kubo would exit or panic at its start.
 // base is then unchanged. The faults have no source yet; Load adds it.
 func MergeIPFS(base *kubo.Config, settings map[string]any) error {
-	return mergeIPFS(base, settings).err()
+	merged, fs := mergeIPFS(base, settings)
+	if len(fs) == 0 {
+		*base = *merged
+	}
+	return fs.err()
 }
 
-func mergeIPFS(base *kubo.Config, settings map[string]any) faults {
+// mergeIPFS returns a copy of base with the settings. After a fault it has as many as were valid.
+func mergeIPFS(base *kubo.Config, settings map[string]any) (*kubo.Config, faults) {
 	nested, fs := expandDotted(settings)
 	merged, err := base.Clone()
 	if err != nil {
 		fs.add(pathIPFS, "copy the configuration to change: %v", err)
-		return fs
+		return base, fs
 	}
 	m := merger{faults: fs}
 	m.merge(reflect.ValueOf(merged).Elem(), nested, pathIPFS)
 	if len(m.faults) > 0 {
-		return m.faults
+		return merged, m.faults
 	}
-	if fs := checkKubo(merged); len(fs) > 0 {
-		return fs
-	}
-	*base = *merged
-	return nil
+	return merged, checkKubo(merged)
 }
 
 // refusedIPFS returns why a kubo setting is refused and what to use instead, or "".
@@ -173,8 +174,11 @@ func (m *merger) decode(dst reflect.Value, value any, path string) {
 			m.faults.add(path, "must be %s, not %s", want(wrong.Type), jsonKind(wrong.Value))
 			return
 		}
-		if dst.Type() == reflect.TypeFor[kubo.Flag]() {
+		switch dst.Type() {
+		case reflect.TypeFor[kubo.Flag]():
 			err = errors.New("must be true or false")
+		case reflect.TypeFor[kubo.OptionalBytes]():
+			err = errors.New("must be " + wantSize)
 		}
 		m.faults.add(path, "%v", err)
 		return

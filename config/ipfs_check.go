@@ -2,6 +2,8 @@ package config
 
 import (
 	"encoding/json"
+	"slices"
+	"strings"
 	"time"
 
 	kubo "github.com/ipfs/kubo/config"
@@ -169,9 +171,13 @@ func checkIPFS(fs *faults, path string, settings KuboSettings) {
 		fs.add(path, "make a kubo configuration: %v", err)
 		return
 	}
-	found := mergeIPFS(base, settings)
-	if len(found) == 0 {
-		found = checkValues(base)
-	}
+	merged, found := mergeIPFS(base, settings)
 	*fs = append(*fs, found...)
+	for _, fault := range checkValues(merged) {
+		if !slices.ContainsFunc(found, func(f *Fault) bool {
+			return strings.HasPrefix(f.Setting, fault.Setting)
+		}) {
+			*fs = append(*fs, fault)
+		}
+	}
 }

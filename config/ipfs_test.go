@@ -294,7 +294,8 @@ func TestCheckKubo(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.settings, func(t *testing.T) {
 			var got []string
-			for _, f := range mergeIPFS(kuboDefault(t), fromYAML(t, tt.settings)) {
+			_, found := mergeIPFS(kuboDefault(t), fromYAML(t, tt.settings))
+			for _, f := range found {
 				got = append(got, f.Setting)
 			}
 			if !reflect.DeepEqual(got, tt.want) {

@@ -114,8 +114,10 @@ func addressTexts(c *kubo.Config) []texts {
 	}
 }
 
+const wantSize = "a size such as 10GB or 1.5GiB, with a point for decimals"
+
 func otherTexts(c *kubo.Config) []texts {
-	size := format{"a size such as 10GB or 1.5GiB, with a point for decimals", parseKuboSize}
+	size := format{wantSize, parseKuboSize}
 	duration := formatOf("a duration such as 90m or 24h", time.ParseDuration)
 	web := format{"a URL that begins with https:// or http://", parseWebURL}
 	all := []texts{

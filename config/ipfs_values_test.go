@@ -32,6 +32,8 @@ func TestValuesAreReadAsKuboWill(t *testing.T) {
 		"HTTPRetrieval.MaxBlockSize: 1,5MiB":              "MaxBlockSize: must be a size",
 		"Datastore.StorageMax: 1,000 GB":                  "",
 		"Datastore.StorageMax: 10.5GiB":                   "",
+		"Swarm.ResourceMgr.MaxMemory: lots":               "MaxMemory: must be a size",
+		"Datastore: {Typo: 1, StorageMax: x}":             "StorageMax: must be a size",
 		"Datastore.GCPeriod: 1d":                          "GCPeriod: must be a duration",
 		"Bootstrap: [auto, /ip4/192.0.2.1/tcp/1]":         "Bootstrap: entry 2 must be",
 		"Bootstrap: [/dnsaddr/a.example/p2p/" + id + "]":  "",
