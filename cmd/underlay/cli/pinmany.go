@@ -27,8 +27,8 @@ type change struct {
 	api.PinOptions
 }
 
-// changeMany pins or unpins the CIDs from standard input. A fault of the whole list, such as a
-// missing page, changes nothing. After a failed line it continues, and returns an error at the end.
+// changeMany pins or unpins the CIDs from standard input. After a failed line it continues, and
+// returns an error at the end.
 func changeMany(ctx context.Context, s *session, op string, query url.Values, wait bool) error {
 	if wait {
 		return usagef("--wait cannot be used with -; \"underlay pin ls --status\" shows the progress")
@@ -37,17 +37,17 @@ func changeMany(ctx context.Context, s *session, op string, query url.Values, wa
 	if err := template.FromQuery(query); err != nil {
 		return UsageError{err}
 	}
-	list, err := readWholeList(s)
+	list, err := checkDocument(s.Stdin)
 	if err != nil {
-		return err
+		return fmt.Errorf("nothing was changed: %s", printable(err.Error()))
 	}
 	body, writer := io.Pipe()
-	var faults []client.BulkResult
+	var found findings
 	read := make(chan error, 1)
 	go func() { // ends when body is closed
 		defer writer.Close()
 		var err error
-		faults, err = writeChanges(writer, bytes.NewReader(list), template)
+		found, err = writeChanges(writer, list, template)
 		read <- err
 	}()
 	defer body.Close()
@@ -74,8 +74,12 @@ func changeMany(ctx context.Context, s *session, op string, query url.Values, wa
 	}
 	_ = body.Close() // never fails
 	err = <-read
-	for _, fault := range faults {
+	for _, fault := range found.faults {
 		err = errors.Join(err, show(fault))
+	}
+	s.bar.hide()
+	for _, note := range found.notes {
+		s.note("%s", printable(note))
 	}
 	if err == nil && failed > 0 {
 		err = fmt.Errorf("%d of %s failed", failed, human.Plural(done, "line"))
@@ -83,31 +87,39 @@ func changeMany(ctx context.Context, s *session, op string, query url.Values, wa
 	return err
 }
 
-// readWholeList returns the list on standard input after it has checked it and shown its notes.
-func readWholeList(s *session) ([]byte, error) {
-	list, err := io.ReadAll(s.Stdin)
-	if err != nil {
-		return nil, fmt.Errorf("read standard input: %w", err)
+// checkDocument reads a JSON array or a saved response to its end, to find faults such as a missing
+// page. Of other lists it reads only the first entry, because they may never end. It returns the
+// list from its start.
+func checkDocument(in io.Reader) (io.Reader, error) {
+	var read bytes.Buffer
+	isDocument, errLines := false, errors.New("the list is not a document")
+	err := pinlist.Read(io.TeeReader(in, &read), api.PinOptions{}, func(e pinlist.Entry) error {
+		if isDocument = isDocument || e.InArray; !isDocument {
+			return errLines
+		}
+		return nil
+	})
+	if errors.Is(err, errLines) {
+		return io.MultiReader(&read, in), nil
 	}
-	notes, err := pinlist.ReadWithNotes(bytes.NewReader(list), api.PinOptions{},
-		func(pinlist.Entry) error { return nil })
-	if err != nil {
-		return nil, fmt.Errorf("nothing was changed: %s", printable(err.Error()))
-	}
-	for _, note := range notes {
-		s.note("%s", printable(note))
-	}
-	return list, nil
+	return &read, err
 }
 
-// writeChanges writes a change for each entry of a list, on the line with the entry's number. It
-// returns the invalid entries in faults.
-func writeChanges(w io.Writer, in io.Reader,
-	template change) (faults []client.BulkResult, err error) {
+// findings are the invalid entries of a list, and its notes.
+type findings struct {
+	faults []client.BulkResult
+	notes  []string
+}
+
+// writeChanges writes a change for each valid entry of a list, on the line with the entry's number.
+func writeChanges(w io.Writer, in io.Reader, template change) (found findings, err error) {
 	buffered := bufio.NewWriter(w)
-	written := 0
+	written, guessed := 0, false
 	out := json.NewEncoder(buffered)
-	err = pinlist.Read(in, template.PinOptions, func(e pinlist.Entry) error {
+	found.notes, err = pinlist.ReadWithNotes(in, template.PinOptions, func(e pinlist.Entry) error {
+		if errors.Is(e.Err, pinlist.ErrColumns) { // scripts rely on such lines
+			e.Err, guessed = nil, template.Op == "pin"
+		}
 		if template.Op == "unpin" && pinlist.InOption(e.Err) {
 			e.Err, e.PinOptions = nil, template.PinOptions
 		}
@@ -115,7 +127,7 @@ func writeChanges(w io.Writer, in io.Reader,
 			e.Err = fmt.Errorf("%s is a CAR file; use \"underlay adopt\"", weburl.URL(e.CAR))
 		}
 		if e.Err != nil {
-			faults = append(faults,
+			found.faults = append(found.faults,
 				client.BulkResult{Line: e.Number, Status: http.StatusBadRequest, Error: e.Err.Error()})
 			return nil
 		}
@@ -127,5 +139,9 @@ func writeChanges(w io.Writer, in io.Reader,
 		}
 		return out.Encode(change{template.Op, e.Cid, e.PinOptions})
 	})
-	return faults, errors.Join(err, buffered.Flush())
+	if guessed {
+		found.notes = append(found.notes, "the list has no header, so the second column is taken as "+
+			"the name, and the following ones are dropped")
+	}
+	return found, errors.Join(err, buffered.Flush())
 }

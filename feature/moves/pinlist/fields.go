@@ -30,7 +30,7 @@ func meanings() []meaning {
 	return []meaning{
 		{cidNames + " " + looseCIDNames, setCID},
 		{"name filename pinname metadataname title key", setName},
-		{"dateunpinned unpinnedat deletedat deleted", setDeleted},
+		{"dateunpinned unpinnedat deletedat deleted isdeleted", setDeleted},
 		{"status state", setStatus},
 		{"peermap", setPeerStatuses},
 		{"maxdepth", setDepth},

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"time"
 
@@ -27,7 +28,7 @@ type Entry struct {
 	InArray bool  `json:"-"` // Number is a position
 	Err     error `json:"-"` // the item cannot be read
 
-	Cid string `json:"cid"` // as written
+	Cid string `json:"cid"` // as written, but without credentials
 	api.PinOptions
 	Timestamp   time.Time  `json:"timestamp,omitzero"`
 	Allocations []string   `json:"allocations,omitempty"`
@@ -133,6 +134,7 @@ func (l *list) emit(it *item) error {
 		l.notes.count("skipped %s "+it.skip, it.Entry)
 		return nil
 	}
+	it.Cid = withoutCredentials(it.Cid)
 	if it.CAR == "" && (it.Err == nil || InOption(it.Err)) {
 		if err := checkCID(it.Cid); err != nil {
 			it.Err = err
@@ -142,6 +144,18 @@ func (l *list) emit(it *item) error {
 		l.notes.count("the content of %s may be missing, "+it.doubt, it.Entry)
 	}
 	return l.f(it.Entry)
+}
+
+// address matches a URL after its scheme. Its group has the host and the path.
+var address = regexp.MustCompile(`://(?:[^/\s]*@)?([^?\s]*)(?:\?\S*)?`)
+
+// withoutCredentials removes the user and the query from each URL in a text, because errors quote
+// it. A gateway may have its token there.
+func withoutCredentials(text string) string {
+	if !strings.ContainsAny(text, "@?") { // the pattern is slow
+		return text
+	}
+	return address.ReplaceAllString(text, "://$1")
 }
 
 // carCodec is the multicodec for the hash of a whole CAR file.

@@ -253,3 +253,19 @@ func pinsOf(list io.Reader) (pins []string) {
 	})
 	return pins
 }
+
+// The faults of a move are stored in the cluster and shown in its status.
+func TestFaultsHaveNoCredentials(t *testing.T) {
+	for _, list := range []string{
+		"https://h.example/ipfs/@a/1.json?token=SECRET",
+		"https://h.example/ipfs/slip?token=SECRET x",
+		"https://user:SECRET@h.example/ipns/h.example",
+		"name,url\nx,https://h.example/file?token=SECRET",
+		`{"cid":"see https://h.example/ipfs/@a?token=SECRET"}`,
+	} {
+		got := fmt.Sprint(summary(strings.NewReader(expand(list))))
+		if !strings.Contains(got, "fault: ") || strings.Contains(got, "SECRET") {
+			t.Errorf("%s: got %s", list, got)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package pinlist
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -83,6 +84,9 @@ func (t *text) ofProgram(it *item, line string) []field {
 		return []field{cell("cid", first), cell("name", withoutDash(m[1])), cell("mode", m[2]),
 			cell("COPIES", m[3]), cell("EXPIRES", m[4])}
 	}
+	if among(strings.TrimSpace(rest), "queued pinning pinned failed unpinned") && isCID(first) {
+		return []field{cell("cid", first), cell("status", rest)}
+	}
 	if m := remotePin.FindStringSubmatch(rest); m != nil {
 		return []field{cell("cid", first), cell("status", m[1]), cell("name", unescaped(m[2]))}
 	}
@@ -151,17 +155,28 @@ func (it *item) readTyped(line string) error {
 
 var errNoHeader = errors.New("a table needs a header that calls one column cid, such as cid,name")
 
-// readName reads the text after a CID. With more columns, any of them may be the name.
+// ErrColumns reports a line with a CID and several further columns, any of which may be the name.
+// The entry has the CID, and the first of them as its name.
+var ErrColumns = fmt.Errorf("%w", errNoHeader)
+
+// readName reads the text after a CID.
 func (it *item) readName(rest string) error {
 	name := strings.TrimSpace(rest)
-	separator := "| "
-	if name != "" && isOneOf(name[0], ",;|") {
-		separator, name = name[:1], strings.TrimSpace(name[1:])
+	separators := []string{"\t", "| "}
+	switch {
+	case name != "" && isOneOf(name[0], ",;|"):
+		separators[1], name = name[:1], strings.TrimSpace(name[1:])
+	case strings.HasPrefix(rest, "  "):
+		separators = append(separators, "  ")
 	}
-	if strings.Contains(name, "\t") || strings.Contains(name, separator) {
-		return errNoHeader
+	first := name
+	for _, separator := range separators {
+		first, _, _ = strings.Cut(first, separator)
 	}
-	it.Name = cmp.Or(it.Name, withoutDash(name))
+	it.Name = cmp.Or(it.Name, withoutDash(strings.TrimSpace(first)))
+	if first != name {
+		return optionError{ErrColumns}
+	}
 	return nil
 }
 

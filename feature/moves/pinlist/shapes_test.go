@@ -159,7 +159,10 @@ func ofPeople() map[string]shape {
 		"URL column": {"Name,URL\nx,https://h.example/ipfs/@a\ny,http://h/y.car",
 			"@a x|car=http://h/y.car y"},
 		"disabled row": {"cid,name\n# @a,x\n@b,y", "@b y"},
-		"line breaks":  {"name,cid\n\"x\n\n# y\",@a\nz,@b", "@a x\n\n# y|@b z"},
+		"statuses":     {"@a pinned\n@b unpinned", "@a|note: deleted or unpinned"},
+		"database": {"cid,expires_at,is_deleted\n@a,NULL,NaT\n@b,\\N,\\N\n@c,,true",
+			"@a|@b|note: deleted or unpinned"},
+		"line breaks": {"name,cid\n\"x\n\n# y\",@a\nz,@b", "@a x\n\n# y|@b z"},
 		"options": {"cid,Mode,Copies,Expires At,Metadata,Status\n" +
 			`@a,direct,2-3,2090-01-02,"{""k"":""v""}",pinned` + "\n@b,,,never,,\n@c,,,,,Deleted",
 			"@a direct copies=2-3 ends=2090 k=v|@b|note: deleted"},
@@ -173,6 +176,7 @@ func slips() map[string]shape {
 		"several CIDs": {"@a @b\n@a,@b", "fault: several CIDs|fault: several CIDs"},
 		"no header":    {"@a,x\nx;@a\n@a\t3\tx", "fault: a header|fault: a header|fault: a header"},
 		"more columns": {"@a, x, 3\n@a ; x ; 3", "fault: a header|fault: a header"},
+		"aligned":      {"@a  x  0/3  pin_error\n@b my  x", "fault: a header|@b my  x"},
 		"peer IDs":     {"@key\n@new", "fault: is a peer ID|fault: is not a CID"},
 		"a shard":      {"@car", "fault: hash of a CAR file"},
 

@@ -33,10 +33,13 @@ func setCID(it *item, f field) error {
 
 func setName(it *item, f field) error { return f.textTo(&it.Name) }
 
+// noValue has the words that databases and people write in an empty cell.
+const noValue = `- null none nan nat n/a \n`
+
 // setDeleted reads a flag, or the date of a deletion in any form.
 func setDeleted(it *item, f field) error {
 	switch word := f.word(); {
-	case among(word, "false no 0 - null none nan n/a") || strings.HasPrefix(word, "0001-01-01"):
+	case among(word, "false no 0 "+noValue) || strings.HasPrefix(word, "0001-01-01"):
 	case among(word, "true yes") || strings.ContainsAny(word, "123456789"):
 		it.skip = skipDeleted
 	default:
@@ -150,7 +153,7 @@ func number(set func(*item, int)) func(*item, field) error {
 
 func setExpiry(it *item, f field) error {
 	switch word := f.word(); {
-	case among(word, "never ∞ - 0"):
+	case among(word, "never ∞ 0 "+noValue):
 		it.ExpireAt = time.Time{}
 		return nil
 	case word == "now", strings.HasPrefix(word, "in "):
