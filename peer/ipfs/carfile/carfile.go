@@ -115,8 +115,8 @@ func (f *File) next(ctx context.Context) (block.Block, error) {
 	if err := blocks.CheckSize(c, int(min(size, math.MaxInt32))); err != nil {
 		return nil, err
 	}
-	data := make([]byte, size)
-	if _, err := io.ReadFull(content, data); err != nil {
+	data, err := readData(content, int(size))
+	if err != nil {
 		return nil, truncated(err)
 	}
 	sum, err := c.Prefix().Sum(data)
@@ -127,6 +127,21 @@ func (f *File) next(ctx context.Context) (block.Block, error) {
 		return nil, fmt.Errorf("mismatch between the CID %s and its content, which has %s", c, sum)
 	}
 	return block.NewBlockWithCid(data, c)
+}
+
+// usualSize covers the blocks that today's programs write.
+const usualSize = 2 << 20
+
+// readData reads the data of a block. Beyond usualSize it takes memory only as the data arrives,
+// because a client can state any size.
+func readData(r io.Reader, size int) (data []byte, err error) {
+	data = []byte{} // an empty block has data too
+	for err == nil && len(data) < size {
+		grown := make([]byte, min(size, max(usualSize, 2*len(data))))
+		_, err = io.ReadFull(r, grown[copy(grown, data):])
+		data = grown
+	}
+	return data, err
 }
 
 // truncated turns any end of the file within a section into io.ErrUnexpectedEOF.

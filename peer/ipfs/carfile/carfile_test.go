@@ -3,8 +3,10 @@ package carfile
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"io"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -125,6 +127,24 @@ func TestImport(t *testing.T) {
 				t.Errorf("got %v, want block %d to fail with %v", err, c.badBlock, c.cause)
 			}
 		})
+	}
+}
+
+// A client must send the bytes of a large block before the peer spends memory on them.
+func TestStatedSizeCostsNoMemory(t *testing.T) {
+	file := binary.AppendUvarint(carOf(t, "a"), 32<<20)
+	file = append(file, cid.MustParse(Placeholder).Bytes()...)
+	in, err := Open(bytes.NewReader(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err = in.Import(t.Context(), func(blocks.Block) error { return nil })
+	runtime.ReadMemStats(&after)
+	if spent := after.TotalAlloc - before.TotalAlloc; spent > 8<<20 ||
+		!errors.Is(err, io.ErrUnexpectedEOF) {
+		t.Errorf("got %v after %d bytes of memory", err, spent)
 	}
 }
 
