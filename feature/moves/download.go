@@ -58,7 +58,8 @@ func (r *run) downloadFrom(ctx context.Context, gateway string, pin api.Pin) err
 		query += "&dag-scope=block"
 	}
 	url := below(gateway, "/ipfs", "/ipfs/"+pin.Cid.String(), query)
-	body, err := r.get(ctx, url, "", "application/vnd.ipld.car; version=1; order=dfs; dups=n")
+	source := &server{run: r, isGateway: true}
+	body, err := source.getCAR(ctx, url, "application/vnd.ipld.car; version=1; order=dfs; dups=n")
 	if err != nil {
 		return err
 	}

@@ -82,6 +82,16 @@ func completePins(t *testing.T, r *rig) {
 	}
 }
 
+// A direct pin that becomes recursive keeps its name, and gets no expiry.
+func deepenPin(t *testing.T, r *rig) {
+	c := r.addText(t, "direct at first")
+	r.expect(t, wire.MoveRequest{List: "cid,name,mode\n" + c + ",own,direct"}, counts{pins: 1})
+	r.expect(t, wire.MoveRequest{List: "cid,expires\n" + c + ",2090-01-01"}, counts{pins: 1})
+	if pin := r.pinned(t, c); pin.Name != "own" || !pin.ExpireAt.IsZero() || pin.MaxDepth == 0 {
+		t.Errorf("got %+v, want a named, recursive and permanent pin", pin.PinOptions)
+	}
+}
+
 // Pinata's dedicated gateways take their token in the query.
 func keepQueryOfGateway(t *testing.T, r *rig) {
 	const text = "behind a token"

@@ -72,7 +72,8 @@ func (r *run) openLocal(_ context.Context, path string) (car io.ReadCloser, list
 // openOnWeb is openLocal for a URL. It downloads a list, because that is read twice.
 func (r *run) openOnWeb(ctx context.Context, url string) (car io.ReadCloser, list *os.File,
 	err error) {
-	err = (&server{run: r}).retry(ctx, func() error {
+	source := &server{run: r}
+	err = source.retry(ctx, func() error {
 		body, err := r.getOnce(ctx, url, "", "*/*")
 		if err != nil {
 			return err
@@ -80,7 +81,7 @@ func (r *run) openOnWeb(ctx context.Context, url string) (car io.ReadCloser, lis
 		in := bufio.NewReader(body)
 		head, err := in.Peek(headBytes)
 		if beginsCAR(head) {
-			car = readCloser{in, body}
+			car = source.resuming(ctx, readCloser{in, body}, url, "*/*")
 			return nil
 		}
 		defer body.Close()
@@ -191,7 +192,7 @@ func (r *run) open(ctx context.Context, name string) (io.ReadCloser, error) {
 	default:
 		return folder.OpenRegular(filepath.Join(filepath.Dir(from), name))
 	}
-	return (&server{run: r}).get(ctx, name, "", "*/*")
+	return (&server{run: r}).getCAR(ctx, name, "*/*")
 }
 
 // pinOf returns the pin of an entry, without options that name peers or pins of another cluster.

@@ -19,11 +19,15 @@ import (
 // server decides which failures of a web server are retried, and when. One goroutine uses it.
 type server struct {
 	run *run
-	// isGateway limits retries to 429 and 503. A gateway returns the other errors for content that
-	// it cannot find, and the next gateway may have it.
+	// isGateway limits the retries, except after 429 and 503. A gateway returns the other errors also
+	// for content that it cannot find, and the next gateway may have it.
 	isGateway bool
 	reached   bool // so a refused connection means a restart, and not a wrong address
+	failures  int  // of a gateway, without 429 and 503
 }
+
+// extraTries is how often a gateway is asked again, and how often a download is resumed.
+const extraTries = 2
 
 // refusal is a response with an error status.
 type refusal struct {
@@ -73,8 +77,14 @@ func (s *server) retry(ctx context.Context, f func() error) error {
 }
 
 func (s *server) mayRecover(err error) bool {
-	if s.isGateway || transient(err) {
-		return transient(err)
+	if transient(err) {
+		return true
+	}
+	if s.isGateway { // a timeout is not retried, because the gateway has searched in vain
+		s.failures++
+		status := httperr.Status(err)
+		return s.failures <= extraTries && (isCutOff(err) ||
+			status == http.StatusInternalServerError || status == http.StatusBadGateway)
 	}
 	if refused, ok := errors.AsType[refusal](err); ok {
 		return refused.status == http.StatusRequestTimeout ||
@@ -88,6 +98,11 @@ func isBroken(err error) bool {
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op != "dial" && op.Timeout() {
 		return true
 	}
+	return isCutOff(err)
+}
+
+// isCutOff reports whether an established connection has ended early.
+func isCutOff(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
 		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }

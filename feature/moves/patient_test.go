@@ -85,6 +85,53 @@ func surviveOutages(t *testing.T, r *rig) {
 	}
 }
 
+// A CAR file survives the same outages, from a gateway, from a list, and as the source itself.
+func downloadThroughOutages(t *testing.T, r *rig) {
+	for name, fail := range outages() {
+		for _, way := range []string{"gateway", "list", "source"} {
+			// A gateway is not asked again after a timeout. surviveOutages has the statuses of files.
+			if name == "Cloudflare's 524" || way != "gateway" && name != "half a response" {
+				continue
+			}
+			text := strings.Repeat(name+way, 50)
+			var failed atomic.Bool
+			url := serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) {
+				if car := string(testkit.TextCAR(text)); failed.Swap(true) {
+					fmt.Fprint(w, car)
+				} else {
+					fail(w, car)
+				}
+			})
+			q := map[string]wire.MoveRequest{
+				"gateway": {List: testkit.BlockCID(text), Gateways: []string{url}, Patience: "1s"},
+				"list":    {List: url + "/a.car", DryRun: true},
+				"source":  {From: url + "/a.car", DryRun: true},
+			}[way]
+			if got := r.finish(t, q); got.Pins != 1 || got.Bytes != uint64(len(text)) {
+				t.Errorf("%s, %s: got %+v", way, name, got)
+			}
+		}
+	}
+}
+
+// A gateway that keeps failing does not hold up the next one.
+func leaveFailingGateways(t *testing.T, r *rig) {
+	const text = "at the last gateway, after all others have failed"
+	car := string(testkit.TextCAR(text))
+	var gateways []string
+	for _, name := range []string{"502", "half a response"} {
+		gateways = append(gateways, serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) {
+			outages()[name](w, car+car[:len(car)/3])
+		}))
+	}
+	got := r.finish(t, wire.MoveRequest{List: testkit.BlockCID(text), Patience: "1h",
+		Gateways: append(gateways,
+			serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, car) }))})
+	if got.Bytes != uint64(len(text)) {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func obeyRetryAfter(t *testing.T, r *rig) {
 	limited := func(wait string) string {
 		var until atomic.Int64

@@ -31,16 +31,19 @@ func (r *run) openFolder(ctx context.Context, place string) (folder.Folder, erro
 		Data: filepath.Dir(r.o.Dir)})
 }
 
-// get returns the body at a URL of a gateway. It retries if the gateway limits the rate.
-func (r *run) get(ctx context.Context, url, token, accept string) (io.ReadCloser, error) {
-	return (&server{run: r, isGateway: true}).get(ctx, url, token, accept)
+// getCAR returns the CAR file at a URL. It retries until the body begins, and resumes a body that
+// is cut off.
+func (s *server) getCAR(ctx context.Context, url, accept string) (io.ReadCloser, error) {
+	body, err := s.get(ctx, url, accept)
+	if err != nil {
+		return nil, err
+	}
+	return s.resuming(ctx, body, url, accept), nil
 }
 
-// get returns the body at a URL. It retries until the body begins.
-func (s *server) get(ctx context.Context, url, token, accept string) (body io.ReadCloser,
-	err error) {
+func (s *server) get(ctx context.Context, url, accept string) (body io.ReadCloser, err error) {
 	err = s.retry(ctx, func() (err error) {
-		body, err = s.run.getOnce(ctx, url, token, accept)
+		body, err = s.run.getOnce(ctx, url, "", accept)
 		return err
 	})
 	return body, err

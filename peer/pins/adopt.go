@@ -35,7 +35,7 @@ func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused [
 			if err != nil {
 				return nil, err
 			}
-			pin, changes, known := p.adopted(old, pin, entry.ClaimOf(who).Pin.ReplicationFactorMin)
+			pin, changes, known := p.adopted(old, pin, entry.ClaimOf(who).Pin)
 			if !changes {
 				refused[i] = known
 				continue
@@ -69,12 +69,16 @@ func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused [
 }
 
 // adopted returns the claim that results from adopting a pin, and whether it differs from the old
-// one. Known is nil if the pin is new or extended, and otherwise matches ErrPinned.
-func (p *Pinset) adopted(old, pin api.Pin, copies int) (next api.Pin, changes bool, known error) {
-	if !old.Defined() || old.MaxDepth == 0 && pin.MaxDepth != 0 {
+// one. Current is old with its actual number of copies. Known is nil if the pin is new or extended,
+// and otherwise matches ErrPinned.
+func (p *Pinset) adopted(old, pin, current api.Pin) (next api.Pin, changes bool, known error) {
+	if !old.Defined() {
 		return pin, true, nil
 	}
-	next, changes = completed(old, pin, copies)
+	if old.MaxDepth == 0 && pin.MaxDepth != 0 {
+		return deepened(old, pin, current), true, nil
+	}
+	next, changes = completed(old, pin, current)
 	changes = changes && (old.ExpireAt.IsZero() || old.ExpireAt.After(p.o.Now()))
 	switch {
 	case extends(pin, old):

@@ -19,7 +19,7 @@ var (
 // completed returns old with the name, metadata and origins of pin, where it has none. A pin that
 // was only a CID also takes a greater number of copies than its current one. Nothing that could
 // lose content is taken: a direct mode, an expiry, or fewer copies.
-func completed(old, pin api.Pin, currentCopies int) (next api.Pin, changed bool) {
+func completed(old, pin, current api.Pin) (next api.Pin, changed bool) {
 	next = old
 	unnamed := old.Name == "" || old.Name == old.Cid.String() // after a file of an export
 	if unnamed {
@@ -31,13 +31,39 @@ func completed(old, pin api.Pin, currentCopies int) (next api.Pin, changed bool)
 	if len(old.Origins) == 0 {
 		next.Origins = pin.Origins
 	}
-	wanted := pin.ReplicationFactorMin
-	wasBare := unnamed && len(old.Metadata) == 0 && old.ReplicationFactorMin == 0
-	if wasBare && currentCopies > 0 && (wanted < 0 || wanted > currentCopies) {
-		next.ReplicationFactorMin, next.ReplicationFactorMax = wanted, pin.ReplicationFactorMax
+	if unnamed && len(old.Metadata) == 0 && old.ReplicationFactorMin == 0 { // it was only a CID
+		next.ReplicationFactorMin, next.ReplicationFactorMax = greaterCopies(old, pin, current)
 	}
 	return next, next.Name != old.Name || len(next.Metadata) != len(old.Metadata) ||
 		len(next.Origins) != len(old.Origins) || next.ReplicationFactorMin != old.ReplicationFactorMin
+}
+
+// deepened returns the recursive pin that replaces the direct pin old. It keeps whatever old has
+// and pin lacks, the later expiry, and the greater number of copies.
+func deepened(old, pin, current api.Pin) api.Pin {
+	next := pin
+	next.Name = cmp.Or(pin.Name, old.Name)
+	if len(pin.Metadata) == 0 {
+		next.Metadata = old.Metadata
+	}
+	if old.ExpireAt.IsZero() || !pin.ExpireAt.IsZero() && old.ExpireAt.After(pin.ExpireAt) {
+		next.ExpireAt = old.ExpireAt
+	}
+	next.ReplicationFactorMin, next.ReplicationFactorMax = greaterCopies(old, pin, current)
+	return next
+}
+
+// greaterCopies returns the copies of pin if its minimum is above the current one, and otherwise
+// those of old. The maximum never falls.
+func greaterCopies(old, pin, current api.Pin) (low, high int) {
+	switch wanted := pin.ReplicationFactorMin; {
+	case current.ReplicationFactorMin <= 0: // everywhere
+	case wanted < 0:
+		return wanted, pin.ReplicationFactorMax
+	case wanted > current.ReplicationFactorMin:
+		return wanted, max(wanted, pin.ReplicationFactorMax, current.ReplicationFactorMax)
+	}
+	return old.ReplicationFactorMin, old.ReplicationFactorMax
 }
 
 // keepsMore reports whether old is recursive or permanent, and pin is not.

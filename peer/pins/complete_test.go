@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
 )
 
 func TestOnlyBarePinsTakeMoreCopies(t *testing.T) {
@@ -23,10 +24,33 @@ func TestOnlyBarePinsTakeMoreCopies(t *testing.T) {
 		"its own number":    {with("", 1), with("", 3), 1, 1},
 		"a pin with a name": {with("x", 0), with("", 3), 2, 0},
 	} {
-		got, changed := completed(c.old, c.pin, c.current)
+		got, changed := completed(c.old, c.pin, with("", c.current))
 		if got.ReplicationFactorMin != c.want || got.ReplicationFactorMax != c.want ||
 			changed != (c.want != c.old.ReplicationFactorMin) {
 			t.Errorf("%s: got %+v, %t, want %d copies", name, got.PinOptions, changed, c.want)
+		}
+	}
+}
+
+func TestAdoptionLowersNoCopies(t *testing.T) {
+	with := func(mode api.PinMode, low, high int) api.Pin {
+		return api.PinWithOpts(api.NewCid(cid.MustParse("bafkqaalb")),
+			api.PinOptions{Mode: mode, ReplicationFactorMin: low, ReplicationFactorMax: high})
+	}
+	const direct, recursive = api.PinModeDirect, api.PinModeRecursive
+	p := &Pinset{}
+	for name, c := range map[string]struct{ old, current, pin, want api.Pin }{
+		"a greater minimum": {with(recursive, 0, 0), with(recursive, 2, 5), with(recursive, 3, 3),
+			with(recursive, 3, 5)},
+		"recursive with fewer": {with(direct, 3, 3), with(direct, 3, 3), with(recursive, 1, 1),
+			with(recursive, 3, 3)},
+		"recursive with more": {with(direct, 2, 5), with(direct, 2, 5), with(recursive, 3, 3),
+			with(recursive, 3, 5)},
+		"recursive by default": {with(direct, 0, 0), with(direct, 2, 3), with(recursive, 0, 0),
+			with(recursive, 0, 0)},
+	} {
+		if got, _, _ := p.adopted(c.old, c.pin, c.current); !got.Equals(c.want) {
+			t.Errorf("%s: got %+v", name, got.PinOptions)
 		}
 	}
 }
