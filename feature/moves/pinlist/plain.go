@@ -127,10 +127,13 @@ func (t *text) takeStatuses() (statuses []string) {
 	return statuses
 }
 
+// bullet matches the beginning of an item in Markdown or YAML.
+var bullet = regexp.MustCompile(`^(?:[-*+•]|\d{1,9}[.)])[ \t]+`)
+
 // readTyped reads a line that a person has written: the location of a CAR file, or a CID with an
 // optional name.
 func (it *item) readTyped(line string) error {
-	line = withoutComment(line)
+	line = withoutComment(line[len(bullet.FindString(line)):])
 	first, rest := cutWord(line)
 	first = strings.TrimRight(first, ",;")
 	words := wordsOf(line)

@@ -140,6 +140,7 @@ func ofPeople() map[string]shape {
 	return map[string]shape{
 		"comments":  {"# mine\n@a # first\n\n @b #second\n@c x  # y", "@a|@b|@c x"},
 		"names":     {"@a my x\n@b\ty.car\n@a, z # c\n@b | w", "@a my x|@b y.car|@a z|@b w"},
+		"bullets":   {"- @a\n* @b x\n12. @c", "@a|@b x|@c"},
 		"hash sign": {"@a Punk #1\n@b #2\n@c failed test", "@a Punk #1|@b #2|@c failed test"},
 		"addresses": {"https://@a.ipfs.example.org/\nhttps://example.org/ipfs/@b?filename=x,y.car\n" +
 			"ipfs://@c x", "@a|@b|@c x"},
