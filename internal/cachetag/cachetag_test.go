@@ -2,6 +2,7 @@ package cachetag
 
 import (
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -31,13 +32,14 @@ func FuzzTags(f *testing.F) {
 	f.Add("/ipfs/bafkqaaa" + strings.Repeat("/a", 300))
 	f.Add("/ipns/Café, 1.example/x")
 	f.Add("//QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPBdG")
+	plain := regexp.MustCompile(`^([0-9a-f,]|underlay(-more)?)*$`)
 	f.Fuzz(func(t *testing.T, path string) {
 		h := http.Header{}
 		s := For(h)
 		s.AddPath(path)
 		s.Write()
 		tags, purged := strings.Split(h.Get(Header), ","), OfRule(path)
-		if len(tags) > mostTags || strings.Trim(h.Get(Header), "0123456789abcdef,underlay-more") != "" ||
+		if len(tags) > mostTags || !plain.MatchString(h.Get(Header)) ||
 			!slices.Equal(tags, strings.Fields(h.Get(SurrogateHeader))) {
 			t.Errorf("%q has the header %v", path, h)
 		}
