@@ -360,7 +360,12 @@ func TestHostsThatKeepFailing(t *testing.T) {
 			c.expectMissing(c.host)
 			c.after(checkedRetry)
 			a.expect(t, orderPath, maxFailures+1, "during the backoff")
-			_ = c.Order(c.ctx, c.host)
+			for range 2 { // the new order does not hide the last failure
+				err := c.Order(c.ctx, c.host)
+				if !errors.Is(err, errOrdered) || !strings.Contains(err.Error(), "paused") {
+					t.Errorf("the check reports %v", err)
+				}
+			}
 			c.after(0)
 			c.leaf()
 		})

@@ -162,6 +162,10 @@ func (c *Certs) request(ctx context.Context, host string, longest time.Duration)
 		return fmt.Errorf("the order of the certificate failed; the next attempt is at %s: %s",
 			timeText(v.Due), v.Error)
 	}
+	if v.Error != "" { // still errOrdered, so that a visitor waits for the result
+		return fmt.Errorf("the order of the certificate failed, and is being repeated: %s%.0w", v.Error,
+			errOrdered)
+	}
 	return errOrdered
 }
 
