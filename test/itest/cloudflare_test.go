@@ -129,6 +129,10 @@ func TestCloudflare(t *testing.T) {
 	testkit.WriteTree(t, u.dir, map[string]string{"shop/index.html": "second"})
 	u.must("publish", "shop")
 	e.shows("second", true, "/ipns/shop/")
+	// The check passes over a denied name, which comes first.
+	testkit.WriteTree(t, u.dir, map[string]string{"doc/index.html": "denied"})
+	u.must("publish", "doc")
+	u.must("deny", "add", "/ipns/doc")
 	e.expectFindings(u, c.Peers[0].Gateway)
 	u.must("names", "rm", "shop")
 	e.shows("second", false, "/ipns/shop/")
@@ -158,6 +162,7 @@ func (e *edge) expectFindings(u *commandLine, gateway string) {
 	if left := u.must("deny", "ls"); strings.Contains(left, "a check") {
 		e.t.Errorf("the check has left its rule: %s", left)
 	}
+	u.expect(0, "skipped names: ", "cdn", "check", e.url[asDocumented], "doc")
 	u.expect(4, "cannot reach the gateway", "cdn", "check", "http://"+freeAddress(e.t))
 	u.expect(2, "without a path", "cdn", "check", gateway+"/ipfs/")
 }

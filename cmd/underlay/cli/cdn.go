@@ -28,7 +28,7 @@ func cdnCheckCommand(g *globals) *cobra.Command {
 		Long: "Send requests through the CDN at HOST, a host name or URL of the gateway or of a " +
 			"website. The check finds caches that keep errors, names or other formats under a page's " +
 			"address, or that make browsers keep them. It uses addresses that no visitor uses, and " +
-			"reads the front page of one published NAME (default: the cluster's first). It takes " +
+			"reads the front page of one published NAME (default: the first that has one). It takes " +
 			"about 15 seconds. The exit code is 1 if it finds a mistake, and 4 if HOST is unreachable.",
 		Example: "  underlay cdn check gw.example.org\n  underlay cdn check --purge gw.example.org shop",
 	}
@@ -39,9 +39,9 @@ func cdnCheckCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		o := cdncheck.Options{URL: base, Name: s.firstName}
+		o := cdncheck.Options{URL: base, Names: s.liveNames}
 		if len(args) > 1 {
-			o.Name = func(context.Context) (string, error) { return args[1], nil }
+			o.Names = func(context.Context) ([]string, error) { return args[1:], nil }
 		}
 		if purge {
 			o.Allow = s.api.Allow
@@ -68,18 +68,18 @@ func baseURL(arg string) (string, error) {
 	return u.String(), nil
 }
 
-// firstName returns the label of a published name that visitors can open, or "".
-func (s *session) firstName(ctx context.Context) (string, error) {
+// liveNames returns the labels of the published names that are not taken down.
+func (s *session) liveNames(ctx context.Context) (labels []string, err error) {
 	names, err := s.api.Names(ctx)
 	if err != nil {
-		return "", fmt.Errorf("find a published name for the check, or give one as NAME: %w", err)
+		return nil, fmt.Errorf("find a published name for the check, or give one as NAME: %w", err)
 	}
 	for _, n := range names {
 		if !n.Plain && n.Gone == nil && n.Current().Cid != "" {
-			return n.Label, nil
+			labels = append(labels, n.Label)
 		}
 	}
-	return "", nil
+	return labels, nil
 }
 
 // checkCDN prints the findings of a check, and returns an error if any is a mistake.

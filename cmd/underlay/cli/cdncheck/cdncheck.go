@@ -47,8 +47,9 @@ type Finding struct {
 // Options configure a check. Only Deny and Allow may be nil.
 type Options struct {
 	URL string // scheme and host
-	// Name returns a name to request below /ipns/, or "". It is not called for a website's host.
-	Name func(context.Context) (string, error)
+	// Names returns names to request below /ipns/. The check uses the first that has a front page.
+	// It is not called for a website's host.
+	Names func(context.Context) ([]string, error)
 	// Deny and Allow change the cluster's rules. Without them the purge is not checked.
 	Deny, Allow func(ctx context.Context, rule string) error
 	Found       func(Finding)
@@ -58,8 +59,10 @@ type Options struct {
 type checker struct {
 	Options
 	client *http.Client
-	// page is the path of a published page; empty: there is none.
-	page string
+	// pages are the paths of the published pages that may work. The check uses the first.
+	pages []string
+	// noPage says why pages is empty.
+	noPage string
 	// missing is a path that returns an error.
 	missing string
 }
@@ -84,6 +87,9 @@ func Run(ctx context.Context, o Options) error {
 	return nil
 }
 
+// maxNames bounds the search for a name with a front page.
+const maxNames = 20
+
 type check = func(context.Context) (Finding, error)
 
 // plan returns the checks for the kind of the host.
@@ -101,15 +107,16 @@ func (c *checker) plan(ctx context.Context) ([]check, error) {
 		return nil, fmt.Errorf("%s serves no files below /ipfs/; check the purge with the gateway's "+
 			"host name", c.URL)
 	case first.body != f.text: // a website
-		c.page, c.missing = "/", "/.well-known/"+rand.Text()
+		c.pages, c.missing = []string{"/"}, "/.well-known/"+rand.Text()
 		return []check{c.errorPages, c.browsers, c.names}, nil
 	}
-	name, err := c.Name(ctx)
+	names, err := c.Names(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if name != "" {
-		c.page = "/ipns/" + name + "/"
+	c.noPage = "no name is published; publish one, and check again"
+	for _, name := range names[:min(len(names), maxNames)] {
+		c.pages = append(c.pages, "/ipns/"+name+"/")
 	}
 	c.missing = newFile().path + "/missing.png"
 	return []check{c.files, c.formats, c.query, c.errorPages, c.browsers, c.names, c.purge}, nil

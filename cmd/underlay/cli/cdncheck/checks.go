@@ -103,22 +103,24 @@ func (c *checker) errorPages(ctx context.Context) (Finding, error) {
 	return passed("errors", "errors are not cached")
 }
 
-// openPage requests the page under a new query, and returns that path. why says why the page cannot
-// be checked.
+// openPage requests the first page that works under a new query, and returns that path. It drops
+// the pages before it. why says why no page can be checked.
 func (c *checker) openPage(ctx context.Context) (path string, r response, why string, err error) {
-	if c.page == "" {
-		return "", r, "no name is published; publish one, and check again", nil
+	for ; len(c.pages) > 0; c.pages = c.pages[1:] {
+		path = c.pages[0] + "?underlay-check=" + rand.Text()
+		switch r, err = c.get(ctx, path, ""); {
+		case err != nil:
+			return "", r, "", err
+		case r.status != http.StatusOK:
+			c.noPage = fmt.Sprintf("%s returned status %d; check a host or a name with a front page",
+				c.URL+c.pages[0], r.status)
+		case !r.fresh:
+			return path, r, "the cache ignores the query, or keeps an old redirect", nil
+		default:
+			return path, r, "", nil
+		}
 	}
-	path = c.page + "?underlay-check=" + rand.Text()
-	switch r, err = c.get(ctx, path, ""); {
-	case err != nil:
-	case r.status != http.StatusOK:
-		err = fmt.Errorf("%s returned status %d; check a host or a name with a front page",
-			c.URL+c.page, r.status)
-	case !r.fresh:
-		why = "the cache ignores the query, or keeps an old redirect"
-	}
-	return path, r, why, err
+	return "", r, c.noPage, nil
 }
 
 // browsers checks that the CDN does not lengthen the time for which browsers keep a page.
@@ -138,16 +140,17 @@ func (c *checker) browsers(ctx context.Context) (Finding, error) {
 // names checks that a page below a name expires when the gateway says so.
 func (c *checker) names(ctx context.Context) (Finding, error) {
 	path, first, why, err := c.openPage(ctx)
+	page, _, _ := strings.Cut(path, "?")
 	wait := lifetime(first.sent, "s-maxage", "max-age")
 	switch {
 	case err != nil:
 		return Finding{}, err
-	case c.page == "":
+	case path == "":
 		return skipped("names", why)
 	case why != "":
 		return failed("names", why, "Keep the whole query string in the cache key. "+followOrigin)
 	case wait > longestWait:
-		return skipped("names", fmt.Sprintf("%s may be cached for %s; check another name", c.page, wait))
+		return skipped("names", fmt.Sprintf("%s may be cached for %s; check another name", page, wait))
 	case !syncs.Sleep(ctx, wait+grace):
 		return Finding{}, ctx.Err()
 	}
@@ -155,10 +158,10 @@ func (c *checker) names(ctx context.Context) (Finding, error) {
 	case err != nil:
 		return Finding{}, err
 	case later.word == first.word:
-		return failed("names", fmt.Sprintf("%s is still cached after its lifetime of %s", c.page, wait),
+		return failed("names", fmt.Sprintf("%s is still cached after its lifetime of %s", page, wait),
 			followOrigin)
 	}
-	return passed("names", fmt.Sprintf("%s expires after %s", c.page, wait))
+	return passed("names", fmt.Sprintf("%s expires after %s", page, wait))
 }
 
 // purge checks that the CDN drops a denied file.
