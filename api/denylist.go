@@ -12,7 +12,7 @@ type DenyRule struct {
 	At     time.Time `json:"at"`
 }
 
-// DenyRequest is the body of POST /deny.
+// DenyRequest is the body of POST /deny, and the response of GET /deny/rule.
 type DenyRequest struct {
 	Rule   string `json:"rule"`
 	Status int    `json:"status,omitempty"`

@@ -33,7 +33,16 @@ func rpc(command, arg string) *request {
 
 // Resolve returns /ipfs/CID for the content at a path.
 func (c *Client) Resolve(ctx context.Context, path string) (string, error) {
-	answer, err := call[struct{ Path string }](ctx, c, rpc("resolve", path))
+	return c.resolve(ctx, rpc("resolve", path))
+}
+
+// ResolveOffline is like Resolve, but reads only the blocks that the cluster's peers have.
+func (c *Client) ResolveOffline(ctx context.Context, path string) (string, error) {
+	return c.resolve(ctx, rpc("resolve", path).flag("offline", true))
+}
+
+func (c *Client) resolve(ctx context.Context, r *request) (string, error) {
+	answer, err := call[struct{ Path string }](ctx, c, r)
 	if err != nil {
 		return "", err
 	}

@@ -23,3 +23,9 @@ func (c *Client) Denied(ctx context.Context) ([]wire.DenyRule, error) {
 func (c *Client) Allow(ctx context.Context, rule string) error {
 	return c.do(ctx, route("DELETE /deny").param("rule", rule))
 }
+
+// DenyRuleFor returns the rule that Deny would make of a text, such as a web address.
+func (c *Client) DenyRuleFor(ctx context.Context, text string) (string, error) {
+	answer, err := call[wire.DenyRequest](ctx, c, route("GET /deny/rule").param("rule", text))
+	return answer.Rule, err
+}

@@ -233,6 +233,24 @@ paths:
         "400": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
+  /deny/rule:
+    get:
+      operationId: denyRule
+      summary: Return the rule that a text stands for, whether or not it exists. Needs the scope admin.
+      parameters:
+        - name: rule
+          in: query
+          required: true
+          description: A rule in any of its forms, such as an address of a published name.
+          schema: { type: string }
+      responses:
+        "200":
+          description: The rule as it would be stored.
+          content:
+            application/json:
+              schema: { type: object, required: [rule], properties: { rule: { type: string } } }
+        "400": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
   /audit:
     get:
       operationId: audit

@@ -1,9 +1,12 @@
 package sites_test
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer/shared/denylist"
 )
 
 func TestRuleForAnAddress(t *testing.T) {
@@ -23,12 +26,24 @@ func TestRuleForAnAddress(t *testing.T) {
 		"hxxps://WWW.shop[.]test/a/#top": key + "/a",
 		"shop.test":                      key,
 		// These stay as they are.
-		"/ipns/shop.test/a": "", "https://other.test/a": "", "http://my-shop/a": "", "/ipns/none": "",
+		"/ipns/shop.test/a": "", "ipns://other.test/a": "", "/ipns/none": "",
 		"https://shop.test/ipfs/" + draft: "", "my-shop": "", "//1f40": "", key + "/a": "",
 	} {
 		got, err := p.sites.RuleFor(p.admin, text)
 		if err != nil || got != want && (want != "" || got != text) {
 			t.Errorf("%s: got %s, %v, want %q", text, got, err, want)
+		}
+	}
+	for text, want := range map[string]string{
+		"https://other.test/a":       `the host "other.test"`,
+		"hxxp://other[.]test":        `the host "other.test"`,
+		"http://my-shop/a":           `the host "my-shop"`,
+		"http://gw.test/ipns/none/a": `the label "none"`,
+		"http://gw.test/ipfs/bafy/a": "no valid CID",
+	} {
+		_, err := p.sites.RuleFor(p.admin, text)
+		if !errors.Is(err, denylist.ErrInvalid) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", text, err, want)
 		}
 	}
 }

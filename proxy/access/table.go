@@ -101,6 +101,7 @@ func clusterRows() []Route {
 		),
 		Row{Needs: Read, On: "the cluster", Shared: true}.For("GET /replication"),
 		Row{Needs: Read, On: "the denylist", Shared: true}.For("GET /deny"),
+		Row{Needs: Admin, On: "the denylist", Shared: true}.For("GET /deny/rule"),
 		Row{Needs: Admin, On: "the denylist", Audited: true}.For(
 			"POST /deny",
 			"DELETE /deny",

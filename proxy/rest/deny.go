@@ -16,6 +16,7 @@ type Denylist interface {
 	List(ctx context.Context) ([]wire.DenyRule, error)
 	Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, error)
 	Remove(ctx context.Context, rule string) error
+	Canonical(ctx context.Context, text string) (string, error)
 }
 
 // denyBytes is the limit of the body of POST /deny.
@@ -49,4 +50,9 @@ func (a *handlers) deny(r *http.Request) (any, error) {
 
 func (a *handlers) allow(r *http.Request) error {
 	return a.Denylist.Remove(r.Context(), r.URL.Query().Get("rule"))
+}
+
+func (a *handlers) denyRule(r *http.Request) (any, error) {
+	rule, err := a.Denylist.Canonical(r.Context(), r.URL.Query().Get("rule"))
+	return wire.DenyRequest{Rule: rule}, err
 }

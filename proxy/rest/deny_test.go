@@ -48,6 +48,8 @@ func TestDeny(t *testing.T) {
 		{"POST", "/deny", `{"reason":"` + strings.Repeat("a", denyBytes) + `"}`, 413, "too large"},
 		{"DELETE", "/deny?rule=/ipns/example.org", "", 204, ""},
 		{"DELETE", "/deny?rule=/ipns/example.org", "", 404, "no such rule"},
+		{"GET", "/deny/rule?rule=ipns://Example.org", "", 200, `{"rule":"/ipns/example.org"}`},
+		{"GET", "/deny/rule?rule=nothing", "", 400, "invalid rule"},
 		{"PUT", "/deny", "", 405, ""},
 	} {
 		got := ask(t, c.method, s.URL+c.path, c.body)

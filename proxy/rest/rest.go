@@ -171,6 +171,7 @@ func (a *handlers) routes() []access.Route {
 		{Pattern: "GET /monitor/metrics", Handle: Returns(a.metricNames)},
 		{Pattern: "GET /monitor/metrics/{name}", Handle: Returns(a.metrics)},
 		{Pattern: "GET /deny", Handle: Returns(a.denied)},
+		{Pattern: "GET /deny/rule", Handle: Returns(a.denyRule)},
 		{Pattern: "POST /deny", Handle: fault.JSON(http.StatusCreated, a.deny)},
 		{Pattern: "DELETE /deny", Handle: NoContent(a.allow)},
 		{Pattern: "GET /audit", Handle: a.audit},

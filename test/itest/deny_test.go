@@ -94,6 +94,7 @@ func TestDeny(t *testing.T) {
 	u.must("restore", "--force", file)
 	c.awaitGateways(content, 451)
 	denyReportedPage(t, c, u.must)
+	denyPublishedPage(t, c, u)
 	hidesReason(t, c, content, "court order")
 }
 
@@ -132,6 +133,49 @@ func denyReportedPage(t *testing.T, c *Cluster, run func(...string) string) {
 	c.awaitGateways("/ipfs/"+site+"/login/", 410)
 	c.awaitGateways("/ipfs/"+page, 410)
 	c.awaitGateways("/ipfs/"+site+"/other", 200)
+}
+
+// denyPublishedPage checks what the commands say about the rules and hosts of a published name.
+func denyPublishedPage(t *testing.T, c *Cluster, u *commandLine) {
+	testkit.WriteTree(t, u.dir, map[string]string{"shop/index.html": "shop",
+		"shop/a/index.html": "a"})
+	u.must("publish", "shop")
+	const page, absent = "https://shop.test/a/",
+		"/ipfs/bafybeigdyrzt5sfp7udm7hu76uh7y26nf3efuylqabf3oclgtqy55fbzdi/a"
+	for _, step := range []struct {
+		args, warning string
+		code, status  int // the status of the page afterwards
+	}{
+		{"names set --host=old.test shop", "", 0, 200},
+		{"names set --host=shop.test shop", "--host=old.test,shop.test shop", 0, 200},
+		{"names set --host=old.test,SHOP.test shop", "", 0, 200},
+		{"deny add https://shop.test/typo.html", "no file or folder", 0, 200},
+		{"deny add https://shop.test/b/index.html", "no file or folder", 0, 200},
+		{"deny add " + absent, "", 0, 200},
+		{"deny add https://none.test/a", `no published name has the host "none.test"`, 2, 200},
+		{"deny add " + page, "", 0, 410},
+		{"deny rm " + page, "", 0, 200},
+		{"deny add --content " + page, "", 0, 410},
+		{"deny rm " + page, "still denies", 0, 410},
+		{"deny rm " + page, "still denies", 3, 410},
+		{"deny rm --content " + page, "", 0, 200},
+		{"deny rm --content " + page, "no such rule", 3, 200},
+		{"deny add --content " + page, "", 0, 410},
+		{"deny add shop.test", "", 0, 410},
+		{"deny rm --content " + page, "the rule /ipns/", 0, 410},
+		{"deny rm shop.test", "", 0, 200},
+	} {
+		out := u.run("", append(strings.Fields(step.args), "-q")...)
+		if out.code != step.code || !strings.Contains(out.stderr, step.warning) ||
+			step.warning == "" && out.stderr != "" {
+			t.Errorf("%s: %+v, want exit code %d and %q", step.args, out, step.code, step.warning)
+		}
+		c.awaitGateways("/ipns/shop/a/", step.status)
+	}
+	if out := u.must("deny", "ls"); !strings.Contains(out, "NAME\n") ||
+		strings.Count(out, " shop\n") != 2 {
+		t.Errorf("deny ls: %s, want the label in a last column", out)
+	}
 }
 
 // A peer applies the denylists in its data directory, also after a restart, and follows changes.

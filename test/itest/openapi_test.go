@@ -86,6 +86,7 @@ func TestOpenAPI(t *testing.T) {
 		{"allow", http.MethodDelete, "/deny?rule=/ipns/example.org", "", 204},
 		{"allow", http.MethodDelete, "/deny?rule=/ipns/example.org", "", 404},
 		{"allow", http.MethodDelete, "/deny", "", 400},
+		{"denyRule", http.MethodGet, "/deny/rule?rule=ipns://example.org", "", 200},
 		{"changeName", http.MethodPost, "/names/prices", `{"cid":"` + InlineCID("prices") + `"}`, 200},
 		{"changeName", http.MethodPost, "/names/prices", `{"hosts":["www.example.org"],"keep":3}`, 200},
 		{"changeName", http.MethodPost, "/names/prices", `{"label":"Price list"}`, 400},

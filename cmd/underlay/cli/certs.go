@@ -3,7 +3,9 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +14,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -56,7 +59,14 @@ func listCerts(ctx context.Context, s *session, _ []string) error {
 }
 
 func renewCert(ctx context.Context, s *session, args []string) error {
-	c, err := s.api.RenewCertificate(ctx, args[0])
+	host, ok := parse.Host(args[0])
+	if !ok {
+		return usagef("%q is not a host name, such as www.example.org", args[0])
+	}
+	c, err := s.api.RenewCertificate(ctx, host)
+	if isStatus(err, http.StatusTooManyRequests) {
+		return errors.New(err.Error()) // without the status, whose exit code means "unreachable"
+	}
 	if err != nil {
 		return err
 	}

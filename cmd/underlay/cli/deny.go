@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -73,7 +74,7 @@ func denyAddCommand(g *globals) *cobra.Command {
 			cids, err := contentOf(ctx, s, denied)
 			return errors.Join(deny(cids), err)
 		}
-		if slices.ContainsFunc(denied, func(rule string) bool {
+		if slices.ContainsFunc(s.warnMissing(ctx, denied), func(rule string) bool {
 			return strings.Count(rule, "/") > 2 || strings.HasPrefix(rule, "/ipns/")
 		}) {
 			s.note("The content stays available under its own CID. Add --content to deny that too.")
@@ -105,25 +106,64 @@ func contentOf(ctx context.Context, s *session, denied []string) (rules []string
 }
 
 func denyRemoveCommand(g *globals) *cobra.Command {
-	return g.command(&cobra.Command{
-		Use:               "rm RULE...",
-		Short:             "Stop denying content",
+	cmd := &cobra.Command{
+		Use:   "rm RULE...",
+		Short: "Stop denying content",
+		Long: "Remove rules. The command warns if another rule of the cluster still denies the same " +
+			"address. It does not look at hashes and denylists.",
 		ValidArgsFunction: g.completing(offerRules),
-	}, func(ctx context.Context, s *session, args []string) error {
+	}
+	content := cmd.Flags().Bool("content", false, "also remove the rules for the CID that each path "+
+		"leads to now, and for that of its index.html")
+	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
 		if err := s.replaceNames(ctx, args); err != nil {
 			return err
 		}
-		for _, rule := range args {
-			if err := s.api.Allow(ctx, rule); err != nil {
-				return about(rule, err)
+		var paths []string
+		defer func() { s.warnDenied(ctx, paths...) }() // also if an address has no rule of its own
+		for _, text := range args {
+			rule, err := s.api.DenyRuleFor(ctx, text)
+			if err == nil { // a peer of an earlier release cannot tell
+				paths = append(paths, rule)
 			}
-			if err := s.result(removal{Rule: rule, Removed: true}, "",
-				"no longer denied: "+printable(rule)); err != nil {
-				return err
+			switch {
+			case !*content:
+				err = s.allow(ctx, text)
+			case err == nil:
+				err = s.allowWithContent(ctx, text, rule)
+			}
+			if err != nil {
+				return about(text, err)
 			}
 		}
 		return nil
 	})
+}
+
+// allow removes one rule, and prints that.
+func (s *session) allow(ctx context.Context, rule string) error {
+	if err := s.api.Allow(ctx, rule); err != nil {
+		return err
+	}
+	return s.result(removal{Rule: rule, Removed: true}, "", "no longer denied: "+printable(rule))
+}
+
+// allowWithContent removes the rules that "deny add --content" makes for a text, whose canonical
+// form is rule. At least one of them must exist.
+func (s *session) allowWithContent(ctx context.Context, text, rule string) error {
+	absent := s.allow(ctx, text)
+	if absent != nil && !isStatus(absent, http.StatusNotFound) {
+		return absent
+	}
+	cids, failed := contentOf(ctx, s, []string{rule})
+	for _, c := range cids {
+		if err := s.allow(ctx, c); err == nil {
+			absent = nil
+		} else if !isStatus(err, http.StatusNotFound) {
+			return err
+		}
+	}
+	return errors.Join(absent, failed)
 }
 
 func denyListCommand(g *globals) *cobra.Command {
@@ -135,16 +175,39 @@ func denyListCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		accounts := s.accountNames(ctx)
-		s.columns("RULE", "STATUS", "CREATED", "BY", "REASON")
+		accounts, labels := s.accountNames(ctx), s.labelsOf(ctx, all)
+		header := []string{"RULE", "STATUS", "CREATED", "BY", "REASON"}
+		if len(labels) > 0 {
+			header = append(header, "NAME")
+		}
+		s.columns(header...)
 		for _, r := range all {
 			status := "default"
 			if r.Status != 0 {
 				status = strconv.Itoa(r.Status)
 			}
-			s.row(r, printable(r.Rule), r.Rule, status, human.Ago(r.At, time.Now()), accounts.Of(r.By),
-				r.Reason)
+			cells := []string{r.Rule, status, human.Ago(r.At, time.Now()), accounts.Of(r.By), r.Reason,
+				labels[r.Rule]}
+			s.row(r, printable(r.Rule), cells[:len(header)]...)
 		}
 		return nil
 	})
+}
+
+// labelsOf returns the label for each rule of a published name that the caller may list.
+func (s *session) labelsOf(ctx context.Context, rules []wire.DenyRule) map[string]string {
+	if !s.forPeople() || len(rules) == 0 {
+		return nil
+	}
+	names, _ := s.api.Names(ctx)
+	byRoot, byRule := make(map[string]string), make(map[string]string)
+	for _, n := range names {
+		byRoot["/ipns/"+n.IPNS] = n.Label
+	}
+	for _, r := range rules {
+		if root, _ := splitRule(r.Rule); byRoot[root] != "" {
+			byRule[r.Rule] = byRoot[root]
+		}
+	}
+	return byRule
 }

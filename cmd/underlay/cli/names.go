@@ -179,8 +179,21 @@ func namesCheckCommand(g *globals) *cobra.Command {
 				return err
 			}
 		}
+		s.warnTakenDown(ctx, args[0])
 		return failed
 	})
+}
+
+// warnTakenDown warns if visitors do not get a name's content, however right its domains are.
+func (s *session) warnTakenDown(ctx context.Context, name string) {
+	switch n, err := s.api.Name(ctx, name); {
+	case err != nil: // only for warnings
+	case n.Gone != nil:
+		s.warn("warning: %s is taken down, so visitors get an error page; \"underlay names up %s\" "+
+			"brings it back", n.Label, n.Label)
+	default:
+		s.warnDenied(ctx, "/ipns/"+n.IPNS)
+	}
 }
 
 func namesGiveCommand(g *globals) *cobra.Command {
@@ -265,8 +278,8 @@ func namesSetCommand(g *globals) *cobra.Command {
 		Example: "  underlay names set --host=www.example.org --keep=30 my-site",
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&hosts, "host", "", "`names` of hosts that lead here, separated by commas; empty "+
-		"removes them")
+	flags.StringVar(&hosts, "host", "", "all `names` of hosts that lead here, separated by commas; "+
+		"replaces the current list, and empty removes it")
 	flags.StringVar(&r.Title, "title", "", "display `text` of the name")
 	flags.IntVar(&keep, "keep", 0, "keep this `number` of versions; 0 is the default, 10")
 	flags.StringVar(&keepFor, "keep-for", "",
@@ -299,7 +312,29 @@ func namesSetCommand(g *globals) *cobra.Command {
 		if r == (wire.NameRequest{}) {
 			return usagef("nothing to set: use --title, --host, --keep, --keep-for or --spa")
 		}
+		if r.Hosts != nil {
+			return s.replaceHosts(ctx, args[0], r, done)
+		}
 		return s.changeName(ctx, args[0], r, done)
+	})
+}
+
+// replaceHosts is changeName for a new list of hosts. It warns about the hosts that it removes.
+func (s *session) replaceHosts(ctx context.Context, name string, change wire.NameRequest,
+	done func(wire.Name) string) error {
+	before, unknown := s.api.Name(ctx, name)
+	return s.changeName(ctx, name, change, func(n wire.Name) string {
+		removed := slices.DeleteFunc(before.Hosts,
+			func(host string) bool { return slices.Contains(n.Hosts, host) })
+		switch {
+		case unknown != nil:
+			s.warn("warning: --host has replaced the earlier hosts, which are unknown: %s", unknown)
+		case len(removed) > 0:
+			s.warn("warning: removed %s, because --host replaces the list. To keep all hosts, run\n"+
+				"  underlay names set --host=%s %s", strings.Join(removed, ", "),
+				strings.Join(slices.Concat(removed, n.Hosts), ","), n.Label)
+		}
+		return done(n)
 	})
 }
 

@@ -110,6 +110,15 @@ func (d *Denylist) Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, err
 	return r, nil
 }
 
+// Canonical returns the rule that a text stands for, whether or not the list has it.
+func (d *Denylist) Canonical(ctx context.Context, text string) (string, error) {
+	rule, err := d.ruleFor(ctx, text)
+	if err != nil {
+		return "", err
+	}
+	return canonical(rule)
+}
+
 // ruleFor applies Options.RuleFor, if it is set.
 func (d *Denylist) ruleFor(ctx context.Context, text string) (string, error) {
 	if d.o.RuleFor == nil || len(text) > maxRuleBytes { // canonical refuses a long text
@@ -149,11 +158,8 @@ func checkRoom(ctx context.Context, s records.State) error {
 // Remove removes a rule, in any of its forms, and queues its purge. The errors are ErrInvalid,
 // ErrNotFound and those of consensus.Transact.
 func (d *Denylist) Remove(ctx context.Context, rule string) error {
-	rule, err := d.ruleFor(ctx, rule)
+	rule, err := d.Canonical(ctx, rule)
 	if err != nil {
-		return err
-	}
-	if rule, err = canonical(rule); err != nil {
 		return err
 	}
 	consensus.Describe(ctx, "no longer deny %s", rule)
