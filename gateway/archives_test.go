@@ -106,3 +106,17 @@ func TestImpossibleArchives(t *testing.T) {
 		}
 	}
 }
+
+// A CAR may begin with any block that the node has.
+func TestCAROfALargeBlock(t *testing.T) {
+	node := newNode(t, false, nil)
+	block := merkledag.NewRawNode(make([]byte, 9<<20))
+	if err := node.Blockstore.Put(t.Context(), block); err != nil {
+		t.Fatal(err)
+	}
+	g := start(t, Options{Node: node})
+	got := ask(t, "GET", g.url+"/ipfs/"+block.Cid().String()+"?format=car")
+	if got.StatusCode != http.StatusOK || !bytes.HasSuffix(got.body, block.RawData()) {
+		t.Errorf("%s with %d bytes: %.200q", got.Status, len(got.body), got.body)
+	}
+}

@@ -17,9 +17,6 @@ import (
 	"github.com/multiformats/go-multihash"
 )
 
-// maxSection bounds a block in a CAR with its CID. Nodes do not exchange larger blocks.
-const maxSection = 8 << 20
-
 // car streams a whole DAG as a CAR, block by block, in a depth-first walk. The time grows with the
 // number of blocks, whatever the depth. The memory for seen blocks comes from a budget.
 type car struct {
@@ -91,7 +88,7 @@ func (c *car) next() error {
 }
 
 // copyHead copies a section of the head. The first one is the CAR's header. After the last one the
-// walk begins.
+// walk begins. This process writes the head from stored blocks, so its lengths need no limit.
 func (c *car) copyHead() error {
 	length, err := binary.ReadUvarint(c.in)
 	if errors.Is(err, io.EOF) {
@@ -99,9 +96,8 @@ func (c *car) copyHead() error {
 		_, err := c.expand(c.root)
 		return err
 	}
-	if err != nil || length > maxSection {
-		return fmt.Errorf("read a section of %d bytes: %w", length,
-			errors.Join(err, errors.ErrUnsupported))
+	if err != nil {
+		return fmt.Errorf("read the length of a section: %w", err)
 	}
 	out := binary.AppendUvarint(make([]byte, 0, length+binary.MaxVarintLen64), length)
 	start := len(out)
