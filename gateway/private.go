@@ -33,11 +33,13 @@ func markPrivate(h http.Header) {
 	h.Set("Cdn-Cache-Control", "no-store")
 	h.Set("Cloudflare-Cdn-Cache-Control", "no-store")
 	h.Set("Surrogate-Control", "no-store")
+	h.Set("Vary", "*") // Cloudflare never caches such a response
 	h.Del("Expires")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("X-Robots-Tag", "noindex, nofollow")
-	h.Del(cachetag.Header)
-	h.Del(cachetag.SurrogateHeader)
+	// If a cache keeps the response anyway, a purge of everything must reach it.
+	h.Set(cachetag.Header, cachetag.All)
+	h.Set(cachetag.SurrogateHeader, cachetag.All)
 }
 
 // privateLinks serves the paths of Options.Private, through the step that bounds the work. The host

@@ -51,7 +51,8 @@ func TestPrivateLinks(t *testing.T) {
 		}
 		for name, value := range map[string]string{"Cache-Control": "private, no-store",
 			"Cdn-Cache-Control": "no-store", "Referrer-Policy": "no-referrer",
-			"X-Robots-Tag": "noindex, nofollow"} {
+			"X-Robots-Tag": "noindex, nofollow", "Vary": "*", "Cache-Tag": "underlay",
+			"Surrogate-Key": "underlay"} {
 			if all := strings.Join(got.Header[name], "; "); all != value {
 				t.Errorf("%.40s: got %s: %s, want %s", request, name, all, value)
 			}

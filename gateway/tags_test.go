@@ -78,8 +78,8 @@ func TestRulesPurgeWhatTheyChange(t *testing.T) {
 	s, bad := newShop(t), strings.Repeat("must go ", 50)
 	deep := strings.Repeat("/d", 40) + "/bad.txt"
 	root := cid.MustParse(s.publish(t, folder(map[string]string{"docs/bad.txt": bad, deep[1:]: bad,
-		"404.html": bad, "_redirects": "/moved /docs 301\n/rewritten /docs/bad.txt 200\n",
-		"_headers": "/*\n Cache-Tag: mine\n Surrogate-Key: mine\n"}), version{}))
+		"404.html": bad, "_redirects": "/moved /docs 301\n/rewritten /docs/bad.txt 200\n"}),
+		version{}))
 	at := func(below string) cid.Cid { return under(t, s.node, path.FromCid(root), below) }
 	file := at("docs/bad.txt")
 	rules := []string{"/ipfs/" + file.String(), "/ipfs/" + cid.NewCidV0(file.Hash()).String(),
@@ -178,12 +178,30 @@ func TestTagsOfAChainOfNames(t *testing.T) {
 	}
 }
 
-func TestTagsOfTheOperatorAndOfLinks(t *testing.T) {
+func TestTagsOfTheOperator(t *testing.T) {
 	g := start(t, Options{Node: newNode(t, false, func(c *config.Config) {
 		c.Gateway.HTTPHeaders = map[string][]string{"cache-tag": {"ours"}}
 	})})
 	g.expect(t, "127.0.0.1/ipfs/bafkqaalb", "Cache-Tag: underlay,", ",ours\n")
-	g.expect(t, "127.0.0.1/_underlay/share/x", "!Cache-Tag", "!Surrogate-Key")
+}
+
+// A website's own tags follow those of the gateway, and can neither replace nor spoil them.
+func TestTagsOfAWebsite(t *testing.T) {
+	s, long := newShop(t), strings.Repeat("x", 600)
+	s.publish(t, folder(map[string]string{"a": strings.Repeat("a ", 200) + "\n", "404.html": "none",
+		"_headers": "/*\n Cache-Tag: one, two\n/long/*\n Cache-Tag: :splat,:splat\n" +
+			"/off\n ! Cache-Tag\n"}), version{})
+	for below, want := range map[string]string{"a": ",one,two", "none": ",one,two", "off": "",
+		"long/x": ",one,two,x,x", "long/" + long: ",one,two"} {
+		for _, coding := range []string{"identity", "identity", "br", "br"} { // again from memory
+			got := ask(t, "GET", s.url+"/"+below, "Host", "shop.test", "Accept-Encoding", coding)
+			ours := strings.ReplaceAll(got.Header.Get("Surrogate-Key"), " ", ",")
+			if tags := got.Header["Cache-Tag"]; !strings.Contains(ours, cachetag.OfName("shop.test")) ||
+				!slices.Equal(tags, []string{ours + want}) {
+				t.Errorf("%.20s has the tags %v, want %s", below, tags, ours+want)
+			}
+		}
+	}
 }
 
 func TestAnswerToACheck(t *testing.T) {

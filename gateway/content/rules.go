@@ -11,6 +11,7 @@ import (
 	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/gateway/website"
+	"github.com/underlay/underlay/internal/cachetag"
 )
 
 func (v *visit) dialect() website.Dialect {
@@ -51,6 +52,8 @@ func (v *visit) readHeaders() error {
 	}
 	v.headers = r.Headers.For(v.sitePath(), v.origin.Own == "")
 	maps.DeleteFunc(v.headers, func(name string, _ []string) bool { return v.o.Fixed[name] != nil })
+	v.tags.AddOwn(v.headers[cachetag.Header])
+	delete(v.headers, cachetag.Header)
 	return nil
 }
 

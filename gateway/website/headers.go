@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/underlay/underlay/internal/cachetag"
 )
 
 // maxHeaderBytes bounds the headers that a website adds to one response.
@@ -99,6 +101,9 @@ func parseHeader(line string) (header, error) {
 		return header{}, fmt.Errorf("a website cannot set the header %s", name)
 	case len(name)+len(value) > maxHeaderBytes:
 		return header{}, fmt.Errorf("a header cannot be longer than %d bytes", maxHeaderBytes)
+	case name == cachetag.Header:
+		tags, err := cachetag.ParseOwn(value)
+		return header{name, tags}, err
 	}
 	return header{name, value}, nil
 }
@@ -176,10 +181,9 @@ func (line header) apply(h http.Header, continues bool) {
 // affects neighbouring hosts.
 func isReserved(name string) bool {
 	switch name {
-	case "Accept-Ranges", "Age", "Alt-Svc", "Cache-Tag", "Clear-Site-Data", "Connection",
-		"Content-Length", "Content-Location", "Content-Range", "Date", "Etag", "Ipfs-Uri", "Keep-Alive",
-		"Last-Modified", "Location", "Set-Cookie", "Trailer", "Transfer-Encoding", "Upgrade", "Vary",
-		"X-Request-Id":
+	case "Accept-Ranges", "Age", "Alt-Svc", "Clear-Site-Data", "Connection", "Content-Length",
+		"Content-Location", "Content-Range", "Date", "Etag", "Ipfs-Uri", "Keep-Alive", "Last-Modified",
+		"Location", "Set-Cookie", "Trailer", "Transfer-Encoding", "Upgrade", "Vary", "X-Request-Id":
 		return true
 	}
 	return slices.ContainsFunc([]string{"Proxy-", "Surrogate-", "X-Accel-", "X-Ipfs-", "X-Lighttpd-",

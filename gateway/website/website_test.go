@@ -74,6 +74,9 @@ func TestMistakesNameTheirLine(t *testing.T) {
 		{h, "/*\n  X-Frame-Options DENY", "line 2: write a header"},
 		{h, "/*\n  X-A: " + strings.Repeat(":splat", 33), "more than 32 placeholders"},
 		{h, "/*\n  set-cookie: a=b", "line 2: a website cannot set the header Set-Cookie"},
+		{h, "/*\n  Cache-Tag: a, b c", "without spaces"},
+		{h, "/*\n  Cache-Tag: café", "ASCII"},
+		{h, "/*\n  Cache-Tag: " + strings.Repeat("a,", 600), "bytes"},
 		{h, "/*\n  X-Accel-Redirect: /private", "cannot set"},
 		{h, "/*\n  Basic-Auth: a:b", "passwords are not supported"},
 	} {

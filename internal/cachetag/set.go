@@ -1,6 +1,7 @@
 package cachetag
 
 import (
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -23,11 +24,14 @@ const CheckHeader = "Underlay-Check"
 // nginx by default takes only 4 KB for all headers together.
 const mostTags = 32
 
+// mostOwnBytes bounds a website's own tags on one response, for the same reason.
+const mostOwnBytes = 1 << 10
+
 // Set collects the tags of one response. Only one goroutine at a time may use it.
 type Set struct {
 	header       http.Header
 	tags         []string
-	cache, other []string // the operator's own values of the two headers
+	cache, other []string // the values of the two headers from the operator or a website
 }
 
 // For returns the set for a response header, whose earlier tags it keeps.
@@ -83,7 +87,33 @@ func (s *Set) AddPath(path string) {
 	}
 }
 
-// String returns the tags so far.
+// ParseOwn returns a website's value of Header without spaces. It refuses one that Cloudflare does
+// not allow, because a CDN might then ignore the gateway's tags too.
+func ParseOwn(value string) (string, error) {
+	tags := strings.Split(value, ",")
+	for i := range tags {
+		tags[i] = strings.TrimSpace(tags[i])
+	}
+	value = strings.Join(tags, ",")
+	if len(value) > mostOwnBytes ||
+		strings.ContainsFunc(value, func(c rune) bool { return c <= ' ' || c > '~' }) {
+		return "", fmt.Errorf("write cache tags in ASCII without spaces, separated by commas, in %d "+
+			"bytes at most", mostOwnBytes)
+	}
+	return value, nil
+}
+
+// AddOwn adds a website's values of Header, as far as they fit. They must come from ParseOwn.
+func (s *Set) AddOwn(values []string) {
+	room := mostOwnBytes
+	for _, value := range values {
+		if room -= len(value); room >= 0 {
+			s.cache = append(slices.Clip(s.cache), value)
+		}
+	}
+}
+
+// String returns the gateway's tags so far.
 func (s *Set) String() string { return strings.Join(s.tags, ",") }
 
 // Write puts the tags so far into the response header.
