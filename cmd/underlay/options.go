@@ -19,6 +19,7 @@ import (
 	"github.com/underlay/underlay/internal/aws"
 	"github.com/underlay/underlay/internal/discover"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -136,7 +137,11 @@ func (d *daemon) deny(rules []wire.DenyRule) error {
 	for i, r := range rules {
 		entries[i] = policy.Entry{Rule: r.Rule, Status: r.Status}
 	}
-	return d.policy.SetEntries(entries)
+	err := d.policy.SetEntries(entries)
+	if d.conf.Gateway.HasCDN() {
+		d.lists.Applied(rules, !d.state.Now().Refuses(peerstate.Rules))
+	}
+	return err
 }
 
 func (d *daemon) policyOptions(c config.Config) policy.Options {

@@ -10,10 +10,6 @@ import (
 	"github.com/underlay/underlay/internal/cachetag"
 )
 
-// mostChangedTags bounds the tags of one change. A larger change reports cachetag.All, because a
-// CDN limits the rate of purges.
-const mostChangedTags = 1000
-
 // report calls Options.Changed with the cache tags of the rules that only one of two sets of lists
 // has.
 func (p *Policy) report(before, after []*list) {
@@ -26,7 +22,7 @@ func (p *Policy) report(before, after []*list) {
 			for _, tag := range more {
 				tags[tag] = true
 			}
-			if len(tags) > mostChangedTags || tags[cachetag.All] {
+			if len(tags) > cachetag.MostPerChange || tags[cachetag.All] {
 				p.changed([]string{cachetag.All})
 				return
 			}

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -24,6 +25,9 @@ func copyOf(dir, from string) savedCopy {
 	name := sha256.Sum256([]byte(from))
 	return savedCopy(filepath.Join(dir, hex.EncodeToString(name[:8])+fileSuffix))
 }
+
+// wasUsed reports whether an earlier run has created the directory of the copies, and creates it.
+func wasUsed(dir string) bool { return errors.Is(os.Mkdir(dir, 0o700), fs.ErrExist) }
 
 // save replaces the copy if it differs, and creates its directory if needed.
 func (c savedCopy) save(data []byte) error {

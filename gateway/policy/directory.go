@@ -30,6 +30,8 @@ type directory struct {
 	ignored  []string         // names of the files that are not lists, as of the last scan
 	files    map[string]*file // by name
 
+	differs func(before, after []*list) // see Policy.take
+
 	result atomic.Pointer[scanResult] // any goroutine may read it
 }
 
@@ -152,7 +154,7 @@ func (d *directory) examine(f *file, first bool) (changed bool) {
 	}
 	var l *list
 	if err == nil {
-		l, err = f.read()
+		l, err = f.read(d.differs)
 	}
 	if err != nil && f.list == nil {
 		l, _, _ = readFile(filepath.Base(f.path), string(f.kept)) // nil without a copy
@@ -171,10 +173,14 @@ func (d *directory) examine(f *file, first bool) (changed bool) {
 }
 
 // read reads the list in a file, and saves a copy in case the file is broken at the next start.
-func (f *file) read() (*list, error) {
+func (f *file) read(differs func(before, after []*list)) (*list, error) {
 	l, data, err := readFile(filepath.Base(f.path), f.path)
 	if err != nil {
 		return nil, err
+	}
+	if differs != nil && !has(string(f.kept), data) {
+		before, _, _ := readFile(filepath.Base(f.path), string(f.kept)) // nil without a copy
+		differs([]*list{before}, []*list{l})
 	}
 	if err := f.kept.save(data); err != nil {
 		f.failures.Logger.Error("the denylist is in force, but its copy cannot be saved", "error", err)

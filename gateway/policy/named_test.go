@@ -55,7 +55,7 @@ func TestListOfCIDsIsSmall(t *testing.T) {
 	if err := os.WriteFile(string(f.kept), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	l, err := f.read()
+	l, err := f.read(nil)
 	if err != nil || l.size != n || l.faults > 0 {
 		t.Fatalf("read: %v, %+v", err, l)
 	}

@@ -32,8 +32,9 @@ type Options struct {
 	// Status is the status of denied content whose rule has none: 410 or 451; 0: 410.
 	Status int
 	// Changed is called with the cache tags of the rules that lists have gained or lost, once that is
-	// in force. It is not called for the first version of the lists that Open gets, or every new peer
-	// would empty the CDN. Replace ignores it.
+	// in force. Open reports how the files differ from their copies. A new peer, which has no CopyDir
+	// yet, does not report the lists that it gets at once, or each would empty the CDN. Replace
+	// ignores Changed.
 	Changed func(tags []string)
 
 	Client *http.Client // fetches the lists; nil: a default client
@@ -53,6 +54,7 @@ type Policy struct {
 	next chan Options // new sources for Serve
 
 	changed func(tags []string) // may be nil
+	isNew   bool                // see Options.Changed
 
 	mu      sync.Mutex // held while the rules change
 	status  int
@@ -70,7 +72,12 @@ func Open(o Options) *Policy {
 	p := &Policy{log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), next: make(chan Options, 1)}
 	p.changed = o.Changed
 	p.rules.Store(&rules{})
-	p.take(o)
+	if o.Changed != nil && wasUsed(o.CopyDir) {
+		p.take(o, p.report)
+	} else {
+		p.isNew = true
+		p.take(o, nil)
+	}
 	return p
 }
 
@@ -84,8 +91,9 @@ func (p *Policy) Replace(o Options) {
 	p.next <- o
 }
 
-// take reads the sources and puts their rules into force.
-func (p *Policy) take(o Options) {
+// take reads the sources and puts their rules into force. differs, if set, gets the copy and the
+// list of each file that differs from its copy.
+func (p *Policy) take(o Options, differs func(before, after []*list)) {
 	o.Logger = p.log
 	o.Client = cmp.Or(o.Client, newClient())
 	o.Status = cmp.Or(o.Status, http.StatusGone)
@@ -93,7 +101,9 @@ func (p *Policy) take(o Options) {
 	var dirs []*directory
 	for _, path := range o.Dirs {
 		d := newDirectory(path, o)
+		d.differs = differs
 		d.scan(true)
+		d.differs = nil
 		dirs = append(dirs, d)
 	}
 	var fetched []*subscription
@@ -112,13 +122,13 @@ func (p *Policy) take(o Options) {
 
 // Serve keeps the lists up to date until ctx ends, and then returns nil.
 func (p *Policy) Serve(ctx context.Context) error {
-	for replaced := false; ; replaced = true {
-		stop := p.follow(ctx, replaced)
+	for isNew := p.isNew; ; isNew = false {
+		stop := p.follow(ctx, isNew)
 		select {
 		case o := <-p.next:
 			stop()
 			before := p.lists()
-			p.take(o)
+			p.take(o, nil)
 			p.report(before, p.lists())
 		case <-ctx.Done():
 			stop()
@@ -128,18 +138,18 @@ func (p *Policy) Serve(ctx context.Context) error {
 }
 
 // follow polls the current sources until stop is called. Only Serve changes the sources.
-// replaced says that they come from Replace.
-func (p *Policy) follow(ctx context.Context, replaced bool) (stop func()) {
+// With isNew, the first check of each source reports nothing.
+func (p *Policy) follow(ctx context.Context, isNew bool) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	poll := func(lists func() []*list, check func() (changed bool, next time.Duration)) {
-		for ctx.Err() == nil {
+		for quiet := isNew; ctx.Err() == nil; quiet = false {
 			before := lists()
 			changed, next := check()
 			if changed {
 				p.renew()
 			}
-			if isFirst := slices.Contains(before, nil); changed && (replaced || !isFirst) {
+			if changed && !quiet {
 				p.report(before, lists())
 			}
 			syncs.Sleep(ctx, next)

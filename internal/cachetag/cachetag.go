@@ -28,6 +28,10 @@ const (
 	Named = "underlay-named"
 )
 
+// MostPerChange bounds the tags that one change purges. A larger change purges All, because a CDN
+// limits the rate of purges.
+const MostPerChange = 1000
+
 // tagBytes is the part of a hash that makes a tag. Cloudflare ignores case, so tags are in hex.
 const tagBytes = 8
 

@@ -9,8 +9,10 @@ import (
 	"sync"
 	"time"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/cachetag"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -22,15 +24,41 @@ type Lists struct {
 	State  records.State
 	Logger *slog.Logger
 
-	mu   sync.Mutex
-	tags []string // not yet in the queue
+	mu      sync.Mutex
+	tags    []string        // not yet in the queue
+	inForce map[string]bool // the cluster's rules, as of the last call of Applied
 }
 
 // Changed takes the tags of a change that is in force. It does not block.
 func (l *Lists) Changed(tags []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.tags = union(l.tags, tags)
+	l.add(tags)
+}
+
+// add keeps tags for the queue, and bounds them. The caller holds mu.
+func (l *Lists) add(tags []string) {
+	if l.tags = union(l.tags, tags); len(l.tags) > cachetag.MostPerChange {
+		l.tags = []string{cachetag.All}
+	}
+}
+
+// Applied takes all of the cluster's rules, once they are in force. served says that the gateway has
+// served requests under the previous ones. New rules then get another purge if theirs may have gone
+// out already: this peer was slow or cut off, or they come from a backup. It does not block.
+func (l *Lists) Applied(rules []wire.DenyRule, served bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var late []string
+	inForce := make(map[string]bool, len(rules))
+	for _, r := range rules {
+		inForce[r.Rule] = true
+		if served && !l.inForce[r.Rule] && time.Since(r.At) >= ruleDelay {
+			late = append(late, cachetag.OfRule(r.Rule)...)
+		}
+	}
+	l.inForce = inForce
+	l.add(late)
 }
 
 // Serve queues the changes until ctx ends, and then returns nil.

@@ -23,9 +23,9 @@ const (
 	namePrefix  = space.Purge + "/"
 )
 
-// ruleDelay is the time between a rule's commit and its purge. By then the other peers have applied
-// it, so the CDN cannot fetch the old response again. Names need no delay, because each peer asks
-// the leader before it resolves one.
+// ruleDelay is the time between a rule's commit and its purge. A peer that applies the rule later
+// purges again, see Lists.Applied. Names need no delay, because each peer asks the leader before it
+// resolves one.
 const ruleDelay = time.Second
 
 // entry is the stored record of one pending purge.
