@@ -293,3 +293,26 @@ func TestPaths(t *testing.T) {
 		t.Errorf("key: %v", got)
 	}
 }
+
+// A slow call does not delay the next purge by a multiple of its time.
+func TestPurgeAfterASlowCall(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	var slow sync.Once
+	r.accept(func(string) bool {
+		slow.Do(func() { time.Sleep(2 * time.Second) })
+		return true
+	})
+	ctx, cancel := context.WithCancel(t.Context())
+	var serving sync.WaitGroup
+	serving.Go(func() {
+		_ = duty.Serve(ctx, r.state.(duty.State), slog.New(slog.DiscardHandler), r.leader())
+	})
+	defer serving.Wait()
+	defer cancel()
+	for _, id := range []string{"a", "b"} {
+		r.store("purge/"+id, storedBlog)
+		testkit.Eventually(t, 15*time.Second, "the hook has the purge "+id,
+			func() bool { return len(r.received()) > 0 })
+	}
+}

@@ -1,6 +1,7 @@
 package cdn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/logging"
 )
 
@@ -39,6 +41,7 @@ type Purger struct {
 
 	mu         sync.Mutex
 	queue      []*pending       // as last read
+	changes    [2]uint64        // the last changes of its two spaces before that
 	failures   map[string]error // the last failure of each target, until it succeeds
 	unreadable logging.Throttle
 }
@@ -63,8 +66,8 @@ func New(o Options) *Purger {
 func (p *Purger) Duties() (all []duty.Duty) {
 	for name := range p.targets {
 		do := func(ctx context.Context) (bool, error) { return p.purge(ctx, name) }
-		all = append(all,
-			duty.Duty{Name: "purge " + name, Every: 100 * time.Millisecond, Do: do})
+		all = append(all, // a slow CDN must not lengthen the pause before the next takedown
+			duty.Duty{Name: "purge " + name, Every: 100 * time.Millisecond, Paced: true, Do: do})
 	}
 	return all
 }
@@ -96,9 +99,31 @@ func (p *Purger) purge(ctx context.Context, name string) (more bool, err error) 
 func (p *Purger) due(ctx context.Context, name string) (due []*pending, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if err := p.refresh(ctx); err != nil {
+		return nil, err
+	}
+	for _, e := range p.queue {
+		if time.Since(e.seen) >= e.delay && !slices.Contains(e.confirmedBy, name) {
+			due = append(due, e)
+		}
+	}
+	if len(p.queue) == 0 { // another leader may have sent them
+		clear(p.failures)
+	}
+	return due, nil
+}
+
+// refresh reads the queue if it has changed. Entries keep their progress. The caller holds mu.
+func (p *Purger) refresh(ctx context.Context) error {
+	rules, rulesErr := records.LastChange(p.o.State, space.Deny, p.changes[0])
+	names, namesErr := records.LastChange(p.o.State, space.Purge, p.changes[1])
+	changes := [2]uint64{rules, names}
+	if err := errors.Join(rulesErr, namesErr); err != nil || changes == p.changes {
+		return err
+	}
 	queue, unreadable, err := readQueue(consensus.WithStale(ctx), p.o.State)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	p.unreadable.Note(errors.Join(unreadable...))
 	known := make(map[identity]*pending, len(p.queue))
@@ -106,18 +131,10 @@ func (p *Purger) due(ctx context.Context, name string) (due []*pending, err erro
 		known[e.identity] = e
 	}
 	for i, e := range queue {
-		if earlier := known[e.identity]; earlier != nil {
-			e, queue[i] = earlier, earlier
-		}
-		if time.Since(e.seen) >= e.delay && !slices.Contains(e.confirmedBy, name) {
-			due = append(due, e)
-		}
+		queue[i] = cmp.Or(known[e.identity], e)
 	}
-	p.queue = queue
-	if len(queue) == 0 { // another leader may have sent them
-		clear(p.failures)
-	}
-	return due, nil
+	p.queue, p.changes = queue, changes
+	return nil
 }
 
 // note records the result of a send. It returns the deletions of the entries that all targets have
