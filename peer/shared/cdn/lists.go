@@ -43,9 +43,9 @@ func (l *Lists) add(tags []string) {
 	}
 }
 
-// Applied takes all of the cluster's rules, once they are in force. served says that the gateway has
-// served requests under the previous ones. New rules then get another purge if theirs may have gone
-// out already: this peer was slow or cut off, or they come from a backup. It does not block.
+// Applied takes all of the cluster's rules, once they are in force. served says that the gateway
+// has served requests under the previous ones. New rules then get a purge if they are older than
+// ruleDelay: this peer was slow or cut off, or they come from a backup. It does not block.
 func (l *Lists) Applied(rules []wire.DenyRule, served bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
