@@ -32,7 +32,7 @@ func FuzzTags(f *testing.F) {
 	f.Add("/ipfs/bafkqaaa" + strings.Repeat("/a", 300))
 	f.Add("/ipns/Café, 1.example/x")
 	f.Add("//QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPBdG")
-	plain := regexp.MustCompile(`^([0-9a-f,]|underlay(-more)?)*$`)
+	plain := regexp.MustCompile(`^([0-9a-f,]|underlay(-named|-more)?)*$`)
 	f.Fuzz(func(t *testing.T, path string) {
 		h := http.Header{}
 		s := For(h)
