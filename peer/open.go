@@ -261,7 +261,7 @@ func (p *Peer) openPins(context.Context) error {
 		SizeOn: func(ctx context.Context, member peer.ID, c api.Cid) (uint64, error) {
 			return p.questions.size.Ask(ctx, member, c)
 		},
-		Blocks: p.node.Blockstore, Transport: p.Transport(),
+		Blocks: p.node.Blockstore, MemberBlocks: p.members.Blocks(), Transport: p.Transport(),
 		Locker: p.node.Blockstore, Prefetcher: p.prefetcher, EarlyHolders: p.earlyHolders,
 		Holdings: p.holdings, Cluster: p.members.Cluster, Alive: p.members.Alive, Now: p.Now,
 		Promise: p.members.Promise, Policy: replication.New(p.consensus, p.opts.copies()),

@@ -39,12 +39,33 @@ func decodeLinks(b blocks.Block) ([]cid.Cid, error) {
 	return links, nil
 }
 
-// foresee lists a pin in a dry run if its holders could not get all blocks from this peer.
+// foresee lists a pin in a dry run if its holders could not get all blocks from a member.
 func (r *run) foresee(ctx context.Context, pin api.Pin) error {
 	if !r.dry {
 		return nil
 	}
-	return r.report(ctx, pin.Cid.String(), pin.Name, r.checkComplete(ctx, pin))
+	err := r.checkComplete(ctx, pin)
+	if errors.As(err, new(missing)) {
+		err = r.checkInCluster(ctx, pin)
+	}
+	return r.report(ctx, pin.Cid.String(), pin.Name, err)
+}
+
+// checkInCluster returns nil if the members together have all blocks of a pin.
+func (r *run) checkInCluster(ctx context.Context, pin api.Pin) error {
+	read, err := r.fromMembers(ctx)
+	if err != nil {
+		return err
+	}
+	return walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) {
+		links, err := r.links(ctx, c)
+		if errors.As(err, new(missing)) {
+			if b := read(c); b != nil {
+				return decodeLinks(b)
+			}
+		}
+		return links, err
+	})
 }
 
 // foreseeRoom lists the new content of a dry run if it does not fit on the peers, or in the quota

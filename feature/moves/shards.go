@@ -24,7 +24,7 @@ type shards struct {
 	strays carfile.Strays
 
 	listing sync.Once
-	unheld  []cid.Cid // the pins that this peer lacked before the first file without a root
+	unheld  []cid.Cid // the pins that lacked blocks before the first file without a root
 	listErr error
 
 	mu    sync.Mutex
@@ -121,7 +121,7 @@ func (r *run) checkStrays(ctx context.Context) error {
 	for _, root := range roots {
 		if root.direct {
 			s.strays.Forget(root.cid)
-		} else if _, err := s.strays.Reach(ctx, root.cid, r.links); err != nil {
+		} else if _, err := s.strays.Reach(ctx, root.cid, r.linksInCluster); err != nil {
 			return err
 		}
 	}
@@ -141,7 +141,7 @@ func (r *run) checkStrays(ctx context.Context) error {
 // completeEarlierPins makes the move wait for the existing pins that its files add blocks to.
 func (r *run) completeEarlierPins(ctx context.Context) error {
 	for _, c := range r.shards.unheld {
-		needs, err := r.shards.strays.Reach(ctx, c, r.links)
+		needs, err := r.supply(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -155,4 +155,23 @@ func (r *run) completeEarlierPins(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// supply gives an existing pin its blocks from files without a root, and reports if there are any.
+func (r *run) supply(ctx context.Context, root cid.Cid) (bool, error) {
+	if r.dry {
+		return r.shards.strays.Reach(ctx, root, r.linksInCluster)
+	}
+	// The blocks stay here while the move waits for the holders, and it reports those that fail.
+	needs, _ := r.o.Pinset.Supply(ctx, root, &r.shards.strays)
+	return needs, ctx.Err()
+}
+
+// linksInCluster is links for a block that may be on another member only.
+func (r *run) linksInCluster(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
+	links, err := r.links(ctx, c)
+	if errors.As(err, new(missing)) {
+		return r.o.Pinset.StoredLinks(ctx, c)
+	}
+	return links, err
 }

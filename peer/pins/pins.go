@@ -22,6 +22,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/exchange"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
@@ -51,6 +52,8 @@ type Options struct {
 	Reconciler *reconcile.Reconciler
 	Holdings   *holdings.Holdings
 
+	// MemberBlocks gets blocks from other members only.
+	MemberBlocks exchange.Fetcher
 	// EarlyHolders selects the holders that fetch an upload while it runs.
 	EarlyHolders func(holders []peer.ID) []peer.ID
 	// SizeOn returns the LocalSize of another member.

@@ -2,40 +2,94 @@ package pins
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
+	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/carfile"
 )
 
-// Unheld lists the recursive pins of the owner of ctx that this peer does not hold. A CAR file
+// askPins is the number of pins in one question of Unheld to the members.
+const askPins = 4096
+
+// Unheld lists the recursive pins of the owner of ctx that no reachable member holds. A CAR file
 // without a root may have their missing blocks. It reads the whole pinset.
 func (p *Pinset) Unheld(ctx context.Context) (roots []cid.Cid, err error) {
+	var notHere []api.Cid
 	_, err = p.ScanPins(ctx, pinset.Query{}, func(pin api.Pin) error {
 		held, err := p.o.Node.Has(ctx, pin)
 		if err == nil && !held && pin.MaxDepth != 0 {
-			roots = append(roots, pin.Cid.Cid)
+			notHere = append(notHere, pin.Cid)
 		}
 		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("list the unheld pins: %w", err)
 	}
+	for some := range slices.Chunk(notHere, askPins) {
+		summaries, err := p.Summaries(ctx, some)
+		if err != nil {
+			return nil, fmt.Errorf("ask for the unheld pins: %w", err)
+		}
+		for i, s := range summaries {
+			if s.Pinned && s.Held() == 0 {
+				roots = append(roots, some[i].Cid)
+			}
+		}
+	}
 	return roots, nil
 }
 
-// StoredLinks returns the links of a block that this peer or the request's lender has. It fetches
-// nothing.
+// StoredLinks returns the links of a block that a member has. It stores nothing, and does not ask
+// the wider network.
 func (p *Pinset) StoredLinks(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	if c.Type() == cid.Raw {
 		return nil, nil
 	}
 	b, err := p.o.Blocks.Get(ctx, c)
+	if ipld.IsNotFound(err) {
+		b, err = p.o.MemberBlocks.GetBlock(ctx, c)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return ipfs.DecodeLinks(b)
+}
+
+// Supply is Reach for the root of an existing pin. If that needs some of the strays, its holders
+// fetch them before Supply returns, because a garbage collection on another peer would remove them.
+func (p *Pinset) Supply(ctx context.Context, root cid.Cid, from *carfile.Strays) (bool, error) {
+	var reached []cid.Cid
+	needs, err := from.Reach(ctx, root, func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
+		reached = append(reached, c)
+		return p.StoredLinks(ctx, c)
+	})
+	if err != nil || !needs {
+		return false, err
+	}
+	pin, err := p.o.Consensus.Local().Get(ctx, api.NewCid(root))
+	if err != nil {
+		return true, fmt.Errorf("read the pin of %s: %w", root, err)
+	}
+	if !pin.IsRemotePin(p.o.ID) {
+		return true, nil
+	}
+	failures := syncs.Parallel(pin.Allocations, func(id peer.ID) error {
+		return p.o.Prefetcher.Send(ctx, id, reached)
+	})
+	if err := errors.Join(failures...); err != nil && !slices.Contains(failures, nil) {
+		return true, httperr.With(http.StatusServiceUnavailable,
+			fmt.Errorf("no holder of %s has taken its new blocks; try again: %w", root, err))
+	}
+	return true, nil
 }

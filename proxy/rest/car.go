@@ -143,12 +143,13 @@ func (u *uploaded) storeCAR(ctx context.Context, name string,
 // checkStrays refuses an upload if a file without a root has blocks that neither its roots nor an
 // earlier pin keep.
 func (u *uploaded) checkStrays(ctx context.Context, added []wire.Added) error {
-	var roots []cid.Cid
 	for _, o := range added {
-		roots = append(roots, o.Cid.Cid)
+		if _, err := u.strays.Reach(ctx, o.Cid.Cid, u.cluster.StoredLinks); err != nil {
+			return err
+		}
 	}
-	for _, root := range append(roots, u.unheld...) {
-		if _, err := u.strays.Reach(ctx, root, u.cluster.StoredLinks); err != nil {
+	for _, root := range u.unheld {
+		if _, err := u.cluster.Supply(ctx, root, &u.strays); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/ipfs/carfile"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
@@ -48,6 +49,7 @@ type Cluster interface {
 	Whole(ctx context.Context, c api.Cid) (bool, error)
 	Unheld(ctx context.Context) ([]cid.Cid, error)
 	StoredLinks(ctx context.Context, c cid.Cid) ([]cid.Cid, error)
+	Supply(ctx context.Context, root cid.Cid, from *carfile.Strays) (bool, error)
 	PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions, holders []peer.ID) (
 		await func(context.Context) error, err error)
 	PinChanged(ctx context.Context, c, base api.Cid, o api.PinOptions) (

@@ -26,6 +26,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/ipfs/carfile"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
@@ -138,6 +139,11 @@ func (f *fakeCluster) Whole(_ context.Context, c api.Cid) (bool, error) {
 
 // Unheld implements Cluster.
 func (f *fakeCluster) Unheld(context.Context) ([]cid.Cid, error) { return nil, nil }
+
+// Supply implements Cluster.
+func (f *fakeCluster) Supply(context.Context, cid.Cid, *carfile.Strays) (bool, error) {
+	return false, nil
+}
 
 // StoredLinks implements Cluster.
 func (f *fakeCluster) StoredLinks(context.Context, cid.Cid) ([]cid.Cid, error) { return nil, nil }

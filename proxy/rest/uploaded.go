@@ -40,7 +40,7 @@ type uploaded struct {
 	names   map[api.Cid]string // of the roots
 
 	strays   carfile.Strays // the blocks of CAR files without a root
-	unheld   []cid.Cid      // the pins that this peer lacked before the first such file
+	unheld   []cid.Cid      // the pins that lacked blocks before the first such file
 	rootless []wire.Added   // those files
 }
 

@@ -51,6 +51,7 @@ func TestAddsAndReadsOnASharedCluster(t *testing.T) {
 		{"TreeThroughStockClients", testTreeThroughStockClients},
 		{"CollectionsDuringUploads", testCollectionsDuringUploads},
 		{"RESTAddOfShards", testRESTAddOfShards},
+		{"ShardThroughAnotherPeer", testShardThroughAnotherPeer},
 		{"LargeBlocks", testLargeBlocks},
 		{"LargestBlockInFiles", testLargestBlockInFiles},
 	})

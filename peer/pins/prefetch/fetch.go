@@ -8,9 +8,11 @@ import (
 	"slices"
 
 	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
+	"github.com/underlay/underlay/peer/link"
 )
 
 const (
@@ -19,6 +21,20 @@ const (
 	// maxList bounds the bytes of one list.
 	maxList = 1 << 20
 )
+
+// Send makes a member fetch blocks, and returns once it has those that any member could send.
+func (p *Prefetcher) Send(ctx context.Context, to peer.ID, cids []cid.Cid) error {
+	for len(cids) > 0 {
+		var list []byte
+		for len(cids) > 0 && len(list) < maxList/2 {
+			list, cids = append(list, cids[0].Bytes()...), cids[1:]
+		}
+		if _, err := link.Post(ctx, p.Transport, to, Path, list); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // ServeHTTP fetches the blocks that a member announces, and responds when no more arrive.
 func (p *Prefetcher) ServeHTTP(w http.ResponseWriter, r *http.Request) {
