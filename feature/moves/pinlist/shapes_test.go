@@ -154,9 +154,10 @@ func ofPeople() map[string]shape {
 
 		"table":       {"Name,CID\n\"x, y\",@a\n,@b\nName,CID\nz,@c", "@a x, y|@b|@c z"},
 		"spreadsheet": {"IPFS Hash;File Name;Size\n@a;x;3", "@a x|note: list: Size"},
-		"title":       {"sep=;\n// a\nMy pins\n\nName;CID\n;\nx;@a", "@a x|note: above the header"},
-		"tabs":        {"\tname\tcid\n0\t\t@a", "@a|note: a column without a label"},
-		"Markdown":    {"| name | cid |\n|---|:-:|\n| x \\| y | `@a` |", "@a x | y"},
+		"title": {"sep=;\n// a\nMy pins\n\nName;CID\n;\nx;@a",
+			"@a x|note: 1 line of text above the header; the header is line 5"},
+		"tabs":     {"\tname\tcid\n0\t\t@a", "@a|note: a column without a label"},
+		"Markdown": {"| name | cid |\n|---|:-:|\n| x \\| y | `@a` |", "@a x | y"},
 		"URL column": {"Name,URL\nx,https://h.example/ipfs/@a\ny,http://h/y.car",
 			"@a x|car=http://h/y.car y"},
 		"disabled row": {"cid,name\n# @a,x\n@b,y", "@b y"},

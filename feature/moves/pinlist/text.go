@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/textfile"
 )
 
@@ -114,7 +115,8 @@ func (t *text) readLine(raw string) error {
 // beginTable checks the header, and skips the lines above it.
 func (t *text) beginTable() error {
 	if len(t.titles) > 0 {
-		t.notes.add(fmt.Sprintf("skipped the text above the header in line %d", t.in.number))
+		t.notes.add(fmt.Sprintf("skipped %s of text above the header; the header is line %d",
+			human.Plural(len(t.titles), "line"), t.in.number))
 	}
 	t.titles = nil
 	if label := t.table.repeated(t.fields); label != "" {
