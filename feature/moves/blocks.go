@@ -83,11 +83,18 @@ func (r *run) checkComplete(ctx context.Context, pin api.Pin) error {
 	return walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) { return r.links(ctx, c) })
 }
 
-// store stores a block, unless it is here.
+// store stores a block, unless it is here. It counts once, even if several workers bring it.
 func (r *run) store(ctx context.Context, b blocks.Block) error {
 	if err := checkCID(b.Cid()); err != nil {
 		return err
 	}
+	_, err, _ := r.storing.Do(string(b.Cid().Hash()), func() (any, error) {
+		return nil, r.storeIfAbsent(ctx, b)
+	})
+	return err
+}
+
+func (r *run) storeIfAbsent(ctx context.Context, b blocks.Block) error {
 	here, err := r.o.Node.Blockstore.Has(ctx, b.Cid())
 	if err != nil || here {
 		return err

@@ -12,14 +12,17 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
-// download fetches a pin from the gateways, unless a member holds it. It reports whether this peer
-// has all blocks.
+// download fetches a pin from the gateways, unless a member holds it or the cluster would refuse
+// it. It reports whether this peer has all blocks.
 func (r *run) download(ctx context.Context, pin api.Pin) (here bool, err error) {
 	if r.checkComplete(ctx, pin) == nil {
 		return true, nil
 	}
 	if r.heldByMember(ctx, pin) {
 		return false, nil
+	}
+	if err := r.checkAccepted(ctx, pin); err != nil {
+		return false, err
 	}
 	var tooLarge error
 	for _, gateway := range r.request.Gateways {

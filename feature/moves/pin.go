@@ -31,57 +31,129 @@ func (r *run) pinLocal(ctx context.Context, pin api.Pin) error {
 	return r.foresee(ctx, pin)
 }
 
-// pinRemote is fetchAndPin, in the background if it may take long.
+// pinRemote is fetchAndPin, with the download in the background.
 func (r *run) pinRemote(ctx context.Context, pin api.Pin) error {
-	if len(r.request.Gateways) == 0 {
-		return r.fetchAndPin(ctx, pin)
+	if !r.downloads() {
+		return r.pinElsewhere(ctx, pin)
 	}
-	r.work.Go(func() error { return r.fetchAndPin(ctx, pin) })
+	if wanted, err := r.admitDownload(ctx, pin); !wanted {
+		return err
+	}
+	r.work.Go(func() error { return r.downloadAndPin(ctx, pin) })
 	return ctx.Err()
 }
 
 // fetchAndPin pins content that a gateway sends, or that the holders fetch from other nodes.
 func (r *run) fetchAndPin(ctx context.Context, pin api.Pin) error {
-	if !r.dry && len(r.request.Gateways) > 0 {
-		here, err := r.download(ctx, pin)
-		if err != nil {
-			return r.report(ctx, pin.Cid.String(), pin.Name, err)
-		}
-		if here {
-			return r.pinLocal(ctx, pin)
-		}
+	if !r.downloads() {
+		return r.pinElsewhere(ctx, pin)
 	}
+	if wanted, err := r.admitDownload(ctx, pin); !wanted {
+		return err
+	}
+	return r.downloadAndPin(ctx, pin)
+}
+
+func (r *run) downloads() bool { return !r.dry && len(r.request.Gateways) > 0 }
+
+// admitDownload skips and refuses as pin does, but before anything is fetched.
+func (r *run) admitDownload(ctx context.Context, pin api.Pin) (bool, error) {
+	if _, err := encodedSize(pin); err != nil {
+		return false, r.report(ctx, pin.Cid.String(), cut(pin.Name, textBytes), err)
+	}
+	r.pinning.Lock()
+	defer r.pinning.Unlock()
+	if r.skips(pin) || hasAsDeep(r.fetching, pin) {
+		return false, ctx.Err()
+	}
+	r.fetching[pin.Cid] = pin.MaxDepth != 0
+	return true, nil
+}
+
+func (r *run) downloadAndPin(ctx context.Context, pin api.Pin) error {
+	here, err := r.download(ctx, pin)
+	if err != nil {
+		return r.report(ctx, pin.Cid.String(), pin.Name, err)
+	}
+	if here {
+		return r.pinLocal(ctx, pin)
+	}
+	return r.pinElsewhere(ctx, pin)
+}
+
+// checkAccepted returns the reason for which flush would refuse a pin.
+func (r *run) checkAccepted(ctx context.Context, pin api.Pin) error {
+	var refused []error
+	err := r.retry(ctx, func() (err error) {
+		refused, err = r.o.Pinset.Adopt(ctx, []api.Pin{pin}, true)
+		return err
+	})
+	if err != nil {
+		return fatal{fmt.Errorf("check the pin of %s: %w", pin.Cid, err)}
+	}
+	if errors.Is(refused[0], pins.ErrPinned) {
+		return nil
+	}
+	return refused[0]
+}
+
+// pinElsewhere pins content that the holders fetch from other nodes.
+func (r *run) pinElsewhere(ctx context.Context, pin api.Pin) error {
 	added, err := r.pin(ctx, pin)
 	if err != nil || !added || !r.dry {
 		return err
 	}
 	err = r.checkComplete(ctx, pin)
 	if errors.As(err, new(missing)) {
-		r.count(&r.record.Pending, false)
-		return nil
+		refusal := r.checkAccepted(ctx, pin)
+		if refusal == nil {
+			r.count(&r.record.Pending, false)
+		}
+		if errors.As(refusal, new(fatal)) {
+			return refusal
+		}
+		return nil // flush reports a refusal
 	}
 	return r.report(ctx, pin.Cid.String(), pin.Name, err)
 }
 
-// pin adds a pin to the next batch, unless it is a duplicate or has expired.
-func (r *run) pin(ctx context.Context, pin api.Pin) (added bool, err error) {
+// encodedSize returns the bytes of a pin in a commit.
+func encodedSize(pin api.Pin) (int, error) {
 	raw, err := pin.ProtoMarshal()
 	if err == nil && len(raw) > pinBytes {
 		err = errors.New("its name and metadata are too large")
 	}
+	return len(raw), err
+}
+
+// skips reports whether a pin is a duplicate or has expired, and counts the latter. The caller
+// holds r.pinning.
+func (r *run) skips(pin api.Pin) bool {
+	if !pin.ExpireAt.IsZero() && pin.ExpireAt.Before(r.o.Now()) {
+		r.expired++
+		return true
+	}
+	return hasAsDeep(r.seen, pin)
+}
+
+// hasAsDeep reports whether a set has the CID of a pin, at least as deep. True means recursive.
+func hasAsDeep(set map[api.Cid]bool, pin api.Pin) bool {
+	recursive, found := set[pin.Cid]
+	return found && (recursive || pin.MaxDepth == 0)
+}
+
+// pin adds a pin to the next batch, unless it is a duplicate or has expired.
+func (r *run) pin(ctx context.Context, pin api.Pin) (added bool, err error) {
+	size, err := encodedSize(pin)
 	if err != nil {
 		return false, r.report(ctx, pin.Cid.String(), cut(pin.Name, textBytes), err)
 	}
 	r.pinning.Lock()
 	defer r.pinning.Unlock()
-	if !pin.ExpireAt.IsZero() && pin.ExpireAt.Before(r.o.Now()) {
-		r.expired++
+	if r.skips(pin) {
 		return false, ctx.Err()
 	}
-	recursive, again := r.seen[pin.Cid]
-	if again && (recursive || pin.MaxDepth == 0) {
-		return false, ctx.Err()
-	}
+	_, again := r.seen[pin.Cid]
 	if again || len(r.batch) == batchPins || r.batchSize > batchBytes ||
 		time.Since(r.flushed) > saveEvery {
 		if err := r.flush(ctx); err != nil {
@@ -90,7 +162,7 @@ func (r *run) pin(ctx context.Context, pin api.Pin) (added bool, err error) {
 	}
 	r.seen[pin.Cid] = pin.MaxDepth != 0
 	r.batch = append(r.batch, pin)
-	r.batchSize += len(raw)
+	r.batchSize += size
 	return true, ctx.Err()
 }
 

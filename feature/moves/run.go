@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/singleflight"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/httperr"
@@ -40,6 +41,7 @@ type run struct {
 	oversized bool     // the repository has a block that is too large
 	dryBlocks sync.Map // a dry run keeps a dryBlock for each new block here, by hash
 	shards    shards
+	storing   singleflight.Group // by the hash of a block
 
 	failedWrites atomic.Int32 // of an export, since the last successful one
 
@@ -58,6 +60,7 @@ type run struct {
 	flushed   time.Time
 	expired   int              // pins that were skipped
 	seen      map[api.Cid]bool // true if seen as a recursive pin
+	fetching  map[api.Cid]bool // like seen, for the pins that gateways may be asked for
 	pending   []api.Cid        // committed pins
 	awaited   map[api.Cid]bool // all pins that have been in pending
 }
@@ -68,7 +71,7 @@ func newRun(m *Moves, of move) *run {
 	of.progress = progress{}
 	r := &run{Moves: m, id: of.ID, request: of.Request, dry: of.DryRun, anywhere: of.Anywhere,
 		record: of, resumed: resumed, flushed: time.Now(), seen: make(map[api.Cid]bool),
-		awaited: make(map[api.Cid]bool)}
+		awaited: make(map[api.Cid]bool), fetching: make(map[api.Cid]bool)}
 	r.patience, _ = parsePatience(of.Request.Patience) // Start has checked it
 	r.web = r.newClient()
 	return r
