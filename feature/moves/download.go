@@ -30,7 +30,7 @@ func (r *run) download(ctx context.Context, pin api.Pin) (here bool, err error) 
 		if err == nil {
 			return true, nil
 		}
-		if errors.As(err, new(fatal)) {
+		if ctx.Err() != nil || errors.As(err, new(fatal)) {
 			return false, err
 		}
 		if isTooLarge(err) {
