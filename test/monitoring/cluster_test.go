@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -32,8 +33,10 @@ func startCluster(t *testing.T) (c *itest.Cluster, tokenFile string) {
 	t.Helper()
 	dir := t.TempDir()
 	tokenFile, settings := filepath.Join(dir, "token"), filepath.Join(dir, "settings.yaml")
+	cdn := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(cdn.Close)
 	text := fmt.Sprintf("api: {admin_token: %q, metrics_token_file: %q}\ngateway: "+
-		"{retrieval_timeout: 2s}\n", adminToken, tokenFile)
+		"{retrieval_timeout: 2s, purge_url: %q}\n", adminToken, tokenFile, cdn.URL)
 	if err := errors.Join(os.WriteFile(tokenFile, []byte(metricsToken), 0o600),
 		os.WriteFile(settings, []byte(text), 0o600)); err != nil {
 		t.Fatal(err)

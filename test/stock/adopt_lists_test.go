@@ -239,11 +239,15 @@ func policyStory(t *testing.T, service, ours operator) {
 	_, err = ours.on.RPC("config", "Pinning.RemoteServices.backup.Policies.MFS",
 		`{"Enable":true,"RepinInterval":"1s"}`, "json=true")
 	check(t, err)
-	_, err = ours.on.RPC("pin/remote/service/add", "broken", service.on.PSA, "other")
+	_, err = ours.on.RPC("pin/remote/service/add", "broken", service.on.PSA+"/absent", "other")
 	check(t, err)
-	_, err = ours.on.RPC("config", "Pinning.RemoteServices.broken.Policies.MFS",
-		`{"Enable":true,"RepinInterval":"banana"}`, "json=true")
-	check(t, err)
+	for interval, valid := range map[string]bool{"banana": false, "1s": true} {
+		_, err = ours.on.RPC("config", "Pinning.RemoteServices.broken.Policies.MFS",
+			`{"Enable":true,"RepinInterval":"`+interval+`"}`, "json=true")
+		if (err == nil) != valid {
+			t.Fatalf("the interval %s: %v", interval, err)
+		}
+	}
 	for _, name := range []string{"/first", "/second"} {
 		check(t, ours.on.WriteFile(name, []byte(name)))
 		root, err := ours.on.FilesRoot()

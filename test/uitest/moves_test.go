@@ -15,15 +15,21 @@ func movesInAndOut(b *browser.Tab, c *itest.Cluster) {
 	t := b.T.(*testing.T)
 	p, dir := c.Peers[0], t.TempDir()
 	url, list, cid := p.API+"/ui/admin/moves", filepath.Join(dir, "list"), itest.InlineCID("moved")
-	if err := os.WriteFile(list, []byte("cid,name\n"+cid+",report\nslip,x\n"), 0o600); err != nil {
-		t.Fatal(err)
+	adopt := func(text, result string) {
+		if err := os.WriteFile(list, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		b.Choose("#list", list)
+		b.Click("#adopt")
+		says(b, time.Minute, "#live", result)
 	}
 	b.Goto(url, 1280, "light")
 	b.Click("#adopt")
 	says(b, time.Minute, "#fault", "choose a list")
-	b.Choose("#list", list)
-	b.Click("#adopt")
-	says(b, time.Minute, "#live", "1 pin, 1 refused")
+	valid := "cid,name\n" + cid + ",report\n"
+	adopt(valid+"slip,x\n", "nothing was pinned")
+	b.Goto(url, 1280, "light")
+	adopt(valid, "1 pin")
 	b.Type("#to", dir)
 	b.Click("#export-dry")
 	says(b, time.Minute, "#live", "to copy")
