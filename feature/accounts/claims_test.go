@@ -219,7 +219,8 @@ func TestRefusalsHideCredentials(t *testing.T) {
 		},
 		"the access token": func(p *oidctest.Provider) {
 			p.UserInfo = func(w http.ResponseWriter, r *http.Request) {
-				http.Error(w, "bad "+strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "), 401)
+				http.Error(w, "bad "+strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "),
+					http.StatusUnauthorized)
 			}
 		},
 	} {
