@@ -42,7 +42,7 @@ test: build stock ## run the unit tests and the tests with real clusters
 	@$(MAKE) $(LANES) -j2 test-clusters test-units test-objects test-week test-contract
 
 test-more: build stock ## run the rest of make check: browsers, stock programs, deploy-check, and a part of race and fuzz
-	@$(MAKE) $(LANES) -j3 test-browsers test-stock test-comparisons deploy-check race-quick fuzz FUZZ='2 600'
+	@$(MAKE) $(LANES) -j3 test-browsers test-stock test-comparisons deploy-check race-quick fuzz FUZZ='2 600 3'
 
 # Tests that need browsers or other projects' programs: whole packages, and individual tests in other packages.
 BROWSERS := ./test/uitest ./test/browser ./test/sites
