@@ -97,8 +97,7 @@ func optionsOfCommands() map[string][]string {
 
 // checkOptions refuses misspelled options, which kubo ignores: with cid_version=1 it would add a
 // file as version 0.
-func checkOptions(next http.Handler) http.Handler {
-	known := optionsOfCommands()
+func checkOptions(known map[string][]string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := fault.CheckNames(r, known[commandOf(r)]); err != nil {
 			writeFailure(w, err)

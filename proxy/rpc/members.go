@@ -9,8 +9,7 @@ import (
 
 // movePeer turns the parameter that selects a peer into the header. The few commands for which kubo
 // has an option of that name keep it.
-func movePeer(next http.Handler) http.Handler {
-	options := optionsOfCommands()
+func movePeer(options map[string][]string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodOptions && !slices.Contains(options[commandOf(r)], member.Parameter) {
 			var err error

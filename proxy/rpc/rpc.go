@@ -100,8 +100,15 @@ func New(o Options) (*API, error) {
 	whole[""] = common(byBlocks(own, withLinkCache(cluster)))
 	addressed := member.Address(o.Peers, alone, whole, o.Logger)
 	serveMembers(o, addressed, commandMux{"repo/stat": alone["repo/stat"], "": withLinkCache(members)})
-	return &API{Clients: movePeer(checkOptions(checkIDs(checkDials(o.Dials, o.Node.DNSResolver,
-		routeReplace(o.Peers, routeFiles(o.Files, addressed))))))}, nil
+	routed := routeReplace(o.Peers, routeFiles(o.Files, addressed))
+	return &API{Clients: checkInput(o, routed)}, nil
+}
+
+// checkInput refuses a client's request with bad options, IDs or addresses before it is routed.
+func checkInput(o Options, next http.Handler) http.Handler {
+	options := optionsOfCommands()
+	return movePeer(options, checkOptions(options,
+		checkIDs(checkDials(o.Dials, o.Node.DNSResolver, next))))
 }
 
 // nodes are copies of the embedded node. Kubo's commands run on them, and see the blocks and pins
