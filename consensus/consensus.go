@@ -136,7 +136,7 @@ func (c *Consensus) startRaft() error {
 	logger := newRaftLogger(c.log)
 	c.streams = newStreams(c.host)
 	transport := newGuard(newRaftTransport(c.streams, logger.Named(netPart)), c.stores, c.opts)
-	transport.hangs = c.disk.hangs
+	transport.hangs, transport.abstains = c.disk.hangs, c.disk.abstains
 	conf := raft.DefaultConfig()
 	conf.LocalID = raft.ServerID(c.id.String())
 	if c.opts.Frozen { // raft never campaigns under an ID that is not a voter's

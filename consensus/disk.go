@@ -18,6 +18,9 @@ const (
 	// hangBeats is how many heartbeats a log write may take before the disk counts as hung. A leader
 	// then steps down: see guard.
 	hangBeats = 5
+	// abstainBeats is how many heartbeats a peer does not campaign after its log has refused entries.
+	// That is enough for the others to elect a leader.
+	abstainBeats = 5
 )
 
 // freeDisk is the remedy for ErrDiskFull.
@@ -37,22 +40,37 @@ type diskWatch struct {
 	opened     time.Time
 	writing    atomic.Int64 // time from opened to the start of the running write; 0: no write
 	hung       bool         // at the last check
+
+	abstainsFor   time.Duration
+	abstainsUntil atomic.Int64 // time from opened
 }
 
 // newDiskWatch returns a watch that assumes enough space until its first check.
 func newDiskWatch(o Options) *diskWatch {
 	w := &diskWatch{dir: o.Dir, min: o.MinFree, free: o.freeBytes, log: o.Logger,
-		hangsAfter: hangBeats * o.Heartbeat, opened: time.Now()}
+		hangsAfter: hangBeats * o.Heartbeat, abstainsFor: abstainBeats * o.Heartbeat,
+		opened: time.Now()}
 	w.now.Store(o.MinFree)
 	return w
 }
 
 func (w *diskWatch) hasRoom() bool { return w.now.Load() >= w.min }
 
-// write records the start of a log write. The caller must call end. Writes never overlap.
-func (w *diskWatch) write() (end func()) {
+// write records the start of a log write. The caller must call end with its result. Writes never
+// overlap.
+func (w *diskWatch) write() (end func(error)) {
 	w.writing.Store(max(1, int64(time.Since(w.opened))))
-	return func() { w.writing.Store(0) }
+	return func(err error) {
+		w.writing.Store(0)
+		if err != nil {
+			w.abstainsUntil.Store(int64(time.Since(w.opened) + w.abstainsFor))
+		}
+	}
+}
+
+// abstains reports whether a log write has failed so recently that this peer must not campaign.
+func (w *diskWatch) abstains() bool {
+	return time.Since(w.opened) < time.Duration(w.abstainsUntil.Load())
 }
 
 // hangs reports whether the running log write is taking too long.

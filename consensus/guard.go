@@ -13,8 +13,9 @@ import (
 )
 
 var (
-	errNewTerm = errors.New("this peer has not reached the snapshot's term")
-	errHangs   = errors.New("the disk of this peer does not answer")
+	errNewTerm  = errors.New("this peer has not reached the snapshot's term")
+	errHangs    = errors.New("the disk of this peer does not answer")
+	errAbstains = errors.New("the log of this peer refuses entries")
 )
 
 // guard filters calls between the network and a follower's raft. It keeps raft from going back to
@@ -45,6 +46,7 @@ type guard struct {
 	rpcs       chan raft.RPC
 	passing    chan struct{} // a lock, held while a call is passed to raft
 	hangs      func() bool   // whether this peer's disk is hung
+	abstains   func() bool   // whether its log has just refused entries
 	stop       chan struct{}
 	once       sync.Once
 	serving    sync.WaitGroup
@@ -70,6 +72,7 @@ func newGuard(t *raft.NetworkTransport, s *stores, o Options) *guard {
 		low:   make(chan struct{}, 1), rpcs: make(chan raft.RPC), passing: make(chan struct{}, 1),
 		notices: notices{followers: make(map[raft.ServerID]*follower)},
 		stop:    make(chan struct{}), hangs: func() bool { return false },
+		abstains: func() bool { return false },
 	}
 }
 
@@ -167,6 +170,19 @@ func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	}
 	g.announce()
 	return nil
+}
+
+// RequestPreVote implements raft.WithPreVote.
+//
+// A leader steps down when its log refuses entries. It is then the first to campaign, and would win
+// and step down again and again, so it abstains. It does so only for a while: it may have room
+// again, and be the only reachable voter with all committed entries.
+func (g *guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
+	req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if g.abstains() {
+		return errAbstains
+	}
+	return g.NetworkTransport.RequestPreVote(id, target, req, resp)
 }
 
 // SetHeartbeatHandler implements raft.Transport. Heartbeats from any term but the current one go to

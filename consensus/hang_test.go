@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -15,14 +14,7 @@ import (
 func TestHangingDisk(t *testing.T) {
 	for name, ofLeader := range map[string]bool{"leader": true, "follower": false} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w, err := newWorld(1, 3, simSabotage{}, func(o *Options) {
-					o.CommitTimeout = 20 * time.Second
-				})
-				if err != nil {
-					t.Fatal(err)
-				}
-				w.commitSome(t, w.peers[0], 1)
+			inWorld(t, 3, func(t *testing.T, w *world) {
 				stuck := w.leader()
 				if !ofLeader {
 					stuck = w.others(stuck)[0]
@@ -40,11 +32,6 @@ func TestHangingDisk(t *testing.T) {
 				time.Sleep(hangBeats * w.opts.Heartbeat)
 				if s := stuck.up().Status(); s.Leader == stuck.id || !s.Hangs {
 					t.Errorf("the peer with the hanging disk reports %+v", s)
-				}
-				stuck.disk.Thaw()
-				w.finish() // all of them read and write again, and have equal states
-				if err := errors.Join(w.faults...); err != nil {
-					t.Error(err)
 				}
 			})
 		})

@@ -29,7 +29,7 @@ func (l observedLog) StoreLogs(entries []*raft.Log) error {
 	began := time.Now()
 	end := l.disk.write()
 	err := l.logStore.StoreLogs(entries)
-	end()
+	end(err)
 	l.observe(time.Since(began).Seconds())
 	return err
 }

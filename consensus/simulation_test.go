@@ -191,6 +191,7 @@ func (w *world) finish() {
 	for _, p := range w.peers {
 		p.slowDisk(0)
 		p.disk.Thaw()
+		p.disk.SetFull(false)
 		w.startAgain(p)
 	}
 	if len(w.faults) == 0 {

@@ -24,6 +24,7 @@ type Disk struct {
 	made      int
 	delay     time.Duration
 	stuck     chan struct{} // unless nil, writes wait until it closes
+	full      bool          // the log takes no entries
 }
 
 // logImage is the content of a raft log.
@@ -77,6 +78,13 @@ func (d *Disk) SetDelay(delay time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.delay = delay
+}
+
+// SetFull sets whether the log refuses new entries for lack of space.
+func (d *Disk) SetFull(full bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.full = full
 }
 
 // Hang stops all writes of the log until Thaw or Crash. Reads continue.

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -81,6 +82,9 @@ func (l *Log) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Log{e}) }
 // StoreLogs implements raft.LogStore.
 func (l *Log) StoreLogs(entries []*raft.Log) error {
 	return l.write(func(d *Disk) error {
+		if d.full {
+			return syscall.ENOSPC
+		}
 		for _, e := range entries {
 			if d.last != 0 && e.Index != d.last+1 {
 				return fmt.Errorf("store entry %d after %d", e.Index, d.last)
