@@ -31,11 +31,17 @@ func (c *cluster) awaitFoundPeers(i *instance, have int) {
 	})
 	for _, r := range []struct{ method, path string }{{http.MethodGet, "/pins"},
 		{http.MethodGet, "/psa/pins"}, {http.MethodPost, "/api/v0/pin/ls"}} {
-		if _, err := c.do(r.method, i.api(r.path), "", nil); statusOf(
-			err) != http.StatusServiceUnavailable || !strings.Contains(err.Error(), want) {
-			c.t.Errorf("%s %s in slot %s without a cluster: got %v, want 503 with %q", r.method, r.path,
-				i.slot, err, want)
-		}
+		itest.Eventually(c.t, patience, func() error { // the reason may lag behind that of /health
+			_, err := c.do(r.method, i.api(r.path), "", nil)
+			if statusOf(err) != http.StatusServiceUnavailable {
+				c.t.Fatalf("%s %s in slot %s without a cluster: got %v, want 503", r.method, r.path,
+					i.slot, err)
+			}
+			if !strings.Contains(err.Error(), want) {
+				return fmt.Errorf("%s in slot %s: got %w, want the reason %q", r.path, i.slot, err, want)
+			}
+			return nil
+		})
 	}
 	if _, err := c.get(i.gateway(inline())); statusOf(err) != http.StatusServiceUnavailable {
 		c.t.Errorf("gateway of slot %s without a cluster: got %v, want 503", i.slot, err)
