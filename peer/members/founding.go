@@ -44,7 +44,7 @@ func (p *Membership) foundOrWait(ctx context.Context) error {
 			return nil
 		}
 		set, err := p.agree(ctx)
-		p.o.Waiting(err)
+		p.reportWaiting(err)
 		switch {
 		case err == nil:
 			return p.bootstrap(set)

@@ -35,21 +35,33 @@ func (p *Membership) stayMember(ctx context.Context) error {
 		if err := p.checkApart(ctx, known); err != nil {
 			return err
 		}
+		var refusal *error
 		if via, ok := p.clusterToJoin(known); ok {
 			switch err := p.askToJoin(ctx, via); {
 			case errors.Is(err, ErrRemoved):
 				return err
 			case err != nil && ctx.Err() == nil:
+				refusal = &err
 				p.o.Waiting(err)
 				p.o.Logger.Info("not a member yet; will ask again", "via", via, "error", err)
 			case err == nil:
 				p.o.Logger.Info("joined the cluster", "via", via)
 			}
 		}
+		p.refusal.Store(refusal)
 		if !syncs.Sleep(ctx, joinInterval) {
 			return nil
 		}
 	}
+}
+
+// reportWaiting reports why this peer founds no cluster. If a cluster exists and has refused this
+// peer, it reports that instead, because that is what the operator must mend.
+func (p *Membership) reportWaiting(why error) {
+	if refusal := p.refusal.Load(); why != nil && refusal != nil {
+		why = *refusal
+	}
+	p.o.Waiting(why)
 }
 
 func (p *Membership) askToJoin(ctx context.Context, via peer.ID) error {

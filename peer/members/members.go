@@ -67,6 +67,7 @@ type Membership struct {
 	roster  roster
 	machine machine
 	apart   atomic.Pointer[apart]
+	refusal atomic.Pointer[error] // why the latest attempt to join has failed, if it has
 
 	mu    sync.Mutex
 	asked bool               // o.Discovery has returned addresses

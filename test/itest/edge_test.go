@@ -296,9 +296,15 @@ func TestEdgeWaitsForTheUpgrade(t *testing.T) {
 	edge := c.prepare("edge", 0, 1, 2)
 	edge.flags = []string{"--edge"}
 	c.Restart(edge)
+	const streak = 20 // polls in a row: no other reason may replace the refusal between attempts
+	polls := 0
 	Eventually(t, time.Minute, func() error {
 		if err := health(edge); err == nil || !strings.Contains(err.Error(), refusal) {
+			polls = 0
 			return fmt.Errorf("a new edge says: %v", err)
+		}
+		if polls++; polls < streak {
+			return fmt.Errorf("a new edge has named the refusal only %d times in a row", polls)
 		}
 		return upgraded.reaches(3)
 	})
