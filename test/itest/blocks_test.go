@@ -2,6 +2,7 @@ package itest
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,8 +18,9 @@ import (
 // randomContent returns bytes that only this seed gives.
 func randomContent(seed uint64, size int) []byte {
 	content := make([]byte, size)
-	random := rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8)})
-	_, _ = random.Read(content) // never fails
+	var key [32]byte
+	binary.LittleEndian.PutUint64(key[:], seed)
+	_, _ = rand.NewChaCha8(key).Read(content) // never fails
 	return content
 }
 
