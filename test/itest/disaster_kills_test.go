@@ -79,7 +79,7 @@ var killings = map[string]struct {
 		{pins: 70, dead: true},
 		{request: "GET packs/", nth: 1, pins: 90, leads: true},
 		{pins: 100},
-		{request: "GET packs/", nth: 20, pins: 100, dead: true},
+		{request: "GET packs/", nth: 2, pins: 100, dead: true}, // how many more come depends on timing
 	}},
 }
 
