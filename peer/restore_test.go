@@ -10,6 +10,10 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+	"github.com/multiformats/go-multihash"
+
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -31,11 +35,20 @@ func (plainAccounts) Restoring(context.Context, restore.Source) (restore.Rules, 
 func (plainAccounts) HasQuota(context.Context, string) (bool, error) { return false, nil }
 func (plainAccounts) HasAccount(string) bool                         { return true }
 
+// inlinePin returns the n-th pin whose CID contains its content. Thousands of fetches of missing
+// content would starve a peer under the race detector.
+func inlinePin(n int) api.Pin {
+	hash, _ := multihash.Encode(fmt.Appendf(nil, "%032d", n), multihash.IDENTITY) // never fails
+	pin := pintest.Plain(n)
+	pin.Cid = api.NewCid(cid.NewCidV1(cid.Raw, hash))
+	return pin
+}
+
 // fillForRestore commits a credential, a value and a pin for each number in a range.
 func (r *running) fillForRestore(ctx context.Context, from, to, step int) {
 	var ops []pinset.Op
 	for n := from; n < to; n += step {
-		ops = append(ops, pinset.PinOp(pintest.Plain(n)),
+		ops = append(ops, pinset.PinOp(inlinePin(n)),
 			pinset.SetValueOp(fmt.Sprint("access/token/", n), nil),
 			pinset.SetValueOp(fmt.Sprint("album/", n), fmt.Append(nil, from)))
 	}
@@ -165,7 +178,7 @@ func TestRepeatedRestoreKeepsChanges(t *testing.T) {
 	if _, err := p.Restore(ctx, r); err == nil {
 		t.Fatal("the restore was not interrupted")
 	}
-	pin := pintest.Plain(1)
+	pin := inlinePin(1)
 	eventually(t, "bob's claim is committed", func() bool { // the peer may change the pin too
 		entry, err := p.consensus.Local().Entry(ctx, pin.Cid)
 		if err == nil {
