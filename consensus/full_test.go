@@ -91,8 +91,8 @@ func inWorld(t *testing.T, peers int, script func(t *testing.T, w *world)) {
 	})
 }
 
-// elect makes a peer the leader, and waits until all peers have its entries.
-func (w *world) elect(t *testing.T, p *simPeer) {
+// handOverTo makes a peer the leader, and commits an entry through it.
+func (w *world) handOverTo(t *testing.T, p *simPeer) {
 	t.Helper()
 	if leader := w.leader(); leader != p {
 		id := p.id.String()
@@ -102,6 +102,12 @@ func (w *world) elect(t *testing.T, p *simPeer) {
 		}
 	}
 	w.commitSome(t, p, 1)
+}
+
+// elect makes a peer the leader, and waits until all peers have its entries.
+func (w *world) elect(t *testing.T, p *simPeer) {
+	t.Helper()
+	w.handOverTo(t, p)
 	time.Sleep(w.opts.Heartbeat) // in virtual time
 	if w.leader() != p {
 		t.Fatalf("%s does not lead", p.id)

@@ -29,14 +29,7 @@ func loseSuccessor(t *testing.T) {
 	old := slices.MinFunc(w.peers, func(a, b *simPeer) int { // it campaigns first
 		return cmp.Compare(a.id.String(), b.id.String())
 	})
-	if first := w.leader(); first != old {
-		id := old.id.String()
-		to := first.up().raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id))
-		if err := to.Error(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	w.commitSome(t, old, 1)
+	w.handOverTo(t, old)
 	for _, a := range w.peers {
 		for _, b := range w.peers {
 			w.net.SetLink(a.id, b.id, sim.Link{Delay: 20 * time.Millisecond})

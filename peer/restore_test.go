@@ -11,7 +11,6 @@ import (
 	"testing/iotest"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/consensus"
@@ -21,6 +20,7 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/peer/restore"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -38,9 +38,8 @@ func (plainAccounts) HasAccount(string) bool                         { return tr
 // inlinePin returns the n-th pin whose CID contains its content. Thousands of fetches of missing
 // content would starve a peer under the race detector.
 func inlinePin(n int) api.Pin {
-	hash, _ := multihash.Encode(fmt.Appendf(nil, "%032d", n), multihash.IDENTITY) // never fails
 	pin := pintest.Plain(n)
-	pin.Cid = api.NewCid(cid.NewCidV1(cid.Raw, hash))
+	pin.Cid = api.NewCid(testkit.RawBlock(multihash.IDENTITY, fmt.Appendf(nil, "%032d", n)).Cid())
 	return pin
 }
 

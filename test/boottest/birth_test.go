@@ -31,7 +31,7 @@ func (c *cluster) awaitFoundPeers(i *instance, have int) {
 	})
 	for _, r := range []struct{ method, path string }{{http.MethodGet, "/pins"},
 		{http.MethodGet, "/psa/pins"}, {http.MethodPost, "/api/v0/pin/ls"}} {
-		itest.Eventually(c.t, patience, func() error { // the reason may lag behind that of /health
+		itest.Eventually(c.t, patience, func() error { // /health may report the reason sooner
 			_, err := c.do(r.method, i.api(r.path), "", nil)
 			if statusOf(err) != http.StatusServiceUnavailable {
 				c.t.Fatalf("%s %s in slot %s without a cluster: got %v, want 503", r.method, r.path,
