@@ -265,10 +265,25 @@ func goldenCharges(t testing.TB) []byte {
 	return EncodeEntry(ClientID{1, 2, 3}, 302, call)
 }
 
+// goldenRecount is an entry that replaces the charge of a pin. Its operations use every flag.
+func goldenRecount(t testing.TB) []byte {
+	t.Helper()
+	drop, add := ofSize("token 1", 1, 300, 5, 6000).IfRevision(7).Recharging("token 1")
+	call, err := EncodeCall(true, drop, add)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return EncodeEntry(ClientID{1, 2, 3}, 303, call)
+}
+
 func TestChargeEntryGolden(t *testing.T) {
-	golden(t, "entry-quota-v1", goldenCharges(t))
-	if err := CheckEntry(goldenCharges(t)); err != nil {
-		t.Error(err)
+	for name, data := range map[string][]byte{
+		"entry-quota-v1": goldenCharges(t), "entry-recount-v1": goldenRecount(t),
+	} {
+		golden(t, name, data)
+		if err := CheckEntry(data); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }
 

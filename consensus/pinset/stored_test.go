@@ -13,6 +13,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(good)
 	f.Add(goldenValues(f))
 	f.Add(goldenCharges(f))
+	f.Add(goldenRecount(f))
 	f.Add(good[:len(good)-1])
 	f.Add(EncodeEntry(ClientID{}, 0))
 	f.Add([]byte{entryVersion})
@@ -71,15 +72,6 @@ func rawCall(call entryCall) []byte {
 	}
 	b = binary.AppendUvarint(b, uint64(len(call.ops)))
 	for _, op := range call.ops {
-		kind := len(b)
-		if b = append(b, byte(op.Kind)); op.hasCondition {
-			b[kind] |= conditional
-			b = binary.AppendUvarint(b, op.revision)
-		}
-		if op.charge != nil {
-			b[kind] |= charged
-			b = appendBytes(b, op.charge.encode())
-		}
 		payload := op.encoded
 		switch op.Kind {
 		case OpUnpin:
@@ -91,7 +83,7 @@ func rawCall(call entryCall) []byte {
 		case OpSetValue, OpDelValue:
 			payload = append(appendBytes(nil, []byte(op.Value.Key)), op.Value.Data...)
 		}
-		b = appendBytes(b, payload)
+		b = appendBytes(op.appendHead(b), payload)
 	}
 	return b
 }
