@@ -59,6 +59,7 @@ type Consensus struct {
 	peerIDs  sync.Map // peer.ID by raft.ServerID
 
 	succession  *succession
+	transfers   transfers
 	accountName atomic.Pointer[func(id string) string] // see NameAccounts
 
 	barrierTerm atomic.Uint64 // last term in which raft's barrier completed here

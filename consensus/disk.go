@@ -2,11 +2,11 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/disk"
@@ -138,22 +138,11 @@ func (c *Consensus) watchDisk() {
 
 // handOverForSpace hands the leadership to a voter that has room, if there is one.
 func (c *Consensus) handOverForSpace() {
-	for _, s := range c.servers() {
-		id, err := peer.Decode(string(s.ID))
-		if err != nil || id == c.id || s.Suffrage != raft.Voter ||
-			!c.isReachable(id) || !c.hasRoomAt(id) {
-			continue
-		}
-		if !c.gate.Enter() {
-			return
-		}
-		err = c.raft.LeadershipTransferToServer(s.ID, s.Address).Error()
-		c.gate.Leave()
-		if err == nil {
-			c.log.Info("leadership handed over for lack of space", "leader", id)
-			return
-		}
-		c.log.Warn("handover for lack of space failed", "to", id, "error", err)
+	switch err := c.transfer(c.hasRoomAt); {
+	case err == nil:
+		c.log.Info("leadership handed over for lack of space")
+	case !errors.Is(err, errNoSuccessor) && !errors.Is(err, ErrClosed):
+		c.log.Warn("handover for lack of space failed", "error", err)
 	}
 }
 

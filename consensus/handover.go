@@ -13,7 +13,7 @@ import (
 // wait for a timeout.
 func (c *Consensus) Handover(ctx context.Context) error {
 	for c.raft.State() == raft.Leader && len(c.Voters()) > 1 {
-		err := c.transfer()
+		err := c.transfer(anyVoter)
 		if err == nil || errors.Is(err, raft.ErrNotLeader) {
 			if !c.winsAgain(ctx) {
 				return nil
@@ -25,16 +25,6 @@ func (c *Consensus) Handover(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// transfer makes one attempt, bounded by raft's election timeout. Success means only that this peer
-// has stepped down. It can still win the next election.
-func (c *Consensus) transfer() error {
-	if !c.gate.Enter() {
-		return ErrClosed
-	}
-	defer c.gate.Leave()
-	return c.raft.LeadershipTransfer().Error()
 }
 
 // winsAgain reports whether this peer wins the election after a transfer. It waits until a leader

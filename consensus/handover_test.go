@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -56,4 +57,74 @@ func loseSuccessor(t *testing.T) {
 	if w.leader() == old {
 		t.Error("the peer that handed over leads again")
 	}
+}
+
+// No voter can catch up, so each attempt to hand over fails. The leader then loses its majority.
+// When it leads again, it must take writes.
+func TestFailedHandoversLeaveNoTrace(t *testing.T) {
+	for name, attempt := range map[string]func(ctx context.Context, l *life){
+		"before a stop": func(ctx context.Context, l *life) { _ = l.Handover(ctx) },
+		"for space":     func(_ context.Context, l *life) { l.handOverForSpace() },
+		"before removal": func(_ context.Context, l *life) {
+			l.changeMemberAsLeader(memberRemove, l.id.String())
+		},
+	} {
+		for _, peers := range []int{3, 5} {
+			t.Run(fmt.Sprint(name, "/", peers), func(t *testing.T) {
+				inWorld(t, peers, func(t *testing.T, w *world) {
+					old := w.leader()
+					w.failHandovers(t, old, attempt)
+					for _, p := range w.others(old) {
+						w.net.SetLink(p.id, old.id, sim.Link{Blocked: true})
+					}
+					eventually(t, func() bool { return old.up().raft.State() != raft.Leader })
+					w.calmNetwork()
+					w.thawAll(t, old)
+					w.elect(t, old)
+				})
+			})
+		}
+	}
+}
+
+// A voter that could not take the lead is asked again once it has caught up.
+func TestHandoverAfterVotersCatchUp(t *testing.T) {
+	inWorld(t, 3, func(t *testing.T, w *world) {
+		old := w.leader()
+		w.failHandovers(t, old, func(ctx context.Context, l *life) { _ = l.Handover(ctx) })
+		w.thawAll(t, old)
+		ctx, cancel := context.WithTimeout(t.Context(), simSettled)
+		defer cancel()
+		if err := old.up().Handover(ctx); err != nil || w.leader() == old {
+			t.Errorf("the peer has not handed over: %v", err)
+		}
+	})
+}
+
+// failHandovers lets the followers' disks hang behind the leader's log, and makes several attempts.
+func (w *world) failHandovers(t *testing.T, leader *simPeer, attempt func(context.Context, *life)) {
+	t.Helper()
+	for _, p := range w.others(leader) {
+		p.disk.Hang()
+	}
+	leader.up().raft.Barrier(0)      // appends an entry
+	time.Sleep(w.opts.Heartbeat / 2) // in virtual time
+	for range 3 {
+		ctx, cancel := context.WithTimeout(t.Context(), w.opts.Heartbeat)
+		attempt(ctx, leader.up())
+		cancel()
+		time.Sleep(retryPause)
+	}
+	if w.leader() != leader {
+		t.Fatal("the leader has stepped down")
+	}
+}
+
+// thawAll ends the hang of all disks, and commits an entry through a peer.
+func (w *world) thawAll(t *testing.T, through *simPeer) {
+	t.Helper()
+	for _, p := range w.peers {
+		p.disk.Thaw()
+	}
+	w.commitSome(t, through, 1)
 }

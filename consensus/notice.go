@@ -60,6 +60,16 @@ func (n *notices) acknowledged(id raft.ServerID, target raft.ServerAddress,
 	n.followers[id] = &follower{target: target, notice: req}
 }
 
+// reach returns the last entry that a member has acknowledged in a term, or 0.
+func (n *notices) reach(id raft.ServerID, term uint64) uint64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if f := n.followers[id]; f != nil && f.notice.Term == term {
+		return f.notice.PrevLogEntry
+	}
+	return 0
+}
+
 // announce sends a notice to each follower that holds entries it does not know are committed. It
 // does not wait. Callers are raft's goroutines or inside the gate, so none races with Close.
 func (g *guard) announce() {
