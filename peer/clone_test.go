@@ -4,8 +4,14 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	rpc "github.com/libp2p/go-libp2p-gorpc"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/members"
@@ -59,4 +65,43 @@ func TestCloneIsRefused(t *testing.T) {
 	clone.awaitReady()
 	refused(t, one)
 	clone.awaitReady() // it was there first
+}
+
+// onceRefusing answers greetings in a member's place, and refuses the first one.
+type onceRefusing struct{ greeted atomic.Bool }
+
+// Hello answers a greeting.
+func (s *onceRefusing) Hello(_ context.Context, in members.Hello, out *members.Hello) error {
+	if s.greeted.Swap(true) {
+		return errors.New("busy")
+	}
+	*out = in // an empty greeting cannot be decoded
+	out.Twin = &members.Twin{At: "192.0.2.1", First: true}
+	return nil
+}
+
+// A member may recognise a copy only long after it has connected. The copy must end at the first
+// refusal, whichever of its greetings gets it.
+func TestCloneEndsAtALateRefusal(t *testing.T) {
+	checkLeaks(t)
+	dir, addrs := t.TempDir(), freePorts(t, 2)
+	member := startPeer(t, testOptions(filepath.Join(dir, "member"), addrs[0], addrs...))
+	clone := startPeer(t, testOptions(filepath.Join(dir, "clone"), addrs[1], addrs...))
+	member.awaitReady()
+	clone.awaitReady()
+	eventually(t, "the frequent greetings after a start have ended", func() bool {
+		pings := clone.members.LatestMetrics(consensus.AsOperator(t.Context()), "ping")
+		return slices.ContainsFunc(pings, func(m api.Metric) bool {
+			return time.Since(time.Unix(0, m.ReceivedAt)) > 1200*time.Millisecond
+		})
+	})
+	server := rpc.NewServer(member.host, "/underlay/peer/1")
+	if err := server.RegisterName("Peer", new(onceRefusing)); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the copy ends", func() bool { return len(clone.served) > 0 })
+	if err := <-clone.served; !errors.Is(err, members.ErrTwin) {
+		t.Errorf("serve: %v", err)
+	}
+	clone.served <- nil // for stop
 }

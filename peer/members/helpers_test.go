@@ -31,13 +31,23 @@ func testID(t testing.TB) peer.ID {
 	return id
 }
 
-// newHost opens a host of the private network.
-func newHost(t testing.TB) host.Host {
+func testKey(t testing.TB) crypto.PrivKey {
 	t.Helper()
 	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return key
+}
+
+// newHost opens a host of the private network.
+func newHost(t testing.TB) host.Host {
+	t.Helper()
+	return hostWithKey(t, testKey(t))
+}
+
+func hostWithKey(t testing.TB, key crypto.PrivKey) host.Host {
+	t.Helper()
 	h, err := link.OpenHost(link.HostOptions{Listen: "127.0.0.1:0", Key: key,
 		Secrets: link.NewSecrets(bytes.Repeat([]byte{1}, 32)), Bandwidth: metrics.NewBandwidthCounter()})
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins/placement"
@@ -76,10 +77,10 @@ func (p *Membership) presence(id peer.ID) placement.Presence {
 	return placement.Alive
 }
 
-// pulse greets the connected members until ctx ends. A silent one delays no other.
+// pulse greets the connected members until ctx ends, or one of them refuses this peer as a copy. A
+// silent one delays no other.
 func (p *Membership) pulse(ctx context.Context) error {
-	var running sync.WaitGroup
-	defer running.Wait()
+	running, ctx := errgroup.WithContext(ctx)
 	var greeting sync.Map // has the members with an unanswered greeting
 	for syncs.Sleep(ctx, pulseInterval/3) {
 		members, _ := p.o.Consensus.Peers(ctx) // none outside a cluster
@@ -92,11 +93,14 @@ func (p *Membership) pulse(ctx context.Context) error {
 				continue
 			}
 			p.roster.noteAsked(id)
-			running.Go(func() {
+			running.Go(func() error {
 				defer greeting.Delete(id)
-				_, _ = p.greet(ctx, id) // a failure shows as silence; greetMembers deals with its cause
+				if _, err := p.greet(ctx, id); errors.Is(err, ErrTwin) {
+					return err
+				}
+				return nil // another failure shows as silence; greetMembers deals with its cause
 			})
 		}
 	}
-	return nil
+	return running.Wait()
 }

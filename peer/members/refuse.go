@@ -3,6 +3,7 @@ package members
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -19,8 +20,13 @@ import (
 //
 // If the copy started first, the original is refused, because the copy has voted since.
 
-// lifeTimeout bounds the call that identifies the process behind a connection.
-const lifeTimeout = time.Second
+// These bound the call that identifies the process behind a connection. A restarted peer waits for
+// the short one, so on a busy machine a live process can miss it. That process then greets again
+// after its successor, which a dead one does not. The long limit applies from then on.
+const (
+	lifeTimeout     = time.Second
+	slowLifeTimeout = 3 * time.Second
+)
 
 // Twin is another process with the same identity as the receiver of a greeting.
 type Twin struct {
@@ -61,8 +67,9 @@ func (r *roster) refused(id peer.ID) *Twin {
 
 // liveProcess is a live process at the end of a connection.
 type liveProcess struct {
-	Life
-	conn network.Conn
+	name    string
+	started time.Time // by this machine's clock
+	conn    network.Conn
 }
 
 func (p liveProcess) at() string {
@@ -77,15 +84,22 @@ func (p liveProcess) at() string {
 // It closes connections to dead and to later processes; the latter are refused if they reconnect.
 func (p *Membership) findTwin(ctx context.Context, id peer.ID, process string) *Twin {
 	conns := p.o.Host.Network().ConnsToPeer(id)
-	if last, _ := p.roster.latest(id); last.Process == process || len(conns) < 2 {
+	last, _ := p.roster.latest(id)
+	if last.Process == process || len(conns) < 2 {
 		return nil
 	}
+	limit := lifeTimeout
+	if slices.Contains(last.earlier, process) {
+		limit = slowLifeTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
 	alive, silent := p.liveProcesses(ctx, id, conns)
 	var first liveProcess
 	answers := false
 	for _, there := range alive {
-		answers = answers || there.Process == process
-		if first.conn == nil || there.startTime().Before(first.startTime()) {
+		answers = answers || there.name == process
+		if first.conn == nil || there.started.Before(first.started) {
 			first = there
 		}
 	}
@@ -96,18 +110,18 @@ func (p *Membership) findTwin(ctx context.Context, id peer.ID, process string) *
 		_ = conn.Close() // requests might otherwise use it
 	}
 	for _, there := range alive {
-		if there.Process == first.Process {
+		if there.name == first.name {
 			continue
 		}
 		if p.roster.refuse(id, there.at()) {
 			p.o.Logger.Error("refused a second peer with the identity of a member; a data directory must "+
 				"not be used by two peers", "peer", id, "at", there.at(), "first", first.at())
 		}
-		if there.Process != process { // the caller still needs its reply
+		if there.name != process { // the caller still needs its reply
 			_ = there.conn.Close()
 		}
 	}
-	if first.Process == process {
+	if first.name == process {
 		return nil
 	}
 	return &Twin{At: first.at(), First: true}
@@ -116,20 +130,18 @@ func (p *Membership) findTwin(ctx context.Context, id peer.ID, process string) *
 // liveProcesses asks on each connection which process is there.
 func (p *Membership) liveProcesses(ctx context.Context, id peer.ID,
 	conns []network.Conn) (alive []liveProcess, silent []network.Conn) {
-	ctx, cancel := context.WithTimeout(ctx, lifeTimeout)
-	defer cancel()
-	lives := syncs.Parallel(conns, func(conn network.Conn) *Life {
+	lives := syncs.Parallel(conns, func(conn network.Conn) *liveProcess {
 		there, err := call[Life](ctx, link.OverConn(p.o.Host, conn), id, "Life", struct{}{})
 		if err != nil {
 			return nil
 		}
-		return &there
+		return &liveProcess{there.Process, there.startTime(), conn}
 	})
 	for i, there := range lives {
 		if there == nil {
 			silent = append(silent, conns[i])
 		} else {
-			alive = append(alive, liveProcess{*there, conns[i]})
+			alive = append(alive, *there)
 		}
 	}
 	return alive, silent

@@ -15,6 +15,9 @@ import (
 // greetingTTL is how long the facts in a greeting are valid.
 const greetingTTL = 2*greetInterval + greetTimeout
 
+// earlierProcesses is how many processes of each peer are remembered, see slowLifeTimeout.
+const earlierProcesses = 8
+
 // Capacity decides how many new pins a member gets. Each greeting carries it.
 type Capacity struct {
 	Room  uint64 // bytes of blocks that it could still store
@@ -33,7 +36,8 @@ type Capacity struct {
 type greeting struct {
 	Hello
 	at       time.Time
-	promised uint64 // bytes of the pins that this peer has given it since
+	promised uint64   // bytes of the pins that this peer has given it since
+	earlier  []string // the last few other processes that have greeted with its identity
 }
 
 // expiry returns when the greeting is no longer recent.
@@ -53,7 +57,12 @@ func (r *roster) note(id peer.ID, hello Hello) {
 	if r.greetings == nil {
 		r.greetings = make(map[peer.ID]greeting)
 	}
-	r.greetings[id] = greeting{Hello: hello, at: time.Now()}
+	last, known := r.greetings[id]
+	earlier := last.earlier
+	if known && last.Process != hello.Process {
+		earlier = append([]string{last.Process}, earlier[:min(len(earlier), earlierProcesses-1)]...)
+	}
+	r.greetings[id] = greeting{Hello: hello, at: time.Now(), earlier: earlier}
 	delete(r.asked, id)
 }
 

@@ -1,0 +1,115 @@
+package members
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
+
+	"github.com/underlay/underlay/peer/link"
+)
+
+// A busy machine or a long link makes a process look dead. The later process must be refused all
+// the same, and the earlier one never.
+func TestSlowTwinsAreToldApart(t *testing.T) {
+	const slow = lifeTimeout + lifeTimeout/2
+	for name, row := range map[string]struct{ original, clone time.Duration }{
+		"both quick":    {0, 0},
+		"slow original": {slow, 0},
+		"slow clone":    {0, slow},
+		"both slow":     {slow, slow},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			member, key := newWatcher(t), testKey(t)
+			original := startProcess(t, key, "original", time.Second/2, row.original)
+			clone := startProcess(t, key, "clone", 0, row.clone)
+			for range 4 {
+				if original.greet(t, member) != nil {
+					t.Fatal("the original is refused")
+				}
+				if twin := clone.greet(t, member); twin != nil && twin.First {
+					return
+				}
+			}
+			t.Error("the clone is not refused")
+		})
+	}
+}
+
+// The connection to a machine that has lost power stays open. It must not keep the next process out.
+func TestRestartIsNoTwin(t *testing.T) {
+	member, key := newWatcher(t), testKey(t)
+	dead := startProcess(t, key, "dead", time.Minute, time.Hour)
+	dead.greet(t, member)
+	next := startProcess(t, key, "next", 0, 0)
+	eventually(t, "the dead connection is closed", func() bool {
+		if next.greet(t, member) != nil {
+			t.Fatal("the restarted peer is refused")
+		}
+		return len(member.o.Host.Network().ConnsToPeer(next.ID())) == 1
+	})
+}
+
+// newWatcher returns a member that can only tell processes apart.
+func newWatcher(t *testing.T) *Membership {
+	return &Membership{o: Options{Host: newHost(t), Logger: slog.New(slog.DiscardHandler)}}
+}
+
+// process is a peer's process that answers each call after a delay.
+type process struct {
+	host.Host
+	name  string
+	delay time.Duration
+	ended <-chan struct{}
+}
+
+func startProcess(t *testing.T, key crypto.PrivKey, name string, age, delay time.Duration) process {
+	p := process{hostWithKey(t, key), name, delay, t.Context().Done()}
+	s := service{gate: link.NewGate(), life: Life{Process: name, Started: time.Now().Add(-age)}}
+	if err := s.register(p); err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// SetStreamHandler implements host.Host.
+func (p process) SetStreamHandler(id protocol.ID, handle network.StreamHandler) {
+	p.Host.SetStreamHandler(id, func(s network.Stream) {
+		select {
+		case <-time.After(p.delay):
+			handle(s)
+		case <-p.ended:
+		}
+	})
+}
+
+// greet connects to the member if necessary, and returns its verdict on a greeting.
+func (p process) greet(t *testing.T, member *Membership) *Twin {
+	t.Helper()
+	h := member.o.Host
+	eventually(t, "the member sees the connection", func() bool {
+		_ = p.Connect(t.Context(), peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}) // checked below
+		for _, here := range p.Network().ConnsToPeer(h.ID()) {
+			for _, there := range h.Network().ConnsToPeer(p.ID()) {
+				if here.LocalMultiaddr().Equal(there.RemoteMultiaddr()) {
+					return true
+				}
+			}
+		}
+		return false
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), greetTimeout)
+	defer cancel()
+	twin := member.findTwin(ctx, p.ID(), p.name)
+	if twin == nil {
+		member.roster.note(p.ID(), Hello{Process: p.name})
+	}
+	return twin
+}
