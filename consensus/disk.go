@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -141,7 +140,7 @@ func (c *Consensus) handOverForSpace() {
 	switch err := c.transfer(c.hasRoomAt); {
 	case err == nil:
 		c.log.Info("leadership handed over for lack of space")
-	case !errors.Is(err, errNoSuccessor) && !errors.Is(err, ErrClosed):
+	case voterFailed(err):
 		c.log.Warn("handover for lack of space failed", "error", err)
 	}
 }

@@ -1,12 +1,9 @@
 package consensus
 
 import (
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -69,49 +66,6 @@ func TestOnceFullDiskLeadsAgain(t *testing.T) {
 func fillLeader(t *testing.T, w *world, p *simPeer) {
 	w.elect(t, p)
 	p.disk.SetFull(true)
-}
-
-// inWorld runs a script on a simulated cluster, heals it, and checks that its peers are equal.
-func inWorld(t *testing.T, peers int, script func(t *testing.T, w *world)) {
-	synctest.Test(t, func(t *testing.T) {
-		w, err := newWorld(1, peers, simSabotage{}, func(o *Options) {
-			o.CommitTimeout = 20 * time.Second
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer func() {
-			w.finish()
-			if err := errors.Join(w.faults...); err != nil {
-				t.Error(err)
-			}
-		}()
-		w.commitSome(t, w.peers[0], 1)
-		script(t, w)
-	})
-}
-
-// handOverTo makes a peer the leader, and commits an entry through it.
-func (w *world) handOverTo(t *testing.T, p *simPeer) {
-	t.Helper()
-	if leader := w.leader(); leader != p {
-		id := p.id.String()
-		transfer := leader.up().raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id))
-		if err := transfer.Error(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	w.commitSome(t, p, 1)
-}
-
-// elect makes a peer the leader, and waits until all peers have its entries.
-func (w *world) elect(t *testing.T, p *simPeer) {
-	t.Helper()
-	w.handOverTo(t, p)
-	time.Sleep(w.opts.Heartbeat) // in virtual time
-	if w.leader() != p {
-		t.Fatalf("%s does not lead", p.id)
-	}
 }
 
 // countWins counts the elections that the peer wins from now on.

@@ -5,8 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -97,6 +101,63 @@ func TestHandoverAfterVotersCatchUp(t *testing.T) {
 		defer cancel()
 		if err := old.up().Handover(ctx); err != nil || w.leader() == old {
 			t.Errorf("the peer has not handed over: %v", err)
+		}
+	})
+}
+
+// The voter that would be chosen has just been lost, and the leader does not know it yet.
+func TestHandoverPassesOverALostVoter(t *testing.T) {
+	cut := sim.Link{Blocked: true}
+	for name, lose := range map[string]func(w *world, p, leader *simPeer){
+		"crashed":  func(_ *world, p, _ *simPeer) { p.crash(rand.New(rand.NewPCG(1, 1))) },
+		"cut off":  func(w *world, p, leader *simPeer) { w.link(p, leader, cut, cut) },
+		"deaf":     func(w *world, p, leader *simPeer) { w.net.SetLink(leader.id, p.id, cut) },
+		"mute":     func(w *world, p, leader *simPeer) { w.net.SetLink(p.id, leader.id, cut) },
+		"its disk": func(_ *world, p, _ *simPeer) { p.disk.Hang() },
+	} {
+		for _, peers := range []int{3, 5} {
+			t.Run(fmt.Sprint(name, "/", peers), func(t *testing.T) {
+				inWorld(t, peers, func(t *testing.T, w *world) {
+					old := w.leader()
+					w.elect(t, old)
+					first := old.up().successors()[0]
+					lost := w.peers[slices.Index(w.ids(), first)]
+					defer lost.disk.Thaw()
+					lose(w, lost, old)
+					ctx, cancel := context.WithTimeout(t.Context(), simSettled)
+					defer cancel()
+					if err := old.up().Handover(ctx); err != nil || w.leader() == old {
+						t.Fatalf("the peer has not handed over: %v", err)
+					}
+					third := slices.IndexFunc(w.peers, func(p *simPeer) bool { return p != old && p != lost })
+					w.commitSome(t, w.peers[third], 1)
+				})
+			})
+		}
+	}
+}
+
+// A removal is retried many times a second. Only a voter that was asked in vain is worth a warning.
+func TestRetriedRemovalWarnsOnceForEachVoter(t *testing.T) {
+	inWorld(t, 3, func(t *testing.T, w *world) {
+		log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { log.Close() })
+		old := w.leader()
+		old.stop(true)
+		w.opts.Logger = slog.New(slog.NewTextHandler(log, nil))
+		w.startAgain(old)
+		w.commitSome(t, old, 1)
+		w.elect(t, old)
+		w.failHandovers(t, old, func(ctx context.Context, l *life) {
+			_ = l.RmPeer(AsOperator(ctx), l.id) // no voter can take over
+		})
+		w.thawAll(t, old)
+		text, err := os.ReadFile(log.Name())
+		if n := strings.Count(string(text), "handover before removal failed"); n != 2 || err != nil {
+			t.Errorf("%d warnings, want 2: %v", n, err)
 		}
 	})
 }

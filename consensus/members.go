@@ -170,7 +170,7 @@ func (c *Consensus) changeMemberAsLeader(change memberChange, id string) memberR
 		return memberReply{Code: codeInvalid, Message: "the only member cannot be removed"}
 	case id == c.id.String():
 		// The next leader removes this peer, because the caller retries.
-		if err := c.transfer(anyVoter); err != nil {
+		if err := c.transfer(anyVoter); voterFailed(err) {
 			c.log.Warn("handover before removal failed", "error", err)
 		}
 		return memberReply{Code: codeNotLeader}

@@ -64,6 +64,13 @@ func (c *Consensus) transfer(suits func(peer.ID) bool) error {
 	return nil
 }
 
+// voterFailed reports whether transfer has asked a voter in vain. Its other errors come at once, so
+// a warning about them would repeat at every retry.
+func voterFailed(err error) bool {
+	return err != nil && !errors.Is(err, errNoSuccessor) && !errors.Is(err, ErrClosed) &&
+		!errors.Is(err, raft.ErrLeadershipTransferInProgress)
+}
+
 // successors returns the voters that may be asked to take the lead. Those with the fewest failures
 // come first, and among them those with the most entries.
 func (c *Consensus) successors() []peer.ID {
