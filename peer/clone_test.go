@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,17 +16,21 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/members"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // refused starts a peer that must end because another process has its identity.
 func refused(t *testing.T, o Options) {
 	t.Helper()
-	p, err := Open(t.Context(), o)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), patience)
+	defer cancel()
+	p, err := Open(ctx, o)
+	if errors.Is(err, members.ErrTwin) {
+		return
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), patience)
-	defer cancel()
 	if err := p.Serve(ctx); !errors.Is(err, members.ErrTwin) {
 		t.Errorf("serve: %v", err)
 	}
@@ -104,4 +109,53 @@ func TestCloneEndsAtALateRefusal(t *testing.T) {
 		t.Errorf("serve: %v", err)
 	}
 	clone.served <- nil // for stop
+}
+
+// A copy that cannot continue as the same member asks to be replaced. A copy made during a write is
+// such a one. It must not displace its running original, also if it does not know its address. Once
+// it has replaced a stopped original, that one must not return: both have the same IPFS node.
+func TestCloneDisplacesNoRunningPeer(t *testing.T) {
+	for name, spoil := range map[string]func(t *testing.T, dir string){
+		"damaged log": damageLog,
+		"marked": func(t *testing.T, dir string) {
+			testkit.WriteTree(t, dir, map[string]string{"cluster/copied": ""})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, addrs := t.TempDir(), freePorts(t, 4)
+			one := testOptions(filepath.Join(dir, "one"), addrs[0], addrs[:3]...)
+			member := startPeer(t, testOptions(filepath.Join(dir, "two"), addrs[1], addrs[:3]...))
+			third := startPeer(t, testOptions(filepath.Join(dir, "three"), addrs[2], addrs[:3]...))
+			original := startPeer(t, one)
+			original.awaitReady()
+			original.stop()
+			copied := testOptions(filepath.Join(dir, "copy"), addrs[3], addrs[1:3]...)
+			if err := os.CopyFS(copied.Dir, os.DirFS(one.Dir)); err != nil {
+				t.Fatal(err)
+			}
+			spoil(t, copied.Dir)
+			original = startPeer(t, one)
+			awaitAlive(t, original, member, third)
+			refused(t, copied)
+			if ids, err := member.consensus.Peers(t.Context()); len(ids) != 3 ||
+				!slices.Contains(ids, original.ID()) {
+				t.Fatalf("members: %v, %v", ids, err)
+			}
+
+			original.stop()
+			clone := startPeer(t, copied)
+			awaitAlive(t, clone, member, third)
+			refused(t, one)
+			clone.awaitReady()
+		})
+	}
+}
+
+// awaitAlive waits until a peer is ready, and the others have its greeting.
+func awaitAlive(t *testing.T, p *running, others ...*running) {
+	t.Helper()
+	p.awaitReady()
+	for _, other := range others {
+		eventually(t, "the peer is greeted", func() bool { return other.members.Alive(p.ID()) })
+	}
 }

@@ -20,15 +20,21 @@ const joinInterval = time.Second
 // ErrRemoved reports a peer that an operator removed from its cluster.
 var ErrRemoved = errors.New("this peer was removed from its cluster")
 
-// removed returns ErrRemoved with the remedy. refusal names the member that reported it.
-func removed(id peer.ID, refusal string) error {
+// refusedError returns a member's refusal as ErrTwin, or as ErrRemoved with the remedy.
+func refusedError(id peer.ID, reason string, twin bool) error {
+	if twin {
+		return fmt.Errorf("%w (%s)", ErrTwin, reason)
+	}
 	return fmt.Errorf("%w (%s); to let it in again, run \"underlay peers add %s\" on a member",
-		ErrRemoved, refusal, id)
+		ErrRemoved, reason, id)
 }
 
+// isRefusal reports whether err is from refusedError. Asking again would not help.
+func isRefusal(err error) bool { return errors.Is(err, ErrRemoved) || errors.Is(err, ErrTwin) }
+
 // stayMember joins the cluster whenever this peer is not a member, because it is new or was away
-// for too long. It returns ErrRemoved if an operator has removed this peer, and ErrJoinsOther if
-// this peer is alone in an empty cluster and meets another one.
+// for too long. It returns a member's refusal, and ErrJoinsOther if this peer is alone in an empty
+// cluster and meets another one.
 func (p *Membership) stayMember(ctx context.Context) error {
 	for {
 		known, _ := p.o.Consensus.Peers(ctx) // with no known members, any cluster will do
@@ -38,7 +44,7 @@ func (p *Membership) stayMember(ctx context.Context) error {
 		var refusal *error
 		if via, ok := p.clusterToJoin(known); ok {
 			switch err := p.askToJoin(ctx, via); {
-			case errors.Is(err, ErrRemoved):
+			case isRefusal(err):
 				return err
 			case err != nil && ctx.Err() == nil:
 				refusal = &err
@@ -80,7 +86,7 @@ func (p *Membership) askToJoin(ctx context.Context, via peer.ID) error {
 		return fmt.Errorf("%w: ask %s to let this peer in: %w", errWaiting, via, err)
 	}
 	if reply.Refused != "" {
-		return removed(p.o.Host.ID(), reply.Refused)
+		return refusedError(p.o.Host.ID(), reply.Refused, reply.Twin)
 	}
 	p.noteMembers(via, reply.Members)
 	return nil
@@ -98,8 +104,8 @@ func (p *Membership) noteMembers(via peer.ID, members []peer.ID) {
 	}
 }
 
-// onJoin makes the caller a member, unless an operator removed it. Its addresses go into the
-// address book first, because the leader may be another peer and needs them.
+// onJoin makes the caller a member, unless an operator removed it or its copy is a member. Its
+// addresses go into the address book first, because the leader may be another peer and needs them.
 func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 	in JoinRequest) (JoinReply, error) {
 	book, err := p.currentBook(ctx)
@@ -108,6 +114,9 @@ func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 	}
 	if book[caller].Removed {
 		return JoinReply{Refused: "according to " + p.o.Name}, nil
+	}
+	if reason := p.runningCopy(ctx, caller); reason != "" {
+		return JoinReply{Refused: reason, Twin: true}, nil
 	}
 	if in.Edge {
 		if err := p.checkEdgeAllowed(ctx); err != nil {

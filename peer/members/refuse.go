@@ -3,6 +3,7 @@ package members
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -125,6 +126,45 @@ func (p *Membership) findTwin(ctx context.Context, id peer.ID, process string) *
 		return nil
 	}
 	return &Twin{At: first.at(), First: true}
+}
+
+// runningOriginal names another process with the identity of a peer that asks to be replaced, or
+// returns "". The caller itself is not found, because it answers no calls.
+func (p *Membership) runningOriginal(ctx context.Context, caller peer.ID) string {
+	at := p.runsAt(ctx, caller)
+	if at == "" {
+		return ""
+	}
+	p.o.Logger.Error("refused to replace a running member with a copy that has its identity",
+		"peer", caller, "first", at)
+	return "its original runs at " + at
+}
+
+// runningCopy names a running member with the IPFS node of a peer that asks to join, or returns "".
+// A copy that has replaced its original has a new identity as a member, but not as a node.
+func (p *Membership) runningCopy(ctx context.Context, caller peer.ID) string {
+	joining, known := p.roster.latest(caller)
+	ids, greetings := p.memberGreetings(ctx)
+	for i, s := range greetings {
+		if known && ids[i] != caller && s.Node == joining.Node &&
+			(ids[i] == p.o.Host.ID() || p.runsAt(ctx, ids[i]) != "") {
+			p.o.Logger.Error("refused a peer whose IPFS node has the identity of a member's node",
+				"peer", caller, "first", ids[i])
+			return fmt.Sprintf("member %s runs on a copy of its data", ids[i])
+		}
+	}
+	return ""
+}
+
+// runsAt returns the IP address of a live process with an identity, or "".
+func (p *Membership) runsAt(ctx context.Context, id peer.ID) string {
+	ctx, cancel := context.WithTimeout(ctx, slowLifeTimeout)
+	defer cancel()
+	alive, _ := p.liveProcesses(ctx, id, p.o.Host.Network().ConnsToPeer(id))
+	if len(alive) == 0 {
+		return ""
+	}
+	return alive[0].at()
 }
 
 // liveProcesses asks on each connection which process is there.

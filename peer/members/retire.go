@@ -16,9 +16,13 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// onRetire replaces the caller with its successor, which gets its pins. It is idempotent.
+// onRetire replaces the caller with its successor, which gets its pins. It is idempotent. It refuses
+// a copy whose original runs.
 func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 	in RetireRequest) (RetireReply, error) {
+	if reason := p.runningOriginal(ctx, caller); reason != "" {
+		return RetireReply{Refused: reason, Twin: true}, nil
+	}
 	book, err := p.currentBook(ctx)
 	if err != nil {
 		return RetireReply{}, err
@@ -80,7 +84,7 @@ func Retire(ctx context.Context, o Options, successor peer.ID) error {
 		}
 		for _, member := range members {
 			err := retireVia(ctx, h, member, successor)
-			if err == nil || errors.Is(err, ErrRemoved) {
+			if err == nil || isRefusal(err) {
 				failures.Note(err)
 				return err
 			}
@@ -116,7 +120,7 @@ func retireVia(ctx context.Context, h host.Host, member peer.AddrInfo, successor
 		return fmt.Errorf("ask the peer at %v: %w", member.Addrs, err)
 	}
 	if reply.Refused != "" {
-		return removed(h.ID(), reply.Refused)
+		return refusedError(h.ID(), reply.Refused, reply.Twin)
 	}
 	return nil
 }

@@ -75,6 +75,7 @@ type JoinRequest struct {
 // JoinReply answers a JoinRequest.
 type JoinReply struct {
 	Refused string // the reason; empty: the caller is a member now
+	Twin    bool   // the reason is another process with its identity; releases before 0.4 omit it
 	Members []peer.ID
 }
 
@@ -87,6 +88,7 @@ type RetireRequest struct {
 // RetireReply answers a RetireRequest.
 type RetireReply struct {
 	Refused string // the reason; empty: the caller is no longer a member
+	Twin    bool   // see JoinReply
 }
 
 // service answers the calls of other peers.
