@@ -15,6 +15,7 @@ import (
 	rpc "github.com/libp2p/go-libp2p-gorpc"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -111,9 +112,9 @@ func TestCloneEndsAtALateRefusal(t *testing.T) {
 	clone.served <- nil // for stop
 }
 
-// A copy that cannot continue as the same member asks to be replaced. A copy made during a write is
-// such a one. It must not displace its running original, also if it does not know its address. Once
-// it has replaced a stopped original, that one must not return: both have the same IPFS node.
+// A copy that was made during a write, or is marked as old, asks to be replaced. It must not
+// displace its running original, even if it does not know its address. Once it has replaced a
+// stopped original, that one must not return: both have the same IPFS node.
 func TestCloneDisplacesNoRunningPeer(t *testing.T) {
 	for name, spoil := range map[string]func(t *testing.T, dir string){
 		"damaged log": damageLog,
@@ -147,6 +148,25 @@ func TestCloneDisplacesNoRunningPeer(t *testing.T) {
 			awaitAlive(t, clone, member, third)
 			refused(t, one)
 			clone.awaitReady()
+			clone.stop()
+			refused(t, one)
+
+			// The copy is lost for good, and the operator follows the advice.
+			operator := consensus.AsOperator(t.Context())
+			if err := member.members.RemoveMember(operator, clone.ID()); err != nil {
+				t.Fatal(err)
+			}
+			original = startPeer(t, one)
+			eventually(t, "the original is a member again", func() bool {
+				return member.consensus.IsMember(original.ID())
+			})
+			root, _ := original.addTree("only on the original")
+			pin := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: -1,
+				ReplicationFactorMax: -1})
+			if _, err := member.consensus.Commit(operator, pinset.PinOp(pin)); err != nil {
+				t.Fatal(err)
+			}
+			member.awaitLocal(root.Cid(), api.IPFSPinStatusRecursive)
 		})
 	}
 }

@@ -61,7 +61,7 @@ func replaceIdentity(ctx context.Context, o Options, damage error) (err error) {
 	o.Logger.Error("this peer cannot continue as the same member; asking the others to replace it "+
 		"with a new one", "error", damage)
 	if err := retire(ctx, o, dir, old, known); err != nil {
-		return errors.Join(err, damage)
+		return errors.Join(damage, err) // the advice comes last
 	}
 	return succeed(dir, o.Logger)
 }

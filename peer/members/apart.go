@@ -145,8 +145,8 @@ func (p *Membership) Apart() []string {
 	texts := p.apart.Load().texts
 	if twin := p.roster.refused(p.o.Host.ID()); twin != nil {
 		texts = append(slices.Clip(texts), fmt.Sprintf("another peer with its identity, at %s, was "+
-			"refused. A data directory must not be used by two peers: stop one of them, or start it on an "+
-			"empty directory.", twin.At))
+			"refused. A data directory and its copy must not be used by two peers: keep the refused one "+
+			"stopped.", twin.At))
 	}
 	return texts
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -255,11 +256,11 @@ func (p *Membership) greetMembers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	p.syncBans(slices.Collect(maps.Values(members)))
 	settled := append(p.o.Consensus.Voters(), spares...)
 	g, ctx := errgroup.WithContext(ctx)
 	for _, other := range members {
 		logging.NameMember(p.o.Logger, other.ID.String(), other.Name)
-		p.syncBan(other)
 		known := p.contactAt(other.ID.String())
 		if other.ID == p.o.Host.ID() || other.Removed ||
 			(p.connected(known) && recent(known.greeted, greetInterval) && !p.isNew(other.ID, settled)) {
@@ -285,19 +286,28 @@ func (p *Membership) isNew(id peer.ID, settled []peer.ID) bool {
 	return p.Fetching(id) || !slices.Contains(settled, id)
 }
 
-// syncBan excludes or admits the nodes of a member, as its record says.
-func (p *Membership) syncBan(other member) {
+// syncBans excludes or admits the nodes of the members, as their records say.
+func (p *Membership) syncBans(members []member) {
+	for node, owner := range p.nodeOwners(members) {
+		p.links.setBanned(owner.ID, node, owner.Removed)
+	}
+}
+
+// nodeOwners returns the member of each known node. A peer that returns as a new member keeps its
+// node, so a removed member yields to any other.
+func (p *Membership) nodeOwners(members []member) map[peer.ID]member {
 	p.mu.Lock()
-	var nodes []peer.ID
-	for _, a := range p.peers {
-		if a.id == other.ID && a.hello.Node != "" {
-			nodes = append(nodes, a.hello.Node)
+	defer p.mu.Unlock()
+	owners := make(map[peer.ID]member)
+	for _, other := range members {
+		for _, a := range p.peers {
+			owner, taken := owners[a.hello.Node]
+			if a.id == other.ID && a.hello.Node != "" && (!taken || owner.Removed) {
+				owners[a.hello.Node] = other
+			}
 		}
 	}
-	p.mu.Unlock()
-	for _, node := range nodes {
-		p.links.setBanned(other.ID, node, other.Removed)
-	}
+	return owners
 }
 
 func (p *Membership) greetMember(ctx context.Context, other member) contact {

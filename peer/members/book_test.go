@@ -60,3 +60,20 @@ func TestRecordFormat(t *testing.T) {
 		}
 	}
 }
+
+// Removing a peer's former identity must not exclude the node that it still has.
+func TestRemovedMemberYieldsItsNode(t *testing.T) {
+	old, now := member{ID: testID(t), Removed: true}, member{ID: testID(t)}
+	node := Hello{Node: testID(t)}
+	p := &Membership{peers: map[string]contact{
+		"old": {id: old.ID, hello: node}, "now": {id: now.ID, hello: node},
+	}}
+	for _, row := range []struct {
+		members []member
+		want    member
+	}{{[]member{old}, old}, {[]member{old, now}, now}, {[]member{now, old}, now}} {
+		if got := p.nodeOwners(row.members)[node.Node]; got.ID != row.want.ID {
+			t.Errorf("of %v the node belongs to %s, want %s", row.members, got.ID, row.want.ID)
+		}
+	}
+}

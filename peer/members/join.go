@@ -23,7 +23,7 @@ var ErrRemoved = errors.New("this peer was removed from its cluster")
 // refusedError returns a member's refusal as ErrTwin, or as ErrRemoved with the remedy.
 func refusedError(id peer.ID, reason string, twin bool) error {
 	if twin {
-		return fmt.Errorf("%w (%s)", ErrTwin, reason)
+		return twinError(reason)
 	}
 	return fmt.Errorf("%w (%s); to let it in again, run \"underlay peers add %s\" on a member",
 		ErrRemoved, reason, id)
@@ -115,7 +115,7 @@ func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 	if book[caller].Removed {
 		return JoinReply{Refused: "according to " + p.o.Name}, nil
 	}
-	if reason := p.runningCopy(ctx, caller); reason != "" {
+	if reason := p.copyInItsPlace(ctx, caller); reason != "" {
 		return JoinReply{Refused: reason, Twin: true}, nil
 	}
 	if in.Edge {

@@ -133,7 +133,7 @@ func (p *Membership) greet(ctx context.Context, id peer.ID) (Hello, error) {
 		return Hello{}, fmt.Errorf("greet peer %s: %w", id, err)
 	}
 	if hello.Twin != nil && hello.Twin.First {
-		return Hello{}, fmt.Errorf("%w (at %s)", ErrTwin, hello.Twin.At)
+		return Hello{}, twinError(runsAlready(hello.Twin.At))
 	}
 	if p.findTwin(ctx, id, hello.Process) != nil {
 		return Hello{}, fmt.Errorf("greet peer %s: %w", id, errRefused)

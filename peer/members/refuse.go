@@ -137,20 +137,27 @@ func (p *Membership) runningOriginal(ctx context.Context, caller peer.ID) string
 	}
 	p.o.Logger.Error("refused to replace a running member with a copy that has its identity",
 		"peer", caller, "first", at)
-	return "its original runs at " + at
+	return runsAlready(at)
 }
 
-// runningCopy names a running member with the IPFS node of a peer that asks to join, or returns "".
-// A copy that has replaced its original has a new identity as a member, but not as a node.
-func (p *Membership) runningCopy(ctx context.Context, caller peer.ID) string {
+// copyInItsPlace names the member with the IPFS node of a peer that asks to join, or returns "". A
+// copy that has replaced its original has a new identity as a member, but not as a node. The
+// original's data is outdated, so it stays out even while the copy is stopped. A peer without
+// consensus data has only lost it, and may follow its former self.
+func (p *Membership) copyInItsPlace(ctx context.Context, caller peer.ID) string {
 	joining, known := p.roster.latest(caller)
+	if !known || p.o.Consensus.IsMember(caller) {
+		return ""
+	}
 	ids, greetings := p.memberGreetings(ctx)
-	for i, s := range greetings {
-		if known && ids[i] != caller && s.Node == joining.Node &&
-			(ids[i] == p.o.Host.ID() || p.runsAt(ctx, ids[i]) != "") {
+	for i, id := range ids {
+		if greetings[i].Node == joining.Node &&
+			(joining.HasState || id == p.o.Host.ID() || p.runsAt(ctx, id) != "") {
 			p.o.Logger.Error("refused a peer whose IPFS node has the identity of a member's node",
-				"peer", caller, "first", ids[i])
-			return fmt.Sprintf("member %s runs on a copy of its data", ids[i])
+				"peer", caller, "first", id)
+			return fmt.Sprintf("member %s has the IPFS node of this peer, and its place in the cluster; "+
+				"only if that member is lost for good, run \"underlay peers rm %[1]s\" and start this peer "+
+				"again", id)
 		}
 	}
 	return ""

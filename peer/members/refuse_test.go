@@ -43,7 +43,7 @@ func TestSlowTwinsAreToldApart(t *testing.T) {
 	}
 }
 
-// The connection to a machine that has lost power stays open. It must not keep the next process out.
+// The connection to a machine that has lost power stays open. The next process must get in.
 func TestRestartIsNoTwin(t *testing.T) {
 	member, key := newWatcher(t), testKey(t)
 	dead := startProcess(t, key, "dead", time.Minute, time.Hour)

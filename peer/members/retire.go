@@ -16,8 +16,8 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// onRetire replaces the caller with its successor, which gets its pins. It is idempotent. It refuses
-// a copy whose original runs.
+// onRetire replaces the caller with its successor, which gets its pins. It is idempotent. It
+// refuses a copy whose original runs.
 func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 	in RetireRequest) (RetireReply, error) {
 	if reason := p.runningOriginal(ctx, caller); reason != "" {
@@ -84,8 +84,10 @@ func Retire(ctx context.Context, o Options, successor peer.ID) error {
 		}
 		for _, member := range members {
 			err := retireVia(ctx, h, member, successor)
+			if err == nil {
+				failures.Note(nil)
+			}
 			if err == nil || isRefusal(err) {
-				failures.Note(err)
 				return err
 			}
 			faults = append(faults, err)
@@ -106,7 +108,7 @@ func (o Options) identify(ctx context.Context, h host.Host, addr string) (peer.A
 		return peer.AddrInfo{}, err
 	}
 	if id == h.ID() {
-		return peer.AddrInfo{}, fmt.Errorf("%w (at %s)", ErrTwin, addr)
+		return peer.AddrInfo{}, twinError(runsAlready(addr))
 	}
 	return addrInfo(id, addr)
 }

@@ -12,9 +12,16 @@ import (
 
 // ErrTwin reports another process with this peer's identity, for example after a copy of its data
 // directory.
-var ErrTwin = errors.New("another peer with the identity of this one is running already; " +
-	"a data directory must not be used by two peers: stop one of them, or start it on an empty " +
-	"directory")
+var ErrTwin = errors.New("a data directory and its copy must not be used by two peers; " +
+	"a further peer needs an empty directory and a name of its own")
+
+// twinError returns ErrTwin after the reason why this peer must stop.
+func twinError(reason string) error { return fmt.Errorf("%s; %w", reason, ErrTwin) }
+
+// runsAlready is the reason of a twinError when the other process is at an address.
+func runsAlready(at string) string {
+	return "another peer with the identity of this one is running already (at " + at + ")"
+}
 
 // checkTwin checks that this process, and no other, responds at an address with this peer's
 // identity. Of two processes the one that started later fails with ErrTwin. A libp2p host cannot
@@ -42,7 +49,7 @@ func (p *Membership) checkTwin(ctx context.Context, addr string) error {
 	case there.Process == p.life.Process:
 		return nil
 	case there.startTime().Before(p.life.Started):
-		return fmt.Errorf("%w (at %s)", ErrTwin, addr)
+		return twinError(runsAlready(addr))
 	}
 	p.o.Logger.Error("another peer with the identity of this one started later; it should stop by "+
 		"itself", "addr", addr)
