@@ -46,8 +46,9 @@ func updateFilm(t *testing.T, b *browser.Tab, c *Cluster, cache *CDN) {
 		c.Acked(site)
 		name := c.Peers[0].keyCommand(t, "name/publish", "/ipfs/"+site, "ttl=1s",
 			"allow-offline=true").Name
+		marker := "/ipns/" + name + "/version?awaited="
 		Eventually(b.T, 20*time.Second, func() error {
-			_, body, _, err := cache.Get("/ipns/" + name + "/version")
+			_, body, _, err := cache.Get(fmt.Sprint(marker, version))
 			if err == nil && body != fmt.Sprint(version) {
 				err = fmt.Errorf("version %q in the cache, want %d", body, version)
 			}
@@ -59,6 +60,10 @@ func updateFilm(t *testing.T, b *browser.Tab, c *Cluster, cache *CDN) {
 				b.T.Errorf("version %d has %d bytes, but the browser got the range %s", version,
 					len(film), part)
 			}
+		}
+		// The next marker enters the cache after the film, so it does not expire before it.
+		if _, _, _, err := cache.Get(fmt.Sprint(marker, version+1)); err != nil {
+			b.T.Fatal(err)
 		}
 		// An empty MP4 box, so that the versions differ in size.
 		film = append(append(film, "\x00\x10\x00\x00free"...), make([]byte, 1<<20-8)...)
