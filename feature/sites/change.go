@@ -3,6 +3,7 @@ package sites
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -23,6 +24,27 @@ import (
 // content, it returns when enough peers hold that content.
 func (s *Sites) Change(ctx context.Context, address string,
 	b wire.NameRequest) (wire.Name, error) {
+	return s.changeIf(ctx, address, b, func(keys.Site) error { return nil })
+}
+
+// ErrNotUp reports a name that was taken down or removed.
+var ErrNotUp = errors.New("the name was taken down or removed")
+
+// ChangeIfUp is Change for work in the background. It fails with ErrNotUp instead of bringing a
+// name back, even if that was taken down or removed a moment ago.
+func (s *Sites) ChangeIfUp(ctx context.Context, address string,
+	b wire.NameRequest) (wire.Name, error) {
+	return s.changeIf(ctx, address, b, func(n keys.Site) error {
+		if n.Gone != nil || len(n.Versions) == 0 {
+			return ErrNotUp
+		}
+		return nil
+	})
+}
+
+// changeIf is Change with a condition on the name, which holds at the commit.
+func (s *Sites) changeIf(ctx context.Context, address string, b wire.NameRequest,
+	condition func(keys.Site) error) (wire.Name, error) {
 	r, err := parseRequest(b)
 	if err != nil {
 		return wire.Name{}, err
@@ -49,6 +71,9 @@ func (s *Sites) Change(ctx context.Context, address string,
 	c.request = r.NameRequest
 	var warnings []keys.SiteWarning
 	c.edit = func(ctx context.Context, n *keys.Site) (err error) {
+		if err := condition(*n); err != nil {
+			return err
+		}
 		if !c.of.may(ctx, consensus.Change) { // the share may have ended during the upload
 			if err := s.checkEditor(ctx, *n); err != nil {
 				return err

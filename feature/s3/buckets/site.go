@@ -11,6 +11,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -47,7 +48,7 @@ func (b *Bucket) PublishWith(ctx context.Context, config string) error {
 	if err := b.checkFree(ctx, name); err != nil {
 		return err
 	}
-	name, err = b.publish(consensus.AsSideEffect(ctx), name, errorKeyIn(config))
+	name, err = b.publish(consensus.AsSideEffect(ctx), name, errorKeyIn(config), b.s.o.Sites.Change)
 	if err != nil {
 		return err
 	}
@@ -112,9 +113,13 @@ func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 	})
 }
 
+// nameChanger is Sites.Change or Sites.ChangeIfUp.
+type nameChanger func(context.Context, string, wire.NameRequest) (wire.Name, error)
+
 // publish makes a name show the objects. It refuses a name that is not the bucket's and shows other
 // content. One that shows the same may be left from a request whose outcome was unknown.
-func (b *Bucket) publish(ctx context.Context, as wire.Name, errorKey string) (wire.Name, error) {
+func (b *Bucket) publish(ctx context.Context, as wire.Name, errorKey string,
+	commit nameChanger) (wire.Name, error) {
 	d := b.s.drafts.take(b.ID)
 	release, err := b.s.o.Pins.Stage(ctx, b.update(d, as.Current().Cid, errorKey))
 	if err != nil {
@@ -132,7 +137,7 @@ func (b *Bucket) publish(ctx context.Context, as wire.Name, errorKey string) (wi
 	if address == "" {
 		address, change.Over = parse.Label(b.Name), wire.OverNothing
 	}
-	name, err := b.s.o.Sites.Change(b.asOwner(ctx), address, change)
+	name, err := commit(b.asOwner(ctx), address, change)
 	if err != nil && as.IPNS == "" && fault.Status(err) == http.StatusConflict {
 		return name, fault.Errorf(http.StatusConflict, "the name %s belongs to another account; an "+
 			"administrator can hand it over with \"underlay names give\"", address)
@@ -207,11 +212,19 @@ func (b *Bucket) updateName(ctx context.Context) (siteRefusal, error) {
 	case name.Gone != nil:
 		return siteRefusal{`its name was taken down; "underlay names up" brings it back`, errLater}, nil
 	}
-	_, err = b.publish(ctx, name, errorKeyIn(b.Documents[SiteConfig]))
+	return b.addVersion(ctx, name)
+}
+
+// addVersion publishes the current objects under a name that was up. Building their folder takes
+// time, and a takedown in the meantime must last.
+func (b *Bucket) addVersion(ctx context.Context, name wire.Name) (siteRefusal, error) {
+	_, err := b.publish(ctx, name, errorKeyIn(b.Documents[SiteConfig]), b.s.o.Sites.ChangeIfUp)
 	_, overQuota := errors.AsType[*consensus.QuotaError](err)
 	switch {
 	case err == nil:
 		return siteRefusal{}, nil
+	case errors.Is(err, sites.ErrNotUp): // the retry records the reason
+		return siteRefusal{b.Site.Problem, errLater}, nil
 	case overQuota:
 		return siteRefusal{fmt.Sprintf("%s; each kept version of the website counts, so run "+
 			`"underlay names set --keep=1 %s" or raise the quota`, err, name.Label), errNoRoom}, nil

@@ -66,6 +66,38 @@ func TestWebsite(t *testing.T) {
 	check(t, rival.Unpublish(ctx))
 }
 
+// The leader has found the name up, and builds the next version. A takedown meanwhile must last.
+func TestTakedownOutlastsARunningUpdate(t *testing.T) {
+	t.Parallel()
+	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	for label, takeDown := range map[string]func(b *Bucket) error{
+		"website-off": func(b *Bucket) error { return b.Unpublish(ctx) },
+		"name-down": func(b *Bucket) error {
+			_, err := s.o.Sites.Change(ctx, b.Name, wire.NameRequest{Gone: new(true)})
+			return err
+		},
+		"name-removed": func(b *Bucket) error { return s.o.Sites.Remove(ctx, b.Name) },
+	} {
+		for _, page := range []string{"unchanged", "changed"} {
+			t.Run(label+"/"+page, func(t *testing.T) {
+				b := s.Make(t, label+"-"+page, Settings{})
+				put(t, b, Object{Key: "index.html"}, "unchanged")
+				check(t, b.Publish(ctx))
+				put(t, b, Object{Key: "index.html"}, page)
+				leaders := *b
+				name, err := leaders.Website(ctx)
+				check(t, err)
+				check(t, takeDown(b))
+				_, err = leaders.addVersion(ctx, name)
+				check(t, err)
+				if now, err := b.Website(ctx); now.Gone == nil && !isLost(err) {
+					t.Errorf("the name is up again: %+v, %v", now, err)
+				}
+			})
+		}
+	}
+}
+
 func TestFailedTakedownIsReported(t *testing.T) {
 	t.Parallel()
 	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
