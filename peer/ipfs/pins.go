@@ -33,6 +33,8 @@ const (
 	stallTimeout = time.Minute
 	// watchEvery is the interval at which Fetch calls its watch function.
 	watchEvery = 400 * time.Millisecond
+	// redialPause is longer than the 5 s for which libp2p refuses to repeat a failed dial.
+	redialPause = 6 * time.Second
 )
 
 // GiveUpWhenStalled is the default watch function for Fetch. It aborts the fetch after a minute
@@ -159,7 +161,7 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin api.Pin, base api.Cid,
 	var helpers sync.WaitGroup
 	helpers.Go(func() { cancel(watchProgress(ctx, progress, watch)) })
 	for _, origin := range pin.Origins {
-		helpers.Go(func() { p.dial(ctx, origin.Value()) })
+		helpers.Go(func() { p.dialRepeatedly(ctx, origin.Value()) })
 	}
 	err := p.fetch(ctx, pin, base, progress)
 	if err != nil && context.Cause(ctx) != nil {
@@ -190,7 +192,18 @@ func (p *LocalPins) fetch(ctx context.Context, pin api.Pin, base api.Cid,
 	return merkledag.FetchGraph(ctx, pin.Cid.Cid, dag, how...)
 }
 
-// dial connects to an origin of a pin. A failure only costs time.
+// dialRepeatedly dials an origin up to three times during a fetch. One dial is not enough: kubo's
+// client dials the peers at the same moment, and two crossing dials can both fail.
+func (p *LocalPins) dialRepeatedly(ctx context.Context, origin ma.Multiaddr) {
+	for _, pause := range []time.Duration{0, redialPause, 2 * redialPause} {
+		if pause > 0 && !syncs.Sleep(ctx, pause) {
+			return
+		}
+		p.dial(ctx, origin)
+	}
+}
+
+// dial connects to an origin of a pin, unless it is connected. A failure only costs time.
 func (p *LocalPins) dial(ctx context.Context, origin ma.Multiaddr) {
 	if _, id := peer.SplitAddr(origin); id == "" { // libp2p needs an ID to dial
 		return

@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 )
 
 func TestPinChangesMode(t *testing.T) {
@@ -202,6 +203,22 @@ func TestFetchDialsOrigins(t *testing.T) {
 	}
 	if got := stored(t, target, tr.left.Cid()); !got[0] {
 		t.Error("the leaf is not stored")
+	}
+}
+
+// The first dial fails, as when the origin dials this node at the same moment.
+func TestFetchDialsAnOriginAgain(t *testing.T) {
+	t.Parallel()
+	source, target := newNode(t), newNode(t)
+	pin := pinOf(addTree(t, source, "behind a failed dial").root, api.PinModeRecursive)
+	pin.Origins = Addrs(source)
+	for _, origin := range pin.Origins {
+		address, id := peer.SplitAddr(origin.Value())
+		target.PeerHost.Network().(*swarm.Swarm).Backoff().AddBackoff(id, address)
+	}
+	if err := newPins(t, target).Fetch(within(t, 40*time.Second), pin, new(merkledag.ProgressTracker),
+		GiveUpWhenStalled); err != nil {
+		t.Fatal(err)
 	}
 }
 
