@@ -16,6 +16,8 @@ const (
 	limitShare = 32
 	// defaultPercent is Go's default, which lets the heap double between two collections.
 	defaultPercent = 100
+	// startPercent applies in the first second, in which a starting peer allocates much.
+	startPercent = 400
 )
 
 // paceGC adjusts the garbage collector until ctx ends. limit is the result of [memoryLimit].
@@ -30,7 +32,8 @@ func paceGC(ctx context.Context, limit int64) {
 	defer tick.Stop()
 	defer debug.SetGCPercent(defaultPercent)
 	metrics.Read(samples)
-	for current := defaultPercent; ; {
+	debug.SetGCPercent(startPercent)
+	for current := startPercent; ; {
 		before := samples[0].Value.Uint64()
 		select {
 		case <-tick.C:
