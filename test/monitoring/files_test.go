@@ -87,7 +87,8 @@ func panels(t *testing.T) map[string][]string {
 func TestRulesAndConfiguration(t *testing.T) {
 	promtool := testkit.Program(t, "promtool", "prometheus")
 	for _, args := range [][]string{
-		{"check", "rules", "underlay.rules.yml"}, {"test", "rules", "underlay.rules.test.yml"},
+		{"check", "rules", "underlay.rules.yml"},
+		{"test", "rules", "underlay.rules.test.yml", "underlay.rules.days.test.yml"},
 		{"check", "config", "--syntax-only", "prometheus.yml"},
 	} {
 		cmd := exec.Command(promtool, args...)
@@ -107,7 +108,8 @@ func TestAlertsAreComplete(t *testing.T) {
 		headings[strings.ReplaceAll(regexp.MustCompile(`[^a-z0-9 -]`).ReplaceAllString(
 			strings.ToLower(m[1]), ""), " ", "-")] = true
 	}
-	tests := readFile(t, filepath.Join(folder, "underlay.rules.test.yml"))
+	tests := readFile(t, filepath.Join(folder, "underlay.rules.test.yml")) +
+		readFile(t, filepath.Join(folder, "underlay.rules.days.test.yml"))
 	for _, a := range alerts(t) {
 		page, anchor, _ := strings.Cut(a.Annotations.Runbook, "#")
 		if !strings.HasSuffix(page, "/docs/operate/alerts.md") || !headings[anchor] {
@@ -120,7 +122,7 @@ func TestAlertsAreComplete(t *testing.T) {
 				a.Labels.Severity, a.Annotations.Summary)
 		}
 		if !strings.Contains(tests, "- alertname: "+a.Alert+"\n") {
-			t.Errorf("%s: underlay.rules.test.yml has no test for it", a.Alert)
+			t.Errorf("%s: no file *.test.yml has a test for it", a.Alert)
 		}
 	}
 }
