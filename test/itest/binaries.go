@@ -1,6 +1,7 @@
 package itest
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,11 +11,14 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Packages of the programs that tests run.
 const (
-	underlayPkg = "github.com/underlay/underlay/cmd/underlay"
+	module      = "github.com/underlay/underlay"
+	underlayPkg = module + "/cmd/underlay"
 	ipfsPkg     = "github.com/ipfs/kubo/cmd/ipfs"
 	ctlPkg      = "github.com/ipfs-cluster/ipfs-cluster/cmd/ipfs-cluster-ctl"
 	servicePkg  = "github.com/ipfs-cluster/ipfs-cluster/cmd/ipfs-cluster-service"
@@ -44,8 +48,9 @@ func root() string {
 	return dir
 }
 
-// Program builds the program of a package, and returns its path in the folder bin. It skips the
-// programs named in BUILT_PROGRAMS, because even a build without changes takes seconds.
+// Program builds the program of a package, and returns its path. Ours are in the folder bin, and
+// those named in BUILT_PROGRAMS are taken as they are, because even a build without changes takes
+// seconds. Stock programs are kept in the user's cache.
 func Program(t testing.TB, pkg string) string {
 	t.Helper()
 	path, err := build(pkg)
@@ -72,24 +77,40 @@ var building sync.Map
 
 func build(pkg string) (string, error) {
 	once, _ := building.LoadOrStore(pkg, sync.OnceValues(func() (string, error) {
-		out := filepath.Join(root(), "bin", filepath.Base(pkg))
-		if slices.Contains(strings.Fields(os.Getenv("BUILT_PROGRAMS")), filepath.Base(pkg)) {
-			return out, nil
+		if !strings.HasPrefix(pkg, module) {
+			return stockProgram(pkg)
 		}
-		return out, compile(moduleOf(pkg), pkg, out)
+		out := filepath.Join(root(), "bin", filepath.Base(pkg))
+		if !slices.Contains(strings.Fields(os.Getenv("BUILT_PROGRAMS")), filepath.Base(pkg)) {
+			if err := compile(root(), pkg, out); err != nil {
+				return "", err
+			}
+		}
+		_, err := os.Stat(out) // also makes Go's test cache depend on the program
+		return out, err
 	}))
 	return once.(func() (string, error))()
+}
+
+// stockProgram returns another project's program, in the version that its go.mod selects.
+func stockProgram(pkg string) (string, error) {
+	versions, err := os.ReadFile(filepath.Join(moduleOf(pkg), "go.mod"))
+	if err != nil {
+		return "", err
+	}
+	name := fmt.Sprintf("stock-%.6x/%s", sha256.Sum256(versions), filepath.Base(pkg))
+	return testkit.Kept(name, func(out string) error { return compile(moduleOf(pkg), pkg, out) })
 }
 
 // compile builds a package of the module in dir. Test processes take turns: otherwise one could
 // write a program that another is starting. The later one finds it up to date.
 func compile(dir, pkg, out string, flags ...string) error {
-	module, err := os.Open(dir)
+	source, err := os.Open(dir)
 	if err != nil {
 		return fmt.Errorf("build %s: %w", pkg, err)
 	}
-	defer module.Close() // releases the lock
-	if err := syscall.Flock(int(module.Fd()), syscall.LOCK_EX); err != nil {
+	defer source.Close() // releases the lock
+	if err := syscall.Flock(int(source.Fd()), syscall.LOCK_EX); err != nil {
 		return fmt.Errorf("build %s: lock %s: %w", pkg, dir, err)
 	}
 	args := append([]string{"build", "-trimpath", "-ldflags", "-s -w", "-o", out}, flags...)
@@ -107,10 +128,10 @@ func compile(dir, pkg, out string, flags ...string) error {
 }
 
 // environ returns the environment for peers. Variables of the tests begin with UNDERLAY_ too, and a
-// peer would read them as settings.
+// peer would read them as settings. GOGC would turn off its own pacing of the garbage collector.
 func environ() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "UNDERLAY_")
+		return strings.HasPrefix(v, "UNDERLAY_") || strings.HasPrefix(v, "GOGC=")
 	})
 }
 

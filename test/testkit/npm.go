@@ -1,6 +1,9 @@
 package testkit
 
 import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,10 +24,31 @@ func NPMInstall(t testing.TB, from string, files ...string) string {
 			t.Fatal(err)
 		}
 	}
-	cmd := exec.Command(npm, "install", "--no-audit", "--no-fund", "--ignore-scripts")
-	cmd.Dir = dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("npm install: %v\n%s", err, out)
+	installed := os.DirFS(nodeModules(t, npm, dir)) // copied, because some tests change the files
+	if err := os.CopyFS(filepath.Join(dir, "node_modules"), installed); err != nil {
+		t.Fatal(err)
 	}
 	return dir
+}
+
+// nodeModules returns the installed dependencies of the package in dir, from the user's cache.
+func nodeModules(t testing.TB, npm, dir string) string {
+	t.Helper()
+	manifest, err := os.ReadFile(filepath.Join(dir, "package.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	kept, err := Kept(fmt.Sprintf("npm-%.6x", sha256.Sum256(manifest)), func(path string) error {
+		cmd := exec.Command(npm, "install", "--no-audit", "--no-fund", "--ignore-scripts")
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("npm install: %w\n%s", err, out)
+		}
+		installed := filepath.Join(dir, "node_modules")
+		return errors.Join(os.CopyFS(path, os.DirFS(installed)), os.RemoveAll(installed))
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return kept
 }
