@@ -45,7 +45,7 @@ func failover(r *trial) {
 	r.Kill(leader)
 	content, began := []byte("added while the old leader is dead"), time.Now()
 	cid := r.add(r.others(leader)[0], content, "")
-	r.expectWithin("the first add after a kill of the leader", began, 5*time.Second)
+	r.expectWithin("the first add after a kill of the leader", began, TimeLimit(5*time.Second))
 	r.RestartReady(leader)
 	r.expectEverywhere(cid, content)
 }
@@ -59,7 +59,7 @@ func allKilled(r *trial) {
 // within is a fault with a time limit.
 func within(limit time.Duration, f fault) fault {
 	return func(r *trial) {
-		defer r.expectWithin("the recovery", time.Now(), limit)
+		defer r.expectWithin("the recovery", time.Now(), TimeLimit(limit))
 		f(r)
 	}
 }
@@ -143,7 +143,7 @@ func (c *Cluster) expectWhole(event string) {
 			return p.reaches(len(c.Peers))
 		})
 	}
-	c.expectWithin(event+": getting ready", began, joinLimit)
+	c.expectWithin(event+": getting ready", began, TimeLimit(joinLimit))
 	for _, p := range c.Peers {
 		name := fmt.Sprintf("%d", time.Now().UnixNano())
 		cid := InlineCID(name)

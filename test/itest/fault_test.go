@@ -19,8 +19,9 @@ type faultRow struct {
 	epochs int     // each has a new workload
 }
 
-// The faults of these rows have time limits, so no other test runs beside them.
+// The faults of these rows have time limits, see [TimeLimit].
 func TestFaultsWithTimeLimits(t *testing.T) {
+	t.Parallel()
 	for _, row := range []faultRow{
 		{"no clients, failover and restarts", noClients, []fault{failover, restartInTurn,
 			startInOrder(2, 0, 1), startInOrder(0, 1, 2), startInOrder(0, 2, 1), startInOrder(1, 0, 2),

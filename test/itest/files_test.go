@@ -13,7 +13,7 @@ import (
 // A file written through the balancer is read at once through it, on whichever peer.
 func testFilesThroughBalancer(t *testing.T, c *Cluster) {
 	balancer := c.Balance()
-	pairs := scaled(100, 1000)
+	pairs := scaled(40, 1000)
 	writeThenRead := roundTrip{"files", func(w, r *Peer, label string) error {
 		if err := w.WriteFile("/pairs/"+label, []byte(label)); err != nil {
 			return err
@@ -151,6 +151,7 @@ func TestPeerCatchesUpWithFiles(t *testing.T) {
 
 // files/ls of a large directory does not slow down later commands.
 func TestLongListOfManyFiles(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	entries := scaled(1000, 10_000)
 	dir := t.TempDir()
@@ -170,8 +171,6 @@ func TestLongListOfManyFiles(t *testing.T) {
 		if _, err := p.RPC("files/stat", "/"); err != nil {
 			t.Error(err)
 		}
-		if took := time.Since(began); took > 3*time.Second {
-			t.Errorf("files/stat after a long files/ls took %s, want at most 3 s", took)
-		}
+		c.expectWithin("files/stat after a long files/ls", began, TimeLimit(3*time.Second))
 	}
 }

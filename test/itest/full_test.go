@@ -24,23 +24,24 @@ func TestFullPeer(t *testing.T) {
 	c := Start(t)
 	small := c.Peers[2]
 	c.Stop(small)
-	small.env = append(small.env, "UNDERLAY_STORAGE_MAX=100MB")
+	scale := scaled(1, 2)
+	small.env = append(small.env, fmt.Sprintf("UNDERLAY_STORAGE_MAX=%dMB", 50*scale))
 	c.RestartReady(small)
 	files := make(map[string][]byte)
 	var order []string
 	for n := range 20 {
-		content := randomContent(uint64(700+n), 8<<20)
+		content := randomContent(uint64(700+n), scale*4<<20)
 		cid := c.Peers[0].mustAdd(t, content, "cid-version=1")
 		files[cid], order = content, append(order, cid)
 	}
 	Eventually(t, 30*time.Second, func() error {
 		// Larger than the space that a refused pin leaves free.
-		_, err := small.Add(randomContent(1, 9<<20), "pin=false")
+		_, err := small.Add(randomContent(1, (scale*4+1)<<20), "pin=false")
 		return asRefusal(err)
 	})
 	// Small writes would still fit into that space, each in the place of an earlier unpinned one.
 	c.Stop(small)
-	small.env = append(small.env, "UNDERLAY_STORAGE_MAX=70MB")
+	small.env = append(small.env, fmt.Sprintf("UNDERLAY_STORAGE_MAX=%dMB", 35*scale))
 	c.RestartReady(small)
 	small.refusesWrites(t)
 	for cid, content := range files {

@@ -112,6 +112,7 @@ func testTimesInAllForms(t *testing.T, c *Cluster) {
 // Inputs up to the limits in docs/reference/limits.md are accepted, and larger ones refused within
 // a second. Each row of the table has a check here.
 func TestLimitsOfInputs(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	checks := limitChecks(t, c.Peers[0], c.shell())
 	maps.Copy(checks, costlyChecks(t, c.Peers[0], c.shell()))
@@ -145,9 +146,7 @@ func TestLimitsOfInputs(t *testing.T) {
 		if check.accepts(most + 1 + check.slack) {
 			t.Errorf("%s: an input larger than %s is accepted", input, cells[1])
 		}
-		if took := time.Since(began); took > refusalLimit {
-			t.Errorf("%s: refused after %s, want at most %s", input, took, refusalLimit)
-		}
+		c.expectWithin("the refusal of "+input, began, TimeLimit(refusalLimit))
 	}
 	for input := range checks {
 		t.Errorf("%s: limits.md does not name this limit", input)

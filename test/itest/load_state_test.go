@@ -23,7 +23,7 @@ func publications(r *trial) workload {
 		key := fmt.Sprint("key", i)
 		name := r.Peers[i%3].keyCommand(r.t, "key/gen", key).Id
 		l.watch(name)
-		l.run(key, 10*time.Millisecond, func(n int) error {
+		l.run(key, pace(10*time.Millisecond), func(n int) error {
 			path := fmt.Sprintf("/ipfs/%s/%d", content, n)
 			ack := l.attempt(name, path)
 			if _, err := r.Peers[n%3].RPC("name/publish", path, "resolve=false", "key="+key); err != nil {
@@ -50,6 +50,7 @@ func resolveName(p *Peer, name string) (string, error) {
 }
 
 func (l nameLoad) progress() {
+	l.rush.Store(int64(6 * len(l.allKeys())))
 	for _, name := range l.allKeys() {
 		l.await("values of "+name, 3, func() int { return l.of(name).acked })
 	}
@@ -73,7 +74,7 @@ func settingChanges(r *trial) workload {
 	const clients = 6
 	l := &settingsLoad{clients: newClients(r.t, 16), c: r.Cluster, values: make(map[string]bool)}
 	for i := range clients {
-		l.run(fmt.Sprint("client ", i), 300*time.Millisecond, func(n int) error {
+		l.run(fmt.Sprint("client ", i), pace(300*time.Millisecond), func(n int) error {
 			return l.change(r.Peers[(i+n)%len(r.Peers)], 1+n*clients+i)
 		})
 	}
@@ -130,7 +131,7 @@ type requestLoad struct {
 func pinningRequestLoad(r *trial) workload {
 	l := requestLoad{newLedger(r.t, 25, oneByOne(readRequest)), r.Cluster}
 	for i := range 8 {
-		l.run(fmt.Sprint("client ", i), 500*time.Millisecond, func(n int) error {
+		l.run(fmt.Sprint("client ", i), pace(500*time.Millisecond), func(n int) error {
 			name := fmt.Sprintf("client %d request %d", i, n)
 			made, err := r.Peers[i%len(r.Peers)].RequestPin(InlineCID(name), name)
 			if err == nil {

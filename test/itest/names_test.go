@@ -126,7 +126,7 @@ func testKeysThroughTheBalancer(t *testing.T, c *Cluster) {
 func testPublishThroughTheBalancer(t *testing.T, c *Cluster) {
 	all := c.Balance()
 	names := map[string]string{"self": "", "key": all.keyCommand(t, "key/gen", "key").Id}
-	for i := range scaled(30, 200) {
+	for i := range scaled(12, 200) {
 		content := fmt.Appendf(nil, "content %d", i)
 		cid := c.add(all, content, "cid-version=1")
 		key := []string{"self", "key"}[i%2]

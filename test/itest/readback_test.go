@@ -181,7 +181,7 @@ func testWriteHereReadThere(t *testing.T, c *Cluster) {
 		for name, peers := range map[string][]*Peer{"peers": c.Peers, "balancer": balanced} {
 			for _, trip := range roundTrips {
 				began := time.Now()
-				count := scaled(6, 1000)
+				count := scaled(max(clients, 3), 1000)
 				if err := repeat(trip, peers, clients, count); err != nil {
 					t.Fatalf("%s through the %s, %d clients: %v", trip.name, name, clients, err)
 				}

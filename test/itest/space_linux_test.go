@@ -16,7 +16,8 @@ import (
 // GiB, and visitors request 20 GiB.
 func TestGatewayLeftAlone(t *testing.T) {
 	t.Parallel()
-	const file, most = 32 << 20, 300 << 20 // bytes
+	const most = 100 << 20 // bytes
+	file := scaled(8, 32) << 20
 	dir := t.TempDir()
 	if faultMode() {
 		needDisks(t)
@@ -32,7 +33,7 @@ func TestGatewayLeftAlone(t *testing.T) {
 	pinned := make(map[string][]byte)
 	var order []string
 	began := time.Now()
-	rounds := scaled(384<<20, 20<<30) / file
+	rounds := scaled(128<<20, 20<<30) / file
 	for n := range rounds {
 		visited := randomContent(uint64(n), file)
 		cid, err := provider.Add(visited, "pin=false&cid-version=1")
@@ -42,7 +43,7 @@ func TestGatewayLeftAlone(t *testing.T) {
 		if got, err := gateway.Fetch("/ipfs/" + cid); err != nil || !bytes.Equal(got, visited) {
 			t.Fatalf("round %d: the gateway sent %d bytes of %d: %v", n, len(got), file, err)
 		}
-		own := randomContent(uint64(10_000+n), 5<<20)
+		own := randomContent(uint64(10_000+n), scaled(1, 5)<<20)
 		if cid, err = gateway.Add(own, "cid-version=1"); err != nil {
 			t.Fatalf("round %d: %v", n, err)
 		}

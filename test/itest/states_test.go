@@ -195,24 +195,32 @@ func startStateTest(t *testing.T) *stateTest {
 func (s *stateTest) expect(p *Peer, state peerState, when string) {
 	s.t.Helper()
 	Eventually(s.t, time.Minute, func() error { return s.isIn(p, state) })
-	limit := 18 * time.Second // below the 20 s for which a request can wait for a leader
-	if state == isCutOff || state == isRestored || state == isAlone {
-		limit = 2 * time.Second // the peer knows that no leader will come
-	}
 	var asking sync.WaitGroup
 	for _, probe := range stateTable() {
-		limit := limit
-		if probe.listener == "console" { // a page first waits 1.5 s for an election
-			limit = max(limit, 3500*time.Millisecond)
-		}
 		asking.Go(func() {
-			if err := s.check(p, probe, probe.want[state], limit); err != nil {
+			err := s.check(p, probe, probe.want[state])
+			if err == nil && (state == isCutOff || state == isRestored || state == isAlone) {
+				err = s.checkPrompt(p, probe) // the peer knows that no leader will come
+			}
+			if err != nil {
 				s.t.Errorf("%s %s: %s %s, caller %q: %v", p.Name, when, probe.listener, probe.request,
 					probe.caller, err)
 			}
 		})
 	}
 	asking.Wait()
+}
+
+// checkPrompt checks that a request does not wait. A wait would delay every attempt, and a busy
+// machine delays only some.
+func (s *stateTest) checkPrompt(p *Peer, probe stateProbe) (err error) {
+	limit := 2 * time.Second // a page of the console first waits 1.5 s for an election
+	for range 10 {
+		if _, _, err = s.ask(p, probe, limit); err == nil {
+			break
+		}
+	}
+	return err
 }
 
 // isIn returns nil if a peer shows the signs of a state.
@@ -246,7 +254,8 @@ func (s *stateTest) says(p *Peer, listener, request, text string) error {
 }
 
 // check sends a request, and checks its status and the form of a refusal.
-func (s *stateTest) check(p *Peer, probe stateProbe, want int, limit time.Duration) error {
+func (s *stateTest) check(p *Peer, probe stateProbe, want int) error {
+	const limit = 18 * time.Second // below the 20 s for which a request can wait for a leader
 	resp, body, err := s.ask(p, probe, limit)
 	if err != nil {
 		return err

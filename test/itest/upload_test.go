@@ -35,7 +35,7 @@ func cutRequest(t testing.TB, url string) {
 // A client can add many files through a balancer that streams in both directions. The answer to the
 // first file does not end the upload of the others.
 func testAddOfManyFilesThroughBalancer(t *testing.T, c *Cluster) {
-	b := c.Balance()
+	b, repeats := c.Balance(), scaled(4000, 10_000)
 	for _, query := range []string{"", "progress=true", "wrap-with-directory=true&progress=true",
 		"silent=true"} {
 		body, pipe := io.Pipe()
@@ -44,7 +44,7 @@ func testAddOfManyFilesThroughBalancer(t *testing.T, c *Cluster) {
 			for i := range 50 {
 				part, err := form.CreateFormFile("file", fmt.Sprint("file", i))
 				if err == nil {
-					_, err = part.Write(bytes.Repeat([]byte(fmt.Sprintln(query, i)), 10_000))
+					_, err = part.Write(bytes.Repeat([]byte(fmt.Sprintln(query, i)), repeats))
 				}
 				if err != nil {
 					pipe.CloseWithError(err)

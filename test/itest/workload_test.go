@@ -53,6 +53,15 @@ func newClients(t testing.TB, batch int) *clients {
 	return cs
 }
 
+// pace returns the interval of a client that runs during faults. Outside fault mode it is longer,
+// because steps between the faults only cost processor time.
+func pace(every time.Duration) time.Duration {
+	if faultMode() {
+		return every
+	}
+	return 2*every + 200*time.Millisecond
+}
+
 // run starts a client that makes a step at each interval.
 func (cs *clients) run(name string, every time.Duration, step func(n int) error) {
 	cs.running.Go(func() {

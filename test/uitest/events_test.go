@@ -20,6 +20,7 @@ const soon = 2 * time.Second
 
 // The page shows events live, even when the peer that serves it is killed.
 func TestEvents(t *testing.T) {
+	t.Parallel()
 	b := browser.Open(t)
 	c := itest.Start(t)
 	balancer := c.Balance()
@@ -31,7 +32,7 @@ func TestEvents(t *testing.T) {
 	says(b, live, "#stream", "New events appear here as they happen.")
 	for i, p := range c.Peers {
 		want = append(want, pin(t, p, fmt.Sprint("live ", i)))
-		says(b, soon, "#events tbody", want[i+1])
+		says(b, itest.TimeLimit(soon), "#events tbody", want[i+1])
 	}
 	says(b, live, "#events tbody", c.Peers[2].Name) // each peer reports its status
 	says(b, live, "#rate", "in the last 10 seconds")

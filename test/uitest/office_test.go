@@ -28,6 +28,7 @@ type office struct {
 
 // The eight tasks of an office person take few clicks, and visitors of all gateways see the result.
 func TestOffice(t *testing.T) {
+	t.Parallel()
 	o := office{Tab: browser.Open(t), dns: dnstest.Start(t)}
 	dir := testkit.TempTree(t, map[string][]byte{"settings.yaml": fmt.Appendf(nil,
 		"gateway: {dns_server: %q}\n", o.dns.Addr)})
@@ -111,7 +112,7 @@ func (o office) visitorsGet(address string, status int, text string) {
 	o.T.Helper()
 	host, path, _ := strings.Cut(strings.TrimPrefix(address, "http://"), "/")
 	for _, p := range o.c.Peers {
-		itest.Eventually(o.T, promptly, func() error {
+		itest.Eventually(o.T, promptly(), func() error {
 			req, err := http.NewRequest(http.MethodGet, p.Gateway+"/"+path, nil)
 			if err != nil {
 				return err

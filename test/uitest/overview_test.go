@@ -13,15 +13,15 @@ import (
 	"github.com/underlay/underlay/test/itest"
 )
 
-const (
-	// promptly is the time within which a page must show an outage, and a gateway a change.
-	promptly = 5 * time.Second
-	// live limits all other waits for a page. It is enough for a busy machine.
-	live = 30 * time.Second
-)
+// promptly is the time within which a page must show an outage, and a gateway a change.
+func promptly() time.Duration { return itest.TimeLimit(5 * time.Second) }
+
+// live limits all other waits for a page. It is enough for a busy machine.
+const live = 30 * time.Second
 
 // The overview and the health page show the state of the cluster, and follow its changes.
 func TestOverview(t *testing.T) {
+	t.Parallel()
 	b := browser.Open(t)
 	c := itest.Start(t)
 	url := c.Peers[0].API + "/ui/"
@@ -89,9 +89,9 @@ func seesHang(b *browser.Tab, c *itest.Cluster) {
 	says(b, live, "#summary", "3 of 3 peers answer. "+leader.Name+" is the leader.")
 	c.Pause(leader)
 	hung := time.Now()
-	says(b, promptly, "#peer-"+leader.ID, "does not answer")
+	says(b, promptly(), "#peer-"+leader.ID, "does not answer")
 	b.T.Logf("shown after %s", time.Since(hung).Round(time.Millisecond))
-	seesLeader(b, hung, 2*promptly, others)
+	seesLeader(b, hung, 2*promptly(), others)
 	shoot(b, "console-hung")
 	c.Resume(leader)
 	says(b, time.Minute, "#summary", "3 of 3 peers answer")
@@ -122,15 +122,15 @@ func seesKill(b *browser.Tab, c *itest.Cluster) {
 	says(b, live, "#summary", "3 of 3 peers answer. "+leader.Name+" is the leader.")
 	killed := time.Now()
 	c.Kill(leader)
-	says(b, promptly, "#peer-"+leader.ID, "does not answer")
+	says(b, promptly(), "#peer-"+leader.ID, "does not answer")
 	says(b, live, "#alerts", leader.Name+" does not answer")
 	says(b, live, "#verdict", leader.Name+" is down. ")
 	says(b, live, "#next", "If one more peer fails, nothing can be changed.")
 	says(b, live, "#summary", "2 of 3 peers answer. ")
-	seesLeader(b, killed, promptly, others)
+	seesLeader(b, killed, promptly(), others)
 	shot{"killed", url, "does not answer"}.check(b)
 	c.Kill(others[1])
-	says(b, 3*promptly, "#summary", "1 of 3 peers answer. There is no leader.")
+	says(b, 3*promptly(), "#summary", "1 of 3 peers answer. There is no leader.")
 	says(b, live, "#alerts", "The cluster has no leader")
 	says(b, live, "#next", "Nothing can be changed until 2 of 3 peers answer (now: 1).")
 	answersAtOnce(b, others[0])
@@ -163,7 +163,7 @@ func answersAtOnce(b *browser.Tab, p *itest.Peer) {
 		begin := time.Now()
 		b.Goto(p.API+path, wide, "light")
 		took := time.Since(begin)
-		if text := browser.Evaluate[string](b, "document.body.innerText"); took > promptly ||
+		if text := browser.Evaluate[string](b, "document.body.innerText"); took > promptly() ||
 			!strings.Contains(text, want) {
 			b.T.Errorf("%s took %s, and says %q, want %q", path, took, text, want)
 		}
