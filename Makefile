@@ -10,13 +10,13 @@ export GOFLAGS := -trimpath $(GOFLAGS)
 export UNDERLAY_SCREENSHOTS ?= $(CURDIR)/bin/screenshots
 BUILD := go build -ldflags '-s -w'
 # make lint runs vet.
-TEST := go test -vet=off -timeout 40m
+TEST := go test -vet=off -timeout 40m $(EVENTS)
 # For tests that run programs: Go's test cache does not notice that a program has changed.
-TEST_PROGRAMS := $(TEST) -count 1 -p 1
-# Flags for targets that run in parallel. Neither they nor their tests rebuild the programs.
-LANES := --no-print-directory --output-sync -k -o build BUILT_PROGRAMS='underlay ipfs ipfs-cluster-ctl'
+TEST_PROGRAMS := BUILT_PROGRAMS=underlay $(TEST) -count 1
 CORES = $(shell getconf _NPROCESSORS_ONLN)
 DEV_FLAGS ?=
+# test-changed looks at the changes since this commit.
+BASE ?= $(shell git rev-parse -q --verify '@{upstream}' 2>/dev/null || git rev-parse -q --verify main || echo HEAD)
 FUZZ ?= 10 60
 # The release from which test-boot upgrades: a number in test/releases, a commit, or empty for none.
 PREVIOUS ?= 0.4
@@ -39,52 +39,83 @@ stock: ## build the stock clients bin/ipfs and bin/ipfs-cluster-ctl
 	$(BUILD) -o bin/ipfs github.com/ipfs/kubo/cmd/ipfs
 	cd internal/tools/cluster && $(BUILD) -o $(CURDIR)/bin/ipfs-cluster-ctl github.com/ipfs-cluster/ipfs-cluster/cmd/ipfs-cluster-ctl
 
-test: build stock ## run the unit tests and the tests with real clusters
-	@$(MAKE) $(LANES) -j2 test-clusters test-units test-objects test-week test-contract
+test: lanes ## run the unit tests and the tests with real clusters
+test-more: lanes ## run the rest of make check: browsers, stock programs, deploy-check, and a part of race and fuzz
+test-changed: lanes ## run the linter and the tests nearest to your changes (BASE=COMMIT)
+lint: lanes ## check formatting, vet, staticcheck, the rules of the tree and the links of the docs
+check: lanes ## what CI runs: lint, test and test-more
 
-test-more: build stock ## run the rest of make check: browsers, stock programs, deploy-check, and a part of race and fuzz
-	@$(MAKE) $(LANES) -j3 test-browsers test-stock test-comparisons deploy-check race-quick fuzz FUZZ='2 600 3'
+# The lanes of each goal, the longest first. The lanes of all given goals share the processors, and one line of totals.
+LANES.test := lane-clusters lane-units lane-objects
+LANES.test-more := lane-browsers lane-stock lane-comparisons deploy-check race-quick lane-fuzz
+LANES.lint := lane-linters lane-rules
+LANES.test-changed := $(LANES.lint) lane-changed-suites lane-changed-units
+LANES.check := $(LANES.lint) $(LANES.test) $(LANES.test-more)
+lanes:
+	@$(if $(filter test-changed,$(MAKECMDGOALS)),changed=$$(go run ./test/changed $(BASE)) &&) \
+	GOGC=300 GOFLAGS="$$GOFLAGS \"-toolexec='$(CURDIR)/internal/tools/keep-linked.sh'\"" go run ./test/runner \
+		make --no-print-directory -k -j$$(($(CORES) / 2 + 2)) EVENTS=-json CHANGED="$$changed" \
+		$(foreach goal,$(MAKECMDGOALS),$(LANES.$(goal)))
 
 # Tests that need browsers or other projects' programs: whole packages, and individual tests in other packages.
 BROWSERS := ./test/uitest ./test/browser ./test/sites
 COMPARISONS := ./test/restdiff ./test/rpcdiff
 STOCK := ./test/stock ./test/monitoring
-CLUSTERS := ./test/itest ./test/s3test ./test/week
+OBJECTS := ./test/week ./test/s3test
 CLIENTS := '^Test(PagesInABrowser|ClientExamples|PinningServiceCompliance|Suite|Tools|MinIO)$$'
+RULES := ./test/docs ./test/lint
 # These have targets of their own.
-ELSEWHERE := ./test/docs ./test/deploy ./test/boottest ./test/contract ./bench
-UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(CLUSTERS) $(ELSEWHERE),$(patsubst $(shell go list -m)/%,./%,$(shell go list ./...)))
-
+ELSEWHERE := ./test/itest ./test/deploy ./test/boottest ./bench
+UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(OBJECTS) $(RULES) $(ELSEWHERE),$(patsubst $(shell go list -m)/%,./%,$(shell go list ./...)))
 # Cluster tests mostly wait, so more of them run in parallel than there are CPUs.
-test-clusters:
-	$(TEST_PROGRAMS) -parallel $$(($(CORES) + 3)) -skip $(CLIENTS) ./test/itest
-test-objects:
-	$(TEST_PROGRAMS) -skip $(CLIENTS) ./test/s3test
-test-week:
-	$(TEST_PROGRAMS) -parallel 2 ./test/week
-test-units:
-	$(TEST) -p $$(($(CORES) / 2 + 1)) -skip ^TestContract $(UNITS)
-test-contract:
-	$(TEST_PROGRAMS) -run ^TestContract ./test/contract $(addprefix ./,$(dir $(wildcard feature/*/contract_test.go)))
-test-browsers:
-	$(TEST_PROGRAMS) $(BROWSERS)
-test-comparisons:
-	$(TEST_PROGRAMS) $(COMPARISONS)
-test-stock:
-	$(TEST_PROGRAMS) $(STOCK)
-	$(TEST_PROGRAMS) -run $(CLIENTS) $(CLUSTERS)
+PARALLEL = -parallel $$(($(CORES) + 4))
 
-test-rpc: build stock ## compare the RPC API with a plain kubo's, request by request
+lane-clusters: build
+	@$(TEST_PROGRAMS) $(PARALLEL) -skip $(CLIENTS) ./test/itest
+lane-objects: build
+	@$(TEST_PROGRAMS) -p 2 -parallel 3 -skip $(CLIENTS) $(OBJECTS)
+# The contract tests among them run the program.
+lane-units: build
+	@BUILT_PROGRAMS=underlay $(TEST) -p $$(($(CORES) / 2 + 1)) $(UNITS)
+lane-browsers: build
+	@$(TEST_PROGRAMS) -p 1 -parallel 3 $(BROWSERS)
+lane-comparisons: build
+	@$(TEST_PROGRAMS) -p 2 $(COMPARISONS)
+lane-stock: build
+	@$(TEST_PROGRAMS) -p 2 $(STOCK)
+	@$(TEST_PROGRAMS) -p 2 -run $(CLIENTS) ./test/itest ./test/s3test
+lane-fuzz:
+	internal/tools/fuzz.sh 2 600 3
+lane-linters:
+	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
+	@! LC_ALL=C.UTF-8 git grep -nP "^(?!.*[\`\"']).{101}" -- '*.go' || { echo "wrap these lines at 100 columns"; exit 1; }
+	internal/tools/layers.sh
+	go vet ./...
+	@cd internal/tools && go build -o ../../bin/staticcheck honnef.co/go/tools/cmd/staticcheck
+	bin/staticcheck ./...
+lane-rules:
+	@$(TEST) $(RULES)
+	@$(TEST) -run '^Test(ResourcesHaveContracts|ChangesAreAudited)$$' ./cmd/underlay
+
+# CHANGED has the words that test/changed prints.
+changed = $(patsubst $(1)%,%,$(filter $(1)%,$(CHANGED)))
+lane-changed-units: build
+	@$(if $(call changed,./),BUILT_PROGRAMS=underlay $(TEST) $(filter ./%,$(CHANGED)),echo "the changes affect no unit test")
+lane-changed-suites: build $(if $(filter suite=./test/deploy,$(CHANGED)),package)
+	@$(if $(call changed,suite=),$(TEST_PROGRAMS) $(PARALLEL) -run "^($$(tr ' ' '|' <<<'$(call changed,test=)'))$$" \
+		$(call changed,suite=),echo "the changes affect no cluster test")
+
+test-rpc: build ## compare the RPC API with a plain kubo's, request by request
 	$(TEST_PROGRAMS) ./test/rpcdiff
 
-test-rest: build stock ## compare the REST API, its Go client and ipfs-cluster-ctl with a stock cluster, request by request
+test-rest: build ## compare the REST API, its Go client and ipfs-cluster-ctl with a stock cluster, request by request
 	$(TEST_PROGRAMS) ./test/restdiff
 
 test-s3: ## test S3 with an SDK, restic, rclone, mc and versitygw's suite, and compare it with MinIO (S3_SUITE=all S3_FILES=100000 S3_MIB=1000)
 	go test -v -count 1 -timeout 1h ./test/s3test
 
 test-sites: build ## publish default builds of Vite, Hugo, Astro, Next and MkDocs, and visit them in a browser
-	UNDERLAY_ALL_SITES=1 BUILT_PROGRAMS=underlay $(TEST_PROGRAMS) -v ./test/sites
+	UNDERLAY_ALL_SITES=1 $(TEST_PROGRAMS) -v ./test/sites
 
 fuzz: ## run every fuzz target for so many seconds, all of them for no more than so many (FUZZ='10 60')
 	internal/tools/fuzz.sh $(FUZZ)
@@ -116,16 +147,20 @@ race-quick:
 	CGO_ENABLED=1 $(TEST) -race -short ./client ./consensus/raftstore ./gateway/hot ./peer/coalesce ./peer/members/genesis \
 		$(addprefix ./internal/,httpserver logging metrics peerstate request syncs)
 # A test may not notice a peer's report, so the peers write theirs to files.
-race-peers: race-mod stock
+race-peers: race-mod
 	rm -f bin/race/report.*
 	CGO_ENABLED=1 go build $(RACE) -o bin/underlay ./cmd/underlay
-	export BUILT_PROGRAMS='underlay ipfs ipfs-cluster-ctl' GORACE=log_path=$(CURDIR)/bin/race/report; \
+	export GORACE=log_path=$(CURDIR)/bin/race/report; \
 	$(TEST_PROGRAMS) -run 'Add|Pin|Copies' -skip $(CLIENTS) ./test/itest && \
-	$(TEST_PROGRAMS) -skip $(CLIENTS) ./test/s3test ./test/week; \
+	$(TEST_PROGRAMS) -p 1 -skip $(CLIENTS) $(OBJECTS); \
 	status=$$?; ! cat bin/race/report.* 2>/dev/null && exit $$status
 
-bench: build stock ## print the figures: start, memory, binary size, add of 256 MiB
+bench: build ## print the figures: start, memory, binary size, add of 256 MiB
 	go test -run '^$$' -bench . -skip BenchmarkAttack -benchtime 1x -timeout 15m ./test/itest
+
+bench-limits: build ## run the tests that have limits on time with those limits, one by one; needs a quiet machine
+	UNDERLAY_TIMED=1 $(TEST_PROGRAMS) -v -p 1 -parallel 1 ./test/itest ./test/uitest \
+		-run '^Test(FaultsWithTimeLimits|LongListOfManyFiles|LimitsOfInputs|Events|Overview|Office)$$'
 
 bench-attack: build ## print the latency of a good client before and during attacks on the gateway
 	UNDERLAY_FAULT=1 go test -run '^$$' -bench Attack -benchtime 1x -timeout 30m ./test/itest
@@ -172,20 +207,7 @@ test-boot: package ## boot machines with the user data of deploy/aws, and break 
 fmt: ## format the source
 	gofmt -w $$(git ls-files '*.go')
 
-lint: ## check formatting, vet, staticcheck, the rules of the tree and the links of the docs
-	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
-	go vet ./...
-	cd internal/tools && go build -o ../../bin/staticcheck honnef.co/go/tools/cmd/staticcheck
-	bin/staticcheck ./...
-	@internal/tools/layers.sh
-	$(TEST) -run '^Test(ResourcesHaveContracts|ChangesAreAudited)$$' ./cmd/underlay
-	@! LC_ALL=C.UTF-8 git grep -nP "^(?!.*[\`\"']).{101}" -- '*.go' || { echo "wrap these lines at 100 columns"; exit 1; }
-	$(TEST) ./test/docs
-
 vulncheck: ## look for known vulnerabilities in what is linked (VULNDB=file:///DIR for a copy of the database)
 	cd internal/tools && go build -o ../../bin/govulncheck golang.org/x/vuln/cmd/govulncheck
 	go build -o bin/underlay-symbols ./cmd/underlay
 	bin/govulncheck -db $(VULNDB) -mode binary bin/underlay-symbols
-
-check: ## what CI runs
-	@$(MAKE) --no-print-directory -j1 lint test test-more

@@ -1,0 +1,187 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+const modulePrefix = "github.com/underlay/underlay/"
+
+// event is a line of `go test -json`.
+type event struct {
+	Action, Package, Test, Output string
+	Elapsed                       float64
+}
+
+// test is a top-level test. Without a name it is its whole package.
+type test struct{ pkg, name string }
+
+func (t test) String() string { return strings.TrimSpace(t.pkg + " " + t.name) }
+
+// report is a writer that condenses test events. It passes other lines on. It is safe for
+// concurrent use.
+type report struct {
+	out   io.Writer
+	began time.Time
+
+	mu      sync.Mutex
+	partial []byte             // the start of the next line
+	output  map[test][]string  // of tests that have not ended, with that of their subtests
+	running map[test]time.Time // since when
+	passed  int
+	skipped int
+	failed  []test
+}
+
+func newReport(out io.Writer) *report {
+	return &report{out: out, began: time.Now(), output: make(map[test][]string),
+		running: make(map[test]time.Time)}
+}
+
+func (r *report) Write(p []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.partial = append(r.partial, p...)
+	for {
+		line, rest, complete := bytes.Cut(r.partial, []byte("\n"))
+		if !complete {
+			return len(p), nil
+		}
+		r.partial = rest
+		var e event
+		if json.Unmarshal(line, &e) != nil || e.Action == "" {
+			fmt.Fprintf(r.out, "%s\n", line)
+			continue
+		}
+		r.add(e)
+	}
+}
+
+func (r *report) add(e event) {
+	name, _, isSubtest := strings.Cut(e.Test, "/")
+	t := test{strings.TrimPrefix(e.Package, modulePrefix), name}
+	switch e.Action {
+	case "build-output":
+		fmt.Fprint(r.out, e.Output)
+	case "output":
+		if !isFraming(e.Output) {
+			r.output[t] = append(r.output[t], e.Output)
+		}
+	case "run", "cont":
+		if !isSubtest {
+			r.running[t] = time.Now()
+		}
+	case "pause":
+		if !isSubtest {
+			delete(r.running, t)
+		}
+	case "pass", "skip", "fail":
+		if name == "" {
+			r.endPackage(t, e)
+		} else if !isSubtest {
+			r.endTest(t, e.Action)
+		}
+	}
+}
+
+// isFraming reports whether a line of output only says that a test starts, goes on or has passed.
+func isFraming(line string) bool {
+	return strings.HasPrefix(line, "=== ") || strings.HasPrefix(strings.TrimSpace(line), "--- PASS")
+}
+
+func (r *report) endTest(t test, result string) {
+	switch result {
+	case "pass":
+		r.passed++
+	case "skip":
+		r.skipped++
+		r.printf("skipped %s: %s", t, skipReason(r.output[t]))
+	case "fail":
+		r.failed = append(r.failed, t)
+		r.printf("FAIL %s\n%s", t, strings.Join(r.output[t], ""))
+	}
+	delete(r.running, t)
+	delete(r.output, t)
+}
+
+// skipReason returns the last message of a skipped test, without its file name.
+func skipReason(output []string) string {
+	for _, line := range slices.Backward(output) {
+		if _, place, found := strings.Cut(line, ".go:"); found {
+			_, reason, _ := strings.Cut(place, ": ")
+			return strings.TrimSpace(reason)
+		}
+	}
+	return "no reason given"
+}
+
+func (r *report) endPackage(pkg test, e event) {
+	switch e.Action {
+	case "pass":
+		r.printf("ok %s (%.0f s)", pkg, e.Elapsed)
+	case "fail":
+		for t := range r.running { // a panic or a timeout has ended them
+			if t.pkg == pkg.pkg {
+				r.endTest(t, "fail")
+			}
+		}
+		if !slices.ContainsFunc(r.failed, func(t test) bool { return t.pkg == pkg.pkg }) {
+			r.failed = append(r.failed, pkg)
+		}
+		r.printf("FAIL %s\n%s", pkg, strings.Join(r.output[pkg], ""))
+	}
+	delete(r.output, pkg)
+}
+
+// showProgress prints the number of passed tests, and the tests that have run longest.
+func (r *report) showProgress() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	running := slices.SortedFunc(maps.Keys(r.running), func(a, b test) int {
+		return r.running[a].Compare(r.running[b])
+	})
+	doing := "building or checking"
+	if len(running) > 0 {
+		doing = fmt.Sprintf("%d running, such as %s", len(running), join(running[:min(2, len(running))]))
+	}
+	r.printf("%d tests passed, %d failed; %s", r.passed, len(r.failed), doing)
+}
+
+// finish prints the totals, and reports whether all is well. err is the result of the command.
+func (r *report) finish(err error, processor time.Duration) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.partial) > 0 {
+		fmt.Fprintf(r.out, "%s\n", r.partial)
+	}
+	verdict := "PASS"
+	if err != nil || len(r.failed) > 0 {
+		verdict = "FAIL (" + cmp.Or(join(r.failed), fmt.Sprint("see above: ", err)) + ")"
+	}
+	fmt.Fprintf(r.out, "%s: %d tests passed, %d failed, %d skipped, in %s (%.0f processor seconds)\n",
+		verdict, r.passed, len(r.failed), r.skipped, time.Since(r.began).Round(time.Second),
+		processor.Seconds())
+	return verdict == "PASS"
+}
+
+// printf prints a line after the time since the start.
+func (r *report) printf(format string, args ...any) {
+	seconds := int(time.Since(r.began).Seconds())
+	fmt.Fprintf(r.out, "%2d:%02d %s\n", seconds/60, seconds%60, fmt.Sprintf(format, args...))
+}
+
+func join(tests []test) string {
+	names := make([]string, len(tests))
+	for i, t := range tests {
+		names[i] = t.String()
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// events returns lines of `go test -json` for package p. Each argument is "action test output".
+func events(lines ...string) string {
+	var all strings.Builder
+	for _, line := range lines {
+		parts := append(strings.SplitN(line, " ", 3), "", "")
+		fmt.Fprintf(&all, `{"Action":%q,"Package":"p","Test":%q,"Output":%q}`+"\n",
+			parts[0], parts[1], parts[2]+"\n")
+	}
+	return all.String()
+}
+
+func TestReport(t *testing.T) {
+	for _, c := range []struct {
+		name, input   string
+		exit          int
+		shows, totals string
+	}{
+		{"passed", events("run TestA", "output TestA hidden", "pass TestA/sub", "pass TestA", "pass"),
+			0, "ok p", "PASS: 1 tests passed, 0 failed, 0 skipped"},
+		{"skipped", events("run TestA", "output TestA a_test.go:9: needs nginx", "skip TestA", "pass"),
+			0, "skipped p TestA: needs nginx", "PASS: 0 tests passed, 0 failed, 1 skipped"},
+		{"failed subtest", events("run TestA", "output TestA/sub got 1", "fail TestA/sub", "fail TestA",
+			"output TestB hidden", "pass TestB", "fail"),
+			1, "got 1", "FAIL (p TestA): 1 tests passed, 1 failed"},
+		{"failure with exit code 0", events("run TestA", "fail TestA"),
+			0, "FAIL p TestA", "FAIL (p TestA): 0 tests passed, 1 failed"},
+		{"timeout", events("run TestA", "output TestA panic: test timed out", "fail"),
+			1, "test timed out", "FAIL (p TestA): 0 tests passed, 1 failed"},
+		{"build error", events("build-output  undefined: x", "fail"),
+			1, "undefined: x", "FAIL (p): 0 tests passed, 1 failed"},
+		{"failed linter", "not formatted: a.go",
+			2, "not formatted: a.go", "FAIL (see above: exit status 2): 0 tests passed"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			cmd := exec.Command("sh", "-c", fmt.Sprint("cat; exit ", c.exit))
+			cmd.Stdin = strings.NewReader(c.input)
+			var out strings.Builder
+			passed := run(cmd, &out)
+			lines := strings.Split(strings.TrimSpace(out.String()), "\n")
+			if passed != strings.HasPrefix(c.totals, "PASS") || !strings.Contains(out.String(), c.shows) ||
+				strings.Contains(out.String(), "hidden") ||
+				!strings.HasPrefix(lines[len(lines)-1], c.totals) {
+				t.Errorf("passed: %t; output:\n%swant %q, and at the end %q", passed, &out, c.shows, c.totals)
+			}
+		})
+	}
+}
