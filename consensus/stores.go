@@ -103,7 +103,19 @@ func openStores(o Options, on storage, closing <-chan struct{},
 	if err := s.checkConsistent(o.Dir); err != nil {
 		return s, err
 	}
-	return s, s.trimLog()
+	if err := s.trimLog(); err != nil {
+		return s, err
+	}
+	return s, s.replay()
+}
+
+// replay applies the committed entries that a peer needs before it has a leader.
+func (s *stores) replay() error {
+	_, _, snapshot, err := s.extent()
+	if err != nil {
+		return err
+	}
+	return s.machine.Replay(s.log, snapshot)
 }
 
 // openStopped opens the stores of a peer that is not running.

@@ -66,6 +66,7 @@ type application struct {
 	*Machine
 	batch *pebble.Batch
 	index uint64           // last entry applied
+	term  uint64           // of that entry
 	slots map[string]*slot // by key
 	undo  []undo           // changes of the current call
 
@@ -84,7 +85,7 @@ func (a *application) apply(l *raft.Log) (Reply, error) {
 	if err != nil {
 		return Reply{}, err
 	}
-	a.index = l.Index
+	a.index, a.term = l.Index, l.Term
 	a.first = len(a.events)
 	a.time = l.AppendedAt.UTC()
 	switch o, v := a.clients.lookup(e.client, e.seq); v {

@@ -56,6 +56,9 @@ type Machine struct {
 	count   uint64 // pins
 	kept    uint64 // events on disk
 	broken  error  // why this machine stopped applying
+
+	replaying bool // Replay is running
+	recorded  bool // this process has made the file of replay.go durable
 }
 
 var _ raft.BatchingFSM = (*Machine)(nil)

@@ -58,8 +58,8 @@ func (a *application) change(s *slot, v version) {
 	s.version = v
 }
 
-// commit makes the entries visible. It does not sync, because after a crash raft replays its log,
-// which is synced.
+// commit makes the entries visible. It does not sync the state, because after a crash raft replays
+// its log, which is synced.
 func (a *application) commit() error {
 	if a.index == a.Applied() {
 		return nil
@@ -107,8 +107,8 @@ func (a *application) commit() error {
 	if err := a.totals.commit(a.batch, a.index, a.difference); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(values, func(key string) bool { return space.Of(key).Flushed }) {
-		if _, err := a.db.AsyncFlush(); err != nil {
+	if slices.ContainsFunc(values, func(key string) bool { return space.Of(key).Replayed }) {
+		if err := a.secure(entryID{a.index, a.term}); err != nil {
 			return err
 		}
 	}

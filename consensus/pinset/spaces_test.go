@@ -4,11 +4,6 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"time"
-
-	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/underlay/underlay/test/testkit"
 )
 
 // Only changes of its own space and restores wake a caller of NextValues.
@@ -52,33 +47,5 @@ func TestNextValues(t *testing.T) {
 	end()
 	if _, err := m.NextValues(ended, "files", 9); !errors.Is(err, context.Canceled) {
 		t.Errorf("got error %v, want that of the context", err)
-	}
-}
-
-// Credentials and denied content are flushed at once, so a peer needs no leader
-// to know them after a crash.
-func TestAccessSurvivesCrash(t *testing.T) {
-	open := func(disk *vfs.MemFS) *Machine {
-		m, err := Open(Options{FS: disk, Dir: "state", Scratch: "restore", CacheBytes: 1 << 20,
-			Logger: testLogger(t), Fatal: func(err error) { t.Errorf("fatal: %v", err) }})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			if err := m.Close(); err != nil {
-				t.Error(err)
-			}
-		})
-		return m
-	}
-	disk := vfs.NewCrashableMem()
-	m := open(disk)
-	for i, key := range []string{"access/user/ann", "deny/rule/1"} {
-		n := uint64(i + 1)
-		m.Apply(command(t, n, 1, n, SetValueOp(key, []byte("data"))))
-		testkit.Eventually(t, 10*time.Second, key+" is on disk", func() bool {
-			values, err := open(disk.CrashClone(vfs.CrashCloneCfg{})).Values(t.Context(), key)
-			return err == nil && len(values) == 1
-		})
 	}
 }

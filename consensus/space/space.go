@@ -10,9 +10,9 @@ import "strings"
 // Space is one kind of replicated value.
 type Space struct {
 	Name string
-	// Flushed values reach the disk immediately, because they restrict access or keep websites up.
-	// After a crash a peer needs them before it has a leader, and raft needs one to replay the log.
-	Flushed bool
+	// Replayed values restrict access or keep websites up, so a peer needs them before it has a
+	// leader. After a crash it replays its own log up to their last change. Each change costs a sync.
+	Replayed bool
 	// Leased values are read without asking the leader, so their changes wait; see package lease.
 	Leased bool
 	// Overwritten values are replaced by a restore even without force, because every cluster in use
@@ -68,20 +68,20 @@ const (
 // All returns all spaces.
 func All() []Space {
 	return []Space{
-		{Name: Access, Flushed: true, Leased: true, Overwritten: true},
-		{Name: Address, Flushed: true, Leased: true},
+		{Name: Access, Replayed: true, Leased: true, Overwritten: true},
+		{Name: Address, Replayed: true, Leased: true},
 		{Name: Audit, Overwritten: true, Initial: true},
 		{Name: Backup, Overwritten: true, Initial: true, Unsaved: true, Sealed: true, Urgent: true},
 		{Name: Bucket},
 		{Name: By, Overwritten: true, Initial: true, Unsaved: true},
-		{Name: Cert, Flushed: true, Overwritten: true, Initial: true, Sealed: true},
-		{Name: Deny, Flushed: true, Leased: true, Urgent: true},
+		{Name: Cert, Replayed: true, Overwritten: true, Initial: true, Sealed: true},
+		{Name: Deny, Replayed: true, Leased: true, Urgent: true},
 		{Name: Files},
 		{Name: IPNS, Leased: true},
 		{Name: Key, Sealed: true},
 		{Name: Member, Overwritten: true, Initial: true, Unsaved: true, Urgent: true},
 		{Name: Move, Overwritten: true, Unsaved: true, Sealed: true},
-		{Name: Name, Flushed: true, Leased: true, Urgent: true},
+		{Name: Name, Replayed: true, Leased: true, Urgent: true},
 		{Name: NameLog, Overwritten: true},
 		{Name: NameOwner},
 		{Name: Node, Overwritten: true},

@@ -5,8 +5,8 @@ import "testing"
 // A key belongs to the space before its first slash. Unknown spaces have only a name.
 func TestOf(t *testing.T) {
 	for key, want := range map[string]Space{
-		"access/token/1": {Name: "access", Flushed: true, Leased: true, Overwritten: true},
-		"deny/rule/x":    {Name: "deny", Flushed: true, Leased: true, Urgent: true},
+		"access/token/1": {Name: "access", Replayed: true, Leased: true, Overwritten: true},
+		"deny/rule/x":    {Name: "deny", Replayed: true, Leased: true, Urgent: true},
 		"files":          {Name: "files"},
 		"accesses/x":     {Name: "accesses"},
 		"later/x":        {Name: "later"},
