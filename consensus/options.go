@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // Options configure Open. Dir and Host are required. A zero value elsewhere selects the default in
@@ -74,6 +75,8 @@ type Options struct {
 
 	// Observe receives durations and sizes of commits and disk writes.
 	Observe Observers
+	// Work counts the reads, writes and syncs of the state and the log; nil: nothing does.
+	Work *disk.Work
 	// Tracer starts the spans for entries that this peer commits for other peers' requests; nil: none.
 	Tracer trace.Tracer
 

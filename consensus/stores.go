@@ -72,8 +72,8 @@ func openStores(o Options, on storage, closing <-chan struct{},
 	}
 	s.machine, err = pinset.Open(pinset.Options{
 		FS: on.fs, Dir: filepath.Join(o.Dir, stateDir), Scratch: filepath.Join(o.Dir, restoreDir),
-		CacheBytes: o.CacheBytes,
-		Logger:     o.Logger, Fatal: o.Fatal, Done: closing,
+		CacheBytes: o.CacheBytes, Work: o.Work,
+		Logger: o.Logger, Fatal: o.Fatal, Done: closing,
 	})
 	if err != nil {
 		return s, err
@@ -196,7 +196,7 @@ func (s *stores) extent() (first, last, snapshot uint64, err error) {
 func openLog(o Options, room func() bool) (logStore, error) {
 	l, err := raftstore.OpenLog(raftstore.Options{
 		Dir: filepath.Join(o.Dir, logDir), SegmentBytes: o.SegmentBytes,
-		Logger: newRaftLogger(o.Logger), Fatal: o.Fatal, Room: room,
+		Logger: newRaftLogger(o.Logger), Fatal: o.Fatal, Room: room, Work: o.Work,
 	})
 	if err != nil {
 		return nil, err

@@ -200,6 +200,8 @@ type Stats struct {
 	Collections CollectionCount
 	// Traffic on the private network, in bytes.
 	Received, Sent int64
+	Messages       map[string]uint64 // sent on that network, by protocol
+	Work           disk.WorkDone
 }
 
 // PublicCount is the node's state in the public IPFS network: whether it should join, and how many
@@ -229,6 +231,7 @@ func (p *Peer) Stats() Stats {
 		Collections: CollectionCount{p.collections.runs.Load(), p.collections.freed.Load(),
 			time.Duration(p.collections.nanoseconds.Load())},
 		Received: traffic.TotalIn, Sent: traffic.TotalOut,
+		Messages: p.bandwidth.Messages(), Work: p.work.Done(),
 	}
 	s.Disk, _ = disk.Measure(p.opts.Dir)
 	s.Space, _ = p.keeper.Space()

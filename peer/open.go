@@ -11,7 +11,6 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/host"
-	"github.com/libp2p/go-libp2p/core/metrics"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -133,7 +132,7 @@ func (p *Peer) openNode(ctx context.Context) (err error) {
 		Dir: p.dir.IPFS(), Public: p.opts.Public, Arrange: p.localSettings.Arrange,
 		CloseTimeout: p.opts.CloseTimeout,
 		Logger:       logging.Named(p.logger, logging.Blocks), Space: p.tuning.Load().Space,
-		NoteFailure: p.opts.NoteFailure,
+		NoteFailure: p.opts.NoteFailure, Work: &p.work,
 	})
 	if err != nil {
 		return err
@@ -151,7 +150,7 @@ func (p *Peer) openNode(ctx context.Context) (err error) {
 }
 
 func (p *Peer) openHost(context.Context) (err error) {
-	p.bandwidth = metrics.NewBandwidthCounter()
+	p.bandwidth = link.NewTraffic()
 	var h host.Host
 	if p.restored { // no other peer may reach it under its old identity
 		h, err = link.OpenCaller(libp2p.Identity(p.identity.PrivateKey), p.secrets.Network)
@@ -192,6 +191,7 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 		Frozen:          p.restored,
 		Now:             p.Now,
 		Observe:         p.opts.Observe,
+		Work:            &p.work,
 		Tracer:          p.opts.Tracer,
 		Fatal:           p.endConsensus,
 	})

@@ -14,12 +14,12 @@ import (
 
 	clusterconfig "github.com/ipfs-cluster/ipfs-cluster/config"
 	"github.com/ipfs/kubo/core"
-	"github.com/libp2p/go-libp2p/core/metrics"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/link"
@@ -49,7 +49,8 @@ type Peer struct {
 	secrets       *secrets.Secrets
 	node          *core.IpfsNode
 	host          *link.Admission
-	bandwidth     *metrics.BandwidthCounter
+	bandwidth     *link.Traffic
+	work          disk.Work
 	consensus     *consensus.Consensus
 	keys          *keys.Keys
 	ipns          *ipns.Service

@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
+
+	"github.com/underlay/underlay/internal/database"
 )
 
 // Reply is the machine's response to a proposed entry.
@@ -64,7 +65,7 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 // changed slots.
 type application struct {
 	*Machine
-	batch *pebble.Batch
+	batch database.Batch
 	index uint64           // last entry applied
 	term  uint64           // of that entry
 	slots map[string]*slot // by key

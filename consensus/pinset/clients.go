@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/cockroachdb/pebble/v2"
+	"github.com/underlay/underlay/internal/database"
 )
 
 const (
@@ -94,7 +94,7 @@ func (t *clientTable) load(key, value []byte) error {
 }
 
 // record stores the outcome of a newly applied entry and drops expired ones, in memory and in b.
-func (t *clientTable) record(b *pebble.Batch, id ClientID, seq uint64, o outcome) error {
+func (t *clientTable) record(b database.Batch, id ClientID, seq uint64, o outcome) error {
 	c := t.add(id, seq, o)
 	if err := b.Set(outcomeKey(id, seq), encodeOutcome(o), nil); err != nil {
 		return err
@@ -116,7 +116,7 @@ func (t *clientTable) record(b *pebble.Batch, id ClientID, seq uint64, o outcome
 
 // evict drops the client whose latest entry is the oldest. Log indexes are
 // unique, so every peer picks the same one.
-func (t *clientTable) evict(b *pebble.Batch) error {
+func (t *clientTable) evict(b database.Batch) error {
 	var victim ClientID
 	oldest := ^uint64(0)
 	for id, c := range t.clients {

@@ -11,10 +11,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// Options configure Open. All but FS and CacheBytes are required.
+// Options configure Open. All but FS, CacheBytes and Work are required.
 type Options struct {
 	// FS holds Dir and Scratch; nil: the operating system's file system.
 	FS vfs.FS
@@ -25,6 +26,8 @@ type Options struct {
 	Scratch string
 	// CacheBytes is the size of the block cache; 0: Pebble's default.
 	CacheBytes int64
+	// Work counts reads, writes and syncs.
+	Work *disk.Work
 	// Logger receives Pebble's log lines.
 	Logger *slog.Logger
 	// Fatal is called when entries can no longer be applied. It should exit the process, because the

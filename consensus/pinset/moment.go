@@ -92,6 +92,7 @@ func (m *moment) Get(key []byte) ([]byte, io.Closer, error) {
 	if m.ended != nil {
 		return nil, nil, m.ended
 	}
+	m.store.work.CountRead()
 	return m.snapshot.Get(key)
 }
 
@@ -101,5 +102,6 @@ func (m *moment) NewIter(bounds *pebble.IterOptions) (*pebble.Iterator, error) {
 	if m.ended != nil {
 		return nil, m.ended
 	}
+	m.store.work.CountRead()
 	return m.snapshot.NewIter(bounds)
 }

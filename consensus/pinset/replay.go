@@ -61,6 +61,7 @@ func (m *Machine) writeCommitted(e entryID) error {
 		return err
 	}
 	if _, err = f.WriteAt(e.encode(), 0); err == nil {
+		m.work.CountSync()
 		err = f.SyncData()
 	}
 	if err = errors.Join(err, f.Close()); err != nil || m.recorded {
@@ -70,6 +71,7 @@ func (m *Machine) writeCommitted(e entryID) error {
 	if err != nil {
 		return err
 	}
+	m.work.CountSync()
 	err = errors.Join(dir.Sync(), dir.Close())
 	m.recorded = err == nil
 	return err

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/underlay/underlay/internal/database"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // Keys of the state. The first byte is the key space.
@@ -49,7 +50,8 @@ type Store struct {
 	fs      vfs.FS
 	dir     string
 	opened  *atomic.Bool // Open has succeeded
-	db      *pebble.DB
+	db      *database.DB
+	work    *disk.Work
 	lock    *pebble.Lock
 	closing chan struct{} // closed to cancel long reads
 	stopped sync.Once
@@ -89,7 +91,7 @@ func openStore(o Options) (*Store, error) {
 			},
 		},
 	}
-	database.Guard(po, "state in "+o.Dir, o.Logger, o.Fatal)
+	database.Guard(po, "state in "+o.Dir, o.Logger, o.Fatal, o.Work)
 	// Locked here, because Pebble leaves a goroutine behind when its own attempt fails.
 	lock, err := pebble.LockDirectory(o.Dir, po.FS)
 	if err != nil {
@@ -99,11 +101,12 @@ func openStore(o Options) (*Store, error) {
 	for i := range po.Levels {
 		po.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 	}
-	db, err := pebble.Open(o.Dir, po)
+	db, err := database.Open(o.Dir, po, o.Work)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open state in %s: %w", o.Dir, err), lock.Close())
 	}
-	s := &Store{fs: o.FS, dir: o.Dir, opened: opened, db: db, lock: lock, closing: make(chan struct{})}
+	s := &Store{fs: o.FS, dir: o.Dir, opened: opened, db: db, work: o.Work, lock: lock,
+		closing: make(chan struct{})}
 	if err := s.checkVersion(); err != nil {
 		return nil, errors.Join(err, s.close())
 	}

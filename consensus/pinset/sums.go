@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/database"
 )
 
 // Each peer derives running sums from the values that it applies. They need nothing in the log,
@@ -109,7 +110,7 @@ func (a *application) updateSums(keys []string) error {
 }
 
 // writeSums adds changes to the stored sums, and marks those as complete up to an entry.
-func (s *Store) writeSums(batch *pebble.Batch, changes sumChanges, index uint64) error {
+func (s *Store) writeSums(batch database.Batch, changes sumChanges, index uint64) error {
 	for group, change := range changes {
 		if err := s.addToSum(batch, group, change); err != nil {
 			return err
@@ -118,7 +119,7 @@ func (s *Store) writeSums(batch *pebble.Batch, changes sumChanges, index uint64)
 	return batch.Set([]byte(keySummed), binary.BigEndian.AppendUint64(nil, index), nil)
 }
 
-func (s *Store) addToSum(batch *pebble.Batch, group string, change space.Sum) error {
+func (s *Store) addToSum(batch database.Batch, group string, change space.Sum) error {
 	key := []byte(prefixSums + group)
 	stored, err := s.value(key)
 	if err != nil {

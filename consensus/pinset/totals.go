@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/internal/database"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -87,7 +88,7 @@ func (t *runningTotals) reset(index uint64) {
 }
 
 // commit writes a batch that ends with the entry at index, and adds its difference.
-func (t *runningTotals) commit(batch *pebble.Batch, index uint64, difference groups) error {
+func (t *runningTotals) commit(batch database.Batch, index uint64, difference groups) error {
 	t.writing.Lock()
 	defer t.writing.Unlock()
 	if err := batch.Commit(pebble.NoSync); err != nil {
@@ -155,7 +156,7 @@ func (m *Machine) countTotals(ctx context.Context) error {
 }
 
 // beginCount returns a view of the pins. From now on the groups are the difference to that view.
-func (t *runningTotals) beginCount(db *pebble.DB) (_ *pebble.Iterator, resets int, _ error) {
+func (t *runningTotals) beginCount(db *database.DB) (_ *pebble.Iterator, resets int, _ error) {
 	t.writing.Lock()
 	defer t.writing.Unlock()
 	t.mu.Lock()

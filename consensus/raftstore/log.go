@@ -22,7 +22,7 @@ import (
 // ErrCorrupt: stored bytes fail their checks.
 var ErrCorrupt = disk.ErrCorrupt
 
-// Options configure OpenLog. All are required.
+// Options configure OpenLog. All but Work are required.
 type Options struct {
 	// Dir holds the files of the log. OpenLog creates it if needed.
 	Dir string
@@ -36,6 +36,8 @@ type Options struct {
 	// Room reports whether the disk has space. After a write that failed for lack of space, the log is
 	// repaired only when there is room.
 	Room func() bool
+	// Work counts the syncs of entries.
+	Work *disk.Work
 
 	vfs types.VFS // of the log's files, nil: the real one
 }
@@ -110,10 +112,11 @@ func (l *Log) open() (*wal.WAL, error) {
 
 // files gives access to raft-wal's files.
 func (l *Log) files() *segment.Filer {
-	if l.opts.vfs != nil {
-		return segment.NewFiler(l.opts.Dir, l.opts.vfs)
+	below := l.opts.vfs
+	if below == nil {
+		below = fs.New()
 	}
-	return segment.NewFiler(l.opts.Dir, fs.New())
+	return segment.NewFiler(l.opts.Dir, countedFiles{below, l.opts.Work})
 }
 
 // Arm makes later failures fatal. Until then, they are returned to the caller that starts raft.

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/underlay/underlay/internal/disk"
 )
 
 const (
@@ -28,7 +30,8 @@ const (
 // Pebble stops accepting writes when it cannot flush.
 type diskStorage struct {
 	vfs.FS
-	log logger
+	log  logger
+	work *disk.Work
 
 	mu     sync.RWMutex // held by changes; exclusive to modify the fields below
 	queued []func() error
@@ -146,7 +149,7 @@ func (d *diskStorage) Create(name string, use vfs.DiskWriteCategory) (vfs.File, 
 		if err != nil {
 			return nil, pause(err)
 		}
-		return compactionFile{f}, nil
+		return compactionFile{f, d}, nil
 	}
 	f := &file{disk: d, name: name, table: use == flushes}
 	err := d.do(func() (err error) {

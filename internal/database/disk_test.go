@@ -132,7 +132,7 @@ func open(t *testing.T, on vfs.FS) *pebble.DB {
 	t.Helper()
 	o := &pebble.Options{FS: on, MemTableSize: 256 << 10,
 		FormatMajorVersion: pebble.FormatTableFormatV6}
-	Guard(o, "test", slog.New(slog.NewTextHandler(t.Output(), nil)), nil)
+	Guard(o, "test", slog.New(slog.NewTextHandler(t.Output(), nil)), nil, nil)
 	db, err := pebble.Open("data", o)
 	if err != nil {
 		t.Fatal(err)

@@ -63,6 +63,7 @@ func (f *file) SyncData() error { return f.sync(vfs.File.SyncData) }
 
 func (f *file) sync(how func(vfs.File) error) error {
 	return f.disk.do(func() error {
+		f.disk.work.CountSync()
 		if err := how(f.File); err != nil {
 			// Never retried, even for lack of space: the contents of the disk are unknown now.
 			return fmt.Errorf("sync %s: %v", f.name, err)
@@ -115,7 +116,22 @@ func (f *file) Stat() (vfs.FileInfo, error) {
 }
 
 // compactionFile is written by a compaction. Its writes fail when the disk is full.
-type compactionFile struct{ vfs.File }
+type compactionFile struct {
+	vfs.File
+	disk *diskStorage
+}
+
+// Sync implements vfs.File.
+func (f compactionFile) Sync() error {
+	f.disk.work.CountSync()
+	return f.File.Sync()
+}
+
+// SyncData implements vfs.File.
+func (f compactionFile) SyncData() error {
+	f.disk.work.CountSync()
+	return f.File.SyncData()
+}
 
 // Write implements vfs.File.
 func (f compactionFile) Write(b []byte) (int, error) {

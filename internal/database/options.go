@@ -10,18 +10,23 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // Guard sets up a database's options so that it survives a full disk; see disk. name is for log
 // lines. fatal is called when the database cannot continue, and should exit the process; if it is
 // nil, the process exits immediately. o.FS, which may be nil, becomes the underlying file system.
-func Guard(o *pebble.Options, name string, log *slog.Logger, fatal func(error)) {
+// work, which may be nil, counts the syncs.
+func Guard(o *pebble.Options, name string, log *slog.Logger, fatal func(error), work *disk.Work) {
 	if o.FS == nil {
 		o.FS = vfs.Default
 	}
 	l := logger{log: log.With("database", name), name: name, fatal: fatal}
 	o.Logger = l
-	o.FS = newDisk(o.FS, l)
+	storage := newDisk(o.FS, l)
+	storage.work = work
+	o.FS = storage
 	// The default scheduler wakes ten times a second to see whether more compactions may run at once.
 	// That number is always one here.
 	o.Experimental.CompactionScheduler =

@@ -1,5 +1,5 @@
-// Package disk measures file systems, writes private files atomically, and tells damaged data from
-// data that cannot be read at the moment.
+// Package disk measures file systems, counts the work of stores, writes private files atomically,
+// and tells damaged data from data that cannot be read at the moment.
 package disk
 
 import (

@@ -14,6 +14,7 @@ import (
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
@@ -24,6 +25,7 @@ type Options struct {
 	CloseTimeout time.Duration // bound on the node's Close
 	Space        blocks.Limits // for the blocks
 	Logger       *slog.Logger  // may be nil
+	Work         *disk.Work    // counts the work of the stores; may be nil
 	// NoteFailure receives the error from a failed block write, with the request's context, because
 	// kubo returns only its text. May be nil.
 	NoteFailure func(context.Context, error) error

@@ -11,7 +11,6 @@ import (
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-datastore"
 	"github.com/ipfs/go-datastore/mount"
-	pebbleds "github.com/ipfs/go-ds-pebble"
 	ipld "github.com/ipfs/go-ipld-format"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
@@ -20,6 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"go.uber.org/fx"
 
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
@@ -28,7 +28,7 @@ import (
 // nodeRepo is a repository with this package's block store and the table of local pins.
 type nodeRepo struct {
 	repo.Repo
-	pins   *pebbleds.Datastore
+	pins   datastore.Batching
 	blocks *blocks.Store  // nil if the node uses another block store
 	all    repo.Datastore // the blocks, and kubo's own datastore
 	calls  *syncs.Gate    // of kubo's datastore, see gatedStore
@@ -37,9 +37,11 @@ type nodeRepo struct {
 	hideBootstrap *atomic.Bool // hides the bootstrappers, see Config
 }
 
-func newNodeRepo(r repo.Repo, pins *pebbleds.Datastore, store *blocks.Store) nodeRepo {
+func newNodeRepo(r repo.Repo, pins datastore.Batching, store *blocks.Store,
+	work *disk.Work) nodeRepo {
 	calls := new(syncs.Gate)
-	var all repo.Datastore = gatedStore{Wrapped{r.Datastore()}, calls}
+	counted := countedKuboStore{countedStore{Wrapped{r.Datastore()}, work}}
+	var all repo.Datastore = gatedStore{Wrapped{counted}, calls}
 	if store != nil {
 		all = mount.New([]mount.Mount{
 			{Prefix: blockstore.BlockPrefix, Datastore: store},

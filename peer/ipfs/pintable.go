@@ -19,6 +19,7 @@ import (
 	pebbleds "github.com/ipfs/go-ds-pebble"
 
 	"github.com/underlay/underlay/internal/database"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -27,10 +28,10 @@ const pinDir = "underlay-pins"
 
 // openPinStore opens the store of the table. It is separate from the node's datastore because most
 // lookups are for CIDs without a pin. Its Bloom filters keep them cheap for any number of pins.
-func openPinStore(repo string, log *slog.Logger) (*pebbleds.Datastore, error) {
+func openPinStore(repo string, log *slog.Logger, work *disk.Work) (datastore.Batching, error) {
 	dir := filepath.Join(repo, pinDir)
 	options := &pebble.Options{MemTableSize: 2 << 20, CacheSize: 16 << 20}
-	database.Guard(options, "table of local pins", log, nil)
+	database.Guard(options, "table of local pins", log, nil, work)
 	for i := range options.Levels {
 		options.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 	}
@@ -38,7 +39,7 @@ func openPinStore(repo string, log *slog.Logger) (*pebbleds.Datastore, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open table of local pins: %w", err)
 	}
-	return store, nil
+	return countedStore{Wrapped{store}, work}, nil
 }
 
 // pinTable lists the node's pins, each with its mode. Writes reach the disk later, or with sync.

@@ -69,19 +69,19 @@ func openRepo(o Options) (repo.Repo, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open IPFS repository %s: %w", dir, err)
 	}
-	pins, err := openPinStore(dir, o.logger())
+	pins, err := openPinStore(dir, o.logger(), o.Work)
 	if err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
 	if !packed {
-		return newNodeRepo(r, pins, nil), nil
+		return newNodeRepo(r, pins, nil, o.Work), nil
 	}
 	store, err := blocks.Open(blocks.Options{Repo: dir, Limits: o.Space, Logger: o.logger(),
-		NoteFailure: o.NoteFailure})
+		NoteFailure: o.NoteFailure, Work: o.Work})
 	if err != nil {
 		return nil, errors.Join(err, pins.Close(), r.Close())
 	}
-	return newNodeRepo(r, pins, store), nil
+	return newNodeRepo(r, pins, store, o.Work), nil
 }
 
 // nodeIdentity returns the identity in a configuration file. It makes a new one if that is missing

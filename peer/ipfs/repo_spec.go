@@ -76,7 +76,7 @@ func (otherStore) DiskSpec() fsrepo.DiskSpec {
 // Create implements fsrepo.DatastoreConfig.
 func (s otherStore) Create(dir string) (repo.Datastore, error) {
 	options := &pebble.Options{FormatMajorVersion: pebble.FormatNewest}
-	database.Guard(options, "datastore of the IPFS node", slog.Default(), nil)
+	database.Guard(options, "datastore of the IPFS node", slog.Default(), nil, nil)
 	return pebbleds.NewDatastore(filepath.Join(dir, s.path), pebbleds.WithPebbleOpts(options))
 }
 

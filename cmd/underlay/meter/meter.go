@@ -37,13 +37,15 @@ type Meter struct {
 	History *metrics.History
 
 	requests *metrics.Requests
+	costs    *prometheus.Registry // a small part of Registry
 }
 
 // New returns a meter for this version of the program.
 func New(version string) *Meter {
 	own := prometheus.NewRegistry()
 	m := &Meter{Registry: own, Boxo: prometheus.NewRegistry(), Consensus: observers(own),
-		History: metrics.NewHistory(own, remembered()...), requests: metrics.NewRequests(own)}
+		History: metrics.NewHistory(own, remembered()...), requests: metrics.NewRequests(own),
+		costs: prometheus.NewRegistry()}
 	revision := "unknown"
 	if build, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range build.Settings {
@@ -95,6 +97,14 @@ func (m *Meter) Watch(p *peer.Peer) {
 		to.operations(s.Consensus)
 		to.pins(s)
 		to.machine(s)
+		to.costs(s)
+	}))
+	m.costs.MustRegister(collector(func(to sink) {
+		s := p.Stats()
+		to.raft(s.Consensus)
+		to.pins(s)
+		to.costs(s)
+		to.allocations()
 	}))
 }
 
@@ -140,19 +150,28 @@ func (m *Meter) WatchBuckets(faulty func() ([]string, error)) {
 const scrapesAtOnce = 4
 
 // Handler serves /metrics for Prometheus, and /metrics/history. It refuses requests from other
-// sites.
+// sites. /metrics?only=costs has only the counts of work and the progress of the log and the pins,
+// because a whole scrape costs more than the operations that these count.
 func (m *Meter) Handler(logger *slog.Logger) http.Handler {
 	all := prometheus.Gatherers{m.Registry, // the node uses the global registry
 		metrics.Host{Name: "ipfs", From: prometheus.DefaultGatherer},
 		metrics.Host{Name: "ipfs", From: m.Boxo}}
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics/history", m.History)
-	mux.Handle("GET /metrics", promhttp.HandlerFor(all, promhttp.HandlerOpts{
+	options := promhttp.HandlerOpts{
 		ErrorLog:            slog.NewLogLogger(logger.Handler(), slog.LevelWarn),
 		ErrorHandling:       promhttp.ContinueOnError,
 		MaxRequestsInFlight: scrapesAtOnce,
 		DisableCompression:  true, // it would take a third of the time of a scrape
-	}))
+	}
+	whole, costs := promhttp.HandlerFor(all, options), promhttp.HandlerFor(m.costs, options)
+	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Get("only") == "costs" {
+			costs.ServeHTTP(w, r)
+		} else {
+			whole.ServeHTTP(w, r)
+		}
+	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := access.CheckOrigin(r); err != nil {
 			http.Error(w, err.Error(), http.StatusForbidden)

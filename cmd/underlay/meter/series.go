@@ -1,6 +1,7 @@
 package meter
 
 import (
+	"runtime"
 	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -136,4 +137,27 @@ func (to sink) machine(s peer.Stats) {
 		"Size of the file system of the data directory.")
 	to.gauge("underlay_disk_free_bytes", float64(s.Disk.Free),
 		"Free space in that file system for this program.")
+}
+
+// costs sends the counts of costly work. They do not depend on the speed of the machine.
+func (to sink) costs(s peer.Stats) {
+	to.counter("underlay_disk_syncs_total", float64(s.Work.Syncs),
+		"Syncs of the log's entries, the blocks and the databases.")
+	to.counter("underlay_database_reads_total", float64(s.Work.Reads),
+		"Lookups and scans in the databases of the state, the blocks, the local pins and the node.")
+	to.counter("underlay_database_writes_total", float64(s.Work.Writes),
+		"Changes of the databases of the state, the blocks, the local pins and the node. A batch "+
+			"is one.")
+	for protocol, n := range s.Messages {
+		to.counter("underlay_peer_messages_total", float64(n),
+			"Writes to streams of the private network, by protocol.", "protocol", protocol)
+	}
+}
+
+// allocations sends the exact number of allocations; go_memstats_mallocs_total may be off by
+// thousands. Reading it briefly stops the process, so a whole scrape leaves it out.
+func (to sink) allocations() {
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	to.counter("underlay_allocations_total", float64(memory.Mallocs), "Allocations on the heap.")
 }

@@ -73,7 +73,7 @@ func (c *catalog) open() (err error) {
 		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}}
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
 	o.Levels[0].Compression = func() *sstable.CompressionProfile { return sstable.NoCompression }
-	database.Guard(o, "catalog of backups", c.log, nil)
+	database.Guard(o, "catalog of backups", c.log, nil, nil)
 	if c.db, err = pebble.Open(c.dir, o); err != nil {
 		return fmt.Errorf("open the catalog in %s: %w", c.dir, err)
 	}

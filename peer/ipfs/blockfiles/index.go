@@ -80,7 +80,7 @@ func openIndex(repo string) (*pebble.DB, error) {
 			slog.Error("an index of blocks is damaged; "+remedy(repo), "file", i.Path)
 		}},
 	}
-	database.Guard(o, "index of blocks of release 0.1", slog.Default(), nil)
+	database.Guard(o, "index of blocks of release 0.1", slog.Default(), nil, nil)
 	return pebble.Open(dir, o)
 }
 

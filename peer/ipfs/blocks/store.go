@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/go-datastore"
 	"github.com/multiformats/go-multihash"
 
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/peer/ipfs/blockfiles"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
@@ -24,6 +25,7 @@ type Options struct {
 	Repo   string // the node's repository
 	Limits Limits
 	Logger *slog.Logger
+	Work   *disk.Work // may be nil
 	// NoteFailure receives the error and the context of a failed put. May be nil.
 	NoteFailure func(context.Context, error) error
 }
@@ -50,7 +52,7 @@ func Open(o Options) (*Store, error) {
 	s := &Store{space: newSpace(o), note: o.NoteFailure}
 	var err error
 	s.Store, err = packs.Open(packs.Options{
-		Dir: filepath.Join(o.Repo, Dir), Logger: o.Logger, Room: s.space.admit,
+		Dir: filepath.Join(o.Repo, Dir), Logger: o.Logger, Room: s.space.admit, Work: o.Work,
 	})
 	if err != nil {
 		return nil, err

@@ -9,6 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/database"
 )
 
 // Evict removes the oldest packs of cached blocks until the given bytes are free. It returns the
@@ -37,7 +39,7 @@ func (s *Store) NextGeneration() (uint32, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	next := s.generation.Load() + 1
-	err := s.change(func(db *pebble.DB) error {
+	err := s.change(func(db *database.DB) error {
 		return db.Set([]byte{keyGeneration}, binary.BigEndian.AppendUint32(nil, next), pebble.Sync)
 	})
 	if err == nil {

@@ -11,6 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/database"
 )
 
 // errDamaged reports a stored copy that differs from its checksum in the index.
@@ -93,7 +95,7 @@ func (at place) unusedSince(generation uint32) bool {
 }
 
 func (s *Store) find(hash multihash.Multihash) (at place, err error) {
-	err = s.read(func(db *pebble.DB) error {
+	err = s.read(func(db *database.DB) error {
 		at, err = lookUp(db, hash)
 		return err
 	})
@@ -154,7 +156,7 @@ func (s *Store) touch(class Class, hash multihash.Multihash, at place) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.change(func(db *pebble.DB) error {
+	return s.change(func(db *database.DB) error {
 		now, err := lookUp(db, hash)
 		if err != nil {
 			return err
@@ -199,7 +201,7 @@ func (s *Store) markDamaged(hash multihash.Multihash, at place,
 // Untrusted reports whether the index was rebuilt since the last call of MarkTrusted. A rebuilt
 // index lacks the blocks of lost packs.
 func (s *Store) Untrusted() (doubtful bool, err error) {
-	err = s.read(func(db *pebble.DB) error {
+	err = s.read(func(db *database.DB) error {
 		doubtful, err = hasFlag(db, keyUntrusted)
 		return err
 	})
@@ -209,7 +211,7 @@ func (s *Store) Untrusted() (doubtful bool, err error) {
 // MarkTrusted marks a rebuilt index as trusted. MarkMissing must have been called for every missing
 // block.
 func (s *Store) MarkTrusted() error {
-	return s.read(func(db *pebble.DB) error { return db.Delete([]byte{keyUntrusted}, pebble.Sync) })
+	return s.read(func(db *database.DB) error { return db.Delete([]byte{keyUntrusted}, pebble.Sync) })
 }
 
 // MarkMissing records a missing block, as if its copy were damaged.

@@ -30,9 +30,9 @@ func (s *Store) openPebble(number int) (*index, error) {
 	o.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {
 		x.damaged.Store(true)
 	}}
-	database.Guard(o, "index of blocks", s.opts.Logger, nil)
+	database.Guard(o, "index of blocks", s.opts.Logger, nil, s.opts.Work)
 	var err error
-	x.db, err = pebble.Open(s.indexDir(number), o)
+	x.db, err = database.Open(s.indexDir(number), o, s.opts.Work)
 	return x, err
 }
 
@@ -156,7 +156,7 @@ func (s *Store) rebuild(number int) (*index, error) {
 }
 
 // fillIndex adds the packs in an order that lets the preferred copy of a block win.
-func (s *Store) fillIndex(db *pebble.DB) error {
+func (s *Store) fillIndex(db *database.DB) error {
 	order := slices.SortedFunc(maps.Values(s.packs), func(a, b *pack) int {
 		return cmp.Or(cmp.Compare(b.class, a.class), cmp.Compare(a.number, b.number))
 	})
@@ -189,7 +189,7 @@ func (s *Store) fillIndex(db *pebble.DB) error {
 }
 
 // indexPack adds the blocks of a pack to a new index.
-func (s *Store) indexPack(db *pebble.DB, p *pack) error {
+func (s *Store) indexPack(db *database.DB, p *pack) error {
 	blocks, err := s.contents(p)
 	if err != nil {
 		return err
@@ -215,7 +215,7 @@ func (s *Store) indexPack(db *pebble.DB, p *pack) error {
 }
 
 // recount computes the live bytes of each pack from the whole index.
-func (s *Store) recount(db *pebble.DB) error {
+func (s *Store) recount(db *database.DB) error {
 	live := make(map[uint32]int64)
 	err := eachPlace(db, func(hash multihash.Multihash, at place) error {
 		live[at.pack] += weight(hash, at.length)
@@ -264,7 +264,7 @@ func (s *Store) replaceIndex(old *index, cause error) error {
 	return nil
 }
 
-func lookUp(db *pebble.DB, hash multihash.Multihash) (place, error) {
+func lookUp(db *database.DB, hash multihash.Multihash) (place, error) {
 	value, closer, err := db.Get(blockKey(hash))
 	if errors.Is(err, pebble.ErrNotFound) {
 		return place{}, ErrNotFound
@@ -278,7 +278,7 @@ func lookUp(db *pebble.DB, hash multihash.Multihash) (place, error) {
 
 // getValue returns the value of a one-byte key, which must have the given size. If the key is
 // absent, it returns zeros.
-func getValue(db *pebble.DB, key byte, size int) (value []byte, exists bool, err error) {
+func getValue(db *database.DB, key byte, size int) (value []byte, exists bool, err error) {
 	stored, closer, err := db.Get([]byte{key})
 	if errors.Is(err, pebble.ErrNotFound) {
 		return make([]byte, size), false, nil
@@ -294,7 +294,7 @@ func getValue(db *pebble.DB, key byte, size int) (value []byte, exists bool, err
 }
 
 // hasFlag reports whether a key without a value exists.
-func hasFlag(db *pebble.DB, key byte) (bool, error) {
+func hasFlag(db *database.DB, key byte) (bool, error) {
 	_, exists, err := getValue(db, key, 0)
 	return exists, err
 }
@@ -305,7 +305,7 @@ func keySpace(first byte) *pebble.IterOptions {
 }
 
 // eachPlace calls f for every entry of a snapshot. The hash is valid during the call.
-func eachPlace(db *pebble.DB, f func(multihash.Multihash, place) error) error {
+func eachPlace(db *database.DB, f func(multihash.Multihash, place) error) error {
 	it, err := db.NewIter(keySpace(keyBlock))
 	if err != nil {
 		return err

@@ -12,6 +12,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/database"
 )
 
 // open finds the packs, opens or rebuilds the index, and reconciles the two.
@@ -264,7 +266,7 @@ func (s *Store) resume(sizes map[uint32]int64) {
 	}
 }
 
-func readPackRecords(db *pebble.DB) (map[uint32]packRecord, error) {
+func readPackRecords(db *database.DB) (map[uint32]packRecord, error) {
 	it, err := db.NewIter(keySpace(keyPack))
 	if err != nil {
 		return nil, err

@@ -7,6 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/database"
 )
 
 // unsyncedBytes bounds the data written but not yet synced. A Put that exceeds it also syncs.
@@ -140,13 +142,13 @@ func (s *Store) putAgain(class Class, block Block, sum uint32, at place) error {
 
 // batch collects changes to the index. Its creator holds mu.
 type batch struct {
-	*pebble.Batch
-	db    *pebble.DB // for lookups, which do not see the batch
+	database.Batch
+	db    *database.DB // for lookups, which do not see the batch
 	store *Store
 	live  map[*pack]int64 // changes to the packs' live bytes
 }
 
-func (s *Store) newBatch(db *pebble.DB) batch {
+func (s *Store) newBatch(db *database.DB) batch {
 	return batch{Batch: db.NewBatch(), db: db, store: s, live: make(map[*pack]int64)}
 }
 
@@ -154,7 +156,7 @@ func (s *Store) newBatch(db *pebble.DB) batch {
 func (s *Store) edit(f func(batch) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.change(func(db *pebble.DB) error {
+	return s.change(func(db *database.DB) error {
 		b := s.newBatch(db)
 		defer b.Close()
 		if err := f(b); err != nil {

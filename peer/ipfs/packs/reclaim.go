@@ -11,6 +11,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/database"
 )
 
 // Delete removes a block if it exists. Reclaim frees its space later. A damaged block stays marked,
@@ -151,7 +153,7 @@ func (s *Store) removePack(p *pack) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	err := s.change(func(db *pebble.DB) error { return db.Delete(packKey(p.number), pebble.Sync) })
+	err := s.change(func(db *database.DB) error { return db.Delete(packKey(p.number), pebble.Sync) })
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	lru "github.com/hashicorp/golang-lru/v2"
+
+	"github.com/underlay/underlay/internal/database"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 const (
@@ -38,6 +41,8 @@ type Options struct {
 	Logger *slog.Logger
 	// Room returns an error if the store must not take more bytes. It may call Evict, and may be nil.
 	Room func(class Class, bytes int64) error
+	// Work counts reads and writes of the index, and syncs. It may be nil.
+	Work *disk.Work
 
 	step func() // called between steps of a change, for crash tests
 }
@@ -79,7 +84,7 @@ type pack struct {
 
 // index is an open index with the number of its users.
 type index struct {
-	db      *pebble.DB
+	db      *database.DB
 	number  int // see indexPrefix
 	users   sync.WaitGroup
 	damaged atomic.Bool // Pebble has found damage in the background
@@ -127,7 +132,7 @@ func (s *Store) Close() error {
 	return errors.Join(err, x.db.Close())
 }
 
-func (s *Store) markClean(db *pebble.DB) error {
+func (s *Store) markClean(db *database.DB) error {
 	b := db.NewBatch()
 	defer b.Close()
 	for _, p := range s.packs {
@@ -154,7 +159,7 @@ func (s *Store) acquire() (x *index, release func(), err error) {
 }
 
 // read calls f with the index. If the index is damaged, read rebuilds it and calls f again.
-func (s *Store) read(f func(*pebble.DB) error) error {
+func (s *Store) read(f func(*database.DB) error) error {
 	return s.with(f, func(x *index, cause error) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -163,9 +168,9 @@ func (s *Store) read(f func(*pebble.DB) error) error {
 }
 
 // change is like read, but the caller holds mu.
-func (s *Store) change(f func(*pebble.DB) error) error { return s.with(f, s.replaceIndex) }
+func (s *Store) change(f func(*database.DB) error) error { return s.with(f, s.replaceIndex) }
 
-func (s *Store) with(f func(*pebble.DB) error, replace func(*index, error) error) error {
+func (s *Store) with(f func(*database.DB) error, replace func(*index, error) error) error {
 	for {
 		x, release, err := s.acquire()
 		if err != nil {

@@ -7,6 +7,8 @@ import (
 	"runtime"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/underlay/underlay/internal/database"
 )
 
 // Sync returns when every block that was put before is on the disk. Concurrent callers share one
@@ -33,7 +35,7 @@ func (s *Store) Sync() error {
 	s.mu.Unlock()
 	var lost error
 	for p := range ends {
-		err := syncFile(s.path(p.number, p.class))
+		err := s.syncFile(s.path(p.number, p.class))
 		if errors.Is(err, os.ErrNotExist) {
 			lost = errors.Join(lost, s.missed(p, err))
 		} else if err != nil {
@@ -41,7 +43,7 @@ func (s *Store) Sync() error {
 		}
 	}
 	if fresh {
-		if err := syncFile(s.opts.Dir); err != nil {
+		if err := s.syncFile(s.opts.Dir); err != nil {
 			return s.fail(err)
 		}
 	}
@@ -73,7 +75,7 @@ func (s *Store) missed(p *pack, cause error) error {
 // noteSynced records in the index which full packs are on the disk, so that crash recovery can skip
 // them. Close records this separately. The caller holds mu.
 func (s *Store) noteSynced(ends map[*pack]int64) error {
-	err := s.change(func(db *pebble.DB) error {
+	err := s.change(func(db *database.DB) error {
 		b := db.NewBatch()
 		defer b.Close()
 		for p := range ends {
@@ -117,10 +119,11 @@ func (s *Store) syncEarly() error {
 }
 
 // syncFile syncs a file or directory.
-func syncFile(path string) error {
+func (s *Store) syncFile(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err
 	}
+	s.opts.Work.CountSync()
 	return errors.Join(syncData(f), f.Close())
 }

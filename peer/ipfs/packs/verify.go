@@ -12,6 +12,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/database"
 )
 
 // Pace is called before each read with its size. It waits to limit the load on the disk. An error
@@ -74,7 +76,7 @@ func (s *Store) VerifyNext(ctx context.Context, every time.Duration,
 }
 
 func (s *Store) lastVerified() (number uint32, at time.Time, err error) {
-	err = s.read(func(db *pebble.DB) error {
+	err = s.read(func(db *database.DB) error {
 		value, exists, err := getValue(db, keyVerified, 12)
 		if err != nil {
 			return err
@@ -91,7 +93,7 @@ func (s *Store) lastVerified() (number uint32, at time.Time, err error) {
 func (s *Store) noteVerified(number uint32) error {
 	value := binary.BigEndian.AppendUint32(nil, number)
 	value = binary.BigEndian.AppendUint64(value, uint64(time.Now().Unix()))
-	return s.read(func(db *pebble.DB) error {
+	return s.read(func(db *database.DB) error {
 		return db.Set([]byte{keyVerified}, value, pebble.NoSync)
 	})
 }
@@ -115,7 +117,7 @@ func (s *Store) allPacks() []sizedPack {
 
 // verifyIndex reads the whole index. A damaged one is rebuilt.
 func (s *Store) verifyIndex(ctx context.Context) error {
-	return s.read(func(db *pebble.DB) error {
+	return s.read(func(db *database.DB) error {
 		return eachPlace(db, func(multihash.Multihash, place) error { return ctx.Err() })
 	})
 }
@@ -157,7 +159,7 @@ func (s *Store) verifyPack(ctx context.Context, p *pack, pace Pace) error {
 // ones.
 func (s *Store) verifyUnlisted(ctx context.Context, p *pack, pace Pace) error {
 	var blocks []found
-	err := s.read(func(db *pebble.DB) error {
+	err := s.read(func(db *database.DB) error {
 		blocks = nil
 		return eachPlace(db, func(hash multihash.Multihash, at place) error {
 			if at.pack == p.number {
