@@ -1,0 +1,162 @@
+package itest
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"text/tabwriter"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+// budget bounds the cost of an operation.
+type budget struct {
+	name string
+	most cost
+	// do performs the operation through a peer. n differs in each call.
+	do func(w *costWork, p *Peer, n int) error
+	// batch is the number of operations in one sample. Cheap ones need several.
+	batch int
+}
+
+// budgets returns the table of all budgets. Those of operations hold for three peers together and
+// one client, on average over the peers that the client may choose. The first row is for one peer
+// and one second.
+//
+// Lower a budget when its operation becomes cheaper. A message is one write to a stream, so a round
+// trip has at least two.
+func budgets() []budget {
+	return []budget{
+		// The costs are syncs, messages, database reads, database writes, allocations, bytes written.
+		{"idle", cost{0, 22, 17, 0, 3200, 6000}, nil, 0},
+		{"pin", cost{3, 10, 23, 6, 2100, 4800}, (*costWork).pin, 1},
+		{"add", cost{6, 14, 38, 10, 3600, 28000}, (*costWork).add, 1},
+		{"S3 PUT", cost{6, 19.5, 50, 9, 4000, 32000}, (*costWork).put, 1},
+		{"S3 GET", cost{0, 6.3, 5, 0, 1200, 6700}, (*costWork).get, 5},
+		// Each peer also saves the new root, at most twice a second. Quick writes share that cost.
+		{"files write", cost{9, 20.5, 95, 12, 8000, 40000}, (*costWork).writeFile, 1},
+		{"publication", cost{6, 25, 40, 6, 8000, 21000}, (*costWork).publish, 1},
+		{"cached gateway request", cost{0, 0.2, 0.5, 0, 60, 5600}, (*costWork).visit, 50},
+	}
+}
+
+const (
+	// costPins is the size of the pinset, so that costs which grow with it show.
+	costPins = 3000
+	// costBytes is the size of each file and object.
+	costBytes = 4 << 10
+)
+
+// TestCosts counts the work of small operations and of an idle peer. It has no time limits.
+func TestCosts(t *testing.T) {
+	t.Parallel()
+	w := startCostWork(t)
+	rows := budgets()
+	m := &costMeter{Cluster: w.Cluster}
+	measured := []cost{m.idle(rows[0].most)}
+
+	// Raft's periodic messages look like those of an operation, so they are made rare. No leader is
+	// deposed either on a busy machine.
+	w.KillAll(w.Peers...)
+	for _, p := range w.Peers {
+		p.env = append(p.env, "UNDERLAY_CLUSTER_HEARTBEAT=10s")
+	}
+	w.RestartReady(w.Peers...)
+	m.calibrate(measured[0])
+	n := 0
+	for _, row := range rows[1:] {
+		measured = append(measured, m.operation(row, func(p *Peer) {
+			n++
+			w.must(nil, row.do(w, p, n))
+		}))
+	}
+
+	var text strings.Builder
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintf(table, "count/budget\t%s\t\n", strings.Join(costNames(), "\t"))
+	for i, row := range rows {
+		fmt.Fprintf(table, "%s\t", row.name)
+		for kind, count := range measured[i] {
+			fmt.Fprintf(table, "%.1f/%g\t", count, row.most[kind])
+			if count > row.most[kind] {
+				t.Errorf("%s: %.1f %s, but the budget is %g", row.name, count, costNames()[kind],
+					row.most[kind])
+			}
+		}
+		fmt.Fprintln(table)
+	}
+	w.must(nil, table.Flush())
+	t.Log("\n" + text.String())
+}
+
+// costWork is a filled cluster with the operations of the budgets.
+type costWork struct {
+	*Cluster
+	key  wire.S3Key
+	page string // a CID that every peer holds
+}
+
+func startCostWork(t *testing.T) *costWork {
+	t.Helper()
+	w := &costWork{Cluster: newCluster(t)}
+	for _, p := range w.prepareThree() {
+		addr := freeAddress(t)
+		p.S3 = "http://" + addr
+		p.env = []string{"UNDERLAY_S3_LISTEN=" + addr, "UNDERLAY_API_ADMIN_TOKEN=" + adminToken}
+	}
+	t.Cleanup(w.close)
+	w.RestartReady(w.Peers...)
+	w.As(adminToken)
+	p, n := w.Peers[0], 0
+	w.must(nil, p.PinMany(func() (string, bool) {
+		n++
+		return fmt.Sprintf(`{"op":"pin","cid":%q}`, InlineCID(fmt.Sprint("filler ", n))), n <= costPins
+	}))
+	p.postFor(t, "/access/s3keys", `{}`, &w.key)
+	w.must(nil, w.s3(p, "PUT /costs", nil))
+	w.must(nil, w.put(p, 0))
+	w.must(p.RPC("key/gen", "costs"))
+	w.page = p.mustAdd(t, randomContent(0, costBytes), "cid-version=1")
+	return w
+}
+
+func (w *costWork) pin(p *Peer, n int) error {
+	_, err := p.Do(http.MethodPost, "/pins/"+InlineCID(fmt.Sprint("pin ", n)))
+	return err
+}
+
+func (w *costWork) add(p *Peer, n int) error {
+	_, err := p.Add(randomContent(uint64(n), costBytes), "")
+	return err
+}
+
+func (w *costWork) put(p *Peer, n int) error {
+	return w.s3(p, fmt.Sprint("PUT /costs/", n), randomContent(uint64(n), costBytes))
+}
+
+func (w *costWork) get(p *Peer, _ int) error { return w.s3(p, "GET /costs/0", nil) }
+
+func (w *costWork) s3(p *Peer, request string, body []byte) error {
+	answer, err := p.signedS3(w.key, request, body)
+	if err == nil && answer.status != http.StatusOK {
+		err = fmt.Errorf("%s: %w", request, &StatusError{answer.status, answer.body})
+	}
+	return err
+}
+
+// writeFile replaces one file, so that its directory does not grow.
+func (w *costWork) writeFile(p *Peer, n int) error {
+	return p.WriteFile("/costs", randomContent(uint64(n), costBytes))
+}
+
+func (w *costWork) publish(p *Peer, n int) error {
+	_, err := p.RPC("name/publish", "/ipfs/"+InlineCID(fmt.Sprint("version ", n)), "key=costs",
+		"resolve=false", "allow-offline=true")
+	return err
+}
+
+func (w *costWork) visit(p *Peer, _ int) error {
+	_, err := p.Fetch("/ipfs/" + w.page)
+	return err
+}
