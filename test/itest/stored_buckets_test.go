@@ -24,10 +24,11 @@ type s3Session struct {
 	err  error
 }
 
-// ask sends a method and a path, signed with a key unless that is empty.
-func (s *s3Session) ask(key, request string) (answer storedAnswer) {
+// ask sends a method and a path, signed with a key unless that is empty. Headers have the form
+// "Name: value".
+func (s *s3Session) ask(key, request string, headers ...string) (answer storedAnswer) {
 	if s.err == nil {
-		answer, s.err = s.peer.askS3(key, request)
+		answer, s.err = s.peer.askS3(key, request, headers...)
 	}
 	return answer
 }
@@ -58,11 +59,15 @@ func (s *s3Session) expect(want []string, got ...string) error {
 	return sameLines(got, want)
 }
 
-func (p storedPeer) askS3(key, request string) (storedAnswer, error) {
+func (p storedPeer) askS3(key, request string, headers ...string) (storedAnswer, error) {
 	method, path, _ := strings.Cut(request, " ")
 	req, err := http.NewRequest(method, p.S3+path, nil)
 	if err != nil {
 		return storedAnswer{}, err
+	}
+	for _, header := range headers {
+		name, value, _ := strings.Cut(header, ": ")
+		req.Header.Set(name, value)
 	}
 	if id, secret, ok := strings.Cut(key, ":"); ok {
 		const unsigned = "UNSIGNED-PAYLOAD"
@@ -178,6 +183,22 @@ func (p storedPeer) keepsLocks(want []string) error {
 	for _, v := range versions {
 		answer := s.ask(p.keys.Key, "DELETE /locked/"+v.escapedKey()+"?versionId="+v.ID)
 		got = append(got, fmt.Sprint(answer.status))
+	}
+	return s.expect(want, got...)
+}
+
+// keepsPrivate checks the settings of a private bucket, a range across two of its encrypted blocks,
+// and a key that may read an object but not delete it.
+func (p storedPeer) keepsPrivate(want []string) error {
+	const encryption = "x-amz-server-side-encryption"
+	s := &s3Session{peer: p}
+	got := []string{
+		s.read("/secret?encryption").elements("SSEAlgorithm"),
+		s.read("/secret?publicAccessBlock").elements("BlockPublicAcls|BlockPublicPolicy"),
+		shortHash(s.ask(p.keys.Key, "GET /secret/large", "Range: bytes=262000-262400").body),
+		encryption + ": " + strings.ToLower(s.read("/secret/note").header.Get(encryption)),
+		fmt.Sprintf("keeper: %s %s", s.ask(p.keys.Keeper, "GET /secret/note").body,
+			s.ask(p.keys.Keeper, "DELETE /secret/note").elements("Code")),
 	}
 	return s.expect(want, got...)
 }

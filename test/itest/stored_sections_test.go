@@ -16,6 +16,7 @@ import (
 type storedKeys struct {
 	Anna, CI                string // tokens
 	Own, Key, Reader, Later string // S3 keys, as ID:secret
+	Keeper                  string // an S3 key for objects only, which may not delete
 	Audit                   string // ID of the last entry in the audit log
 }
 
@@ -50,9 +51,12 @@ func (p storedPeer) checks() map[string]sectionCheck {
 		"bucket versions": p.hasObjects("versions"),
 		"bucket locked":   p.hasObjects("locked"),
 		"bucket website":  p.hasObjects("website"),
+		"bucket secret":   p.hasObjects("secret"),
 		"bucket settings": p.hasBucketSettings,
 		"parts":           p.hasParts,
 		"locks":           p.keepsLocks,
+		"private":         p.keepsPrivate,
+		"editors":         p.hasEditors,
 	}
 }
 
@@ -135,6 +139,26 @@ func (p storedPeer) hasNames(want []string) error {
 		p.answerHolds("/history/names", "", history), sameLines(got, pages))
 }
 
+// hasEditors checks the editors of one name, and that another is a single-page app. That one serves
+// a page without a file.
+func (p storedPeer) hasEditors(want []string) error {
+	var shop, app struct {
+		Editors json.RawMessage
+		SPA     bool
+	}
+	if err := errors.Join(p.get("/names/shop", &shop), p.get("/names/app", &app)); err != nil {
+		return err
+	}
+	if !app.SPA {
+		return errors.New("the name app is no single-page app")
+	}
+	page, err := p.visit("app/no/file")
+	if err != nil {
+		return err
+	}
+	return sameLines([]string{string(shop.Editors), strings.Fields(page)[0]}, want)
+}
+
 // visit asks the gateway for a page, which is a path below /ipns or a word for another address.
 func (p storedPeer) visit(page string) (string, error) {
 	const domain = "www.example.org"
@@ -207,9 +231,10 @@ func (p storedPeer) signs(want []string) error {
 	return sameLines(got, want)
 }
 
-// hasAudit checks the audit log without the changes of pins, and the hash of the whole log.
+// hasAudit checks the audit log without the changes of pins, and the hash of the whole log. The
+// filter no-pins also leaves out the entries of frequent actions.
 func (p storedPeer) hasAudit(want []string) error {
-	got, err := p.auditLines("&no-pins=true")
+	filtered, err := p.auditLines("&no-pins=true")
 	if err != nil {
 		return err
 	}
@@ -217,9 +242,11 @@ func (p storedPeer) hasAudit(want []string) error {
 	if err != nil {
 		return err
 	}
-	got = append(got, fmt.Sprintf("%d entries with those of pins: %s", len(all),
-		shortHash(strings.Join(all, "\n")+"\n")))
-	return sameLines(got, want)
+	total := fmt.Sprintf("%d entries with those of pins: %s", len(all),
+		shortHash(strings.Join(all, "\n")+"\n"))
+	got, _ := partition(all, "-00000000-") // the ID of a pin's change has a position there
+	_, rare := partition(want, `-frequent"`)
+	return errors.Join(sameLines(append(got, total), want), sameLines(append(filtered, total), rare))
 }
 
 // auditLines returns the entries of the audit log that are as old as the archive.

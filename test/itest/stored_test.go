@@ -1,9 +1,7 @@
 package itest
 
 import (
-	"archive/tar"
 	"bytes"
-	"compress/gzip"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -19,8 +17,8 @@ import (
 	"time"
 )
 
-// TestStoredBefore starts peers with the data of each past release. Every peer must give the
-// answers of that release.
+// TestStoredBefore starts peers with the data of each past release, and restores a backup of 0.4.
+// Every peer must give the answers of that release.
 func TestStoredBefore(t *testing.T) {
 	t.Parallel()
 	for release, ports := range map[string]int{"0.1": 46000, "0.2": 14000, "0.3": 0} {
@@ -40,6 +38,30 @@ func TestStoredBefore(t *testing.T) {
 			}
 		})
 	}
+	// One archive has the cluster and its backup, because their blocks then compress to one copy.
+	archive := filepath.Join("testdata", "stored-by-"+commitOf(t, "0.4")+".tar.zst")
+	t.Run("0.4", func(t *testing.T) {
+		startStored(t, archive, 0).expectAnswers(t)
+	})
+	t.Run("backup of 0.4", func(t *testing.T) {
+		dir := t.TempDir()
+		unpack(t, archive, dir)
+		dir = filepath.Join(dir, "backup")
+		c := Start(t, "--dir", dir, "--peers", "1") // with the archive's secret
+		c.shell().must("restore", filepath.Join(dir, "backups")+"/")
+		c.useStoredToken()
+		c.expectAnswers(t)
+	})
+}
+
+// expectAnswers waits until each peer gives the answers in the cluster's directory.
+func (c *Cluster) expectAnswers(t *testing.T) {
+	t.Helper()
+	want := readAnswers(t, filepath.Join(c.Dir, "answers.txt"))
+	keys := readStoredKeys(t, filepath.Join(c.Dir, "credentials.json"))
+	for _, p := range c.Peers {
+		Eventually(t, time.Minute, func() error { return p.answersAsBefore(want, keys) })
+	}
 }
 
 // startStored starts the three peers of an archive on free ports. Its own began at ports, which is
@@ -58,12 +80,18 @@ func startStored(t *testing.T, archive string, ports int) *Cluster {
 	}
 	t.Cleanup(c.close)
 	c.RestartReady(c.Peers...)
+	c.useStoredToken()
+	return c
+}
+
+// useStoredToken sends all further requests with the admin token of the archive.
+func (c *Cluster) useStoredToken() {
+	c.t.Helper()
 	token, err := os.ReadFile(filepath.Join(c.Dir, "admin.token"))
 	if err != nil {
-		t.Fatal(err)
+		c.t.Fatal(err)
 	}
 	c.As(string(bytes.TrimSpace(token)))
-	return c
 }
 
 // prepareStored adds three peers with their stored settings, whose ports began at ports.
@@ -103,43 +131,6 @@ func relocate(settings []byte, dir string, from, base int) []byte {
 		out = append(out, line)
 	}
 	return []byte(strings.Join(out, ""))
-}
-
-func unpack(t *testing.T, archive, dir string) {
-	t.Helper()
-	file, err := os.Open(archive)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	plain, err := gzip.NewReader(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for files := tar.NewReader(plain); ; {
-		header, err := files.Next()
-		if errors.Is(err, io.EOF) {
-			return
-		}
-		if err == nil {
-			err = unpackOne(files, header, filepath.Join(dir, header.Name))
-		}
-		if err != nil {
-			t.Fatalf("unpack %s: %v", archive, err)
-		}
-	}
-}
-
-func unpackOne(content io.Reader, header *tar.Header, path string) error {
-	if header.Typeflag == tar.TypeDir {
-		return os.MkdirAll(path, 0o700)
-	}
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(file, content)
-	return errors.Join(err, file.Close())
 }
 
 // readAnswers reads a file with sections of lines. A section begins with "# " and its name.
