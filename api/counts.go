@@ -13,7 +13,7 @@ type PinCounts struct {
 	// Fewer counts held pins with some holders down.
 	Fewer int `json:"fewer"`
 	// AsOf is the time of the counts if they are not current. That happens while a peer compares its
-	// content with the pinset, is far behind with it, or runs a release before 0.4.
+	// content with the pinset, or is far behind with it.
 	AsOf time.Time `json:"as_of,omitzero"`
 }
 

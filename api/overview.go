@@ -144,7 +144,7 @@ const (
 	AlertUnplaced = "unplaced" // pins lack holders, and no member can take them
 	AlertDrain    = "drain"    // a drain cannot finish
 	AlertSettings = "settings" // the members' settings name different numbers of copies
-	AlertUpgrade  = "upgrade"  // transfers wait until all members are upgraded
+	AlertUpgrade  = "upgrade"  // only from release 0.4: transfers wait for an upgrade
 	AlertBackup   = "backup"   // backups are old, failing or damaged, or a restore cannot read one
 	AlertPurge    = "purge"    // purges of the CDN fail or wait
 )

@@ -11,8 +11,7 @@ type Transfers struct {
 	// SecondsLeft is the remaining time at that rate; 0: unknown.
 	SecondsLeft int64 `json:"seconds_left,omitempty"`
 
-	// Outdated names the members that must be upgraded before anything but missing copies is
-	// transferred.
+	// Outdated is always empty. Release 0.4 names its members of earlier releases here.
 	Outdated []string `json:"outdated,omitempty"`
 	Drains   []Drain  `json:"drains,omitempty"`
 	// Unplaced pins have fewer holders than their minimum, and no other member can take them.

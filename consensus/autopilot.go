@@ -226,8 +226,6 @@ type statsReply = struct {
 	LastContactMs int64
 	LastTerm      uint64
 	LastIndex     uint64
-	// TakesRequests is always true. Release 0.1 checks it before it calls ProposeFor.
-	TakesRequests bool
 }
 
 // statsOf asks a member for its log position. It returns nil if there is no response.
@@ -263,6 +261,5 @@ func (c *Consensus) ownStats() statsReply {
 		LastContactMs: c.Status().LastContact.Milliseconds(),
 		LastTerm:      term,
 		LastIndex:     c.raft.LastIndex(),
-		TakesRequests: true,
 	}
 }

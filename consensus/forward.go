@@ -75,11 +75,6 @@ type (
 // service is the RPC service that a peer offers to the others.
 type service struct{ c *Consensus }
 
-// Propose is ProposeFor without requests. Release 0.1 calls it.
-func (s *service) Propose(ctx context.Context, entry []byte, out *proposeReply) error {
-	return s.ProposeFor(ctx, forwarded{Entry: entry}, out)
-}
-
 // ProposeFor appends an entry to the log.
 func (s *service) ProposeFor(ctx context.Context, in forwarded, out *proposeReply) error {
 	from, _ := rpc.GetRequestSender(ctx) // there is none without a stream

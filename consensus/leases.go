@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -86,13 +85,6 @@ func (c leasing) Connected(member peer.ID) bool {
 	return c.host.Network().Connectedness(member) == network.Connected
 }
 
-func (c leasing) Outdated(ctx context.Context) ([]peer.ID, error) {
-	if c.opts.Outdated == nil {
-		return nil, nil
-	}
-	return c.opts.Outdated(ctx)
-}
-
 func (c leasing) Remaining(ctx context.Context, members []peer.ID) ([]time.Duration, error) {
 	times := new([]time.Duration)
 	var err error
@@ -112,9 +104,6 @@ func (c leasing) Remaining(ctx context.Context, members []peer.ID) ([]time.Durat
 
 func (c leasing) Confirm(ctx context.Context, member peer.ID, index uint64) error {
 	_, err := c.forward.call(ctx, member, c.closing, "Confirm", index, new(struct{}))
-	if rpc.IsServerError(errors.Unwrap(err)) { // it has no such method
-		return lease.ErrOutdated
-	}
 	return err
 }
 

@@ -64,8 +64,6 @@ type Options struct {
 	// ExpectsNoLeader reports that a leader has been missing for longer than an election takes. New
 	// and waiting calls to the leader then fail with ErrNoLeader. nil: they always wait.
 	ExpectsNoLeader func() bool
-	// Outdated returns the members of releases that lease only credentials. nil: there are none.
-	Outdated func(context.Context) ([]peer.ID, error)
 	// Frozen opens the state for stale reads only. The peer is not a member, and never campaigns. Host
 	// must be unreachable for other peers.
 	Frozen bool

@@ -217,16 +217,16 @@ func TestLateAndLostEntries(t *testing.T) {
 	}
 }
 
-// A follower of an earlier build forwards only the bytes of an entry.
-func TestAFollowerOfAnEarlierBuild(t *testing.T) {
+// The leader checks a forwarded entry, which need not come with requests.
+func TestForwardedEntryWithoutRequests(t *testing.T) {
 	w := newWitness()
 	tc := startCluster(t, 3, w.watch)
 	leader, followers := tc.leader()
 	client := rpc.NewClient(followers[0].opts.Host, forwardProtocol)
 	propose := func(entry []byte) (out proposeReply) {
 		t.Helper()
-		if err := client.CallContext(limit(t), leader.id, forwardService, "Propose", entry,
-			&out); err != nil {
+		if err := client.CallContext(limit(t), leader.id, forwardService, "ProposeFor",
+			forwarded{Entry: entry}, &out); err != nil {
 			t.Fatal(err)
 		}
 		return out
@@ -248,7 +248,7 @@ func TestAFollowerOfAnEarlierBuild(t *testing.T) {
 	}
 	var stats statsReply
 	if err := client.CallContext(limit(t), leader.id, forwardService, "Stats", struct{}{},
-		&stats); err != nil || stats.LastIndex < out.Index || !stats.TakesRequests {
+		&stats); err != nil || stats.LastIndex < out.Index {
 		t.Errorf("%+v, %v", stats, err)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/syncs"
-	"github.com/underlay/underlay/peer/compat"
 	"github.com/underlay/underlay/peer/link"
 )
 
@@ -26,7 +25,7 @@ type questions struct {
 	collect    *link.Question[struct{}, api.RepoGC]
 	recover    *link.Question[api.Cid, api.PinInfo]
 	recoverAll *link.Question[struct{}, []api.PinInfo]
-	size       *link.Question[api.Cid, uint64] // releases before 0.4 return an error
+	size       *link.Question[api.Cid, uint64]
 }
 
 func (p *Peer) openQuestions(context.Context) error {
@@ -47,18 +46,7 @@ func (p *Peer) openQuestions(context.Context) error {
 			}),
 		link.NewQuestion(p, "/node/pin/size", sizeTimeout, p.pinset.LocalSize),
 	}
-	p.questions.id.Fallback = compat.Call[struct{}, api.ID](p.host, "Cluster", "ID")
-	p.questions.collect.Fallback = compat.Call[struct{}, api.RepoGC](p.host, "Cluster", "RepoGCLocal")
-	p.questions.recover.Fallback = compat.Call[api.Cid, api.PinInfo](p.host, "PinTracker", "Recover")
-	p.questions.recoverAll.Fallback = func(ctx context.Context, id peer.ID,
-		_ struct{}) ([]api.PinInfo, error) {
-		return compat.RecoverAll(ctx, p.host, id)
-	}
-	end, err := compat.Serve(p.host, a, p.consensus.IsMember)
-	if err == nil {
-		p.onClose("calls of release 0.2", end)
-	}
-	return err
+	return nil
 }
 
 // askAll asks all members. Outside a cluster it fails.

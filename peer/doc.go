@@ -17,6 +17,6 @@
 //
 // Package members finds the other peers and founds the cluster, over the private network of package
 // link. Package pins changes pins; its folders choose the holders, query them and make the node
-// follow. The packages below shared replicate kubo's per-node state. Package compat supports
-// earlier releases. Features build on the parts that parts.go returns.
+// follow. The packages below shared replicate kubo's per-node state. Features build on the
+// parts that parts.go returns.
 package peer

@@ -64,10 +64,6 @@ func (a API) Rebalance(ctx context.Context, dry bool, each func(wire.Move) error
 			fmt.Errorf("ask the leader to rebalance: %w", err))
 	}
 	defer response.Body.Close()
-	if response.StatusCode == http.StatusNotFound {
-		return httperr.With(http.StatusConflict,
-			errors.New("pins are not transferred during an upgrade; upgrade the leader first"))
-	}
 	return readRebalance(response.Body, each)
 }
 

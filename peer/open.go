@@ -187,7 +187,6 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 		},
 		Outside:         p.whyOutside,
 		ExpectsNoLeader: p.expectsNoLeader,
-		Outdated:        p.outdatedIDs,
 		Frozen:          p.restored,
 		Now:             p.Now,
 		Observe:         p.opts.Observe,

@@ -34,8 +34,6 @@ func (p *Peer) openRemovals(context.Context) error {
 	r.running = link.NewQuestion(p, "/node/removals", link.QuestionTimeout, r.list)
 	r.withFiles = link.NewQuestion(p, "/node/files/whole", link.QuestionTimeout,
 		func(ctx context.Context, _ struct{}) (bool, error) { return p.files.Whole(ctx) })
-	// Releases before 0.4 cannot say, and follow the files like all members.
-	r.withFiles.Fallback = func(context.Context, peer.ID, struct{}) (bool, error) { return true, nil }
 	r.withdraw = link.NewQuestion(p, "/node/withdraw", link.QuestionTimeout, p.withdraw)
 	return nil
 }

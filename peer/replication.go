@@ -76,9 +76,6 @@ func (p *Peer) CheckCopies(ctx context.Context, c replication.Copies) error {
 	if err := c.Check(); err != nil {
 		return err
 	}
-	if err := p.checkUpgraded(ctx, "change the number of copies"); err != nil {
-		return err
-	}
 	cluster, err := p.members.Cluster(ctx)
 	if err != nil {
 		return err
@@ -98,11 +95,6 @@ func (p *Peer) CheckCopies(ctx context.Context, c replication.Copies) error {
 
 // SetDraining makes a member give its pins to the others, or ends that.
 func (p *Peer) SetDraining(ctx context.Context, id peer.ID, draining bool) error {
-	if draining {
-		if err := p.checkUpgraded(ctx, "drain a member"); err != nil {
-			return err
-		}
-	}
 	return p.members.SetDraining(ctx, id, draining)
 }
 

@@ -27,8 +27,8 @@ import (
 )
 
 const (
-	// Duration is the length of a lease. It starts just before the peer asks the leader. Releases
-	// before 0.4 use the same length for credentials, so it must not change.
+	// Duration is the length of a lease. It starts just before the peer asks the leader. Members of
+	// the previous release use the same length, so it must not change.
 	Duration = 2 * time.Second
 	// expiry is Duration with a margin for peers with slower clocks.
 	expiry = Duration + Duration/10
@@ -39,9 +39,6 @@ const (
 	// step is the pause between two attempts of a renewal, and the unit in which patience is counted.
 	step = 100 * time.Millisecond
 )
-
-// ErrOutdated is the answer of a member of a release before 0.4, which cannot confirm an entry.
-var ErrOutdated = errors.New("the member runs a release before 0.4")
 
 // Cluster is the consensus as a lease needs it.
 type Cluster interface {
@@ -57,12 +54,9 @@ type Cluster interface {
 	Others() []peer.ID
 	// Connected reports whether this peer has a connection to a member.
 	Connected(member peer.ID) bool
-	// Outdated returns the members of releases before 0.4. They lease only credentials, and
-	// acknowledge other changes without a wait.
-	Outdated(ctx context.Context) ([]peer.ID, error)
 	// Remaining returns the result of [Grants.Remaining] on the leader.
 	Remaining(ctx context.Context, members []peer.ID) ([]time.Duration, error)
-	// Confirm returns the result of [Lease.Confirm] on a member, or ErrOutdated.
+	// Confirm returns the result of [Lease.Confirm] on a member.
 	Confirm(ctx context.Context, member peer.ID, index uint64) error
 	// Expect calls [Lease.Expect] on a member.
 	Expect(ctx context.Context, member peer.ID)
@@ -87,7 +81,6 @@ type Lease struct {
 // grant is the result of one renewal.
 type grant struct {
 	since time.Time // zero: there was none
-	mixed bool      // some members run a release before 0.4
 }
 
 // New returns a lease that is not held yet. now is this machine's clock. The caller runs Serve.
@@ -130,8 +123,6 @@ func (l *Lease) Renew(ctx context.Context) error {
 	if err := l.updateDerived(); err != nil {
 		return err
 	}
-	outdated, err := l.cluster.Outdated(ctx)
-	next.mixed = err != nil || len(outdated) > 0
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if next.since.After(l.held.Load().since) {
@@ -189,7 +180,7 @@ func (l *Lease) Await(ctx context.Context) {
 // Revision returns a number that changes with the leased values. usable reports that Recent would
 // return nil without a wait.
 func (l *Lease) Revision() (revision uint64, usable bool) {
-	held := l.holds() && !l.held.Load().mixed
+	held := l.holds()
 	revision = l.cluster.LastLeased() // second, because a renewal may raise it
 	return revision, held && !l.expects(revision) || l.overdue.Load() && !l.cluster.HasLeader()
 }

@@ -18,10 +18,9 @@ import (
 // world is a cluster of this peer and one other member, in virtual time.
 type world struct {
 	Grants
-	leaderless, lagging, silent, outdated, oldLeader atomic.Bool
-	// The other member is connected; is wrongly taken for outdated; has joined in an entry that this
-	// peer has not applied.
-	connected, mistaken, joined atomic.Bool
+	leaderless, lagging, silent, leaderGone atomic.Bool
+	// The other member is connected; has joined in an entry that this peer has not applied.
+	connected, joined atomic.Bool
 
 	barriers, announcements atomic.Int64
 	changes                 atomic.Uint64
@@ -59,16 +58,9 @@ func (w *world) Others() []peer.ID {
 	return []peer.ID{other}
 }
 
-func (w *world) Outdated(context.Context) ([]peer.ID, error) {
-	if w.outdated.Load() || w.mistaken.Load() {
-		return w.Others(), nil
-	}
-	return nil, nil
-}
-
 func (w *world) Remaining(_ context.Context, members []peer.ID) ([]time.Duration, error) {
-	if w.oldLeader.Load() {
-		return nil, errors.New("no such method")
+	if w.leaderGone.Load() {
+		return nil, errors.New("no leader")
 	}
 	return w.Grants.Remaining(1, members), nil
 }
@@ -76,9 +68,6 @@ func (w *world) Remaining(_ context.Context, members []peer.ID) ([]time.Duration
 func (w *world) Confirm(context.Context, peer.ID, uint64) error {
 	if w.silent.Load() {
 		return errors.New("no answer")
-	}
-	if w.outdated.Load() {
-		return ErrOutdated
 	}
 	return nil
 }
@@ -109,26 +98,21 @@ func TestSettle(t *testing.T) {
 		facts string
 		want  time.Duration
 	}{
-		"all confirm":                   {"name/a", 0, "", 0},
-		"a value without a lease":       {"object/a", 0, "silent", 0},
-		"a silent member":               {"deny/a", 0, "silent", expiry},
-		"silent for a second":           {"ipns/a", time.Second, "silent", 1200 * time.Millisecond},
-		"down for long":                 {"access/a", time.Minute, "silent", 0},
-		"the leader cannot tell":        {"name/a", time.Minute, "silent oldLeader", expiry},
-		"an old member and a name":      {"name/a", 0, "outdated", 0},
-		"an old member and a user":      {"access/a", 0, "outdated", expiry},
-		"an idle old member and a user": {"access/a", time.Minute, "outdated connected", 0},
-		"a member just upgraded":        {"deny/a", 0, "silent mistaken", expiry},
-		"a member just joined":          {"name/a", 0, "silent joined", expiry},
-		"an idle member and a name":     {"name/a", time.Minute, "silent connected", 0},
-		"an idle member and a user":     {"access/a", time.Minute, "silent connected", expiry},
+		"all confirm":               {"name/a", 0, "", 0},
+		"a value without a lease":   {"object/a", 0, "silent", 0},
+		"a silent member":           {"deny/a", 0, "silent", expiry},
+		"silent for a second":       {"ipns/a", time.Second, "silent", 1200 * time.Millisecond},
+		"down for long":             {"access/a", time.Minute, "silent", 0},
+		"the leader cannot tell":    {"name/a", time.Minute, "silent leaderGone", expiry},
+		"a member just joined":      {"name/a", 0, "silent joined", expiry},
+		"an idle member and a name": {"name/a", time.Minute, "silent connected", 0},
+		"an idle member and a user": {"access/a", time.Minute, "silent connected", expiry},
 	} {
 		test := func(t *testing.T, w *world, l *Lease) {
 			w.Record(1, other)
 			time.Sleep(c.asked)
-			facts := map[string]*atomic.Bool{"silent": &w.silent, "outdated": &w.outdated,
-				"oldLeader": &w.oldLeader, "connected": &w.connected, "mistaken": &w.mistaken,
-				"joined": &w.joined}
+			facts := map[string]*atomic.Bool{"silent": &w.silent, "leaderGone": &w.leaderGone,
+				"connected": &w.connected, "joined": &w.joined}
 			for fact := range strings.FieldsSeq(c.facts) {
 				facts[fact].Store(true)
 			}
@@ -199,23 +183,6 @@ func TestWithoutALease(t *testing.T) {
 		time.AfterFunc(time.Second, func() { w.leaderless.Store(false) })
 		if took, err := timed(t, l.Recent); took < time.Second || err != nil {
 			t.Errorf("a short election was not waited out: took %s; error %v", took, err)
-		}
-	})
-}
-
-// An earlier release acknowledges a name without waiting, so each request asks the leader.
-func TestMixedCluster(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world, l *Lease) {
-		w.outdated.Store(true)
-		l.Await(t.Context())
-		before := w.barriers.Load()
-		err := errors.Join(l.Recent(t.Context()), l.Recent(t.Context()), l.Ensure(t.Context()))
-		if _, usable := l.Revision(); usable || err != nil || w.barriers.Load() != before+2 {
-			t.Errorf("usable %t, %d questions, error %v", usable, w.barriers.Load()-before, err)
-		}
-		w.leaderless.Store(true)
-		if err := l.Recent(t.Context()); err != nil {
-			t.Errorf("without a leader: %v", err)
 		}
 	})
 }

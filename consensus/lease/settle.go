@@ -2,7 +2,6 @@ package lease
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -44,15 +43,7 @@ func (l *Lease) settleWith(ctx context.Context, member peer.ID, index uint64,
 	if !credentials || !l.cluster.Connected(member) {
 		ctx = leased
 	}
-	for ctx.Err() == nil {
-		// Only the member itself knows its release for certain.
-		switch err := l.cluster.Confirm(ctx, member, index); {
-		case errors.Is(err, ErrOutdated) && credentials:
-			<-leased.Done()
-			return
-		case err == nil, errors.Is(err, ErrOutdated): // it leases nothing else
-			return
-		}
+	for ctx.Err() == nil && l.cluster.Confirm(ctx, member, index) != nil {
 		syncs.Sleep(ctx, step)
 	}
 }
@@ -71,7 +62,7 @@ func (l *Lease) remaining(ctx context.Context, members []peer.ID) []time.Duratio
 		return nil
 	}
 	times, err := l.cluster.Remaining(ctx, members)
-	if err != nil || len(times) != len(members) { // the leader is gone, or runs a release before 0.4
+	if err != nil || len(times) != len(members) { // the leader is gone
 		return slices.Repeat([]time.Duration{expiry}, len(members))
 	}
 	return times

@@ -30,7 +30,6 @@ tests:
       - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="unplaced"}', values: '0x444 1x6 0x50'}
       - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="drain"}', values: '0x444 1x6 0x50'}
       - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="settings"}', values: '0x444 1x6 0x50'}
-      - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="upgrade"}', values: '0x444 1x6 0x50'}
       - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="room"}', values: '0x444 1x6 0x50'}
       - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="backup"}', values: '0x444 1x6 0x50'}
       - {series: 'underlay_backup_age_seconds{cluster="prod", instance="one"}', values: '1800x500'}
@@ -74,7 +73,6 @@ tests:
       - {alertname: UnderlayPinsUnplaced, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayDrainStuck, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayCopiesSettingsDiffer, eval_time: 450m, exp_alerts: []}
-      - {alertname: UnderlayTransfersAwaitUpgrade, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayClusterFilling, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayDiskFull, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayDiskSlow, eval_time: 450m, exp_alerts: []}
@@ -570,19 +568,6 @@ tests:
             exp_annotations:
               summary: "The settings in cluster prod name different numbers of copies."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-settings-of-copies-differ
-  - name: UnderlayTransfersAwaitUpgrade
-    interval: 1m
-    input_series:
-      - {series: 'underlay_cluster_alerts{cluster="prod", instance="one", kind="upgrade"}', values: '1x130'}
-      - {series: 'underlay_cluster_alerts{cluster="prod", instance="two", kind="upgrade"}', values: '0x130'}
-    alert_rule_test:
-      - alertname: UnderlayTransfersAwaitUpgrade
-        eval_time: 122m
-        exp_alerts:
-          - exp_labels: {severity: warning, cluster: prod}
-            exp_annotations:
-              summary: "Cluster prod transfers no pins until all peers are upgraded."
-              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#transfers-wait-for-an-upgrade
   - name: UnderlayClusterFilling
     interval: 1m
     input_series:

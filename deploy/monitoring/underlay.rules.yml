@@ -200,14 +200,6 @@ groups:
         annotations:
           summary: "The settings in cluster {{ $labels.cluster }} name different numbers of copies."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-settings-of-copies-differ
-      - alert: UnderlayTransfersAwaitUpgrade
-        expr: |
-          max by (cluster) (underlay_cluster_alerts{kind="upgrade"}) > 0
-        for: 2h
-        labels: {severity: warning}
-        annotations:
-          summary: "Cluster {{ $labels.cluster }} transfers no pins until all peers are upgraded."
-          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#transfers-wait-for-an-upgrade
       - alert: UnderlayClusterFilling
         expr: |
           max by (cluster) (underlay_cluster_alerts{kind="room"}) > 0

@@ -17,7 +17,6 @@ func Open(p *peer.Peer, o Options) (*Guard, error) {
 		return nil, err
 	}
 	g.handOver = p.HandOver
-	g.checkPrivacy = p.CheckPrivacy
 	p.Replicated().NameAccounts(g.AccountName)
 	return g, nil
 }

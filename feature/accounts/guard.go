@@ -68,8 +68,6 @@ type Guard struct {
 
 	// handOver is peer.Peer.HandOver.
 	handOver func(ctx context.Context, from string, to consensus.Owner) (map[string]int, error)
-	// checkPrivacy is peer.Peer.CheckPrivacy.
-	checkPrivacy func(ctx context.Context, action string) error
 }
 
 // New returns a guard for the credentials in a registry. It knows the routes of the core and its

@@ -69,9 +69,6 @@ func (g *Guard) add(ctx context.Context, c *credential, w wire.GrantRequest) (wi
 	if err := c.apply(w, g.now()); err != nil {
 		return wire.Grant{}, err
 	}
-	if err := g.checkUpgraded(ctx, c, w); err != nil {
-		return wire.Grant{}, err
-	}
 	consensus.Describe(ctx, "create %s %q: %s%s", c, c.Name, strings.Join(c.scopeNames(), " and "),
 		c.s3Terms)
 	err := g.registry.change(ctx, func(e *edit) error {
@@ -170,9 +167,6 @@ func (g *Guard) update(r *http.Request, key string,
 		}
 		next := *old
 		if err := next.apply(w, g.now()); err != nil {
-			return err
-		}
-		if err := g.checkUpgraded(r.Context(), &next, w); err != nil {
 			return err
 		}
 		changed = &next

@@ -2,7 +2,6 @@ package accounts
 
 import (
 	"cmp"
-	"context"
 	"strings"
 
 	wire "github.com/underlay/underlay/api"
@@ -87,12 +86,4 @@ func (c *credential) applyS3Terms(w wire.GrantRequest) error {
 		return invalid("kind: it is for new buckets, and this key cannot create any; leave it out")
 	}
 	return nil
-}
-
-// checkUpgraded refuses a request for terms while a member would not know them.
-func (g *Guard) checkUpgraded(ctx context.Context, c *credential, w wire.GrantRequest) error {
-	if !hasS3Terms(w) || c.s3Terms == (s3Terms{}) {
-		return nil
-	}
-	return g.checkPrivacy(ctx, "limit an S3 key or choose its kind of bucket")
 }

@@ -93,7 +93,6 @@ func Open(p *peer.Peer, o Options) (*Backups, error) {
 	b.listings = link.NewQuestion(p, "/backups/listing", 0, b.listHere)
 	b.pieces = link.NewQuestion(p, "/backups/piece", patience, b.readHere)
 	b.needs = link.NewQuestion(p, "/backups/need", link.QuestionTimeout, b.needHere)
-	b.sightings.Fallback, b.needs.Fallback = sightOfEarlier, b.needOfEarlier
 	if err := b.removeCatalogs(); err != nil {
 		o.Logger.Warn("cannot remove the catalog of an earlier restore", "error", err)
 	}

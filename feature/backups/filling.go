@@ -3,7 +3,6 @@ package backups
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,13 +10,11 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/backups/vault"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
-	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 const (
@@ -48,8 +45,7 @@ func (b *Backups) endSources(ctx context.Context) error {
 		for _, s := range r.sources {
 			pause = min(pause, max(firstAsk, b.peer.Now().Sub(s.Since)/50))
 			restoring := r.running() && r.Job.ID == s.ID
-			// The leader alone would not do: it may run a release before 0.4.
-			if !restoring && (b.state.Leads() || s.Peer == b.peer.ID().String()) {
+			if !restoring && b.state.Leads() {
 				if err := b.review(ctx, s); err != nil {
 					return err
 				}
@@ -134,33 +130,6 @@ func (b *Backups) needHere(ctx context.Context, id *string) (n need, err error) 
 		}
 		return err
 	})
-	return n, err
-}
-
-// needOfEarlier answers for a member of a release before 0.4. That cannot read a source, so it gets
-// only the pins that other members hold too.
-func (b *Backups) needOfEarlier(ctx context.Context, member peer.ID, id *string) (n need, _ error) {
-	all, err := b.reserve.current()
-	s := supplyOf(all, *id)
-	if err != nil || s == nil {
-		return n, err
-	}
-	const unfinished = api.TrackerStatusError | api.TrackerStatusQueued | api.TrackerStatusPinning |
-		api.TrackerStatusUnexpectedlyUnpinned
-	err = s.use(ctx, func(ctx context.Context, seen supplyView) error {
-		return b.peer.API().StatusAll(ctx, unfinished, func(pin pinstatus.Status) error {
-			if pin.PeerMap[member.String()].Status&unfinished == 0 {
-				return nil
-			}
-			if whole, err := seen.reader.Whole(pin.Cid.Cid); !whole {
-				return err
-			}
-			return errFound
-		})
-	})
-	if errors.Is(err, errFound) {
-		return need{Why: "lacks pins, and needs an upgrade if no other peer holds them"}, nil
-	}
 	return n, err
 }
 

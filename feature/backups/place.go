@@ -144,9 +144,6 @@ func (b *Backups) look(ctx context.Context, q *lookout) (s sighting) {
 	return s
 }
 
-// sightOfEarlier answers for a member of a release before 0.4, which has no destination.
-func sightOfEarlier(context.Context, peer.ID, *lookout) (sighting, error) { return sighting{}, nil }
-
 // isMissing reports whether the directory or the bucket of a folder does not exist.
 func isMissing(ctx context.Context, f folder.Folder) (bool, error) {
 	_, err := f.List(ctx, "snapshots")

@@ -38,7 +38,7 @@ type Service struct {
 func Open(p *peer.Peer, o Options) (*Service, error) {
 	store := buckets.New(buckets.Options{State: p.Replicated(), Pins: p.Pinset(), Sites: o.Sites,
 		DAG: p.Node().DAG, Owner: o.Accounts.Owner, Now: p.Now, Documents: NewDocuments(o.Proxies),
-		CheckCopies: p.CheckCopies, CheckPrivacy: p.CheckPrivacy, Sealer: p.Secrets(),
+		CheckCopies: p.CheckCopies, Sealer: p.Secrets(),
 		DefaultKind: o.DefaultKind})
 	p.Replicated().FindInterimWith(store.InterimPins)
 	o.Sites.UseBuckets(store.FollowedBy)

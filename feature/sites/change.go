@@ -213,9 +213,6 @@ func (s *Sites) admit(ctx context.Context, n name, r request) error {
 	case who.Apart && r.Account != "":
 		return forbidden("only an administrator can hand a name over to another tenant")
 	}
-	if err := s.checkMembers(ctx, r); err != nil {
-		return err
-	}
 	if err := r.checkOver(n.Site, s.names()); err != nil || r.Hosts == nil {
 		return err
 	}
@@ -230,17 +227,6 @@ func (s *Sites) admit(ctx context.Context, n name, r request) error {
 		if err != nil {
 			return conflict("%s", err)
 		}
-	}
-	return nil
-}
-
-// checkMembers refuses settings that a member of 0.3 would ignore, and then drop.
-func (s *Sites) checkMembers(ctx context.Context, r request) error {
-	switch {
-	case r.Share != "":
-		return s.o.CheckUpgraded(ctx, "share a name")
-	case r.SPA != nil && *r.SPA:
-		return s.o.CheckUpgraded(ctx, "serve a single-page app")
 	}
 	return nil
 }

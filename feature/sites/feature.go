@@ -36,7 +36,7 @@ func Open(p *peer.Peer, o Options) (*Sites, error) {
 	}
 	s := newSites(parts{Options: o, State: p.Replicated(), IPNS: p.IPNS(), Keys: p.SharedKeys(),
 		Domains: domains.New(hosts), Certs: issued, Pins: p.Pinset(), DAG: p.Node().DAG, Now: p.Now,
-		CheckCopies: p.CheckCopies, CheckUpgraded: p.CheckPrivacy})
+		CheckCopies: p.CheckCopies})
 	p.UseSites(s)
 	return s, nil
 }

@@ -32,8 +32,6 @@ type parts struct {
 	Now     func() time.Time // by the clocks of all members
 	// CheckCopies returns an error unless the cluster can give existing content these copies.
 	CheckCopies func(context.Context, replication.Copies) error
-	// CheckUpgraded refuses an action while a member would drop editors and SPA from a record.
-	CheckUpgraded func(ctx context.Context, action string) error
 }
 
 // Sites has the published names of a cluster. Its methods act for the owner of their context, and

@@ -14,13 +14,10 @@ func encodeAction(ctx context.Context, a *consensus.Action) string {
 		"frequent": {strconv.FormatBool(a.Frequent)}, "actor": {consensus.ActorOf(ctx)}}.Encode()
 }
 
-// withAction is the inverse of encodeAction. Releases before 0.4 send only source and what.
+// withAction is the inverse of encodeAction.
 func withAction(ctx context.Context, sent url.Values) context.Context {
 	ctx = consensus.WithAction(ctx, &consensus.Action{What: sent.Get("what"),
 		Source: consensus.DecodeSource(sent.Get("source")), Frequent: sent.Get("frequent") == "true"})
 	consensus.Describe(ctx, "%s", sent.Get("detail"))
-	if sent.Has("actor") {
-		return consensus.WithActor(ctx, sent.Get("actor"))
-	}
-	return consensus.WithActor(ctx, consensus.OwnerOf(ctx).Name)
+	return consensus.WithActor(ctx, sent.Get("actor"))
 }

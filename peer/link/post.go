@@ -15,8 +15,6 @@ import (
 // ErrUnreachable means that a member returned no answer, or only a part of it.
 var ErrUnreachable = errors.New("it cannot be reached")
 
-var errNotFound = errors.New("404 Not Found")
-
 // Post sends a request to a member and returns the body of its answer. target is a path with
 // parameters.
 func Post(ctx context.Context, t http.RoundTripper, id peer.ID, target string,
@@ -50,7 +48,7 @@ func PostStream(ctx context.Context, t http.RoundTripper, id peer.ID, target str
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode == http.StatusNotFound {
-		return nil, fmt.Errorf("ask peer %s: %w", id, errNotFound)
+		return nil, fmt.Errorf("ask peer %s: 404 Not Found", id)
 	}
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10)) // as much as has arrived
 	failure := struct{ Message string }{string(bytes.TrimSpace(text))}

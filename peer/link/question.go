@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -52,9 +51,6 @@ type Members interface {
 // Both travel as JSON, with three exceptions. A []byte is sent unchanged. A struct Q becomes the
 // parameters of the URL, so its fields must be strings in JSON. An A of struct{} is the status 204.
 type Question[Q, A any] struct {
-	// Fallback, unless nil, asks members whose release does not serve the path.
-	Fallback func(context.Context, peer.ID, Q) (A, error)
-
 	members Members
 	path    string
 	timeout time.Duration
@@ -93,9 +89,6 @@ func (q *Question[Q, A]) Ask(ctx context.Context, id peer.ID, in Q) (out A, err 
 		return out, fmt.Errorf("encode the question %s: %w", q.path, err)
 	}
 	body, err = Post(ctx, q.members.Transport(), id, target, body)
-	if q.Fallback != nil && errors.Is(err, errNotFound) {
-		return q.Fallback(ctx, id, in)
-	}
 	if err != nil || isEmpty[A]() {
 		return out, err
 	}

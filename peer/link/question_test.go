@@ -81,10 +81,9 @@ func TestQuestionToAllMembers(t *testing.T) {
 				return fmt.Sprint(string(m.id), p), nil
 			})
 	}
-	question.Fallback = func(context.Context, peer.ID, page) (string, error) { return "fallback", nil }
 	answers, err := question.All(t.Context(), page{"a&b", 7})
 	wants := []string{"down: .*no route", "fails: .*out of order", "fine: fine{a&b 7}",
-		"old: fallback", "self: self{a&b 7}", "slow: .*deadline exceeded"}
+		"old: .*404 Not Found", "self: self{a&b 7}", "slow: .*deadline exceeded"}
 	if err != nil || len(answers) != len(wants) {
 		t.Fatalf("%+v, %v", answers, err)
 	}

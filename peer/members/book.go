@@ -153,9 +153,6 @@ func (p *Membership) announce(ctx context.Context) error {
 	}
 	for {
 		err := p.Announce(ctx)
-		if errors.Is(err, errEdgeTooEarly) {
-			return err
-		}
 		if err != nil && ctx.Err() == nil {
 			p.o.Logger.Debug("could not announce this peer's addresses; retrying", "error", err)
 		}
@@ -165,12 +162,8 @@ func (p *Membership) announce(ctx context.Context) error {
 	}
 }
 
-// Announce updates this peer's own record. It writes nothing if the record is unchanged, or if this
-// peer may not become an edge yet.
+// Announce updates this peer's own record. It writes nothing if the record is unchanged.
 func (p *Membership) Announce(ctx context.Context) error {
-	if err := p.checkBecomingEdge(ctx); err != nil {
-		return err
-	}
 	return p.setMember(ctx, p.self(ctx))
 }
 

@@ -20,7 +20,7 @@ func (p *Membership) Now() time.Time {
 	members, _ := p.o.Consensus.Peers(context.Background()) // none outside a cluster
 	for _, id := range members {
 		s, known := p.roster.latest(id)
-		if known && id != p.o.Host.ID() && !s.Time.IsZero() { // release 0.1 does not send it
+		if known && id != p.o.Host.ID() {
 			clocks = append(clocks, s.clock(now))
 		}
 	}

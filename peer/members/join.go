@@ -71,9 +71,6 @@ func (p *Membership) reportWaiting(why error) {
 }
 
 func (p *Membership) askToJoin(ctx context.Context, via peer.ID) error {
-	if err := p.checkJoinAsEdge(via); err != nil {
-		return fmt.Errorf("%w: %w", errWaiting, err)
-	}
 	self := p.self(ctx)
 	request := JoinRequest{Name: self.Name, Version: self.Version, Slot: self.Slot,
 		Machine: self.Machine, Tags: self.Tags, Edge: self.Edge, Voters: self.Voters,
@@ -117,11 +114,6 @@ func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 	}
 	if reason := p.copyInItsPlace(ctx, caller); reason != "" {
 		return JoinReply{Refused: reason, Twin: true}, nil
-	}
-	if in.Edge {
-		if err := p.checkEdgeAllowed(ctx); err != nil {
-			return JoinReply{}, err
-		}
 	}
 	joining := member{ID: caller, Name: in.Name, Version: in.Version, Slot: in.Slot,
 		Machine: in.Machine, Tags: in.Tags, Edge: in.Edge, Voters: in.Voters, Copies: in.Copies}

@@ -20,10 +20,10 @@ type Capacity struct {
 	Room  uint64 // bytes of blocks that it could still store
 	Queue int    // pins that wait to be fetched
 	// Size is its space for blocks, and Used the part that its pins and the files need. Stuck reports
-	// pins that do not fit. Releases before 0.4 omit them.
+	// pins that do not fit.
 	Size, Used uint64
 	Stuck      bool
-	// Fetching is set while a new member fetches its pins. Releases before 0.3 omit it.
+	// Fetching is set while a new member fetches its pins.
 	Fetching bool
 	Tags     map[string]string // such as its zone
 	Edge     bool              // it neither votes nor holds pins

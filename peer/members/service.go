@@ -29,8 +29,6 @@ type Hello struct {
 	Members   []peer.ID       // of that cluster
 	Genesis   []peer.ID       // its vote for the first members, see package genesis
 
-	// Members of earlier releases may omit the following fields.
-
 	Capacity Capacity  `codec:"Standing"`
 	Time     time.Time // by the sender's clock
 	Pins     uint64    // number of pins in that cluster
@@ -46,8 +44,8 @@ type Hello struct {
 // Life identifies a process among those with the same identity.
 type Life struct {
 	Process string
-	Started time.Time     // by its own clock
-	Age     time.Duration // releases before 0.3 omit it
+	Started time.Time // by its own clock
+	Age     time.Duration
 }
 
 // startTime returns the start time on this machine's clock, if possible.
@@ -65,17 +63,17 @@ type JoinRequest struct {
 	Addrs   []api.Multiaddr // for the other peers
 	Slot    string          // see member
 	Machine string
-	// These decide about its vote. Releases before 0.4 omit them.
+	// These decide about its vote.
 	Tags   map[string]string
 	Edge   bool
 	Voters int
-	Copies *replication.Copies // see member; releases before 0.4 omit it too
+	Copies *replication.Copies // see member
 }
 
 // JoinReply answers a JoinRequest.
 type JoinReply struct {
 	Refused string // the reason; empty: the caller is a member now
-	Twin    bool   // the reason is another process with its identity; releases before 0.4 omit it
+	Twin    bool   // the reason is another process with its identity
 	Members []peer.ID
 }
 

@@ -61,13 +61,9 @@ type derived struct {
 }
 
 func newCounter(pins Pins, peers link.Members, logger *slog.Logger) *counter {
-	c := &counter{pins: pins, logger: logger, recount: newRecounter(pins, logger),
+	return &counter{pins: pins, logger: logger, recount: newRecounter(pins, logger),
 		backlogs: link.NewQuestion(peers, "/node/backlog", link.QuestionTimeout, pins.BacklogAt),
 		turn:     make(chan struct{}, 1)}
-	c.backlogs.Fallback = func(context.Context, peer.ID, uint64) (reconcile.Backlog, error) {
-		return reconcile.Backlog{}, nil // unknown
-	}
-	return c
 }
 
 // count returns the count for these members, sorted by ID, or nil if it is not known in time.

@@ -37,11 +37,6 @@ func (o draft) transferAlerts() (found []wire.Alert) {
 					"--cancel " + d.Peer + "\" ends it."})
 		}
 	}
-	if len(t.Outdated) > 0 && o.placesPins() {
-		found = append(found, wire.Alert{Kind: wire.AlertUpgrade,
-			Text:   "Pins are not drained, balanced or spread over zones during an upgrade.",
-			Repair: "Upgrade " + strings.Join(t.Outdated, ", ") + "."})
-	}
 	return found
 }
 

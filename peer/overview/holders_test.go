@@ -56,11 +56,9 @@ func TestAlertsAboutHolders(t *testing.T) {
 		kinds  string // with ! for a grave one
 		says   string
 	}{
-		"all is well": {func(*draft) {}, "", ""},
-		"crowded":     {leaderReports(wire.Transfers{Crowded: 3}), "zones", "3 pins have several"},
-		"unplaced":    {leaderReports(wire.Transfers{Unplaced: 1}), "unplaced", "1 pin has too few"},
-		"upgrade": {leaderReports(wire.Transfers{Outdated: []string{"p"}}), "upgrade",
-			"Upgrade p."},
+		"all is well":     {func(*draft) {}, "", ""},
+		"crowded":         {leaderReports(wire.Transfers{Crowded: 3}), "zones", "3 pins have several"},
+		"unplaced":        {leaderReports(wire.Transfers{Unplaced: 1}), "unplaced", "1 pin has too few"},
 		"a running drain": {draining(wire.Drain{Pins: 4}), "", ""},
 		"a drain without room": {draining(wire.Drain{NoRoom: 4}),
 			"drain", "peer2 cannot finish: no other peer that answers has room for 4 pins"},

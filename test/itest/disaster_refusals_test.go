@@ -1,13 +1,9 @@
 package itest
 
 import (
-	"fmt"
-	"net/http"
 	"path/filepath"
 	"testing"
 	"time"
-
-	wire "github.com/underlay/underlay/api"
 )
 
 // A destination that cannot be used gives an error with the reason, and nothing changes.
@@ -66,55 +62,4 @@ func TestDestinationOfAnAbsentPeer(t *testing.T) {
 	for _, command := range []string{"backup", "backups", "restore"} {
 		s.user(s.Peers[0]).fails(command, "peer3", "does not answer")
 	}
-}
-
-// A member of the previous release knows no backups. It disturbs neither a backup nor a restore,
-// even as the leader.
-func TestBackupsWithAnOldMember(t *testing.T) {
-	t.Parallel()
-	old, d, s := releaseProgram(t, "0.3"), newDirectory(t), newSite(t, 3)
-	start := func() (p *Peer) {
-		s.Peers[0].program = old
-		for _, p := range s.Peers[1:] {
-			p.env = []string{"UNDERLAY_BACKUP_TO=" + d.to, "UNDERLAY_BACKUP_EVERY=0s"}
-		}
-		s.found(3)
-		s.makeLeader(s.Peers[0])
-		return s.Peers[1]
-	}
-	p := start()
-	everywhere := s.Peers[0].mustAdd(t, []byte("on all peers"), "")
-	s.must(nil, s.Peers[0].WriteFile("/a", []byte("a file")))
-	single := s.Peers[0].mustAdd(t, []byte("on the old member"), "pin=false")
-	s.must(p.Do(http.MethodPost, fmt.Sprintf("/pins/%s?replication=1&user-allocations=%s", single,
-		s.Peers[0].ID)))
-	s.awaitHeld()
-	s.backUp(p)
-	s.expectIntact(p)
-	s.must(p.RPC("pin/rm", single)) // after a restore, the old member may be its only holder again
-	s.backUp(p)
-
-	s.loseAll()
-	p = start()
-	s.job(p, wire.BackupRequest{Kind: wire.JobRestore, Wait: true})
-	s.backUp(p)
-	d.remove()
-	s.must(nil, s.allHeld())
-	for _, p := range s.Peers {
-		s.expectServed(p, everywhere, []byte("on all peers"))
-		s.must(p.ReadFile("/a"))
-	}
-}
-
-// makeLeader lets one of three peers win an election, against a peer that has missed a change.
-func (s *site) makeLeader(p *Peer) {
-	others := s.others(p)
-	s.Stop(others[0])
-	s.AwaitReady(s.running()...)
-	s.must(p.Do(http.MethodDelete, "/pins/"+p.mustAdd(s.t, []byte("a change"), "")))
-	s.Stop(others[1])
-	s.RestartReady(others[0])
-	s.RestartReady(others[1])
-	s.awaitMembers()
-	s.t.Logf("the leader is %s", s.leader().Name)
 }

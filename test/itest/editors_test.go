@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -67,40 +66,4 @@ func TestColleaguesShareAName(t *testing.T) {
 	}
 	admin.must("account", "give", "anna", "cluster")
 	admin.says("audit", " to the operator")
-}
-
-// A member of the previous release would drop editors and SPA. It reads all other new fields.
-func TestSharingWaitsForTheUpgrade(t *testing.T) {
-	c, _ := startRelease(t, "0.3")
-	for _, p := range c.Peers[:2] {
-		c.switchTo(p, "")
-	}
-	c.As(mustToken(t, c.Peers[0], `"admin"`))
-	_, _, err := c.Peers[0].MakeToken("ben", `"add","pin"`)
-	c.must(nil, err)
-	upgraded, old := c.Peers[0].REST+"/names/shop", c.Peers[2]
-	change := func(body string) error {
-		_, err := c.Peers[0].post(upgraded, body)
-		return err
-	}
-	for _, text := range []string{"one", "two", "one"} {
-		c.must(nil, change(`{"cid":"`+InlineCID(text)+`","file":"a.txt"}`))
-	}
-	settings := []string{`{"share":"ben"}`, `{"spa":true}`}
-	for _, body := range settings {
-		if err := change(body); err == nil || !strings.Contains(err.Error(), "upgrade peer3 first") {
-			t.Errorf("%s during the upgrade: %v", body, err)
-		}
-	}
-	var history []struct{ Did string }
-	c.must(nil, old.get("/names/shop/history", &history))
-	if len(history) != 3 {
-		t.Errorf("the old member reads the history %+v", history)
-	}
-	c.must(old.post(old.REST+"/names/shop", `{"return":"previous"}`))
-	c.must(nil, c.allShow("two", "/ipns/shop"))
-	c.switchTo(old, "")
-	for _, body := range settings {
-		Eventually(t, time.Minute, func() error { return change(body) })
-	}
 }

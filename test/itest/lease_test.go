@@ -57,20 +57,3 @@ func TestNamesOnASuspendedFollower(t *testing.T) {
 	Eventually(t, time.Minute, func() error { return c.allShow("two", "/ipns/later/", key) })
 	c.RestartReady(followers[0])
 }
-
-// A name that is published through a member of either release is on all gateways at once.
-func TestNamesDuringUpgrade(t *testing.T) {
-	c, _ := startRelease(t, "0.3")
-	texts := []string{"one", "two"}
-	cids := []string{c.add(c.Peers[0], []byte("one"), ""), c.add(c.Peers[0], []byte("two"), "")}
-	for _, upgraded := range c.Peers {
-		c.switchTo(upgraded, "")
-		began := time.Now()
-		const changes = 12
-		for i := range changes {
-			c.must(c.Peers[i%3].post("/names/site", fmt.Sprintf(`{"cid": %q}`, cids[i%2])))
-			c.must(nil, c.allShow(texts[i%2], "/ipns/site/", "/ipns/site/"))
-		}
-		t.Logf("FIGURE after the upgrade of %s: %v a change", upgraded.Name, time.Since(began)/changes)
-	}
-}

@@ -213,39 +213,3 @@ func TestNamesInBackups(t *testing.T) {
 		t.Errorf("the name has not got its claims back: %v, %v", pins, err)
 	}
 }
-
-// A member of 0.2 knows names only by their IPNS records.
-func TestNamesWithTheEarlyRelease(t *testing.T) {
-	program, c := releaseProgram(t, "0.2"), newCluster(t)
-	old := c.prepareThree()[0]
-	old.program = program
-	t.Cleanup(c.close)
-	c.RestartReady(c.Peers...)
-	p := c.Peers[1]
-	c.As(mustToken(t, p, `"admin"`))
-	link := "/ipns/" + old.keyCommand(t, "key/gen", "site").Id
-	publish := func(text string) {
-		c.must(old.RPC("name/publish", InlineCID(text), "key=site", "offline=true", "allow-offline=true"))
-		c.must(nil, c.allShow(text, link))
-	}
-	publish("one")
-	c.must(p.post("/names/site", fmt.Sprintf(`{"cid": %q}`, InlineCID("two"))))
-	c.must(nil, c.allShow("two", link))
-	publish("three")
-	c.must(p.post("/names/site", `{"return": "previous"}`))
-	c.must(nil, c.allShow("two", link))
-
-	c.must(p.post("/names/site", `{"gone": true, "content": true}`))
-	if got, _ := old.Fetch(link); string(got) == "two" {
-		t.Error("the old member serves a name that was taken down")
-	}
-	status, err := old.Try(http.MethodPost, "/add", mustToken(t, p, `"publish:site"`))
-	if status != http.StatusForbidden {
-		t.Errorf("a token for one name at the old member: %d, %v", status, err)
-	}
-	c.must(p.post("/names/site", `{"gone": false}`))
-	c.Stop(old)
-	old.program = ""
-	c.RestartReady(old)
-	Eventually(t, time.Minute, func() error { return c.allShow("two", link, "/ipns/site") })
-}

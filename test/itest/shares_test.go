@@ -155,34 +155,3 @@ func expectNoTrace(t *testing.T, c *Cluster, logged map[*Peer]int, id, address s
 		}
 	}
 }
-
-// A key with limits needs all members upgraded, and a member that is rolled back refuses it.
-func TestLimitedKeysDuringUpgrade(t *testing.T) {
-	c, old := startRelease(t, "0.3")
-	first, last, port := c.Peers[0], c.Peers[2], FreePorts(t)
-	last.env = []string{"UNDERLAY_S3_LISTEN=" + localAddr(port)}
-	c.switchTo(first, "")
-	var full, limited wire.S3Key
-	first.postFor(t, "/access/s3keys", `{}`, &full)
-	for _, terms := range []string{`{"kind": "private"}`, `{"objects_only": true}`} {
-		for method, path := range map[string]string{"POST": "", "PUT": "/" + full.ID} {
-			_, err := first.send(method, "/access/s3keys"+path, strings.NewReader(terms), "")
-			if err == nil || !strings.Contains(err.Error(), "during an upgrade") {
-				t.Errorf("%s %s: got %v, want a refusal", method, terms, err)
-			}
-		}
-	}
-	c.switchTo(c.Peers[1], "")
-	c.switchTo(last, "")
-	Eventually(t, time.Minute, func() error {
-		_, err := first.post("/access/s3keys", `{"kind": "on-ipfs"}`)
-		return err
-	})
-	first.postFor(t, "/access/s3keys", `{"no_delete": true}`, &limited)
-	c.switchTo(last, old)
-	c.must(s3Client(localURL(port), full).ListBuckets(t.Context(), nil))
-	_, err := s3Client(localURL(port), limited).ListBuckets(t.Context(), nil)
-	if err == nil || !strings.Contains(err.Error(), "InvalidAccessKeyId") {
-		t.Errorf("the earlier release: got %v, want an unknown key", err)
-	}
-}

@@ -79,26 +79,3 @@ func TestTenants(t *testing.T) {
 		}
 	}
 }
-
-// A leader of the early release never writes a tenant's file into the shared tree. A peer that
-// goes back to that release can still show its history.
-func TestTenantsDuringAnUpgrade(t *testing.T) {
-	c, old := startRelease(t, "0.2")
-	c.learnIDs()
-	admin := mustToken(t, c.Peers[0], `"admin"`)
-	c.As(admin)
-	p := c.others(c.leader())[0]
-	c.switchTo(p, "")
-	c.must(p.send(http.MethodPut, "/access/tenants", strings.NewReader(`{"on": true}`), ""))
-	c.As(mustToken(t, p, `"add", "pin"`))
-	c.add(p, []byte("a tenant's pin"), "")
-	if err := p.WriteFile("/private", []byte("a tenant's file")); err == nil {
-		t.Error("a tenant's file is acknowledged, although most peers would not keep it")
-	}
-	c.As(admin)
-	if text, err := p.ReadFile("/private"); err == nil {
-		t.Errorf("the shared tree has %q", text)
-	}
-	c.switchTo(p, old)
-	c.must(p.Do(http.MethodGet, p.API+"/ui/history"))
-}

@@ -124,7 +124,7 @@ func awaitDrain(ctx context.Context, s *session, id string) (wire.Drain, error) 
 }
 
 // removeDrained drains a member as far as that is possible, and removes it. A member that is down
-// is removed at once, and so is any during an upgrade. The removal itself guards the last copies.
+// is removed at once, and so is one that cannot be drained. The removal guards the last copies.
 func removeDrained(ctx context.Context, s *session, id string) error {
 	o, err := s.api.Overview(ctx)
 	if err != nil {

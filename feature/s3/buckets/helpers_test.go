@@ -23,7 +23,7 @@ func storeOf(t testing.TB, p *peer.Peer) *Store {
 	check(t, err)
 	s := New(Options{State: p.Replicated(), Pins: p.Pinset(), Sites: names,
 		DAG: p.Node().DAG, Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} },
-		Now: p.Now, CheckCopies: p.CheckCopies, CheckPrivacy: p.CheckPrivacy, Sealer: p.Secrets(),
+		Now: p.Now, CheckCopies: p.CheckCopies, Sealer: p.Secrets(),
 		Documents: noReaders{}})
 	p.Replicated().FindInterimWith(s.InterimPins)
 	return s

@@ -32,11 +32,11 @@ func (s Settings) isOtherKind(o Object) bool {
 	return o.Exists() && o.IsPrivate() != s.wantsPrivate(o)
 }
 
-// needsPrivacy reports whether members of 0.3 must keep out of the bucket.
+// needsPrivacy reports whether the bucket's record has version 2.
 func (s Settings) needsPrivacy() bool { return s.HadPrivate || s.Documents[AccessBlock] != "" }
 
-// settingsCodec gives the record of such a bucket a version that release 0.3 refuses to read. A
-// member that is rolled back then neither serves ciphertext nor stores plaintext.
+// settingsCodec gives the record of such a bucket a version that release 0.3 refuses to read. That
+// release would serve ciphertext and store plaintext.
 func settingsCodec() records.Codec[Settings] {
 	first, second := records.JSON[Settings](1), records.JSON[Settings](2)
 	return records.Codec[Settings]{
@@ -55,15 +55,12 @@ func settingsCodec() records.Codec[Settings] {
 	}
 }
 
-// checkKind returns an error unless the cluster can have a bucket of a kind.
-func (s *Store) checkKind(ctx context.Context, kind Kind) error {
-	switch kind {
-	case "", OnIPFS:
-		return nil
-	case Private:
-		return s.o.CheckPrivacy(ctx, "have private objects or public access blocks")
+// checkKind returns an error for an unknown kind. An empty one is the default.
+func checkKind(kind Kind) error {
+	if kind != "" && kind != Private && kind != OnIPFS {
+		return fmt.Errorf("%.20q: %w", kind, ErrBadKind)
 	}
-	return fmt.Errorf("%.20q: %w", kind, ErrBadKind)
+	return nil
 }
 
 // SetKind chooses the kind of the bucket. It holds for new objects at once, and the leader rewrites
@@ -120,15 +117,11 @@ func (b *Bucket) followKind(ctx context.Context, before Settings) ([]pinset.Op, 
 		return nil, ErrNeedsIPFS
 	case b.Site.On && b.IsPrivate():
 		return nil, ErrIsWebsite
-	case b.Kind != "" && b.Kind != Private && b.Kind != OnIPFS:
-		return nil, fmt.Errorf("%.20q: %w", b.Kind, ErrBadKind)
+	}
+	if err := checkKind(b.Kind); err != nil {
+		return nil, err
 	}
 	b.HadPrivate = b.HadPrivate || b.IsPrivate()
-	if b.needsPrivacy() && !before.needsPrivacy() {
-		if err := b.s.checkKind(ctx, Private); err != nil {
-			return nil, err
-		}
-	}
 	if b.IsPrivate() == before.IsPrivate() {
 		return nil, nil
 	}

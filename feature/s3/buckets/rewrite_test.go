@@ -3,7 +3,6 @@ package buckets
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -249,14 +248,14 @@ func TestEarlierReleasesKeepOut(t *testing.T) {
 		},
 	} {
 		b := s.Make(t, name, Settings{})
-		for i, refusal := range []error{errors.New("outdated"), nil} {
-			s.o.CheckPrivacy = func(context.Context, string) error { return refusal }
-			err := use(b)
+		expectVersion := func(version int) {
 			stored, _ := s.o.State.Value(ctx, s.buckets.Prefix+name)
-			version := fmt.Appendf(nil, `{"version":%d`, i+1)
-			if !errors.Is(err, refusal) || !bytes.HasPrefix(stored.Data, version) {
-				t.Errorf("%s with %v: got %v and the record %s", name, refusal, err, stored.Data)
+			if !bytes.HasPrefix(stored.Data, fmt.Appendf(nil, `{"version":%d`, version)) {
+				t.Errorf("%s: got the record %s, want version %d", name, stored.Data, version)
 			}
 		}
+		expectVersion(1)
+		check(t, use(b))
+		expectVersion(2)
 	}
 }

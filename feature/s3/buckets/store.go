@@ -38,10 +38,8 @@ type Options struct {
 	Documents Documents
 	// CheckCopies returns an error unless the cluster can give existing content these copies.
 	CheckCopies func(context.Context, replication.Copies) error
-	// CheckPrivacy refuses an action while a member does not know private objects.
-	CheckPrivacy func(ctx context.Context, action string) error
-	Sealer       Sealer
-	DefaultKind  Kind // of a bucket that is created without one; may be empty
+	Sealer      Sealer
+	DefaultKind Kind // of a bucket that is created without one; may be empty
 }
 
 // Store manages a cluster's buckets. It is safe for concurrent use.
@@ -187,7 +185,7 @@ func (s *Store) Create(ctx context.Context, name string, with Settings) error {
 		}
 	}
 	with.Kind = cmp.Or(with.Kind, s.o.DefaultKind)
-	if err := s.checkKind(ctx, with.Kind); err != nil {
+	if err := checkKind(with.Kind); err != nil {
 		return err
 	}
 	with.HadPrivate = with.Kind == Private

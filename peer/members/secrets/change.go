@@ -41,7 +41,7 @@ const (
 // Member reports which secret a member has.
 type Member struct {
 	Name      string
-	Mark      string // see link.Mark; empty: the member runs a release before 0.3
+	Mark      string // see link.Mark; empty: the member has just joined
 	Connected bool
 }
 
@@ -177,10 +177,10 @@ func (s *Secrets) change(ctx context.Context, secret []byte) error {
 }
 
 // replace commits the ring that edit returns for the current one, and adopts it here. All members
-// must support rings.
+// must have recorded their secret.
 func (s *Secrets) replace(ctx context.Context, edit func(ring) (ring, error)) error {
 	_, err := s.state.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
-		if err := s.checkReleases(ctx); err != nil {
+		if err := s.checkRecorded(ctx); err != nil {
 			return nil, err
 		}
 		stored, err := s.table().Get(ctx, ringID)
@@ -214,23 +214,22 @@ func (s *Secrets) replace(ctx context.Context, edit func(ring) (ring, error)) er
 	return s.follow()
 }
 
-// checkReleases refuses a change while a member runs a release before 0.3.
-func (s *Secrets) checkReleases(ctx context.Context) error {
+// checkRecorded refuses a change while the secret of a member is unknown.
+func (s *Secrets) checkRecorded(ctx context.Context) error {
 	members, err := s.members.SecretsOfMembers(ctx)
 	if err != nil {
 		return err
 	}
-	var older []string
+	var unknown []string
 	for _, m := range members {
 		if m.Mark == "" {
-			older = append(older, m.Name)
+			unknown = append(unknown, m.Name)
 		}
 	}
-	if len(older) == 0 {
+	if len(unknown) == 0 {
 		return nil
 	}
-	slices.Sort(older)
-	return refused(fmt.Errorf("some members have just joined or run a release before 0.3: %s; retry "+
-		"in a moment, upgrade them, or remove those that are gone for good",
-		strings.Join(older, ", ")))
+	slices.Sort(unknown)
+	return refused(fmt.Errorf("some members have just joined: %s; retry in a moment, or remove "+
+		"those that are gone for good", strings.Join(unknown, ", ")))
 }

@@ -8,8 +8,6 @@
 // secret and then adopts the new one. A former secret never becomes current again, even if some
 // peer's settings still have it.
 //
-// Not promised: a change while a member runs a release before 0.3, which knows one secret only.
-//
 // Start reading at ring.go, then change.go. Package link has the connections.
 package secrets
 

@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// Lends reports whether a member can be asked for a loan. Releases before 0.4 report no size.
+// Lends reports whether a member can be asked for a loan. Its size must be known.
 func Lends(m placement.Member) bool {
 	return m.Presence == placement.Alive && !m.Edge && m.Size > 0
 }

@@ -7,7 +7,7 @@
 // outcome of its pin is known. A lender never borrows for a borrower.
 //
 // Not promised: that a request survives the loss of its lender, or that content may be larger than
-// the room of one member. Members of releases before 0.4 do not lend.
+// the room of one member.
 //
 // Start reading at [Begin]; serve.go is the lender's side.
 package borrow

@@ -110,10 +110,6 @@ func (w *Live) Look(ctx context.Context) (Situation, error) {
 	if err != nil {
 		return Situation{}, err
 	}
-	s.Outdated, err = w.o.Members.Outdated(ctx)
-	if err != nil {
-		return Situation{}, err
-	}
 	return s, nil
 }
 

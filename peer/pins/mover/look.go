@@ -3,7 +3,6 @@ package mover
 import (
 	"context"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -21,7 +20,6 @@ func (m *Mover) look(ctx context.Context) (Situation, error) {
 		return Situation{}, err
 	}
 	s.Members = slices.Clone(s.Members)
-	s.Outdated = maps.Clone(s.Outdated)
 	m.markLost(s)
 	m.ledger = m.ledger.unreported(s.Cluster)
 	for _, e := range m.ledger {
@@ -69,7 +67,6 @@ func (m *Mover) markLost(s Situation) {
 		missing[member.ID] = since
 		if s.LostAfter > 0 && now.Sub(since) > s.LostAfter {
 			s.Members[i].Presence = placement.Lost
-			delete(s.Outdated, member.ID)
 		}
 	}
 	m.missing = missing
@@ -78,8 +75,7 @@ func (m *Mover) markLost(s Situation) {
 // signature changes when the members or an operator's decisions do.
 func (s Situation) signature() string {
 	var b strings.Builder
-	fmt.Fprint(&b, s.Rules.Default, s.Rules.Agreed, s.Rules.Commanded, s.Pace, len(s.Outdated),
-		len(s.Heirs), s.Uneven())
+	fmt.Fprint(&b, s.Rules.Default, s.Rules.Agreed, s.Rules.Commanded, s.Pace, len(s.Heirs), s.Uneven())
 	for _, m := range s.Members {
 		fmt.Fprint(&b, []any{string(m.ID), m.Tags, m.Presence == placement.Alive, m.Stores(),
 			m.Draining, m.Stuck, m.Room > 0})

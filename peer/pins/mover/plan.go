@@ -60,9 +60,7 @@ func (p *planner) plan(stored pinset.Entry, s Situation) move {
 		return move{}
 	}
 	mv := move{Entry: stored, weight: stored.Bytes + overhead}
-	if len(s.Outdated) == 0 {
-		mv.Entry, mv.renumbered = s.Rules.Apply(stored)
-	}
+	mv.Entry, mv.renumbered = s.Rules.Apply(stored)
 	if mv.Pin.IsPinEverywhere() {
 		if !stored.Pin.IsPinEverywhere() {
 			mv.step = toEverywhere(stored, s)
@@ -82,9 +80,6 @@ func (p *planner) plan(stored pinset.Entry, s Situation) move {
 	pin.Failing = mv.failing
 	pin.Along = p.families[stored.Family]
 	mv.step = placement.Next(pin, s.Cluster)
-	if len(s.Outdated) > 0 && mv.step.Why != placement.Repair {
-		mv.step = placement.Step{}
-	}
 	if pin.Along.From != "" && slices.Contains(mv.step.Add, pin.Along.To) {
 		mv.weight = overhead // the blocks have moved with an earlier version
 	}

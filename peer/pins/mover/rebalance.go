@@ -22,7 +22,6 @@ const (
 
 var (
 	errSlowCaller = errors.New("the client reads the transfers too slowly; call again to continue")
-	errUpgrading  = errors.New("pins are not transferred during an upgrade")
 	errDeposed    = httperr.With(http.StatusServiceUnavailable,
 		errors.New("the leader has changed; call again to continue"))
 )
@@ -78,9 +77,6 @@ func (m *Mover) lookOnRequest(ctx context.Context) (Situation, error) {
 	defer m.mu.Unlock()
 	s, err := m.look(ctx)
 	if err != nil {
-		return Situation{}, err
-	}
-	if err := s.Outdated.Refuse(errUpgrading); err != nil {
 		return Situation{}, err
 	}
 	s.Band = placement.Band

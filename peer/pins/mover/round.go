@@ -177,7 +177,7 @@ func (m *Mover) endRound(s Situation) {
 
 // nextStage returns a later stage that may find work.
 func (r *round) nextStage(s Situation, requested bool) (_ stage, found bool) {
-	if !r.movable || !s.Settled() || len(s.Outdated) > 0 {
+	if !r.movable || !s.Settled() {
 		return 0, false
 	}
 	switch {

@@ -101,8 +101,7 @@ func (m *Mover) publish(s Situation) {
 		return
 	}
 	t := &wire.Transfers{Pins: p.last.pins, Bytes: p.last.bytes, Copied: p.copied,
-		Outdated: s.Outdated.Names(), Unplaced: p.last.unplaced,
-		Crowded: min(p.crowded, p.last.crowded)}
+		Unplaced: p.last.unplaced, Crowded: min(p.crowded, p.last.crowded)}
 	if t.Pins > 0 {
 		t.Reason = reasonOf(p.last.why)
 	}

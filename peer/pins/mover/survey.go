@@ -102,7 +102,7 @@ func countDrain(d *wire.Drain, pin placement.Pin, stays bool, s Situation) {
 	d.Done = false
 	d.Pins++
 	d.Bytes += pin.Size
-	if !stays || len(s.Outdated) > 0 {
+	if !stays {
 		return
 	}
 	others := 0

@@ -9,7 +9,6 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
@@ -42,7 +41,6 @@ type Situation struct {
 	Rules    replication.Rules
 	Pace     replication.Pace
 	Revision uint64 // changes with Rules and Pace
-	Outdated members.Outdated
 	// LostAfter is how long a member may be away before its pins get other holders; 0: forever.
 	LostAfter time.Duration
 }

@@ -40,8 +40,6 @@ func (m leasing) LastLeased() uint64 { return m.machine.LastLeased() }
 
 func (m leasing) HasLeader() bool { return !m.IsCut() }
 
-func (leasing) Outdated(context.Context) ([]peer.ID, error) { return nil, nil }
-
 func (m leasing) members() []*Member {
 	m.log.mu.Lock()
 	defer m.log.mu.Unlock()
