@@ -23,6 +23,8 @@ type Overview struct {
 	Room    *Room   `json:"room,omitempty"`
 	// Transfers is the leader's work on the holders of pins; nil: not counted yet.
 	Transfers *Transfers `json:"transfers,omitempty"`
+	// Upgrade is nil if the responding peer is in no cluster, or runs release 0.4.
+	Upgrade *Upgrade `json:"upgrade,omitempty"`
 	// Backup is nil if no responding member knows about backups with content.
 	Backup  *BackupVitals `json:"backup,omitempty"`
 	Alerts  []Alert       `json:"alerts"` // the worst first

@@ -19,6 +19,9 @@ type Vitals struct {
 	// CopiesSetting is the number of copies in its settings, which may not be the one in use.
 	CopiesSetting *CopyRange `json:"copies_setting,omitempty"`
 
+	// Upgrade is nil outside a cluster, and on release 0.4. An overview has it once for all peers.
+	Upgrade *Upgrade `json:"upgrade,omitempty"`
+
 	// Transfers is set on the leader, once it has counted the pins.
 	Transfers *Transfers `json:"transfers,omitempty"`
 

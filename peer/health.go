@@ -37,6 +37,7 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 		Memory:    memory(),
 		Pins:      p.reconciler.Unfinished(),
 		Transfers: p.transfers(),
+		Upgrade:   p.upgrade(ctx),
 		Apart:     p.members.Apart(),
 		Unmet:     p.members.UnreachableNodes(ctx),
 	}

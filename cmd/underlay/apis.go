@@ -111,7 +111,7 @@ func (d *daemon) restOptions(ending context.Context) rest.Options {
 		Events: p.Events(), Audit: p.Audit(), Announcements: p.Announcements(),
 		Verify: p.Verify, Consensus: p.Consensus, IsSpare: p.IsSpare,
 		Overview: d.overview, Links: d.links, Denylist: d.denylist, Routes: d.features.restRoutes(),
-		Backups: p, Accounts: d.guard, Replicator: p,
+		Backups: p, Accounts: d.guard, Replicator: p, Upgrader: p,
 		HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API),
 	}
 }

@@ -129,6 +129,17 @@ paths:
         "400": { $ref: "#/components/responses/Error" }
         "409": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
+  /upgrade/finish:
+    post:
+      operationId: finishUpgrade
+      summary: End the period in which a rollback works. It fails with 409 while a member is not upgraded.
+      responses:
+        "200":
+          description: The upgrade is finished, now or earlier.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Upgrade" } }
+        "409": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
   /peers/{peer}/drain:
     parameters:
       - { name: peer, in: path, required: true, schema: { type: string }, description: A member's ID. }
@@ -1684,6 +1695,19 @@ components:
         balance: { type: boolean, description: Whether pins move from fuller to emptier peers. }
         balance_rate: { type: integer, description: "Bytes per second for balancing; 0: no limit." }
         drain_rate: { type: integer, description: "Bytes per second for drains and missing copies; 0: no limit." }
+    Upgrade:
+      type: object
+      description: The progress of the upgrade to the release of the responding peer.
+      required: [from, to, finished]
+      properties:
+        from: { type: string, description: The previous release. }
+        to: { type: string }
+        finished: { type: boolean, description: The cluster refuses members of the previous release. }
+        waiting:
+          type: array
+          description: Members that are not known to run the new release.
+          items: { type: string }
+        rollback_until: { type: string, format: date-time, description: When the upgrade finishes by itself. Absent until all members are upgraded. }
     Transfers:
       type: object
       description: The leader's work on the holders of pins. Absent until it has counted them.
@@ -1698,7 +1722,7 @@ components:
         seconds_left: { type: integer }
         outdated:
           type: array
-          description: Members that must be upgraded before anything but missing copies is transferred.
+          description: Always absent. Release 0.4 names its members of earlier releases here.
           items: { type: string }
         unplaced: { type: integer, description: Pins below their minimum that no other member can take. }
         crowded: { type: integer, description: "Pins with several holders in one zone, because other zones have no room." }
@@ -1860,6 +1884,7 @@ components:
             free: { type: integer }
             size: { type: integer, description: The bytes that would fit if all members were empty. }
         transfers: { $ref: "#/components/schemas/Transfers" }
+        upgrade: { $ref: "#/components/schemas/Upgrade" }
         verdict:
           type: object
           required: [grade, text, next]

@@ -15,9 +15,9 @@ import (
 // answer there after the member has moved.
 const recordedTimeout = time.Second
 
-// Admits is the check for copies, as a [link.Check]. It admits the process that started first among
-// those with one identity. Raft must not hear another one even once: copies may have elected a
-// leader of their own, whose term and log would displace the cluster's.
+// Admits is a [link.Check]. It admits the process that started first among those with one identity,
+// if its release may be in this cluster. Raft must not hear a copy even once: copies may have
+// elected a leader of their own, whose term and log would displace the cluster's.
 //
 // It leaves the connection of a copy open, because a greeting must tell the copy to stop.
 func (p *Membership) Admits(conn network.Conn, known bool) bool {
@@ -27,7 +27,7 @@ func (p *Membership) Admits(conn network.Conn, known bool) bool {
 		book, _ := p.addressBook(context.Background()) // it fails only for a closed or damaged state
 		recorded = book[id].Addrs
 	}
-	return p.startedFirst(conn, recorded)
+	return p.startedFirst(conn, recorded) && p.admitsRelease(conn)
 }
 
 // startedFirst reports whether the process behind a connection is the only one with its identity,

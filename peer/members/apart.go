@@ -140,11 +140,15 @@ func (p *Membership) explainApart(other neighbour, yields bool) string {
 		strings.ToUpper(cmp.Or(other.hello.Name, "it")), p.o.Dir)
 }
 
-// Apart describes each configured peer outside the cluster, and any refused twin of this peer.
+// Apart describes each configured peer outside the cluster, each peer of an incompatible release,
+// and any refused twin of this peer.
 func (p *Membership) Apart() []string {
-	texts := p.apart.Load().texts
+	texts := slices.Clip(p.apart.Load().texts)
+	for _, reason := range p.roster.recentRejections() {
+		texts = append(texts, reason.Error()+".")
+	}
 	if twin := p.roster.refused(p.o.Host.ID()); twin != nil {
-		texts = append(slices.Clip(texts), fmt.Sprintf("another peer with its identity, at %s, was "+
+		texts = append(texts, fmt.Sprintf("another peer with its identity, at %s, was "+
 			"refused. A data directory and its copy must not be used by two peers: keep the refused one "+
 			"stopped.", twin.At))
 	}

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/logging"
@@ -53,7 +54,10 @@ type member struct {
 	// Voters is the limit of voters in the peer's settings. Releases before 0.4 omit it, and have
 	// none.
 	Voters int `json:"voters,omitempty"`
-	// Privacy marks a release that knows private objects.
+	// Capability is the peer's number, and Upgraded the time since which it has it; see upgrade.go.
+	Capability capability.Number `json:"capability,omitempty"`
+	Upgraded   time.Time         `json:"upgraded,omitzero"`
+	// Privacy is true since release 0.4, which recognizes upgraded members by it and by Copies.
 	Privacy bool `json:"privacy,omitempty"`
 }
 
@@ -152,7 +156,8 @@ func (p *Membership) announce(ctx context.Context) error {
 		return nil
 	}
 	for {
-		err := p.Announce(ctx)
+		// In this order, no member of a new cluster reports a period for a rollback.
+		err := errors.Join(p.finishNewCluster(ctx), p.Announce(ctx))
 		if err != nil && ctx.Err() == nil {
 			p.o.Logger.Debug("could not announce this peer's addresses; retrying", "error", err)
 		}
@@ -164,7 +169,16 @@ func (p *Membership) announce(ctx context.Context) error {
 
 // Announce updates this peer's own record. It writes nothing if the record is unchanged.
 func (p *Membership) Announce(ctx context.Context) error {
-	return p.setMember(ctx, p.self(ctx))
+	book, err := p.addressBook(ctx)
+	if err != nil {
+		return err
+	}
+	self := p.self(ctx)
+	self.Upgraded = book[self.ID].currentSince()
+	if self.Upgraded.IsZero() {
+		self.Upgraded = p.Now().UTC().Truncate(time.Second)
+	}
+	return p.setMember(ctx, self)
 }
 
 // SecretsOfMembers reports the cluster secret of each member, from this peer's applied state.
@@ -197,7 +211,8 @@ func (p *Membership) self(ctx context.Context) member {
 	return member{
 		ID: p.o.Host.ID(), Name: p.o.Name, Version: p.o.Version, Addrs: p.o.Host.Addrs(), Slot: p.o.Slot,
 		Machine: p.machine.name(ctx), Secret: link.Mark(p.o.Secrets.Current()),
-		Tags: p.o.Tags, Copies: &p.o.Copies, Edge: p.o.Edge, Voters: p.o.MaxVoters, Privacy: true,
+		Tags: p.o.Tags, Copies: &p.o.Copies, Edge: p.o.Edge, Voters: p.o.MaxVoters,
+		Capability: capability.Current, Privacy: true,
 	}
 }
 

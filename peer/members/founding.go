@@ -127,6 +127,7 @@ func (p *Membership) proposeFounders() (genesis.Set, error) {
 	if set[0] != p.o.Host.ID() {
 		return nil, fmt.Errorf("%w: waiting for %s to name the first members", errWaiting, set[0])
 	}
+	p.proposed.Store(true)
 	return set, nil
 }
 

@@ -41,36 +41,47 @@ func (p *Membership) stayMember(ctx context.Context) error {
 		if err := p.checkApart(ctx, known); err != nil {
 			return err
 		}
-		var refusal *error
+		var refusal error
+		if reasons := p.roster.recentRejections(); len(reasons) > 0 {
+			refusal = fmt.Errorf("%w: %w", errWaiting, reasons[0])
+		}
 		if via, ok := p.clusterToJoin(known); ok {
 			switch err := p.askToJoin(ctx, via); {
 			case isRefusal(err):
 				return err
 			case err != nil && ctx.Err() == nil:
-				refusal = &err
-				p.o.Waiting(err)
+				refusal = err
 				p.o.Logger.Info("not a member yet; will ask again", "via", via, "error", err)
 			case err == nil:
 				p.o.Logger.Info("joined the cluster", "via", via)
 			}
 		}
-		p.refusal.Store(refusal)
+		p.noteLeftOut(refusal)
 		if !syncs.Sleep(ctx, joinInterval) {
 			return nil
 		}
 	}
 }
 
+// noteLeftOut reports why this peer is left out of a cluster, or with nil that it is not.
+func (p *Membership) noteLeftOut(why error) {
+	p.refusal.Store(&why) // first, or foundOrWait could replace the reason with its own
+	if why != nil || p.o.Consensus.HasState() {
+		p.o.Waiting(why)
+	}
+}
+
 // reportWaiting reports why this peer founds no cluster. If a cluster exists and has refused this
 // peer, it reports that instead, because that is what the operator must mend.
 func (p *Membership) reportWaiting(why error) {
-	if refusal := p.refusal.Load(); why != nil && refusal != nil {
+	if refusal := p.refusal.Load(); why != nil && refusal != nil && *refusal != nil {
 		why = *refusal
 	}
 	p.o.Waiting(why)
 }
 
 func (p *Membership) askToJoin(ctx context.Context, via peer.ID) error {
+	p.proposed.Store(false) // the cluster exists already
 	self := p.self(ctx)
 	request := JoinRequest{Name: self.Name, Version: self.Version, Slot: self.Slot,
 		Machine: self.Machine, Tags: self.Tags, Edge: self.Edge, Voters: self.Voters,
@@ -101,8 +112,9 @@ func (p *Membership) noteMembers(via peer.ID, members []peer.ID) {
 	}
 }
 
-// onJoin makes the caller a member, unless an operator removed it or its copy is a member. Its
-// addresses go into the address book first, because the leader may be another peer and needs them.
+// onJoin makes the caller a member, unless an operator removed it, its copy is a member, or its
+// release is incompatible. Its addresses go into the address book first, because the leader may be
+// another peer and needs them.
 func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 	in JoinRequest) (JoinReply, error) {
 	book, err := p.currentBook(ctx)
@@ -115,10 +127,9 @@ func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 	if reason := p.copyInItsPlace(ctx, caller); reason != "" {
 		return JoinReply{Refused: reason, Twin: true}, nil
 	}
-	joining := member{ID: caller, Name: in.Name, Version: in.Version, Slot: in.Slot,
-		Machine: in.Machine, Tags: in.Tags, Edge: in.Edge, Voters: in.Voters, Copies: in.Copies}
-	for _, a := range in.Addrs {
-		joining.Addrs = append(joining.Addrs, a.Value())
+	joining, err := p.newMember(ctx, caller, in)
+	if err != nil {
+		return JoinReply{}, err
 	}
 	if err := p.setMember(ctx, joining); err != nil {
 		return JoinReply{}, err
@@ -131,6 +142,30 @@ func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 		return JoinReply{}, err
 	}
 	return JoinReply{Members: ids}, nil
+}
+
+// newMember returns the first record of a peer that asks to join.
+func (p *Membership) newMember(ctx context.Context, id peer.ID, in JoinRequest) (member, error) {
+	if reason := p.roster.rejection(id).reason; reason != nil {
+		return member{}, reason
+	}
+	s, greeted := p.roster.latest(id)
+	if !greeted {
+		return member{}, fmt.Errorf("%s has no greeting from %s yet", p.o.Name, in.Name)
+	}
+	if err := p.checkRelease(ctx, in.Name, s.capability()); err != nil {
+		return member{}, err
+	}
+	m := member{ID: id, Name: in.Name, Version: in.Version, Slot: in.Slot, Machine: in.Machine,
+		Tags: in.Tags, Edge: in.Edge, Voters: in.Voters, Copies: in.Copies, Capability: s.Capability,
+		Privacy: s.Privacy}
+	for _, a := range in.Addrs {
+		m.Addrs = append(m.Addrs, a.Value())
+	}
+	// A member that joins an upgraded cluster does not prolong the period for a rollback.
+	_, last, err := p.upgradeProgress(ctx)
+	m.Upgraded = last
+	return m, err
 }
 
 // ClearRemoval lifts an operator's removal of a peer, so that it can join again. Other records

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/link"
@@ -68,7 +69,9 @@ type Membership struct {
 	roster  roster
 	machine machine
 	apart   atomic.Pointer[apart]
-	refusal atomic.Pointer[error] // why the latest attempt to join has failed, if it has
+	refusal atomic.Pointer[error] // why this peer is left out, if it is; see stayMember
+	// proposed is set while this peer may have founded a new cluster, see finishNewCluster.
+	proposed atomic.Bool
 
 	mu    sync.Mutex
 	asked bool               // o.Discovery has returned addresses
@@ -83,7 +86,8 @@ func New(o Options) (*Membership, error) {
 		return nil, err
 	}
 	p := &Membership{
-		o: o, life: Life{Process: rand.Text(), Started: time.Now()}, links: links,
+		o: o, links: links,
+		life:    Life{Process: rand.Text(), Started: time.Now(), Capability: capability.Current},
 		machine: machine{of: o.Machines, logger: o.Logger}, peers: make(map[string]contact),
 	}
 	logging.NameMember(o.Logger, o.Host.ID().String(), o.Name)
@@ -122,9 +126,12 @@ func (p *Membership) Connected(id peer.ID) bool {
 func (p *Membership) Blocks() exchange.SessionExchange { return p.links.blocks.MembersOnly() }
 
 // onHello answers a greeting.
-func (p *Membership) onHello(ctx context.Context, from peer.ID, other Hello) Hello {
+func (p *Membership) onHello(ctx context.Context, from peer.ID, other Hello) (Hello, error) {
 	twin := p.findTwin(ctx, from, other.Process)
 	if twin == nil {
+		if err := p.checkGreeting(ctx, from, other); err != nil {
+			return p.replyToRejected(from, err)
+		}
 		p.noteTwin(other.Twin)
 		p.links.noteProcess(from, other)
 		p.noteGreeting(from, other)
@@ -132,7 +139,7 @@ func (p *Membership) onHello(ctx context.Context, from peer.ID, other Hello) Hel
 	}
 	hello := p.hello(ctx)
 	hello.Twin = twin
-	return hello
+	return hello, nil
 }
 
 func (p *Membership) hello(ctx context.Context) Hello {
@@ -144,6 +151,6 @@ func (p *Membership) hello(ctx context.Context) Hello {
 		HasState:  p.o.Consensus.HasState(), HasLeader: p.o.Consensus.Status().Leader != "",
 		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offered(ctx), Time: time.Now(),
 		Pins: pins, Vacant: vacant, Addrs: p.roster.knownAddrs(p.o.Host),
-		OnlyJoins: p.o.Expect == NeverFound, Privacy: true,
+		OnlyJoins: p.o.Expect == NeverFound, Capability: capability.Current, Privacy: true,
 	}
 }

@@ -128,6 +128,9 @@ func (p *Membership) greet(ctx context.Context, id peer.ID) (Hello, error) {
 	defer cancel()
 	own := p.hello(ctx)
 	own.Twin = p.roster.refused(id)
+	if p.roster.rejection(id).reason != nil {
+		own.Capacity.Room = 0 // so that it assigns no pins to this peer
+	}
 	hello, err := call[Hello](ctx, p.o.Host, id, "Hello", own)
 	if err != nil {
 		return Hello{}, fmt.Errorf("greet peer %s: %w", id, err)
@@ -137,6 +140,9 @@ func (p *Membership) greet(ctx context.Context, id peer.ID) (Hello, error) {
 	}
 	if hello.Twin != nil && hello.Twin.First {
 		return Hello{}, p.refusedBy(ctx, id, hello)
+	}
+	if err := p.checkGreeting(ctx, id, hello); err != nil {
+		return Hello{}, err
 	}
 	p.noteTwin(hello.Twin)
 	p.noteGreeting(id, hello)
@@ -233,6 +239,8 @@ func (p *Membership) founders() ([]peer.ID, error) {
 		switch a := p.peers[addr]; {
 		case a.id == p.o.Host.ID():
 			counted = true
+		case errors.Is(a.err, errRelease): // it may have a cluster
+			return nil, fmt.Errorf("%w: %w", errWaiting, a.err)
 		case a.hello.Node == "":
 			silent = append(silent, addr)
 			if errors.Is(a.err, link.ErrSecretDiffers) {

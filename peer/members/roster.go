@@ -45,6 +45,8 @@ type roster struct {
 	greetings map[peer.ID]greeting
 	asked     map[peer.ID]time.Time // the first pulse since its latest greeting
 	refusals  map[peer.ID]refusal   // of other processes with an identity, see refuse.go
+	// rejections has the peers whose latest greeting was of an incompatible release.
+	rejections map[peer.ID]rejection
 }
 
 func (r *roster) note(id peer.ID, hello Hello) {
@@ -55,6 +57,7 @@ func (r *roster) note(id peer.ID, hello Hello) {
 	}
 	r.greetings[id] = greeting{Hello: hello, at: time.Now()}
 	delete(r.asked, id)
+	delete(r.rejections, id)
 }
 
 // noteAsked records that a member owes this peer a greeting.

@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
@@ -38,7 +39,10 @@ type Hello struct {
 	Twin  *Twin // a twin of the receiver, if one is known
 	// OnlyJoins says that the sender is never among the first members.
 	OnlyJoins bool
-	Privacy   bool // the sender knows private objects
+
+	Capability capability.Number
+	// Privacy is always true. Release 0.4 recognizes upgraded members by it and by Capacity.Size.
+	Privacy bool
 }
 
 // Life identifies a process among those with the same identity.
@@ -46,6 +50,8 @@ type Life struct {
 	Process string
 	Started time.Time // by its own clock
 	Age     time.Duration
+	// Capability is as in the greeting, but belongs to one connection.
+	Capability capability.Number
 }
 
 // startTime returns the start time on this machine's clock, if possible.
@@ -93,17 +99,17 @@ type RetireReply struct {
 type service struct {
 	gate  *link.Gate
 	life  Life
-	hello func(context.Context, peer.ID, Hello) Hello
+	hello func(context.Context, peer.ID, Hello) (Hello, error)
 	join  func(context.Context, peer.ID, JoinRequest) (JoinReply, error)
 	leave func(context.Context, peer.ID, RetireRequest) (RetireReply, error)
 }
 
 // Hello answers a greeting with this peer's own.
 func (s *service) Hello(ctx context.Context, in Hello, out *Hello) error {
-	return s.gate.Run(ctx, func(ctx context.Context) error {
+	return s.gate.Run(ctx, func(ctx context.Context) (err error) {
 		caller, _ := rpc.GetRequestSender(ctx) // empty for this process itself
-		*out = s.hello(ctx, caller, in)
-		return nil
+		*out, err = s.hello(ctx, caller, in)
+		return err
 	})
 }
 

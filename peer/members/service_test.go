@@ -14,8 +14,8 @@ func TestServiceAnswersOverTheNetwork(t *testing.T) {
 	server, caller := connectedHosts(t)
 	running := make(chan struct{})
 	s := &service{gate: link.NewGate(),
-		hello: func(_ context.Context, from peer.ID, in Hello) Hello {
-			return Hello{Name: "one to " + in.Name, Node: from, Members: []peer.ID{server.ID()}}
+		hello: func(_ context.Context, from peer.ID, in Hello) (Hello, error) {
+			return Hello{Name: "one to " + in.Name, Node: from, Members: []peer.ID{server.ID()}}, nil
 		},
 		join: func(ctx context.Context, _ peer.ID, _ JoinRequest) (JoinReply, error) {
 			close(running)

@@ -179,9 +179,11 @@ func (o *draft) complete() {
 		o.Transfers = o.ofMembers(leader.Transfers)
 	}
 	o.Backup = o.backup()
+	asked, _ := o.Peer(o.Asked)
+	o.Upgrade = asked.Upgrade
 	for i := range o.Peers {
 		p := &o.Peers[i]
-		p.Transfers, p.Backup = nil, nil
+		p.Transfers, p.Backup, p.Upgrade = nil, nil, nil
 		p.Behind = furthest - min(furthest, p.Consensus.Applied)
 		p.Waiting = leader.Consensus.Waiting[p.ID]
 	}

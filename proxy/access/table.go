@@ -113,6 +113,7 @@ func clusterRows() []Route {
 			"POST /restore/part",
 			"POST /secret",
 			"POST /replication",
+			"POST /upgrade/finish",
 		),
 		Row{Needs: Admin, On: "the audit log"}.For("GET /audit"),
 		Row{Needs: Admin, On: "members", Audited: true}.For(

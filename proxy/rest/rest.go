@@ -35,6 +35,7 @@ import (
 type Options struct {
 	Cluster       Cluster
 	Replicator    Replicator
+	Upgrader      Upgrader
 	Events        Events
 	Ending        context.Context // ends all event streams
 	Overview      *overview.Collector
@@ -139,6 +140,7 @@ func (a *handlers) routes() []access.Route {
 		{Pattern: "DELETE /peers/{peer}/drain", Handle: NoContent(a.drain)},
 		{Pattern: "GET /replication", Handle: Returns(a.replication)},
 		{Pattern: "POST /replication", Handle: Returns(a.changeReplication)},
+		{Pattern: "POST /upgrade/finish", Handle: Returns(a.finishUpgrade)},
 		{Pattern: "POST /add", Handle: a.add},
 		{Pattern: "GET /allocations", Handle: a.allocations},
 		{Pattern: "GET /allocations/{hash}", Handle: WithParam(cidParam, a.allocation)},

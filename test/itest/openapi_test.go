@@ -74,6 +74,7 @@ func TestOpenAPI(t *testing.T) {
 		{"replication", http.MethodGet, "/replication", "", 200},
 		{"changeReplication", http.MethodPost, "/replication", `{"balance":false}`, 200},
 		{"changeReplication", http.MethodPost, "/replication", `{"copies":{"min":9,"max":9}}`, 400},
+		{"finishUpgrade", http.MethodPost, "/upgrade/finish", "", 200},
 		{"drain", http.MethodPost, "/peers/" + c.Peers[2].ID + "/drain", "", 204},
 		{"drain", http.MethodPost, "/peers/nobody/drain", "", 400},
 		{"cancelDrain", http.MethodDelete, "/peers/" + c.Peers[2].ID + "/drain", "", 204},

@@ -8,7 +8,7 @@ import (
 
 // checkQuestions makes each of the three peers ask the others, whatever their releases.
 func (c *Cluster) checkQuestions(pinned string) {
-	for _, p := range c.Peers {
+	for _, p := range c.Peers[:3] {
 		list, err := p.Do("GET", "/peers")
 		c.must(nil, err)
 		if bytes.Count(list, []byte(`"rpc_protocol_version":"/`)) != 3 {

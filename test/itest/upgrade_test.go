@@ -7,8 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 	"testing"
-	"time"
 
 	"github.com/underlay/underlay/test/releases"
 )
@@ -23,37 +23,53 @@ func commitOf(t *testing.T, release string) string {
 	return commit
 }
 
-// releaseProgram builds a release from the history, unless bin has it.
+// releaseProgram returns the program of a past release. It builds it once from the Git history, and
+// keeps it in the user's cache directory. It skips the test if the history lacks the release.
 func releaseProgram(t *testing.T, release string) string {
+	t.Helper()
 	commit := commitOf(t, release)
-	out := filepath.Join(root(), "bin", "underlay-"+commit)
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	out := filepath.Join(cache, "underlay-tests", "underlay-"+commit)
 	if _, err := os.Stat(out); err == nil {
 		return out
 	}
-	if !faultMode() {
-		t.Skipf("builds release %s: only in fault mode (UNDERLAY_FAULT=1)", release)
+	if exec.Command("git", "-C", root(), "cat-file", "-e", commit+"^{commit}").Run() != nil {
+		t.Skipf("the Git history lacks release %s (%s); run git fetch --unshallow", release, commit)
 	}
-	dir := t.TempDir()
-	if msg, err := exec.Command("sh", "-c", `git -C "$0" archive "$1" | tar -x -C "$2"`, root(),
-		commit, dir).CombinedOutput(); err != nil {
-		t.Fatalf("check out %s: %v: %s", release, err, msg)
-	}
-	if err := compile(dir, underlayPkg, out); err != nil {
-		t.Fatal(err)
+	if err := buildRelease(commit, t.TempDir(), out); err != nil {
+		t.Fatalf("build release %s: %v", release, err)
 	}
 	return out
 }
 
-// startRelease starts three peers of a release, and returns its program too. env has further
-// settings, in the form name=value.
-func startRelease(t *testing.T, release string, env ...string) (c *Cluster, program string) {
-	program, c = releaseProgram(t, release), newCluster(t)
-	for _, p := range c.prepareThree() {
-		p.program, p.env = program, env
+// buildRelease checks out a commit in dir, and builds it. Tests take turns, so only the first one
+// builds. An interrupted build leaves nothing at out.
+func buildRelease(commit, dir, out string) error {
+	if err := os.MkdirAll(filepath.Dir(out), 0o755); err != nil {
+		return err
 	}
-	t.Cleanup(c.close)
-	c.RestartReady(c.Peers...)
-	return c, program
+	cache, err := os.Open(filepath.Dir(out))
+	if err != nil {
+		return err
+	}
+	defer cache.Close() // releases the lock
+	if err := syscall.Flock(int(cache.Fd()), syscall.LOCK_EX); err != nil {
+		return fmt.Errorf("lock %s: %w", cache.Name(), err)
+	}
+	if _, err := os.Stat(out); err == nil {
+		return nil
+	}
+	if msg, err := exec.Command("sh", "-c", `git -C "$0" archive "$1" | tar -x -C "$2"`, root(),
+		commit, dir).CombinedOutput(); err != nil {
+		return fmt.Errorf("check out %s: %w: %s", commit, err, msg)
+	}
+	if err := compile(dir, underlayPkg, out+".new"); err != nil {
+		return err
+	}
+	return os.Rename(out+".new", out)
 }
 
 // learnIDs asks the peers for their IDs, which the test does not know of prepared peers.
@@ -70,45 +86,6 @@ func (c *Cluster) switchTo(p *Peer, program string) {
 	c.Stop(p)
 	p.program = program
 	c.RestartReady(p)
-}
-
-// Peers of 0.3 and of 0.2 are replaced one by one, and one goes back in between. A token and
-// a user of that release work all the time, through old and new peers, and keep their things.
-func TestRollingUpgrade(t *testing.T) {
-	for _, release := range []string{"0.3", "0.2"} {
-		t.Run(release, func(t *testing.T) { rollingUpgrade(t, release) })
-	}
-}
-
-func rollingUpgrade(t *testing.T, release string) {
-	c, old := startRelease(t, release)
-	c.As(mustToken(t, c.Peers[0], `"admin"`))
-	token := mustToken(t, c.Peers[0], `"add", "pin"`)
-	const password = "the password of anna"
-	c.must(c.Peers[0].post("/access/users",
-		`{"name": "anna", "password": "`+password+`", "scopes": ["add", "pin"]}`))
-	job := c.signed(func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+token) })
-	anna := c.signed(func(r *http.Request) { r.SetBasicAuth("anna", password) })
-
-	l := c.startLoad("upgrade", writer{"token", job, true, 100 * time.Millisecond},
-		writer{"user", anna, true, 100 * time.Millisecond})
-	things := c.makeThings(job, 0)
-	for n, step := range []struct {
-		peer    int
-		program string
-	}{{0, ""}, {1, ""}, {0, old}, {0, ""}, {2, ""}} {
-		c.switchTo(c.Peers[step.peer], step.program)
-		l.awaitAcks(12, 2)
-		if n == 0 {
-			c.checkQuestions(things[0].cid)
-		}
-		for i, thing := range things {
-			c.endThing(thing, job[(i+1)%3], anna[(i+2)%3])
-		}
-		things = c.makeThings(job, n+1)
-	}
-	l.end()
-	l.expectNoFailures()
 }
 
 // signing changes each request before it is sent.

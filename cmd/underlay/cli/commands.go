@@ -51,7 +51,7 @@ func Complete(root *cobra.Command, env Environment) {
 		peersCommand(g), copiesCommand(g), balanceCommand(g),
 		idCommand(g), healthCommand(g), gcCommand(g), eventsCommand(g), auditCommand(g),
 		tokenCommand(g), userCommand(g), denyCommand(g), cdnCommand(g), useCommand(g),
-		secretCommand(g), accountCommand(g), certsCommand(g))
+		secretCommand(g), accountCommand(g), certsCommand(g), upgradeCommand(g))
 	AddToGroup(root, GroupRepair, backupCommand(g), backupsCommand(g), restoreCommand(g),
 		importCommand(g), adoptCommand(g), exportCommand(g), movesCommand(g),
 		checkCommand(g), verifyCommand(g), diagCommand(g))

@@ -35,6 +35,7 @@ type overview struct {
 	MayLose   *wire.Margin    `json:"may_lose"`
 	Room      *wire.Room      `json:"room,omitempty"`
 	Transfers *wire.Transfers `json:"transfers,omitempty"`
+	Upgrade   *wire.Upgrade   `json:"upgrade,omitempty"`
 	// Backup is absent if the responding peer runs a release before 0.4.
 	Backup *backupOverview `json:"backup,omitempty"`
 
@@ -109,7 +110,7 @@ func readOverview(ctx context.Context, s *session) (overview, error) {
 	}
 	o := overview{API: s.api.URL(), Asked: seen.Asked, Leader: seen.Leader, Term: seen.Term,
 		Pins: *seen.Counts, Alerts: seen.Alerts, MayLose: seen.MayLose, Room: seen.Room,
-		Transfers: seen.Transfers, Backup: newBackupOverview(seen), seen: seen}
+		Transfers: seen.Transfers, Upgrade: seen.Upgrade, Backup: newBackupOverview(seen), seen: seen}
 	if o.Leader != "" {
 		all, _ := s.api.Buckets(ctx) // releases before 0.3 have none
 		for _, b := range all {
@@ -227,7 +228,15 @@ func (o overview) print(s *session) {
 	if text := human.Backup(o.seen); text != "" {
 		s.printf("Backup  %s", text)
 	}
+	if text := describeUpgrade(o.Upgrade); text != "" {
+		s.printf("Upgrade %s", printable(text))
+	}
 	s.printf("")
+	o.printPeers(s)
+}
+
+// printPeers prints the table of peers, and the alerts.
+func (o overview) printPeers(s *session) {
 	s.columns("PEER", "ROLE", "BEHIND", "PINNED", "WAITING", "FAILING", "DISK", "STATE")
 	for _, p := range o.Peers {
 		s.table.add(p.cells()...)

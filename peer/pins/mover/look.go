@@ -75,7 +75,8 @@ func (m *Mover) markLost(s Situation) {
 // signature changes when the members or an operator's decisions do.
 func (s Situation) signature() string {
 	var b strings.Builder
-	fmt.Fprint(&b, s.Rules.Default, s.Rules.Agreed, s.Rules.Commanded, s.Pace, len(s.Heirs), s.Uneven())
+	fmt.Fprint(&b, s.Rules.Default, s.Rules.Agreed, s.Rules.Commanded, s.Pace, len(s.Heirs),
+		s.Uneven())
 	for _, m := range s.Members {
 		fmt.Fprint(&b, []any{string(m.ID), m.Tags, m.Presence == placement.Alive, m.Stores(),
 			m.Draining, m.Stuck, m.Room > 0})

@@ -1,0 +1,158 @@
+package members
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/capability"
+	"github.com/underlay/underlay/internal/httperr"
+)
+
+// Each member's record says since when the member has its number. The previous release drops that
+// time when it rewrites the record. A rollback thus restarts the period, whichever release leads.
+
+// rollbackPeriod is the time from the upgrade of the last member to the automatic finish.
+const rollbackPeriod = 7 * 24 * time.Hour
+
+// errOutdated refuses to finish an upgrade.
+var errOutdated = errors.New("not all members are known to run release " +
+	capability.CurrentRelease)
+
+// Upgrade returns the progress of the upgrade to this release, from this peer's applied state.
+func (p *Membership) Upgrade(ctx context.Context) (wire.Upgrade, error) {
+	u := wire.Upgrade{From: capability.PreviousRelease, To: capability.CurrentRelease,
+		Finished: capability.Finished(ctx, p.o.Consensus, capability.Current)}
+	if u.Finished {
+		return u, nil
+	}
+	outdated, last, err := p.upgradeProgress(ctx)
+	if err != nil {
+		return wire.Upgrade{}, err
+	}
+	u.Waiting = outdated
+	if !last.IsZero() {
+		u.RollbackUntil = last.Add(rollbackPeriod)
+	}
+	return u, nil
+}
+
+// upgradeProgress is roster.upgradeProgress for the current members.
+func (p *Membership) upgradeProgress(ctx context.Context) (outdated []string, last time.Time,
+	err error) {
+	ids, err := p.o.Consensus.Peers(ctx)
+	if err != nil {
+		return nil, last, fmt.Errorf("list the members: %w", err)
+	}
+	book, err := p.addressBook(ctx)
+	if err != nil {
+		return nil, last, err
+	}
+	outdated, last = p.roster.upgradeProgress(p.o.Host.ID(), ids, book)
+	return outdated, last, nil
+}
+
+// upgradeProgress returns the sorted names of the members with a lower or unknown number, and the
+// time of the last member's upgrade. That is zero until all members have recorded theirs.
+func (r *roster) upgradeProgress(self peer.ID, ids []peer.ID,
+	book map[peer.ID]member) (outdated []string, last time.Time) {
+	recorded := true
+	for _, id := range ids {
+		record := book[id]
+		if id != self && r.capabilityOf(id, record) < capability.Current {
+			s, _ := r.latest(id)
+			outdated = append(outdated, cmp.Or(record.Name, s.Name, id.String()))
+		}
+		since := record.currentSince()
+		recorded = recorded && !since.IsZero()
+		if since.After(last) {
+			last = since
+		}
+	}
+	slices.Sort(outdated)
+	if len(outdated) > 0 || !recorded {
+		return outdated, time.Time{}
+	}
+	return nil, last
+}
+
+// capabilityOf returns the number of another peer. If its greeting and its record differ, either
+// may be stale, so the lower number counts.
+func (r *roster) capabilityOf(id peer.ID, record member) capability.Number {
+	recorded := capability.Of(record.Capability, record.Privacy)
+	s, greeted := r.latest(id)
+	switch {
+	case r.rejection(id).reason != nil:
+		return capability.Unknown
+	case !greeted:
+		return recorded
+	case recorded == capability.Unknown: // it has not written its record yet
+		return s.capability()
+	}
+	return min(recorded, s.capability())
+}
+
+// currentSince returns since when a member has this program's number, or the zero time.
+func (m member) currentSince() time.Time {
+	if m.Capability < capability.Current {
+		return time.Time{}
+	}
+	return m.Upgraded
+}
+
+// FinishUpgrade ends the period in which a rollback works. It is idempotent. The error is a
+// conflict that names the members with a lower or unknown number.
+func (p *Membership) FinishUpgrade(ctx context.Context) error {
+	err := p.o.Consensus.Barrier(ctx)
+	if err == nil {
+		err = capability.Finish(ctx, p.o.Consensus, p.Now(), p.checkAllUpgraded)
+	}
+	if err != nil {
+		return fmt.Errorf("finish the upgrade: %w", err)
+	}
+	return nil
+}
+
+func (p *Membership) checkAllUpgraded(ctx context.Context) error {
+	outdated, _, err := p.upgradeProgress(ctx)
+	if err != nil || len(outdated) == 0 {
+		return err
+	}
+	return httperr.With(http.StatusConflict, fmt.Errorf("%w; upgrade or remove %s first", errOutdated,
+		strings.Join(outdated, ", ")))
+}
+
+// FinishDueUpgrade finishes the upgrade if its rollback period has ended by now. Otherwise it only
+// reads this peer's applied state.
+func (p *Membership) FinishDueUpgrade(ctx context.Context, now time.Time) error {
+	u, err := p.Upgrade(ctx)
+	if err != nil || u.RollbackUntil.IsZero() || now.Before(u.RollbackUntil) {
+		return err
+	}
+	if err := p.FinishUpgrade(ctx); err != nil {
+		return err
+	}
+	p.o.Logger.Info("finished the upgrade; a rollback no longer works", "release", u.To)
+	return nil
+}
+
+// finishNewCluster finishes the upgrade of a cluster whose first members this peer has proposed,
+// unless one of them runs the previous release. Only the proposer knows that no member had data.
+func (p *Membership) finishNewCluster(ctx context.Context) error {
+	if !p.proposed.Load() {
+		return nil
+	}
+	if err := p.FinishUpgrade(ctx); err != nil && !errors.Is(err, errOutdated) {
+		return err
+	}
+	p.proposed.Store(false)
+	return nil
+}

@@ -1,0 +1,40 @@
+package peer
+
+import (
+	"context"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/capability"
+	"github.com/underlay/underlay/consensus/duty"
+)
+
+// FinishUpgrade ends the period in which a rollback works, see [members.Membership.FinishUpgrade].
+func (p *Peer) FinishUpgrade(ctx context.Context) (wire.Upgrade, error) {
+	consensus.Describe(ctx, "finish the upgrade to release %s", capability.CurrentRelease)
+	if err := p.members.FinishUpgrade(ctx); err != nil {
+		return wire.Upgrade{}, err
+	}
+	if err := p.consensus.Barrier(ctx); err != nil { // so that this peer has applied the record
+		return wire.Upgrade{}, err
+	}
+	return p.members.Upgrade(ctx)
+}
+
+// upgrade returns the progress of the upgrade, or nil if it is unknown, as outside a cluster.
+func (p *Peer) upgrade(ctx context.Context) *wire.Upgrade {
+	u, err := p.members.Upgrade(ctx)
+	if err != nil {
+		return nil
+	}
+	return &u
+}
+
+// finishingUpgrade returns the duty that finishes an upgrade a week after the last member's.
+func (p *Peer) finishingUpgrade() duty.Duty {
+	return duty.Duty{Name: "finish the upgrade", First: time.Minute, Every: time.Minute,
+		Do: func(ctx context.Context) (more bool, err error) {
+			return false, p.members.FinishDueUpgrade(ctx, p.Now())
+		}}
+}

@@ -1,0 +1,223 @@
+package itest
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+// upgradeStory is a cluster that moves between the previous release and this one.
+type upgradeStory struct {
+	*site
+	old    string  // the program of the previous release
+	stores []*Peer // the members that are not edges
+	edge   *Peer
+	admin  *commandLine
+	key    wire.S3Key
+	// robot and anna are the stores as a token and a user see them.
+	robot, anna []*Peer
+
+	rounds int
+	things []ownedThing
+	kept   []func(through *Peer) // each checks something that was written
+}
+
+// A cluster of release 0.4 is upgraded under load, used, rolled back, and upgraded again. Each
+// feature works through both releases and under either leader. After the finish, 0.4 is refused.
+func TestUpgradeRollbackAndFinish(t *testing.T) {
+	t.Parallel()
+	s := startUpgradeStory(t)
+	l := s.startLoad("upgrade", writer{"token", s.robot, true, 500 * time.Millisecond},
+		writer{"user", s.anna, false, 500 * time.Millisecond})
+	move := func(program string, peers ...*Peer) {
+		for _, p := range peers {
+			s.switchTo(p, program)
+			l.awaitAcks(4, 1)
+		}
+	}
+	leader := s.leader()
+	followers := s.others(leader)
+	move("", followers[0])
+	s.checkQuestions(s.add(leader, []byte("asked for"), ""))
+	s.addEdge()
+	s.useMixed(followers[0], leader)
+
+	move("", followers[1])
+	for s.leader() == leader { // it hands over when it stops
+		move(s.old, leader)
+	}
+	s.useMixed(followers[0], leader)
+
+	move("", leader)
+	firstWeek := s.awaitRollbackPeriod()
+	s.useAll()
+
+	move(s.old, s.Peers...)
+	s.useAll()
+	l.end()
+	l.expectNoFailures()
+
+	s.switchTo(s.stores[0], "")
+	backup := s.restoreThrough(s.stores[0], s.stores[1])
+	s.switchAll("", s.Peers[1:]...)
+	if week := s.awaitRollbackPeriod(); !week.After(firstWeek) {
+		t.Errorf("after the rollback the week ends at %s, and before it at %s", week, firstWeek)
+	}
+	s.finish(backup)
+	s.expectOldRefused()
+	s.checkKept()
+}
+
+func startUpgradeStory(t *testing.T) *upgradeStory {
+	s := &upgradeStory{old: releaseProgram(t, "0.4"), site: newSite(t, 3)}
+	backups := t.TempDir()
+	for _, p := range s.Peers {
+		p.program = s.old
+		p.env = []string{"UNDERLAY_CLUSTER_REPLICATION_MIN=2", "UNDERLAY_CLUSTER_REPLICATION_MAX=2",
+			"UNDERLAY_BACKUP_TO=" + backups, "UNDERLAY_BACKUP_EVERY=0s"}
+	}
+	s.found(3)
+	s.stores = s.Peers[:3:3]
+	p := s.stores[0]
+	s.use(mustToken(t, p, `"admin"`))
+	s.admin = s.user(p)
+	p.postFor(t, "/access/s3keys", `{"scopes": ["admin"]}`, &s.key)
+	token := mustToken(t, p, `"add", "pin"`)
+	const password = "the password of anna"
+	s.must(p.post("/access/users",
+		`{"name": "anna", "password": "`+password+`", "scopes": ["add", "pin"]}`))
+	s.robot = s.signed(func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+token) })
+	s.anna = s.signed(func(r *http.Request) { r.SetBasicAuth("anna", password) })
+	return s
+}
+
+// addEdge lets an edge of this release join.
+func (s *upgradeStory) addEdge() {
+	s.edge = s.prepare("edge", 0, 1, 2)
+	s.edge.flags = []string{"--edge"}
+	s.As(s.token)
+	s.RestartReady(s.edge)
+	s.learnIDs()
+}
+
+// switchAll stops several peers, and then starts them with another program.
+func (c *Cluster) switchAll(program string, peers ...*Peer) {
+	c.t.Helper()
+	for _, p := range peers {
+		c.Stop(p)
+		p.program = program
+	}
+	c.RestartReady(peers...)
+	c.AwaitReady(c.running()...)
+}
+
+// useMixed uses a cluster with both releases, whose upgrade cannot be finished.
+func (s *upgradeStory) useMixed(upgraded, old *Peer) {
+	s.useAll()
+	s.backUp(upgraded)
+	s.changeCopies(old)
+	_, err := upgraded.post("/upgrade/finish", "")
+	if !isStatus(err, http.StatusConflict) || !strings.Contains(err.Error(), old.Name) {
+		s.t.Errorf("a finish in a mixed cluster: %v, want 409 with %s", err, old.Name)
+	}
+	s.user(upgraded).says("status", "Upgrade to 0.5 waits for ", old.Name)
+}
+
+// upgradeOf returns the progress of the upgrade, as a peer of this release reports it.
+func upgradeOf(p *Peer) (wire.Upgrade, error) {
+	var o wire.Overview
+	if err := p.get("/overview", &o); err != nil || o.Upgrade == nil {
+		return wire.Upgrade{}, fmt.Errorf("%s reports no upgrade: %v", p.Name, err)
+	}
+	return *o.Upgrade, nil
+}
+
+// awaitUpgrade waits until a peer reports an upgrade for which ok holds.
+func (c *Cluster) awaitUpgrade(p *Peer, ok func(wire.Upgrade) bool) (u wire.Upgrade) {
+	c.t.Helper()
+	Eventually(c.t, time.Minute, func() (err error) {
+		if u, err = upgradeOf(p); err == nil && !ok(u) {
+			err = fmt.Errorf("%s reports the upgrade %+v", p.Name, u)
+		}
+		return err
+	})
+	return u
+}
+
+// awaitRollbackPeriod waits until all members are upgraded, and returns the end of the week.
+func (s *upgradeStory) awaitRollbackPeriod() time.Time {
+	u := s.awaitUpgrade(s.stores[0], func(u wire.Upgrade) bool { return !u.RollbackUntil.IsZero() })
+	s.admin.says("status", "a rollback to 0.4 works until "+u.RollbackUntil.Format(time.DateOnly))
+	s.admin.says("status --json", `"rollback_until"`)
+	return u.RollbackUntil
+}
+
+// restoreThrough saves the state through one peer, and restores it through another.
+func (s *upgradeStory) restoreThrough(saves, restores *Peer) []byte {
+	backup, err := saves.Do(http.MethodGet, "/backup")
+	s.must(nil, err)
+	s.must(nil, restores.restore(backup, "?force=true"))
+	return backup
+}
+
+// finish finishes the upgrade by the command. An earlier backup does not reopen it.
+func (s *upgradeStory) finish(earlier []byte) {
+	p := s.stores[0]
+	if _, err := s.robot[0].post("/upgrade/finish", ""); !isStatus(err, http.StatusForbidden) {
+		s.t.Errorf("a finish without the scope admin: %v", err)
+	}
+	for range 2 {
+		s.admin.expect(0, "The upgrade to 0.5 is finished", "upgrade", "finish")
+	}
+	s.admin.says("audit", "finish the upgrade to release 0.5")
+	later, err := p.Do(http.MethodGet, "/backup")
+	if err != nil || bytes.Contains(later, []byte("member/upgrade")) {
+		s.t.Errorf("the backup has the finish, or has failed: %v", err)
+	}
+	s.must(nil, p.restore(earlier, "?force=true"))
+	for _, p := range s.Peers {
+		s.awaitUpgrade(p, func(u wire.Upgrade) bool { return u.Finished })
+	}
+	if text := s.admin.must("status"); strings.Contains(text, "Upgrade") {
+		s.t.Errorf("status after the finish:\n%s", text)
+	}
+}
+
+// expectOldRefused rolls back a member, and starts a new peer of the previous release. Both log the
+// reason, and the member gets no log entry.
+func (s *upgradeStory) expectOldRefused() {
+	const reason = "but the cluster has finished its upgrade to 0.5"
+	p, back, stranger := s.stores[0], s.stores[2], s.prepare("stranger", 0, 1, 2)
+	s.Stop(back)
+	s.AwaitReady(p)
+	for _, old := range []*Peer{back, stranger} {
+		old.program = s.old
+		s.Restart(old)
+	}
+	s.awaitLog(reason, p, back, stranger)
+	s.add(p, []byte("without the old member"), "")
+	if health(back) == nil || health(stranger) == nil {
+		s.t.Error("a peer of the previous release is ready after the finish")
+	}
+	s.admin.says("status", back.Name+" runs release 0.4, "+reason)
+	s.Stop(stranger)
+	s.switchTo(back, "")
+}
+
+// awaitLog waits until the log of each peer has a text.
+func (c *Cluster) awaitLog(text string, peers ...*Peer) {
+	c.t.Helper()
+	for _, p := range peers {
+		Eventually(c.t, time.Minute, func() error {
+			if !strings.Contains(p.log(c.t), text) {
+				return fmt.Errorf("the log of %s lacks %q", p.Name, text)
+			}
+			return nil
+		})
+	}
+}
