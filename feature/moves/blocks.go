@@ -11,8 +11,8 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/peer/ipfs"
 	store "github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // walk calls visit once for each block of a pin, depth first. visit returns the block's links.
@@ -21,7 +21,7 @@ func walk(ctx context.Context, pin api.Pin, visit func(cid.Cid) ([]cid.Cid, erro
 		_, err := visit(pin.Cid.Cid)
 		return err
 	}
-	return ipfs.Walk(ctx, pin.Cid.Cid, cid.NewSet().Visit, visit)
+	return dags.Walk(ctx, pin.Cid.Cid, cid.NewSet().Visit, visit)
 }
 
 // block returns a block of this peer. A dry run also looks in the source repository, which is not
@@ -29,7 +29,7 @@ func walk(ctx context.Context, pin api.Pin, visit func(cid.Cid) ([]cid.Cid, erro
 func (r *run) block(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	if r.dry && r.repo != nil {
 		data, err := r.repo.Get(c.Hash())
-		if err == nil && ipfs.Matches(c, data) {
+		if err == nil && dags.Matches(c, data) {
 			return blocks.NewBlockWithCid(data, c)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
@@ -92,7 +92,7 @@ func (r *run) lacksKey(ctx context.Context, state *kuborepo.State, k kuborepo.Ke
 }
 
 func (r *run) absentFiles(ctx context.Context, state *kuborepo.State) ([]problem, error) {
-	theirs, err := topFolder(ctx, ipfs.LocalDAG(withRepo{r.o.Node.Blockstore, r}), state)
+	theirs, err := topFolder(ctx, dags.LocalDAG(withRepo{r.o.Node.Blockstore, r}), state)
 	if err != nil {
 		return []problem{{What: "the files", Reason: err.Error()}}, nil
 	}

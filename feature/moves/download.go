@@ -9,7 +9,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // download fetches a pin from the gateways, unless a member holds it or the cluster would refuse
@@ -80,7 +80,7 @@ func (r *run) downloadFrom(ctx context.Context, gateway string, pin api.Pin) err
 		if err := r.store(ctx, b); err != nil {
 			return err
 		}
-		links, err := ipfs.DecodeLinks(b)
+		links, err := dags.DecodeLinks(b)
 		if err != nil {
 			return err
 		}
@@ -98,7 +98,7 @@ func (r *run) downloadFrom(ctx context.Context, gateway string, pin api.Pin) err
 func (r *run) expect(ctx context.Context, expected map[string]bool, cids []cid.Cid) {
 	for _, c := range cids {
 		expected[string(c.Hash())] = true
-		if ipfs.IsInline(c) {
+		if dags.IsInline(c) {
 			below, _ := r.links(ctx, c) // checkComplete reports the error
 			r.expect(ctx, expected, below)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // A dry run stores and commits nothing. This file finds the problems that a real run meets only by
@@ -30,9 +30,9 @@ func (r *run) storeLinks(b blocks.Block) {
 	}
 }
 
-// decodeLinks is ipfs.DecodeLinks with the block's CID in its error.
+// decodeLinks is dags.DecodeLinks with the block's CID in its error.
 func decodeLinks(b blocks.Block) ([]cid.Cid, error) {
-	links, err := ipfs.DecodeLinks(b)
+	links, err := dags.DecodeLinks(b)
 	if err != nil {
 		return nil, fmt.Errorf("block %s cannot be decoded: %w", b.Cid(), err)
 	}

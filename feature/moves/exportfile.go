@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/peer/ipfs"
 	stored "github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
@@ -130,7 +131,7 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin, copied fun
 		if err != nil {
 			return nil, missing{fmt.Errorf("no peer has sent block %s: %w", c, err)}
 		}
-		links, err := ipfs.DecodeLinks(b)
+		links, err := dags.DecodeLinks(b)
 		if err != nil && pin.MaxDepth != 0 {
 			return nil, missing{fmt.Errorf("decode block %s: %w", c, err)}
 		}
@@ -157,12 +158,12 @@ func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedF
 		if err != nil {
 			return err
 		}
-		return ipfs.Walk(ctx, root, cid.NewSet().Visit, func(c cid.Cid) ([]cid.Cid, error) {
+		return dags.Walk(ctx, root, cid.NewSet().Visit, func(c cid.Cid) ([]cid.Cid, error) {
 			b := get(c)
 			if b == nil {
 				return nil, nil
 			}
-			links, _ := ipfs.DecodeLinks(b) // an undecodable block is saved without its links
+			links, _ := dags.DecodeLinks(b) // an undecodable block is saved without its links
 			r.copied(len(b.RawData()))
 			return links, out.Put(ctx, c.KeyString(), b.RawData())
 		})

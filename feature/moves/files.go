@@ -15,7 +15,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
@@ -34,7 +34,7 @@ func (s withRepo) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 
 // takeFiles links the entries of a repository's top folder into the cluster's top folder.
 func (r *run) takeFiles(ctx context.Context, state *kuborepo.State) error {
-	dag := ipfs.LocalDAG(withRepo{r.o.Node.Blockstore, r})
+	dag := dags.LocalDAG(withRepo{r.o.Node.Blockstore, r})
 	entries, err := topFolder(ctx, dag, state)
 	if err != nil {
 		return r.report(ctx, "the files", "", err)

@@ -15,7 +15,7 @@ import (
 	"github.com/ipfs/kubo/repo/fsrepo"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -34,7 +34,7 @@ func kuboRepo(t *testing.T, name string) (dir, leaf string) {
 	repo, err := fsrepo.Open(dir)
 	must(t, err)
 
-	dag := ipfs.LocalDAG(blockstore.NewBlockstore(repo.Datastore()))
+	dag := dags.LocalDAG(blockstore.NewBlockstore(repo.Datastore()))
 	root, left, right := testkit.Tree(t, name)
 	folder, top := unixfs.EmptyDirNode(), unixfs.EmptyDirNode()
 	must(t, top.AddNodeLink(name, folder))

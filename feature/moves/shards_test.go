@@ -27,6 +27,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 	store "github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
@@ -272,7 +273,7 @@ func repoWithBlock(t *testing.T, b blocks.Block) string {
 	dir, _ := kuboRepo(t, "beside a huge block")
 	repo, err := fsrepo.Open(dir)
 	must(t, err)
-	dag := ipfs.LocalDAG(blockstore.NewBlockstore(repo.Datastore()))
+	dag := dags.LocalDAG(blockstore.NewBlockstore(repo.Datastore()))
 	file, top := &merkledag.RawNode{Block: b}, unixfs.EmptyDirNode()
 	must(t, top.AddNodeLink("huge", file))
 	must(t, dag.AddMany(ctx, []ipld.Node{file, top}))

@@ -21,7 +21,7 @@ import (
 	clusterconfig "github.com/ipfs-cluster/ipfs-cluster/config"
 
 	"github.com/underlay/underlay/internal/disk"
-	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/keycheck"
 )
 
 // ErrInUse reports that another process has the data directory open.
@@ -118,7 +118,7 @@ func readIdentity(file string) (*clusterconfig.Identity, error) {
 	if err := ident.LoadJSON(raw); err != nil {
 		return nil, err
 	}
-	return ident, ipfs.CheckKey(ident.ID.String(), ident.PrivateKey)
+	return ident, keycheck.Verify(ident.ID.String(), ident.PrivateKey)
 }
 
 func writeIdentity(file string, ident *clusterconfig.Identity) error {

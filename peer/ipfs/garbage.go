@@ -12,6 +12,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // Holders are chosen by the space that members need, so a member must know how much of its store is
@@ -233,12 +234,12 @@ func (k *Keeper) removeReleased(ctx context.Context, roots []cid.Cid, generation
 			if err != nil {
 				return nil, err
 			}
-			links = Links(node)
+			links = dags.Links(node)
 		}
 		return links, k.store.DeleteUnused(c.Hash(), generation)
 	}
 	for _, root := range roots {
-		if err := Walk(ctx, root, unused, remove); err != nil {
+		if err := dags.Walk(ctx, root, unused, remove); err != nil {
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // markReaders is the number of blocks that a collection reads at the same time.
@@ -23,7 +24,7 @@ const markReaders = 16
 // Kubo would keep the CIDs of all needed blocks in memory, twice. Instead the pinner marks the
 // blocks compactly and lists none of them, and the store lists only the unmarked ones.
 func (p *LocalPins) Marking(store blockstore.GCBlockstore) (blockstore.GCBlockstore, pin.Pinner) {
-	m := &marking{Pinner: p.collectionPinner(), local: LocalDAG(store), needed: newMarks()}
+	m := &marking{Pinner: p.collectionPinner(), local: dags.LocalDAG(store), needed: newMarks()}
 	return unmarkedStore{store, m}, m
 }
 

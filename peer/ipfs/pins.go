@@ -21,6 +21,7 @@ import (
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
@@ -73,7 +74,7 @@ func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 	r, _ := node.Repo.(nodeRepo)
 	return &LocalPins{
 		node: node, pinner: local, store: r.blocks, named: named,
-		local: LocalDAG(node.Blockstore),
+		local: dags.LocalDAG(node.Blockstore),
 	}, nil
 }
 

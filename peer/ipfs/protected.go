@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // ProtectAlso protects additional blocks from garbage collection.
@@ -96,10 +97,10 @@ func EachStored(ctx context.Context, local ipld.NodeGetter, roots []cid.Cid,
 		if err != nil {
 			return nil, fmt.Errorf("find the local blocks below %s: %w", c, err)
 		}
-		return Links(node), nil
+		return dags.Links(node), nil
 	}
 	for _, root := range roots {
-		if err := Walk(ctx, root, seen.visit, visitStored); err != nil {
+		if err := dags.Walk(ctx, root, seen.visit, visitStored); err != nil {
 			return err
 		}
 	}

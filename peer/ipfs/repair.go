@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 const (
@@ -120,7 +121,7 @@ func (p *LocalPins) FindDamaged(ctx context.Context, found func(cid.Cid)) error 
 	return p.Each(ctx, func(root cid.Cid, mode api.IPFSPinStatus) error {
 		seen := cid.NewSet()
 		wanted := func(c cid.Cid) bool { return c.Type() == cid.Raw || !whole.Has(c) && seen.Visit(c) }
-		err := Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
+		err := dags.Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
 			if c.Type() == cid.Raw || mode == api.IPFSPinStatusDirect {
 				seen.Remove(c)
 				_, err := p.node.Blockstore.GetSize(ctx, c)
@@ -130,7 +131,7 @@ func (p *LocalPins) FindDamaged(ctx context.Context, found func(cid.Cid)) error 
 			if err != nil {
 				return nil, err
 			}
-			return Links(node), nil
+			return dags.Links(node), nil
 		})
 		if err == nil {
 			return seen.ForEach(func(c cid.Cid) error {

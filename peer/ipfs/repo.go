@@ -14,12 +14,11 @@ import (
 	"github.com/ipfs/kubo/core/coreiface/options"
 	"github.com/ipfs/kubo/repo"
 	"github.com/ipfs/kubo/repo/fsrepo"
-	"github.com/libp2p/go-libp2p/core/crypto"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/database"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/keycheck"
 )
 
 // openRepo opens the IPFS repository of the options, and creates it if absent. In kubo's config
@@ -115,29 +114,12 @@ func readNodeIdentity(file string) (kuboconfig.Identity, error) {
 	}
 	key, err := conf.Identity.DecodePrivateKey("")
 	if err == nil {
-		err = CheckKey(conf.Identity.PeerID, key)
+		err = keycheck.Verify(conf.Identity.PeerID, key)
 	}
 	if err != nil {
 		return conf.Identity, fmt.Errorf("%w: IPFS identity in %s: %w", disk.ErrCorrupt, file, err)
 	}
 	return conf.Identity, nil
-}
-
-// CheckKey checks that a key works and belongs to a peer. A damaged key may still decode.
-func CheckKey(id string, key crypto.PrivKey) error {
-	text := []byte(id)
-	proof, err := key.Sign(text)
-	if err != nil {
-		return err
-	}
-	public, err := peer.IDFromPrivateKey(key)
-	if err != nil {
-		return err
-	}
-	if ok, err := key.GetPublic().Verify(text, proof); err != nil || !ok || public.String() != id {
-		return errors.New("the key is damaged")
-	}
-	return nil
 }
 
 // nodeConfig returns the node's configuration before the user's settings.

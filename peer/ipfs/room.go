@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // emptySearch records a search that found almost no unreferenced blocks. The search is repeated
@@ -168,7 +169,7 @@ func (w *markWalk) block(c cid.Cid) error {
 
 func (w *markWalk) tree(ctx context.Context, root cid.Cid) error {
 	wanted := func(c cid.Cid) bool { return c.Type() == cid.Raw || w.seen.visit(c) }
-	return Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
+	return dags.Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
 		if c.Type() == cid.Raw {
 			return nil, w.block(c)
 		}
@@ -177,7 +178,7 @@ func (w *markWalk) tree(ctx context.Context, root cid.Cid) error {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		case err == nil:
-			return Links(node), nil
+			return dags.Links(node), nil
 		case w.unread == nil:
 			w.unread = fmt.Errorf("read block %s of pin %s: %w", c, root, err)
 		}

@@ -7,6 +7,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // Size returns the bytes of a pin's distinct blocks: those of its DAG, or its one block if it is
@@ -16,7 +18,7 @@ func (p *LocalPins) Size(ctx context.Context, pin api.Pin,
 	most uint64) (bytes uint64, known bool, err error) {
 	var seen visits
 	wanted := func(c cid.Cid) bool { return (most == 0 || bytes <= most) && seen.visit(c) }
-	err = Walk(ctx, pin.Cid.Cid, wanted, func(c cid.Cid) ([]cid.Cid, error) {
+	err = dags.Walk(ctx, pin.Cid.Cid, wanted, func(c cid.Cid) ([]cid.Cid, error) {
 		size, links, err := p.block(ctx, c)
 		if err != nil {
 			return nil, err
@@ -49,5 +51,5 @@ func (p *LocalPins) block(ctx context.Context, c cid.Cid) (uint64, []cid.Cid, er
 	if err != nil {
 		return 0, nil, err
 	}
-	return uint64(len(node.RawData())), Links(node), nil
+	return uint64(len(node.RawData())), dags.Links(node), nil
 }

@@ -9,6 +9,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // trustedLink is the largest size in a link that Weigh does not check. It includes every leaf.
@@ -20,7 +21,7 @@ const trustedLink = 2 << 20
 func (p *LocalPins) Weigh(ctx context.Context, pin api.Pin) (bytes uint64, err error) {
 	ctx = blocks.ForVisitor(ctx) // a cached block stays cached
 	var seen visits
-	err = Walk(ctx, pin.Cid.Cid, seen.visit, func(c cid.Cid) (large []cid.Cid, err error) {
+	err = dags.Walk(ctx, pin.Cid.Cid, seen.visit, func(c cid.Cid) (large []cid.Cid, err error) {
 		if c.Type() == cid.Raw || pin.MaxDepth == 0 {
 			size, err := p.node.Blockstore.GetSize(ctx, c)
 			bytes += uint64(max(0, size))

@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/syncs"
-	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // askPins is the number of pins in one question of Unheld to the members.
@@ -63,7 +63,7 @@ func (p *Pinset) StoredLinks(ctx context.Context, c cid.Cid) ([]cid.Cid, error) 
 	if err != nil {
 		return nil, err
 	}
-	return ipfs.DecodeLinks(b)
+	return dags.DecodeLinks(b)
 }
 
 // Supply is Reach for the root of an existing pin. If that needs some of the strays, its holders

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // parallelChecks is the number of packs that a check has in memory.
@@ -198,7 +198,7 @@ func (c *checking) verify(ctx context.Context, name string, data []byte) error {
 	noted := c.catalog.packs[idOf(name)].damaged
 	for _, e := range l.entries {
 		end := int(e.offset) + int(e.length)
-		if end <= len(data) && !noted[e.offset] && !ipfs.Matches(e.cid, data[e.offset:end]) {
+		if end <= len(data) && !noted[e.offset] && !dags.Matches(e.cid, data[e.offset:end]) {
 			found = append(found, e.offset)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
 
-	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 const (
@@ -54,7 +54,7 @@ func scanPack(data []byte) list {
 		if err != nil {
 			continue
 		}
-		if block := data[start+n : at]; ipfs.Matches(c, block) {
+		if block := data[start+n : at]; dags.Matches(c, block) {
 			l.entries = append(l.entries,
 				entry{c, uint32(start + n), uint32(len(block)), linksOf(c, block)})
 		}
@@ -69,7 +69,7 @@ func linksOf(c cid.Cid, data []byte) []cid.Cid {
 	if err != nil {
 		return nil
 	}
-	links, _ := ipfs.DecodeLinks(block)
+	links, _ := dags.DecodeLinks(block)
 	return links
 }
 

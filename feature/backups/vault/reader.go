@@ -16,7 +16,7 @@ import (
 
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/syncs"
-	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // Blocks are read together with their neighbours, which a walk wants next. A request to S3 costs
@@ -134,7 +134,7 @@ func (r *Reader) Get(ctx context.Context, block cid.Cid) ([]byte, error) {
 			return nil, err
 		}
 		data, err := r.read(ctx, at)
-		if err == nil && ipfs.Matches(block, data) {
+		if err == nil && dags.Matches(block, data) {
 			return data, nil
 		}
 		if err != nil && !isLost(err) {

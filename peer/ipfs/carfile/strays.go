@@ -11,7 +11,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // Links returns the links of a stored block. It must not fetch the block.
@@ -53,7 +53,7 @@ func (e StrayError) Error() string {
 
 // Add notes a block of a file without a root.
 func (s *Strays) Add(file string, c cid.Cid) {
-	if ipfs.IsInline(c) {
+	if dags.IsInline(c) {
 		return
 	}
 	s.mu.Lock()
@@ -79,7 +79,7 @@ func (s *Strays) Reach(ctx context.Context, root cid.Cid, links Links) (bool, er
 	defer s.mu.Unlock()
 	before := len(s.blocks)
 	wanted := func(c cid.Cid) bool { return len(s.blocks) > 0 && !s.visited[c] }
-	err := ipfs.Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
+	err := dags.Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
 		s.visited[c] = true
 		delete(s.blocks, string(c.Hash()))
 		below, _ := links(ctx, c) // the blocks below an unreadable one stay strays

@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// dags maps blocks to their links. One letter names a block.
-type dags map[string]string
+// graph maps blocks to their links. One letter names a block.
+type graph map[string]string
 
 func named(t testing.TB, name string) cid.Cid {
 	t.Helper()
@@ -34,7 +34,7 @@ func nameOf(c cid.Cid) string {
 
 // links counts the reads of each block in looks. A block outside the map does not exist. A block
 // with the link "?" cannot be looked up.
-func (d dags) links(t testing.TB, looks map[string]int) linksOf {
+func (d graph) links(t testing.TB, looks map[string]int) linksOf {
 	var mu sync.Mutex
 	return func(_ context.Context, c cid.Cid) (out []cid.Cid, err error) {
 		mu.Lock()
@@ -56,28 +56,28 @@ func (d dags) links(t testing.TB, looks map[string]int) linksOf {
 
 func TestDifference(t *testing.T) {
 	for name, c := range map[string]struct {
-		old, new dags
+		old, new graph
 		want     string // sorted
 		unsure   bool
 		unread   string // blocks that need no read
 	}{
-		"nothing": {dags{"r": "ab"}, dags{"r": "ab"}, "", false, "rab"},
-		"a file more": {dags{"r": "a", "a": ""}, dags{"s": "ab", "a": "", "b": "c",
+		"nothing": {graph{"r": "ab"}, graph{"r": "ab"}, "", false, "rab"},
+		"a file more": {graph{"r": "a", "a": ""}, graph{"s": "ab", "a": "", "b": "c",
 			"c": ""}, "bcs", false, "a"},
-		"a file less": {dags{"r": "ab", "a": "xyz", "b": ""},
-			dags{"s": "b", "b": ""}, "s", false, "axyzb"},
-		"moved down": {dags{"r": "ad", "a": "xy", "d": "", "x": "", "y": ""},
-			dags{"s": "e", "e": "a", "a": "xy", "x": "", "y": ""}, "es", false, ""},
-		"moved up": {dags{"r": "d", "d": "e", "e": "a", "a": "xy", "x": "z",
-			"y": "", "z": ""}, dags{"s": "fa", "f": "g", "g": "", "a": "xy", "x": "z", "y": "", "z": ""},
+		"a file less": {graph{"r": "ab", "a": "xyz", "b": ""},
+			graph{"s": "b", "b": ""}, "s", false, "axyzb"},
+		"moved down": {graph{"r": "ad", "a": "xy", "d": "", "x": "", "y": ""},
+			graph{"s": "e", "e": "a", "a": "xy", "x": "", "y": ""}, "es", false, ""},
+		"moved up": {graph{"r": "d", "d": "e", "e": "a", "a": "xy", "x": "z",
+			"y": "", "z": ""}, graph{"s": "fa", "f": "g", "g": "", "a": "xy", "x": "z", "y": "", "z": ""},
 			"fgs", false, ""},
-		"a changed block": {dags{"r": "f", "f": "123", "1": "", "2": "", "3": ""},
-			dags{"s": "g", "g": "143", "1": "", "4": "", "3": ""}, "4gs", false, "13"},
-		"linked to and nowhere":            {dags{"r": ""}, dags{"s": "ab", "b": ""}, "bs", false, ""},
-		"linked to by one that is nowhere": {dags{"r": ""}, dags{"s": "a", "x": ""}, "s", false, "x"},
-		"cannot be asked for": {dags{"r": ""}, dags{"s": "ab", "a": "?", "b": ""},
+		"a changed block": {graph{"r": "f", "f": "123", "1": "", "2": "", "3": ""},
+			graph{"s": "g", "g": "143", "1": "", "4": "", "3": ""}, "4gs", false, "13"},
+		"linked to and nowhere":            {graph{"r": ""}, graph{"s": "ab", "b": ""}, "bs", false, ""},
+		"linked to by one that is nowhere": {graph{"r": ""}, graph{"s": "a", "x": ""}, "s", false, "x"},
+		"cannot be asked for": {graph{"r": ""}, graph{"s": "ab", "a": "?", "b": ""},
 			"bs", true, ""},
-		"the old one is not here": {dags{}, dags{"s": "ab", "a": "", "b": ""}, "abs", false, ""},
+		"the old one is not here": {graph{}, graph{"s": "ab", "a": "", "b": ""}, "abs", false, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			looks := make(map[string]int)
@@ -121,7 +121,7 @@ func letters(text string) func(func(string) bool) {
 func TestDifferenceFails(t *testing.T) {
 	broken := errors.New("the disk is broken")
 	fails := func(context.Context, cid.Cid) ([]cid.Cid, error) { return nil, broken }
-	good := dags{"r": "", "s": ""}.links(t, make(map[string]int))
+	good := graph{"r": "", "s": ""}.links(t, make(map[string]int))
 	for _, d := range []*difference{{old: fails, new: good}, {old: good, new: fails}} {
 		if _, err := d.find(consensus.AsOperator(t.Context()), named(t, "r"),
 			named(t, "s")); !errors.Is(err, broken) {

@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/syncs"
-	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
@@ -125,7 +125,7 @@ func (s *system) findPartial(ctx context.Context, before, now tree) error {
 			if err != nil {
 				return nil, err
 			}
-			return ipfs.DecodeLinks(block)
+			return dags.DecodeLinks(block)
 		}}
 	found, err := d.find(ctx, before.Root, now.Root)
 	if err == nil {

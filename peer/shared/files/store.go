@@ -12,8 +12,8 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/peer/ipfs"
 	stored "github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
@@ -41,7 +41,7 @@ func (s *store) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	if err != nil {
 		return nil, err
 	}
-	return ipfs.Links(node), nil
+	return dags.Links(node), nil
 }
 
 // linksAnywhere is links for a block that may have to be fetched from a member. Its errors are

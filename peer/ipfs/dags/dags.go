@@ -1,4 +1,9 @@
-package ipfs
+// Package dags reads the links of blocks and walks DAGs. It does not import kubo, so its importers
+// and their tests link quickly.
+//
+// Not promised: [DecodeLinks] knows only raw blocks, dag-pb, and the codecs that the program has
+// registered with go-ipld-prime.
+package dags
 
 import (
 	"context"
