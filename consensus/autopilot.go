@@ -255,11 +255,23 @@ func (c *Consensus) ownStats() statsReply {
 		return statsReply{Code: codeClosed}
 	}
 	defer c.gate.Leave()
-	stats := c.raft.Stats()
-	term, _ := strconv.ParseUint(stats["last_log_term"], 10, 64) // raft always sets it
 	return statsReply{
 		LastContactMs: c.Status().LastContact.Milliseconds(),
-		LastTerm:      term,
+		LastTerm:      c.lastTerm(),
 		LastIndex:     c.raft.LastIndex(),
 	}
+}
+
+// lastTerm returns the term of this peer's last entry, which may exist only in its snapshot.
+// Autopilot gives no vote to a member whose last term differs from the leader's.
+func (c *Consensus) lastTerm() uint64 {
+	stats := c.raft.Stats()
+	number := func(name string) uint64 {
+		n, _ := strconv.ParseUint(stats[name], 10, 64) // raft always sets these
+		return n
+	}
+	if number("last_snapshot_index") > number("last_log_index") {
+		return number("last_snapshot_term")
+	}
+	return number("last_log_term")
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/sim"
 )
 
 // A peer that joins a running cluster first catches up without a vote, then gets one.
@@ -77,4 +79,31 @@ func TestDeadMemberIsRemoved(t *testing.T) {
 	second.start()
 	<-second.Ready(t.Context())
 	tc.check()
+}
+
+// A new member whose snapshot covers the whole log gets a vote without a further write.
+func TestNewMemberVotesAfterOnlyASnapshot(t *testing.T) {
+	inWorld(t, 2, func(t *testing.T, w *world) {
+		disk, err := sim.NewDisk(simDir + "/" + stateDir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		joiner := &simPeer{w: w, id: testPeer(2), disk: disk, turn: make(chan struct{}, 1)}
+		leader := w.leader()
+		if err := leader.up().AddPeer(limit(t), joiner.id); err != nil {
+			t.Fatal(err)
+		}
+		w.commitSome(t, leader, int(w.opts.TrailingEntries)+1)
+		if err := leader.up().raft.Snapshot().Error(); err != nil {
+			t.Fatal(err)
+		}
+		w.peers = append(w.peers, joiner)
+		w.calmNetwork()
+		w.startAgain(joiner)
+		eventually(t, func() bool { return joiner.up().Applied() == leader.up().Applied() })
+		if n := len(disk.Entries()); n > 0 {
+			t.Fatalf("the new member got %d entries, want only a snapshot", n)
+		}
+		testkit.Eventually(t, simRecovery, "the new member votes", joiner.up().isVoter)
+	})
 }
