@@ -108,7 +108,10 @@ func (d *Disk) Thaw() {
 
 // Crash returns the disk as a power cut would leave it now. A random share of the unsynced data, in
 // percent, is kept. The dying process keeps the old disk, whose writes are lost.
+//
+// Crash draws exactly one number from rng, so later draws do not depend on the files.
 func (d *Disk) Crash(rng *rand.Rand, percent int) *Disk {
+	rng = rand.New(rand.NewPCG(rng.Uint64(), 0))
 	defer d.Thaw() // the dying process must end
 	// The log is locked meanwhile, so the state cannot run ahead of it.
 	d.mu.Lock()

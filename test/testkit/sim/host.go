@@ -8,9 +8,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+	"github.com/multiformats/go-multiaddr"
 )
 
-// Host is a peer's host from one start to its end. It has the methods that consensus uses; the
+// Host is a peer's host from one start to its end. It has the methods that the tests need; the
 // others of the interface panic.
 type Host struct {
 	host.Host // nil
@@ -70,6 +71,9 @@ func (h *Host) Vanish() {
 
 // ID implements host.Host.
 func (h *Host) ID() peer.ID { return h.id }
+
+// Addrs implements host.Host. A simulated host is reached by its ID alone.
+func (h *Host) Addrs() []multiaddr.Multiaddr { return nil }
 
 // Network implements host.Host.
 func (h *Host) Network() network.Network { return hostNetwork{h: h} }

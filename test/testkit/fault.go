@@ -1,0 +1,39 @@
+package testkit
+
+import (
+	"os"
+	"strconv"
+	"testing"
+	"time"
+)
+
+// FaultMode reports whether the long form of the tests runs: UNDERLAY_FAULT=1, as in make fault.
+func FaultMode() bool { return os.Getenv("UNDERLAY_FAULT") == "1" }
+
+// Scaled returns the size of an input: usual, or fault in fault mode.
+func Scaled[T any](usual, fault T) T {
+	if FaultMode() {
+		return fault
+	}
+	return usual
+}
+
+// Seeds returns the range of seeds that a randomized test runs. Usually that is a fixed range of
+// length usual, and with -short only its first seed. In fault mode it is a new range of length
+// fault. UNDERLAY_SEED selects a single seed.
+func Seeds(t testing.TB, usual, fault uint64) (first, count uint64) {
+	t.Helper()
+	switch given := os.Getenv("UNDERLAY_SEED"); {
+	case given != "":
+		first, err := strconv.ParseUint(given, 10, 64)
+		if err != nil {
+			t.Fatalf("UNDERLAY_SEED: %v", err)
+		}
+		return first, 1
+	case FaultMode():
+		return uint64(time.Now().Unix()) * 10000, fault
+	case testing.Short():
+		return 1, 1
+	}
+	return 1, usual
+}
