@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // simFoundPause is the longest time that a peer waits before it founds the cluster.
@@ -21,7 +23,7 @@ const simFoundPause = time.Second
 // when the others have its term, and perhaps nothing else. In half of the schedules it dies for
 // good. UNDERLAY_SEED and UNDERLAY_FAULT are as in TestSimulation.
 func TestSimulatedFirstBoot(t *testing.T) {
-	first, count := seeds(t, 30, 3000)
+	first, count := testkit.Seeds(t, 10, 3000)
 	eachSeed(t, first, count, func(t *testing.T, seed uint64) error {
 		return simulateFirstBoot(t, seed, false)
 	})

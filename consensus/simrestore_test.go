@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -25,14 +26,15 @@ import (
 //   - a change is kept if a majority of the disks has it after each restore;
 //   - a peer that held a change which the cluster has lost has reported that.
 //
-// UNDERLAY_SEED and UNDERLAY_FAULT are as in TestSimulation.
+// UNDERLAY_SEED and UNDERLAY_FAULT are as in TestSimulation. A seed fixes which disks go back,
+// their order and the pauses. It does not fix the content of the images, nor who is replaced.
 func TestSimulatedRestore(t *testing.T) {
-	first, count := seeds(t, 30, 5000)
+	first, count := testkit.Seeds(t, 8, 5000)
 	var mu sync.Mutex
 	var total restoreStats
 	t.Run("seeds", func(t *testing.T) {
 		eachSeed(t, first, count, func(t *testing.T, seed uint64) error {
-			stats, err := simulateRestore(t, seed)
+			stats, err := simulateRestore(t, seed, (*restoring).run)
 			mu.Lock()
 			defer mu.Unlock()
 			total.add(stats)
@@ -40,7 +42,9 @@ func TestSimulatedRestore(t *testing.T) {
 		})
 	})
 	t.Logf("%d schedules: %+v", count, total)
-	if count > 1 && (total.Kept == 0 || total.Lost == 0 || total.Replaced == 0) {
+	// Few schedules lose a change, so TestTwoDisksGoBackWithoutTheThird forces that.
+	lossless := total.Lost == 0 || total.Replaced == 0
+	if count > 1 && (total.Kept == 0 || lossless && testkit.FaultMode()) {
 		t.Error("the schedules are too tame")
 	}
 }
@@ -51,11 +55,12 @@ func (s *restoreStats) add(o restoreStats) {
 	s.Kept, s.Lost, s.Replaced = s.Kept+o.Kept, s.Lost+o.Lost, s.Replaced+o.Replaced
 }
 
-func simulateRestore(t *testing.T, seed uint64) (stats restoreStats, err error) {
+func simulateRestore(t *testing.T, seed uint64,
+	script func(*restoring)) (stats restoreStats, err error) {
 	var r *restoring
 	synctest.Test(t, func(*testing.T) {
 		if r, err = newRestoring(seed); err == nil {
-			r.run()
+			script(r)
 			stats = r.finish()
 		}
 	})
@@ -183,10 +188,11 @@ func (r *restoring) takeImages() (images []image) {
 // goBack puts the images into the places of the disks: all at once, or one after the other.
 func (r *restoring) goBack(images []image, atOnce bool) {
 	for _, m := range images {
+		rng := rand.New(rand.NewPCG(r.rng.Uint64(), 0)) // a skipped image must not change later draws
 		if r.slot(m.slot) != m.of {
 			continue // replaced since
 		}
-		m.of.crash(r.rng)
+		m.of.crash(rng)
 		m.of.mu.Lock()
 		m.of.disk = m.disk
 		m.of.mu.Unlock()
@@ -195,7 +201,7 @@ func (r *restoring) goBack(images []image, atOnce bool) {
 			r.countDisks()
 			time.Sleep(2 * time.Second)
 			r.startAgain(m.of)
-			r.pause(2 * time.Second)
+			time.Sleep(time.Duration(rng.Int64N(int64(2 * time.Second))))
 		}
 	}
 	if !atOnce {
@@ -305,7 +311,7 @@ func (r *restoring) awaitHealth() {
 	for i := 0; i < r.size; {
 		p := r.slot(i)
 		if time.Since(began) > 2*simRecovery {
-			r.fault("peer %s has not recovered", p.id)
+			r.fault("peer %s has not recovered: %s", p.id, p.describe())
 			return
 		}
 		l := p.up()

@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"testing"
 	"testing/synctest"
@@ -123,4 +124,13 @@ func (w *world) elect(t *testing.T, p *simPeer) {
 	if w.leader() != p {
 		t.Fatalf("%s does not lead", p.id)
 	}
+}
+
+// describe returns the peer's status, for the message of a failed test.
+func (p *simPeer) describe() string {
+	l := p.up()
+	if l == nil {
+		return "it is down"
+	}
+	return fmt.Sprintf("%+v, raft: %v", l.Status(), l.raft.Stats())
 }

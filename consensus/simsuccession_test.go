@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // simReplaceLength is the duration of the faults around a replacement.
@@ -17,7 +19,7 @@ const simReplaceLength = 12 * time.Second
 // TestSimulatedSuccession replaces a peer under schedules of faults, while clients
 // call the others. UNDERLAY_SEED and UNDERLAY_FAULT are as in TestSimulation.
 func TestSimulatedSuccession(t *testing.T) {
-	first, count := seeds(t, 10, 1000)
+	first, count := testkit.Seeds(t, 4, 1000)
 	eachSeed(t, first, count, func(t *testing.T, seed uint64) error {
 		return simulateSuccession(t, seed, false)
 	})

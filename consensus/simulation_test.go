@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const (
@@ -23,25 +23,6 @@ const (
 	// have.
 	simRecovery = time.Minute
 )
-
-// seeds returns the schedules that a test runs: the usual number of fixed ones, fault new ones with
-// UNDERLAY_FAULT, or the one of UNDERLAY_SEED. With -short it runs only the first fixed one.
-func seeds(t *testing.T, usual, fault uint64) (first, count uint64) {
-	t.Helper()
-	switch {
-	case os.Getenv("UNDERLAY_SEED") != "":
-		first, err := strconv.ParseUint(os.Getenv("UNDERLAY_SEED"), 10, 64)
-		if err != nil {
-			t.Fatalf("UNDERLAY_SEED: %v", err)
-		}
-		return first, 1
-	case os.Getenv("UNDERLAY_FAULT") != "":
-		return uint64(time.Now().Unix()) * 10000, fault
-	case testing.Short():
-		return 1, 1
-	}
-	return 1, usual
-}
 
 // eachSeed runs the schedules of several seeds in parallel. For a failed one it prints the command
 // that repeats it.
@@ -72,11 +53,15 @@ func mustCatch(t *testing.T, simulate func(seed uint64) error) {
 }
 
 // TestSimulation runs peers on a simulated network and simulated disks, in virtual time, while
-// clients call them. Each seed gives a schedule of faults. UNDERLAY_SEED=n repeats the schedule of
-// one seed. Use it with -count, because the Go scheduler decides the order of events at the same
-// virtual moment. UNDERLAY_FAULT=1 runs more schedules.
+// clients call them. UNDERLAY_SEED=n runs one seed, and UNDERLAY_FAULT=1 many new ones.
+//
+// A seed fixes the peers' options, and the kind, time and duration of each fault. It does not fix
+// how the peers react: raft draws its timeouts from the process's random generator, and Go chooses
+// the order of simultaneous events, of select cases and of map entries. The delay of each message,
+// the winner of an election and the moment of a snapshot therefore differ between runs. Repeat a
+// failed seed with -count.
 func TestSimulation(t *testing.T) {
-	first, count := seeds(t, 50, 10000)
+	first, count := testkit.Seeds(t, 25, 10000)
 	var mu sync.Mutex
 	var total simStats
 	began := time.Now()

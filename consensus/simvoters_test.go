@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const (
@@ -280,7 +281,7 @@ func restartOnlyVoter(e *electorate) error {
 // first members shrink to three voters, and one of them becomes an edge. UNDERLAY_SEED and
 // UNDERLAY_FAULT are as in TestSimulation.
 func TestSimulatedVoters(t *testing.T) {
-	first, count := seeds(t, 2, 500)
+	first, count := testkit.Seeds(t, 2, 500)
 	eachSeed(t, first, count, func(t *testing.T, seed uint64) (err error) {
 		var e *electorate
 		synctest.Test(t, func(*testing.T) {

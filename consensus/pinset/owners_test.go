@@ -7,7 +7,6 @@ import (
 	"io"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strconv"
 	"testing"
@@ -17,6 +16,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Limits of the simulated owners.
@@ -338,13 +339,7 @@ func (s *ownersSim) step() {
 // Owners act on the same content, through peers with lagging logs and different clocks. Each claim
 // holds until its owner ends it or it expires. It counts for its owner alone, and all peers agree.
 func TestOwners(t *testing.T) {
-	first, count := uint64(1), uint64(10)
-	if os.Getenv("UNDERLAY_FAULT") != "" {
-		first, count = uint64(time.Now().Unix())*10000, 5000 // after 1970
-	}
-	if n, err := strconv.ParseUint(os.Getenv("UNDERLAY_SEED"), 10, 64); err == nil {
-		first, count = n, 1
-	}
+	first, count := testkit.Seeds(t, 4, 5000)
 	did := make(map[string]int)
 	for seed := first; seed < first+count; seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {

@@ -1,0 +1,58 @@
+package consensus
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/underlay/underlay/test/testkit/sim"
+)
+
+// Two disks go back, and their peers elect a leader while the third is cut off. The third reports
+// its lost changes and is replaced. Its successor gets a vote, although no client writes any more.
+func TestTwoDisksGoBackWithoutTheThird(t *testing.T) {
+	stats, err := simulateRestore(t, 27, (*restoring).outvoteTheThird)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if stats.Kept == 0 || stats.Lost == 0 || stats.Replaced != 1 {
+		t.Errorf("got %+v, want kept and lost changes, and one replaced peer", stats)
+	}
+}
+
+func (r *restoring) outvoteTheThird() {
+	r.awaitHealth()
+	third := r.slot(2)
+	var images []image
+	for i := range 2 {
+		images = append(images, image{i, r.slot(i), r.slot(i).disk.Crash(r.rng, 100)})
+	}
+	r.mustPin(third, 1)
+	cut := sim.Link{Blocked: true}
+	for _, m := range images {
+		r.link(third, m.of, cut, cut)
+	}
+	r.goBack(images, true)
+	for n := range 10 {
+		r.mustPin(r.slot(0), 2+n)
+	}
+	r.calmNetwork()
+	r.await("the third peer is replaced", func() bool { return r.slot(2) != third })
+}
+
+// mustPin pins testCid(n) through a peer, and retries until that is acknowledged.
+func (r *restoring) mustPin(p *simPeer, n int) {
+	r.await("the pin is acknowledged", func() bool {
+		return r.pin(AsOperator(context.Background()), p.up(), n)
+	})
+}
+
+// await polls a condition, and records a fault if it stays false.
+func (r *restoring) await(event string, ok func() bool) {
+	for began := time.Now(); !ok(); time.Sleep(100 * time.Millisecond) {
+		if time.Since(began) > simRecovery {
+			r.fault("still not true: %s", event)
+			return
+		}
+	}
+}
