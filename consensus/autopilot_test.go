@@ -3,6 +3,7 @@ package consensus
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -14,6 +15,7 @@ import (
 
 // A peer that joins a running cluster first catches up without a vote, then gets one.
 func TestNewMemberVotesOnceCaughtUp(t *testing.T) {
+	t.Parallel()
 	tc := openPeers(t, 4, func(o *Options) { o.Stabilization = 500 * time.Millisecond })
 	founders := tc.ids()[:3]
 	if err := tc.peers[0].Bootstrap(founders); err != nil {
@@ -40,45 +42,47 @@ func TestNewMemberVotesOnceCaughtUp(t *testing.T) {
 // A member that stays away longer than the grace period is removed, but only while enough voters
 // remain.
 func TestDeadMemberIsRemoved(t *testing.T) {
-	const grace = 1500 * time.Millisecond
-	tc := startCluster(t, 4, func(o *Options) {
-		o.Stabilization, o.DeadAfter = 500*time.Millisecond, grace
-	})
-	members := func() []peer.ID {
-		ids, err := tc.up()[0].Peers(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		return ids
-	}
-	_, followers := tc.leader()
-	first, second := followers[0], followers[1]
-	began := time.Now()
-	first.stop()
-	eventually(t, func() bool { return !slices.Contains(members(), first.id) })
-	if took := time.Since(began); took < grace-tc.peers[0].opts.Heartbeat {
-		t.Errorf("removed after %s, before the grace period of %s was over", took, grace)
-	}
-
-	second.stop() // now two of three are up: the third may come back
-	mustCommit(t, tc.up()[0], pinset.PinOp(plainPin(1)))
-	deadline := time.After(2 * grace)
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			if !slices.Contains(members(), second.id) {
-				t.Fatal("a member was removed although only two voters remain")
+	synctest.Test(t, func(t *testing.T) {
+		const grace = 1500 * time.Millisecond
+		tc := startClusterOn(t, simulatedHosts(t, 4), func(o *Options) {
+			o.Stabilization, o.DeadAfter = 500*time.Millisecond, grace
+		})
+		members := func() []peer.ID {
+			ids, err := tc.up()[0].Peers(t.Context())
+			if err != nil {
+				t.Fatal(err)
 			}
-			continue
-		case <-deadline:
+			return ids
 		}
-		break
-	}
-	second.start()
-	<-second.Ready(t.Context())
-	tc.check()
+		_, followers := tc.leader()
+		first, second := followers[0], followers[1]
+		began := time.Now()
+		first.stop()
+		eventually(t, func() bool { return !slices.Contains(members(), first.id) })
+		if took := time.Since(began); took < grace-tc.peers[0].opts.Heartbeat {
+			t.Errorf("removed after %s, before the grace period of %s was over", took, grace)
+		}
+
+		second.stop() // now two of three are up: the third may come back
+		mustCommit(t, tc.up()[0], pinset.PinOp(plainPin(1)))
+		deadline := time.After(2 * grace)
+		tick := time.NewTicker(100 * time.Millisecond)
+		defer tick.Stop()
+		for {
+			select {
+			case <-tick.C:
+				if !slices.Contains(members(), second.id) {
+					t.Fatal("a member was removed although only two voters remain")
+				}
+				continue
+			case <-deadline:
+			}
+			break
+		}
+		second.start()
+		<-second.Ready(t.Context())
+		tc.check()
+	})
 }
 
 // A new member whose snapshot covers the whole log gets a vote without a further write.

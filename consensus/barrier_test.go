@@ -5,28 +5,31 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
 // A barrier that waits behind another one ends at its own timeout, not after a second round.
 func TestQueuedBarrierKeepsItsTimeout(t *testing.T) {
-	const limit = 2 * time.Second
-	m := openPeers(t, 1, func(o *Options) { o.CommitTimeout = limit }).peers[0]
-	var all sync.WaitGroup
-	for range 4 {
-		all.Go(func() {
-			for range 2 { // the second ones wait behind running rounds
-				began := time.Now()
-				if err := m.Barrier(t.Context()); !errors.Is(err, ErrNoLeader) {
-					t.Errorf("barrier: %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		const limit = 2 * time.Second
+		m := openPeersOn(t, simulatedHosts(t, 1), func(o *Options) { o.CommitTimeout = limit }).peers[0]
+		var all sync.WaitGroup
+		for range 4 {
+			all.Go(func() {
+				for range 2 { // the second ones wait behind running rounds
+					began := time.Now()
+					if err := m.Barrier(t.Context()); !errors.Is(err, ErrNoLeader) {
+						t.Errorf("barrier: %v", err)
+					}
+					if took := time.Since(began); took > limit*3/2 {
+						t.Errorf("a barrier took %s", took)
+					}
 				}
-				if took := time.Since(began); took > limit*3/2 {
-					t.Errorf("a barrier took %s", took)
-				}
-			}
-		})
-	}
-	all.Wait()
+			})
+		}
+		all.Wait()
+	})
 }
 
 // A caller with a shorter timeout learns the cause too.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/sim"
 )
 
 // member is one peer of a test cluster. Its host lives as long as the test. Its consensus may be
@@ -70,10 +71,26 @@ func testHosts(t testing.TB, n int) []host.Host {
 // openPeers opens n peers without a cluster. The test's cleanup closes the running ones.
 func openPeers(t testing.TB, n int, tune func(*Options)) *testCluster {
 	t.Helper()
+	return openPeersOn(t, testHosts(t, n), tune)
+}
+
+// simulatedHosts returns n connected hosts for a test in virtual time.
+func simulatedHosts(t testing.TB, n int) (hosts []host.Host) {
+	t.Helper()
+	net := sim.NewTestNetwork(t)
+	for range n {
+		hosts = append(hosts, net.TestHost(t))
+	}
+	return hosts
+}
+
+// openPeersOn is openPeers with one peer on each of the given hosts.
+func openPeersOn(t testing.TB, hosts []host.Host, tune func(*Options)) *testCluster {
+	t.Helper()
 	tc := &testCluster{t: t}
-	for _, h := range testHosts(t, n) {
+	for _, h := range hosts {
 		o := Options{
-			Dir: t.TempDir(), Host: h, Logger: testLogger(t).With("peer", h.ID().String()[46:]),
+			Dir: t.TempDir(), Host: h, Logger: testLogger(t).With("peer", h.ID().ShortString()),
 			Heartbeat: 300 * time.Millisecond, CacheBytes: 1 << 20,
 			Fatal: func(err error) { t.Errorf("fatal: %v", err) },
 		}
@@ -92,7 +109,13 @@ func openPeers(t testing.TB, n int, tune func(*Options)) *testCluster {
 // checks that all running peers hold the same state.
 func startCluster(t testing.TB, n int, tune func(*Options)) *testCluster {
 	t.Helper()
-	tc := openPeers(t, n, tune)
+	return startClusterOn(t, testHosts(t, n), tune)
+}
+
+// startClusterOn is startCluster with one peer on each of the given hosts.
+func startClusterOn(t testing.TB, hosts []host.Host, tune func(*Options)) *testCluster {
+	t.Helper()
+	tc := openPeersOn(t, hosts, tune)
 	if err := tc.peers[0].Bootstrap(tc.ids()); err != nil {
 		t.Fatal(err)
 	}

@@ -35,6 +35,7 @@ func smallDisk(t *testing.T) string {
 // A disk fills to the last byte, in spite of the reserve, on the leader and on a follower. The
 // others keep committing, and the peer catches up when it has room again.
 func TestReallyFullDisk(t *testing.T) {
+	t.Parallel()
 	small := smallDisk(t)
 	n := 0
 	tc := startCluster(t, 3, func(o *Options) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
@@ -12,94 +13,98 @@ import (
 // Peers with too little space refuse operations that make the state grow, hand over the leadership,
 // still serve reads, and recover by themselves.
 func TestFullDisk(t *testing.T) {
-	free := make(map[string]*atomic.Int64)
-	tc := startCluster(t, 3, func(o *Options) {
-		n := new(atomic.Int64)
-		n.Store(1 << 40)
-		free[o.Dir] = n
-		o.MinFree = 1000
-		o.freeBytes = func(string) (int64, error) { return n.Load(), nil }
+	synctest.Test(t, func(t *testing.T) {
+		free := make(map[string]*atomic.Int64)
+		tc := startClusterOn(t, simulatedHosts(t, 3), func(o *Options) {
+			n := new(atomic.Int64)
+			n.Store(1 << 40)
+			free[o.Dir] = n
+			o.MinFree = 1000
+			o.freeBytes = func(string) (int64, error) { return n.Load(), nil }
+		})
+		leader, followers := tc.leader()
+		mustCommit(t, leader, pinset.PinOp(plainPin(1)), pinset.PinOp(plainPin(2)),
+			pinset.PinOp(plainPin(3)))
+		set := func(m *member, n int64) {
+			t.Helper()
+			free[m.opts.Dir].Store(n)
+			eventually(t, func() bool { return m.disk.now.Load() == n })
+		}
+
+		// A full follower refuses. The others still accept.
+		set(followers[0], 600)
+		if _, err := followers[0].Commit(limit(t), pinset.PinOp(plainPin(9))); !errors.Is(err,
+			ErrDiskFull) {
+			t.Errorf("pin on a full follower: %v", err)
+		}
+		mustCommit(t, followers[0], pinset.UnpinOp(testCid(1)))
+		set(followers[0], 0)
+		mustCommit(t, followers[0], pinset.SetValueOp(space.Deny+"/a", []byte("taken down")))
+		mustCommit(t, leader, pinset.PinOp(plainPin(4)))
+
+		// A full leader hands over to the follower with space.
+		set(leader, 400)
+		eventually(t, func() bool { return followers[1].Status().State == "Leader" })
+		mustCommit(t, followers[1], pinset.PinOp(plainPin(5)))
+
+		// When all are full, only removals and reads work.
+		set(followers[1], 600)
+		if _, err := followers[1].Commit(limit(t), pinset.PinOp(plainPin(9))); !errors.Is(err,
+			ErrDiskFull) {
+			t.Errorf("pin on a full leader: %v", err)
+		}
+		mustCommit(t, followers[0], pinset.PinOp(plainPin(7)), pinset.UnpinOp(testCid(2)),
+			pinset.SetValueOp(space.Removed+"/a", []byte("for undo")))
+		set(leader, 1<<40)
+		eventually(t, func() bool { return leader.Status().State == "Leader" })
+		set(leader, 600)
+		set(followers[0], 1<<40)
+		for _, m := range tc.peers {
+			pins, err := m.Pins(limit(t))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if n, err := pins.Len(AsOperator(t.Context())); n != 4 || err != nil {
+				t.Errorf("%d pins, %v, want 4", n, err)
+			}
+		}
+		for _, m := range tc.peers {
+			set(m, 1<<40)
+		}
+		mustCommit(t, leader, pinset.PinOp(plainPin(6)))
 	})
-	leader, followers := tc.leader()
-	mustCommit(t, leader, pinset.PinOp(plainPin(1)), pinset.PinOp(plainPin(2)),
-		pinset.PinOp(plainPin(3)))
-	set := func(m *member, n int64) {
-		t.Helper()
-		free[m.opts.Dir].Store(n)
-		eventually(t, func() bool { return m.disk.now.Load() == n })
-	}
-
-	// A full follower refuses. The others still accept.
-	set(followers[0], 600)
-	if _, err := followers[0].Commit(limit(t), pinset.PinOp(plainPin(9))); !errors.Is(err,
-		ErrDiskFull) {
-		t.Errorf("pin on a full follower: %v", err)
-	}
-	mustCommit(t, followers[0], pinset.UnpinOp(testCid(1)))
-	set(followers[0], 0)
-	mustCommit(t, followers[0], pinset.SetValueOp(space.Deny+"/a", []byte("taken down")))
-	mustCommit(t, leader, pinset.PinOp(plainPin(4)))
-
-	// A full leader hands over to the follower with space.
-	set(leader, 400)
-	eventually(t, func() bool { return followers[1].Status().State == "Leader" })
-	mustCommit(t, followers[1], pinset.PinOp(plainPin(5)))
-
-	// When all are full, only removals and reads work.
-	set(followers[1], 600)
-	if _, err := followers[1].Commit(limit(t), pinset.PinOp(plainPin(9))); !errors.Is(err,
-		ErrDiskFull) {
-		t.Errorf("pin on a full leader: %v", err)
-	}
-	mustCommit(t, followers[0], pinset.PinOp(plainPin(7)), pinset.UnpinOp(testCid(2)),
-		pinset.SetValueOp(space.Removed+"/a", []byte("for undo")))
-	set(leader, 1<<40)
-	eventually(t, func() bool { return leader.Status().State == "Leader" })
-	set(leader, 600)
-	set(followers[0], 1<<40)
-	for _, m := range tc.peers {
-		pins, err := m.Pins(limit(t))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if n, err := pins.Len(AsOperator(t.Context())); n != 4 || err != nil {
-			t.Errorf("%d pins, %v, want 4", n, err)
-		}
-	}
-	for _, m := range tc.peers {
-		set(m, 1<<40)
-	}
-	mustCommit(t, leader, pinset.PinOp(plainPin(6)))
 }
 
 // A full leader without a successor reports ErrDiskFull to its followers.
 func TestFullLeaderReportsItToFollowers(t *testing.T) {
-	var few atomic.Bool
-	var host atomic.Value
-	tc := startCluster(t, 3, func(o *Options) {
-		dir := o.Dir
-		o.freeBytes = func(string) (int64, error) {
-			if full := host.Load(); few.Load() && full != nil && full.(string) == dir {
-				return 0, nil
+	synctest.Test(t, func(t *testing.T) {
+		var few atomic.Bool
+		var host atomic.Value
+		tc := startClusterOn(t, simulatedHosts(t, 3), func(o *Options) {
+			dir := o.Dir
+			o.freeBytes = func(string) (int64, error) {
+				if full := host.Load(); few.Load() && full != nil && full.(string) == dir {
+					return 0, nil
+				}
+				return 1 << 40, nil
 			}
-			return 1 << 40, nil
+		})
+		leader, followers := tc.leader()
+		host.Store(leader.opts.Dir)
+		// The followers claim to have no room either.
+		for _, m := range followers {
+			m.disk.now.Store(0)
 		}
+		few.Store(true)
+		leader.disk.check()
+		r := leader.appendAsLeader([]byte("anything"))
+		if r.Code != codeDiskFull {
+			t.Errorf("got %+v", r)
+		}
+		few.Store(false)
+		for _, m := range tc.peers {
+			eventually(t, m.disk.hasRoom)
+		}
+		mustCommit(t, followers[0], pinset.PinOp(plainPin(1)))
 	})
-	leader, followers := tc.leader()
-	host.Store(leader.opts.Dir)
-	// The followers claim to have no room either.
-	for _, m := range followers {
-		m.disk.now.Store(0)
-	}
-	few.Store(true)
-	leader.disk.check()
-	r := leader.appendAsLeader([]byte("anything"))
-	if r.Code != codeDiskFull {
-		t.Errorf("got %+v", r)
-	}
-	few.Store(false)
-	for _, m := range tc.peers {
-		eventually(t, m.disk.hasRoom)
-	}
-	mustCommit(t, followers[0], pinset.PinOp(plainPin(1)))
 }

@@ -6,16 +6,15 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // TestElectionTimes measures how long a cluster with the default timeouts has no leader: after its
 // foundation, after a restart of all peers, and after the leader's connections broke. It asserts
 // nothing about the times.
 func TestElectionTimes(t *testing.T) {
-	rounds := 3
-	if testing.Short() {
-		rounds = 1
-	}
+	t.Parallel()
+	rounds := testkit.Scaled(1, 3)
 	var founded, restarted, killed []time.Duration
 	for range rounds {
 		tc := openPeers(t, 3, func(o *Options) { o.Heartbeat = 0 })
@@ -54,6 +53,7 @@ func TestElectionTimes(t *testing.T) {
 
 // A disconnected peer that returns does not unseat the leader.
 func TestReturningPeersDoNotDisturbTheLeader(t *testing.T) {
+	t.Parallel()
 	tc := startCluster(t, 3, func(o *Options) { o.Heartbeat = steadyHeartbeat })
 	leader, followers := tc.leader()
 	term := leader.Status().Term

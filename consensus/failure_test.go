@@ -20,6 +20,7 @@ import (
 // The leader vanishes while all survivors write. No acknowledged pin may be lost, none refused, and
 // none applied twice.
 func TestLeaderDies(t *testing.T) {
+	t.Parallel()
 	tc := startCluster(t, 3, nil)
 	leader, followers := tc.leader()
 	var written atomic.Int64
@@ -71,6 +72,7 @@ func mustPinAndUnpin(t testing.TB, m *member, n int) {
 
 // Connections break again and again. Retried entries are applied once.
 func TestConnectionsBreak(t *testing.T) {
+	t.Parallel()
 	tc := startCluster(t, 3, nil)
 	var wg sync.WaitGroup
 	var written atomic.Bool // since the last break
@@ -112,6 +114,7 @@ func TestConnectionsBreak(t *testing.T) {
 // Without a majority, a proposed operation has an unknown outcome. When the majority is back, all
 // peers agree on one.
 func TestLostMajority(t *testing.T) {
+	t.Parallel()
 	tc := startCluster(t, 3, nil)
 	leader, followers := tc.leader()
 	for _, m := range followers {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/underlay/underlay/consensus/pinset"
 )
@@ -18,6 +17,7 @@ import (
 // error then names the directory or file and says that it is damaged. Here no other peer could
 // repair the state. A damaged state alone is always rebuilt.
 func TestDamagedFilesAreDetected(t *testing.T) {
+	t.Parallel()
 	pristine, opts, want := damagedPeer(t)
 	faults, sound, refused := 0, 0, 0
 	for _, name := range peerFiles(t, pristine) {
@@ -150,7 +150,7 @@ func readDamaged(t *testing.T, o Options) (state string, err error) {
 	}()
 	select {
 	case <-c.Ready(t.Context()):
-	case <-time.After(10 * time.Second):
+	case <-limit(t).Done():
 		return "", errors.New("the peer did not become ready")
 	}
 	var b strings.Builder

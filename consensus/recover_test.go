@@ -13,6 +13,7 @@ import (
 // A majority is lost for good. The recovered survivor continues alone with everything acknowledged,
 // and accepts new members.
 func TestRecover(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name string
 		tune func(*Options)

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -173,48 +174,50 @@ func TestRequestOnTheLeader(t *testing.T) {
 
 // The leader logs late and lost entries as warnings.
 func TestLateAndLostEntries(t *testing.T) {
-	w := newWitness()
-	var slow atomic.Bool
-	tc := openPeers(t, 3, func(o *Options) {
-		w.watch(o)
-		o.Observe.Log = func(float64) {
-			if slow.Load() {
-				<-time.After(slowEntry + 100*time.Millisecond)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWitness()
+		var slow atomic.Bool
+		tc := openPeersOn(t, simulatedHosts(t, 3), func(o *Options) {
+			w.watch(o)
+			o.Observe.Log = func(float64) {
+				if slow.Load() {
+					<-time.After(slowEntry + 100*time.Millisecond)
+				}
 			}
+		})
+		if err := tc.peers[0].Bootstrap(tc.ids()); err != nil {
+			t.Fatal(err)
+		}
+		tc.awaitReady()
+		leader, followers := tc.leader()
+		slow.Store(true)
+		ctx, _ := w.request(t, "late")
+		if _, err := followers[0].CommitOnLeader(ctx, pinset.PinOp(plainPin(1))); err != nil {
+			t.Fatal(err)
+		}
+		slow.Store(false)
+		eventually(t, func() bool {
+			return len(w.containing("level=WARN", "entry applied late", "request=late")) > 0
+		})
+		leader, followers = tc.leader()
+		for _, f := range followers {
+			f.kill()
+		}
+		ctx, cancel := context.WithCancel(request.WithID(limit(t), "lost"))
+		failed := make(chan error, 1)
+		go func() {
+			_, err := leader.Commit(ctx, pinset.PinOp(plainPin(2)))
+			failed <- err
+		}()
+		eventually(t, func() bool {
+			return len(w.containing("level=WARN", "lost an entry", "request=lost",
+				"peer="+leader.id.String())) == 1
+		})
+		cancel()
+		if err := <-failed; err == nil {
+			t.Error("an entry was committed by one of three")
 		}
 	})
-	if err := tc.peers[0].Bootstrap(tc.ids()); err != nil {
-		t.Fatal(err)
-	}
-	tc.awaitReady()
-	leader, followers := tc.leader()
-	slow.Store(true)
-	ctx, _ := w.request(t, "late")
-	if _, err := followers[0].CommitOnLeader(ctx, pinset.PinOp(plainPin(1))); err != nil {
-		t.Fatal(err)
-	}
-	slow.Store(false)
-	eventually(t, func() bool {
-		return len(w.containing("level=WARN", "entry applied late", "request=late")) > 0
-	})
-	leader, followers = tc.leader()
-	for _, f := range followers {
-		f.kill()
-	}
-	ctx, cancel := context.WithCancel(request.WithID(limit(t), "lost"))
-	failed := make(chan error, 1)
-	go func() {
-		_, err := leader.Commit(ctx, pinset.PinOp(plainPin(2)))
-		failed <- err
-	}()
-	eventually(t, func() bool {
-		return len(w.containing("level=WARN", "lost an entry", "request=lost",
-			"peer="+leader.id.String())) == 1
-	})
-	cancel()
-	if err := <-failed; err == nil {
-		t.Error("an entry was committed by one of three")
-	}
 }
 
 // The leader checks a forwarded entry, which need not come with requests.
