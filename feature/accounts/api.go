@@ -203,7 +203,7 @@ func withBody[T any](call func(*http.Request, T) (any, error)) fault.Call {
 }
 
 // apply copies the fields that a request sets.
-func (c *credential) apply(w wire.GrantRequest, now time.Time) error {
+func (c *credential) apply(w wire.GrantRequest, now time.Time, p *passwords) error {
 	if w.Scopes != nil {
 		if err := c.setScopes(w.Scopes); err != nil {
 			return invalid("%s", err)
@@ -222,7 +222,7 @@ func (c *credential) apply(w wire.GrantRequest, now time.Time) error {
 		return invalid("expires: is in the past")
 	}
 	if w.Password != "" {
-		hash, err := hashPassword(w.Password)
+		hash, err := p.hash(w.Password)
 		if err != nil {
 			return invalid("%s", err)
 		}

@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -28,6 +29,8 @@ type Options struct {
 	Kubo   map[string]*kuboconfig.RPCAuthScope // kubo's own authorizations
 	OIDC   OIDC
 	Logger *slog.Logger
+	// PasswordCost is the bcrypt cost of new passwords; 0: the safe default. Only tests set it.
+	PasswordCost int
 }
 
 // Terms are this peer's access settings.
@@ -75,8 +78,9 @@ type Guard struct {
 func New(registry *Registry, o Options) (*Guard, error) {
 	g := &Guard{
 		registry: registry, logger: o.Logger, s3: o.S3,
-		passwords: newPasswords(), attempts: newAttempts(time.Now),
-		provider: newProvider(o.OIDC), state: peerstate.OrReady(o.State),
+		passwords: newPasswords(cmp.Or(o.PasswordCost, passwordCost)),
+		attempts:  newAttempts(time.Now),
+		provider:  newProvider(o.OIDC), state: peerstate.OrReady(o.State),
 	}
 	g.registry.issuer.Store(&o.OIDC.Issuer)
 	g.Use(o.Terms)

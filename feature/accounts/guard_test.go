@@ -271,8 +271,19 @@ func TestPasswords(t *testing.T) {
 	r.want(http.StatusOK, "PUT", "/access/users/alice", adminToken, `{"password": "battery staple"}`)
 	r.want(http.StatusUnauthorized, "GET", "/id", "alice:correct horse", "")
 	r.want(passed, "GET", "/id", "alice:battery staple", "")
-	if cost, err := bcrypt.Cost([]byte(unknownHash)); err != nil || cost != passwordCost {
-		t.Errorf("an unknown user costs %d, %v, a known one %d", cost, err, passwordCost)
+}
+
+// By default a password costs as much for a known user as for an unknown one.
+func TestDefaultPasswordCost(t *testing.T) {
+	p := newRigs(t, 1, func(o *Options) { o.PasswordCost = 0 })[0].guard.passwords
+	known, err := p.hash("correct horse")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for user, hash := range map[string][]byte{"a known": known, "an unknown": p.unknown} {
+		if cost, err := bcrypt.Cost(hash); err != nil || cost != passwordCost {
+			t.Errorf("%s user costs %d, %v, want %d", user, cost, err, passwordCost)
+		}
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/test"
+	"golang.org/x/crypto/bcrypt"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/access"
@@ -54,7 +55,7 @@ func newRigs(t testing.TB, n int, edit func(*Options)) []*rig {
 		if r.registry, err = OpenRegistry(r.values, r, logger); err != nil {
 			t.Fatal(err)
 		}
-		o := Options{Terms: Terms{Open: true}, Logger: logger}
+		o := Options{Terms: Terms{Open: true}, Logger: logger, PasswordCost: bcrypt.MinCost}
 		if edit != nil {
 			edit(&o)
 		}

@@ -66,7 +66,7 @@ func (g *Guard) mintToken(r *http.Request, name string) (c *credential, secret s
 
 // add completes a new credential from a request, commits it, and describes it.
 func (g *Guard) add(ctx context.Context, c *credential, w wire.GrantRequest) (wire.Grant, error) {
-	if err := c.apply(w, g.now()); err != nil {
+	if err := c.apply(w, g.now(), g.passwords); err != nil {
 		return wire.Grant{}, err
 	}
 	consensus.Describe(ctx, "create %s %q: %s%s", c, c.Name, strings.Join(c.scopeNames(), " and "),
@@ -166,7 +166,7 @@ func (g *Guard) update(r *http.Request, key string,
 				"%s has the scopes and quota of %s, and cannot be changed", old, &credential{key: old.Parent})
 		}
 		next := *old
-		if err := next.apply(w, g.now()); err != nil {
+		if err := next.apply(w, g.now(), g.passwords); err != nil {
 			return err
 		}
 		changed = &next

@@ -23,22 +23,22 @@ const (
 	minPassword, maxPassword = 12, 72
 	// rememberFor is how long a correct password is cached.
 	rememberFor = 5 * time.Minute
-	// unknownHash is used for unknown users, so that the response takes just as long. No password is
-	// known to match it.
-	unknownHash = "$2a$11$HdvXNe7stP/F3.iVYG3wCOg7nmQ5FrwAWs6CQ6k/DuVIhWkfkAZAi"
+	// unknownHash is the format of the hash for unknown users, with a place for the cost. It makes the
+	// response take just as long as for a known user. No password is known to match it.
+	unknownHash = "$2a$%02d$HdvXNe7stP/F3.iVYG3wCOg7nmQ5FrwAWs6CQ6k/DuVIhWkfkAZAi"
 	// maxRemembered is the largest number of remembered passwords.
 	maxRemembered = 1024
 )
 
-// hashPassword checks the length of a password and returns its hash.
-func hashPassword(password string) ([]byte, error) {
+// hash checks the length of a password and returns its hash.
+func (p *passwords) hash(password string) ([]byte, error) {
 	switch {
 	case len(password) < minPassword || len(password) > maxPassword:
 		return nil, fmt.Errorf("password: must have %d to %d bytes", minPassword, maxPassword)
 	case strings.HasPrefix(password, tokenPrefix):
 		return nil, fmt.Errorf("password: must not begin as tokens do, with %s", tokenPrefix)
 	}
-	hash, err := bcrypt.GenerateFromPassword([]byte(password), passwordCost)
+	hash, err := bcrypt.GenerateFromPassword([]byte(password), p.cost)
 	if err != nil {
 		return nil, errors.New("password: cannot be hashed")
 	}
@@ -48,14 +48,17 @@ func hashPassword(password string) ([]byte, error) {
 // passwords checks passwords. bcrypt is slow on purpose, so correct passwords are cached, as keyed
 // hashes. The key never leaves the process.
 type passwords struct {
-	key    []byte
-	checks singleflight.Group
-	slots  chan struct{}                 // limits the number of busy CPUs
-	good   *lru.Cache[string, time.Time] // by mark
+	cost    int    // of bcrypt
+	unknown []byte // see unknownHash
+	key     []byte
+	checks  singleflight.Group
+	slots   chan struct{}                 // limits the number of busy CPUs
+	good    *lru.Cache[string, time.Time] // by mark
 }
 
-func newPasswords() *passwords {
-	p := &passwords{key: make([]byte, 32), slots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+func newPasswords(cost int) *passwords {
+	p := &passwords{cost: cost, unknown: fmt.Appendf(nil, unknownHash, cost), key: make([]byte, 32),
+		slots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 	p.good, _ = lru.New[string, time.Time](maxRemembered) // fails only if the size is 0
 	_, _ = rand.Read(p.key)                               // never returns an error
 	return p
@@ -82,7 +85,7 @@ func (p *passwords) matches(hash []byte, password string) bool {
 	// bcrypt ignores the rest of a longer password.
 	known := hash != nil && len(password) <= maxPassword
 	if !known {
-		hash = []byte(unknownHash)
+		hash = p.unknown
 	}
 	return bcrypt.CompareHashAndPassword(hash, []byte(password)) == nil && known
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/underlay/underlay/consensus"
@@ -19,67 +20,73 @@ import (
 // All peers know a new token at once, and refuse it as soon as its revocation is acknowledged. The
 // checks need no round trip.
 func TestRevocationHoldsEverywhere(t *testing.T) {
-	rigs := newRigs(t, 3, nil)
-	_, admin := rigs[0].token("", `"admin"`)
-	id, token := rigs[0].token(admin, `"read"`)
-	for _, r := range rigs {
-		r.want(passed, "GET", "/id", token, "")
-	}
-	asked := rigs[2].values.Barriers.Load()
-	began := time.Now()
-	rigs[1].want(http.StatusNoContent, "DELETE", "/access/tokens/"+id, admin, "")
-	if took := time.Since(began); took > lease.Duration/2 {
-		t.Errorf("with all peers there a revocation takes %s", took)
-	}
-	for _, r := range rigs {
-		r.want(http.StatusUnauthorized, "GET", "/id", token, "")
-	}
-	if now := rigs[2].values.Barriers.Load(); now != asked {
-		t.Errorf("the third peer has sent %d superfluous queries", now-asked)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		rigs := newRigs(t, 3, nil)
+		_, admin := rigs[0].token("", `"admin"`)
+		id, token := rigs[0].token(admin, `"read"`)
+		for _, r := range rigs {
+			r.want(passed, "GET", "/id", token, "")
+		}
+		asked := rigs[2].values.Barriers.Load()
+		began := time.Now()
+		rigs[1].want(http.StatusNoContent, "DELETE", "/access/tokens/"+id, admin, "")
+		if took := time.Since(began); took > lease.Duration/2 {
+			t.Errorf("with all peers there a revocation takes %s", took)
+		}
+		for _, r := range rigs {
+			r.want(http.StatusUnauthorized, "GET", "/id", token, "")
+		}
+		if now := rigs[2].values.Barriers.Load(); now != asked {
+			t.Errorf("the third peer has sent %d superfluous queries", now-asked)
+		}
+	})
 }
 
 // A revocation is acknowledged while a peer is disconnected. By then that peer refuses all tokens.
 func TestRevocationHoldsOnAPeerThatIsCutOff(t *testing.T) {
-	rigs := newRigs(t, 3, nil)
-	_, admin := rigs[0].token("", `"admin"`)
-	id, token := rigs[0].token(admin, `"read"`)
-	away := rigs[2]
-	began := time.Now()
-	if err := away.values.Lease().Renew(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	away.values.Cut(true)
-	away.want(passed, "GET", "/id", token, "") // still trusted
-	rigs[0].want(http.StatusNoContent, "DELETE", "/access/tokens/"+id, admin, "")
-	if took := time.Since(began); took < lease.Duration {
-		t.Errorf("a revocation that a peer did not confirm is acknowledged after %s, while that peer "+
-			"may trust what it knew for %s", took, lease.Duration)
-	}
-	w := away.ask("GET", "/id", token, "")
-	if w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" {
-		t.Errorf("cut off: %d %s", w.Code, w.Body)
-	}
-	away.values.Cut(false)
-	away.want(http.StatusUnauthorized, "GET", "/id", token, "")
-	away.want(passed, "GET", "/id", admin, "")
+	synctest.Test(t, func(t *testing.T) {
+		rigs := newRigs(t, 3, nil)
+		_, admin := rigs[0].token("", `"admin"`)
+		id, token := rigs[0].token(admin, `"read"`)
+		away := rigs[2]
+		began := time.Now()
+		if err := away.values.Lease().Renew(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		away.values.Cut(true)
+		away.want(passed, "GET", "/id", token, "") // still trusted
+		rigs[0].want(http.StatusNoContent, "DELETE", "/access/tokens/"+id, admin, "")
+		if took := time.Since(began); took < lease.Duration {
+			t.Errorf("a revocation that a peer did not confirm is acknowledged after %s, while that peer "+
+				"may trust what it knew for %s", took, lease.Duration)
+		}
+		w := away.ask("GET", "/id", token, "")
+		if w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" {
+			t.Errorf("cut off: %d %s", w.Code, w.Body)
+		}
+		away.values.Cut(false)
+		away.want(http.StatusUnauthorized, "GET", "/id", token, "")
+		away.want(passed, "GET", "/id", admin, "")
+	})
 }
 
 // A repeated revocation also waits until all peers know.
 func TestARepeatedRevocationWaitsForEverybody(t *testing.T) {
-	rigs := newRigs(t, 2, nil)
-	_, admin := rigs[0].token("", `"admin"`)
-	id, _ := rigs[0].token(admin, `"read"`)
-	rigs[0].want(http.StatusNoContent, "DELETE", "/access/tokens/"+id, admin, "")
-	began := time.Now()
-	if err := rigs[1].values.Lease().Renew(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	rigs[1].values.Cut(true)
-	rigs[0].want(http.StatusNotFound, "DELETE", "/access/tokens/"+id, admin, "")
-	if took := time.Since(began); took < lease.Duration {
-		t.Errorf("answer after %s", took)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		rigs := newRigs(t, 2, nil)
+		_, admin := rigs[0].token("", `"admin"`)
+		id, _ := rigs[0].token(admin, `"read"`)
+		rigs[0].want(http.StatusNoContent, "DELETE", "/access/tokens/"+id, admin, "")
+		began := time.Now()
+		if err := rigs[1].values.Lease().Renew(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		rigs[1].values.Cut(true)
+		rigs[0].want(http.StatusNotFound, "DELETE", "/access/tokens/"+id, admin, "")
+		if took := time.Since(began); took < lease.Duration {
+			t.Errorf("answer after %s", took)
+		}
+	})
 }
 
 // Only one of two conflicting changes takes effect, also through different peers.

@@ -24,6 +24,7 @@ func serveEndless(t *testing.T, r *rig) (url string, begun chan struct{}) {
 
 // A revocation cuts the running requests of the credential on all peers, and no others.
 func TestRunningRequestsEndWithTheirCredential(t *testing.T) {
+	t.Parallel()
 	rigs := newRigs(t, 2, withAdmin)
 	url, begun := serveEndless(t, rigs[1])
 	const alice = `{"name": "alice", "password": "correct horse", "scopes": ["pin"]}`
@@ -101,6 +102,7 @@ func TestRevokingByName(t *testing.T) {
 
 // Endless requests end when their credential expires. Others may go on.
 func TestEndlessRequestsEndWhenTheirCredentialExpires(t *testing.T) {
+	t.Parallel()
 	r := newRigs(t, 1, withAdmin)[0]
 	url, begun := serveEndless(t, r)
 	_, short := r.token(adminToken, `"pin"`, `"expire_in": "2s"`)

@@ -173,6 +173,7 @@ func TestSessionOfAdminToken(t *testing.T) {
 
 // Without a leader the last known credentials are enough to read the console, and nothing else.
 func TestConsoleWithoutLeader(t *testing.T) {
+	t.Parallel()
 	rigs, _ := withAnn(t)
 	r := rigs[0]
 	session := r.signIn("ann", "ann's password")

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 
 	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/internal/peerstate"
@@ -13,21 +14,23 @@ import (
 
 // A peer that was cut off before the first credential must not take a change for the operator's.
 func TestPeerThatMissedTheFirstCredential(t *testing.T) {
-	rigs := newRigs(t, 2, nil)
-	cut := rigs[1]
-	cut.want(passed, "POST", "/api/v0/pin/rm", "", "")
-	cut.values.Cut(true)
-	rigs[0].token("", `"admin"`)
-	for _, path := range []string{"/api/v0/pin/rm", "/api/v0/add", "/pins/x",
-		"/api/v0/config?arg=a&arg=b", "/api/v0/config/a?arg=b", "/api/v0/config/show?peer=other",
-		"/psa/pins", "/access/tokens", "/restore", "/ui/admin/tokens", "/api/v0/swarm/filters/add"} {
-		cut.want(http.StatusServiceUnavailable, "POST", path, "", "")
-	}
-	cut.want(passed, "POST", "/api/v0/cat", "", "")
-	cut.want(passed, "POST", "/api/v0/config?arg=a&consistency=stale", "", "")
-	cut.want(passed, "GET", "/backup?consistency=stale", "", "")
-	cut.values.Cut(false)
-	cut.want(http.StatusUnauthorized, "POST", "/api/v0/pin/rm", "", "")
+	synctest.Test(t, func(t *testing.T) {
+		rigs := newRigs(t, 2, nil)
+		cut := rigs[1]
+		cut.want(passed, "POST", "/api/v0/pin/rm", "", "")
+		cut.values.Cut(true)
+		rigs[0].token("", `"admin"`)
+		for _, path := range []string{"/api/v0/pin/rm", "/api/v0/add", "/pins/x",
+			"/api/v0/config?arg=a&arg=b", "/api/v0/config/a?arg=b", "/api/v0/config/show?peer=other",
+			"/psa/pins", "/access/tokens", "/restore", "/ui/admin/tokens", "/api/v0/swarm/filters/add"} {
+			cut.want(http.StatusServiceUnavailable, "POST", path, "", "")
+		}
+		cut.want(passed, "POST", "/api/v0/cat", "", "")
+		cut.want(passed, "POST", "/api/v0/config?arg=a&consistency=stale", "", "")
+		cut.want(passed, "GET", "/backup?consistency=stale", "", "")
+		cut.values.Cut(false)
+		cut.want(http.StatusUnauthorized, "POST", "/api/v0/pin/rm", "", "")
+	})
 }
 
 // A peer that is catching up may have missed a revocation, so a token does not open its console.

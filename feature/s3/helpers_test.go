@@ -20,6 +20,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"golang.org/x/crypto/bcrypt"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
@@ -56,7 +57,8 @@ func check(t testing.TB, err error) {
 func startServer(t *testing.T) *server {
 	p, logger := peertest.Start(t, nil), slog.New(slog.DiscardHandler)
 	guard, err := accounts.Open(p, accounts.Options{Logger: logger,
-		Terms: accounts.Terms{AdminToken: testToken}})
+		PasswordCost: bcrypt.MinCost,
+		Terms:        accounts.Terms{AdminToken: testToken}})
 	check(t, err)
 	names, err := sites.Open(p, sites.Options{Logger: logger})
 	check(t, err)

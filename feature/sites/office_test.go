@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/crypto/bcrypt"
+
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
@@ -33,7 +35,8 @@ func startOffice(t *testing.T) office {
 	o := office{publisher: publisher{Peer: p, t: t, admin: consensus.AsOperator(t.Context())}}
 	var err error
 	o.guard, err = accounts.Open(p, accounts.Options{Logger: logger,
-		Terms: accounts.Terms{AdminToken: adminToken}})
+		PasswordCost: bcrypt.MinCost,
+		Terms:        accounts.Terms{AdminToken: adminToken}})
 	o.check(err)
 	served := make(chan error, 1)
 	go func() { served <- o.guard.Feature().Serve(o.admin) }()

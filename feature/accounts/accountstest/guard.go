@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"testing"
 
+	"golang.org/x/crypto/bcrypt"
+
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/test/testkit/sharedlog"
@@ -16,6 +18,7 @@ func NewGuard(t testing.TB, peers accounts.Peers, o accounts.Options,
 	routes ...access.Route) *accounts.Guard {
 	t.Helper()
 	o.Logger = slog.New(slog.DiscardHandler)
+	o.PasswordCost = bcrypt.MinCost
 	registry, err := accounts.OpenRegistry(sharedlog.New().Join(t), peers, o.Logger)
 	if err != nil {
 		t.Fatal(err)
