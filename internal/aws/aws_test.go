@@ -19,11 +19,19 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// openEmulated starts an AWS emulator and opens an account in it. The emulator loads a service at
+// The emulator takes seconds to start, so these tests share one.
+func TestEmulated(t *testing.T) {
+	setAWS(t, testkit.EmulateAWS(t))
+	t.Run("tagged machines", testTaggedMachines)
+	t.Run("gone machines", testGoneMachines)
+	t.Run("secrets and objects", testSecretsAndObjects)
+	t.Run("a parameter is written once", testParameterIsWrittenOnce)
+}
+
+// openEmulated opens an account in the emulator of TestEmulated. The emulator loads a service at
 // its first request, which may outlast a call's timeout, so that request is sent here without one.
 func openEmulated(t *testing.T, service string) *Cloud {
 	t.Helper()
-	setAWS(t, testkit.EmulateAWS(t))
 	cloud := open(t)
 	header := http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}
 	body := "Action=DescribeInstances&Version=" + ec2Version
@@ -80,7 +88,7 @@ func launch(t *testing.T, cloud *Cloud, n int, tags map[string]string) (ids, add
 	return got.IDs, got.Addrs
 }
 
-func TestTaggedMachines(t *testing.T) {
+func testTaggedMachines(t *testing.T) {
 	cloud := openEmulated(t, "ec2")
 	tags := map[string]string{"cluster": "prod", "role": "peer"}
 	ids, want := launch(t, cloud, 3, tags)
@@ -107,7 +115,7 @@ func TestTaggedMachines(t *testing.T) {
 }
 
 // Secrets come decrypted, and a backup arrives unchanged.
-func TestSecretsAndObjects(t *testing.T) {
+func testSecretsAndObjects(t *testing.T) {
 	cloud := openEmulated(t, "ssm")
 	name := "/underlay/test/secret"
 	if err := cloud.parameter(t.Context(), "PutParameter",
@@ -179,7 +187,7 @@ func request(t *testing.T, method, url string) string {
 }
 
 // Of several concurrent writers, only the first succeeds.
-func TestParameterIsWrittenOnce(t *testing.T) {
+func testParameterIsWrittenOnce(t *testing.T) {
 	cloud := openEmulated(t, "ssm")
 	p := cloud.Parameter("/underlay/test/genesis")
 	if got, err := p.Read(t.Context()); err != nil || got != "" {

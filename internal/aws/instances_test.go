@@ -32,7 +32,7 @@ func document(instance string) string {
 }
 
 // A machine is gone if EC2 has terminated or forgotten it, and in no other case.
-func TestGoneMachines(t *testing.T) {
+func testGoneMachines(t *testing.T) {
 	cloud := openEmulated(t, "ec2")
 	ids, _ := launch(t, cloud, 3, map[string]string{"cluster": "prod"})
 	me, ended, stopped := ids[0], ids[1], ids[2]
