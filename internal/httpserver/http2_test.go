@@ -132,14 +132,13 @@ func TestDrainOfHTTP2LosesNothing(t *testing.T) {
 
 // An idle HTTP/2 connection does not delay a stop. One that is busy for too long is cut.
 func TestStopOfHTTP2IsBounded(t *testing.T) {
-	s, client := serve2(t, hello(), patience)
+	s, client := serve2(t, hello(), time.Hour) // far longer than ended waits
 	if _, err := fetch(client, "http://"+s.addr); err != nil {
 		t.Fatal(err)
 	}
-	began := time.Now()
 	s.cancel()
-	if err := s.ended(t); err != nil || time.Since(began) > patience/2 {
-		t.Errorf("an idle connection: %v after %s", err, time.Since(began))
+	if err := s.ended(t); err != nil {
+		t.Errorf("an idle connection: %v", err)
 	}
 	g := newGate()
 	s, client = serve2(t, g, 50*time.Millisecond)

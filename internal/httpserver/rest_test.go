@@ -44,13 +44,15 @@ func TestRefusalOfLargeRequest(t *testing.T) {
 			if _, err := io.CopyN(conn, strings.NewReader(strings.Repeat("x", 1<<20)), 1<<20); err != nil {
 				t.Fatal(err)
 			}
-			began := time.Now()
 			resp, err := http.ReadResponse(in, nil)
 			if err == nil {
 				_, err = io.ReadAll(resp.Body)
 			}
-			if err != nil || time.Since(began) > time.Second {
-				t.Errorf("%s: answer after %s: %v", path, time.Since(began), err)
+			if err == nil { // the server still reads, so the answer has not waited for restPause
+				_, err = conn.Write(make([]byte, size-1<<20))
+			}
+			if err != nil {
+				t.Errorf("%s: %v", path, err)
 			}
 			continue
 		}
