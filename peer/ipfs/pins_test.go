@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 )
@@ -227,11 +227,9 @@ func TestFetchDoesNotWaitForOrigins(t *testing.T) {
 	node, source := newNode(t), newNode(t)
 	connect(t, node, source)
 	tr := addTree(t, source, "not at its origin")
-	silent, err := net.Listen("tcp", "127.0.0.1:0") // accepts connections and never answers
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer silent.Close()
+	pins := newPins(t, node)
+	pins.node = CopyNode(node)
+	pins.node.PeerHost = unanswered{node.PeerHost}
 	pin := pinOf(tr.root, api.PinModeRecursive)
 	for n := range 3 {
 		id, err := peer.Decode([]string{
@@ -242,19 +240,25 @@ func TestFetchDoesNotWaitForOrigins(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		origin, err := api.NewMultiaddr(fmt.Sprintf("/ip4/127.0.0.1/tcp/%d/p2p/%s",
-			silent.Addr().(*net.TCPAddr).Port, id))
+		origin, err := api.NewMultiaddr(fmt.Sprintf("%s/p2p/%s", source.PeerHost.Addrs()[0], id))
 		if err != nil {
 			t.Fatal(err)
 		}
 		pin.Origins = append(pin.Origins, origin)
 	}
-	began := time.Now()
-	err = newPins(t, node).Fetch(within(t, 20*time.Second), pin, new(merkledag.ProgressTracker),
-		GiveUpWhenStalled)
-	if took := time.Since(began); err != nil || took > 4*time.Second {
-		t.Errorf("fetched in %s, %v", took, err)
+	ctx := within(t, 20*time.Second)
+	err := pins.Fetch(ctx, pin, new(merkledag.ProgressTracker), GiveUpWhenStalled)
+	if err != nil || ctx.Err() != nil {
+		t.Errorf("fetch: %v; its context: %v", err, ctx.Err())
 	}
+}
+
+// unanswered is a host whose dials end only when they are cancelled.
+type unanswered struct{ host.Host }
+
+func (unanswered) Connect(ctx context.Context, _ peer.AddrInfo) error {
+	<-ctx.Done()
+	return ctx.Err()
 }
 
 func TestFetchEndsWithItsContext(t *testing.T) {

@@ -6,10 +6,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ipfs/boxo/exchange"
 	"github.com/libp2p/go-libp2p/core/network"
+
+	"github.com/underlay/underlay/test/testkit/sim"
 )
 
 func TestBlocksComeFromWhicheverMemberHasThem(t *testing.T) {
@@ -40,25 +43,27 @@ func TestBlocksComeFromWhicheverMemberHasThem(t *testing.T) {
 }
 
 func TestWhatNoMemberHasComesFromTheWiderNetwork(t *testing.T) {
-	nodes := newCluster(t, 3)
-	list := makeBlocks(200, 100)
-	nodes[1].put(t, list[:50]...)
-	nodes[0].wider.add(list[50:]...)
-	found, err := nodes[0].GetBlocks(t.Context(), cidsOf(list))
-	if err != nil {
-		t.Fatal(err)
-	}
-	count := 0
-	for range found {
-		count++
-	}
-	if count != len(list) || nodes[0].wider.count() != 150 {
-		t.Errorf("%d blocks of %d, the wider network was asked for %d", count, len(list),
-			nodes[0].wider.count())
-	}
-	if _, took, err := nodes[0].get(t, list[199].Cid()); err != nil || took >= patience {
-		t.Errorf("one that no member has took %s, %v", took, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newSimulatedCluster(t, 3)
+		list := makeBlocks(200, 100)
+		nodes[1].put(t, list[:50]...)
+		nodes[0].wider.add(list[50:]...)
+		found, err := nodes[0].GetBlocks(t.Context(), cidsOf(list))
+		if err != nil {
+			t.Fatal(err)
+		}
+		count := 0
+		for range found {
+			count++
+		}
+		if count != len(list) || nodes[0].wider.count() != 150 {
+			t.Errorf("%d blocks of %d, the wider network was asked for %d", count, len(list),
+				nodes[0].wider.count())
+		}
+		if _, took, err := nodes[0].get(t, list[199].Cid()); err != nil || took >= patience {
+			t.Errorf("one that no member has took %s, %v", took, err)
+		}
+	})
 }
 
 func TestStrangersAreNotServed(t *testing.T) {
@@ -98,95 +103,103 @@ func TestWrongAnswers(t *testing.T) {
 	}
 	for name, raw := range answers {
 		t.Run(name, func(t *testing.T) {
-			n := newFake(t, func(s network.Stream) {
-				in := bufio.NewReader(s)
-				for {
-					if _, err := readRequest(in); err != nil {
-						return
+			synctest.Test(t, func(t *testing.T) {
+				n := newSimulatedFake(t, sim.NewTestNetwork(t), func(s network.Stream) {
+					in := bufio.NewReader(s)
+					for {
+						if _, err := readRequest(in); err != nil {
+							return
+						}
+						_, _ = s.Write(raw)
 					}
-					_, _ = s.Write(raw)
+				})
+				list := makeBlocks(2, 10)
+				n.wider.add(list...)
+				for _, want := range list {
+					got, took, err := n.get(t, want.Cid())
+					if err != nil || string(got.RawData()) != string(want.RawData()) {
+						t.Fatalf("got %v, %v", got, err)
+					}
+					if took > 2*patience {
+						t.Errorf("it took %s", took)
+					}
 				}
 			})
-			list := makeBlocks(2, 10)
-			n.wider.add(list...)
-			for _, want := range list {
-				got, took, err := n.get(t, want.Cid())
-				if err != nil || string(got.RawData()) != string(want.RawData()) {
-					t.Fatalf("got %v, %v", got, err)
-				}
-				if took > 2*patience {
-					t.Errorf("it took %s", took)
-				}
-			}
 		})
 	}
 }
 
 // A connection that ends within a block only costs a request to the wider network.
 func TestCutInTheMiddle(t *testing.T) {
-	n := newFake(t, func(s network.Stream) {
-		if _, err := readRequest(bufio.NewReader(s)); err != nil {
-			return
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedFake(t, sim.NewTestNetwork(t), func(s network.Stream) {
+			if _, err := readRequest(bufio.NewReader(s)); err != nil {
+				return
+			}
+			_, _ = s.Write([]byte{answerBlock, 0, 0, 1, 0, 'c', 'u', 't'})
+			_ = s.Reset()
+		})
+		list := makeBlocks(40, 256)
+		n.wider.add(list...)
+		found, err := n.GetBlocks(t.Context(), cidsOf(list))
+		if err != nil {
+			t.Fatal(err)
 		}
-		_, _ = s.Write([]byte{answerBlock, 0, 0, 1, 0, 'c', 'u', 't'})
-		_ = s.Reset()
+		began, count := time.Now(), 0
+		for range found {
+			count++
+		}
+		if took := time.Since(began); count != len(list) || took > 3*patience {
+			t.Errorf("%d blocks of %d after %s", count, len(list), took)
+		}
 	})
-	list := makeBlocks(40, 256)
-	n.wider.add(list...)
-	found, err := n.GetBlocks(t.Context(), cidsOf(list))
-	if err != nil {
-		t.Fatal(err)
-	}
-	began, count := time.Now(), 0
-	for range found {
-		count++
-	}
-	if took := time.Since(began); count != len(list) || took > 3*patience {
-		t.Errorf("%d blocks of %d after %s", count, len(list), took)
-	}
 }
 
 // Many requests wait for a hanging member only once. After its restart it is asked again.
 func TestMemberThatHangs(t *testing.T) {
-	n := newFake(t, hang)
-	list := makeBlocks(1000, 256)
-	n.wider.add(list...)
-	began, count := time.Now(), 0
-	found, err := n.GetBlocks(t.Context(), cidsOf(list))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for range found {
-		count++
-	}
-	if took := time.Since(began); count != len(list) || took > 5*patience {
-		t.Errorf("%d blocks of %d after %s", count, len(list), took)
-	}
-	if _, took, err := n.get(t, list[0].Cid()); err != nil || took > patience/2 {
-		t.Errorf("it was waited for again: %s, %v", took, err)
-	}
-	for _, m := range n.members.known {
-		if m.routes[0].prompt.usable() {
-			t.Error("it counts as usable")
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedFake(t, sim.NewTestNetwork(t), hang)
+		list := makeBlocks(1000, 256)
+		n.wider.add(list...)
+		began, count := time.Now(), 0
+		found, err := n.GetBlocks(t.Context(), cidsOf(list))
+		if err != nil {
+			t.Fatal(err)
 		}
-		m.each((*link).revive)
-		if !m.routes[0].prompt.usable() {
-			t.Error("a new process of it does not count as usable")
+		for range found {
+			count++
 		}
-	}
+		if took := time.Since(began); count != len(list) || took > 5*patience {
+			t.Errorf("%d blocks of %d after %s", count, len(list), took)
+		}
+		if _, took, err := n.get(t, list[0].Cid()); err != nil || took > patience/2 {
+			t.Errorf("it was waited for again: %s, %v", took, err)
+		}
+		for _, m := range n.members.known {
+			if m.routes[0].prompt.usable() {
+				t.Error("it counts as usable")
+			}
+			m.each((*link).revive)
+			if !m.routes[0].prompt.usable() {
+				t.Error("a new process of it does not count as usable")
+			}
+		}
+	})
 }
 
 func TestCancelledRequestsEnd(t *testing.T) {
-	n := newFake(t, hang)
-	ctx, cancel := context.WithCancel(t.Context())
-	time.AfterFunc(patience/6, cancel)
-	began := time.Now()
-	if _, err := n.GetBlock(ctx, makeBlocks(1, 10)[0].Cid()); !errors.Is(err, context.Canceled) {
-		t.Errorf("error is %v", err)
-	}
-	if took := time.Since(began); took > patience {
-		t.Errorf("it took %s", took)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedFake(t, sim.NewTestNetwork(t), hang)
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(patience/6, cancel)
+		began := time.Now()
+		if _, err := n.GetBlock(ctx, makeBlocks(1, 10)[0].Cid()); !errors.Is(err, context.Canceled) {
+			t.Errorf("error is %v", err)
+		}
+		if took := time.Since(began); took > patience {
+			t.Errorf("it took %s", took)
+		}
+	})
 }
 
 // The open requests of a stream and the streams of a member are limited.
@@ -255,27 +268,29 @@ func TestCloseEndsWhatRuns(t *testing.T) {
 
 // A block that one member has does not wait for another that hangs, even in a bulk fetch.
 func TestMemberThatHangsBesideAHealthyOne(t *testing.T) {
-	n, healthy := newFake(t, hang), newNode(t)
-	connect(t, n.host, healthy.host)
-	n.Admit(healthy.host.ID(), "")
-	healthy.Admit(n.host.ID(), "")
-	list := makeBlocks(8, 10)
-	healthy.put(t, list...)
-	began := time.Now()
-	for _, want := range list {
-		for _, m := range n.members.known { // as after an answer to another request
-			m.each((*link).revive)
+	synctest.Test(t, func(t *testing.T) {
+		net := sim.NewTestNetwork(t)
+		n, healthy := newSimulatedFake(t, net, hang), newNodeOn(t, net.TestHost(t))
+		n.Admit(healthy.host.ID(), "")
+		healthy.Admit(n.host.ID(), "")
+		list := makeBlocks(8, 10)
+		healthy.put(t, list...)
+		began := time.Now()
+		for _, want := range list {
+			for _, m := range n.members.known { // as after an answer to another request
+				m.each((*link).revive)
+			}
+			if _, err := n.GetBlock(Bulk(t.Context()), want.Cid()); err != nil {
+				t.Fatal(err)
+			}
 		}
-		if _, err := n.GetBlock(Bulk(t.Context()), want.Cid()); err != nil {
-			t.Fatal(err)
+		if took := time.Since(began); took > 2*time.Duration(len(list))*patience {
+			t.Errorf("%d blocks took %s", len(list), took)
 		}
-	}
-	if took := time.Since(began); took > 2*time.Duration(len(list))*patience {
-		t.Errorf("%d blocks took %s", len(list), took)
-	}
-	if asked := n.wider.count(); asked > 0 {
-		t.Errorf("the wider network was asked %d times", asked)
-	}
+		if asked := n.wider.count(); asked > 0 {
+			t.Errorf("the wider network was asked %d times", asked)
+		}
+	})
 }
 
 // A fetch waits for the first member that it asks, so that one must not be a distant edge.

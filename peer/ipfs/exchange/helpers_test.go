@@ -17,6 +17,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/test/testkit/sim"
 )
 
 // wider is the wider network. It has the blocks of the test, and records the requests.
@@ -77,7 +79,10 @@ type node struct {
 
 func newNode(t testing.TB) *node {
 	t.Helper()
-	h := newHost(t)
+	return newNodeOn(t, newHost(t))
+}
+
+func newNodeOn(t testing.TB, h host.Host) *node {
 	n := &node{host: h, wider: &wider{has: make(map[cid.Cid]blocks.Block)}}
 	n.store = blockstore.NewBlockstore(dssync.MutexWrap(datastore.NewMapDatastore()))
 	n.Exchange = New(h, n.store, n.wider)
@@ -109,9 +114,21 @@ func connect(t testing.TB, a, b host.Host) {
 // newCluster makes nodes that are members of one cluster.
 func newCluster(t testing.TB, size int) []*node {
 	t.Helper()
+	return newClusterOn(t, size, newHost)
+}
+
+// newSimulatedCluster is newCluster for a test in virtual time.
+func newSimulatedCluster(t testing.TB, size int) []*node {
+	t.Helper()
+	net := sim.NewTestNetwork(t)
+	return newClusterOn(t, size, func(t testing.TB) host.Host { return net.TestHost(t) })
+}
+
+func newClusterOn(t testing.TB, size int, newHost func(testing.TB) host.Host) []*node {
+	t.Helper()
 	var nodes []*node
 	for range size {
-		n := newNode(t)
+		n := newNodeOn(t, newHost(t))
 		for _, other := range nodes {
 			connect(t, n.host, other.host)
 			n.Admit(other.host.ID(), "")
@@ -128,6 +145,15 @@ func newFake(t testing.TB, handler func(network.Stream)) *node {
 	n, h := newNode(t), newHost(t)
 	h.SetStreamHandler(Protocol, handler)
 	connect(t, n.host, h)
+	n.Admit(h.ID(), "")
+	return n
+}
+
+// newSimulatedFake is newFake for a test in virtual time.
+func newSimulatedFake(t testing.TB, net *sim.Network, handler func(network.Stream)) *node {
+	t.Helper()
+	n, h := newNodeOn(t, net.TestHost(t)), net.TestHost(t)
+	h.SetStreamHandler(Protocol, handler)
 	n.Admit(h.ID(), "")
 	return n
 }

@@ -2,7 +2,10 @@ package exchange
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit/sim"
 )
 
 // A source finds a block on any member, does not ask the wider network, and counts the members
@@ -30,13 +33,15 @@ func TestSource(t *testing.T) {
 
 // A hanging member does not block others, and does not count as a member without the block.
 func TestSourceBesideAMemberThatHangs(t *testing.T) {
-	n := newFake(t, hang)
-	began := time.Now()
-	block, absent, err := n.NewSource().Get(t.Context(), makeBlocks(1, 10)[0].Cid())
-	if block != nil || absent != 0 || err != nil {
-		t.Errorf("got %v, absent from %d, %v", block, absent, err)
-	}
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("it took %s", took)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedFake(t, sim.NewTestNetwork(t), hang)
+		began := time.Now()
+		block, absent, err := n.NewSource().Get(t.Context(), makeBlocks(1, 10)[0].Cid())
+		if block != nil || absent != 0 || err != nil {
+			t.Errorf("got %v, absent from %d, %v", block, absent, err)
+		}
+		if took := time.Since(began); took > 5*time.Second {
+			t.Errorf("it took %s", took)
+		}
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -15,6 +16,7 @@ import (
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/sim"
 )
 
 // awaitPair connects a client with a server that answers as answer does.
@@ -124,14 +126,17 @@ func TestAwaitsEndWithTheStreamAndGoOnWithTheNext(t *testing.T) {
 
 // A peer that takes questions and never answers is given up after the question's time.
 func TestAwaitAtASilentPeer(t *testing.T) {
-	caller, called := connectedHosts(t)
-	called.SetStreamHandler(awaitProtocol, func(s network.Stream) { _, _ = io.Copy(io.Discard, s) })
-	client := newAwaitClient(caller)
-	defer client.close()
-	began := time.Now()
-	_, err := client.ask(t.Context(), called.ID(), reconcile.AwaitRequest{Cid: someCID(t),
-		Timeout: time.Millisecond})
-	if took := time.Since(began); !errors.Is(err, errNoAnswer) || took > 3*answerGrace {
-		t.Errorf("after %s: %v", took, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		net := sim.NewTestNetwork(t)
+		caller, called := net.TestHost(t), net.TestHost(t)
+		called.SetStreamHandler(awaitProtocol, func(s network.Stream) { _, _ = io.Copy(io.Discard, s) })
+		client := newAwaitClient(caller)
+		defer client.close()
+		began := time.Now()
+		_, err := client.ask(t.Context(), called.ID(), reconcile.AwaitRequest{Cid: someCID(t),
+			Timeout: time.Millisecond})
+		if took := time.Since(began); !errors.Is(err, errNoAnswer) || took > 3*answerGrace {
+			t.Errorf("after %s: %v", took, err)
+		}
+	})
 }
