@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"path"
 	"strings"
+	"sync"
 
 	"github.com/underlay/underlay/gateway/coding"
 	"github.com/underlay/underlay/internal/design"
@@ -32,13 +33,13 @@ type assets map[string]asset
 const immutable = "private, max-age=31536000, immutable"
 
 type asset struct {
-	url           string
-	plain, zipped []byte
+	url    string
+	plain  []byte
+	zipped func() []byte // compresses at its first call
 }
 
 func loadAssets() assets {
 	a := make(assets)
-	zipper := gzip.NewWriter(nil)
 	entries, _ := static.ReadDir("static") // embedded files are always readable
 	for _, e := range entries {
 		content, _ := static.ReadFile("static/" + e.Name())
@@ -48,15 +49,15 @@ func loadAssets() assets {
 		sum := sha256.Sum256(content)
 		ext := path.Ext(e.Name())
 		url := fmt.Sprintf("%s%s.%x%s", assetRoot, strings.TrimSuffix(e.Name(), ext), sum[:6], ext)
-		a[e.Name()] = asset{url, content, compress(zipper, content)}
+		a[e.Name()] = asset{url, content, sync.OnceValue(func() []byte { return compress(content) })}
 	}
 	return a
 }
 
 // compress uses a reusable writer, because each writer takes more than a megabyte.
-func compress(w *gzip.Writer, content []byte) []byte {
+func compress(content []byte) []byte {
 	var zipped bytes.Buffer
-	w.Reset(&zipped)
+	w := gzip.NewWriter(&zipped)
 	_, _ = w.Write(content) // writes to a buffer never fail
 	_ = w.Close()
 	return zipped.Bytes()
@@ -84,7 +85,7 @@ func serveAsset(c *call) error {
 	}
 	content := file.plain
 	if c.useGzip() {
-		content = file.zipped
+		content = file.zipped()
 	}
 	return c.send(http.StatusOK, mime.TypeByExtension(path.Ext(file.url)), caching, content)
 }

@@ -91,7 +91,7 @@ type Console struct {
 	pictures       *lru.Cache[string, []byte] // the small ones, by CID
 	scaling        sync.Mutex                 // held while an image is decoded
 	listings       listings
-	pages          map[string]*template.Template // by template name
+	pages          map[string]func() *template.Template // by template name
 	mux            http.ServeMux
 }
 

@@ -53,38 +53,46 @@ func (f *fakePins) ScanPins(_ context.Context, q pinset.Query,
 	if err != nil {
 		return "", fmt.Errorf("cursor: %w", consensus.ErrInvalid)
 	}
-	type keyed struct {
-		api.Pin
-		key []byte
-	}
-	var sorted []keyed
-	for _, p := range f.all {
-		sorted = append(sorted, keyed{p, scanKey(q, p)})
-	}
-	slices.SortFunc(sorted, func(a, b keyed) int { return bytes.Compare(a.key, b.key) })
-	if q.Backward {
-		slices.Reverse(sorted)
-	}
 	taken, last := 0, ""
-	for _, p := range sorted {
-		value, ok := p.Metadata[q.MetaKey]
-		order := bytes.Compare(p.key, after)
-		switch {
-		case !strings.HasPrefix(p.Name, q.NamePrefix), q.MetaKey != "" &&
-			(!ok || q.MetaValue != "" && value != q.MetaValue):
-			continue
-		case q.After != "" && (q.Backward && order >= 0 || !q.Backward && order <= 0):
-			continue
-		case q.Limit > 0 && taken == q.Limit:
+	for _, p := range f.matches(q, after) {
+		if q.Limit > 0 && taken == q.Limit {
 			return last, nil
 		}
-		taken, last = taken+1, q.CursorAfter(p.Pin)
+		taken, last = taken+1, q.CursorAfter(*p.Pin)
 		f.scanned++
-		if err := take(p.Pin); err != nil {
+		if err := take(*p.Pin); err != nil {
 			return last, err
 		}
 	}
 	return "", nil
+}
+
+// keyedPin is a pin with its scanKey.
+type keyedPin struct {
+	*api.Pin
+	key []byte
+}
+
+// matches returns the pins of a query that follow a position, in the order of the query.
+func (f *fakePins) matches(q pinset.Query, after []byte) []keyedPin {
+	direction := 1
+	if q.Backward {
+		direction = -1
+	}
+	found := make([]keyedPin, 0, len(f.all))
+	for i := range f.all {
+		p := &f.all[i]
+		value, ok := p.Metadata[q.MetaKey]
+		if !strings.HasPrefix(p.Name, q.NamePrefix) ||
+			q.MetaKey != "" && (!ok || q.MetaValue != "" && value != q.MetaValue) {
+			continue
+		}
+		if key := scanKey(q, *p); q.After == "" || direction*bytes.Compare(key, after) > 0 {
+			found = append(found, keyedPin{p, key})
+		}
+	}
+	slices.SortFunc(found, func(a, b keyedPin) int { return direction * bytes.Compare(a.key, b.key) })
+	return found
 }
 
 // PinRevision implements pinAPI.

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"compress/gzip"
 	"encoding/json"
 	"math"
 	"net/http"
@@ -47,7 +46,7 @@ func hourJSON(c *call) error {
 		return err
 	}
 	if c.useGzip() {
-		body = compress(gzip.NewWriter(nil), body)
+		body = compress(body)
 	}
 	return c.send(http.StatusOK, "application/json", "no-store", body)
 }

@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
@@ -26,15 +27,20 @@ var templates embed.FS
 const layout, parts = "layout.html", "parts.html"
 
 // loadPages parses the template of each page, by its file name without extension.
-func loadPages(a assets) map[string]*template.Template {
-	shared := template.Must(template.New(layout).Funcs(functions(a)).
-		ParseFS(templates, "templates/"+layout, "templates/"+parts))
-	pages := make(map[string]*template.Template)
+//
+// Each page is parsed at its first use, because parsing all of them would delay a peer's start.
+func loadPages(a assets) map[string]func() *template.Template {
+	shared := sync.OnceValue(func() *template.Template {
+		return template.Must(template.New(layout).Funcs(functions(a)).
+			ParseFS(templates, "templates/"+layout, "templates/"+parts))
+	})
+	pages := make(map[string]func() *template.Template)
 	entries, _ := templates.ReadDir("templates") // embedded files are always readable
 	for _, e := range entries {
 		if file := e.Name(); file != layout && file != parts {
-			page := template.Must(template.Must(shared.Clone()).ParseFS(templates, "templates/"+file))
-			pages[strings.TrimSuffix(file, ".html")] = page
+			pages[strings.TrimSuffix(file, ".html")] = sync.OnceValue(func() *template.Template {
+				return template.Must(template.Must(shared().Clone()).ParseFS(templates, "templates/"+file))
+			})
 		}
 	}
 	return pages
@@ -163,7 +169,7 @@ func (c *call) show(name, title string, data any) error {
 		}
 	}
 	var html bytes.Buffer
-	if err := c.pages[name].ExecuteTemplate(&html, "page", v); err != nil {
+	if err := c.pages[name]().ExecuteTemplate(&html, "page", v); err != nil {
 		c.o.Logger.Error("cannot render a console page", "page", name, "error", err)
 		http.Error(c.w, "cannot render this page: "+err.Error(), http.StatusInternalServerError)
 		return nil
