@@ -38,6 +38,7 @@ func TestBrokenOffResponses(t *testing.T) {
 // An answer whose content stops arriving is cut, even if it is one of many on its connection. The
 // others continue.
 func TestContentThatStopsIsCut(t *testing.T) {
+	t.Parallel()
 	node := newNode(t, true, nil) // online, so it keeps searching for missing blocks
 	root := add(t, node, files.NewBytesFile(noise(3<<20)))
 	fine := add(t, node, files.NewBytesFile([]byte("fine")))
@@ -78,6 +79,7 @@ func TestContentThatStopsIsCut(t *testing.T) {
 
 // As long as nothing was sent, an answer can still report an error.
 func TestFirstBlockThatDoesNotCome(t *testing.T) {
+	t.Parallel()
 	for name, online := range map[string]bool{"looked for": true, "known to be missing": false} {
 		node := newNode(t, online, nil)
 		root := add(t, node, files.NewBytesFile(noise(3<<20)))

@@ -12,6 +12,7 @@ import (
 // Content of any member counts as cached on every member. Content that only the network has does
 // not, and is not fetched for the check.
 func TestOnlyIfCachedCoversTheCluster(t *testing.T) {
+	t.Parallel()
 	stranger, member, server := newNode(t, true, nil), newNode(t, false, nil), newNode(t, true, nil)
 	connect(t, stranger, server)
 	tree, content := site()

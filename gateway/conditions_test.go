@@ -70,6 +70,7 @@ var conditionRules = []struct {
 // TestConditionsAndRanges requests content of every kind that has an Etag, with and without a
 // cached answer.
 func TestConditionsAndRanges(t *testing.T) {
+	t.Parallel()
 	node := newNode(t, false, nil)
 	tree := add(t, node, files.NewMapDirectory(map[string]files.Node{
 		"file.txt": files.NewBytesFile([]byte("0123456789")),

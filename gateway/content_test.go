@@ -173,15 +173,13 @@ func TestContentComesFromAnotherPeer(t *testing.T) {
 }
 
 func TestMissingContentTimesOut(t *testing.T) {
-	g := start(t, Options{Node: newNode(t, true, nil),
-		Limits: Limits{RetrievalTimeout: 200 * time.Millisecond}})
-	began := time.Now()
+	node := newNode(t, true, func(c *config.Config) { // only the option can end the request
+		c.Gateway.RetrievalTimeout = config.NewOptionalDuration(time.Hour)
+	})
+	g := start(t, Options{Node: node, Limits: Limits{RetrievalTimeout: 200 * time.Millisecond}})
 	got := ask(t, "GET", g.url+"/ipfs/"+absent)
 	if got.StatusCode != http.StatusGatewayTimeout {
 		t.Errorf("status %d, want 504", got.StatusCode)
-	}
-	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("the answer took %s", took)
 	}
 }
 

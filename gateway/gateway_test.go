@@ -46,6 +46,7 @@ func openDownload(t *testing.T, url string) (io.ReadCloser, byte) {
 }
 
 func TestCancelFinishesResponsesInProgress(t *testing.T) {
+	t.Parallel()
 	node := newNode(t, false, nil)
 	want := noise(48 << 20)
 	root := add(t, node, files.NewBytesFile(want))

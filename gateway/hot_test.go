@@ -13,6 +13,8 @@ import (
 	"github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // hotGateway is a gateway with readable metrics.
@@ -20,13 +22,16 @@ type hotGateway struct {
 	*running
 	node    *core.IpfsNode
 	metrics *prometheus.Registry
+	client  *http.Transport
 }
 
 func startHot(t *testing.T, node *core.IpfsNode, cacheBytes int64) hotGateway {
 	t.Helper()
 	metrics := prometheus.NewRegistry()
-	return hotGateway{start(t, Options{Node: node, CacheBytes: cacheBytes, Metrics: metrics}),
-		node, metrics}
+	g := hotGateway{start(t, Options{Node: node, CacheBytes: cacheBytes, Metrics: metrics}),
+		node, metrics, &http.Transport{}}
+	t.Cleanup(g.client.CloseIdleConnections)
+	return g
 }
 
 // hotPaths returns files and similar content, and names that affect how they are served.
@@ -42,9 +47,10 @@ func hotPaths(t *testing.T, g hotGateway) map[string]string {
 		"a b&c.txt":  files.NewBytesFile([]byte("name with signs")),
 		"_redirects": files.NewBytesFile([]byte("/old /page.html 200\n")),
 	})).String()
+	large := noise(testkit.Scaled(1<<20, 3<<20))
 	return map[string]string{
 		"small":            add(t, g.node, files.NewBytesFile([]byte("small and plain\n"))).String(),
-		"large":            add(t, g.node, files.NewBytesFile(noise(3<<20))).String(),
+		"large":            add(t, g.node, files.NewBytesFile(large)).String(),
 		"html":             named + "/page.html",
 		"json":             named + "/data.json",
 		"guessed type":     named + "/no-type",
@@ -121,6 +127,7 @@ func hotPair(t *testing.T) (cached, plain hotGateway) {
 // Every answer from the cache equals that without a cache: status, headers and bytes. Each
 // request comes three times, so that the cache gets its chance.
 func TestHotAnswersAreTheHandlers(t *testing.T) {
+	t.Parallel()
 	cached, plain := hotPair(t)
 	variants := hotVariants()
 	for what, p := range hotPaths(t, cached) {
@@ -147,6 +154,7 @@ func TestHotAnswersAreTheHandlers(t *testing.T) {
 
 // A content host is its own origin, where _redirects applies.
 func TestHotAnswersOnSubdomains(t *testing.T) {
+	t.Parallel()
 	cached, plain := hotPair(t)
 	for what, p := range hotPaths(t, cached) {
 		parts := strings.SplitN(strings.TrimPrefix(p, "/ipfs/"), "/", 2)
@@ -190,9 +198,9 @@ func compareHot(t *testing.T, cached, plain hotGateway, what, method, target str
 	header []string) {
 	t.Helper()
 	target = strings.TrimSuffix(target, "?")
-	want := withoutBoundary(ask(t, method, plain.url+target, header...))
+	want := withoutBoundary(askThrough(t, plain.client, method, plain.url+target, header...))
 	for turn := range 3 {
-		got := withoutBoundary(ask(t, method, cached.url+target, header...))
+		got := withoutBoundary(askThrough(t, cached.client, method, cached.url+target, header...))
 		same := bytes.Equal(got.body, want.body)
 		if got.Header.Get("Content-Type") == "application/x-tar" {
 			same = len(got.body) == len(want.body) // it contains the time of packing

@@ -184,6 +184,15 @@ type reply struct {
 // among them.
 func ask(t *testing.T, method, url string, header ...string) reply {
 	t.Helper()
+	transport := &http.Transport{}
+	defer transport.CloseIdleConnections()
+	return askThrough(t, transport, method, url, header...)
+}
+
+// askThrough is ask with a transport, which may keep its connection for further requests.
+func askThrough(t *testing.T, transport *http.Transport, method, url string,
+	header ...string) reply {
+	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, url, nil)
 	if err != nil {
 		t.Fatalf("make request: %v", err)
@@ -194,8 +203,6 @@ func ask(t *testing.T, method, url string, header ...string) reply {
 			req.Host = header[i+1]
 		}
 	}
-	transport := &http.Transport{}
-	defer transport.CloseIdleConnections()
 	res, err := transport.RoundTrip(req)
 	if err != nil {
 		t.Fatalf("%s %s: %v", method, url, err)

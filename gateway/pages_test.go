@@ -149,7 +149,8 @@ func TestHeldStaysInside(t *testing.T) {
 	held := add(t, member, tree)
 	elsewhere := add(t, stranger, files.NewBytesFile([]byte("elsewhere")))
 	g := start(t, Options{Node: server, HeldOnly: true,
-		Held: offline.Exchange(member.Blocks.Blockstore())})
+		Limits: Limits{RetrievalTimeout: time.Hour}, // the 404 below must not wait for a timeout
+		Held:   offline.Exchange(member.Blocks.Blockstore())})
 	if got := ask(t, "GET", g.url+held.String()+"/large.bin"); got.StatusCode != 200 ||
 		len(got.body) != len(content["large.bin"]) {
 		t.Errorf("held content: status %d with %d bytes", got.StatusCode, len(got.body))
@@ -158,12 +159,8 @@ func TestHeldStaysInside(t *testing.T) {
 		!strings.Contains(string(got.body), "pixel.png") {
 		t.Errorf("its listing: status %d", got.StatusCode)
 	}
-	began := time.Now()
 	if got := ask(t, "GET", g.url+elsewhere.String()); got.StatusCode != 404 {
 		t.Errorf("content of a stranger: status %d", got.StatusCode)
-	}
-	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("it took %s", took)
 	}
 	// Without HeldOnly the stranger's content is served, so the stranger is reachable.
 	all := start(t, Options{Node: server})

@@ -170,6 +170,7 @@ func TestDeniedBlockOfFile(t *testing.T) {
 
 // A running answer ends when its content is denied, and a waiting one does not begin.
 func TestDeniedWhileSent(t *testing.T) {
+	t.Parallel()
 	node := newNode(t, false, nil)
 	data := noise(64 << 20) // more than all buffers hold while the client does not read
 	file := add(t, node, files.NewBytesFile(data))

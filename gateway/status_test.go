@@ -56,6 +56,7 @@ func TestWaitingEndsWithAStatus(t *testing.T) {
 
 // A request that waits for content while the peer stops is told to retry elsewhere.
 func TestStoppingEndsWithAStatus(t *testing.T) {
+	t.Parallel()
 	node := newNode(t, true, nil)
 	absent := add(t, newNode(t, false, nil), files.NewBytesFile([]byte("nobody here has this")))
 	g := start(t, Options{Node: node, ShutdownTimeout: time.Second,

@@ -75,6 +75,7 @@ func tagCases(root, file cid.Cid, deep string) (all []tagCase) {
 
 // If a rule changes a response, it purges the responses from before and after.
 func TestRulesPurgeWhatTheyChange(t *testing.T) {
+	t.Parallel()
 	s, bad := newShop(t), strings.Repeat("must go ", 50)
 	deep := strings.Repeat("/d", 40) + "/bad.txt"
 	root := cid.MustParse(s.publish(t, folder(map[string]string{"docs/bad.txt": bad, deep[1:]: bad,

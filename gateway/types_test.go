@@ -73,6 +73,7 @@ func TestTypesOfFiles(t *testing.T) {
 // If the first bytes are missing, the rest is served nevertheless. The generic type must not be
 // cached.
 func TestTypeOfFileWithoutBeginning(t *testing.T) {
+	t.Parallel()
 	node := newNode(t, true, nil)
 	root := add(t, node, files.NewBytesFile(noise(600_000)))
 	file, err := node.DAG.Get(t.Context(), root.RootCid())

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -62,37 +63,39 @@ func eventually(t *testing.T, what string, ok func() bool) {
 // Files are read at the start and while running, when they are new, changed or removed. A broken
 // file changes nothing.
 func TestDirectory(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "denylists") // created later
-	a, b := "/ipfs/"+rawCID(t, "a").String(), "/ipfs/"+rawCID(t, "b").String()
-	p := serve(t, Options{Dirs: []string{dir}})
-	if p.denies(t, a) {
-		t.Fatal("denied without a list")
-	}
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	before := p.Generation()
-	write(t, filepath.Join(dir, "one.deny"), a+"\n")
-	write(t, filepath.Join(dir, "notes.txt"), b+"\n")
-	eventually(t, "the new file is in force", func() bool { return p.denies(t, a) })
-	if p.denies(t, b) || p.Generation() == before {
-		t.Error("a file of another name is read, or the generation is the old one")
-	}
-	write(t, filepath.Join(dir, "one.deny"), a+"\n"+b)
-	eventually(t, "the changed file is in force", func() bool { return p.denies(t, b) })
-	write(t, filepath.Join(dir, "one.deny"), "<html>\n")
-	write(t, filepath.Join(dir, "two.deny"), "/ipfs/"+rawCID(t, "c").String()+"\n")
-	eventually(t, "the third file is in force", func() bool {
-		return p.denies(t, "/ipfs/"+rawCID(t, "c").String())
-	})
-	if !p.denies(t, a) {
-		t.Error("a broken file replaced a valid one")
-	}
-	if err := os.Remove(filepath.Join(dir, "one.deny")); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "the file that is gone denies nothing", func() bool {
-		return !p.denies(t, a) && !p.denies(t, b)
+	synctest.Test(t, func(t *testing.T) {
+		dir := filepath.Join(t.TempDir(), "denylists") // created later
+		a, b := "/ipfs/"+rawCID(t, "a").String(), "/ipfs/"+rawCID(t, "b").String()
+		p := serve(t, Options{Dirs: []string{dir}})
+		if p.denies(t, a) {
+			t.Fatal("denied without a list")
+		}
+		if err := os.Mkdir(dir, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		before := p.Generation()
+		write(t, filepath.Join(dir, "one.deny"), a+"\n")
+		write(t, filepath.Join(dir, "notes.txt"), b+"\n")
+		eventually(t, "the new file is in force", func() bool { return p.denies(t, a) })
+		if p.denies(t, b) || p.Generation() == before {
+			t.Error("a file of another name is read, or the generation is the old one")
+		}
+		write(t, filepath.Join(dir, "one.deny"), a+"\n"+b)
+		eventually(t, "the changed file is in force", func() bool { return p.denies(t, b) })
+		write(t, filepath.Join(dir, "one.deny"), "<html>\n")
+		write(t, filepath.Join(dir, "two.deny"), "/ipfs/"+rawCID(t, "c").String()+"\n")
+		eventually(t, "the third file is in force", func() bool {
+			return p.denies(t, "/ipfs/"+rawCID(t, "c").String())
+		})
+		if !p.denies(t, a) {
+			t.Error("a broken file replaced a valid one")
+		}
+		if err := os.Remove(filepath.Join(dir, "one.deny")); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "the file that is gone denies nothing", func() bool {
+			return !p.denies(t, a) && !p.denies(t, b)
+		})
 	})
 }
 
