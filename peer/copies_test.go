@@ -96,6 +96,7 @@ func (s *staging) elect(t *testing.T, which []int) (copies []*running) {
 
 // Copies of the disks elect a leader with a newer term and another log, and then reach an original.
 func TestCopiesDoNotDisturbTheirCluster(t *testing.T) {
+	t.Parallel()
 	s := newStaging(t)
 	leader := -1
 	eventually(t, "there is a leader", func() bool {
@@ -179,6 +180,7 @@ func (c *boldCopy) Hello(_ context.Context, in members.Hello, out *members.Hello
 
 // A copy refuses an original that started after that original's own copy. The refusal is void.
 func TestCopyStopsNoOriginal(t *testing.T) {
+	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 2)
 	member := startPeer(t, testOptions(filepath.Join(dir, "member"), addrs[0], addrs...))
 	original := startPeer(t, testOptions(filepath.Join(dir, "original"), addrs[1], addrs...))

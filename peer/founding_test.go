@@ -69,6 +69,7 @@ func oneCluster(t *testing.T, peers ...*running) {
 
 // Peers found a cluster as soon as the expected number has met, and not before.
 func TestExpectedPeersFoundACluster(t *testing.T) {
+	t.Parallel()
 	options, list := trio(t)
 	addrs, _ := list.Addrs(consensus.AsOperator(t.Context()))
 	list.set(nil, errors.New("no answer"))
@@ -91,6 +92,7 @@ func TestExpectedPeersFoundACluster(t *testing.T) {
 // The peer that names the first members dies after all have voted, before it has founded the
 // cluster. The others found it, and admit that peer when it is back.
 func TestClusterIsFoundedWithoutTheOneThatNamedIt(t *testing.T) {
+	t.Parallel()
 	options, _ := trio(t)
 	var died, stopped atomic.Bool
 	dead := make(chan string, 1)
@@ -132,6 +134,7 @@ func TestClusterIsFoundedWithoutTheOneThatNamedIt(t *testing.T) {
 
 // More peers than expected start at once, and each knows other ones.
 func TestMorePeersThanExpectedFoundOneCluster(t *testing.T) {
+	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 4)
 	peers := make([]*running, len(addrs))
 	for i, addr := range addrs {
@@ -220,6 +223,7 @@ func (m *memoryCell) up() {
 // With a record no peer founds a cluster alone. A peer that is not in the record waits for its
 // admission.
 func TestRecordDecidesWhoFounds(t *testing.T) {
+	t.Parallel()
 	options, _ := trio(t)
 	cell := &memoryCell{down: true}
 	record := genesis.NewRecord(cell)

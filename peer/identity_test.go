@@ -60,6 +60,7 @@ func replaceOnly(t *testing.T, o Options) (next peer.ID) {
 
 // A member with a damaged log comes back as a new one, with its blocks and pins.
 func TestDamagedMemberJoinsAnew(t *testing.T) {
+	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 3)
 	options := make([]Options, 3)
 	peers := make([]*running, 3)
@@ -108,6 +109,7 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 // A copy of a data directory may lack later votes and entries, so a peer on the copy ends while the
 // original runs, and otherwise joins as a new member.
 func TestCopyJoinsAnew(t *testing.T) {
+	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 4)
 	options := make([]Options, 3)
 	peers := make([]*running, 3)
@@ -161,6 +163,7 @@ func TestCopyJoinsAnew(t *testing.T) {
 // Without other members of its cluster a damaged peer keeps its data, because that may be the last
 // copy.
 func TestDamagedPeerWithoutOthersWaits(t *testing.T) {
+	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 2)
 	startPeer(t, testOptions(filepath.Join(dir, "stranger"), addrs[1])).awaitReady()
 	options := testOptions(filepath.Join(dir, "one"), addrs[0])

@@ -223,6 +223,7 @@ func TestFailedCommitLeavesNoLocalPin(t *testing.T) {
 // A commit takes effect after its client got an unknown outcome, and after a garbage collection.
 // The blocks of the pin are still there.
 func TestPinOfUnknownOutcomeKeepsItsBlocks(t *testing.T) {
+	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 2)
 	a := startPeer(t, testOptions(filepath.Join(dir, "a"), addrs[0], addrs...))
 	b := startPeer(t, testOptions(filepath.Join(dir, "b"), addrs[1], addrs...))
@@ -309,6 +310,7 @@ func TestPeersOfOneClusterHoldEachOthersPins(t *testing.T) {
 }
 
 func TestServeRefusesAWrongSecret(t *testing.T) {
+	t.Parallel()
 	_, addr := newHost(t, testSecret(1))
 	p, err := Open(consensus.AsOperator(t.Context()),
 		testOptions(filepath.Join(t.TempDir(), "one"), "127.0.0.1:0", addr))

@@ -154,6 +154,7 @@ func (r *running) fetches(name string, from *running) {
 // After a power cut a peer exchanges blocks with the others at once, although they still have its
 // old connections.
 func TestNodesOfARestartedPeerMeetAnew(t *testing.T) {
+	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 2)
 	stays, leaves := testOptions(filepath.Join(dir, "stays"), addrs[0], addrs...),
 		testOptions(filepath.Join(dir, "leaves"), addrs[1], addrs...)

@@ -82,6 +82,7 @@ func (r *running) saved(ctx context.Context) (file []byte, summary backup.Summar
 // An interrupted restore is repeated as it was, and ends with the state of the backup. A dry run
 // and a refusal change nothing.
 func TestInterruptedRestore(t *testing.T) {
+	t.Parallel()
 	const n = 1050 // several batches
 	ctx := consensus.AsOperator(t.Context())
 	lost, p := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0")),

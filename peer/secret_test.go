@@ -15,6 +15,7 @@ import (
 // The cluster takes a new secret while it runs, by a request or by the settings of one peer. A
 // member that was away comes back with its old settings, and all keep the cluster's keys.
 func TestClusterSecretChanges(t *testing.T) {
+	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 3)
 	options := make([]Options, 3)
 	peers := make([]*running, 3)

@@ -176,6 +176,7 @@ func expectSame(t testing.TB, peers ...*filePeer) {
 // The leader dies at each step of a change. Afterwards every peer has the acknowledged files with
 // all blocks. The interrupted change is complete or absent, and the files can be changed.
 func TestLeaderDiesInTheMiddleOfAChange(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name    string
 		step    files.Step
@@ -233,6 +234,7 @@ func TestLeaderDiesInTheMiddleOfAChange(t *testing.T) {
 
 // An acknowledged change survives the death of the leader.
 func TestLeaderDiesAfterItsAnswer(t *testing.T) {
+	t.Parallel()
 	peers := startFilePeers(t)
 	for n := range 2 {
 		leader, others := leads(t, peers)
@@ -287,6 +289,7 @@ func TestConcurrentWritersConflict(t *testing.T) {
 
 // Without the root directory on any peer, commands end with an error instead of waiting for it.
 func TestMissingRootIsAnError(t *testing.T) {
+	t.Parallel()
 	p := newFilePeer(t, t.TempDir(), freePorts(t, 1)[0], nil)
 	p.awaitReady()
 	if err := p.put(consensus.AsOperator(t.Context()), "file"); err != nil {

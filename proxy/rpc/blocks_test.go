@@ -45,6 +45,7 @@ func (r *rpcRig) refsLocal(command string, header ...string) map[string]bool {
 }
 
 func TestLocalBlocksAreThoseOfAllPeers(t *testing.T) {
+	t.Parallel()
 	rigs := newRPCRigs(t, 3)
 	var all []*merkledag.ProtoNode
 	for i := range 40 {
@@ -89,6 +90,7 @@ type reader struct {
 }
 
 func TestOfflineReadsWhatAnyPeerHas(t *testing.T) {
+	t.Parallel()
 	rigs := newRPCRigs(t, 3)
 	leaf := merkledag.NodeWithData(unixfs.FilePBData([]byte("some content"), 12))
 	dir := unixfs.EmptyDirNode()
@@ -190,6 +192,7 @@ func TestPinVerifyReadsWhatAnyPeerHas(t *testing.T) {
 }
 
 func TestBlockRmRemovesFromAllPeers(t *testing.T) {
+	t.Parallel()
 	rigs := newRPCRigs(t, 3)
 	both, pinned := branch(t, "both"), branch(t, "pinned")
 	for _, r := range rigs[1:] {

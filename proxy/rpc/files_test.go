@@ -132,6 +132,7 @@ func (f *fakeFiles) commit(context.Context) (err error) {
 
 // After a conflict the change is repeated with its whole body, from memory or from a file.
 func TestFilesChangeAgainAfterConflict(t *testing.T) {
+	t.Parallel()
 	for name, size := range map[string]int{"small": 10, "large": 1 << 20} {
 		t.Run(name, func(t *testing.T) {
 			r := newRPCRig(t)
@@ -168,6 +169,7 @@ func TestFilesChangeBeforeACollection(t *testing.T) {
 
 // A change succeeds only when it is acknowledged.
 func TestFilesChangeIsNotAcknowledged(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		err    error
 		status int
@@ -227,6 +229,7 @@ func TestFilesRefuseForeignSites(t *testing.T) {
 // A page such as IPFS WebUI changes the files through its own peer, although the leader's API has
 // another port. Pages on other ports are refused.
 func TestFilesFromAPageOfAFollower(t *testing.T) {
+	t.Parallel()
 	rigs := newRPCRigs(t, 2)
 	rigs[0].files.leader = rigs[1].self.ID()
 	for origin, want := range map[string]int{rigs[0].URL: http.StatusOK,
@@ -242,6 +245,7 @@ func TestFilesFromAPageOfAFollower(t *testing.T) {
 // Changes go to the leader, whatever peer the request names. A read goes to the peer that it names,
 // or else stays here.
 func TestFilesArePlaced(t *testing.T) {
+	t.Parallel()
 	rigs := newRPCRigs(t, 3)
 	for _, r := range rigs {
 		r.files.leader = rigs[1].self.ID()
@@ -287,6 +291,7 @@ func TestFilesReadWithoutALeader(t *testing.T) {
 
 // A change with flush=false is committed like any other, so kubo's limit for them never applies.
 func TestFilesAreAlwaysFlushed(t *testing.T) {
+	t.Parallel()
 	r := newRPCRig(t)
 	for i := range kuboconfig.DefaultMFSNoFlushLimit + 2 {
 		reply := r.post("files/mkdir", []string{fmt.Sprint("/", i)}, []string{"flush", "f"}[i%2], "0")

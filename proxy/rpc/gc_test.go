@@ -42,6 +42,7 @@ func collected(t *testing.T, body string) (keys map[string]int, errs []string) {
 func times(keys map[string]int, n *merkledag.ProtoNode) int { return keys[string(n.Cid().Hash())] }
 
 func TestGCCollectsOnAllPeers(t *testing.T) {
+	t.Parallel()
 	rigs := newRPCRigs(t, 3)
 	everywhere, first, last := branch(t, "everywhere"), branch(t, "on the first"),
 		branch(t, "on the last")
@@ -101,6 +102,7 @@ func TestGCOfOnePeerLeavesTheOthersAlone(t *testing.T) {
 
 // If a peer fails, the others still collect garbage, and its error comes at the end.
 func TestGCReportsFailedPeers(t *testing.T) {
+	t.Parallel()
 	rigs := newRPCRigs(t, 3)
 	down := rigs[1]
 	down.self.Reach(down.self, "")
@@ -144,6 +146,7 @@ func TestGCReportsFailedPeers(t *testing.T) {
 }
 
 func TestGCOutputFormats(t *testing.T) {
+	t.Parallel()
 	rigs := newRPCRigs(t, 2)
 	for _, c := range []struct {
 		name, prefix string
@@ -197,6 +200,7 @@ func TestGCDoesNotWaitForEver(t *testing.T) {
 
 // A collection of the cluster responds like kubo's command on one peer.
 func TestGCRespondsLikeKubo(t *testing.T) {
+	t.Parallel()
 	rigs := newRPCRigs(t, 2)
 	for _, c := range []struct {
 		method  string

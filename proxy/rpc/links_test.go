@@ -13,6 +13,7 @@ import (
 // A list of pins includes the blocks below pins that only other peers hold, without fetching them.
 // A pin without blocks anywhere hides no others.
 func TestPinLsFetchesNothing(t *testing.T) {
+	t.Parallel()
 	rigs := newRPCRigs(t, 3)
 	low := branch(t, "low")
 	below := []*merkledag.ProtoNode{low}

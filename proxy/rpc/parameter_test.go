@@ -13,6 +13,7 @@ import (
 
 // Every command treats ?peer= like the header, unless kubo has an option of that name for it.
 func TestPeerParameterEqualsTheHeader(t *testing.T) {
+	t.Parallel()
 	rigs := newRPCRigs(t, 2)
 	here, there := rigs[0], rigs[1].self
 	// No command runs on the other peer. It reports the request that has reached it.

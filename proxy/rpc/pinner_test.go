@@ -135,6 +135,7 @@ func TestPinnerMeetsMissingBlocks(t *testing.T) {
 }
 
 func TestPinnerSaysWhatBoxosSaysAtRandom(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			p := newPair(t)

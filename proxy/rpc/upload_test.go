@@ -49,6 +49,7 @@ func TestDirectClientSeesFilesWhileItSends(t *testing.T) {
 
 // A proxy may stop forwarding an upload when it sees a part of the answer.
 func TestNothingComesBackDuringAnUploadThroughAProxy(t *testing.T) {
+	t.Parallel()
 	for name, header := range map[string][]string{
 		"another host": {"Host", "api.example.org"}, "forwarded": {"X-Forwarded-For", "192.0.2.1"},
 	} {
@@ -98,6 +99,7 @@ func (r *rpcRig) rewriteHost(host string) {
 
 // An add whose client disconnects in the middle of a file does not pin that file.
 func TestCutUploadPinsNothing(t *testing.T) {
+	t.Parallel()
 	r := newRPCRig(t)
 	s := r.send("")
 	s.File("whole", strings.Repeat("w", 300_000))
@@ -119,6 +121,7 @@ func TestCutUploadPinsNothing(t *testing.T) {
 
 // A client that sends no stream gets cluster errors as a status, because it may ignore trailers.
 func TestLateFailureOfTheClusterIsAStatus(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		early  error
@@ -171,6 +174,7 @@ func TestLateFailureOfTheClusterIsAStatus(t *testing.T) {
 
 // After a part of the answer is sent, an error goes into the trailer, and the pin is not reported.
 func TestUnacknowledgedPinIsNotAnnounced(t *testing.T) {
+	t.Parallel()
 	r := newRPCRig(t)
 	root := branch(t, "root")
 	r.store(root)
@@ -188,6 +192,7 @@ func TestUnacknowledgedPinIsNotAnnounced(t *testing.T) {
 
 // The timeout of a request also limits the wait for holders.
 func TestTimeoutEndsTheAcknowledgement(t *testing.T) {
+	t.Parallel()
 	r := newRPCRig(t)
 	root := branch(t, "root")
 	r.store(root)
