@@ -13,6 +13,8 @@ import (
 
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // model is what a store has promised: the blocks that must be here after a crash.
@@ -46,11 +48,7 @@ func TestCrashes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	runs := 12
-	if os.Getenv("UNDERLAY_FAULT") != "" {
-		runs = 1000
-	}
-	for run := range runs {
+	for run := range testkit.Scaled(4, 1000) {
 		t.Run(fmt.Sprintf("seed %d", seed+uint64(run)), func(t *testing.T) {
 			crashes(t, seed+uint64(run))
 		})

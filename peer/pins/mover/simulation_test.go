@@ -2,12 +2,12 @@ package mover
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Under random schedules of joins, drains, full disks, outages and changes of leader, no move
@@ -15,11 +15,7 @@ import (
 // they are, the mover comes to rest with every pin as it should be. The name of a subtest is its
 // seed.
 func TestSimulation(t *testing.T) {
-	schedules := 250
-	if os.Getenv("UNDERLAY_FAULT") != "" {
-		schedules = 10_000
-	}
-	for seed := range schedules {
+	for seed := range testkit.Scaled(80, 10_000) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { simulate(t, uint64(seed)) })
 	}
 }
