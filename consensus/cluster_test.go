@@ -94,6 +94,9 @@ func openPeersOn(t testing.TB, hosts []host.Host, tune func(*Options)) *testClus
 			Heartbeat: 300 * time.Millisecond, CacheBytes: 1 << 20,
 			Fatal: func(err error) { t.Errorf("fatal: %v", err) },
 		}
+		if _, benchmark := t.(*testing.B); !benchmark {
+			o.SegmentBytes = 1 << 20 // tmpfs fills each new segment with zeros
+		}
 		if tune != nil {
 			tune(&o)
 		}

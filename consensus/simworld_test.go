@@ -135,7 +135,7 @@ func newPeers(seed uint64, n int, broke simSabotage, tune func(*Options)) (*worl
 		seed: seed, broke: broke, leaders: make(map[uint64]peer.ID), hist: &history{},
 		net: sim.NewNetwork(rand.New(rand.NewPCG(seed, 2))),
 		opts: Options{
-			Dir: simDir, CacheBytes: 1 << 20, Stabilization: 10 * time.Second,
+			Dir: simDir, CacheBytes: 32 << 20, Stabilization: 10 * time.Second,
 			Logger:           slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level})),
 			Heartbeat:        time.Duration(150+rng.IntN(350)) * time.Millisecond,
 			CommitTimeout:    time.Duration(1500+rng.IntN(4000)) * time.Millisecond,
