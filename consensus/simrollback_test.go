@@ -5,11 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
 // Two disks go back, and their peers elect a leader while the third is cut off. The third reports
-// its lost changes and is replaced. Its successor gets a vote, although no client writes any more.
+// its lost changes and is replaced. Its successor gets a snapshot of the whole log, and then a
+// vote, although no client writes any more.
 func TestTwoDisksGoBackWithoutTheThird(t *testing.T) {
 	stats, err := simulateRestore(t, 27, (*restoring).outvoteTheThird)
 	if err != nil {
@@ -22,9 +24,9 @@ func TestTwoDisksGoBackWithoutTheThird(t *testing.T) {
 
 func (r *restoring) outvoteTheThird() {
 	r.awaitHealth()
-	third := r.slot(2)
+	third := r.slot(0) // awaitHealth waits for this slot before it writes
 	var images []image
-	for i := range 2 {
+	for _, i := range []int{1, 2} {
 		images = append(images, image{i, r.slot(i), r.slot(i).disk.Crash(r.rng, 100)})
 	}
 	r.mustPin(third, 1)
@@ -34,10 +36,23 @@ func (r *restoring) outvoteTheThird() {
 	}
 	r.goBack(images, true)
 	for n := range 10 {
-		r.mustPin(r.slot(0), 2+n)
+		r.mustPin(r.slot(1), 2+n)
 	}
+	successor := r.spares[0]
 	r.calmNetwork()
-	r.await("the third peer is replaced", func() bool { return r.slot(2) != third })
+	for _, m := range images {
+		r.link(successor, m.of, cut, cut)
+	}
+	r.await("the third peer is replaced", func() bool { return r.slot(0) == successor })
+	r.await("the leader has a snapshot of its whole log", func() bool {
+		leader := r.leader()
+		if leader == nil {
+			return false
+		}
+		_, err := leader.up().Commit(AsOperator(context.Background()), pinset.PinOp(plainPin(0)))
+		return err == nil && leader.up().raft.Snapshot().Error() == nil
+	})
+	r.calmNetwork()
 }
 
 // mustPin pins testCid(n) through a peer, and retries until that is acknowledged.
