@@ -43,7 +43,6 @@ func refused(t *testing.T, o Options) {
 // A copy of a running peer that knows only one other member is refused by that one. After the
 // original has ended, the copy may take its place, and then the original is refused.
 func TestCloneIsRefused(t *testing.T) {
-	t.Parallel()
 	checkLeaks(t)
 	dir, addrs := t.TempDir(), freePorts(t, 4)
 	member := startPeer(t, testOptions(filepath.Join(dir, "member"), addrs[0], addrs[:2]...))
@@ -90,7 +89,6 @@ func (s *onceRefusing) Hello(_ context.Context, in members.Hello, out *members.H
 // A member may recognise a copy only long after it has connected. The copy must end at the first
 // refusal, whichever of its greetings gets it.
 func TestCloneEndsAtALateRefusal(t *testing.T) {
-	t.Parallel()
 	checkLeaks(t)
 	dir, addrs := t.TempDir(), freePorts(t, 2)
 	member := startPeer(t, testOptions(filepath.Join(dir, "member"), addrs[0], addrs...))

@@ -71,7 +71,8 @@ func (r *running) awaitLocal(c cid.Cid, want api.IPFSPinStatus) {
 		func() bool { return r.local(c) == want })
 }
 
-// checkLeaks fails the test if a goroutine outlives it. The test must call it first.
+// checkLeaks fails the test if a goroutine outlives it. The test must call it first, and
+// must not run in parallel.
 func checkLeaks(t *testing.T) {
 	t.Helper()
 	before := goleak.IgnoreCurrent()
