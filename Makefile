@@ -52,8 +52,9 @@ LANES.lint := lane-linters lane-rules
 LANES.test-changed := $(LANES.lint) lane-changed-suites lane-changed-units
 LANES.check := $(LANES.lint) $(LANES.test) $(LANES.test-more)
 lanes:
+	@go build -o bin/runner ./test/runner
 	@$(if $(filter test-changed,$(MAKECMDGOALS)),changed=$$(go run ./test/changed $(BASE)) &&) \
-	GOGC=300 GOFLAGS="$$GOFLAGS \"-toolexec='$(CURDIR)/internal/tools/keep-linked.sh'\"" go run ./test/runner \
+	GOGC=300 GOFLAGS="$$GOFLAGS \"-toolexec='$(CURDIR)/internal/tools/keep-linked.sh'\"" bin/runner \
 		make --no-print-directory -k -j$$(($(CORES) / 2 + 2)) EVENTS=-json CHANGED="$$changed" \
 		$(foreach goal,$(MAKECMDGOALS),$(LANES.$(goal)))
 
@@ -67,7 +68,7 @@ RULES := ./test/docs ./test/lint
 # These have targets of their own.
 ELSEWHERE := ./test/itest ./test/deploy ./test/boottest ./bench
 UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(OBJECTS) $(RULES) $(ELSEWHERE),$(patsubst $(shell go list -m)/%,./%,$(shell go list ./...)))
-# Cluster tests mostly wait, so more of them run in parallel than there are CPUs.
+# Tests mostly wait, so more of them run in parallel than there are CPUs.
 PARALLEL = -parallel $$(($(CORES) + 4))
 
 lane-clusters: build
@@ -76,7 +77,7 @@ lane-objects: build
 	@$(TEST_PROGRAMS) -p 2 -parallel 3 -skip $(CLIENTS) $(OBJECTS)
 # The contract tests among them run the program.
 lane-units: build
-	@BUILT_PROGRAMS=underlay $(TEST) -p $$(($(CORES) / 2 + 1)) $(UNITS)
+	@BUILT_PROGRAMS=underlay $(TEST) -p $$(($(CORES) / 2 + 1)) $(PARALLEL) $(UNITS)
 lane-browsers: build
 	@$(TEST_PROGRAMS) -p 1 -parallel 3 $(BROWSERS)
 lane-comparisons: build
@@ -130,8 +131,8 @@ fault-outside: build ## half an hour of faults of disks, networks and processes 
 	$(FAULT) -timeout 90m -run '^TestFaultsFromOutside$$' ./test/itest
 fault-week: build ## half an hour of all features at once, against a model (UNDERLAY_FAULT_TIME=30m)
 	$(FAULT) -parallel 1 -timeout 90m ./test/week
-fault-consensus: ## many more seeds for the simulations of the consensus, the mover and crashes of the block store
-	$(FAULT) -timeout 180m ./consensus/... ./peer/pins/mover ./peer/ipfs/packs
+fault-consensus: ## many more seeds for the simulations of the consensus, the mover and crashes of the block store, and the gateway's large inputs
+	$(FAULT) -timeout 180m ./consensus/... ./gateway ./peer/pins/mover ./peer/ipfs/packs
 fault-fuzz: ## two hours of fuzzing
 	internal/tools/fuzz.sh 600 7200
 

@@ -40,7 +40,7 @@ func TestReallyFullDisk(t *testing.T) {
 	n := 0
 	tc := startCluster(t, 3, func(o *Options) {
 		o.SegmentBytes, o.Heartbeat = 256<<10, steadyHeartbeat // which also limits a handover
-		if n++; n > 1 { // these compact their logs, so the full peer needs a snapshot
+		if n++; n > 1 {                                        // these compact their logs, so the full peer needs a snapshot
 			o.SnapshotEntries, o.TrailingEntries, o.SnapshotInterval = 200, 50, 200*time.Millisecond
 			return
 		}

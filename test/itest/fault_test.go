@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // faultRow is a row of the table of fault tests.
@@ -98,15 +100,10 @@ func (row faultRow) play(t *testing.T, c *Cluster, seed uint64) {
 }
 
 // faultMode reports whether the long versions of fault tests run, as in `make fault`.
-func faultMode() bool { return FaultMode() }
+func faultMode() bool { return testkit.FaultMode() }
 
 // scaled returns long in fault mode, else usual.
-func scaled(usual, long int) int {
-	if faultMode() {
-		return long
-	}
-	return usual
-}
+func scaled(usual, long int) int { return testkit.Scaled(usual, long) }
 
 // seed returns the seed of a randomised test, and logs how to reuse it.
 func seed(t testing.TB) uint64 { t.Helper(); return Seed(t) }

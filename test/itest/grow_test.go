@@ -34,7 +34,7 @@ type growth struct {
 // Three peers grow to nine of unequal size in three zones, are filled through one address, and
 // shrink to four. Peers are killed on the way. No read fails, and no content is lost.
 func TestGrowAndShrink(t *testing.T) {
-	if !FaultMode() {
+	if !faultMode() {
 		t.Skip("a long test; set UNDERLAY_FAULT=1")
 	}
 	g := startGrowth(t, machine{"a", 160}, machine{"b", 160}, machine{"c", 200})

@@ -8,16 +8,15 @@ import (
 	"syscall"
 	"testing"
 	"time"
-)
 
-// FaultMode reports whether the long versions of fault tests run, as in `make fault`.
-func FaultMode() bool { return os.Getenv("UNDERLAY_FAULT") == "1" }
+	"github.com/underlay/underlay/test/testkit"
+)
 
 // TimeLimit returns the limit for something that should be quick. The tight limit needs a quiet
 // machine, so it applies only in `make bench-limits` and `make fault`. Otherwise the limit only
 // separates a slow machine from a hang.
 func TimeLimit(tight time.Duration) time.Duration {
-	if FaultMode() || os.Getenv("UNDERLAY_TIMED") == "1" {
+	if testkit.FaultMode() || os.Getenv("UNDERLAY_TIMED") == "1" {
 		return tight
 	}
 	return max(tight, 30*time.Second)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/test/releases"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // commitOf returns the commit of a past release, such as "0.3".
@@ -28,48 +29,21 @@ func commitOf(t *testing.T, release string) string {
 func releaseProgram(t *testing.T, release string) string {
 	t.Helper()
 	commit := commitOf(t, release)
-	cache, err := os.UserCacheDir()
+	path, err := testkit.Kept("underlay-"+commit, func(out string) error {
+		if exec.Command("git", "-C", root(), "cat-file", "-e", commit+"^{commit}").Run() != nil {
+			t.Skipf("the Git history lacks release %s (%s); run git fetch --unshallow", release, commit)
+		}
+		dir := t.TempDir()
+		if msg, err := exec.Command("sh", "-c", `git -C "$0" archive "$1" | tar -x -C "$2"`, root(),
+			commit, dir).CombinedOutput(); err != nil {
+			return fmt.Errorf("check out %s: %w: %s", commit, err, msg)
+		}
+		return compile(dir, underlayPkg, out)
+	})
 	if err != nil {
-		t.Fatal(err)
-	}
-	out := filepath.Join(cache, "underlay-tests", "underlay-"+commit)
-	if _, err := os.Stat(out); err == nil {
-		return out
-	}
-	if exec.Command("git", "-C", root(), "cat-file", "-e", commit+"^{commit}").Run() != nil {
-		t.Skipf("the Git history lacks release %s (%s); run git fetch --unshallow", release, commit)
-	}
-	if err := buildRelease(commit, t.TempDir(), out); err != nil {
 		t.Fatalf("build release %s: %v", release, err)
 	}
-	return out
-}
-
-// buildRelease checks out a commit in dir, and builds it. Tests take turns, so only the first one
-// builds. An interrupted build leaves nothing at out.
-func buildRelease(commit, dir, out string) error {
-	if err := os.MkdirAll(filepath.Dir(out), 0o755); err != nil {
-		return err
-	}
-	cache, err := os.Open(filepath.Dir(out))
-	if err != nil {
-		return err
-	}
-	defer cache.Close() // releases the lock
-	if err := syscall.Flock(int(cache.Fd()), syscall.LOCK_EX); err != nil {
-		return fmt.Errorf("lock %s: %w", cache.Name(), err)
-	}
-	if _, err := os.Stat(out); err == nil {
-		return nil
-	}
-	if msg, err := exec.Command("sh", "-c", `git -C "$0" archive "$1" | tar -x -C "$2"`, root(),
-		commit, dir).CombinedOutput(); err != nil {
-		return fmt.Errorf("check out %s: %w: %s", commit, err, msg)
-	}
-	if err := compile(dir, underlayPkg, out+".new"); err != nil {
-		return err
-	}
-	return os.Rename(out+".new", out)
+	return path
 }
 
 // learnIDs asks the peers for their IDs, which the test does not know of prepared peers.

@@ -112,7 +112,7 @@ func TestEdgeLeavesOneVoter(t *testing.T) {
 
 // Twelve peers in three zones go on without half of them, one whole zone included.
 func TestHalfOfTwelveDown(t *testing.T) {
-	if !FaultMode() {
+	if !faultMode() {
 		t.Skip("runs twelve peers: only in fault mode (UNDERLAY_FAULT=1)")
 	}
 	c, zones := startInZones(t, "aaaabbbbcccc", 5)

@@ -14,6 +14,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // shape is a kind of cluster, with the faults that strike it. None has a configured admin token.
@@ -43,7 +44,7 @@ func shapes() []shape {
 func TestWeek(t *testing.T) {
 	length := faultTime(t) / time.Duration(len(shapes()))
 	for _, s := range shapes() {
-		if !s.brief && !itest.FaultMode() {
+		if !s.brief && !testkit.FaultMode() {
 			continue
 		}
 		t.Run(s.name, func(t *testing.T) {
@@ -56,7 +57,7 @@ func TestWeek(t *testing.T) {
 }
 
 func faultTime(t *testing.T) time.Duration {
-	if !itest.FaultMode() {
+	if !testkit.FaultMode() {
 		return 0
 	}
 	given := os.Getenv("UNDERLAY_FAULT_TIME")
@@ -97,7 +98,7 @@ const workers = 4
 // start starts a cluster, and creates the accounts.
 func start(t *testing.T, s shape) *run {
 	r := &run{shape: s, t: t, seed: itest.Seed(t), pace: 500 * time.Millisecond}
-	if itest.FaultMode() {
+	if testkit.FaultMode() {
 		r.pace = 50 * time.Millisecond
 	}
 	r.ctx, r.cancel = context.WithCancel(t.Context())
