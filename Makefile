@@ -77,7 +77,7 @@ lane-objects: build
 	@$(TEST_PROGRAMS) -p 2 -parallel 3 -skip $(CLIENTS) $(OBJECTS)
 # The contract tests among them run the program.
 lane-units: build
-	@BUILT_PROGRAMS=underlay $(TEST) -p $$(($(CORES) / 2 + 1)) $(PARALLEL) $(UNITS)
+	@BUILT_PROGRAMS=underlay $(TEST) -p $$(($(CORES) / 2 + 2)) $(PARALLEL) $(UNITS)
 lane-browsers: build
 	@$(TEST_PROGRAMS) -p 1 -parallel 3 $(BROWSERS)
 lane-comparisons: build

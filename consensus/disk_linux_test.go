@@ -39,8 +39,9 @@ func TestReallyFullDisk(t *testing.T) {
 	small := smallDisk(t)
 	n := 0
 	tc := startCluster(t, 3, func(o *Options) {
-		o.SegmentBytes, o.Heartbeat = 256<<10, steadyHeartbeat // which also limits a handover
-		if n++; n > 1 {                                        // these compact their logs, so the full peer needs a snapshot
+		o.Heartbeat = steadyHeartbeat // which also limits a handover
+		o.SegmentBytes = 256 << 10
+		if n++; n > 1 { // these compact their logs, so the full peer needs a snapshot
 			o.SnapshotEntries, o.TrailingEntries, o.SnapshotInterval = 200, 50, 200*time.Millisecond
 			return
 		}
