@@ -85,6 +85,7 @@ func Expected(ctx context.Context, store blockstore.Blockstore,
 // that those link to.
 func EachStored(ctx context.Context, local ipld.NodeGetter, roots []cid.Cid,
 	visit func(cid.Cid) error) error {
+	ctx = blocks.ForReader(ctx) // a full store cannot keep a cached block
 	var seen visits
 	visitStored := func(c cid.Cid) ([]cid.Cid, error) {
 		if err := visit(c); err != nil || c.Type() == cid.Raw {
