@@ -65,6 +65,8 @@ func TestReturningPeersDoNotDisturbTheLeader(t *testing.T) {
 			t.Fatal(err)
 		}
 		mustCommit(t, followers[0], pinset.PinOp(plainPin(1)))
+		// The leader must reach this one again, or the next stop costs it its majority.
+		mustCommit(t, followers[1], pinset.PinOp(plainPin(2)))
 	}
 	if s := leader.Status(); s.State != "Leader" || s.Term != term {
 		t.Errorf("the leader of term %d is now %+v", term, s)
