@@ -40,14 +40,14 @@ stock: ## build the stock clients bin/ipfs and bin/ipfs-cluster-ctl
 	cd internal/tools/cluster && $(BUILD) -o $(CURDIR)/bin/ipfs-cluster-ctl github.com/ipfs-cluster/ipfs-cluster/cmd/ipfs-cluster-ctl
 
 test: lanes ## run the unit tests and the tests with real clusters
-test-more: lanes ## run the rest of make check: browsers, stock programs, deploy-check, and a part of race and fuzz
+test-more: lanes ## run the rest of make check: faults, upgrades, browsers, stock programs, deploy-check, and a part of race and fuzz
 test-changed: lanes ## run the linter and the tests nearest to your changes (BASE=COMMIT)
 lint: lanes ## check formatting, vet, staticcheck, the rules of the tree and the links of the docs
 check: lanes ## what CI runs: lint, test and test-more
 
 # The lanes of each goal, the longest first. The lanes of all given goals share the processors, and one line of totals.
 LANES.test := lane-clusters lane-units lane-objects
-LANES.test-more := lane-browsers lane-stock lane-comparisons deploy-check race-quick lane-fuzz
+LANES.test-more := lane-browsers lane-stock lane-faults lane-comparisons deploy-check race-quick lane-fuzz
 LANES.lint := lane-linters lane-rules
 LANES.test-changed := $(LANES.lint) lane-changed-suites lane-changed-units
 LANES.check := $(LANES.lint) $(LANES.test) $(LANES.test-more)
@@ -62,29 +62,34 @@ lanes:
 BROWSERS := ./test/uitest ./test/browser ./test/sites
 COMPARISONS := ./test/restdiff ./test/rpcdiff
 STOCK := ./test/stock ./test/monitoring
-OBJECTS := ./test/week ./test/s3test
-CLIENTS := '^Test(PagesInABrowser|ClientExamples|PinningServiceCompliance|Suite|Tools|MinIO)$$'
+OBJECTS := ./test/s3test
+WEEK := ./test/week
+CLIENTS := ^Test(PagesInABrowser|ClientExamples|PinningServiceCompliance|Suite|Tools|MinIO)$$
+# Cluster tests with repeated faults, attacks or the previous release.
+FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|UpgradeRollbackAndFinish|NewMixedCluster|Week)$$
 RULES := ./test/docs ./test/lint
 # These have targets of their own.
 ELSEWHERE := ./test/itest ./test/deploy ./test/boottest ./bench
-UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(OBJECTS) $(RULES) $(ELSEWHERE),$(patsubst $(shell go list -m)/%,./%,$(shell go list ./...)))
-# Tests mostly wait, so more of them run in parallel than there are CPUs.
-PARALLEL = -parallel $$(($(CORES) + 4))
+UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(OBJECTS) $(WEEK) $(RULES) $(ELSEWHERE),$(patsubst $(shell go list -m)/%,./%,$(shell go list ./...)))
+# Tests mostly wait, so more of them run in parallel than there are CPUs. Many more would cost time, because waiting peers work too.
+PARALLEL = -parallel $$(($(CORES) + 3))
 
 lane-clusters: build
-	@$(TEST_PROGRAMS) $(PARALLEL) -skip $(CLIENTS) ./test/itest
+	@$(TEST_PROGRAMS) $(PARALLEL) -skip '$(CLIENTS)|$(FAULTS)' ./test/itest
 lane-objects: build
-	@$(TEST_PROGRAMS) -p 2 -parallel 3 -skip $(CLIENTS) $(OBJECTS)
+	@$(TEST_PROGRAMS) -skip '$(CLIENTS)' $(OBJECTS)
+lane-faults: build
+	@$(TEST_PROGRAMS) -p 2 -parallel $$(($(CORES) + 1)) -run '$(FAULTS)' ./test/itest $(WEEK)
 # The contract tests among them run the program.
 lane-units: build
-	@BUILT_PROGRAMS=underlay $(TEST) -p $$(($(CORES) / 2 + 2)) $(PARALLEL) $(UNITS)
+	@BUILT_PROGRAMS=underlay $(TEST) -p $$(($(CORES) / 2 + 1)) -parallel $$(($(CORES) + 1)) $(UNITS)
 lane-browsers: build
-	@$(TEST_PROGRAMS) -p 1 -parallel 3 $(BROWSERS)
+	@$(TEST_PROGRAMS) -p 1 $(BROWSERS)
 lane-comparisons: build
 	@$(TEST_PROGRAMS) -p 2 $(COMPARISONS)
 lane-stock: build
 	@$(TEST_PROGRAMS) -p 2 $(STOCK)
-	@$(TEST_PROGRAMS) -p 2 -run $(CLIENTS) ./test/itest ./test/s3test
+	@$(TEST_PROGRAMS) -p 2 -run '$(CLIENTS)' ./test/itest ./test/s3test
 lane-fuzz:
 	internal/tools/fuzz.sh 2 600 3
 lane-linters:
@@ -152,8 +157,8 @@ race-peers: race-mod
 	rm -f bin/race/report.*
 	CGO_ENABLED=1 go build $(RACE) -o bin/underlay ./cmd/underlay
 	export GORACE=log_path=$(CURDIR)/bin/race/report; \
-	$(TEST_PROGRAMS) -run 'Add|Pin|Copies' -skip $(CLIENTS) ./test/itest && \
-	$(TEST_PROGRAMS) -p 1 -skip $(CLIENTS) $(OBJECTS); \
+	$(TEST_PROGRAMS) -run 'Add|Pin|Copies' -skip '$(CLIENTS)' ./test/itest && \
+	$(TEST_PROGRAMS) -p 1 -skip '$(CLIENTS)' $(OBJECTS) $(WEEK); \
 	status=$$?; ! cat bin/race/report.* 2>/dev/null && exit $$status
 
 bench: build ## print the figures: start, memory, binary size, add of 256 MiB

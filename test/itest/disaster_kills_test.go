@@ -29,7 +29,7 @@ type moment struct {
 
 	leads bool   // the member is the leader
 	dead  bool   // it stays dead until another member has finished the job
-	quick string // the destination with which `make test` has this moment
+	quick string // the destination with which `make check` has this moment
 }
 
 func (m moment) String() string {

@@ -24,7 +24,7 @@ type shape struct {
 	copies  int // of each pin, or everyPeer
 	tenants bool
 	faults  []fault
-	brief   bool // it is part of `make test` too
+	brief   bool // it is part of `make check` too
 }
 
 const everyPeer = -1
