@@ -47,7 +47,7 @@ check: lanes ## what CI runs: lint, test and test-more
 
 # The lanes of each goal, the longest first. The lanes of all given goals share the processors, and one line of totals.
 LANES.test := lane-clusters lane-units lane-objects
-LANES.test-more := lane-browsers lane-stock lane-faults lane-comparisons deploy-check race-quick lane-fuzz
+LANES.test-more := lane-browsers lane-faults lane-stock lane-clients lane-comparisons deploy-check race-quick lane-fuzz
 LANES.lint := lane-linters lane-rules
 LANES.test-changed := $(LANES.lint) lane-changed-suites lane-changed-units
 LANES.check := $(LANES.lint) $(LANES.test) $(LANES.test-more)
@@ -89,6 +89,7 @@ lane-comparisons: build
 	@$(TEST_PROGRAMS) -p 2 $(COMPARISONS)
 lane-stock: build
 	@$(TEST_PROGRAMS) -p 2 $(STOCK)
+lane-clients: build
 	@$(TEST_PROGRAMS) -p 2 -run '$(CLIENTS)' ./test/itest ./test/s3test
 lane-fuzz:
 	internal/tools/fuzz.sh 2 600 3
