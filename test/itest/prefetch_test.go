@@ -98,8 +98,7 @@ func (p *Peer) stores(bytes int) error {
 	return err
 }
 
-// slowSize is the size of a slow add, which is several times that at which peers begin to fetch.
-func slowSize() int { return scaled(40, 64) << 20 }
+const slowSize = 64 << 20
 
 // startWithRoom starts peers whose room is a size. By default it is a share of the machine's disk,
 // and on a nearly full one they would fetch nothing before it is pinned.
@@ -114,7 +113,7 @@ func (c *Cluster) awaitHelper(t *testing.T) (helper, other *Peer) {
 	t.Helper()
 	Eventually(t, time.Minute, func() error {
 		for i, p := range c.Peers[1:] {
-			if p.stores(slowSize()*3/4) == nil {
+			if p.stores(slowSize*3/4) == nil {
 				helper, other = p, c.Peers[2-i]
 				return nil
 			}
@@ -138,12 +137,12 @@ func TestPeersFetchDuringAnAdd(t *testing.T) {
 // meanwhile.
 func (c *Cluster) expectFetchDuringAdd(t *testing.T, route string, n int) {
 	t.Helper()
-	content := randomContent(uint64(n), slowSize())
-	add := c.Peers[0].beginAdd(t, route, content[:slowSize()-1])
+	content := randomContent(uint64(n), slowSize)
+	add := c.Peers[0].beginAdd(t, route, content[:slowSize-1])
 	for _, p := range c.Peers[1:] {
-		Eventually(t, time.Minute, func() error { return p.stores((n-1)*slowSize() + slowSize()*3/4) })
+		Eventually(t, time.Minute, func() error { return p.stores((n-1)*slowSize + slowSize*3/4) })
 	}
-	cid := add.end(content[slowSize()-1:])
+	cid := add.end(content[slowSize-1:])
 	c.Acked(cid)
 	Eventually(t, time.Minute, func() error { return c.Peers[1].PinnedOn(cid, len(c.Peers)) })
 	for _, p := range c.Peers {
@@ -159,7 +158,7 @@ func TestCancelledAddLeavesNoPin(t *testing.T) {
 	t.Parallel()
 	c := startWithRoom(t, "")
 	start := c.startBlocks()
-	add := c.Peers[0].beginAdd(t, addRoutes[0], randomContent(2, slowSize()))
+	add := c.Peers[0].beginAdd(t, addRoutes[0], randomContent(2, slowSize))
 	c.awaitHelper(t)
 	add.cancel()
 	for _, p := range c.Peers {
@@ -174,14 +173,14 @@ func TestCancelledAddLeavesNoPin(t *testing.T) {
 func TestOnlyHoldersFetchDuringAnAdd(t *testing.T) {
 	t.Parallel()
 	c := startWithRoom(t, "cluster: {replication_min: 2, replication_max: 2}\n")
-	content := randomContent(3, slowSize())
-	add := c.Peers[0].beginAdd(t, addRoutes[0], content[:slowSize()-1])
+	content := randomContent(3, slowSize)
+	add := c.Peers[0].beginAdd(t, addRoutes[0], content[:slowSize-1])
 	helper, other := c.awaitHelper(t)
-	cid := add.end(content[slowSize()-1:])
+	cid := add.end(content[slowSize-1:])
 	if err := helper.hasDAG(cid); err != nil {
 		t.Error(err)
 	}
-	if err := other.stores(slowSize() / 4); err == nil {
+	if err := other.stores(slowSize / 4); err == nil {
 		t.Errorf("%s has fetched blocks of a pin that it does not hold", other.Name)
 	}
 }
