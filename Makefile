@@ -11,7 +11,7 @@ export UNDERLAY_SCREENSHOTS ?= $(CURDIR)/bin/screenshots
 BUILD := go build -ldflags '-s -w'
 # make lint runs vet.
 TEST := go test -vet=off -timeout 40m $(EVENTS)
-# For tests that run programs: Go's test cache does not notice that a program has changed.
+# For tests with real peers. They run every time, because each run takes another course.
 TEST_PROGRAMS := BUILT_PROGRAMS=underlay $(TEST) -count 1
 CORES = $(shell getconf _NPROCESSORS_ONLN)
 DEV_FLAGS ?=
@@ -46,8 +46,8 @@ lint: lanes ## check formatting, vet, staticcheck, the rules of the tree and the
 check: lanes ## what CI runs: lint, test and test-more
 
 # The lanes of each goal, the longest first. The lanes of all given goals share the processors, and one line of totals.
-LANES.test := lane-clusters lane-units lane-objects
-LANES.test-more := lane-browsers lane-faults lane-stock lane-clients lane-comparisons deploy-check race-quick lane-fuzz
+LANES.test := lane-clusters lane-units
+LANES.test-more := lane-browsers lane-faults lane-stock lane-comparisons deploy-check race-quick lane-fuzz
 LANES.lint := lane-linters lane-rules
 LANES.test-changed := $(LANES.lint) lane-changed-suites lane-changed-units
 LANES.check := $(LANES.lint) $(LANES.test) $(LANES.test-more)
@@ -55,7 +55,7 @@ lanes:
 	@go build -o bin/runner ./test/runner
 	@$(if $(filter test-changed,$(MAKECMDGOALS)),changed=$$(go run ./test/changed $(BASE)) &&) \
 	GOGC=300 GOFLAGS="$$GOFLAGS \"-toolexec='$(CURDIR)/internal/tools/keep-linked.sh'\"" bin/runner \
-		make --no-print-directory -k -j$$(($(CORES) / 2 + 2)) EVENTS=-json CHANGED="$$changed" \
+		make --no-print-directory -k -j$$(($(CORES) / 2 + 1)) EVENTS=-json CHANGED="$$changed" \
 		$(foreach goal,$(MAKECMDGOALS),$(LANES.$(goal)))
 
 # Tests that need browsers or other projects' programs: whole packages, and individual tests in other packages.
@@ -76,21 +76,19 @@ PARALLEL = -parallel $$(($(CORES) + 3))
 
 lane-clusters: build
 	@$(TEST_PROGRAMS) $(PARALLEL) -skip '$(CLIENTS)|$(FAULTS)' ./test/itest
-lane-objects: build
-	@$(TEST_PROGRAMS) -skip '$(CLIENTS)' $(OBJECTS)
 lane-faults: build
 	@$(TEST_PROGRAMS) -p 2 -parallel $$(($(CORES) + 1)) -run '$(FAULTS)' ./test/itest $(WEEK)
-# The contract tests among them run the program.
+# The tests of S3 and the contract tests run the program. They look at its file, so Go's test cache notices a change.
 lane-units: build
-	@BUILT_PROGRAMS=underlay $(TEST) -p $$(($(CORES) / 2 + 1)) -parallel $$(($(CORES) + 1)) $(UNITS)
+	@BUILT_PROGRAMS=underlay $(TEST) -p $$(($(CORES) / 2 + 2)) -parallel $$(($(CORES) + 1)) -skip '$(CLIENTS)' $(OBJECTS) $(UNITS)
 lane-browsers: build
 	@$(TEST_PROGRAMS) -p 1 $(BROWSERS)
 lane-comparisons: build
 	@$(TEST_PROGRAMS) -p 2 $(COMPARISONS)
+# Both commands mostly wait, so they share a lane.
 lane-stock: build
-	@$(TEST_PROGRAMS) -p 2 $(STOCK)
-lane-clients: build
-	@$(TEST_PROGRAMS) -p 2 -run '$(CLIENTS)' ./test/itest ./test/s3test
+	@$(TEST_PROGRAMS) -p 2 $(STOCK) & \
+	$(TEST_PROGRAMS) -p 1 -run '$(CLIENTS)' ./test/itest $(OBJECTS); status=$$?; wait $$! && exit $$status
 lane-fuzz:
 	internal/tools/fuzz.sh 2 600 3
 lane-linters:

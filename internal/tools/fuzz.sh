@@ -6,7 +6,8 @@
 # time. The commit's hash chooses the part.
 #
 # go test -fuzz instruments all dependencies, which takes minutes with kubo. This script instruments
-# only the packages of this module, because they have the parsers under test.
+# only the packages of this module, because they have the parsers under test. With PARTS it
+# instruments only the package of each target, and takes all others from the usual build.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 each=$1 total=$2 parts=${3:-1}
@@ -48,7 +49,11 @@ part=$((0x$(git rev-parse --short=7 HEAD) % parts))
 mapfile -t targets < <(git grep -oE --untracked '^func Fuzz[A-Za-z]+' -- '*_test.go' | sed -E 's#/[^/]*:func # #' |
 	awk -v parts="$parts" -v part="$part" '!($1 in place) { place[$1] = n++ } place[$1] % parts == part')
 mapfile -t packages < <(printf './%s\n' "${targets[@]% *}" | sort -u)
-go test -c -vet=off -p 2 -gcflags "$module/...=-d=libfuzzer" -ldflags '-s -w' -o "$bin/" "${packages[@]}"
+for package in "${packages[@]}"; do
+	instrumented=$package
+	((parts > 1)) || instrumented=$module/...
+	go test -c -vet=off -gcflags "$instrumented=-d=libfuzzer" -ldflags '-s -w' -o "$bin/" "$package"
+done
 share=$(((total - SECONDS) * 2 / ${#targets[@]})) # of the remaining time
 ((each <= share)) || each=$((share > 3 ? share : 3))
 for target in "${targets[@]}"; do
