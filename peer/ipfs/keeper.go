@@ -104,6 +104,8 @@ func (k *Keeper) Serve(ctx context.Context, u Upkeep) error {
 	if k.store == nil {
 		return nil
 	}
+	// Kubo has only cached it, so a full store would drop it. The next walk reports a failure.
+	_ = k.markKubosRoot()
 	relief := &k.store.Relief
 	full := relief.Open()
 	defer relief.Close()

@@ -37,3 +37,15 @@ func TestFullStoreWalksCachedBlocks(t *testing.T) {
 		}
 	}
 }
+
+// Kubo stores the root of its files as a cached block. A store that fills up would drop it, and
+// then count it as missing.
+func TestKeeperKeepsKubosRootFromTheStart(t *testing.T) {
+	k, _ := newKeeper(t, newNode(t))
+	before := k.store.Stats().Kept
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := k.Serve(ended, Upkeep{}); err != nil || k.store.Stats().Kept <= before {
+		t.Errorf("%d bytes are kept, and %d before: %v", k.store.Stats().Kept, before, err)
+	}
+}

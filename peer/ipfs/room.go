@@ -142,11 +142,17 @@ func (k *Keeper) markNeeded(ctx context.Context) error {
 			return err
 		}
 	}
+	return errors.Join(k.markKubosRoot(), w.unread, ctx.Err())
+}
+
+// markKubosRoot marks the root of the node's own files, which is an empty directory.
+func (k *Keeper) markKubosRoot() error {
+	w := markWalk{Keeper: k}
 	roots, err := corerepo.BestEffortRoots(k.node)
 	for _, root := range roots {
 		err = errors.Join(err, w.block(root))
 	}
-	return errors.Join(err, w.unread, ctx.Err())
+	return err
 }
 
 type markWalk struct {
