@@ -44,10 +44,13 @@ test-more: lanes ## run the rest of make check: faults, upgrades, browsers, stoc
 test-changed: lanes ## run the linter and the tests nearest to your changes (BASE=COMMIT)
 lint: lanes ## check formatting, vet, staticcheck, the rules of the tree and the links of the docs
 check: lanes ## what CI runs: lint, test and test-more
+test test-more test-changed lint check:
+	@:
 
 # The lanes of each goal, the longest first. The lanes of all given goals share the processors, and one line of totals.
+# A lane that does not wait for build starts before all others.
 LANES.test := lane-clusters lane-units
-LANES.test-more := lane-browsers lane-faults lane-stock lane-comparisons deploy-check race-quick lane-fuzz
+LANES.test-more := lane-browsers lane-stock lane-faults deploy-check lane-comparisons lane-race lane-fuzz
 LANES.lint := lane-linters lane-rules
 LANES.test-changed := $(LANES.lint) lane-changed-suites lane-changed-units
 LANES.check := $(LANES.lint) $(LANES.test) $(LANES.test-more)
@@ -89,7 +92,7 @@ lane-comparisons: build
 lane-stock: build
 	@$(TEST_PROGRAMS) -p 2 $(STOCK) & \
 	$(TEST_PROGRAMS) -p 1 -run '$(CLIENTS)' ./test/itest $(OBJECTS); status=$$?; wait $$! && exit $$status
-lane-fuzz:
+lane-fuzz: build
 	internal/tools/fuzz.sh 2 600 3
 lane-linters:
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
@@ -148,8 +151,8 @@ race-mod:
 race-units: race-mod
 	CGO_ENABLED=1 $(TEST) $(RACE) -short -skip ^TestContract $(UNITS)
 # The part that CI runs: concurrent packages that need neither kubo nor a libp2p host, and so build quickly.
-race-quick:
-	CGO_ENABLED=1 $(TEST) -race -short ./client ./consensus/raftstore ./gateway/hot ./peer/coalesce ./peer/members/genesis \
+lane-race: build
+	@CGO_ENABLED=1 $(TEST) -race -short ./client ./consensus/raftstore ./gateway/hot ./peer/coalesce ./peer/members/genesis \
 		$(addprefix ./internal/,httpserver logging metrics peerstate request syncs)
 # A test may not notice a peer's report, so the peers write theirs to files.
 race-peers: race-mod
