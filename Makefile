@@ -50,7 +50,7 @@ test test-more test-changed lint check:
 # The lanes of each goal, the longest first. The lanes of all given goals share the processors, and one line of totals.
 # A lane that does not wait for build starts before all others.
 LANES.test := lane-clusters lane-units
-LANES.test-more := lane-browsers lane-stock lane-faults deploy-check lane-comparisons lane-race lane-fuzz
+LANES.test-more := lane-browsers lane-stock lane-faults lane-deploy lane-comparisons lane-race lane-fuzz
 LANES.lint := lane-linters lane-rules
 LANES.test-changed := $(LANES.lint) lane-changed-suites lane-changed-units
 LANES.check := $(LANES.lint) $(LANES.test) $(LANES.test-more)
@@ -92,6 +92,8 @@ lane-comparisons: build
 lane-stock: build
 	@$(TEST_PROGRAMS) -p 2 $(STOCK) & \
 	$(TEST_PROGRAMS) -p 1 -run '$(CLIENTS)' ./test/itest $(OBJECTS); status=$$?; wait $$! && exit $$status
+lane-deploy: build
+	@$(MAKE) -o build deploy-check
 lane-fuzz: build
 	internal/tools/fuzz.sh 2 600 3
 lane-linters:
