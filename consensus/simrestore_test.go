@@ -27,7 +27,7 @@ import (
 //   - a peer that held a change which the cluster has lost has reported that.
 //
 // UNDERLAY_SEED and UNDERLAY_FAULT are as in TestSimulation. A seed fixes which disks go back,
-// their order and the pauses. It does not fix the content of the images, nor who is replaced.
+// their order and the pauses. The content of the images and the replaced peer can still vary.
 func TestSimulatedRestore(t *testing.T) {
 	first, count := testkit.Seeds(t, 8, 5000)
 	var mu sync.Mutex

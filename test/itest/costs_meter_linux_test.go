@@ -82,7 +82,7 @@ func (m *costMeter) read() costReading {
 		m.must(nil, err)
 		io, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", p.PID))
 		m.must(nil, err)
-		// Of that file, write_bytes would count whole pages, and only those that were clean.
+		// wchar counts the bytes of writes. write_bytes would count newly dirtied pages instead.
 		for line := range strings.Lines(string(metrics) + string(io)) {
 			series, text, _ := strings.Cut(strings.TrimSpace(line), " ")
 			value, _ := strconv.ParseFloat(text, 64) // 0 in comments
@@ -133,7 +133,7 @@ func (m *costMeter) settle() costReading {
 	return last
 }
 
-// between returns the cost between two readings, without that of readings and timers.
+// between returns the cost between two readings. It deducts the cost of readings and timers.
 func (m *costMeter) between(from, to costReading) cost {
 	c := to.plus(-1, from.cost).plus(-float64(to.scrapes-from.scrapes), m.perScrape)
 	elapsed := to.at.Sub(from.at)
@@ -191,7 +191,7 @@ func (m *costMeter) idle(most cost) (each cost) {
 	return each
 }
 
-// calibrate measures the cost of timers, which is then deducted from that of operations. A rare
+// calibrate measures the cost of timers, which is then deducted from each sample. A rare
 // timer may inflate the measurement, so the cost of an idle peer bounds it.
 func (m *costMeter) calibrate(idle cost) {
 	rate, _ := m.watch()

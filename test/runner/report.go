@@ -34,7 +34,7 @@ type report struct {
 
 	mu      sync.Mutex
 	partial []byte             // the start of the next line
-	output  map[test][]string  // of tests that have not ended, with that of their subtests
+	output  map[test][]string  // of unfinished tests, including their subtests
 	running map[test]time.Time // since when
 	passed  int
 	skipped int
