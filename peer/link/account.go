@@ -85,7 +85,6 @@ func parseOwner(sent string) (o consensus.Owner, err error) {
 	if err != nil {
 		return o, err
 	}
-	// Release 0.1 sends none of these, and 0.2 does not send publishes.
 	o.Name, o.Confined = values.Get("name"), values.Get("confined") == "true"
 	o.Apart = values.Get("apart") == "true"
 	o.Publishes = values.Get("publishes")

@@ -43,8 +43,7 @@ type Files interface {
 
 const filesPath = "/files/"
 
-// tenantPath precedes the path of a forwarded command for a tenant's own files. Members before
-// 0.3 do not know it; they would run the command on the shared files.
+// tenantPath precedes the path of a forwarded command for a tenant's own files.
 const tenantPath = "/tenant"
 
 // filesAPI runs kubo's commands for files, each on a copy of the node with the root for that
@@ -129,7 +128,7 @@ func routeFiles(files Files, next *member.Addressed) http.Handler {
 			next.Alone.ServeHTTP(w, r)
 			return
 		}
-		r = flushed(r) // a leader before 0.3 would keep the change in memory
+		r = r.Clone(r.Context())
 		r.URL.Path = prefix + r.URL.Path
 		r.URL.RawPath = ""
 		next.Send(leader, w, r)

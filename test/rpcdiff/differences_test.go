@@ -26,9 +26,9 @@ func differences() []apidiff.Difference {
 			Why: "the header has the ID of the request in the logs of all peers"},
 		{Test: "*", Step: "*", Field: "header Access-Control-Expose-Headers", On: everywhere(),
 			Ours: "X-Underlay-Peer$", Why: "scripts of web pages may read X-Underlay-Peer", Varies: true},
-		{Test: "*", Step: "*", Field: "body*Protocols*", On: everywhere(), Ours: "/underlay/blocks/1",
+		{Test: "*", Step: "*", Field: "body*Protocols*", On: everywhere(), Ours: "/underlay/blocks/3",
 			Why: swap, Varies: true},
-		{Test: "global encoding", Step: "id", Field: "body", On: everywhere(), Ours: "/underlay/blocks/1",
+		{Test: "global encoding", Step: "id", Field: "body", On: everywhere(), Ours: "/underlay/blocks/3",
 			Why: swap},
 		{Test: "repo gc", Step: "repo/gc", Field: "body", On: inCluster(),
 			Why: "it also removes blocks that another member has received and not pinned yet; that " +

@@ -89,9 +89,8 @@ func sendChanges(ctx context.Context, s *session, site *siteFiles, name string) 
 	return root, err
 }
 
-// needsAllFiles reports whether a full upload may succeed where one of changes has failed: a
-// balancer has chosen a member of a release before 0.4, the base is gone, or no peer has its
-// blocks.
+// needsAllFiles reports whether a full upload may succeed where one of changes has failed: the peer
+// runs a release before 0.4, the base is gone, or no peer has its blocks.
 func needsAllFiles(err error) bool {
 	answer, ok := errors.AsType[*client.Error](err)
 	return ok && slices.Contains([]int{http.StatusBadRequest, http.StatusConflict,

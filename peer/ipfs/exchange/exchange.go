@@ -64,7 +64,6 @@ func (x *Exchange) Expel(node peer.ID) {
 func (x *Exchange) Close() error {
 	x.host.RemoveStreamHandler(Protocol)
 	x.host.RemoveStreamHandler(offerProtocol)
-	x.host.RemoveStreamHandler(largeProtocol)
 	x.members.close()
 	x.server.close()
 	return x.wider.Close()

@@ -25,7 +25,7 @@ func newWithFallbacks(t testing.TB) (nodes []*node, fallbacks []host.Host) {
 func streams(h host.Host) (n int) {
 	for _, c := range h.Network().Conns() {
 		for _, s := range c.GetStreams() {
-			if s.Protocol() == largeProtocol {
+			if s.Protocol() == Protocol {
 				n++
 			}
 		}

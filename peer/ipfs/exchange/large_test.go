@@ -1,11 +1,8 @@
 package exchange
 
 import (
-	"bufio"
 	"bytes"
 	"context"
-	"errors"
-	"io"
 	"testing"
 
 	"github.com/ipfs/go-cid"
@@ -46,22 +43,3 @@ type oneBlock []byte
 
 func (oneBlock) InUse() bool                                    { return true }
 func (b oneBlock) Get(context.Context, cid.Cid) ([]byte, error) { return b, nil }
-
-// A member of an earlier release would end its stream at a large block, and skip the sender.
-func TestEarlierReleasesGetNoLargeBlock(t *testing.T) {
-	nodes := newCluster(t, 2)
-	large := makeBlocks(1, earlierMaxBlock+1)[0]
-	nodes[1].put(t, large)
-	stream, err := nodes[0].host.NewStream(t.Context(), nodes[1].host.ID(), Protocol)
-	if err != nil {
-		t.Fatal(err)
-	}
-	out := bufio.NewWriter(stream)
-	err = writeRequest(out, request{kindGet, large.Cid()})
-	if err := errors.Join(err, out.Flush(), stream.CloseWrite()); err != nil {
-		t.Fatal(err)
-	}
-	if got, err := io.ReadAll(stream); err != nil || !bytes.Equal(got, []byte{answerAbsent}) {
-		t.Errorf("got an answer of %d bytes and %v, want answerAbsent", len(got), err)
-	}
-}

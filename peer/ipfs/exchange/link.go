@@ -50,7 +50,7 @@ type question struct {
 type link struct {
 	host     host.Host
 	member   peer.ID
-	speaks   []protocol.ID // the preferred one first
+	speaks   protocol.ID
 	patience time.Duration
 
 	flight   *semaphore.Weighted
@@ -69,7 +69,7 @@ type link struct {
 	running sync.WaitGroup
 }
 
-func newLink(h host.Host, member peer.ID, patience time.Duration, speaks ...protocol.ID) *link {
+func newLink(h host.Host, member peer.ID, patience time.Duration, speaks protocol.ID) *link {
 	l := &link{host: h, member: member, speaks: speaks, patience: patience,
 		flight: semaphore.NewWeighted(flightBytes)}
 	l.size.Store(256 << 10)
@@ -216,7 +216,7 @@ func (l *link) pipe(ctx context.Context) (*pipe, error) {
 	timed, cancel := context.WithTimeout(network.WithNoDial(ctx, "members are connected already"),
 		openTimeout)
 	defer cancel()
-	stream, err := l.host.NewStream(timed, l.member, l.speaks...)
+	stream, err := l.host.NewStream(timed, l.member, l.speaks)
 	if err != nil {
 		if ctx.Err() == nil {
 			l.rest()

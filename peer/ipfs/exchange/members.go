@@ -34,8 +34,8 @@ type route struct{ prompt, bulk, offers *link }
 
 func newRoute(h host.Host, id peer.ID) route {
 	return route{
-		prompt: newLink(h, id, patience, largeProtocol, Protocol),
-		bulk:   newLink(h, id, bulkPatience, largeProtocol, Protocol),
+		prompt: newLink(h, id, patience, Protocol),
+		bulk:   newLink(h, id, bulkPatience, Protocol),
 		offers: newLink(h, id, patience, offerProtocol),
 	}
 }

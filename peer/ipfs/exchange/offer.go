@@ -19,7 +19,7 @@ const (
 
 // Offer sends a small block to the members with these fallback hosts, or, if there are none, to all
 // but the edges. It saves them a request, and promises nothing: it never waits, and drops the block
-// for a member that is slow, full or of a release before 0.3.
+// for a member that is slow or full.
 func (x *Exchange) Offer(block blocks.Block, to []peer.ID) {
 	if !fits(block.Cid()) || len(block.RawData()) > MaxOffer {
 		return

@@ -63,7 +63,7 @@ func TestWrongOfferEndsTheStream(t *testing.T) {
 	}
 }
 
-// A member of an earlier release refuses offers, and still answers requests.
+// A member that refuses the stream of offers still answers requests.
 func TestRefusedOffersLeaveRequestsAlone(t *testing.T) {
 	nodes := newCluster(t, 2)
 	nodes[1].host.RemoveStreamHandler(offerProtocol)

@@ -142,15 +142,17 @@ func (h countingReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// stallBytes is the size of the largest block that must arrive within stallTimeout.
+const stallBytes = 4 << 20
+
 // allowForSize extends the deadline if the next answer is a large block, so that it needs no faster
 // connection than the others.
 func (p *pipe) allowForSize(in *bufio.Reader) error {
 	size := min(peekSize(in), blocks.MaxSize)
-	if size <= earlierMaxBlock {
+	if size <= stallBytes {
 		return nil
 	}
-	return p.stream.SetReadDeadline(time.Now().Add(stallTimeout / earlierMaxBlock *
-		time.Duration(size)))
+	return p.stream.SetReadDeadline(time.Now().Add(stallTimeout / stallBytes * time.Duration(size)))
 }
 
 func (p *pipe) readOne(in *bufio.Reader) error {

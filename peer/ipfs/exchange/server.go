@@ -54,7 +54,6 @@ func newServer(store blockstore.Blockstore, admits func(peer.ID) bool,
 func (s *server) listen(h host.Host) {
 	h.SetStreamHandler(Protocol, s.handle)
 	h.SetStreamHandler(offerProtocol, s.handle)
-	h.SetStreamHandler(largeProtocol, s.handle)
 }
 
 // handle serves one incoming stream. It returns when the stream has ended.
@@ -137,7 +136,7 @@ func (s *server) serve(stream network.Stream) error {
 func (s *server) reply(stream network.Stream, out *bufio.Writer, r request) error {
 	buffer := pool.Get(usualBlock)
 	defer pool.Put(buffer)
-	a, err := s.answer(r, buffer, stream.Protocol() == largeProtocol)
+	a, err := s.answer(r, buffer)
 	if err != nil {
 		return err
 	}
@@ -148,8 +147,8 @@ func (s *server) reply(stream network.Stream, out *bufio.Writer, r request) erro
 }
 
 // answer reads the block, into buffer if it fits. An unreadable block counts as absent, because the
-// member may get it elsewhere. So does a large one, unless the member takes those.
-func (s *server) answer(r request, buffer []byte, takesLarge bool) (answer, error) {
+// member may get it elsewhere.
+func (s *server) answer(r request, buffer []byte) (answer, error) {
 	if r.kind == kindHas {
 		has, err := s.blocks.Has(s.ending, r.cid)
 		if has && err == nil {
@@ -161,7 +160,7 @@ func (s *server) answer(r request, buffer []byte, takesLarge bool) (answer, erro
 	if errors.Is(err, context.Canceled) {
 		return answer{}, err
 	}
-	if err != nil || !takesLarge && len(block.RawData()) > earlierMaxBlock {
+	if err != nil {
 		return answer{kind: answerAbsent}, nil
 	}
 	if blocks.CheckSize(r.cid, len(block.RawData())) != nil {

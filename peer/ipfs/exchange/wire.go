@@ -17,16 +17,11 @@ import (
 //
 //	request: kind (1 byte), length of the CID (1 byte), CID
 //	answer:  kind (1 byte); for a block its length (4 bytes, big endian) and its content
-const Protocol protocol.ID = "/underlay/blocks/1"
+const Protocol protocol.ID = "/underlay/blocks/3"
 
-// offerProtocol is Protocol with offers, which members of releases before 0.3 refuse. An offer is a
-// request that is followed by its block, in the form of an answer.
+// offerProtocol is Protocol with offers. An offer is a request that is followed by its block, in
+// the form of an answer.
 const offerProtocol protocol.ID = "/underlay/blocks/2"
-
-// largeProtocol is Protocol with blocks of up to blocks.MaxSize, and with answerTooLarge. Members
-// of releases before 0.4 lack it. They would end the stream at a block of more than
-// earlierMaxBlock.
-const largeProtocol protocol.ID = "/underlay/blocks/3"
 
 // Kinds of requests.
 const (
@@ -43,11 +38,7 @@ const (
 	answerTooLarge = 3 // a release before 0.4 has stored the block, or an adopted repository has it
 )
 
-const (
-	maxCID = 128
-	// earlierMaxBlock is the size of the largest block that is sent without largeProtocol.
-	earlierMaxBlock = 4 << 20
-)
+const maxCID = 128
 
 var errMalformed = errors.New("malformed message")
 

@@ -23,7 +23,7 @@ const awaitProtocol protocol.ID = "/underlay/await/2"
 const (
 	awaitHeld = 1 << iota // a flag of an answer
 	awaitGone
-	awaitSurplus // releases before 0.4 neither set nor read this and the following
+	awaitSurplus
 	awaitLacks
 	awaitUnchecked
 )

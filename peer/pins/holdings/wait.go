@@ -174,7 +174,7 @@ func (h *Holdings) wait(ctx context.Context, id peer.ID, r Receipt, substituted 
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil:
-		case reply.Error != "": // first, because releases before 0.4 set Gone after a failed read
+		case reply.Error != "":
 			failure = errors.New(reply.Error)
 		case reply.Held:
 			return nil

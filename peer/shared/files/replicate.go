@@ -139,7 +139,7 @@ func (s *system) list(ctx context.Context, cids []cid.Cid) ([]byte, error) {
 				return nil, fmt.Errorf("read block %s of the change: %w", c, err)
 			}
 			item.data = block.RawData()
-			item.inline = len(item.data) <= inlineLimit // releases before 0.4 refuse a list with a large one
+			item.inline = len(item.data) <= inlineLimit
 		}
 		item.appendTo(&out)
 	}

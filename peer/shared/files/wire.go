@@ -17,8 +17,7 @@ import (
 //
 //	uvarint length of the CID, CID, uvarint 0; or, with the content: uvarint length+1, content
 //
-// The parameter base is the revision of the tree, followed by the ID of its system. Releases before
-// 0.3 refuse an ID, and so do not count as holders of blocks that they would not protect.
+// The parameter base is the revision of the tree, followed by the ID of its system.
 const HoldPath = "/files/hold"
 
 // maxCIDBytes bounds a CID. It may hold the content of a small block.

@@ -12,8 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// A tenant's key NAME is stored as ACCOUNT/NAME among all others, so administrators can use it, and
-// leaders of a release before 0.3 republish its name.
+// A tenant's key NAME is stored as ACCOUNT/NAME among all others, so administrators can use it.
 
 const selfName = "self"
 
