@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // needFiles raises this process's limit of open files, or skips the test.
@@ -188,7 +190,7 @@ func attackMissingContent(t testing.TB) {
 // entry.
 func attackLargeDirectory(t testing.TB) {
 	x := StartTarget(t)
-	entries := scaled(100_000, 1_000_000)
+	entries := testkit.Scaled(100_000, 1_000_000)
 	root := x.importSharded(entries)
 	if page, err := x.Fetch("/ipfs/" + root + "/entry-77"); err != nil || string(page) != "leaf" {
 		t.Fatalf("entry of a large directory: %q, %v, want leaf", page, err)
@@ -325,7 +327,7 @@ func attackGarbage(t testing.TB) {
 			if res, err := http.ReadResponse(bufio.NewReader(conn), nil); err == nil {
 				status = res.StatusCode
 			}
-			if got.add(status) == scaled(2000, 20_000) {
+			if got.add(status) == testkit.Scaled(2000, 20_000) {
 				ready()
 			}
 			pause(ctx, 100*time.Millisecond)

@@ -19,6 +19,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Target is a single peer under attack. A good client keeps requesting one file from it. The
@@ -55,8 +57,8 @@ func StartTarget(t testing.TB, flags ...string) *Target {
 // measure records latency, goroutines and memory before an attack, and resets the peak of memory.
 func (x *Target) measure() {
 	x.t.Helper()
-	x.request(scaled(100, 1000)) // warms up
-	x.calm = x.request(scaled(200, 2000))
+	x.request(testkit.Scaled(100, 1000)) // warms up
+	x.calm = x.request(testkit.Scaled(200, 2000))
 	x.goroutines, x.resident = x.countGoroutines(), x.memory("VmRSS")
 	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", x.PID), []byte("5"), 0); err != nil {
 		x.t.Fatal(err)
@@ -94,7 +96,7 @@ func (x *Target) Withstand(extraMiB int, attack func(ctx context.Context, ready 
 	var failure error
 	select {
 	case <-ready:
-		x.report(x.request(scaled(200, 2000)))
+		x.report(x.request(testkit.Scaled(200, 2000)))
 		stop()
 		failure = <-ended
 	case failure = <-ended:

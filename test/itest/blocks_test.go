@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // randomContent returns bytes that only this seed gives.
@@ -85,7 +87,7 @@ func TestUnpinnedContentOfAnotherPeer(t *testing.T) {
 // If the peer that sends the blocks of a pin dies or hangs, another holder continues.
 func TestHolderGoesInTheMiddle(t *testing.T) {
 	t.Parallel()
-	size := scaled(48, 96) << 20
+	size := testkit.Scaled(48, 96) << 20
 	for i, r := range []struct {
 		how  string
 		goes func(*Cluster, *Peer)
@@ -131,7 +133,7 @@ func TestHolderGoesInTheMiddle(t *testing.T) {
 // A peer that was stopped fetches all missed pins from the other members when it is back.
 func TestPeerThatWasAwayCatchesUp(t *testing.T) {
 	t.Parallel()
-	large, files := scaled(16, 64)<<20, scaled(100, 300)
+	large, files := testkit.Scaled(16, 64)<<20, testkit.Scaled(100, 300)
 	c := Start(t)
 	away := c.Peers[2]
 	c.Stop(away)

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // startCollecting runs garbage collections on peers without a pause. None may fail.
@@ -28,8 +30,8 @@ func startCollecting(t *testing.T, peers ...*Peer) *clients {
 func TestCollectionsUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
-	start, seed := c.startBlocks(), seed(t)
-	over := time.After(time.Duration(scaled(5, 120)) * time.Second)
+	start, seed := c.startBlocks(), testkit.Seed(t)
+	over := time.After(time.Duration(testkit.Scaled(5, 120)) * time.Second)
 	collectors, l, folders := startCollecting(t, c.Peers...), c.startLoad(""), newClients(t, 0)
 	for i, p := range c.Peers {
 		for j := range 3 {
@@ -107,7 +109,7 @@ func TestCollectionWhilePeersFetch(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	start := c.startBlocks()
-	content := randomContent(seed(t), scaled(24, 200)<<20)
+	content := randomContent(testkit.Seed(t), testkit.Scaled(24, 200)<<20)
 	collectors := startCollecting(t, c.Peers[1:]...)
 	cid, err := c.Peers[0].Add(content, "cid-version=1&chunker=size-65536")
 	collectors.stop()
@@ -117,7 +119,7 @@ func TestCollectionWhilePeersFetch(t *testing.T) {
 	c.Acked(cid)
 
 	// Also if a peer fetches from another one, and pins only afterwards.
-	d := dagShape{seed: uint64(len(content)), roots: 1, branches: scaled(2, 20), leaves: 200,
+	d := dagShape{seed: uint64(len(content)), roots: 1, branches: testkit.Scaled(2, 20), leaves: 200,
 		size: 10_000}
 	roots, err := c.Peers[0].importDAG(d, "pin-roots=false")
 	if err != nil {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // TestDamagedDisk damages the disk of a stopped peer in several ways. After its start the peer
@@ -20,9 +22,9 @@ import (
 func TestDamagedDisk(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
-	victim, random := c.Peers[2], rand.New(rand.NewPCG(seed(t), 0))
+	victim, random := c.Peers[2], rand.New(rand.NewPCG(testkit.Seed(t), 0))
 	files := make(map[string][]byte)
-	for i := range scaled(48, 1500) {
+	for i := range testkit.Scaled(48, 1500) {
 		content := randomContent(uint64(5000+i), []int{100, 5_000, 70_000, 1 << 20}[i%4])
 		cid := c.add(c.Peers[i%3], content, "cid-version=1")
 		files[cid] = content
@@ -36,7 +38,7 @@ func TestDamagedDisk(t *testing.T) {
 		name string
 		do   func() error
 	}{
-		{"flipped bits", func() error { return flipBits(random, scaled(300, 1000), data) }},
+		{"flipped bits", func() error { return flipBits(random, testkit.Scaled(300, 1000), data) }},
 		{"damaged consensus log", func() error {
 			return flipEach(random, filepath.Join(data, "cluster", "log"))
 		}},

@@ -89,7 +89,7 @@ func TestKillsDuringBackupJobs(t *testing.T) {
 	for job, row := range killings {
 		for kind, open := range destinations {
 			moments := slices.DeleteFunc(slices.Clone(row.moments),
-				func(m moment) bool { return m.quick != kind && !faultMode() })
+				func(m moment) bool { return m.quick != kind && !testkit.FaultMode() })
 			if len(moments) == 0 {
 				continue
 			}
@@ -226,7 +226,7 @@ func startInspector(t *testing.T) *site {
 
 func killBackups(s *site, d *destination, moments []moment) {
 	const packBytes = 16 << 20
-	inspector, size := startInspector(s.t), scaled(1, 2)*packBytes+1<<20
+	inspector, size := startInspector(s.t), testkit.Scaled(1, 2)*packBytes+1<<20
 	s.add(s.Peers[0], []byte("in all snapshots"), "")
 	s.backUp(s.Peers[0])
 	s.reconfigure(1000*time.Hour, map[string]any{"keep_last": 3, "keep_daily": 0})
@@ -287,7 +287,7 @@ func killPrunes(s *site, d *destination, moments []moment) {
 func killRestores(s *site, d *destination, moments []moment) {
 	e := fillEstate(s)
 	want := e.record()
-	order := s.pinFillers(scaled(1100, 4000)) // a restore commits 512 at a time
+	order := s.pinFillers(testkit.Scaled(1100, 4000)) // a restore commits 512 at a time
 	s.backUp(s.Peers[0])
 	pins, err := s.Peers[0].Allocations()
 	s.must(nil, err)

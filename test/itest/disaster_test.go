@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // disaster is a row of TestLoseEveryMachine.
@@ -35,7 +36,7 @@ func TestLoseEveryMachine(t *testing.T) {
 		"bucket":                {newLockedBucket, 3, 3, false},
 		"directory of one peer": {newDirectory, 5, 4, true},
 	} {
-		if name == "directory" && !faultMode() { // the other rows cover its destination and its shape
+		if name == "directory" && !testkit.FaultMode() { // the other rows cover its destination and its shape
 			continue
 		}
 		t.Run(name, func(t *testing.T) { t.Parallel(); row.run(t) })

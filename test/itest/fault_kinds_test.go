@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // fault strikes a cluster. All peers run again when it returns, but need not be ready.
@@ -97,7 +99,7 @@ func othersAbsent(r *trial) { r.absence(r.others(r.victim)...) }
 
 // absence keeps peers down for long. They must be ready at once when they are back.
 func (r *trial) absence(peers ...*Peer) {
-	away := time.Duration(scaled(4, 60)) * time.Second
+	away := time.Duration(testkit.Scaled(4, 60)) * time.Second
 	r.KillAll(peers...)
 	<-time.After(away) // the length of the absence is the fault
 	for _, p := range peers {

@@ -27,16 +27,16 @@ func TestFaultsWithTimeLimits(t *testing.T) {
 	for _, row := range []faultRow{
 		{"no clients, failover and restarts", noClients, []fault{failover, restartInTurn,
 			startInOrder(2, 0, 1), startInOrder(0, 1, 2), startInOrder(0, 2, 1), startInOrder(1, 0, 2),
-			startInOrder(1, 2, 0), startInOrder(2, 1, 0)}, scaled(4, 8), 1},
+			startInOrder(1, 2, 0), startInOrder(2, 1, 0)}, testkit.Scaled(4, 8), 1},
 		{"pins, long absence", pinsOnly, []fault{victimAbsent, othersAbsent}, 2, 1},
 		{"pins and files, all killed", pinsAndFiles, []fault{within(15*time.Second, allKilled)},
-			scaled(2, 50), 1},
+			testkit.Scaled(2, 50), 1},
 		{"pins and files, leader stops", writesThatNeverFail, []fault{leaderStops},
-			1, scaled(1, 10)},
+			1, testkit.Scaled(1, 10)},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
-			row.play(t, Start(t), seed(t))
+			row.play(t, Start(t), testkit.Seed(t))
 		})
 	}
 }
@@ -49,23 +49,25 @@ func TestFaults(t *testing.T) {
 	for _, row := range []faultRow{
 		{"linearizable pins, leader killed or frozen", pinHistory,
 			[]fault{leaderRestarts, leaderRestarts, leaderRestarts, leaderFrozen},
-			scaled(4, 12), scaled(1, 20)},
-		{"file system, leader killed", fileChanges, []fault{leaderRestarts}, scaled(2, 10), 1},
-		{"names, leader killed", publications, []fault{leaderDown}, scaled(2, 30), 1},
-		{"settings, leader killed", settingChanges, []fault{leaderDown}, scaled(1, 5), 1},
+			testkit.Scaled(4, 12), testkit.Scaled(1, 20)},
+		{"file system, leader killed", fileChanges, []fault{leaderRestarts}, testkit.Scaled(2, 10), 1},
+		{"names, leader killed", publications, []fault{leaderDown}, testkit.Scaled(2, 30), 1},
+		{"settings, leader killed", settingChanges, []fault{leaderDown}, testkit.Scaled(1, 5), 1},
 		{"pinning requests, leader or all killed", pinningRequestLoad, []fault{leaderDown, allKilled},
-			scaled(2, 6), 1},
+			testkit.Scaled(2, 6), 1},
 		{"quota, leader killed", quotaChurn, []fault{leaderDown}, 2, 1},
-		{"add, peer killed", single(addFile, dagShape{roots: 1, branches: 1, leaves: scaled(60, 800),
-			size: large}), []fault{victimRestarts}, scaled(2, 10), 1},
+		{"add, peer killed", single(addFile, dagShape{roots: 1, branches: 1,
+			leaves: testkit.Scaled(60, 800), size: large}), []fault{victimRestarts},
+			testkit.Scaled(2, 10), 1},
 		{"import, peer killed", single(importCAR, dagShape{roots: 2, branches: 1,
-			leaves: scaled(30, 400), size: large}), []fault{victimRestarts}, scaled(2, 10), 1},
-		{"pin, peer killed", single(pinFromOther, dagShape{roots: 1, branches: scaled(2, 500),
+			leaves: testkit.Scaled(30, 400), size: large}), []fault{victimRestarts},
+			testkit.Scaled(2, 10), 1},
+		{"pin, peer killed", single(pinFromOther, dagShape{roots: 1, branches: testkit.Scaled(2, 500),
 			leaves: 200, size: 100}), []fault{victimRestarts}, 2, 1},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
-			row.play(t, Start(t), seed(t))
+			row.play(t, Start(t), testkit.Seed(t))
 		})
 	}
 }
@@ -98,15 +100,6 @@ func (row faultRow) play(t *testing.T, c *Cluster, seed uint64) {
 		r.work.finish()
 	}
 }
-
-// faultMode reports whether the long versions of fault tests run, as in `make fault`.
-func faultMode() bool { return testkit.FaultMode() }
-
-// scaled returns long in fault mode, else usual.
-func scaled(usual, long int) int { return testkit.Scaled(usual, long) }
-
-// seed returns the seed of a randomised test, and logs how to reuse it.
-func seed(t testing.TB) uint64 { t.Helper(); return Seed(t) }
 
 // outcome is the result of a request, as its client knows it.
 type outcome int

@@ -8,12 +8,14 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A file written through the balancer is read at once through it, on whichever peer.
 func testFilesThroughBalancer(t *testing.T, c *Cluster) {
 	balancer := c.Balance()
-	pairs := scaled(40, 1000)
+	pairs := testkit.Scaled(40, 1000)
 	writeThenRead := roundTrip{"files", func(w, r *Peer, label string) error {
 		if err := w.WriteFile("/pairs/"+label, []byte(label)); err != nil {
 			return err
@@ -81,7 +83,7 @@ func TestCollectionsSpareFiles(t *testing.T) {
 	var writers sync.WaitGroup
 	for i, p := range c.Peers {
 		writers.Go(func() {
-			for n := range scaled(9, 150) {
+			for n := range testkit.Scaled(9, 150) {
 				content := randomContent(uint64(1000*i+n), 1+n*40_000)
 				path := fmt.Sprintf("/kept/%s/%d", p.Name, n)
 				var err error
@@ -153,7 +155,7 @@ func TestPeerCatchesUpWithFiles(t *testing.T) {
 func TestLongListOfManyFiles(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
-	entries := scaled(1000, 10_000)
+	entries := testkit.Scaled(1000, 10_000)
 	dir := t.TempDir()
 	for n := range entries {
 		if err := os.WriteFile(fmt.Sprintf("%s/%d", dir, n), fmt.Append(nil, n), 0o600); err != nil {

@@ -14,6 +14,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // TestFullPeer fills the storage of one peer with pins. The peer refuses all kinds of writes with
@@ -24,7 +25,7 @@ func TestFullPeer(t *testing.T) {
 	c := Start(t)
 	small := c.Peers[2]
 	c.Stop(small)
-	scale := scaled(1, 2)
+	scale := testkit.Scaled(1, 2)
 	small.env = append(small.env, fmt.Sprintf("UNDERLAY_STORAGE_MAX=%dMB", 50*scale))
 	c.RestartReady(small)
 	files := make(map[string][]byte)

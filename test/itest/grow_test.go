@@ -13,6 +13,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // machine is the zone and the disk of a peer.
@@ -34,7 +35,7 @@ type growth struct {
 // Three peers grow to nine of unequal size in three zones, are filled through one address, and
 // shrink to four. Peers are killed on the way. No read fails, and no content is lost.
 func TestGrowAndShrink(t *testing.T) {
-	if !faultMode() {
+	if !testkit.FaultMode() {
 		t.Skip("a long test; set UNDERLAY_FAULT=1")
 	}
 	g := startGrowth(t, machine{"a", 160}, machine{"b", 160}, machine{"c", 200})
@@ -54,7 +55,7 @@ func TestGrowAndShrink(t *testing.T) {
 }
 
 func startGrowth(t *testing.T, first ...machine) *growth {
-	g := &growth{Cluster: newCluster(t), t: t, random: rand.New(rand.NewPCG(Seed(t), 46)),
+	g := &growth{Cluster: newCluster(t), t: t, random: rand.New(rand.NewPCG(testkit.Seed(t), 46)),
 		machines: make(map[*Peer]machine), library: new(library)}
 	t.Cleanup(g.close)
 	g.user = g.shell()

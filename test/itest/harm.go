@@ -1,12 +1,9 @@
 package itest
 
 import (
-	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strconv"
 	"syscall"
-	"testing"
 	"time"
 
 	"github.com/underlay/underlay/test/testkit"
@@ -20,20 +17,6 @@ func TimeLimit(tight time.Duration) time.Duration {
 		return tight
 	}
 	return max(tight, 30*time.Second)
-}
-
-// Seed returns the seed of a randomised test, and logs how to reuse it.
-func Seed(t testing.TB) uint64 {
-	t.Helper()
-	n := rand.Uint64()
-	if given := os.Getenv("UNDERLAY_SEED"); given != "" {
-		var err error
-		if n, err = strconv.ParseUint(given, 10, 64); err != nil {
-			t.Fatalf("UNDERLAY_SEED: %v", err)
-		}
-	}
-	t.Logf("replay with UNDERLAY_SEED=%d", n)
-	return n
 }
 
 // As returns a client of the peer that sends a token with each request, or none if it is empty. It

@@ -61,7 +61,7 @@ func lateFailures() []lateFailure {
 
 // brokenContent stores the content for lateFailures on a peer, and returns the CIDs by name.
 func brokenContent(t *testing.T, c *Cluster, p *Peer) map[string]string {
-	seed := seed(t)
+	seed := testkit.Seed(t)
 	names := map[string]string{"STRANGER": "12D3KooWGzxzKZYveHXtpG6AsrUJBcWxHBFS2HsEoGTxrMLvKXtf"}
 	for name, leaf := range map[string]int{"HEADLESS": 0, "CUT": 39} {
 		names[name] = p.mustAdd(t, randomContent(seed+uint64(leaf), 40<<10),

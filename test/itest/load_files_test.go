@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const (
@@ -32,11 +34,12 @@ type filesClient struct {
 }
 
 func fileChanges(r *trial) workload {
-	run := &filesRun{ledger: newLedger(r.t, scaled(100, 910), oneByOne(readEntry)), c: r.Cluster}
+	run := &filesRun{ledger: newLedger(r.t, testkit.Scaled(100, 910), oneByOne(readEntry)),
+		c: r.Cluster}
 	for i := range sharedDirs {
 		run.watch(fmt.Sprint("/shared-", i))
 	}
-	for i := range scaled(12, 100) {
+	for i := range testkit.Scaled(12, 100) {
 		f := filesClient{run, i, rand.New(rand.NewPCG(r.seed, uint64(i)))}
 		run.run(fmt.Sprint("client ", i), 100*time.Millisecond, f.step)
 	}

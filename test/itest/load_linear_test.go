@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const (
@@ -30,7 +32,7 @@ type linearRun struct {
 }
 
 func pinHistory(r *trial) workload {
-	h := &linearRun{clients: newClients(r.t, scaled(75, 115)), r: r}
+	h := &linearRun{clients: newClients(r.t, testkit.Scaled(75, 115)), r: r}
 	for i := range linearCIDs {
 		h.cids = append(h.cids, missingCIDOf(fmt.Sprintf("%d/%d/%d", r.seed, r.epoch, i)))
 	}

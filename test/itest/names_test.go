@@ -88,7 +88,7 @@ func (c *Cluster) expectName(name, cid string, content []byte) {
 func testKeysThroughTheBalancer(t *testing.T, c *Cluster) {
 	all := c.Balance()
 	kept := all.keyNames(t) // of other tests
-	for i := range scaled(12, 50) {
+	for i := range testkit.Scaled(12, 50) {
 		first, second := fmt.Sprintf("key %d", i), fmt.Sprintf("renamed %d", i)
 		id := all.keyCommand(t, "key/gen", first).Id
 		if names := all.keyNames(t); !slices.Contains(names, first) {
@@ -126,7 +126,7 @@ func testKeysThroughTheBalancer(t *testing.T, c *Cluster) {
 func testPublishThroughTheBalancer(t *testing.T, c *Cluster) {
 	all := c.Balance()
 	names := map[string]string{"self": "", "key": all.keyCommand(t, "key/gen", "key").Id}
-	for i := range scaled(12, 200) {
+	for i := range testkit.Scaled(12, 200) {
 		content := fmt.Appendf(nil, "content %d", i)
 		cid := c.add(all, content, "cid-version=1")
 		key := []string{"self", "key"}[i%2]
@@ -195,7 +195,7 @@ func TestNamesOutliveTheLeader(t *testing.T) {
 	c.KillAll(c.Peers...)
 	c.RestartReady(c.Peers...)
 	c.expectName(name, cid, content)
-	if !faultMode() { // the shortest republish period is a minute
+	if !testkit.FaultMode() { // the shortest republish period is a minute
 		return
 	}
 	Eventually(t, 2*time.Minute, func() error {

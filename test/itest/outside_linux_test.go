@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Faults from outside hit a cluster with real disks for half an hour, two or three at a time, while
@@ -56,7 +58,7 @@ type hosts struct {
 }
 
 func startHosts(t *testing.T) *hosts {
-	h := &hosts{Cluster: newCluster(t), t: t, random: rand.New(rand.NewPCG(seed(t), 0)),
+	h := &hosts{Cluster: newCluster(t), t: t, random: rand.New(rand.NewPCG(testkit.Seed(t), 0)),
 		disks: make(map[*Peer]*disk), files: make(map[string][]byte)}
 	program := withClock(t)
 	for _, p := range h.prepareThree() {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // From the kernel's include/uapi/linux/ext4.h: _IOR('X', 125, __u32), and the flag that drops
@@ -108,7 +110,7 @@ func (d *disk) remove() {
 // needDisks skips the test if it cannot create disks.
 func needDisks(t *testing.T) {
 	t.Helper()
-	if !faultMode() {
+	if !testkit.FaultMode() {
 		t.Skip("cuts the power of file systems: only in fault mode (UNDERLAY_FAULT=1)")
 	}
 	if os.Geteuid() != 0 {
@@ -161,7 +163,7 @@ func TestPowerCutLosesUnsyncedData(t *testing.T) {
 func TestPowerCuts(t *testing.T) {
 	needDisks(t)
 	const clusters, cuts = 8, 25
-	seed := seed(t)
+	seed := testkit.Seed(t)
 	for n := range uint64(clusters) {
 		t.Run(fmt.Sprint("cluster ", n+1), func(t *testing.T) {
 			dir := t.TempDir()

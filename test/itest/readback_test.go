@@ -12,6 +12,8 @@ import (
 
 	"github.com/ipfs/boxo/ipld/merkledag"
 	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // roundTrip writes through one peer, and reads through another at once. label makes its content
@@ -177,11 +179,11 @@ var roundTrips = []roundTrip{
 // A write through one peer is visible through every other one, and through the balancer, at once.
 func testWriteHereReadThere(t *testing.T, c *Cluster) {
 	balanced := []*Peer{c.Balance()}
-	for _, clients := range []int{scaled(6, 16), 1} {
+	for _, clients := range []int{testkit.Scaled(6, 16), 1} {
 		for name, peers := range map[string][]*Peer{"peers": c.Peers, "balancer": balanced} {
 			for _, trip := range roundTrips {
 				began := time.Now()
-				count := scaled(max(clients, 3), 1000)
+				count := testkit.Scaled(max(clients, 3), 1000)
 				if err := repeat(trip, peers, clients, count); err != nil {
 					t.Fatalf("%s through the %s, %d clients: %v", trip.name, name, clients, err)
 				}

@@ -63,7 +63,7 @@ func (c *Cluster) checkEqualSettings() {
 // A request through the balancer sees the settings that the one before has changed.
 func TestSettingsThroughBalancer(t *testing.T) {
 	t.Parallel()
-	pairs := scaled(24, 1000)
+	pairs := testkit.Scaled(24, 1000)
 	c := Start(t)
 	b := c.Balance()
 	ask := func(command string, args ...string) string {

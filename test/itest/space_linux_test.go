@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // TestGatewayLeftAlone requests much more content from a gateway than fits into its storage, while
@@ -17,15 +19,15 @@ import (
 func TestGatewayLeftAlone(t *testing.T) {
 	t.Parallel()
 	const most = 100 << 20 // bytes
-	file := scaled(8, 32) << 20
+	file := testkit.Scaled(8, 32) << 20
 	dir := t.TempDir()
-	if faultMode() {
+	if testkit.FaultMode() {
 		needDisks(t)
 		newDisk(t, filepath.Join(dir, "peer3.image"), filepath.Join(dir, "peer3", "data"), 2<<30)
 	}
 	c := Start(t, "--dir", dir)
 	provider, gateway := c.Peers[0], c.Peers[2]
-	if !faultMode() {
+	if !testkit.FaultMode() {
 		c.Stop(gateway)
 		gateway.env = append(gateway.env, fmt.Sprintf("UNDERLAY_STORAGE_MAX=%dB", most))
 		c.RestartReady(gateway)
@@ -33,7 +35,7 @@ func TestGatewayLeftAlone(t *testing.T) {
 	pinned := make(map[string][]byte)
 	var order []string
 	began := time.Now()
-	rounds := scaled(128<<20, 20<<30) / file
+	rounds := testkit.Scaled(128<<20, 20<<30) / file
 	for n := range rounds {
 		visited := randomContent(uint64(n), file)
 		cid, err := provider.Add(visited, "pin=false&cid-version=1")
@@ -43,19 +45,19 @@ func TestGatewayLeftAlone(t *testing.T) {
 		if got, err := gateway.Fetch("/ipfs/" + cid); err != nil || !bytes.Equal(got, visited) {
 			t.Fatalf("round %d: the gateway sent %d bytes of %d: %v", n, len(got), file, err)
 		}
-		own := randomContent(uint64(10_000+n), scaled(1, 5)<<20)
+		own := randomContent(uint64(10_000+n), testkit.Scaled(1, 5)<<20)
 		if cid, err = gateway.Add(own, "cid-version=1"); err != nil {
 			t.Fatalf("round %d: %v", n, err)
 		}
 		pinned[cid], order = own, append(order, cid)
-		if len(order) > scaled(5, 10) {
+		if len(order) > testkit.Scaled(5, 10) {
 			if _, err := gateway.RPC("pin/rm", order[0]); err != nil {
 				t.Fatalf("round %d: %v", n, err)
 			}
 			delete(pinned, order[0])
 			order = order[1:]
 		}
-		if used := sizeOf(t, filepath.Join(gateway.dir, "data", "ipfs", "packs")); !faultMode() &&
+		if used := sizeOf(t, filepath.Join(gateway.dir, "data", "ipfs", "packs")); !testkit.FaultMode() &&
 			used > most {
 			t.Fatalf("round %d: the blocks take %d MiB, want at most %d", n, used>>20, most>>20)
 		}

@@ -13,6 +13,7 @@ import (
 	clusterconfig "github.com/ipfs-cluster/ipfs-cluster/config"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Peers of both releases found a cluster, whichever of them proposes it. It is not finished.
@@ -65,7 +66,7 @@ func (c *Cluster) prepareInOrder(n int) {
 // A peer that skips a release is left out, and both sides say why. It waits until the others
 // follow.
 func TestUpgradeFromAnOlderRelease(t *testing.T) {
-	if !faultMode() {
+	if !testkit.FaultMode() {
 		t.Skip("builds release 0.3: only in fault mode (UNDERLAY_FAULT=1)")
 	}
 	t.Parallel()

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // cutRequest sends a request without a body, and disconnects after a second.
@@ -35,7 +37,7 @@ func cutRequest(t testing.TB, url string) {
 // A client can add many files through a balancer that streams in both directions. The answer to the
 // first file does not end the upload of the others.
 func testAddOfManyFilesThroughBalancer(t *testing.T, c *Cluster) {
-	b, repeats := c.Balance(), scaled(4000, 10_000)
+	b, repeats := c.Balance(), testkit.Scaled(4000, 10_000)
 	for _, query := range []string{"", "progress=true", "wrap-with-directory=true&progress=true",
 		"silent=true"} {
 		body, pipe := io.Pipe()
@@ -78,7 +80,7 @@ func testAddOfManyFilesThroughBalancer(t *testing.T, c *Cluster) {
 func testCollectionsDuringUploads(t *testing.T, c *Cluster) {
 	p := c.leader() // which receives uploads into the files
 	var ends []func() (root string)
-	seed := seed(t)
+	seed := testkit.Seed(t)
 	for i, route := range []string{
 		"/api/v0/add?chunker=size-1024", "/api/v0/add?chunker=size-1024&pin=false&to-files=/slow",
 		"/add?chunker=size-1024", "/api/v0/dag/import", "/add?format=car",

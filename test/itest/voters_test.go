@@ -9,6 +9,7 @@ import (
 	"time"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // votesMove is the time limit for any change of the voters.
@@ -112,7 +113,7 @@ func TestEdgeLeavesOneVoter(t *testing.T) {
 
 // Twelve peers in three zones go on without half of them, one whole zone included.
 func TestHalfOfTwelveDown(t *testing.T) {
-	if !faultMode() {
+	if !testkit.FaultMode() {
 		t.Skip("runs twelve peers: only in fault mode (UNDERLAY_FAULT=1)")
 	}
 	c, zones := startInZones(t, "aaaabbbbcccc", 5)

@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/test/browser"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A browser behind a caching proxy plays a film, loads many pictures at once, and runs an app of
 // another origin.
 func TestBrowserBehindACache(t *testing.T) {
-	if !faultMode() {
+	if !testkit.FaultMode() {
 		t.Skip("a film needs an idle machine; runs in make fault")
 	}
 	b := browser.Open(t)

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // workload is the activity of clients during faults, with the invariants of their results.
@@ -56,7 +58,7 @@ func newClients(t testing.TB, batch int) *clients {
 // pace returns the interval of a client that runs during faults. Outside fault mode it is longer,
 // because steps between the faults only cost processor time.
 func pace(every time.Duration) time.Duration {
-	if faultMode() {
+	if testkit.FaultMode() {
 		return every
 	}
 	return 2*every + 200*time.Millisecond

@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"math/rand/v2"
 	"os"
 	"strconv"
 	"testing"
@@ -23,17 +24,37 @@ func Scaled[T any](usual, fault T) T {
 // fault. UNDERLAY_SEED selects a single seed.
 func Seeds(t testing.TB, usual, fault uint64) (first, count uint64) {
 	t.Helper()
-	switch given := os.Getenv("UNDERLAY_SEED"); {
-	case given != "":
-		first, err := strconv.ParseUint(given, 10, 64)
-		if err != nil {
-			t.Fatalf("UNDERLAY_SEED: %v", err)
-		}
-		return first, 1
+	switch seed, given := givenSeed(t); {
+	case given:
+		return seed, 1
 	case FaultMode():
 		return uint64(time.Now().Unix()) * 10000, fault
 	case testing.Short():
 		return 1, 1
 	}
 	return 1, usual
+}
+
+// Seed returns a new seed for a randomized test, or UNDERLAY_SEED. It logs how to reuse the seed.
+func Seed(t testing.TB) uint64 {
+	t.Helper()
+	seed, given := givenSeed(t)
+	if !given {
+		seed = rand.Uint64()
+	}
+	t.Logf("replay with UNDERLAY_SEED=%d", seed)
+	return seed
+}
+
+func givenSeed(t testing.TB) (seed uint64, given bool) {
+	t.Helper()
+	text := os.Getenv("UNDERLAY_SEED")
+	if text == "" {
+		return 0, false
+	}
+	seed, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		t.Fatalf("UNDERLAY_SEED: %v", err)
+	}
+	return seed, true
 }

@@ -97,7 +97,7 @@ const workers = 4
 
 // start starts a cluster, and creates the accounts.
 func start(t *testing.T, s shape) *run {
-	r := &run{shape: s, t: t, seed: itest.Seed(t), pace: 500 * time.Millisecond}
+	r := &run{shape: s, t: t, seed: testkit.Seed(t), pace: 500 * time.Millisecond}
 	if testkit.FaultMode() {
 		r.pace = 50 * time.Millisecond
 	}

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -41,13 +40,7 @@ const (
 // at random steps within these operations, as a kill or a power cut leaves them. Each time a store
 // on these files must have every durable block. UNDERLAY_SEED replays a run.
 func TestCrashes(t *testing.T) {
-	seed := rand.Uint64()
-	if s := os.Getenv("UNDERLAY_SEED"); s != "" {
-		var err error
-		if seed, err = strconv.ParseUint(s, 10, 64); err != nil {
-			t.Fatal(err)
-		}
-	}
+	seed := testkit.Seed(t)
 	for run := range testkit.Scaled(4, 1000) {
 		t.Run(fmt.Sprintf("seed %d", seed+uint64(run)), func(t *testing.T) {
 			crashes(t, seed+uint64(run))
