@@ -54,9 +54,12 @@ LANES.test-more := lane-browsers lane-stock lane-faults lane-deploy lane-compari
 LANES.lint := lane-linters lane-rules
 LANES.test-changed := $(LANES.lint) lane-changed-suites lane-changed-units
 LANES.check := $(LANES.lint) $(LANES.test) $(LANES.test-more)
+# Dozens of peers share the processors. On Linux they need a quarter less processor time if a waking thread does not
+# interrupt a running one, and if timers may be a millisecond late. All children of the shell inherit both.
+BATCH = { chrt --batch --pid 0 $$$$ && echo 1000000 >/proc/self/timerslack_ns; } 2>/dev/null
 lanes:
 	@go build -o bin/runner ./test/runner
-	@$(if $(filter test-changed,$(MAKECMDGOALS)),changed=$$(go run ./test/changed $(BASE)) &&) \
+	@$(BATCH); $(if $(filter test-changed,$(MAKECMDGOALS)),changed=$$(go run ./test/changed $(BASE)) &&) \
 	GOGC=300 GOFLAGS="$$GOFLAGS \"-toolexec='$(CURDIR)/internal/tools/keep-linked.sh'\"" bin/runner \
 		make --no-print-directory -k -j$$(($(CORES) / 2 + 1)) EVENTS=-json CHANGED="$$changed" \
 		$(foreach goal,$(MAKECMDGOALS),$(LANES.$(goal)))
@@ -75,7 +78,11 @@ RULES := ./test/docs ./test/lint
 ELSEWHERE := ./test/itest ./test/deploy ./test/boottest ./bench
 UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(OBJECTS) $(WEEK) $(RULES) $(ELSEWHERE),$(patsubst $(shell go list -m)/%,./%,$(shell go list ./...)))
 # Tests mostly wait, so more of them run in parallel than there are CPUs. Many more would cost time, because waiting peers work too.
-PARALLEL = -parallel $$(($(CORES) + 3))
+PARALLEL = -parallel $$(($(CORES) + 5))
+# Files in memory are cheaper, if there is room and programs may run there. The faults keep the slow syncs of a disk.
+MEMORY = $(shell findmnt -nbo AVAIL,OPTIONS /dev/shm 2>/dev/null | awk '$$1 > 8e9 && !/noexec/ { print "/dev/shm"; exit }')
+$(addprefix lane-,clusters units browsers comparisons stock changed-units changed-suites): \
+	export TMPDIR := $(or $(TMPDIR),$(MEMORY),/tmp)
 
 lane-clusters: build
 	@$(TEST_PROGRAMS) $(PARALLEL) -skip '$(CLIENTS)|$(FAULTS)' ./test/itest
@@ -83,7 +90,7 @@ lane-faults: build
 	@$(TEST_PROGRAMS) -p 2 -parallel $$(($(CORES) + 1)) -run '$(FAULTS)' ./test/itest $(WEEK)
 # The tests of S3 and the contract tests run the program. They look at its file, so Go's test cache notices a change.
 lane-units: build
-	@BUILT_PROGRAMS=underlay $(TEST) -p $$(($(CORES) / 2 + 2)) -parallel $$(($(CORES) + 1)) -skip '$(CLIENTS)' $(OBJECTS) $(UNITS)
+	@BUILT_PROGRAMS=underlay $(TEST) -p $$(($(CORES) / 2 + 3)) -parallel $$(($(CORES) + 1)) -skip '$(CLIENTS)' $(OBJECTS) $(UNITS)
 lane-browsers: build
 	@$(TEST_PROGRAMS) -p 1 $(BROWSERS)
 lane-comparisons: build
