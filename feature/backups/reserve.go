@@ -110,12 +110,6 @@ func (b *Backups) removeCatalogs() error {
 	return err
 }
 
-// InUse implements exchange.Reserve.
-func (r *reserve) InUse() bool {
-	all, _ := r.current() // Get reports the error
-	return len(all) > 0
-}
-
 // Get implements exchange.Reserve.
 func (r *reserve) Get(ctx context.Context, c cid.Cid) ([]byte, error) {
 	all, failure := r.current()

@@ -29,7 +29,7 @@ func (s *session) search(ctx context.Context, network exchange.Fetcher,
 	members.Go(func() {
 		defer cancel()
 		for n := 0; late == nil && syncs.Sleep(ctx, syncs.Backoff(firstPause, lastPause, n)); n++ {
-			late = s.fromCluster(ctx, c)
+			late = s.lookAgain(ctx, c)
 		}
 	})
 	block, err := network.GetBlock(ctx, c)
@@ -45,9 +45,13 @@ func (s *session) search(ctx context.Context, network exchange.Fetcher,
 func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- blocks.Block) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	found, err := s.fromNetwork(ctx, cids)
+	network, err := s.network(ctx)
 	if err != nil {
 		return // the caller counts the received blocks
+	}
+	found, err := network.GetBlocks(ctx, cids)
+	if err != nil {
+		return
 	}
 	missing := slices.Clone(cids)
 	pause := time.NewTimer(firstPause)
@@ -64,11 +68,20 @@ func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- bloc
 				return
 			}
 		case <-pause.C:
-			missing = s.fetch(ctx, missing, out)
+			missing = s.fetch(ctx, missing, s.lookAgain, out)
 			pause.Reset(syncs.Backoff(firstPause, lastPause, n))
 			n++
 		}
 	}
+}
+
+// lookAgain is fromCluster, but reads this node's store first. The wider network reports only the
+// blocks that are stored after its search has begun.
+func (s *session) lookAgain(ctx context.Context, c cid.Cid) blocks.Block {
+	if block, err := s.blocks.Get(ctx, c); err == nil {
+		return block
+	}
+	return s.fromCluster(ctx, c)
 }
 
 // fromMembers returns the block if a member has it, or nil. Without a wider network that answer is

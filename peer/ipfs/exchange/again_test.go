@@ -3,6 +3,7 @@ package exchange
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"testing"
 	"time"
@@ -71,6 +72,24 @@ func TestMembersAreAskedAgain(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+// The wider network does not learn of a block that an upload has stored just before the search.
+func TestOwnStoreIsReadAgain(t *testing.T) {
+	for name, fetch := range fetchers() {
+		for _, peers := range []int{1, 2} {
+			t.Run(fmt.Sprintf("%s, %d peers", name, peers), func(t *testing.T) {
+				t.Parallel()
+				n, block := newCluster(t, peers)[0], makeBlocks(1, 100)[0]
+				n.Exchange.wider = searching{n.wider, func() { n.put(t, block) }}
+				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+				defer cancel()
+				if err := fetch(ctx, n, block.Cid()); err != nil {
+					t.Error(err)
+				}
+			})
+		}
 	}
 }
 

@@ -9,7 +9,7 @@
 // are served. A request for a single block that is too large to send fails with that reason.
 //
 // Not promised: that a block is found at once when a member gets it later. Members are asked again
-// after growing pauses.
+// after growing pauses, and this node's store is read again.
 //
 // Start reading at exchange.go. wire.go has the protocol, link.go one member's streams, offer.go
 // the small blocks that are sent without a request, and reserve.go the blocks of a restore.

@@ -41,5 +41,4 @@ func TestLargeBlocks(t *testing.T) {
 // oneBlock is a reserve with the same answer for every CID.
 type oneBlock []byte
 
-func (oneBlock) InUse() bool                                    { return true }
 func (b oneBlock) Get(context.Context, cid.Cid) ([]byte, error) { return b, nil }

@@ -164,12 +164,6 @@ func (m *members) toEdge(l *link) bool {
 	return false
 }
 
-func (m *members) none() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return len(m.known) == 0
-}
-
 // slow reports whether a member has become too slow since a time, or has only just done so and is
 // still skipped.
 func (m *members) slow(ctx context.Context, since time.Time) bool {

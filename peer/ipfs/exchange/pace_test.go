@@ -83,8 +83,9 @@ func TestWaitForATurnEndsWithTheContext(t *testing.T) {
 			if _, err := fetcher(paced).GetBlock(ctx, cid.Undef); err != context.DeadlineExceeded {
 				t.Errorf("one block without a turn: %v", err)
 			}
-			if _, err := fetcher(paced).GetBlocks(ctx, []cid.Cid{cid.Undef}); err != ctx.Err() {
-				t.Errorf("several blocks without a turn: %v", err)
+			found, err := fetcher(paced).GetBlocks(ctx, []cid.Cid{cid.Undef})
+			if err != nil || <-found != nil {
+				t.Errorf("several blocks without a turn: %v, want a closed channel", err)
 			}
 		})
 	}

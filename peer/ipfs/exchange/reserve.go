@@ -10,10 +10,8 @@ import (
 )
 
 // Reserve has blocks that no member may have yet, such as those of a backup that is being restored.
-// Any goroutine may call its methods.
+// Any goroutine may call its method.
 type Reserve interface {
-	// InUse reports whether it has any blocks now.
-	InUse() bool
 	// Get returns the checked data of a block, or nil if it lacks the block. After an error it may
 	// still have it.
 	Get(ctx context.Context, c cid.Cid) ([]byte, error)
@@ -21,11 +19,6 @@ type Reserve interface {
 
 // UseReserve makes the exchange ask r after the members, and before the wider network.
 func (x *Exchange) UseReserve(r Reserve) { x.reserve.Store(&r) }
-
-func (m *members) hasReserve() bool {
-	r := m.reserve.Load()
-	return r != nil && (*r).InUse()
-}
 
 // fromReserve returns nil if there is no reserve, or it lacks the block.
 func (m *members) fromReserve(ctx context.Context, c cid.Cid) (blocks.Block, error) {

@@ -91,9 +91,6 @@ func (s *session) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error)
 // GetBlocks implements exchange.Fetcher. It stores members' blocks before it returns them, several
 // at a time. The caller, which would store them one by one, then finds them already stored.
 func (s *session) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
-	if s.members.none() && !s.hasReserve() {
-		return s.fromNetwork(ctx, cids)
-	}
 	out := make(chan blocks.Block)
 	go func() {
 		defer close(out)
@@ -103,7 +100,7 @@ func (s *session) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.
 			if ctx.Err() != nil {
 				return
 			}
-			if absent := s.fetch(ctx, part, out); len(absent) > 0 {
+			if absent := s.fetch(ctx, part, s.fromCluster, out); len(absent) > 0 {
 				widely.Go(func() { s.searchAll(ctx, absent, out) })
 			}
 		}
@@ -111,9 +108,9 @@ func (s *session) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.
 	return out, nil
 }
 
-// fetch gets blocks from members, sends them to out and returns the missing ones.
+// fetch gets blocks with find, sends them to out and returns the missing ones.
 func (s *session) fetch(ctx context.Context, cids []cid.Cid,
-	out chan<- blocks.Block) (absent []cid.Cid) {
+	find func(context.Context, cid.Cid) blocks.Block, out chan<- blocks.Block) (absent []cid.Cid) {
 	var (
 		workers sync.WaitGroup
 		next    atomic.Int64
@@ -126,7 +123,7 @@ func (s *session) fetch(ctx context.Context, cids []cid.Cid,
 				if i >= len(cids) {
 					return
 				}
-				block := s.fromCluster(ctx, cids[i])
+				block := find(ctx, cids[i])
 				if block == nil {
 					mu.Lock()
 					absent = append(absent, cids[i])
@@ -140,14 +137,6 @@ func (s *session) fetch(ctx context.Context, cids []cid.Cid,
 	}
 	workers.Wait()
 	return absent
-}
-
-func (s *session) fromNetwork(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
-	network, err := s.network(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return network.GetBlocks(ctx, cids)
 }
 
 // askMembers returns the block if a member has it, or nil. If no member is likely to have it, one
