@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestOpenAgainKeepsIdentityAndBlocks(t *testing.T) {
@@ -310,30 +311,17 @@ func TestDamagedRepoFiles(t *testing.T) {
 
 // An operator may link the packs to another volume, also before the first start.
 func TestStorageMaxOfALinkedVolume(t *testing.T) {
-	const volume = "/dev/shm"
-	dir := filepath.Join(t.TempDir(), "ipfs")
-	sizes := make(map[string]uint64)
-	for _, path := range []string{volume, filepath.Dir(dir)} {
-		var disk unix.Statfs_t
-		if err := unix.Statfs(path, &disk); err != nil {
-			t.Skip(err)
-		}
-		sizes[path] = disk.Blocks * uint64(disk.Bsize)
+	dir, packs := filepath.Join(t.TempDir(), "ipfs"), testkit.OtherVolume(t)
+	var disk unix.Statfs_t
+	if err := unix.Statfs(packs, &disk); err != nil {
+		t.Fatal(err)
 	}
-	if sizes[volume] == sizes[filepath.Dir(dir)] {
-		t.Skipf("%s is as large as %s", volume, dir)
-	}
-	packs, err := os.MkdirTemp(volume, "packs")
-	if err != nil {
-		t.Skip(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(packs) })
 	if err := errors.Join(os.Mkdir(dir, 0o700),
 		os.Symlink(packs, filepath.Join(dir, blocks.Dir))); err != nil {
 		t.Fatal(err)
 	}
 	size, err := corerepo.RepoSize(t.Context(), openNode(t, dir))
-	if err != nil || size.StorageMax != sizes[volume] {
-		t.Errorf("the most is %d bytes of %d, %v", size.StorageMax, sizes[volume], err)
+	if want := disk.Blocks * uint64(disk.Bsize); err != nil || size.StorageMax != want {
+		t.Errorf("the most is %d bytes of %d, %v", size.StorageMax, want, err)
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/ipfs/go-datastore"
 	"github.com/multiformats/go-multihash"
 	"golang.org/x/sys/unix"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func open(t testing.TB, repo string, limits Limits) *Store {
@@ -40,8 +42,7 @@ func content(t testing.TB, mark byte, size int) (datastore.Key, []byte) {
 
 // An operator may link the packs to another volume. The space of that volume counts.
 func TestPacksOnAnotherVolume(t *testing.T) {
-	const volume = "/dev/shm"
-	repo := t.TempDir()
+	repo, volume := t.TempDir(), testkit.OtherVolume(t)
 	free := func(dir string) int64 {
 		var disk unix.Statfs_t
 		if err := unix.Statfs(dir, &disk); err != nil {
@@ -52,12 +53,7 @@ func TestPacksOnAnotherVolume(t *testing.T) {
 	if here, there := free(repo), free(volume); max(here, there)-min(here, there) < 2*minFree {
 		t.Skipf("%s has as much space as %s", volume, repo)
 	}
-	dir, err := os.MkdirTemp(volume, "packs")
-	if err != nil {
-		t.Skip(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	if err := os.Symlink(dir, filepath.Join(repo, Dir)); err != nil {
+	if err := os.Symlink(volume, filepath.Join(repo, Dir)); err != nil {
 		t.Fatal(err)
 	}
 	room, err := open(t, repo, Limits{}).Room()
