@@ -3,10 +3,7 @@ package itest
 import (
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
 	"strconv"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -39,24 +36,22 @@ func portsFor(t testing.TB, peers int) (base int) {
 	return base
 }
 
-// reserve reports whether the test got the ports of some peers. Their locks end with the process at
-// the latest.
+// reserve reports whether the test got the ports of some peers. As in testkit.FreePort, an unused
+// UDP port is the lock, because processes may have different temporary directories.
 func reserve(t testing.TB, base, peers int) bool {
 	t.Helper()
-	var locks []*os.File
+	var locks []net.PacketConn
 	release := func() {
 		for _, lock := range locks {
 			lock.Close()
 		}
 	}
 	for port := base; port < base+peers*portsOfPeer; port += portsOfPeer {
-		lock, err := os.OpenFile(filepath.Join(os.TempDir(), fmt.Sprint("underlay-itest-ports-", port)),
-			os.O_CREATE|os.O_RDWR, 0o600)
-		if err != nil {
-			t.Fatal(err)
+		lock, err := net.ListenPacket("udp", localAddr(port))
+		if err == nil {
+			locks = append(locks, lock)
 		}
-		locks = append(locks, lock)
-		if syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil || !free(port) {
+		if err != nil || !free(port) {
 			release()
 			return false
 		}
