@@ -123,7 +123,12 @@ func TestLostMajority(t *testing.T) {
 	ctx, cancel := context.WithTimeout(AsOperator(t.Context()), time.Second)
 	defer cancel()
 	_, err := leader.Commit(ctx, pinset.PinOp(plainPin(1)))
-	if !errors.Is(err, ErrUnknownOutcome) && !errors.Is(err, ErrNoLeader) {
+	withdrawn := []int{2}
+	switch {
+	case errors.Is(err, ErrUnknownOutcome):
+	case errors.Is(err, ErrNoLeader), errors.Is(err, context.DeadlineExceeded):
+		withdrawn = append(withdrawn, 1) // the leader had stepped down before the call
+	default:
 		t.Errorf("got error %v", err)
 	}
 	eventually(t, func() bool { return leader.Status().Leader == "" })
@@ -141,8 +146,10 @@ func TestLostMajority(t *testing.T) {
 		m.start()
 	}
 	mustCommit(t, followers[0], pinset.PinOp(plainPin(3)))
-	if has, err := followers[0].Local().Has(t.Context(), testCid(2)); has || err != nil {
-		t.Errorf("a withdrawn operation was applied: %v", err)
+	for _, n := range withdrawn {
+		if has, err := followers[0].Local().Has(t.Context(), testCid(n)); has || err != nil {
+			t.Errorf("the withdrawn operation %d was applied: %v", n, err)
+		}
 	}
 }
 
