@@ -145,7 +145,7 @@ func TestCloneDisplacesNoRunningPeer(t *testing.T) {
 			}
 
 			original.stop()
-			clone := startPeer(t, copied)
+			clone := startReplaced(t, copied)
 			awaitAlive(t, clone, member, third)
 			refused(t, one)
 			clone.awaitReady()
@@ -170,6 +170,27 @@ func TestCloneDisplacesNoRunningPeer(t *testing.T) {
 			member.awaitLocal(root.Cid(), api.IPFSPinStatusRecursive)
 		})
 	}
+}
+
+// startReplaced starts a copy that the other members must replace. If they are slow, it opens as
+// restored. It then takes its new identity and starts again, as in the daemon.
+func startReplaced(t *testing.T, o Options) *running {
+	t.Helper()
+	r := startPeer(t, o)
+	if !r.restored {
+		return r
+	}
+	eventually(t, "the copy is replaced", func() bool { return len(r.served) > 0 })
+	err := <-r.served
+	r.served <- nil // for stop
+	r.stop()
+	if !errors.Is(err, ErrReplaced) {
+		t.Fatalf("serve: %v", err)
+	}
+	if err := Succeed(o.Dir, o.Logger); err != nil {
+		t.Fatal(err)
+	}
+	return startPeer(t, o)
 }
 
 // awaitAlive waits until a peer is ready, and the others have its greeting.

@@ -131,12 +131,10 @@ func TestCopyJoinsAnew(t *testing.T) {
 	}
 	original := startPeer(t, options[2])
 	original.awaitReady()
-	if _, err := Open(consensus.AsOperator(t.Context()), copied); !errors.Is(err, members.ErrTwin) {
-		t.Errorf("beside the original: %v", err)
-	}
+	refused(t, copied)
 	original.stop()
 
-	again := startPeer(t, copied)
+	again := startReplaced(t, copied)
 	again.awaitReady()
 	eventually(t, "the copy is a member in the place of the original", func() bool {
 		members, err := peers[0].consensus.Peers(t.Context())
@@ -151,7 +149,7 @@ func TestCopyJoinsAnew(t *testing.T) {
 	}
 	again.served <- nil
 	again.stop()
-	anew := startPeer(t, copied)
+	anew := startReplaced(t, copied)
 	anew.awaitReady()
 	v, err := anew.Vitals(consensus.AsOperator(t.Context()))
 	if err != nil || len(v.SetAside) != 2 || !strings.Contains(v.SetAside[1], wire.ForeignMark) ||
