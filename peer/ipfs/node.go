@@ -105,17 +105,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 	r.(nodeRepo).hideBootstrap.Store(false)
 	gater.node.Store(node)
 	node.IsDaemon = true
-	dropEarlyConnections(node)
 	return node, nil
-}
-
-// dropEarlyConnections closes the connections that arrived during startup. The node listens before
-// bitswap runs, and bitswap never learns of earlier connections, so the node could not fetch from
-// these peers.
-func dropEarlyConnections(node *core.IpfsNode) {
-	for _, conn := range node.PeerHost.Network().Conns() {
-		_ = conn.Close() // the connection is gone in any case
-	}
 }
 
 // Join adds another node to the peering and connects immediately. Kubo's peering alone would wait
