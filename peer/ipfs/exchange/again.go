@@ -76,21 +76,22 @@ func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- bloc
 }
 
 // lookAgain is fromCluster, but reads this node's store first. The wider network reports only the
-// blocks that are stored after its search has begun.
+// blocks that are stored after its search has begun. lookAgain has the patience of a bulk fetch,
+// because a busy member may need long to read a large block.
 func (s *session) lookAgain(ctx context.Context, c cid.Cid) blocks.Block {
 	if block, err := s.blocks.Get(ctx, c); err == nil {
 		return block
 	}
-	return s.fromCluster(ctx, c)
+	return s.fromCluster(Bulk(ctx), c)
 }
 
 // fromMembers returns the block if a member has it, or nil. Without a wider network that answer is
-// final, so it waits for a member that has just become slow.
+// final, so it waits for a member that has just become slow, with the patience of a bulk fetch.
 func (s *session) fromMembers(ctx context.Context, c cid.Cid) blocks.Block {
 	if !s.final {
 		return s.askMembers(ctx, c)
 	}
-	for began := time.Now(); ; {
+	for began := time.Now(); ; ctx = Bulk(ctx) {
 		asked := time.Now()
 		skipped := s.members.slow(ctx, asked)
 		block := s.askMembers(ctx, c)

@@ -1,11 +1,13 @@
 package exchange
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ipfs/boxo/exchange"
@@ -14,6 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/test/testkit/sim"
 )
 
 // fetchers has the ways to fetch one block.
@@ -89,6 +92,44 @@ func TestOwnStoreIsReadAgain(t *testing.T) {
 					t.Error(err)
 				}
 			})
+		}
+	}
+}
+
+// Reading a large block can take longer than patience each time, and only members can send it.
+func TestSlowHolderIsAwaitedLater(t *testing.T) {
+	for name, fetch := range fetchers() {
+		for _, inside := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, members only: %t", name, inside), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					block := makeBlocks(1, 100)[0]
+					n := newSimulatedFake(t, sim.NewTestNetwork(t), sendsSlowly(t, block))
+					n.Exchange.wider = searching{n.wider, func() {}}
+					var from exchange.Fetcher = n
+					if inside {
+						from = n.MembersOnly()
+					}
+					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+					defer cancel()
+					if err := fetch(ctx, from, block.Cid()); err != nil {
+						t.Error(err)
+					}
+				})
+			})
+		}
+	}
+}
+
+// sendsSlowly answers each request with a block, long after patience has passed.
+func sendsSlowly(t *testing.T, block blocks.Block) func(network.Stream) {
+	return func(s network.Stream) {
+		for in, out := bufio.NewReader(s), bufio.NewWriter(s); ; {
+			if _, err := readRequest(in); err != nil || !syncs.Sleep(t.Context(), 4*patience) {
+				return
+			}
+			if errors.Join(writeAnswer(out, answer{answerBlock, block.RawData()}), out.Flush()) != nil {
+				return
+			}
 		}
 	}
 }
