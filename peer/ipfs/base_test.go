@@ -85,6 +85,14 @@ func pinVersion(t *testing.T, pins *LocalPins, pin api.Pin, previous api.Cid) in
 func TestAVersionIsFetchedByDifference(t *testing.T) {
 	source, holder := newNode(t), newNode(t)
 	connect(t, source, holder)
+	// Holders are members. Bitswap can lose its only peer for good if 16 answers in a row are late.
+	for node, other := range map[*core.IpfsNode]*core.IpfsNode{source: holder, holder: source} {
+		members, err := Members(node)
+		if err != nil {
+			t.Fatal(err)
+		}
+		members.Admit(other.Identity, "")
+	}
 	pins, random := trustedPins(t, holder), rand.New(rand.NewPCG(1, 2))
 	path := func() string { // some folders are sharded, and some are not
 		return fmt.Sprintf("%d/%d/%d", random.IntN(3), random.IntN(2), random.IntN(20<<random.IntN(3)))
