@@ -1,6 +1,7 @@
 package itest
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -166,11 +167,19 @@ func (c *Cluster) awaitStop(p *Peer) {
 	}
 }
 
-// Pause suspends a peer's process. Its connections stay open.
+// Pause suspends a peer's process. Its connections stay open. On Linux it waits until the process
+// has stopped, because its threads go on until one of them has handled the signal.
 func (c *Cluster) Pause(p *Peer) {
 	c.t.Helper()
 	c.signal(p, syscall.SIGSTOP)
 	p.paused = true
+	Eventually(c.t, time.Minute, func() error {
+		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.PID))
+		if err == nil && !bytes.Contains(stat, []byte(") T ")) && !bytes.Contains(stat, []byte(") Z ")) {
+			return fmt.Errorf("%s has not stopped: %s", p.Name, stat)
+		}
+		return nil
+	})
 }
 
 // Resume continues a paused process.
