@@ -89,6 +89,26 @@ func TestExpectedPeersFoundACluster(t *testing.T) {
 	oneCluster(t, a, b, startPeer(t, options[2]))
 }
 
+// silentMachines never answer, which delays the first record of a member.
+type silentMachines struct{ members.Machines }
+
+func (silentMachines) Machine(ctx context.Context) (string, error) {
+	<-ctx.Done()
+	return "", ctx.Err()
+}
+
+// A restore, a new secret and requests that name a peer need its record, and may follow at once.
+func TestReadyMemberHasItsRecord(t *testing.T) {
+	t.Parallel()
+	o := testOptions(t.TempDir(), freePorts(t, 1)[0])
+	o.Machines = silentMachines{}
+	r := startPeer(t, o)
+	r.awaitReady()
+	if records, err := r.consensus.Members(t.Context()); err != nil || len(records) != 1 {
+		t.Errorf("got %d records, %v, want the one of the ready member", len(records), err)
+	}
+}
+
 // The peer that names the first members dies after all have voted, before it has founded the
 // cluster. The others found it, and admit that peer when it is back.
 func TestClusterIsFoundedWithoutTheOneThatNamedIt(t *testing.T) {

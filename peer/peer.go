@@ -157,8 +157,8 @@ func (p *Peer) Consensus() consensus.Status { return p.consensus.Status() }
 // readyLag is the longest time since the leader's last message for which this peer is still ready.
 func (p *Peer) readyLag() time.Duration { return 3 * p.opts.Heartbeat }
 
-// Ready returns nil when this peer is a caught-up member of a cluster with a leader, and otherwise
-// the reason.
+// Ready returns nil when this peer is a recorded, caught-up member of a cluster with a leader, and
+// otherwise the reason.
 func (p *Peer) Ready() error {
 	switch status := p.consensus.Status(); {
 	case !p.consensus.CaughtUp():
@@ -170,5 +170,5 @@ func (p *Peer) Ready() error {
 	case status.LastContact > p.readyLag():
 		return fmt.Errorf("no message from the leader for %s", status.LastContact.Round(time.Millisecond))
 	}
-	return p.members.Misplaced()
+	return cmp.Or(p.members.Misplaced(), p.members.Recorded(context.Background()))
 }

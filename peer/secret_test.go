@@ -32,7 +32,7 @@ func TestClusterSecretChanges(t *testing.T) {
 	}
 	peers[2].stop()
 	var made []byte
-	eventually(t, "the members have announced their release", func() bool {
+	eventually(t, "the first peer has applied the records of all members", func() bool {
 		made, _, err = peers[0].API().RotateSecret(consensus.AsOperator(t.Context()), nil)
 		return err == nil
 	})

@@ -158,10 +158,12 @@ func (p *Membership) announce(ctx context.Context) error {
 	for {
 		// In this order, no member of a new cluster reports a period for a rollback.
 		err := errors.Join(p.finishNewCluster(ctx), p.Announce(ctx))
+		pause := announceInterval
 		if err != nil && ctx.Err() == nil {
 			p.o.Logger.Debug("could not announce this peer's addresses; retrying", "error", err)
+			pause = memberInterval // a new member is not ready meanwhile
 		}
-		if !syncs.Sleep(ctx, announceInterval) {
+		if !syncs.Sleep(ctx, pause) {
 			return nil
 		}
 	}
@@ -179,6 +181,23 @@ func (p *Membership) Announce(ctx context.Context) error {
 		self.Upgraded = p.Now().UTC().Truncate(time.Second)
 	}
 	return p.setMember(ctx, self)
+}
+
+// Recorded returns an error until this peer has announced itself for the first time. Without that
+// record, other members may not know its name, and refuse a restore or a new secret.
+func (p *Membership) Recorded(ctx context.Context) error {
+	if p.recorded.Load() {
+		return nil
+	}
+	book, err := p.addressBook(ctx)
+	if err != nil {
+		return err
+	}
+	if book[p.o.Host.ID()].Secret == "" {
+		return errors.New("the cluster has no record of this new member yet")
+	}
+	p.recorded.Store(true)
+	return nil
 }
 
 // SecretsOfMembers reports the cluster secret of each member, from this peer's applied state.

@@ -72,6 +72,7 @@ type Membership struct {
 	refusal atomic.Pointer[error] // why this peer is left out, if it is; see stayMember
 	// proposed is set while this peer may have founded a new cluster, see finishNewCluster.
 	proposed atomic.Bool
+	recorded atomic.Bool // caches the success of Recorded
 
 	mu    sync.Mutex
 	asked bool               // o.Discovery has returned addresses
