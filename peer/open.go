@@ -215,7 +215,7 @@ func (p *Peer) openIPNS(context.Context) (err error) {
 	p.ipns, err = ipns.New(ipns.Options{
 		Node: p.node, Values: p.consensus, Keys: p.keys, Note: note, Now: p.Now,
 		Sites: p.opts.SitesDomain, Nodes: p.nodeIDs, Logger: p.logger,
-		Follow: p.followName,
+		Follow: p.followName, Leads: p.consensus.Leads, Public: p.opts.Public,
 	})
 	if err != nil {
 		return err

@@ -128,7 +128,7 @@ func (p *Peer) Duties() []duty.Duty {
 	return []duty.Duty{
 		p.ipns.Republishing(), p.pinset.Expiring(), p.secrets.Settling(),
 		p.mover.Duty(p.consensus.Leads), p.adoptingCopies(), p.finishingUpgrade(),
-		p.Audit().Trimming(), p.ipns.RecordingNodes(),
+		p.Audit().Trimming(), p.ipns.RecordingNodes(), p.ipns.Delivering(),
 		files.RemotePinning(p.node, p.keys, p.files.Root, p.logger),
 	}
 }

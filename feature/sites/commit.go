@@ -69,7 +69,7 @@ func (s *Sites) commit(ctx context.Context, c change) (keys.Site, error) {
 		return keys.Site{}, err
 	}
 	if st.signed != nil {
-		s.o.IPNS.Announce(c.of.key.Private, st.signed)
+		s.o.IPNS.Announce(c.of.key.Name, st.signed)
 	}
 	if c.gained == nil {
 		return st.after, nil

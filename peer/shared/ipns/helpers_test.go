@@ -10,6 +10,7 @@ import (
 
 	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/path"
+	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -44,9 +45,13 @@ func newState(t testing.TB) shared {
 // newNames opens the names on a peer with a real node that is offline.
 func newNames(t testing.TB, s shared) *Service {
 	t.Helper()
-	node := ipfstest.New(t)
+	return namesOn(t, s, ipfstest.New(t))
+}
+
+func namesOn(t testing.TB, s shared, node *core.IpfsNode) *Service {
+	t.Helper()
 	n, err := New(Options{
-		Node: node, Values: s.Leased, Keys: s.keys, Now: s.now,
+		Node: node, Values: s.Leased, Keys: s.keys, Now: s.now, Leads: always,
 		Logger: slog.New(slog.DiscardHandler),
 		Nodes:  func(context.Context) []peer.ID { return nil },
 		Note:   func(_ context.Context, err error) error { return err },

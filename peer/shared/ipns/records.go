@@ -134,6 +134,20 @@ func (n *Service) Target(ctx context.Context,
 	return to, value.Revision, nil
 }
 
+// latestRecord returns the record that the next one of a name must outrank, or nil, and the
+// revision of the cluster's own record.
+func (n *Service) latestRecord(ctx context.Context, name ipns.Name) ([]byte, uint64, error) {
+	own, err := n.applied(ctx, published+name.String())
+	if err != nil {
+		return nil, 0, err
+	}
+	released, err := n.applied(ctx, stored+name.String()) // from when the key was absent
+	if err != nil {
+		return nil, 0, err
+	}
+	return latest(own.Data, released.Data), own.Revision, nil
+}
+
 // valueOf returns the target of a record.
 func valueOf(raw []byte) (path.Path, error) {
 	rec, err := ipns.UnmarshalRecord(raw)

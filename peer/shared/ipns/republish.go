@@ -8,11 +8,11 @@ import (
 
 	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/namesys/republisher"
-	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 // Republishing returns the duty that republishes the cluster's records once per period. Period and
@@ -46,7 +46,7 @@ func (n *Service) republish(ctx context.Context) error {
 			name, err := ipns.NameFromString(strings.TrimPrefix(value.Key, place))
 			switch {
 			case err == nil && place == published && keys[name].Private != nil:
-				err = n.renew(ctx, keys[name].Private, value)
+				err = n.renew(ctx, keys[name], value)
 			case place == stored || allKeysRead: // otherwise its key may be among the unreadable ones
 				err = n.release(ctx, value)
 			}
@@ -60,19 +60,22 @@ func (n *Service) republish(ctx context.Context) error {
 }
 
 // renew commits and publishes a record with the same value and sequence number and a later expiry.
-func (n *Service) renew(ctx context.Context, key crypto.PrivKey, value pinset.Value) error {
+func (n *Service) renew(ctx context.Context, key keys.Key, value pinset.Value) error {
 	old, err := ipns.UnmarshalRecord(value.Data)
 	if err != nil {
 		return err
 	}
-	raw, err := n.extend(old, key)
+	raw, err := n.extend(old, key.Private)
 	if err != nil {
 		return err
 	}
 	if err := n.set(ctx, value.Key, raw, value.Revision); err != nil {
 		return err
 	}
-	return n.send(ctx, key, raw)
+	if !n.knowsOutsiders(ctx) { // otherwise its delivery sends it
+		n.send(ctx, key.Name, raw)
+	}
+	return nil
 }
 
 // release removes an expired record whose key the cluster does not have. Until it expires, the

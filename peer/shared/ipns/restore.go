@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/ipfs/boxo/ipns"
@@ -16,7 +15,6 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
-	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/restore"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
@@ -27,22 +25,14 @@ import (
 const (
 	// signBatch is the number of records in one commit.
 	signBatch = 128
-	// announcers is the number of restored records that are sent to the network at once.
+	// announcers is the number of restored or delivered records that are sent to the network at once.
 	announcers = 8
-	// announceRounds bounds the attempts, because a new cluster may not have found the network yet.
-	announceRounds = 10
 
 	keptSequences = "sequence numbers of IPNS records"
 )
 
 // RecordKey returns the key of the value with the cluster's record for a name.
 func RecordKey(name ipns.Name) string { return published + name.String() }
-
-// signed is a record with its key.
-type signed struct {
-	key crypto.PrivKey
-	raw []byte
-}
 
 // restoring is one restore.
 type restoring struct {
@@ -51,7 +41,7 @@ type restoring struct {
 	report func(error)
 	before map[ipns.Name]keys.Key // the keys before the restore
 	saved  map[ipns.Name][]byte   // the records in the backup; nil for names that it lacks
-	fresh  map[ipns.Name]signed   // the records to announce
+	fresh  map[ipns.Name][]byte   // the records to announce
 }
 
 // Restoring implements restore.Keeper.
@@ -61,7 +51,7 @@ func (n *Service) Restoring(ctx context.Context, from restore.Source) (restore.R
 		return restore.Rules{}, err
 	}
 	r := &restoring{Service: n, taken: from.Taken, report: from.Report, before: before,
-		saved: make(map[ipns.Name][]byte), fresh: make(map[ipns.Name]signed)}
+		saved: make(map[ipns.Name][]byte), fresh: make(map[ipns.Name][]byte)}
 	return restore.Rules{Spaces: []string{space.IPNS, space.Record}, Decide: r.decide,
 		Finish: r.finish}, nil
 }
@@ -97,7 +87,7 @@ func (r *restoring) decide(ctx context.Context, c *restore.Change) error {
 	// The name ends as if it was removed. That needs its key, which the restore may delete.
 	raw, err := r.outrank(key, keys.EmptyFolder, nil, c.Result.Data)
 	c.Set(raw)
-	r.fresh[name] = signed{key, raw}
+	r.fresh[name] = raw
 	return err
 }
 
@@ -128,7 +118,7 @@ func (r *restoring) finish(ctx context.Context) error {
 			return fmt.Errorf("publish the restored names: %w", err)
 		}
 	}
-	r.announcing.Go(func() { r.announceAll(slices.Collect(maps.Values(r.fresh))) })
+	r.background.Go(func() { r.announceAll(r.fresh) })
 	return nil
 }
 
@@ -147,7 +137,7 @@ func (r *restoring) republishOp(ctx context.Context, key keys.Key) (pinset.Op, e
 		to = site.Value.Target()
 	}
 	raw, err := r.outrank(key.Private, to, r.saved[key.Name], now.Data)
-	r.fresh[key.Name] = signed{key.Private, raw}
+	r.fresh[key.Name] = raw
 	return pinset.SetValueOp(now.Key, raw).IfRevision(now.Revision), err
 }
 
@@ -183,31 +173,19 @@ func (r *restoring) outrank(key crypto.PrivKey, target string, saved, now []byte
 // plus adds two sequence numbers. It returns the first one if the sum overflows.
 func plus(a, b uint64) uint64 { return max(a, a+b) }
 
-// announceAll sends records to the network, and retries those that fail.
-func (n *Service) announceAll(records []signed) {
-	for range announceRounds {
-		var mu sync.Mutex
-		var failed []signed
-		var g errgroup.Group
-		g.SetLimit(announcers)
-		for _, rec := range records {
-			g.Go(func() error {
-				ctx, cancel := context.WithTimeout(n.ctx, announceLimit)
-				defer cancel()
-				if ctx.Err() == nil && n.send(ctx, rec.key, rec.raw) != nil {
-					mu.Lock()
-					defer mu.Unlock()
-					failed = append(failed, rec)
-				}
-				return nil
-			})
-		}
-		_ = g.Wait() // the failures are in failed
-		if records = failed; len(records) == 0 || !syncs.Sleep(n.ctx, announceLimit) {
-			return
-		}
+// announceAll is Announce for many records. It returns when they are sent.
+func (n *Service) announceAll(records map[ipns.Name][]byte) {
+	var g errgroup.Group
+	g.SetLimit(announcers)
+	for name, raw := range records {
+		g.Go(func() error {
+			if n.ctx.Err() == nil {
+				n.send(n.ctx, name, raw)
+			}
+			return nil
+		})
 	}
-	n.o.Logger.Debug("could not announce all restored names; the leader will repeat them")
+	_ = g.Wait() // none fails
 }
 
 // latest returns the last of the readable records with the highest sequence number. If none is

@@ -52,7 +52,7 @@ func (r *router) GetValue(ctx context.Context, key string, o ...routing.Option) 
 		return rec, err
 	}
 	wider, err := r.ProvideManyRouter.GetValue(ctx, key, o...)
-	if rec == nil || err == nil && r.supersedes(key, wider, rec) {
+	if rec == nil || err == nil && r.service.supersedes(key, wider, rec) {
 		return wider, err
 	}
 	return rec, nil
@@ -85,7 +85,7 @@ func (r *router) SearchValue(ctx context.Context, key string,
 	go func() {
 		defer close(out)
 		for next := range wider {
-			if !r.supersedes(key, next, rec) {
+			if !r.service.supersedes(key, next, rec) {
 				continue
 			}
 			rec = next
@@ -98,8 +98,8 @@ func (r *router) SearchValue(ctx context.Context, key string,
 }
 
 // supersedes reports whether a record is better than an old one.
-func (r *router) supersedes(key string, rec, old []byte) bool {
-	best, err := r.service.node.RecordValidator.Select(key, [][]byte{old, rec})
+func (n *Service) supersedes(key string, rec, old []byte) bool {
+	best, err := n.node.RecordValidator.Select(key, [][]byte{old, rec})
 	return err == nil && best == 1 && !bytes.Equal(rec, old)
 }
 

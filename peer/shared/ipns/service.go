@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"sync"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
@@ -33,6 +33,10 @@ type Options struct {
 	Logger *slog.Logger
 	// Nodes lists the IDs of the members' nodes.
 	Nodes func(context.Context) []peer.ID
+	// Leads reports whether this peer is the leader.
+	Leads func() bool
+	// Public is set if the node joins the public network.
+	Public bool
 
 	// Sites is the domain whose subdomains are labels of published names; empty: there is none.
 	Sites string
@@ -52,9 +56,11 @@ type Service struct {
 	lifetime time.Duration      // of a republished record
 	decoded  *lru.Cache[string, records.Record[keys.Site]]
 
+	deliveries deliveries
+
 	ctx        context.Context // ends with Close
 	end        context.CancelFunc
-	announcing sync.WaitGroup
+	background syncs.Gate
 }
 
 // New opens the names. Records expire unless the Republishing duty runs. The caller must call Close
@@ -101,7 +107,7 @@ func override(d *time.Duration, setting, text string) error {
 // Close cancels the running announcements.
 func (n *Service) Close() error {
 	n.end()
-	n.announcing.Wait()
+	n.background.Close()
 	return nil
 }
 

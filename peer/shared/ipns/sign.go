@@ -19,27 +19,23 @@ const (
 	// siteTTL is how long others may cache a name that people publish. Peers of the cluster see a
 	// change immediately.
 	siteTTL = time.Minute
-	// announceLimit bounds the time to send a record to the network. The leader repeats it later.
+	// announceLimit bounds the time to send a record to the network.
 	announceLimit = time.Minute
 )
 
 // Next returns the operation that publishes a path under a key. After the commit, the caller passes
 // the operation's data to Announce.
 func (n *Service) Next(ctx context.Context, key keys.Key, to path.Path) (pinset.Op, error) {
-	old, err := n.applied(ctx, published+key.Name.String())
-	if err != nil {
-		return pinset.Op{}, err
-	}
-	released, err := n.applied(ctx, stored+key.Name.String()) // from when the key was absent
+	last, revision, err := n.latestRecord(ctx, key.Name)
 	if err != nil {
 		return pinset.Op{}, err
 	}
 	sequence := uint64(0)
-	if last := latest(old.Data, released.Data); last != nil {
+	if last != nil {
 		sequence = sequenceOf(last) + 1
 	}
 	raw, err := sign(key.Private, to, sequence, n.o.Now().Add(n.lifetime), siteTTL)
-	return pinset.SetValueOp(published+key.Name.String(), raw).IfRevision(old.Revision), err
+	return pinset.SetValueOp(published+key.Name.String(), raw).IfRevision(revision), err
 }
 
 // Adopt publishes and announces the record of another node, with its sequence number and a new
@@ -65,7 +61,7 @@ func (n *Service) Adopt(ctx context.Context, name ipns.Name, key crypto.PrivKey,
 		return false, nil
 	}
 	if err = n.replace(ctx, published, name, raw); err == nil {
-		n.Announce(key, raw)
+		n.Announce(name, raw)
 	}
 	return false, err
 }
@@ -101,21 +97,25 @@ func sign(key crypto.PrivKey, to path.Path, sequence uint64, end time.Time,
 	return raw, nil
 }
 
-// Announce sends a committed record to the IPFS network in the background.
-func (n *Service) Announce(key crypto.PrivKey, raw []byte) {
-	n.announcing.Go(func() {
-		ctx, cancel := context.WithTimeout(n.ctx, announceLimit)
-		defer cancel()
-		if err := n.send(ctx, key, raw); err != nil && n.ctx.Err() == nil {
-			n.o.Logger.Debug("could not announce a name; the leader will repeat it", "error", err)
-		}
-	})
+// Announce sends a committed record to the IPFS network once, in the background. Retries are the
+// leader's duty, see Delivering.
+func (n *Service) Announce(name ipns.Name, raw []byte) {
+	n.background.Go(func() { n.send(n.ctx, name, raw) })
 }
 
-func (n *Service) send(ctx context.Context, key crypto.PrivKey, raw []byte) error {
+// send gives a record to all of the node's routers. They do not report whether it has arrived.
+func (n *Service) send(ctx context.Context, name ipns.Name, raw []byte) {
+	limited, cancel := context.WithTimeout(ctx, announceLimit)
+	defer cancel()
+	var key crypto.PubKey
 	rec, err := ipns.UnmarshalRecord(raw)
-	if err != nil {
-		return err
+	if err == nil {
+		key, err = ipns.ExtractPublicKey(rec, name)
 	}
-	return namesys.PublishIPNSRecord(ctx, n.o.Node.Routing, key.GetPublic(), rec)
+	if err == nil {
+		err = namesys.PublishIPNSRecord(limited, n.o.Node.Routing, key, rec)
+	}
+	if err != nil && ctx.Err() == nil {
+		n.o.Logger.Debug("could not announce a name", "name", name, "error", err)
+	}
 }

@@ -1,0 +1,206 @@
+package ipns
+
+import (
+	"bytes"
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ipfs/boxo/ipns"
+	kuboconfig "github.com/ipfs/kubo/config"
+	"github.com/ipfs/kubo/core"
+	"github.com/libp2p/go-libp2p"
+	dht "github.com/libp2p/go-libp2p-kad-dht"
+	dhtpb "github.com/libp2p/go-libp2p-kad-dht/pb"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/shared/keys"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
+)
+
+// outsider is a DHT server outside the cluster, which can refuse all records.
+type outsider struct {
+	ipns.Validator
+	dht     *dht.IpfsDHT
+	refuses atomic.Bool
+	refused atomic.Int32
+}
+
+func (o *outsider) Validate(key string, rec []byte) error {
+	if o.refuses.Load() {
+		o.refused.Add(1)
+		return errors.New("refused")
+	}
+	return o.Validator.Validate(key, rec)
+}
+
+func newOutsider(t *testing.T) *outsider {
+	h, err := libp2p.New(libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"), libp2p.DisableMetrics())
+	check(t, err)
+	t.Cleanup(func() { _ = h.Close() })
+	o := new(outsider)
+	o.dht, err = dht.New(h, dht.Mode(dht.ModeServer), dht.ProtocolPrefix("/ipfs/lan"),
+		dht.Validator(o))
+	check(t, err)
+	t.Cleanup(func() { _ = o.dht.Close() })
+	return o
+}
+
+func (o *outsider) address() peer.AddrInfo {
+	return peer.AddrInfo{ID: o.dht.PeerID(), Addrs: o.dht.Host().Addrs()}
+}
+
+func check(t testing.TB, err error) {
+	if t.Helper(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// has reports whether a node's DHT has stored the cluster's value as the record of a name.
+func has(t *testing.T, n *Service, node peer.ID, place string, name ipns.Name) bool {
+	want, err := n.applied(t.Context(), place+name.String())
+	check(t, err)
+	messenger, err := dhtpb.NewProtocolMessenger(n.network().MessageSender())
+	check(t, err)
+	got, _, _ := messenger.GetValue(t.Context(), node, string(name.RoutingKey()))
+	return got != nil && bytes.Equal(got.GetValue(), want.Data)
+}
+
+// lead runs the deliveries of a leader until the test ends, with shorter pauses.
+func lead(t *testing.T, s shared, n *Service) {
+	d := n.Delivering()
+	d.Every = 20 * time.Millisecond
+	done := make(chan error, 1)
+	logger := slog.New(slog.DiscardHandler)
+	go func() { done <- duty.Serve(t.Context(), office{s, always}, logger, d) }()
+	t.Cleanup(func() { check(t, <-done) })
+}
+
+// nodeInDHT opens a node whose bootstrapper is gone. Another node has its address.
+func nodeInDHT(t *testing.T, at *outsider) *core.IpfsNode {
+	_, gone := newKey(t)
+	return ipfstest.Open(t, filepath.Join(t.TempDir(), "ipfs"), func(c *kuboconfig.Config) error {
+		c.Bootstrap = []string{at.address().Addrs[0].String() + "/p2p/" + gone.Peer().String()}
+		return nil
+	})
+}
+
+// publishEveryWay publishes one name in each way, and returns the places of their records.
+func publishEveryWay(t *testing.T, s shared, n *Service) map[ipns.Name]string {
+	ctx, to := consensus.AsOperator(t.Context()), newPath(t, "content")
+	record := func(key keys.Key) []byte {
+		raw, err := sign(key.Private, to, 3, time.Now().Add(time.Hour), time.Minute)
+		check(t, err)
+		return raw
+	}
+	command := func(key keys.Key) error { return n.Node().Namesys.Publish(ctx, key.Private, to) }
+	unannounced := func(key keys.Key) error { // the peer dies after the commit
+		op, err := n.Next(ctx, key, newPath(t, "next"))
+		return errors.Join(err, records.Commit(ctx, s, op))
+	}
+	places := make(map[ipns.Name]string)
+	for _, way := range []struct {
+		place   string
+		publish func(keys.Key) error
+	}{
+		{published, command},
+		{published, unannounced},
+		{published, func(key keys.Key) error { return errors.Join(command(key), unannounced(key)) }},
+		{published, func(key keys.Key) error {
+			old, _ := ipns.UnmarshalRecord(record(key))
+			_, err := n.Adopt(ctx, key.Name, key.Private, old, false)
+			return err
+		}},
+		{stored, func(key keys.Key) error {
+			return n.Node().Routing.PutValue(ctx, string(key.Name.RoutingKey()), record(key))
+		}},
+	} {
+		key, err := keys.Generate(string(rune('a' + len(places))))
+		check(t, err)
+		check(t, errors.Join(records.Commit(ctx, s, s.keys.Add(key)), way.publish(key)))
+		places[key.Name] = way.place
+	}
+	return places
+}
+
+// Records are retried until an outside node has stored them, whichever peer has published them.
+func TestDeliveryAfterAnOutage(t *testing.T) {
+	s := newState(t)
+	ctx := consensus.AsOperator(t.Context())
+	outside := newOutsider(t)
+	leader, member := namesOn(t, s, nodeInDHT(t, outside)), newNames(t, s)
+	unpublished := func(what string, want int) {
+		t.Helper()
+		testkit.Eventually(t, patience, what, func() bool { return leader.Unpublished() == want })
+	}
+	node, other := leader.o.Node, member.o.Node
+	members, err := ipfs.Members(node)
+	check(t, err)
+	members.Admit(other.Identity, "")
+	check(t, node.PeerHost.Connect(ctx, peer.AddrInfo{ID: other.Identity,
+		Addrs: other.PeerHost.Addrs()}))
+	testkit.Eventually(t, patience, "the members know each other", func() bool {
+		return node.DHT.LAN.RoutingTable().Size() > 0 && other.DHT.LAN.RoutingTable().Size() > 0
+	})
+	places := publishEveryWay(t, s, member)
+	key, removed := newKey(t)
+	check(t, member.Node().Namesys.Publish(ctx, key, newPath(t, "removed")))
+	lead(t, s, leader)
+	unpublished("members are not the network", len(places)+1)
+	check(t, records.Commit(ctx, s, pinset.DelValueOp(RecordKey(removed))))
+	unpublished("a removed record does not count", len(places))
+
+	outside.refuses.Store(true)
+	check(t, node.PeerHost.Connect(ctx, outside.address()))
+	testkit.Eventually(t, patience, "each record is refused", func() bool {
+		return int(outside.refused.Load()) >= len(places)
+	})
+	unpublished("a refused record is not published", len(places))
+	outside.refuses.Store(false)
+	delivered := func() bool {
+		for name, place := range places {
+			if !has(t, leader, outside.dht.PeerID(), place, name) {
+				return false
+			}
+		}
+		return true
+	}
+	testkit.Eventually(t, patience, "the outside node has all records", delivered)
+	unpublished("all names are published", 0)
+	check(t, leader.republish(ctx))
+	testkit.Eventually(t, patience, "it has the renewed records", delivered)
+}
+
+// A cluster without a wider DHT has nothing to deliver. A record that has lost to that of another
+// publisher is not retried.
+func TestDeliveriesThatEnd(t *testing.T) {
+	s := newState(t)
+	ctx := consensus.AsOperator(t.Context())
+	n, outside := newNames(t, s), newOutsider(t)
+	key, name := newKey(t)
+	check(t, n.Node().Namesys.Publish(ctx, key, newPath(t, "here")))
+	if err := n.deliver(ctx); err != nil || n.Unpublished() != 0 || n.deliveries.byName != nil {
+		t.Errorf("a private cluster has %d unpublished names, %v", n.Unpublished(), err)
+	}
+	better, err := sign(key, newPath(t, "elsewhere"), 7, time.Now().Add(time.Hour), time.Minute)
+	check(t, err)
+	// It knows no other node, so it only stores the record.
+	_ = outside.dht.PutValue(ctx, string(name.RoutingKey()), better)
+	check(t, n.o.Node.PeerHost.Connect(ctx, outside.address()))
+	lead(t, s, n)
+	testkit.Eventually(t, patience, "the delivery ends", func() bool {
+		n.deliveries.mu.Lock()
+		defer n.deliveries.mu.Unlock()
+		d := n.deliveries.byName[name.String()]
+		return d != nil && d.done
+	})
+}
