@@ -217,3 +217,13 @@ type DNSRecord struct {
 	Type  string `json:"type"`
 	Value string `json:"value"`
 }
+
+// ExportedKey is the private key of an IPNS name, and the state of the name.
+type ExportedKey struct {
+	IPNS string `json:"ipns"`
+	// Key is the content of a file for `ipfs key import`, in its default format.
+	Key []byte `json:"key,omitempty"`
+	// Target and Sequence are those of the cluster's record. Target is empty if there is none.
+	Target   string `json:"target,omitempty"`
+	Sequence uint64 `json:"sequence"`
+}

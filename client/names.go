@@ -35,6 +35,12 @@ func (c *Client) NameBlocks(ctx context.Context, address string) (wire.NameBlock
 	return call[wire.NameBlocks](ctx, c, route("GET /names/{}/blocks", address))
 }
 
+// ExportKey returns the private key of a name, or the key with that name in `ipfs key list`. The
+// export cannot be revoked. It needs a credential of the owner or an administrator, and is audited.
+func (c *Client) ExportKey(ctx context.Context, address string) (wire.ExportedKey, error) {
+	return call[wire.ExportedKey](ctx, c, route("POST /names/{}/export", address))
+}
+
 // RemoveName deletes a published name and its versions.
 func (c *Client) RemoveName(ctx context.Context, address string) error {
 	return c.do(ctx, route("DELETE /names/{}", address))

@@ -395,6 +395,32 @@ paths:
         "403": { $ref: "#/components/responses/Error" }
         "409": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
+  /names/{name}/export:
+    post:
+      operationId: exportKey
+      summary: Return the private key of a name. That cannot be revoked.
+      description: >-
+        Needs a credential of the owner or an administrator, even in a trusted network. Only
+        administrators get `self`. The audit entry is committed before the response, which no cache may keep.
+      parameters:
+        - { name: name, in: path, required: true, description: A published name or a key of `ipfs key list`., schema: { type: string } }
+      responses:
+        "200":
+          description: The key, and the state of its name.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [ipns, key, sequence]
+                additionalProperties: false
+                properties:
+                  ipns: { type: string }
+                  key: { type: string, format: byte, description: The content of a file for `ipfs key import`. }
+                  target: { type: string, description: The path in the cluster's IPNS record. Missing if there is no record. }
+                  sequence: { type: integer, description: The sequence number of that record. }
+        "403": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
   /names/{name}/domains:
     get:
       operationId: nameDomains

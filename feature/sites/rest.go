@@ -19,6 +19,7 @@ func (s *Sites) routes() []access.Route {
 	write := access.Row{Needs: access.Add | access.Pin, On: "names", Does: access.Looks, Audited: true}
 	walk := access.Row{Needs: access.Read, On: "names", Does: access.Looks}
 	try := access.Row{Needs: access.Add | access.Pin, On: "names", Does: access.Looks}
+	export := access.Row{Needs: access.Add | access.Pin, On: "one's own keys", Audited: true}
 	return []access.Route{
 		{Pattern: "GET /names", Row: read, Handle: rest.Returns(s.serveList)},
 		{Pattern: "GET /names/{name}", Row: read, Handle: rest.Returns(s.serveName)},
@@ -28,6 +29,7 @@ func (s *Sites) routes() []access.Route {
 		{Pattern: "GET /history/names", Row: read, Handle: rest.Returns(s.serveHistory)},
 		{Pattern: "POST /names/{name}", Row: write, Handle: rest.Returns(s.serveChange)},
 		{Pattern: "POST /names/{name}/check", Row: try, Handle: rest.Returns(s.serveCheck)},
+		{Pattern: "POST /names/{name}/export", Row: export, Handle: s.serveExport},
 		{Pattern: "DELETE /names/{name}", Row: write, Handle: rest.NoContent(s.serveRemove)},
 	}
 }

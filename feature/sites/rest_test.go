@@ -3,10 +3,14 @@ package sites_test
 import (
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -77,5 +81,29 @@ func TestGatewayAnswersDomainChecks(t *testing.T) {
 		if answers != (got.Body.String() == n.IPNS) || answers == (got.Code == http.StatusNotFound) {
 			t.Errorf("%s: %d %s", url, got.Code, got.Body)
 		}
+	}
+}
+
+// The audit log has an export when its response is complete. No cache may keep that response.
+func TestExportIsAudited(t *testing.T) {
+	t.Parallel()
+	p := startPublisher(t)
+	p.change(p.alice, "site", wire.NameRequest{Cid: p.content("a")})
+	routes := p.sites.Feature().Routes
+	route := routes[slices.IndexFunc(routes,
+		func(r access.Route) bool { return r.Pattern == "POST /names/{name}/export" })]
+	ctx := access.WithCaller(p.alice, accounts.Identity{Kind: accounts.KindToken})
+	r := httptest.NewRequestWithContext(consensus.WithAction(ctx, new(consensus.Action)),
+		http.MethodPost, "/", nil)
+	r.SetPathValue("name", "site")
+	got := httptest.NewRecorder()
+	p.check(route.Handle(got, r))
+	if caching := got.Header().Get("Cache-Control"); caching != "no-store" {
+		t.Errorf("the key may be cached: %q", caching)
+	}
+	entries, err := p.Audit().Entries(p.admin, wire.AuditQuery{Limit: 1, NoPins: true})
+	if err != nil || len(entries) != 1 ||
+		!strings.HasPrefix(entries[0].Detail, "export the key site") {
+		t.Errorf("the audit log ends with %+v, %v", entries, err)
 	}
 }

@@ -107,6 +107,7 @@ func TestOpenAPI(t *testing.T) {
 		{"certificates", http.MethodGet, "/certificates", "", 200},
 		{"renewCertificate", http.MethodPost, "/certificates/www.example.org/renew", "", 409},
 		{"renewCertificate", http.MethodPost, "/certificates/no_host/renew", "", 400},
+		{"exportKey", http.MethodPost, "/names/prices/export", "", 403},
 		{"removeName", http.MethodDelete, "/names/prices", "", 204},
 		{"removeName", http.MethodDelete, "/names/prices", "", 404},
 		{"announcements", http.MethodGet, "/pins/" + InlineCID("described") + "/announcements", "", 200},
@@ -222,6 +223,8 @@ func accessExamples(t *testing.T, c *Cluster) []example {
 		`{"password": "short"}`
 	return []example{
 		{"self", http.MethodGet, "/access/self", "", 200},
+		{"changeName", http.MethodPost, "/names/mine", `{"cid":"` + InlineCID("mine") + `"}`, 200},
+		{"exportKey", http.MethodPost, "/names/mine/export", "", 200},
 		{"directory", http.MethodGet, "/access/directory", "", 200},
 		{"makeToken", http.MethodPost, "/access/tokens",
 			`{"name": "ci", "scopes": ["read"], "max_pins": 1, "max_bytes": 1}`, 201},

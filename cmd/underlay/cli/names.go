@@ -23,7 +23,8 @@ func namesCommand(g *globals) *cobra.Command {
 			"also be one of its host names, or its IPNS name.",
 	}, namesLogCommand(g), namesRollbackCommand(g), namesRenameCommand(g), namesSetCommand(g),
 		namesCheckCommand(g), namesShareCommand(g), namesUnshareCommand(g), namesGiveCommand(g),
-		namesHistoryCommand(g), namesDownCommand(g), namesUpCommand(g), namesRemoveCommand(g))
+		namesHistoryCommand(g), namesDownCommand(g), namesUpCommand(g), namesRemoveCommand(g),
+		namesExportCommand(g))
 	for _, takesName := range cmd.Commands() {
 		takesName.ValidArgsFunction = g.completing(offerNames)
 	}

@@ -134,6 +134,17 @@ func (n *Service) Target(ctx context.Context,
 	return to, value.Revision, nil
 }
 
+// Latest returns the target and the sequence number of the latest record of a name, from this
+// peer's applied state. The target is empty if there is no record.
+func (n *Service) Latest(ctx context.Context,
+	name ipns.Name) (to string, sequence uint64, _ error) {
+	raw, _, err := n.latestRecord(ctx, name)
+	if raw == nil {
+		return "", 0, err
+	}
+	return targetOf(raw), sequenceOf(raw), nil
+}
+
 // latestRecord returns the record that the next one of a name must outrank, or nil, and the
 // revision of the cluster's own record.
 func (n *Service) latestRecord(ctx context.Context, name ipns.Name) ([]byte, uint64, error) {

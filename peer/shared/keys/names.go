@@ -74,6 +74,11 @@ func (k Key) LocalName(ctx context.Context) string {
 	return strings.TrimPrefix(k.Called, prefixOf(consensus.OwnerOf(ctx).Name))
 }
 
+// IsSelf reports whether the key is called self, by the cluster or by a tenant.
+func (k Key) IsSelf() bool {
+	return k.Called == selfName || strings.HasSuffix(k.Called, "/"+selfName)
+}
+
 // All returns the keys of all accounts.
 func (k *Keys) All(ctx context.Context) (map[ipns.Name]Key, error) {
 	var faults []error
