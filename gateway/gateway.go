@@ -49,6 +49,8 @@ type Options struct {
 	// Hosts define the content of each host name, in addition to the node's Gateway.PublicGateways.
 	// Names are in lower case and without ports. See gatewayconf.OtherHosts for wildcards.
 	Hosts map[string]Host
+	// PublicHost is the host name in the links to this gateway, in lower case; may be empty.
+	PublicHost string
 	// RootRedirect is the target of the path /; empty: the node's Gateway.RootRedirect.
 	RootRedirect string
 	// CodecConversion converts data into the requested codec, like the node's

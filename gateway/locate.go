@@ -47,6 +47,7 @@ type locator struct {
 	others    http.Handler                 // for requests that are not for content
 	websites  *lru.Cache[string, struct{}] // the hosts that had a DNSLink at their last lookup
 	routes    *routes
+	public    string // see Options.PublicHost
 }
 
 // knownWebsites is the number of hosts with a DNSLink that a gateway remembers.
@@ -58,7 +59,8 @@ func newLocator(o Options, backend boxo.IPFSBackend, hosts hostRules, others htt
 		_, listed := o.Hosts[host]
 		return !listed && o.Sites.Reserves(host)
 	}
-	return locator{backend, hosts, o.Sites.At, isSite, others, websites, newRoutes(o.Sites)}
+	return locator{backend, hosts, o.Sites.At, isSite, others, websites, newRoutes(o.Sites),
+		o.PublicHost}
 }
 
 type originKey struct{}
@@ -234,7 +236,7 @@ func (l locator) GetDNSLinkRecord(ctx context.Context, host string) (path.Path, 
 	if err != nil {
 		return nil, err // locate has refused the request, unless the host is reserved
 	}
-	if published && l.isReserved(host) {
+	if published && l.isReserved(host) || !published && l.hasNoDNSLink(host) {
 		return nil, namesys.ErrMissingDNSLinkRecord
 	}
 	p, err := l.IPFSBackend.GetDNSLinkRecord(ctx, host)

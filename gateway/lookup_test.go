@@ -9,6 +9,8 @@ import (
 	"github.com/ipfs/boxo/namesys"
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/kubo/config"
+
+	"github.com/underlay/underlay/internal/gatewayconf"
 )
 
 // unsteadyDNS has a DNSLink for all names, unless it has an error.
@@ -56,4 +58,62 @@ func TestUnreadableName(t *testing.T) {
 		s.expect(t, at, "503 Service", "no-store")
 	}
 	s.expect(t, "127.0.0.1/ipfs/"+id+"/", "<home>")
+}
+
+// hangingDNS resolves the shop's name. Lookups of other names are counted, and end as those of a
+// resolver that never answers.
+type hangingDNS struct {
+	*shop
+	asked atomic.Int32
+}
+
+func (d *hangingDNS) Resolve(ctx context.Context, p path.Path,
+	_ ...namesys.ResolveOption) (namesys.Result, error) {
+	if _, ours, _ := d.At(ctx, p.Segments()[1]); ours {
+		return d.shop.Resolve(ctx, p)
+	}
+	d.asked.Add(1)
+	return namesys.Result{}, &net.DNSError{Err: "i/o timeout", IsTimeout: true}
+}
+
+// The cluster's own hosts do not wait for DNS.
+func TestOwnHostsNeedNoLookup(t *testing.T) {
+	s := newShop(t)
+	id := s.publish(t, folder(map[string]string{"index.html": "<home>"}), version{})
+	dns, content := &hangingDNS{shop: s}, "/ipfs/"+id+"/"
+	g := start(t, Options{Node: s.node, Sites: s, PublicHost: "public.test",
+		NamesOver: func(namesys.NameSystem) namesys.NameSystem { return dns },
+		Hosts: map[string]Host{"files.test": {Kind: gatewayconf.Deserialised},
+			"dweb.test":           {Kind: gatewayconf.Subdomain},
+			"*.linked.sites.test": {Kind: gatewayconf.Website}}})
+	for _, c := range []struct {
+		address, want string
+		looksUp       bool
+	}{
+		{"public.test" + content, "<home>", false},
+		{"Public.test.:8080" + content, "<home>", false},
+		{"public.test/ipns/my-shop/", "<home>", false},
+		{"public.test/", "200 OK", false},
+		{"files.test" + content, "<home>", false},
+		{"dweb.test" + content, "301 Moved", false},
+		{id + ".ipfs.dweb.test/", "<home>", false},
+		{"my-shop.ipns.dweb.test/", "<home>", false},
+		{"shop.test/", "<home>", false},
+		{"www.shop.test/", "301 Moved", false},
+		{"unused.sites.test/", "404 Not", false},
+		{"192.0.2.1" + content, "<home>", false},
+		{"[::1]:8080" + content, "<home>", false},
+		{"localhost/nothing", "404 Not", false},
+		{id + ".ipfs.localhost/", "<home>", false},
+		{"peer-1:8080" + content, "<home>", false},
+		// These may have a website.
+		{"files.test/", "200 OK", true},
+		{"docs.linked.sites.test/", "404 Not", true},
+		{"balancer.test" + content, "<home>", true},
+	} {
+		g.expect(t, c.address, c.want)
+		if asked := dns.asked.Swap(0); asked > 0 != c.looksUp {
+			t.Errorf("%s: %d lookups", c.address, asked)
+		}
+	}
 }

@@ -216,6 +216,7 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	o.Metrics = d.meter.Registry
 	o.BoxoMetrics = d.meter.Boxo
 	o.Hosts = g.Hosts
+	o.PublicHost = g.PublicURL.Host()
 	o.ForBlocks = blocks.ForVisitor
 	return o
 }

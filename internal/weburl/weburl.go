@@ -47,6 +47,16 @@ func (u URL) Bare() string {
 		RawPath: parsed.RawPath}).String()
 }
 
+// Host returns the host name in lower case, without a port or a trailing dot. It is empty if the
+// URL is invalid.
+func (u URL) Host() string {
+	parsed, err := url.Parse(u.Bare())
+	if err != nil {
+		return ""
+	}
+	return strings.TrimSuffix(strings.ToLower(parsed.Hostname()), ".")
+}
+
 // Format prints the URL without credentials for every verb.
 func (u URL) Format(f fmt.State, verb rune) {
 	_, _ = fmt.Fprintf(f, fmt.FormatString(f, verb), u.String())

@@ -57,6 +57,7 @@ type Service struct {
 	decoded  *lru.Cache[string, records.Record[keys.Site]]
 
 	deliveries deliveries
+	links      dnsLinks
 
 	ctx        context.Context // ends with Close
 	end        context.CancelFunc
@@ -73,6 +74,11 @@ func New(o Options) (*Service, error) {
 	n := &Service{o: o, node: ipfs.CopyNode(o.Node), period: republisher.DefaultRebroadcastInterval,
 		lifetime: republisher.DefaultRecordLifetime}
 	n.decoded, err = lru.New[string, records.Record[keys.Site]](decodedNames)
+	if err != nil {
+		return nil, err
+	}
+	n.links.running = make(map[string]*dnsLookup)
+	n.links.results, err = lru.New[string, dnsResult](knownDomains)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +110,7 @@ func override(d *time.Duration, setting, text string) error {
 	return nil
 }
 
-// Close cancels the running announcements.
+// Close cancels the running announcements and lookups.
 func (n *Service) Close() error {
 	n.end()
 	n.background.Close()
@@ -125,7 +131,8 @@ func (n *Service) PublicNode() *core.IpfsNode {
 }
 
 // Over returns a name system for visitors. It resolves the cluster's names under the lease, and
-// without a leader as this peer last knew them. It resolves other names with wider.
+// without a leader as this peer last knew them. It resolves other names with wider, and DNSLinks
+// as this peer last knew them while DNS fails.
 func (n *Service) Over(wider namesys.NameSystem) namesys.NameSystem {
 	return &system{Service: n, wider: wider, public: true}
 }

@@ -105,8 +105,11 @@ func shorterTTL(a, b time.Duration) time.Duration {
 // namesys.ErrResolveRecursion.
 func (s *system) step(ctx context.Context, p path.Path,
 	o namesys.ResolveOptions) <-chan namesys.AsyncResult {
-	found, ours := s.ours(ctx, p)
-	if !ours {
+	found, done := s.ours(ctx, p)
+	if !done && s.public && isDomain(p) {
+		found, done = s.dnsLink(ctx, p)
+	}
+	if !done {
 		return s.wider.ResolveAsync(ctx, p, namesys.ResolveWithDepth(1),
 			namesys.ResolveWithDhtRecordCount(o.DhtRecordCount),
 			namesys.ResolveWithDhtTimeout(o.DhtTimeout))
