@@ -104,7 +104,7 @@ func (c *Connector) Resolve(ctx context.Context, path string) (api.Cid, error) {
 
 // Addrs lists the addresses of a node, each with its ID at the end.
 func Addrs(node *core.IpfsNode) []api.Multiaddr {
-	return FullAddrs(node.Identity, node.PeerHost.Addrs())
+	return FullAddrs(node.Identity, OwnAddrs(node))
 }
 
 // FullAddrs returns a peer's addresses, each with its ID at the end.

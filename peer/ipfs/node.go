@@ -83,7 +83,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 		Online:    true,
 		Permanent: true,
 		Routing:   routing,
-		Host:      withCoalescedTLS(libp2p.DefaultHostOption),
+		Host:      withCoalescedTLS(r.(nodeRepo).gateway.host),
 		ExtraOpts: map[string]bool{
 			"pubsub": conf.Pubsub.Enabled.WithDefault(false),
 			"ipnsps": conf.Ipns.UsePubsub.WithDefault(false),

@@ -34,6 +34,7 @@ type nodeRepo struct {
 	calls  *syncs.Gate    // of kubo's datastore, see gatedStore
 
 	announcing    *announcing
+	gateway       *gatewayAddr
 	hideBootstrap *atomic.Bool // hides the bootstrappers, see Config
 }
 
@@ -48,7 +49,7 @@ func newNodeRepo(r repo.Repo, pins datastore.Batching, store *blocks.Store,
 			{Prefix: datastore.NewKey("/"), Datastore: all},
 		})
 	}
-	return nodeRepo{r, pins, store, all, calls, newAnnouncing(), new(atomic.Bool)}
+	return nodeRepo{r, pins, store, all, calls, newAnnouncing(), new(gatewayAddr), new(atomic.Bool)}
 }
 
 // Config implements repo.Repo. It hides the bootstrappers during the last phase of startup.
@@ -96,6 +97,7 @@ func (r nodeRepo) Datastore() repo.Datastore {
 func replaceParts(info core.FXNodeInfo) ([]fx.Option, error) {
 	return append(info.FXOptions,
 		fx.Provide(func(r repo.Repo) nodeRepo { return r.(nodeRepo) }, dialOptions),
+		fx.Decorate(replaceDiscovery),
 		fx.Decorate(replacePinner, replaceBlocks, replaceLocks, replaceExchange, replaceAnnounced)), nil
 }
 

@@ -152,16 +152,24 @@ func (m *members) usable(ctx context.Context, preferred *link) []*link {
 	return out
 }
 
-// toEdge reports whether a link leads to an edge.
-func (m *members) toEdge(l *link) bool {
+// nodeOf returns the node of a link's member, or "" if that was expelled.
+func (m *members) nodeOf(l *link) peer.ID {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for node, other := range m.known {
 		if l.member == node || l.member == other.id {
-			return m.edges[node]
+			return node
 		}
 	}
-	return false
+	return ""
+}
+
+// toEdge reports whether a link leads to an edge.
+func (m *members) toEdge(l *link) bool {
+	node := m.nodeOf(l)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.edges[node]
 }
 
 // slow reports whether a member has become too slow since a time, or has only just done so and is

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/path"
 
 	"github.com/underlay/underlay/consensus"
@@ -22,6 +23,16 @@ func (n *Service) forVisitor(ctx context.Context) (context.Context, error) {
 			fmt.Errorf("read record of a name: %w", err))
 	}
 	return consensus.WithStale(ctx), nil
+}
+
+// OwnRecord returns the valid record that the cluster has published for a name, or nil. It is for
+// visitors, and never asks the network.
+func (n *Service) OwnRecord(ctx context.Context, name ipns.Name) ([]byte, error) {
+	rec, ours, err := n.readingRouter().find(ctx, name)
+	if !ours {
+		return nil, err
+	}
+	return rec, nil
 }
 
 // IsDirect reports whether the cluster's own record leads from an address straight to a CID, in

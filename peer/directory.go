@@ -1,0 +1,90 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+	"github.com/ipfs/boxo/ipns"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
+	manet "github.com/multiformats/go-multiaddr/net"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/ipfs"
+)
+
+// AnnounceGateway makes a public node announce the gateway's address too; nil: none.
+func (p *Peer) AnnounceGateway(addr ma.Multiaddr) { ipfs.AnnounceGateway(p.node, addr) }
+
+// Directory tells strangers where the cluster's content is. It never asks the public network, and
+// needs no leader.
+type Directory struct{ p *Peer }
+
+// Directory returns the cluster's directory. It belongs to the peer.
+func (p *Peer) Directory() Directory { return Directory{p} }
+
+// Holders returns the nodes of the living members that have a block. A private object has none.
+// Its inner blocks cannot be told from public ones, but only its root reveals their CIDs.
+func (d Directory) Holders(ctx context.Context, c cid.Cid) ([]peer.ID, error) {
+	members, err := ipfs.Members(d.p.node)
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := members.Holders(ctx, c) // first, so that private takes as long as unknown
+	if err != nil {
+		return nil, err
+	}
+	if private, err := d.isPrivate(ctx, c); private || err != nil {
+		return nil, err
+	}
+	return nodes, nil
+}
+
+// isPrivate reports whether a block has claims, and all are private. Blocks are stored by their
+// hash, so it looks at the CIDs that a private object with that hash can have.
+func (d Directory) isPrivate(ctx context.Context, c cid.Cid) (bool, error) {
+	var claims []pinset.Claim
+	for _, codec := range []uint64{cid.Raw, cid.DagProtobuf} {
+		entry, err := d.p.consensus.Local().Entry(ctx, api.NewCid(cid.NewCidV1(codec, c.Hash())))
+		if err != nil && !errors.Is(err, state.ErrNotFound) {
+			return false, fmt.Errorf("read the claims on %s: %w", c, err)
+		}
+		claims = append(claims, entry.Claims...)
+	}
+	isPublic := func(c pinset.Claim) bool { return !consensus.IsPrivate(c) }
+	return len(claims) > 0 && !slices.ContainsFunc(claims, isPublic), nil
+}
+
+// Addrs returns the public addresses of a living member's node. Other nodes have none, and so have
+// all nodes of a cluster outside the public network.
+func (d Directory) Addrs(ctx context.Context, node peer.ID) (addrs []ma.Multiaddr) {
+	p := d.p
+	if !p.opts.Public {
+		return nil
+	}
+	if node == p.node.Identity {
+		return ma.FilterAddrs(ipfs.OwnAddrs(p.node), manet.IsPublicAddr)
+	}
+	ids, _ := p.consensus.Peers(ctx) // none outside a cluster
+	for _, id := range ids {
+		if known := p.members.LastKnown(ctx, id); known.IPFS == node && p.members.Alive(id) {
+			for _, full := range known.IPFSAddresses {
+				if addr, _ := peer.SplitAddr(full.Value()); manet.IsPublicAddr(addr) {
+					addrs = append(addrs, addr)
+				}
+			}
+		}
+	}
+	return addrs
+}
+
+// Record returns the record that the cluster has published for a name, or nil.
+func (d Directory) Record(ctx context.Context, name ipns.Name) ([]byte, error) {
+	return d.p.ipns.OwnRecord(ctx, name)
+}
