@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"time"
 
+	kuboconfig "github.com/ipfs/kubo/config"
+
 	"github.com/underlay/underlay/internal/gatewayconf"
 	"github.com/underlay/underlay/internal/weburl"
 )
@@ -43,13 +45,14 @@ type Gateway struct {
 	Hosts            map[string]Host
 	RootRedirect     string
 	CodecConversion  bool
-	RoutingAPI       bool
+	RoutingAPI       kuboconfig.Flag // true, false or unset
 	TrustedProxies   []string
 	TrustedHeaders   []string
 	UnlimitedClients []string
 	gatewayconf.Limits
 	PinnedOnly       bool
 	PublicURL        weburl.URL
+	Announce         bool
 	SitesDomain      string
 	DNSServer        string
 	TLSListen        string

@@ -142,7 +142,7 @@ func (c Config) Export() ([]byte, error) {
 
 // unredacted returns the value in a type that prints its secrets.
 func (s Setting) unredacted() any {
-	switch v := s.value().Interface().(type) {
+	switch v := s.written().(type) {
 	case Secret, weburl.URL:
 		return s.value().String()
 	case []weburl.URL:

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/spf13/pflag"
 
 	"github.com/underlay/underlay/internal/weburl"
@@ -19,7 +20,7 @@ func BindFlags(fs *pflag.FlagSet) {
 		switch s.field.(type) {
 		case *time.Duration:
 			v.kind = "duration"
-		case *bool:
+		case *bool, *kuboconfig.Flag:
 			v.kind = "bool"
 		case *int:
 			v.kind = "int"

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	kuboconfig "github.com/ipfs/kubo/config"
+
 	"github.com/underlay/underlay/test/docs"
 )
 
@@ -64,6 +66,8 @@ func kindOfSetting(s Setting) string {
 		return "duration"
 	case *KuboSettings:
 		return "object"
+	case *kuboconfig.Flag:
+		return "true, false or empty"
 	case *Secret:
 		return "secret"
 	}

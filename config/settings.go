@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"strings"
 
+	kuboconfig "github.com/ipfs/kubo/config"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -161,5 +162,17 @@ func appendPair(into *yaml.Node, key, comment string, value *yaml.Node) {
 // node renders the field's value.
 func (s Setting) node() (*yaml.Node, error) {
 	n := new(yaml.Node)
-	return n, n.Encode(s.value().Interface())
+	return n, n.Encode(s.written())
+}
+
+// written returns the field's value in the type that a file has for it.
+func (s Setting) written() any {
+	flag, ok := s.field.(*kuboconfig.Flag)
+	switch {
+	case !ok:
+		return s.value().Interface()
+	case *flag == kuboconfig.Default:
+		return ""
+	}
+	return *flag == kuboconfig.True
 }

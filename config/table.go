@@ -39,8 +39,9 @@ func (g *Gateway) addressRows() []Setting {
 			"Redirect of the path /, to a path or URL; empty: a page about the gateway."),
 		live(&g.CodecConversion, "gateway.codec_conversion", "false", nil,
 			"Convert data into the requested codec, such as UnixFS into dag-json."),
-		live(&g.RoutingAPI, "gateway.routing_api", "false", nil,
-			"Serve the delegated routing API to everybody, under /routing/v1."),
+		live(&g.RoutingAPI, "gateway.routing_api", "", nil,
+			"The routing API under /routing/v1. true: it searches the network for everybody; false: off; "+
+				"empty: it knows only the cluster's content and names."),
 	}
 }
 
@@ -105,6 +106,8 @@ func (g *Gateway) contentRows() []Setting {
 		fixed(&g.PublicURL, "gateway.public_url", "", optional(urlProblem),
 			"URL of the gateway for links; empty: the first host of gateway.hosts, else the peer's host "+
 				"with the gateway's port."),
+		live(&g.Announce, "gateway.announce", "true", nil,
+			"Name an https:// gateway.public_url to other nodes as a provider of the cluster's content."),
 		fixed(&g.SitesDomain, "gateway.sites_domain", "", optional(sitesDomainProblem),
 			"Domain whose subdomains lead to published names: with sites.example.org, price-list has "+
 				"price-list.sites.example.org; empty: none."),

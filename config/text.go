@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	kuboconfig "github.com/ipfs/kubo/config"
+
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/weburl"
 )
@@ -29,6 +31,8 @@ func (s Setting) setText(text string) (problem string) {
 			return "must be true or false"
 		}
 		*p = b
+	case *kuboconfig.Flag:
+		return setOptional(p, strings.TrimSpace(text))
 	case *int:
 		n, err := strconv.Atoi(strings.TrimSpace(text))
 		if err != nil && s.isSize() {
@@ -63,6 +67,21 @@ func (s Setting) setText(text string) (problem string) {
 			return "cannot be given as text"
 		}
 		s.value().SetString(text)
+	}
+	return ""
+}
+
+// setOptional is setText for a boolean that is unset if its text is empty.
+func setOptional(p *kuboconfig.Flag, text string) (problem string) {
+	switch b, err := strconv.ParseBool(text); {
+	case text == "":
+		*p = kuboconfig.Default
+	case err != nil:
+		return "must be true, false or empty"
+	case b:
+		*p = kuboconfig.True
+	default:
+		*p = kuboconfig.False
 	}
 	return ""
 }

@@ -144,7 +144,7 @@ func TestBadRequests(t *testing.T) {
 		{"metrics", "GET", "/debug/metrics/prometheus", 404},
 		{"profiles", "GET", "/debug/pprof/", 404},
 		{"plain metrics", "GET", "/metrics", 404},
-		{"routing API", "GET", "/routing/v1/providers/" + absent, 404},
+		{"routing API", "PUT", "/routing/v1/providers/", 501},
 		{"version page", "GET", "/version", 404},
 		{"web user interface", "GET", "/webui", 404},
 		{"cluster API", "GET", "/pins", 404},

@@ -10,5 +10,5 @@
 // Content need not be pinned here, and the state of the cluster does not matter. Missing blocks
 // come through the node's exchange, and immutable content stays available without a quorum.
 //
-// Start reading at New, and at newHandler for the steps of a request.
+// Start reading at New, and at newSetup for the steps of a request.
 package gateway

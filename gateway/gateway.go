@@ -14,7 +14,9 @@ import (
 
 	"github.com/ipfs/boxo/exchange"
 	"github.com/ipfs/boxo/namesys"
+	"github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
+	ma "github.com/multiformats/go-multiaddr"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/underlay/underlay/gateway/hot"
@@ -56,8 +58,12 @@ type Options struct {
 	// CodecConversion converts data into the requested codec, like the node's
 	// Gateway.AllowCodecConversion.
 	CodecConversion bool
-	// RoutingAPI serves /routing/v1, like the node's Gateway.ExposeRoutingAPI.
-	RoutingAPI bool
+	// RoutingAPI is like the node's Gateway.ExposeRoutingAPI. If either is true, /routing/v1 searches
+	// the network. If both are unset, it answers from Directory.
+	RoutingAPI config.Flag
+	Directory  Directory
+	// ProviderURL is the URL at which other nodes may fetch blocks; empty: none. See Gateway.Provider.
+	ProviderURL string
 	// Held fetches blocks that other members of the cluster hold, and no others. These blocks count as
 	// cached.
 	Held exchange.Interface
@@ -112,8 +118,9 @@ type Gateway struct {
 // setup is the part of a gateway that Replace replaces.
 type setup struct {
 	Options
-	handler http.Handler
-	cache   *hot.Cache // nil before Open
+	handler  http.Handler
+	cache    *hot.Cache // nil before Open
+	provider provider
 }
 
 // New returns a gateway on the listener l, which it owns from then on. It serves nothing before
@@ -125,7 +132,7 @@ func New(l net.Listener, o Options) *Gateway {
 	g.ready.peer = peerstate.OrReady(o.State)
 	g.stopping, g.stop = context.WithCancel(context.Background())
 	starting := through(http.HandlerFunc(notYet), keepPrivate, headers(nil), g.ready.answer)
-	g.now.Store(&setup{o, starting, nil})
+	g.now.Store(&setup{Options: o, handler: starting})
 	g.serving = httpserver.Options{
 		Name: "gateway",
 		Handler: o.Observe(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -168,12 +175,16 @@ func (g *Gateway) Replace(o Options) (use func(), err error) {
 	if o.Node == nil {
 		return nil, errors.New("open gateway: no node given")
 	}
-	handler, cache, err := g.newHandler(o)
+	next, err := g.newSetup(o)
 	if err != nil {
 		return nil, fmt.Errorf("prepare gateway on %s: %w", g.Addr(), err)
 	}
-	return func() { g.now.Store(&setup{o, handler, cache}) }, nil
+	return func() { g.now.Store(next) }, nil
 }
+
+// Provider returns the address at which other nodes can fetch the cluster's blocks from this
+// gateway, or nil if the options in effect allow none.
+func (g *Gateway) Provider() ma.Multiaddr { return g.now.Load().provider.addr }
 
 // Secure returns a server that serves the gateway over TLS. It owns l, and counts its connections
 // separately. The caller runs its Serve as long as the gateway's.

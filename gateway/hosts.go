@@ -55,7 +55,7 @@ func newHostRules(gw config.Gateway, hosts map[string]Host) hostRules {
 	// kubo leaves DeserializedResponses unset here, so "localhost" serves only raw blocks on port 80,
 	// although all other ports serve pages. Here all ports follow the general setting.
 	rules.named = map[string]*boxo.PublicGateway{"localhost": {
-		Paths:                 []string{"/ipfs/", "/ipns/", "/p2p/"},
+		Paths:                 []string{"/ipfs/", "/ipns/", "/p2p/", routingPath},
 		UseSubdomains:         true,
 		DeserializedResponses: rules.deserialise,
 	}}
@@ -96,6 +96,14 @@ func (h hostRules) of(host string) (*boxo.PublicGateway, bool) {
 	_, parent, _ := strings.Cut(name, ".")
 	rule, ok := h.named["*."+parent]
 	return rule, ok
+}
+
+// serves reports whether a host has one of gatewayconf.Paths.
+func (h hostRules) serves(host, path string) bool {
+	if rule, named := h.of(host); named {
+		return hasPath(rule, path)
+	}
+	return h.others
 }
 
 // servesFiles reports whether a request's path is always the content path of a file on its host.

@@ -42,6 +42,7 @@ type Sites interface {
 type locator struct {
 	boxo.IPFSBackend
 	hosts     hostRules
+	provider  provider
 	published func(ctx context.Context, address string) (Name, bool, error)
 	isSite    func(host string) bool
 	others    http.Handler                 // for requests that are not for content
@@ -53,13 +54,14 @@ type locator struct {
 // knownWebsites is the number of hosts with a DNSLink that a gateway remembers.
 const knownWebsites = 10_000
 
-func newLocator(o Options, backend boxo.IPFSBackend, hosts hostRules, others http.Handler) locator {
+func newLocator(o Options, backend boxo.IPFSBackend, hosts hostRules, p provider,
+	others http.Handler) locator {
 	websites, _ := lru.New[string, struct{}](knownWebsites) // fails only if the size is 0
 	isSite := func(host string) bool {
 		_, listed := o.Hosts[host]
 		return !listed && o.Sites.Reserves(host)
 	}
-	return locator{backend, hosts, o.Sites.At, isSite, others, websites, newRoutes(o.Sites),
+	return locator{backend, hosts, p, o.Sites.At, isSite, others, websites, newRoutes(o.Sites),
 		o.PublicHost}
 }
 
@@ -128,10 +130,13 @@ func (l locator) locate(next http.Handler) http.Handler {
 		ctx := r.Context()
 		origin := content.Origin{Own: r.Host}
 		served := true
-		if address != "" {
+		switch {
+		case address != "":
 			ctx = context.WithValue(ctx, boxo.OriginalPathKey, r.URL.Path)
 			r.URL.Path = "/ipns/" + address + r.URL.Path
-		} else {
+		case l.provider.serves(r): // nodes follow no redirect, and a block needs no subdomain
+			origin = content.Origin{Trustless: true, HeldOnly: isFromNode(r)}
+		default:
 			t := &translation{ResponseWriter: w, query: r.URL.RawQuery}
 			r.URL.RawQuery = ""
 			byBoxo.ServeHTTP(t, r)

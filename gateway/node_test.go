@@ -119,6 +119,9 @@ func complete(o Options) Options {
 	if o.Sites == nil {
 		o.Sites = noSites{}
 	}
+	if o.Directory == nil {
+		o.Directory = directory{}
+	}
 	if o.Removals == nil {
 		o.Removals = func() uint64 { return 0 }
 	}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ipfs/kubo/config"
+
 	"github.com/underlay/underlay/internal/gatewayconf"
 	"github.com/underlay/underlay/test/gatewayspec"
 )
@@ -19,9 +21,9 @@ func TestOwnSettings(t *testing.T) {
 	name, record := f.Name()
 	known := map[string]Host{"known.test": noSite(gatewayconf.Deserialised),
 		"paths.test": noSite(gatewayconf.Deserialised, "/ipfs")}
-	plain := start(t, Options{Node: node, Hosts: known})
+	plain := start(t, Options{Node: node, Hosts: known, RoutingAPI: config.False})
 	full := start(t, Options{Node: node, Hosts: known, RootRedirect: "/ipfs/" + f.Site() + "/",
-		CodecConversion: true, RoutingAPI: true})
+		CodecConversion: true, RoutingAPI: config.True})
 	for _, c := range []struct {
 		what, host, path string
 		without, with    int

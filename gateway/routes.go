@@ -10,7 +10,6 @@ import (
 
 	"github.com/underlay/underlay/gateway/content"
 	"github.com/underlay/underlay/gateway/forwarded"
-	"github.com/underlay/underlay/gateway/hot"
 )
 
 // step is one layer between a request and the content. It handles the request or passes it on.
@@ -25,32 +24,34 @@ func through(last http.Handler, steps ...step) http.Handler {
 	return last
 }
 
-// newHandler returns the handler for all public requests, and the cache that it uses.
-func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
+// newSetup returns the handler for all public requests, and the parts that it uses.
+func (g *Gateway) newSetup(o Options) (*setup, error) {
 	cfg, err := o.Node.Repo.Config()
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the node's settings: %w", err)
+		return nil, fmt.Errorf("read the node's settings: %w", err)
 	}
 	o.Limits = withNodeSettings(o.Limits, cfg.Gateway)
 	c, err := g.contentOptions(o, cfg)
 	if err != nil {
-		return nil, nil, err
-	}
-	others, err := otherPaths(o, cfg, c.Pages)
-	if err != nil {
-		return nil, nil, err
-	}
-	hosts := newHostRules(cfg.Gateway, o.Hosts)
-	names := newLocator(o, c.Backend, hosts, others)
-	files, err := content.New(c)
-	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	limit := g.limits(o)
+	hosts := newHostRules(cfg.Gateway, o.Hosts)
+	provider := newProvider(o, cfg.Gateway, hosts)
+	limit.Waits = provider.serves // after a 429, kubo may never finish its download
+	others, err := otherPaths(o, cfg, c.Pages, limit.Work(newRouting(o, hosts, provider)))
+	if err != nil {
+		return nil, err
+	}
+	names := newLocator(o, c.Backend, hosts, provider, others)
+	files, err := content.New(c)
+	if err != nil {
+		return nil, err
+	}
 	privateLinks := names.privateLinks(o.Private, limit.Work)
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 
-	return through(http.HandlerFunc(serve),
+	return &setup{o, through(http.HandlerFunc(serve),
 		answerChecks,                     // a check of the CDN can tell fresh responses
 		keepPrivate,                      // no cache or log keeps anything of a private link
 		headers(cfg.Gateway.HTTPHeaders), // cross-origin pages can read every response
@@ -81,7 +82,7 @@ func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 			return !hosts.servesFiles(r) && files.ServeCached(w, r, r.URL.Path, originOf(r))
 		}),
 		limit.Work, // concurrent requests are bounded
-	), c.Cache, nil
+	), c.Cache, provider}, nil
 }
 
 // shortCircuit passes on the requests that a function has not handled.
@@ -115,17 +116,19 @@ func onCleanPath(next http.Handler) http.Handler {
 	return mux
 }
 
-// otherPaths serves the built-in pages, and /routing/v1 if the options or the node's settings ask
-// for it. kubo serves that by default, but a public listener should not let strangers use the
-// node's routing unless its operator allows it.
-func otherPaths(o Options, cfg *config.Config, own http.Handler) (http.Handler, error) {
+// otherPaths serves the built-in pages and /routing/v1. kubo searches the network there by default,
+// but a public listener should not let strangers use the node's routing unless its operator allows
+// it.
+func otherPaths(o Options, cfg *config.Config, own, local http.Handler) (http.Handler, error) {
 	mux := http.NewServeMux()
 	mux.Handle("/", own)
-	if !o.RoutingAPI && !cfg.Gateway.ExposeRoutingAPI.WithDefault(false) {
-		return mux, nil
-	}
-	if _, err := corehttp.RoutingOption()(o.Node, nil, mux); err != nil {
-		return nil, fmt.Errorf("expose the routing API: %w", err)
+	switch kubos := cfg.Gateway.ExposeRoutingAPI; {
+	case o.RoutingAPI == config.True, kubos == config.True:
+		if _, err := corehttp.RoutingOption()(o.Node, nil, mux); err != nil {
+			return nil, fmt.Errorf("expose the routing API: %w", err)
+		}
+	case o.RoutingAPI == config.Default && kubos == config.Default:
+		mux.Handle(routingPath, local)
 	}
 	return mux, nil
 }

@@ -149,6 +149,7 @@ func (d *daemon) openGateway() (err error) {
 	if err := d.gateway.Open(d.gatewayOptions(d.conf)); err != nil {
 		return fmt.Errorf("open gateway: %w", err)
 	}
+	d.peer.AnnounceGateway(d.gateway.Provider())
 	return nil
 }
 
@@ -212,6 +213,10 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	o.RootRedirect = g.RootRedirect
 	o.CodecConversion = g.CodecConversion
 	o.RoutingAPI = g.RoutingAPI
+	o.Directory = p.Directory()
+	if g.Announce {
+		o.ProviderURL = string(g.PublicURL)
+	}
 	o.Policy = d.policy
 	o.Metrics = d.meter.Registry
 	o.BoxoMetrics = d.meter.Boxo

@@ -136,6 +136,7 @@ func (d *daemon) prepareReload(was, now config.Config) (use func(), err error) {
 		useAccess()
 		d.policy.Replace(d.policyOptions(now))
 		useGateway()
+		d.peer.AnnounceGateway(d.gateway.Provider())
 	}, err
 }
 

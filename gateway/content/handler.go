@@ -160,6 +160,9 @@ func (v *visit) serve() error {
 	if err != nil {
 		return fmt.Errorf("failed to resolve %s: %w", v.path, err)
 	}
+	if v.origin.HeldOnly && !v.isNear() {
+		return refuse(http.StatusNotFound, "the cluster does not hold %s", v.path)
+	}
 	if !v.wantsFile() {
 		p, err := v.walk(v.below)
 		if err == nil {

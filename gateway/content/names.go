@@ -78,7 +78,7 @@ func (v *visit) newResolution(address string, ttl time.Duration) (*resolution, e
 		return nil, err
 	}
 	if published {
-		n.name, n.file, n.caching = name, name.Files[v.root[1]], untilChanged
+		n.name, n.file, n.caching = name, name.Files[v.root[1]], UntilChanged
 		n.aliases = append(n.aliases, name.Addresses...)
 	}
 	n.version = strings.Join(slices.Concat([]string{strings.Join(n.root, "/"), n.name.Title, n.file,

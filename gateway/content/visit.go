@@ -19,8 +19,9 @@ import (
 const (
 	forEver  = "public, max-age=29030400, immutable"
 	forAWeek = "public, max-age=604800, stale-while-revalidate=2678400" // listings under a CID
-	// Browsers revalidate each file of a published name, so they never mix files of two versions.
-	untilChanged = "public, max-age=0, s-maxage=10, must-revalidate"
+	// UntilChanged is for a published name. Browsers revalidate each of its files, so they never mix
+	// files of two versions.
+	UntilChanged = "public, max-age=0, s-maxage=10, must-revalidate"
 	unknownTTL   = time.Minute // for a name without a TTL
 )
 
@@ -31,6 +32,7 @@ type Origin struct {
 	Own       string
 	Subdomain bool
 	Trustless bool // the host serves only what clients can verify
+	HeldOnly  bool // content that the cluster lacks is not found, without a search
 }
 
 // visit is one request.

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -31,12 +33,15 @@ func (o *Options) clients(tally *tally, next http.Handler) http.Handler {
 			return
 		}
 		if key, limited := o.Client(r); limited {
-			v, why := tally.enter(key, time.Now())
+			v, wait, why := tally.enter(key, time.Now(), o.Waits != nil && o.Waits(r))
 			if why != nil {
 				o.refuse(w, why)
 				return
 			}
 			defer tally.leave(v)
+			if wait > 0 && !syncs.Sleep(r.Context(), wait) {
+				panic(http.ErrAbortHandler) // the client has gone, and must not get an empty 200
+			}
 		}
 		if o.MinSendRate > 0 {
 			p := &paced{ResponseWriter: w, rate: float64(o.MinSendRate), grace: o.MaxReadPause,

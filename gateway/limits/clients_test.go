@@ -124,17 +124,17 @@ func TestClientsAreForgotten(t *testing.T) {
 	tally := newTally(1.0/3600, 1, 0)
 	tally.keep = 100
 	address := func(n int) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, byte(n >> 8), byte(n)}) }
-	busy, refused := tally.enter(netip.MustParseAddr("192.0.2.1"), time.Now())
+	busy, _, refused := tally.enter(netip.MustParseAddr("192.0.2.1"), time.Now(), false)
 	if refused != nil {
 		t.Fatal(refused)
 	}
 	for n := range 10_000 {
-		v, refused := tally.enter(address(n), time.Now())
+		v, _, refused := tally.enter(address(n), time.Now(), false)
 		if refused != nil {
 			t.Fatalf("client %d: %v", n, refused)
 		}
 		tally.leave(v)
-		if _, refused := tally.enter(address(n), time.Now()); refused == nil {
+		if _, _, refused := tally.enter(address(n), time.Now(), false); refused == nil {
 			t.Fatalf("client %d: a second request passes", n)
 		}
 	}
@@ -279,4 +279,27 @@ type slowWriter struct {
 func (s *slowWriter) Write(b []byte) (int, error) {
 	<-time.After(s.delay)
 	return len(b), nil
+}
+
+// A request that waits keeps the client's rate, and waits for a bounded time.
+func TestWaitForATurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := within(bounds{ClientRate: 2, ClientBurst: 1})
+		o.Waits = func(r *http.Request) bool { return r.URL.Path == "/block" }
+		h, began := o.Clients(hello()), time.Now()
+		statuses := make(chan int)
+		for range 12 {
+			go func() { statuses <- get(h, "/block", "192.0.2.1").StatusCode }()
+		}
+		count := make(map[int]int)
+		for range 12 {
+			count[<-statuses]++
+		}
+		if took := time.Since(began); count[200] != 11 || count[429] != 1 || took != longestTurn {
+			t.Errorf("got the statuses %v in %s, want 11 of 200 and one 429 in %s", count, took, longestTurn)
+		}
+		if got := get(h, "/page", "192.0.2.1").StatusCode; got != 429 {
+			t.Errorf("another request gets %d, want 429", got)
+		}
+	})
 }

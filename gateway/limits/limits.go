@@ -26,12 +26,14 @@ import (
 	"github.com/underlay/underlay/internal/gatewayconf"
 )
 
-// Options configure both steps. All fields are required.
+// Options configure both steps. All fields but Waits are required.
 type Options struct {
 	gatewayconf.Limits // with the node's settings filled in for unset limits
 
 	// Client returns the key by which a request is counted, and whether per-client limits apply.
 	Client func(r *http.Request) (key netip.Addr, limited bool)
+	// Waits reports whether a request above the client's rate waits for its turn, instead of a 429.
+	Waits func(r *http.Request) bool
 	// Send bounds the time for sending the first bytes; 0: no limit.
 	Send time.Duration
 	// When Stop is cancelled, requests waiting for content fail with 503.

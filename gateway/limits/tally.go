@@ -14,6 +14,9 @@ import (
 // remembered is how many idle clients are tracked. Others start afresh.
 const remembered = 1 << 16
 
+// longestTurn bounds the wait of a request for its turn. Kubo waits 10 s for a response.
+const longestTurn = 5 * time.Second
+
 // tally counts requests by client.
 type tally struct {
 	rate  rate.Limit // requests a second; 0: no limit
@@ -39,8 +42,10 @@ func newTally(perSecond float64, burst, most int) *tally {
 		known: make(map[netip.Addr]*visitor)}
 }
 
-// enter counts the start of a request. Unless the request is refused, the caller must call leave.
-func (t *tally) enter(key netip.Addr, now time.Time) (*visitor, *refusal) {
+// enter counts the start of a request. Unless the request is refused, the caller must delay it by
+// wait, and call leave. Only a patient request gets a delay.
+func (t *tally) enter(key netip.Addr, now time.Time,
+	patient bool) (_ *visitor, wait time.Duration, _ *refusal) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	v := t.known[key]
@@ -50,23 +55,29 @@ func (t *tally) enter(key netip.Addr, now time.Time) (*visitor, *refusal) {
 		v.idle = t.idle.PushBack(v)
 	}
 	if t.most > 0 && v.running >= t.most {
-		return nil, &refusal{kind: KindClient, status: http.StatusTooManyRequests, retry: time.Second,
+		return nil, 0, &refusal{kind: KindClient, status: http.StatusTooManyRequests, retry: time.Second,
 			reason: fmt.Sprintf("Your address has %d requests in progress, the most that this gateway "+
 				"answers at once.", v.running)}
 	}
-	if t.rate > 0 && !v.bucket.AllowN(now, 1) {
+	if t.rate > 0 {
+		wait = time.Duration(max(0, 1-v.bucket.TokensAt(now)) / float64(t.rate) * float64(time.Second))
+	}
+	if wait > longestTurn || wait > 0 && !patient {
 		t.trim()
-		return nil, &refusal{kind: KindRate, status: http.StatusTooManyRequests,
+		return nil, 0, &refusal{kind: KindRate, status: http.StatusTooManyRequests,
 			retry: max(time.Second, time.Duration(float64(time.Second)/float64(t.rate))),
 			reason: fmt.Sprintf("Your address sends more than the %g requests a second that this gateway "+
 				"answers.", float64(t.rate))}
+	}
+	if t.rate > 0 {
+		v.bucket.ReserveN(now, 1)
 	}
 	v.running++
 	if v.idle != nil {
 		t.idle.Remove(v.idle)
 		v.idle = nil
 	}
-	return v, nil
+	return v, wait, nil
 }
 
 // leave counts the end of a request.

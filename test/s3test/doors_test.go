@@ -151,6 +151,22 @@ func (v visitor) gateway() (all string) {
 	})
 }
 
+// routing checks that each peer names providers for the public object, and for no other pin.
+func (v visitor) routing(public string) {
+	for _, p := range v.Peers {
+		for _, cid := range append(v.pinned(), v.guesses...) {
+			got := v.get("GET", p.Gateway+"/routing/v1/providers/"+cid)
+			want := `{"Providers":[]}`
+			if cid == public {
+				want = "/dns4/gw.example.org/tcp/443/tls/http"
+			}
+			if !strings.Contains(got, want) {
+				v.t.Errorf("%s: got %q for the providers of %s, want %s", p.Name, got, cid, want)
+			}
+		}
+	}
+}
+
 // bitswap returns the blocks that a stock node gets for the pins.
 func (v visitor) bitswap() (all string) {
 	env := []string{"IPFS_PATH=" + v.t.TempDir(), "IPFS_TELEMETRY=off"}
@@ -251,6 +267,7 @@ func doors(t *testing.T, c *cluster, u user, private []marked) {
 			}
 		}
 	}
+	v.routing(public.guess())
 }
 
 // s3Doors tries the S3 API as a stranger, as another account, and with a link after its end.

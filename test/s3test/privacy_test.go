@@ -21,6 +21,7 @@ import (
 func TestPrivacy(t *testing.T) {
 	t.Parallel()
 	c := start(t, "cluster: {replication_min: 2, replication_max: 2}\n"+
+		"gateway: {public_url: 'https://gw.example.org'}\n"+
 		"log: {levels: {underlay/requests: debug}}")
 	u := c.newUser(t, "--for=owner")
 	kept, all := storeMarked(t, c, u)
