@@ -207,7 +207,7 @@ func (b *Tab) OnlyAsked(base string) {
 	}
 	for _, request := range b.requests {
 		u, err := url.Parse(request)
-		if err == nil && u.Scheme != "data" && u.Host != own.Host &&
+		if err == nil && u.Scheme != "data" && u.Scheme != "blob" && u.Host != own.Host &&
 			!strings.HasSuffix(u.Host, "."+own.Host) {
 			b.T.Errorf("the page requests %s", request)
 		}
