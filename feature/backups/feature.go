@@ -28,7 +28,7 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature"
 	"github.com/underlay/underlay/feature/backups/vault"
-	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/webget"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
@@ -84,8 +84,8 @@ func Open(p *peer.Peer, o Options) (*Backups, error) {
 	}
 	b := &Backups{o: o, peer: p, state: p.Replicated(), exchange: members,
 		dir:        filepath.Join(p.Options().Dir, "backups"),
-		web:        folder.NewPatientClient(nil, patience),
-		restricted: folder.NewClient(p.Options().Dials),
+		web:        webget.NewPatientClient(nil, patience),
+		restricted: webget.NewClient(p.Options().Dials),
 		ledger:     records.NewTable[ledger](p.Replicated(), space.Backup+"/"),
 		sources:    records.NewTable[sourceList](p.Replicated(), space.Backup+"/")}
 	b.ledger.Sealer, b.sources.Sealer = p.Secrets(), p.Secrets() // both may have keys of buckets

@@ -9,6 +9,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
+	"github.com/underlay/underlay/internal/webget"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
@@ -60,7 +61,7 @@ func (r *run) downloadFrom(ctx context.Context, gateway string, pin api.Pin) err
 	if pin.MaxDepth == 0 {
 		query += "&dag-scope=block"
 	}
-	url := below(gateway, "/ipfs", "/ipfs/"+pin.Cid.String(), query)
+	url := webget.AtGateway(gateway, pin.Cid.String(), query)
 	source := &server{run: r, isGateway: true}
 	body, err := source.getCAR(ctx, url, "application/vnd.ipld.car; version=1; order=dfs; dups=n")
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/webget"
 )
 
 // server decides which failures of a web server are retried, and when. One goroutine uses it.
@@ -28,15 +29,6 @@ type server struct {
 // extraTries is how often a gateway is asked again, and how often a download is resumed.
 const extraTries = 2
 
-// refusal is a response with an error status.
-type refusal struct {
-	error
-	status int
-	wait   time.Duration // from Retry-After
-}
-
-func (e refusal) HTTPStatus() int { return e.status }
-
 // retry repeats f while the server fails in a way that may pass, within the move's patience.
 func (s *server) retry(ctx context.Context, f func() error) error {
 	var notBefore time.Time
@@ -45,16 +37,16 @@ func (s *server) retry(ctx context.Context, f func() error) error {
 			return ctx.Err()
 		}
 		err := f()
-		refused, _ := errors.AsType[refusal](err)
-		s.reached = s.reached || err == nil || refused.status != 0 || isBroken(err)
+		refused, _ := errors.AsType[webget.Refusal](err)
+		s.reached = s.reached || err == nil || refused.Status != 0 || isBroken(err)
 		switch {
 		case err == nil || ctx.Err() != nil || !s.mayRecover(err):
 			return err
-		case refused.wait > s.run.patience:
+		case refused.Wait > s.run.patience:
 			return fmt.Errorf("%s, and asks to wait %s; repeat the move then, or raise its patience",
-				err.Error(), human.Span(refused.wait)) // without the status, which would be retried
+				err.Error(), human.Span(refused.Wait)) // without the status, which would be retried
 		}
-		notBefore = time.Now().Add(refused.wait)
+		notBefore = time.Now().Add(refused.Wait)
 		return httperr.With(http.StatusServiceUnavailable, err)
 	})
 }
@@ -69,9 +61,9 @@ func (s *server) mayRecover(err error) bool {
 		return s.failures <= extraTries && (isCutOff(err) ||
 			status == http.StatusInternalServerError || status == http.StatusBadGateway)
 	}
-	if refused, ok := errors.AsType[refusal](err); ok {
-		return refused.status == http.StatusRequestTimeout ||
-			refused.status >= http.StatusInternalServerError && refused.status != http.StatusNotImplemented
+	if refused, ok := errors.AsType[webget.Refusal](err); ok {
+		return refused.Status == http.StatusRequestTimeout ||
+			refused.Status >= http.StatusInternalServerError && refused.Status != http.StatusNotImplemented
 	}
 	return isBroken(err) || s.reached && errors.As(err, new(*net.OpError))
 }

@@ -1,20 +1,14 @@
 package moves
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"path/filepath"
-	"strings"
-	"time"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/folder"
-	"github.com/underlay/underlay/internal/httperr"
-	"github.com/underlay/underlay/internal/weburl"
+	"github.com/underlay/underlay/internal/webget"
 )
 
 // newClient returns a client that connects only to the addresses that the move may use.
@@ -23,7 +17,7 @@ func (r *run) newClient() *http.Client {
 	if r.anywhere {
 		rule = nil
 	}
-	return folder.NewPatientClient(rule, max(r.patience, connectLimit))
+	return webget.NewPatientClient(rule, max(r.patience, connectLimit))
 }
 
 // openFolder returns a directory or a bucket, with the request's access to it.
@@ -54,7 +48,7 @@ func (s *server) get(ctx context.Context, url, accept string) (body io.ReadClose
 // breaks.
 func (s *server) readAPI(ctx context.Context, path, query string,
 	read func(io.Reader) error) error {
-	url := below(s.run.request.From, "/pins", path, query)
+	url := webget.Below(s.run.request.From, "/pins", path, query)
 	return s.retry(ctx, func() error {
 		body, err := s.run.getOnce(ctx, url, s.run.request.Token, "application/json")
 		if err != nil {
@@ -65,67 +59,10 @@ func (s *server) readAPI(ctx context.Context, path, query string,
 	})
 }
 
-// below returns a URL below the address of a server. The address may end with a usual path, and may
-// have a query, such as a token.
-func below(address, usual, path, query string) string {
-	address, _, _ = strings.Cut(address, "#")
-	base, own, _ := strings.Cut(address, "?")
-	base = strings.TrimSuffix(base, "/")
-	if strings.Count(base, "/") > len("//") { // the host may have the name of the path
-		base = strings.TrimSuffix(base, usual)
-	}
-	return strings.TrimSuffix(base+path+"?"+strings.Trim(query+"&"+own, "&"), "?")
-}
-
 func (r *run) getOnce(ctx context.Context, url, token, accept string) (io.ReadCloser, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return nil, weburl.Hide(err)
-	}
-	req.Header.Set("Accept", accept)
+	header := http.Header{"Accept": {accept}}
 	if token != "" {
-		req.Header.Set("Authorization", "Bearer "+token)
+		header.Set("Authorization", "Bearer "+token)
 	}
-	resp, err := r.web.Do(req)
-	if err != nil {
-		return nil, weburl.Hide(err)
-	}
-	if resp.StatusCode >= http.StatusMultipleChoices {
-		defer resp.Body.Close()
-		wait, _ := httperr.RetryAfter(resp.Header, time.Now())
-		return nil, refusal{
-			fmt.Errorf("%s answers %s%s", redacted(url), resp.Status, explanation(resp.Body)),
-			resp.StatusCode, wait}
-	}
-	return checkedBody{resp.Body, resp}, nil
-}
-
-// explanation returns the reason in an error response from a pinning service or an IPFS Cluster,
-// prefixed with a colon.
-func explanation(body io.Reader) string {
-	var e struct {
-		Message string
-		Error   struct{ Reason, Details string }
-	}
-	_ = json.NewDecoder(io.LimitReader(body, 4<<10)).Decode(&e) // other bodies explain nothing
-	if text := cmp.Or(e.Error.Details, e.Error.Reason, e.Message); text != "" {
-		return ": " + cut(text, textBytes)
-	}
-	return ""
-}
-
-// checkedBody is a body that fails if IPFS Cluster reports an error in the trailer.
-type checkedBody struct {
-	io.ReadCloser
-	of *http.Response
-}
-
-func (b checkedBody) Read(p []byte) (int, error) {
-	n, err := b.ReadCloser.Read(p)
-	if err == io.EOF {
-		if text := b.of.Trailer.Get("X-Stream-Error"); text != "" {
-			err = fmt.Errorf("the server broke off: %s", text)
-		}
-	}
-	return n, err
+	return webget.Get(ctx, r.web, url, header)
 }

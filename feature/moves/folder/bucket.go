@@ -19,6 +19,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	cloud "github.com/underlay/underlay/internal/aws"
+
+	"github.com/underlay/underlay/internal/webget"
 )
 
 // attempts is the number of times that a request is sent before it fails.
@@ -52,7 +54,7 @@ func openBucket(ctx context.Context, place string, with Options) (*Bucket, error
 		o.Credentials = credentials.NewStaticCredentialsProvider(access.Key, access.Secret,
 			access.Session)
 	}
-	o.HTTPClient = cmp.Or(with.Client, NewPatientClient(nil, defaultPatience))
+	o.HTTPClient = cmp.Or(with.Client, webget.NewPatientClient(nil, webget.DefaultPatience))
 	o.Retryer = retry.NewStandard(func(r *retry.StandardOptions) {
 		r.MaxAttempts, r.RateLimiter = attempts, ratelimit.None
 		r.Backoff = retry.BackoffDelayerFunc(func(attempt int, _ error) (time.Duration, error) {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	wire "github.com/underlay/underlay/api"
+
+	"github.com/underlay/underlay/internal/webget"
 )
 
 const text = "the content of the only object"
@@ -44,7 +46,7 @@ func quirky(t *testing.T, q quirk) Folder {
 		}
 	}))
 	t.Cleanup(server.Close)
-	return open(t, "s3://bucket", Options{Client: NewPatientClient(nil, time.Second),
+	return open(t, "s3://bucket", Options{Client: webget.NewPatientClient(nil, time.Second),
 		S3: wire.S3Access{Endpoint: server.URL, Key: "key", Secret: "secret"}})
 }
 

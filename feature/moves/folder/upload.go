@@ -10,12 +10,16 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
+
+// abortLimit bounds the request that aborts a failed upload.
+const abortLimit = 10 * time.Second
 
 // checksum is the checksum of an upload, in Base64. One field is set.
 type checksum struct{ crc32, md5 *string }
@@ -68,7 +72,7 @@ func (b *Bucket) Create(ctx context.Context, name string, write func(io.Writer) 
 		err = u.finish()
 	}
 	if err != nil && u.id != nil {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connectLimit)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortLimit)
 		defer cancel()
 		_, _ = b.s3.Load().AbortMultipartUpload(ctx, // the first error matters more
 			&s3.AbortMultipartUploadInput{Bucket: b.name, Key: b.key(name), UploadId: u.id})

@@ -1,4 +1,4 @@
-package folder
+package webget
 
 import (
 	"context"
@@ -10,14 +10,15 @@ import (
 )
 
 const (
+	// DefaultPatience is the usual limit for the silence of a connection.
+	DefaultPatience = time.Minute
 	connectLimit    = 10 * time.Second
-	defaultPatience = time.Minute
 	idleConnections = 64 // for each host
 )
 
 // NewClient returns a client that connects only to allowed addresses, even after a redirect. A
 // request fails when its connection is silent for a minute.
-func NewClient(rule reach.Rule) *http.Client { return NewPatientClient(&rule, defaultPatience) }
+func NewClient(rule reach.Rule) *http.Client { return NewPatientClient(&rule, DefaultPatience) }
 
 // NewPatientClient is [NewClient] with another limit for silence. A nil rule allows any address.
 func NewPatientClient(rule *reach.Rule, patience time.Duration) *http.Client {
