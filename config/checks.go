@@ -130,6 +130,22 @@ func checkDenylists(fs *faults, path string, lists []weburl.URL) {
 	}
 }
 
+// checkGateways allows plain HTTP, because blocks are verified.
+func checkGateways(fs *faults, path string, gateways []weburl.URL) {
+	for i, text := range gateways {
+		switch u, err := url.Parse(string(text)); {
+		case isPlaceholder(string(text)):
+			fs.add(path, "has a URL without its credentials; write them too")
+		case err != nil || !isWeb(u):
+			fs.add(path, "must be URLs that begin with https:// or http://, not %q", text)
+		case strings.Contains(strings.TrimSuffix(u.Path, "/"), "/ipfs/"):
+			fs.add(path, "must be URLs of gateways, without a CID, not %q", text)
+		case slices.Contains(gateways[:i], text):
+			fs.add(path, "has %q twice", text)
+		}
+	}
+}
+
 // secureURL parses a URL with https, or with http on loopback. It returns nil for any other text.
 func secureURL(text string) *url.URL {
 	u, err := url.Parse(text)

@@ -27,6 +27,7 @@ type Config struct {
 	S3              S3
 	Cluster         Cluster
 	Backup          Backup
+	Fetch           Fetch
 	Storage         Storage
 	Log             Log
 	// IPFS has nested settings. See [MergeIPFS].
@@ -73,6 +74,11 @@ type Gateway struct {
 	CloudflareURL       weburl.URL
 
 	CacheMiB int
+}
+
+// Fetch configures the sources of content that no member has.
+type Fetch struct {
+	Gateways []weburl.URL
 }
 
 // API configures the private listeners.

@@ -275,6 +275,9 @@ func (c *Config) clusterRows() []Setting {
 
 func (c *Config) localRows() []Setting {
 	return []Setting{
+		live(&c.Fetch.Gateways, "fetch.gateways", "", checkGateways,
+			"URLs of other gateways to ask for blocks that no member has, such as "+
+				"https://ipfs.example.org. Their blocks are verified. See docs/reference/gateway.md."),
 		live(&c.Storage.Max, "storage.max", "90%", checkSpace,
 			"Space for stored content: a size such as 200GB, or how full the volume may get, such as 90%."),
 		live(&c.Storage.Cache, "storage.cache", "", optional(sizeProblem),
@@ -313,6 +316,8 @@ func sectionDoc(path string) string {
 		return "The cluster: the other peers, and how many of them hold a pin."
 	case "backup":
 		return "Backups of the state and all content. See docs/operate/backup.md."
+	case "fetch":
+		return "Sources of content beside the members and the IPFS network."
 	case "storage":
 		return "The space for content. Pins and files always stay; other content makes room for them."
 	case "log":

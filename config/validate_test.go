@@ -165,6 +165,15 @@ func TestValidate(t *testing.T) {
 			c.Log.Levels = map[string]string{"bitswap": "loud", "core": "fatal"}
 		},
 			[]string{`log.levels: must be "debug", "info", "warn", "error", "dpanic", "panic" or "fatal"`}},
+		{"other gateways", func(c *Config) {
+			c.Fetch.Gateways = []weburl.URL{"https://a.example", "http://b.example:8080/ipfs/?key=1",
+				"https://me:(redacted)@c.example", "d.example", "https://e.example/ipfs/bafkqaaa",
+				"https://a.example"}
+		}, []string{
+			"fetch.gateways: has a URL without its credentials; write them too",
+			`fetch.gateways: must be URLs that begin with https:// or http://, not "d.example"`,
+			`fetch.gateways: must be URLs of gateways, without a CID, not "https://e.example/ipfs/bafkqaaa"`,
+			`fetch.gateways: has "https://a.example" twice`}},
 		{"policy", func(c *Config) {
 			c.Gateway.Denylists = []weburl.URL{"https://lists.example/a.deny",
 				"http://127.0.0.1:8000/b.deny", "https://me:(redacted)@lists.example/d.deny",

@@ -45,6 +45,7 @@ func (g *Gateway) sources(o Options, cfg *config.Config) (c content.Options, err
 	}
 	c.Blocks = allowedBlocks(all, o.Policy)
 	c.ForBlocks = o.ForBlocks
+	c.WithoutGateways = o.WithoutGateways
 	c.Cache = hot.New(hot.Options{Fetch: c.Blocks.GetBlock, Local: c.Blocks.Blockstore().Get,
 		Memory: o.CacheBytes, Timeout: o.Limits.RetrievalTimeout, Background: g.background,
 		Generation: func() uint64 { return o.Policy.Generation() + o.Removals() }}) // both only grow

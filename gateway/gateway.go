@@ -71,6 +71,8 @@ type Options struct {
 	HeldOnly bool
 	// ForBlocks marks the contexts with which blocks are fetched for visitors.
 	ForBlocks func(context.Context) context.Context
+	// WithoutGateways marks the contexts whose blocks must not be requested from other gateways.
+	WithoutGateways func(context.Context) context.Context
 
 	// LandingPage is an HTML file for the path /. If it is empty, the path leads to RootRedirect, to
 	// the node's Gateway.RootRedirect, or to a built-in page.

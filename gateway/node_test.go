@@ -113,6 +113,9 @@ func (noSites) Wrap(next http.Handler) http.Handler            { return next }
 func complete(o Options) Options {
 	o.Observe = func(h http.Handler) http.Handler { return h }
 	o.ForBlocks = func(ctx context.Context) context.Context { return ctx }
+	if o.WithoutGateways == nil {
+		o.WithoutGateways = o.ForBlocks
+	}
 	if o.NamesOver == nil {
 		o.NamesOver = func(n namesys.NameSystem) namesys.NameSystem { return n }
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ipfs/go-cid"
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	wire "github.com/underlay/underlay/api"
@@ -23,7 +24,9 @@ import (
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
 	"github.com/underlay/underlay/peer/members/genesis"
 	"github.com/underlay/underlay/peer/shared/denylist"
 	"github.com/underlay/underlay/proxy/rpc"
@@ -146,11 +149,21 @@ func (d *daemon) openGateway() (err error) {
 	if err != nil {
 		return err
 	}
+	if d.exchange, err = ipfs.Members(d.peer.Node()); err != nil {
+		return err
+	}
+	d.useGateways(d.conf)
 	if err := d.gateway.Open(d.gatewayOptions(d.conf)); err != nil {
 		return fmt.Errorf("open gateway: %w", err)
 	}
 	d.peer.AnnounceGateway(d.gateway.Provider())
 	return nil
+}
+
+// useGateways makes the node ask other gateways for the blocks that are not denied.
+func (d *daemon) useGateways(c config.Config) {
+	d.exchange.UseGateways(exchange.Gateways{URLs: c.Fetch.Gateways, Logger: d.log(logging.Blocks),
+		Denied: func(block cid.Cid) bool { return d.policy.Block(block).Denied }})
 }
 
 // deny applies the cluster's own list.
@@ -223,6 +236,7 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	o.Hosts = g.Hosts
 	o.PublicHost = g.PublicURL.Host()
 	o.ForBlocks = blocks.ForVisitor
+	o.WithoutGateways = exchange.WithoutGateways
 	return o
 }
 

@@ -135,6 +135,7 @@ func (d *daemon) prepareReload(was, now config.Config) (use func(), err error) {
 		d.reannounce()
 		useAccess()
 		d.policy.Replace(d.policyOptions(now))
+		d.useGateways(now)
 		useGateway()
 		d.peer.AnnounceGateway(d.gateway.Provider())
 	}, err

@@ -23,6 +23,7 @@ import (
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/internal/tlsfiles"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
 	"github.com/underlay/underlay/peer/shared/cdn"
 	"github.com/underlay/underlay/peer/shared/denylist"
 	"github.com/underlay/underlay/proxy"
@@ -41,6 +42,7 @@ type daemon struct {
 	peer      *peer.Peer
 	node      *kuboconfig.Config // as of startup
 	policy    *policy.Policy
+	exchange  *exchange.Exchange
 	denylist  *denylist.Denylist
 	purger    *cdn.Purger
 	lists     *cdn.Lists

@@ -35,6 +35,7 @@ import (
 	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/internal/cachetag"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/webget"
 )
 
 // Options configure a handler. Only Entries and Fixed may be zero. Blocks, Backend, Near and Cache
@@ -51,6 +52,8 @@ type Options struct {
 
 	Names     Names
 	ForBlocks func(context.Context) context.Context // prepares a context for reading blocks
+	// WithoutGateways marks a context whose blocks must not be requested from other gateways.
+	WithoutGateways func(context.Context) context.Context
 
 	Entries int         // on one page of a listing; 0: 10,000
 	Fixed   http.Header // the operator's headers, which websites cannot replace
@@ -151,6 +154,10 @@ func (v *visit) serve() error {
 	}
 	if v.format == "ipns-record" {
 		return v.otherFormat()
+	}
+	// Other requests share their loads with visitors, so the header must not affect them.
+	if v.wantsBlock() && webget.FromPeer(v.r.Header) {
+		v.ctx = v.o.WithoutGateways(v.ctx)
 	}
 	err := v.resolve()
 	if strings.Contains(v.r.Header.Get("Cache-Control"), "only-if-cached") &&

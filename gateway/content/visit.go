@@ -73,6 +73,9 @@ func reads(r *http.Request) bool {
 func (v *visit) isPublished() bool { return v.name.Title != "" }
 func (v *visit) hasSlash() bool    { return strings.HasSuffix(v.r.URL.Path, "/") }
 
+// wantsBlock reports whether the request is for one block by its CID, as those of other peers are.
+func (v *visit) wantsBlock() bool { return v.format == "raw" && len(v.below) == 0 }
+
 // filename returns the name under which the client wants to save the response, or "".
 func (v *visit) filename() string { return pages.Filename(v.query.Get("filename")) }
 

@@ -17,6 +17,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/internal/syncs"
@@ -158,6 +160,9 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin api.Pin, base api.Cid,
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	ctx = exchange.Bulk(ctx)
+	if consensus.IsPrivate(pinset.Claim{Pin: pin}) {
+		ctx = exchange.WithoutGateways(ctx)
+	}
 
 	var helpers sync.WaitGroup
 	helpers.Go(func() { cancel(watchProgress(ctx, progress, watch)) })

@@ -13,6 +13,7 @@ import (
 
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/dags"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
 const (
@@ -77,13 +78,14 @@ func (k *Keeper) repair(ctx context.Context) error {
 	return err
 }
 
-// fetchMissing fetches the missing blocks from other nodes.
+// fetchMissing fetches the missing blocks from other nodes. A block may be private, so no gateway is
+// asked. The fetch of a damaged public pin asks them later.
 func (k *Keeper) fetchMissing(ctx context.Context) error {
 	wanted, err := k.store.Missing(repairBatch)
 	if err != nil {
 		return err
 	}
-	g, fetching := errgroup.WithContext(ctx)
+	g, fetching := errgroup.WithContext(exchange.WithoutGateways(ctx))
 	g.SetLimit(repairWorkers)
 	for _, b := range wanted {
 		g.Go(func() error {

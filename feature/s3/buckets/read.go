@@ -15,6 +15,7 @@ import (
 	pool "github.com/libp2p/go-buffer-pool"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
 const (
@@ -51,6 +52,9 @@ func (b *Bucket) newReader(ctx context.Context, from, length int64,
 			return nil, fmt.Errorf("read the CID of an object in %s: %w", b.Name, err)
 		}
 		r.todo = append(r.todo, piece{c, file.Size, file.DAGSize})
+	}
+	if files[0].IsPrivate() {
+		ctx = exchange.WithoutGateways(ctx)
 	}
 	r.ctx, r.end = context.WithCancel(ctx)
 	r.dag = merkledag.NewSession(r.ctx, b.s.o.DAG)

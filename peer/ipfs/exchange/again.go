@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -9,6 +10,7 @@ import (
 	"github.com/ipfs/boxo/exchange"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -20,23 +22,33 @@ const (
 	lastPause  = 30 * time.Second
 )
 
-// search returns a block from the wider network, or from a member if that is sooner.
+// search returns a block from the wider network, or from a gateway or a member if that is sooner.
 func (s *session) search(ctx context.Context, network exchange.Fetcher,
 	c cid.Cid) (blocks.Block, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	var members sync.WaitGroup
-	var late blocks.Block
-	members.Go(func() {
+	var others sync.WaitGroup
+	var late, sent blocks.Block
+	others.Go(func() {
 		defer cancel()
 		for n := 0; late == nil && syncs.Sleep(ctx, syncs.Backoff(firstPause, lastPause, n)); n++ {
 			late = s.lookAgain(ctx, c)
 		}
 	})
+	others.Go(func() {
+		defer cancel()
+		sent = s.fromGateways(ctx, c)
+	})
 	block, err := network.GetBlock(ctx, c)
+	if err == nil {
+		s.supplied.Store(&supply{at: time.Now()})
+	} else if ipld.IsNotFound(err) && s.hasGateways(ctx) { // bitswap is turned off
+		<-ctx.Done()
+		err = ctx.Err()
+	}
 	cancel()
-	members.Wait()
-	if late != nil {
-		return late, nil
+	others.Wait()
+	if other := cmp.Or(late, sent); other != nil {
+		return other, nil
 	}
 	return block, err
 }
@@ -44,6 +56,8 @@ func (s *session) search(ctx context.Context, network exchange.Fetcher,
 // searchAll is search for several blocks. It sends each to out once.
 func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- blocks.Block) {
 	ctx, cancel := context.WithCancel(ctx)
+	var others sync.WaitGroup
+	defer others.Wait()
 	defer cancel()
 	network, err := s.network(ctx)
 	if err != nil {
@@ -53,24 +67,40 @@ func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- bloc
 	if err != nil {
 		return
 	}
+	sent := make(chan blocks.Block)
+	drop, askGateways := s.allFromGateways(ctx, cids, sent)
+	if s.hasGateways(ctx) {
+		others.Go(askGateways)
+	}
 	missing := slices.Clone(cids)
 	pause := time.NewTimer(firstPause)
 	defer pause.Stop()
-	for n := 1; len(missing) > 0; {
+	for n := 1; len(missing) > 0 && ctx.Err() == nil; {
+		var block blocks.Block
 		select {
-		case block, more := <-found:
-			if !more {
+		case block = <-found:
+			if block != nil {
+				s.supplied.Store(&supply{at: time.Now()})
+			} else if found = nil; !s.hasGateways(ctx) {
 				return
 			}
-			before := len(missing)
-			missing = slices.DeleteFunc(missing, block.Cid().Equals)
-			if len(missing) < before && syncs.Send(ctx, out, block) != nil {
-				return
-			}
+		case block = <-sent:
 		case <-pause.C:
+			before := missing
 			missing = s.fetch(ctx, missing, s.lookAgain, out)
+			for _, c := range before {
+				if !slices.Contains(missing, c) {
+					drop(c)
+				}
+			}
 			pause.Reset(syncs.Backoff(firstPause, lastPause, n))
 			n++
+		case <-ctx.Done():
+		}
+		if block != nil && slices.Contains(missing, block.Cid()) {
+			missing = slices.DeleteFunc(missing, block.Cid().Equals)
+			drop(block.Cid())
+			_ = syncs.Send(ctx, out, block) // the loop checks ctx
 		}
 	}
 }

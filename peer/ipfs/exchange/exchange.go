@@ -40,6 +40,7 @@ var _ exchange.SessionExchange = (*Exchange)(nil)
 func New(h host.Host, store blockstore.Blockstore, wider exchange.Interface) *Exchange {
 	x := &Exchange{members: &members{host: h, known: make(map[peer.ID]member)}, wider: wider,
 		pace: rate.NewLimiter(sessionRate, sessionBurst), blocks: store}
+	x.gateways.Store(&gatewayList{replaced: make(chan struct{})})
 	x.server = newServer(store, x.Admitted, x.storeOffers)
 	x.server.listen(h)
 	return x
@@ -66,6 +67,9 @@ func (x *Exchange) Close() error {
 	x.host.RemoveStreamHandler(offerProtocol)
 	x.members.close()
 	x.server.close()
+	for _, g := range x.gateways.Load().all {
+		g.client.CloseIdleConnections()
+	}
 	return x.wider.Close()
 }
 
@@ -102,7 +106,7 @@ func (x *Exchange) NewSession(ctx context.Context) exchange.Fetcher {
 
 var errMismatch = errors.New("the content does not hash to the CID")
 
-// verify checks a member's data against the CID and returns the block.
+// verify checks received data against the CID and returns the block.
 func verify(c cid.Cid, data []byte) (blocks.Block, error) {
 	sum, err := c.Prefix().Sum(data)
 	if err != nil {

@@ -13,8 +13,9 @@ import (
 
 // members are the nodes that are asked and served.
 type members struct {
-	host    host.Host
-	reserve atomic.Pointer[Reserve] // nil: there is none
+	host     host.Host
+	reserve  atomic.Pointer[Reserve] // nil: there is none
+	gateways atomic.Pointer[gatewayList]
 
 	mu       sync.Mutex
 	fallback host.Host // see Exchange.UseFallback; may be nil

@@ -32,10 +32,17 @@ type session struct {
 	*Exchange
 	lifetime  context.Context // ends the session; nil: it serves a single call
 	preferred atomic.Pointer[link]
-	tooLarge  sync.Map // has the CIDs of the blocks that a member cannot send
+	tooLarge  sync.Map               // has the CIDs of the blocks that a member cannot send
+	supplied  atomic.Pointer[supply] // nil: no block has come from outside the cluster
 
 	opening sync.Mutex
 	opened  exchange.Fetcher // in the wider network; nil until needed, as in most sessions
+}
+
+// supply is the arrival of a block from outside the cluster.
+type supply struct {
+	by *gateway // nil: the wider network
+	at time.Time
 }
 
 // network returns the fetcher of the wider network. It waits for the rate limiter if that starts a

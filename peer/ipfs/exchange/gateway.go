@@ -1,0 +1,242 @@
+package exchange
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"golang.org/x/time/rate"
+
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/webget"
+	"github.com/underlay/underlay/internal/weburl"
+)
+
+const (
+	// gatewayRequests bounds the requests to one gateway. Bulk fetches have as many again, so that
+	// visitors cannot keep pins waiting.
+	gatewayRequests = 64
+	// gatewayBlock is the size of the largest block that a gateway may send, as in the specification.
+	gatewayBlock = 2 << 20
+	// gatewaySilence bounds the silence of a gateway, and gatewayTime a whole request.
+	gatewaySilence = time.Minute
+	gatewayTime    = 5 * time.Minute
+	// A busy gateway gets no requests for the time that it asks for, within these bounds.
+	shortestRest = time.Second
+	longestRest  = time.Minute
+	// longestRetry bounds the growing pause before a gateway is asked for the same block again.
+	longestRetry = 5 * time.Minute
+	maxRedirects = 5
+)
+
+// gateway is another HTTP gateway. Any goroutine may use it.
+type gateway struct {
+	url          weburl.URL
+	client       *http.Client
+	prompt, bulk chan struct{} // have an element for each running request
+	log          *slog.Logger
+	warning      rate.Sometimes
+
+	mu        sync.Mutex
+	flights   map[flightKey]*flight
+	notBefore time.Time // the end of its rest
+}
+
+type flightKey struct {
+	cid  cid.Cid
+	bulk bool
+}
+
+// flight is the one request for a block, which all callers share. That also ends a loop of gateways
+// in which a proxy removes webget.Via: the request that comes back causes no new one.
+type flight struct {
+	callers int // the last one to leave cancels the request, and waits for it
+	cancel  context.CancelFunc
+	done    chan struct{} // closed when block or err is set
+	block   blocks.Block
+	err     error
+}
+
+func newGateway(url weburl.URL, log *slog.Logger) *gateway {
+	client := webget.NewPatientClient(nil, gatewaySilence)
+	client.CheckRedirect = onSameHost
+	return &gateway{url: url, client: client, log: log, warning: rate.Sometimes{Interval: time.Minute},
+		prompt: make(chan struct{}, gatewayRequests), bulk: make(chan struct{}, gatewayRequests),
+		flights: make(map[flightKey]*flight)}
+}
+
+// onSameHost follows redirects to the gateway's host and its subdomains. Others could lead into the
+// peer's own network.
+func onSameHost(next *http.Request, earlier []*http.Request) error {
+	if len(earlier) > maxRedirects || !strings.HasSuffix("."+next.URL.Host, "."+earlier[0].URL.Host) {
+		return http.ErrUseLastResponse
+	}
+	return nil
+}
+
+// get asks for a block until it arrives. It returns nil if ctx ends, the block is denied, or a
+// further request is useless. Bulk fetches never give up, because the gateway may get the block.
+func (g *gateway) get(ctx context.Context, c cid.Cid, denied func(cid.Cid) bool) blocks.Block {
+	bulk := ctx.Value(bulkKey{}) != nil
+	for failures := 0; !denied(c); {
+		block, err := g.share(ctx, flightKey{c, bulk})
+		switch {
+		case err == nil || ctx.Err() != nil:
+			return block
+		case isBusy(err): // the next request waits for the end of the rest
+		case !bulk && !mayPass(err),
+			!syncs.Sleep(ctx, syncs.Backoff(firstPause, longestRetry, failures)):
+			return nil
+		default:
+			failures++
+		}
+	}
+	return nil
+}
+
+func statusOf(err error) int {
+	refusal, _ := errors.AsType[webget.Refusal](err)
+	return refusal.Status
+}
+
+func isBusy(err error) bool {
+	return statusOf(err) == http.StatusTooManyRequests ||
+		statusOf(err) == http.StatusServiceUnavailable
+}
+
+// mayPass reports whether a failure is worth a retry while a client waits. A timeout is not: the
+// gateway has searched in vain, or is waiting for this peer.
+func mayPass(err error) bool {
+	if status := statusOf(err); status != 0 {
+		return status == http.StatusInternalServerError || status == http.StatusBadGateway
+	}
+	return !errors.Is(err, errMismatch) && !errors.Is(err, errOversized) &&
+		!errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, context.DeadlineExceeded)
+}
+
+// share returns the result of the running request for a block, or of a new one.
+func (g *gateway) share(ctx context.Context, key flightKey) (blocks.Block, error) {
+	f := g.join(key)
+	defer g.leave(key, f)
+	select {
+	case <-f.done:
+		return f.block, f.err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func (g *gateway) join(key flightKey) *flight {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	f := g.flights[key]
+	if f == nil {
+		ctx, cancel := context.WithCancel(context.Background())
+		f = &flight{cancel: cancel, done: make(chan struct{})}
+		g.flights[key] = f
+		go func() {
+			defer close(f.done)
+			f.block, f.err = g.request(ctx, key)
+			g.mu.Lock()
+			defer g.mu.Unlock()
+			g.forget(key, f)
+		}()
+	}
+	f.callers++
+	return f
+}
+
+func (g *gateway) leave(key flightKey, f *flight) {
+	g.mu.Lock()
+	f.callers--
+	last := f.callers == 0
+	if last {
+		g.forget(key, f)
+	}
+	g.mu.Unlock()
+	if last {
+		f.cancel()
+		<-f.done
+	}
+}
+
+// forget keeps further callers from joining a flight. The caller holds mu.
+func (g *gateway) forget(key flightKey, f *flight) {
+	if g.flights[key] == f {
+		delete(g.flights, key)
+	}
+}
+
+// request waits for its turn, and asks for a block once.
+func (g *gateway) request(ctx context.Context, key flightKey) (blocks.Block, error) {
+	slots := g.prompt
+	if key.bulk {
+		slots = g.bulk
+	}
+	if err := syncs.Send(ctx, slots, struct{}{}); err != nil {
+		return nil, err
+	}
+	defer func() { <-slots }()
+	for wait := g.rest(0); wait > 0; wait = g.rest(0) {
+		if !syncs.Sleep(ctx, wait) {
+			return nil, ctx.Err()
+		}
+	}
+	block, err := g.download(ctx, key.cid)
+	refusal, _ := errors.AsType[webget.Refusal](err)
+	if isBusy(err) {
+		g.rest(min(max(refusal.Wait, shortestRest), longestRest))
+	}
+	if err != nil && ctx.Err() == nil && refusal.Status != http.StatusNotFound &&
+		refusal.Status != http.StatusGatewayTimeout { // these say only that it lacks the block
+		g.warning.Do(func() {
+			g.log.Warn("a gateway of fetch.gateways failed; remove it if this continues",
+				"gateway", g.url, "error", err)
+		})
+	}
+	return block, err
+}
+
+// rest keeps requests from the gateway for at least a time, and returns the time that is left.
+func (g *gateway) rest(least time.Duration) time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	now := time.Now()
+	if until := now.Add(least); until.After(g.notBefore) {
+		g.notBefore = until
+	}
+	return g.notBefore.Sub(now)
+}
+
+var errOversized = fmt.Errorf("the response is larger than %d MiB", gatewayBlock>>20)
+
+// download returns a verified block. It does not send only-if-cached, because the gateway may
+// search its own network.
+func (g *gateway) download(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	ctx, cancel := context.WithTimeout(ctx, gatewayTime)
+	defer cancel()
+	url := webget.AtGateway(string(g.url), cid.NewCidV1(c.Type(), c.Hash()).String(), "format=raw")
+	body, err := webget.Get(ctx, g.client, url,
+		http.Header{"Accept": {"application/vnd.ipld.raw"}, "Via": {webget.Via}})
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	data, err := io.ReadAll(io.LimitReader(body, gatewayBlock+1))
+	if err == nil && len(data) > gatewayBlock {
+		err = errOversized
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read block %s: %w", c, err)
+	}
+	return verify(c, data)
+}

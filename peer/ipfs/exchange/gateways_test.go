@@ -1,0 +1,270 @@
+package exchange
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ipfs/boxo/exchange"
+	"github.com/ipfs/boxo/exchange/offline"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/webget"
+	"github.com/underlay/underlay/internal/weburl"
+)
+
+// fakeGateway answers in virtual time, without a connection.
+type fakeGateway struct {
+	serve    http.HandlerFunc
+	requests atomic.Int64
+}
+
+func (f *fakeGateway) RoundTrip(r *http.Request) (*http.Response, error) {
+	f.requests.Add(1)
+	w := httptest.NewRecorder()
+	f.serve(w, r)
+	if err := r.Context().Err(); err != nil {
+		return nil, err
+	}
+	return w.Result(), nil
+}
+
+// use gives a node gateways, which never get a request for a denied block.
+func (n *node) use(denied cid.Cid, handlers ...http.HandlerFunc) (fakes []*fakeGateway) {
+	var urls []weburl.URL
+	for i := range handlers {
+		urls = append(urls, weburl.URL("http://"+strings.Repeat("g", i+1)+".test"))
+	}
+	n.UseGateways(Gateways{URLs: urls, Denied: denied.Equals, Logger: slog.New(slog.DiscardHandler)})
+	for i, g := range n.gateways.Load().all {
+		fakes = append(fakes, &fakeGateway{serve: handlers[i]})
+		g.client.Transport = fakes[i]
+	}
+	return fakes
+}
+
+// lonely returns a node without members, whose wider network finds nothing.
+func lonely(t *testing.T) *node {
+	n := newSimulatedCluster(t, 1)[0]
+	n.Exchange.wider = searching{n.wider, func() {}}
+	return n
+}
+
+const latency = 100 * time.Millisecond
+
+// holding is a gateway with some blocks.
+func holding(list ...blocks.Block) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		syncs.Sleep(r.Context(), latency)
+		for _, b := range list {
+			if b.Cid().String() == path.Base(r.URL.Path) && r.URL.RawQuery == "format=raw" {
+				_, _ = w.Write(b.RawData())
+				return
+			}
+		}
+		http.NotFound(w, r)
+	}
+}
+
+func answering(status int, body string, header ...string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		if header != nil {
+			w.Header().Set(header[0], header[1])
+		}
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, body)
+	}
+}
+
+func hanging(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+
+// once answers the first request with one handler, and the others with another.
+func once(first, later http.HandlerFunc) http.HandlerFunc {
+	var asked atomic.Bool
+	return func(w http.ResponseWriter, r *http.Request) {
+		if asked.Swap(true) {
+			later(w, r)
+		} else {
+			first(w, r)
+		}
+	}
+}
+
+// timed returns how long a fetch takes, or never.
+func timed(ctx context.Context, fetch func(context.Context, exchange.Fetcher, cid.Cid) error,
+	from exchange.Fetcher, c cid.Cid) time.Duration {
+	ctx, cancel := context.WithTimeout(ctx, 2*gatewayTime)
+	defer cancel()
+	began := time.Now()
+	if fetch(ctx, from, c) != nil {
+		return never
+	}
+	return time.Since(began)
+}
+
+const never = time.Duration(-1)
+
+// A faulty gateway delays no other source. If it is the only one, a pin asks it again after a
+// bounded time, and a visitor only if that makes sense.
+func TestFaultyGateways(t *testing.T) {
+	block := makeBlocks(1, 100)[0]
+	for name, c := range map[string]struct {
+		fault   http.HandlerFunc
+		retry   time.Duration
+		pinOnly bool
+	}{
+		"wrong block":     {answering(200, "other"), firstPause, true},
+		"oversized":       {answering(200, strings.Repeat("x", gatewayBlock+1)), firstPause, true},
+		"404":             {answering(404, ""), firstPause, true},
+		"429":             {answering(429, ""), shortestRest, false},
+		"429 for a while": {answering(429, "", "Retry-After", "7"), 7 * time.Second, false},
+		"429 for a day":   {answering(429, "", "Retry-After", "86400"), longestRest, false},
+		"500":             {answering(500, ""), firstPause, false},
+		"503":             {answering(503, "", "Retry-After", "9"), 9 * time.Second, false},
+		"504":             {answering(504, "", "Retry-After", "60"), firstPause, true},
+		"hanging":         {hanging, gatewayTime + firstPause, true},
+		"to another host": {answering(302, "", "Location", "http://other.test/"), firstPause, true},
+	} {
+		for way, fetch := range fetchers() {
+			t.Run(name+", "+way, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					check := func(ctx context.Context, who string, n *node, want time.Duration) {
+						if got := timed(ctx, fetch, n, block.Cid()); got != want {
+							t.Errorf("%s: took %s, want %s", who, got, want)
+						}
+					}
+					n := lonely(t)
+					n.use(cid.Undef, c.fault, holding(block))
+					check(t.Context(), "beside a good gateway", n, latency)
+
+					n = newSimulatedCluster(t, 1)[0]
+					n.wider.add(block)
+					n.use(cid.Undef, c.fault)
+					check(t.Context(), "beside the wider network", n, 0)
+
+					pin, visitor, want := lonely(t), lonely(t), c.retry+latency
+					pin.use(cid.Undef, once(c.fault, holding(block)))
+					check(Bulk(t.Context()), "a pin", pin, want)
+					if c.pinOnly {
+						want = never
+					}
+					visitor.use(cid.Undef, once(c.fault, holding(block)))
+					check(t.Context(), "a visitor", visitor, want)
+				})
+			})
+		}
+	}
+}
+
+func TestWhatGatewaysAreNotAskedFor(t *testing.T) {
+	for way, fetch := range fetchers() {
+		t.Run(way, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				list, nodes := makeBlocks(4, 100), newSimulatedCluster(t, 2)
+				n := nodes[0]
+				nodes[1].put(t, list[0])
+				gateway := n.use(list[1].Cid(), holding(list...))[0]
+				timed(t.Context(), fetch, n, list[0].Cid())                  // a member has it
+				timed(t.Context(), fetch, n, list[1].Cid())                  // it is denied
+				timed(WithoutGateways(t.Context()), fetch, n, list[2].Cid()) // it is private
+				timed(t.Context(), fetch, n.MembersOnly(), list[3].Cid())
+				if got := gateway.requests.Load(); got != 0 {
+					t.Errorf("the gateway got %d requests", got)
+				}
+			})
+		})
+	}
+}
+
+// Many blocks come side by side, from one gateway. They do so without bitswap too, and while
+// visitors ask for content that does not exist.
+func TestManyBlocksFromGateways(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		list, n := makeBlocks(1+2*window+gatewayRequests, 100), lonely(t)
+		n.Exchange.wider = offline.Exchange(n.store)
+		wanted, absent := list[:1+2*window], list[1+2*window:]
+		var visiting atomic.Bool
+		serve := func(w http.ResponseWriter, r *http.Request) {
+			if !visiting.Load() {
+				holding(wanted...)(w, r)
+			} else {
+				hanging(w, r)
+			}
+		}
+		gateways := n.use(cid.Undef, serve, hanging)
+		visits, leave := context.WithCancel(t.Context())
+		var visitors sync.WaitGroup
+		defer visitors.Wait()
+		defer leave()
+		visiting.Store(true)
+		for _, b := range absent {
+			visitors.Go(func() { _, _ = n.GetBlock(visits, b.Cid()) })
+		}
+		synctest.Wait()
+		visiting.Store(false)
+
+		ctx, began := Bulk(t.Context()), time.Now()
+		session := n.NewSession(ctx)
+		if _, err := session.GetBlock(ctx, wanted[0].Cid()); err != nil {
+			t.Fatal(err)
+		}
+		found, _ := session.GetBlocks(ctx, cidsOf(wanted[1:]))
+		count := 1
+		for range found {
+			count++
+		}
+		others := gateways[1].requests.Load() - gatewayRequests
+		if took := time.Since(began); count != len(wanted) || took != 3*latency || others != 1 {
+			t.Errorf("%d blocks in %s, with %d requests to the other gateway", count, took, others)
+		}
+	})
+}
+
+// Gateways that name each other ask once each, even if a proxy removes the header Via and keeps its
+// requests open after the client has gone.
+func TestGatewaysDoNotLoop(t *testing.T) {
+	for _, size := range []int{1, 2, 5} {
+		synctest.Test(t, func(t *testing.T) {
+			c, nodes := makeBlocks(1, 100)[0].Cid(), make([]*node, size)
+			var serving sync.WaitGroup
+			visit := func(n *node) {
+				ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+				defer cancel()
+				_, _ = n.GetBlock(ctx, c)
+			}
+			var gateways []*fakeGateway
+			for i := range nodes {
+				nodes[i] = lonely(t)
+				gateways = append(gateways, nodes[i].use(cid.Undef,
+					func(w http.ResponseWriter, r *http.Request) {
+						if !webget.FromPeer(r.Header) {
+							t.Error("the request is not marked")
+						}
+						time.Sleep(latency)
+						serving.Go(func() { visit(nodes[(i+1)%size]) })
+						syncs.Sleep(r.Context(), 30*time.Second)
+						w.WriteHeader(http.StatusGatewayTimeout)
+					})...)
+			}
+			visit(nodes[0])
+			time.Sleep(time.Hour)
+			for i, g := range gateways {
+				if got := g.requests.Load(); got != 1 {
+					t.Fatalf("gateway %d of %d got %d requests", i, size, got)
+				}
+			}
+			serving.Wait()
+		})
+	}
+}
