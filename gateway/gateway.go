@@ -114,7 +114,8 @@ type Gateway struct {
 	stopping context.Context // ends shortly before the shutdown deadline
 	stop     context.CancelFunc
 
-	background *limits.Background // compresses files
+	background *limits.Background // compresses files, and runs overtime
+	overtime   *limits.Overtime
 }
 
 // setup is the part of a gateway that Replace replaces.
@@ -131,6 +132,7 @@ type setup struct {
 // State, ShutdownTimeout and Logger.
 func New(l net.Listener, o Options) *Gateway {
 	g := &Gateway{refusals: newRefusals(), background: limits.NewBackground()}
+	g.overtime = limits.NewOvertime(g.background)
 	g.ready.peer = peerstate.OrReady(o.State)
 	g.stopping, g.stop = context.WithCancel(context.Background())
 	starting := through(http.HandlerFunc(notYet), keepPrivate, headers(nil), g.ready.answer)
@@ -226,7 +228,7 @@ func (g *Gateway) Serve(ctx context.Context) error {
 }
 
 // Close stops serving immediately, frees the port, and waits for Serve and for the files that are
-// being compressed. It may be called more than once.
+// being compressed or fetched. It may be called more than once.
 func (g *Gateway) Close() error {
 	defer g.background.Close()
 	return g.Server.Close()

@@ -73,12 +73,14 @@ func writeTimeout(l Limits) time.Duration {
 }
 
 // limits returns the limits on requests.
-func (g *Gateway) limits(o Options) *limits.Options {
+func (g *Gateway) limits(o Options, p provider) *limits.Options {
 	return &limits.Options{Limits: o.Limits, Send: writeTimeout(o.Limits), Stop: g.stopping,
 		Client: func(r *http.Request) (netip.Addr, bool) {
 			c := o.Trust.Client(r)
 			return c.Key(), !c.Proxy && !o.isUnlimited(c.Addr)
 		},
-		Refused: func(kind limits.Kind) { g.refusals.WithLabelValues(string(kind)).Inc() },
+		Waits:    p.serves, // after a 429, kubo may never finish its download
+		Overtime: g.overtime,
+		Refused:  func(kind limits.Kind) { g.refusals.WithLabelValues(string(kind)).Inc() },
 	}
 }

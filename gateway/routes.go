@@ -35,15 +35,15 @@ func (g *Gateway) newSetup(o Options) (*setup, error) {
 	if err != nil {
 		return nil, err
 	}
-	limit := g.limits(o)
 	hosts := newHostRules(cfg.Gateway, o.Hosts)
 	provider := newProvider(o, cfg.Gateway, hosts)
-	limit.Waits = provider.serves // after a 429, kubo may never finish its download
+	limit := g.limits(o, provider)
 	others, err := otherPaths(o, cfg, c.Pages, limit.Work(newRouting(o, hosts, provider)))
 	if err != nil {
 		return nil, err
 	}
 	names := newLocator(o, c.Backend, hosts, provider, others)
+	c.GoOn = limit.GoOn
 	files, err := content.New(c)
 	if err != nil {
 		return nil, err

@@ -2,6 +2,8 @@ package content
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"maps"
 	"mime/multipart"
 	"net/http"
@@ -181,6 +183,7 @@ func (v *visit) sendPart(a *hot.Answer, p part, status int, local bool) error {
 		return unreadable(err)
 	}
 	v.sent.broken = err != nil
+	v.timedOut = errors.Is(err, context.DeadlineExceeded)
 	return nil
 }
 

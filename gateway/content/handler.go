@@ -31,6 +31,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/underlay/underlay/gateway/hot"
+	"github.com/underlay/underlay/gateway/limits"
 	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/internal/cachetag"
@@ -54,6 +55,8 @@ type Options struct {
 	ForBlocks func(context.Context) context.Context // prepares a context for reading blocks
 	// WithoutGateways marks a context whose blocks must not be requested from other gateways.
 	WithoutGateways func(context.Context) context.Context
+	// GoOn runs a fetch after its request has timed out, like limits.Options.GoOn.
+	GoOn func(r *http.Request, key string, fetch func(context.Context, http.ResponseWriter))
 
 	Entries int         // on one page of a listing; 0: 10,000
 	Fixed   http.Header // the operator's headers, which websites cannot replace
@@ -68,6 +71,7 @@ type Handler struct {
 	memory *semaphore.Weighted // bytes for the entries of all running listings and ZIP files
 
 	resolutions *otter.Cache[string, *resolution] // by address
+	unmetered   *Handler                          // for the fetches that go on after their requests
 }
 
 // New returns a handler. It fails if Options.Metrics has other metrics with the same names.
@@ -76,10 +80,22 @@ func New(o Options) (*Handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Config.MetricsRegistry = prometheus.NewRegistry() // never read: m counts boxo's requests too
-	return &Handler{o: o, dag: merkledag.NewDAGService(o.Blocks), meter: m,
-		others: boxo.NewHandler(o.Config, resolved{timedBackend{o.Backend, m}}),
-		memory: semaphore.NewWeighted(entriesMemory), resolutions: newResolutions()}, nil
+	unread, err := newMeter(prometheus.NewRegistry())
+	if err != nil {
+		return nil, err
+	}
+	h := Handler{o: o, dag: merkledag.NewDAGService(o.Blocks),
+		memory: semaphore.NewWeighted(entriesMemory), resolutions: newResolutions()}
+	h.unmetered = h.with(unread)
+	return h.with(m), nil
+}
+
+// with returns a copy of the handler that counts its requests in m.
+func (h Handler) with(m *meter) *Handler {
+	h.o.Config.MetricsRegistry = prometheus.NewRegistry() // never read: m counts boxo's requests too
+	h.meter = m
+	h.others = boxo.NewHandler(h.o.Config, resolved{timedBackend{h.o.Backend, m}})
+	return &h
 }
 
 // ServeCached serves a request for the file at a content path if its response is cached and its
@@ -113,6 +129,9 @@ func (h *Handler) ServeCached(w http.ResponseWriter, r *http.Request, contentPat
 	if v.sendFile(a, true) != nil {
 		return false
 	}
+	if v.timedOut {
+		v.goOn(contentPath)
+	}
 	series := h.meter.of(contentPath)
 	series.requests[v.format]().Inc()
 	h.meter.answered(series, v.sent, began)
@@ -121,11 +140,18 @@ func (h *Handler) ServeCached(w http.ResponseWriter, r *http.Request, contentPat
 
 // Serve handles a request whose URL has a content path. Errors are written as by http.Error.
 func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, origin Origin) {
+	if v := h.respond(r.Context(), w, r, origin); limits.Stalled(r.Context()) {
+		v.goOn(r.URL.Path)
+	}
+}
+
+func (h *Handler) respond(ctx context.Context, w http.ResponseWriter, r *http.Request,
+	origin Origin) *visit {
 	began := time.Now()
 	h.meter.running.Inc()
 	defer h.meter.running.Dec()
 	v := &visit{Handler: h, w: w, r: r, origin: origin, generation: h.o.Cache.Generation(),
-		ctx: blockservice.ContextWithSession(h.o.ForBlocks(r.Context()), h.o.Blocks)}
+		ctx: blockservice.ContextWithSession(h.o.ForBlocks(ctx), h.o.Blocks)}
 	defer func() { h.memory.Release(v.held) }()
 	v.tags = cachetag.For(w.Header())
 	v.tags.AddPath(r.URL.Path)
@@ -138,6 +164,7 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, origin Origin) {
 		http.Error(w, err.Error(), v.sent.status)
 	}
 	h.meter.answered(h.meter.of(r.URL.Path), v.sent, began)
+	return v
 }
 
 // serve handles the request, or returns an error with nothing written.

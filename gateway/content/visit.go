@@ -46,6 +46,7 @@ type visit struct {
 	uncached   bool   // the response depends on more than its key, so the cache must not keep it
 	held       int64  // share of Handler.memory
 	sent       outcome
+	timedOut   bool // a later block of the file has not arrived in time
 	// tags name everything that the response depends on. It is nil in ServeCached, whose responses
 	// bring their own.
 	tags *cachetag.Set

@@ -159,6 +159,9 @@ func (s *stream) read(p *part) (*Node, error) {
 // lookAhead reads the following parts ahead, within the limits of this stream and of all streams
 // together.
 func (s *stream) lookAhead() {
+	if isAside(s.ctx) {
+		return
+	}
 	for i := 1; i < len(s.queue); i++ {
 		if s.queue[i].node != nil {
 			if it := s.queue[i]; it.next < len(it.node.children) && !s.allows(it.child()) {

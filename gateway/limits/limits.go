@@ -10,6 +10,8 @@
 // taken, a stuck request gives way to a new one, starting with the client with the most slots.
 // Requests for unavailable content thus cannot block others.
 //
+// A bounded number of fetches go on after their requests have timed out; see GoOn.
+//
 // Connections without a request are bounded by the server, not here.
 //
 // Start reading at Clients and Work.
@@ -40,6 +42,8 @@ type Options struct {
 	Stop context.Context
 	// Refused is called for each refusal.
 	Refused func(Kind)
+	// Overtime runs the fetches of GoOn.
+	Overtime *Overtime
 }
 
 // refuse counts and writes a refusal. No cache may store the response.

@@ -1,0 +1,90 @@
+package limits
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// overtime counts the running fetches of an Overtime.
+type overtime struct {
+	*Options
+	running atomic.Int64
+}
+
+func newOvertime(t *testing.T) *overtime {
+	background := NewBackground()
+	o := &overtime{Options: roomy()}
+	o.Overtime = NewOvertime(background)
+	t.Cleanup(func() {
+		if background.Close(); o.running.Load() != 0 {
+			t.Error("a fetch has outlasted Close")
+		}
+	})
+	return o
+}
+
+// start offers a fetch that gets some bytes each second, and reports whether it has started.
+func (o *overtime) start(client int, key string, bytes int) bool {
+	r := httptest.NewRequest("GET", "/", nil)
+	r.Header.Set("From", fmt.Sprint("192.0.2.", client))
+	var started atomic.Bool
+	o.GoOn(r, key, func(ctx context.Context, w http.ResponseWriter) {
+		started.Store(true)
+		o.running.Add(1)
+		defer o.running.Add(-1)
+		for piece := make([]byte, bytes); syncs.Sleep(ctx, time.Second); {
+			if bytes > 0 {
+				_, _ = w.Write(piece)
+			}
+		}
+	})
+	synctest.Wait()
+	return started.Load()
+}
+
+func TestOvertimeEnds(t *testing.T) {
+	for bytes, want := range map[int]time.Duration{0: overtimeIdle, 1: overtimeTotal,
+		overtimeBytes / 64: 65 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			o := newOvertime(t)
+			o.start(1, "a", bytes)
+			time.Sleep(want - time.Millisecond)
+			if o.start(2, "a", bytes) {
+				t.Errorf("%d bytes a second: the same content is fetched again before %s", bytes, want)
+			}
+			time.Sleep(2 * time.Millisecond)
+			if o.running.Load() != 0 || !o.start(2, "a", bytes) {
+				t.Errorf("%d bytes a second: the fetch has not ended after %s", bytes, want)
+			}
+		})
+	}
+}
+
+func TestOvertimeIsShared(t *testing.T) {
+	for _, bytes := range []int{0, 1} {
+		synctest.Test(t, func(t *testing.T) {
+			o := newOvertime(t)
+			for client := range 2 * overtimeFetches {
+				for i := range 2 * overtimeShare {
+					o.start(client, fmt.Sprint(client, "/", i), bytes)
+				}
+				if got := o.running.Load(); got != int64(min((client+1)*overtimeShare, overtimeFetches)) {
+					t.Fatalf("%d clients have %d fetches", client+1, got)
+				}
+			}
+			time.Sleep(overtimePatience / 2)
+			if got := o.start(99, "new", 1); got != (bytes == 0) || o.running.Load() != overtimeFetches {
+				t.Errorf("beside fetches of %d bytes a second: started %t, %d in all", bytes, got,
+					o.running.Load())
+			}
+		})
+	}
+}
