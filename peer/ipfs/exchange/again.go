@@ -3,6 +3,7 @@ package exchange
 import (
 	"cmp"
 	"context"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -22,6 +23,13 @@ const (
 	lastPause  = 30 * time.Second
 )
 
+// A session of the wider network is revived after it has got no block for stalled, and one attempt
+// lasts for revival.
+const (
+	stalled = 5 * time.Second
+	revival = 20 * time.Second
+)
+
 // search returns a block from the wider network, or from a gateway or a member if that is sooner.
 func (s *session) search(ctx context.Context, network exchange.Fetcher,
 	c cid.Cid) (blocks.Block, error) {
@@ -31,6 +39,7 @@ func (s *session) search(ctx context.Context, network exchange.Fetcher,
 	others.Go(func() {
 		defer cancel()
 		for n := 0; late == nil && syncs.Sleep(ctx, syncs.Backoff(firstPause, lastPause, n)); n++ {
+			others.Go(func() { s.revive(ctx, c) })
 			late = s.lookAgain(ctx, c)
 		}
 	})
@@ -86,13 +95,15 @@ func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- bloc
 			}
 		case block = <-sent:
 		case <-pause.C:
-			before := missing
-			missing = s.fetch(ctx, missing, s.lookAgain, out)
-			for _, c := range before {
-				if !slices.Contains(missing, c) {
+			one := missing[rand.IntN(len(missing))]
+			others.Go(func() { s.revive(ctx, one) })
+			missing = s.fetch(ctx, missing, func(ctx context.Context, c cid.Cid) blocks.Block {
+				late := s.lookAgain(ctx, c)
+				if late != nil {
 					drop(c)
 				}
-			}
+				return late
+			}, out)
 			pause.Reset(syncs.Backoff(firstPause, lastPause, n))
 			n++
 		case <-ctx.Done():
@@ -102,6 +113,22 @@ func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- bloc
 			drop(block.Cid())
 			_ = syncs.Send(ctx, out, block) // the loop checks ctx
 		}
+	}
+}
+
+// revive asks for a block in a new session of the wider network, if this one has stalled. A session
+// of bitswap drops a peer after 16 negative or late answers in a row, and without peers it sends no
+// further wants. It sees the answers to the new session too, and so gets the block and its peer.
+func (s *session) revive(ctx context.Context, c cid.Cid) {
+	last := s.supplied.Load()
+	if last == nil || time.Since(last.at) < stalled || s.reviving.Swap(true) {
+		return
+	}
+	defer s.reviving.Store(false)
+	ctx, cancel := context.WithTimeout(ctx, revival)
+	defer cancel()
+	if s.awaitTurn(ctx) == nil {
+		_, _ = s.wider.GetBlock(ctx, c) // the waiting search gets the block
 	}
 }
 

@@ -34,6 +34,7 @@ type session struct {
 	preferred atomic.Pointer[link]
 	tooLarge  sync.Map               // has the CIDs of the blocks that a member cannot send
 	supplied  atomic.Pointer[supply] // nil: no block has come from outside the cluster
+	reviving  atomic.Bool
 
 	opening sync.Mutex
 	opened  exchange.Fetcher // in the wider network; nil until needed, as in most sessions
