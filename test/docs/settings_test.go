@@ -12,7 +12,7 @@ import (
 
 var (
 	block   = regexp.MustCompile(`(?m)(?:^ {4}.*\n)+`)
-	section = regexp.MustCompile(`^(?:access|api|cluster|gateway|ipfs|log|psa|storage):`)
+	section = regexp.MustCompile(`^(?:access|api|cluster|fetch|gateway|ipfs|log|psa|storage):`)
 )
 
 // TestSettings loads every example of settings in the pages.

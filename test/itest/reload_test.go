@@ -2,13 +2,17 @@ package itest
 
 import (
 	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // reload changes the settings file of a peer and sends SIGHUP. It waits until the log has a text.
@@ -72,6 +76,7 @@ func TestSettingsAreReadAgain(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	r := startReloading(t, c)
+	r.nameGateway(c)
 	long, v := r.page+"?"+strings.Repeat("q", 200), startVisitors(t, 4, 20*time.Millisecond,
 		r.page, r.content)
 	r.expect(long, "", http.StatusOK)
@@ -107,6 +112,27 @@ func TestSettingsAreReadAgain(t *testing.T) {
 	v.awaitSteps(50)
 	v.stop()
 	r.reset(c)
+}
+
+// nameGateway gives the peer another gateway, while a pin waits for a block that only that one has.
+// The other peers get the block from this one.
+func (r reloading) nameGateway(c *Cluster) {
+	r.t.Helper()
+	const pinned, visited = "pinned elsewhere", "visited elsewhere"
+	texts := map[string]string{"/ipfs/" + testkit.BlockCID(pinned): pinned,
+		"/ipfs/" + testkit.BlockCID(visited): visited}
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		_, _ = io.WriteString(w, texts[req.URL.Path])
+	}))
+	r.t.Cleanup(other.Close)
+	c.must(r.p.RequestPin(testkit.BlockCID(pinned), ""))
+	reload(r.t, r.p, "changed=[fetch.gateways]", func(s map[string]any) {
+		set(s, "fetch", "gateways", []string{other.URL})
+	})
+	r.expect(r.p.Gateway+"/ipfs/"+testkit.BlockCID(visited), "", http.StatusOK)
+	Eventually(r.t, time.Minute, func() error {
+		return r.p.PinnedOn(testkit.BlockCID(pinned), len(c.Peers))
+	})
 }
 
 // reset removes the admin token, denies the content and changes drain_delay.

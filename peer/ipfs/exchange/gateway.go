@@ -22,9 +22,8 @@ import (
 )
 
 const (
-	// gatewayRequests bounds the requests to one gateway. Bulk fetches have as many again, so that
-	// visitors cannot keep pins waiting.
-	gatewayRequests = 64
+	// gatewayRequests bounds the running requests in each lane of a gateway.
+	gatewayRequests = 32
 	// gatewayBlock is the size of the largest block that a gateway may send, as in the specification.
 	gatewayBlock = 2 << 20
 	// gatewaySilence bounds the silence of a gateway, and gatewayTime a whole request.
@@ -40,15 +39,22 @@ const (
 
 // gateway is another HTTP gateway. Any goroutine may use it.
 type gateway struct {
-	url          weburl.URL
-	client       *http.Client
-	prompt, bulk chan struct{} // have an element for each running request
-	log          *slog.Logger
-	warning      rate.Sometimes
+	url     weburl.URL
+	client  *http.Client
+	slots   map[lane]chan struct{} // with an element for each running request
+	log     *slog.Logger
+	warning rate.Sometimes
 
 	mu        sync.Mutex
 	flights   map[flightKey]*flight
 	notBefore time.Time // the end of its rest
+}
+
+// lane is a kind of request with its own slots. A request for content that does not exist holds its
+// slot for long. It must not keep a download waiting, and visitors must not keep pins waiting.
+type lane struct {
+	bulk   bool
+	likely bool // the gateway has sent the previous block, and has not failed for this one
 }
 
 type flightKey struct {
@@ -69,9 +75,12 @@ type flight struct {
 func newGateway(url weburl.URL, log *slog.Logger) *gateway {
 	client := webget.NewPatientClient(nil, gatewaySilence)
 	client.CheckRedirect = onSameHost
-	return &gateway{url: url, client: client, log: log, warning: rate.Sometimes{Interval: time.Minute},
-		prompt: make(chan struct{}, gatewayRequests), bulk: make(chan struct{}, gatewayRequests),
-		flights: make(map[flightKey]*flight)}
+	g := &gateway{url: url, client: client, log: log, warning: rate.Sometimes{Interval: time.Minute},
+		slots: make(map[lane]chan struct{}), flights: make(map[flightKey]*flight)}
+	for _, l := range []lane{{false, false}, {false, true}, {true, false}, {true, true}} {
+		g.slots[l] = make(chan struct{}, gatewayRequests)
+	}
+	return g
 }
 
 // onSameHost follows redirects to the gateway's host and its subdomains. Others could lead into the
@@ -85,10 +94,11 @@ func onSameHost(next *http.Request, earlier []*http.Request) error {
 
 // get asks for a block until it arrives. It returns nil if ctx ends, the block is denied, or a
 // further request is useless. Bulk fetches never give up, because the gateway may get the block.
-func (g *gateway) get(ctx context.Context, c cid.Cid, denied func(cid.Cid) bool) blocks.Block {
+func (g *gateway) get(ctx context.Context, c cid.Cid, likely bool,
+	denied func(cid.Cid) bool) blocks.Block {
 	bulk := ctx.Value(bulkKey{}) != nil
 	for failures := 0; !denied(c); {
-		block, err := g.share(ctx, flightKey{c, bulk})
+		block, err := g.share(ctx, c, lane{bulk, likely && failures == 0})
 		switch {
 		case err == nil || ctx.Err() != nil:
 			return block
@@ -124,8 +134,9 @@ func mayPass(err error) bool {
 }
 
 // share returns the result of the running request for a block, or of a new one.
-func (g *gateway) share(ctx context.Context, key flightKey) (blocks.Block, error) {
-	f := g.join(key)
+func (g *gateway) share(ctx context.Context, c cid.Cid, l lane) (blocks.Block, error) {
+	key := flightKey{c, l.bulk}
+	f := g.join(key, l)
 	defer g.leave(key, f)
 	select {
 	case <-f.done:
@@ -135,7 +146,7 @@ func (g *gateway) share(ctx context.Context, key flightKey) (blocks.Block, error
 	}
 }
 
-func (g *gateway) join(key flightKey) *flight {
+func (g *gateway) join(key flightKey, l lane) *flight {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	f := g.flights[key]
@@ -145,7 +156,7 @@ func (g *gateway) join(key flightKey) *flight {
 		g.flights[key] = f
 		go func() {
 			defer close(f.done)
-			f.block, f.err = g.request(ctx, key)
+			f.block, f.err = g.request(ctx, key.cid, g.slots[l])
 			g.mu.Lock()
 			defer g.mu.Unlock()
 			g.forget(key, f)
@@ -177,11 +188,8 @@ func (g *gateway) forget(key flightKey, f *flight) {
 }
 
 // request waits for its turn, and asks for a block once.
-func (g *gateway) request(ctx context.Context, key flightKey) (blocks.Block, error) {
-	slots := g.prompt
-	if key.bulk {
-		slots = g.bulk
-	}
+func (g *gateway) request(ctx context.Context, c cid.Cid,
+	slots chan struct{}) (blocks.Block, error) {
 	if err := syncs.Send(ctx, slots, struct{}{}); err != nil {
 		return nil, err
 	}
@@ -191,7 +199,7 @@ func (g *gateway) request(ctx context.Context, key flightKey) (blocks.Block, err
 			return nil, ctx.Err()
 		}
 	}
-	block, err := g.download(ctx, key.cid)
+	block, err := g.download(ctx, c)
 	refusal, _ := errors.AsType[webget.Refusal](err)
 	if isBusy(err) {
 		g.rest(min(max(refusal.Wait, shortestRest), longestRest))

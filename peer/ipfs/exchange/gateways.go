@@ -94,10 +94,11 @@ func (s *session) fromList(ctx context.Context, list *gatewayList, c cid.Cid) bl
 	previous := s.supplied.Load()
 	for _, g := range list.all {
 		asking.Go(func() {
-			if previous != nil && previous.by != g && !syncs.Sleep(ctx, headStart) {
+			likely := previous != nil && previous.by == g
+			if previous != nil && !likely && !syncs.Sleep(ctx, headStart) {
 				return
 			}
-			if block := g.get(ctx, c, list.denied); block != nil {
+			if block := g.get(ctx, c, likely, list.denied); block != nil {
 				s.supplied.Store(&supply{g, time.Now()})
 				found <- block
 			}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -188,43 +189,42 @@ func TestWhatGatewaysAreNotAskedFor(t *testing.T) {
 }
 
 // Many blocks come side by side, from one gateway. They do so without bitswap too, and while
-// visitors ask for content that does not exist.
+// visitors and other pins ask for content that does not exist.
 func TestManyBlocksFromGateways(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		list, n := makeBlocks(1+2*window+gatewayRequests, 100), lonely(t)
+		list, n := makeBlocks(1+2*window+2*gatewayRequests, 100), lonely(t)
 		n.Exchange.wider = offline.Exchange(n.store)
 		wanted, absent := list[:1+2*window], list[1+2*window:]
-		var visiting atomic.Bool
-		serve := func(w http.ResponseWriter, r *http.Request) {
-			if !visiting.Load() {
-				holding(wanted...)(w, r)
-			} else {
+		gateways := n.use(cid.Undef, func(w http.ResponseWriter, r *http.Request) {
+			if slices.Contains(cidsOf(absent), cid.MustParse(path.Base(r.URL.Path))) {
 				hanging(w, r)
+			} else {
+				holding(wanted...)(w, r)
 			}
-		}
-		gateways := n.use(cid.Undef, serve, hanging)
-		visits, leave := context.WithCancel(t.Context())
-		var visitors sync.WaitGroup
-		defer visitors.Wait()
+		}, hanging)
+		ctx, leave := context.WithCancel(t.Context())
+		var searches sync.WaitGroup
+		defer searches.Wait()
 		defer leave()
-		visiting.Store(true)
-		for _, b := range absent {
-			visitors.Go(func() { _, _ = n.GetBlock(visits, b.Cid()) })
+		searchInVain := func(ctx context.Context) {
+			for _, b := range absent {
+				searches.Go(func() { _, _ = n.GetBlock(ctx, b.Cid()) })
+			}
+			synctest.Wait()
 		}
-		synctest.Wait()
-		visiting.Store(false)
-
-		ctx, began := Bulk(t.Context()), time.Now()
-		session := n.NewSession(ctx)
-		if _, err := session.GetBlock(ctx, wanted[0].Cid()); err != nil {
+		searchInVain(ctx)
+		pin, began := Bulk(ctx), time.Now()
+		session := n.NewSession(pin)
+		if _, err := session.GetBlock(pin, wanted[0].Cid()); err != nil {
 			t.Fatal(err)
 		}
-		found, _ := session.GetBlocks(ctx, cidsOf(wanted[1:]))
+		searchInVain(pin)
+		found, _ := session.GetBlocks(pin, cidsOf(wanted[1:]))
 		count := 1
 		for range found {
 			count++
 		}
-		others := gateways[1].requests.Load() - gatewayRequests
+		others := gateways[1].requests.Load() - 2*gatewayRequests
 		if took := time.Since(began); count != len(wanted) || took != 3*latency || others != 1 {
 			t.Errorf("%d blocks in %s, with %d requests to the other gateway", count, took, others)
 		}

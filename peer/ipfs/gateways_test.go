@@ -1,0 +1,44 @@
+package ipfs
+
+import (
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/weburl"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
+)
+
+func TestGatewaysAreAskedForPublicPinsOnly(t *testing.T) {
+	node, block := newNode(t), rawBlocks(1)[0]
+	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = w.Write(block.RawData())
+	}))
+	defer gateway.Close()
+	members, err := Members(node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	members.UseGateways(exchange.Gateways{URLs: []weburl.URL{weburl.URL(gateway.URL)},
+		Denied: makeTree(t, "denied").root.Cid().Equals, Logger: slog.New(slog.DiscardHandler)})
+	pins, pin := newPins(t, node), pinOf(block, api.PinModeRecursive)
+
+	pin.Name = consensus.PrivatePin + "s3://bucket"
+	err = pins.Fetch(t.Context(), pin, new(merkledag.ProgressTracker),
+		func(time.Duration) error { return ErrNoProgress })
+	if !errors.Is(err, ErrNoProgress) {
+		t.Errorf("a private pin: %v", err)
+	}
+	pin.Name = "public"
+	err = pins.Fetch(within(t, 20*time.Second), pin, new(merkledag.ProgressTracker), GiveUpWhenStalled)
+	if err != nil {
+		t.Errorf("a public pin: %v", err)
+	}
+}
