@@ -100,6 +100,31 @@ func TestFetchGoesOnAfterATimeout(t *testing.T) {
 	}
 }
 
+// A slow provider drops the blocks that it sends side by side.
+func TestRetryDoesNotReadAheadOfASlowFetch(t *testing.T) {
+	provider, data := newNode(t, false, nil), make([]byte, 4*256<<10)
+	for i := range 4 {
+		data[i*256<<10] = byte(i)
+	}
+	file := add(t, provider, files.NewBytesFile(data))
+	var running atomic.Int64
+	node := fetchingFrom(t, provider, func(ctx context.Context) error {
+		defer running.Add(-1)
+		running.Add(1)
+		crowded := false
+		for range 15 {
+			syncs.Sleep(ctx, shortTimeout/5)
+			crowded = crowded || running.Load() > 2 // the fetch in the background, and a retry
+		}
+		if crowded {
+			return context.DeadlineExceeded
+		}
+		return ctx.Err()
+	})
+	g := start(t, Options{Node: node, Limits: Limits{RetrievalTimeout: shortTimeout}})
+	awaitSuccess(t, g.url+file.String())
+}
+
 // The content may have appeared since the first request, so a retry has a search of its own.
 func TestRetryDoesNotWaitForTheEarlierSearch(t *testing.T) {
 	provider := newNode(t, false, nil)

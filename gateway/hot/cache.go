@@ -58,6 +58,7 @@ type Cache struct {
 	largest  int64        // largest file whose content is cached
 	ahead    atomic.Int64 // bytes being read ahead
 	maxAhead int64
+	slow     slowFiles
 
 	compressed  *store[Compression, []byte]
 	largestCopy int64         // largest compressed file

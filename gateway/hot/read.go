@@ -83,15 +83,6 @@ func (c *Cache) local(ctx context.Context, id cid.Cid, keep bool) (*Node, error)
 	return c.load(ctx, id, keep, c.o.Local)
 }
 
-type asideKey struct{}
-
-// Aside marks the reads of a fetch that no visitor waits for. They share no load, because a visitor
-// must not depend on an old search. They do not read ahead, which leaves that memory to visitors
-// and suits a slow provider.
-func Aside(ctx context.Context) context.Context { return context.WithValue(ctx, asideKey{}, true) }
-
-func isAside(ctx context.Context) bool { return ctx.Value(asideKey{}) != nil }
-
 // Node returns a node from memory, from the disk or from another peer; see getNode for keep.
 // Concurrent callers share a load, but each one waits only as long as its own context lasts.
 func (c *Cache) Node(ctx context.Context, id cid.Cid, keep bool) (*Node, error) {

@@ -25,6 +25,7 @@ const (
 // Only one goroutine may use it.
 type stream struct {
 	cache   *Cache
+	root    cid.Cid
 	get     getNode // for parts read ahead
 	now     getNode // for the next part
 	keep    bool
@@ -67,9 +68,12 @@ func (p *part) room() int64 {
 // open returns a stream that begins with a part. Read-ahead stops at the end of the part; reading
 // may go on. The caller must call close.
 func (c *Cache) open(ctx context.Context, p Part) *stream {
+	if isAside(ctx) {
+		c.slow.mark(ctx, p.Root)
+	}
 	get := c.Node
 	return &stream{
-		cache: c, get: get, now: get, keep: p.Size <= c.largest, at: p.From,
+		cache: c, root: p.Root, get: get, now: get, keep: p.Size <= c.largest, at: p.From,
 		horizon: min(p.From+p.Length, p.Size), ctx: ctx,
 		queue: []item{{part: &part{cid: p.Root, to: p.Size}}},
 	}
@@ -159,7 +163,7 @@ func (s *stream) read(p *part) (*Node, error) {
 // lookAhead reads the following parts ahead, within the limits of this stream and of all streams
 // together.
 func (s *stream) lookAhead() {
-	if isAside(s.ctx) {
+	if s.cache.slow.has(s.root) {
 		return
 	}
 	for i := 1; i < len(s.queue); i++ {

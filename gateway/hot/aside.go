@@ -1,0 +1,48 @@
+package hot
+
+import (
+	"context"
+	"sync"
+
+	"github.com/ipfs/go-cid"
+)
+
+type asideKey struct{}
+
+// Aside marks the reads of a fetch that goes on after its request has timed out. They share no
+// load, because a visitor must not depend on an old search.
+//
+// Until ctx ends, nobody reads ahead in the files that they read. A slow provider would send those
+// blocks side by side, and bitswap drops each one that goes slower than 100 kbit/s.
+func Aside(ctx context.Context) context.Context { return context.WithValue(ctx, asideKey{}, true) }
+
+func isAside(ctx context.Context) bool { return ctx.Value(asideKey{}) != nil }
+
+// slowFiles counts the reads with Aside, by the roots of their files.
+type slowFiles struct {
+	mu    sync.Mutex
+	reads map[cid.Cid]int
+}
+
+// mark makes a file slow until ctx ends.
+func (s *slowFiles) mark(ctx context.Context, root cid.Cid) {
+	s.add(root, 1)
+	context.AfterFunc(ctx, func() { s.add(root, -1) })
+}
+
+func (s *slowFiles) add(root cid.Cid, n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.reads == nil {
+		s.reads = make(map[cid.Cid]int)
+	}
+	if s.reads[root] += n; s.reads[root] == 0 {
+		delete(s.reads, root)
+	}
+}
+
+func (s *slowFiles) has(root cid.Cid) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.reads[root] > 0
+}
