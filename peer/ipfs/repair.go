@@ -78,8 +78,8 @@ func (k *Keeper) repair(ctx context.Context) error {
 	return err
 }
 
-// fetchMissing fetches the missing blocks from other nodes. A block may be private, so no gateway is
-// asked. The fetch of a damaged public pin asks them later.
+// fetchMissing fetches the missing blocks from other nodes. A block may be private, so no gateway
+// is asked. The fetch of a damaged public pin asks them later.
 func (k *Keeper) fetchMissing(ctx context.Context) error {
 	wanted, err := k.store.Missing(repairBatch)
 	if err != nil {
