@@ -20,12 +20,13 @@ const (
 	StepRelay     = "relay"     // not only through a relay
 	StepPort      = "port"      // it accepts a connection
 	StepBlock     = "block"     // it sends the root
+	StepPath      = "path"      // the content has the path, and it sends those blocks too
 )
 
 // Check is the result of a search for content by a node outside the cluster.
 type Check struct {
 	Cid   string      `json:"cid,omitempty"`
-	Found bool        `json:"found"` // a member has sent the root
+	Found bool        `json:"found"` // a member has sent the root, and the blocks of the path
 	Steps []CheckStep `json:"steps"`
 }
 

@@ -125,30 +125,31 @@ type Alert struct {
 
 // Kinds of alerts.
 const (
-	AlertLeader   = "leader"   // there is no leader, or a peer cannot reach it
-	AlertDown     = "down"     // a peer is not responding
-	AlertVote     = "vote"     // a peer has no vote
-	AlertPins     = "pins"     // a peer is missing pins
-	AlertCopies   = "copies"   // pins have fewer copies than their minimum
-	AlertDisk     = "disk"     // a disk is full, or will be
-	AlertBlocks   = "blocks"   // blocks are damaged
-	AlertPublic   = "public"   // a peer is cut off from the public network
-	AlertNodes    = "nodes"    // the IPFS nodes of peers cannot reach each other
-	AlertSetAside = "setaside" // damaged data was set aside
-	AlertBehind   = "behind"   // a peer has not applied the latest changes
-	AlertExpiry   = "expiry"   // a certificate expires soon
-	AlertHTTPS    = "https"    // a host of the gateway has no certificate
-	AlertVersion  = "version"  // peers run different versions
-	AlertBuckets  = "buckets"  // a bucket has a setting that cannot be applied
-	AlertSecret   = "secret"   // a peer's settings lack the current secret
-	AlertRoom     = "room"     // the members together have little room for new content
-	AlertZones    = "zones"    // copies share a zone, or may, although the members have several
-	AlertUnplaced = "unplaced" // pins lack holders, and no member can take them
-	AlertDrain    = "drain"    // a drain cannot finish
-	AlertSettings = "settings" // the members' settings name different numbers of copies
-	AlertUpgrade  = "upgrade"  // only from release 0.4: transfers wait for an upgrade
-	AlertBackup   = "backup"   // backups are old, failing or damaged, or a restore cannot read one
-	AlertPurge    = "purge"    // purges of the CDN fail or wait
+	AlertLeader      = "leader"      // there is no leader, or a peer cannot reach it
+	AlertDown        = "down"        // a peer is not responding
+	AlertVote        = "vote"        // a peer has no vote
+	AlertPins        = "pins"        // a peer is missing pins
+	AlertCopies      = "copies"      // pins have fewer copies than their minimum
+	AlertDisk        = "disk"        // a disk is full, or will be
+	AlertBlocks      = "blocks"      // blocks are damaged
+	AlertPublic      = "public"      // a peer is cut off from the public network
+	AlertUnfetchable = "unfetchable" // strangers cannot fetch a sample of the content
+	AlertNodes       = "nodes"       // the IPFS nodes of peers cannot reach each other
+	AlertSetAside    = "setaside"    // damaged data was set aside
+	AlertBehind      = "behind"      // a peer has not applied the latest changes
+	AlertExpiry      = "expiry"      // a certificate expires soon
+	AlertHTTPS       = "https"       // a host of the gateway has no certificate
+	AlertVersion     = "version"     // peers run different versions
+	AlertBuckets     = "buckets"     // a bucket has a setting that cannot be applied
+	AlertSecret      = "secret"      // a peer's settings lack the current secret
+	AlertRoom        = "room"        // the members together have little room for new content
+	AlertZones       = "zones"       // copies share a zone, or may, although the members have several
+	AlertUnplaced    = "unplaced"    // pins lack holders, and no member can take them
+	AlertDrain       = "drain"       // a drain cannot finish
+	AlertSettings    = "settings"    // the members' settings name different numbers of copies
+	AlertUpgrade     = "upgrade"     // only from release 0.4: transfers wait for an upgrade
+	AlertBackup      = "backup"      // backups are old, failing or damaged, or a restore cannot read one
+	AlertPurge       = "purge"       // purges of the CDN fail or wait
 )
 
 // Verdict summarizes the state of the cluster in words.

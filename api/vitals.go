@@ -119,7 +119,21 @@ const ForeignMark = ".foreign-"
 
 // PublicVitals is a node's state in the public IPFS network.
 type PublicVitals struct {
-	Known int `json:"known"` // known nodes that it can ask for content
+	Known int `json:"known"` // outside nodes that it can ask for content; 0 while none is connected
+	// Waiting counts the pins, trees of files and unpinned blocks that it has yet to announce.
+	Waiting int `json:"waiting,omitempty"`
+	Overdue int `json:"overdue,omitempty"` // pins that it has failed to announce in time
+	// Unpublished counts the names whose current version no outside node has stored yet.
+	Unpublished int `json:"unpublished,omitempty"`
+	// Check is nil until the peer has had content to check.
+	Check *SelfCheck `json:"check,omitempty"`
+}
+
+// SelfCheck is the result of a peer's latest search for a sample of the content, as a stranger.
+type SelfCheck struct {
+	At      time.Time `json:"at"`
+	Checked int       `json:"checked"`           // size of the sample
+	Failure string    `json:"failure,omitempty"` // the kind of content that failed, and the reason
 }
 
 // ConsensusVitals is a peer's consensus state.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/url"
+	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/files"
@@ -126,7 +127,28 @@ func (c *counter) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Announcements returns when members announced a pin to the public network.
+// PinAbove returns the CID of a recursive pin that contains a block, or "" if the search finds none.
+// It may read all pinned content, so ctx should have a deadline.
+func (c *Client) PinAbove(ctx context.Context, cid string) (string, error) {
+	// Kubo has no codes for these two errors.
+	_, err := call[struct{}](ctx, c, rpc("block/stat", cid).flag("offline", true))
+	if err != nil && strings.Contains(err.Error(), "could not find") {
+		return "", nil
+	}
+	found, err := call[struct {
+		Keys map[string]struct{ Type string }
+	}](ctx, c,
+		rpc("pin/ls", cid).param("type", "indirect"))
+	if err != nil && strings.Contains(err.Error(), "is not pinned") {
+		return "", nil
+	}
+	for _, how := range found.Keys {
+		return strings.TrimPrefix(how.Type, "indirect through "), nil
+	}
+	return "", err
+}
+
+// Announcements returns when members announced a pin or a block to the public network.
 func (c *Client) Announcements(ctx context.Context, cid string) ([]wire.Announcement, error) {
 	return call[[]wire.Announcement](ctx, c, route("GET /pins/{}/announcements", cid))
 }

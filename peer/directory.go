@@ -14,7 +14,6 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 
-	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs"
 )
@@ -57,7 +56,6 @@ func (d Directory) isPrivate(ctx context.Context, c cid.Cid) (bool, error) {
 		}
 		claims = append(claims, entry.Claims...)
 	}
-	isPublic := func(c pinset.Claim) bool { return !consensus.IsPrivate(c) }
 	return len(claims) > 0 && !slices.ContainsFunc(claims, isPublic), nil
 }
 

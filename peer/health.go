@@ -40,6 +40,7 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 		Upgrade:   p.upgrade(ctx),
 		Apart:     p.members.Apart(),
 		Unmet:     p.members.UnreachableNodes(ctx),
+		Public:    p.publicVitals(),
 	}
 	v.CopiesSetting = new(wire.CopyRange(p.opts.copies()))
 	if status.Leader != "" {
@@ -50,10 +51,6 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 	}
 	for id, why := range status.Waiting {
 		v.Consensus.Waiting[id.String()] = why
-	}
-	if p.opts.Public {
-		known, _ := ipfs.PublicPeers(p.node, 0)
-		v.Public = &wire.PublicVitals{Known: known}
 	}
 	var err error
 	v.Consensus.Spare, err = p.IsSpare(ctx)
@@ -196,21 +193,13 @@ type Stats struct {
 	Blocks      uint64 // size of the node's repository on the disk
 	MaxBlocks   uint64 // its greatest size
 	Space       ipfs.Space
-	Disk        disk.Space // of the data directory
-	Public      PublicCount
+	Disk        disk.Space         // of the data directory
+	Public      *wire.PublicVitals // nil: it does not join the public network
 	Collections CollectionCount
 	// Traffic on the private network, in bytes.
 	Received, Sent int64
 	Messages       map[string]uint64 // sent on that network, by protocol
 	Work           disk.WorkDone
-}
-
-// PublicCount is the node's state in the public IPFS network: whether it should join, and how many
-// nodes it can ask.
-type PublicCount struct {
-	Joins   bool
-	Known   int
-	Overdue int64 // pins that it has failed to announce in time
 }
 
 // CollectionCount counts the finished garbage collections on this peer's node.
@@ -232,12 +221,10 @@ func (p *Peer) Stats() Stats {
 		Collections: CollectionCount{p.collections.runs.Load(), p.collections.freed.Load(),
 			time.Duration(p.collections.nanoseconds.Load())},
 		Received: traffic.TotalIn, Sent: traffic.TotalOut,
-		Messages: p.bandwidth.Messages(), Work: p.work.Done(),
+		Messages: p.bandwidth.Messages(), Work: p.work.Done(), Public: p.publicVitals(),
 	}
 	s.Disk, _ = disk.Measure(p.opts.Dir)
 	s.Space, _ = p.keeper.Space()
-	s.Public.Joins, s.Public.Overdue = p.opts.Public, p.announcements.Overdue()
-	s.Public.Known, _ = ipfs.PublicPeers(p.node, 0)
 	if repo, err := p.connector.RepoStat(ctx); err == nil {
 		s.Blocks, s.MaxBlocks = repo.RepoSize+uint64(s.Space.Cached), repo.StorageMax // not negative
 	}

@@ -76,7 +76,7 @@ func open(ctx context.Context, o Options, restored bool) (_ *Peer, err error) {
 	for _, open := range []func(context.Context) error{
 		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openIPNS,
 		p.openSettings, p.openReconciler, p.openMembers, p.openCalls, p.openPrefetcher, p.openPins,
-		p.openMover, p.listenToMembers, p.openAnnouncements, p.openFiles, p.openQuestions,
+		p.openMover, p.listenToMembers, p.openFiles, p.openPublic, p.openQuestions,
 		p.openRemovals, p.registerResources, p.openLeaving, p.openOutages,
 	} {
 		if err := open(ctx); err != nil {

@@ -96,9 +96,8 @@ func (p *Peer) Settings() *settings.Settings { return p.settings }
 // Files returns this peer's part in the cluster's mutable file system. It belongs to the peer.
 func (p *Peer) Files() *files.Files { return p.files }
 
-// Announcements returns the monitor that shows whether the public network finds content. It belongs
-// to the peer.
-func (p *Peer) Announcements() *publicnet.Monitor { return p.announcements }
+// Public returns this peer's part in the public IPFS network. It belongs to the peer.
+func (p *Peer) Public() *publicnet.Service { return p.public }
 
 // Prefetcher copies running uploads to their future holders. It belongs to the peer.
 func (p *Peer) Prefetcher() *prefetch.Prefetcher { return p.prefetcher }

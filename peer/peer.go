@@ -44,33 +44,33 @@ type Peer struct {
 	requests *slog.Logger // for the other peers' requests
 	started  time.Time
 
-	dir           *datadir.Dir
-	identity      *clusterconfig.Identity
-	secrets       *secrets.Secrets
-	node          *core.IpfsNode
-	host          *link.Admission
-	bandwidth     *link.Traffic
-	work          disk.Work
-	consensus     *consensus.Consensus
-	keys          *keys.Keys
-	ipns          *ipns.Service
-	sites         Sites // nil until UseSites
-	localPins     *ipfs.LocalPins
-	keeper        *ipfs.Keeper
-	connector     *ipfs.Connector
-	reconciler    *reconcile.Reconciler
-	calls         *link.Calls
-	routes        http.ServeMux // for the requests of members
-	files         *files.Files
-	announcements *publicnet.Monitor
-	prefetcher    *prefetch.Prefetcher
-	holdings      *holdings.Holdings
-	pinset        *pins.Pinset
-	mover         *mover.Mover
-	members       *members.Membership
-	questions     questions
-	removals      removals
-	tuning        atomic.Pointer[Tuning]
+	dir        *datadir.Dir
+	identity   *clusterconfig.Identity
+	secrets    *secrets.Secrets
+	node       *core.IpfsNode
+	host       *link.Admission
+	bandwidth  *link.Traffic
+	work       disk.Work
+	consensus  *consensus.Consensus
+	keys       *keys.Keys
+	ipns       *ipns.Service
+	sites      Sites // nil until UseSites
+	localPins  *ipfs.LocalPins
+	keeper     *ipfs.Keeper
+	connector  *ipfs.Connector
+	reconciler *reconcile.Reconciler
+	calls      *link.Calls
+	routes     http.ServeMux // for the requests of members
+	files      *files.Files
+	public     *publicnet.Service
+	prefetcher *prefetch.Prefetcher
+	holdings   *holdings.Holdings
+	pinset     *pins.Pinset
+	mover      *mover.Mover
+	members    *members.Membership
+	questions  questions
+	removals   removals
+	tuning     atomic.Pointer[Tuning]
 
 	collections collections
 	outages     *members.OutageLog

@@ -108,7 +108,7 @@ func (d *daemon) restOptions(ending context.Context) rest.Options {
 	p := d.peer
 	return rest.Options{
 		Cluster: p.API(), Peers: p, Ready: d.ready, Caution: d.overview.Caution, Ending: ending,
-		Events: p.Events(), Audit: p.Audit(), Announcements: p.Announcements(),
+		Events: p.Events(), Audit: p.Audit(), Announcements: p.Public(),
 		Verify: p.Verify, Consensus: p.Consensus, IsSpare: p.IsSpare,
 		Overview: d.overview, Links: d.links, Denylist: d.denylist, Routes: d.features.restRoutes(),
 		Backups: p, Accounts: d.guard, Replicator: p, Upgrader: p,
@@ -130,7 +130,7 @@ func (d *daemon) rpcOptions() rpc.Options {
 		Settings: p.Settings(),
 		Files:    p.Files(),
 		Size:     p.RepoStat,
-		Prefetch: p.Prefetcher(),
+		Prefetch: p.Prefetcher(), Unpinned: p.Public().Unpinned,
 		Borrow:   p.Pinset(),
 		Copies:   p.DefaultCopies,
 		Stores:   p.KnownStores,

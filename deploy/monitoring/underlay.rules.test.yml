@@ -364,6 +364,21 @@ tests:
             exp_annotations:
               summary: "one knows no node of the public IPFS network."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-public-network-is-not-found
+  - name: UnderlayStrangersCannotFetch
+    interval: 1m
+    input_series:
+      - {series: 'underlay_public_check_failing{cluster="prod", instance="one"}', values: '1x40'}
+      - {series: 'underlay_public_nodes{cluster="prod", instance="one"}', values: '9x40'}
+      - {series: 'underlay_public_check_failing{cluster="prod", instance="cut off"}', values: '1x40'}
+      - {series: 'underlay_public_nodes{cluster="prod", instance="cut off"}', values: '0x40'}
+    alert_rule_test:
+      - alertname: UnderlayStrangersCannotFetch
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, instance: one}
+            exp_annotations:
+              summary: "According to one, strangers cannot fetch some content."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#strangers-cannot-fetch
   - name: UnderlayDiskFilling
     interval: 1m
     input_series:

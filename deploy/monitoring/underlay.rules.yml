@@ -166,6 +166,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} knows no node of the public IPFS network."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-public-network-is-not-found
+      - alert: UnderlayStrangersCannotFetch
+        expr: |
+          underlay_public_check_failing == 1 and underlay_public_nodes > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "According to {{ $labels.instance }}, strangers cannot fetch some content."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#strangers-cannot-fetch
   - name: underlay-holders
     rules:
       - alert: UnderlayCopiesShareZone

@@ -492,7 +492,7 @@ paths:
   /pins/{hash}/announcements:
     get:
       operationId: announcements
-      summary: Show when members have announced the root of a pin to the public network.
+      summary: Show when members have announced a pin, or another block, to the public network.
       parameters:
         - { name: hash, in: path, required: true, schema: { type: string } }
       responses:
@@ -516,7 +516,7 @@ paths:
       operationId: check
       summary: Look for content as an outside node would. Each step may take 20 seconds.
       parameters:
-        - { name: name, in: query, required: true, description: A CID or a name., schema: { type: string } }
+        - { name: name, in: query, required: true, description: A CID or a name. A path may follow., schema: { type: string } }
       responses:
         "200":
           description: The steps of the search.
@@ -527,13 +527,13 @@ paths:
                 required: [found, steps]
                 properties:
                   cid: { type: string }
-                  found: { type: boolean, description: A member has sent the root block. }
+                  found: { type: boolean, description: A member has sent the root block and the blocks of the path. }
                   steps:
                     type: array
                     items:
                       type: object
                       properties:
-                        step: { type: string, enum: [network, name, announced, address, relay, port, block] }
+                        step: { type: string, enum: [network, name, announced, address, relay, port, block, path] }
                         node: { type: string }
                         ok: { type: boolean }
                         text: { type: string }
@@ -1861,7 +1861,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, unplaced, drain, settings, upgrade, backup, purge] }
+              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, unfetchable, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, unplaced, drain, settings, upgrade, backup, purge] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }
@@ -2028,7 +2028,20 @@ components:
           description: Its place in the public IPFS network. Absent outside of it.
           required: [known]
           additionalProperties: false
-          properties: { known: { type: integer, description: Known nodes that it can ask for content. } }
+          properties:
+            known: { type: integer, description: Outside nodes that it can ask for content; 0 while none is connected. }
+            waiting: { type: integer, description: "Pins, trees of files and unpinned blocks that it has yet to announce." }
+            overdue: { type: integer, description: Pins that it has failed to announce in time. }
+            unpublished: { type: integer, description: Names whose current version no outside node has stored. Only the leader counts them. }
+            check:
+              type: object
+              description: Its latest search for a sample of the content, as a stranger.
+              required: [at, checked]
+              additionalProperties: false
+              properties:
+                at: { type: string, format: date-time }
+                checked: { type: integer, description: The size of the sample. }
+                failure: { type: string, description: The kind of content that failed and the reason. }
         gateway:
           type: string
           description: URL of its gateway. The host is 0.0.0.0 if it listens on all addresses.

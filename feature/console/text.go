@@ -42,6 +42,7 @@ func functions(a assets) template.FuncMap {
 		"drain":       drainText,
 		"transfers":   human.Transfers,
 		"backup":      human.Backup,
+		"public":      human.Public,
 		"move":        human.Move,
 		"state":       stateOf,
 		"replication": replication,

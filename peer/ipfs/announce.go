@@ -19,8 +19,8 @@ type Keys func(ctx context.Context, f func(cid.Cid) error) error
 
 // Announced selects the content that a node announces to the public network in each round.
 type Announced struct {
-	Files Keys               // the blocks of the files; kubo would use its own root
-	Mine  func(cid.Cid) bool // reports whether this node announces a pin or a block of the files
+	Files Keys               // the blocks of its share of the files; kubo would use its own root
+	Mine  func(cid.Cid) bool // reports whether this node announces a pin
 }
 
 // announcing holds the node's selection once it is known.
@@ -55,15 +55,6 @@ func (a *announcing) whenKnown(keys provider.KeyChanFunc) provider.KeyChanFunc {
 // stored before its restart.
 func Announce(node *core.IpfsNode, selection Announced) {
 	node.Repo.(nodeRepo).announcing.set(&selection)
-}
-
-// AnnounceNow queues a block for announcement. The node keeps reannouncing it until a round finds
-// that the block is no longer pinned.
-func AnnounceNow(node *core.IpfsNode, c cid.Cid) error {
-	if node.Provider == nil {
-		return nil
-	}
-	return node.Provider.StartProviding(false, c.Hash())
 }
 
 // announced receives kubo's own key source from fx. Keys is nil if announcing is off.
@@ -111,12 +102,7 @@ func (a *announcing) files(ctx context.Context) (<-chan cid.Cid, error) {
 	go func() {
 		defer close(out)
 		// Unreadable blocks are announced in the next round.
-		_ = a.selection.Files(ctx, func(c cid.Cid) error {
-			if !a.selection.Mine(c) {
-				return nil
-			}
-			return syncs.Send(ctx, out, c)
-		})
+		_ = a.selection.Files(ctx, func(c cid.Cid) error { return syncs.Send(ctx, out, c) })
 	}()
 	return out, nil
 }

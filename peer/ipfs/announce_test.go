@@ -2,7 +2,6 @@ package ipfs
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -27,10 +26,8 @@ func (r strategyRepo) Config() (*kuboconfig.Config, error) {
 	return conf, nil
 }
 
-// A node announces the files if its strategy includes them, next to kubo's own selection. It
-// announces nothing that other members announce.
+// A node announces the files if its strategy includes them, next to kubo's own selection.
 func TestFilesAreAnnounced(t *testing.T) {
-	others := cid.MustParse("QmPZ9gcCEpqKTo6aq61g2nXGUhM4iCL3ewB6LDXZCtioEB")
 	pinned, file := cid.MustParse("QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn"),
 		cid.MustParse("QmVZLmm8zQWFYcPCLiVRPjMVpxSQmnDbSCCbpHbXaKSuy6")
 	kubos := provider.KeyChanFunc(func(context.Context) (<-chan cid.Cid, error) {
@@ -53,11 +50,7 @@ func TestFilesAreAnnounced(t *testing.T) {
 		}
 		cancel()
 		own.announcing.set(&Announced{
-			Files: func(_ context.Context, f func(cid.Cid) error) error {
-				return errors.Join(f(others), f(file))
-			},
-			Mine: func(c cid.Cid) bool { return c != others },
-		})
+			Files: func(_ context.Context, f func(cid.Cid) error) error { return f(file) }})
 		stream, err := all(t.Context())
 		if err != nil {
 			t.Fatal(err)

@@ -42,10 +42,22 @@ func (g *privateGater) InterceptSecured(dir network.Direction, id peer.ID,
 
 func (g *privateGater) expects(id peer.ID) bool {
 	node := g.node.Load()
+	return g.isMember(id) || node != nil &&
+		slices.ContainsFunc(node.Peering.ListPeers(), func(p peer.AddrInfo) bool { return p.ID == id })
+}
+
+// isMember is IsMember, once the node has started.
+func (g *privateGater) isMember(id peer.ID) bool {
+	node := g.node.Load()
+	return node != nil && IsMember(node, id)
+}
+
+// isAway reports whether a node belongs to a member that is down.
+func (g *privateGater) isAway(id peer.ID) bool {
+	node := g.node.Load()
 	if node == nil {
 		return false
 	}
 	members, err := Members(node)
-	return err == nil && members.Admitted(id) ||
-		slices.ContainsFunc(node.Peering.ListPeers(), func(p peer.AddrInfo) bool { return p.ID == id })
+	return err == nil && members.Away(id)
 }

@@ -74,7 +74,10 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 	if err != nil {
 		return nil, fmt.Errorf("read IPFS configuration: %w", err)
 	}
-	routing, err := routingOption(conf)
+	var gater privateGater
+	routing, err := routingOption(conf, func(dht libp2p.RoutingOption) libp2p.RoutingOption {
+		return skippingAway(recordingSent(dht, gater.isMember), gater.isAway)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +93,6 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 		},
 		ShutdownTimeout: o.CloseTimeout,
 	}
-	var gater privateGater
 	if !o.Public {
 		build.Host = withCoalescedTLS(gater.host)
 		if err := r.Datastore().Delete(ctx, core.TempBootstrapPeersKey); err != nil {
@@ -120,18 +122,19 @@ func Join(ctx context.Context, node *core.IpfsNode, other peer.AddrInfo) error {
 
 // routingOption maps kubo's Routing.Type as kubo's daemon command does. See Routing.Type in kubo's
 // config.md.
-func routingOption(conf *kuboconfig.Config) (libp2p.RoutingOption, error) {
+func routingOption(conf *kuboconfig.Config,
+	adapt func(dht libp2p.RoutingOption) libp2p.RoutingOption) (libp2p.RoutingOption, error) {
 	switch kind := conf.Routing.Type.WithDefault(kuboconfig.DefaultRoutingType); kind {
 	case "auto", "default", "":
-		return libp2p.ConstructDefaultRouting(conf, recordingSent(libp2p.DHTOption)), nil
+		return libp2p.ConstructDefaultRouting(conf, adapt(libp2p.DHTOption)), nil
 	case "autoclient":
-		return libp2p.ConstructDefaultRouting(conf, recordingSent(libp2p.DHTClientOption)), nil
+		return libp2p.ConstructDefaultRouting(conf, adapt(libp2p.DHTClientOption)), nil
 	case "dhtclient":
-		return recordingSent(libp2p.DHTClientOption), nil
+		return adapt(libp2p.DHTClientOption), nil
 	case "dht":
-		return recordingSent(libp2p.DHTOption), nil
+		return adapt(libp2p.DHTOption), nil
 	case "dhtserver":
-		return recordingSent(libp2p.DHTServerOption), nil
+		return adapt(libp2p.DHTServerOption), nil
 	case "none":
 		return libp2p.NilRouterOption, nil
 	case "delegated":

@@ -1,8 +1,6 @@
 package ipfs
 
 import (
-	"math/rand/v2"
-
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -10,8 +8,8 @@ import (
 )
 
 // joinPublicNetwork configures which hosts a public node contacts, and what it sends them.
-// docs/operate/install.md has the reasons. Kubo's own defaults point to a company that has ceased
-// operations.
+// docs/operate/public-network.md has the reasons. Kubo's own defaults point to a company that has
+// ceased operations.
 func joinPublicNetwork(conf *kuboconfig.Config) {
 	conf.Bootstrap = bootstrappers()
 	conf.DNS.Resolvers = map[string]string{"eth.": "https://dns.eth.limo/dns-query"}
@@ -19,7 +17,7 @@ func joinPublicNetwork(conf *kuboconfig.Config) {
 	conf.Ipns.DelegatedPublishers = []string{}
 	conf.AutoTLS.Enabled = kuboconfig.False
 	conf.Provide.Strategy = kuboconfig.NewOptionalString("pinned+mfs")
-	// The holders of a pin announce it, see Announce.
+	// The holders of a pin announce it, see package publicnet.
 	conf.Import.FastProvideRoot = kuboconfig.False
 }
 
@@ -38,21 +36,8 @@ func bootstrappers() []string {
 	}
 }
 
-// PublicPeers returns the number of public nodes that the node can ask for content, and the
-// addresses of some. A private node has none.
-func PublicPeers(node *core.IpfsNode, some int) (known int, addrs []peer.AddrInfo) {
-	if node.DHT == nil || node.DHT.WAN == nil {
-		return 0, nil
-	}
-	table := node.DHT.WAN.RoutingTable()
-	ids := table.ListPeers()
-	for _, i := range rand.Perm(len(ids)) {
-		if len(addrs) == some {
-			break
-		}
-		if info := node.Peerstore.PeerInfo(ids[i]); len(info.Addrs) > 0 {
-			addrs = append(addrs, info)
-		}
-	}
-	return len(ids), addrs
+// IsMember reports whether a node is this one, or belongs to another member that has greeted it.
+func IsMember(node *core.IpfsNode, id peer.ID) bool {
+	members, err := Members(node)
+	return id == node.Identity || err == nil && members.Admitted(id)
 }

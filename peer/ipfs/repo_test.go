@@ -14,6 +14,7 @@ import (
 
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core/corerepo"
+	"github.com/ipfs/kubo/core/node/libp2p"
 	"golang.org/x/sys/unix"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -254,7 +255,8 @@ func TestRoutingOptions(t *testing.T) {
 		t.Run(r.kind, func(t *testing.T) {
 			conf := &kuboconfig.Config{}
 			conf.Routing.Type = kuboconfig.NewOptionalString(r.kind)
-			option, err := routingOption(conf)
+			option, err := routingOption(conf,
+				func(dht libp2p.RoutingOption) libp2p.RoutingOption { return dht })
 			if (err == nil) != r.known || (option != nil) != r.known {
 				t.Errorf("option %t, error %v, want known %t", option != nil, err, r.known)
 			}

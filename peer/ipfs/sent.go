@@ -37,23 +37,24 @@ func sentTime(value []byte) time.Time {
 	return time.Unix(seconds, 0).UTC()
 }
 
-// recordingSent makes a DHT record when it sends provider records to public nodes. Kubo's provider
+// recordingSent makes a DHT record when it sends provider records to outside nodes. Kubo's provider
 // reports only totals, and accepts no custom message sender.
-func recordingSent(dht libp2p.RoutingOption) libp2p.RoutingOption {
+func recordingSent(dht libp2p.RoutingOption, isMember func(peer.ID) bool) libp2p.RoutingOption {
 	return func(args libp2p.RoutingOptionArgs) (routing.Routing, error) {
 		recent, err := lru.New[string, int64](1 << 14)
 		if err != nil {
 			return nil, err
 		}
-		args.Host = &recordingHost{args.Host, args.Datastore, recent}
+		args.Host = &recordingHost{args.Host, args.Datastore, isMember, recent}
 		return dht(args)
 	}
 }
 
 type recordingHost struct {
 	host.Host
-	store  datastore.Datastore
-	recent *lru.Cache[string, int64] // saves writes, because each record goes to 20 nodes
+	store    datastore.Datastore
+	isMember func(peer.ID) bool
+	recent   *lru.Cache[string, int64] // saves writes, because each record goes to 20 nodes
 }
 
 // NewStream implements host.Host.
@@ -74,8 +75,11 @@ type recordingStream struct {
 // Write receives a whole length-prefixed message, unless that exceeds the DHT's buffer of 4 KiB.
 func (s recordingStream) Write(p []byte) (int, error) {
 	n, err := s.Stream.Write(p)
+	if err != nil || s.of.isMember(s.Conn().RemotePeer()) {
+		return n, err
+	}
 	var m dhtpb.Message
-	if _, skip := binary.Uvarint(p); err != nil || skip <= 0 || proto.Unmarshal(p[skip:], &m) != nil ||
+	if _, skip := binary.Uvarint(p); skip <= 0 || proto.Unmarshal(p[skip:], &m) != nil ||
 		m.GetType() != dhtpb.Message_ADD_PROVIDER {
 		return n, err
 	}
@@ -88,7 +92,22 @@ func (s recordingStream) Write(p []byte) (int, error) {
 	return n, nil
 }
 
-// LastAnnounced returns when the node last announced a block to a public node, or zero.
+// NoteAnnounced records that an outside node has just stored the provider records of some blocks.
+func NoteAnnounced(ctx context.Context, node *core.IpfsNode, blocks []cid.Cid) error {
+	batch, err := node.Repo.Datastore().Batch(ctx)
+	if err != nil {
+		return err
+	}
+	now := binary.AppendVarint(nil, time.Now().Unix())
+	for _, c := range blocks {
+		if err := batch.Put(ctx, sentKey(c.Hash()), now); err != nil {
+			return err
+		}
+	}
+	return batch.Commit(ctx)
+}
+
+// LastAnnounced returns when the node last announced a block to an outside node, or zero.
 func LastAnnounced(ctx context.Context, node *core.IpfsNode, c cid.Cid) (time.Time, error) {
 	value, err := node.Repo.Datastore().Get(ctx, sentKey(c.Hash()))
 	if errors.Is(err, datastore.ErrNotFound) {

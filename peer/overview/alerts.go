@@ -10,12 +10,8 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-const (
-	// publicTimeout is how long a peer may take after its start to connect to the public network.
-	publicTimeout = 2 * time.Minute
-	// farBehind is how many log entries a peer may be behind. Busy clusters always have a few.
-	farBehind = 10_000
-)
+// farBehind is how many log entries a peer may be behind. Busy clusters always have a few.
+const farBehind = 10_000
 
 // alerts lists all problems, the most severe first.
 func (o draft) alerts() []wire.Alert {
@@ -122,11 +118,7 @@ func (o draft) alertsOf(p wire.PeerOverview) (found []wire.Alert) {
 			p.Label(), human.Plural(int(n), "damaged block"))
 	}
 	addExpiryAlerts(p, add)
-	if p.Public != nil && p.Public.Known == 0 && time.Since(p.Started) > publicTimeout {
-		add(wire.AlertPublic, "Allow connections from its machine to the internet, on TCP and UDP.",
-			"%s knows no node of the public IPFS network, so neither finds the content of the "+
-				"other.", p.Label())
-	}
+	found = append(found, publicAlerts(p)...)
 	if len(p.Unmet) > 0 {
 		add(wire.AlertNodes, "Open port 4001 between their machines, or set ipfs.Addresses.Announce to "+
 			"addresses that the other peers reach.", "The IPFS node of %s cannot connect to that of %s; "+

@@ -2,22 +2,16 @@ package publicnet
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
-	bitswap "github.com/ipfs/boxo/bitswap/client"
-	"github.com/ipfs/boxo/bitswap/network/bsnet"
-	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/namesys"
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-cid"
-	"github.com/ipfs/go-datastore"
 	"github.com/libp2p/go-libp2p"
 	dht "github.com/libp2p/go-libp2p-kad-dht"
 	"github.com/libp2p/go-libp2p/core/host"
@@ -29,27 +23,37 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/internal/syncs"
-	"github.com/underlay/underlay/peer/ipfs"
 )
 
-// stepLimit bounds each step of a check.
-const stepLimit = 20 * time.Second
+const (
+	// stepLimit bounds each step of a check.
+	stepLimit = 20 * time.Second
+	// othersLimit bounds the wait for other providers after one has sent the content. A former holder
+	// never answers.
+	othersLimit = 6 * time.Second
+)
 
-// Check looks for a CID or name with a new node, which knows only some public nodes. That node runs
-// on this machine, so it may pass a firewall that blocks others.
-func (m *Monitor) Check(ctx context.Context, target string) (wire.Check, error) {
-	p, err := m.pathOf(ctx, target)
+// Check looks for a CID or name, with or without a path, from a new node that asks only outside
+// nodes. That node runs on this machine, so it may pass a firewall that blocks others.
+func (s *Service) Check(ctx context.Context, target string) (wire.Check, error) {
+	wanted, err := s.pathOf(ctx, target)
 	if err != nil {
 		return wire.Check{}, httperr.With(http.StatusBadRequest,
 			fmt.Errorf("%q is neither a CID nor a name", target))
 	}
-	if !m.o.Public {
+	if !s.o.Public {
 		return wire.Check{Steps: []wire.CheckStep{failed(wire.StepNetwork,
 			"public_network is false, so the cluster announces nothing")}}, nil
 	}
+	return s.check(ctx, wanted, (*probe).search)
+}
+
+// check runs some steps of a check with a new node.
+func (s *Service) check(ctx context.Context, target path.Path,
+	steps func(*probe, context.Context)) (wire.Check, error) {
 	select {
-	case m.checks <- struct{}{}:
-		defer func() { <-m.checks }()
+	case s.checks <- struct{}{}:
+		defer func() { <-s.checks }()
 	case <-ctx.Done():
 		return wire.Check{}, ctx.Err()
 	}
@@ -58,23 +62,32 @@ func (m *Monitor) Check(ctx context.Context, target string) (wire.Check, error) 
 		return wire.Check{}, err
 	}
 	defer h.Close()
-	s := &probe{Monitor: m, target: p}
-	s.dht, err = dht.New(h, dht.Mode(dht.ModeClient), dht.DisableAutoRefresh(),
-		dht.QueryFilter(dht.PublicQueryFilter), dht.AddressFilter(public))
+	p := &probe{Service: s, target: target}
+	p.dht, err = dht.New(h, dht.Mode(dht.ModeClient), dht.DisableAutoRefresh(),
+		dht.AddressFilter(public), dht.QueryFilter(func(d any, node peer.AddrInfo) bool {
+			return s.isOutsider(node.ID) && dht.PublicQueryFilter(d, node)
+		}), dht.RoutingTableFilter(func(_ any, id peer.ID) bool { return s.isOutsider(id) }))
 	if err != nil {
 		return wire.Check{}, err
 	}
-	defer s.dht.Close()
-	return s.search(ctx), ctx.Err()
+	defer p.dht.Close()
+	steps(p, ctx)
+	return p.result, ctx.Err()
 }
 
-func (m *Monitor) pathOf(ctx context.Context, target string) (path.Path, error) {
-	if n, err := m.o.Name(ctx, target); err == nil && !strings.Contains(target, ".") {
-		target = "/ipns/" + n.IPNS
-	} else if strings.Contains(target, ".") && !strings.Contains(target, "/") {
-		target = "/ipns/" + target // outside nodes ask DNS
+func (s *Service) pathOf(ctx context.Context, target string) (path.Path, error) {
+	name, rest, _ := strings.Cut(strings.TrimPrefix(target, "/ipns/"), "/")
+	onGateway := strings.HasPrefix(rest, "ipfs/") || strings.HasPrefix(rest, "ipns/")
+	if _, err := cid.Decode(name); err == nil && rest != "" && name+"/"+rest == target {
+		if root, err := parse.Path(name); err == nil { // it may be an IPNS name
+			target = root.String() + "/" + rest
+		}
+	} else if strings.Contains(name, ".") && !onGateway { // outside nodes ask DNS
+		target = "/ipns/" + name + "/" + rest
+	} else if site, err := s.o.Site(ctx, name); err == nil {
+		target = "/ipns/" + site.IPNS + "/" + rest
 	}
-	return parse.Path(target)
+	return parse.Path(strings.TrimSuffix(target, "/"))
 }
 
 func newHost() (host.Host, error) {
@@ -95,59 +108,77 @@ func passed(step, format string, args ...any) wire.CheckStep {
 
 // probe is a running check.
 type probe struct {
-	*Monitor
+	*Service
 	dht       *dht.IpfsDHT
 	target    path.Path
 	root      cid.Cid
 	providers []peer.AddrInfo // the ones that are members
+	result    wire.Check
 }
 
-func (s *probe) search(ctx context.Context) (c wire.Check) {
-	take := func(step func(context.Context) wire.CheckStep) bool {
-		ctx, cancel := context.WithTimeout(ctx, stepLimit)
-		defer cancel()
-		c.Steps = append(c.Steps, step(ctx))
-		return c.Steps[len(c.Steps)-1].OK
-	}
-	if !take(s.join) || s.target.Mutable() && !take(s.resolve) {
-		return c
-	}
-	c.Cid = s.target.Segments()[1]
-	s.root, _ = cid.Decode(c.Cid) // the path is valid
-	take(s.findProviders)
-	for _, provider := range s.providers {
-		c.Found = take(func(ctx context.Context) wire.CheckStep {
-			if len(provider.Addrs) == 0 { // they expire before the record
-				found, _ := s.dht.FindPeer(ctx, provider.ID)
-				provider.Addrs = found.Addrs
-			}
-			provider.Addrs = public(provider.Addrs)
-			step := visit(ctx, provider, s.root)
-			step.Node = provider.ID.String()
-			return step
-		}) || c.Found
-	}
-	return c
+// take runs a step, and reports whether it has passed.
+func (p *probe) take(ctx context.Context, step func(context.Context) wire.CheckStep) bool {
+	ctx, cancel := context.WithTimeout(ctx, stepLimit)
+	defer cancel()
+	done := step(ctx)
+	p.result.Steps = append(p.result.Steps, done)
+	return done.OK
 }
 
-func (s *probe) isMember(id peer.ID) bool {
-	members, err := ipfs.Members(s.o.Node)
-	return id == s.o.Node.Identity || err == nil && members.Admitted(id)
+// lookUpName runs only the steps that find the target of one of the cluster's names.
+func (p *probe) lookUpName(ctx context.Context) {
+	p.result.Found = p.take(ctx, p.join) && p.take(ctx, p.resolveOwn)
 }
 
-func (s *probe) join(ctx context.Context) wire.CheckStep {
-	_, known := ipfs.PublicPeers(s.o.Node, 20)
-	known = slices.DeleteFunc(known, func(n peer.AddrInfo) bool { return s.isMember(n.ID) })
+// search runs all steps.
+func (p *probe) search(ctx context.Context) {
+	if !p.take(ctx, p.join) || p.ownTarget(ctx) != nil && !p.take(ctx, p.resolveOwn) ||
+		p.target.Mutable() && !p.take(ctx, p.resolve) {
+		return
+	}
+	p.result.Cid = p.target.Segments()[1]
+	p.root, _ = cid.Decode(p.result.Cid) // the path is valid
+	p.take(ctx, p.findProviders)
+	ctx, cancel := context.WithTimeout(ctx, stepLimit)
+	defer cancel()
+	for _, step := range syncs.Parallel(p.providers, func(provider peer.AddrInfo) wire.CheckStep {
+		step := visit(ctx, p.withAddresses(ctx, provider), p.target)
+		step.Node = provider.ID.String()
+		if step.OK {
+			time.AfterFunc(othersLimit, cancel)
+		}
+		return step
+	}) {
+		p.result.Steps = append(p.result.Steps, step)
+		p.result.Found = p.result.Found || step.OK
+	}
+}
+
+// withAddresses returns a provider with the addresses to try.
+func (p *probe) withAddresses(ctx context.Context, provider peer.AddrInfo) peer.AddrInfo {
+	if len(provider.Addrs) == 0 { // they expire before the record
+		found, _ := p.dht.FindPeer(ctx, provider.ID)
+		provider.Addrs = found.Addrs
+	}
+	provider.Addrs = public(provider.Addrs)
+	if provider.ID == p.o.Node.Identity && len(provider.Addrs) > 0 {
+		provider.Addrs = append(provider.Addrs, behindOpenNAT(p.o.Node.PeerHost)...)
+	}
+	return provider
+}
+
+func (p *probe) join(ctx context.Context) wire.CheckStep {
+	ids, _ := outsiders(p.o.Node)
+	known := addressesOf(p.o.Node, ids)
 	var dialing sync.WaitGroup
 	defer dialing.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for _, node := range known {
-		node.Addrs = public(node.Addrs)
-		dialing.Go(func() { _ = s.dht.Host().Connect(ctx, node) }) // one is enough
+		dialing.Go(func() { _ = p.dht.Host().Connect(ctx, node) }) // one is enough
 	}
 	for len(known) > 0 && syncs.Sleep(ctx, 100*time.Millisecond) {
-		if s.dht.RoutingTable().Size() > 0 {
+		if p.dht.RoutingTable().Size() > 0 {
 			return passed(wire.StepNetwork, "public nodes answer")
 		}
 	}
@@ -155,72 +186,70 @@ func (s *probe) join(ctx context.Context) wire.CheckStep {
 		"peer may connect to others")
 }
 
-func (s *probe) resolve(ctx context.Context) wire.CheckStep {
-	var to namesys.Result
-	names, err := namesys.NewNameSystem(s.dht, namesys.WithDNSResolver(s.o.Node.DNSResolver))
+// ownTarget returns the current target of the checked name, or nil unless the name is the cluster's.
+func (p *probe) ownTarget(ctx context.Context) path.Path {
+	name, err := ipns.NameFromString(p.target.Segments()[1])
+	if err != nil || !p.target.Mutable() {
+		return nil
+	}
+	to, _, _ := p.o.Names.Target(ctx, name) // after an error it is checked like any other name
+	return to
+}
+
+// resolveOwn compares the record that outside nodes have with the cluster's.
+func (p *probe) resolveOwn(ctx context.Context) wire.CheckStep {
+	want := p.ownTarget(ctx)
+	name, _ := ipns.NameFromString(p.target.Segments()[1])   // it is one of the cluster's
+	raw, _ := p.dht.GetValue(ctx, string(name.RoutingKey())) // after a timeout, the best so far
+	var to path.Path
+	record, err := ipns.UnmarshalRecord(raw)
 	if err == nil {
-		to, err = names.Resolve(ctx, s.target)
+		to, err = record.Value()
+	}
+	switch {
+	case err != nil || want == nil:
+		return failed(wire.StepName, "no public node has a record of the name")
+	case to.String() != want.String():
+		return failed(wire.StepName, "public nodes have another version of the name")
+	}
+	if p.target, err = path.Join(to, p.target.Segments()[2:]...); err != nil {
+		return failed(wire.StepPath, "the path is invalid: %v", err)
+	}
+	return passed(wire.StepName, "the name leads to %s", to)
+}
+
+func (p *probe) resolve(ctx context.Context) wire.CheckStep {
+	var to namesys.Result
+	names, err := namesys.NewNameSystem(p.dht, namesys.WithDNSResolver(p.o.Node.DNSResolver))
+	if err == nil {
+		to, err = names.Resolve(ctx, p.target)
 	}
 	if err != nil {
-		return failed(wire.StepName, "the network does not know %s: %v", s.target, err)
+		return failed(wire.StepName, "the network does not know %s: %v", p.target, err)
 	}
-	s.target = to.Path
+	p.target = to.Path
 	return passed(wire.StepName, "the name leads to %s", to.Path)
 }
 
-func (s *probe) findProviders(ctx context.Context) wire.CheckStep {
+func (p *probe) findProviders(ctx context.Context) wire.CheckStep {
 	all := make(map[peer.ID]peer.AddrInfo)
-	for provider := range s.dht.FindProvidersAsync(ctx, s.root, 0) {
+	for provider := range p.dht.FindProvidersAsync(ctx, p.root, 0) {
 		all[provider.ID] = provider // repeated if it first came without addresses
 	}
 	for id, provider := range all {
-		if s.isMember(id) {
-			s.providers = append(s.providers, provider)
+		if !p.isOutsider(id) {
+			p.providers = append(p.providers, provider)
 		}
 	}
 	switch {
-	case len(s.providers) > 0:
-		return passed(wire.StepAnnounced, "%d of its %d providers are members", len(s.providers),
+	case len(p.providers) > 0:
+		return passed(wire.StepAnnounced, "%d of its %d providers are members", len(p.providers),
 			len(all))
-	case len(public(s.o.Node.PeerHost.Addrs())) == 0:
+	case len(public(p.o.Node.PeerHost.Addrs())) == 0:
 		return failed(wire.StepAddress, "this peer has no public address to announce; %s", setAddress)
 	}
 	return failed(wire.StepAnnounced, "no member has announced it, and %d other nodes have; "+
-		"\"underlay status\" shows whether it is pinned", len(all))
+		"\"underlay status\" shows whether it is pinned; private objects are never announced", len(all))
 }
 
 const setAddress = "open the node's port, and name the address in ipfs.Addresses.AppendAnnounce"
-
-// visit asks one provider for a block, from a new node that knows no other peers.
-func visit(ctx context.Context, provider peer.AddrInfo, c cid.Cid) wire.CheckStep {
-	if len(provider.Addrs) == 0 {
-		return failed(wire.StepAddress, "it is announced without a public address; %s", setAddress)
-	}
-	provider.Addrs = ma.FilterAddrs(provider.Addrs, func(a ma.Multiaddr) bool {
-		_, err := a.ValueForProtocol(ma.P_CIRCUIT)
-		return err != nil
-	})
-	if len(provider.Addrs) == 0 {
-		return failed(wire.StepRelay, "only a relay leads to it, which fails for many; %s", setAddress)
-	}
-	h, err := newHost()
-	if err != nil {
-		return failed(wire.StepNetwork, "cannot start a node: %v", err)
-	}
-	defer h.Close()
-	network := bsnet.NewFromIpfsHost(h)
-	client := bitswap.New(ctx, network, nil, blockstore.NewBlockstore(datastore.NewNullDatastore()))
-	network.Start(client)
-	defer client.Close()
-	defer network.Stop()
-	if err := h.Connect(ctx, provider); errors.Is(err, syscall.ECONNREFUSED) {
-		return failed(wire.StepPort, "the port is closed at %s; check that the peer runs, and that the "+
-			"port is forwarded", provider.Addrs)
-	} else if err != nil {
-		return failed(wire.StepAddress, "the node does not answer at %s; %s", provider.Addrs, setAddress)
-	}
-	if _, err := client.GetBlock(ctx, c); err != nil {
-		return failed(wire.StepBlock, "it accepts connections, but does not send the block")
-	}
-	return passed(wire.StepBlock, "it has sent the root block")
-}

@@ -1,117 +1,143 @@
-// Package publicnet keeps the node of a member in the public IPFS network, even when the
-// bootstrappers are gone. All members share the addresses of public nodes that each of them has
-// met. [Monitor] shows whether that network finds the cluster's content.
+// Package publicnet keeps a cluster in the public IPFS network, makes its content known there, and
+// checks that strangers can fetch it.
+//
+// Promise: members are not the network. Every count, remembered address and confirmation in this
+// package is about outside nodes.
+//
+// join.go finds outside nodes. share.go decides which members announce a pin. announce.go announces
+// new content, and review.go the content that was missed; kubo repeats all of it daily. check.go
+// looks for content as a stranger would, and selfcheck.go does so regularly.
 package publicnet
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
-	"time"
+	"sync/atomic"
 
-	"github.com/ipfs/go-datastore"
+	"github.com/ipfs/boxo/ipns"
+	"github.com/ipfs/boxo/path"
+	"github.com/ipfs/go-cid"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/consensus/space"
-	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
-)
-
-const (
-	// minNodes is the number of known public nodes below which a member dials remembered ones.
-	minNodes = 4
-	// remembered is the number of public nodes that each member stores.
-	remembered  = 20
-	dialTimeout = 10 * time.Second
+	"github.com/underlay/underlay/peer/link"
 )
 
 // Options are all required.
 type Options struct {
-	ID     peer.ID // of the member
-	Node   *core.IpfsNode
-	Values records.State
-	Logger *slog.Logger
+	Public  bool // the node joins the public network
+	Node    *core.IpfsNode
+	Pins    *ipfs.LocalPins
+	Values  records.State
+	Members link.Members
+	Names   Names
+	Logger  *slog.Logger
 
-	Look     time.Duration // how often to check whether the node knows public nodes
-	Remember time.Duration // interval at which the member stores public nodes
+	Alive  func(peer.ID) bool                       // reports whether a member answers
+	Stores func(context.Context) ([]peer.ID, error) // lists the members that hold the files
+	// Holders lists the members that hold a pin. It lists none if the pin is private or gone.
+	Holders func(context.Context, cid.Cid) ([]peer.ID, error)
+	// Trees returns the roots of the trees of files on this peer, each by a lasting ID.
+	Trees func() map[string]cid.Cid
+	// Site returns the published name with a label or host name.
+	Site func(ctx context.Context, address string) (wire.Name, error)
 }
 
-// Serve keeps the node connected until ctx ends.
-func Serve(ctx context.Context, o Options) error {
-	var due time.Time
-	for syncs.Sleep(ctx, o.Look) {
-		known, some := ipfs.PublicPeers(o.Node, remembered)
-		var err error
-		switch {
-		case known < minNodes:
-			err = o.reconnect(ctx)
-		case time.Now().After(due):
-			if err = o.remember(ctx, some); err == nil {
-				due = time.Now().Add(o.Remember)
-			}
+// Names are the IPNS names of the cluster.
+type Names interface {
+	// Published lists them.
+	Published(context.Context) ([]ipns.Name, error)
+	// Target returns the current target of one. The revision is 0 for other names.
+	Target(context.Context, ipns.Name) (to path.Path, revision uint64, err error)
+}
+
+// Service is one member's part in the public network. Any goroutine may use it.
+type Service struct {
+	o        Options
+	strategy strategy
+	absences absences
+
+	prompt, backlog *lane
+	overdue         atomic.Int64
+	announced       *link.Question[aboutPin, *wire.Announcement]
+
+	checks    chan struct{} // has a token for each running check
+	selfCheck atomic.Pointer[wire.SelfCheck]
+}
+
+// strategy is the content that the node's settings want announced.
+type strategy struct {
+	roots, inside bool // of pins
+	files         bool
+	unpinned      bool
+	repeated      bool // announcements are renewed, and this package can observe that
+}
+
+// strategyOf reads the settings. Kubo too reads them only at its start.
+func strategyOf(conf *kuboconfig.Config, hasDHT bool) strategy {
+	if !conf.Provide.Enabled.WithDefault(kuboconfig.DefaultProvideEnabled) {
+		return strategy{}
+	}
+	flags := kuboconfig.MustParseProvideStrategy(
+		conf.Provide.Strategy.WithDefault(kuboconfig.DefaultProvideStrategy))
+	all := flags&kuboconfig.ProvideStrategyAll != 0
+	interval := conf.Provide.DHT.Interval.WithDefault(kuboconfig.DefaultProvideDHTInterval)
+	s := strategy{
+		inside:   all || flags&kuboconfig.ProvideStrategyPinned != 0,
+		files:    all || flags&kuboconfig.ProvideStrategyMFS != 0,
+		repeated: hasDHT && interval > 0,
+	}
+	s.roots = s.inside || flags&kuboconfig.ProvideStrategyRoots != 0
+	s.unpinned = s.inside && s.files && !all // with "all", kubo announces each stored block
+	return s
+}
+
+// New returns a service, whose work runs in Serve.
+func New(o Options) (*Service, error) {
+	s := &Service{o: o, checks: make(chan struct{}, 2), prompt: newLane(), backlog: newLane()}
+	if o.Public {
+		conf, err := o.Node.Repo.Config()
+		if err != nil {
+			return nil, fmt.Errorf("read IPFS configuration: %w", err)
 		}
-		if err != nil && ctx.Err() == nil {
-			o.Logger.Debug("could not keep up the connection with the public network; will try again",
-				"known", known, "error", err)
-		}
+		s.strategy = strategyOf(conf, o.Node.DHT != nil)
 	}
-	return nil
+	s.announced = link.NewQuestion(o.Members, "/node/announced", link.QuestionTimeout, s.announcement)
+	return s, nil
 }
 
-// table holds the addresses that each member has stored, by the member's ID.
-func (o Options) table() records.Table[[]string] {
-	return records.Table[[]string]{State: o.Values, Prefix: space.Public + "/",
-		Codec: records.JSON[[]string](0)}
+// Serve runs until ctx ends. It dials outside nodes immediately. Announcements wait until ready is
+// closed, when this peer knows the members and the pins.
+func (s *Service) Serve(ctx context.Context, ready <-chan struct{}) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { s.stayJoined(ctx) })
+	select {
+	case <-ready:
+	case <-ctx.Done():
+		return
+	}
+	absent := make(chan struct{}, 1)
+	running.Go(func() { s.watch(ctx, absent) })
+	running.Go(func() { s.serveLanes(ctx) })
+	if s.strategy.repeated {
+		running.Go(func() { s.serveReviews(ctx, absent) })
+		running.Go(func() { s.serveSelfChecks(ctx) })
+	}
 }
 
-// remember shares the public nodes that this member knows.
-func (o Options) remember(ctx context.Context, some []peer.AddrInfo) error {
-	op := o.table().Put(o.ID.String(), kuboconfig.BootstrapPeerStrings(some))
-	return records.Commit(ctx, o.Values, op)
-}
-
-// reconnect connects the node with public nodes that the members have stored.
-func (o Options) reconnect(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	all, err := o.storedNodes(ctx)
-	var dialing sync.WaitGroup
-	for _, info := range all {
-		dialing.Go(func() { _ = o.Node.PeerHost.Connect(ctx, info) }) // the node may be gone
+// Vitals returns this member's state in the public network. It reads only memory.
+func (s *Service) Vitals() wire.PublicVitals {
+	v := wire.PublicVitals{Waiting: s.prompt.len() + s.backlog.len(), Overdue: int(s.overdue.Load()),
+		Check: s.selfCheck.Load()}
+	if known, connected := outsiders(s.o.Node); connected > 0 {
+		v.Known = len(known) // the table keeps unreachable nodes for minutes
 	}
-	dialing.Wait()
-	return err
-}
-
-// storedNodes returns the stored public nodes of all members, and the ones in kubo's own file. It
-// reads this peer's applied state, so it works without a leader.
-func (o Options) storedNodes(ctx context.Context) ([]peer.AddrInfo, error) {
-	var faults error
-	stored, err := o.table().Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
-		faults = errors.Join(faults, u.Err)
-	})
-	if err != nil {
-		return nil, fmt.Errorf("recall public nodes: %w", err)
-	}
-	var all []string
-	for _, r := range stored {
-		all = append(all, r.Value...)
-	}
-	kubos, err := o.Node.Repo.Datastore().Get(ctx, core.TempBootstrapPeersKey)
-	if err == nil {
-		var some []string
-		faults = errors.Join(faults, json.Unmarshal(kubos, &some))
-		all = append(all, some...)
-	} else if !errors.Is(err, datastore.ErrNotFound) {
-		return nil, fmt.Errorf("recall public nodes: %w", err)
-	}
-	infos, err := kuboconfig.ParseBootstrapPeers(all)
-	return infos, errors.Join(faults, err)
+	return v
 }

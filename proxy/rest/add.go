@@ -41,6 +41,9 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	store := func(ctx context.Context, emit func(wire.Added) error) error {
+		if u.params.NoPin && a.Announcements != nil {
+			ctx = a.Announcements.Unpinned(ctx)
+		}
 		return body.classify(u.store(ctx, reader, emit))
 	}
 	// After an error the rest of the upload is not read.

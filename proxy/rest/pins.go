@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -11,6 +12,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/proxy/fault"
 )
 
 // pin returns when the pin is committed. Its holders fetch the content afterwards.
@@ -76,20 +78,29 @@ func (a *handlers) claims(r *http.Request, c api.Cid) (any, error) {
 	return shown, nil
 }
 
-// Announcements shows whether the public network finds content.
+// Announcements makes content known to the public network, and shows whether it is found there.
 type Announcements interface {
-	// Announcements returns the last announcement of a pin by each announcing member.
+	// Announcements returns the last announcement of a block by each announcing member.
 	Announcements(ctx context.Context, c api.Cid) ([]*wire.Announcement, error)
 	// Check looks up a CID or name as an outside node would.
 	Check(ctx context.Context, target string) (wire.Check, error)
+	// Unpinned returns the context for an upload without a pin.
+	Unpinned(context.Context) context.Context
 }
 
+// announcements also covers the announced blocks that are no pins, such as the files inside one.
 func (a *handlers) announcements(r *http.Request, c api.Cid) (any, error) {
-	pin, err := a.Cluster.PinGet(r.Context(), c)
-	if err != nil {
-		return nil, err
+	pin, absent := a.Cluster.PinGet(r.Context(), c)
+	if absent == nil {
+		return a.Announcements.Announcements(r.Context(), pin.Cid)
 	}
-	return a.Announcements.Announcements(r.Context(), pin.Cid)
+	if fault.Status(absent) == http.StatusNotFound {
+		all, _ := a.Announcements.Announcements(r.Context(), c) // after an error there are none
+		if slices.ContainsFunc(all, func(one *wire.Announcement) bool { return !one.At.IsZero() }) {
+			return all, nil
+		}
+	}
+	return nil, absent
 }
 
 func (a *handlers) checkRetrievable(r *http.Request) (any, error) {

@@ -43,6 +43,8 @@ type Options struct {
 	Copies func(context.Context) (int, error)
 	// Stores lists the members that hold content, which are all but the edges.
 	Stores func(context.Context) ([]peer.ID, error)
+	// Unpinned marks the context of commands that store blocks without a pin. May be nil.
+	Unpinned func(context.Context) context.Context
 	// ForReads marks the context of commands that only read content. May be nil.
 	ForReads func(context.Context) context.Context
 }
@@ -80,9 +82,9 @@ func New(o Options) (*API, error) {
 	settings := settingsAPI{kubo: kubo, node: nodes.own, own: own, settings: o.Settings,
 		sync: newSync(o)}
 	common := func(next http.Handler) http.Handler {
-		return markReads(o.ForReads, settings.use(proxy.WithConsistency(
-			withAcks(borrowRoom(o.Borrow, announceUploads(o.Prefetch,
-				requirePinset(o.Pinset, files.use(next))))))))
+		next = mark(o.Unpinned, storesUnpinned, requirePinset(o.Pinset, files.use(next)))
+		return mark(o.ForReads, onlyReads, settings.use(proxy.WithConsistency(
+			withAcks(borrowRoom(o.Borrow, announceUploads(o.Prefetch, next))))))
 	}
 	alone := commandMux{
 		"repo/gc":   collectHere(kubo, o, uploadTimeout),
@@ -165,10 +167,12 @@ func byBlocks(own, cluster http.Handler) http.Handler {
 	})
 }
 
-func markReads(mark func(context.Context) context.Context, next http.Handler) http.Handler {
+// mark changes the context of some requests, unless with is nil.
+func mark(with func(context.Context) context.Context, some func(*http.Request) bool,
+	next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if mark != nil && traitsOf(commandOf(r)).reads {
-			r = r.WithContext(mark(r.Context()))
+		if with != nil && some(r) {
+			r = r.WithContext(with(r.Context()))
 		}
 		next.ServeHTTP(w, r)
 	})

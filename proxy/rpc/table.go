@@ -12,6 +12,7 @@ type traits struct {
 	settings settingsUse
 	reads    bool   // only reads content, so it works on a full peer
 	stores   bool   // stores or fetches content, on another member if this peer is full
+	creates  bool   // stores new blocks, and pins them only with an option
 	keys     bool   // uses the cluster's keys
 	dials    bool   // connects to an address in the request
 	items    bool   // reports errors for each argument; see requirePinset
@@ -58,7 +59,9 @@ func traitsOf(command string) traits {
 		return traits{files: filesJoined, upload: "pin", stores: true}
 	case "dag/import":
 		return traits{upload: "pin-roots", stores: true}
-	case "block/put", "dag/put", "object/patch/add-link", "object/patch/rm-link", "pin/update":
+	case "block/put", "dag/put", "object/patch/add-link", "object/patch/rm-link":
+		return traits{stores: true, creates: true}
+	case "pin/update":
 		return traits{stores: true}
 
 	case "refs/local", "repo/ls":
@@ -128,6 +131,16 @@ func pinsUpload(r *http.Request) bool {
 	option := traitsOf(commandOf(r)).upload
 	pins, err := strconv.ParseBool(r.URL.Query().Get(option))
 	return option != "" && (pins || err != nil)
+}
+
+func onlyReads(r *http.Request) bool { return traitsOf(commandOf(r)).reads }
+
+// storesUnpinned reports whether a request stores blocks that neither a pin nor the files keep, and
+// may contact the network.
+func storesUnpinned(r *http.Request) bool {
+	t := traitsOf(commandOf(r))
+	unpinned := t.upload != "" && !pinsUpload(r) || t.creates && !option(r, "pin")
+	return unpinned && usesFiles(r) == filesUnused && !option(r, "offline")
 }
 
 // changesSettings reports whether a request changes the shared settings.

@@ -59,7 +59,6 @@ func (m *manual) readme(p *page) {
 	h := m.laptop
 	p.skip("it needs the source or the Internet", "go install", "docker build", "make build",
 		"make dev")
-	p.skip("the page says that it does not work", "ipfs key export")
 	apt, _, _ := strings.Cut(p.take("apt install"), "\nsudo dnf")
 	h.sh(apt)
 	interrupt := h.terminal(p.take("underlay dev"))

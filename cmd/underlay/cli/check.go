@@ -13,13 +13,16 @@ func checkCommand(g *globals) *cobra.Command {
 		Use:   "check CID|NAME",
 		Short: "Test whether an outside node can find and fetch content",
 		Long: "Look for content in the public IPFS network with a new node on the peer's machine, and " +
-			"show the step at which that fails.",
+			"show the step at which that fails. A path may follow the CID or the name.",
 		ValidArgsFunction: g.completing(offerPins),
 	}, func(ctx context.Context, s *session, args []string) error {
-		if _, err := s.api.Name(ctx, args[0]); err != nil { // the peer resolves published names
-			if err := s.replaceNames(ctx, args); err != nil {
+		root, _, _ := strings.Cut(args[0], "/")
+		if _, err := s.api.Name(ctx, root); err != nil && root != "" { // the peer resolves names
+			first := []string{root}
+			if err := s.replaceNames(ctx, first); err != nil {
 				return err
 			}
+			args[0] = first[0] + strings.TrimPrefix(args[0], root)
 		}
 		s.bar.show("searching", 0, 0, args[0])
 		result, err := s.api.Check(ctx, args[0])
@@ -33,6 +36,9 @@ func checkCommand(g *globals) *cobra.Command {
 				outcome = "ok     "
 			}
 			lines = append(lines, outcome+joined(step.Step, step.Node)+": "+printable(step.Text))
+		}
+		if result.Found {
+			lines = append(lines, "Strangers can fetch it from this cluster.")
 		}
 		if err := s.result(result, "", strings.Join(lines, "\n")); err != nil {
 			return err

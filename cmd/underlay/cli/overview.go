@@ -82,6 +82,8 @@ type peerOverview struct {
 	// Role is "edge" or "spare" for a member that has no vote by design.
 	Role     string `json:"role,omitempty"`
 	Draining bool   `json:"draining,omitempty"`
+	// Public is absent if the peer does not join the public IPFS network.
+	Public *wire.PublicVitals `json:"public,omitempty"`
 }
 
 func showOverview(ctx context.Context, s *session) error {
@@ -159,7 +161,7 @@ func withOwnCount(ctx context.Context, s *session, seen wire.Overview) (wire.Ove
 func newPeerOverview(p client.PeerOverview, leads bool) peerOverview {
 	o := peerOverview{ID: p.ID, Name: p.Name, Version: p.Version, Leader: leads, Error: p.Error,
 		Waiting: p.Waiting, Repaired: p.Disk.Repaired, Pins: make(map[string]int),
-		Zone: p.Tags["zone"], Role: lastingRole(p), Draining: p.Draining}
+		Zone: p.Tags["zone"], Role: lastingRole(p), Draining: p.Draining, Public: p.Public}
 	if p.Counts != nil {
 		maps.Copy(o.Pins, p.Counts.ByStatus)
 	}
@@ -227,6 +229,9 @@ func (o overview) print(s *session) {
 	printCapacity(s, o.seen)
 	if text := human.Backup(o.seen); text != "" {
 		s.printf("Backup  %s", text)
+	}
+	if text := human.Public(o.seen); text != "" {
+		s.printf("Public  %s", text)
 	}
 	if text := describeUpgrade(o.Upgrade); text != "" {
 		s.printf("Upgrade %s", printable(text))

@@ -21,7 +21,8 @@ func peersCommand(g *globals) *cobra.Command {
 	}, g.reading(&cobra.Command{
 		Use:   "ls",
 		Short: "List the members",
-	}, listPeers), peersAddCommand(g), peersDrainCommand(g), peersRemoveCommand(g))
+	}, listPeers), peersAddCommand(g), peersDrainCommand(g), peersRemoveCommand(g),
+		peersBootstrapCommand(g))
 }
 
 func listPeers(ctx context.Context, s *session, _ []string) error {

@@ -9,9 +9,11 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/parse"
 )
 
 var errNotPinned = fmt.Errorf("%w: it is not pinned", ErrNotFound)
@@ -49,7 +51,7 @@ func showStatus(ctx context.Context, s *session, cid string) error {
 		return err
 	}
 	if isGone(info) {
-		return errNotPinned
+		return explainUnpinned(ctx, s, cid)
 	}
 	sum := summarize(info)
 	if !s.forPeople() {
@@ -67,10 +69,55 @@ func showStatus(ctx context.Context, s *session, cid string) error {
 			strconv.Itoa(p.Tries), brief(p.Error))
 	}
 	s.endTable() // before the next request
+	showAnnouncements(ctx, s, info.Cid)
+	return nil
+}
+
+func showAnnouncements(ctx context.Context, s *session, cid string) {
 	// Private clusters and releases before 0.3 have no announcements.
-	announced, _ := s.api.Announcements(ctx, info.Cid)
+	announced, _ := s.api.Announcements(ctx, cid)
 	for _, line := range human.Announcements(announced, time.Now()) {
 		s.printf("%s", printable(line))
 	}
-	return nil
+}
+
+// searchLimit bounds the search for the pin that contains a CID.
+const searchLimit = 10 * time.Second
+
+// explainUnpinned shows what else keeps a CID. It always fails, because the CID has no pin of its
+// own, and scripts rely on that.
+func explainUnpinned(ctx context.Context, s *session, cid string) error {
+	root, err := pinAbove(ctx, s, cid)
+	if err != nil {
+		return fmt.Errorf("%w itself; whether another pin contains it is unknown: %v", errNotPinned, err)
+	}
+	if s.forPeople() {
+		defer showAnnouncements(ctx, s, cid) // the files and unpinned uploads have some too
+	}
+	if root == "" {
+		all, _ := members(ctx, s) // after an error no member is known to be down
+		if i := slices.IndexFunc(all, func(id api.ID) bool { return id.Error != "" }); i >= 0 {
+			return fmt.Errorf("%w itself; a pin on %s, which is down, may contain it", errNotPinned,
+				printable(nameOf(all[i])))
+		}
+		return errNotPinned
+	}
+	if info, err := s.api.Status(ctx, root); err == nil && s.forPeople() {
+		s.printf("%s is inside the pin %s %s", cid, root, cmp.Or(printable(info.Name), "(no name)"))
+		s.printf("%s", summarize(info))
+	}
+	return fmt.Errorf("%w itself, but is kept as long as the pin %s", errNotPinned, root)
+}
+
+// pinAbove returns a pin that contains a block under either CID version, or "".
+func pinAbove(ctx context.Context, s *session, text string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, searchLimit)
+	defer cancel()
+	root, err := s.api.PinAbove(ctx, text)
+	if c, invalid := api.DecodeCid(text); root == "" && err == nil && invalid == nil {
+		if other, ok := parse.OtherCIDVersion(c.Cid); ok {
+			return s.api.PinAbove(ctx, other.String())
+		}
+	}
+	return root, err
 }

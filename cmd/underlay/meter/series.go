@@ -7,6 +7,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/prometheus/client_golang/prometheus"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer"
 )
@@ -103,6 +104,25 @@ func (to sink) pins(s peer.Stats) {
 	}
 }
 
+// public sends the state in the public IPFS network, which is nil on a private peer.
+func (to sink) public(v *wire.PublicVitals) {
+	to.flag("underlay_public_network", v != nil,
+		"1 if the settings join the public IPFS network, else 0.")
+	if v == nil {
+		v = new(wire.PublicVitals)
+	}
+	to.gauge("underlay_public_nodes", float64(v.Known),
+		"Known nodes of the public IPFS network, without the members.")
+	to.flag("underlay_public_check_failing", v.Check != nil && v.Check.Failure != "",
+		"1 if strangers could not fetch the latest sample of the content, else 0.")
+	to.gauge("underlay_announce_waiting", float64(v.Waiting),
+		"Pins, trees of files and unpinned blocks that this peer has yet to announce.")
+	to.gauge("underlay_announce_overdue_pins", float64(v.Overdue),
+		"Pins that this peer has failed to announce in time.")
+	to.gauge("underlay_names_unpublished", float64(v.Unpublished),
+		"Names whose current version no public node has stored yet.")
+}
+
 // machine sends the state of the members, the blocks and the disk.
 func (to sink) machine(s peer.Stats) {
 	const members = "Other members and removed peers, by state as seen by this peer."
@@ -112,12 +132,7 @@ func (to sink) machine(s peer.Stats) {
 	to.gauge("underlay_members", float64(s.Members.Removed), members, "state", "removed")
 	to.counter("underlay_peer_network_bytes_total", float64(s.Received), traffic, "direction", "in")
 	to.counter("underlay_peer_network_bytes_total", float64(s.Sent), traffic, "direction", "out")
-	to.flag("underlay_public_network", s.Public.Joins,
-		"1 if the settings join the public IPFS network, else 0.")
-	to.gauge("underlay_public_nodes", float64(s.Public.Known),
-		"Known nodes of the public IPFS network.")
-	to.gauge("underlay_announce_overdue_pins", float64(s.Public.Overdue),
-		"Pins that this peer has failed to announce in time.")
+	to.public(s.Public)
 	to.gauge("underlay_blocks_bytes", float64(s.Blocks), "Size of the node's repository on disk.")
 	to.gauge("underlay_blocks_limit_bytes", float64(s.MaxBlocks),
 		"Largest allowed size of the repository.")

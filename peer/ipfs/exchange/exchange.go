@@ -76,9 +76,15 @@ func (x *Exchange) Close() error {
 type storedKey struct{}
 
 // OnStored returns a context that calls f with all blocks that are stored with it. f must not
-// block.
+// block. The functions of ctx are still called.
 func OnStored(ctx context.Context, f func([]blocks.Block)) context.Context {
-	return context.WithValue(ctx, storedKey{}, f)
+	earlier, _ := ctx.Value(storedKey{}).(func([]blocks.Block))
+	return context.WithValue(ctx, storedKey{}, func(fresh []blocks.Block) {
+		if earlier != nil {
+			earlier(fresh)
+		}
+		f(fresh)
+	})
 }
 
 // NotifyNewBlocks implements exchange.Interface. Members are not notified, because they ask.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
@@ -81,6 +82,14 @@ func (m *members) Admitted(id peer.ID) bool {
 		}
 	}
 	return false
+}
+
+// Away reports whether a node belongs to a member without a connection to the fallback host.
+func (m *members) Away(node peer.ID) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	id := m.known[node].id
+	return id != "" && m.fallback != nil && m.fallback.Network().Connectedness(id) != network.Connected
 }
 
 // Admit marks a node as a member's, with the ID of its fallback host; empty: it has none. The

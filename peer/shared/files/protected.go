@@ -42,11 +42,17 @@ func (f *Files) EachProtected(ctx context.Context, keep func(cid.Cid) error) err
 	return ipfs.EachStored(ctx, f.blocks.here, roots, keep)
 }
 
-// Each calls visit for every local block of the trees that this peer has applied.
-func (f *Files) Each(ctx context.Context, visit func(cid.Cid) error) error {
-	return f.each(func(_ *system, now tree) error {
-		return ipfs.EachStored(ctx, f.blocks.here, []cid.Cid{now.Root}, visit)
-	})
+// HeldRoots returns the root of each tree that this peer has completely, by the ID of its system.
+// It leaves out empty trees, and reads only memory.
+func (f *Files) HeldRoots() map[string]cid.Cid {
+	roots := make(map[string]cid.Cid)
+	empty := emptyTree().Root
+	for _, s := range f.opened() {
+		if root := s.held.now().Root; root != empty {
+			roots[s.id] = root
+		}
+	}
+	return roots
 }
 
 // inUse returns the roots of all trees in use, and single blocks received from other peers.

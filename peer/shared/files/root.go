@@ -9,10 +9,8 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/boxo/mfs"
-	"github.com/ipfs/boxo/provider"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
-	kuboconfig "github.com/ipfs/kubo/config"
 )
 
 // rootLimit bounds the search for the root directory, because all readers wait for it.
@@ -43,7 +41,7 @@ func (f *Files) openRoot(ctx context.Context, c cid.Cid, publish mfs.PubFunc,
 		return nil, fmt.Errorf("read the root directory %s of the files: %w", c, merkledag.ErrNotProtobuf)
 	}
 	root, err := mfs.NewRoot(ctx, detachedDAG{f.opts.Node.DAG, noteFailure}, directory, publish,
-		f.provider(conf), options...)
+		nil, options...) // package publicnet announces committed trees
 	if err != nil {
 		return nil, fmt.Errorf("open the root directory %s of the files: %w", c, err)
 	}
@@ -76,15 +74,6 @@ func (f *Files) directory(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 // publishNothing replaces kubo's publisher of roots, which would silently retry forever. This
 // package commits roots itself.
 func publishNothing(context.Context, cid.Cid) error { return nil }
-
-// provider announces new parts of the tree, if the node's strategy includes them.
-func (f *Files) provider(conf *kuboconfig.Config) provider.MultihashProvider {
-	strategy := conf.Provide.Strategy.WithDefault(kuboconfig.DefaultProvideStrategy)
-	if kuboconfig.MustParseProvideStrategy(strategy)&kuboconfig.ProvideStrategyMFS == 0 {
-		return nil
-	}
-	return f.opts.Node.Provider
-}
 
 // detachedDAG keeps storing nodes after a root's context is cancelled, because closing a root
 // writes nodes.

@@ -39,9 +39,7 @@ func (n *Service) network() *dht.IpfsDHT {
 
 // outsiders removes the members' nodes from a list.
 func (n *Service) outsiders(ctx context.Context, nodes []peer.ID) []peer.ID {
-	if members, err := ipfs.Members(n.o.Node); err == nil {
-		nodes = slices.DeleteFunc(nodes, members.Admitted)
-	}
+	nodes = slices.DeleteFunc(nodes, func(id peer.ID) bool { return ipfs.IsMember(n.o.Node, id) })
 	if len(nodes) == 0 {
 		return nil
 	}

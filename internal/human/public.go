@@ -1,0 +1,55 @@
+package human
+
+import (
+	"fmt"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+// Public says whether the public IPFS network can fetch the cluster's content. It returns "" for a
+// private cluster.
+func Public(o wire.Overview) string {
+	var joined, waiting, names int
+	public := false
+	var passed time.Time
+	failure := ""
+	for _, p := range o.Peers {
+		v := p.Public
+		if v == nil || !p.Answers() {
+			continue
+		}
+		public = true
+		waiting, names = max(waiting, v.Waiting), max(names, v.Unpublished)
+		if v.Known > 0 {
+			joined++
+		}
+		if c := v.Check; c != nil && c.Failure != "" {
+			failure = c.Failure
+		} else if c != nil && c.At.After(passed) {
+			passed = c.At
+		}
+	}
+	if !public {
+		return ""
+	}
+	text := fmt.Sprintf("%d of %s connected to the public IPFS network.", joined,
+		Plural(len(o.Peers), "peer"))
+	switch {
+	case joined == 0:
+		text = "No peer is connected to the public IPFS network, so strangers cannot find any content."
+	case failure != "":
+		text += " Strangers cannot fetch a sample of the content."
+	case passed.IsZero():
+		text += " No content has been checked yet."
+	default:
+		text += " Strangers could fetch a sample of the content " + Ago(passed, o.At) + "."
+	}
+	if waiting > 0 {
+		text += " Waiting: " + Plural(waiting, "announcement") + "."
+	}
+	if names > 0 {
+		text += " Not yet published there: " + Plural(names, "name") + "."
+	}
+	return text
+}

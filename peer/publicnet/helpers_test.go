@@ -1,0 +1,84 @@
+package publicnet
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"sync"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+	"github.com/ipfs/kubo/core"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/reach"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
+)
+
+// self is the ID of the member, an identity hash.
+const self = peer.ID("\x00\x04self")
+
+// alone is a cluster of one member.
+type alone struct{}
+
+func (alone) ID() peer.ID                  { return self }
+func (alone) Transport() http.RoundTripper { return nil }
+func (alone) Handle(string, http.Handler)  {}
+func (alone) MemberNames(context.Context) (map[peer.ID]string, error) {
+	return map[peer.ID]string{self: "self"}, nil
+}
+
+// newService returns the service of a single member with a real node on loopback. It announces
+// everything, to the DHT of the local network.
+func newService(t *testing.T) *Service {
+	t.Helper()
+	node := ipfstest.New(t)
+	pins, err := ipfs.NewLocalPins(node, reach.Rule{})
+	must(t, err)
+	s, err := New(Options{Node: node, Pins: pins, Members: alone{},
+		Logger:  slog.New(slog.DiscardHandler),
+		Alive:   func(peer.ID) bool { return true },
+		Holders: func(context.Context, cid.Cid) ([]peer.ID, error) { return []peer.ID{self}, nil },
+		Trees:   func() map[string]cid.Cid { return nil }})
+	must(t, err)
+	s.strategy = strategy{roots: true, inside: true, files: true, unpinned: true, repeated: true}
+	return s
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// background runs f until stop is called, or the test ends.
+func background(t *testing.T, f func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { f(ctx) })
+	stop = func() { cancel(); running.Wait() }
+	t.Cleanup(stop)
+	return stop
+}
+
+// meet connects a service's node to a new node, which may be a member's.
+func meet(t *testing.T, s *Service, member bool) *core.IpfsNode {
+	t.Helper()
+	other := ipfstest.New(t)
+	if member {
+		members, err := ipfs.Members(s.o.Node)
+		must(t, err)
+		members.Admit(other.Identity, "")
+	}
+	must(t, s.o.Node.PeerHost.Connect(t.Context(),
+		peer.AddrInfo{ID: other.Identity, Addrs: other.PeerHost.Addrs()}))
+	return other
+}
+
+func pinLocally(t *testing.T, s *Service, c cid.Cid) {
+	t.Helper()
+	must(t, s.o.Pins.PinLocally(t.Context(), api.PinCid(api.NewCid(c))))
+}

@@ -1,0 +1,134 @@
+package publicnet
+
+import (
+	"context"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p-kad-dht/amino"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer/ipfs"
+)
+
+// This file reports announcements, and repeats the late ones.
+//
+// Promise: the time of an announcement is when a record was sent to an outside node. Not promised:
+// that the receivers keep a record. Check tests that.
+
+const (
+	firstReview = 15 * time.Second
+	reviewEvery = 30 * time.Minute
+	// dueAfter is the age at which an announcement is late. It leaves half a day to act.
+	dueAfter    = amino.DefaultProvideValidity - 12*time.Hour
+	forgetAfter = 7 * 24 * time.Hour
+)
+
+type aboutPin struct {
+	Cid api.Cid `json:"cid"`
+}
+
+// Announcements returns the last announcement of a block by each member that has announced it, or
+// should.
+func (s *Service) Announcements(ctx context.Context, c api.Cid) ([]*wire.Announcement, error) {
+	answers, err := s.announced.All(ctx, aboutPin{c})
+	if err != nil {
+		return nil, err
+	}
+	all := []*wire.Announcement{}
+	for _, a := range answers {
+		if a.Err != nil {
+			a.Value = &wire.Announcement{Error: a.Err.Error()}
+		}
+		if a.Value != nil {
+			a.Value.Peer = a.ID.String()
+			a.Value.PeerName = a.Name
+			all = append(all, a.Value)
+		}
+	}
+	return all, nil
+}
+
+// announcement returns this member's last announcement of a block, or nil if there is none and
+// announcing it is not this member's task.
+func (s *Service) announcement(ctx context.Context, pin aboutPin) (*wire.Announcement, error) {
+	c := pin.Cid.Cid
+	at, err := ipfs.LastAnnounced(ctx, s.o.Node, c)
+	switch {
+	case err != nil:
+		return nil, err
+	case !at.IsZero():
+		return &wire.Announcement{At: at, Until: at.Add(amino.DefaultProvideValidity)}, nil
+	case s.strategy.repeated && s.strategy.roots && s.Announces(c):
+		return &wire.Announcement{}, nil
+	}
+	return nil, nil
+}
+
+// serveReviews reviews the announcements regularly, and at each signal of absent, until ctx ends.
+func (s *Service) serveReviews(ctx context.Context, absent <-chan struct{}) {
+	before := cid.NewSet()
+	forgotten := time.Time{}
+	regular := time.NewTimer(firstReview)
+	defer regular.Stop()
+	for {
+		var err error
+		select {
+		case <-ctx.Done():
+			return
+		case <-absent:
+			_, err = s.review(ctx)
+		case <-regular.C:
+			regular.Reset(reviewEvery)
+			before, err = s.countOverdue(ctx, before)
+		}
+		if err == nil && time.Since(forgotten) > dueAfter {
+			forgotten = time.Now()
+			err = ipfs.ForgetAnnounced(ctx, s.o.Node, time.Now().Add(-forgetAfter))
+		}
+		if err != nil && ctx.Err() == nil {
+			s.o.Logger.Warn("cannot review the announcements of pins", "error", err)
+		}
+	}
+}
+
+// countOverdue runs a review, and counts the late roots that were late before too.
+func (s *Service) countOverdue(ctx context.Context, before *cid.Set) (late *cid.Set, err error) {
+	late, err = s.review(ctx)
+	overdue := int64(0)
+	for _, c := range late.Keys() {
+		if before.Has(c) {
+			overdue++
+		}
+	}
+	s.overdue.Store(overdue)
+	return late, err
+}
+
+// review queues this member's late content, and returns its roots. That includes the content of
+// absent members, and pins that arrived just before a restart.
+func (s *Service) review(ctx context.Context) (*cid.Set, error) {
+	late := cid.NewSet()
+	consider := func(j job, isMine func(cid.Cid) bool) error {
+		at, err := ipfs.LastAnnounced(ctx, s.o.Node, j.root)
+		if err == nil && time.Since(at) >= dueAfter && isMine(j.root) {
+			late.Add(j.root)
+			s.backlog.add(j)
+		}
+		return err
+	}
+	if s.strategy.files {
+		for _, root := range s.Trees(ctx) {
+			if err := consider(job{root, tree}, cid.Cid.Defined); err != nil {
+				return late, err
+			}
+		}
+	}
+	if !s.strategy.roots {
+		return late, nil
+	}
+	return late, s.o.Pins.Each(ctx, func(c cid.Cid, status api.IPFSPinStatus) error {
+		return consider(s.pinJob(c, status), s.Announces)
+	})
+}

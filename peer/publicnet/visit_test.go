@@ -1,0 +1,42 @@
+package publicnet
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/ipfs/boxo/path"
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
+)
+
+func TestVisitNamesTheFailedStep(t *testing.T) {
+	s, gone := newService(t), ipfstest.New(t)
+	node := s.o.Node
+	root := folder(t, s, folder(t, s, rawFiles("visited", 1)...))
+	expect := func(step string, ok bool, inside string, addrs ...ma.Multiaddr) {
+		t.Helper()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		target, err := path.NewPath("/ipfs/" + root.Cid().String() + inside)
+		must(t, err)
+		got := visit(ctx, peer.AddrInfo{ID: node.Identity, Addrs: addrs}, target)
+		if got.Step != step || got.OK != ok {
+			t.Errorf("%s at %s: got %+v, want %t at the step %s", inside, addrs, got, ok, step)
+		}
+	}
+	other := gone.PeerHost.Addrs()[0]
+	expect(wire.StepBlock, true, "", node.PeerHost.Addrs()...)
+	expect(wire.StepPath, true, "/0/0", node.PeerHost.Addrs()...)
+	expect(wire.StepPath, false, "/nothing", node.PeerHost.Addrs()...)
+	expect(wire.StepPath, false, "/0/0/below-a-file", node.PeerHost.Addrs()...)
+	expect(wire.StepAddress, false, "")
+	expect(wire.StepAddress, false, "", other)
+	expect(wire.StepRelay, false, "",
+		ma.StringCast(other.String()+"/p2p/"+gone.Identity.String()+"/p2p-circuit"))
+	must(t, gone.PeerHost.Network().Close())
+	expect(wire.StepPort, false, "", other)
+}
