@@ -138,13 +138,15 @@ fuzz: ## run every fuzz target for so many seconds, all of them for no more than
 	internal/tools/fuzz.sh $(FUZZ)
 
 fault: ## run the long fault tests, for several hours; each fault-* target is one part (UNDERLAY_SEED=n replays)
-	@$(MAKE) --no-print-directory -j1 -k fault-clusters fault-outside fault-week fault-consensus fault-fuzz
+	@$(MAKE) --no-print-directory -j1 -k fault-clusters fault-outside fault-network fault-week fault-consensus fault-fuzz
 
 FAULT := UNDERLAY_FAULT=1 go test -v -count 1
 fault-clusters: build ## the cluster tests with large inputs and many kills, upgrades and, as root, power cuts
 	$(FAULT) -parallel 1 -timeout 180m -skip '^TestFaultsFromOutside$$' ./test/itest
 fault-outside: build ## half an hour of faults of disks, networks and processes (root; UNDERLAY_FAULT_TIME=30m)
 	$(FAULT) -timeout 90m -run '^TestFaultsFromOutside$$' ./test/itest
+fault-network: build ## an imitation of the public IPFS network that loses each service in turn (root)
+	BUILT_PROGRAMS=underlay $(FAULT) -timeout 60m -run '^TestPublicNetwork' ./test/stock
 fault-week: build ## half an hour of all features at once, against a model (UNDERLAY_FAULT_TIME=30m)
 	$(FAULT) -parallel 1 -timeout 90m ./test/week
 fault-consensus: ## many more seeds for the simulations of the consensus, the mover and crashes of the block store, and the gateway's large inputs
@@ -200,6 +202,9 @@ bench-s3: build ## compare S3 with three MinIO servers, and private buckets with
 
 bench-backup: build ## compare backups with restic's, and measure them with a million objects (BENCH_ROUNDS=3 BENCH_OBJECTS=1000000)
 	BUILT_PROGRAMS=underlay go test -run '^$$' -bench Backup -benchtime 1x -timeout 2h ./test/s3test
+
+bench-network: build ## compare announcements with a plain kubo and five stock peers (root; BENCH_ROUNDS=5 BENCH_PINS=20000 BENCH_FILES=50000)
+	BUILT_PROGRAMS=underlay go test -run '^$$' -bench PublicNetwork -benchtime 1x -timeout 2h ./test/stock
 
 bench-console: build ## print how soon the console shows, with a million pins (BENCH_PINS=1000000 BENCH_ROUNDS=9)
 	go test -run '^$$' -bench Console -benchtime 1x -timeout 1h ./test/uitest

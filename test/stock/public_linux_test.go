@@ -2,225 +2,200 @@ package stock
 
 import (
 	"bytes"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins/backup"
-	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
-// inNamespace is the environment variable of the process that runs in its own network namespace.
-const inNamespace = "UNDERLAY_TEST_NAMESPACE"
-
-// stranger is a plain kubo node of a small network with public addresses. The network is in a
-// namespace without a connection to the outside.
-type stranger struct {
-	t    *testing.T
-	repo string
-	addr string // multiaddr for other nodes
-	api  string
-	run  *Process
+// story is a cluster in the imitation of the public network.
+type story struct {
+	*imitation
+	peers    []*machine
+	stranger *machine
+	folder   []string // the CIDs of the first pin; its root is the last
+	private  string   // the CID of a private object
 }
 
-func newStranger(t *testing.T, number int, bootstrap ...*stranger) *stranger {
-	t.Helper()
-	s := &stranger{t: t, repo: filepath.Join(t.TempDir(), "ipfs")}
-	ip := fmt.Sprintf("45.%d.0.1", number) // the DHT accepts only a few nodes of a /16 network
-	command(t, "ip", "addr", "add", ip+"/32", "dev", "lo")
-	s.ipfs("init", "--profile=autoconf-off")
-	known := []string{}
-	for _, b := range bootstrap {
-		known = append(known, b.addr)
-	}
-	swarm := "/ip4/" + ip + "/tcp/4001"
-	s.api = "/ip4/" + ip + "/tcp/5001"
-	for key, value := range map[string]any{
-		"Addresses.Swarm": []string{swarm}, "Addresses.API": s.api, "Addresses.Gateway": []string{},
-		"Bootstrap":    known,
-		"Routing.Type": "dhtserver", "AutoTLS.Enabled": false, "Discovery.MDNS.Enabled": false,
-		"Swarm.DisableNatPortMap": true,
-	} {
-		raw, err := json.Marshal(value)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.ipfs("config", "--json", key, string(raw))
-	}
-	s.addr = swarm + "/p2p/" + s.ipfs("config", "Identity.PeerID")
-	s.run = Start(t, filepath.Join(t.TempDir(), "log"), s.env(), itest.Kubo(t), "daemon")
-	s.run.StopAfter(t)
-	return s
-}
-
-func (s *stranger) awaitReady() {
-	s.t.Helper()
-	itest.Eventually(s.t, time.Minute, func() error {
-		cmd := exec.Command(itest.Kubo(s.t), "--api="+s.api, "id")
-		cmd.Env = append(os.Environ(), s.env()...)
-		return errors.Join(s.run.Check(), cmd.Run())
-	})
-}
-
-func (s *stranger) env() []string { return []string{"IPFS_PATH=" + s.repo, "IPFS_TELEMETRY=off"} }
-
-func (s *stranger) ipfs(args ...string) string {
-	s.t.Helper()
-	cmd := exec.Command(itest.Kubo(s.t), args...)
-	cmd.Env = append(os.Environ(), s.env()...)
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		s.t.Fatalf("ipfs %v: %v: %s", args, err, out)
-	}
-	return strings.TrimSpace(string(out))
-}
-
-// providers returns the nodes that provide a CID.
-func (s *stranger) providers(cid string) []string {
-	return strings.Fields(s.ipfs("routing", "findprovs", "--timeout=5s", "-n=20", cid))
-}
-
-func command(t *testing.T, name string, args ...string) {
-	t.Helper()
-	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
-		t.Fatalf("%s %v: %v: %s", name, args, err, out)
-	}
-}
-
-// TestPublicNetworkWithoutBootstrapper stops the only bootstrapper and restarts three members. They
-// must find the public network again through remembered nodes. Two members must provide each pin,
-// and no member content that only a visitor of the gateway has read.
-func TestPublicNetworkWithoutBootstrapper(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("needs root for a network namespace")
-	}
-	if os.Getenv(inNamespace) == "" {
-		again := exec.Command("unshare", "--net", os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v",
-			"-test.timeout=5m")
-		again.Env = append(os.Environ(), inNamespace+"=1")
-		out, err := again.CombinedOutput()
-		t.Logf("%s", out)
-		if err != nil {
-			t.Fatal(err)
-		}
+// TestPublicNetwork follows one cluster that loses its uplink, the bootstrapper and two members.
+func TestPublicNetwork(t *testing.T) {
+	t.Parallel()
+	n := imitate(t)
+	if n == nil {
 		return
 	}
-	command(t, "ip", "link", "set", "lo", "up")
-	command(t, "ip", "addr", "add", "45.100.0.1/32", "dev", "lo")
-	first := newStranger(t, 1)
-	public := []*stranger{first}
-	for n := 2; n <= 6; n++ {
-		public = append(public, newStranger(t, n, first))
+	n.startDHT(testkit.Scaled(3, 8))
+	s := &story{imitation: n, stranger: n.stranger()}
+	n.cutOff()
+	s.peers = n.cluster(testkit.Scaled(3, 5), "--s3-listen", s3Address)
+	for _, step := range []func(){s.joinAfterOutage, s.announceEveryWayIn, s.tellTheTruth,
+		s.loseBootstrapper, s.loseAnnouncers} {
+		step()
 	}
-	for _, s := range public {
-		s.awaitReady()
-	}
-	settings := filepath.Join(t.TempDir(), "settings.yaml")
-	conf := fmt.Sprintf("ipfs:\n  Bootstrap: [%q]\n", first.addr)
-	if err := os.WriteFile(settings, []byte(conf), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	c := itest.Start(t, "--public", "--config", settings)
-	for _, p := range c.Peers {
-		awaitPublic(t, p)
-	}
-	visited := public[4].ipfs("add", "-Q", "--cid-version=1", "--api="+public[4].api, "doc.go")
-	if _, err := c.Peers[0].Fetch("/ipfs/" + visited); err != nil {
-		t.Fatalf("read a public node's content through the gateway: %v", err)
-	}
-
-	awaitRemembered(t, c)
-	expectEmpty(t, c.Peers[0])
-	first.run.Stop()
-	c.KillAll(c.Peers...)
-	for _, p := range c.Peers {
-		c.Restart(p)
-	}
-	c.AwaitReady(c.Peers...)
-	for _, p := range c.Peers {
-		awaitPublic(t, p)
-	}
-	private := putPrivate(t, c.Peers[0])
-	var pins []string
-	for i, p := range c.Peers {
-		cid, err := p.Add(fmt.Appendf(nil, "pinned through peer %d", i), "cid-version=1")
-		if err != nil {
-			t.Fatal(err)
-		}
-		pins = append(pins, cid)
-	}
-	for _, cid := range pins {
-		itest.Eventually(t, time.Minute, func() error {
-			if n := len(public[5].providers(cid)); n != 2 {
-				return fmt.Errorf("got %d providers of the pin %s, want 2", n, cid)
-			}
-			return nil
-		})
-	}
-	if found := public[5].providers(visited); len(found) != 1 {
-		t.Errorf("got providers %v of content that a visitor has read, want only its owner", found)
-	}
-	if found := public[5].providers(private); len(found) > 0 {
-		t.Errorf("got providers %v of a private object, want none", found)
-	}
-	expectFound(t, c, public[5], pins, visited)
 }
 
-// awaitPublic waits until a peer's node knows four nodes of the public network.
-func awaitPublic(t *testing.T, p *itest.Peer) {
-	t.Helper()
-	itest.Eventually(t, time.Minute, func() error {
-		said, err := p.NodeRPC("stats/dht", "wan")
-		if err == nil && strings.Count(said, `"ID"`) < 4 {
-			err = fmt.Errorf("%s knows fewer than 4 public nodes: %s", p.Name, said)
-		}
-		return err
-	})
-}
-
-// expectEmpty checks that the values which the members have written by themselves neither prevent a
-// restore nor make the cluster count as in use.
-func expectEmpty(t *testing.T, p *itest.Peer) {
-	t.Helper()
-	state, err := p.Do(http.MethodGet, "/backup")
-	if err != nil {
-		t.Fatal(err)
+// joinAfterOutage pins and publishes before the cluster has ever had an uplink.
+func (s *story) joinAfterOutage() {
+	p := s.peers[0]
+	expectEmpty(p)
+	s.private = putObject(p, true)
+	s.folder = p.add("", newFolder(2))
+	root := s.folder[2]
+	name := p.post("/api/v0/name/publish?allow-offline=true&arg="+root, nil, "Name")[0]
+	p.says("No peer is connected to the public IPFS network", "status")
+	p.says("Not yet published there: 1 name", "status")
+	p.says("not yet announced by", "status", root)
+	if said := p.must("status", root); strings.Contains(said, "valid until") {
+		s.t.Errorf("without any outside node, status says: %s", said)
 	}
-	if _, err := backup.Read(bytes.NewReader(state), backup.Visitor{Value: func(v backup.Value) error {
-		if !space.Of(v.Key).Initial {
-			t.Errorf("the value %s makes a new cluster count as in use", v.Key)
+	s.reconnect()
+	s.servers[2].resolves(name, root)
+	s.stranger.fetches(s.folder[0])
+	s.stranger.fetches(root)
+	p.await(func() error {
+		if found := s.providers(root); len(found) != 2 {
+			return fmt.Errorf("got the providers %v of a pin, want two", found)
 		}
 		return nil
-	}}); err != nil {
-		t.Fatal(err)
+	})
+}
+
+// announceEveryWayIn expects announcements of all public content, and of no other.
+func (s *story) announceEveryWayIn() {
+	p, other := s.peers[0], s.servers[2]
+	visited := other.add("", newFile())[0]
+	page, err := p.http.Get("http://127.0.0.1:8080/ipfs/" + visited)
+	check(s.t, err)
+	check(s.t, page.Body.Close())
+	hidden := slices.Concat(p.add("pin=false&offline=true", newFile()), p.add("only-hash=true", newFile()))
+
+	foreign := other.add("", newFolder(1))
+	p.post("/api/v0/pin/add?arg="+foreign[1], nil, "")
+	p.post("/api/v0/files/write?create=true&parents=true&arg=/notes/today", newFile(), "")
+	for way, cids := range map[string][]string{
+		"add":          p.add("", newFolder(2)),
+		"large add":    p.add("", newFolder(300))[295:],
+		"unpinned add": p.add("pin=false", newFolder(1)),
+		"REST add":     p.post("/add", newFolder(1), "cid"),
+		"REST no-pin":  p.post("/add?no-pin=true", newFolder(1), "cid"),
+		"dag put":      p.post("/api/v0/dag/put", map[string]string{"node": `{"n": 1}`}, "/"),
+		"block put":    p.post("/api/v0/block/put", newFile(), "Key"),
+		"pin add":      foreign,
+		"file":         p.post("/api/v0/files/stat?arg=/notes/today", nil, "Hash"),
+		"folder":       p.post("/api/v0/files/stat?arg=/notes", nil, "Hash"),
+		"S3":           {putObject(p, false)},
+	} {
+		if len(cids) == 0 {
+			s.t.Errorf("%s has returned no CID", way)
+		}
+		for _, cid := range cids {
+			p.await(func() error {
+				if found := s.providers(cid); len(found) == 0 || way == "pin add" && len(found) < 2 {
+					return fmt.Errorf("%s: got the providers %v of %s", way, found, cid)
+				}
+				return nil
+			})
+		}
 	}
-	restored, err := http.Post(p.REST+"/restore", "application/x-ndjson", bytes.NewReader(state))
-	if err != nil {
-		t.Fatal(err)
+	if found := s.providers(visited); page.StatusCode != http.StatusOK || len(found) > 1 {
+		s.t.Errorf("a visitor got %s, and the content has the providers %v", page.Status, found)
 	}
-	defer restored.Body.Close()
-	if restored.StatusCode != http.StatusOK {
-		t.Errorf("restore into a new cluster: %s", restored.Status)
+	for _, cid := range hidden {
+		if found := s.providers(cid); len(found) > 0 {
+			s.t.Errorf("got the providers %v of content that was not meant for the network", found)
+		}
 	}
 }
 
-// awaitRemembered waits until every member has shared the addresses of public nodes. Members do so
-// some seconds after they have found them.
-func awaitRemembered(t *testing.T, c *itest.Cluster) {
-	t.Helper()
-	itest.Eventually(t, time.Minute, func() error {
-		state, err := c.Peers[0].Do(http.MethodGet, "/backup")
-		if n := strings.Count(string(state), `"value":"public/`); err == nil && n != len(c.Peers) {
-			err = fmt.Errorf("got public nodes of %d members in the shared state, want %d", n, len(c.Peers))
+// tellTheTruth tries status, check, and the cluster's own checks.
+func (s *story) tellTheTruth() {
+	p, file, root := s.peers[0], s.folder[0], s.folder[2]
+	p.must("publish", "--name=prices", testkit.TempTree(s.t, map[string]string{"list.txt": "cheap"}))
+	p.says("is inside the pin "+root, "status", file)
+	p.says("valid until", "status", file)
+	old := p.post("/api/v0/add", newFolder(1), "Hash")
+	p.says("is inside the pin "+old[1], "status", p.post("/api/v0/cid/base32?arg="+old[0], nil, "Formatted")[0])
+	p.says("which is "+file, "check", root+"/0")
+	p.says("has sent the root block, and list.txt", "check", "prices/list.txt")
+	for target, want := range map[string]string{"/ipfs/" + root + "/nothing": "FAILED path",
+		testkit.BlockCID("absent"): "FAILED announced"} {
+		if said, err := p.underlay("check", target); err == nil || !strings.Contains(said, want) {
+			s.t.Errorf("check %s: got %v, %s; want a failure with %q", target, err, said, want)
+		}
+	}
+	p.shows("Strangers could fetch a sample", "/ui/")
+}
+
+// loseBootstrapper restarts all members while the only bootstrapper is gone.
+func (s *story) loseBootstrapper() {
+	s.peers[0].await(func() error {
+		state, err := s.peers[0].request(http.MethodGet, "/backup", nil)
+		if n := bytes.Count(state, []byte(`"value":"public/`)); err == nil && n != len(s.peers) {
+			err = fmt.Errorf("got the public nodes of %d members, want %d", n, len(s.peers))
 		}
 		return err
 	})
+	s.servers[0].run.Kill()
+	for _, p := range s.peers {
+		p.run.Kill()
+	}
+	for _, p := range s.peers {
+		p.start()
+	}
+	for _, p := range s.peers {
+		p.awaitReady()
+		p.awaitJoined()
+	}
+}
+
+// loseAnnouncers kills both announcers of a pin.
+func (s *story) loseAnnouncers() {
+	cids := s.peers[0].add("", newFolder(1))
+	var announcers []string
+	s.peers[0].await(func() error {
+		if announcers = s.providers(cids[0]); len(announcers) != 2 {
+			return fmt.Errorf("got the providers %v of a file, want two", announcers)
+		}
+		return nil
+	})
+	s.peers[0].says(fmt.Sprintf(" %d/%[1]d", len(s.peers)), "status", "-q", cids[1])
+	var survivor *machine
+	for _, p := range s.peers {
+		if slices.Contains(announcers, p.id()) {
+			p.run.Kill()
+		} else {
+			survivor = p
+		}
+	}
+	s.stranger.await(func() error {
+		if found := s.providers(cids[0]); len(found) <= len(announcers) {
+			return fmt.Errorf("got only the dead providers %v", found)
+		}
+		return nil
+	})
+	s.stranger.fetches(cids[0])
+	survivor.says(fmt.Sprintf("%d of %d peers connected", len(s.peers)-2, len(s.peers)), "status")
+	if found := s.providers(s.private); len(found) > 0 {
+		s.t.Errorf("got the providers %v of a private object, want none", found)
+	}
+}
+
+// expectEmpty checks that the values which the members have written by themselves do not make the
+// cluster count as in use.
+func expectEmpty(p *machine) {
+	p.t.Helper()
+	state, err := p.request(http.MethodGet, "/backup", nil)
+	check(p.t, err)
+	_, err = backup.Read(bytes.NewReader(state), backup.Visitor{Value: func(v backup.Value) error {
+		if !space.Of(v.Key).Initial {
+			p.t.Errorf("the value %s makes a new cluster count as in use", v.Key)
+		}
+		return nil
+	}})
+	check(p.t, err)
 }

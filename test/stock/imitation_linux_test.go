@@ -1,0 +1,268 @@
+package stock
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
+)
+
+// This file imitates the public IPFS network, without a route out. Each node is a machine with a
+// network namespace and a public-looking address. The test's own namespace routes between them.
+
+const (
+	// inNamespace is the environment variable of the process that runs in its own namespaces.
+	inNamespace = "IN_TEST_NAMESPACES"
+	// services is the address of the test's own servers.
+	services = "45.250.0.1"
+	// patience bounds each wait.
+	patience = 2 * time.Minute
+)
+
+// imitation is a network of machines.
+type imitation struct {
+	t         testing.TB
+	dir       string
+	machines  int
+	servers   []*machine // of the DHT
+	bootstrap []string   // of the nodes that start next
+	nat       bool       // the next machines are behind a NAT, and cannot reach their own public addresses
+	env       []string   // of the programs that start next
+}
+
+// imitate returns an empty network. Outside of namespaces it runs the test again inside new ones,
+// and returns nil.
+func imitate(t testing.TB) *imitation {
+	if os.Getuid() != 0 {
+		t.Skip("needs root for network namespaces")
+	}
+	testkit.Program(t, "nft", "nftables")
+	if os.Getenv(inNamespace) == "" {
+		runInNamespaces(t)
+		return nil
+	}
+	n := &imitation{t: t, dir: t.TempDir(), bootstrap: []string{}}
+	n.env = []string{"HOME=" + n.dir, "XDG_RUNTIME_DIR=" + n.dir, "IPFS_TELEMETRY=off",
+		"http_proxy=", "https_proxy=", "HTTP_PROXY=", "HTTPS_PROXY="}
+	n.replaceFile("/etc/resolv.conf", "nameserver "+services+"\n") // it refuses at once
+	n.shell(`ip link set lo up; ip addr add ` + services + `/32 dev lo
+		echo 1 >/proc/sys/net/ipv4/ip_forward
+		nft 'add table ip net; add chain ip net wall { type filter hook forward priority 0; }'`)
+	return n
+}
+
+func runInNamespaces(t testing.TB) {
+	itest.Underlay(t) // builds need the real network
+	itest.Kubo(t)
+	name := "^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"
+	again := exec.Command("unshare", "--net", "--mount", os.Args[0], "-test.v")
+	again.Env = append(os.Environ(), inNamespace+"=1")
+	again.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if _, measures := t.(*testing.B); measures {
+		itest.ClusterService(t)
+		again.Args = append(again.Args, "-test.run=^$", "-test.bench="+name, "-test.benchtime=1x")
+		again.Stdout, again.Stderr = os.Stdout, os.Stderr // a benchmark's log would be cut short
+		check(t, again.Run())
+		return
+	}
+	again.Args = append(again.Args, "-test.run="+name)
+	out, err := again.CombinedOutput()
+	t.Logf("%s", out)
+	check(t, err)
+}
+
+func (n *imitation) shell(script string) {
+	n.t.Helper()
+	run(n.t, nil, "sh", "-ec", script)
+}
+
+// replaceFile hides a file of the system, for this test only.
+func (n *imitation) replaceFile(path, content string) {
+	n.shell("mount --bind " + writeFile(n.t, n.dir, filepath.Base(path), []byte(content)) + " " + path)
+}
+
+// cutOff stops all packets between the peers and the other machines, until reconnect.
+func (n *imitation) cutOff() {
+	n.shell(`nft 'add rule ip net wall iifname "peer*" oifname != "peer*" reject'
+		nft 'add rule ip net wall iifname != "peer*" oifname "peer*" reject'`)
+}
+
+func (n *imitation) reconnect() { n.shell("nft flush chain ip net wall") }
+
+// machine is a host with one IPFS node.
+type machine struct {
+	*imitation
+	name, ip string
+	dir      string
+	api      string // URL of its RPC API, on its own loopback
+	http     *http.Client
+	command  []string // that starts the node
+	run      *Process
+}
+
+// newMachine returns a host in a network of its own, because the DHT accepts only a few nodes of
+// one /16.
+func (n *imitation) newMachine(kind string) *machine {
+	n.machines++
+	name, network := fmt.Sprint(kind, n.machines), fmt.Sprintf("45.%d.0", n.machines)
+	m := &machine{imitation: n, name: name, ip: network + ".1", dir: filepath.Join(n.dir, name)}
+	if n.nat {
+		network = fmt.Sprintf("10.0.%d", n.machines)
+		n.shell(fmt.Sprintf(`nft 'add chain ip net in { type nat hook prerouting priority -100; }
+			add chain ip net out { type nat hook postrouting priority 100; }
+			add rule ip net in iifname != %q ip daddr %s dnat to %s.1
+			add rule ip net out ip saddr %[3]s.1 snat to %[2]s'`, name, m.ip, network))
+	}
+	m.http = &http.Client{Transport: &http.Transport{DialContext: m.dial, MaxIdleConnsPerHost: 16},
+		Timeout: 10 * time.Minute}
+	n.shell(strings.NewReplacer("NAME", name, "NET", network, "FILE", m.namespace()).Replace(`
+		touch FILE; unshare --net=FILE true
+		ip link add NAME type veth peer name eth0 netns FILE
+		ip addr add NET.2/30 dev NAME; ip link set NAME up
+		printf '%s\n' 'link set lo up' 'addr add NET.1/30 dev eth0' 'link set eth0 up' \
+			'route add default via NET.2' | nsenter --net=FILE ip -batch -`))
+	n.t.Cleanup(func() {
+		if m.run != nil {
+			m.run.Kill()
+			m.run.showFailure(n.t)
+		}
+		check(n.t, unix.Unmount(m.namespace(), unix.MNT_DETACH))
+	})
+	return m
+}
+
+func (m *machine) namespace() string { return m.dir + ".net" }
+
+// dial connects from inside the machine. The thread must survive, because programs end with the
+// thread that has started them.
+func (m *machine) dial(_ context.Context, network, address string) (net.Conn, error) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	home, err := os.Open("/proc/thread-self/ns/net")
+	if err != nil {
+		return nil, err
+	}
+	defer home.Close()
+	inside, err := os.Open(m.namespace())
+	if err != nil {
+		return nil, err
+	}
+	defer inside.Close()
+	if err := unix.Setns(int(inside.Fd()), unix.CLONE_NEWNET); err != nil {
+		return nil, err
+	}
+	conn, err := net.Dial(network, address)
+	return conn, errors.Join(err, unix.Setns(int(home.Fd()), unix.CLONE_NEWNET))
+}
+
+// spawn starts a program on the machine.
+func (m *machine) spawn(log string, env []string, command ...string) *Process {
+	return Start(m.t, m.dir+log, append(env, m.env...), "nsenter",
+		append([]string{"--net=" + m.namespace()}, command...)...)
+}
+
+// start starts the node, or starts it again.
+func (m *machine) start() { m.run = m.spawn(".log", []string{"IPFS_PATH=" + m.dir}, m.command...) }
+
+// kubo starts a stock kubo with its defaults, except for the services of the real network and some
+// settings.
+func (n *imitation) kubo(settings map[string]any) *machine {
+	m := n.newMachine("kubo")
+	run(n.t, append([]string{"IPFS_PATH=" + m.dir}, n.env...), itest.Kubo(n.t), "init", "-e",
+		"--profile=autoconf-off")
+	raw, err := os.ReadFile(filepath.Join(m.dir, "config"))
+	check(n.t, err)
+	var conf map[string]any
+	check(n.t, json.Unmarshal(raw, &conf))
+	_, measures := n.t.(*testing.B)
+	if !measures && !testkit.FaultMode() { // over UDP, it takes half a minute to notice a dead node
+		conf["Swarm"].(map[string]any)["Transports"] = map[string]any{"Network": map[string]any{
+			"QUIC": false, "WebTransport": false, "WebRTCDirect": false}}
+	}
+	for _, some := range []map[string]any{{"Bootstrap": n.bootstrap, "AutoTLS.Enabled": false,
+		"Discovery.MDNS.Enabled": false, "Swarm.DisableNatPortMap": true,
+		"Addresses.Gateway": "/ip4/0.0.0.0/tcp/8080"}, settings} {
+		for key, value := range some {
+			section, names := conf, strings.Split(key, ".")
+			for _, name := range names[:len(names)-1] {
+				section = section[name].(map[string]any)
+			}
+			section[names[len(names)-1]] = value
+		}
+	}
+	raw, err = json.Marshal(conf)
+	check(n.t, err)
+	writeFile(n.t, m.dir, "config", raw)
+	m.api, m.command = "http://127.0.0.1:5001", []string{itest.Kubo(n.t), "daemon"}
+	m.start()
+	return m
+}
+
+// startDHT starts the servers of the DHT. The first is the bootstrapper, and the gateway of the
+// second is a delegated router.
+func (n *imitation) startDHT(servers int) {
+	for range servers {
+		m := n.kubo(map[string]any{"Routing.Type": "dhtserver"})
+		if n.servers = append(n.servers, m); len(n.servers) == 1 {
+			n.bootstrap = []string{"/ip4/" + m.ip + "/tcp/4001/p2p/" + m.id()}
+		}
+	}
+	for _, m := range n.servers {
+		m.awaitNodes(servers - 1)
+	}
+}
+
+func (n *imitation) router() string { return "http://" + n.servers[1].ip + ":8080" }
+
+// stranger starts a node that connects only to the providers that it finds. In so small a network,
+// a client of the DHT is connected to everybody, and would get blocks that nobody has announced.
+func (n *imitation) stranger() *machine {
+	m := n.kubo(map[string]any{"Routing.Type": "delegated", "Bootstrap": []string{},
+		"Routing.DelegatedRouters": []string{n.router()}, "Provide.Enabled": false})
+	m.id()
+	return m
+}
+
+// cluster starts some peers with their defaults, except for the services of the real network.
+func (n *imitation) cluster(size int, flags ...string) (peers []*machine) {
+	var founders []string
+	for range size {
+		peers = append(peers, n.newMachine("peer"))
+		founders = append(founders, peers[len(peers)-1].ip+":9096")
+	}
+	if size > 1 {
+		flags = append(flags, "--cluster-peers", strings.Join(founders, ","))
+	}
+	for _, p := range peers {
+		p.startPeer(flags...)
+	}
+	for _, p := range peers {
+		p.awaitReady()
+	}
+	return peers
+}
+
+func (m *machine) startPeer(flags ...string) {
+	bootstrap, err := json.Marshal(m.bootstrap)
+	check(m.t, err)
+	m.api = "http://127.0.0.1:9095"
+	m.command = append([]string{itest.Underlay(m.t), "daemon", "--name", m.name, "--data-dir", m.dir,
+		"--cluster-secret", strings.Repeat("ab", 32), "--gateway-listen", "0.0.0.0:8080",
+		"--ipfs", "Bootstrap=" + string(bootstrap), "--ipfs", "Swarm.DisableNatPortMap=true"}, flags...)
+	m.start()
+}
