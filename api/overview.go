@@ -148,7 +148,7 @@ const (
 	AlertDrain       = "drain"       // a drain cannot finish
 	AlertSettings    = "settings"    // the members' settings name different numbers of copies
 	AlertUpgrade     = "upgrade"     // only from release 0.4: transfers wait for an upgrade
-	AlertBackup      = "backup"      // backups are old, failing or damaged, or a restore cannot read one
+	AlertBackup      = "backup"      // backups are old, failing, damaged, or unreadable for a restore
 	AlertPurge       = "purge"       // purges of the CDN fail or wait
 )
 

@@ -127,7 +127,7 @@ func (c *counter) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// PinAbove returns the CID of a recursive pin that contains a block, or "" if the search finds none.
+// PinAbove returns a recursive pin that contains a block, or "" if the search finds none.
 // It may read all pinned content, so ctx should have a deadline.
 func (c *Client) PinAbove(ctx context.Context, cid string) (string, error) {
 	// Kubo has no codes for these two errors.

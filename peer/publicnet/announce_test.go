@@ -52,7 +52,8 @@ func provided(t *testing.T, at *core.IpfsNode, blocks ...ipld.Node) (n int) {
 
 func awaitIdle(t *testing.T, s *Service) {
 	t.Helper()
-	testkit.Eventually(t, time.Minute, "all is announced", func() bool { return s.Vitals().Waiting == 0 })
+	testkit.Eventually(t, time.Minute, "all is announced",
+		func() bool { return s.Vitals().Waiting == 0 })
 }
 
 // Files and folders are announced, but not the chunks of a file. A member is no recipient that

@@ -186,7 +186,7 @@ func (p *probe) join(ctx context.Context) wire.CheckStep {
 		"peer may connect to others")
 }
 
-// ownTarget returns the current target of the checked name, or nil unless the name is the cluster's.
+// ownTarget returns the current target of the checked name, or nil for a foreign name.
 func (p *probe) ownTarget(ctx context.Context) path.Path {
 	name, err := ipns.NameFromString(p.target.Segments()[1])
 	if err != nil || !p.target.Mutable() {

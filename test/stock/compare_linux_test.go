@@ -26,7 +26,7 @@ type contender struct {
 	programs map[*machine]*Process // further programs, beside the nodes
 }
 
-// BenchmarkPublicNetwork measures how soon strangers find new content, and what announcing costs.
+// BenchmarkPublicNetwork measures the delay and the cost of announcements.
 // Each product gets a new network.
 func BenchmarkPublicNetwork(b *testing.B) {
 	for _, product := range []struct {
@@ -44,7 +44,9 @@ func BenchmarkPublicNetwork(b *testing.B) {
 				m.awaitNodes(len(n.servers))
 			}
 			c.measureDelays(stranger, "")
-			c.measureCost("pins", func() []string { return c.addPins(testkit.EnvInt(b, "BENCH_PINS", 20_000)) })
+			c.measureCost("pins", func() []string {
+				return c.addPins(testkit.EnvInt(b, "BENCH_PINS", 20_000))
+			})
 			c.measureCost("folder", func() []string {
 				return c.entry.add("", newFolder(testkit.EnvInt(b, "BENCH_FILES", 50_000)))
 			})
@@ -92,7 +94,8 @@ func startStockCluster(n *imitation) contender {
 		peers, c.machines = append(peers, "/ip4/"+m.ip+"/tcp/9096/p2p/"+id), append(c.machines, m)
 	}
 	for _, m := range c.machines {
-		run(n.t, env(m), service, "init", "--force", "--consensus", "raft", "--peers", strings.Join(peers, ","))
+		run(n.t, env(m), service, "init", "--force", "--consensus", "raft",
+			"--peers", strings.Join(peers, ","))
 		m.id()
 	}
 	for _, m := range c.machines {
@@ -151,7 +154,7 @@ func (c contender) addPins(n int) []string {
 	return cids
 }
 
-// measureCost prints what it takes to store content, until a sample of it is announced.
+// measureCost prints the cost of storing content, until a sample of it is announced.
 func (c contender) measureCost(row string, store func() []string) {
 	n := c.entry.imitation
 	began, own, network := time.Now(), c.processorTime(), contender{machines: n.servers}
@@ -171,8 +174,8 @@ func (c contender) measureCost(row string, store func() []string) {
 	for before := 0; network.bytesReceived()-before > 100_000; time.Sleep(5 * time.Second) {
 		before = network.bytesReceived()
 	}
-	fmt.Printf("%s: %s: stored in %.0f s, announced after %.0f s; processor: %.0f s own, %.0f s of the "+
-		"DHT; %d MB to the DHT\n", n.t.Name(), row, stored.Seconds(), found.Seconds(),
+	fmt.Printf("%s: %s: stored in %.0f s, announced after %.0f s; processor: %.0f s own, "+
+		"%.0f s of the DHT; %d MB to the DHT\n", n.t.Name(), row, stored.Seconds(), found.Seconds(),
 		c.processorTime()-own, network.processorTime()-others, (network.bytesReceived()-sent)/1e6)
 }
 

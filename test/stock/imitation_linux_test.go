@@ -41,7 +41,7 @@ type imitation struct {
 	machines  int
 	servers   []*machine // of the DHT
 	bootstrap []string   // of the nodes that start next
-	nat       bool       // the next machines are behind a NAT, and cannot reach their own public addresses
+	nat       bool       // the next machines are behind a NAT that does not loop back
 	env       []string   // of the programs that start next
 }
 

@@ -72,7 +72,8 @@ func (s *story) announceEveryWayIn() {
 	page, err := p.http.Get("http://127.0.0.1:8080/ipfs/" + visited)
 	check(s.t, err)
 	check(s.t, page.Body.Close())
-	hidden := slices.Concat(p.add("pin=false&offline=true", newFile()), p.add("only-hash=true", newFile()))
+	hidden := slices.Concat(p.add("pin=false&offline=true", newFile()),
+		p.add("only-hash=true", newFile()))
 
 	foreign := other.add("", newFolder(1))
 	p.post("/api/v0/pin/add?arg="+foreign[1], nil, "")
@@ -119,7 +120,8 @@ func (s *story) tellTheTruth() {
 	p.says("is inside the pin "+root, "status", file)
 	p.says("valid until", "status", file)
 	old := p.post("/api/v0/add", newFolder(1), "Hash")
-	p.says("is inside the pin "+old[1], "status", p.post("/api/v0/cid/base32?arg="+old[0], nil, "Formatted")[0])
+	p.says("is inside the pin "+old[1], "status",
+		p.post("/api/v0/cid/base32?arg="+old[0], nil, "Formatted")[0])
 	p.says("which is "+file, "check", root+"/0")
 	p.says("has sent the root block, and list.txt", "check", "prices/list.txt")
 	for target, want := range map[string]string{"/ipfs/" + root + "/nothing": "FAILED path",

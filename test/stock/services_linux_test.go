@@ -152,7 +152,8 @@ func gatewayAsProvider(n *imitation) *machine {
 	p.must("deny", "add", denied)
 	stranger.fetches(allowed)
 	before := proxied.Load()
-	if _, err := stranger.rpc("block/stat?timeout=5s&arg=" + denied); err == nil || proxied.Load() == before {
+	_, err = stranger.rpc("block/stat?timeout=5s&arg=" + denied)
+	if err == nil || proxied.Load() == before {
 		n.t.Errorf("denied content: got %v after %d requests, want a refusal", err, proxied.Load()-before)
 	}
 	before = proxied.Load()

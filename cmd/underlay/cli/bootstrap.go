@@ -17,8 +17,8 @@ func peersBootstrapCommand(g *globals) *cobra.Command {
 	return g.reading(&cobra.Command{
 		Use:   "bootstrap",
 		Short: "Print the setting with which others join the IPFS network through this cluster",
-		Long: "Print the public addresses of the members' IPFS nodes, as the line for ipfs.Bootstrap in " +
-			"the settings of another cluster. With --quiet, print them for \"ipfs bootstrap add\".",
+		Long: "Print the public addresses of the members' IPFS nodes, as the line for ipfs.Bootstrap " +
+			"in the settings of another cluster. With --quiet, print them for \"ipfs bootstrap add\".",
 	}, func(ctx context.Context, s *session, _ []string) error {
 		ids, err := members(ctx, s)
 		if err != nil {
