@@ -162,7 +162,7 @@ func (p *probe) withAddresses(ctx context.Context, provider peer.AddrInfo) peer.
 	}
 	provider.Addrs = public(provider.Addrs)
 	if provider.ID == p.o.Node.Identity && len(provider.Addrs) > 0 {
-		provider.Addrs = append(provider.Addrs, behindOpenNAT(p.o.Node.PeerHost)...)
+		provider.Addrs = append(provider.Addrs, p.behindOpenNAT()...)
 	}
 	return provider
 }

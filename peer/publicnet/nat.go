@@ -4,32 +4,43 @@ import (
 	"slices"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/event"
-	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+
+	"github.com/underlay/underlay/internal/reach"
 )
 
-// behindOpenNAT returns the local addresses of a node that is behind a NAT, if outside nodes have
-// confirmed that they reach it. Many NATs do not let a machine dial its own public address, so a
-// check uses these instead.
-func behindOpenNAT(h host.Host) []ma.Multiaddr {
-	local, err := h.Network().InterfaceListenAddresses()
-	if err != nil || slices.ContainsFunc(local, manet.IsPublicAddr) {
-		return nil
-	}
-	verdicts, err := h.EventBus().Subscribe(new(event.EvtLocalReachabilityChanged))
-	if err != nil {
-		return nil
-	}
-	defer verdicts.Close()
-	select {
-	case latest := <-verdicts.Out(): // the bus repeats it for each subscriber
-		if latest.(event.EvtLocalReachabilityChanged).Reachability == network.ReachabilityPublic {
-			return local
+// openFor is how long a connection from outside proves that the port is open. Other nodes test the
+// port several times in that period, at libp2p's request.
+const openFor = time.Hour
+
+// watchCallers records when outside nodes connect to this one, until stop is called.
+func (s *Service) watchCallers() (stop func()) {
+	callers := &network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
+		if from := c.RemoteMultiaddr(); c.Stat().Direction == network.DirInbound &&
+			manet.IsPublicAddr(from) && !reach.IsRelayed(from) && s.isOutsider(c.RemotePeer()) {
+			s.lastCalled.Store(time.Now().Unix())
 		}
-	case <-time.After(time.Second): // there is no verdict yet
+	}}
+	s.o.Node.PeerHost.Network().Notify(callers)
+	return func() { s.o.Node.PeerHost.Network().StopNotify(callers) }
+}
+
+// behindOpenNAT returns the node's local addresses, if it is behind a NAT with an open port. Many
+// NATs do not let a machine dial its own public address, so a check uses these instead.
+func (s *Service) behindOpenNAT() []ma.Multiaddr {
+	local, err := s.o.Node.PeerHost.Network().InterfaceListenAddresses()
+	if err != nil || slices.ContainsFunc(local, manet.IsPublicAddr) || !s.isPortOpen() {
+		return nil
 	}
-	return nil
+	return local
+}
+
+// isPortOpen also asks libp2p, whose first test may precede watchCallers. Its verdict alone is not
+// enough, because one failed test reverses it.
+func (s *Service) isPortOpen() bool {
+	h, ok := s.o.Node.PeerHost.(interface{ Reachability() network.Reachability })
+	return ok && h.Reachability() == network.ReachabilityPublic ||
+		time.Since(time.Unix(s.lastCalled.Load(), 0)) < openFor
 }

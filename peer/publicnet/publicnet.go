@@ -67,8 +67,9 @@ type Service struct {
 	overdue         atomic.Int64
 	announced       *link.Question[aboutPin, *wire.Announcement]
 
-	checks    chan struct{} // has a token for each running check
-	selfCheck atomic.Pointer[wire.SelfCheck]
+	checks     chan struct{} // has a token for each running check
+	selfCheck  atomic.Pointer[wire.SelfCheck]
+	lastCalled atomic.Int64 // Unix time of the latest connection from an outside node
 }
 
 // strategy is the content that the node's settings want announced.
@@ -115,6 +116,7 @@ func New(o Options) (*Service, error) {
 // Serve runs until ctx ends. It dials outside nodes immediately. Announcements wait until ready is
 // closed, when this peer knows the members and the pins.
 func (s *Service) Serve(ctx context.Context, ready <-chan struct{}) {
+	defer s.watchCallers()()
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { s.stayJoined(ctx) })

@@ -120,7 +120,8 @@ func closedPort(n *imitation) *machine {
 // behindNAT expects no false alarm from a peer that cannot dial its own public address.
 func behindNAT(n *imitation) *machine {
 	n.nat = true
-	p := joinedPeer(n)
+	p := joinedPeer(n, "--ipfs",
+		fmt.Sprintf(`Addresses.AppendAnnounce=["/ip4/45.%d.0.1/tcp/4001"]`, n.machines+1))
 	p.add("", newFile())
 	p.says("Strangers could fetch", "status")
 	return p
