@@ -11,9 +11,8 @@ import (
 // private cluster.
 func Public(o wire.Overview) string {
 	var joined, waiting, names int
-	public := false
+	var public, failing bool
 	var passed time.Time
-	failure := ""
 	for _, p := range o.Peers {
 		v := p.Public
 		if v == nil || !p.Answers() {
@@ -25,7 +24,7 @@ func Public(o wire.Overview) string {
 			joined++
 		}
 		if c := v.Check; c != nil && c.Failure != "" {
-			failure = c.Failure
+			failing = true
 		} else if c != nil && c.At.After(passed) {
 			passed = c.At
 		}
@@ -38,7 +37,7 @@ func Public(o wire.Overview) string {
 	switch {
 	case joined == 0:
 		text = "No peer is connected to the public IPFS network, so strangers cannot find any content."
-	case failure != "":
+	case failing:
 		text += " Strangers cannot fetch a sample of the content."
 	case passed.IsZero():
 		text += " No content has been checked yet."

@@ -48,24 +48,28 @@ func rankDials(addrs []ma.Multiaddr) []network.AddrDelay {
 	return first
 }
 
+// ConnectNow connects two hosts. It ignores libp2p's backoff, which grows to minutes during an
+// outage.
+func ConnectNow(ctx context.Context, h host.Host, other peer.AddrInfo) error {
+	if s, ok := h.Network().(*swarm.Swarm); ok {
+		s.Backoff().Clear(other.ID)
+	}
+	return h.Connect(ctx, other)
+}
+
 // connectByTCP connects to a node, ignoring any dial backoff. If another transport beats TCP in a
 // private network, it dials once more, because the connection is permanent. That happens when the
 // machine is busy, or both nodes dial at the same moment.
 func connectByTCP(ctx context.Context, h host.Host, other peer.AddrInfo) error {
-	connect := func() error {
-		if s, ok := h.Network().(*swarm.Swarm); ok {
-			s.Backoff().Clear(other.ID)
-		}
-		return h.Connect(ctx, other)
-	}
 	connected := h.Network().Connectedness(other.ID) == network.Connected
-	if err := connect(); err != nil || connected || !slices.ContainsFunc(other.Addrs, privateTCP) ||
+	if err := ConnectNow(ctx, h, other); err != nil || connected ||
+		!slices.ContainsFunc(other.Addrs, privateTCP) ||
 		slices.ContainsFunc(h.Network().ConnsToPeer(other.ID),
 			func(c network.Conn) bool { return plainTCP(c.RemoteMultiaddr()) }) {
 		return err
 	}
 	_ = h.Network().ClosePeer(other.ID) // a failure leaves the connection, which works
-	return connect()
+	return ConnectNow(ctx, h, other)
 }
 
 func privateTCP(a ma.Multiaddr) bool { return manet.IsPrivateAddr(a) && plainTCP(a) }

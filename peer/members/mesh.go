@@ -10,10 +10,10 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/peerstore"
-	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/link"
 )
 
@@ -114,10 +114,7 @@ func addrInfo(id peer.ID, addr string) (peer.AddrInfo, error) {
 // ID.
 func (p *Membership) connectTo(ctx context.Context, info peer.AddrInfo) error {
 	p.o.Host.Peerstore().AddAddrs(info.ID, info.Addrs, peerstore.PermanentAddrTTL)
-	if s, ok := p.o.Host.Network().(*swarm.Swarm); ok {
-		s.Backoff().Clear(info.ID)
-	}
-	if err := p.o.Host.Connect(ctx, info); err != nil {
+	if err := ipfs.ConnectNow(ctx, p.o.Host, info); err != nil {
 		return fmt.Errorf("connect to peer %s at %v: %w", info.ID, info.Addrs, err)
 	}
 	return nil

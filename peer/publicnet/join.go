@@ -14,7 +14,6 @@ import (
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -165,17 +164,12 @@ func (s *Service) reconnect(ctx context.Context, known []peer.ID) error {
 	return errors.Join(faults, err)
 }
 
-// dial connects to nodes, of which many may be gone. It ignores libp2p's backoff, which grows to
-// minutes during an outage.
+// dial connects to nodes, of which many may be gone.
 func (s *Service) dial(ctx context.Context, nodes []peer.AddrInfo) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	h := s.o.Node.PeerHost
 	syncs.Parallel(nodes, func(n peer.AddrInfo) error {
-		if dialer, ok := h.Network().(*swarm.Swarm); ok {
-			dialer.Backoff().Clear(n.ID)
-		}
-		return h.Connect(ctx, n)
+		return ipfs.ConnectNow(ctx, s.o.Node.PeerHost, n)
 	})
 }
 

@@ -84,8 +84,8 @@ func showAnnouncements(ctx context.Context, s *session, cid string) {
 // searchLimit bounds the search for the pin that contains a CID.
 const searchLimit = 10 * time.Second
 
-// explainUnpinned shows what else keeps a CID. It always fails, because the CID has no pin of its
-// own, and scripts rely on that.
+// explainUnpinned shows the pin that contains a CID. It always fails, because the CID has no pin of
+// its own, and scripts rely on that.
 func explainUnpinned(ctx context.Context, s *session, cid string) error {
 	root, err := pinAbove(ctx, s, cid)
 	if err != nil {
