@@ -11,6 +11,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/peer/link"
 )
 
@@ -56,8 +57,13 @@ func askAny[A any](ctx context.Context, r remote, q *link.Question[*fileRequest,
 }
 
 // List implements folder.Folder.
-func (r remote) List(ctx context.Context, dir string) (map[string]int64, error) {
-	return askAny(ctx, r, r.b.listings, fileRequest{Name: dir})
+func (r remote) List(ctx context.Context, dir string) (map[string]folder.File, error) {
+	sizes, err := askAny(ctx, r, r.b.listings, fileRequest{Name: dir})
+	files := make(map[string]folder.File, len(sizes))
+	for name, size := range sizes {
+		files[name] = folder.File{Size: size}
+	}
+	return files, err
 }
 
 // ReadAt implements folder.Folder.
@@ -121,7 +127,11 @@ func (b *Backups) listHere(ctx context.Context, q *fileRequest) (fileListing, er
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	return files, err
+	sizes := make(fileListing, len(files))
+	for name, f := range files {
+		sizes[name] = f.Size
+	}
+	return sizes, err
 }
 
 func (b *Backups) readHere(ctx context.Context, q *fileRequest) ([]byte, error) {

@@ -91,7 +91,7 @@ func (r *run) export(ctx context.Context) error {
 
 // withoutOwnFiles drops the objects that an export into one of the cluster's buckets has written.
 func (r *run) withoutOwnFiles(entries []*pinlist.Entry,
-	existing map[string]int64) []*pinlist.Entry {
+	existing map[string]folder.File) []*pinlist.Entry {
 	if !folder.IsBucket(r.request.To) {
 		return entries
 	}
@@ -131,7 +131,7 @@ func (r *run) concealPrivate(ctx context.Context,
 }
 
 // filesFor groups entries by the names of their files.
-func filesFor(entries []*pinlist.Entry, sizes map[string]int64,
+func filesFor(entries []*pinlist.Entry, existing map[string]folder.File,
 	whole map[string]bool) map[string]*exportedFile {
 	files := make(map[string]*exportedFile)
 	for _, e := range entries {
@@ -140,7 +140,7 @@ func filesFor(entries []*pinlist.Entry, sizes map[string]int64,
 			name = e.Cid + directSuffix
 		}
 		if files[name] == nil {
-			files[name] = &exportedFile{name: name, size: sizes[name], whole: whole[name]}
+			files[name] = &exportedFile{name: name, size: existing[name].Size, whole: whole[name]}
 		}
 		files[name].entries = append(files[name].entries, e)
 	}
@@ -170,14 +170,15 @@ func (r *run) writeList(ctx context.Context, to folder.Folder, entries []*pinlis
 }
 
 // listedWhole returns the files that still have the size that a list records.
-func listedWhole(ctx context.Context, in folder.Folder, sizes map[string]int64) map[string]bool {
+func listedWhole(ctx context.Context, in folder.Folder,
+	files map[string]folder.File) map[string]bool {
 	whole := make(map[string]bool)
-	for name := range sizes {
+	for name := range files {
 		if !isList(name) || path.Dir(name) != "." {
 			continue
 		}
 		_ = readExport(ctx, in, name, func(e pinlist.Entry) error { // on error, files are measured
-			if e.CARBytes > 0 && e.CARBytes == sizes[e.CAR] {
+			if e.CARBytes > 0 && e.CARBytes == files[e.CAR].Size {
 				whole[e.CAR] = true
 			}
 			return nil

@@ -113,7 +113,11 @@ func (d *destination) files(dir string) map[string]int64 {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		d.t.Fatal(err)
 	}
-	return all
+	sizes := make(map[string]int64)
+	for name, f := range all {
+		sizes[name] = f.Size
+	}
+	return sizes
 }
 
 // added returns the sorted files in a folder that an earlier listing lacks.

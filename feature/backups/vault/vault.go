@@ -61,7 +61,11 @@ func (v *Vault) listing(ctx context.Context, dir string) (map[string]int64, erro
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("list %s: %w", dir, err)
 	}
-	return all, nil
+	sizes := make(map[string]int64, len(all))
+	for name, f := range all {
+		sizes[name] = f.Size
+	}
+	return sizes, nil
 }
 
 // readFile returns a whole file. It uses buffer if that is large enough.

@@ -132,11 +132,11 @@ type absent struct{ error }
 func (a absent) Unwrap() []error { return []error{a.error, fs.ErrNotExist} }
 
 // List implements [Folder].
-func (b *Bucket) List(ctx context.Context, dir string) (map[string]int64, error) {
+func (b *Bucket) List(ctx context.Context, dir string) (map[string]File, error) {
 	if dir != "" {
 		dir = strings.TrimSuffix(dir, "/") + "/"
 	}
-	sizes := make(map[string]int64)
+	sizes := make(map[string]File)
 	err := b.do(func(client *s3.Client) error {
 		pages := s3.NewListObjectsV2Paginator(client,
 			&s3.ListObjectsV2Input{Bucket: b.name, Prefix: b.key(dir)})
@@ -147,7 +147,7 @@ func (b *Bucket) List(ctx context.Context, dir string) (map[string]int64, error)
 			}
 			for _, object := range page.Contents {
 				if key := aws.ToString(object.Key); !strings.HasSuffix(key, "/") {
-					sizes[strings.TrimPrefix(key, b.prefix)] = aws.ToInt64(object.Size)
+					sizes[strings.TrimPrefix(key, b.prefix)] = File{Size: aws.ToInt64(object.Size)}
 				}
 			}
 		}

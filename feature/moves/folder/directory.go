@@ -32,11 +32,11 @@ func (d directory) pathOf(name string) (string, error) {
 	return filepath.Join(d.path, name), nil
 }
 
-func (d directory) List(ctx context.Context, dir string) (map[string]int64, error) {
+func (d directory) List(ctx context.Context, dir string) (map[string]File, error) {
 	if _, err := os.Stat(d.path); err != nil {
 		return nil, err
 	}
-	sizes := make(map[string]int64)
+	sizes := make(map[string]File)
 	files := os.DirFS(d.path)
 	err := fs.WalkDir(files, path.Clean(dir), func(name string, e fs.DirEntry, err error) error {
 		switch {
@@ -51,9 +51,9 @@ func (d directory) List(ctx context.Context, dir string) (map[string]int64, erro
 		}
 		info, err := fs.Stat(files, name)
 		if err == nil {
-			sizes[name] = info.Size()
+			sizes[name] = File{Size: info.Size()}
 		} else if !errors.Is(err, fs.ErrNotExist) || e.Type() == fs.ModeSymlink {
-			sizes[name] = 0 // opening it reports the error
+			sizes[name] = File{} // opening it reports the error
 		}
 		return ctx.Err()
 	})

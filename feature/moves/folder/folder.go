@@ -10,6 +10,7 @@ package folder
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -20,10 +21,10 @@ import (
 // Folder is a directory, or a prefix in a bucket. Names are relative to it, and use slashes. Any
 // goroutine may call its methods, but only one may write a name at a time.
 type Folder interface {
-	// List returns the files at any depth below dir, with their sizes; "" is the whole folder. A
+	// List returns the files at any depth below dir, by their names; "" is the whole folder. A
 	// missing dir is empty. If the folder's directory or bucket is missing, the error is
 	// [fs.ErrNotExist]. A directory also lists interrupted writes, whose names end with [Unfinished].
-	List(ctx context.Context, dir string) (map[string]int64, error)
+	List(ctx context.Context, dir string) (map[string]File, error)
 	// Open returns the content of a file. If the file is missing, the error is [fs.ErrNotExist].
 	Open(ctx context.Context, name string) (io.ReadCloser, error)
 	// ReadAt fills p like [io.ReaderAt]. It returns [io.EOF] if the file ends before p is full.
@@ -37,6 +38,21 @@ type Folder interface {
 	Remove(ctx context.Context, name string) error
 }
 
+// File describes a file in a listing.
+type File struct {
+	Size int64
+	// Archived is set for an object in a class of storage that must be thawed before each use.
+	Archived bool
+}
+
+// Errors that callers handle.
+var (
+	// ErrArchived refuses to read an intact object. It is readable again once it is thawed.
+	ErrArchived = errors.New("it is in an archive class of storage")
+	// ErrFull refuses a write for which the disk, the bucket or a quota has no room.
+	ErrFull = errors.New("there is no room left")
+)
+
 // Options say how to reach a folder. All are optional.
 type Options struct {
 	// S3 is the access to a bucket. Without an endpoint and a key, the peer's own AWS settings
@@ -46,6 +62,8 @@ type Options struct {
 	Client *http.Client
 	// Data is the peer's data directory. A write never fills its disk.
 	Data string
+	// Waiting is called before each pause for a bucket that asks to slow down, from any goroutine.
+	Waiting func(why error)
 }
 
 // Access is the stored form of wire.S3Access, for the records of moves and backups.

@@ -40,7 +40,8 @@ func wantContent(t *testing.T, f Folder, name string, want []byte) {
 
 func wantList(t *testing.T, f Folder, dir string, want map[string]int64) {
 	t.Helper()
-	if got, err := f.List(t.Context(), dir); err != nil || !maps.Equal(got, want) {
+	if got, err := f.List(t.Context(), dir); err != nil || !maps.EqualFunc(got, want,
+		func(f File, size int64) bool { return f == File{Size: size} }) {
 		t.Errorf("%q has %v, %v; want %v", dir, got, err, want)
 	}
 }
