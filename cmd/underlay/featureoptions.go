@@ -127,7 +127,7 @@ func (d *daemon) consoleOptions() (console.Options, error) {
 	return console.Options{
 		Overview: d.overview.Overview, Sites: d.sites, Buckets: d.s3.Buckets(), Shares: d.s3.Shares(),
 		Commands: d.rpc.Clients, API: http.HandlerFunc(api), Links: d.links.Ask, Hours: hours.Ask,
-		Settings: d.settings.shown, Gateway: gatewayLinks(d.conf.Gateway),
+		Settings: d.settings.shown, Gateway: gatewayLinks(d.conf.Gateway), Backups: d.backups,
 		Sessions: d.guard, AccountName: d.guard.AccountName, CannotPublish: d.guard.CannotPublish,
 		Version: version(), Logger: d.log(logging.API),
 	}, nil

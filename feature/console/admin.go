@@ -21,6 +21,7 @@ const adminRoot = Root + "admin"
 type adminData struct {
 	Open        bool // no credentials are required yet
 	Done        notice
+	Backups     backupData
 	Rights      []option
 	Credentials []credential
 	NewToken    *wire.Grant // the page shows it only once
@@ -67,6 +68,7 @@ func (c *call) showAdmin(d adminData) error {
 	if d.NewToken != nil {
 		d.NewAccount = human.AccountOfToken(*d.NewToken, slices.Collect(maps.Values(owners)))
 	}
+	d.Backups = c.readBackups()
 	d.Rights = rights()
 	d.Open = len(d.Credentials) == 0 && c.isAnonymous()
 	d.Done = noticeOf(c.r)

@@ -36,6 +36,7 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 type Options struct {
 	Overview func(context.Context) (wire.Overview, error)
 	Sites    Sites
+	Backups  Backups
 	Buckets  *buckets.Store
 	Shares   *shares.Store
 	Commands http.Handler // the IPFS RPC API, under /api/v0/

@@ -33,6 +33,7 @@ type fake struct {
 	pins     *fakePins
 
 	names    names
+	backups  backups
 	adder    adder
 	commands commands
 	api      http.Handler
@@ -85,7 +86,7 @@ func newConsole(t *testing.T, f *fake) *console.Console {
 		Audit: f, Events: f, Outages: answers(f.outages, f.err),
 		Options: console.Options{
 			Overview: f.Overview, Sites: &f.names, Commands: &f.commands, API: f.api,
-			Links: answers(f.links, f.err), Hours: answers(f.hours, f.err),
+			Links: answers(f.links, f.err), Hours: answers(f.hours, f.err), Backups: &f.backups,
 			Settings:      func() ([]console.Setting, error) { return f.settings, nil },
 			AccountName:   func(id string) string { return strings.TrimPrefix(id, "user ") },
 			CannotPublish: func(id string) bool { return id == "user vera" },

@@ -68,6 +68,8 @@ func (c *Console) pageRoutes() []access.Route {
 		c.route("POST", adminRoot+"/revoke", withForm(revoke).orShow(admin)),
 		c.route("POST", adminRoot+"/members", withForm(withLeader(removeMember)).orShow(admin)),
 		c.route("POST", adminRoot+"/members/keep", withForm(cancelDrain).orShow(admin)),
+		c.route("GET", backupRoot, withLeader(backupPage)),
+		c.route("POST", backupRoot, handler(startBackup).orShow(admin)),
 		c.route("GET", movesRoot, moves),
 		c.route("POST", movesRoot, handler(startMove).orShow(moves)),
 		c.route("POST", movesRoot+"/{id}/stop", stopMove),

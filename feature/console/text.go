@@ -42,6 +42,7 @@ func functions(a assets) template.FuncMap {
 		"drain":       drainText,
 		"transfers":   human.Transfers,
 		"backup":      human.Backup,
+		"snapshot":    human.Snapshot,
 		"public":      human.Public,
 		"move":        human.Move,
 		"state":       stateOf,

@@ -1,7 +1,9 @@
 package uitest
 
 import (
+	"bytes"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -26,7 +28,7 @@ func within(b *browser.Tab, task string, most int) {
 }
 
 // An operator checks the state of the cluster, watches new copies after a loss, reads the history,
-// creates a token with a quota, and downloads a backup.
+// creates a token with a quota, and makes a backup.
 func TestOperator(t *testing.T) {
 	t.Parallel()
 	b := browser.Open(t)
@@ -35,11 +37,13 @@ func TestOperator(t *testing.T) {
 		"cluster: {replication_min: 2, replication_max: 2, repin_after: 5s}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	to := t.TempDir() // for backups; it must outlive the peers
 	c := itest.Start(t, "--config", settings)
 	url := c.Peers[0].API + "/ui/"
-	for i := range 12 {
-		if _, err := c.Peers[i%3].Add(testkit.RandomBytes(64<<10), fmt.Sprintf("pin-name=photo-%02d.jpg",
-			i)); err != nil {
+	photos := make([][]byte, 12)
+	for i := range photos {
+		photos[i] = testkit.RandomBytes(64 << 10)
+		if _, err := c.Peers[i%3].Add(photos[i], fmt.Sprintf("pin-name=photo-%02d.jpg", i)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -53,6 +57,7 @@ func TestOperator(t *testing.T) {
 	t.Run("stuck", func(t *testing.T) { retriesStuck(b.In(t), c, url) })
 	t.Run("heals", func(t *testing.T) { heals(b.In(t), c, url) })
 	t.Run("token", func(t *testing.T) { makesToken(b.In(t), c, url) })
+	t.Run("backup", func(t *testing.T) { backsUp(b.In(t), c, url, to, photos) })
 }
 
 // retriesStuck pins missing content. The overview shows it until it is unpinned.
@@ -104,8 +109,7 @@ func heals(b *browser.Tab, c *itest.Cluster, url string) {
 	shot{"history", url + "history", "was down for"}.check(b)
 }
 
-// makesToken creates the first user, which closes the cluster, then a token with a quota. At last
-// it downloads a backup.
+// makesToken creates the first user, which closes the cluster, then a token with a quota.
 func makesToken(b *browser.Tab, c *itest.Cluster, url string) {
 	t := b.T.(*testing.T)
 	shot{"admin-open", url + "admin", "Anyone who can open this page"}.check(b)
@@ -138,22 +142,80 @@ func makesToken(b *browser.Tab, c *itest.Cluster, url string) {
 		status != http.StatusOK {
 		t.Errorf("a request with the token: status %d, %v", status, err)
 	}
+	shot{"settings", url + "admin/settings", "cluster.repin_after"}.check(b)
+}
+
+// backsUp presses the button of the backups, and finds the content in the destination.
+func backsUp(b *browser.Tab, c *itest.Cluster, url, to string, photos [][]byte) {
+	b.Goto(url+"admin", wide, "light")
+	says(b, live, "#backup-how", "A backup needs a destination")
+	backupIsRefused(b, "set backup.to")
+	saved := browser.Evaluate[string](b,
+		`fetch(document.querySelector('#save-state').href).then(r => r.text())`)
+	if found, err := backup.Read(strings.NewReader(saved), backup.Visitor{}); err != nil ||
+		found.Pins != len(photos) {
+		b.T.Errorf("the state has %d pins, %v", found.Pins, err)
+	}
+
+	// Another peer makes a backup that is too slow to end.
+	c.Reconfigure(c.Peers[1], "backup", "every", "0s")
+	c.Reconfigure(c.Peers[1], "backup", "rate", "1kB")
+	c.Reconfigure(c.Peers[1], "backup", "to", to)
+	says(b, live, "#backup-to", "another peer")
+	b.Click("#back-up")
+	says(b, live, "#backup-job", "running")
+	backupIsRefused(b, "another job is running; wait until it ends")
+	shootAll(b, "backup-running")
+	if _, err := c.Peers[0].Do(http.MethodDelete, "/backups/jobs"); err != nil {
+		b.T.Fatal(err)
+	}
+	c.Reconfigure(c.Peers[0], "backup", "every", "0s")
+	c.Reconfigure(c.Peers[0], "backup", "to", to)
+	says(b, live, "#backup-to", to)
 
 	b.Goto(url, wide, "light")
+	b.Clicks()
 	b.Click(`.top a[href="/ui/admin"]`)
-	says(b, live, "#back-up", "Back up")
-	saved := browser.Evaluate[string](b,
-		`fetch(document.querySelector('#back-up').href).then(r => r.text())`)
-	if name := browser.Evaluate[string](b,
-		"document.querySelector('#back-up').download"); !strings.HasSuffix(name, ".backup") {
-		t.Errorf("the file is called %q", name)
-	}
-	if found, err := backup.Read(strings.NewReader(saved), backup.Visitor{}); err != nil ||
-		found.Pins != 12 {
-		t.Errorf("the backup has %d pins, %v", found.Pins, err)
-	}
 	b.Click("#back-up")
 	within(b, "back up", 2)
-	shot{"admin", url + "admin", "can do everything"}.check(b)
-	shot{"settings", url + "admin/settings", "cluster.repin_after"}.check(b)
+	says(b, time.Minute, "#backup-latest", ": complete")
+	says(b, time.Minute, "#backup-job", "done")
+	stored := readAll(b.T, to)
+	for i, photo := range photos {
+		if !bytes.Contains(stored, photo) {
+			b.T.Errorf("the destination lacks photo %d", i)
+		}
+	}
+	b.Goto(url+"admin/audit", wide, "light")
+	says(b, live, "main", "start a backup at "+to)
+	shot{"admin", url + "admin", "Latest snapshot"}.check(b)
+}
+
+// backupIsRefused sends the button's request, as an outdated page would.
+func backupIsRefused(b *browser.Tab, remedy string) {
+	b.T.Helper()
+	page := browser.Evaluate[string](b,
+		`fetch('/ui/admin/backup', {method: 'POST'}).then(async r => r.status + await r.text())`)
+	_, refusal, _ := strings.Cut(page, `id="backup-refused"`)
+	refusal, _, _ = strings.Cut(refusal, "</p>")
+	if !strings.HasPrefix(page, "409") || !strings.Contains(refusal, remedy) {
+		b.T.Errorf("status %.3s and the refusal %q, want 409 and %q", page, refusal, remedy)
+	}
+}
+
+// readAll returns the concatenated files below a directory.
+func readAll(t testing.TB, dir string) (all []byte) {
+	t.Helper()
+	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		all = append(all, content...)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
 }

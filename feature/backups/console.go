@@ -1,0 +1,29 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+// StartBackup starts a backup for the caller in ctx, and does not wait for it. The job outlives
+// ctx, and Status reports its progress and its result. While another job runs, the error has the
+// HTTP status 409. The console calls it, and checks the caller's scopes.
+func (b *Backups) StartBackup(ctx context.Context) error {
+	r, err := b.read(ctx)
+	if err == nil {
+		err = b.start(ctx, r.ledger, newJob(ctx, wire.BackupRequest{Kind: wire.JobBackup}), nil)
+	}
+	if errors.Is(err, errBusy) {
+		err = fault.Errorf(http.StatusConflict,
+			"%w; wait until it ends, or stop it with \"underlay backups stop\"", err)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot start a backup: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,57 @@
+package console
+
+import (
+	"context"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+const backupRoot = adminRoot + "/backup"
+
+// Backups are the backups with content, see backups.Backups.
+type Backups interface {
+	Status(ctx context.Context) (wire.Backups, error)
+	StartBackup(ctx context.Context) error
+}
+
+// backupData is the input of the template for the card of the backups.
+type backupData struct {
+	wire.Backups
+	Fault         string // why the status is unknown
+	Elsewhere     bool   // only other peers have a destination
+	NoDestination bool   // no responding peer has one
+	Warnings      []string
+}
+
+// readBackups needs the overview. It reports an error in the card, so that the rest of the Admin
+// page stays usable.
+func (c *call) readBackups() backupData {
+	status, err := c.o.Backups.Status(c.ctx)
+	if err != nil {
+		return backupData{Fault: err.Error()}
+	}
+	d := backupData{Backups: status}
+	if all := c.cluster.Backup; all != nil && status.To == "" {
+		d.Elsewhere, d.NoDestination = all.Destination, !all.Destination
+	}
+	if j := status.Job; j != nil && j.Warning != "" {
+		d.Warnings = append(d.Warnings, j.Warning)
+	}
+	for _, a := range c.cluster.Alerts {
+		if a.Kind == wire.AlertSecret { // a restore would fail with the secret of the settings
+			d.Warnings = append(d.Warnings, a.Text+" "+a.Repair)
+		}
+	}
+	return d
+}
+
+// backupPage shows only the card. The Admin page polls it, which saves listing all credentials.
+func backupPage(c *call) error { return c.show("backup", "Admin", c.readBackups()) }
+
+// startBackup starts a backup of the state and all content. The card shows its progress.
+func startBackup(c *call) error {
+	if err := c.o.Backups.StartBackup(c.ctx); err != nil {
+		return err
+	}
+	return c.seeOther(adminRoot + "#backup")
+}
