@@ -86,8 +86,8 @@ func (c *Client) Diagnosis(ctx context.Context, cpu time.Duration) (io.ReadClose
 	return c.open(ctx, r)
 }
 
-// Backup returns a backup of the pinset and the shared values. The caller must check it for
-// completeness and close it.
+// Backup returns a file with the pinset and the shared values. It holds no content; RunBackupJob
+// saves that too. The caller must check the file for completeness and close it.
 func (c *Client) Backup(ctx context.Context) (io.ReadCloser, error) {
 	return c.open(ctx, route("GET /backup"))
 }

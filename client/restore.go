@@ -15,8 +15,8 @@ type RestoreOptions struct {
 	Only     wire.RestorePart // restore this thing alone
 }
 
-// Restore restores a backup, or imports a state export of IPFS Cluster. A peer of a release before
-// 0.4 refuses DryRun and Only with the status 404.
+// Restore restores a file of Backup, which holds no content, or imports a state export of IPFS
+// Cluster. A peer of a release before 0.4 refuses DryRun and Only with the status 404.
 func (c *Client) Restore(ctx context.Context, file io.Reader,
 	o RestoreOptions) (wire.Restored, error) {
 	// Releases before 0.4 ignore unknown parameters and would restore everything. They lack these

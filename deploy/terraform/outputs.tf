@@ -44,7 +44,7 @@ output "metrics_security_group" {
 }
 
 output "backup_bucket" {
-  description = "Bucket with the backups."
+  description = "Bucket with the hourly files of the cluster's state. They hold no content; backup_to saves that."
   value       = local.outputs.BackupBucket
 }
 

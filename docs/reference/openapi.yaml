@@ -737,12 +737,11 @@ paths:
   /backup:
     get:
       operationId: backup
-      summary: >-
-        Save the pinset and the rest of the state, such as keys, names and settings. The last line proves
-        that the file is complete.
+      summary: Save the state only. The file holds no content; `POST /backups/jobs` makes a backup with content.
       description: >-
-        The file is the state of one moment. Keys and settings are sealed with the cluster's secret.
-        Blocks are not included. The response is compressed if the client accepts gzip.
+        The file has the pinset and the rest of the state of one moment, such as keys, names and settings.
+        Keys and settings are sealed with the cluster's secret. The last line proves that the file is
+        not truncated. The response is compressed if the client accepts gzip.
       responses:
         "200":
           description: Values and pins between a first and a last line.
@@ -752,8 +751,10 @@ paths:
   /restore:
     post:
       operationId: restore
-      summary: Restore a backup, or add the pins of an IPFS Cluster export. The whole file is checked first.
-      description: The file may be compressed with zstd or gzip.
+      summary: Restore the state from a file of `GET /backup`, or add the pins of an IPFS Cluster export.
+      description: >-
+        Such a file holds no content, so the peers must have the blocks or find them on IPFS. The whole
+        file is checked first. It may be compressed with zstd or gzip.
       parameters:
         - $ref: "#/components/parameters/RestoreForce"
         - $ref: "#/components/parameters/RestorePinsOnly"
