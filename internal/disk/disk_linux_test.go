@@ -31,3 +31,16 @@ func TestMeasure(t *testing.T) {
 		t.Errorf("missing directory: got %v", err)
 	}
 }
+
+// Like some shares, /proc refuses to sync a directory.
+func TestDirectoryWithoutSync(t *testing.T) {
+	if err := SyncDir("/proc"); !errors.Is(err, unix.EINVAL) {
+		t.Errorf("the strict sync gives %v", err)
+	}
+	if err := SyncDirIfSupported("/proc"); err != nil {
+		t.Error(err)
+	}
+	if err := SyncDirIfSupported(filepath.Join(t.TempDir(), "absent")); err == nil {
+		t.Error("another error was ignored too")
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"syscall"
 )
 
 // This file writes files that only their owner can access.
@@ -20,6 +21,16 @@ func WritePrivate(path string, data []byte) error {
 
 // CreatePrivate is Write for content that a function writes.
 func CreatePrivate(path string, write func(io.Writer) error) error {
+	return createPrivate(path, write, SyncDir)
+}
+
+// CreateForUser is [CreatePrivate] for a file outside the peer's data, which may be on a share. See
+// [SyncDirIfSupported].
+func CreateForUser(path string, write func(io.Writer) error) error {
+	return createPrivate(path, write, SyncDirIfSupported)
+}
+
+func createPrivate(path string, write func(io.Writer) error, syncDir func(string) error) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), ".tmp-*")
 	if failed, ok := errors.AsType[*os.PathError](err); ok {
 		failed.Path = filepath.Dir(path) // the temporary name means nothing to users
@@ -33,7 +44,7 @@ func CreatePrivate(path string, write func(io.Writer) error) error {
 		err = os.Rename(tmp.Name(), path)
 	}
 	if err == nil {
-		err = SyncDir(filepath.Dir(path))
+		err = syncDir(filepath.Dir(path))
 	}
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
@@ -48,4 +59,14 @@ func SyncDir(dir string) error {
 		return err
 	}
 	return errors.Join(d.Sync(), d.Close())
+}
+
+// SyncDirIfSupported is [SyncDir], but accepts a file system that cannot sync a directory, such as
+// some SMB and FUSE shares. The peer's own data must not rely on it.
+func SyncDirIfSupported(dir string) error {
+	err := SyncDir(dir)
+	if errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	return err
 }

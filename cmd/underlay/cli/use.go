@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -199,5 +200,8 @@ func writeChosen(file string, c cluster) error {
 	if err != nil {
 		return err
 	}
-	return disk.WritePrivate(file, append(raw, '\n'))
+	return disk.CreateForUser(file, func(w io.Writer) error {
+		_, err := w.Write(append(raw, '\n'))
+		return err
+	})
 }
