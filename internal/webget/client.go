@@ -4,7 +4,10 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"net/url"
 	"time"
+
+	"golang.org/x/net/http/httpproxy"
 
 	"github.com/underlay/underlay/internal/reach"
 )
@@ -18,22 +21,36 @@ const (
 
 // NewClient returns a client that connects only to allowed addresses, even after a redirect. A
 // request fails when its connection is silent for a minute.
+//
+// All clients follow HTTP_PROXY, HTTPS_PROXY and NO_PROXY, except for loopback. The rule holds
+// through a proxy too.
 func NewClient(rule reach.Rule) *http.Client { return NewPatientClient(&rule, DefaultPatience) }
 
 // NewPatientClient is [NewClient] with another limit for silence. A nil rule allows any address.
 func NewPatientClient(rule *reach.Rule, patience time.Duration) *http.Client {
-	dialer := &net.Dialer{Timeout: connectLimit}
-	if rule != nil {
-		dialer.Control = rule.Control
-	}
-	return &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: idleConnections,
+	// net/http would read the variables only once in a process.
+	return newClient(rule, patience, httpproxy.FromEnvironment().ProxyFunc())
+}
+
+func newClient(rule *reach.Rule, patience time.Duration, proxyFor proxyFunc) *http.Client {
+	dial := (&net.Dialer{Timeout: connectLimit}).DialContext
+	transport := &http.Transport{MaxIdleConnsPerHost: idleConnections,
 		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
-			conn, err := dialer.DialContext(ctx, network, addr)
+			conn, err := dial(ctx, network, addr)
 			if err != nil {
 				return nil, err
 			}
 			return idleTimeoutConn{conn, patience}, nil
-		}}}
+		}}
+	if rule == nil {
+		transport.Proxy = func(r *http.Request) (*url.URL, error) { return proxyFor(r.URL) }
+		return &http.Client{Transport: transport}
+	}
+	allowed := *rule
+	dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		return dialAllowed(ctx, allowed, network, addr)
+	}
+	return &http.Client{Transport: tunnelling{transport, proxyFor}}
 }
 
 // idleTimeoutConn is a connection that fails when neither side sends anything.
