@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/cmd/underlay/cli"
 	"github.com/underlay/underlay/cmd/underlay/ownsettings"
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/aws"
 )
 
@@ -79,7 +80,8 @@ func addMachineTools(env environment, add func(use, short string, run awsAction)
 		})
 	add("put FILE s3://BUCKET/KEY", "Upload a file of up to 5 GB to S3",
 		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
-			return cloud.Put(ctx, args[0], args[1])
+			return folder.Upload(ctx, cloud, args[0], args[1],
+				func(why error) { fmt.Fprintln(env.stderr, "waiting:", why) })
 		})
 }
 

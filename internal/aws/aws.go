@@ -1,6 +1,6 @@
 // Package aws uses Amazon Web Services for a cluster on EC2. It finds the cluster's machines, and
 // reads and writes parameters of Systems Manager. When a machine boots, it attaches its volume and
-// signals its stack. It also watches for EC2 termination notices, and stores backups.
+// signals its stack. It also watches for EC2 termination notices, and finds the settings for S3.
 //
 // Credentials and region come from the environment, the shared AWS files or the instance, as with
 // every AWS tool. So do custom endpoints: AWS_ENDPOINT_URL_S3 and its siblings set one for a
@@ -12,14 +12,10 @@ package aws
 import (
 	"cmp"
 	"context"
-	"crypto/md5"
-	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -76,13 +72,24 @@ func OpenIn(ctx context.Context, region string) (*Cloud, error) {
 }
 
 // S3 returns the options of an S3 client. With a custom endpoint the bucket is part of the path.
-func (c *Cloud) S3() s3.Options {
+func (c *Cloud) S3(ctx context.Context) (s3.Options, error) {
 	// Other servers of S3 expect us-east-1.
 	o := s3.Options{Region: cmp.Or(c.region, "us-east-1"), Credentials: c.credentials}
 	if at := c.custom["s3"]; at != "" {
 		o.BaseEndpoint, o.UsePathStyle = &at, true
+		return o, nil
 	}
-	return o
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	domain, err := c.partitionDomain(ctx, o.Region)
+	if err != nil {
+		return o, err
+	}
+	// Without an endpoint, a client can follow a bucket to another region.
+	if listed, _ := listedDomain(ctx, o.Region); domain != listed { // an error leaves it empty
+		o.BaseEndpoint = new("https://s3." + o.Region + "." + domain)
+	}
+	return o, nil
 }
 
 // Parameter is a parameter of Systems Manager that is written only once.
@@ -159,46 +166,4 @@ func (c *Cloud) SaveSecret(ctx context.Context, name, value, key string) (versio
 		return 0, fmt.Errorf("write parameter %s: %w", name, err)
 	}
 	return got.Version, nil
-}
-
-// Put stores a file of up to 5 GB as an object s3://BUCKET/KEY. It needs s3:PutObject. It returns
-// when the object is stored or ctx ends.
-func (c *Cloud) Put(ctx context.Context, file, object string) error {
-	bucket, key, ok := strings.Cut(strings.TrimPrefix(object, "s3://"), "/")
-	if !ok || bucket == "" || key == "" || !strings.HasPrefix(object, "s3://") {
-		return fmt.Errorf("%s is not of the form s3://BUCKET/KEY", object)
-	}
-	body, err := os.Open(file)
-	if err != nil {
-		return fmt.Errorf("store %s: %w", object, err)
-	}
-	defer body.Close()
-	sum := md5.New() // buckets with Object Lock require a checksum, and every server supports this one
-	size, err := io.Copy(sum, body)
-	if err != nil {
-		return fmt.Errorf("store %s: %w", object, err)
-	}
-	client, err := c.objects(ctx)
-	if err == nil {
-		_, err = client.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key,
-			Body:       io.NewSectionReader(body, 0, size),
-			ContentMD5: aws.String(base64.StdEncoding.EncodeToString(sum.Sum(nil)))})
-	}
-	if err != nil {
-		return fmt.Errorf("store %s as %s: %w", file, object, err)
-	}
-	return nil
-}
-
-// objects returns an S3 client.
-func (c *Cloud) objects(ctx context.Context) (*s3.Client, error) {
-	o := c.S3()
-	if o.BaseEndpoint == nil {
-		endpoint, err := c.endpoint(ctx, "s3", o.Region)
-		if err != nil {
-			return nil, err
-		}
-		o.BaseEndpoint = &endpoint
-	}
-	return s3.New(o), nil
 }

@@ -24,7 +24,7 @@ func TestEmulated(t *testing.T) {
 	setAWS(t, testkit.EmulateAWS(t))
 	t.Run("tagged machines", testTaggedMachines)
 	t.Run("gone machines", testGoneMachines)
-	t.Run("secrets and objects", testSecretsAndObjects)
+	t.Run("secrets", testSecrets)
 	t.Run("a parameter is written once", testParameterIsWrittenOnce)
 }
 
@@ -114,8 +114,8 @@ func testTaggedMachines(t *testing.T) {
 	}
 }
 
-// Secrets come decrypted, and a backup arrives unchanged.
-func testSecretsAndObjects(t *testing.T) {
+// Secrets come decrypted.
+func testSecrets(t *testing.T) {
 	cloud := openEmulated(t, "ssm")
 	name := "/underlay/test/secret"
 	if err := cloud.parameter(t.Context(), "PutParameter",
@@ -128,62 +128,6 @@ func testSecretsAndObjects(t *testing.T) {
 	if got, err := cloud.Secret(t.Context(), name+"2"); err == nil {
 		t.Errorf("a secret that is not there is %q", got)
 	}
-
-	file := filepath.Join(t.TempDir(), "pins.backup")
-	if err := os.WriteFile(file, []byte("the pins"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := cloud.Put(t.Context(), file, "s3://absent/a b"); err == nil ||
-		!strings.Contains(err.Error(), "404") {
-		t.Errorf("into a bucket that is not there: %v", err)
-	}
-	request(t, http.MethodPut, cloud.custom["s3"]+"/bucket")
-	if err := cloud.Put(t.Context(), file, "s3://bucket/a b/2026-01-01T00:00.backup"); err != nil {
-		t.Fatal(err)
-	}
-	if got := request(t, http.MethodGet,
-		cloud.custom["s3"]+"/bucket/a%20b/2026-01-01T00:00.backup"); got != "the pins" {
-		t.Errorf("stored is %q", got)
-	}
-	for _, object := range []string{"bucket/key", "s3://bucket", "s3:///key", "s3://bucket/"} {
-		if err := cloud.Put(t.Context(), file, object); err == nil {
-			t.Errorf("%s was taken for an object", object)
-		}
-	}
-}
-
-func TestPutIntoLockedBucket(t *testing.T) {
-	minio := testkit.StartMinIO(t)
-	minio.CreateLockedBucket(t, "locked")
-	setAWS(t, minio.Endpoint)
-	t.Setenv("AWS_ACCESS_KEY_ID", minio.Key)
-	t.Setenv("AWS_SECRET_ACCESS_KEY", minio.Secret)
-	file := filepath.Join(testkit.TempTree(t, map[string]string{"backup": "the pins"}), "backup")
-	if err := open(t).Put(t.Context(), file, "s3://locked/backup"); err != nil {
-		t.Error(err)
-	}
-}
-
-// request sends an empty request to the emulator and returns the answer.
-func request(t *testing.T, method, url string) string {
-	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), method, url, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	req.Header.Set("Authorization",
-		"AWS4-HMAC-SHA256 Credential=test/20260101/us-east-1/s3/aws4_request, SignedHeaders=host, "+
-			"Signature=0")
-	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer res.Body.Close()
-	body, err := io.ReadAll(res.Body)
-	if err != nil || res.StatusCode != http.StatusOK {
-		t.Fatalf("%s %s: %s, %v: %s", method, url, res.Status, err, body)
-	}
-	return string(body)
 }
 
 // Of several concurrent writers, only the first succeeds.
@@ -213,28 +157,22 @@ func testParameterIsWrittenOnce(t *testing.T) {
 	}
 }
 
-// Requests are retried when AWS is busy, including uploads. Permanent refusals are not.
+// Requests are retried when AWS is busy. Permanent refusals are not.
 func TestRequestsAreRetried(t *testing.T) {
 	for code, want := range map[string]int{"SlowDown": 2, "RequestThrottledException": 2,
 		"AccessDenied": 1} {
 		tries := 0
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			body, _ := io.ReadAll(r.Body)
 			if tries++; tries == 1 {
 				w.WriteHeader(http.StatusBadRequest)
-				fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
-			} else if string(body) != "the pins" {
-				t.Errorf("the second upload is %q", body)
+				fmt.Fprintf(w, "<Response><Error><Code>%s</Code></Error></Response>", code)
+			} else if r.FormValue("Action") != "Act" {
+				t.Errorf("the second request is %v", r.Form)
 			}
 		}))
 		defer server.Close()
 		setAWS(t, server.URL)
-		cloud := open(t)
-		file := filepath.Join(t.TempDir(), "pins.backup")
-		if err := os.WriteFile(file, []byte("the pins"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := cloud.Put(t.Context(), file, "s3://bucket/pins"); tries != want ||
+		if err := open(t).query(t.Context(), "ec2", ec2Version, "Act", nil, nil); tries != want ||
 			(err == nil) != (want == 2) {
 			t.Errorf("%s: %v after %d attempts, want %d", code, err, tries, want)
 		}
@@ -254,11 +192,11 @@ func TestObjectURLs(t *testing.T) {
 		{"us-east-1", "Legacy", "s3.us-east-1.amazonaws.com/Legacy"},
 	} {
 		t.Setenv("AWS_REGION", c.region)
-		client, err := open(t).objects(t.Context())
+		o, err := open(t).S3(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := s3.NewPresignClient(client).PresignPutObject(t.Context(), // sends nothing
+		got, err := s3.NewPresignClient(s3.New(o)).PresignPutObject(t.Context(), // sends nothing
 			&s3.PutObjectInput{Bucket: &c.bucket, Key: new("a/b c")})
 		if want := "https://" + c.want + "/a/b%20c?"; err != nil || !strings.HasPrefix(got.URL, want) {
 			t.Errorf("got %v, %v; want %s", got, err, want)
@@ -287,6 +225,11 @@ func TestDomainFromMetadata(t *testing.T) {
 	if want := "https://ec2.new-1.aws.example"; err != nil || got != want {
 		t.Errorf("got %s, %v; want %s", got, err, want)
 	}
+	o, err := open(t).S3(t.Context())
+	if want := "https://s3.new-1.aws.example"; err != nil || o.BaseEndpoint == nil ||
+		*o.BaseEndpoint != want {
+		t.Errorf("got %v, %v; want %s", o.BaseEndpoint, err, want)
+	}
 }
 
 // Keys and region come from a profile in the shared files, unless the environment has them.
@@ -304,7 +247,10 @@ func TestSharedFiles(t *testing.T) {
 	}
 	t.Setenv("AWS_PROFILE", "ops")
 	for _, want := range []string{"test in eu-central-1", "shared in eu-west-3"} {
-		o := open(t).S3()
+		o, err := open(t).S3(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
 		keys, err := o.Credentials.Retrieve(t.Context())
 		if got := keys.AccessKeyID + " in " + o.Region; err != nil || got != want {
 			t.Errorf("got %s, %v; want %s", got, err, want)

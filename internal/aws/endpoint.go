@@ -115,6 +115,11 @@ func (c *Cloud) partitionDomain(ctx context.Context, region string) (string, err
 			return domain, nil
 		}
 	}
+	return listedDomain(ctx, region)
+}
+
+// listedDomain returns the domain of a region by the SDK's list of partitions.
+func listedDomain(ctx context.Context, region string) (string, error) {
 	at, err := s3.NewDefaultEndpointResolverV2().ResolveEndpoint(ctx,
 		s3.EndpointParameters{Region: &region})
 	if err != nil {

@@ -9,7 +9,18 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
+
+// askS3 sends one request with the options for S3.
+func askS3(t *testing.T, c *Cloud) error {
+	o, err := c.S3(t.Context())
+	if err == nil {
+		_, err = s3.New(o).HeadBucket(t.Context(), &s3.HeadBucketInput{Bucket: new("bucket")})
+	}
+	return err
+}
 
 // Each service takes the first of four endpoints, in the order of AWS's reference for all SDKs.
 func TestOrderOfEndpoints(t *testing.T) {
@@ -26,7 +37,7 @@ func TestOrderOfEndpoints(t *testing.T) {
 	defer server.Close()
 	ctx, file := t.Context(), filepath.Join(t.TempDir(), "config")
 	for id, call := range map[string]func(*Cloud) error{
-		"S3":             func(c *Cloud) error { return c.Put(ctx, file, "s3://bucket/key") },
+		"S3":             func(c *Cloud) error { return askS3(t, c) },
 		"SSM":            func(c *Cloud) error { _, err := c.Secret(ctx, "/name"); return err },
 		"EC2":            func(c *Cloud) error { _, err := c.Tagged(ctx, nil); return err },
 		"CLOUDFORMATION": func(c *Cloud) error { _, err := c.StackParameters(ctx, "prod"); return err },
@@ -86,7 +97,11 @@ func TestEndpointOfS3KeepsTheRegion(t *testing.T) {
 	t.Setenv("AWS_ENDPOINT_URL_S3", server.URL)
 	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", server.URL)
 	cloud := open(t)
-	if home, err := cloud.home(t.Context()); home != "eu-west-3" || cloud.S3().Region != "us-east-1" {
-		t.Errorf("got %q, %v, and %s for S3; want eu-west-3 and us-east-1", home, err, cloud.S3().Region)
+	o, err := cloud.S3(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if home, err := cloud.home(t.Context()); home != "eu-west-3" || o.Region != "us-east-1" {
+		t.Errorf("got %q, %v, and %s for S3; want eu-west-3 and us-east-1", home, err, o.Region)
 	}
 }

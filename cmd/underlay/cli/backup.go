@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/aws"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/human"
@@ -130,7 +131,7 @@ func (s *session) saveBackup(ctx context.Context, path string) (pins int, err er
 	}
 	if strings.HasSuffix(path, compressedSuffix) {
 		defer state.Close()
-		err = disk.CreatePrivate(path, func(file io.Writer) error {
+		err = disk.CreateForUser(path, func(file io.Writer) error {
 			return backup.Compress(file, func(w io.Writer) error { return check(io.TeeReader(state, w)) })
 		})
 	} else {
@@ -187,7 +188,7 @@ func (s *session) download(body io.ReadCloser, path string, check func(io.Reader
 	if path == "-" {
 		return write(s.out)
 	}
-	return disk.CreatePrivate(path, write)
+	return disk.CreateForUser(path, write)
 }
 
 // backupToBucket uploads the backup twice, so that the latest one also has a fixed name.
@@ -206,11 +207,12 @@ func (s *session) backupToBucket(ctx context.Context, url string) (pins int, err
 	if err != nil {
 		return 0, err
 	}
-	if err := cloud.Put(ctx, file, url); err != nil {
+	waiting := func(why error) { s.note("waiting: %s", printable(why.Error())) }
+	if err := folder.Upload(ctx, cloud, file, url, waiting); err != nil {
 		return 0, err
 	}
 	prefix := url[:strings.LastIndexByte(url, '/')+1]
-	return pins, cloud.Put(ctx, file, prefix+latestBackup)
+	return pins, folder.Upload(ctx, cloud, file, prefix+latestBackup, waiting)
 }
 
 // removeOldBackups keeps only the newest backups of a host in a directory.

@@ -2,105 +2,324 @@ package folder
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	wire "github.com/underlay/underlay/api"
+	cloud "github.com/underlay/underlay/internal/aws"
 	"github.com/underlay/underlay/internal/webget"
+	"github.com/underlay/underlay/test/testkit/storetest"
 )
 
 const text = "the content of the only object"
 
-// A quirk answers some requests wrongly. first is true for the first request with each method.
-type quirk func(w http.ResponseWriter, r *http.Request, first bool) (answered bool)
-
-func refuse(w http.ResponseWriter, status int, code string) bool {
-	w.WriteHeader(status)
-	fmt.Fprintf(w, "<Error><Code>%s</Code><Message>no</Message></Error>", code)
-	return true
+func accessTo(s *storetest.Store) wire.S3Access {
+	return wire.S3Access{Endpoint: s.URL, Key: storetest.Key, Secret: storetest.Secret}
 }
 
-// quirky returns a bucket that requires checksums, as one with Object Lock on AWS does.
-func quirky(t *testing.T, q quirk) Folder {
-	var puts, gets atomic.Int32
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, _ = io.Copy(io.Discard, r.Body)
-		w.Header().Set("ETag", `"tag"`)
-		switch {
-		case r.Method == http.MethodGet:
-			if !q(w, r, gets.Add(1) == 1) {
-				http.ServeContent(w, r, "", time.Time{}, strings.NewReader(text))
-			}
-		case q(w, r, puts.Add(1) == 1):
-		case r.Method == http.MethodPost:
-			fmt.Fprint(w, "<Result><UploadId>id</UploadId></Result>")
-		case r.Header.Get("Content-MD5")+r.Header.Get("X-Amz-Checksum-Crc32") == "":
-			refuse(w, http.StatusBadRequest, "InvalidRequest")
-		}
-	}))
-	t.Cleanup(server.Close)
-	return open(t, "s3://bucket", Options{Client: webget.NewPatientClient(nil, time.Second),
-		S3: wire.S3Access{Endpoint: server.URL, Key: "key", Secret: "secret"}})
+// inMemory returns a bucket with the object "file", which is reached without the network.
+func inMemory(t *testing.T, p storetest.Provider) (*Bucket, *storetest.Store) {
+	s := storetest.New(p)
+	s.Put("file", []byte(text), "cid", "a CID")
+	return open(t, "s3://bucket", Options{S3: accessTo(s), Client: s.Client()}).(*Bucket), s
 }
 
-func TestQuirkyServers(t *testing.T) {
-	for name, q := range map[string]quirk{
-		"busy": func(w http.ResponseWriter, _ *http.Request, first bool) bool {
-			return first && refuse(w, http.StatusServiceUnavailable, "SlowDown")
-		},
-		"another region": func(w http.ResponseWriter, r *http.Request, _ bool) bool {
-			w.Header().Set("X-Amz-Bucket-Region", "eu-west-3")
-			return !strings.Contains(r.Header.Get("Authorization"), "/eu-west-3/") &&
-				refuse(w, http.StatusMovedPermanently, "PermanentRedirect")
-		},
-		"no CRC32": func(w http.ResponseWriter, r *http.Request, _ bool) bool {
-			return r.Header.Get("X-Amz-Checksum-Crc32") != "" &&
-				refuse(w, http.StatusNotImplemented, "NotImplemented")
-		},
-		"breaks off": func(w http.ResponseWriter, r *http.Request, first bool) bool {
-			if first && r.Method == http.MethodGet {
-				w.Header().Set("Content-Length", fmt.Sprint(len(text)))
-				fmt.Fprint(w, text[:5])
-			}
-			return first && r.Method == http.MethodGet
-		},
-		"stalls": func(_ http.ResponseWriter, r *http.Request, first bool) bool {
-			if first && r.Method == http.MethodGet {
-				<-r.Context().Done()
-			}
-			return false
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f := quirky(t, q)
-			must(t, f.Put(t.Context(), "file", []byte(text)))
-			must(t, f.Create(t.Context(), "large", func(w io.Writer) error {
-				_, err := w.Write(make([]byte, partBytes+1))
-				return err
-			}))
-			wantContent(t, f, "file", []byte(text))
-			p := make([]byte, len(text))
-			_, err := quirky(t, q).ReadAt(t.Context(), "file", p, 0)
-			if err != nil || !bytes.Equal(p, []byte(text)) {
-				t.Errorf("the range is %q, %v", p, err)
-			}
+func create(ctx context.Context, f Folder, size int) error {
+	return f.Create(ctx, "new", func(w io.Writer) error {
+		_, err := w.Write(make([]byte, size))
+		return err
+	})
+}
+
+func wantError(t *testing.T, err, kind error, words string) {
+	t.Helper()
+	if err == nil || kind != nil && !errors.Is(err, kind) || !strings.Contains(err.Error(), words) {
+		t.Errorf("got %v, want %v with %q", err, kind, words)
+	}
+}
+
+func TestRefusalsOfProviders(t *testing.T) {
+	for _, p := range storetest.Providers() {
+		t.Run(p.Name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b, s := inMemory(t, p)
+				waitsForEveryRequest(t, b, s, p.Busy)
+				s.SetCapacity(s.Used())
+				before := s.Requests()
+				wantError(t, b.Put(t.Context(), "new", []byte("x")), ErrFull, "quota")
+				s.Revoke(storetest.Key)
+				_, err := b.List(t.Context(), "")
+				wantError(t, err, ErrKeyRefused, "valid key")
+				if n := s.Requests() - before; n != 2 {
+					t.Errorf("two lasting refusals took %d requests", n)
+				}
+			})
 		})
 	}
 }
 
-func TestUnknownRegion(t *testing.T) {
-	f := quirky(t, func(w http.ResponseWriter, _ *http.Request, _ bool) bool {
-		return refuse(w, http.StatusBadRequest, "AuthorizationHeaderMalformed")
+// waitsForEveryRequest refuses each request of each operation for over a minute.
+func waitsForEveryRequest(t *testing.T, b *Bucket, s *storetest.Store, busy storetest.Refusal) {
+	const refusals = 12
+	requests, pauses := 0, 0
+	b.waiting = func(error) { pauses++ }
+	s.SetPage(1)
+	s.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
+		if requests++; requests%(refusals+1) == 0 {
+			return false
+		}
+		busy.Write(w)
+		return true
 	})
-	if _, err := f.List(t.Context(), ""); !strings.Contains(fmt.Sprint(err), "set its region") {
-		t.Errorf("the error names no remedy: %v", err)
+	defer s.Intercept(nil)
+	must(t, b.Put(t.Context(), "new", []byte(text)))
+	wantContent(t, b, "new", []byte(text))
+	wantList(t, b, "", map[string]int64{"file": int64(len(text)), "new": int64(len(text))})
+	if metadata, err := b.Metadata(t.Context(), "file"); metadata["cid"] != "a CID" {
+		t.Errorf("the metadata is %v, %v", metadata, err)
+	}
+	must(t, b.Remove(t.Context(), "new"))
+	if pauses != 6*refusals {
+		t.Errorf("%d pauses were reported for 6 requests", pauses)
+	}
+}
+
+func TestPatience(t *testing.T) {
+	const forever, second, minute = 1000, time.Second, time.Minute
+	slow, many := storetest.SlowDown(), storetest.TooManyRequests()
+	for name, c := range map[string]struct {
+		refusals    int
+		with        storetest.Refusal
+		retryAfter  string
+		deadline    time.Duration
+		least, most time.Duration
+		want        string // in the error
+	}{
+		"once":       {1, many, "", time.Hour, 0, second, ""},
+		"seconds":    {2, many, "45", time.Hour, 90 * second, 91 * second, ""},
+		"date":       {1, slow, "Sat, 01 Jan 2000 00:02:00 GMT", time.Hour, 2 * minute, 121 * second, ""},
+		"zero":       {forever, many, "0", time.Hour, 5 * minute, 330 * second, "TooManyRequests"},
+		"for good":   {forever, slow, "soon", time.Hour, 5 * minute, 330 * second, "SlowDown"},
+		"for a day":  {1, slow, "86400", time.Hour, 0, 0, "asks to wait"},
+		"deadline":   {forever, slow, "", minute, minute, minute, "SlowDown"},
+		"only coded": {7, storetest.Refusal{Status: 400, Code: "SlowDown"}, "", time.Hour, 0, minute, ""},
+		"broken": {forever, storetest.Refusal{Status: 500, Code: "InternalError"}, "", time.Hour,
+			second, 5 * second, "InternalError"},
+		"full disk": {forever, storetest.Refusal{Status: 507, Code: "XMinioStorageFull"}, "", time.Hour,
+			0, 0, ErrFull.Error()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b, s := inMemory(t, storetest.AWS())
+				s.Throttle(c.refusals, c.with, c.retryAfter)
+				ctx, cancel := context.WithTimeout(t.Context(), c.deadline)
+				defer cancel()
+				began := time.Now()
+				err := b.Put(ctx, "new", []byte(text))
+				if c.want == "" {
+					must(t, err)
+				} else {
+					wantError(t, err, ctx.Err(), c.want)
+				}
+				if took := time.Since(began); took < c.least || took > c.most || s.Requests() > 30 {
+					t.Errorf("it took %s and %d requests", took, s.Requests())
+				}
+			})
+		})
+	}
+}
+
+func TestArchivedObjects(t *testing.T) {
+	for _, class := range []string{"GLACIER", "DEEP_ARCHIVE"} {
+		b, s := inMemory(t, storetest.AWS())
+		s.ArchiveAs("file", class)
+		_, err := b.Open(t.Context(), "file")
+		wantError(t, err, ErrArchived, "restore the object")
+		_, err = b.ReadAt(t.Context(), "file", make([]byte, 1), 1)
+		wantError(t, err, ErrArchived, "restore the object")
+		s.Thaw("file")
+		wantContent(t, b, "file", []byte(text))
+		if files, err := b.List(t.Context(), ""); !files["file"].Archived {
+			t.Errorf("%s is listed as %v, %v", class, files, err)
+		}
+	}
+}
+
+func TestRefusedKeys(t *testing.T) {
+	s := storetest.New(storetest.AWS())
+	s.AddKey("live", "secret", "session")
+	s.AddKey("old", "secret", "session")
+	s.Expire("old")
+	for keys, want := range map[[3]string]string{{"old", "secret", "session"}: "has expired",
+		{"live", "wrong", "session"}: "its secret", {"live", "secret", ""}: "session token"} {
+		f := open(t, "s3://bucket", Options{Client: s.Client(),
+			S3: wire.S3Access{Endpoint: s.URL, Key: keys[0], Secret: keys[1], Session: keys[2]}})
+		wantError(t, f.Put(t.Context(), "new", nil), ErrKeyRefused, want)
+	}
+}
+
+func TestRegions(t *testing.T) {
+	p := storetest.AWS()
+	p.Region = "eu-west-3"
+	b, s := inMemory(t, p)
+	wantContent(t, b, "file", []byte(text))
+	s.Throttle(1, storetest.Refusal{Status: 400, Code: "AuthorizationHeaderMalformed"}, "")
+	_, err := b.List(t.Context(), "")
+	wantError(t, err, nil, "set its region")
+}
+
+// A listing that cannot be continued is no complete listing.
+func TestCutListing(t *testing.T) {
+	b, s := inMemory(t, storetest.AWS())
+	s.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
+		fmt.Fprint(w, "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>")
+		return true
+	})
+	_, err := b.List(t.Context(), "")
+	wantError(t, err, nil, "ListObjectsV2")
+}
+
+func TestDownloadsResume(t *testing.T) {
+	t.Parallel()
+	s := storetest.Start(t, storetest.AWS())
+	s.Put("file", []byte(text))
+	f := open(t, "s3://bucket", Options{S3: accessTo(s),
+		Client: webget.NewPatientClient(nil, time.Second)})
+	var stalled atomic.Bool
+	s.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+		if stalled.Swap(true) {
+			return false
+		}
+		<-r.Context().Done()
+		return true
+	})
+	s.BreakOff(2)
+	wantContent(t, f, "file", []byte(text))
+	s.BreakOff(1)
+	p := make([]byte, 10)
+	if _, err := f.ReadAt(t.Context(), "file", p, 4); err != nil || string(p) != text[4:14] {
+		t.Errorf("the range is %q, %v", p, err)
+	}
+
+	s.BreakOff(1)
+	file, err := f.Open(t.Context(), "file")
+	must(t, err)
+	defer file.Close()
+	s.Put("file", []byte(strings.ToUpper(text)))
+	_, err = io.ReadAll(file)
+	wantError(t, err, nil, "PreconditionFailed")
+}
+
+// Every provider must notice an upload that was damaged on its way.
+func TestUploadsAreChecked(t *testing.T) {
+	for _, p := range storetest.Providers() {
+		b, s := inMemory(t, p)
+		s.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+			r.Body = io.NopCloser(strings.NewReader(strings.ToUpper(text)))
+			return false
+		})
+		wantError(t, b.Put(t.Context(), "new", []byte(text)), nil, "BadDigest")
+	}
+}
+
+func TestParts(t *testing.T) {
+	b, s := inMemory(t, storetest.R2())
+	s.SetCapacity(partBytes + 100)
+	wantError(t, create(t.Context(), b, partBytes+100), ErrFull, "quota")
+	if s.Used() != int64(len(text)) {
+		t.Errorf("a failed upload has left %d bytes", s.Used())
+	}
+	s.SetCapacity(storetest.Unlimited)
+
+	var sizes []int64
+	s.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.Method == http.MethodPut {
+			sizes = append(sizes, r.ContentLength)
+		}
+		return false
+	})
+	const size = partBytes + 2
+	err := b.Create(t.Context(), "new", func(w io.Writer) error {
+		wantError(t, Expect(w, 5<<40), ErrTooLarge, "directory")
+		must(t, Expect(w, maxParts*(size-1)+1))
+		u := w.(*upload)
+		u.parts = make([]types.CompletedPart, maxParts-3) // as if these were sent
+		_, err := w.Write(make([]byte, 3*size))
+		must(t, err)
+		_, err = w.Write([]byte{0})
+		return err
+	})
+	wantError(t, err, ErrTooLarge, "directory")
+	if fmt.Sprint(sizes) != fmt.Sprint([]int{size, size}) {
+		t.Errorf("the parts have %v bytes, want %d each", sizes, size)
+	}
+}
+
+func TestProxy(t *testing.T) {
+	s := storetest.Start(t, storetest.Google())
+	s.RequireProxy(true)
+	for name, value := range map[string]string{"HTTP_PROXY": s.URL, "NO_PROXY": "", "no_proxy": ""} {
+		t.Setenv(name, value)
+	}
+	access := accessTo(s)
+	access.Endpoint = storetest.ProxiedURL
+	listsFiles(t, open(t, "s3://bucket", Options{S3: access}))
+}
+
+func setOwnSettings(t *testing.T, variable, endpoint string) {
+	for name, value := range map[string]string{"AWS_ACCESS_KEY_ID": storetest.Key,
+		"AWS_SECRET_ACCESS_KEY": storetest.Secret, "AWS_SESSION_TOKEN": "",
+		"AWS_EC2_METADATA_DISABLED": "true", "AWS_REGION": "us-east-1",
+		"AWS_CONFIG_FILE": os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull,
+		"AWS_ENDPOINT_URL": "", "AWS_ENDPOINT_URL_S3": ""} {
+		t.Setenv(name, value)
+	}
+	t.Setenv(variable, endpoint)
+}
+
+func TestOwnSettings(t *testing.T) {
+	s := storetest.Start(t, storetest.LockedAWS())
+	for _, variable := range []string{"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"} {
+		setOwnSettings(t, variable, s.URL)
+		f := open(t, "s3://bucket/"+variable, Options{})
+		must(t, f.Put(t.Context(), "file", []byte("own")))
+		wantContent(t, f, "file", []byte("own"))
+	}
+}
+
+func TestUpload(t *testing.T) {
+	s := storetest.Start(t, storetest.LockedAWS())
+	setOwnSettings(t, "AWS_ENDPOINT_URL_S3", s.URL)
+	account, err := cloud.Open(t.Context())
+	must(t, err)
+	file, content := filepath.Join(t.TempDir(), "file"), bytes.Repeat([]byte("x"), partBytes+1)
+	must(t, os.WriteFile(file, content, 0o600))
+	s.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.Method != http.MethodPut || r.URL.RawQuery != "" {
+			t.Errorf("%s %s is not PutObject", r.Method, r.URL)
+		}
+		return false
+	})
+	s.Throttle(1, storetest.SlowDown(), "")
+	const key = "a b/2026-01-01T00:00.backup"
+	must(t, Upload(t.Context(), account, file, "s3://bucket/"+key, nil))
+	if got, _ := s.Get(key); !bytes.Equal(got, content) {
+		t.Errorf("the object has %d bytes", len(got))
+	}
+	wantError(t, Upload(t.Context(), account, file, "s3://absent/key", nil), nil, "404")
+	for _, object := range []string{"bucket/key", "s3://bucket", "s3:///key", "s3://bucket/"} {
+		wantError(t, Upload(t.Context(), account, file, object, nil), nil, "not of the form")
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"syscall"
 
 	"github.com/underlay/underlay/internal/disk"
 )
@@ -117,22 +118,39 @@ func (d directory) replace(name string, write func(io.Writer) error) error {
 		return err
 	}
 	if err := makeDir(filepath.Dir(name)); err != nil {
-		return err
+		return markFull(err)
 	}
 	// After a crash, the next attempt uses the same file.
 	file, err := os.OpenFile(name+Unfinished, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
-		return err
+		return markFull(err)
 	}
 	fillErr := d.fill(file, write)
-	err = cmp.Or(fillErr, file.Close())
+	err = cmp.Or(fillErr, markFull(file.Close()))
 	if err == nil {
-		err = os.Rename(file.Name(), name)
+		err = markFull(os.Rename(file.Name(), name))
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(file.Name()))
 	}
-	return disk.SyncDir(filepath.Dir(name))
+	return markFull(disk.SyncDirIfSupported(filepath.Dir(name)))
+}
+
+// markFull adds [ErrFull] to the error of a full disk or quota. It is not for the errors of a
+// file's source, which may be another full disk.
+func markFull(err error) error {
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return fmt.Errorf("%w; free space on the disk, or raise its quota: %w", ErrFull, err)
+	}
+	return err
+}
+
+// markingWriter applies markFull to the errors of a file.
+type markingWriter struct{ file *os.File }
+
+func (m markingWriter) Write(p []byte) (int, error) {
+	n, err := m.file.Write(p)
+	return n, markFull(err)
 }
 
 // makeDir creates a directory and its parents durably.
@@ -147,19 +165,19 @@ func makeDir(dir string) error {
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return disk.SyncDir(parent)
+	return disk.SyncDirIfSupported(parent)
 }
 
 // fill writes the content of a file, and syncs it.
 func (d directory) fill(file *os.File, write func(io.Writer) error) error {
-	var w io.Writer = file
+	var w io.Writer = markingWriter{file}
 	if d.data != "" && disk.Same(d.path, d.data) {
-		w = reserveWriter{w, d.data}
+		w = reserveWriter{w, d.data, keepFree}
 	}
 	if err := write(w); err != nil {
 		return err
 	}
-	return file.Sync()
+	return markFull(file.Sync())
 }
 
 func (d directory) Remove(_ context.Context, name string) error {
@@ -172,22 +190,24 @@ func (d directory) Remove(_ context.Context, name string) error {
 	} else if err != nil {
 		return err
 	}
-	return disk.SyncDir(filepath.Dir(name))
+	return disk.SyncDirIfSupported(filepath.Dir(name))
 }
 
 // keepFree is the space that a write leaves on the peer's disk. A peer without space cannot even
 // record the failure.
 const keepFree = 96 << 20
 
-// reserveWriter refuses writes that would leave less than keepFree on the disk of dir.
+// reserveWriter refuses writes that would leave less than keep bytes on the disk of dir.
 type reserveWriter struct {
 	io.Writer
-	dir string
+	dir  string
+	keep int64
 }
 
 func (s reserveWriter) Write(p []byte) (int, error) {
-	if space, err := disk.Measure(s.dir); err == nil && space.Free-int64(len(p)) < keepFree {
-		return 0, errors.New("it would fill the disk of the peer's data; write to another disk")
+	if space, err := disk.Measure(s.dir); err == nil && space.Free-int64(len(p)) < s.keep {
+		return 0, fmt.Errorf("%w: it would fill the disk of the peer's data; write to another disk",
+			ErrFull)
 	}
 	return s.Writer.Write(p)
 }

@@ -70,7 +70,7 @@ func (d *download) request() error {
 	} else if d.offset > 0 {
 		in.Range = aws.String(fmt.Sprintf("bytes=%d-", d.offset))
 	}
-	return d.from.do(func(client *s3.Client) error {
+	return d.from.do(d.ctx, func(client *s3.Client) error {
 		object, err := client.GetObject(d.ctx, in)
 		if err != nil {
 			return err

@@ -3,7 +3,8 @@
 //
 // A file appears complete or not at all, and is durable when its write returns. Uploads carry a
 // checksum, so buckets with Object Lock accept them. Requests to a bucket are retried for a few
-// seconds, and follow the bucket to its region.
+// seconds, or for five minutes if it asks to slow down. They follow the bucket to its region. This
+// is the program's only client of S3.
 //
 // Start reading at [Folder].
 package folder
@@ -30,7 +31,8 @@ type Folder interface {
 	// ReadAt fills p like [io.ReaderAt]. It returns [io.EOF] if the file ends before p is full.
 	ReadAt(ctx context.Context, name string, p []byte, offset int64) (int, error)
 	// Create writes a file as a stream, and creates the directories above it. It replaces an
-	// existing file. If write fails, Create returns its error and changes no file.
+	// existing file. If write fails, Create returns its error and changes no file. A file above
+	// 78 GiB needs [Expect].
 	Create(ctx context.Context, name string, write func(io.Writer) error) error
 	// Put is Create for content in memory, up to 5 GB. It copies nothing, and sends one request.
 	Put(ctx context.Context, name string, data []byte) error
@@ -51,6 +53,10 @@ var (
 	ErrArchived = errors.New("it is in an archive class of storage")
 	// ErrFull refuses a write for which the disk, the bucket or a quota has no room.
 	ErrFull = errors.New("there is no room left")
+	// ErrKeyRefused reports an unknown key, a wrong secret, or an expired session.
+	ErrKeyRefused = errors.New("the bucket refuses the key")
+	// ErrTooLarge refuses a file that needs more parts than a bucket allows. See [Expect].
+	ErrTooLarge = errors.New("the file is too large for an upload to a bucket")
 )
 
 // Options say how to reach a folder. All are optional.
@@ -58,7 +64,8 @@ type Options struct {
 	// S3 is the access to a bucket. Without an endpoint and a key, the peer's own AWS settings
 	// apply. The peer's credentials never go to an endpoint that is given here.
 	S3 wire.S3Access
-	// Client sends the requests to a bucket. The default connects to any address.
+	// Client sends the requests to a bucket. The default connects to any address, and follows
+	// HTTP_PROXY, HTTPS_PROXY and NO_PROXY.
 	Client *http.Client
 	// Data is the peer's data directory. A write never fills its disk.
 	Data string

@@ -6,12 +6,12 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"testing"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/storetest"
 )
 
 func must(t *testing.T, err error) {
@@ -55,33 +55,34 @@ func wantAbsent(t *testing.T, f Folder, name string) {
 	}
 }
 
-func TestDirectory(t *testing.T) {
-	dir := t.TempDir()
-	keepsPromises(t, dir, filepath.Join(dir, "absent"), Options{Data: dir})
-	if err := open(t, dir, Options{}).Put(t.Context(), "../beside", nil); err == nil {
-		t.Error("a name has led out of the directory")
+func TestContract(t *testing.T) {
+	t.Run("directory", func(t *testing.T) {
+		dir := t.TempDir()
+		keepsPromises(t, dir, filepath.Join(dir, "absent"), Options{Data: dir})
+	})
+	for _, p := range storetest.Providers() {
+		t.Run(p.Name, func(t *testing.T) {
+			s := storetest.Start(t, p)
+			s.SetPage(2)
+			keepsPromises(t, "s3://bucket", "s3://absent", Options{S3: accessTo(s)})
+		})
 	}
+	t.Run("AWS without an endpoint", func(t *testing.T) {
+		s := storetest.New(storetest.LockedAWS())
+		keepsPromises(t, "s3://bucket", "s3://absent", Options{Client: s.Client(),
+			S3: wire.S3Access{Key: storetest.Key, Secret: storetest.Secret}})
+	})
+	t.Run("real MinIO with Object Lock", func(t *testing.T) {
+		minio := testkit.StartMinIO(t)
+		minio.CreateLockedBucket(t, "locked")
+		keepsPromises(t, "s3://locked", "s3://absent", Options{
+			S3: wire.S3Access{Endpoint: minio.Endpoint, Key: minio.Key, Secret: minio.Secret}})
+	})
 }
 
-func TestLockedBucket(t *testing.T) {
-	minio := testkit.StartMinIO(t)
-	minio.CreateLockedBucket(t, "locked")
-	keepsPromises(t, "s3://locked", "s3://absent", Options{
-		S3: wire.S3Access{Endpoint: minio.Endpoint, Key: minio.Key, Secret: minio.Secret}})
-
-	for _, endpoint := range []string{"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"} {
-		t.Run(endpoint, func(t *testing.T) {
-			for name, value := range map[string]string{"AWS_ACCESS_KEY_ID": minio.Key,
-				"AWS_SECRET_ACCESS_KEY": minio.Secret, "AWS_EC2_METADATA_DISABLED": "true",
-				"AWS_CONFIG_FILE": os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull,
-				"AWS_ENDPOINT_URL": "", "AWS_ENDPOINT_URL_S3": "", "AWS_REGION": ""} {
-				t.Setenv(name, value)
-			}
-			t.Setenv(endpoint, minio.Endpoint)
-			f := open(t, "s3://locked/"+endpoint, Options{S3: wire.S3Access{Region: "us-east-1"}})
-			must(t, f.Put(t.Context(), "file", []byte("own")))
-			wantContent(t, f, "file", []byte("own"))
-		})
+func TestNamesStayInDirectory(t *testing.T) {
+	if err := open(t, t.TempDir(), Options{}).Put(t.Context(), "../beside", nil); err == nil {
+		t.Error("a name has led out of the directory")
 	}
 }
 

@@ -5,10 +5,10 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/base64"
-	"encoding/binary"
+	"fmt"
+	"hash"
 	"hash/crc32"
 	"io"
-	"net/http"
 	"strings"
 	"time"
 
@@ -16,6 +16,9 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	cloud "github.com/underlay/underlay/internal/aws"
+	"github.com/underlay/underlay/internal/human"
 )
 
 // abortLimit bounds the request that aborts a failed upload.
@@ -24,30 +27,19 @@ const abortLimit = 10 * time.Second
 // checksum is the checksum of an upload, in Base64. One field is set.
 type checksum struct{ crc32, md5 *string }
 
-// checksumOf returns the cheapest checksum that the server supports.
-func (b *Bucket) checksumOf(data []byte) checksum {
-	if b.md5.Load() {
-		sum := md5.Sum(data)
-		return checksum{md5: aws.String(base64.StdEncoding.EncodeToString(sum[:]))}
+// checksumOf returns the cheap CRC32 for AWS. Other providers may refuse that, or ignore it and
+// store a damaged upload, but all verify MD5.
+func (b *Bucket) checksumOf(content io.Reader) (sum checksum, err error) {
+	var h hash.Hash
+	text := new(string)
+	if b.atAWS {
+		h, sum.crc32 = crc32.NewIEEE(), text
+	} else {
+		h, sum.md5 = md5.New(), text
 	}
-	sum := binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(data))
-	return checksum{crc32: aws.String(base64.StdEncoding.EncodeToString(sum))}
-}
-
-// send is do for a request with a checksum. If the server has no CRC32, send repeats it with MD5.
-func (b *Bucket) send(data []byte, request func(*s3.Client, checksum) error) error {
-	sum := b.checksumOf(data)
-	err := b.do(func(client *s3.Client) error { return request(client, sum) })
-	if sum.crc32 == nil || !refusesCRC32(err) {
-		return err
-	}
-	b.md5.Store(true)
-	return b.send(data, request)
-}
-
-func refusesCRC32(err error) bool {
-	return statusOf(err) == http.StatusNotImplemented ||
-		codeOf(err) == "InvalidArgument" && strings.Contains(strings.ToLower(err.Error()), "checksum")
+	_, err = io.Copy(h, content)
+	*text = base64.StdEncoding.EncodeToString(h.Sum(nil))
+	return sum, err
 }
 
 // unsignedPayload saves the SHA-256 of the body. The signature covers the checksum instead.
@@ -57,16 +49,53 @@ func unsignedPayload(o *s3.Options) {
 
 // Put implements [Folder].
 func (b *Bucket) Put(ctx context.Context, name string, data []byte) error {
-	return b.send(data, func(client *s3.Client, sum checksum) error {
+	return b.put(ctx, name, func() io.Reader { return bytes.NewReader(data) })
+}
+
+// put sends an object in one request. Each call of content returns a new reader that can seek.
+func (b *Bucket) put(ctx context.Context, name string, content func() io.Reader) error {
+	sum, err := b.checksumOf(content())
+	if err != nil {
+		return err
+	}
+	return b.do(ctx, func(client *s3.Client) error {
 		_, err := client.PutObject(ctx, &s3.PutObjectInput{Bucket: b.name, Key: b.key(name),
-			Body: bytes.NewReader(data), ChecksumCRC32: sum.crc32, ContentMD5: sum.md5}, unsignedPayload)
+			Body: content(), ChecksumCRC32: sum.crc32, ContentMD5: sum.md5}, unsignedPayload)
 		return err
 	})
 }
 
+// Upload stores a local file of up to 5 GB as the object s3://BUCKET/KEY, for a command that has
+// its own AWS settings. It needs only s3:PutObject. waiting is as in [Options].
+func Upload(ctx context.Context, account *cloud.Cloud, file, object string,
+	waiting func(why error)) error {
+	bucket, key, _ := strings.Cut(strings.TrimPrefix(object, "s3://"), "/")
+	if !IsBucket(object) || key == "" {
+		return fmt.Errorf("%s is not of the form s3://BUCKET/KEY", object)
+	}
+	body, err := OpenRegular(file)
+	if err != nil {
+		return fmt.Errorf("store %s: %w", object, err)
+	}
+	defer body.Close()
+	info, err := body.Stat()
+	if err != nil {
+		return fmt.Errorf("store %s: %w", object, err)
+	}
+	o, err := account.S3(ctx)
+	if err == nil {
+		err = newBucket("s3://"+bucket, o, Options{Waiting: waiting}).put(ctx, key,
+			func() io.Reader { return io.NewSectionReader(body, 0, info.Size()) })
+	}
+	if err != nil {
+		return fmt.Errorf("store %s as %s: %w", file, object, err)
+	}
+	return nil
+}
+
 // Create implements [Folder].
 func (b *Bucket) Create(ctx context.Context, name string, write func(io.Writer) error) error {
-	u := &upload{to: b, ctx: ctx, name: name}
+	u := &upload{to: b, ctx: ctx, name: name, partSize: partBytes}
 	err := write(u)
 	if err == nil {
 		err = u.finish()
@@ -74,36 +103,65 @@ func (b *Bucket) Create(ctx context.Context, name string, write func(io.Writer) 
 	if err != nil && u.id != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortLimit)
 		defer cancel()
-		_, _ = b.s3.Load().AbortMultipartUpload(ctx, // the first error matters more
-			&s3.AbortMultipartUploadInput{Bucket: b.name, Key: b.key(name), UploadId: u.id})
+		_ = b.do(ctx, func(client *s3.Client) error { // the first error matters more
+			_, err := client.AbortMultipartUpload(ctx,
+				&s3.AbortMultipartUploadInput{Bucket: b.name, Key: b.key(name), UploadId: u.id})
+			return err
+		})
 	}
 	return err
 }
 
-// partBytes is the size of the first parts. It doubles every 1,000 parts, because S3 allows 10,000.
-const partBytes = 8 << 20
+// All parts of an upload have one size, because R2 requires that. An upload keeps a part in memory.
+const (
+	maxParts     = 10_000    // the limit of S3
+	partBytes    = 8 << 20   // enough for 78 GiB
+	maxPartBytes = 512 << 20 // enough for 4.8 TiB; most providers allow 5 TiB
+)
 
-// upload writes an object of unknown size. The SDK's uploader needs the size to choose its parts.
-type upload struct {
-	to    *Bucket
-	ctx   context.Context
-	name  string
-	id    *string
-	parts []types.CompletedPart
-	rest  []byte
+// Expect announces the most bytes that a file will have. w is the writer of [Folder.Create], before
+// its first write. A bucket takes 78 GiB without this call, and up to 4.8 TiB with it; beyond that
+// the error is [ErrTooLarge]. The upload then keeps a ten-thousandth of the size in memory.
+func Expect(w io.Writer, bytes int64) error {
+	u, ok := w.(*upload)
+	if !ok || u.id != nil || len(u.rest) > 0 {
+		return nil
+	}
+	if bytes > maxParts*maxPartBytes {
+		return tooLarge(maxPartBytes)
+	}
+	u.partSize = max(partBytes, int((bytes+maxParts-1)/maxParts))
+	return nil
 }
 
-func (u *upload) partSize() int { return partBytes << (len(u.parts) / 1000) }
+func tooLarge(partSize int) error {
+	return fmt.Errorf("%w, which takes %s; write it to a directory", ErrTooLarge,
+		human.Size(maxParts*uint64(partSize)))
+}
+
+// upload writes an object as a stream.
+type upload struct {
+	to       *Bucket
+	ctx      context.Context
+	name     string
+	partSize int
+	id       *string
+	parts    []types.CompletedPart
+	rest     []byte
+}
 
 func (u *upload) Write(p []byte) (int, error) {
 	for written := 0; written < len(p); {
-		if len(u.rest) == u.partSize() {
+		if len(u.rest) == u.partSize {
+			if len(u.parts) == maxParts-1 {
+				return written, tooLarge(u.partSize)
+			}
 			if err := u.sendPart(); err != nil {
 				return written, err
 			}
-			u.rest = make([]byte, 0, u.partSize()) // the transport may still read the old buffer
+			u.rest = make([]byte, 0, u.partSize) // the transport may still read the old buffer
 		}
-		n := min(len(p)-written, u.partSize()-len(u.rest))
+		n := min(len(p)-written, u.partSize-len(u.rest))
 		u.rest = append(u.rest, p[written:written+n]...)
 		written += n
 	}
@@ -111,11 +169,11 @@ func (u *upload) Write(p []byte) (int, error) {
 }
 
 func (u *upload) begin() error {
-	return u.to.send(nil, func(client *s3.Client, sum checksum) error {
-		in := &s3.CreateMultipartUploadInput{Bucket: u.to.name, Key: u.to.key(u.name)}
-		if sum.crc32 != nil {
-			in.ChecksumAlgorithm = types.ChecksumAlgorithmCrc32
-		}
+	in := &s3.CreateMultipartUploadInput{Bucket: u.to.name, Key: u.to.key(u.name)}
+	if u.to.atAWS {
+		in.ChecksumAlgorithm = types.ChecksumAlgorithmCrc32
+	}
+	return u.to.do(u.ctx, func(client *s3.Client) error {
 		made, err := client.CreateMultipartUpload(u.ctx, in)
 		if err == nil {
 			u.id = made.UploadId
@@ -131,7 +189,11 @@ func (u *upload) sendPart() error {
 		}
 	}
 	number := aws.Int32(int32(len(u.parts) + 1))
-	return u.to.send(u.rest, func(client *s3.Client, sum checksum) error {
+	sum, err := u.to.checksumOf(bytes.NewReader(u.rest))
+	if err != nil {
+		return err
+	}
+	return u.to.do(u.ctx, func(client *s3.Client) error {
 		sent, err := client.UploadPart(u.ctx, &s3.UploadPartInput{Bucket: u.to.name,
 			Key: u.to.key(u.name), UploadId: u.id, PartNumber: number, Body: bytes.NewReader(u.rest),
 			ChecksumCRC32: sum.crc32, ContentMD5: sum.md5}, unsignedPayload)
@@ -150,7 +212,7 @@ func (u *upload) finish() error {
 	if err := u.sendPart(); err != nil {
 		return err
 	}
-	return u.to.do(func(client *s3.Client) error {
+	return u.to.do(u.ctx, func(client *s3.Client) error {
 		_, err := client.CompleteMultipartUpload(u.ctx, &s3.CompleteMultipartUploadInput{
 			Bucket: u.to.name, Key: u.to.key(u.name), UploadId: u.id,
 			MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts}})

@@ -77,8 +77,8 @@ func LockedAWS() Provider {
 }
 
 // Google is the XML API of Cloud Storage. Its front end appends to Accept-Encoding (issue 1816 of
-// aws-sdk-go-v2), and rclone's S3 backend omits x-id for it. "Data validation" names only MD5 and
-// x-goog-hash. By "Storage classes" even ARCHIVE is readable at once, and by "Request rate and
+// aws-sdk-go-v2), and rclone omits x-id for it (its issue 8373). "Data validation" names only MD5
+// and x-goog-hash. By "Storage classes" even ARCHIVE is readable at once, and by "Request rate and
 // access distribution guidelines" a client must expect 429.
 func Google() Provider {
 	p := AWS()
@@ -113,9 +113,10 @@ func B2() Provider {
 
 // Ceph is the gateway of Ceph, which hosters such as Hetzner and DigitalOcean run. Its codes are in
 // rgw_common.cc, and may come without a message. Older releases do not know the checksum headers.
+// A front end may rewrite Accept-Encoding (issue 8206 of rclone).
 func Ceph() Provider {
 	p := AWS()
-	p.Name, p.Checksums = "Ceph", Ignored
+	p.Name, p.Checksums, p.RewritesEncoding = "Ceph", Ignored, true
 	p.Full = Refusal{http.StatusForbidden, "QuotaExceeded", ""}
 	return p
 }

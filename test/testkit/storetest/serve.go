@@ -52,8 +52,13 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))
-	if hook != nil && hook(w, r) {
-		return
+	if hook != nil {
+		if hook(w, r) {
+			return
+		}
+		if changed, _ := io.ReadAll(r.Body); len(changed) > 0 { // it is in memory
+			body = changed
+		}
 	}
 	if s.provider.RewritesEncoding {
 		r.Header.Set("Accept-Encoding", r.Header.Get("Accept-Encoding")+",gzip(gfe)")

@@ -1,0 +1,93 @@
+package folder
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+)
+
+// This file interprets the refusals of the providers. test/testkit/storetest names their documents.
+
+// explain adds the meaning of a refusal, and its remedy.
+func (b *Bucket) explain(err error) error {
+	if isFull(err) {
+		return fmt.Errorf("%w in bucket %s; free space there, or raise its quota: %w", ErrFull,
+			*b.name, err)
+	}
+	switch codeOf(err) {
+	case "NoSuchKey", "NoSuchBucket", "NotFound":
+		return absent{err}
+	case "InvalidObjectState":
+		return fmt.Errorf("%w; restore the object with the provider's tools, and try again: %w",
+			ErrArchived, err)
+	case "ExpiredToken", "TokenRefreshRequired":
+		return fmt.Errorf("%w, because its session has expired; try again with a new session: %w",
+			ErrKeyRefused, err)
+	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidSecurity", "Unauthorized",
+		"InvalidToken", "InvalidTokenId":
+		return fmt.Errorf("%w; try again with a valid key, its secret and any session token: %w",
+			ErrKeyRefused, err)
+	case "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException":
+		return fmt.Errorf("bucket %s is not in the region %s; set its region and endpoint: %w",
+			*b.name, b.s3.Load().Options().Region, err)
+	case "AccessDenied", "Forbidden": // the response to HEAD has no body with a code
+		if b.own {
+			return fmt.Errorf("%w; allow this to the peer's AWS role, which the stack does with "+
+				"AdoptFrom, ExportTo and BackupTo", err)
+		}
+	}
+	return err
+}
+
+// isFull reports whether a bucket has refused a write for lack of room.
+func isFull(err error) bool {
+	switch codeOf(err) {
+	case "QuotaExceeded", "StorageQuotaExceeded", "XMinioStorageFull",
+		"XMinioAdminBucketQuotaExceeded":
+		return true
+	case "AccessDenied": // B2 has no code of its own for this
+		return strings.Contains(err.Error(), "storage cap exceeded")
+	}
+	return statusOf(err) == http.StatusInsufficientStorage
+}
+
+// isThrottled reports whether a bucket has asked to send the request again later. Any 503 counts,
+// because front ends and responses to HEAD name no code.
+func isThrottled(err error) bool {
+	_, coded := retry.DefaultThrottleErrorCodes[codeOf(err)]
+	status := statusOf(err)
+	return !isFull(err) &&
+		(coded || status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable)
+}
+
+// responseOf returns the response with a refusal, or an empty one.
+func responseOf(err error) *http.Response {
+	if refusal, ok := errors.AsType[*awshttp.ResponseError](err); ok && refusal.Response != nil &&
+		refusal.Response.Response != nil {
+		return refusal.Response.Response
+	}
+	return &http.Response{}
+}
+
+func statusOf(err error) int { return responseOf(err).StatusCode }
+
+func headerOf(err error) http.Header { return responseOf(err).Header }
+
+// codeOf returns S3's code for an error, or "".
+func codeOf(err error) string {
+	var coded interface{ ErrorCode() string }
+	if errors.As(err, &coded) {
+		return coded.ErrorCode()
+	}
+	return ""
+}
+
+// absent is the error for a missing object or bucket.
+type absent struct{ error }
+
+func (a absent) Unwrap() []error { return []error{a.error, fs.ErrNotExist} }
