@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"syscall"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockservice"
+	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/verifcid"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -80,15 +82,20 @@ func (r *run) completeFile(ctx context.Context, to folder.Folder, file *exported
 	if file.whole {
 		return nil
 	}
-	if file.size > 0 {
+	measure := sync.OnceValues(func() (int64, error) {
 		wanted := &counter{Writer: io.Discard}
-		if err := r.writeCAR(ctx, wanted, pin, func(int) {}); err != nil {
+		err := r.writeCAR(ctx, wanted, pin, func(int) {})
+		return wanted.bytes, err
+	})
+	if file.size > 0 {
+		wanted, err := measure()
+		if err != nil {
 			for _, e := range file.entries {
 				e.CAR = file.name // the file may be the only complete copy
 			}
 			return err
 		}
-		if wanted.bytes == file.size {
+		if wanted == file.size {
 			file.whole = true
 			return nil
 		}
@@ -102,7 +109,50 @@ func (r *run) completeFile(ctx context.Context, to folder.Folder, file *exported
 	if r.dry {
 		return write(io.Discard)
 	}
-	return to.Create(ctx, file.name, write)
+	// The size of an existing file is measured already.
+	huge := file.size > 0 || folder.IsBucket(r.request.To) && r.claimsToBeHuge(ctx, pin.Cid.Cid)
+	return createFile(ctx, to, file.name, huge, measure, write)
+}
+
+// createFile writes a file that may be too large for a bucket's usual parts. A measurement reads
+// all blocks, so it is taken only for a huge file, or after a refusal.
+func createFile(ctx context.Context, to folder.Folder, name string, huge bool,
+	measure func() (int64, error), write func(io.Writer) error) error {
+	if !huge {
+		if err := to.Create(ctx, name, write); !errors.Is(err, folder.ErrTooLarge) {
+			return err
+		}
+	}
+	size, err := measure()
+	if err != nil {
+		return err
+	}
+	return to.Create(ctx, name, func(w io.Writer) error {
+		if err := folder.Expect(w, size); err != nil {
+			return err
+		}
+		return write(w)
+	})
+}
+
+// hugeBytes is the size from which a pin is measured before its upload.
+const hugeBytes = 64 << 30
+
+// claimsToBeHuge reports whether a local root of dag-pb states a size above hugeBytes.
+func (r *run) claimsToBeHuge(ctx context.Context, root cid.Cid) bool {
+	if root.Type() != cid.DagProtobuf {
+		return false
+	}
+	b, err := r.o.Node.Blockstore.Get(ctx, root)
+	if err != nil {
+		return false
+	}
+	node, err := merkledag.DecodeProtobufBlock(b)
+	if err != nil {
+		return false
+	}
+	size, err := node.Size()
+	return err == nil && size > hugeBytes
 }
 
 func newCAR(w io.Writer, root cid.Cid) (storage.WritableCar, error) {
@@ -153,7 +203,7 @@ func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedF
 		return err
 	}
 	name := root.String() + partialSuffix
-	err = to.Create(ctx, name, func(w io.Writer) error {
+	write := func(w io.Writer, copied func(int)) error {
 		out, err := newCAR(w, root)
 		if err != nil {
 			return err
@@ -164,10 +214,15 @@ func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedF
 				return nil, nil
 			}
 			links, _ := dags.DecodeLinks(b) // an undecodable block is saved without its links
-			r.copied(len(b.RawData()))
+			copied(len(b.RawData()))
 			return links, out.Put(ctx, c.KeyString(), b.RawData())
 		})
-	})
+	}
+	err = createFile(ctx, to, name, false, func() (int64, error) {
+		wanted := &counter{Writer: io.Discard}
+		err := write(wanted, func(int) {})
+		return wanted.bytes, err
+	}, func(w io.Writer) error { return write(w, r.copied) })
 	if err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
 	}

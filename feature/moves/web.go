@@ -23,7 +23,8 @@ func (r *run) newClient() *http.Client {
 // openFolder returns a directory or a bucket, with the request's access to it.
 func (r *run) openFolder(ctx context.Context, place string) (folder.Folder, error) {
 	return folder.Open(ctx, place, folder.Options{S3: wire.S3Access(r.request.S3), Client: r.web,
-		Data: filepath.Dir(r.o.Dir)})
+		Data:    filepath.Dir(r.o.Dir),
+		Waiting: func(error) { r.note("the bucket has asked to slow down, so the move takes longer") }})
 }
 
 // getCAR returns the CAR file at a URL. It retries until the body begins, and resumes a body that
