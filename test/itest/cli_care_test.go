@@ -36,7 +36,7 @@ func (u *commandLine) sparesOtherFiles() {
 	u.expect(1, "open nodir: no such file", "backup", "nodir/")
 	u.expect(0, "saved", "backup", "pins")
 	u.expect(0, "saved", "backup", "blank")
-	u.expect(0, "holds no content", "backup", "pins.zst")
+	u.expect(0, "saved NO content", "backup", "pins.zst")
 	u.expect(0, "saved", "backup", "pins.zst")
 	if got, err := os.ReadFile(file); err != nil || string(got) != content {
 		u.t.Errorf("the file has %q, %v", got, err)

@@ -25,16 +25,18 @@ func backupCommand(g *globals) *cobra.Command {
 	whole := wire.BackupRequest{Kind: wire.JobBackup}
 	cmd := &cobra.Command{
 		Use:   "backup [FILE|DIRECTORY|s3://BUCKET/PREFIX]",
-		Short: "Back up the cluster with its content, or save only its state",
+		Short: "Back up the cluster with its content; with an argument, save no content",
 		Long: "Without an argument, back up the state and all content to the destination of the " +
-			"setting backup.to. Only new blocks are written.\n\nWith an argument, save only the pins, " +
-			"keys, names and settings to a file, or to standard output with -. That file has no " +
-			"content. In a directory or bucket, its name has the time and this host's name. A name that " +
-			"ends with .zst is compressed. An existing file is replaced only if it is a backup.\n\n" +
+			"setting backup.to. Only new blocks are written.\n\nWith an argument, save NO content: " +
+			"only the pins, keys, names and settings go to a file, or to standard output with -. That " +
+			"file cannot bring back content that the peers have lost. In a directory or bucket, its " +
+			"name has the time and this host's name. A name that ends with .zst is compressed. An " +
+			"existing file is replaced only if it is a backup.\n\n" +
 			"Both have all changes that any peer has acknowledged so far. Their secrets are sealed " +
 			"with the cluster's secret.",
-		Example: "  underlay backup\n  underlay backup pins.backup\n" +
-			"  underlay backup --keep=168 /var/backups/underlay",
+		Example: "  underlay backup\n" +
+			"  underlay backup pins.backup                        # no content\n" +
+			"  underlay backup --keep=168 /var/backups/underlay   # no content",
 	}
 	cmd.Flags().IntVar(&keep, "keep", 0, "`number` of this host's files to keep in the directory "+
 		"(default: all); in a bucket, use lifecycle rules")
@@ -59,11 +61,7 @@ func backupCommand(g *globals) *cobra.Command {
 		if len(args) == 0 {
 			return s.showJob(ctx, whole)
 		}
-		err := s.backup(ctx, args[0], keep)
-		if err == nil {
-			s.note("note: this backup holds no content; for complete backups, set backup.to")
-		}
-		return err
+		return s.backup(ctx, args[0], keep)
 	})
 }
 
@@ -92,7 +90,9 @@ func (s *session) backup(ctx context.Context, to string, keep int) error {
 	save := s.saveBackup
 	switch info, err := os.Stat(to); {
 	case to == "-":
-		_, err := save(ctx, to)
+		if _, err = save(ctx, to); err == nil {
+			s.warnOfLimits(ctx)
+		}
 		return err
 	case strings.HasPrefix(to, "s3://"):
 		place = strings.TrimSuffix(to, "/") + "/" + name
@@ -102,10 +102,12 @@ func (s *session) backup(ctx context.Context, to string, keep int) error {
 		dir = to
 	}
 	pins, err := save(ctx, place)
-	if err == nil {
-		err = s.result(saved{place, pins}, "",
-			fmt.Sprintf("saved %s to %s", human.Plural(pins, "pin"), place))
+	if err != nil {
+		return err
 	}
+	err = s.result(saved{place, pins}, "",
+		fmt.Sprintf("saved %s to %s", human.Plural(pins, "pin"), place))
+	s.warnOfLimits(ctx)
 	if err != nil || dir == "" || keep == 0 {
 		return err
 	}
@@ -137,20 +139,29 @@ func (s *session) saveBackup(ctx context.Context, path string) (pins int, err er
 	} else {
 		err = s.download(state, path, check)
 	}
-	if err == nil {
-		s.warnOfSecret(ctx)
-	}
 	return pins, err
 }
 
-// warnOfSecret warns if the secret in the settings could not decrypt a new backup.
-func (s *session) warnOfSecret(ctx context.Context) {
+// warnOfLimits says that a new file has no content, even with --quiet.
+func (s *session) warnOfLimits(ctx context.Context) {
+	advice := `set backup.to on the peers, and run "underlay backup" without an argument`
+	if seen := s.warnOfSecret(ctx); seen.Backup != nil && seen.Backup.Destination {
+		advice = `run "underlay backup" without an argument; it writes to the cluster's backup.to`
+	}
+	s.warn("note: this saved NO content, only the pins, keys, names and settings. For a whole "+
+		"backup, %s", advice)
+}
+
+// warnOfSecret warns if the secret in the settings could not decrypt a new backup. It returns the
+// overview that it has read, which is empty after a failure.
+func (s *session) warnOfSecret(ctx context.Context) wire.Overview {
 	seen, _ := s.api.Overview(ctx) // the backup is valid even if this fails
 	for _, a := range seen.Alerts {
 		if a.Kind == wire.AlertSecret {
 			s.note("warning: %s %s", printable(a.Text), printable(a.Repair))
 		}
 	}
+	return seen
 }
 
 // checkReplaceable refuses a destination that exists, unless it is an empty file or an earlier
