@@ -3,7 +3,6 @@ package buckets
 import (
 	"bytes"
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 
@@ -117,8 +116,11 @@ func TestRestoreOfAnotherKind(t *testing.T) {
 		return values
 	}
 	restores := func(values []pinset.Value) bool {
-		return !slices.ContainsFunc(values,
-			func(v pinset.Value) bool { return s.checkSavedKind(ctx, v.Key, v.Data) != nil })
+		turned := make(map[string]Kind)
+		for _, v := range values {
+			check(t, s.findTurned(ctx, v.Key, v.Data, turned))
+		}
+		return refuseTurned(turned) == nil
 	}
 	for _, kind := range []Kind{Private, OnIPFS} {
 		before := saved()

@@ -6,8 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
@@ -68,6 +70,7 @@ func (s *Store) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 	if len(r.before) == 0 && r.only == "" {
 		return rules, nil
 	}
+	turned := make(map[string]Kind)
 	err = from.Values([]string{space.Bucket}, func(key string, data []byte) (err error) {
 		if key == s.buckets.Prefix+r.only {
 			if rules.Part, err = r.part(ctx, data); err != nil {
@@ -77,9 +80,9 @@ func (s *Store) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 		if !r.selects(key[strings.LastIndex(key, "/")+1:]) {
 			return nil
 		}
-		return s.checkSavedKind(ctx, key, data)
+		return s.findTurned(ctx, key, data, turned)
 	})
-	return rules, err
+	return rules, cmp.Or(err, refuseTurned(turned))
 }
 
 func (r *restoring) selects(name string) bool { return r.only == "" || r.only == name }
@@ -120,9 +123,10 @@ func (r *restoring) part(ctx context.Context, data []byte) (*restore.Part, error
 		Claims:   consensus.ForBucket + r.only + "~"}, nil
 }
 
-// checkSavedKind refuses a backup from before or during the last change of a bucket's kind. That
-// may make objects public again, and it names replaced blocks.
-func (s *Store) checkSavedKind(ctx context.Context, key string, data []byte) error {
+// findTurned adds a bucket's current kind to turned, if a saved value is from before or during the
+// last change of that kind.
+func (s *Store) findTurned(ctx context.Context, key string, data []byte,
+	turned map[string]Kind) error {
 	name, isNote := strings.CutPrefix(key, kindNotes)
 	name, isRecord := strings.CutPrefix(name, s.buckets.Prefix)
 	if !isNote && !isRecord {
@@ -146,9 +150,23 @@ func (s *Store) checkSavedKind(ctx context.Context, key string, data []byte) err
 	} else if saved, _ := s.buckets.Codec.Decode(data); saved.IsPrivate() == now.IsPrivate() {
 		return nil
 	}
-	return fault.Errorf(http.StatusConflict, "the backup is from before the bucket %s became %s, and "+
-		"would publish or lose its objects; restore a later one, or remove that bucket first", name,
-		cmp.Or(now.Kind, OnIPFS))
+	turned[name] = cmp.Or(now.Kind, OnIPFS)
+	return nil
+}
+
+// refuseTurned refuses a backup with such buckets. It may make objects public again, and it names
+// replaced blocks.
+func refuseTurned(turned map[string]Kind) error {
+	var changes []string
+	for _, name := range slices.Sorted(maps.Keys(turned)) {
+		changes = append(changes, fmt.Sprintf("the bucket %s became %s", name, turned[name]))
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	return fault.Errorf(http.StatusConflict, "the backup is from before %s, and would publish or "+
+		"lose objects; restore a later one, or remove each such bucket first",
+		strings.Join(changes, " and "))
 }
 
 func (r *restoring) decide(ctx context.Context, c *restore.Change) error {
