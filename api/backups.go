@@ -11,6 +11,11 @@ type Backups struct {
 	// Latest is the last snapshot that this cluster has made, and Complete the last complete one.
 	Latest   *Snapshot `json:"latest,omitempty"`
 	Complete *Snapshot `json:"complete,omitempty"`
+	Place    string    `json:"place,omitempty"` // of Latest; the setting may have changed since
+	// OwnDisk names the peer that has Latest on a disk of its own; empty: it is elsewhere.
+	OwnDisk string `json:"own_disk,omitempty"`
+	// OldSecret reports that Latest or Complete needs a secret from before a rotation.
+	OldSecret bool `json:"old_secret,omitempty"`
 	// Failure says why the last backup failed; empty: it did not.
 	Failure      string    `json:"failure,omitempty"`
 	FailingSince time.Time `json:"failing_since,omitzero"`
@@ -32,17 +37,37 @@ type Snapshot struct {
 	Written uint64 `json:"written"`
 	// Lacking counts the roots of which it lacks blocks.
 	Lacking int `json:"lacking"`
-	// Complete means that it has all that the cluster had. It may still lack blocks that no member
-	// had, such as those of a pin that nobody has found yet.
+	// Complete means that a restore brings all of it back at once, as far as the cluster knows. It
+	// lacks nothing, none of its files is damaged or archived, and it is neither stripped nor forged.
 	Complete bool `json:"complete"`
-	// Error says why the snapshot is unreadable. Only ID and Taken are set then.
+	// Error says why the snapshot is unreadable. Only ID, Taken and Archived are set then.
 	Error string `json:"error,omitempty"`
+
+	// Damaged counts its files that are missing or known to be damaged. Archived counts its files in
+	// an archive class of storage.
+	Damaged  int `json:"damaged,omitempty"`
+	Archived int `json:"archived,omitempty"`
+	// Authentication is one of the constants below; empty: unknown.
+	Authentication string `json:"authentication,omitempty"`
+	// SecretMark identifies the secret that opens it, without revealing that; empty: unknown.
+	SecretMark string `json:"secret_mark,omitempty"`
 }
+
+// The results of authenticating a snapshot with the cluster's secrets.
+const (
+	Authentic       = "authentic"
+	Unauthenticated = "none"         // as from release 0.4
+	OtherSecret     = "other_secret" // the cluster has never had its secret
+	Stripped        = "stripped"     // it has no authentication, but it should have one
+	Forged          = "forged"       // it has changed since it was authenticated
+)
 
 // Snapshots is the response of POST /backups/snapshots.
 type Snapshots struct {
 	Place string     `json:"place"`
 	All   []Snapshot `json:"snapshots"` // the oldest first
+	// OwnDisk names the peer that has the place on a disk of its own; empty: it is elsewhere.
+	OwnDisk string `json:"own_disk,omitempty"`
 }
 
 // Kinds of backup jobs.
@@ -67,6 +92,8 @@ type BackupRequest struct {
 	BackupPlace
 	// TakeOver lets a backup continue in a destination with snapshots of another cluster.
 	TakeOver bool `json:"take_over,omitempty"`
+	// Purge lets a backup write all packs with unused blocks again, so that those expire.
+	Purge bool `json:"purge,omitempty"`
 	// DryRun makes a prune or a restore report its changes without making them.
 	DryRun bool `json:"dry_run,omitempty"`
 
@@ -75,6 +102,8 @@ type BackupRequest struct {
 	Force    bool        `json:"force,omitempty"`
 	PinsOnly bool        `json:"pins_only,omitempty"`
 	Only     RestorePart `json:"only,omitzero"`
+	// Unverified allows a snapshot that is stripped, forged, or authenticated with another secret.
+	Unverified bool `json:"unverified,omitempty"`
 	// Wait keeps the response open until the holders have the content.
 	Wait bool `json:"wait,omitempty"`
 }
@@ -135,6 +164,12 @@ type BackupCheck struct {
 	Damaged   int       `json:"damaged"` // files that are damaged or missing
 	// Lost counts the pins, trees of files and snapshots that cannot be restored because of them.
 	Lost int `json:"lost"`
+
+	// Incomplete counts the snapshots that are not complete. The latest one may be among them.
+	Incomplete       int  `json:"incomplete,omitempty"`
+	LatestIncomplete bool `json:"latest_incomplete,omitempty"`
+	// Unauthenticated counts the snapshots of release 0.4, and those of another secret.
+	Unauthenticated int `json:"unauthenticated,omitempty"`
 }
 
 // BackupProblem is a damaged file of a destination, or content that a snapshot lacks, or both.

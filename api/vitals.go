@@ -79,7 +79,7 @@ type BackupVitals struct {
 	Every float64 `json:"every"`
 	// Complete is the moment that the last complete backup has saved; zero: there is none.
 	Complete time.Time `json:"complete,omitzero"`
-	// Incomplete reports that the latest snapshot lacks content that the cluster had.
+	// Incomplete reports that the latest snapshot is not complete, see [Snapshot].
 	Incomplete bool `json:"incomplete,omitempty"`
 	Failing    bool `json:"failing,omitempty"` // the last backup has failed
 	Running    bool `json:"running,omitempty"` // a backup is running
@@ -87,6 +87,9 @@ type BackupVitals struct {
 	Advanced time.Time `json:"advanced,omitzero"`
 	// Lost counts the pins, trees of files and snapshots that the last check could not read.
 	Lost int `json:"lost,omitempty"`
+	// OwnDisk and OldSecret are those of [Backups].
+	OwnDisk   string `json:"own_disk,omitempty"`
+	OldSecret bool   `json:"old_secret,omitempty"`
 	// Filling reports that the holders are fetching the content of a restore.
 	Filling bool `json:"filling,omitempty"`
 	// Unreadable reports that a member cannot read the source of that restore.

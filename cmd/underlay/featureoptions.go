@@ -106,7 +106,7 @@ func (d *daemon) movesOptions() (moves.Options, error) {
 }
 
 func (d *daemon) backupsOptions() (backups.Options, error) {
-	return backups.Options{Accounts: d.guard, Logger: d.log(logging.Peer),
+	return backups.Options{Accounts: d.guard, Buckets: d.s3.Buckets(), Logger: d.log(logging.Peer),
 		Settings: func() backups.Settings { return backupSettings(d.settings.now.Load().Backup) }}, nil
 }
 

@@ -648,6 +648,7 @@ paths:
                 properties:
                   place: { type: string }
                   snapshots: { type: array, items: { $ref: "#/components/schemas/Snapshot" } }
+                  own_disk: { type: string, description: The peer that has the place on a disk of its own. }
         "400": { $ref: "#/components/responses/Error" }
         "409": { $ref: "#/components/responses/Error" }
   /backups/jobs:
@@ -670,11 +671,13 @@ paths:
                 from: { type: string, description: "For a check or a restore, as in /backups/snapshots." }
                 s3: { type: object, additionalProperties: { type: string } }
                 take_over: { type: boolean, description: Lets a backup continue after snapshots of another cluster. }
+                purge: { type: boolean, description: "Lets a backup write all packs with unused blocks again, so that those expire." }
                 dry_run: { type: boolean, description: Makes a prune or a restore only report what it would do. }
                 snapshot: { type: string, description: "The start of an ID, for a restore. Absent: the latest." }
                 force: { type: boolean }
                 pins_only: { type: boolean }
                 only: { type: object, description: "One of name, bucket and pin.", additionalProperties: { type: string } }
+                unverified: { type: boolean, description: "Lets a restore use a snapshot that is stripped, forged, or of another secret." }
                 wait: { type: boolean, description: Makes a restore respond only when the holders have the content. }
       responses:
         "200":
@@ -1417,6 +1420,9 @@ components:
         every: { type: number, description: "Seconds between two backups; 0: only on request." }
         latest: { $ref: "#/components/schemas/Snapshot" }
         complete: { $ref: "#/components/schemas/Snapshot" }
+        place: { type: string, description: The destination of the latest snapshot. }
+        own_disk: { type: string, description: The peer that has the latest snapshot on a disk of its own. }
+        old_secret: { type: boolean, description: "`latest` or `complete` needs a secret from before a rotation." }
         failure: { type: string, description: Why the last backup failed. }
         failing_since: { type: string, format: date-time }
         check: { $ref: "#/components/schemas/BackupCheck" }
@@ -1433,8 +1439,12 @@ components:
         bytes: { type: integer, description: The size of the packs that it needs. }
         written: { type: integer, description: The bytes that it has added. }
         lacking: { type: integer, description: The number of roots with missing blocks. }
-        complete: { type: boolean, description: The snapshot has all content that the cluster had. }
+        complete: { type: boolean, description: "It lacks nothing, none of its files is damaged or archived, and it is neither stripped nor forged." }
         error: { type: string, description: Why it is unreadable. }
+        damaged: { type: integer, description: Its files that are missing or known to be damaged. }
+        archived: { type: integer, description: Its files in an archive class of storage. }
+        authentication: { type: string, enum: [authentic, none, other_secret, stripped, forged] }
+        secret_mark: { type: string, description: "Identifies the secret that opens it, without revealing that." }
     BackupJob:
       type: object
       required: [id, kind, state]
@@ -1471,6 +1481,9 @@ components:
         packs: { type: integer }
         damaged: { type: integer, description: Files that are damaged or missing. }
         lost: { type: integer, description: Roots and snapshots that cannot be restored. }
+        incomplete: { type: integer, description: Snapshots that are not complete. }
+        latest_incomplete: { type: boolean }
+        unauthenticated: { type: integer, description: Snapshots of release 0.4 or of another secret. }
     BackupProblem:
       type: object
       required: [reason]
@@ -1846,11 +1859,13 @@ components:
             destination: { type: boolean, description: A member has the setting `backup.to`. }
             every: { type: number, description: "Seconds between two backups; 0: no destination, or only on request." }
             complete: { type: string, format: date-time, description: The moment of the last complete backup. Absent without one. }
-            incomplete: { type: boolean, description: The latest snapshot lacks content that the cluster had. }
+            incomplete: { type: boolean, description: The latest snapshot is not complete. }
             failing: { type: boolean, description: The last backup has failed. }
             running: { type: boolean, description: A backup is running. }
             advanced: { type: string, format: date-time, description: "The last progress of the latest job, if that is a running or successful backup." }
             lost: { type: integer, description: "Pins, trees of files and snapshots that the last check could not read." }
+            own_disk: { type: string, description: The peer that has the backups on a disk of its own. }
+            old_secret: { type: boolean, description: The backups still need a secret from before a rotation. }
             filling: { type: boolean, description: The holders are fetching the content of a restore. }
             unreadable: { type: boolean, description: A member cannot read the source of that restore. }
         alerts:

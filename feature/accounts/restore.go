@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -81,6 +82,23 @@ func summarize(key string, data []byte) credentialSummary {
 		s.Account = (&credential{key: key}).String()
 	}
 	return s
+}
+
+// Administrator returns the kind and the name of the administrator in a saved value, or "" if the
+// value has none.
+func (*Guard) Administrator(key string, data []byte) string {
+	if !isCredential(key) {
+		return ""
+	}
+	c, err := decodeCredential(key, data)
+	if c.key = key; err != nil || !c.administers(time.Now()) {
+		return "" // an unreadable one grants nothing
+	}
+	kind, id := c.kindAndID()
+	if c.isToken() { // names need not be unique
+		return fmt.Sprintf("%s %q (%s)", kind, c.Name, id)
+	}
+	return fmt.Sprintf("%s %q", kind, c.Name)
 }
 
 // HasQuota reports whether the account with an ID has a quota. A removed account has none.

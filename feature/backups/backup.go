@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -18,7 +18,7 @@ import (
 	"github.com/underlay/underlay/feature/backups/vault"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/disk"
-	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 	"github.com/underlay/underlay/peer/pins"
@@ -29,27 +29,27 @@ var errUnasked = errors.New("not all members have answered")
 
 // backUp makes a snapshot, and prunes. On the schedule it also checks some packs.
 func (r *run) backUp(ctx context.Context, v *vault.Vault) error {
-	if !r.job.TakeOver {
-		if err := r.checkOwn(ctx, v); err != nil {
-			return err
-		}
+	made, err := r.saveSnapshot(ctx, v)
+	if errors.Is(err, folder.ErrFull) {
+		return fmt.Errorf("%w; make room there or keep fewer snapshots. The next backup resumes with "+
+			"the packs of this one, unless \"underlay backups prune\" removes them", err)
 	}
-	cluster := cmp.Or(r.before.Cluster, r.job.ID)
-	if err := r.save(ctx, func(now *both) { now.Cluster = cluster }); err != nil {
-		return err
-	}
-	r.before.Cluster = cluster // the check after the backup must recognize its snapshot
-	made, err := v.Save(ctx, vault.Backup{Cluster: cluster, Capture: r.capture,
-		Block: r.blockReader(), Rate: r.rate()}, r)
 	if err != nil {
 		return err
 	}
+	ownDisk := ""
+	if r.onOwnDisk(r.job.Place) {
+		ownDisk = r.job.PeerName
+		r.warn("%s is %s", r.job.Place, human.OwnDisk(ownDisk))
+	}
 	r.edit(func(j *job) { j.Snapshot = &made.Summary })
-	r.warnOfOwnDisk()
 	err = r.save(ctx, func(now *both) {
-		now.Latest, now.Writer, now.Place = &made.Summary, r.job.Peer, r.job.Place
-		if made.Complete {
+		now.Latest, now.Writer, now.Place, now.OwnDisk = &made.Summary, r.job.Peer, r.job.Place, ownDisk
+		if now.Secret = made.SecretMark; made.Complete {
 			now.Complete = &made.Summary
+		}
+		if r.job.TakeOver {
+			now.Continues = ""
 		}
 	})
 	if err != nil {
@@ -57,10 +57,10 @@ func (r *run) backUp(ctx context.Context, v *vault.Vault) error {
 	}
 	r.o.Logger.Info("made a backup", "snapshot", made.ID, "complete", made.Complete,
 		"written", made.Written)
-	err = r.prune(ctx, v)
-	if s := r.o.Settings(); r.job.Scheduled && s.CheckEvery > 0 {
-		share := vault.Check{Share: float64(s.Every) / float64(s.CheckEvery), After: r.before.Checked}
-		err = errors.Join(err, r.check(ctx, v, share))
+	err = r.prune(ctx, v, made.ID)
+	if s := r.o.Settings(); r.job.Scheduled && s.Every > 0 && s.CheckEvery > 0 {
+		err = errors.Join(err, r.check(ctx, v, vault.Check{Note: true, After: r.before.Checked,
+			Share: float64(s.Every) / float64(s.CheckEvery)}))
 	}
 	if err != nil {
 		return fmt.Errorf("snapshot %s is saved, but the work after it failed: %w", made.ID, err)
@@ -68,14 +68,35 @@ func (r *run) backUp(ctx context.Context, v *vault.Vault) error {
 	return nil
 }
 
-// warnOfOwnDisk warns of a directory that would be lost with this peer, as after a typing error.
-func (r *run) warnOfOwnDisk() {
-	if place := r.job.Place; !folder.IsBucket(place) && disk.Same(place, r.peer.Options().Dir) {
-		r.edit(func(j *job) {
-			j.Warning = fmt.Sprintf("%s is on the same disk as the data of %s, and would be lost with it",
-				place, j.PeerName)
-		})
+func (r *run) saveSnapshot(ctx context.Context, v *vault.Vault) (vault.Snapshot, error) {
+	keep, err := r.retention(ctx)
+	if err != nil {
+		return vault.Snapshot{}, err
 	}
+	cluster := cmp.Or(r.before.Cluster, r.job.ID)
+	made, err := v.Save(ctx, vault.Backup{Cluster: cluster, Capture: r.capture,
+		Block: r.blockReader(), Rate: r.rate(), Keep: keep, Purge: r.job.Purge,
+		Continues: func(all []vault.Snapshot) error {
+			if err := r.before.checkOwn(r.job.Place, all); err != nil && !r.job.TakeOver {
+				return err
+			}
+			return r.save(ctx, func(now *both) { now.Cluster = cluster })
+		},
+		Announce: func(ctx context.Context, rank string) error {
+			return r.save(ctx, func(now *both) { now.announce(r.job.Place, rank) })
+		}}, r)
+	if n := v.Archived(); n > 0 {
+		r.warn("%s has %s in an archive class of storage, so backups write their content again; "+
+			"remove the lifecycle rule that moves them there", r.job.Place, human.Plural(n, "pack"))
+	}
+	return made, err
+}
+
+// onOwnDisk reports whether a place would be lost with this peer's machine, as a directory below a
+// mount point that is not mounted would.
+func (b *Backups) onOwnDisk(place string) bool {
+	return !folder.IsBucket(place) &&
+		(disk.Same(place, b.peer.Options().Dir) || disk.Same(place, "/"))
 }
 
 func (r *run) rate() uint64 {
@@ -85,33 +106,30 @@ func (r *run) rate() uint64 {
 	return r.o.Settings().RequestedRate
 }
 
-// errForeign reports a destination that this cluster must not change.
-var errForeign = httperr.With(http.StatusConflict, errors.New("its latest snapshot is from "+
-	"another cluster; restore it with \"underlay restore\", choose another backup.to, or continue "+
-	"there with \"underlay backup --take-over\", which lets the earlier snapshots expire"))
-
-// checkOwn refuses a destination in which another cluster has written last. A new cluster would
-// otherwise bury the snapshots that it is meant to be restored from.
+// checkOwn refuses a destination whose snapshots the cluster must not continue.
 func (r *run) checkOwn(ctx context.Context, v *vault.Vault) error {
 	all, err := v.Snapshots(ctx)
-	if err != nil || len(all) == 0 {
+	if err != nil {
 		return err
 	}
-	for _, s := range slices.Backward(all) {
-		switch {
-		case s.ID == r.before.Continues, r.before.Latest != nil && s.ID == r.before.Latest.ID,
-			s.Error == "" && s.Cluster == r.before.Cluster:
-			return nil
-		case s.Error == "":
-			return errForeign
-		}
-	}
-	return errForeign
+	return r.before.checkOwn(r.job.Place, all)
+}
+
+// concealed lists the buckets that have become private.
+func (b *Backups) concealed(ctx context.Context) (vault.Concealed, error) {
+	all := make(vault.Concealed)
+	return all, b.o.Buckets.EachConcealed(ctx, func(id string, since time.Time, done bool) {
+		all.Add(id, vault.Concealment{Since: since, Done: done})
+	})
 }
 
 func (r *run) capture(ctx context.Context, f func(vault.Moment) error) error {
 	return r.peer.AtOneMoment(ctx, func(ctx context.Context) error {
-		return f(vault.Moment{
+		concealed, err := r.concealed(ctx)
+		if err != nil {
+			return err
+		}
+		return f(vault.Moment{Concealed: concealed,
 			State: func(w io.Writer) error {
 				write, err := r.peer.Backup(ctx)
 				if err != nil {
@@ -157,36 +175,57 @@ func (b *Backups) blockReader() func(context.Context, cid.Cid) ([]byte, error) {
 	}
 }
 
+// pruneOwn prunes on request. Packs without any snapshot may be a destination that is being copied,
+// so they stay unless this cluster may have written them.
 func (r *run) pruneOwn(ctx context.Context, v *vault.Vault) error {
 	if err := r.checkOwn(ctx, v); err != nil {
 		return err
 	}
-	return r.prune(ctx, v)
-}
-
-func (r *run) prune(ctx context.Context, v *vault.Vault) error {
-	now, err := r.read(ctx)
-	if err != nil {
+	if ids, err := v.IDs(ctx); err != nil || len(ids) == 0 && r.before.Cluster == "" {
+		r.edit(func(j *job) { j.Pruned = new(vault.Pruned) })
 		return err
 	}
-	keep := r.o.Settings().Keep
+	return r.prune(ctx, v, "")
+}
+
+// retention follows the settings, and also keeps each snapshot that a restore still reads.
+func (b *Backups) retention(ctx context.Context) (vault.Retention, error) {
+	now, err := b.read(ctx)
+	keep := b.o.Settings().Keep
 	for _, inUse := range now.sources {
 		keep.Also = append(keep.Also, inUse.Snapshot)
 	}
+	return keep, err
+}
+
+func (r *run) prune(ctx context.Context, v *vault.Vault, expected string) error {
+	keep, err := r.retention(ctx)
+	if err != nil {
+		return err
+	}
+	keep.Expected = expected
 	pruned, err := v.Prune(ctx, keep, r.job.DryRun, r)
 	r.edit(func(j *job) { j.Pruned = &pruned })
 	return err
 }
 
-// check reads the destination. In the cluster's own it notes the damage, there and in the ledger.
-func (r *run) check(ctx context.Context, v *vault.Vault, how vault.Check) error {
-	if from := r.job.Where.From; from == "" || samePlace(from, r.o.Settings().To) {
-		err := r.checkOwn(ctx, v)
-		if err != nil && !errors.Is(err, errForeign) {
-			return err
-		}
-		how.Note = err == nil
+// checkAll reads a whole destination. It notes the damage only in the cluster's own.
+func (r *run) checkAll(ctx context.Context, v *vault.Vault) error {
+	if !r.isSetting(r.job.Where) {
+		return r.check(ctx, v, vault.Check{})
 	}
+	err := r.checkOwn(ctx, v)
+	if err != nil && !errors.Is(err, errForeign) {
+		return err
+	}
+	how := vault.Check{Note: err == nil}
+	if l := r.before; how.Note && l.Latest != nil && samePlace(l.Place, r.job.Place) {
+		how.Expected = l.Latest.ID
+	}
+	return r.check(ctx, v, how)
+}
+
+func (r *run) check(ctx context.Context, v *vault.Vault, how vault.Check) error {
 	how.Rate = r.rate()
 	result, last, err := v.Check(ctx, how, r)
 	if err != nil {
@@ -196,7 +235,12 @@ func (r *run) check(ctx context.Context, v *vault.Vault, how vault.Check) error 
 	if !how.Note {
 		return nil
 	}
-	return r.save(ctx, func(now *both) { now.Check, now.Checked = &result, last })
+	return r.save(ctx, func(now *both) {
+		now.Check, now.Checked = &result, last
+		now.Unnoted = slices.DeleteFunc(now.Unnoted, // a restore may have added others meanwhile
+			func(name string) bool { return slices.Contains(r.before.Unnoted, name) })
+		now.addUnnoted(v.Unnoted())
+	})
 }
 
 // explain names the place in an error, and the remedy if it is known.

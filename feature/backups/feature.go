@@ -2,14 +2,13 @@
 // schedule and on request, and restores them. Package vault has the format and the work on it.
 //
 // Promise: the cluster runs one job at a time. The job is a replicated record, so it resumes after
-// a restart, or on another member. A cluster writes only to a destination whose latest snapshot it
-// has made or restored. After a restore the members read from the destination until the holders
-// have the content.
+// a restart, or on another member. A cluster writes snapshots only after one that its own state
+// knows. After a restore the members read from the destination until the holders have the content.
 //
 // Not promised: that a directory is safe. It may be on the same disk as the peer's data.
 //
-// Start reading at record.go. start.go starts jobs, run.go runs them, and reserve.go serves the
-// blocks of a restore.
+// Start reading at record.go. start.go starts jobs, run.go runs them, chain.go knows the
+// cluster's own snapshots, and reserve.go serves the blocks of a restore.
 package backups
 
 import (
@@ -33,13 +32,28 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/pins/backup"
 )
 
 // Options configure the backups. All are required.
 type Options struct {
-	Accounts peer.Accounts
+	Accounts Accounts
+	Buckets  Buckets
 	Settings func() Settings // the current ones
 	Logger   *slog.Logger
+}
+
+// Accounts is the part of the feature for accounts that backups need.
+type Accounts interface {
+	peer.Accounts
+	// Administrator names the administrator in a saved value, or returns "".
+	Administrator(key string, data []byte) string
+}
+
+// Buckets is the part of the feature for S3 that backups need, see package buckets.
+type Buckets interface {
+	EachConcealed(ctx context.Context, f func(id string, since time.Time, done bool)) error
+	EachSaved(f func(id, name string)) backup.Visitor
 }
 
 // Settings are this peer's settings for backups.

@@ -31,7 +31,8 @@ type need struct {
 	Error    string          `json:"error,omitempty"`
 	Problems []vault.Problem `json:"problems,omitempty"` // the first of Count
 	Count    int             `json:"count,omitempty"`
-	Lost     int             `json:"lost,omitempty"` // see source
+	Lost     int             `json:"lost,omitempty"`    // see source
+	Unnoted  []string        `json:"unnoted,omitempty"` // see ledger
 }
 
 // endSources waits until no member needs a source any more, and removes it.
@@ -68,6 +69,11 @@ func (b *Backups) review(ctx context.Context, before source) error {
 	if !ends && waiting == before.Waiting && failure == before.Error && worst.Lost == before.Lost {
 		return nil
 	}
+	if worst.Count > 0 {
+		if err := b.recordDamage(ctx, answers); err != nil {
+			return err
+		}
+	}
 	return b.change(ctx, func(r *both) error {
 		if j := r.jobByID(before.ID); j != nil && worst.Count > j.ProblemCount {
 			j.Problems, j.ProblemCount = worst.Problems, worst.Count
@@ -82,6 +88,20 @@ func (b *Backups) review(ctx context.Context, before source) error {
 		}
 		return nil
 	})
+}
+
+// recordDamage lets the ledger know of the damage that the members have met.
+func (b *Backups) recordDamage(ctx context.Context, answers []link.Answer[need]) error {
+	err := b.change(ctx, func(r *both) error {
+		for _, a := range answers {
+			r.addUnnoted(a.Value.Unnoted)
+		}
+		return nil
+	})
+	if err == nil {
+		_, _ = b.snapshots(ctx, location{}) // if that fails, the next job judges them
+	}
+	return err
 }
 
 // summarize names the members that need a source, and returns the answer with the most problems.
@@ -124,7 +144,7 @@ func (b *Backups) needHere(ctx context.Context, id *string) (n need, err error) 
 	}
 	err = s.use(ctx, func(ctx context.Context, seen supplyView) (err error) {
 		n.Problems, n.Count = seen.problems[:min(shownProblems, len(seen.problems))], len(seen.problems)
-		n.Lost = seen.lost
+		n.Lost, n.Unnoted = seen.lost, seen.reader.Unnoted()
 		if n.Why, err = b.lacks(ctx, seen, s.Partial); seen.reader.Harms() != seen.harms {
 			n.Why = "has found damage"
 		}

@@ -28,6 +28,7 @@ type job struct {
 	Attempt int `json:"attempt"`
 	// Began is set when a restore has passed its checks. It keeps its Snapshot from then on.
 	Began bool `json:"began,omitempty"`
+	Older bool `json:"older,omitempty"` // that Snapshot was not the latest
 
 	State   string    `json:"state"`
 	Started time.Time `json:"started"`
@@ -64,6 +65,9 @@ type request struct {
 	Force    bool     `json:"force,omitempty"`
 	PinsOnly bool     `json:"pins_only,omitempty"`
 	Only     part     `json:"only,omitzero"`
+
+	Unverified bool `json:"unverified,omitempty"`
+	Purge      bool `json:"purge,omitempty"`
 }
 
 // part is the stored form of api.RestorePart.
@@ -87,7 +91,7 @@ func newJob(ctx context.Context, r wire.BackupRequest) *job {
 		Starter: consensus.OwnerOf(ctx).Name,
 		request: request{Kind: r.Kind, Where: locationOf(ctx, r.BackupPlace), TakeOver: r.TakeOver,
 			DryRun: r.DryRun, Wanted: r.Snapshot, Force: r.Force, PinsOnly: r.PinsOnly,
-			Only: part(r.Only)}}
+			Only: part(r.Only), Unverified: r.Unverified, Purge: r.Purge}}
 	if a := consensus.ActionOf(ctx); a != nil {
 		j.Source = a.Source
 	}
@@ -95,6 +99,13 @@ func newJob(ctx context.Context, r wire.BackupRequest) *job {
 }
 
 func (j *job) ended() bool { return j.State != wire.JobRunning }
+
+// warn adds a line to the warning, unless an earlier attempt has.
+func (j *job) warn(line string) {
+	if !strings.Contains(j.Warning, line) {
+		j.Warning = strings.TrimPrefix(j.Warning+"\n"+line, "\n")
+	}
+}
 
 // finish ends the job, and forgets its key.
 func (j *job) finish(state string, now time.Time) {
@@ -107,7 +118,7 @@ func (j *job) shown() wire.BackupJob {
 	shown := wire.BackupJob{ID: j.ID, Kind: j.Kind, Scheduled: j.Scheduled, Place: j.Place,
 		Peer: j.Peer, PeerName: j.PeerName, State: j.State, Started: j.Started, Updated: j.Updated,
 		Step: j.Step, Read: j.Read, Written: j.Written, Error: j.Error, Status: j.Status,
-		Snapshot: (*wire.Snapshot)(j.Snapshot), Pruned: (*wire.Pruned)(j.Pruned),
+		Snapshot: shownSnapshot(j.Snapshot), Pruned: (*wire.Pruned)(j.Pruned),
 		Check: (*wire.BackupCheck)(j.Check), ProblemCount: j.ProblemCount, Warning: j.Warning}
 	if r := j.Restored; r != nil {
 		shown.Restored = &wire.Restored{Values: r.Values, Pins: r.Pins, Removed: r.Removed,

@@ -7,8 +7,10 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/peer/link"
 )
 
 // The IDs of the two records.
@@ -22,11 +24,20 @@ type ledger struct {
 	// Cluster marks the snapshots of this cluster. It may also continue after the snapshot Continues.
 	Cluster   string `json:"cluster,omitempty"`
 	Continues string `json:"continues,omitempty"`
+	// Heads has the rank of the last snapshot that it was about to publish, for each destination.
+	// Proven is the first such rank. A member of release 0.4 drops both.
+	Heads  map[string]string `json:"heads,omitempty"`
+	Proven string            `json:"proven,omitempty"`
 
 	Latest   *vault.Summary `json:"latest,omitempty"`
 	Complete *vault.Summary `json:"complete,omitempty"`
-	Writer   string         `json:"writer,omitempty"` // the ID of the member that made Latest
-	Place    string         `json:"place,omitempty"`  // of Latest
+	Writer   string         `json:"writer,omitempty"`   // the ID of the member that made Latest
+	Place    string         `json:"place,omitempty"`    // of Latest
+	OwnDisk  string         `json:"own_disk,omitempty"` // see api.Backups
+	Unnoted  []string       `json:"unnoted,omitempty"`  // see vault.Vault.Unnoted
+
+	// Secret marks the cluster's secret at its last backup or restore; empty: release 0.4 ran that.
+	Secret string `json:"secret,omitempty"`
 
 	Failure      string    `json:"failure,omitempty"`
 	FailingSince time.Time `json:"failing_since,omitzero"`
@@ -148,8 +159,12 @@ func (b *Backups) Status(ctx context.Context) (wire.Backups, error) {
 	r, err := b.read(ctx)
 	settings := b.o.Settings()
 	status := wire.Backups{To: settings.To, Every: settings.Every.Seconds(),
-		Latest: (*wire.Snapshot)(r.Latest), Complete: (*wire.Snapshot)(r.Complete), Failure: r.Failure,
-		FailingSince: r.FailingSince, Check: (*wire.BackupCheck)(r.Check)}
+		Latest: shownSnapshot(r.Latest), Place: r.Place, OwnDisk: r.OwnDisk, Failure: r.Failure,
+		FailingSince: r.FailingSince, Check: (*wire.BackupCheck)(r.Check),
+		OldSecret: b.hasRotated(ctx, r.ledger)}
+	if s := shownSnapshot(r.Complete); s != nil && s.Complete {
+		status.Complete, status.OldSecret = s, status.OldSecret || b.isOld(ctx, s.SecretMark)
+	}
 	if r.Job != nil {
 		status.Job = new(r.Job.shown())
 	}
@@ -157,6 +172,30 @@ func (b *Backups) Status(ctx context.Context) (wire.Backups, error) {
 		status.Filling = append(status.Filling, s.shown())
 	}
 	return status, err
+}
+
+// shownSnapshot judges a stored summary again, because a member of release 0.4 is less strict.
+func shownSnapshot(s *vault.Summary) *wire.Snapshot {
+	if s == nil {
+		return nil
+	}
+	return new(wire.Snapshot(s.Judged()))
+}
+
+// hasRotated reports whether the secret has changed since the last backup.
+func (b *Backups) hasRotated(ctx context.Context, l ledger) bool {
+	return l.Latest != nil && b.isOld(ctx, l.Secret)
+}
+
+// isOld reports whether a mark belongs to an earlier secret. Release 0.4 leaves no mark. An empty
+// one stands for the first secret, once no member of 0.4 can make another backup.
+func (b *Backups) isOld(ctx context.Context, mark string) bool {
+	secrets := b.peer.Secrets()
+	if mark != "" {
+		return mark != secrets.Mark()
+	}
+	return link.Mark(secrets.First()) != secrets.Mark() &&
+		capability.Finished(ctx, b.state, capability.Finishing)
 }
 
 func (s source) shown() wire.Filling {

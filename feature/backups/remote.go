@@ -22,6 +22,7 @@ const maxPiece = 512 << 10
 const (
 	pieceFound byte = iota
 	pieceMissing
+	pieceArchived
 )
 
 var errReadOnly = errors.New("the folder of another member is read-only")
@@ -39,15 +40,17 @@ type fileRequest struct {
 	Name   string   `json:"name"`
 	Offset int64    `json:"offset,omitempty"`
 	Length int      `json:"length,omitempty"`
+	// Archives allows answers about archived files, which release 0.4 would misread.
+	Archives bool `json:"archives,omitempty"`
 }
 
-// fileListing has the sizes of files by their names.
+// fileListing has the sizes of files by their names. That of an archived file is negative.
 type fileListing map[string]int64
 
 // askAny asks one member after the other, until one answers.
 func askAny[A any](ctx context.Context, r remote, q *link.Question[*fileRequest, A],
 	in fileRequest) (out A, err error) {
-	in.Where = r.where
+	in.Where, in.Archives = r.where, true
 	for _, id := range r.through {
 		if out, err = q.Ask(ctx, id, &in); err == nil {
 			break
@@ -61,7 +64,7 @@ func (r remote) List(ctx context.Context, dir string) (map[string]folder.File, e
 	sizes, err := askAny(ctx, r, r.b.listings, fileRequest{Name: dir})
 	files := make(map[string]folder.File, len(sizes))
 	for name, size := range sizes {
-		files[name] = folder.File{Size: size}
+		files[name] = folder.File{Size: max(size, -size), Archived: size < 0}
 	}
 	return files, err
 }
@@ -75,6 +78,8 @@ func (r remote) ReadAt(ctx context.Context, name string, p []byte, offset int64)
 		switch {
 		case err != nil:
 			return n, err
+		case len(piece) > 0 && piece[0] == pieceArchived:
+			return n, folder.ErrArchived
 		case len(piece) == 0 || piece[0] != pieceFound:
 			return n, fs.ErrNotExist
 		}
@@ -119,7 +124,7 @@ func (q *fileRequest) check() error {
 }
 
 func (b *Backups) listHere(ctx context.Context, q *fileRequest) (fileListing, error) {
-	f, _, err := b.open(ctx, q.Where)
+	f, _, err := b.open(ctx, q.Where, nil)
 	if err := errors.Join(err, q.check()); err != nil {
 		return nil, err
 	}
@@ -129,13 +134,15 @@ func (b *Backups) listHere(ctx context.Context, q *fileRequest) (fileListing, er
 	}
 	sizes := make(fileListing, len(files))
 	for name, f := range files {
-		sizes[name] = f.Size
+		if sizes[name] = f.Size; f.Archived && q.Archives {
+			sizes[name] = -f.Size
+		}
 	}
 	return sizes, err
 }
 
 func (b *Backups) readHere(ctx context.Context, q *fileRequest) ([]byte, error) {
-	f, _, err := b.open(ctx, q.Where)
+	f, _, err := b.open(ctx, q.Where, nil)
 	if err := errors.Join(err, q.check()); err != nil {
 		return nil, err
 	}
@@ -144,6 +151,8 @@ func (b *Backups) readHere(ctx context.Context, q *fileRequest) ([]byte, error) 
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return []byte{pieceMissing}, nil
+	case errors.Is(err, folder.ErrArchived) && q.Archives:
+		return []byte{pieceArchived}, nil
 	case err != nil && err != io.EOF:
 		return nil, err
 	}

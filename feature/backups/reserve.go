@@ -15,6 +15,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -68,7 +69,7 @@ func (r *reserve) current() ([]*supply, error) {
 			one = newSupply(r.ctx, r.b, s)
 			r.gate.Go(one.serve)
 		}
-		if s.Committed {
+		if one.move(s.Where); s.Committed {
 			one.commit()
 		}
 		next = append(next, one)
@@ -142,7 +143,7 @@ func (r *reserve) await(ctx context.Context, id string, report func(vault.Proble
 	for _, p := range seen.problems {
 		report(p)
 	}
-	if seen.reader != nil {
+	if seen.reader != nil || errors.Is(seen.failure, folder.ErrArchived) {
 		return nil // the holders repeat a failed read, and the source shows its error
 	}
 	return seen.failure

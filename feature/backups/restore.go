@@ -4,13 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/pins/backup"
+	"github.com/underlay/underlay/proxy/fault"
 )
 
 // resumeWithin bounds the pause in an interrupted restore. Later the cluster may be in use again,
@@ -39,19 +42,17 @@ func (j *job) abandoned(now time.Time) bool { return now.Sub(j.Updated) > resume
 
 func (r *run) restoreOnce(ctx context.Context, v *vault.Vault, j *job) error {
 	r.Step("reading the state")
-	snapshot, err := v.Snapshot(ctx, j.snapshotPrefix())
+	all, chosen, err := choose(ctx, v, j)
 	if err != nil {
 		return explain(j.Place, err)
 	}
-	ids, err := v.IDs(ctx)
-	if err != nil {
-		return explain(j.Place, err)
-	}
-	r.edit(func(j *job) { j.Snapshot = &snapshot.Summary })
+	snapshot := all[chosen]
+	r.edit(func(j *job) { j.Snapshot, j.Older = &snapshot.Summary, chosen < len(all)-1 })
 	how := r.restoreRequest(r.job.request)
 	how.Resumed = j.Began
 	how.Checked = func(context.Context) error { return r.begin(ctx, snapshot) }
-	done, err := r.restoreState(j.asStarter(ctx), v, snapshot, how)
+	done, err := r.restoreState(j.asStarter(ctx), v, all[chosen:], how,
+		func(line string) { r.warn("%s", line) })
 	if err != nil {
 		return err
 	}
@@ -61,24 +62,45 @@ func (r *run) restoreOnce(ctx context.Context, v *vault.Vault, j *job) error {
 		if s := now.sourceByID(j.ID); s != nil {
 			s.Committed = true
 		}
-		if !r.partial() && len(ids) > 0 && snapshot.Cluster != now.Cluster {
-			r.inherit(now, snapshot, ids[len(ids)-1])
+		if !r.partial() && now.checkOwn(j.Place, all) != nil {
+			r.inherit(now, all)
 		}
 	})
 }
 
+// choose returns the snapshots, and the position of the one to restore. It refuses one that may
+// have been changed, unless the request allows that.
+func choose(ctx context.Context, v *vault.Vault, j *job) (all []vault.Snapshot, i int, err error) {
+	if all, err = v.Candidates(ctx); err != nil {
+		return nil, 0, err
+	}
+	if i, err = vault.Choose(all, j.snapshotPrefix()); err != nil {
+		return nil, 0, err
+	}
+	switch s := all[i]; {
+	case j.Unverified:
+	case s.Suspect():
+		return nil, 0, fault.Errorf(http.StatusConflict, "snapshot %s: %s; choose another with "+
+			"--snapshot, or trust it with --unverified", s.ID, human.Authentication(s.Authentication))
+	case s.Authentication == wire.OtherSecret && !j.PinsOnly && j.Only.Pin == "":
+		return nil, 0, fault.Errorf(http.StatusConflict, "snapshot %s: %s; start the cluster with "+
+			"that secret, choose another with --snapshot, or use --pins-only", s.ID,
+			human.Authentication(s.Authentication))
+	}
+	return all, i, v.Assess(ctx, all[i:i+1])
+}
+
 // inherit lets the cluster continue the snapshots of another one, after its latest. The schedule
 // waits for one period. If this is a trial and the other cluster runs, that one writes first.
-func (r *run) inherit(now *both, snapshot vault.Snapshot, latest string) {
-	s := r.o.Settings()
-	now.Continues, now.NotBefore = latest, time.Time{}
-	if !samePlace(r.job.Place, s.To) {
-		return
-	}
-	now.NotBefore = r.peer.Now().Add(s.Every)
-	now.Failure, now.Latest, now.Place = "", &snapshot.Summary, s.To
-	if snapshot.Complete {
-		now.Complete = now.Latest
+func (r *run) inherit(now *both, all []vault.Snapshot) {
+	s, latest := r.o.Settings(), all[len(all)-1]
+	now.Continues, now.NotBefore = latest.ID, time.Time{}
+	if samePlace(r.job.Place, s.To) {
+		now.NotBefore = r.peer.Now().Add(s.Every)
+		now.Failure, now.Latest, now.Complete, now.Place = "", &latest.Summary, nil, s.To
+		if now.OwnDisk, now.Secret = "", r.peer.Secrets().Mark(); r.onOwnDisk(s.To) {
+			now.OwnDisk = r.job.PeerName
+		}
 	}
 }
 
@@ -94,6 +116,7 @@ func (j *job) asStarter(ctx context.Context) context.Context {
 func (r *run) begin(ctx context.Context, snapshot vault.Snapshot) error {
 	r.edit(func(j *job) { j.Began, j.Step = true, "restoring the state" })
 	return r.save(ctx, func(now *both) {
+		now.renewKey(now.Job.Place, now.Job.Where)
 		if j := now.Job; now.sourceByID(j.ID) == nil {
 			now.sources = append(now.sources, source{ID: j.ID, Where: j.Where, Place: j.Place,
 				Snapshot: snapshot.ID, Since: j.Started, Peer: j.Peer, Partial: r.partial(),
@@ -107,10 +130,12 @@ func (b *Backups) restoreRequest(r request) peer.RestoreRequest {
 		DryRun: r.DryRun, Accounts: b.o.Accounts}
 }
 
-// restoreState downloads the state of a snapshot, checks it, and restores it.
-func (b *Backups) restoreState(ctx context.Context, v *vault.Vault, snapshot vault.Snapshot,
-	how peer.RestoreRequest) (wire.Restored, error) {
-	state, err := v.State(ctx, snapshot)
+// restoreState downloads the state of the first of some snapshots, checks it, and restores it. The
+// others are the later ones. It calls warn before the first change.
+func (b *Backups) restoreState(ctx context.Context, v *vault.Vault, from []vault.Snapshot,
+	how peer.RestoreRequest, warn func(string)) (wire.Restored, error) {
+	snapshot := from[0]
+	state, err := v.State(ctx, snapshot, !how.DryRun)
 	if err != nil {
 		return wire.Restored{}, fmt.Errorf("snapshot %s is unusable: %w; \"underlay backups\" lists "+
 			"others for --snapshot", snapshot.ID, err)
@@ -120,22 +145,35 @@ func (b *Backups) restoreState(ctx context.Context, v *vault.Vault, snapshot vau
 	if how.Summary, err = backup.Read(state.Open(), backup.Visitor{}); err != nil {
 		return wire.Restored{}, fmt.Errorf("read the state of snapshot %s: %w", snapshot.ID, err)
 	}
+	if err := b.warnOf(ctx, from, how, warn); err != nil {
+		return wire.Restored{}, err
+	}
 	return b.peer.Restore(ctx, how)
 }
 
 // plan is the dry run of a restore. It changes nothing, so it is no job of the cluster.
 func (b *Backups) plan(ctx context.Context, j *job) (wire.BackupJob, error) {
+	now, err := b.read(ctx)
+	if err != nil {
+		return wire.BackupJob{}, err
+	}
+	if earlier := now.resumedBy(j); earlier != nil { // nothing is left to change
+		planned := earlier.shown()
+		planned.State, planned.Error, planned.Warning = wire.JobDone, "", ""
+		planned.Restored = &wire.Restored{Plan: new(wire.RestorePlan)}
+		return planned, nil
+	}
 	f, seen, err := b.reach(ctx, lookout{j.Where, j.Wanted})
 	if err != nil {
 		return wire.BackupJob{}, err
 	}
-	v := b.vaultOf(f, "")
-	snapshot, err := v.Snapshot(ctx, seen.Latest)
+	v := b.vaultOf(f, seen.Place, "", now.ledger)
+	all, chosen, err := choose(ctx, v, j)
 	if err != nil {
 		return wire.BackupJob{}, explain(seen.Place, err)
 	}
-	done, err := b.restoreState(ctx, v, snapshot, b.restoreRequest(j.request))
-	j.State, j.Place, j.Snapshot = wire.JobDone, seen.Place, &snapshot.Summary
+	done, err := b.restoreState(ctx, v, all[chosen:], b.restoreRequest(j.request), j.warn)
+	j.State, j.Place, j.Snapshot = wire.JobDone, seen.Place, &all[chosen].Summary
 	j.Peer, j.PeerName = b.peer.ID().String(), b.peer.Options().Name
 	j.Started, j.Updated = b.peer.Now().UTC(), b.peer.Now().UTC()
 	planned := j.shown()

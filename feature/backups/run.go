@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
@@ -19,6 +20,8 @@ import (
 
 const (
 	saveEvery = time.Second
+	// slowedFor is how long the progress mentions a pause that the destination has asked for.
+	slowedFor = time.Minute
 	// shownProblems is the number of problems in the record of a job.
 	shownProblems = 20
 	// problemsFile has all problems of the last job on this peer.
@@ -32,7 +35,8 @@ type run struct {
 	*Backups
 	before ledger // when the attempt began
 
-	saving sync.Mutex // held during a save
+	saving sync.Mutex                // held during a save
+	slowed atomic.Pointer[time.Time] // when the destination has last asked for a pause
 
 	mu       sync.Mutex // guards the progress in job, and problems
 	job      job
@@ -106,11 +110,11 @@ func (r *run) do(ctx context.Context) error {
 }
 
 func (r *run) work(ctx context.Context) error {
-	f, place, err := r.open(ctx, r.job.Where)
+	f, place, err := r.open(ctx, r.job.Where, func(error) { r.slowed.Store(new(time.Now())) })
 	if err != nil {
 		return err
 	}
-	v := r.vaultOf(f, "jobs")
+	v := r.vaultOf(f, place, "jobs", r.before)
 	defer func() {
 		if err := v.Close(); err != nil {
 			r.o.Logger.Warn("cannot close the catalog of backups", "error", err)
@@ -118,17 +122,46 @@ func (r *run) work(ctx context.Context) error {
 	}()
 	switch r.job.Kind {
 	case wire.JobBackup:
-		err = r.backUp(ctx, v)
+		err = explain(place, r.backUp(ctx, v))
 	case wire.JobPrune:
-		err = r.pruneOwn(ctx, v)
+		err = explain(place, r.pruneOwn(ctx, v))
 	case wire.JobCheck:
-		err = r.check(ctx, v, vault.Check{})
+		err = explain(place, r.checkAll(ctx, v))
 	case wire.JobRestore:
-		return r.restore(ctx, v)
+		err = r.restore(ctx, v)
 	default:
 		return fmt.Errorf("this release knows no job of the kind %q", r.job.Kind)
 	}
-	return explain(place, err)
+	if err != nil && r.slowedLately() { // a review would wait as long again
+		return err
+	}
+	if failure := r.review(ctx, v); failure != nil && err == nil && ctx.Err() == nil {
+		r.o.Logger.Warn("cannot judge the snapshots", "place", place, "error", failure)
+	}
+	return err
+}
+
+// review ends a job in the cluster's destination. It brings the ledger's verdicts up to date.
+func (r *run) review(ctx context.Context, v *vault.Vault) error {
+	flawless := r.job.Kind == wire.JobBackup && r.job.Snapshot != nil && r.job.Snapshot.Complete &&
+		(r.job.Check == nil || r.job.Check.Incomplete == 0)
+	if flawless || !r.isSetting(r.job.Where) {
+		return nil
+	}
+	all, err := v.Assessed(ctx)
+	if err != nil {
+		return err
+	}
+	return r.save(ctx, func(now *both) {
+		now.learn(r.job.Place, all)
+		now.addUnnoted(v.Unnoted())
+	})
+}
+
+// slowedLately reports whether the destination has just asked to slow down.
+func (r *run) slowedLately() bool {
+	at := r.slowed.Load()
+	return at != nil && time.Since(*at) < slowedFor
 }
 
 // save commits the progress, and another change unless that is nil. The error is errStopped if the
@@ -143,6 +176,9 @@ func (r *run) save(ctx context.Context, edit func(*both)) error {
 			return errStopped
 		}
 		now.Job.advance(r.job, r.peer.Now())
+		if r.slowedLately() {
+			now.Job.Step += "; " + errSlow.Error()
+		}
 		if edit != nil {
 			edit(now)
 		}
@@ -155,6 +191,11 @@ func (r *run) edit(f func(*job)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f(&r.job)
+}
+
+// warn adds a line to the job's warning.
+func (r *run) warn(format string, args ...any) {
+	r.edit(func(j *job) { j.warn(fmt.Sprintf(format, args...)) })
 }
 
 // Confirm implements vault.Work.

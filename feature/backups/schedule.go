@@ -64,7 +64,7 @@ func (s *scheduler) step(ctx context.Context) error {
 		s.revision, s.changed = r.Revision, time.Now()
 	}
 	l := r.Value
-	if !s.due(l) {
+	if !s.due(ctx, l) {
 		s.dueSince = time.Time{}
 	} else if s.dueSince.IsZero() {
 		s.dueSince = time.Now()
@@ -75,23 +75,26 @@ func (s *scheduler) step(ctx context.Context) error {
 		s.changed = time.Now()
 		return s.reassign(ctx, l)
 	case !s.dueSince.IsZero() && (first || time.Since(s.dueSince) > yieldFor):
-		return s.startDue(ctx, l)
+		return s.startDue(ctx, l, time.Since(s.dueSince) < slowLimit)
 	}
 	return nil
 }
 
-func (b *Backups) due(l ledger) bool {
+// due reports whether a backup should start. A rotation of the secret asks for one, even without a
+// schedule.
+func (b *Backups) due(ctx context.Context, l ledger) bool {
 	settings, now := b.o.Settings(), b.peer.Now()
-	if settings.To == "" || settings.Every == 0 || l.running() ||
+	if settings.To == "" || l.running() ||
 		now.Before(l.NotBefore) && l.NotBefore.Sub(now) <= max(settings.Every, lastRetry) {
 		return false
 	}
-	return l.Latest == nil || now.Sub(l.Latest.Taken).Abs() >= settings.Every
+	return b.hasRotated(ctx, l) ||
+		settings.Every > 0 && (l.Latest == nil || now.Sub(l.Latest.Taken).Abs() >= settings.Every)
 }
 
 // startDue starts a scheduled backup. A new cluster makes none before it has content, because it
-// may be about to be restored.
-func (b *Backups) startDue(ctx context.Context, l ledger) error {
+// may be about to be restored. While it is patient, a slow destination is no failure.
+func (b *Backups) startDue(ctx context.Context, l ledger, patient bool) error {
 	if l.Latest == nil {
 		err := b.peer.Pinset().EachKept(ctx, func(pins.Kept) error { return errFound })
 		if !errors.Is(err, errFound) {
@@ -99,7 +102,7 @@ func (b *Backups) startDue(ctx context.Context, l ledger) error {
 		}
 	}
 	stillDue := func(l ledger) error {
-		if !b.due(l) {
+		if !b.due(ctx, l) {
 			return errOvertaken
 		}
 		return nil
@@ -107,7 +110,8 @@ func (b *Backups) startDue(ctx context.Context, l ledger) error {
 	j := newJob(ctx, wire.BackupRequest{Kind: wire.JobBackup})
 	j.Scheduled = true
 	failure := b.start(ctx, l, j, stillDue)
-	if failure == nil || errors.Is(failure, errBusy) || errors.Is(failure, errOvertaken) {
+	if failure == nil || errors.Is(failure, errBusy) || errors.Is(failure, errOvertaken) ||
+		patient && errors.Is(failure, errSlow) {
 		return failure
 	}
 	return errors.Join(failure, b.change(ctx, func(r *both) error {
@@ -131,7 +135,8 @@ func (l *ledger) fail(why string, now time.Time) {
 func (b *Backups) reassign(ctx context.Context, l ledger) error {
 	next := *l.Job
 	failure := b.assign(ctx, l, &next)
-	if failure != nil && next.Began && !next.abandoned(b.peer.Now()) {
+	if failure != nil && next.Began && !next.abandoned(b.peer.Now()) ||
+		errors.Is(failure, errSlow) && b.peer.Now().Sub(next.Updated) < slowLimit {
 		return failure
 	}
 	return b.change(ctx, func(r *both) error {

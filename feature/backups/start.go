@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -26,14 +28,14 @@ func checkRequest(r wire.BackupRequest) error {
 	used := wire.BackupRequest{Kind: r.Kind}
 	switch r.Kind {
 	case wire.JobBackup:
-		used.TakeOver = r.TakeOver
+		used.TakeOver, used.Purge = r.TakeOver, r.Purge
 	case wire.JobPrune:
 		used.DryRun = r.DryRun
 	case wire.JobCheck:
 		used.BackupPlace = r.BackupPlace
 	case wire.JobRestore:
 		used = r
-		used.TakeOver = false
+		used.TakeOver, used.Purge = false, false
 	default:
 		return fault.Errorf(http.StatusBadRequest,
 			"kind must be backup, check, prune or restore, is %q", r.Kind)
@@ -84,6 +86,9 @@ func (j *job) snapshotPrefix() string {
 // may, unless it is nil, can refuse.
 func (b *Backups) start(ctx context.Context, l ledger, j *job, may func(ledger) error) error {
 	if err := b.assign(ctx, l, j); err != nil {
+		if errors.Is(err, errVanished) {
+			b.learn(ctx, l, l.Place, nil)
+		}
 		return err
 	}
 	j.Started = b.peer.Now().UTC()
@@ -109,16 +114,29 @@ func (b *Backups) start(ctx context.Context, l ledger, j *job, may func(ledger) 
 func (j *job) displaces(other *job) bool { return j.Kind == wire.JobRestore && other.Scheduled }
 
 // startWhenFree starts a job after the running one, whose progress it emits meanwhile. If that is
-// the same restore or check, it returns its ID instead.
+// the same restore or check, or j resumes a restore, it returns that ID instead.
 func (b *Backups) startWhenFree(ctx context.Context, j *job,
 	emit func(wire.BackupJob) error) (id string, err error) {
-	for {
-		r, err := b.read(ctx)
-		switch {
-		case err != nil:
-			return "", err
+	waitFor := func(what string) error {
+		waiting := j.shown()
+		waiting.Step = "waiting " + what
+		return emit(waiting)
+	}
+	for began := time.Now(); err == nil; {
+		var r both
+		if r, err = b.read(ctx); err != nil {
+			break
+		}
+		switch earlier := r.resumedBy(j); {
+		case earlier != nil:
+			return earlier.ID, b.resume(ctx, earlier, j.Where)
 		case !r.running() || j.displaces(r.Job):
-			if err = b.start(ctx, r.ledger, j, nil); !errors.Is(err, errBusy) {
+			switch err = b.start(ctx, r.ledger, j, nil); {
+			case errors.Is(err, errBusy):
+				err = nil
+			case errors.Is(err, errSlow) && time.Since(began) < slowLimit && syncs.Sleep(ctx, tick):
+				err = waitFor("because " + errSlow.Error())
+			default:
 				return j.ID, err
 			}
 		case r.Job.request == j.request && j.Kind != wire.JobBackup:
@@ -128,15 +146,11 @@ func (b *Backups) startWhenFree(ctx context.Context, j *job,
 				if !now.running() || now.Job.ID != r.Job.ID {
 					return true, nil
 				}
-				waiting := j.shown()
-				waiting.Step = fmt.Sprintf("waiting for a %s: %s", now.Job.Kind, now.Job.Step)
-				return false, emit(waiting)
+				return false, waitFor(fmt.Sprintf("for a %s: %s", now.Job.Kind, now.Job.Step))
 			})
-			if err != nil {
-				return "", err
-			}
 		}
 	}
+	return "", err
 }
 
 // keepAlive is the longest time between two calls of a watcher, so that its response stays open.
@@ -191,7 +205,7 @@ func (b *Backups) stop(ctx context.Context) error {
 		switch {
 		case r.running():
 			r.Job.finish(wire.JobStopped, b.peer.Now())
-			r.NotBefore = b.peer.Now().Add(b.o.Settings().Every)
+			r.NotBefore = b.peer.Now().Add(cmp.Or(b.o.Settings().Every, lastRetry))
 			r.sources = slices.DeleteFunc(r.sources, func(s source) bool { return s.ID == r.Job.ID })
 		case len(r.sources) > 0:
 			r.sources = nil

@@ -12,7 +12,9 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -20,8 +22,8 @@ import (
 const (
 	// reopenAfter is the pause before a supply tries again.
 	reopenAfter = 2 * time.Second
-	// recheckEvery is the time between two looks for missing packs.
-	recheckEvery = 5 * time.Second
+	// recheckEvery is the time between two looks for packs that are missing or unreadable.
+	recheckEvery = 3 * time.Second
 	// keptProblems bounds the problems that a supply remembers.
 	keptProblems = 100_000
 )
@@ -36,23 +38,27 @@ type supply struct {
 	committed chan struct{}
 	commit    func()        // closes committed
 	tried     chan struct{} // closed after the first attempt to open it
+	moved     chan struct{} // receives a value after at has changed
 	reads     syncs.Gate    // the users of the reader
 
 	mu   sync.Mutex
 	seen supplyView
+	at   location // with the latest key, unlike Where
 }
 
 // supplyView is the state of a supply.
 type supplyView struct {
 	reader   *vault.Reader // nil: it is not open
-	failure  error         // of opening, or of the last read
-	lost     int           // roots
-	harms    int64         // of the reader, when it counted them
+	failure  error         // of opening, or of reading stuck
+	stuck    cid.Cid
+	lost     int   // roots
+	harms    int64 // of the reader, when it counted them
 	problems []vault.Problem
 }
 
 func newSupply(ctx context.Context, b *Backups, from source) *supply {
-	s := &supply{source: from, b: b, committed: make(chan struct{}), tried: make(chan struct{})}
+	s := &supply{source: from, at: from.Where, b: b,
+		committed: make(chan struct{}), tried: make(chan struct{}), moved: make(chan struct{}, 1)}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	s.commit = sync.OnceFunc(func() { close(s.committed) })
 	return s
@@ -64,10 +70,32 @@ func (s *supply) view() supplyView {
 	return s.seen
 }
 
-func (s *supply) fail(err error) {
+func (s *supply) fail(err error, stuck cid.Cid) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.seen.failure = err
+	s.seen.failure, s.seen.stuck = err, stuck
+}
+
+// move sets the location for the next connection.
+func (s *supply) move(at location) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.at != at {
+		s.at = at
+		if s.seen.stuck.Defined() { // that was about the old key
+			s.seen.failure = nil
+		}
+		syncs.Notify(s.moved)
+	}
+}
+
+// connect returns a folder with the snapshot. It uses the latest key, and the members that answer.
+func (s *supply) connect() (folder.Folder, error) {
+	s.mu.Lock()
+	at := s.at
+	s.mu.Unlock()
+	f, _, err := s.b.reach(s.ctx, lookout{at, s.Snapshot})
+	return f, err
 }
 
 // serve keeps the supply open until it is cancelled.
@@ -85,7 +113,7 @@ func (s *supply) serve() {
 		if s.ctx.Err() != nil {
 			return
 		}
-		s.fail(explain(s.Place, err))
+		s.fail(explain(s.Place, err), cid.Undef)
 		failures.Note(err)
 		tried()
 		syncs.Sleep(s.ctx, reopenAfter)
@@ -94,17 +122,18 @@ func (s *supply) serve() {
 
 // open reads the lists, calls ready, and returns when the supply is cancelled.
 func (s *supply) open(ready func()) (err error) {
-	f, _, err := s.b.reach(s.ctx, lookout{s.Where, s.Snapshot})
+	first, err := s.connect()
 	if err != nil {
 		return err
 	}
-	v := s.b.vaultOf(f, sourcePrefix+s.ID)
+	now, err := s.b.read(consensus.WithStale(s.ctx))
+	if err != nil {
+		return err
+	}
+	f := newRenewable(first)
+	v := s.b.vaultOf(f, s.Place, sourcePrefix+s.ID, now.ledger)
 	defer func() { err = errors.Join(err, v.Close()) }()
-	snapshot, err := v.Snapshot(s.ctx, s.Snapshot)
-	if err != nil {
-		return err
-	}
-	reader, err := v.Read(s.ctx, snapshot)
+	reader, err := v.Read(s.ctx, s.Snapshot)
 	if err != nil {
 		return err
 	}
@@ -115,30 +144,57 @@ func (s *supply) open(ready func()) (err error) {
 	defer s.reads.Close()
 	ready()
 	for s.ctx.Err() == nil {
-		// Pins that have failed before need not wait for their next attempt. That comes in any case.
-		_ = s.b.peer.API().RecoverAllLocal(s.ctx, func(api.PinInfo) error { return nil })
-		s.awaitChange(reader)
+		s.retryPins()
+		s.awaitChange(reader, f)
 		for syncs.Sleep(s.ctx, reopenAfter) && s.admit(reader) != nil { // the pause gathers more
-			s.fail(errors.New("cannot find the content of a damaged pack"))
+			s.fail(errors.New("cannot find the content of a damaged pack"), cid.Undef)
 		}
 	}
 	return nil
 }
 
+// retryPins spares failed pins the wait for their next attempt. That comes in any case.
+func (s *supply) retryPins() {
+	_ = s.b.peer.API().RecoverAllLocal(s.ctx, func(api.PinInfo) error { return nil })
+}
+
 // awaitChange returns when damage is found, a missing pack is back, or the supply is cancelled.
-func (s *supply) awaitChange(reader *vault.Reader) {
+func (s *supply) awaitChange(reader *vault.Reader, f *renewable) {
 	for {
 		select {
 		case <-reader.Harm:
 			return
 		case <-s.ctx.Done():
 			return
+		case <-s.moved:
+			s.reconnect(reader, f, s.view().stuck)
 		case <-time.After(recheckEvery):
-			if s.view().lost > 0 && reader.Recheck(s.ctx) {
+			seen := s.view()
+			if seen.stuck.Defined() || seen.lost > 0 {
+				s.reconnect(reader, f, seen.stuck)
+			}
+			if seen.lost > 0 && reader.Recheck(s.ctx) {
 				return
 			}
 		}
 	}
+}
+
+// reconnect renews the folder, and repeats a read that has failed. There may be a new key by now,
+// or the pack may be thawed.
+func (s *supply) reconnect(reader *vault.Reader, f *renewable, stuck cid.Cid) {
+	if next, err := s.connect(); err == nil { // otherwise the read reports the failure
+		f.use(next)
+	}
+	if !stuck.Defined() {
+		return
+	}
+	if _, err := reader.Get(s.ctx, stuck); err != nil {
+		s.fail(fmt.Errorf("%s: %w", s.Place, err), stuck)
+		return
+	}
+	s.fail(nil, cid.Undef)
+	s.retryPins()
 }
 
 // admit makes the reader serve the restored content, and records its problems.
@@ -162,6 +218,9 @@ func (s *supply) admit(reader *vault.Reader) error {
 	if err == nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
+		if s.seen.stuck.Defined() {
+			next.failure, next.stuck = s.seen.failure, s.seen.stuck
+		}
 		s.seen = next
 	}
 	return err
@@ -209,11 +268,8 @@ func (s *supply) get(ctx context.Context, c cid.Cid) (data []byte, err error) {
 	}
 	err = s.use(ctx, func(ctx context.Context, seen supplyView) (err error) {
 		data, err = seen.reader.Get(ctx, c)
-		switch {
-		case err != nil && ctx.Err() == nil:
-			s.fail(fmt.Errorf("%s: %w", s.Place, err))
-		case data != nil && seen.failure != nil:
-			s.fail(nil)
+		if err != nil && ctx.Err() == nil {
+			s.fail(fmt.Errorf("%s: %w", s.Place, err), c)
 		}
 		return err
 	})

@@ -16,7 +16,8 @@ func (b *Backups) Vitals(ctx context.Context) *wire.BackupVitals {
 	if err != nil {
 		return nil
 	}
-	v := &wire.BackupVitals{Destination: s.To != "", Failing: s.Failure != ""}
+	v := &wire.BackupVitals{Destination: s.To != "", Failing: s.Failure != "",
+		OwnDisk: s.OwnDisk, OldSecret: s.OldSecret}
 	if v.Destination {
 		v.Every = s.Every
 	}

@@ -5,10 +5,21 @@ import wire "github.com/underlay/underlay/api"
 // Backup says how old the last complete backup is, or why there is none. It returns "" if the
 // overview does not know.
 func Backup(o wire.Overview) string {
-	b := o.Backup
-	if b == nil {
+	if o.Backup == nil {
 		return ""
 	}
+	text := lastBackup(o)
+	if o.Backup.OwnDisk != "" {
+		text += " The backups are " + OwnDisk(o.Backup.OwnDisk)
+	}
+	if o.Backup.OldSecret {
+		text += " Keep the old secret until there is a complete backup with the new one."
+	}
+	return text
+}
+
+func lastBackup(o wire.Overview) string {
+	b := o.Backup
 	text := "The last complete backup is from " + Ago(b.Complete, o.At)
 	if b.Complete.IsZero() {
 		text = "There is no complete backup"
@@ -23,7 +34,7 @@ func Backup(o wire.Overview) string {
 	case b.Failing:
 		return text + ". Backups are failing."
 	case b.Incomplete:
-		return text + ". The latest one lacks content."
+		return text + ". The latest one is incomplete."
 	case b.Every == 0:
 		return text + ". There is no schedule; \"underlay backup\" makes one."
 	case b.Complete.IsZero():

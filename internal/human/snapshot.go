@@ -1,20 +1,51 @@
 package human
 
 import (
-	"fmt"
+	"strings"
 
 	wire "github.com/underlay/underlay/api"
 )
 
-// Snapshot returns the state of a snapshot, such as "complete".
+// Snapshot says whether a snapshot is complete, or why it is not.
 func Snapshot(s wire.Snapshot) string {
-	switch {
-	case s.Error != "":
-		return "damaged"
-	case !s.Complete:
-		return "incomplete"
-	case s.Lacking > 0:
-		return fmt.Sprintf("complete, except %s that no peer had", Plural(s.Lacking, "root"))
+	if s.Complete {
+		return "complete" + map[string]string{wire.Unauthenticated: ", not authenticated",
+			wire.OtherSecret: ", needs another secret"}[s.Authentication]
 	}
-	return "complete"
+	var why []string
+	add := func(applies bool, text string) {
+		if applies {
+			why = append(why, text)
+		}
+	}
+	add(s.Error != "" && s.Archived == 0, "damaged or missing")
+	add(s.Lacking > 0, "lacks "+Plural(s.Lacking, "root"))
+	add(s.Damaged > 0, Plural(s.Damaged, "file")+" damaged or missing")
+	add(s.Archived > 0, Plural(s.Archived, "file")+" archived")
+	add(s.Authentication == wire.Stripped, "authentication stripped")
+	add(s.Authentication == wire.Forged, "changed since it was authenticated")
+	if len(why) == 0 {
+		return "incomplete"
+	}
+	return "incomplete: " + strings.Join(why, ", ")
+}
+
+// Authentication says why a snapshot is not known to be authentic, or returns "".
+func Authentication(result string) string {
+	return map[string]string{
+		wire.Unauthenticated: "it is not authenticated, like all snapshots of release 0.4",
+		wire.OtherSecret:     "it was made with another cluster secret",
+		wire.Stripped: "its authentication is missing; somebody has stripped it, unless a peer of " +
+			"release 0.4 made it during an upgrade",
+		wire.Forged: "it fails its authentication, so it has been changed",
+	}[result]
+}
+
+// OwnDisk says that backups are on a disk of a peer, or returns "" without a peer.
+func OwnDisk(peer string) string {
+	if peer == "" {
+		return ""
+	}
+	return "on the same disk as the data or the system of " + peer + ", and would be lost with " +
+		"that machine; is the destination mounted?"
 }

@@ -18,10 +18,11 @@ const version = 1
 
 // The purposes of keys that are derived from a secret.
 const (
-	Values   = "underlay sealed values 1" // the first data key of a cluster
-	DataKeys = "underlay data keys 1"     // seals the data keys themselves
-	Exports  = "underlay exports 1"       // seals data that other clusters with the secret can open
-	Mark     = "underlay secret mark 1"   // identifies the secret, and is public
+	Values   = "underlay sealed values 1"  // the first data key of a cluster
+	DataKeys = "underlay data keys 1"      // seals the data keys themselves
+	Exports  = "underlay exports 1"        // seals data that other clusters with the secret can open
+	Mark     = "underlay secret mark 1"    // identifies the secret, and is public
+	Codes    = "underlay snapshot codes 1" // authenticates the snapshots of backups
 )
 
 // ErrSealed reports data that cannot be opened. It is damaged, or was sealed for another place or

@@ -46,7 +46,7 @@ func (o draft) backupAlerts() (found []wire.Alert) {
 		found = append(found, wire.Alert{Kind: wire.AlertBackup, Text: text, Repair: repair})
 	}
 	if b.Unreadable {
-		add("The backup of a restore is damaged, or a member cannot read it.",
+		add("The backup of a restore is damaged or archived, or a member cannot read it.",
 			"\"underlay backups PLACE\" has the reason. Make the backup readable again, or give up "+
 				"its remaining content with \"underlay backups stop\".")
 	}
@@ -61,18 +61,21 @@ func (o draft) backupAlerts() (found []wire.Alert) {
 	case b.Failing:
 		add("Backups are failing. "+last, "Run \"underlay backup\", which tries again and names the "+
 			"cause.")
-	case !overdue(*b, o.At):
-	case b.Incomplete:
-		add("The latest backup lacks content. "+last, "Start the peers that are down, and run "+
-			"\"underlay backup\", which names the missing content.")
-	default:
+	case b.Incomplete && (b.Every == 0 || overdue(*b, o.At)): // else the next one may mend it
+		add("The latest backup is incomplete. "+last, "\"underlay backups\" says why. Start the "+
+			"peers that are down, and run \"underlay backup\", which names any missing content.")
+	case overdue(*b, o.At):
 		add("Backups are overdue. "+last, "Start the peers that have backup.to. \"underlay backups\" "+
 			"shows the running job; if it is stuck, run \"underlay backups stop\" and \"underlay backup\".")
+	}
+	if b.OldSecret {
+		add("The backups still need the old secret.", "Keep it until \"underlay backup\" has made a "+
+			"complete backup with the new one.")
 	}
 	if b.Lost > 0 {
 		add("The last check found damage in the backups: "+human.Plural(b.Lost, "item")+" cannot be "+
 			"restored.", "Run \"underlay backup\", which saves the damaged content again. \"underlay "+
-			"backups check\" names the damage.")
+			"backups check\" names the damage, or ends this alert.")
 	}
 	return found
 }

@@ -20,6 +20,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/storetest"
 )
 
 // destination is a place for backups: a directory, or a bucket of MinIO behind a proxy.
@@ -81,6 +82,14 @@ func newLockedBucket(t *testing.T) *destination {
 	return d
 }
 
+// newStore returns a bucket of the stand-in for a provider.
+func newStore(t *testing.T, p storetest.Provider) (*destination, *storetest.Store) {
+	store := storetest.Start(t, p)
+	d := &destination{t: t, to: "s3://" + storetest.Bucket, s3: wire.S3Access{Endpoint: store.URL,
+		Region: p.Region, Key: storetest.Key, Secret: storetest.Secret}}
+	return d, store
+}
+
 func (d *destination) open(access wire.S3Access) {
 	var err error
 	if d.direct, err = folder.Open(d.t.Context(), d.to, folder.Options{S3: access}); err != nil {
@@ -95,7 +104,7 @@ func (d *destination) settings() map[string]any {
 	section := map[string]any{"to": d.to, "every": "0s"}
 	if d.isBucket() {
 		maps.Copy(section, map[string]any{"s3_endpoint": d.s3.Endpoint, "s3_key": d.s3.Key,
-			"s3_secret": d.s3.Secret})
+			"s3_secret": d.s3.Secret, "s3_region": d.s3.Region})
 	}
 	return section
 }

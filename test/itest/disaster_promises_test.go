@@ -29,6 +29,8 @@ func TestBackupPromises(t *testing.T) {
 		"one thing":          {1, restoresOneThing},
 		"earlier snapshot":   {1, restoresEarlierSnapshot},
 		"unmounted":          {1, waitsForTheDisk},
+		"warnings":           {1, warnsBeforeRestoring},
+		"copied disks":       {1, sparesTheOriginal},
 		"stop":               {1, stopsBackup},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -84,7 +86,7 @@ func backsUpOnSchedule(s *site, p *Peer, d *destination) {
 	}
 }
 
-// A pin that nobody has leaves the snapshot complete. A holder that is down does not.
+// A pin that nobody has makes the snapshot incomplete, and so does a holder that is down.
 func savesTheRest(s *site, p *Peer, d *destination) {
 	s.add(p, testkit.RandomBytes(600_000), "")
 	s.backUp(p)
@@ -95,14 +97,12 @@ func savesTheRest(s *site, p *Peer, d *destination) {
 	nowhere := missingCIDOf("nowhere")
 	s.must(p.Do(http.MethodPost, "/pins/"+nowhere+"?name=wanted"))
 	u := s.user(p)
-	// A member that answers late leaves it open whether it has the block.
+	u.fails("backup", nowhere, "wanted", "incomplete: lacks 1 root", "the rest is saved")
+	u.fails("backups check", "incomplete: lacks 1 root")
+	u.says("backups", "incomplete: lacks 1 root")
 	Eventually(s.t, time.Minute, func() error {
-		if j := s.job(p, wire.BackupRequest{Kind: wire.JobBackup}); !j.Snapshot.Complete {
-			return fmt.Errorf("the snapshot is %+v", j.Snapshot)
-		}
-		return nil
+		return contains(u.run("", "status").stdout, "! The latest backup is incomplete")
 	})
-	u.fails("backup", nowhere, "wanted", "the rest is saved")
 	s.must(p.Do(http.MethodDelete, "/pins/"+nowhere))
 	complete := s.backUp(p).Snapshot.ID
 

@@ -48,7 +48,8 @@ func TestStoredBefore(t *testing.T) {
 		unpack(t, archive, dir)
 		dir = filepath.Join(dir, "backup")
 		c := Start(t, "--dir", dir, "--peers", "1") // with the archive's secret
-		c.shell().must("restore", filepath.Join(dir, "backups")+"/")
+		c.shell().says("restore "+filepath.Join(dir, "backups")+"/", "is not authenticated",
+			"Its administrators are: token ")
 		c.useStoredToken()
 		c.expectAnswers(t)
 	})

@@ -42,6 +42,8 @@ func backupCommand(g *globals) *cobra.Command {
 		"(default: all); in a bucket, use lifecycle rules")
 	cmd.Flags().BoolVar(&whole.TakeOver, "take-over", false,
 		"continue in a destination whose snapshots are from another cluster")
+	cmd.Flags().BoolVar(&whole.Purge, "purge", false, "write all packs with removed content again, "+
+		"so that it leaves the destination with the earlier snapshots")
 	cmd.Args = cobra.MatchAll(cobra.MaximumNArgs(1), func(_ *cobra.Command, args []string) error {
 		switch {
 		case keep < 0:
@@ -52,8 +54,9 @@ func backupCommand(g *globals) *cobra.Command {
 			return nil
 		case args[0] == "":
 			return usagef("the backup has no destination; in the packaged service, set BACKUP_TO")
-		case whole.TakeOver:
-			return usagef("--take-over applies to the destination of backup.to; leave the argument out")
+		case whole.TakeOver || whole.Purge:
+			return usagef("--take-over and --purge apply to the destination of backup.to; leave the " +
+				"argument out")
 		}
 		return nil
 	})

@@ -16,10 +16,16 @@ import (
 )
 
 // runJob runs a job of the backups with a line of progress, and prints its problems. It returns an
-// error unless the job is done.
-func (s *session) runJob(ctx context.Context, r wire.BackupRequest) (wire.BackupJob, error) {
-	told := make(map[string]bool)
+// error unless the job is done. told has the warnings that need no repeating.
+func (s *session) runJob(ctx context.Context, r wire.BackupRequest,
+	told map[string]bool) (wire.BackupJob, error) {
 	j, err := s.api.RunBackupJob(ctx, r, func(j wire.BackupJob) {
+		for line := range strings.SplitSeq(j.Warning, "\n") {
+			if line != "" && !told[line] {
+				told[line] = true
+				s.warn("warning: %s", printable(line))
+			}
+		}
 		// Without a terminal there is no line of progress, and a wait needs a reason.
 		if f := j.Filling; f != nil && !f.Settled() && (!s.bar.on || f.Error != "") {
 			if text := fillingText(*f); !told[text] && f.Waiting != "" {
@@ -36,8 +42,6 @@ func (s *session) runJob(ctx context.Context, r wire.BackupRequest) (wire.Backup
 			"stops it", j.Kind)
 	case err != nil && ctx.Err() != nil && !r.DryRun:
 		s.note("the %s has probably not begun; \"underlay backups\" shows it if it runs", r.Kind)
-	case j.Warning != "":
-		s.note("warning: %s", printable(j.Warning))
 	}
 	if err != nil {
 		return j, err
@@ -106,7 +110,7 @@ func fillingText(f wire.Filling) string {
 
 // showJob runs a backup, a check or a prune, and prints its result.
 func (s *session) showJob(ctx context.Context, r wire.BackupRequest) error {
-	j, err := s.runJob(ctx, r)
+	j, err := s.runJob(ctx, r, make(map[string]bool))
 	if err != nil {
 		return err
 	}
@@ -117,10 +121,12 @@ func (s *session) showJob(ctx context.Context, r wire.BackupRequest) error {
 		s.warnOfSecret(ctx)
 		lines = append(lines, fmt.Sprintf("saved snapshot %s to %s: %s, %s written, %s", made.ID,
 			printable(j.Place), human.Plural(made.Roots, "root"), human.Size(made.Written),
-			snapshotState(*made)))
+			human.Snapshot(*made)))
 		if j.ProblemCount > 0 {
 			err = fmt.Errorf("the snapshot lacks %s; the rest is saved",
 				human.Plural(j.ProblemCount, "item"))
+		} else if !made.Complete {
+			err = errors.New("the snapshot is " + human.Snapshot(*made))
 		}
 	}
 	if p := j.Pruned; p != nil && (p.Bytes > 0 || r.Kind == wire.JobPrune) {
@@ -133,26 +139,53 @@ func (s *session) showJob(ctx context.Context, r wire.BackupRequest) error {
 	}
 	if c := j.Check; c != nil {
 		lines = append(lines, checkText(*c, j.Read))
-		if c.Lost > 0 {
-			err = errors.New("the backups are damaged; \"underlay backup\" writes again what the " +
-				"cluster has")
-		}
+		err = s.judgeCheck(*c)
 	}
 	return cmp.Or(s.result(j, short, strings.Join(lines, "\n")), err)
+}
+
+// judgeCheck warns of the snapshots that a check cannot vouch for, and returns its failure.
+func (s *session) judgeCheck(c wire.BackupCheck) error {
+	if c.Unauthenticated > 0 {
+		s.warn("warning: %s not authenticated, so a change would not show; release 0.4 or another "+
+			"secret made them, or the authentication was stripped", snapshotsAre(c.Unauthenticated))
+	}
+	switch {
+	case c.Lost > 0:
+		return errors.New("the backups are damaged; \"underlay backup\" writes again what the " +
+			"cluster has")
+	case c.LatestIncomplete:
+		return errors.New("the latest snapshot is incomplete; \"underlay backup\" makes another, " +
+			"and names what it lacks")
+	}
+	return nil
+}
+
+func snapshotsAre(n int) string {
+	if n == 1 {
+		return "1 snapshot is"
+	}
+	return human.Plural(n, "snapshot") + " are"
 }
 
 func checkText(c wire.BackupCheck, bytes uint64) string {
 	text := fmt.Sprintf("read %s and %s, %s: ", human.Plural(c.Snapshots, "snapshot"),
 		human.Plural(c.Packs, "pack"), human.Size(bytes))
+	incomplete := ""
+	if c.Incomplete > 0 {
+		incomplete = "; " + snapshotsAre(c.Incomplete) + " incomplete"
+	}
 	switch {
+	case c.Damaged == 0 && c.Incomplete > 0:
+		return text + snapshotsAre(c.Incomplete) + " incomplete; \"underlay backups\" says why"
 	case c.Damaged == 0:
 		return text + "no damage"
 	case c.Lost == 0:
-		return text + human.Plural(c.Damaged, "damaged file") +
-			", but all content can be restored. Damaged files expire with their snapshots."
+		return text + human.Plural(c.Damaged, "damaged file") + incomplete +
+			". Other files replace the damaged ones, which expire with their snapshots."
 	}
 	return text + human.Plural(c.Damaged, "damaged file") + ", " +
-		human.Plural(c.Lost, "item") + " lost"
+		human.Plural(c.Lost, "item") + " lost" + incomplete
 }
 
 // isDestination reports whether the argument of restore names a destination, and not a file. A
@@ -170,10 +203,14 @@ func isDestination(args []string) bool {
 func (s *session) restoreSnapshot(ctx context.Context, how restoreFlags,
 	r wire.BackupRequest) error {
 	var last wire.BackupJob
+	told := make(map[string]bool)
+	if r.Snapshot != "" || r.Unverified { // only an earlier one makes buckets public again
+		how.warned = func() bool { return last.Warning != "" }
+	}
 	err := s.restore(ctx, how, func(ctx context.Context,
 		o client.RestoreOptions) (_ wire.Restored, err error) {
 		r.Force, r.PinsOnly, r.DryRun, r.Only = o.Force, o.PinsOnly, o.DryRun, o.Only
-		if last, err = s.runJob(ctx, r); err != nil {
+		if last, err = s.runJob(ctx, r, told); err != nil {
 			return wire.Restored{}, err
 		}
 		if last.Restored == nil || last.Snapshot == nil {

@@ -3,7 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,8 +20,8 @@ func backupsCommand(g *globals) *cobra.Command {
 		Short: "List, check and prune the backups with content",
 		Long: "List the snapshots in the destination of the setting backup.to, or in another place: a " +
 			"directory on a peer's machine, or s3://BUCKET/PREFIX with the usual AWS variables. Roots are " +
-			"pins and trees of files. STATE shows whether a snapshot was complete when it was taken; " +
-			"\"backups check\" finds later damage.",
+			"pins and trees of files. STATE shows whether a snapshot is complete, as far as the " +
+			"destination's listing and earlier findings tell; \"backups check\" reads the content.",
 		Example: "  underlay backups\n  underlay backups /mnt/backups/cluster",
 	}, listSnapshots)
 	check := g.command(&cobra.Command{
@@ -29,7 +29,7 @@ func backupsCommand(g *globals) *cobra.Command {
 		Short: "Read all snapshots and packs, and name what is damaged",
 		Long: "Read all snapshots and their packs, and compare every block with its CID. The command " +
 			"names damaged and missing files, and the content that is lost with them; it fails if there " +
-			"is any. The next backup writes lost blocks again, if the cluster has them.",
+			"is any, or if the latest snapshot is incomplete. The next backup writes lost blocks again, if the cluster has them.",
 	}, func(ctx context.Context, s *session, args []string) error {
 		at, err := s.backupPlace(ctx, args)
 		if err != nil {
@@ -47,7 +47,7 @@ func pruneCommand(g *globals) *cobra.Command {
 		Use:   "prune",
 		Short: "Remove expired snapshots, and the packs that only they need",
 		Long: "Remove the snapshots that the settings backup.keep_* do not keep, and the packs that " +
-			"only they need. Every backup does this too.",
+			"only they need, or that a failed backup has left. Every backup does this too.",
 	}
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "only show what would be removed")
 	return g.command(cmd, func(ctx context.Context, s *session, _ []string) error {
@@ -93,18 +93,38 @@ func listSnapshots(ctx context.Context, s *session, args []string) error {
 	}
 	for _, one := range found.All {
 		s.row(one, one.ID, one.ID, human.Ago(one.Taken, time.Now()), strconv.Itoa(one.Roots),
-			human.Size(one.Bytes), human.Size(one.Written), snapshotState(one))
+			human.Size(one.Bytes), human.Size(one.Written), human.Snapshot(one))
 	}
 	s.endTable()
+	if found.OwnDisk != "" {
+		s.warn("warning: %s is %s", printable(found.Place), human.OwnDisk(printable(found.OwnDisk)))
+	}
 	status, statusErr := s.api.Backups(ctx)
+	if latest := status.Latest; err == nil && len(args) == 0 && latest != nil {
+		s.noteLatest(*latest, status.Place, found)
+	}
 	s.noteJobs(status)
 	return cmp.Or(err, statusErr)
+}
+
+// noteLatest says where the cluster's latest snapshot is, if its destination does not list it.
+func (s *session) noteLatest(latest wire.Snapshot, place string, found wire.Snapshots) {
+	switch {
+	case slices.ContainsFunc(found.All, func(one wire.Snapshot) bool { return one.ID == latest.ID }):
+	case latest.Error != "":
+		s.warn("warning: the cluster's latest snapshot, %s: %s", latest.ID, printable(latest.Error))
+	case place != "" && place != found.Place:
+		s.note("the cluster's latest snapshot is still the one in %s", printable(place))
+	}
 }
 
 // noteJobs mentions the work that is running or has failed.
 func (s *session) noteJobs(status wire.Backups) {
 	if status.Failure != "" {
 		s.note("the last backup has failed: %s", printable(status.Failure))
+	}
+	if status.OldSecret {
+		s.note("keep the old secret until there is a complete backup with the new one")
 	}
 	if j := status.Job; j != nil && !j.Ended() {
 		s.note("a %s runs on %s: %s", j.Kind, printable(j.PeerName), jobProgress(*j))
@@ -118,16 +138,4 @@ func (s *session) noteJobs(status wire.Backups) {
 		}
 		s.note("%s from snapshot %s: %s", what, f.Snapshot, fillingText(f))
 	}
-}
-
-func snapshotState(s wire.Snapshot) string {
-	switch {
-	case s.Error != "":
-		return "damaged"
-	case !s.Complete:
-		return "incomplete"
-	case s.Lacking > 0:
-		return fmt.Sprintf("complete, except %s that no peer had", human.Plural(s.Lacking, "root"))
-	}
-	return "complete"
 }

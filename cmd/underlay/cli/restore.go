@@ -22,6 +22,8 @@ type restorer func(context.Context, client.RestoreOptions) (wire.Restored, error
 type restoreFlags struct {
 	client.RestoreOptions
 	yes bool
+	// warned, unless it is nil, asks for a dry run first, and reports whether that has warned.
+	warned func() bool
 }
 
 func restoreCommand(g *globals) *cobra.Command {
@@ -41,6 +43,8 @@ func restoreCommand(g *globals) *cobra.Command {
 	how.addTo(cmd)
 	cmd.Flags().StringVar(&r.Snapshot, "snapshot", "", "restore the latest snapshot whose `ID` "+
 		"begins like this")
+	cmd.Flags().BoolVar(&r.Unverified, "unverified", false,
+		"restore a snapshot although its authentication is missing or fails")
 	cmd.Flags().BoolVar(&r.Wait, "wait", false, "return when the holders have all content")
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
 		if err := how.check(cmd); err != nil {
@@ -56,9 +60,9 @@ func restoreCommand(g *globals) *cobra.Command {
 			}
 			r.BackupPlace = at
 			return s.restoreSnapshot(ctx, how, r)
-		case named || r.Wait:
-			return usagef("--snapshot and --wait need a destination, and %s is no directory here; end "+
-				"the name of a directory on a peer's machine with a slash", args[0])
+		case named || r.Wait || r.Unverified:
+			return usagef("--snapshot, --wait and --unverified need a destination, and %s is no "+
+				"directory here; end the name of a directory on a peer's machine with a slash", args[0])
 		}
 		return sendBackup(ctx, s, args[0], how, false)
 	})
@@ -69,7 +73,7 @@ func (f *restoreFlags) addTo(cmd *cobra.Command) {
 	flags.BoolVar(&f.Force, "force", false, "replace the existing pins, keys, names and settings")
 	flags.BoolVar(&f.PinsOnly, "pins-only", false, "restore only the pins")
 	flags.BoolVar(&f.DryRun, "dry-run", false, "change nothing, and show what would be removed")
-	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation of --force")
+	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation of --force, or after a warning")
 	flags.StringVar(&f.Only.Name, "name", "", "restore only the published name with this `label`")
 	flags.StringVar(&f.Only.Bucket, "bucket", "", "restore only the bucket with this `name`")
 	flags.StringVar(&f.Only.Pin, "pin", "", "restore only the pin of this `CID`")

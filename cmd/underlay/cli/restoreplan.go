@@ -17,7 +17,7 @@ import (
 // restore runs a restore or its dry run, and prints the result. With --force it shows the plan
 // first.
 func (s *session) restore(ctx context.Context, how restoreFlags, send restorer) error {
-	if how.Force && !how.DryRun {
+	if (how.Force || how.warned != nil) && !how.DryRun {
 		if err := s.confirmRestore(ctx, how, send); err != nil {
 			return err
 		}
@@ -52,7 +52,9 @@ func (s *session) confirmRestore(ctx context.Context, how restoreFlags, send res
 			"keeps neither locks nor denials")
 	case err != nil:
 		return err
-	case !s.quiet:
+	case !how.Force && !how.warned():
+		return nil
+	case how.Force && !s.quiet:
 		s.bar.hide()
 		fmt.Fprintln(s.Stderr, planText(planned.Plan))
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/textfile"
 )
 
@@ -25,7 +26,9 @@ func secretRotateCommand(g *globals) *cobra.Command {
 		Short: "Give the cluster a new secret and print it",
 		Long: "Give the cluster a new secret and print it. Running members switch to it at once, and " +
 			"the others when they return. Other peers need it to join from now on, so " +
-			"put it into cluster.secret, or its file, on all hosts. --quiet prints only the secret.",
+			"put it into cluster.secret, or its file, on all hosts. --quiet prints only the secret.\n\n" +
+			"If the cluster has a destination for backups, the command ends with a backup that the new " +
+			"secret opens. Keep the old secret until then, and for earlier snapshots.",
 		Example: "  underlay secret rotate\n" +
 			"  underlay secret rotate --file=new-secret",
 	}
@@ -44,10 +47,11 @@ func secretRotateCommand(g *globals) *cobra.Command {
 			}
 		}
 		made, err := s.api.RotateSecret(ctx, wanted)
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case s.json:
+		}
+		defer s.backUpWithNewSecret(ctx)
+		if s.json {
 			return s.object(made)
 		}
 		s.printf("%s", made.Secret)
@@ -57,4 +61,24 @@ func secretRotateCommand(g *globals) *cobra.Command {
 		}
 		return nil
 	})
+}
+
+// backUpWithNewSecret ends a rotation in a cluster with a destination. A failure only warns,
+// because a script that stopped here would lose the new secret.
+func (s *session) backUpWithNewSecret(ctx context.Context) {
+	const keep = "keep the old secret until there is a complete backup with the new one"
+	if seen, err := s.api.Overview(ctx); err == nil && seen.Backup != nil && !seen.Backup.Destination {
+		s.note("keep the old secret for as long as you keep earlier backups")
+		return
+	}
+	s.warn("%s; making one now", keep)
+	j, err := s.runJob(ctx, wire.BackupRequest{Kind: wire.JobBackup}, make(map[string]bool))
+	switch {
+	case err != nil:
+		s.warn("warning: the backup has failed: %v; %s", err, keep)
+	case j.Snapshot == nil || !j.Snapshot.Complete:
+		s.warn("warning: the backup is incomplete; %s", keep)
+	default:
+		s.warn("the new secret opens snapshot %s; the earlier ones need the old secret", j.Snapshot.ID)
+	}
 }

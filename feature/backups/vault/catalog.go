@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
+	"slices"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -48,10 +50,19 @@ type catalog struct {
 
 // pack is the state of a pack in the destination.
 type pack struct {
-	name    string
-	size    int64           // of its file; 0: it is missing
-	written int64           // the size in its list; 0: unknown
-	damaged map[uint32]bool // the offsets of damaged blocks, or wholePack
+	name     string
+	size     int64           // of its file; 0: it is missing
+	written  int64           // the size in its list; 0: unknown
+	damaged  map[uint32]bool // the offsets of damaged blocks, or wholePack
+	archived bool
+}
+
+// isBetter reports whether a pack is the better source of a block that both have.
+func (p *pack) isBetter(other *pack) bool {
+	if p.archived != other.archived {
+		return other.archived
+	}
+	return p.name > other.name
 }
 
 // wholePack is the offset for damage at an unknown place. Backups trust no block of such a pack.
@@ -62,6 +73,12 @@ const wholePack = 0
 type place struct {
 	pack           packID
 	offset, length uint32
+}
+
+// placeIn decodes the first of a block's places.
+func placeIn(value []byte) place {
+	return place{packID(binary.BigEndian.Uint64(value)), binary.BigEndian.Uint32(value[8:]),
+		binary.BigEndian.Uint32(value[12:])}
 }
 
 // open opens the database, or a new one if it is damaged.
@@ -163,22 +180,21 @@ func (c *catalog) use(p *pack) {
 	c.packs[idOf(p.name)] = p
 }
 
-// find returns the intact copy of a block in the newest pack. If there is none, ok is false, and
+// find returns the intact copy of a block in the best pack. If there is none, ok is false, and
 // the place belongs to a lost copy, or is in noPack.
 func (c *catalog) find(block cid.Cid) (best place, ok bool, err error) {
 	err = c.read(key(keyPlaces, block), func(value []byte) {
 		c.mu.RLock()
 		defer c.mu.RUnlock()
 		for ; len(value) >= placeBytes; value = value[placeBytes:] {
-			at := place{packID(binary.BigEndian.Uint64(value)), binary.BigEndian.Uint32(value[8:]),
-				binary.BigEndian.Uint32(value[12:])}
+			at := placeIn(value)
 			p := c.packs[at.pack]
 			if p == nil {
 				continue
 			}
 			intact := int64(at.offset)+int64(at.length) <= p.size && !p.damaged[at.offset] &&
 				(c.hopeful || !p.damaged[wholePack])
-			if !ok || intact && p.name > c.packs[best.pack].name {
+			if !ok || intact && p.isBetter(c.packs[best.pack]) {
 				best, ok = at, intact
 			}
 		}
@@ -217,38 +233,22 @@ func (c *catalog) markDamaged(at place) {
 	p.damaged[at.offset] = true
 }
 
+// setDamage replaces the known damage of a pack, and returns the earlier one.
+func (c *catalog) setDamage(id packID, offsets []uint32) (before []uint32) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := c.packs[id]
+	before = slices.Sorted(maps.Keys(p.damaged))
+	p.damaged = make(map[uint32]bool)
+	for _, offset := range offsets {
+		p.damaged[offset] = true
+	}
+	return before
+}
+
 // markMissing stops the use of a pack.
 func (c *catalog) markMissing(id packID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.packs[id].size = 0
-}
-
-// mark is a walk's note on a block. Marks are on the disk, so that memory stays flat.
-type mark struct {
-	walk   uint64   // 0: no walk has visited the block
-	causes []packID // see survey
-}
-
-func (c *catalog) markOf(block cid.Cid) (m mark, err error) {
-	err = c.read(key(keyMark, block), func(value []byte) {
-		m.walk = binary.BigEndian.Uint64(value)
-		for value = value[8:]; len(value) > 0; value = value[8:] {
-			m.causes = append(m.causes, packID(binary.BigEndian.Uint64(value)))
-		}
-	})
-	return m, err
-}
-
-func (c *catalog) setMark(block cid.Cid, m mark) error {
-	if c.marks++; c.marks%marksPerCheck == 0 {
-		if err := checkRoom(c.dir); err != nil {
-			return err
-		}
-	}
-	value := binary.BigEndian.AppendUint64(nil, m.walk)
-	for _, id := range m.causes {
-		value = binary.BigEndian.AppendUint64(value, uint64(id))
-	}
-	return c.db.Set(key(keyMark, block), value, pebble.NoSync)
 }

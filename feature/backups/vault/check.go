@@ -2,9 +2,7 @@ package vault
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"math"
@@ -13,7 +11,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/underlay/underlay/peer/ipfs/dags"
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/human"
 )
 
 // parallelChecks is the number of packs that a check has in memory.
@@ -27,15 +27,18 @@ type Check struct {
 	After string
 	// Note writes the damage into the destination, so that the next backup replaces those blocks.
 	Note bool
-	Rate uint64 // bytes a second; 0: no limit
+	// Expected is the ID of the latest snapshot that the caller knows; empty: none.
+	Expected string
+	Rate     uint64 // bytes a second; 0: no limit
 }
 
 // checking is a running check.
 type checking struct {
 	*Vault
 	Check
-	work Work
-	pace pace
+	work  Work
+	pace  pace
+	notes map[string][]string // see listNotes
 
 	mu     sync.Mutex
 	result Checked
@@ -49,8 +52,16 @@ func (v *Vault) Check(ctx context.Context, how Check,
 	c.result.At = v.o.Now().UTC()
 	w.Step("checking the snapshots")
 	all, err := v.Snapshots(ctx)
+	if err == nil {
+		c.notes, err = v.listNotes(ctx)
+	}
 	if err != nil {
 		return c.result, "", err
+	}
+	if how.Expected != "" && !has(all, how.Expected) {
+		c.result.Lost++
+		c.report(Problem{File: snapshotFile(how.Expected), Snapshot: how.Expected,
+			Reason: lossOf(fs.ErrNotExist)})
 	}
 	if how.Share > 0 {
 		all = all[max(0, len(all)-1):]
@@ -76,7 +87,31 @@ func (v *Vault) Check(ctx context.Context, how Check,
 	if harmed := v.reportPacks(names, c.report); harmed {
 		err = c.lostContent(ctx, readable)
 	}
+	if err == nil {
+		err = c.judge(ctx, all)
+	}
 	return c.result, last, err
+}
+
+// judge counts the snapshots that are not complete, and reports the latest if it is among them.
+func (c *checking) judge(ctx context.Context, all []Snapshot) error {
+	if err := c.Assess(ctx, all); err != nil {
+		return err
+	}
+	for i, s := range all {
+		if s.Authentication == wire.Unauthenticated || s.Authentication == wire.OtherSecret {
+			c.result.Unauthenticated++
+		}
+		if s.Complete {
+			continue
+		}
+		c.result.Incomplete++
+		if c.result.LatestIncomplete = i == len(all)-1; c.result.LatestIncomplete && c.Share == 0 {
+			c.work.Report(Problem{File: snapshotFile(s.ID), Snapshot: s.ID,
+				Reason: "the latest snapshot is " + human.Snapshot(wire.Snapshot(s.Summary))})
+		}
+	}
+	return nil
 }
 
 // choose returns the packs to read, of sorted ones.
@@ -102,7 +137,7 @@ func (c *checking) report(p Problem) {
 	c.work.Report(p)
 }
 
-// snapshots checks the parts of snapshots, and adds their packs to needed. It returns the intact
+// snapshots checks the parts of snapshots, and adds their packs to needed. It returns the readable
 // snapshots.
 func (c *checking) snapshots(ctx context.Context, all []Snapshot,
 	needed map[string]bool) (intact []Snapshot, err error) {
@@ -112,16 +147,37 @@ func (c *checking) snapshots(ctx context.Context, all []Snapshot,
 			file, err = c.parts(ctx, s, needed)
 		}
 		switch {
-		case err == nil:
-			intact = append(intact, s)
-		case isLost(err):
+		case s.Archived > 0, errors.Is(err, folder.ErrArchived): // judge counts it
+		case err != nil && !isLost(err):
+			return nil, err
+		case s.Suspect():
+			c.result.Lost++
+			c.report(Problem{File: snapshotFile(s.ID), Snapshot: s.ID,
+				Reason: human.Authentication(s.Authentication)})
+		case err != nil:
 			c.result.Lost++
 			c.report(Problem{File: file, Snapshot: s.ID, Reason: lossOf(err)})
+			c.record(ctx, s.ID, false, []uint32{wholePack})
 		default:
-			return nil, err
+			intact = append(intact, s)
+			c.record(ctx, s.ID, false, nil)
 		}
 	}
 	return intact, nil
+}
+
+// record keeps the findings about a pack or a snapshot, and notes them if they have changed.
+func (c *checking) record(ctx context.Context, name string, changed bool, offsets []uint32) {
+	switch noted := len(c.notes[name]) > 0; {
+	case !c.Note:
+		c.setUnnoted(name, len(offsets) > 0)
+	case changed || noted != (len(offsets) > 0):
+		if err := c.renote(ctx, name, c.notes[name], offsets); err != nil {
+			c.o.Logger.Warn("cannot update a note of damage in the backups", "error", err)
+		}
+	default:
+		c.setUnnoted(name, false)
+	}
 }
 
 // parts returns the first part of a snapshot that it cannot read.
@@ -167,74 +223,36 @@ func (c *checking) packs(ctx context.Context, names []string) error {
 		}
 		g.Go(func() (err error) {
 			defer func() { buffers <- buffer }()
-			switch buffer, err = c.readFile(ctx, packFile(name), buffer); {
-			case errors.Is(err, fs.ErrNotExist):
-				c.catalog.markMissing(idOf(name))
-				return nil
-			case isLost(err):
-				return c.distrust(ctx, name)
-			case err != nil:
-				return err
-			}
-			c.work.Moved(len(buffer), 0)
-			return errors.Join(c.verify(ctx, name, buffer), c.pace.wait(ctx, len(buffer)))
+			buffer, err = c.pack(ctx, name, buffer)
+			return err
 		})
 	}
 	g.Go(ctx.Err)
 	return g.Wait()
 }
 
-// verify compares a pack with its list.
-func (c *checking) verify(ctx context.Context, name string, data []byte) error {
-	l, err := c.readList(ctx, name)
-	if isLost(err) {
-		c.report(Problem{File: listFile(name), Reason: lossOf(err)})
-		return c.verifyAlone(ctx, name, data)
+// pack reads one pack into a buffer, which it returns.
+func (c *checking) pack(ctx context.Context, name string, buffer []byte) ([]byte, error) {
+	id := idOf(name)
+	data, found, err := c.verify(ctx, name, buffer, c.report)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		c.catalog.markMissing(id)
+		return buffer, nil
+	case errors.Is(err, folder.ErrArchived) && c.catalog.packs[id].archived:
+		return buffer, nil // judge counts it
+	case errors.Is(err, folder.ErrArchived): // in a tier that listings do not show
+		c.catalog.setDamage(id, nil)
+		c.record(ctx, name, false, []uint32{wholePack})
+		return buffer, nil
+	case isLost(err):
+		found = []uint32{wholePack}
+	case err != nil:
+		return buffer, err
 	}
-	if err != nil {
-		return err
-	}
-	var found []uint32
-	noted := c.catalog.packs[idOf(name)].damaged
-	for _, e := range l.entries {
-		end := int(e.offset) + int(e.length)
-		if end <= len(data) && !noted[e.offset] && !dags.Matches(e.cid, data[e.offset:end]) {
-			found = append(found, e.offset)
-		}
-	}
-	return c.found(ctx, name, found)
-}
-
-// verifyAlone checks a pack without a list. If its intact blocks do not fill it, none is trusted.
-func (c *checking) verifyAlone(ctx context.Context, name string, data []byte) error {
-	again := newPack(nil)
-	for _, e := range scanPack(data).entries {
-		again.add(e.cid, data[e.offset:e.offset+e.length], nil)
-	}
-	if len(again.data) == len(data) {
-		return nil
-	}
-	return c.distrust(ctx, name)
-}
-
-// distrust notes that any block of a pack may be damaged.
-func (c *checking) distrust(ctx context.Context, name string) error {
-	if c.catalog.packs[idOf(name)].damaged[wholePack] {
-		return nil
-	}
-	return c.found(ctx, name, []uint32{wholePack})
-}
-
-// found notes the offsets of damaged blocks in a pack.
-func (c *checking) found(ctx context.Context, name string, offsets []uint32) error {
-	for _, offset := range offsets {
-		c.catalog.markDamaged(place{pack: idOf(name), offset: offset})
-	}
-	if len(offsets) == 0 || !c.Note {
-		return nil
-	}
-	note, _ := json.Marshal(offsets) // numbers never fail
-	return c.put(ctx, c.work, fmt.Sprintf("%s/%s.%s.json", damagedDir, name, newName(c.o.Now())), note)
+	c.record(ctx, name, !slices.Equal(c.catalog.setDamage(id, found), found), found)
+	c.work.Moved(len(data), 0)
+	return data, c.pace.wait(ctx, len(data))
 }
 
 // lostContent reports the roots that lack blocks because of damage, each with its latest snapshot.

@@ -70,11 +70,14 @@ func (w *world) expectDamage(s Snapshot, pack string, lost bool) {
 	if !named || result.Lost != len(want) || !slices.Equal(w.affected(), want) {
 		t.Errorf("the check has found %+v: %v", result, w.problems)
 	}
+	if all := w.assessed(); all[1].Complete == lost || result.LatestIncomplete != lost {
+		t.Errorf("after the check %+v, the snapshot is %+v", result, all[1])
+	}
 	if got := w.lostIn(s, w.roots); !slices.Equal(slices.Sorted(slices.Values(got)), want) {
 		t.Errorf("a restore loses %q, want %q", got, want)
 	}
-	if lost := w.lostIn(w.save(), w.roots); lost != nil {
-		t.Errorf("the next backup has lost %q", lost)
+	if next := w.save(); !next.Complete || w.lostIn(next, w.roots) != nil {
+		t.Errorf("the next backup is %+v, with %v", next, w.problems)
 	}
 	if result, _ := w.check(Check{Share: 1}); result.Lost > 0 {
 		t.Errorf("after the next backup the check finds %+v: %v", result, w.problems)
@@ -115,6 +118,16 @@ func TestADamagedSnapshotIsNamed(t *testing.T) {
 		if lost := w.lostIn(next, w.roots); lost != nil {
 			t.Errorf("%s: the next snapshot has lost %q", file, lost)
 		}
+	}
+}
+
+func TestAVanishedSnapshotIsNamed(t *testing.T) {
+	w := newWorld(t)
+	w.save()
+	id := w.save().ID
+	must(t, os.Remove(filepath.Join(w.place, snapshotFile(id))))
+	if result, _ := w.check(Check{Expected: id}); result.Lost != 1 || w.problems[0].Snapshot != id {
+		t.Errorf("the check has found %+v: %v", result, w.problems)
 	}
 }
 

@@ -97,7 +97,7 @@ func (c *copier) lookUp(block cid.Cid) (links []cid.Cid, have bool, err error) {
 		return links, true, nil
 	}
 	at, ok, err := c.catalog.find(block)
-	if err != nil || !ok || c.sparse[at.pack] {
+	if err != nil || !ok || c.rewrite[at.pack] {
 		return nil, false, err
 	}
 	links, err = c.catalog.links(block)
@@ -192,7 +192,8 @@ func (c *copier) closePack(ctx context.Context) error {
 	if len(c.pack.entries) == 0 {
 		return nil
 	}
-	name, data, l := newName(c.o.Now()), c.pack.data, c.pack.list()
+	c.last = nameAfter(c.last, c.o.Now())
+	name, data, l := c.last, c.pack.data, c.pack.list()
 	c.uploads.Go(func() error {
 		defer func() { c.buffers <- data }()
 		if err := c.put(ctx, c.work, packFile(name), data); err != nil {

@@ -1,11 +1,76 @@
 package vault
 
 import (
+	"context"
+	"encoding/binary"
 	"fmt"
 	"slices"
 
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
+
+// verify reads a pack into a buffer, and compares it with its list. It returns the sorted offsets
+// of the damaged blocks.
+func (v *Vault) verify(ctx context.Context, name string, buffer []byte,
+	report func(Problem)) (data []byte, damaged []uint32, err error) {
+	l, unlisted := v.readList(ctx, name)
+	if unlisted != nil && !isUnreadable(unlisted) {
+		return nil, nil, unlisted
+	}
+	limit := l.size
+	if unlisted != nil {
+		limit = maxUnlisted
+	}
+	if data, err = v.readFile(ctx, packFile(name), limit, buffer); err != nil {
+		return nil, nil, err
+	}
+	if isLost(unlisted) {
+		report(Problem{File: listFile(name), Reason: lossOf(unlisted)})
+	}
+	if unlisted != nil {
+		return data, verifyAlone(data), nil
+	}
+	damaged, truthful := l.compare(data)
+	if !truthful {
+		report(Problem{File: listFile(name), Reason: "it does not describe its pack"})
+		return data, []uint32{wholePack}, nil
+	}
+	return data, damaged, nil
+}
+
+// compare returns the offsets of a pack's damaged blocks. A list has no key, so somebody may also
+// have taken blocks or links out of it. It is not truthful then.
+func (l list) compare(data []byte) (damaged []uint32, truthful bool) {
+	end := len(carHeader)
+	for _, e := range l.entries {
+		var length [binary.MaxVarintLen64]byte
+		end += binary.PutUvarint(length[:], uint64(e.cid.ByteLen())+uint64(e.length)) + e.cid.ByteLen()
+		if int(e.offset) != end {
+			return nil, false
+		}
+		switch end += int(e.length); {
+		case end > len(data):
+		case !dags.Matches(e.cid, data[e.offset:end]):
+			damaged = append(damaged, e.offset)
+		case !slices.Equal(e.links, linksOf(e.cid, data[e.offset:end])):
+			return nil, false
+		}
+	}
+	return damaged, int64(end) == l.size
+}
+
+// verifyAlone checks a pack without a list. If its intact blocks do not fill it, none is trusted.
+func verifyAlone(data []byte) (damaged []uint32) {
+	again := newPack(nil)
+	for _, e := range scanPack(data).entries {
+		again.add(e.cid, data[e.offset:e.offset+e.length], nil)
+	}
+	if len(again.data) == len(data) {
+		return nil
+	}
+	return []uint32{wholePack}
+}
 
 // reportPacks reports those of some packs that are known to be damaged or missing, and whether
 // there are any.

@@ -3,6 +3,8 @@ package vault
 import (
 	"bytes"
 	"context"
+	"crypto/hmac"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -21,7 +23,9 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/test/testkit/storetest"
 )
 
 // testPack is the size of packs in tests.
@@ -38,10 +42,15 @@ type world struct {
 	packSize int
 	clock    atomic.Int64 // milliseconds
 
-	blocks map[cid.Cid][]byte
-	roots  []Root
-	away   map[cid.Cid]bool // blocks of a member that does not answer
-	reads  atomic.Int64
+	blocks    map[cid.Cid][]byte
+	roots     []Root
+	away      map[cid.Cid]bool // blocks of a member that does not answer
+	reads     atomic.Int64
+	concealed Concealed
+	secrets   secrets
+	proven    Proven
+	unnoted   []string
+	purge     bool
 	// captured, unless it is nil, is called after each state.
 	captured func()
 
@@ -52,13 +61,39 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	w := &world{t: t, place: t.TempDir(), dir: t.TempDir(), blocks: make(map[cid.Cid][]byte),
-		away: make(map[cid.Cid]bool), packSize: testPack}
+		away: make(map[cid.Cid]bool), packSize: testPack, secrets: secrets{"first"},
+		concealed: make(Concealed)}
 	f, err := folder.Open(t.Context(), w.place, folder.Options{})
 	must(t, err)
 	w.folder = &mortal{Folder: f}
 	w.folder.left.Store(1 << 60)
 	w.clock.Store(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli())
 	return w
+}
+
+// secrets are those that a cluster has had, the current one first. Each is its own mark.
+type secrets []string
+
+func (s *secrets) Mark() string { return (*s)[0] }
+
+func (s *secrets) Code(mark string, text []byte) []byte {
+	if !slices.Contains(*s, mark) {
+		return nil
+	}
+	code := hmac.New(sha256.New, []byte(mark))
+	code.Write(text)
+	return code.Sum(nil)
+}
+
+// useStore makes a bucket the destination.
+func (w *world) useStore() *storetest.Store {
+	store := storetest.New(storetest.MinIO())
+	var err error
+	w.folder.Folder, err = folder.Open(w.t.Context(), "s3://"+storetest.Bucket, folder.Options{
+		Client: store.Client(), S3: wire.S3Access{Endpoint: storetest.ProxiedURL, Key: storetest.Key,
+			Secret: storetest.Secret}})
+	must(w.t, err)
+	return store
 }
 
 func must(t *testing.T, err error) {
@@ -140,6 +175,7 @@ func (w *world) with(dir string, f func(*Vault)) {
 	w.t.Helper()
 	w.problems = nil
 	v := New(Options{Folder: w.folder, Dir: dir, Logger: slog.New(slog.DiscardHandler),
+		Secrets: &w.secrets, Proven: w.proven, Unnoted: w.unnoted,
 		Now: func() time.Time { return time.UnixMilli(w.clock.Add(1)) }})
 	v.packSize = w.packSize
 	f(v)
@@ -188,7 +224,7 @@ func (w *world) block(_ context.Context, c cid.Cid) ([]byte, error) {
 }
 
 func (w *world) capture(_ context.Context, f func(Moment) error) error {
-	err := f(Moment{
+	err := f(Moment{Concealed: maps.Clone(w.concealed),
 		State: func(out io.Writer) error {
 			_, err := fmt.Fprint(out, w.roots)
 			return err
@@ -208,7 +244,9 @@ func (w *world) capture(_ context.Context, f func(Moment) error) error {
 func (w *world) trySave() (s Snapshot, err error) {
 	w.reads.Store(0)
 	w.with(w.dir, func(v *Vault) {
-		s, err = v.Save(w.t.Context(), Backup{Cluster: "one", Capture: w.capture, Block: w.block}, w)
+		s, err = v.Save(w.t.Context(), Backup{Cluster: "one", Capture: w.capture, Block: w.block,
+			Purge: w.purge, Continues: func([]Snapshot) error { return nil },
+			Announce: func(ctx context.Context, _ string) error { return w.Confirm(ctx) }}, w)
 	})
 	return s, err
 }
@@ -235,11 +273,21 @@ func (w *world) check(how Check) (result Checked, last string) {
 	return result, last
 }
 
+func (w *world) assessed() (all []Snapshot) {
+	w.t.Helper()
+	w.with(w.dir, func(v *Vault) {
+		var err error
+		all, err = v.Assessed(w.t.Context())
+		must(w.t, err)
+	})
+	return all
+}
+
 // read calls f with a reader on a new machine, which has no catalog.
 func (w *world) read(s Snapshot, f func(*Reader)) {
 	w.t.Helper()
 	w.with(w.t.TempDir(), func(v *Vault) {
-		r, err := v.Read(w.t.Context(), s)
+		r, err := v.Read(w.t.Context(), s.ID)
 		must(w.t, err)
 		defer r.Close()
 		_, err = r.Admit(w.t.Context(), func(Root) (bool, error) { return true, nil }, w.Report)

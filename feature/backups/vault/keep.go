@@ -1,15 +1,20 @@
 package vault
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
-// Retention says which snapshots a prune keeps. It always keeps the latest one, and the latest
-// complete one.
+// Retention says which snapshots a prune keeps. It always keeps the latest one, and the best one.
+// That is the last complete one, or else the last of those that lack the least.
 type Retention struct {
 	Last int // the latest snapshots
-	// Daily and Monthly keep one snapshot for each of the latest days and months that have any, in
-	// UTC. That is the last complete one, or else the last one.
+	// Daily and Monthly keep the best snapshot of each of the latest days and months that have any,
+	// in UTC.
 	Daily, Monthly int
 	Also           []string // IDs
+	// Expected is the ID of a snapshot without which the prune refuses; empty: none.
+	Expected string
 }
 
 // kept returns the IDs to keep of snapshots that are sorted by age, the oldest first.
@@ -27,7 +32,7 @@ func (r Retention) kept(all []Snapshot) map[string]bool {
 		for _, s := range slices.Backward(all) {
 			period := s.Taken.UTC().Format(layout)
 			later, found := chosen[period]
-			if found && s.Complete && !later.Complete || !found && len(chosen) < count {
+			if found && s.isBetter(later) || !found && len(chosen) < count {
 				chosen[period] = s
 			}
 		}
@@ -36,4 +41,16 @@ func (r Retention) kept(all []Snapshot) map[string]bool {
 		}
 	}
 	return kept
+}
+
+func (s Snapshot) isBetter(later Snapshot) bool {
+	return !later.Complete && (s.Complete || s.flaws() < later.flaws())
+}
+
+// flaws measures roughly how much a restore would miss.
+func (s Snapshot) flaws() int {
+	if s.Error != "" || s.Suspect() {
+		return math.MaxInt
+	}
+	return s.Lacking + s.Damaged
 }

@@ -15,7 +15,7 @@ const (
 	listsDir     = "lists"     // the blocks of each pack, with their links
 	partsDir     = "parts"     // the large parts of snapshots
 	snapshotsDir = "snapshots" // one small file for each, written last
-	damagedDir   = "damaged"   // the damaged blocks that checks have found
+	damagedDir   = "damaged"   // notes of the damage that checks and restores have found
 )
 
 // A name is a time and a random number. Names sort by time, and every file begins with one.
@@ -25,10 +25,26 @@ const (
 	nameLength = len(nameTime) + 1 + 2*nameRandom
 )
 
+// maxSkew is how far the time in a snapshot's ID may be moved, so that the ID sorts last.
+const maxSkew = time.Minute
+
 func newName(now time.Time) string {
 	random := make([]byte, nameRandom)
 	_, _ = rand.Read(random) // never fails: it crashes the process instead
 	return now.UTC().Format(nameTime) + "-" + hex.EncodeToString(random)
+}
+
+// nameAfter returns a name that sorts after another one, even if a clock was wrong.
+func nameAfter(last string, now time.Time) string {
+	if earliest := timeOf(last).Add(time.Millisecond); now.Before(earliest) {
+		now = earliest
+	}
+	return newName(now)
+}
+
+func isName(text string) bool {
+	name, ok := nameOf(text + ".json")
+	return ok && name == text
 }
 
 // nameOf returns the name that a file begins with. ok is false for a file of another program.

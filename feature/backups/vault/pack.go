@@ -14,8 +14,10 @@ const (
 	// A pack is closed at packBytes or packBlocks. Both bound the memory of a backup.
 	packBytes  = 16 << 20
 	packBlocks = 16 << 10
-	// maxPack bounds the packs and the lists that are read. It leaves room for one oversized block.
+	// maxPack bounds the size that a list may give its pack. It leaves room for one oversized block.
 	maxPack = 1 << 30
+	// maxUnlisted bounds a list, and a pack whose list is lost.
+	maxUnlisted = 4 * packBytes
 )
 
 // carHeader begins every pack: CAR version 1, with the empty CID as its root.

@@ -10,9 +10,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
+	"math"
 	"os"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/ipfs/go-cid"
 	"github.com/klauspost/compress/zstd"
@@ -88,9 +92,34 @@ func (v *Vault) compress(write func(io.Writer) error) (*Part, error) {
 	})
 }
 
-// State downloads the state of a snapshot, and checks it.
-func (v *Vault) State(ctx context.Context, s Snapshot) (*Part, error) {
+// State downloads the state of a snapshot, and checks it. With note, it notes any damage.
+func (v *Vault) State(ctx context.Context, s Snapshot, note bool) (*Part, error) {
+	if note {
+		return v.downloadOrNote(ctx, s, statePart)
+	}
 	return v.download(ctx, s, statePart)
+}
+
+// CheckRoots reads the roots of the snapshot with an ID, without which it serves no content.
+func (v *Vault) CheckRoots(ctx context.Context, id string) error {
+	s, err := v.readSnapshot(ctx, id)
+	if err != nil {
+		return err
+	}
+	roots, err := v.download(ctx, s, rootsPart)
+	roots.Close()
+	return err
+}
+
+// downloadOrNote is download for a restore. It notes a damaged part, unless that has a note.
+func (v *Vault) downloadOrNote(ctx context.Context, s Snapshot, part string) (*Part, error) {
+	p, err := v.download(ctx, s, part)
+	if isLost(err) && !errors.Is(err, fs.ErrNotExist) { // listings show a missing one
+		if notes, err := v.listNotes(ctx); err == nil && len(notes[s.ID]) == 0 {
+			_ = v.note(ctx, s.ID, wholePack) // Unnoted has it otherwise
+		}
+	}
+	return p, err
 }
 
 func (v *Vault) download(ctx context.Context, s Snapshot, part string) (*Part, error) {
@@ -101,7 +130,7 @@ func (v *Vault) download(ctx context.Context, s Snapshot, part string) (*Part, e
 	}
 	defer in.Close()
 	p, err := v.store(func(w io.Writer) error {
-		_, err := io.Copy(w, in)
+		_, err := io.Copy(w, io.LimitReader(in, cmp.Or(s.Sizes[part], math.MaxInt64)))
 		return err
 	})
 	if err != nil {
@@ -186,18 +215,18 @@ func (v *Vault) usageOf(ctx context.Context, s Snapshot) (usage, error) {
 	}
 	defer part.Close()
 	u := make(usage)
-	for in := bufio.NewReader(part.Open()); ; {
-		var name string
-		var bytes int64
-		_, err := fmt.Fscanln(in, &name, &bytes)
-		if err == io.EOF {
-			return u, nil
+	lines := bufio.NewScanner(part.Open())
+	damaged := fmt.Errorf("%s: %w", partFile(s.ID, packsPart), errDamaged)
+	for lines.Scan() {
+		name, number, _ := strings.Cut(lines.Text(), " ")
+		if u[name], err = strconv.ParseInt(number, 10, 64); err != nil || !isName(name) {
+			return nil, damaged
 		}
-		if _, ok := nameOf(packFile(name)); err != nil || !ok {
-			return nil, fmt.Errorf("%s: %w", partFile(s.ID, packsPart), errDamaged)
-		}
-		u[name] = bytes
 	}
+	if lines.Err() != nil {
+		return nil, damaged
+	}
+	return u, nil
 }
 
 // addTo enters the packs in a set.

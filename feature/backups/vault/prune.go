@@ -7,34 +7,51 @@ import (
 	"slices"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/feature/moves/folder"
 )
 
 // removeBatch is the number of files that are removed after one confirmation.
 const removeBatch = 256
 
-// Prune removes the snapshots that are not kept, and the files that the others do not need. Files
-// that are newer than the latest snapshot stay, because an interrupted backup resumes with them.
+// Prune removes the snapshots that are not kept, and the files that the others do not need. That
+// includes the packs of a failed backup.
 func (v *Vault) Prune(ctx context.Context, keep Retention, dry bool, w Work) (Pruned, error) {
+	return v.prune(ctx, keep, nil, dry, w)
+}
+
+// prune is Prune, which leaves some more packs.
+func (v *Vault) prune(ctx context.Context, keep Retention, spared usage, dry bool,
+	w Work) (Pruned, error) {
 	w.Step("pruning")
 	var done Pruned
-	all, err := v.Snapshots(ctx)
-	if err != nil || len(all) == 0 {
+	all, err := v.Assessed(ctx)
+	if err != nil {
 		return done, err
 	}
-	kept, latest := keep.kept(all), all[len(all)-1].ID
+	if keep.Expected != "" && !has(all, keep.Expected) {
+		return done, fmt.Errorf("snapshot %s is gone; is the destination mounted?", keep.Expected)
+	}
+	kept := keep.kept(all)
 	needed, err := v.neededBy(ctx, all, kept)
 	if err != nil {
 		return done, err
 	}
+	spared.addTo(needed)
 	// Each folder comes before those that its files refer to.
 	for _, dir := range []string{snapshotsDir, partsDir, listsDir, packsDir, damagedDir} {
 		files, err := v.listing(ctx, dir)
 		if err != nil {
 			return done, err
 		}
-		maps.DeleteFunc(files, func(file string, _ int64) bool {
+		for file := range files {
+			if id, ours := nameOf(file); ours && file == snapshotFile(id) && !has(all, id) {
+				return done, fmt.Errorf("snapshot %s has appeared during the prune", id)
+			}
+		}
+		maps.DeleteFunc(files, func(file string, _ folder.File) bool {
 			name, ours := nameOf(file)
-			return !ours || kept[name] || needed[name] || name > latest
+			return !ours || kept[name] || needed[name]
 		})
 		if !dry {
 			if err := v.remove(ctx, slices.Sorted(maps.Keys(files)), w); err != nil {
@@ -46,37 +63,40 @@ func (v *Vault) Prune(ctx context.Context, keep Retention, dry bool, w Work) (Pr
 	return done, nil
 }
 
-// neededBy returns the packs of the kept snapshots. For a damaged one that is unknown, so all packs
-// that are older than it count.
+// neededBy returns the packs of the kept snapshots. For an unreadable one that is unknown, so all
+// packs that are older than it count.
 func (v *Vault) neededBy(ctx context.Context, all []Snapshot,
 	kept map[string]bool) (map[string]bool, error) {
 	needed := make(map[string]bool)
-	damaged := ""
+	unreadable := ""
 	for _, s := range all {
 		if !kept[s.ID] {
 			continue
 		}
 		used, err := v.usageOf(ctx, s)
-		if isLost(err) {
-			damaged = s.ID
+		if isUnreadable(err) {
+			unreadable = max(unreadable, s.Rank())
+			if last := all[len(all)-1]; s.Error != "" && last.SortsAs != "" { // its own rank is unknown
+				unreadable = last.SortsAs
+			}
 		} else if err != nil {
 			return nil, err
 		}
 		used.addTo(needed)
 	}
-	if damaged == "" {
+	if unreadable == "" {
 		return needed, nil
 	}
 	packs, err := v.files(ctx, packsDir, packFile)
 	for name := range packs {
-		needed[name] = needed[name] || name < damaged
+		needed[name] = needed[name] || name < unreadable
 	}
 	return needed, err
 }
 
-func count(done *Pruned, files map[string]int64) {
-	for file, size := range files {
-		done.Bytes += uint64(size)
+func count(done *Pruned, files map[string]folder.File) {
+	for file, f := range files {
+		done.Bytes += uint64(f.Size)
 		switch name, _ := nameOf(file); file {
 		case snapshotFile(name):
 			done.Snapshots++

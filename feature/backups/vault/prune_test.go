@@ -1,6 +1,8 @@
 package vault
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,6 +12,10 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/feature/moves/folder"
 )
 
 func TestRetention(t *testing.T) {
@@ -36,6 +42,17 @@ func TestRetention(t *testing.T) {
 	}
 }
 
+// While a pin is missing for good, no snapshot is complete. One that lacks more must not win.
+func TestRetentionPrefersWhatLacksTheLeast(t *testing.T) {
+	var all []Snapshot
+	for i, lacking := range []int{1, 1, 50, 50} {
+		all = append(all, Snapshot{Summary: Summary{ID: fmt.Sprint(i), Lacking: lacking}})
+	}
+	if got := slices.Sorted(maps.Keys(Retention{}.kept(all))); !slices.Equal(got, []string{"1", "3"}) {
+		t.Errorf("keeps %v", got)
+	}
+}
+
 func TestPruneRemovesOnlyWhatNobodyNeeds(t *testing.T) {
 	w := newWorld(t)
 	w.pinFile("old", 9)
@@ -51,13 +68,12 @@ func TestPruneRemovesOnlyWhatNobodyNeeds(t *testing.T) {
 	w.folder.left.Store(1 << 60)
 	foreign := filepath.Join(w.place, packsDir, "notes.txt")
 	must(t, os.WriteFile(foreign, nil, 0o600))
-	before := len(w.files(packsDir))
 	var planned Pruned
 	w.with(w.dir, func(v *Vault) { planned, _ = v.Prune(t.Context(), Retention{}, true, w) })
 	done, err := w.prune(Retention{})
 	must(t, err)
-	if left := w.files(packsDir); done != planned || done.Snapshots != 1 || done.Packs != 3 ||
-		len(left) != before-3 || !slices.Contains(left, foreign) {
+	if left := w.files(packsDir); done != planned || done.Snapshots != 1 || done.Packs <= 3 ||
+		len(left) != 3+1 || !slices.Contains(left, foreign) {
 		t.Errorf("planned %+v, removed %+v, and left %q", planned, done, left)
 	}
 	if lost := w.lostIn(kept, roots); lost != nil {
@@ -98,5 +114,141 @@ func TestSparsePacksDisappear(t *testing.T) {
 	if s.Bytes > full.Bytes*2/5 || w.reads.Load() > 0 || w.lostIn(s, w.roots) != nil {
 		t.Errorf("a third of %d bytes takes %d, and %d blocks are still being moved", full.Bytes, s.Bytes,
 			w.reads.Load())
+	}
+}
+
+// A failed backup has filled the destination. What follows must succeed as soon as it can fit, and
+// must not write the same content over and over.
+func TestAFullDestination(t *testing.T) {
+	for _, first := range []bool{true, false} {
+		w := newWorld(t)
+		store := w.useStore()
+		store.SetCapacity(60 << 10)
+		if w.pinFile("small", 3); !first {
+			w.save()
+		}
+		w.pinFile("large", 90)
+		for attempt := range 2 {
+			before := store.List(listsDir)
+			_, err := w.trySave()
+			after := store.List(listsDir)
+			gone := slices.ContainsFunc(before, func(f string) bool { return !slices.Contains(after, f) })
+			if !errors.Is(err, folder.ErrFull) || gone {
+				t.Fatalf("attempt %d: %v; the lists %q have become %q", attempt, err, before, after)
+			}
+		}
+		w.unpin("large")
+		w.pinFile("medium", 20)
+		if s := w.save(); !s.Complete || w.lostIn(s, w.roots) != nil {
+			t.Errorf("the backup without the large file is %+v", s)
+		}
+	}
+}
+
+// The packs must lose the blocks of a bucket that has become private, however few those are.
+func TestConcealedContentLeavesThePacks(t *testing.T) {
+	for name, between := range map[string]func(w *world, neighbour cid.Cid){
+		"at once": func(w *world, _ cid.Cid) { w.concealed.Add("papers", Concealment{Done: true}) },
+		"after a backup during the change": func(w *world, _ cid.Cid) {
+			w.concealed.Add("papers", Concealment{})
+			w.save()
+			w.concealed.Add("papers", Concealment{Done: true})
+		},
+		"after a holder was down": func(w *world, neighbour cid.Cid) {
+			w.concealed.Add("papers", Concealment{Done: true})
+			w.away[neighbour] = true
+			w.save()
+			clear(w.away)
+		},
+		"when its neighbour comes back": func(w *world, _ cid.Cid) {
+			w.concealed.Add("papers", Concealment{Done: true})
+			roots := w.roots
+			w.roots = nil
+			w.save()
+			w.roots = roots
+		},
+		"on request": func(w *world, _ cid.Cid) { w.purge = true },
+		"after a clock was ahead": func(w *world, _ cid.Cid) {
+			w.concealed.Add("papers", Concealment{Done: true})
+			w.clock.Add(-yearMillis)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			store := w.useStore()
+			w.pinFile("elsewhere", 9)
+			w.save()
+			untouched := store.List(packsDir)
+			w.roots = append(w.roots, Root{Cid: w.leaf("a salary", 10).Cid(), Name: "object"},
+				Root{Cid: w.parent(w.leaf("unsaved", 1)).Cid(), Direct: true})
+			neighbour, _ := w.pinFile("neighbour", 3)
+			w.save()
+			w.unpin("object")
+			between(w, neighbour.Cid())
+			s := w.save()
+			_, err := w.prune(Retention{})
+			must(t, err)
+			for _, file := range store.List("") {
+				if data, _ := store.Get(file); bytes.Contains(data, []byte("a salary")) {
+					t.Errorf("%s still has the object", file)
+				}
+			}
+			if packs := store.List(packsDir); !slices.Equal(packs[:len(untouched)], untouched) {
+				t.Errorf("the clean packs %q have become %q", untouched, packs)
+			}
+			if w.save(); w.reads.Load() > 0 || w.lostIn(s, w.roots) != nil {
+				t.Errorf("the next backup has read %d blocks", w.reads.Load())
+			}
+		})
+	}
+}
+
+const yearMillis = 365 * 24 * 3600 * 1000
+
+// IDs follow the clock, and the order of snapshots does not.
+func TestOneWrongClock(t *testing.T) {
+	for _, shift := range []int64{yearMillis, -yearMillis} {
+		w := newWorld(t)
+		var ids []string
+		for _, jump := range []int64{0, shift, -shift, 1000} {
+			w.clock.Add(jump)
+			w.pinFile(fmt.Sprint(len(ids)), 1)
+			ids = append(ids, w.save().ID)
+		}
+		all := w.assessed()
+		today, err := Choose(all, "20300101")
+		if err != nil || today != 3 ||
+			!slices.EqualFunc(all, ids, func(s Snapshot, id string) bool { return s.ID == id }) {
+			t.Errorf("today selects number %d of %+v, %v; want the last of %q", today, all, err, ids)
+		}
+		_, err = w.prune(Retention{})
+		if all = w.assessed(); err != nil || len(all) != 1 || all[0].ID != ids[3] || !all[0].Complete {
+			t.Errorf("a prune has left %+v, %v", all, err)
+		}
+	}
+}
+
+// blinking is a folder whose first listings are empty, as if its disk were away.
+type blinking struct {
+	folder.Folder
+	away int
+}
+
+func (b *blinking) List(ctx context.Context, dir string) (map[string]folder.File, error) {
+	if b.away--; b.away >= 0 {
+		return nil, os.ErrNotExist
+	}
+	return b.Folder.List(ctx, dir)
+}
+
+func TestPruneRemovesNothingThatItHasNotJudged(t *testing.T) {
+	w := newWorld(t)
+	w.pinFile("file", 3)
+	s, disk := w.save(), w.folder.Folder
+	for away, keep := range map[int]Retention{1: {}, 2: {Expected: s.ID}} {
+		w.folder.Folder = &blinking{disk, away}
+		if done, err := w.prune(keep); err == nil || done != (Pruned{}) {
+			t.Errorf("without the disk for %d listings, it has removed %+v, %v", away, done, err)
+		}
 	}
 }

@@ -14,7 +14,6 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
@@ -38,6 +37,7 @@ type Reader struct {
 	// Harm receives a value after Get has found damage.
 	Harm  chan struct{}
 	harms atomic.Int64
+	noted sync.Map // has the packID of each pack with a new note
 }
 
 // window is a piece of a pack.
@@ -46,9 +46,13 @@ type window struct {
 	data []byte     // nil: not read yet
 }
 
-// Read returns a reader, which serves nothing before Admit. It must be closed before the vault,
-// which has no other use meanwhile.
-func (v *Vault) Read(ctx context.Context, s Snapshot) (*Reader, error) {
+// Read returns a reader of the snapshot with an ID, which serves nothing before Admit. It must be
+// closed before the vault, which has no other use meanwhile.
+func (v *Vault) Read(ctx context.Context, id string) (*Reader, error) {
+	s, err := v.readSnapshot(ctx, id)
+	if err != nil {
+		return nil, err
+	}
 	used, err := v.usageOf(ctx, s)
 	if err != nil && !isLost(err) { // it only serves to name missing packs
 		return nil, err
@@ -62,10 +66,30 @@ func (v *Vault) Read(ctx context.Context, s Snapshot) (*Reader, error) {
 	r := &Reader{vault: v, snapshot: s, packs: slices.Sorted(maps.Keys(used)),
 		Harm: make(chan struct{}, 1)}
 	r.windows, _ = lru.New[place, *window](windows) // fails only for a size of 0
-	if r.roots, err = v.download(ctx, s, rootsPart); err != nil {
+	if err := r.revisitNoted(ctx); err != nil {
+		return nil, err
+	}
+	if r.roots, err = v.downloadOrNote(ctx, s, rootsPart); err != nil {
 		return nil, err
 	}
 	return r, nil
+}
+
+// revisitNoted reads the packs with damaged blocks, because an intact copy may have replaced them.
+func (r *Reader) revisitNoted(ctx context.Context) error {
+	c := r.vault.catalog
+	for _, name := range r.packs {
+		if p := c.packs[idOf(name)]; len(p.damaged) == 0 || p.damaged[wholePack] {
+			c.setDamage(idOf(name), nil) // Get finds it
+			continue
+		}
+		_, damaged, err := r.vault.verify(ctx, name, nil, func(Problem) {})
+		if err != nil && !isUnreadable(err) {
+			return err
+		}
+		c.setDamage(idOf(name), damaged)
+	}
+	return nil
 }
 
 // Close frees the reader's resources.
@@ -149,15 +173,27 @@ func (r *Reader) Get(ctx context.Context, block cid.Cid) ([]byte, error) {
 			c.markMissing(at.pack)
 		} else {
 			c.markDamaged(at)
+			r.noteOnce(ctx, at.pack)
 		}
 		r.harms.Add(1)
 		syncs.Notify(r.Harm)
 	}
 }
 
+// noteOnce tells later backups about a damaged pack. A restore reads only some of its blocks, so
+// the note distrusts them all.
+func (r *Reader) noteOnce(ctx context.Context, id packID) {
+	if _, noted := r.noted.LoadOrStore(id, true); !noted {
+		_ = r.vault.note(ctx, r.vault.catalog.nameOf(id), wholePack) // Unnoted has it otherwise
+	}
+}
+
+// Unnoted is [Vault.Unnoted].
+func (r *Reader) Unnoted() []string { return r.vault.Unnoted() }
+
 // read returns the bytes at a place. They are fewer if the pack ends early.
 func (r *Reader) read(ctx context.Context, at place) ([]byte, error) {
-	if _, far := r.vault.o.Folder.(*folder.Bucket); !far && at.length > smallBlock {
+	if !r.vault.o.Far && at.length > smallBlock {
 		return r.readRange(ctx, at)
 	}
 	data := make([]byte, 0, at.length)

@@ -15,6 +15,11 @@ type Summary struct {
 	Lacking  int       `json:"lacking"`
 	Complete bool      `json:"complete"`
 	Error    string    `json:"error,omitempty"`
+
+	Damaged        int    `json:"damaged,omitempty"`
+	Archived       int    `json:"archived,omitempty"`
+	Authentication string `json:"authentication,omitempty"`
+	SecretMark     string `json:"secret_mark,omitempty"`
 }
 
 // Pruned is the result of a prune, see api.Pruned.
@@ -31,6 +36,10 @@ type Checked struct {
 	Packs     int       `json:"packs"`
 	Damaged   int       `json:"damaged"`
 	Lost      int       `json:"lost"`
+
+	Incomplete       int  `json:"incomplete,omitempty"`
+	LatestIncomplete bool `json:"latest_incomplete,omitempty"`
+	Unauthenticated  int  `json:"unauthenticated,omitempty"`
 }
 
 // Problem is a damaged file or lacking content, see api.BackupProblem.

@@ -1,23 +1,24 @@
 package vault
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/feature/moves/folder"
 )
 
 // rounds bounds the states that one backup takes. Clients may remove content between the state and
 // the copy. The next round then has a state without it, and little left to copy.
 const rounds = 3
+
+// attempts bounds the fresh starts of one backup, after a rotation or in a full destination.
+const attempts = 3
 
 // ErrNowhere reports a block that all members lack.
 var ErrNowhere = errors.New("no member has the block")
@@ -25,28 +26,43 @@ var ErrNowhere = errors.New("no member has the block")
 // Backup describes a new snapshot.
 type Backup struct {
 	Cluster string // see Snapshot
+	// Continues may refuse the destination's snapshots, before anything is written.
+	Continues func(all []Snapshot) error
 	// Capture calls f once, with the cluster at one moment.
 	Capture func(ctx context.Context, f func(Moment) error) error
-	// Block returns a block of the cluster. Any error other than ErrNowhere itself makes the snapshot
-	// incomplete. It is called concurrently.
+	// Block returns a block of the cluster. After any error other than ErrNowhere itself, the block
+	// counts as unavailable and not as lost. It is called concurrently.
 	Block func(ctx context.Context, c cid.Cid) ([]byte, error)
-	Rate  uint64 // bytes a second; 0: no limit
+	// Announce is Work.Confirm for the last write, which makes a snapshot with this rank visible.
+	Announce func(ctx context.Context, rank string) error
+	// Purge gives up all packs with unused blocks, as if a bucket had just become private.
+	Purge bool
+	Keep  Retention // for a destination that is full
+	Rate  uint64    // bytes a second; 0: no limit
 }
 
 // Moment is the cluster at one moment.
 type Moment struct {
 	State func(io.Writer) error
 	// Roots calls f for each root, or with the reason why one is unknown.
-	Roots func(f func(Root, error) error) error
+	Roots     func(f func(Root, error) error) error
+	Concealed Concealed
 }
 
 // saving is a running Save.
 type saving struct {
 	*Vault
 	Backup
-	work   *counted
-	pace   pace
-	sparse map[packID]bool // packs whose blocks are written again
+	work *counted
+	pace pace
+
+	// These describe the destination at the start of an attempt.
+	earlier      []Snapshot
+	previous     Snapshot // the latest of them
+	previousUsed usage    // nil if that is unknown
+
+	rewrite map[packID]bool // packs whose blocks are written again
+	last    string          // the greatest name of a pack, or rank of a snapshot
 }
 
 // counted is work that remembers its written bytes.
@@ -65,94 +81,134 @@ func (c *counted) Moved(read, written int) {
 type draft struct {
 	Summary
 	state, roots *Part
+	concealed    Concealed
+	after        string  // the packs of this draft have greater names
 	unknown      []error // why roots are not in the list
+	unsure       bool    // see copier
+	purged       bool
 	used         usage
 }
 
-func (d *draft) close() {
+// reset empties a draft, and removes its files.
+func (d *draft) reset() {
 	d.state.Close()
 	d.roots.Close()
+	*d = draft{}
 }
 
-// Save makes a snapshot. It writes only the blocks that the destination lacks, so it also resumes
-// an interrupted backup. Content that it cannot read is reported, and the rest is saved.
+// Save makes a snapshot, and returns it with its verdict. It writes only the blocks that the
+// destination lacks, so it also resumes an interrupted backup. Content that it cannot read is
+// reported, and the rest is saved.
 func (v *Vault) Save(ctx context.Context, b Backup, w Work) (Snapshot, error) {
-	w.Step("reading the lists")
-	all, err := v.Snapshots(ctx)
-	if err == nil {
-		err = v.sync(ctx, nil)
-	}
-	if err != nil {
+	s := &saving{Vault: v, Backup: b, work: &counted{Work: w}, pace: newPace(b.Rate)}
+	d := new(draft)
+	defer d.reset()
+	for attempt := 1; ; attempt++ {
+		made, err := s.attempt(ctx, d)
+		switch {
+		case err == nil:
+			return made, nil
+		case attempt == attempts:
+		case errors.Is(err, errRotated):
+			continue
+		case errors.Is(err, folder.ErrFull):
+			freed, failure := s.makeRoom(ctx, d)
+			if freed && failure == nil {
+				continue
+			}
+			err = errors.Join(err, failure)
+		}
 		return Snapshot{}, err
 	}
-	var previous Snapshot
-	if len(all) > 0 {
-		previous = all[len(all)-1]
+}
+
+func (s *saving) attempt(ctx context.Context, d *draft) (Snapshot, error) {
+	d.reset()
+	if err := s.begin(ctx); err != nil {
+		return Snapshot{}, err
 	}
-	s := &saving{Vault: v, Backup: b, work: &counted{Work: w}, pace: newPace(b.Rate)}
-	s.sparse = v.sparsePacks(ctx, previous)
-	d := new(draft)
-	defer d.close()
 	for round := 1; round == 1 || d.Lacking > 0 && round <= rounds; round++ {
-		d.close()
-		*d = draft{}
+		d.reset()
 		if err := s.prepare(ctx, d); err != nil {
 			return Snapshot{}, err
 		}
 	}
-	if err := s.reportLacking(ctx, d); err != nil {
+	if err := s.purge(ctx, d); err != nil {
 		return Snapshot{}, err
 	}
-	if err := s.checkUndisturbed(ctx, d, previous); err != nil {
-		return Snapshot{}, err
-	}
-	// The ID sorts after all others, even if a clock was wrong.
-	earliest := timeOf(previous.ID).Add(time.Millisecond)
-	d.ID = newName(slices.MaxFunc([]time.Time{v.o.Now(), earliest}, time.Time.Compare))
 	return s.publish(ctx, d)
 }
 
-// sparsePacks returns packs of which a snapshot needs less than half, the emptiest first, up to a
-// hundredth of its size. A backup writes their blocks again, so that a later prune can remove them.
-func (v *Vault) sparsePacks(ctx context.Context, previous Snapshot) map[packID]bool {
-	if len(previous.Parts) == 0 {
-		return nil
+// begin reads the destination.
+func (s *saving) begin(ctx context.Context) (err error) {
+	s.work.Step("reading the lists")
+	if s.earlier, err = s.Snapshots(ctx); err != nil {
+		return err
 	}
-	used, _ := v.usageOf(ctx, previous) // without it they only stay longer
-	maps.DeleteFunc(used, func(name string, bytes int64) bool {
-		p := v.catalog.packs[idOf(name)]
-		return p == nil || 2*(bytes+int64(len(carHeader))) >= p.size
+	if err := s.Continues(s.earlier); err != nil {
+		return err
+	}
+	if err := s.sync(ctx, nil); err != nil {
+		return err
+	}
+	s.previous, s.previousUsed = Snapshot{}, nil
+	if len(s.earlier) > 0 {
+		s.previous = s.earlier[len(s.earlier)-1]
+	}
+	if s.previous.Authentication != "" && !s.previous.Suspect() {
+		s.previousUsed, _ = s.usageOf(ctx, s.previous) // without it some packs only stay longer
+	}
+	s.rewrite = s.catalog.harmedPacks()
+	maps.Copy(s.rewrite, s.catalog.sparsePacks(s.previous, s.previousUsed))
+	s.last = s.previous.Rank()
+	for _, p := range s.catalog.packs {
+		s.last = max(s.last, p.name)
+	}
+	return nil
+}
+
+// makeRoom prunes a full destination. It leaves the packs with which the draft would resume.
+func (s *saving) makeRoom(ctx context.Context, d *draft) (freed bool, err error) {
+	if err := s.sync(ctx, nil); err != nil { // the catalog has packs whose upload has failed
+		return false, err
+	}
+	if err := s.confirm(ctx, d); err != nil {
+		return false, err
+	}
+	maps.DeleteFunc(d.used, func(name string, bytes int64) bool {
+		return s.catalog.packs[idOf(name)].isSparse(bytes)
 	})
-	sparse := make(map[packID]bool)
-	budget := int64(previous.Bytes / 100)
-	for _, name := range slices.SortedFunc(maps.Keys(used),
-		func(a, b string) int { return cmp.Compare(used[a], used[b]) }) {
-		if budget -= used[name]; budget < 0 && len(sparse) > 0 {
-			break
-		}
-		sparse[idOf(name)] = true
-	}
-	return sparse
+	pruned, err := s.prune(ctx, s.Keep, d.used, false, s.work)
+	return pruned.Packs+pruned.Snapshots > 0, err
 }
 
 // prepare takes the state, and copies its blocks.
 func (s *saving) prepare(ctx context.Context, d *draft) error {
 	s.work.Step("saving the state")
-	d.Taken = s.o.Now().UTC()
+	d.Taken, d.SecretMark, d.after = s.o.Now().UTC(), s.o.Secrets.Mark(), s.last
 	if err := s.Capture(ctx, func(m Moment) error { return s.capture(m, d) }); err != nil {
 		return fmt.Errorf("save the state: %w", err)
 	}
+	return s.copyAndConfirm(ctx, d)
+}
+
+func (s *saving) copyAndConfirm(ctx context.Context, d *draft) (err error) {
 	s.work.Step("copying content")
-	unsure, err := s.copyBlocks(ctx, d.roots)
-	if err == nil {
-		err = s.catalog.settle()
+	if d.unsure, err = s.copyBlocks(ctx, d.roots); err != nil {
+		return err
 	}
-	if err != nil {
+	if err := s.catalog.settle(); err != nil {
 		return err
 	}
 	s.work.Step("confirming the content")
+	return s.confirm(ctx, d)
+}
+
+// confirm finds the packs that a draft needs, and counts the roots that lack blocks.
+func (s *saving) confirm(ctx context.Context, d *draft) error {
+	d.Lacking, d.Bytes = 0, 0
 	walk := s.catalog.newSurvey()
-	err = d.roots.eachRoot(func(r Root) error {
+	err := d.roots.eachRoot(func(r Root) error {
 		causes, err := walk.causes(ctx, r)
 		if len(causes) > 0 {
 			d.Lacking++
@@ -163,13 +219,14 @@ func (s *saving) prepare(ctx context.Context, d *draft) error {
 	for id, bytes := range walk.used {
 		p := s.catalog.packs[id]
 		d.used[p.name] = bytes
-		d.Bytes += uint64(p.size)
+		d.Bytes += uint64(p.written)
 	}
-	d.Complete = !unsure && len(d.unknown) == 0
+	d.Complete = len(d.unknown) == 0 // as far as the roots go; Judged has the rest
 	return err
 }
 
 func (s *saving) capture(m Moment, d *draft) (err error) {
+	d.concealed = m.Concealed
 	if d.state, err = s.compress(m.State); err != nil {
 		return err
 	}
@@ -198,7 +255,7 @@ func (s *saving) reportLacking(ctx context.Context, d *draft) error {
 		return nil
 	}
 	reason := "no member has all of its blocks"
-	if !d.Complete {
+	if d.unsure {
 		reason = "some of its blocks are missing, and not all members have answered"
 	}
 	walk := s.catalog.newSurvey()
@@ -209,71 +266,4 @@ func (s *saving) reportLacking(ctx context.Context, d *draft) error {
 		}
 		return err
 	})
-}
-
-// checkUndisturbed refuses a draft if the destination has changed under it. Another cluster may
-// have written and pruned there, or another disk may be mounted.
-func (s *saving) checkUndisturbed(ctx context.Context, d *draft, previous Snapshot) error {
-	ids, err := s.IDs(ctx)
-	if err != nil {
-		return err
-	}
-	if len(ids) > 0 && ids[len(ids)-1] != previous.ID {
-		return fmt.Errorf("another writer has added snapshot %s meanwhile", ids[len(ids)-1])
-	}
-	sizes, err := s.files(ctx, packsDir, packFile)
-	for name := range d.used {
-		if err == nil && sizes[name] == 0 {
-			err = fmt.Errorf("%s has disappeared during the backup; the next one replaces it",
-				packFile(name))
-		}
-	}
-	return err
-}
-
-// publish writes the parts of a draft, and then the file that makes it a snapshot.
-func (s *saving) publish(ctx context.Context, d *draft) (Snapshot, error) {
-	s.work.Step("writing the snapshot")
-	made := Snapshot{Format: format, Summary: d.Summary, Cluster: s.Cluster,
-		Parts: make(map[string]string)}
-	packs, err := s.compress(d.used.write)
-	if err != nil {
-		return made, err
-	}
-	defer packs.Close()
-	parts := map[string]*Part{statePart: d.state, rootsPart: d.roots, packsPart: packs}
-	for name, part := range parts {
-		if err := s.upload(ctx, partFile(d.ID, name), part); err != nil {
-			return made, err
-		}
-		made.Parts[name] = part.sum
-	}
-	made.Written = s.work.written.Load()
-	data, err := json.MarshalIndent(made, "", "  ")
-	if err != nil {
-		return made, err
-	}
-	if err := s.work.Confirm(ctx); err != nil {
-		return made, err
-	}
-	return made, s.put(ctx, s.work, snapshotFile(d.ID), append(data, '\n'))
-}
-
-func (s *saving) upload(ctx context.Context, file string, part *Part) error {
-	err := s.o.Folder.Create(ctx, file, func(w io.Writer) error {
-		for in := part.compressed(); ; {
-			n, err := io.CopyN(w, in, 1<<20)
-			s.work.Moved(0, int(n))
-			if err == io.EOF {
-				return nil
-			}
-			if err := cmp.Or(err, s.pace.wait(ctx, int(n))); err != nil {
-				return err
-			}
-		}
-	})
-	if err != nil {
-		return fmt.Errorf("write %s: %w", file, err)
-	}
-	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -77,7 +78,7 @@ func TestEveryShapeOfContentComesBack(t *testing.T) {
 		must(t, errors.Join(err, file.Close()))
 	}
 	w.with(t.TempDir(), func(v *Vault) {
-		state, err := v.State(t.Context(), s)
+		state, err := v.State(t.Context(), s, false)
 		must(t, err)
 		defer state.Close()
 		if got, err := io.ReadAll(state.Open()); err != nil || string(got) != fmt.Sprint(w.roots) {
@@ -105,11 +106,11 @@ func TestOnlyNewBlocksAreRead(t *testing.T) {
 
 func TestUnreadableContentIsReportedAndTheRestSaved(t *testing.T) {
 	for name, c := range map[string]struct {
-		harm     func(w *world, leaf cid.Cid)
-		complete bool
+		harm   func(w *world, leaf cid.Cid)
+		reason string
 	}{
-		"no member has it":   {func(w *world, leaf cid.Cid) { delete(w.blocks, leaf) }, true},
-		"its holder is down": {func(w *world, leaf cid.Cid) { w.away[leaf] = true }, false},
+		"no member has it":   {func(w *world, leaf cid.Cid) { delete(w.blocks, leaf) }, "no member"},
+		"its holder is down": {func(w *world, leaf cid.Cid) { w.away[leaf] = true }, "answered"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
@@ -118,7 +119,8 @@ func TestUnreadableContentIsReportedAndTheRestSaved(t *testing.T) {
 			w.pinFile("good", 5)
 			c.harm(w, leaves[2].Cid())
 			s, want := w.save(), []string{"above it", "bad"}
-			if got := w.affected(); !slices.Equal(got, want) || s.Lacking != 2 || s.Complete != c.complete {
+			if got := w.affected(); !slices.Equal(got, want) || s.Lacking != 2 || s.Complete ||
+				!strings.Contains(w.problems[0].Reason, c.reason) {
 				t.Errorf("saved %+v, and reported %q", s, got)
 			}
 			if lost := w.lostIn(s, w.roots); !slices.Equal(lost, []string{"bad", "above it"}) {
@@ -221,13 +223,10 @@ func TestModel(t *testing.T) {
 }
 
 func (w *world) checkAll(seed uint64, had map[string][]Root) {
-	var all []Snapshot
-	var err error
-	w.with(w.dir, func(v *Vault) { all, err = v.Snapshots(w.t.Context()) })
-	must(w.t, err)
-	for _, s := range all {
+	for _, s := range w.assessed() {
 		roots, acknowledged := had[s.ID]
-		if lost := w.lostIn(s, roots); lost != nil || !acknowledged || len(w.problems) > 0 {
+		if lost := w.lostIn(s, roots); lost != nil || !acknowledged || !s.Complete ||
+			len(w.problems) > 0 {
 			w.t.Fatalf("seed %d: snapshot %s has lost %q: %v", seed, s.ID, lost, w.problems)
 		}
 	}

@@ -24,6 +24,9 @@ type survey struct {
 
 func newWalk() uint64 { return rand.Uint64() | 1 }
 
+// singly returns a walk's number for blocks that it has visited without those below them.
+func singly(walk uint64) uint64 { return walk + 1 }
+
 func (c *catalog) newSurvey() *survey {
 	return &survey{catalog: c, walk: newWalk(), used: make(map[packID]int64)}
 }
@@ -104,7 +107,7 @@ func (s *survey) single(c cid.Cid) ([]packID, error) {
 	if m, err := s.catalog.markOf(c); err != nil || m.walk == s.walk {
 		return causes, err
 	}
-	return causes, s.catalog.setMark(c, mark{s.walk + 1, causes})
+	return causes, s.catalog.setMark(c, mark{singly(s.walk), causes})
 }
 
 // count looks one block up.

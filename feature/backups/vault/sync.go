@@ -3,18 +3,18 @@ package vault
 import (
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"math"
 	"path/filepath"
-	"strings"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/feature/moves/folder"
 )
 
 // parallelLists is the number of lists that are read at once.
@@ -30,7 +30,7 @@ func (v *Vault) sync(ctx context.Context, needed map[string]bool) error {
 	if err != nil {
 		return err
 	}
-	sizes, err := v.files(ctx, packsDir, packFile)
+	packs, err := v.files(ctx, packsDir, packFile)
 	if err != nil {
 		return err
 	}
@@ -47,11 +47,20 @@ func (v *Vault) sync(ctx context.Context, needed map[string]bool) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(parallelLists)
 	for name := range counting {
-		p := &pack{name: name, size: sizes[name], written: int64(have[name].size)}
+		p := &pack{name: name, size: packs[name].Size, archived: packs[name].Archived,
+			written: int64(have[name].size)}
 		v.catalog.use(p)
-		if p.written == 0 {
-			g.Go(func() error { return v.learn(gctx, p) })
+		if p.written > 0 {
+			continue
 		}
+		g.Go(func() error {
+			err := v.learn(gctx, p)
+			if errors.Is(err, folder.ErrArchived) && !(v.catalog.hopeful && needed[name]) {
+				p.archived = true
+				return nil // only a restore must wait for it
+			}
+			return err
+		})
 	}
 	if err := g.Wait(); err != nil {
 		return err
@@ -59,25 +68,25 @@ func (v *Vault) sync(ctx context.Context, needed map[string]bool) error {
 	return errors.Join(v.learnDamage(ctx), v.catalog.settle())
 }
 
-// files returns the sizes of the finished files in a folder, by their names.
+// files returns the finished files in a folder, by their names.
 func (v *Vault) files(ctx context.Context, dir string,
-	fileOf func(name string) string) (map[string]int64, error) {
+	fileOf func(name string) string) (map[string]folder.File, error) {
 	all, err := v.listing(ctx, dir)
-	sizes := make(map[string]int64, len(all))
-	for file, size := range all {
+	named := make(map[string]folder.File, len(all))
+	for file, f := range all {
 		if name, ok := nameOf(file); ok && file == fileOf(name) {
-			sizes[name] = size
+			named[name] = f
 		}
 	}
-	return sizes, err
+	return named, err
 }
 
 // learn adds a pack to the catalog, from its list or from the pack itself.
 func (v *Vault) learn(ctx context.Context, p *pack) error {
 	l, err := v.readList(ctx, p.name)
-	if isLost(err) {
+	if isUnreadable(err) {
 		var data []byte
-		if data, err = v.readFile(ctx, packFile(p.name), nil); isLost(err) {
+		if data, err = v.readFile(ctx, packFile(p.name), maxUnlisted, nil); isLost(err) {
 			return nil
 		}
 		l = scanPack(data)
@@ -90,45 +99,21 @@ func (v *Vault) learn(ctx context.Context, p *pack) error {
 }
 
 func (v *Vault) readList(ctx context.Context, name string) (list, error) {
-	data, err := v.readFile(ctx, listFile(name), nil)
+	data, err := v.readFile(ctx, listFile(name), maxUnlisted, nil)
 	if err != nil {
 		return list{}, err
 	}
 	return decodeList(data)
 }
 
-// isLost reports whether an error is a fact about a file, and not a failure to read it.
-// That includes a bad sector, and an object that a lifecycle rule has archived.
+// isLost reports whether an error is a lasting fact about a file, such as a bad sector, and not a
+// failure to read it.
 func isLost(err error) bool {
-	var refusal interface{ ErrorCode() string }
-	return errors.Is(err, errDamaged) || errors.Is(err, fs.ErrNotExist) ||
-		errors.Is(err, syscall.EIO) ||
-		errors.As(err, &refusal) && refusal.ErrorCode() == "InvalidObjectState"
+	return errors.Is(err, errDamaged) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EIO)
 }
 
-// learnDamage applies the findings of earlier checks.
-func (v *Vault) learnDamage(ctx context.Context) error {
-	notes, err := v.listing(ctx, damagedDir)
-	if err != nil {
-		return err
-	}
-	for file := range notes {
-		name, ok := nameOf(file)
-		if !ok || !strings.HasSuffix(file, ".json") || v.catalog.packs[idOf(name)] == nil {
-			continue
-		}
-		data, err := v.readFile(ctx, file, nil)
-		if err != nil && !isLost(err) {
-			return err
-		}
-		var offsets []uint32
-		_ = json.Unmarshal(data, &offsets) // the next check replaces a damaged note
-		for _, offset := range offsets {
-			v.catalog.markDamaged(place{pack: idOf(name), offset: offset})
-		}
-	}
-	return nil
-}
+// isUnreadable is isLost, or true for a file that must be thawed first.
+func isUnreadable(err error) bool { return isLost(err) || errors.Is(err, folder.ErrArchived) }
 
 // keepOnly forgets the other packs, and returns those that are known. It starts anew when most
 // entries belong to forgotten packs.

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -18,13 +19,20 @@ import (
 	"github.com/underlay/underlay/internal/disk"
 )
 
-// Options configure a Vault. All are required.
+// Options configure a Vault.
 type Options struct {
 	Folder folder.Folder
+	// Far says that a request to the folder costs more than sending a megabyte.
+	Far bool
 	// Dir is a local directory for the catalog and for temporary files. One Vault at a time uses it.
-	Dir    string
-	Now    func() time.Time
-	Logger *slog.Logger
+	Dir     string
+	Secrets Secrets
+	Now     func() time.Time
+	Logger  *slog.Logger
+
+	// The caller may know these from earlier work.
+	Proven  Proven
+	Unnoted []string // see Vault.Unnoted
 }
 
 // Vault is an open destination. One goroutine at a time may use it.
@@ -32,12 +40,19 @@ type Vault struct {
 	o        Options
 	catalog  *catalog
 	packSize int // tests make it small
+
+	mu      sync.Mutex
+	unnoted map[string]bool
 }
 
 // New returns a vault, without reading anything yet. Close must be called.
 func New(o Options) *Vault {
-	return &Vault{o: o, packSize: packBytes,
+	v := &Vault{o: o, packSize: packBytes, unnoted: make(map[string]bool),
 		catalog: &catalog{dir: filepath.Join(o.Dir, "catalog"), log: o.Logger}}
+	for _, name := range o.Unnoted {
+		v.unnoted[name] = true
+	}
+	return v
 }
 
 // Close closes the catalog.
@@ -56,27 +71,25 @@ type Work interface {
 }
 
 // listing returns the files in a folder of the destination. One that is missing has none.
-func (v *Vault) listing(ctx context.Context, dir string) (map[string]int64, error) {
+func (v *Vault) listing(ctx context.Context, dir string) (map[string]folder.File, error) {
 	all, err := v.o.Folder.List(ctx, dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("list %s: %w", dir, err)
 	}
-	sizes := make(map[string]int64, len(all))
-	for name, f := range all {
-		sizes[name] = f.Size
-	}
-	return sizes, nil
+	return all, nil
 }
 
-// readFile returns a whole file. It uses buffer if that is large enough.
-func (v *Vault) readFile(ctx context.Context, file string, buffer []byte) ([]byte, error) {
+// readFile returns the start of a file, up to limit bytes. A longer one then fails its checksum, or
+// has only needless bytes at its end. readFile uses buffer if that is large enough.
+func (v *Vault) readFile(ctx context.Context, file string, limit int64,
+	buffer []byte) ([]byte, error) {
 	in, err := v.o.Folder.Open(ctx, file)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", file, err)
 	}
 	defer in.Close()
 	data := bytes.NewBuffer(buffer[:0])
-	if _, err := data.ReadFrom(io.LimitReader(in, maxPack)); err != nil {
+	if _, err := data.ReadFrom(io.LimitReader(in, limit)); err != nil {
 		return nil, fmt.Errorf("read %s: %w", file, err)
 	}
 	return data.Bytes(), nil

@@ -5,12 +5,15 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/pins/backup"
 )
 
 var _ pins.Confidential = (*Store)(nil)
@@ -48,4 +51,43 @@ type askedBucket struct {
 	record       []byte
 	id           string
 	confidential bool
+}
+
+// EachConcealed calls f for each private bucket that has been on IPFS, with its ID. done means that
+// all its objects are encrypted.
+func (s *Store) EachConcealed(ctx context.Context,
+	f func(id string, since time.Time, done bool)) error {
+	all, err := s.buckets.Readable(ctx, func(records.Unreadable) {}) // a backup reports those
+	for _, record := range all {
+		if b := record.Value; b.IsPrivate() && !b.Turned.IsZero() {
+			_, err := s.o.State.Value(ctx, kindNotes+record.ID)
+			if err != nil && !errors.Is(err, state.ErrNotFound) {
+				return err
+			}
+			f(b.ID, b.Turned, err != nil)
+		}
+	}
+	return err
+}
+
+// EachSaved returns a visitor that calls f with the ID and the name of the buckets in a backup,
+// several times. It needs no secret, and leaves out only the empty ones that had private objects.
+func (s *Store) EachSaved(f func(id, name string)) backup.Visitor {
+	return backup.Visitor{Again: true,
+		Value: func(v backup.Value) error {
+			if name, ok := strings.CutPrefix(v.Key, s.buckets.Prefix); ok {
+				saved, _ := s.buckets.Codec.Decode(v.Data) // a damaged one serves nothing
+				f(saved.ID, name)
+			}
+			return nil
+		},
+		Pin: func(p backup.Pin) error {
+			for _, c := range p.Claims {
+				if id, ok := strings.CutPrefix(c.Owner, consensus.ForBucket); ok {
+					name, _, _ := strings.Cut(id, "~")
+					f(id, name)
+				}
+			}
+			return nil
+		}}
 }

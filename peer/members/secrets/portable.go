@@ -1,9 +1,12 @@
 package secrets
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
 	"fmt"
 
 	"github.com/underlay/underlay/internal/seal"
+	"github.com/underlay/underlay/peer/link"
 )
 
 // SealPortable is Seal for data that leaves the cluster without its data keys. Every cluster that
@@ -28,4 +31,20 @@ func (s *Secrets) OpenPortable(place string, sealed []byte) ([]byte, error) {
 		}
 	}
 	return nil, fmt.Errorf("open %s: %w", place, seal.ErrSealed)
+}
+
+// Mark identifies the cluster's current secret, without revealing it.
+func (s *Secrets) Mark() string { return link.Mark(s.now.Load().withdrawn().Secrets[0]) }
+
+// Code returns the HMAC-SHA256 of a text under the secret with a mark. It returns nil if the
+// cluster has never had that secret.
+func (s *Secrets) Code(mark string, text []byte) []byte {
+	for _, secret := range s.now.Load().Secrets {
+		if key, err := seal.Derive(secret, seal.Codes); err == nil && link.Mark(secret) == mark {
+			code := hmac.New(sha256.New, key)
+			code.Write(text)
+			return code.Sum(nil)
+		}
+	}
+	return nil
 }

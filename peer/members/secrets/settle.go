@@ -96,7 +96,7 @@ const proofKey = "backup"
 
 // Proof returns the data that lets clusters with the same secret open a backup's values.
 func (s *Secrets) Proof() ([]byte, error) {
-	now := s.now.Load().ring
+	now := s.now.Load().withdrawn()
 	if len(now.Keys) == 1 { // a cluster of a release before 0.3 opens it too
 		return s.Seal(proofKey, nil), nil
 	}

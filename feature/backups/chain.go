@@ -1,0 +1,122 @@
+package backups
+
+import (
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/internal/httperr"
+)
+
+// The snapshots of a destination form a chain. A cluster continues it only if its ledger knows the
+// end. A new cluster would otherwise bury the snapshots that it is meant to be restored from, and a
+// cluster from copied disks would mix its own with the original's.
+
+// maxUnnoted bounds the names in ledger.Unnoted.
+const maxUnnoted = 1000
+
+// errForeign reports a destination that this cluster must not change.
+var errForeign = httperr.With(http.StatusConflict, errors.New("its latest snapshot is from "+
+	"another cluster, or from a copy or a later state of this one; restore it with \"underlay "+
+	"restore\", choose another backup.to, or continue there with \"underlay backup --take-over\", "+
+	"which lets the earlier snapshots expire"))
+
+// knows reports whether the cluster has made or restored a snapshot, or one that follows it.
+func (l *ledger) knows(place string, s vault.Snapshot) bool {
+	switch {
+	case s.ID == l.Continues, l.Latest != nil && s.ID == l.Latest.ID:
+		return true
+	case s.Error == "" && s.Cluster != l.Cluster:
+		return false
+	case len(l.Heads) == 0: // a member of release 0.4 has written the ledger
+		return l.Latest != nil && s.Rank() < l.Latest.ID || l.Job.mayHaveMade(s) ||
+			l.Previous.mayHaveMade(s)
+	}
+	// The members may have one destination under several names.
+	return s.Rank() <= l.Heads[trimPlace(place)] ||
+		slices.Contains(slices.Collect(maps.Values(l.Heads)), s.Rank())
+}
+
+// mayHaveMade reports whether a job, which may be nil, was a backup at the moment of a snapshot.
+func (j *job) mayHaveMade(s vault.Snapshot) bool {
+	return j != nil && j.Kind == wire.JobBackup && s.Taken.After(j.Started) &&
+		s.Taken.Before(j.Updated)
+}
+
+// checkOwn returns errForeign unless the cluster may continue the snapshots of a place. One that is
+// unreadable or forged says nothing about its author.
+func (l *ledger) checkOwn(place string, all []vault.Snapshot) error {
+	for _, s := range slices.Backward(all) {
+		if l.knows(place, s) {
+			return nil
+		}
+		if s.Error == "" && s.Authentication != wire.Forged {
+			break
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return errForeign
+}
+
+// announce enters a snapshot before it becomes visible, so that a crash cannot make it foreign.
+func (l *ledger) announce(place, rank string) {
+	heads := make(map[string]string)
+	maps.Copy(heads, l.Heads)
+	heads[trimPlace(place)], l.Heads = rank, heads
+	if l.Proven == "" {
+		l.Proven = rank
+	}
+}
+
+// proven describes the snapshots that the cluster has authenticated.
+func (l *ledger) proven() vault.Proven {
+	p := vault.Proven{Cluster: l.Cluster, From: l.Proven}
+	for _, rank := range l.Heads {
+		p.To = max(p.To, rank)
+	}
+	if s := l.Latest; s != nil && (s.Authentication == wire.Authentic || s.Suspect()) {
+		p.ID = s.ID
+	}
+	return p
+}
+
+// learn takes over the current verdicts on the snapshots of a place, if Latest belongs there.
+func (l *ledger) learn(place string, all []vault.Snapshot) {
+	isLatest := func(s vault.Snapshot) bool { return s.ID == l.Latest.ID }
+	if l.Latest == nil || !samePlace(place, l.Place) && !slices.ContainsFunc(all, isLatest) {
+		return
+	}
+	end := len(all)
+	for end > 0 && !l.knows(place, all[end-1]) {
+		end--
+	}
+	if end > 0 && (slices.ContainsFunc(all, isLatest) || all[end-1].Taken.After(l.Latest.Taken)) {
+		l.Latest = &all[end-1].Summary
+	} else {
+		gone := *l.Latest
+		gone.Error = "it is missing; is the destination mounted?"
+		l.Latest = new(gone.Judged())
+	}
+	l.Complete = nil
+	for _, s := range all[:end] {
+		if s.Complete && (s.Cluster == l.Cluster || l.Continues != "") {
+			l.Complete = &s.Summary
+		}
+	}
+}
+
+// addUnnoted keeps the names of damaged files that the destination has no note of.
+func (l *ledger) addUnnoted(names []string) {
+	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(l.Unnoted, names))))
+	l.Unnoted = all[max(0, len(all)-maxUnnoted):]
+}
+
+func trimPlace(place string) string { return strings.TrimRight(place, "/") }
+
+func samePlace(a, b string) bool { return trimPlace(a) == trimPlace(b) }

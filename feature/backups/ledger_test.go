@@ -1,0 +1,183 @@
+package backups
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/moves/folder"
+)
+
+// chain returns snapshots for words such as "1a". The digit is the ID, and the letter the cluster.
+// A further letter means unreadable (u), forged (f), stripped (s) or incomplete (i).
+func chain(words string) (all []vault.Snapshot) {
+	for _, word := range strings.Fields(words) {
+		s := vault.Snapshot{Cluster: word[1:2],
+			Summary: vault.Summary{ID: word[:1], Taken: time.Unix(1, 0), Complete: true}}
+		switch word[2:] {
+		case "u":
+			s.Cluster, s.Error = "", "damaged"
+		case "f":
+			s.Authentication = wire.Forged
+		case "s":
+			s.Authentication = wire.Stripped
+		case "i":
+			s.Lacking = 1
+		}
+		s.Summary = s.Judged()
+		all = append(all, s)
+	}
+	return all
+}
+
+// made returns the ledger of the cluster "a" after it has made a snapshot.
+func made(place, id string) ledger {
+	l := ledger{Cluster: "a", Place: place,
+		Latest: &vault.Summary{ID: id, Taken: time.Unix(1, 0), Complete: true}}
+	l.Complete = l.Latest
+	l.announce(place, id)
+	return l
+}
+
+func TestAWriterContinuesOnlyItsOwnChain(t *testing.T) {
+	crashed, elsewhere, of04 := made("/to", "2"), made("/to", "2"), made("/to", "2")
+	crashed.announce("/to", "3")
+	elsewhere.announce("/other", "5")
+	elsewhere.Latest, of04.Heads = &vault.Summary{ID: "5"}, nil
+	interrupted := of04
+	interrupted.Job = &job{request: request{Kind: wire.JobBackup}, Updated: time.Now()}
+	for name, row := range map[string]struct {
+		l         ledger
+		snapshots string
+		own       bool
+	}{
+		"a new cluster, an empty place":   {ledger{}, "", true},
+		"a new cluster":                   {ledger{}, "1a", false},
+		"a new cluster, only damage":      {ledger{}, "1au", false},
+		"a restored cluster":              {ledger{Continues: "2"}, "1a 2a", true},
+		"a trial beside a live cluster":   {ledger{Continues: "2"}, "2a 3a", false},
+		"the usual case":                  {made("/to", "2"), "1a 2a", true},
+		"another name of the place":       {made("/mnt", "2"), "1a 2a", true},
+		"its latest is deleted":           {made("/to", "2"), "1a", true},
+		"a crash before the commit":       {crashed, "2a 3a", true},
+		"a crash before the write":        {crashed, "2a", true},
+		"a copy of the disks":             {made("/to", "2"), "2a 3a", false},
+		"a copy, all it knows expired":    {made("/to", "2"), "3a 4a", false},
+		"another cluster has taken over":  {made("/to", "2"), "2a 3b", false},
+		"a forgery at the end":            {made("/to", "2"), "2a 3bf 4au", true},
+		"a cluster of 0.4 has taken over": {made("/to", "2"), "2a 3bs", false},
+		"a crash of a member of 0.4":      {interrupted, "2a 3a", true},
+		"back at an earlier place":        {elsewhere, "1a 2a", true},
+		"a copy has written there since":  {elsewhere, "2a 3a", false},
+		"after a member of 0.4":           {of04, "1a 2a", true},
+		"a copy of a cluster of 0.4":      {of04, "2a 3a", false},
+	} {
+		if err := row.l.checkOwn("/to/", chain(row.snapshots)); (err == nil) != row.own {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+func TestTheLedgerFollowsTheVerdicts(t *testing.T) {
+	for _, row := range []struct{ place, snapshots, latest, complete string }{
+		{"/to", "1a 2a", "2", "2"},
+		{"/to", "1a 2ai", "2", "1"},
+		{"/to", "1b 2af", "2", ""},
+		{"/to", "1a", "2", "1"},
+		{"/to", "", "2", ""},
+		{"/to", "2a 3a", "2", "2"}, // a copy's
+		{"/to", "3a", "2", ""},
+		{"/other", "", "2", "2"},
+		{"/other", "1a 2au", "2", "1"},
+	} {
+		l := made("/to", "2")
+		l.learn(row.place, chain(row.snapshots))
+		complete := ""
+		if l.Complete != nil {
+			complete = l.Complete.ID
+		}
+		if l.Latest.ID != row.latest || complete != row.complete ||
+			l.Latest.Complete != (row.latest == row.complete) {
+			t.Errorf("%+v: the latest is %+v, and the complete one %q", row, l.Latest, complete)
+		}
+	}
+}
+
+func TestASnapshotThatLacksAPinIsIncompleteWhoeverMadeIt(t *testing.T) {
+	if s := shownSnapshot(&vault.Summary{Complete: true, Lacking: 1}); s.Complete {
+		t.Errorf("got %+v", s)
+	}
+}
+
+func TestWhichRequestsResumeARestore(t *testing.T) {
+	at := func(key string) location { return location{From: "s3://to", S3: folder.Access{Key: key}} }
+	for name, row := range map[string]struct {
+		edit    func(r *both, again *job)
+		resumes bool
+	}{
+		"a new key":                      {func(*both, *job) {}, true},
+		"its snapshot":                   {func(_ *both, j *job) { j.Wanted = "2026" }, true},
+		"another snapshot":               {func(_ *both, j *job) { j.Wanted = "2025" }, false},
+		"the latest, after an older one": {func(r *both, _ *job) { r.Job.Older = true }, false},
+		"another place":                  {func(_ *both, j *job) { j.Where.From = "s3://other" }, false},
+		"one bucket":                     {func(_ *both, j *job) { j.Only.Bucket = "photos" }, false},
+		"with force":                     {func(_ *both, j *job) { j.Force = true }, false},
+		"a check":                        {func(_ *both, j *job) { j.Kind = wire.JobCheck }, false},
+		"half a state":                   {func(r *both, _ *job) { r.Job.Restored = nil }, false},
+		"nothing wrong":                  {func(_ *both, j *job) { j.Where = at("old") }, false},
+		"the same key after an error": {func(r *both, j *job) {
+			j.Where, r.sources[0].Error = at("old"), "archived"
+		}, true},
+		"after later jobs": {func(r *both, _ *job) {
+			for range 3 {
+				r.push(&job{State: wire.JobDone})
+			}
+		}, true},
+	} {
+		asked := request{Kind: wire.JobRestore, Where: at("new")}
+		r := both{sources: []source{{ID: "first", Where: at("old"), Snapshot: "20261230"}}}
+		r.Job = &job{ID: "first", request: asked, State: wire.JobDone, Began: true,
+			Restored: &restored{}}
+		again := &job{request: asked}
+		if row.edit(&r, again); (r.resumedBy(again) != nil) != row.resumes {
+			t.Errorf("%s: resumes should be %t", name, row.resumes)
+		}
+	}
+}
+
+func TestFailedBackupsAreRepeatedLessAndLessOften(t *testing.T) {
+	r, began := both{}, time.Now()
+	var pauses []time.Duration
+	for now := began; now.Sub(began) < time.Hour; now = r.NotBefore {
+		r.Job = &job{request: request{Kind: wire.JobBackup}}
+		r.end(errors.New("full"), now)
+		pauses = append(pauses, r.NotBefore.Sub(now))
+	}
+	if pauses[0] != firstRetry || pauses[len(pauses)-1] != lastRetry || !r.FailingSince.Equal(began) {
+		t.Errorf("the pauses are %v, since %s", pauses, r.FailingSince)
+	}
+	if r.end(nil, began); r.Failure != "" || !r.NotBefore.IsZero() {
+		t.Errorf("a success leaves %+v", r.ledger)
+	}
+}
+
+func TestRequestsThatWouldBeIgnoredAreRefused(t *testing.T) {
+	place := func(from string) wire.BackupPlace { return wire.BackupPlace{From: from} }
+	for r, valid := range map[wire.BackupRequest]bool{
+		{Kind: wire.JobRestore, Unverified: true, BackupPlace: place("/to")}: true,
+		{Kind: wire.JobBackup, TakeOver: true}:                               true,
+		{Kind: "copy"}:                                                       false,
+		{Kind: wire.JobCheck, Unverified: true}:                              false,
+		{Kind: wire.JobBackup, BackupPlace: place("/to")}:                    false,
+		{Kind: wire.JobRestore, TakeOver: true}:                              false,
+		{Kind: wire.JobCheck, BackupPlace: place("relative")}:                false,
+		{Kind: wire.JobCheck, BackupPlace: place("s3://key:secret@to/")}:     false,
+	} {
+		if err := checkRequest(r); (err == nil) != valid {
+			t.Errorf("%+v: got %v", r, err)
+		}
+	}
+}

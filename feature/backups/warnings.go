@@ -1,0 +1,86 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/pins/backup"
+)
+
+// warnOf says what an operator must know before the restore of the first of some snapshots. The
+// others are the later ones.
+func (b *Backups) warnOf(ctx context.Context, from []vault.Snapshot, how peer.RestoreRequest,
+	warn func(string)) error {
+	s := from[0]
+	if s.Authentication != wire.Authentic {
+		admins, err := b.administrators(how)
+		if err != nil {
+			return err
+		}
+		warn(fmt.Sprintf("snapshot %s: %s. Whoever can write to the destination may have changed it%s",
+			s.ID, human.Authentication(s.Authentication), admins))
+	}
+	if s.Damaged > 0 {
+		warn(fmt.Sprintf("snapshot %s is %s; the restore may lack content", s.ID,
+			human.Snapshot(wire.Snapshot(s.Summary))))
+	}
+	if s.Archived > 0 {
+		warn(fmt.Sprintf("snapshot %s has %s in an archive class of storage; thaw the destination, "+
+			"and the restore goes on by itself", s.ID, human.Plural(s.Archived, "file")))
+	}
+	names, err := b.exposedBuckets(ctx, from, how)
+	if len(names) > 0 {
+		warn("the restore makes these buckets public again, although they have become private " +
+			"since: " + strings.Join(names, ", "))
+	}
+	return err
+}
+
+// administrators returns a sentence about those that a restore brings back, or "" if it brings back
+// no credentials.
+func (b *Backups) administrators(how peer.RestoreRequest) (string, error) {
+	if how.PinsOnly || !how.Only.IsZero() {
+		return "", nil
+	}
+	var names []string
+	_, err := backup.Read(how.Open(), backup.Visitor{Again: true, Value: func(v backup.Value) error {
+		if name := b.o.Accounts.Administrator(v.Key, v.Data); name != "" {
+			names = append(names, name)
+		}
+		return nil
+	}})
+	return ". Its administrators are: " + cmp.Or(strings.Join(names, ", "), "none"), err
+}
+
+// exposedBuckets returns the buckets that a restore would put on IPFS, although they are private in
+// a later snapshot or in the cluster.
+func (b *Backups) exposedBuckets(ctx context.Context, from []vault.Snapshot,
+	how peer.RestoreRequest) ([]string, error) {
+	now, err := b.concealed(ctx)
+	if err != nil || how.Only.Name != "" || how.Only.Pin != "" {
+		return nil, err
+	}
+	later := []vault.Concealed{now}
+	for _, s := range from[1:] {
+		later = append(later, s.Concealed)
+	}
+	exposed := from[0].Exposes(later...)
+	if len(exposed) == 0 {
+		return nil, nil
+	}
+	names := make(map[string]bool)
+	_, err = backup.Read(how.Open(), b.o.Buckets.EachSaved(func(id, name string) {
+		if !names[name] && cmp.Or(how.Only.Bucket, name) == name && exposed.Has(id) {
+			names[name] = true
+		}
+	}))
+	return slices.Sorted(maps.Keys(names)), err
+}

@@ -1,0 +1,230 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/underlay/underlay/consensus/capability"
+	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/peer/link"
+)
+
+// This file asks the members what they see at a location, and chooses among them.
+
+const (
+	// lookLimit bounds a question about a destination, and lookFor the look that answers it.
+	lookLimit, lookFor = 20 * time.Second, 18 * time.Second
+	// maxLooks bounds the looks at once, and so the threads that a hanging mount can take.
+	maxLooks = 256
+	// slowLimit is how long a job waits to start while its destination asks to slow down.
+	slowLimit = 5 * time.Minute
+)
+
+var (
+	errSlow     = errors.New("the destination asks to slow down")
+	errVanished = errors.New("no peer sees them any more")
+)
+
+// lookout asks a member for the latest snapshot at a location.
+type lookout struct {
+	Where    location `json:"where"`
+	Snapshot string   `json:"snapshot,omitempty"` // the start of an ID
+}
+
+// sighting is the answer to a lookout.
+type sighting struct {
+	Place  string `json:"place,omitempty"`  // empty: the member has no destination
+	Latest string `json:"latest,omitempty"` // the greatest ID that matches
+	Error  string `json:"error,omitempty"`
+	// Missing is set for a directory that does not exist. A backup may create it.
+	Missing bool `json:"missing,omitempty"`
+	OwnDisk bool `json:"own_disk,omitempty"` // see onOwnDisk
+	Slow    bool `json:"slow,omitempty"`     // Error is errSlow
+}
+
+// sight answers a lookout. A call to a mount that hangs ignores its context, so it is left behind.
+func (b *Backups) sight(ctx context.Context, q *lookout) (sighting, error) {
+	if b.looks.Add(1) > maxLooks {
+		b.looks.Add(-1)
+		return b.hanging(q), nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookFor)
+	defer cancel()
+	seen := make(chan sighting, 1)
+	var slowed atomic.Bool
+	go func() {
+		defer b.looks.Add(-1)
+		seen <- b.look(ctx, q, func(error) { slowed.Store(true) })
+	}()
+	s := b.hanging(q)
+	select {
+	case s = <-seen:
+	case <-ctx.Done():
+	}
+	if s.Error != "" && slowed.Load() {
+		s.Error, s.Slow = errSlow.Error(), true
+	}
+	return s, nil
+}
+
+func (b *Backups) hanging(q *lookout) sighting {
+	return sighting{Place: cmp.Or(q.Where.From, b.o.Settings().To), Error: "it does not answer"}
+}
+
+func (b *Backups) look(ctx context.Context, q *lookout, waiting func(error)) (s sighting) {
+	f, place, err := b.open(ctx, q.Where, waiting)
+	var ids []string
+	if err == nil {
+		ids, err = b.vaultOf(f, place, "", ledger{}).IDs(ctx)
+	}
+	if err == nil && len(ids) == 0 {
+		s.Missing, err = isMissing(ctx, f)
+	}
+	if s.Missing && folder.IsBucket(place) {
+		err = errors.New("the bucket does not exist")
+	}
+	s.Place, s.OwnDisk = place, b.onOwnDisk(place)
+	if err != nil && place != "" {
+		s.Error = err.Error()
+	}
+	for _, id := range ids {
+		if strings.HasPrefix(id, q.Snapshot) {
+			s.Latest = id
+		}
+	}
+	return s
+}
+
+// isMissing reports whether the directory or the bucket of a folder does not exist.
+func isMissing(ctx context.Context, f folder.Folder) (bool, error) {
+	_, err := f.List(ctx, "snapshots")
+	if errors.Is(err, fs.ErrNotExist) {
+		return true, nil
+	}
+	return false, err
+}
+
+// missingError reports a directory that no member has.
+func missingError(place string) error {
+	return httperr.With(http.StatusNotFound, fmt.Errorf("%s does not exist on the machine of any "+
+		"peer; mount it there, and let the peer's service read it", place))
+}
+
+// witness is a member that has looked at a location.
+type witness = link.Answer[sighting]
+
+// witnesses returns the members that can read a location, the one with the latest matching snapshot
+// first. This peer comes before its equals. silent has the members without an answer.
+func (b *Backups) witnesses(ctx context.Context, q lookout) (able, silent []witness, err error) {
+	all, err := b.sightings.All(ctx, &q)
+	if err != nil {
+		return nil, nil, err
+	}
+	failure := errNoDestination
+	for _, w := range all {
+		switch {
+		case w.Err != nil:
+			silent = append(silent, w)
+			if w.ID == b.peer.ID() {
+				failure = w.Err
+			}
+		case w.Value.Slow:
+			failure = httperr.With(http.StatusServiceUnavailable, fmt.Errorf("%s: %w", w.Value.Place,
+				errSlow))
+		case w.Value.Error != "":
+			failure = httperr.With(http.StatusConflict, fmt.Errorf("%s cannot read %s: %s%s", w.Label(),
+				w.Value.Place, w.Value.Error, q.Where.advice(w.Value.Place)))
+		case w.Value.Place != "" && w.ID == b.peer.ID():
+			able = slices.Insert(able, 0, w)
+		case w.Value.Place != "":
+			able = append(able, w)
+		}
+	}
+	if len(able) == 0 && failure == errNoDestination && len(silent) > 0 {
+		failure = silenceError("has a destination for backups", silent)
+	}
+	if len(able) == 0 {
+		return nil, silent, failure
+	}
+	slices.SortStableFunc(able, func(x, y witness) int {
+		return cmp.Or(cmp.Compare(y.Value.Latest, x.Value.Latest),
+			cmp.Compare(x.Value.absence(), y.Value.absence()))
+	})
+	return able, silent, nil
+}
+
+// absence sorts the members that have a directory before the others.
+func (s sighting) absence() int {
+	if s.Missing {
+		return 1
+	}
+	return 0
+}
+
+// silenceError reports that only members without an answer may have something.
+func silenceError(has string, silent []witness) error {
+	return httperr.With(http.StatusServiceUnavailable, fmt.Errorf(
+		"%s does not answer, and no other peer %s; start it", silent[0].Label(), has))
+}
+
+// readers returns the members that see the latest snapshot whose ID begins with a prefix.
+func (b *Backups) readers(ctx context.Context, q lookout) ([]witness, error) {
+	able, silent, err := b.witnesses(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	best := able[0].Value
+	switch {
+	case best.Missing && len(silent) > 0:
+		return nil, silenceError("has "+best.Place, silent)
+	case best.Missing:
+		return nil, missingError(best.Place)
+	case best.Latest == "" && q.Snapshot != "":
+		return nil, httperr.With(http.StatusNotFound, fmt.Errorf(
+			"%s has no snapshot %s; \"underlay backups\" lists the others", best.Place, q.Snapshot))
+	case best.Latest == "":
+		return nil, httperr.With(http.StatusNotFound, fmt.Errorf(
+			"%s has no snapshot; name the place that has the folder \"snapshots\"", best.Place))
+	}
+	return slices.DeleteFunc(able, func(w witness) bool { return w.Value.Latest != best.Latest }), nil
+}
+
+// writer returns the member that continues the cluster's backups. That is the last one if possible,
+// because it has the catalog. It refuses a destination that has lost its snapshots.
+func (b *Backups) writer(ctx context.Context, l ledger, takeOver bool) (witness, error) {
+	able, silent, err := b.witnesses(ctx, lookout{})
+	if err != nil {
+		return witness{}, err
+	}
+	isLast := func(w witness) bool { return w.ID.String() == l.Writer }
+	best := able[0]
+	// During an upgrade the last one may run release 0.4, which authenticates nothing.
+	if i := slices.IndexFunc(able, isLast); i >= 0 && able[i].Value.Latest == best.Value.Latest &&
+		(best.ID != b.peer.ID() || capability.Finished(ctx, b.state, capability.Finishing)) {
+		best = able[i]
+	}
+	if best.Value.Latest != "" || takeOver {
+		return best, nil
+	}
+	if i := slices.IndexFunc(silent, isLast); i >= 0 {
+		return witness{}, httperr.With(http.StatusServiceUnavailable, fmt.Errorf(
+			"only %s has the snapshots in %s, and it does not answer; start it, or begin anew on "+
+				"another peer with \"underlay backup --take-over\"", silent[i].Label(), best.Value.Place))
+	}
+	// A disk that is not mounted looks like this. The backup would fill the one below it.
+	if samePlace(best.Value.Place, l.Place) {
+		return witness{}, httperr.With(http.StatusConflict, fmt.Errorf("%s had the snapshots, and %w; "+
+			"mount it, or begin anew with \"underlay backup --take-over\"", best.Value.Place,
+			errVanished))
+	}
+	return best, nil
+}

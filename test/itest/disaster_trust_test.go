@@ -1,0 +1,150 @@
+package itest
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit/storetest"
+)
+
+// stripSnapshot returns the file of a snapshot with only the fields of release 0.4.
+func stripSnapshot(t *testing.T, file []byte) []byte {
+	var fields map[string]any
+	err := json.Unmarshal(file, &fields)
+	for _, name := range []string{"code", "secret_mark", "sizes", "concealed", "purged"} {
+		delete(fields, name)
+	}
+	stripped, failure := json.Marshal(fields)
+	if err := errors.Join(err, failure); err != nil {
+		t.Fatal(err)
+	}
+	return stripped
+}
+
+// A restore says what it would disclose before it acts: buckets that have become private since, and
+// the administrators in a snapshot that anybody may have edited.
+func warnsBeforeRestoring(s *site, p *Peer, d *destination) {
+	e := newEstate(s)
+	s.must(p.post("/access/tokens", `{"name":"mallory","scopes":["admin"]}`))
+	for _, bucket := range []string{"papers", "empty", "stays"} {
+		e.mustS3("anna", "PUT /"+bucket, nil)
+	}
+	e.mustS3("anna", "PUT /papers/a", []byte("a salary"))
+	public := s.backUp(p).Snapshot.ID
+	u := s.user(p)
+	u.must("s3", "private", "--no-gc", "papers")
+	u.must("s3", "private", "--no-gc", "empty")
+	u.fails("restore --force --snapshot "+public, "bucket empty became", "bucket papers became")
+	u.must("backup", "--purge")
+	last := s.backUp(p).Snapshot.ID
+	file := filepath.Join(d.to, "snapshots", last+".json")
+	data, err := os.ReadFile(file)
+	s.must(nil, errors.Join(err, os.WriteFile(file, stripSnapshot(s.t, data), 0o600)))
+	u.fails("backups check", last, "stripped")
+
+	s.loseAll()
+	s.found(1)
+	u.fails("backups check", last, "stripped")
+	u.fails("restore", last, "--unverified")
+	u.fails("restore --pins-only", last, "--unverified")
+	for flags, want := range map[string]string{
+		"--snapshot " + public:             "private since: empty, papers\n",
+		"--pins-only --snapshot " + public: "private since: empty, papers\n",
+		"--unverified":                     `token "mallory"`,
+	} {
+		out := u.run("", strings.Fields("restore --dry-run "+flags)...)
+		if out.code != 0 || !strings.Contains(out.stderr, want) {
+			s.t.Errorf("restore %s does not say %q: %+v", flags, want, out)
+		}
+	}
+	out := u.run("", "restore", "-q", "--wait", "--snapshot", public)
+	if out.code != 0 || strings.Count(out.stderr, "papers") != 1 {
+		s.t.Errorf("the restore says %+v", out)
+	}
+}
+
+// A cluster from copied disks leaves the destination to the original, until it restores from there.
+func sparesTheOriginal(s *site, p *Peer, d *destination) {
+	s.backUp(p)
+	s.Stop(p)
+	data, aside := filepath.Join(p.dir, "data"), filepath.Join(s.t.TempDir(), "copy")
+	s.must(nil, os.CopyFS(aside, os.DirFS(data)))
+	s.RestartReady(p)
+	cid, _ := s.addInOwnPack(d, []byte("only the original has it"))
+	before := d.files("")
+	s.loseAll()
+	s.must(nil, os.Rename(aside, data))
+	s.RestartReady(p)
+	u := s.user(p)
+	u.fails("backup", "a copy", "--take-over")
+	u.fails("backups prune", "a copy")
+	d.expectUnchanged(before)
+	u.must("restore", "--force", "--wait")
+	s.must(p.Allocation(cid))
+	s.backUp(p)
+}
+
+// Content comes back when its packs are readable again: with a new session in the same command,
+// with a new key in the settings, or after a thaw.
+func TestAStuckRestoreGoesOn(t *testing.T) {
+	t.Parallel()
+	d, store := newStore(t, storetest.Google())
+	s := startSite(t, 1, d)
+	p, content := s.Peers[0], []byte("comes back")
+	cid := p.mustAdd(t, content, "")
+	s.backUp(p)
+	s.configure("api", "dial_networks", []string{"127.0.0.1"}) // the commands name the endpoint
+	inSession := func(key string) *commandLine {
+		store.AddKey(key, storetest.Secret, "session")
+		return s.user(p, append(d.variables(), "AWS_ACCESS_KEY_ID="+key, "AWS_SESSION_TOKEN=session")...)
+	}
+	// A key ends when a pack is first read with it.
+	endAtPacks := func(key string, end func(string)) {
+		store.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+			if strings.Contains(r.URL.Path, "/packs/") {
+				end(key)
+			}
+			return false
+		})
+	}
+	for _, row := range []struct {
+		begin, mend func()
+		says        string
+	}{
+		{func() {
+			store.Archive("packs/")
+			s.user(p).says("restore", "archive class")
+		}, func() { store.Thaw("packs/") }, "archive class"},
+		{func() {
+			endAtPacks("first", store.Expire)
+			inSession("first").must("restore", d.to)
+		}, func() { inSession("second").must("restore", "--wait", d.to) }, "session has expired"},
+		{func() {
+			endAtPacks(storetest.Key, store.Revoke)
+			s.user(p).must("restore")
+		}, func() {
+			store.AddKey("new", storetest.Secret, "")
+			s.reconfigure(time.Hour, map[string]any{"s3_key": "new"})
+		}, "refuses the key"},
+	} {
+		s.loseAll()
+		s.found(1)
+		row.begin()
+		s.awaitBackups(p, fmt.Sprintf("the error %q", row.says), func(b wire.Backups) bool {
+			return len(b.Filling) == 1 && strings.Contains(b.Filling[0].Error, row.says)
+		})
+		row.mend()
+		if b := s.awaitFilled(p); b.Job.ProblemCount > 0 {
+			t.Errorf("after %q the restore has lost %+v", row.says, b.Job.Problems)
+		}
+		s.must(nil, p.hasDAG(cid))
+	}
+}
