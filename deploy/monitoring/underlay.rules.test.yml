@@ -280,7 +280,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: prod}
             exp_annotations:
-              summary: "No backup of cluster prod was taken for six hours."
+              summary: "Not even the state of cluster prod was saved for six hours."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#no-backup
   - name: UnderlayNoCompleteBackup
     interval: 1m

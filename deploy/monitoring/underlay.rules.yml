@@ -128,7 +128,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "No backup of cluster {{ $labels.cluster }} was taken for six hours."
+          summary: "Not even the state of cluster {{ $labels.cluster }} was saved for six hours."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#no-backup
       # The limit is three intervals, or three days without a schedule. A long backup may exceed it, and
       # a cluster with a destination makes its first backup only when it has content.
