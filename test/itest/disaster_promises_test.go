@@ -139,6 +139,7 @@ func sparesForeignSnapshots(s *site, p *Peer, d *destination) {
 	s.found(1)
 	u := s.user(p)
 	u.fails("restore", "another cluster secret")
+	u.says("restore --pins-only --dry-run", "would restore 2 pins")
 	s.awaitFilled(p)
 	if pins, err := p.Allocations(); err != nil || len(pins) > 0 {
 		s.t.Errorf("the refused restore has left %v, %v", pins, err)
