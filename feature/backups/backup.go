@@ -37,15 +37,15 @@ func (r *run) backUp(ctx context.Context, v *vault.Vault) error {
 	if err != nil {
 		return err
 	}
-	ownDisk := ""
-	if r.onOwnDisk(r.job.Place) {
-		ownDisk = r.job.PeerName
+	ownDisk := r.ownDisk()
+	if ownDisk != "" {
 		r.warn("%s is %s", r.job.Place, human.OwnDisk(ownDisk))
 	}
 	r.edit(func(j *job) { j.Snapshot = &made.Summary })
 	err = r.save(ctx, func(now *both) {
 		now.Latest, now.Writer, now.Place, now.OwnDisk = &made.Summary, r.job.Peer, r.job.Place, ownDisk
-		if now.Secret = made.SecretMark; made.Complete {
+		now.Secret = made.SecretMark
+		if made.Complete {
 			now.Complete = &made.Summary
 		}
 		if r.job.TakeOver {
@@ -92,6 +92,14 @@ func (r *run) saveSnapshot(ctx context.Context, v *vault.Vault) (vault.Snapshot,
 	return made, err
 }
 
+// ownDisk returns this peer's name if the job's place is on its own disk, and otherwise "".
+func (r *run) ownDisk() string {
+	if r.onOwnDisk(r.job.Place) {
+		return r.job.PeerName
+	}
+	return ""
+}
+
 // onOwnDisk reports whether a place would be lost with this peer's machine, as a directory below a
 // mount point that is not mounted would.
 func (b *Backups) onOwnDisk(place string) bool {
@@ -104,15 +112,6 @@ func (r *run) rate() uint64 {
 		return r.o.Settings().ScheduledRate
 	}
 	return r.o.Settings().RequestedRate
-}
-
-// checkOwn refuses a destination whose snapshots the cluster must not continue.
-func (r *run) checkOwn(ctx context.Context, v *vault.Vault) error {
-	all, err := v.Snapshots(ctx)
-	if err != nil {
-		return err
-	}
-	return r.before.checkOwn(r.job.Place, all)
 }
 
 // concealed lists the buckets that have become private.
@@ -178,12 +177,16 @@ func (b *Backups) blockReader() func(context.Context, cid.Cid) ([]byte, error) {
 // pruneOwn prunes on request. Packs without any snapshot may be a destination that is being copied,
 // so they stay unless this cluster may have written them.
 func (r *run) pruneOwn(ctx context.Context, v *vault.Vault) error {
-	if err := r.checkOwn(ctx, v); err != nil {
+	all, err := v.Snapshots(ctx)
+	if err != nil {
 		return err
 	}
-	if ids, err := v.IDs(ctx); err != nil || len(ids) == 0 && r.before.Cluster == "" {
-		r.edit(func(j *job) { j.Pruned = new(vault.Pruned) })
+	if err := r.before.checkOwn(r.job.Place, all); err != nil {
 		return err
+	}
+	if len(all) == 0 && r.before.Cluster == "" {
+		r.edit(func(j *job) { j.Pruned = new(vault.Pruned) })
+		return nil
 	}
 	return r.prune(ctx, v, "")
 }
@@ -214,11 +217,11 @@ func (r *run) checkAll(ctx context.Context, v *vault.Vault) error {
 	if !r.isSetting(r.job.Where) {
 		return r.check(ctx, v, vault.Check{})
 	}
-	err := r.checkOwn(ctx, v)
-	if err != nil && !errors.Is(err, errForeign) {
+	all, err := v.Snapshots(ctx)
+	if err != nil {
 		return err
 	}
-	how := vault.Check{Note: err == nil}
+	how := vault.Check{Note: r.before.checkOwn(r.job.Place, all) == nil}
 	if l := r.before; how.Note && l.Latest != nil && samePlace(l.Place, r.job.Place) {
 		how.Expected = l.Latest.ID
 	}

@@ -135,7 +135,8 @@ func (b *Backups) snapshots(ctx context.Context, at location) (wire.Snapshots, e
 // learn commits the verdicts of a listing if they are news, unless a job has run during it.
 func (b *Backups) learn(ctx context.Context, before ledger, place string, all []vault.Snapshot) {
 	after := before
-	if after.learn(place, all); before.running() || reflect.DeepEqual(before, after) {
+	after.learn(place, all)
+	if before.running() || reflect.DeepEqual(before, after) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(consensus.AsSideEffect(ctx), link.QuestionTimeout)

@@ -134,7 +134,8 @@ func (b *Backups) listHere(ctx context.Context, q *fileRequest) (fileListing, er
 	}
 	sizes := make(fileListing, len(files))
 	for name, f := range files {
-		if sizes[name] = f.Size; f.Archived && q.Archives {
+		sizes[name] = f.Size
+		if f.Archived && q.Archives {
 			sizes[name] = -f.Size
 		}
 	}

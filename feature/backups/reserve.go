@@ -69,7 +69,8 @@ func (r *reserve) current() ([]*supply, error) {
 			one = newSupply(r.ctx, r.b, s)
 			r.gate.Go(one.serve)
 		}
-		if one.move(s.Where); s.Committed {
+		one.move(s.Where)
+		if s.Committed {
 			one.commit()
 		}
 		next = append(next, one)

@@ -98,9 +98,7 @@ func (r *run) inherit(now *both, all []vault.Snapshot) {
 	if samePlace(r.job.Place, s.To) {
 		now.NotBefore = r.peer.Now().Add(s.Every)
 		now.Failure, now.Latest, now.Complete, now.Place = "", &latest.Summary, nil, s.To
-		if now.OwnDisk, now.Secret = "", r.peer.Secrets().Mark(); r.onOwnDisk(s.To) {
-			now.OwnDisk = r.job.PeerName
-		}
+		now.OwnDisk, now.Secret = r.ownDisk(), r.peer.Secrets().Mark()
 	}
 }
 

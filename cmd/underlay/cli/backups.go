@@ -29,7 +29,8 @@ func backupsCommand(g *globals) *cobra.Command {
 		Short: "Read all snapshots and packs, and name what is damaged",
 		Long: "Read all snapshots and their packs, and compare every block with its CID. The command " +
 			"names damaged and missing files, and the content that is lost with them; it fails if there " +
-			"is any, or if the latest snapshot is incomplete. The next backup writes lost blocks again, if the cluster has them.",
+			"is any, or if the latest snapshot is incomplete. The next backup writes lost blocks " +
+			"again, if the cluster has them.",
 	}, func(ctx context.Context, s *session, args []string) error {
 		at, err := s.backupPlace(ctx, args)
 		if err != nil {
@@ -124,7 +125,7 @@ func (s *session) noteJobs(status wire.Backups) {
 		s.note("the last backup has failed: %s", printable(status.Failure))
 	}
 	if status.OldSecret {
-		s.note("keep the old secret until there is a complete backup with the new one")
+		s.note("%s", keepOldSecret)
 	}
 	if j := status.Job; j != nil && !j.Ended() {
 		s.note("a %s runs on %s: %s", j.Kind, printable(j.PeerName), jobProgress(*j))

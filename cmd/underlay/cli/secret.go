@@ -63,21 +63,22 @@ func secretRotateCommand(g *globals) *cobra.Command {
 	})
 }
 
+const keepOldSecret = "keep the old secret until there is a complete backup with the new one"
+
 // backUpWithNewSecret ends a rotation in a cluster with a destination. A failure only warns,
 // because a script that stopped here would lose the new secret.
 func (s *session) backUpWithNewSecret(ctx context.Context) {
-	const keep = "keep the old secret until there is a complete backup with the new one"
 	if seen, err := s.api.Overview(ctx); err == nil && seen.Backup != nil && !seen.Backup.Destination {
 		s.note("keep the old secret for as long as you keep earlier backups")
 		return
 	}
-	s.warn("%s; making one now", keep)
+	s.warn("%s; making one now", keepOldSecret)
 	j, err := s.runJob(ctx, wire.BackupRequest{Kind: wire.JobBackup}, make(map[string]bool))
 	switch {
 	case err != nil:
-		s.warn("warning: the backup has failed: %v; %s", err, keep)
+		s.warn("warning: the backup has failed: %v; %s", err, keepOldSecret)
 	case j.Snapshot == nil || !j.Snapshot.Complete:
-		s.warn("warning: the backup is incomplete; %s", keep)
+		s.warn("warning: the backup is incomplete; %s", keepOldSecret)
 	default:
 		s.warn("the new secret opens snapshot %s; the earlier ones need the old secret", j.Snapshot.ID)
 	}

@@ -24,8 +24,8 @@ type Secrets interface {
 	Code(mark string, text []byte) []byte
 }
 
-// Proven is what a cluster knows of its own snapshots. All that it has made from the rank From on
-// are authenticated, and it has had the secrets of those up to To.
+// Proven describes a cluster's own snapshots. The cluster has authenticated each one from the rank
+// From on, and knows their secrets up to the rank To.
 type Proven struct {
 	Cluster, From, To string
 	ID                string // of one that it has authenticated, whatever the file says now

@@ -106,7 +106,8 @@ func (c *checking) judge(ctx context.Context, all []Snapshot) error {
 			continue
 		}
 		c.result.Incomplete++
-		if c.result.LatestIncomplete = i == len(all)-1; c.result.LatestIncomplete && c.Share == 0 {
+		c.result.LatestIncomplete = i == len(all)-1
+		if c.result.LatestIncomplete && c.Share == 0 {
 			c.work.Report(Problem{File: snapshotFile(s.ID), Snapshot: s.ID,
 				Reason: "the latest snapshot is " + human.Snapshot(wire.Snapshot(s.Summary))})
 		}

@@ -76,7 +76,7 @@ func (s *Summary) count(f folder.File, damaged bool) {
 	}
 }
 
-// inventory is what the listings say about the packs.
+// inventory describes the packs by their listings.
 type inventory struct {
 	packs map[string]folder.File
 	noted map[string]bool // the names of damaged packs and snapshots

@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/feature/moves/folder"
 )
 
-// A listing must see each harm without a check, and the next backup must not rely on what it hit.
+// After each harm a listing shows the snapshot as incomplete, and the next backup is complete.
 func TestHarmEndsCompleteness(t *testing.T) {
 	restore := func(w *world, s Snapshot) {
 		w.read(s, func(r *Reader) {

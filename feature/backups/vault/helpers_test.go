@@ -71,7 +71,7 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// secrets are those that a cluster has had, the current one first. Each is its own mark.
+// secrets lists all secrets of a cluster, the current one first. Each is its own mark.
 type secrets []string
 
 func (s *secrets) Mark() string { return (*s)[0] }

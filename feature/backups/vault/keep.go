@@ -6,7 +6,7 @@ import (
 )
 
 // Retention says which snapshots a prune keeps. It always keeps the latest one, and the best one.
-// That is the last complete one, or else the last of those that lack the least.
+// That is the last complete one, or else the last one with the fewest flaws.
 type Retention struct {
 	Last int // the latest snapshots
 	// Daily and Monthly keep the best snapshot of each of the latest days and months that have any,

@@ -97,8 +97,10 @@ func (v *Vault) renote(ctx context.Context, name string, old []string, offsets [
 func (v *Vault) setUnnoted(name string, is bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if delete(v.unnoted, name); is {
+	if is {
 		v.unnoted[name] = true
+	} else {
+		delete(v.unnoted, name)
 	}
 }
 

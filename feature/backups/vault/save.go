@@ -155,7 +155,7 @@ func (s *saving) begin(ctx context.Context) (err error) {
 	if len(s.earlier) > 0 {
 		s.previous = s.earlier[len(s.earlier)-1]
 	}
-	if s.previous.Authentication != "" && !s.previous.Suspect() {
+	if len(s.previous.Parts) > 0 && !s.previous.Suspect() {
 		s.previousUsed, _ = s.usageOf(ctx, s.previous) // without it some packs only stay longer
 	}
 	s.rewrite = s.catalog.harmedPacks()
