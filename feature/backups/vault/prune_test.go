@@ -252,3 +252,26 @@ func TestPruneRemovesNothingThatItHasNotJudged(t *testing.T) {
 		}
 	}
 }
+
+// A second round leaves unused blocks in the packs of the first. They are worth a purge only if a
+// bucket has become private in between.
+func TestAPurgeAfterASecondRound(t *testing.T) {
+	for _, turns := range []bool{false, true} {
+		w := newWorld(t)
+		w.concealed.Add("earlier", Concealment{Done: true})
+		w.pinFile("kept", 1)
+		_, leaves := w.pinFile("removed", 2)
+		w.captured = func() {
+			w.unpin("removed")
+			delete(w.blocks, leaves[1].Cid())
+			if turns {
+				w.concealed.Add("papers", Concealment{Done: true})
+			}
+		}
+		s := w.save()
+		done, err := w.prune(Retention{})
+		if err != nil || !s.Complete || !s.Purged || (done.Packs > 0) != turns {
+			t.Errorf("a bucket turns: %t; saved %+v, and removed %+v, %v", turns, s, done, err)
+		}
+	}
+}

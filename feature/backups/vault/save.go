@@ -82,7 +82,7 @@ type draft struct {
 	Summary
 	state, roots *Part
 	concealed    Concealed
-	after        string  // the packs of this draft have greater names
+	after        string  // packs with greater names are from after the changes in concealed
 	unknown      []error // why roots are not in the list
 	unsure       bool    // see copier
 	purged       bool
@@ -128,9 +128,13 @@ func (s *saving) attempt(ctx context.Context, d *draft) (Snapshot, error) {
 		return Snapshot{}, err
 	}
 	for round := 1; round == 1 || d.Lacking > 0 && round <= rounds; round++ {
+		concealed, after := d.concealed, d.after
 		d.reset()
 		if err := s.prepare(ctx, d); err != nil {
 			return Snapshot{}, err
+		}
+		if round > 1 && concealed.covers(d.concealed) {
+			d.after = after
 		}
 	}
 	if err := s.purge(ctx, d); err != nil {
