@@ -49,6 +49,9 @@ func TestDirectory(t *testing.T) {
 		api.PinOptions{Name: consensus.PrivatePin + "s3://vault"}); err != nil {
 		t.Fatal(err)
 	}
+	if err := a.consensus.Barrier(ctx); err != nil { // the directory reads the applied state
+		t.Fatal(err)
+	}
 	hash := object.Cid().Hash()
 	for _, c := range []cid.Cid{object.Cid(), cid.NewCidV0(hash), cid.NewCidV1(cid.DagCBOR, hash)} {
 		if !holds(c) {
