@@ -1,12 +1,14 @@
 package browser_test
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"testing"
 
 	"github.com/underlay/underlay/test/browser"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Evaluate works on a page that keeps reloading itself. The page stops in the end, because a busy
@@ -47,6 +49,20 @@ func TestClickWhileElementMoves(t *testing.T) {
 	b.Click("#go")
 	if got := browser.Evaluate[string](b, "clicked"); got != "go " {
 		t.Errorf("clicked: %q", got)
+	}
+}
+
+// The page has all files of a folder when Choose returns, although the browser lists them later.
+func TestChooseFolder(t *testing.T) {
+	tree := make(map[string][]byte)
+	for i := range 1000 {
+		tree[fmt.Sprintf("%d/file", i)] = nil
+	}
+	b := browser.Open(t)
+	b.Goto(serve(t, "<input type=file id=folder webkitdirectory>"), 1280, "light")
+	b.Choose("#folder", testkit.TempTree(t, tree))
+	if got := browser.Evaluate[int](b, "folder.files.length"); got != len(tree) {
+		t.Errorf("the page has %d of %d files", got, len(tree))
 	}
 }
 

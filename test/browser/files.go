@@ -11,17 +11,21 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// Choose selects local files in a file input, as in its dialog.
+// Choose selects local files in a file input, as in its dialog, and waits until the page has them.
 func (b *Tab) Choose(selector string, paths ...string) {
 	b.T.Helper()
 	b.clicks++ // a user clicks to open the dialog
-	b.await(selector, `return ''`)
+	b.await(selector, `window.choosing = element
+		element.addEventListener('change', () => { window.choosing = null }, {once: true})
+		return ''`)
 	field := Evaluate[*runtime.RemoteObject](b, fmt.Sprintf("document.querySelector(%q)", selector))
 	b.Do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 		_, err := chromedp.Call(ctx, dom.SetFileInputFiles,
 			dom.SetFileInputFilesParams{Files: paths, ObjectID: field.ObjectID})
 		return err
 	}))
+	// The browser lists a folder later. A script may clear the field or leave the page at once.
+	b.await("html", `return window.choosing?.files.length === 0 ? 'no file is chosen' : ''`)
 }
 
 // Loaded waits for the page with its scripts.
