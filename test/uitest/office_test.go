@@ -53,13 +53,16 @@ func TestOffice(t *testing.T) {
 		{"tenant", office.addsAsTenant},
 		{"earlier links", office.keepsEarlierLinks}, {"delete", office.deletes},
 	} {
-		t.Run(task.name, func(t *testing.T) {
+		done := t.Run(task.name, func(t *testing.T) {
 			o := o
 			o.Tab = o.In(t)
 			o.begin()
 			task.do(o)
 			o.NoFaults()
 		})
+		if !done {
+			return // later tasks build on it, and each would wait for a minute
+		}
 	}
 }
 
