@@ -67,7 +67,12 @@ func (s *system) inUse(now tree) (roots, single []cid.Cid, err error) {
 		s.mu.Unlock()
 		return roots, single, nil
 	}
-	roots = append(roots, w.base.Root, w.next)
+	roots = append(roots, w.base.Root)
+	if w.failed != nil { // if its change may still be committed, replicate has listed the blocks
+		s.mu.Unlock()
+		return roots, single, nil
+	}
+	roots = append(roots, w.next)
 	if w.commit != nil {
 		roots = append(roots, w.commit.next)
 	}

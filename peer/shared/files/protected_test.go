@@ -56,3 +56,43 @@ func TestRemovedFilesAreNotProtected(t *testing.T) {
 		}
 	}
 }
+
+// A failed change is protected only once members have been told of it, since it may be committed
+// then. No later change has to come first.
+func TestFailedChangesAreNotProtected(t *testing.T) {
+	r, refused := newRig(t), errors.New("refused")
+	upload := func(ctx context.Context, name, content string) error {
+		root, commit, err := r.Join(ctx)
+		must(t, err)
+		must(t, mfs.PutNode(root, "/"+name, leaf(content)))
+		return commit(ctx)
+	}
+	for name, test := range map[string]struct {
+		change    func(ctx context.Context, name, content string) error
+		failsAt   Step
+		protected bool
+	}{
+		"a write":          {r.put, Changed, false},
+		"an upload":        {upload, Changed, false},
+		"a write in doubt": {r.put, Held, true},
+	} {
+		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: name, Confined: true, Apart: true})
+		r.opts.Reached = nil
+		must(t, r.put(ctx, "earlier", "before "+name))
+		r.opts.Reached = func(_ context.Context, step Step) error {
+			if step == test.failsAt {
+				return refused
+			}
+			return nil
+		}
+		if err := test.change(ctx, "file", name); !errors.Is(err, refused) {
+			t.Fatalf("%s: got %v, want %v", name, err, refused)
+		}
+		if got := r.spares(name); got != test.protected {
+			t.Errorf("%s is protected: %t, want %t", name, got, test.protected)
+		}
+		if !r.spares("before " + name) {
+			t.Errorf("the file before %s is not protected", name)
+		}
+	}
+}
