@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/syncs"
@@ -143,11 +144,15 @@ func (a API) RepoGCLocal(ctx context.Context) (api.RepoGC, error) {
 	if err := p.DropUnwanted(ctx); err != nil {
 		return api.RepoGC{}, err
 	}
-	store, end := p.Collection(p.node.Blockstore)
-	defer end()
-	found, err := p.connector.Collect(ctx, store)
-	found.Peer, found.Peername = p.ID(), p.opts.Name
-	return found, err
+	found := api.RepoGC{Peer: p.ID(), Peername: p.opts.Name, Keys: []api.IPFSRepoGC{}}
+	err := p.Collect(ctx, func(c cid.Cid) error {
+		found.Keys = append(found.Keys, api.IPFSRepoGC{Key: api.NewCid(c)})
+		return nil
+	})
+	if err != nil { // IPFS Cluster lists the errors of its node among the keys
+		found.Keys = append(found.Keys, api.IPFSRepoGC{Error: err.Error()})
+	}
+	return found, ctx.Err()
 }
 
 // RecoverLocal retries a failed pin on this peer.

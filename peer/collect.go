@@ -6,11 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ipfs/boxo/blockstore"
-	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
-
-	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // DropUnwanted removes the local pins that the pinset no longer assigns to this node, so that a
@@ -40,36 +36,17 @@ type collections struct {
 	nanoseconds atomic.Int64
 }
 
-// Collection counts a garbage collection on this peer's node, from now until end is called. It also
-// counts the bytes that the collection deletes from the returned store.
-func (p *Peer) Collection(
-	store blockstore.GCBlockstore) (counted blockstore.GCBlockstore, end func()) {
+// Collect removes the blocks of this peer's node that nothing needs, and calls removed for each. The
+// caller has called DropUnwanted.
+func (p *Peer) Collect(ctx context.Context, removed func(cid.Cid) error) error {
 	began := time.Now()
-	return countingStore{p.localPins.Sparing(store), &p.collections.freed}, func() {
+	defer func() {
 		p.collections.nanoseconds.Add(int64(time.Since(began)))
 		p.collections.runs.Add(1)
-		p.keeper.Collected()
 		p.NoteRemoval()
-	}
-}
-
-// countingStore counts the bytes of deleted blocks.
-type countingStore struct {
-	blockstore.GCBlockstore
-	freed *atomic.Uint64
-}
-
-// DeleteBlock implements blockstore.Blockstore.
-func (s countingStore) DeleteBlock(ctx context.Context, c cid.Cid) error {
-	size, unknown := s.GetSize(blocks.ForVisitor(ctx), c) // which does not count as a use
-	err := s.GCBlockstore.DeleteBlock(ctx, c)
-	if err == nil && unknown == nil {
-		s.freed.Add(uint64(size)) // not negative
-	}
-	return err
-}
-
-// Marking returns the store and the pinner for kubo's collector, see [ipfs.LocalPins.Marking].
-func (p *Peer) Marking(store blockstore.GCBlockstore) (blockstore.GCBlockstore, pin.Pinner) {
-	return p.localPins.Marking(store)
+	}()
+	return p.keeper.Collect(ctx, func(c cid.Cid, bytes int) error {
+		p.collections.freed.Add(uint64(bytes)) // not negative
+		return removed(c)
+	})
 }

@@ -245,6 +245,7 @@ func (p *Peer) openReconciler(context.Context) error {
 		},
 	})
 	p.localPins.CollectOnlyIf(p.reconciler.Checked)
+	p.localPins.ProtectAlso(p.reconciler.Awaited)
 	p.localPins.WhenDamaged(p.reconciler.Hint)
 	return nil
 }
@@ -264,7 +265,7 @@ func (p *Peer) openPins(context.Context) error {
 			return p.questions.size.Ask(ctx, member, c)
 		},
 		Blocks: p.node.Blockstore, MemberBlocks: p.members.Blocks(), Transport: p.Transport(),
-		Locker: p.node.Blockstore, Prefetcher: p.prefetcher, EarlyHolders: p.earlyHolders,
+		Prefetcher: p.prefetcher, EarlyHolders: p.earlyHolders,
 		Holdings: p.holdings, Cluster: p.members.Cluster, Alive: p.members.Alive, Now: p.Now,
 		Promise: p.members.Promise, Policy: replication.New(p.consensus, p.opts.copies()),
 		AckReplicas: func() int { return p.tuning.Load().AckReplicas }, Logger: p.logger,
@@ -290,7 +291,7 @@ func (p *Peer) openFiles(context.Context) (err error) {
 		return err
 	}
 	p.onClose("files", p.files.Close)
-	p.localPins.ProtectAlso(p.files.EachProtected)
+	p.localPins.ProtectAlso(p.files.Protected)
 	return nil
 }
 

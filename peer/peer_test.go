@@ -23,20 +23,13 @@ import (
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
-// withoutPause keeps the pin lock.
-func withoutPause(context.Context) (resume func()) { return func() {} }
-
 // pinned pins like package proxy, and waits for the holders.
 func (r *running) pinned(c cid.Cid, mode api.PinMode, name string, fetch bool) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(consensus.AsOperator(r.t.Context()), patience)
 	defer cancel()
 	unlock := r.Node().Blockstore.PinLock(ctx)
-	var pause func(context.Context) func()
-	if fetch {
-		pause = withoutPause
-	}
-	await, err := r.API().ForNode().PinAndCommit(ctx, c, mode, name, pause)
+	await, err := r.API().ForNode().PinAndCommit(ctx, c, mode, name, !fetch)
 	unlock.Unlock(ctx)
 	if err != nil {
 		r.t.Fatalf("pin %s: %v", name, err)
@@ -159,7 +152,7 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 	}
 
 	await, err := r.API().ForNode().Update(consensus.AsOperator(t.Context()), from.Cid(), to.Cid(),
-		true, withoutPause)
+		true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -175,8 +168,7 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 	}
 	r.awaitLocal(from.Cid(), api.IPFSPinStatusUnpinned)
 	if _, err := r.API().ForNode().Update(consensus.AsOperator(t.Context()), from.Cid(), to.Cid(),
-		false,
-		withoutPause); !errors.Is(err,
+		false); !errors.Is(err,
 		state.ErrNotFound) {
 		t.Errorf("update of what is not pinned: %v", err)
 	}
@@ -187,8 +179,7 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := r.API().ForNode().Update(consensus.AsOperator(t.Context()), from.Cid(), to.Cid(),
-		true,
-		withoutPause); !errors.Is(err,
+		true); !errors.Is(err,
 		state.ErrNotFound) {
 		t.Errorf("update of a pin that has expired: %v", err)
 	}
@@ -204,13 +195,12 @@ func TestFailedCommitLeavesNoLocalPin(t *testing.T) {
 	ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
 	cancel()
 	if _, err := r.API().ForNode().PinAndCommit(ctx, root.Cid(), api.PinModeRecursive, "",
-		nil); !errors.Is(err,
+		true); !errors.Is(err,
 		context.Canceled) {
 		t.Errorf("a cancelled pin: %v", err)
 	}
 	r.awaitLocal(root.Cid(), api.IPFSPinStatusUnpinned)
-	if _, err := r.API().ForNode().Update(ctx, from.Cid(), root.Cid(), true,
-		withoutPause); !errors.Is(err,
+	if _, err := r.API().ForNode().Update(ctx, from.Cid(), root.Cid(), true); !errors.Is(err,
 		context.Canceled) {
 		t.Errorf("a cancelled update: %v", err)
 	}
@@ -238,11 +228,11 @@ func TestPinOfUnknownOutcomeKeepsItsBlocks(t *testing.T) {
 		b.stop() // it leaves a, which leads, without a majority
 		ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), 200*time.Millisecond)
 		lock := a.Node().Blockstore.PinLock(ctx)
-		_, err := a.API().ForNode().PinAndCommit(ctx, root.Cid(), api.PinModeRecursive, "", nil)
+		_, err := a.API().ForNode().PinAndCommit(ctx, root.Cid(), api.PinModeRecursive, "", true)
 		lock.Unlock(ctx)
 		cancel()
 		a.awaitLocal(root.Cid(), api.IPFSPinStatusUnpinned)
-		if _, err := a.connector.Collect(t.Context(), a.node.Blockstore); err != nil {
+		if err := a.Collect(t.Context(), func(cid.Cid) error { return nil }); err != nil {
 			t.Fatal(err)
 		}
 		b = startPeer(t, testOptions(b.opts.Dir, b.opts.Listen, addrs...))

@@ -112,8 +112,7 @@ func (r *run) do(ctx context.Context) (err error) {
 func (r *run) adopt(ctx context.Context, source func(context.Context) error) error {
 	unprotect := r.o.Local.ProtectNew(ctx) // blocks come before their pins
 	defer unprotect()
-	holdsNoLock := func(context.Context) (resume func()) { return func() {} }
-	ctx, endLoan := r.o.Pinset.Borrow(ctx, api.PinOptions{}, holdsNoLock)
+	ctx, endLoan := r.o.Pinset.Borrow(ctx, api.PinOptions{})
 	defer endLoan()
 	if err := r.pinAll(ctx, source); err != nil {
 		r.advise(err)

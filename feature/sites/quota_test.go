@@ -46,8 +46,7 @@ func (q quotaRig) publish(ctx context.Context, r wire.NameRequest) error {
 
 func (q quotaRig) update(ctx context.Context, from, to api.Cid) error {
 	defer q.Node().Blockstore.PinLock(ctx).Unlock(ctx)
-	_, err := q.Pinset().ForNode().Update(ctx, from.Cid, to.Cid, true,
-		func(context.Context) func() { return func() {} })
+	_, err := q.Pinset().ForNode().Update(ctx, from.Cid, to.Cid, true)
 	return err
 }
 

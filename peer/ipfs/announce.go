@@ -106,3 +106,17 @@ func (a *announcing) files(ctx context.Context) (<-chan cid.Cid, error) {
 	}()
 	return out, nil
 }
+
+// filter passes on the values for which keep returns true, until ctx ends.
+func filter[T any](ctx context.Context, all <-chan T, keep func(T) bool) <-chan T {
+	out := make(chan T)
+	go func() {
+		defer close(out)
+		for v := range all {
+			if keep(v) && syncs.Send(ctx, out, v) != nil {
+				return
+			}
+		}
+	}()
+	return out
+}

@@ -5,13 +5,10 @@ import (
 	"fmt"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/boxo/blockstore"
 	kubopath "github.com/ipfs/boxo/path"
-	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/coreapi"
 	"github.com/ipfs/kubo/core/corerepo"
-	"github.com/ipfs/kubo/gc"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
@@ -60,22 +57,6 @@ func (c *Connector) RepoStat(ctx context.Context) (api.IPFSRepoStat, error) {
 		room = uint64(free)
 	}
 	return api.IPFSRepoStat{RepoSize: used, StorageMax: min(size.StorageMax, used+room)}, nil
-}
-
-// Collect removes the unpinned blocks from a view of the node's store, and lists them.
-func (c *Connector) Collect(ctx context.Context,
-	store blockstore.GCBlockstore) (api.RepoGC, error) {
-	result := api.RepoGC{Keys: []api.IPFSRepoGC{}}
-	roots := func(context.Context) ([]cid.Cid, error) { return corerepo.BestEffortRoots(c.node) }
-	store, pinner := c.pins.Marking(store)
-	for r := range gc.GC(ctx, store, c.node.Repo.Datastore(), pinner, roots) {
-		key := api.IPFSRepoGC{Key: api.NewCid(r.KeyRemoved)}
-		if r.Error != nil {
-			key.Error = r.Error.Error()
-		}
-		result.Keys = append(result.Keys, key)
-	}
-	return result, ctx.Err()
 }
 
 // Resolve returns the CID at an IPFS or IPNS path. A bare CID is a path too.

@@ -2,8 +2,6 @@ package ipfs
 
 import (
 	"bytes"
-	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -11,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -123,50 +120,6 @@ func TestRepoStatKeepsToTheLimits(t *testing.T) {
 	if err != nil || size.RepoSize > uint64(len(cached)) || size.StorageMax > most+10_000 ||
 		size.StorageMax < most*99/100 {
 		t.Errorf("%+v, %v", size, err)
-	}
-}
-
-func TestRepoGCSparesWhatIsPinned(t *testing.T) {
-	conn, node := newConnector(t)
-	whole, top, loose := addTree(t, node, "whole"), addTree(t, node, "top"), addTree(t, node, "loose")
-	if err := conn.pins.PinLocally(t.Context(), pinOf(whole.root, api.PinModeRecursive)); err != nil {
-		t.Fatal(err)
-	}
-	if err := conn.pins.PinLocally(t.Context(), pinOf(top.root, api.PinModeDirect)); err != nil {
-		t.Fatal(err)
-	}
-	report, err := conn.Collect(t.Context(), node.Blockstore)
-	if err != nil {
-		t.Fatal(err)
-	}
-	removed := cid.NewSet()
-	for _, k := range report.Keys {
-		if k.Error != "" {
-			t.Errorf("collecting %s: %s", k.Key, k.Error)
-		}
-		removed.Add(cid.NewCidV1(cid.DagProtobuf, k.Key.Hash())) // the result has hashes only
-	}
-	for _, r := range []struct {
-		name string
-		n    *merkledag.ProtoNode
-		kept bool
-	}{
-		{"recursive root", whole.root, true}, {"recursive leaf", whole.left, true},
-		{"direct root", top.root, true},
-		{"leaf below a direct pin", top.left, false}, {"loose root", loose.root, false},
-		{"loose leaf", loose.right, false},
-	} {
-		if got := stored(t, node, r.n.Cid())[0]; got != r.kept {
-			t.Errorf("%s: kept %t, want %t", r.name, got, r.kept)
-		}
-		if got := removed.Has(cid.NewCidV1(cid.DagProtobuf, r.n.Cid().Hash())); got == r.kept {
-			t.Errorf("%s: reported as removed: %t", r.name, got)
-		}
-	}
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err := conn.Collect(ended, node.Blockstore); !errors.Is(err, context.Canceled) {
-		t.Errorf("a cancelled collection gives %v", err)
 	}
 }
 

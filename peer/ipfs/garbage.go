@@ -9,10 +9,8 @@ import (
 	"time"
 
 	"github.com/ipfs/go-cid"
-	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/peer/ipfs/blocks"
-	"github.com/underlay/underlay/peer/ipfs/dags"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 // Holders are chosen by the space that members need, so a member must know how much of its store is
@@ -45,12 +43,10 @@ type garbage struct {
 	recent  int64
 	renewed time.Time
 
-	doubtful atomic.Bool // a collection has reset the estimate since the last walk
-
-	// Only the goroutine that frees space uses these. They describe the last walk.
-	kept    int64  // without the blocks of running uploads
-	removed uint64 // the number of removed pins
-	next    time.Time
+	// These describe the last walk.
+	kept    atomic.Int64  // without the blocks of running uploads
+	removed atomic.Uint64 // the number of removed pins
+	next    time.Time     // only the goroutine that frees space uses it
 }
 
 // releasedCopy is a pin that other members have taken over.
@@ -66,7 +62,7 @@ func (k *Keeper) Release(root cid.Cid, bytes uint64) {
 	if k.store == nil || !k.garbage.add(releasedCopy{root, int64(bytes), k.store.Generation()}) {
 		return
 	}
-	if _, err := k.locks.next(); err != nil {
+	if _, err := k.pins.guard.next(); err != nil {
 		k.log.Warn("cannot begin a generation of blocks", "error", err)
 	}
 }
@@ -98,19 +94,6 @@ func (k *Keeper) Garbage() uint64 {
 	return uint64(g.found + g.bytes)
 }
 
-// Collected notes the end of a garbage collection. It has probably removed all that Garbage counts,
-// but it may have failed, so another walk is due.
-func (k *Keeper) Collected() {
-	g := &k.garbage
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.doubtful.Store(g.found+g.bytes > 0)
-	g.found, g.bytes = 0, 0
-	for i := range g.released {
-		g.released[i].bytes = 0
-	}
-}
-
 // releasedBefore returns the copies that were released before a generation.
 func (g *garbage) releasedBefore(generation uint32) (roots []cid.Cid) {
 	g.mu.Lock()
@@ -136,7 +119,6 @@ func (g *garbage) walked(found int64, generation uint32) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.found = found
-	g.doubtful.Store(false)
 	g.since = time.Now()
 	g.released = slices.DeleteFunc(g.released, func(c releasedCopy) bool {
 		if c.generation < generation {
@@ -157,7 +139,7 @@ func (k *Keeper) tidy(ctx context.Context, u Upkeep) error {
 	if err := u.DropUnwanted(ctx); err != nil {
 		return fmt.Errorf("compare the pins: %w", err)
 	}
-	return k.withMarks(ctx, func(uint32) error { return nil })
+	return k.tidyAnd(ctx, func(packs.Garbage) error { return nil })
 }
 
 func (k *Keeper) tidyIsDue(shared bool) (bool, error) {
@@ -171,77 +153,10 @@ func (k *Keeper) tidyIsDue(shared bool) (bool, error) {
 	}
 	kept := k.store.Stats().Kept
 	space := float64(room + kept)
-	if g.releasesDue(space) || shared && g.doubtful.Load() {
+	if g.releasesDue(space) {
 		return true, nil
 	}
-	changed := float64(kept-g.kept) > growthShare*space ||
-		k.pins.pinner.table.removed.Load() != g.removed
+	changed := float64(kept-g.kept.Load()) > growthShare*space ||
+		k.pins.pinner.table.removed.Load() != g.removed.Load()
 	return shared && changed && float64(kept) > growthShare*space, nil
-}
-
-// withMarks marks the needed blocks, removes the released ones, and calls sweep. Blocks that were
-// last needed before its generation are garbage. withMarks then measures what is left of that.
-func (k *Keeper) withMarks(ctx context.Context, sweep func(generation uint32) error) error {
-	g := &k.garbage
-	removed := k.pins.pinner.table.removed.Load()
-	generation, err := k.locks.next()
-	if err != nil {
-		return err
-	}
-	current := k.store.Generation()
-	roots := g.releasedBefore(generation)
-	if err := k.markNeeded(ctx); err != nil {
-		return fmt.Errorf("find out which blocks are needed: %w", err)
-	}
-	if err := k.removeReleased(ctx, roots, generation); err != nil {
-		return fmt.Errorf("remove the copies that other members have taken over: %w", err)
-	}
-	if err := sweep(generation); err != nil {
-		return err
-	}
-	found, err := k.store.Unused(ctx, generation)
-	if err != nil {
-		return fmt.Errorf("measure the unreferenced blocks: %w", err)
-	}
-	unmarked := found
-	if generation < current { // running uploads protect blocks, which are garbage if they fail
-		unmarked, err = k.store.Unused(ctx, current)
-		if err != nil {
-			return fmt.Errorf("measure the blocks of running uploads: %w", err)
-		}
-	}
-	g.walked(found, generation)
-	g.kept, g.removed = k.store.Stats().Kept-(unmarked-found), removed
-	return nil
-}
-
-// removeReleased removes the blocks below some roots that were last needed before a generation.
-func (k *Keeper) removeReleased(ctx context.Context, roots []cid.Cid, generation uint32) error {
-	if len(roots) == 0 {
-		return nil
-	}
-	ctx = blocks.ForVisitor(ctx) // so that reading them is no use
-	unused := func(c cid.Cid) bool {
-		is, err := k.store.UnusedSince(c.Hash(), generation)
-		return is && err == nil // each block is visited once, because it is gone afterwards
-	}
-	remove := func(c cid.Cid) (links []cid.Cid, err error) {
-		if c.Type() != cid.Raw {
-			node, err := k.pins.local.Get(ctx, c)
-			if ipld.IsNotFound(err) {
-				return nil, nil
-			}
-			if err != nil {
-				return nil, err
-			}
-			links = dags.Links(node)
-		}
-		return links, k.store.DeleteUnused(c.Hash(), generation)
-	}
-	for _, root := range roots {
-		if err := dags.Walk(ctx, root, unused, remove); err != nil {
-			return err
-		}
-	}
-	return k.store.CollectGarbage(ctx)
 }

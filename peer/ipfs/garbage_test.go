@@ -35,7 +35,7 @@ func TestReleasedCopiesGoUnlessNeeded(t *testing.T) {
 	top := parentOf(t, "top", moved.root, moved.root, shared.root, makeTree(t, "absent").root)
 	must(t, node.DAG.Add(ctx, top))
 	must(t, pins.PinLocally(ctx, pinOf(shared.root, api.PinModeRecursive)))
-	defer pins.HoldPart(held.root.Cid())()
+	defer pins.Hold(held.root.Cid())()
 	for _, root := range []cid.Cid{top.Cid(), returned.root.Cid(), held.root.Cid()} {
 		k.Release(root, large)
 	}
@@ -52,7 +52,7 @@ func TestReleasedCopiesGoUnlessNeeded(t *testing.T) {
 		t.Errorf("after the walk the garbage is %d, want the size of the unrelated tree", got)
 	}
 	expect(t, node, unrelated, true, "unrelated")
-	k.Collected()
+	collect(t, k)
 	if got := k.Garbage(); got != 0 {
 		t.Errorf("after a collection the garbage is %d", got)
 	}

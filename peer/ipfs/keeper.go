@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/core"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -19,9 +20,9 @@ type Keeper struct {
 	node  *core.IpfsNode
 	pins  *LocalPins
 	store *blocks.Store // nil if the node uses another store
-	locks *generationLocks
 	log   *slog.Logger
 
+	walking     chan struct{} // has a token during a walk that removes blocks
 	emptySearch emptySearch
 	ages        ages
 	garbage     garbage
@@ -33,8 +34,7 @@ type Keeper struct {
 
 // NewKeeper returns the keeper of a node that Open has opened.
 func NewKeeper(node *core.IpfsNode, pins *LocalPins, log *slog.Logger) *Keeper {
-	locks, _ := node.Blockstore.(*generationLocks)
-	return &Keeper{node: node, pins: pins, store: pins.store, locks: locks, log: log}
+	return &Keeper{node: node, pins: pins, store: pins.store, log: log, walking: make(chan struct{}, 1)}
 }
 
 // Limit changes the limits on the space for blocks.
@@ -104,8 +104,8 @@ func (k *Keeper) Serve(ctx context.Context, u Upkeep) error {
 	if k.store == nil {
 		return nil
 	}
-	// Kubo has only cached it, so a full store would drop it. The next walk reports a failure.
-	_ = k.markKubosRoot()
+	// Kubo has only cached it, so a full store would drop it. Without it, nothing is lost.
+	_ = k.kubosRoots(ctx, func(root cid.Cid, _ Extent) error { return k.expect(root) })
 	relief := &k.store.Relief
 	full := relief.Open()
 	defer relief.Close()
@@ -126,7 +126,7 @@ func (k *Keeper) Serve(ctx context.Context, u Upkeep) error {
 		{checkEvery, nil, func() error { return k.store.Merge(ctx) }},
 		{findLostEvery, nil, k.store.FindLost},
 		{checkEvery, nil, func() error { return k.scrub(ctx, u.VerifyEvery()) }},
-		{generationEvery, nil, func() error { _, err := k.locks.next(); return err }},
+		{generationEvery, nil, func() error { _, err := k.pins.guard.next(); return err }},
 	}
 	var running sync.WaitGroup
 	for _, t := range tasks {

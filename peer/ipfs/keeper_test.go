@@ -48,7 +48,7 @@ func TestFreeSparesWhatIsNeeded(t *testing.T) {
 	if err := pins.PinLocally(t.Context(), pinOf(pinned.root, -1)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := k.locks.next(); err != nil {
+	if _, err := pins.guard.next(); err != nil {
 		t.Fatal(err)
 	}
 	upload := node.Blockstore.PinLock(t.Context())
@@ -289,7 +289,7 @@ func TestInlinedBlockIsNotMissed(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := k.markNeeded(t.Context()); err != nil || k.store.Stats().Missing != 0 {
+	if _, err := k.findLost(t.Context()); err != nil || k.store.Stats().Missing != 0 {
 		t.Errorf("%d blocks are missing, %v", k.store.Stats().Missing, err)
 	}
 	// An earlier build may count it as missing. It can be fetched, but not stored.
@@ -341,9 +341,9 @@ func TestBlocksOfARunningFetchAreNotMissed(t *testing.T) {
 	if err := node.DAG.Add(t.Context(), begun.root); err != nil {
 		t.Fatal(err)
 	}
-	defer pins.HoldPart(begun.root.Cid())()
-	defer pins.HoldPart(makeTree(t, "absent").root.Cid())()
-	if err := k.markNeeded(t.Context()); err != nil || k.store.Stats().Missing != 0 {
+	defer pins.Hold(begun.root.Cid())()
+	defer pins.Hold(makeTree(t, "absent").root.Cid())()
+	if _, err := k.findLost(t.Context()); err != nil || k.store.Stats().Missing != 0 {
 		t.Errorf("got %d missing blocks, %v, want none", k.store.Stats().Missing, err)
 	}
 }

@@ -13,8 +13,9 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
-// localPinner replaces kubo's pinner. Garbage collection and announcements read the node's pins
-// from it. The pinset is the durable record of all pins, so the local table only records which of
+// localPinner replaces kubo's pinner. Announcements read the node's pins from it.
+//
+// The pinset is the durable record of all pins, so the local table only records which of
 // them this node holds, and a change needs no sync. Two rules make that safe:
 //
 // First, a pin enters the table when all its blocks are on the disk, and the table is synced before
@@ -22,15 +23,12 @@ import (
 // collected.
 //
 // Second, a power cut may remove pins from the table that the pinset still wants. No collection
-// runs until the table has been compared with the pinset, see Pins.CollectOnlyIf.
+// runs until the table has been compared with the pinset, see LocalPins.CollectOnlyIf.
 type localPinner struct {
 	PinView
 	table *pinTable
-	holds holds
 	// sync flushes all stored blocks to the disk.
 	sync func(context.Context) error
-	// mayCollect vetoes a collection by returning an error.
-	mayCollect atomic.Pointer[func() error]
 	// lost is called when the store has failed.
 	lost atomic.Pointer[func(error)]
 }
@@ -40,29 +38,13 @@ var _ pin.Pinner = (*localPinner)(nil)
 func newLocalPinner(table *pinTable, dag ipld.DAGService,
 	sync func(context.Context) error) *localPinner {
 	p := &localPinner{table: table, sync: sync, PinView: PinView{DAG: dag, Closing: table.closing}}
-	p.Open = func(context.Context) (PinSnapshot, error) {
-		return heldPins{table, p.holds.list()}, nil
-	}
+	p.Open = func(context.Context) (PinSnapshot, error) { return table, nil }
 	return p
 }
 
-// RecursiveKeys streams the recursive pins. Every collection calls it first, and stops at an error
-// in the stream.
+// RecursiveKeys streams the recursive pins.
 func (p *localPinner) RecursiveKeys(ctx context.Context, detailed bool) <-chan pin.StreamedPin {
-	if ctx.Value(announcedKey{}) != nil {
-		return ofMine(ctx, p.PinView.RecursiveKeys(ctx, detailed))
-	}
-	err := p.table.sync(ctx)
-	if refuse := p.mayCollect.Load(); err == nil && refuse != nil {
-		err = (*refuse)()
-	}
-	if err == nil {
-		return p.PinView.RecursiveKeys(ctx, detailed)
-	}
-	failed := make(chan pin.StreamedPin, 1)
-	failed <- pin.StreamedPin{Err: err}
-	close(failed)
-	return failed
+	return ofMine(ctx, p.PinView.RecursiveKeys(ctx, detailed))
 }
 
 // DirectKeys streams the direct pins.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"testing"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -35,26 +34,6 @@ func TestNodeUsesOurPinner(t *testing.T) {
 			t.Errorf("%s: the leaf is pinned by %q, %t, %v", strategy, how, is, err)
 		}
 		closeNode(t, node)
-	}
-}
-
-func TestNothingIsCollectedBeforeTheCheck(t *testing.T) {
-	conn, node := newConnector(t)
-	tr := addTree(t, node, "wanted, but not in the table")
-	unchecked := errors.New("not checked yet")
-	conn.pins.CollectOnlyIf(func() error { return unchecked })
-	report, err := conn.Collect(t.Context(), node.Blockstore)
-	said := err != nil
-	for _, k := range report.Keys {
-		said = said || k.Error != ""
-	}
-	if !said || !stored(t, node, tr.root.Cid())[0] {
-		t.Errorf("collected %+v, %v", report, err)
-	}
-	conn.pins.CollectOnlyIf(func() error { return nil })
-	if _, err := conn.Collect(t.Context(), node.Blockstore); err != nil ||
-		stored(t, node, tr.root.Cid())[0] {
-		t.Errorf("did not collect, %v", err)
 	}
 }
 
@@ -112,86 +91,17 @@ func TestClosedPinnerSaysSo(t *testing.T) {
 
 // A hold protects blocks from collections without a pin, until its release.
 func TestHoldOutlastsACollection(t *testing.T) {
-	conn, node := newConnector(t)
+	node := newNode(t)
+	k, pins := newKeeper(t, node)
 	tr := addTree(t, node, "held")
-	first, second := conn.pins.Hold(pinOf(tr.root, api.PinModeRecursive)),
-		conn.pins.Hold(pinOf(tr.root, api.PinModeRecursive))
-	for i, release := range []func(){first, second, func() {}} {
-		if _, err := conn.Collect(t.Context(), node.Blockstore); err != nil {
-			t.Fatal(err)
-		}
+	for i, release := range []func(){pins.Hold(tr.root.Cid()), pins.Hold(tr.root.Cid()), func() {}} {
+		collect(t, k)
 		if got, want := stored(t, node, tr.left.Cid())[0], i < 2; got != want {
 			t.Errorf("with %d holds released: stored %t", i, got)
 		}
 		release()
 		release() // a second call has no effect
 	}
-	if err := conn.pins.Each(t.Context(), func(c cid.Cid, _ api.IPFSPinStatus) error {
-		t.Errorf("%s is listed as a pin", c)
-		return nil
-	}); err != nil {
-		t.Error(err)
-	}
-}
-
-// While a pin lock is paused, collections spare what was used under it, and remove the rest.
-func TestCollectionDuringAPause(t *testing.T) {
-	conn, node := newConnector(t)
-	before := addTree(t, node, "before")
-	if _, err := node.Blockstore.(*generationLocks).next(); err != nil {
-		t.Fatal(err)
-	}
-	lock := node.Blockstore.PinLock(t.Context())
-	during := addTree(t, node, "during")
-	resume := lock.(*generationLock).Pause(t.Context())
-	collect := func() {
-		t.Helper()
-		if _, err := conn.Collect(t.Context(), conn.pins.Sparing(node.Blockstore)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	collect()
-	expect(t, node, before, false, "earlier")
-	expect(t, node, during, true, "needed")
-	resume()
-	lock.Unlock(t.Context())
-	collect()
-	expect(t, node, during, false, "abandoned")
-}
-
-// A collection passes a lock that yields. It spares an old block that the holder stores again after
-// the listing, and the holder cannot go on before the collection has ended.
-func TestCollectionPassesAYieldingLock(t *testing.T) {
-	t.Parallel()
-	conn, node := newConnector(t)
-	ctx, again, garbage := t.Context(), addTree(t, node, "again"), addTree(t, node, "garbage")
-	if _, err := node.Blockstore.(*generationLocks).next(); err != nil {
-		t.Fatal(err)
-	}
-	upload := node.Blockstore.PinLock(ctx)
-	Yield(ctx, upload)
-	collection := node.Blockstore.GCLock(ctx)
-	store := conn.pins.Sparing(node.Blockstore)
-	keys, err := store.AllKeysChan(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var listed []cid.Cid
-	for c := range keys {
-		listed = append(listed, c)
-	}
-	addTree(t, node, "again")
-	var ending sync.WaitGroup
-	ending.Go(func() { upload.Unlock(ctx) })
-	for _, c := range listed {
-		if err := store.DeleteBlock(ctx, c); err != nil {
-			t.Error(err)
-		}
-	}
-	collection.Unlock(ctx)
-	ending.Wait()
-	expect(t, node, garbage, false, "unused")
-	expect(t, node, again, true, "stored again")
 }
 
 // After a failed store the next pin ends the process. Other failures do not.

@@ -1,11 +1,12 @@
 package ipfs
 
 import (
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
+	"hash/maphash"
 
 	"github.com/ipfs/go-cid"
+	"github.com/multiformats/go-multihash"
 )
 
 // A walk over all pins meets every block of the store. These sets remember a block in a few bytes
@@ -23,23 +24,22 @@ func (v *visits) visit(c cid.Cid) bool {
 	return v.digests.add([16]byte(sum[:16]))
 }
 
-// marks is the set of blocks that a collection keeps, whatever their codec. Each has 64 bits, so it
-// very rarely contains a block that was not added. The next set has another salt, and does not.
+// marks is a set of blocks, whatever their codec. Each has 64 bits, so it very rarely contains a
+// block that was not added. The next set has another seed, and does not.
 type marks struct {
-	salt    string
+	seed    maphash.Seed
 	digests digestSet[[8]byte]
 }
 
-func newMarks() *marks { return &marks{salt: rand.Text()[:16]} }
+func newMarks() *marks { return &marks{seed: maphash.MakeSeed()} }
 
-func (m *marks) add(c cid.Cid) { m.digests.add(m.digestOf(c)) }
+func (m *marks) add(hash multihash.Multihash) { m.digests.add(m.digestOf(hash)) }
 
-func (m *marks) has(c cid.Cid) bool { return m.digests.has(m.digestOf(c)) }
+func (m *marks) has(hash multihash.Multihash) bool { return m.digests.has(m.digestOf(hash)) }
 
-func (m *marks) digestOf(c cid.Cid) [8]byte {
-	var buffer [64]byte
-	sum := sha256.Sum256(append(append(buffer[:0], m.salt...), c.Hash()...))
-	return [8]byte(sum[:8])
+func (m *marks) digestOf(hash multihash.Multihash) (d [8]byte) {
+	binary.LittleEndian.PutUint64(d[:], maphash.Bytes(m.seed, hash))
+	return d
 }
 
 // digest is the beginning of a hash.

@@ -27,13 +27,13 @@ func TestMarksAreExactAndCompact(t *testing.T) {
 	needed := newMarks()
 	var seen visits
 	for i := range n {
-		needed.add(numbered(cid.DagProtobuf, 2*i))
+		needed.add(numbered(cid.DagProtobuf, 2*i).Hash())
 		if !seen.visit(numbered(cid.DagProtobuf, i)) {
 			t.Fatalf("block %d counts as visited", i)
 		}
 	}
 	for i := range n {
-		if !needed.has(numbered(cid.Raw, 2*i)) || needed.has(numbered(cid.Raw, 2*i+1)) {
+		if !needed.has(numbered(cid.Raw, 2*i).Hash()) || needed.has(numbered(cid.Raw, 2*i+1).Hash()) {
 			t.Fatalf("the mark of block %d or %d is wrong", 2*i, 2*i+1)
 		}
 		if seen.visit(cid.NewCidV0(numbered(cid.DagProtobuf, i).Hash())) {
@@ -47,7 +47,7 @@ func TestMarksAreExactAndCompact(t *testing.T) {
 	if !seen.visit(numbered(cid.DagCBOR, 0)) {
 		t.Error("a block is not visited with another codec")
 	}
-	if c := numbered(cid.Raw, 0); needed.digestOf(c) == newMarks().digestOf(c) {
+	if c := numbered(cid.Raw, 0).Hash(); needed.digestOf(c) == newMarks().digestOf(c) {
 		t.Error("the next collection would repeat a false mark")
 	}
 	var zero digestSet[[8]byte]

@@ -32,6 +32,7 @@ type nodeRepo struct {
 	blocks *blocks.Store  // nil if the node uses another block store
 	all    repo.Datastore // the blocks, and kubo's own datastore
 	calls  *syncs.Gate    // of kubo's datastore, see gatedStore
+	watch  *watch
 
 	announcing    *announcing
 	gateway       *gatewayAddr
@@ -49,18 +50,30 @@ func newNodeRepo(r repo.Repo, pins datastore.Batching, store *blocks.Store,
 			{Prefix: datastore.NewKey("/"), Datastore: all},
 		})
 	}
-	return nodeRepo{r, pins, store, all, calls, newAnnouncing(), new(gatewayAddr), new(atomic.Bool)}
+	return nodeRepo{r, pins, store, all, calls, new(watch), newAnnouncing(), new(gatewayAddr),
+		new(atomic.Bool)}
 }
 
 // Config implements repo.Repo. It hides the bootstrappers during the last phase of startup.
-// Otherwise the node waits up to 10 s for them if they are gone.
+// Otherwise the node waits up to 10 s for them if they are gone. It also turns off kubo's cache of
+// keys above the packs, which would hide the uses of a block, and would report it after its removal.
 func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 	conf, err := r.Repo.Config()
-	if err != nil || !r.hideBootstrap.Load() {
-		return conf, err
+	if err != nil {
+		return nil, err
+	}
+	cached := r.blocks != nil && conf.Datastore.BlockKeyCacheSize.WithDefault(1) != 0
+	hidden := r.hideBootstrap.Load()
+	if !cached && !hidden {
+		return conf, nil
 	}
 	without := *conf
-	without.Bootstrap = nil
+	if hidden {
+		without.Bootstrap = nil
+	}
+	if cached {
+		without.Datastore.BlockKeyCacheSize = *kuboconfig.NewOptionalInteger(0)
+	}
 	return &without, nil
 }
 
@@ -112,8 +125,8 @@ func replacePinner(_ pin.Pinner, life fx.Lifecycle, own nodeRepo, dag ipld.DAGSe
 
 // replaceBlocks refuses blocks that are too large to copy, whichever way they come. It also passes
 // the codecs of blocks to the store, because a datastore never gets them.
-func replaceBlocks(base node.BaseBlocks) node.BaseBlocks {
-	return blocks.WithLimit(blocks.WithCodecs(base))
+func replaceBlocks(base node.BaseBlocks, own nodeRepo) node.BaseBlocks {
+	return blocks.WithLimit(watchedStore{blocks.WithCodecs(base), own.watch})
 }
 
 func replaceExchange(wider boxoexchange.Interface, life fx.Lifecycle, h host.Host,

@@ -51,18 +51,19 @@ func GiveUpWhenStalled(idle time.Duration) error {
 
 // LocalPins are the embedded node's local pins, which protect blocks from garbage collection. The
 // reconciler and the API's pinner keep them in sync with the pinset.
-//
-// Lock order: the node's pin lock first, then a CID's lock.
 type LocalPins struct {
-	node      *core.IpfsNode
-	local     ipld.DAGService // the local blocks only
-	pinner    *localPinner
-	store     *blocks.Store // nil if the node uses another store
-	protected Keys          // may be nil
-	named     reach.Rule    // restricts which origins the node dials
-	locks     cidLocks
-	damaged   sync.Map      // has the CIDs of local pins that lack blocks, see FindDamaged
-	refetch   func(cid.Cid) // may be nil
+	node    *core.IpfsNode
+	local   ipld.DAGService // the local blocks only
+	pinner  *localPinner
+	store   *blocks.Store // nil if the node uses another store
+	guard   *protection
+	named   reach.Rule // restricts which origins the node dials
+	locks   cidLocks
+	damaged sync.Map      // has the CIDs of local pins that lack blocks, see FindDamaged
+	refetch func(cid.Cid) // may be nil
+
+	protected  []Roots
+	mayCollect func() error // may be nil
 }
 
 // NewLocalPins returns the local pins of a node that Open has opened. named restricts which pin
@@ -73,16 +74,27 @@ func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 		return nil, fmt.Errorf("the node's pins are kept by a %T, which does not follow the pinset",
 			node.Pinning)
 	}
-	r, _ := node.Repo.(nodeRepo)
+	guard, ok := node.Blockstore.(*protection)
+	if !ok {
+		return nil, fmt.Errorf("the node's blocks are in a %T, which protects no request",
+			node.Blockstore)
+	}
 	return &LocalPins{
-		node: node, pinner: local, store: r.blocks, named: named,
+		node: node, pinner: local, store: guard.store, guard: guard, named: named,
 		local: dags.LocalDAG(node.Blockstore),
 	}, nil
 }
 
-// CollectOnlyIf sets a check that runs before every later garbage collection. If may returns an
-// error, the collection fails with it before removing any block.
-func (p *LocalPins) CollectOnlyIf(may func() error) { p.pinner.mayCollect.Store(&may) }
+// Adopted returns the node's adopted repositories, or nil if it uses another store.
+func (p *LocalPins) Adopted() *blocks.Adopted {
+	if p.store == nil {
+		return nil
+	}
+	return p.store.Adopted
+}
+
+// SyncBlocks syncs all stored blocks to the disk.
+func (p *LocalPins) SyncBlocks(ctx context.Context) error { return p.pinner.syncBlocks(ctx) }
 
 // WhenBlocksFail sets the function that is called when a pin finds that the node can no longer
 // store blocks, because a sync has failed.
@@ -147,7 +159,7 @@ func (p *LocalPins) Whole(ctx context.Context, wanted api.Pin) (bool, error) {
 // meanwhile.
 //
 // Fetch calls watch several times a second with the time since the last new block. An error aborts
-// the fetch. The caller holds the node's pin lock, or later checks that all blocks still exist.
+// the fetch. The caller protects the blocks until it has pinned them, see Hold.
 func (p *LocalPins) Fetch(ctx context.Context, pin api.Pin, progress *merkledag.ProgressTracker,
 	watch func(idle time.Duration) error) error {
 	return p.FetchOnto(ctx, pin, api.CidUndef, progress, watch)
@@ -240,13 +252,13 @@ func watchProgress(ctx context.Context, progress *merkledag.ProgressTracker,
 	return err
 }
 
-// PinLocally pins locally stored blocks. The caller holds the pin lock and the CID's lock.
+// PinLocally pins locally stored blocks. The caller holds the CID's lock.
 func (p *LocalPins) PinLocally(ctx context.Context, wanted api.Pin) error {
 	p.damaged.Delete(wanted.Cid.Cid)
 	return p.pinner.PinWithMode(ctx, wanted.Cid.Cid, wantedMode(wanted), "")
 }
 
-// Unpin removes the local pin if there is one. The caller holds the pin lock and the CID's lock.
+// Unpin removes the local pin if there is one. The caller holds the CID's lock.
 func (p *LocalPins) Unpin(ctx context.Context, c cid.Cid) error {
 	p.damaged.Delete(c)
 	return p.pinner.table.remove(ctx, c)

@@ -137,11 +137,18 @@ func tableMode(value []byte) (pin.Mode, error) {
 
 // Each implements PinSnapshot. It lists a snapshot of the pins.
 func (t *pinTable) Each(ctx context.Context, f func(pin.Pinned) error) error {
-	return t.use(func() error { return t.each(ctx, f) })
+	return t.eachAt(ctx, func(open func()) { open() }, f)
 }
 
-func (t *pinTable) each(ctx context.Context, f func(pin.Pinned) error) error {
-	results, err := t.store.Query(ctx, query.Query{})
+// eachAt is Each for the snapshot that instant opens.
+func (t *pinTable) eachAt(ctx context.Context, instant func(open func()),
+	f func(pin.Pinned) error) (err error) {
+	if !t.users.Enter() {
+		return pin.ErrClosed
+	}
+	defer t.users.Leave()
+	var results query.Results
+	instant(func() { results, err = t.store.Query(ctx, query.Query{}) })
 	if err != nil {
 		return fmt.Errorf("list local pins: %w", err)
 	}

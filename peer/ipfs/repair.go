@@ -9,11 +9,13 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/multiformats/go-multihash"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 const (
@@ -103,14 +105,18 @@ func (k *Keeper) fetchMissing(ctx context.Context) error {
 
 // forgetUnreferenced forgets the missing blocks unless a pin, file or running upload needs them.
 func (k *Keeper) forgetUnreferenced(ctx context.Context) error {
-	generation, err := k.locks.next()
+	r, err := k.pins.guard.begin(ctx, 0)
 	if err != nil {
 		return err
 	}
-	if err := k.markNeeded(ctx); err != nil {
+	w, err := k.findLost(ctx)
+	if err != nil {
 		return fmt.Errorf("find out which missing blocks are needed: %w", err)
 	}
-	return k.store.ForgetMissing(generation)
+	return k.store.ForgetMissing(packs.Garbage{Before: r.before,
+		Spared: func(hash multihash.Multihash) bool {
+			return w.marked.has(hash) && !dags.IsInline(cid.NewCidV1(cid.Raw, hash))
+		}})
 }
 
 // WhenDamaged sets the function that fetches a damaged pin again. Call it before any other use.

@@ -188,10 +188,8 @@ func TestRepositoryOfAnEarlierBuild(t *testing.T) {
 			t.Errorf("block %s is listed %d times", n.Cid(), listed[string(n.Cid().Hash())])
 		}
 	}
-	conn := NewConnector(node, newPins(t, node), dir)
-	if _, err := conn.Collect(t.Context(), node.Blockstore); err != nil {
-		t.Fatal(err)
-	}
+	k, _ := newKeeper(t, node)
+	collect(t, k)
 	all := append(tr.nodes(), fresh.nodes()...)
 	for _, n := range all {
 		if stored(t, node, n.Cid())[0] {

@@ -6,17 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ipfs/boxo/datastore/dshelp"
-	"github.com/ipfs/go-cid"
-	"github.com/ipfs/go-datastore"
-	ipld "github.com/ipfs/go-ipld-format"
-	"github.com/ipfs/kubo/core/corerepo"
-	"github.com/multiformats/go-multihash"
-
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/syncs"
-	"github.com/underlay/underlay/peer/ipfs/blocks"
-	"github.com/underlay/underlay/peer/ipfs/dags"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 // emptySearch records a search that found almost no unreferenced blocks. The search is repeated
@@ -102,107 +94,16 @@ func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context
 }
 
 // free removes the oldest unreferenced blocks until the given bytes are free, and returns the
-// number of freed bytes. Unless all is true, it keeps recent blocks. It never stalls uploads.
+// number of freed bytes. Unless all is true, it keeps recent blocks.
 func (k *Keeper) free(ctx context.Context, bytes int64, all bool) (freed int64, err error) {
-	err = k.withMarks(ctx, func(generation uint32) (err error) {
-		old := k.ages.note(time.Now(), generation)
-		if !all {
-			generation = old
+	err = k.tidyAnd(ctx, func(g packs.Garbage) (err error) {
+		if old := k.ages.note(time.Now(), g.Before); !all {
+			g.Before = min(g.Before, old)
 		}
-		freed, err = k.store.Sweep(ctx, generation, bytes)
+		freed, err = k.store.Free(ctx, g, bytes)
 		return err
 	})
 	return freed, err
-}
-
-// markNeeded marks all blocks of pins and files as needed in this generation, and absent ones as
-// missing. If it cannot read some directories, it marks the rest and returns an error.
-func (k *Keeper) markNeeded(ctx context.Context) error {
-	ctx, cancel := context.WithCancel(ctx) // ends the streams of pins
-	defer cancel()
-	w := markWalk{Keeper: k}
-	pinner := k.pins.collectionPinner()
-	for s := range pinner.RecursiveKeys(ctx, false) {
-		if s.Err != nil {
-			return s.Err
-		}
-		if err := w.tree(ctx, s.Pin.Key); err != nil {
-			return err
-		}
-	}
-	// Otherwise a power cut could bring back a pin that was removed just before the stream began.
-	if err := pinner.Flush(ctx); err != nil {
-		return err
-	}
-	for s := range pinner.DirectKeys(context.WithValue(ctx, markingKey{}, true), false) {
-		if s.Err != nil {
-			return s.Err
-		}
-		if err := w.block(s.Pin.Key); err != nil {
-			return err
-		}
-	}
-	return errors.Join(k.markKubosRoot(), w.unread, ctx.Err())
-}
-
-// markKubosRoot marks the root of the node's own files, which is an empty directory.
-func (k *Keeper) markKubosRoot() error {
-	w := markWalk{Keeper: k}
-	roots, err := corerepo.BestEffortRoots(k.node)
-	for _, root := range roots {
-		err = errors.Join(err, w.block(root))
-	}
-	return err
-}
-
-type markWalk struct {
-	*Keeper
-	seen   visits // blocks with links
-	unread error  // the error of the first unreadable directory
-}
-
-func (w *markWalk) block(c cid.Cid) error {
-	if c.Prefix().MhType == multihash.IDENTITY { // the CID contains the content
-		return nil
-	}
-	ctx := blocks.ForReader(context.Background()) // a full store cannot keep a cached block
-	_, err := w.store.GetSize(ctx, dshelp.MultihashToDsKey(c.Hash()))
-	if errors.Is(err, datastore.ErrNotFound) {
-		return w.store.MarkMissing(c.Type(), c.Hash())
-	}
-	return err
-}
-
-func (w *markWalk) tree(ctx context.Context, root cid.Cid) error {
-	wanted := func(c cid.Cid) bool { return c.Type() == cid.Raw || w.seen.visit(c) }
-	return dags.Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
-		if c.Type() == cid.Raw {
-			return nil, w.block(c)
-		}
-		node, err := w.readNode(ctx, c)
-		switch {
-		case ctx.Err() != nil:
-			return nil, ctx.Err()
-		case err == nil:
-			return dags.Links(node), nil
-		case w.unread == nil:
-			w.unread = fmt.Errorf("read block %s of pin %s: %w", c, root, err)
-		}
-		return nil, w.block(c)
-	})
-}
-
-const fetchTimeout = 10 * time.Second
-
-// readNode reads a block with links, locally or from another node.
-func (k *Keeper) readNode(ctx context.Context, c cid.Cid) (ipld.Node, error) {
-	node, err := k.pins.local.Get(ctx, c)
-	if !ipld.IsNotFound(err) {
-		return node, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
-	defer cancel()
-	return k.node.DAG.Get(ctx, c)
 }
 
 // CheckPins finds missing blocks of pins and files after the index was built anew. Serve calls it.
@@ -216,7 +117,7 @@ func (k *Keeper) CheckPins(ctx context.Context, dropUnwanted func(context.Contex
 		return nil // a new peer waits for its cluster
 	}
 	if err == nil {
-		err = k.markNeeded(ctx)
+		_, err = k.findLost(ctx)
 	}
 	if err != nil {
 		k.checking.failed()

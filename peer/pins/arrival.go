@@ -45,18 +45,16 @@ func (all arrivals) source(c api.Cid, self peer.ID) peer.ID {
 }
 
 // Borrow returns the context for a request that stores or fetches the content of pins with these
-// options. If this peer has no room, the content goes to a member that has. pause releases the
-// request's pin lock until resume is called. The caller calls end after its commits, without that
-// lock.
-func (p *Pinset) Borrow(ctx context.Context, o api.PinOptions,
-	pause func(context.Context) (resume func())) (_ context.Context, end func()) {
-	return p.borrowFor(ctx, "", o, pause)
+// options. If this peer has no room, the content goes to a member that has. The caller calls end
+// after its commits.
+func (p *Pinset) Borrow(ctx context.Context, o api.PinOptions) (_ context.Context, end func()) {
+	return p.borrowFor(ctx, "", o)
 }
 
-func (p *Pinset) borrowFor(ctx context.Context, owner string, o api.PinOptions,
-	pause func(context.Context) (resume func())) (_ context.Context, end func()) {
+func (p *Pinset) borrowFor(ctx context.Context, owner string,
+	o api.PinOptions) (_ context.Context, end func()) {
 	ctx, loan := borrow.Begin(ctx, borrow.Options{ID: p.o.ID, Blocks: p.o.Blocks,
-		Transport: p.o.Transport, Cluster: p.o.Cluster, Alive: p.o.Alive, Pause: pause,
+		Transport: p.o.Transport, Cluster: p.o.Cluster, Alive: p.o.Alive,
 		OverQuota: p.o.Consensus.OverBytes,
 		Optional:  func(ctx context.Context) (bool, error) { return p.needNotHold(ctx, owner, o) }})
 	return ctx, loan.End
@@ -76,22 +74,24 @@ func (p *Pinset) needNotHold(ctx context.Context, owner string, o api.PinOptions
 	return copies.Min > 0 && copies.Min < len(stores) || !slices.Contains(stores, p.o.ID), nil
 }
 
+// mayLack is the argument stored for content that the request has not stored wholly.
+const mayLack = false
+
 // commitContent brings the content of some pins together, and protects it while commit runs. commit
 // returns once this peer has applied it, and may be called again after a refusal. Missing blocks
-// are fetched, unless pause is nil; a pin's PinUpdate names an earlier version that may have most
-// of them. The locks and pause are as in PinAndCommit.
-func (p *Pinset) commitContent(ctx context.Context, pins []api.Pin,
-	pause func(context.Context) (resume func()),
+// are fetched, unless the request has stored all; a pin's PinUpdate names an earlier version that
+// may have most of them.
+func (p *Pinset) commitContent(ctx context.Context, pins []api.Pin, stored bool,
 	commit func(context.Context) error) (arrivals, error) {
 	if len(pins) == 0 {
 		return nil, commit(ctx)
 	}
 	ctx = blocks.WithOverflow(ctx, nil) // a local pin needs local blocks
 	for _, pin := range pins {
-		defer p.o.Node.HoldPart(pin.Cid.Cid)()
+		defer p.o.Node.Hold(pin.Cid.Cid)()
 	}
 	for {
-		all, err := p.gatherAndCommit(ctx, pins, pause, commit)
+		all, err := p.gatherAndCommit(ctx, pins, stored, commit)
 		if !errors.Is(err, ipfs.ErrBaseGone) {
 			return all, err
 		}
@@ -99,13 +99,12 @@ func (p *Pinset) commitContent(ctx context.Context, pins []api.Pin,
 }
 
 // gatherAndCommit is one attempt of commitContent.
-func (p *Pinset) gatherAndCommit(ctx context.Context, pins []api.Pin,
-	pause func(context.Context) (resume func()),
+func (p *Pinset) gatherAndCommit(ctx context.Context, pins []api.Pin, stored bool,
 	commit func(context.Context) error) (_ arrivals, err error) {
 	loan := borrow.Of(ctx)
 	all := make(arrivals, len(pins))
-	for _, pin := range pins { // first, because it may take the pin lock again
-		all[pin.Cid], err = p.gather(ctx, loan, pin, pause)
+	for _, pin := range pins {
+		all[pin.Cid], err = p.gather(ctx, loan, pin, stored)
 		if err != nil {
 			return nil, err
 		}
@@ -126,7 +125,7 @@ func (p *Pinset) gatherAndCommit(ctx context.Context, pins []api.Pin,
 		}
 		if doubt.id == p.o.ID { // it is needed as a holder, so it fetches the content after all
 			doubt.pin.PinUpdate = api.CidUndef
-			all[doubt.pin.Cid], err = p.gather(ctx, loan, doubt.pin, pause)
+			all[doubt.pin.Cid], err = p.gather(ctx, loan, doubt.pin, stored)
 		} else {
 			err = doubt.try(ctx, loan)
 		}
@@ -139,12 +138,12 @@ func (p *Pinset) gatherAndCommit(ctx context.Context, pins []api.Pin,
 // gather makes one member have all blocks of a pin: this peer, or a lender if it has no room or
 // lacks the earlier version.
 func (p *Pinset) gather(ctx context.Context, loan *borrow.Loan, pin api.Pin,
-	pause func(context.Context) (resume func())) (*arrival, error) {
+	stored bool) (*arrival, error) {
 	a := &arrival{pin: pin}
 	var refusal error
 	if !loan.Used() {
-		if pause != nil {
-			refusal = p.fetchVersion(ctx, loan, a, pause)
+		if !stored {
+			refusal = p.fetchVersion(ctx, loan, a)
 		}
 		if loan == nil || !borrow.IsFull(refusal) {
 			return a, refusal

@@ -11,7 +11,6 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
-	"github.com/underlay/underlay/peer/pins/borrow"
 )
 
 // PinChanged is PinUploaded for an upload without the blocks of the pin base. It commits the pin
@@ -33,7 +32,7 @@ func (p *Pinset) PinChanged(ctx context.Context, c, base api.Cid,
 	wanted := api.PinWithOpts(c, o)
 	wanted.PinUpdate = base
 	decide := p.withOptions(ctx, c, o)
-	return p.pinContent(ctx, wanted, borrow.Of(ctx).Pause, func(old api.Pin) (api.Pin, error) {
+	return p.pinContent(ctx, wanted, mayLack, func(old api.Pin) (api.Pin, error) {
 		pin, err := decide(old)
 		if len(pin.Allocations) == 0 {
 			pin.Allocations = earlier.Pin.Allocations

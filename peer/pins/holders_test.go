@@ -10,8 +10,8 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/holdings"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
 // The blocks of a pin with other holders stay here until these have them or the pin is removed.
@@ -28,15 +28,12 @@ func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 		pinset.PinOp(pin)); err != nil {
 		t.Fatal(err)
 	}
-	collector := ipfs.NewConnector(r.node, r.o.Node, t.TempDir())
 	stays := func(want bool) {
 		t.Helper()
 		if err := r.o.Reconciler.DropUnwanted(consensus.AsOperator(t.Context())); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := collector.Collect(t.Context(), r.node.Blockstore); err != nil {
-			t.Fatal(err)
-		}
+		ipfstest.Collect(t, r.node, r.o.Node)
 		if has, err := r.node.Blockstore.Has(t.Context(), leaf.Cid()); err != nil || has != want {
 			t.Errorf("the leaf is here: %t, %v; want %t", has, err, want)
 		}

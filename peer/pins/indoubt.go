@@ -35,11 +35,10 @@ type inDoubtPin struct {
 	release func()
 }
 
-// rollBack queues a check of the local pin after a failed commit. The caller holds the node's pin
-// lock.
+// rollBack queues a check of the local pin after a failed commit. The caller still holds its root.
 func (p *Pinset) rollBack(pin api.Pin, err error) {
 	if errors.Is(err, consensus.ErrUnknownOutcome) {
-		p.inDoubt.add(inDoubtPin{pin, time.Now(), p.o.Node.Hold(pin)})
+		p.inDoubt.add(inDoubtPin{pin, time.Now(), p.o.Node.Hold(pin.Cid.Cid)})
 	}
 	p.o.Reconciler.Hint(pin.Cid.Cid)
 }

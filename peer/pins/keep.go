@@ -5,12 +5,10 @@ import (
 	"sync"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/boxo/blockstore"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/peer/ipfs"
 )
 
 // Store stores blocks with the given context, and returns their roots. Blocks below them may be on
@@ -35,11 +33,11 @@ func (p *Pinset) storeAndCommit(ctx context.Context, owner string, store Store,
 	if store == nil {
 		return p.CommitUses(ctx, owner, nil, decide)
 	}
-	ctx, lock, release := p.lockAndBorrow(ctx, owner)
+	ctx, release := p.protectAndBorrow(ctx, owner, api.PinOptions{})
 	defer release()
 	ctx, end := p.o.Prefetcher.Begin(ctx)
 	defer end()
-	roots, err := p.storeYielding(ctx, lock.held, store)
+	roots, err := store(ctx, p.o.DAG)
 	if err != nil {
 		return nil, err
 	}
@@ -47,58 +45,31 @@ func (p *Pinset) storeAndCommit(ctx context.Context, owner string, store Store,
 	for i, root := range roots {
 		gained[i].Cid = root
 	}
-	return p.commitUses(ctx, owner, gained, lock.pause, decide)
+	return p.commitUses(ctx, owner, gained, decide)
 }
 
-// pinLock is a held pin lock of the node, which keeps garbage collection out.
-type pinLock struct {
-	locker blockstore.GCLocker
-	held   blockstore.Unlocker
-}
-
-func (p *Pinset) lockPins(ctx context.Context) *pinLock {
-	return &pinLock{p.o.Locker, p.o.Locker.PinLock(ctx)}
-}
-
-// lockAndBorrow takes the pin lock and begins a loan, for content of an owner. end ends both.
-func (p *Pinset) lockAndBorrow(ctx context.Context,
-	owner string) (_ context.Context, lock *pinLock, end func()) {
-	lock = p.lockPins(ctx)
-	borrowing, endLoan := p.borrowFor(ctx, owner, api.PinOptions{}, lock.pause)
-	return borrowing, lock, func() {
-		lock.release(ctx)
+// protectAndBorrow begins a request that stores or fetches content of an owner, for pins with these
+// options. No collection removes its blocks until end is called.
+func (p *Pinset) protectAndBorrow(ctx context.Context, owner string,
+	o api.PinOptions) (_ context.Context, end func()) {
+	release := p.o.Node.Protect()
+	ctx, endLoan := p.borrowFor(ctx, owner, o)
+	return ctx, func() {
+		release()
 		endLoan()
 	}
-}
-
-func (l *pinLock) release(ctx context.Context) { l.held.Unlock(ctx) }
-
-// pause releases the lock until resume is called.
-func (l *pinLock) pause(ctx context.Context) (resume func()) {
-	l.release(ctx)
-	return func() { l.held = l.locker.PinLock(ctx) }
-}
-
-// storeYielding runs store, which may take hours, and lets collections pass its pin lock meanwhile.
-func (p *Pinset) storeYielding(ctx context.Context, lock blockstore.Unlocker,
-	store Store) ([]api.Cid, error) {
-	resume := ipfs.Yield(ctx, lock)
-	defer resume()
-	return store(ctx, p.o.DAG)
 }
 
 // Stage protects store's single root from garbage collection until release is called.
 func (p *Pinset) Stage(ctx context.Context, store Store) (release func(), err error) {
-	lock := p.lockPins(ctx)
-	ctx, endLoan := p.Borrow(ctx, api.PinOptions{}, lock.pause)
-	roots, err := p.storeYielding(ctx, lock.held, store)
+	defer p.o.Node.Protect()()
+	ctx, endLoan := p.Borrow(ctx, api.PinOptions{})
+	roots, err := store(ctx, p.o.DAG)
 	if err != nil {
-		lock.release(ctx)
 		endLoan()
 		return nil, err
 	}
-	endHold := p.o.Node.HoldPart(roots[0].Cid)
-	lock.release(ctx)
+	endHold := p.o.Node.Hold(roots[0].Cid)
 	return func() {
 		endHold()
 		endLoan()
@@ -108,20 +79,16 @@ func (p *Pinset) Stage(ctx context.Context, store Store) (release func(), err er
 // Uploads returns the store for the blocks of an upload with these options: this peer's node, or
 // another member's once it is full. The caller stores and pins them with the returned context. The
 // holders fetch them while the upload runs. No collection removes them before release is called.
-// The caller calls stored before it pins them.
 func (p *Pinset) Uploads(ctx context.Context, o api.PinOptions,
-	holders []peer.ID) (_ context.Context, to ipld.DAGService, stored, release func()) {
+	holders []peer.ID) (_ context.Context, to ipld.DAGService, release func()) {
 	prefetcher := *p.o.Prefetcher
 	prefetcher.Holders = func(context.Context) ([]peer.ID, error) {
 		return p.o.EarlyHolders(holders), nil
 	}
-	lock := p.o.Locker.PinLock(ctx)
-	ctx, endLoan := p.Borrow(ctx, o, func(ctx context.Context) func() { return ipfs.Yield(ctx, lock) })
+	ctx, endRequest := p.protectAndBorrow(ctx, "", o)
 	ctx, end := prefetcher.Begin(ctx)
-	release = sync.OnceFunc(func() {
+	return ctx, p.o.DAG, sync.OnceFunc(func() {
 		end()
-		lock.Unlock(ctx)
-		endLoan()
+		endRequest()
 	})
-	return ctx, p.o.DAG, ipfs.Yield(ctx, lock), release
 }

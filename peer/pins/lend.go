@@ -46,21 +46,22 @@ func (s *lentSpace) Whole(ctx context.Context, c api.Cid) (bool, error) { return
 
 // Hold implements borrow.Space.
 func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
-	patience time.Duration) (borrow.Size, error) {
-	p := s.p
-	lock := p.lockPins(ctx)
-	defer lock.release(ctx)
-	base, err := p.baseOf(ctx, pin)
+	patience time.Duration) (size borrow.Size, err error) {
+	release := s.p.o.Node.Hold(pin.Cid.Cid) // before the check of the base, whose part it takes
+	defer func() {
+		if err != nil {
+			release()
+		}
+	}()
+	base, err := s.p.baseOf(ctx, pin)
 	if err != nil {
-		return borrow.Size{}, err
+		return size, err
 	}
-	if err := p.fetchMissing(ctx, pin, base, patience, lock.pause); err != nil {
-		return borrow.Size{}, err
+	if err := s.p.fetchMissing(ctx, pin, base, patience); err != nil {
+		return size, err
 	}
-	release := p.o.Node.Hold(pin) // before the check of the base, whose part it takes
-	size, err := s.measure(ctx, pin, base)
+	size, err = s.measure(ctx, pin, base)
 	if err != nil {
-		release()
 		return borrow.Size{}, err
 	}
 	s.held = append(s.held, arrival{pin: pin, base: base})
@@ -106,8 +107,6 @@ func (s *lentSpace) End(ctx context.Context, settled bool) {
 	if settled && s.p.o.Consensus.Barrier(ctx) == nil {
 		outcome = nil
 	}
-	lock := s.p.lockPins(ctx)
-	defer lock.release(ctx)
 	for _, a := range s.held {
 		if err := s.pinLocally(ctx, a.pin, a.base); err != nil {
 			outcome = consensus.ErrUnknownOutcome // protects the blocks without a local pin

@@ -42,17 +42,15 @@ func (p NodePinset) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, err
 }
 
 // PinAndCommit pins a CID on this peer's node and commits the pin to the cluster. First it fetches
-// missing blocks, unless pause is nil because the caller has just stored them. An existing pin
+// missing blocks, unless stored says that the caller has just stored all of them. An existing pin
 // keeps its options except name, mode and expiry. await waits for the holders that an
 // acknowledgement needs, see awaitHolders. With a context from Borrow, another member takes this
 // peer's part if it has no room.
 //
-// The caller must hold the node's pin lock during PinAndCommit, so that no collection removes the
-// blocks before they are pinned. pause releases the lock until resume is called. The caller must
-// not hold the lock during await. When the commit fails or is cancelled, PinAndCommit removes the
-// local pin.
+// The caller protects the blocks that it has stored until PinAndCommit returns, with the node's pin
+// lock. When the commit fails or is cancelled, PinAndCommit removes the local pin.
 func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
-	pause func(context.Context) (resume func())) (await func(context.Context) error, err error) {
+	stored bool) (await func(context.Context) error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
@@ -68,16 +66,15 @@ func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMod
 		}
 		wanted = pinset.Strictest(wanted, old.Pin) // other claims may need the whole DAG
 	}
-	return p.pinContent(ctx, wanted, pause, p.keepOptions(wanted.Cid, mode, name))
+	return p.pinContent(ctx, wanted, stored, p.keepOptions(wanted.Cid, mode, name))
 }
 
-// pinContent commits the pin that decide returns for the existing one. The locks, pause and await
-// are as in PinAndCommit.
-func (p *Pinset) pinContent(ctx context.Context, wanted api.Pin,
-	pause func(context.Context) (resume func()),
+// pinContent commits the pin that decide returns for the existing one. stored and await are as in
+// PinAndCommit.
+func (p *Pinset) pinContent(ctx context.Context, wanted api.Pin, stored bool,
 	decide decision) (await func(context.Context) error, err error) {
 	var done pinned
-	arrived, err := p.commitContent(ctx, []api.Pin{wanted}, pause, func(ctx context.Context) error {
+	arrived, err := p.commitContent(ctx, []api.Pin{wanted}, stored, func(ctx context.Context) error {
 		done, err = p.commitClaim(ctx, wanted.Cid, decide)
 		if err != nil {
 			return err
@@ -91,52 +88,29 @@ func (p *Pinset) pinContent(ctx context.Context, wanted api.Pin,
 	return p.awaitHolders(done.Pin, claim, done.index, arrived.source(wanted.Cid, p.o.ID)), nil
 }
 
-// maxLockedWait is how long a fetch may wait for a block under the pin lock. A waiting collection
-// blocks every add.
-const maxLockedWait = 250 * time.Millisecond
-
 // fetchMissing fetches the missing blocks of a pin, as FetchOnto does. patience, unless 0, shortens
-// the wait for a block. The pin lock and pause are as in PinAndCommit.
+// the wait for a block. The caller holds the pin's root.
 func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin, base api.Cid,
-	patience time.Duration, pause func(context.Context) (resume func())) error {
-	defer p.o.Node.HoldPart(pin.Cid.Cid)()
+	patience time.Duration) error {
 	whole, err := p.o.Node.Has(ctx, pin)
 	if !whole && err == nil && pin.Cid.Type() == cid.Raw { // one block needs no session
 		whole, err = p.o.Node.Whole(ctx, pin)
 	}
-	for first := true; !whole && err == nil; first = false {
-		var resume func()
-		progress, began := new(merkledag.ProgressTracker), time.Now()
-		err = p.o.Node.FetchOnto(ctx, pin, base, progress, func(idle time.Duration) error {
-			fetched := progress.ProgressStat().Bytes
-			if err := p.o.Consensus.CheckSize(consensus.PayerOf(ctx), fetched); err != nil {
-				return err
-			}
-			if patience > 0 && idle > patience {
-				return ipfs.ErrNoProgress
-			}
-			inTheWay := time.Since(began) > ipfs.YieldAfter && p.o.Node.CollectionWaits(ctx)
-			if resume == nil && (idle > maxLockedWait || inTheWay) {
-				resume = pause(ctx)
-			}
-			return ipfs.GiveUpWhenStalled(idle)
-		})
-		if resume == nil {
+	if whole || err != nil {
+		return err
+	}
+	progress := new(merkledag.ProgressTracker)
+	return p.o.Node.FetchOnto(ctx, pin, base, progress, func(idle time.Duration) error {
+		fetched := progress.ProgressStat().Bytes
+		if err := p.o.Consensus.CheckSize(consensus.PayerOf(ctx), fetched); err != nil {
 			return err
 		}
-		resume()
-		// A collection may have removed blocks meanwhile. With a base, a second fetch checks faster.
-		if err == nil && !(first && base.Defined()) {
-			_, whole, err = p.o.Node.Size(ctx, pin, 0)
+		if patience > 0 && idle > patience {
+			return ipfs.ErrNoProgress
 		}
-	}
-	return err
+		return ipfs.GiveUpWhenStalled(idle)
+	})
 }
-
-// Hold protects the DAG below c from garbage collection on this peer's node until release is
-// called. A lender protects the blocks that are not here. It is not a pin, and does not survive a
-// restart. The caller holds the node's pin lock.
-func (p NodePinset) Hold(c cid.Cid) (release func()) { return p.o.Node.HoldPart(c) }
 
 // Unpin removes the claim of the owner of ctx on a pin. The error is state.ErrNotFound when there
 // is none. Without other claims the holders remove their local pins in the background.
@@ -153,9 +127,9 @@ func (p NodePinset) Unpin(ctx context.Context, c cid.Cid) error {
 
 // Update pins to, copying all options of from. If unpin is set, it atomically unpins from. The
 // error is state.ErrNotFound when from is not pinned or has expired, and consensus.ErrConflict when
-// one of the pins has changed meanwhile. The locks, pause and await are as in PinAndCommit.
-func (p NodePinset) Update(ctx context.Context, from, to cid.Cid, unpin bool,
-	pause func(context.Context) (resume func())) (await func(context.Context) error, err error) {
+// one of the pins has changed meanwhile. await is as in PinAndCommit.
+func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
+	unpin bool) (await func(context.Context) error, err error) {
 	old, err := p.currentEntry(ctx, api.NewCid(from))
 	if err != nil {
 		return nil, fmt.Errorf("read pin of %s: %w", from, err)
@@ -181,19 +155,19 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 		ops = append(ops, rest.Op())
 	}
 	pin.Cid, pin.PinUpdate = api.NewCid(to), api.NewCid(from)
-	return p.commitUpdate(ctx, ops, entry, pin, pause)
+	return p.commitUpdate(ctx, ops, entry, pin)
 }
 
 // commitUpdate commits ops together with the claim of the owner of ctx on a pin, whose present
-// entry is given. The locks, pause and await are as in PinAndCommit.
-func (p *Pinset) commitUpdate(ctx context.Context, ops []pinset.Op, entry pinset.Entry, pin api.Pin,
-	pause func(context.Context) (resume func())) (await func(context.Context) error, err error) {
+// entry is given. await is as in PinAndCommit.
+func (p *Pinset) commitUpdate(ctx context.Context, ops []pinset.Op, entry pinset.Entry,
+	pin api.Pin) (await func(context.Context) error, err error) {
 	who := consensus.OwnerOf(ctx)
 	wanted := pinset.Strictest(pin, entry.Pin)
 	wanted.Allocations = pin.Allocations // they have most of the blocks
 	wanted.PinUpdate = pin.PinUpdate
 	var done pinned
-	arrived, err := p.commitContent(ctx, []api.Pin{wanted}, pause, func(ctx context.Context) error {
+	arrived, err := p.commitContent(ctx, []api.Pin{wanted}, mayLack, func(ctx context.Context) error {
 		next, err := p.claim(ctx, entry, who.ClaimOf(who.Name), pin)
 		if err != nil {
 			return err

@@ -1,21 +1,20 @@
 package pins
 
 import (
-	"context"
 	"testing"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
-// A pin that waits for a missing block soon gives up the pin lock, so that collections and adds go
-// on. They spare the blocks that it has.
-func TestWaitingPinFreesTheLock(t *testing.T) {
+// A collection spares the blocks that a pin has, while it waits for a missing one.
+func TestWaitingPinKeepsItsBlocks(t *testing.T) {
 	r := start(t)
 	root, leaf, other := testkit.Tree(t, "waits")
 	for _, n := range []ipld.Node{root, other} {
@@ -23,27 +22,15 @@ func TestWaitingPinFreesTheLock(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	began, free := time.Now(), make(chan time.Duration)
-	lock := r.node.Blockstore.PinLock(t.Context())
-	pause := func(ctx context.Context) (resume func()) {
-		lock.Unlock(ctx)
-		free <- time.Since(began)
-		return func() { lock = r.node.Blockstore.PinLock(ctx) }
-	}
-	pinned := make(chan error)
+	pinned, progress := make(chan error), new(merkledag.ProgressTracker)
 	go func() {
-		_, err := r.ForNode().PinAndCommit(consensus.AsOperator(t.Context()), root.Cid(),
-			api.PinModeRecursive, "", pause)
-		lock.Unlock(consensus.AsOperator(t.Context()))
+		_, err := r.ForNode().PinAndCommit(progress.DeriveContext(consensus.AsOperator(t.Context())),
+			root.Cid(), api.PinModeRecursive, "", false)
 		pinned <- err
 	}()
-	if locked := <-free; locked > 5*time.Second {
-		t.Errorf("the lock was held for %s without a block", locked)
-	}
-	collector := ipfs.NewConnector(r.node, r.o.Node, t.TempDir())
-	if _, err := collector.Collect(t.Context(), r.node.Blockstore); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Eventually(t, time.Minute, "the fetch has two blocks",
+		func() bool { return progress.Value() == 2 })
+	ipfstest.Collect(t, r.node, r.o.Node)
 	if err := r.node.DAG.Add(t.Context(), leaf); err != nil {
 		t.Fatal(err)
 	}

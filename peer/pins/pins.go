@@ -45,7 +45,6 @@ type Options struct {
 	Consensus  *consensus.Consensus
 	Node       *ipfs.LocalPins       // the local pins of this peer's node
 	DAG        ipld.DAGService       // of that node
-	Locker     blockstore.GCLocker   // of that node
 	Blocks     blockstore.Blockstore // of that node
 	Transport  http.RoundTripper     // to the member whose ID is the host of the URL
 	Prefetcher *prefetch.Prefetcher

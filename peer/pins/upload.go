@@ -68,7 +68,7 @@ func (p *Pinset) PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions,
 		return func(context.Context) error { return nil }, err
 	}
 	decide := p.withOptions(ctx, c, o)
-	return p.pinContent(ctx, wanted, nil, func(old api.Pin) (api.Pin, error) {
+	return p.pinContent(ctx, wanted, true, func(old api.Pin) (api.Pin, error) {
 		pin, err := decide(old)
 		if len(pin.Allocations) == 0 {
 			pin.Allocations = holders

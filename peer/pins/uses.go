@@ -40,18 +40,16 @@ func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []Gain,
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
-	if len(gained) == 0 { // without the pin lock, so that no collection delays a takedown
-		return p.commitUses(ctx, owner, nil, nil, decide)
+	if len(gained) > 0 {
+		var end func()
+		ctx, end = p.protectAndBorrow(ctx, owner, api.PinOptions{})
+		defer end()
 	}
-	ctx, lock, end := p.lockAndBorrow(ctx, owner)
-	defer end()
-	return p.commitUses(ctx, owner, gained, lock.pause, decide)
+	return p.commitUses(ctx, owner, gained, decide)
 }
 
-// commitUses is CommitUses for a caller that holds the node's pin lock, unless gained is empty.
-// pause releases the lock until resume is called.
+// commitUses is CommitUses for a caller that protects its blocks, unless gained is empty.
 func (p *Pinset) commitUses(ctx context.Context, owner string, gained []Gain,
-	pause func(context.Context) (resume func()),
 	decide Decide) (await func(context.Context) error, err error) {
 	pins := make([]api.Pin, len(gained))
 	for i, g := range gained {
@@ -59,7 +57,7 @@ func (p *Pinset) commitUses(ctx context.Context, owner string, gained []Gain,
 		pins[i].PinUpdate = g.Previous
 	}
 	var done consensus.Commit
-	arrived, err := p.commitContent(ctx, pins, pause, func(ctx context.Context) error {
+	arrived, err := p.commitContent(ctx, pins, mayLack, func(ctx context.Context) error {
 		done, err = p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 			uses, ops, err := decide(ctx)
 			if err != nil {

@@ -17,25 +17,24 @@ import (
 
 // fetchVersion fetches the missing blocks of an arrival. If only other members hold the earlier
 // version, one of them does that, and becomes the lender. It would not dial the origins of a pin.
-// loan may be nil. The pin lock and pause are as in PinAndCommit.
-func (p *Pinset) fetchVersion(ctx context.Context, loan *borrow.Loan, a *arrival,
-	pause func(context.Context) (resume func())) (err error) {
+// loan may be nil.
+func (p *Pinset) fetchVersion(ctx context.Context, loan *borrow.Loan, a *arrival) (err error) {
 	a.base, err = p.baseOf(ctx, a.pin)
 	if err != nil {
 		return err
 	}
 	if !a.base.Defined() && loan != nil && a.pin.PinUpdate.Defined() && len(a.pin.Origins) == 0 {
-		if lent, err := p.askEarlierHolder(ctx, loan, a, pause); lent || err != nil {
+		if lent, err := p.askEarlierHolder(ctx, loan, a); lent || err != nil {
 			return err
 		}
 	}
-	return p.fetchMissing(ctx, a.pin, a.base, 0, pause)
+	return p.fetchMissing(ctx, a.pin, a.base, 0)
 }
 
 // askEarlierHolder makes a holder of the earlier version the lender of an arrival, unless this peer
 // has either version. If that member fails, lent is false and this peer can still do the work.
-func (p *Pinset) askEarlierHolder(ctx context.Context, loan *borrow.Loan, a *arrival,
-	pause func(context.Context) (resume func())) (lent bool, err error) {
+func (p *Pinset) askEarlierHolder(ctx context.Context, loan *borrow.Loan,
+	a *arrival) (lent bool, err error) {
 	if here, err := p.o.Node.Has(ctx, a.pin); here || err != nil {
 		return false, err
 	}
@@ -55,7 +54,7 @@ func (p *Pinset) askEarlierHolder(ctx context.Context, loan *borrow.Loan, a *arr
 	}
 	root := a.pin // first, so that content that is nowhere is searched only once
 	root.MaxDepth = 0
-	if err := p.fetchMissing(ctx, root, api.CidUndef, 0, pause); err != nil {
+	if err := p.fetchMissing(ctx, root, api.CidUndef, 0); err != nil {
 		return false, err
 	}
 	holder := cluster.Members[i].ID

@@ -60,7 +60,6 @@ func TestRequestVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := start(t)
-			r.o.Locker = r.node.Blockstore
 			ipfstest.Check(t, r.node, r.o.Node)
 			first, shared := r.addTree("first")
 			if err := r.publish(first, api.CidUndef); err != nil {
@@ -93,7 +92,6 @@ func TestRequestVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 
 func TestLenderMeasuresExactlyOnlyForAQuota(t *testing.T) {
 	r := start(t)
-	r.o.Locker = r.node.Blockstore
 	ipfstest.Check(t, r.node, r.o.Node)
 	first, shared := r.addTree("first")
 	second, added := testkit.NextVersion(t, first)
@@ -126,7 +124,6 @@ func TestLenderMeasuresExactlyOnlyForAQuota(t *testing.T) {
 // Without these reasons the lender would wait a minute for the missing block.
 func TestLenderGivesUpEarly(t *testing.T) {
 	r := start(t)
-	r.o.Locker = r.node.Blockstore
 	root, leaf := r.addTree("incomplete")
 	if err := r.node.Blockstore.DeleteBlock(t.Context(), leaf.Cid()); err != nil {
 		t.Fatal(err)

@@ -45,7 +45,7 @@ type Cluster interface {
 
 	Place(ctx context.Context, o api.PinOptions) ([]peer.ID, error)
 	Uploads(ctx context.Context, o api.PinOptions, holders []peer.ID) (_ context.Context,
-		to ipld.DAGService, stored, release func())
+		to ipld.DAGService, release func())
 	Whole(ctx context.Context, c api.Cid) (bool, error)
 	Unheld(ctx context.Context) ([]cid.Cid, error)
 	StoredLinks(ctx context.Context, c cid.Cid) ([]cid.Cid, error)

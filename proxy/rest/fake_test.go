@@ -128,8 +128,8 @@ func (f *fakeCluster) Place(context.Context, api.PinOptions) ([]peer.ID, error) 
 
 // Uploads implements Cluster.
 func (f *fakeCluster) Uploads(ctx context.Context, _ api.PinOptions,
-	_ []peer.ID) (context.Context, ipld.DAGService, func(), func()) {
-	return ctx, mdtest.Mock(), func() {}, func() {}
+	_ []peer.ID) (context.Context, ipld.DAGService, func()) {
+	return ctx, mdtest.Mock(), func() {}
 }
 
 // Whole implements Cluster.

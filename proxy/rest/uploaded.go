@@ -34,7 +34,6 @@ type uploaded struct {
 	nameRoots bool // unnamed pins get the names of their files and folders
 
 	blocks  *ipld.Batch
-	stored  func() // excludes garbage collections, until release
 	release func()
 	roots   []api.Cid
 	names   map[api.Cid]string // of the roots
@@ -78,10 +77,9 @@ func (u *uploaded) store(ctx context.Context, form *multipart.Reader,
 	if u.params.NoPin || u.base.Defined() { // the holders of a base are preferred
 		fetching = nil
 	}
-	ctx, to, stored, release := u.cluster.Uploads(ctx, u.params.PinOptions, fetching)
+	ctx, to, release := u.cluster.Uploads(ctx, u.params.PinOptions, fetching)
 	defer release()
 	u.blocks = ipld.NewBatch(ctx, to)
-	u.stored = stored
 	u.release = release
 	if u.params.Format == "car" {
 		return u.storeCARs(ctx, dir, emit)
@@ -217,7 +215,6 @@ func (u *uploaded) pin(ctx context.Context) error {
 	if u.params.NoPin {
 		return nil
 	}
-	u.stored()
 	var awaits []func(context.Context) error
 	for _, c := range u.roots {
 		ctx := ctx

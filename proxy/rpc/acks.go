@@ -12,17 +12,14 @@ import (
 )
 
 // acks collects the acknowledgements that the response to a request waits for. The command itself
-// must not wait: it holds the node's pin lock, which other peers may need to fetch the pin.
+// does not wait: it may pin more meanwhile, and its pin lock would keep garbage from collections.
 type acks struct {
 	mu     sync.Mutex
 	awaits []func(context.Context) error
 	atEnd  []func() // called when the request ends
 	refuse int      // response status if the command fails; 0: the command's own
 	adds   bool     // the command is an add, which stores whole DAGs
-	pauses bool     // the add is about to release the pin lock for a garbage collection
-	stores bool     // the command is an upload
 	files  bool     // the command uses the files
-	lock   *pinLock // the last lock the command took
 }
 
 type acksKey struct{}

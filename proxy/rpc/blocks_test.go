@@ -175,7 +175,7 @@ func TestPinVerifyReadsWhatAnyPeerHas(t *testing.T) {
 	rigs[0].store(here, root)
 	rigs[1].store(there)
 	if _, err := rigs[0].pinset.PinAndCommit(t.Context(), root.Cid(), api.PinModeRecursive, "",
-		nil); err != nil {
+		true); err != nil {
 		t.Fatal(err)
 	}
 	verify := func() string { return rigs[0].post("pin/verify", nil, "verbose", "true").Text }
@@ -199,7 +199,7 @@ func TestBlockRmRemovesFromAllPeers(t *testing.T) {
 		r.store(both, pinned)
 	}
 	if _, err := rigs[0].pinset.PinAndCommit(t.Context(), pinned.Cid(), api.PinModeRecursive, "",
-		nil); err != nil {
+		true); err != nil {
 		t.Fatal(err)
 	}
 	remove := func(n ipld.Node, options ...string) (removed struct{ Hash, Error string }) {
@@ -313,7 +313,7 @@ func TestBlockRmSparesPinsAndFiles(t *testing.T) {
 	leaf := merkledag.NodeWithData([]byte("leaf"))
 	root := branch(t, "root", leaf)
 	r.store(leaf, root)
-	if _, err := r.pinset.PinAndCommit(t.Context(), root.Cid(), api.PinModeRecursive, "", nil); err != nil {
+	if _, err := r.pinset.PinAndCommit(t.Context(), root.Cid(), api.PinModeRecursive, "", true); err != nil {
 		t.Fatal(err)
 	}
 	if reply := r.uploadTo(r.Command("files/write", []string{"/f"}, "create", "true"),

@@ -16,17 +16,15 @@ import (
 
 // Borrower lets a request use the room of other members; see pins.Pinset.Borrow.
 type Borrower interface {
-	Borrow(ctx context.Context, o api.PinOptions,
-		pause func(context.Context) (resume func())) (_ context.Context, end func())
+	Borrow(ctx context.Context, o api.PinOptions) (_ context.Context, end func())
 }
 
 // borrowRoom makes commands that store or fetch content work on a full peer. That excludes the
 // files, which are on every peer.
 func borrowRoom(borrower Borrower, next http.Handler) http.Handler {
-	pause := func(ctx context.Context) (resume func()) { return lockOf(ctx).pause(ctx) }
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if borrower != nil && traitsOf(commandOf(r)).stores && usesFiles(r) == filesUnused {
-			ctx, end := borrower.Borrow(r.Context(), api.PinOptions{}, pause)
+			ctx, end := borrower.Borrow(r.Context(), api.PinOptions{})
 			defer end()
 			r = r.WithContext(ctx)
 		}

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/coreapi"
@@ -65,9 +64,7 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 		if err := checkMove(r, root); err != nil {
 			return nil, err
 		}
-		node := a.on(r, root)
-		node.Blockstore = lockedStore{node.Blockstore}
-		return node, nil
+		return a.on(r, root), nil
 	})
 	answer := func() *recording {
 		defer func() {
@@ -114,14 +111,6 @@ func flushed(r *http.Request) *http.Request {
 	}
 	return r.Clone(r.Context())
 }
-
-// lockedStore is a command's blockstore between Begin and end, while the pin lock is already held.
-// If the command took the lock again while a garbage collection was waiting for it, the two would
-// deadlock.
-type lockedStore struct{ blockstore.GCBlockstore }
-
-// PinLock implements blockstore.GCLocker.
-func (lockedStore) PinLock(context.Context) blockstore.Unlocker { return unlocked{} }
 
 // sourceReserve is the part of a command's timeout that fetchSource leaves to the command, so that
 // the command itself reports the timeout.

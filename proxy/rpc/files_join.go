@@ -3,9 +3,7 @@ package rpc
 import (
 	"context"
 	"net/http"
-	"sync"
 
-	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/kubo/core"
 )
 
@@ -18,11 +16,11 @@ func (a *filesAPI) join(w http.ResponseWriter, r *http.Request) {
 			return nil, NoteFailure(r.Context(), err)
 		}
 		node := a.on(r, root)
-		lock := &lockKeeper{GCBlockstore: node.Blockstore, kept: node.Blockstore.PinLock(r.Context())}
-		node.Blockstore = lock
+		// Nothing else protects an unpinned file before it is in a committed directory.
+		lock := node.Blockstore.PinLock(r.Context())
 		committed := false
 		once := func(ctx context.Context) error {
-			lock.release(ctx)
+			defer lock.Unlock(ctx)
 			if committed {
 				return nil
 			}
@@ -34,41 +32,4 @@ func (a *filesAPI) join(w http.ResponseWriter, r *http.Request) {
 		atEnd(r.Context(), func() { _ = once(r.Context()) })
 		return node, nil
 	}).ServeHTTP(w, r)
-}
-
-// lockKeeper is a blockstore that keeps the pin lock between the command's own locks, until
-// release. Nothing else protects an unpinned file from garbage collection before it is in a
-// directory.
-type lockKeeper struct {
-	blockstore.GCBlockstore
-	mu   sync.Mutex
-	kept blockstore.Unlocker
-}
-
-// PinLock implements blockstore.GCLocker.
-func (l *lockKeeper) PinLock(ctx context.Context) blockstore.Unlocker {
-	l.release(ctx) // release first: a waiting garbage collection would block the second lock
-	return keptLock{l, l.GCBlockstore.PinLock(ctx)}
-}
-
-// release unlocks the lock that is kept.
-func (l *lockKeeper) release(ctx context.Context) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.kept != nil {
-		l.kept.Unlock(ctx)
-		l.kept = nil
-	}
-}
-
-type keptLock struct {
-	store *lockKeeper
-	lock  blockstore.Unlocker
-}
-
-// Unlock implements blockstore.Unlocker.
-func (l keptLock) Unlock(context.Context) {
-	l.store.mu.Lock()
-	defer l.store.mu.Unlock()
-	l.store.kept = l.lock
 }

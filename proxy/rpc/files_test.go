@@ -4,13 +4,10 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"runtime/pprof"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
-	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
@@ -34,9 +31,7 @@ type fakeFiles struct {
 	begins []error // results of the next calls of Begin
 	behind error   // result of Sync
 	leader peer.ID // empty: self
-	// Hold the pin lock from Begin to end, as the real files do, while a garbage collection waits.
-	locks bool
-	node  *core.IpfsNode
+	node   *core.IpfsNode
 }
 
 func (f *fakeFiles) Place(context.Context) peer.ID {
@@ -69,34 +64,10 @@ func (f *fakeFiles) Begin(context.Context) (*mfs.Root, func() func(context.Conte
 		f.begins = f.begins[1:]
 		return nil, nil, err
 	}
-	unlock := func() {}
-	if f.locks {
-		unlock = lockBeforeCollection(f.node.Blockstore)
-	}
 	return f.root, func() func(context.Context) error {
 		defer f.turn.Unlock()
-		defer unlock()
 		return f.commit
 	}, nil
-}
-
-// lockBeforeCollection takes the pin lock and starts a garbage collection that waits for it.
-func lockBeforeCollection(store blockstore.GCBlockstore) (unlock func()) {
-	ctx := context.Background()
-	pins := store.PinLock(ctx)
-	go func() { store.GCLock(ctx).Unlock(ctx) }()
-	for !store.GCRequested(ctx) || !writerWaits() {
-		time.Sleep(time.Millisecond)
-	}
-	return func() { pins.Unlock(ctx) }
-}
-
-// writerWaits reports whether a goroutine is blocked in RWMutex.Lock. GCRequested becomes true just
-// before GCLock gets there.
-func writerWaits() bool {
-	var stacks strings.Builder
-	_ = pprof.Lookup("goroutine").WriteTo(&stacks, 2) // writing to memory never fails
-	return strings.Contains(stacks.String(), "[sync.RWMutex.Lock")
 }
 
 func (f *fakeFiles) Root() (cid.Cid, error) {
@@ -148,22 +119,6 @@ func TestFilesChangeAgainAfterConflict(t *testing.T) {
 				t.Errorf("read %d bytes, want %d", len(got.Text), size)
 			}
 		})
-	}
-}
-
-// A change finishes although a garbage collection waits for its lock.
-func TestFilesChangeBeforeACollection(t *testing.T) {
-	r := newRPCRig(t)
-	r.files.node, r.files.locks = r.node, true
-	done := make(chan string, 1)
-	go func() { done <- r.post("files/mkdir", []string{"/d"}).Status }()
-	select {
-	case status := <-done:
-		if status != "200 OK" {
-			t.Error(status)
-		}
-	case <-time.After(20 * time.Second):
-		t.Fatal("the change and the garbage collection deadlock")
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
@@ -171,30 +170,6 @@ func TestGCOutputFormats(t *testing.T) {
 	}
 	if rigs[1].dropped.Load() != 2 {
 		t.Error("an invalid request was forwarded")
-	}
-}
-
-// A garbage collection waits for a running upload, with a limit.
-func TestGCDoesNotWaitForEver(t *testing.T) {
-	r := newRPCRig(t)
-	k, err := newKubo(r.options)
-	if err != nil {
-		t.Fatal(err)
-	}
-	gc := proxytest.Serve(t, proxytest.Listen(t), collectHere(k, r.options, 50*time.Millisecond),
-		time.Second)
-	loose := branch(t, "loose")
-	r.store(loose)
-	upload := r.node.Blockstore.PinLock(t.Context())
-	reply := proxytest.Ask(t, http.MethodPost, gc.Command("repo/gc", nil), nil)
-	upload.Unlock(t.Context())
-	if reply.StatusCode != http.StatusServiceUnavailable || !strings.Contains(reply.Text, "upload") ||
-		!r.has(loose) {
-		t.Errorf("during an upload: %d, %s", reply.StatusCode, reply.Text)
-	}
-	if reply := proxytest.Ask(t, http.MethodPost, gc.Command("repo/gc", nil),
-		nil); reply.StatusCode != http.StatusOK || r.has(loose) {
-		t.Errorf("after it: %d, %s", reply.StatusCode, reply.Text)
 	}
 }
 

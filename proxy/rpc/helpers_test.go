@@ -32,8 +32,7 @@ type mapPinset struct {
 	await func(context.Context) error // returned by Pin and Update
 	early error                       // returned by every call
 	slow  time.Duration               // duration of a fetch
-	fetch func()                      // called by each fetch while the pin lock is paused; may be nil
-	holds func(cid.Cid) func()        // implements Hold
+	fetch func()                      // called by each fetch; may be nil
 }
 
 func newMapPinset(dag ipld.DAGService) *mapPinset {
@@ -72,19 +71,17 @@ func (s *mapPinset) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, err
 }
 
 func (s *mapPinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
-	pause func(context.Context) (resume func())) (func(context.Context) error, error) {
+	stored bool) (func(context.Context) error, error) {
 	if err := s.failure(ctx); err != nil {
 		return nil, err
 	}
-	if pause != nil && s.fetch != nil {
-		resume := pause(ctx)
+	if !stored && s.fetch != nil {
 		s.fetch()
-		resume()
 	}
-	if pause != nil && s.slow > 0 {
+	if !stored && s.slow > 0 {
 		<-time.After(s.slow)
 	}
-	if pause != nil && mode == api.PinModeRecursive {
+	if !stored && mode == api.PinModeRecursive {
 		if err := merkledag.FetchGraph(ctx, c, s.dag); err != nil {
 			return nil, err
 		}
@@ -95,8 +92,8 @@ func (s *mapPinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMod
 	return s.await, nil
 }
 
-func (s *mapPinset) Update(ctx context.Context, from, to cid.Cid, unpin bool,
-	_ func(context.Context) (resume func())) (func(context.Context) error, error) {
+func (s *mapPinset) Update(ctx context.Context, from, to cid.Cid,
+	unpin bool) (func(context.Context) error, error) {
 	if err := s.failure(ctx); err != nil {
 		return nil, err
 	}
@@ -126,8 +123,6 @@ func (s *mapPinset) Unpin(ctx context.Context, c cid.Cid) error {
 	delete(s.pins, c)
 	return nil
 }
-
-func (s *mapPinset) Hold(c cid.Cid) (release func()) { return s.holds(c) }
 
 func (*mapPinset) Now() time.Time { return time.Now() }
 

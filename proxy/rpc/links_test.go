@@ -31,7 +31,7 @@ func TestPinLsFetchesNothing(t *testing.T) {
 	rigs[0].store(stray)
 	for _, root := range []*merkledag.ProtoNode{top, lost} {
 		if _, err := rigs[0].pinset.PinAndCommit(t.Context(), root.Cid(), api.PinModeRecursive, "",
-			nil); err != nil {
+			true); err != nil {
 			t.Fatal(err)
 		}
 	}

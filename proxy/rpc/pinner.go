@@ -71,7 +71,6 @@ func (p *clusterPinner) CheckIfPinned(ctx context.Context, cids ...cid.Cid) ([]p
 // Pin stores and pins the node, with all blocks below it if recursive is set.
 func (p *clusterPinner) Pin(ctx context.Context, node ipld.Node, recursive bool,
 	name string) error {
-	defer lockOf(ctx).excludeCollections(ctx)()
 	if err := p.DAG.Add(ctx, node); err != nil {
 		return err
 	}
@@ -79,26 +78,19 @@ func (p *clusterPinner) Pin(ctx context.Context, node ipld.Node, recursive bool,
 	if recursive {
 		mode = pin.Recursive
 	}
-	return p.pin(ctx, node.Cid(), mode, name, lockOf(ctx).pause)
+	return p.pin(ctx, node.Cid(), mode, name, false)
 }
 
 // PinWithMode pins content that the command has stored. Only an add has stored all of it. After
 // other commands, blocks below c may be on another peer.
 func (p *clusterPinner) PinWithMode(ctx context.Context, c cid.Cid, mode pin.Mode,
 	name string) error {
-	defer lockOf(ctx).excludeCollections(ctx)()
-	if holdInPause(ctx, p.pinset, c) {
-		return nil
-	}
-	var pause func(context.Context) (resume func())
-	if mayLackBlocks(ctx) {
-		pause = lockOf(ctx).pause
-	}
-	return p.pin(ctx, c, mode, name, pause)
+	a, ofRequest := acksOf(ctx)
+	return p.pin(ctx, c, mode, name, !ofRequest || a.adds)
 }
 
 func (p *clusterPinner) pin(ctx context.Context, c cid.Cid, mode pin.Mode, name string,
-	pause func(context.Context) (resume func())) error {
+	stored bool) error {
 	clusterMode := api.PinModeRecursive
 	switch mode {
 	case pin.Recursive:
@@ -112,7 +104,7 @@ func (p *clusterPinner) pin(ctx context.Context, c cid.Cid, mode pin.Mode, name 
 	default:
 		return errors.New("unrecognized pin mode")
 	}
-	await, err := p.pinset.PinAndCommit(ctx, c, clusterMode, name, pause)
+	await, err := p.pinset.PinAndCommit(ctx, c, clusterMode, name, stored)
 	if err != nil {
 		return pinFailure(ctx, err)
 	}
@@ -162,7 +154,7 @@ func (p *clusterPinner) Update(ctx context.Context, from, to cid.Cid, unpin bool
 		if same || err != nil {
 			return err
 		}
-		await, err := p.pinset.Update(ctx, from, to, unpin, lockOf(ctx).pause)
+		await, err := p.pinset.Update(ctx, from, to, unpin)
 		switch {
 		case err == nil:
 			awaitLater(ctx, await)

@@ -21,7 +21,7 @@ type latePinset struct {
 }
 
 func (s latePinset) PinAndCommit(ctx context.Context, _ cid.Cid, _ api.PinMode, _ string,
-	_ func(context.Context) (resume func())) (func(context.Context) error, error) {
+	_ bool) (func(context.Context) error, error) {
 	<-ctx.Done()
 	return nil, s.fails
 }

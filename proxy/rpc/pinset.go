@@ -18,24 +18,20 @@ import (
 )
 
 // Pinset is the cluster's pinset. The pinner calls PinAndCommit and Update while it holds the
-// node's pin lock. It calls await, which blocks until enough peers hold the pin, without the lock.
+// node's pin lock. Their await blocks until enough peers hold the pin.
 type Pinset interface {
 	// State returns the pinset with every change acknowledged before the call.
 	State(ctx context.Context) (state.ReadOnly, error)
 	// ClaimsRecursively reports whether the owner of ctx itself has pinned c recursively.
 	ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, error)
-	// PinAndCommit commits a pin. If this node may lack some of its blocks, pause releases the pin
-	// lock until resume is called; otherwise pause is nil.
+	// PinAndCommit commits a pin. It first fetches missing blocks, unless the command has stored all.
 	PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
-		pause func(context.Context) (resume func())) (await func(context.Context) error, err error)
-	// Update pins to with the options of from, and removes from if unpin is set, in one step. pause
-	// is as in PinAndCommit.
-	Update(ctx context.Context, from, to cid.Cid, unpin bool,
-		pause func(context.Context) (resume func())) (await func(context.Context) error, err error)
+		stored bool) (await func(context.Context) error, err error)
+	// Update pins to with the options of from, and removes from if unpin is set, in one step.
+	Update(ctx context.Context, from, to cid.Cid,
+		unpin bool) (await func(context.Context) error, err error)
 	// Unpin removes a pin. It returns state.ErrNotFound if there is none.
 	Unpin(ctx context.Context, c cid.Cid) error
-	// Hold protects the DAG below c from this node's garbage collection until release is called.
-	Hold(c cid.Cid) (release func())
 	// Now returns the cluster time, derived from all members' clocks. Pins expire by it.
 	Now() time.Time
 }

@@ -15,8 +15,7 @@ import (
 // heldResponse for the output that it delays too.
 func withAcks(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		pending := &acks{stores: traitsOf(commandOf(r)).upload != "",
-			files: usesFiles(r) != filesUnused}
+		pending := &acks{adds: commandOf(r) == "add", files: usesFiles(r) != filesUnused}
 		defer pending.end()
 		r = r.WithContext(context.WithValue(r.Context(), acksKey{}, pending))
 		body := r.Body

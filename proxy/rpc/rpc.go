@@ -16,6 +16,7 @@ import (
 
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
+	ipfsblocks "github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy"
 	"github.com/underlay/underlay/proxy/fault"
@@ -29,7 +30,7 @@ type Options struct {
 	Pinset   Pinset         // of the cluster
 	Keys     Keys           // of the cluster
 	Peers    link.Members   // all members
-	Collect  Collector      // prepares garbage collections of Node
+	Collect  Collector      // of Node
 	Settings Settings       // of Node; most are shared by all peers
 	Files    Files          // of the cluster
 	Size     Sizer          // of Node's repository
@@ -62,7 +63,7 @@ func New(o Options) (*API, error) {
 	if err != nil {
 		return nil, err
 	}
-	blocks := newClusterBlocks(pausableStore{o.Node.Blockstore, o.Collect.NoteRemoval}, o.Peers)
+	blocks := newClusterBlocks(removingStore{o.Node.Blockstore, o.Collect.NoteRemoval}, o.Peers)
 	links := newKnownLinks(blocks)
 	nodes := newNodes(o, blocks, links)
 	var own, cluster, members, listing http.Handler
@@ -71,10 +72,11 @@ func New(o Options) (*API, error) {
 		handler *http.Handler
 	}{{nodes.own, &own}, {nodes.cluster, &cluster}, {nodes.members, &members},
 		{nodes.listing, &listing}} {
-		*on.handler, err = kubo.commands(on.node)
+		commands, err := kubo.commands(on.node)
 		if err != nil {
 			return nil, fmt.Errorf("serve RPC API: %w", err)
 		}
+		*on.handler = mark(ipfsblocks.ForVisitor, removesBlocks, commands)
 	}
 	patchCommands()
 	own = withKeys(kubo, nodes, o.Keys, own)
@@ -87,7 +89,7 @@ func New(o Options) (*API, error) {
 			withAcks(borrowRoom(o.Borrow, announceUploads(o.Prefetch, next))))))
 	}
 	alone := commandMux{
-		"repo/gc":   collectHere(kubo, o, uploadTimeout),
+		"repo/gc":   collectHere(o.Collect, own),
 		"repo/stat": statHere(kubo, nodes.own, o.Size),
 		"shutdown":  refuseShutdown(kubo),
 		"log/tail":  withLogs(o.Logs, own),
@@ -130,7 +132,7 @@ func newNodes(o Options, blocks *clusterBlocks, links knownLinks) nodes {
 	own := ipfs.CopyNode(o.Node)
 	own.Pinning = pins
 	own.DAG = boundSessions{o.Node.DAG}
-	own.Blockstore = pausableStore{o.Node.Blockstore, o.Collect.NoteRemoval}
+	own.Blockstore = removingStore{o.Node.Blockstore, o.Collect.NoteRemoval}
 	if o.Node.Filestore != nil {
 		own.Blockstore = nocopyStore{own.Blockstore, filepath.Dir(o.Repo)}
 	}

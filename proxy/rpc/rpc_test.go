@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
@@ -78,7 +77,6 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 	if err != nil {
 		t.Fatal(err)
 	}
-	pinset.holds = func(c cid.Cid) func() { return pins.Hold(api.PinCid(api.NewCid(c))) }
 	l, calls := proxytest.Listen(t), proxytest.Listen(t)
 	r := &rpcRig{
 		t: t, node: node, pinset: pinset, pins: pins, keys: newMemoryKeys(t), self: network.Join(t, name),
@@ -108,9 +106,10 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 	return r
 }
 
-// Collection implements Collector.
-func (r *rpcRig) Collection(store blockstore.GCBlockstore) (blockstore.GCBlockstore, func()) {
-	return r.pins.Sparing(store), func() {}
+// Collect implements Collector.
+func (r *rpcRig) Collect(ctx context.Context, removed func(cid.Cid) error) error {
+	return ipfs.NewKeeper(r.node, r.pins, slog.New(slog.DiscardHandler)).Collect(ctx,
+		func(c cid.Cid, _ int) error { return removed(c) })
 }
 
 // DropUnwanted implements Collector.
@@ -121,11 +120,6 @@ func (r *rpcRig) DropUnwanted(context.Context) error {
 
 // NoteRemoval implements Collector.
 func (r *rpcRig) NoteRemoval() {}
-
-// Marking implements Collector.
-func (r *rpcRig) Marking(store blockstore.GCBlockstore) (blockstore.GCBlockstore, pin.Pinner) {
-	return r.pins.Marking(store)
-}
 
 // post sends a command without a body. options are pairs of name and value.
 func (r *rpcRig) post(name string, args []string, options ...string) proxytest.Reply {
@@ -305,19 +299,14 @@ func TestRPCAddPinsInThePinset(t *testing.T) {
 	}
 }
 
-// The answer waits until enough peers hold the pin, and reports a failure. Meanwhile the pin lock
-// is free.
+// The answer waits until enough peers hold the pin, and reports a failure.
 func TestRPCAnswersOnlyWhenThePinIsHeld(t *testing.T) {
 	r := newRPCRig(t)
 	root := branch(t, "root")
 	r.store(root)
 	held := errors.New("0 of 2 peers hold it")
 	r.pinset.behave(func(s *mapPinset) {
-		s.await = func(ctx context.Context) error {
-			// This blocks if the command still holds the pin lock.
-			r.node.Blockstore.GCLock(ctx).Unlock(ctx)
-			return held
-		}
+		s.await = func(context.Context) error { return held }
 	})
 	for name, reply := range map[string]proxytest.Reply{
 		"pin add": r.post("pin/add", []string{root.Cid().String()}),
@@ -334,19 +323,17 @@ func TestRPCAnswersOnlyWhenThePinIsHeld(t *testing.T) {
 	}
 }
 
-// While a command waits for blocks from others, collections can run.
-func TestCommandsFreeTheLockWhileTheyWait(t *testing.T) {
+// Only an add has stored all blocks of its pin.
+func TestOtherCommandsFetchMissingBlocks(t *testing.T) {
 	r := newRPCRig(t)
 	root := branch(t, "root")
 	r.store(root)
 	exported := r.post("dag/export", []string{root.Cid().String()})
 	fetches := 0
-	r.pinset.behave(func(s *mapPinset) {
-		s.fetch = func() {
-			fetches++
-			r.node.Blockstore.GCLock(t.Context()).Unlock(t.Context())
-		}
-	})
+	r.pinset.behave(func(s *mapPinset) { s.fetch = func() { fetches++ } })
+	if reply := r.add("content"); reply.StatusCode != http.StatusOK || fetches != 0 {
+		t.Errorf("add: %d fetches, %d, %s", fetches, reply.StatusCode, reply.Text)
+	}
 	for name, send := range map[string]func() proxytest.Reply{
 		"pin/add": func() proxytest.Reply { return r.post("pin/add", []string{root.Cid().String()}) },
 		"offline": func() proxytest.Reply {
@@ -394,7 +381,7 @@ func TestRPCCollectsByTheNodesOwnPins(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := r.pinset.PinAndCommit(t.Context(), elsewhere.Cid(), api.PinModeRecursive, "",
-		nil); err != nil {
+		true); err != nil {
 		t.Fatal(err)
 	}
 	reply := r.post("repo/gc", nil)

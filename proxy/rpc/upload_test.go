@@ -211,6 +211,7 @@ func TestTimeoutEndsTheAcknowledgement(t *testing.T) {
 
 // A garbage collection during an add keeps the files added so far, without a pin in the pinset.
 func TestCollectionInTheMiddleOfAnAdd(t *testing.T) {
+	t.Parallel()
 	r := newRPCRig(t)
 	s := r.send("wrap-with-directory=true&pin-name=all")
 	s.File("one", strings.Repeat("1", 600_000)) // several blocks
@@ -219,22 +220,14 @@ func TestCollectionInTheMiddleOfAnAdd(t *testing.T) {
 	if line := s.Line(); !strings.Contains(line, `"Name":"one"`) {
 		t.Fatalf("the first line is %s", line)
 	}
-	collected := make(chan proxytest.Reply, 1)
-	go func() {
-		defer close(collected) // even if post ends the goroutine
-		collected <- r.post("repo/gc", nil)
-	}()
-	eventually(t, "a garbage collection waits, or has passed the add", func() bool {
-		return r.node.Blockstore.GCRequested(t.Context()) || len(collected) > 0
-	})
-	s.File("three", "3")
-	if got, ok := <-collected; !ok || got.StatusCode != http.StatusOK ||
+	if got := r.post("repo/gc", nil); got.StatusCode != http.StatusOK ||
 		got.Trailer.Get(fault.StreamError) != "" {
 		t.Fatalf("collected %d, %s, %v", got.StatusCode, got.Text, got.Trailer)
 	}
 	if got := r.pinset.all(); len(got) != 0 {
 		t.Errorf("during the add, the pinset has %v", got)
 	}
+	s.File("three", "3")
 	s.File("four", "4")
 	got := s.End()
 	pins := r.pinset.all()
@@ -245,16 +238,6 @@ func TestCollectionInTheMiddleOfAnAdd(t *testing.T) {
 	if reply := r.post("refs", []string{pins[0].Cid.String()}, "recursive", "true", "offline",
 		"true"); reply.Trailer.Get(fault.StreamError) != "" || strings.Count(reply.Text, "\n") < 8 {
 		t.Errorf("blocks are missing: %d, %s, %v", reply.StatusCode, reply.Text, reply.Trailer)
-	}
-	r.unheld()
-}
-
-// unheld checks that the node protects nothing from garbage collection. The pins of mapPinset do
-// not.
-func (r *rpcRig) unheld() {
-	r.t.Helper()
-	for found := range r.node.Pinning.RecursiveKeys(r.t.Context(), false) {
-		r.t.Errorf("still held: %v, %v", found.Pin.Key, found.Err)
 	}
 }
 

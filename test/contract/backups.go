@@ -82,7 +82,7 @@ func checkBackup(t *trial) {
 
 	fresh.expectOnly(t.ann, "in a new cluster", it)
 	fresh.expectOnly(t.bob, "in a new cluster")
-	fresh.expectRestored(it, "after a restore into a new cluster")
+	fresh.expectKept(it, "after a restore into a new cluster")
 	fresh.deleteWholly(t.ann, it)
 }
 
@@ -101,23 +101,6 @@ func (t *trial) restore(file []byte, o client.RestoreOptions) wire.Restored {
 	done, err := t.admin().Restore(t.Context(), bytes.NewReader(file), o)
 	t.must("restore", err)
 	return done
-}
-
-// expectRestored is expectKept after a restore. A restored pin protects its blocks only once the
-// holders have found them, so this waits for the holders first.
-func (t *trial) expectRestored(it item, when string) {
-	t.Helper()
-	t.eventually(func() error {
-		return t.admin().StatusAll(t.Context(), client.StatusOptions{}, func(s client.PinStatus) error {
-			for _, p := range s.Peers {
-				if p.Status != client.Pinned {
-					return fmt.Errorf("%s, %s is %s on %s", when, s.Cid, p.Status, p.Name)
-				}
-			}
-			return nil
-		})
-	})
-	t.expectKept(it, when)
 }
 
 // replaceAfterBackup creates one resource, takes a backup, and replaces it with another.
@@ -142,7 +125,7 @@ func checkFullRestore(t *trial) {
 	t.expectOnly(t.ann, "after a dry run", later)
 	t.restore(file, client.RestoreOptions{Force: true})
 	t.expectOnly(t.ann, "after the restore", earlier)
-	t.expectRestored(earlier, "after the restore")
+	t.expectKept(earlier, "after the restore")
 	t.expectCollected(later, "after the restore of an earlier backup")
 	t.deleteWholly(t.ann, earlier)
 }
@@ -171,7 +154,7 @@ func checkRestoreAlone(t *trial) {
 		how.Force = true
 		t.restore(file, how)
 	}
-	t.expectRestored(earlier, "after the restore of one")
+	t.expectKept(earlier, "after the restore of one")
 	t.delete(t.ann, later)
 	t.deleteWholly(t.ann, earlier)
 }
@@ -188,7 +171,7 @@ func checkPinsOnlyRestore(t *trial) {
 		stays, gone = earlier, later
 	}
 	t.expectOnly(t.ann, "after the restore", stays)
-	t.expectRestored(stays, "after the restore")
+	t.expectKept(stays, "after the restore")
 	if gone.cid != "" {
 		_, err := t.as(t.ann).Client.Unpin(t.Context(), gone.cid)
 		t.expectCollected(gone, fmt.Sprintf("after an unpin (error: %v) of what is left of it", err))
@@ -208,7 +191,7 @@ func checkRepair(t *trial) {
 		t.expectCollected(it, "after a restore that has ended the resource")
 		return
 	}
-	t.expectRestored(it, "after the restore of a backup without its pin")
+	t.expectKept(it, "after the restore of a backup without its pin")
 	t.expectUsage(t.ann, used, "after the restore of a backup without its pin")
 	t.deleteWholly(t.ann, it)
 }

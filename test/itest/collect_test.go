@@ -159,7 +159,6 @@ func TestClientsThatGoAwayPinNothing(t *testing.T) {
 			cutRequest(t, p.API+"/api/v0/pin/add?progress=true&arg="+c)
 		}
 	}
-	// A collection would wait for a pin lock that is still held.
 	for _, p := range c.Peers {
 		if err := p.collect(); err != nil {
 			t.Error(err)

@@ -29,6 +29,9 @@ func ForVisitor(ctx context.Context) context.Context {
 	return context.WithValue(ctx, visitorKey{}, true)
 }
 
+// OfVisitor reports whether ForVisitor has marked a context.
+func OfVisitor(ctx context.Context) bool { return ctx.Value(visitorKey{}) != nil }
+
 // ForReader marks a request that only reads. Its blocks are kept as usual, but if the store is full
 // they are dropped, and the request continues.
 func ForReader(ctx context.Context) context.Context {
@@ -46,8 +49,8 @@ func WithOverdraft(ctx context.Context) context.Context {
 	return context.WithValue(WithoutWaiting(ctx), overKey{}, true)
 }
 
-// IfUnusedSince marks deletions that leave a block alone if it was needed in the given generation
-// or later.
+// IfUnusedSince marks deletions that fail with packs.ErrInUse if the block was needed in the given
+// generation or later.
 func IfUnusedSince(ctx context.Context, generation uint32) context.Context {
 	return context.WithValue(ctx, unusedKey{}, generation)
 }
@@ -70,7 +73,7 @@ func blockOf(ctx context.Context, hash multihash.Multihash, data []byte) packs.B
 }
 
 func classOf(ctx context.Context) packs.Class {
-	if ctx.Value(visitorKey{}) != nil {
+	if OfVisitor(ctx) {
 		return packs.Cached
 	}
 	return packs.Kept

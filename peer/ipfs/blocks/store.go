@@ -206,7 +206,9 @@ func (s *Store) Delete(ctx context.Context, key datastore.Key) error {
 		return err
 	}
 	if generation, ok := ctx.Value(unusedKey{}).(uint32); ok {
-		return s.DeleteUnused(hash, generation)
+		return s.older.Remove(hash, func(hash multihash.Multihash) error {
+			return s.DeleteUnused(hash, generation)
+		})
 	}
 	return s.older.Remove(hash, s.Store.Delete)
 }
@@ -214,14 +216,14 @@ func (s *Store) Delete(ctx context.Context, key datastore.Key) error {
 // Sync returns when every block that was put before is on the disk.
 func (s *Store) Sync(context.Context, datastore.Key) error { return s.Store.Sync() }
 
-// collectedWaste is the share of removed blocks that a collection leaves in a pack.
-const collectedWaste = 0.1
-
 // CollectGarbage frees the space of removed blocks.
 func (s *Store) CollectGarbage(ctx context.Context) error {
-	_, err := s.Reclaim(ctx, collectedWaste)
+	_, err := s.Reclaim(ctx, packs.SweptWaste)
 	return err
 }
+
+// Migrating reports whether some blocks are still in an earlier format, which Sweep does not see.
+func (s *Store) Migrating() bool { return s.older.Any() }
 
 // DiskUsage returns how many bytes the blocks take.
 func (s *Store) DiskUsage(ctx context.Context) (uint64, error) {

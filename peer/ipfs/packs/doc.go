@@ -13,5 +13,6 @@
 // Not promised: a rebuilt index forgets deletions whose space was not reclaimed. Such blocks come
 // back and stay until the next collection.
 //
-// Start reading at store.go; put.go writes, get.go reads, open.go recovers, reclaim.go frees space.
+// Start reading at store.go; put.go writes, get.go reads, open.go recovers, sweep.go removes
+// garbage, and reclaim.go frees its space.
 package packs

@@ -80,20 +80,6 @@ func (s *Store) Stored(hash multihash.Multihash) (int, error) {
 	return int(at.length), s.touch(Kept, hash, at)
 }
 
-// UnusedSince reports whether a block is only cached, or was last needed before a generation. The
-// error is ErrNotFound for a block that is in no pack.
-func (s *Store) UnusedSince(hash multihash.Multihash, generation uint32) (bool, error) {
-	at, err := s.find(hash)
-	if err != nil {
-		return false, err
-	}
-	return at.unusedSince(generation), nil
-}
-
-func (at place) unusedSince(generation uint32) bool {
-	return at.class == Cached || at.used < generation
-}
-
 func (s *Store) find(hash multihash.Multihash) (at place, err error) {
 	err = s.read(func(db *database.DB) error {
 		at, err = lookUp(db, hash)

@@ -1,6 +1,7 @@
 package packs
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -203,6 +204,7 @@ func (s *Store) indexPack(db *database.DB, p *pack) error {
 	for chunk := range slices.Chunk(blocks, 4096) {
 		b := db.NewBatch()
 		for _, f := range chunk {
+			f.at.used = s.generation.Load() // a running request may have used it
 			if err := b.Set(blockKey(f.hash), f.at.encode(), nil); err != nil {
 				return errors.Join(err, b.Close())
 			}
@@ -274,6 +276,32 @@ func lookUp(db *database.DB, hash multihash.Multihash) (place, error) {
 	}
 	defer closer.Close()
 	return decodePlace(value)
+}
+
+// lookUpSorted calls f for those of n blocks that have an entry. appendHash appends the hash of one
+// to a key; the hashes ascend. For many blocks that is several times faster than lookUp.
+func lookUpSorted(db *database.DB, n int, appendHash func(key []byte, i int) []byte,
+	f func(i int, at place)) error {
+	it, err := db.NewIter(keySpace(keyBlock))
+	if err != nil {
+		return err
+	}
+	key := []byte{keyBlock}
+	for i := range n {
+		key = appendHash(key[:1], i)
+		if !it.SeekGE(key) {
+			break
+		}
+		if !bytes.Equal(it.Key(), key) {
+			continue
+		}
+		at, err := decodePlace(it.Value())
+		if err != nil {
+			return errors.Join(err, it.Close())
+		}
+		f(i, at)
+	}
+	return it.Close()
 }
 
 // getValue returns the value of a one-byte key, which must have the given size. If the key is

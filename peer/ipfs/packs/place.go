@@ -40,12 +40,13 @@ type place struct {
 	used    uint32 // the generation in which the block was last needed
 	class   Class
 	damaged bool // a read has failed since the block was stored
+	leaf    bool // the stored bytes have no links as dag-pb; false: they have, or nobody has looked
 	codec   uint64
 }
 
 var errMalformed = errors.New("malformed entry in the index of blocks")
 
-const flagCached, flagDamaged = 1, 2
+const flagCached, flagDamaged, flagLeaf = 1, 2, 4
 
 func (p place) encode() []byte {
 	b := make([]byte, 0, 24)
@@ -58,6 +59,9 @@ func (p place) encode() []byte {
 	}
 	if p.damaged {
 		flags |= flagDamaged
+	}
+	if p.leaf {
+		flags |= flagLeaf
 	}
 	return binary.AppendUvarint(append(b, flags), p.codec)
 }
@@ -73,6 +77,7 @@ func decodePlace(b []byte) (p place, err error) {
 		p.class = Cached
 	}
 	p.damaged = b[20]&flagDamaged != 0
+	p.leaf = b[20]&flagLeaf != 0
 	codec, n := binary.Uvarint(b[21:])
 	if n <= 0 {
 		return p, errMalformed

@@ -123,7 +123,10 @@ func (s *Store) putAgain(class Class, block Block, sum uint32, at place) error {
 		case err != nil:
 			return err
 		case !now.sameCopy(at) && !now.damaged && now.class <= class:
-			return nil // another call has stored it
+			if class == Kept { // another call has stored or moved it
+				now.used = s.generation.Load()
+			}
+			return b.Set(blockKey(block.Hash), now.encode(), nil)
 		default:
 			class = min(class, now.class) // a visitor may have repaired a kept block
 			if now.damaged {
@@ -185,7 +188,7 @@ func (b batch) appendUsed(class Class, block Block, sum, used uint32) error {
 	}
 	at := place{
 		pack: w.pack.number, offset: uint32(w.head) + uint32(len(head)), length: uint32(len(block.Data)),
-		sum: sum, used: used, class: class, codec: block.Codec,
+		sum: sum, used: used, class: class, codec: block.Codec, leaf: isLeaf(block.Data),
 	}
 	end := w.head + int64(len(head)+len(block.Data))
 	if block.Copy && class == Kept && len(block.Data) >= minCopyBytes {

@@ -23,11 +23,22 @@ func (s *Store) Delete(hash multihash.Multihash) error {
 	})
 }
 
-// DeleteUnused is Delete for a block that is still unused, see UnusedSince. It keeps any other.
+// ErrInUse reports a block that was not deleted, because it was used too recently.
+var ErrInUse = errors.New("a running upload or pin may need the block; try again when it has ended")
+
+// DeleteUnused is Delete, but returns ErrInUse for a block that was needed in a generation or later.
 func (s *Store) DeleteUnused(hash multihash.Multihash, generation uint32) error {
-	return s.edit(func(b batch) error {
-		return b.forgetIf(hash, func(at place) bool { return !at.damaged && at.unusedSince(generation) })
+	inUse := false
+	err := s.edit(func(b batch) error {
+		return b.forgetIf(hash, func(at place) bool {
+			inUse = !at.damaged && !at.unusedSince(generation)
+			return !at.damaged && !inUse
+		})
 	})
+	if err == nil && inUse {
+		return ErrInUse
+	}
+	return err
 }
 
 // Reclaim frees the space of removed blocks. It copies the live blocks out of packs whose share of
@@ -102,48 +113,87 @@ func (s *Store) compact(ctx context.Context, p *pack) error {
 	if err != nil {
 		return err
 	}
-	for _, f := range blocks {
-		if err := ctx.Err(); err != nil {
+	if blocks, err = s.current(blocks); err != nil {
+		return fmt.Errorf("free space of pack %d: %w", p.number, err)
+	}
+	for len(blocks) > 0 {
+		n := stepOf(blocks)
+		err := ctx.Err()
+		if err == nil {
+			err = s.rewrite(blocks[:n])
+		}
+		if err != nil {
 			return fmt.Errorf("free space of pack %d: %w", p.number, err)
 		}
-		if err := s.rewrite(f); err != nil {
-			return fmt.Errorf("free space of pack %d: %w", p.number, err)
-		}
+		blocks = blocks[n:]
 	}
 	return s.removePack(p)
 }
 
-// rewrite stores a block again if f is its current copy. That is no use of the block.
-func (s *Store) rewrite(f found) error {
-	at, err := s.find(f.hash)
-	if errors.Is(err, ErrNotFound) || err == nil && !at.sameCopy(f.at) {
+// current returns those of a pack's blocks whose current copy is there, with their entries, in the
+// order of the pack.
+func (s *Store) current(blocks []found) (live []found, err error) {
+	slices.SortFunc(blocks, func(a, b found) int { return bytes.Compare(a.hash, b.hash) })
+	err = s.read(func(db *database.DB) error {
+		live = nil
+		return lookUpSorted(db, len(blocks), func(key []byte, i int) []byte {
+			return append(key, blocks[i].hash...)
+		}, func(i int, at place) {
+			if at.sameCopy(blocks[i].at) {
+				live = append(live, found{blocks[i].hash, at})
+			}
+		})
+	})
+	slices.SortFunc(live, func(a, b found) int { return cmp.Compare(a.at.offset, b.at.offset) })
+	return live, err
+}
+
+// stepOf returns how many of the first blocks are copied in one step.
+func stepOf(blocks []found) (n int) {
+	for size := 0; n < min(len(blocks), stepBlocks) && size < stepBytes; n++ {
+		size += int(blocks[n].at.length)
+	}
+	return n
+}
+
+// rewrite stores blocks again, unless they have moved or gone. That is no use of them.
+func (s *Store) rewrite(some []found) error {
+	var intact []found
+	var content [][]byte
+	for _, f := range some {
+		data, err := s.readPlace(nil, f.at)
+		if err == nil {
+			intact, content = append(intact, f), append(content, data)
+		} else if errors.Is(err, errDamaged) {
+			_, err = s.markDamaged(f.hash, f.at, err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return s.edit(func(b batch) error {
+		for i, f := range intact {
+			if err := b.move(f, content[i]); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// move appends the content of a block again, if f is still its current copy.
+func (b batch) move(f found, data []byte) error {
+	now, err := lookUp(b.db, f.hash)
+	if errors.Is(err, ErrNotFound) || err == nil && !now.sameCopy(f.at) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	data, err := s.readPlace(nil, at)
-	if errors.Is(err, errDamaged) {
-		_, err = s.markDamaged(f.hash, at, err)
+	if err := b.forget(f.hash, now); err != nil {
 		return err
 	}
-	if err != nil {
-		return err
-	}
-	return s.edit(func(b batch) error {
-		now, err := lookUp(b.db, f.hash)
-		if errors.Is(err, ErrNotFound) || err == nil && !now.sameCopy(at) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if err := b.forget(f.hash, now); err != nil {
-			return err
-		}
-		moved := Block{Hash: f.hash, Codec: now.codec, Data: data}
-		return b.appendUsed(now.class, moved, now.sum, now.used)
-	})
+	return b.appendUsed(now.class, Block{Hash: f.hash, Codec: now.codec, Data: data}, now.sum, now.used)
 }
 
 // removePack removes a pack without live blocks. By then the index on the disk has no entry for it.
@@ -174,14 +224,9 @@ func (s *Store) removePack(p *pack) error {
 
 // Each calls f for every intact block of a snapshot, with its size.
 func (s *Store) Each(ctx context.Context, f func(hash multihash.Multihash, size int) error) error {
-	x, release, err := s.acquire()
-	if err != nil {
-		return err
-	}
-	defer release()
-	return eachPlace(x.db, func(hash multihash.Multihash, at place) error {
-		if err := ctx.Err(); err != nil || at.damaged {
-			return err
+	return s.eachEntry(ctx, func(hash multihash.Multihash, at place) error {
+		if at.damaged {
+			return nil
 		}
 		return f(bytes.Clone(hash), int(at.length))
 	})

@@ -420,30 +420,6 @@ func TestEvictSparesWhatIsKept(t *testing.T) {
 	}
 }
 
-// Sweep removes no blocks that were needed since the collection began. Visitors' reads do not
-// count.
-func TestSweepSparesWhatIsNeeded(t *testing.T) {
-	s := openStore(t, t.TempDir())
-	all := blocks(t, 1, 100_000, 100, 2000, 100_000, 100, 10)
-	put(t, s, Kept, all...)
-	generation, err := s.NextGeneration()
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, errRead := s.Get(Kept, all[0].Hash)
-	_, errSize := s.Size(Kept, all[2].Hash)
-	_, errVisit := s.Get(Cached, all[3].Hash)
-	if err := errors.Join(errRead, errSize, errVisit, s.Put(Kept, all[1])); err != nil {
-		t.Fatal(err)
-	}
-	freed, err := s.Sweep(t.Context(), generation, 1<<40)
-	if err != nil || freed < 100_000 {
-		t.Errorf("%d bytes are free, %v", freed, err)
-	}
-	want(t, s, all[:3], 3, "after a collection")
-	want(t, s, all[3:], 0, "after a collection")
-}
-
 func TestFailedSync(t *testing.T) {
 	s := openStore(t, t.TempDir())
 	put(t, s, Kept, blocks(t, 1, 100)...)

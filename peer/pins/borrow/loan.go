@@ -31,8 +31,6 @@ type Options struct {
 	Optional func(context.Context) (bool, error)
 	// OverQuota returns the error for content of so many bytes.
 	OverQuota func(consensus.Owner, uint64) *consensus.QuotaError
-	// Pause releases the request's pin lock until resume is called.
-	Pause func(context.Context) (resume func())
 }
 
 // Loan is the space that one request borrows. It costs nothing while this peer has room. Its
@@ -57,7 +55,7 @@ type Size struct {
 type loanKey struct{}
 
 // Begin returns a context whose blocks go to another member once this peer is full. The caller
-// calls End after its commits, without the pin lock.
+// calls End after its commits.
 func Begin(ctx context.Context, o Options) (context.Context, *Loan) {
 	l := &Loan{o: o, life: ctx}
 	return blocks.WithOverflow(context.WithValue(ctx, loanKey{}, l), l), l
@@ -85,9 +83,6 @@ func (l *Loan) Lender() peer.ID {
 
 // Used reports whether blocks of the request have gone to another member. l may be nil.
 func (l *Loan) Used() bool { return l.Lender() != "" }
-
-// Pause releases the request's pin lock until resume is called.
-func (l *Loan) Pause(ctx context.Context) (resume func()) { return l.o.Pause(ctx) }
 
 // HoldAnywhere is Hold on the first member that has room. It tries the likely ones first, which may
 // have the blocks already. full is this peer's refusal, or nil if the loan is used.
@@ -152,7 +147,7 @@ func errNowhere(full error) error {
 
 // Hold makes a member fetch the content of a pin, and keep it until the outcome of its commit is
 // known. The pin's PinUpdate may name an earlier version, and the payer of ctx bounds the fetch.
-// The caller holds the pin lock, which Hold releases meanwhile, and no lock of a CID.
+// The caller holds no lock of a CID.
 func (l *Loan) Hold(ctx context.Context, id peer.ID, pin api.Pin) (Size, error) {
 	return l.hold(ctx, id, pin, 0)
 }
@@ -175,8 +170,6 @@ func (l *Loan) TryHold(ctx context.Context, id peer.ID, pin api.Pin) (Size, erro
 
 func (l *Loan) hold(ctx context.Context, id peer.ID, pin api.Pin,
 	patience time.Duration) (Size, error) {
-	resume := l.o.Pause(ctx)
-	defer resume()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s, err := l.sessionWith(id)

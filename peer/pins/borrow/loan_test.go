@@ -79,8 +79,7 @@ func newBorrower(t *testing.T, others ...*disk) *borrower {
 		Transport: &http.Transport{DialContext: connect, DisableKeepAlives: true},
 		Cluster:   func(context.Context) (placement.Cluster, error) { return cluster, nil },
 		Alive:     func(id peer.ID) bool { return !disks[id].frozen.Load() },
-		Optional:  func(context.Context) (bool, error) { return true, nil },
-		Pause:     func(context.Context) func() { return func() {} }})
+		Optional:  func(context.Context) (bool, error) { return true, nil }})
 	t.Cleanup(b.End)
 	return b
 }

@@ -45,9 +45,6 @@ type Receipt struct {
 // pin gets other holders meanwhile, it waits for those. It also returns nil when the pin is
 // removed. The error is ErrTooFewHolders when a required holder makes no progress for too long, or
 // when ctx ends.
-//
-// The caller must not hold the node's pin lock. Otherwise the holders may deadlock: they may need
-// their own pin locks, queued behind a collection that waits for this lock.
 func (h *Holdings) WaitForCopies(ctx context.Context, r Receipt, need int) (err error) {
 	ctx, span := request.Start(ctx, "wait for holders")
 	defer func() { span.Done(err) }()

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/boxo/blockstore"
-	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 	"golang.org/x/sync/errgroup"
 
@@ -52,8 +50,7 @@ func (r *Reconciler) dispatch(ctx context.Context, g *errgroup.Group) {
 		}
 		g.Go(func() error {
 			stack.Grow()
-			a := attempt{Reconciler: r, cid: c, release: sync.OnceFunc(func() { <-r.slots }),
-				lock: pinLock{locker: r.node.Blockstore}}
+			a := attempt{Reconciler: r, cid: c, release: sync.OnceFunc(func() { <-r.slots })}
 			defer func() { a.release() }()
 			err := a.run(ctx)
 			if ctx.Err() == nil {
@@ -69,8 +66,7 @@ func (r *Reconciler) dispatch(ctx context.Context, g *errgroup.Group) {
 type attempt struct {
 	*Reconciler
 	cid     cid.Cid
-	release func() // frees the slot; may be called twice
-	lock    pinLock
+	release func()  // frees the slot; may be called twice
 	waiting bool    // is parked and has no slot
 	fetched api.Pin // the pin whose blocks are all here; undefined before a fetch
 	base    api.Cid // the local pin whose blocks that fetch has skipped; may be undefined
@@ -78,8 +74,7 @@ type attempt struct {
 }
 
 func (a *attempt) run(ctx context.Context) error {
-	a.lock.take(ctx)
-	defer a.lock.drop(ctx)
+	defer a.endHold(a.cid)
 	for {
 		missing, err := a.decide(ctx)
 		if errors.Is(err, errReplaced) {
@@ -98,7 +93,6 @@ func (a *attempt) run(ctx context.Context) error {
 		if err != nil && !errors.Is(err, errUnwanted) {
 			return err
 		}
-		a.lock.take(ctx)
 	}
 }
 
@@ -132,6 +126,9 @@ func (a *attempt) pinIfWhole(ctx context.Context, pin api.Pin) (missing api.Pin,
 	if held || err != nil {
 		return api.Pin{}, err
 	}
+	if !a.keepHold(a.cid) { // a collection may have removed the fetched blocks
+		a.fetched = api.Pin{}
+	}
 	if a.fetched.Defined() && a.fetched.MaxDepth == pin.MaxDepth {
 		err := a.pins.PinOnto(ctx, pin, a.base)
 		if !errors.Is(err, ipfs.ErrBaseGone) {
@@ -160,7 +157,6 @@ func (a *attempt) fetchRoot(ctx context.Context, pin api.Pin) (found bool, err e
 		return false, ctx.Err()
 	}
 	a.check.attempted(a.cid)
-	a.lock.drop(ctx)
 	a.release()
 	op, _ := a.operation(a.cid)
 	timeout := syncs.Backoff(rootTimeoutMin, rootTimeoutMax, op.attempts)
@@ -199,23 +195,14 @@ func (a *attempt) fetchRest(ctx context.Context, pin api.Pin) (err error) {
 	progress := a.mark(a.cid, api.TrackerStatusPinning)
 	began := time.Now()
 	ctx = ipfs.WhenMissing(ctx, func() { a.markIncomplete(a.cid) })
-	resume := ipfs.Yield(ctx, a.lock.held)
 	err = a.pins.FetchOnto(blocks.AsCopies(ctx), pin, a.base, progress,
 		func(idle time.Duration) error { return a.watch(ctx, idle) })
-	resume()
 	a.traceFetch(a.cid, began, err)
-	if !a.waiting {
-		return err
+	if a.waiting {
+		<-a.parked
+		a.waiting = false
 	}
-	<-a.parked
-	a.waiting = false
-	if err != nil {
-		return err
-	}
-	// A collection may have removed fetched blocks while the pin lock was free.
-	a.lock.take(ctx)
-	defer ipfs.Yield(ctx, a.lock.held)()
-	return a.pins.FetchOnto(ctx, pin, a.base, new(merkledag.ProgressTracker), ipfs.GiveUpWhenStalled)
+	return err
 }
 
 // stillWanted returns errUnwanted when the pinset no longer wants the pin on this peer.
@@ -227,8 +214,7 @@ func (a *attempt) stillWanted(ctx context.Context) error {
 	return err
 }
 
-// watch checks a fetch once a second. A fetch without progress gives up its slot, and the pin lock,
-// which a garbage collection may need.
+// watch checks a fetch once a second. A fetch without progress gives up its slot.
 func (a *attempt) watch(ctx context.Context, idle time.Duration) error {
 	if err := a.stillWanted(ctx); err != nil {
 		return err
@@ -241,28 +227,23 @@ func (a *attempt) watch(ctx context.Context, idle time.Duration) error {
 		}
 		a.waiting = true
 		a.check.attempted(a.cid)
-		a.lock.drop(ctx)
 		a.release()
 	}
 	return ipfs.GiveUpWhenStalled(idle)
 }
 
-// pinLock is the node's pin lock. Several attempts may hold it, but not during a garbage
-// collection.
-type pinLock struct {
-	locker blockstore.GCLocker
-	held   blockstore.Unlocker
-}
-
-func (l *pinLock) take(ctx context.Context) {
-	if l.held == nil {
-		l.held = l.locker.PinLock(ctx)
+// keepHold protects the blocks that the attempt at c finds or fetches. It reports whether they were
+// protected already. The caller holds the CID's lock.
+func (r *Reconciler) keepHold(c cid.Cid) (kept bool) {
+	if _, kept = r.holds.Load(c); !kept {
+		r.holds.Store(c, r.pins.Hold(c))
 	}
+	return kept
 }
 
-func (l *pinLock) drop(ctx context.Context) {
-	if l.held != nil {
-		l.held.Unlock(ctx)
-		l.held = nil
+// endHold ends that protection, if there is one.
+func (r *Reconciler) endHold(c cid.Cid) {
+	if release, held := r.holds.LoadAndDelete(c); held {
+		release.(func())()
 	}
 }

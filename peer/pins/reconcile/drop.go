@@ -10,6 +10,9 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs"
 )
 
 // dropTimeout bounds the questions about surplus copies before a collection. The copies that are
@@ -18,7 +21,7 @@ const dropTimeout = 3 * time.Second
 
 // DropUnwanted removes every local pin that the applied state does not want on this peer, so that
 // the next collection frees their blocks. The copy of an existing pin stays until enough holders
-// confirm theirs. The caller must not hold the node's pin lock.
+// confirm theirs.
 func (r *Reconciler) DropUnwanted(ctx context.Context) error {
 	if err := r.dropAllUnwanted(ctx); err != nil {
 		return fmt.Errorf("drop local pins that the pinset does not want: %w", err)
@@ -27,6 +30,7 @@ func (r *Reconciler) DropUnwanted(ctx context.Context) error {
 }
 
 func (r *Reconciler) dropAllUnwanted(ctx context.Context) error {
+	var fetching []cid.Cid
 	check := func(c cid.Cid) error {
 		if r.surplus.has(c) { // dropSurplus checks it
 			return nil
@@ -34,6 +38,9 @@ func (r *Reconciler) dropAllUnwanted(ctx context.Context) error {
 		_, wanted, err := r.wanted(ctx, c)
 		if wanted || err != nil {
 			return err
+		}
+		if _, held := r.holds.Load(c); held {
+			fetching = append(fetching, c)
 		}
 		return r.dropUnwanted(ctx, c)
 	}
@@ -47,7 +54,34 @@ func (r *Reconciler) dropAllUnwanted(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.awaitAttempts(ctx, fetching)
 	return r.dropSurplus(ctx)
+}
+
+// awaitAttempts gives running fetches the time to notice that their pins are gone. Their last blocks
+// would otherwise outlast the collection.
+func (r *Reconciler) awaitAttempts(ctx context.Context, cids []cid.Cid) {
+	ctx, cancel := context.WithTimeout(ctx, dropTimeout)
+	defer cancel()
+	for slices.ContainsFunc(cids, r.busy) && syncs.Sleep(ctx, successorPoll) {
+	}
+}
+
+// Awaited names the pins that belong on this peer and have no local pin yet, such as restored ones.
+// Their blocks may be here already, and nowhere else. It leaves out pins that have found no room.
+func (r *Reconciler) Awaited(ctx context.Context, keep func(cid.Cid, ipfs.Extent) error) error {
+	return r.eachPin(ctx, func(pin api.Pin) error {
+		if op, _ := r.operation(pin.Cid.Cid); !r.Wants(pin) || op.full() {
+			return nil
+		}
+		if held, err := r.pins.Has(ctx, pin); held || err != nil {
+			return err
+		}
+		if pin.MaxDepth == 0 {
+			return keep(pin.Cid.Cid, ipfs.OneBlock)
+		}
+		return keep(pin.Cid.Cid, ipfs.StoredPart)
+	})
 }
 
 // unsettledCids lists the CIDs with outstanding work.
@@ -59,7 +93,6 @@ func (r *Reconciler) unsettledCids() []cid.Cid {
 
 // dropUnwanted checks again under the locks, because a new pin exists here before its commit.
 func (r *Reconciler) dropUnwanted(ctx context.Context, c cid.Cid) error {
-	defer r.node.Blockstore.PinLock(ctx).Unlock(ctx)
 	defer r.pins.Lock(c)()
 	r.dropping.Lock()
 	defer r.dropping.Unlock()

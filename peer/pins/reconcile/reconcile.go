@@ -72,6 +72,7 @@ type Reconciler struct {
 	slots  chan struct{} // one per running attempt
 	parked chan struct{} // one per attempt that waits for blocks without progress
 
+	holds     sync.Map // by CID: ends the protection of the running attempt's blocks
 	surplus   *surplus
 	confirmed func(context.Context, api.Pin, uint64) bool
 	released  func(cid.Cid, uint64) // may be nil

@@ -123,7 +123,7 @@ func (r *Reconciler) isPinned(ctx context.Context, c cid.Cid) (bool, error) {
 }
 
 // keepSurplus protects this peer's copy of a pin that is held elsewhere, if there is one. The
-// caller holds the pin lock and the CID's lock.
+// caller holds the CID's lock.
 func (r *Reconciler) keepSurplus(ctx context.Context, c cid.Cid) error {
 	here, err := r.hasCopy(ctx, c)
 	if err != nil || !here {
@@ -140,7 +140,7 @@ func (r *Reconciler) keepSurplus(ctx context.Context, c cid.Cid) error {
 	if !whole {
 		entry.Bytes = 0
 	}
-	r.surplus.add(c, entry.Bytes, r.pins.HoldPart)
+	r.surplus.add(c, entry.Bytes, r.pins.Hold)
 	return nil
 }
 
@@ -177,7 +177,6 @@ func (r *Reconciler) giveUp(ctx context.Context, c cid.Cid) error {
 	if !r.heldElsewhere(asked.Pin) || !r.confirmed(ctx, asked.Pin, asked.Revision) {
 		return nil
 	}
-	defer r.node.Blockstore.PinLock(ctx).Unlock(ctx)
 	defer r.pins.Lock(c)()
 	r.dropping.Lock()
 	defer r.dropping.Unlock()
@@ -201,12 +200,13 @@ func (r *Reconciler) giveUp(ctx context.Context, c cid.Cid) error {
 	return nil
 }
 
-// unpin removes the local pin of c and the protection of its surplus copy. The caller holds the pin
-// lock and the CID's lock.
+// unpin removes the local pin of c, and the protection of its surplus copy or its running fetch. The
+// caller holds the CID's lock.
 func (r *Reconciler) unpin(ctx context.Context, c cid.Cid) error {
 	if err := r.pins.Unpin(ctx, c); err != nil {
 		return err
 	}
 	r.surplus.remove(c)
+	r.endHold(c)
 	return nil
 }

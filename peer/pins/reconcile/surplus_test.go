@@ -8,7 +8,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
 // survives collects garbage as a peer does, and reports whether a leaf of the tree is left.
@@ -18,14 +18,36 @@ func (g *rig) survives(tr tree) bool {
 	if err := g.DropUnwanted(ctx); err != nil {
 		g.t.Fatal(err)
 	}
-	if _, err := ipfs.NewConnector(g.node, g.pins, g.dir).Collect(ctx, g.node.Blockstore); err != nil {
-		g.t.Fatal(err)
-	}
+	ipfstest.Collect(g.t, g.node, g.pins)
 	has, err := g.node.Blockstore.Has(ctx, tr.left.Cid())
 	if err != nil {
 		g.t.Fatal(err)
 	}
 	return has
+}
+
+// A collection keeps the blocks of a pin that this peer has not checked or completed yet, and no
+// longer. Its fetch may still run when the pin is removed.
+func TestBlocksOfAnAwaitedPinStay(t *testing.T) {
+	g := newRig(t)
+	g.pins.ProtectAlso(g.Awaited)
+	close(g.feed.ready)
+	tr := makeTree(t, "restored")
+	g.add(tr.root, tr.left)
+	pin := tr.pin(api.PinModeRecursive)
+	g.feed.set(pin)
+	if !g.survives(tr) {
+		t.Fatal("the blocks of an unchecked pin were collected")
+	}
+	g.serve()
+	g.eventually("the fetch waits", func() bool { return g.status(pin).Status == api.TrackerStatusPinning })
+	if !g.survives(tr) {
+		t.Fatal("the blocks of a running fetch were collected")
+	}
+	g.feed.remove(pin)
+	if g.survives(tr) {
+		t.Error("the blocks of a removed pin stay")
+	}
 }
 
 // However this peer learns that a pin is held elsewhere, its copy stays until that is confirmed.

@@ -62,11 +62,9 @@ func (a *attempt) findSuccessor(ctx context.Context) bool {
 }
 
 // awaitSuccessor waits for the fetch of that version, unless the removed one returns. It gives up
-// the slot, which that fetch may need, and pauses the pin lock.
+// the slot, which that fetch may need.
 func (a *attempt) awaitSuccessor(ctx context.Context) {
 	a.release()
-	a.lock.drop(ctx)
-	defer a.lock.take(ctx)
 	ctx, cancel := context.WithTimeout(ctx, successorWait)
 	defer cancel()
 	for a.busy(a.next) && errors.Is(a.stillWanted(ctx), errUnwanted) {

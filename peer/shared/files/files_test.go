@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -203,27 +202,6 @@ func TestUploadJoinsOtherChanges(t *testing.T) {
 	}
 	must(t, commit(ctx))
 	r.expect(ctx, "between uploaded")
-}
-
-// A collection may begin between the end of an upload and its commit.
-func TestCollectionBeforeTheCommitOfAnUpload(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
-	root, commit, err := r.Join(ctx)
-	must(t, err)
-	must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
-	collection := r.opts.Node.Blockstore.GCLock(ctx)
-	committed := make(chan error, 1)
-	go func() { committed <- commit(ctx) }()
-	for s, uses := r.system(""), 1; uses > 0; runtime.Gosched() { // until commit needs the lock
-		s.mu.Lock()
-		uses = s.writer.uses
-		s.mu.Unlock()
-	}
-	if !r.spares("one") {
-		t.Error("the collection may remove the blocks of the upload")
-	}
-	collection.Unlock(ctx)
-	must(t, <-committed)
 }
 
 // An upload cannot be repeated, so it fails if another peer has replaced the tree below it.

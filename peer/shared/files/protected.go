@@ -9,11 +9,11 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
-// EachProtected calls keep for every block that collections must not remove: the local blocks of
-// the committed trees, and of the next ones. The caller holds the node's collection lock.
-func (f *Files) EachProtected(ctx context.Context, keep func(cid.Cid) error) error {
+// Protected names the content that collections must not remove: the local blocks of the committed
+// trees, and of the next ones.
+func (f *Files) Protected(_ context.Context, keep func(cid.Cid, ipfs.Extent) error) error {
 	var roots, single []cid.Cid
-	partial := false
+	extent := ipfs.WholeTree
 	if f.kuboRoot.Defined() {
 		roots = append(roots, f.kuboRoot)
 	}
@@ -24,20 +24,32 @@ func (f *Files) EachProtected(ctx context.Context, keep func(cid.Cid) error) err
 		}
 		roots = append(roots, trees...)
 		single = append(single, blocks...)
-		partial = partial || s.held.isPartial()
+		if s.held.isPartial() {
+			extent = ipfs.StoredPart
+		}
+		return nil
+	})
+	for i := 0; i < len(single) && err == nil; i++ {
+		err = keep(single[i], ipfs.OneBlock)
+	}
+	for i := 0; i < len(roots) && err == nil; i++ {
+		err = keep(roots[i], extent)
+	}
+	return err
+}
+
+// EachProtected calls keep for every block of that content.
+func (f *Files) EachProtected(ctx context.Context, keep func(cid.Cid) error) error {
+	var roots []cid.Cid
+	err := f.Protected(ctx, func(c cid.Cid, extent ipfs.Extent) error {
+		if extent == ipfs.OneBlock {
+			return keep(c)
+		}
+		roots = append(roots, c)
 		return nil
 	})
 	if err != nil {
 		return err
-	}
-	if partial {
-		keep = ipfs.OnlyStored(ctx, f.blocks, keep)
-	}
-	expect := ipfs.Expected(ctx, f.blocks, keep)
-	for _, c := range single {
-		if err := expect(c); err != nil {
-			return err
-		}
 	}
 	return ipfs.EachStored(ctx, f.blocks.here, roots, keep)
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/core"
 
 	kuboconfig "github.com/ipfs/kubo/config"
@@ -53,5 +54,14 @@ func Check(t testing.TB, node *core.IpfsNode, pins *ipfs.LocalPins) {
 	keeper := ipfs.NewKeeper(node, pins, slog.New(slog.DiscardHandler))
 	if err := keeper.CheckPins(t.Context(), func(context.Context) error { return nil }); err != nil {
 		t.Fatalf("check the blocks: %v", err)
+	}
+}
+
+// Collect collects the garbage of a node.
+func Collect(t testing.TB, node *core.IpfsNode, pins *ipfs.LocalPins) {
+	t.Helper()
+	keeper := ipfs.NewKeeper(node, pins, slog.New(slog.DiscardHandler))
+	if err := keeper.Collect(t.Context(), func(cid.Cid, int) error { return nil }); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -22,20 +22,17 @@ func TestFullStoreWalksCachedBlocks(t *testing.T) {
 	if err := node.Blockstore.Put(t.Context(), block.NewBlock(make([]byte, 1<<20))); err != nil {
 		t.Fatal(err)
 	}
-	pins.ProtectAlso(func(ctx context.Context, keep func(cid.Cid) error) error {
-		return EachStored(ctx, pins.local, []cid.Cid{files.root.Cid()}, keep)
+	pins.ProtectAlso(func(_ context.Context, keep func(cid.Cid, Extent) error) error {
+		return keep(files.root.Cid(), WholeTree)
 	})
 	k.Limit(blocks.Limits{Max: 1 << 19})
 
-	if err := k.markNeeded(t.Context()); err != nil {
-		t.Errorf("the keeper's walk: %v", err)
+	if _, err := k.findLost(t.Context()); err != nil {
+		t.Errorf("the search for lost blocks: %v", err)
 	}
-	_, pinner := pins.Marking(node.Blockstore)
-	for s := range pinner.DirectKeys(t.Context(), false) {
-		if s.Err != nil {
-			t.Errorf("the walk of a collection: %v", s.Err)
-		}
-	}
+	collect(t, k)
+	k.Limit(blocks.Limits{})
+	expect(t, node, files, true, "cached")
 }
 
 // Kubo stores the root of its files as a cached block. A store that fills up would drop it, and

@@ -1,0 +1,359 @@
+package ipfs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	block "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/ipfs/kubo/core"
+
+	kuboconfig "github.com/ipfs/kubo/config"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/dags"
+	"github.com/underlay/underlay/peer/ipfs/packs"
+	"github.com/underlay/underlay/test/testkit"
+)
+
+// Uploads, fetches, unpins, transfers, collections and crashes follow each other in any order, and
+// also happen inside a collection. No needed block is ever absent, and in the end no other is left.
+func TestCollectorModel(t *testing.T) {
+	t.Parallel()
+	first, count := testkit.Seeds(t, 4, 200)
+	for seed := first; seed < first+count; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			m := newModel(t, seed)
+			for range 600 {
+				m.step()
+				m.check()
+			}
+			m.settle()
+		})
+	}
+}
+
+// model is a real node with content that shares blocks, and what it must keep.
+type model struct {
+	*testing.T
+	random *rand.Rand
+	custom bool // the node has a custom Datastore.Spec
+	dir    string
+	node   *core.IpfsNode
+	keeper *Keeper
+	pins   *LocalPins
+
+	all      []cid.Cid
+	data     map[string][]byte     // by hash
+	links    map[cid.Cid][]cid.Cid // they depend on the codec
+	pinset   map[cid.Cid]bool      // the roots that must be whole
+	files    cid.Cid               // a root that must be whole without a pin; may be undefined
+	requests []*request
+}
+
+// request is a running upload or fetch.
+type request struct {
+	steps   []func()
+	release func()
+}
+
+func newModel(t *testing.T, seed uint64) *model {
+	m := &model{T: t, random: rand.New(rand.NewPCG(seed, 0)), custom: seed%4 == 0,
+		dir: filepath.Join(t.TempDir(), "ipfs"), data: make(map[string][]byte),
+		links: make(map[cid.Cid][]cid.Cid), pinset: make(map[cid.Cid]bool)}
+	for i := range 12 {
+		m.invent(merkledag.NodeWithData(fmt.Append(nil, "leaf ", i)))
+		m.invent(merkledag.NewRawNode(fmt.Append(nil, "raw leaf ", i)))
+	}
+	for i := range 30 {
+		folder := merkledag.NodeWithData(fmt.Append(nil, "folder ", i))
+		for n := range 1 + m.random.IntN(3) {
+			must(t, folder.AddRawLink(fmt.Sprint(n), &ipld.Link{Cid: m.any()}))
+		}
+		m.invent(folder)
+		if i%3 == 0 { // the same bytes without links
+			m.all = append(m.all, cid.NewCidV1(cid.Raw, folder.Cid().Hash()))
+		}
+	}
+	m.open()
+	return m
+}
+
+func (m *model) invent(n ipld.Node) {
+	m.all = append(m.all, n.Cid())
+	m.data[string(n.Cid().Hash())] = n.RawData()
+	m.links[n.Cid()] = dags.Links(n)
+}
+
+func (m *model) any() cid.Cid { return m.all[m.random.IntN(len(m.all))] }
+
+// anyPin returns a pin, or any root if there is none.
+func (m *model) anyPin() cid.Cid {
+	start := m.random.IntN(len(m.all))
+	for i := range m.all {
+		if c := m.all[(start+i)%len(m.all)]; m.pinset[c] {
+			return c
+		}
+	}
+	return m.any()
+}
+
+// below lists the blocks of a root, each before those that it links to.
+func (m *model) below(root cid.Cid) []cid.Cid {
+	all := []cid.Cid{root}
+	for _, c := range m.links[root] {
+		all = append(all, m.below(c)...)
+	}
+	return all
+}
+
+func (m *model) open() {
+	m.node = openNode(m.T, m.dir, func(conf *kuboconfig.Config) error {
+		conf.Datastore.BlockKeyCacheSize = *kuboconfig.NewOptionalInteger(1000)
+		if m.custom {
+			conf.Datastore.Spec = kuboconfig.DefaultDatastoreConfig().Spec
+		}
+		return nil
+	})
+	m.keeper, m.pins = newKeeper(m.T, m.node)
+	m.pins.guard.patience = 0
+	m.pins.CollectOnlyIf(func() error { m.meanwhile(); return nil })
+	m.pins.ProtectAlso(func(_ context.Context, keep func(cid.Cid, Extent) error) (err error) {
+		m.meanwhile()
+		defer m.meanwhile()
+		if m.files.Defined() {
+			err = keep(m.files, WholeTree)
+		}
+		return err
+	})
+}
+
+func (m *model) meanwhile() {
+	for range m.random.IntN(40) {
+		m.work()
+	}
+}
+
+func (m *model) step() {
+	switch n := m.random.IntN(300); {
+	case n == 0:
+		m.crash()
+	case n < 45:
+		m.collect()
+	case n < 55:
+		m.removeBlock()
+	default:
+		m.work()
+	}
+}
+
+// work is a step that may happen during a collection.
+func (m *model) work() {
+	switch n := m.random.IntN(100); {
+	case n < 12 && len(m.requests) < 2:
+		m.begin()
+	case n < 12:
+	case n < 16:
+		m.unpin(m.anyPin())
+	case n < 18:
+		root := m.anyPin()
+		m.unpin(root)
+		m.keeper.Release(root, large)
+	case n < 22:
+		m.put(blocks.ForVisitor(m.Context()), m.any())
+	case len(m.requests) > 0:
+		i := m.random.IntN(len(m.requests))
+		r := m.requests[i]
+		r.steps[0]()
+		if r.steps = r.steps[1:]; len(r.steps) == 0 || n == 99 { // it ends, or fails
+			r.release()
+			m.requests = slices.Delete(m.requests, i, i+1)
+		}
+	}
+}
+
+func (m *model) begin() {
+	switch root := m.any(); m.random.IntN(5) {
+	case 0:
+		m.upload(root, func() { m.pin(root) })
+	case 1:
+		m.upload(root, func() { m.files = root })
+	case 2:
+		m.fetch(root, cid.Undef)
+	case 3:
+		m.fetch(root, m.anyPin())
+	default:
+		root = m.anyPin()
+		m.fetch(root, root)
+	}
+}
+
+// upload stores a root from its leaves upwards.
+func (m *model) upload(root cid.Cid, commit func()) {
+	r := &request{release: m.pins.Protect()}
+	for _, c := range slices.Backward(m.below(root)) {
+		r.steps = append(r.steps, func() { m.put(m.Context(), c) })
+	}
+	r.steps = append(r.steps, commit)
+	m.requests = append(m.requests, r)
+}
+
+// fetch stores the absent blocks from the root downwards. It skips those of a base that is pinned.
+func (m *model) fetch(root, base cid.Cid) {
+	r := &request{release: m.pins.Hold(root)}
+	var skipped []cid.Cid
+	if m.pinset[base] {
+		skipped = m.below(base)
+	}
+	for _, c := range m.below(root) {
+		r.steps = append(r.steps, func() {
+			if !slices.Contains(skipped, c) && !stored(m.T, m.node, c)[0] {
+				m.put(m.Context(), c)
+			}
+		})
+	}
+	r.steps = append(r.steps, func() {
+		if skipped == nil || base == root || m.pinset[base] {
+			m.pin(root)
+		}
+	})
+	m.requests = append(m.requests, r)
+}
+
+// put stores a block, now and then as raw, like a migration or block put.
+func (m *model) put(ctx context.Context, c cid.Cid) {
+	if m.random.IntN(3) == 0 {
+		c = cid.NewCidV1(cid.Raw, c.Hash())
+	}
+	b, err := block.NewBlockWithCid(m.data[string(c.Hash())], c)
+	must(m.T, errors.Join(err, m.node.Blockstore.Put(ctx, b)))
+}
+
+func (m *model) pin(root cid.Cid) {
+	must(m.T, m.pins.PinLocally(m.Context(), api.PinCid(api.NewCid(root))))
+	m.pinset[root] = true
+}
+
+func (m *model) unpin(root cid.Cid) {
+	delete(m.pinset, root)
+	must(m.T, m.pins.Unpin(m.Context(), root))
+}
+
+func (m *model) collect() {
+	var err error
+	switch n := m.random.IntN(3); {
+	case n == 0 || m.custom:
+		err = m.keeper.Collect(m.Context(), func(cid.Cid, int) error { m.work(); return nil })
+	case n == 1:
+		_, err = m.keeper.free(m.Context(), 1<<40, true)
+	default:
+		err = m.keeper.tidyAnd(m.Context(), func(packs.Garbage) error { return nil })
+	}
+	if !m.custom || !errors.Is(err, errBusy) {
+		must(m.T, err)
+	}
+}
+
+// removeBlock is block rm. It begins while no request runs, but others begin meanwhile.
+func (m *model) removeBlock() {
+	if len(m.requests) > 0 {
+		return
+	}
+	defer m.node.Blockstore.GCLock(m.Context()).Unlock(m.Context())
+	c := m.any()
+	if m.needed()[string(c.Hash())] {
+		return
+	}
+	m.meanwhile()
+	if err := m.node.Blockstore.DeleteBlock(m.Context(), c); !errors.Is(err, packs.ErrInUse) {
+		must(m.T, err)
+	}
+}
+
+// crash goes on with the files as they are, and now and then without the index.
+func (m *model) crash() {
+	if m.custom { // kubo's stores have their own tests
+		return
+	}
+	must(m.T, m.pins.SyncBlocks(m.Context())) // as the files do before their commit
+	dir, rebuild := filepath.Join(m.TempDir(), "ipfs"), m.random.IntN(2) == 0
+	must(m.T, filepath.WalkDir(m.dir, func(path string, e fs.DirEntry, err error) error {
+		to := dir + path[len(m.dir):]
+		if index, _ := filepath.Match("index-*", filepath.Base(path)); index && rebuild {
+			return fs.SkipDir
+		} else if err == nil && e.IsDir() {
+			return os.Mkdir(to, 0o700)
+		}
+		content, err := os.ReadFile(path)
+		if errors.Is(err, fs.ErrNotExist) { // a database has just removed it
+			return nil
+		}
+		return errors.Join(err, os.WriteFile(to, content, 0o600))
+	}))
+	closeNode(m.T, m.node)
+	m.dir, m.requests = dir, nil
+	m.open()
+	must(m.T, m.pins.Each(m.Context(), func(c cid.Cid, _ api.IPFSPinStatus) error {
+		m.pinset[c] = true // a pin that has come back must be whole too
+		return nil
+	}))
+	m.check()
+	for root := range m.pinset {
+		m.pin(root) // as the reconciler does
+	}
+}
+
+// needed returns the hashes of the blocks that must be stored.
+func (m *model) needed() map[string]bool {
+	hashes := make(map[string]bool)
+	for _, root := range append(slices.Collect(maps.Keys(m.pinset)), m.files) {
+		for _, c := range m.below(root) {
+			if c.Defined() {
+				hashes[string(c.Hash())] = true
+			}
+		}
+	}
+	return hashes
+}
+
+// has looks for a block without using it.
+func (m *model) has(hash string) bool {
+	here, err := m.node.Blockstore.Has(blocks.ForVisitor(m.Context()),
+		cid.NewCidV1(cid.Raw, []byte(hash)))
+	must(m.T, err)
+	return here
+}
+
+func (m *model) check() {
+	for hash := range m.needed() {
+		if !m.has(hash) {
+			m.Fatalf("the needed block %q is absent", m.data[hash])
+		}
+	}
+}
+
+// settle ends all requests, and collects without interference.
+func (m *model) settle() {
+	for _, r := range m.requests {
+		r.release()
+	}
+	m.pins.mayCollect, m.pins.protected, m.files = nil, nil, cid.Undef
+	collect(m.T, m.keeper)
+	needed := m.needed()
+	for hash, data := range m.data {
+		if m.has(hash) != needed[hash] {
+			m.Errorf("in the end the block %q is stored: %t", data, !needed[hash])
+		}
+	}
+}

@@ -1,0 +1,163 @@
+package ipfs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	pin "github.com/ipfs/boxo/pinning/pinner"
+	block "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/ipfs/kubo/core/corerepo"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/dags"
+)
+
+// Extent says which blocks stay for a root without a pin.
+type Extent int
+
+const (
+	// OneBlock is the root alone, if it is stored.
+	OneBlock Extent = iota
+	// StoredPart is whichever blocks at and below the root are stored.
+	StoredPart
+	// WholeTree is like StoredPart, but an absent block counts as lost.
+	WholeTree
+)
+
+// Roots calls keep for content that stays without a local pin, until keep fails.
+type Roots func(ctx context.Context, keep func(cid.Cid, Extent) error) error
+
+// ProtectAlso adds content that no collection removes. Call it before any collection.
+func (p *LocalPins) ProtectAlso(more Roots) { p.protected = append(p.protected, more) }
+
+// CollectOnlyIf sets a check that runs before every garbage collection. If may returns an error,
+// the collection fails with it before removing any block. Call it before any collection.
+func (p *LocalPins) CollectOnlyIf(may func() error) { p.mayCollect = may }
+
+// markNeeded marks the blocks of the pins, the holds and the protected content. The caller has begun
+// a round. It fails at the first pinned block whose links it cannot get.
+func (k *Keeper) markNeeded(ctx context.Context) (*walk, error) {
+	w := newWalk(k.store, k.node.Blockstore)
+	return w, k.walkNeeded(ctx, w, k.fetchBlock, nil)
+}
+
+// findLost is markNeeded, but also records the absent blocks of pins and files as missing. If it
+// cannot get the links of some, it goes on, and returns an error at the end.
+func (k *Keeper) findLost(ctx context.Context) (*walk, error) {
+	var first sync.Once
+	var unread error
+	w := newWalk(k.store, k.node.Blockstore)
+	err := k.walkNeeded(ctx, w, func(ctx context.Context, c cid.Cid) (block.Block, error) {
+		b, err := k.fetchBlock(ctx, c)
+		if err != nil {
+			first.Do(func() { unread = &unreadableError{c, err} })
+			return nil, nil
+		}
+		return b, nil
+	}, k.expect)
+	return w, errors.Join(err, unread)
+}
+
+// walkNeeded walks all that stays. It calls fetch for an absent block of a pin that may have links,
+// and expect, unless that is nil, for every block that should be stored.
+func (k *Keeper) walkNeeded(ctx context.Context, w *walk,
+	fetch func(context.Context, cid.Cid) (block.Block, error), expect func(cid.Cid) error) error {
+	if may := k.pins.mayCollect; may != nil {
+		if err := may(); err != nil {
+			return err
+		}
+	}
+	// The pins come first. The walk reads a block once, and for other roots it may be absent.
+	w.absent, w.each = fetch, expect
+	parts, err := k.walkPins(ctx, w)
+	if err != nil {
+		return err
+	}
+	w.absent = nil
+	keep := func(c cid.Cid, extent Extent) error {
+		switch extent {
+		case OneBlock:
+			w.marked.add(c.Hash())
+		case StoredPart:
+			parts = append(parts, c)
+		case WholeTree:
+			return w.add(ctx, c)
+		}
+		return nil
+	}
+	for _, roots := range append([]Roots{k.kubosRoots}, k.pins.protected...) {
+		if err := roots(ctx, keep); err != nil {
+			return err
+		}
+	}
+	if err := w.finish(ctx); err != nil {
+		return err
+	}
+	w.each = nil
+	return w.markAll(ctx, parts)
+}
+
+// walkPins walks the local pins, and returns the roots that were held at the same instant.
+func (k *Keeper) walkPins(ctx context.Context, w *walk) (held []cid.Cid, err error) {
+	table := k.pins.pinner.table
+	err = table.eachAt(ctx, func(open func()) { held = k.pins.guard.holds.listDuring(open) },
+		func(p pin.Pinned) error {
+			if p.Mode == pin.Direct {
+				return w.mark(p.Key)
+			}
+			return w.add(ctx, p.Key)
+		})
+	if err == nil {
+		err = w.finish(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	// Otherwise a power cut could bring back a pin that was removed just before that instant.
+	return held, table.sync(ctx)
+}
+
+// kubosRoots names the root of the node's own files, which is an empty directory.
+func (k *Keeper) kubosRoots(_ context.Context, keep func(cid.Cid, Extent) error) error {
+	roots, err := corerepo.BestEffortRoots(k.node)
+	for _, root := range roots {
+		err = errors.Join(err, keep(root, WholeTree))
+	}
+	return err
+}
+
+// expect keeps a block that was only cached, and records an absent one as missing.
+func (k *Keeper) expect(c cid.Cid) error {
+	if dags.IsInline(c) {
+		return nil
+	}
+	ctx := blocks.ForReader(context.Background()) // a full store cannot keep a cached block
+	_, err := k.node.Blockstore.GetSize(ctx, c)
+	if ipld.IsNotFound(err) {
+		return k.store.MarkMissing(c.Type(), c.Hash())
+	}
+	return err
+}
+
+const fetchTimeout = 10 * time.Second
+
+// fetchBlock gets a lost block from another node. It counts as missing until then.
+func (k *Keeper) fetchBlock(ctx context.Context, c cid.Cid) (block.Block, error) {
+	if k.store != nil {
+		if err := k.store.MarkMissing(c.Type(), c.Hash()); err != nil {
+			return nil, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	b, err := k.node.Blocks.GetBlock(ctx, c)
+	if err != nil {
+		return nil, fmt.Errorf("it is lost here, and no other node has sent it: %w", err)
+	}
+	return b, nil
+}

@@ -1,0 +1,79 @@
+package packs
+
+import (
+	"encoding/binary"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/ipfs/go-cid"
+	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/database"
+)
+
+// With kubo's default CIDs, a leaf and a folder have the same codec. The index therefore remembers
+// which blocks have no links as dag-pb, so that a walk need not read them. A wrong entry would lose
+// the blocks below it. So it comes from the stored bytes alone, and never from the codec under which
+// they were put: one hash may be a raw block in one pin and a folder in another.
+
+// isLeaf reports whether data decodes as dag-pb without links. It is then empty, or nothing but the
+// field Data.
+func isLeaf(data []byte) bool {
+	const dataField = 1<<3 | 2 // protobuf's tag for field 1, with a length
+	if len(data) == 0 || data[0] != dataField {
+		return len(data) == 0
+	}
+	length, n := binary.Uvarint(data[1:])
+	return n > 0 && length == uint64(len(data)-1-n)
+}
+
+// WithoutLeaves removes from some CIDs of dag-pb those whose blocks are known to have no links. It
+// reads no block, and changes the order.
+func (s *Store) WithoutLeaves(cids []cid.Cid) ([]cid.Cid, error) {
+	slices.SortFunc(cids, func(a, b cid.Cid) int { return strings.Compare(hashOfPB(a), hashOfPB(b)) })
+	leaves := make([]bool, len(cids))
+	err := s.read(func(db *database.DB) error {
+		return lookUpSorted(db, len(cids), func(key []byte, i int) []byte {
+			return append(key, hashOfPB(cids[i])...)
+		}, func(i int, at place) { leaves[i] = at.leaf })
+	})
+	if err != nil {
+		return nil, err
+	}
+	others := cids[:0]
+	for i, c := range cids {
+		if !leaves[i] {
+			others = append(others, c)
+		}
+	}
+	return others, nil
+}
+
+// hashOfPB returns the multihash in a CID of dag-pb, without a copy.
+func hashOfPB(c cid.Cid) string {
+	if c.Version() == 0 {
+		return c.KeyString()
+	}
+	return c.KeyString()[2:] // after the version and the codec
+}
+
+// NoteLeaf records that a block has no links as dag-pb, if data shows that and is its stored copy.
+// Only entries that an earlier release, a crash or a rebuild has left need it.
+func (s *Store) NoteLeaf(hash multihash.Multihash, data []byte) error {
+	if !isLeaf(data) {
+		return nil
+	}
+	sum := checksum(data)
+	return s.edit(func(b batch) error {
+		at, err := lookUp(b.db, hash)
+		if errors.Is(err, ErrNotFound) {
+			return nil
+		}
+		if err != nil || at.leaf || at.sum != sum || int(at.length) != len(data) {
+			return err
+		}
+		at.leaf = true
+		return b.Set(blockKey(hash), at.encode(), nil)
+	})
+}

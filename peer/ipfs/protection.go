@@ -1,0 +1,147 @@
+package ipfs
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+)
+
+// No request waits for a collection. The store records the generation in which each block was last
+// stored or used. A request holds the generation in which it began, and a collection removes only
+// blocks that were last used before all held generations.
+//
+// So a request must store or use each block that it is going to need, and look for it with a context
+// that is not a visitor's. It may skip the blocks below a root that is pinned or held: a collection
+// reads the pins and the holds at one instant, after it has begun its generation.
+
+// protection is the node's blockstore. Its pin lock holds a generation.
+type protection struct {
+	blockstore.GCBlockstore
+	store *blocks.Store // nil if the node uses another store
+	holds holds
+	watch *watch
+	// patience is how long a command that removes blocks waits for earlier requests. Later ones do
+	// not wait for it.
+	patience time.Duration
+
+	mu      sync.Mutex
+	current uint32         // the generation, if store is nil
+	held    map[uint32]int // the number of requests, by the generation in which they began
+	ended   syncs.Broadcast
+	// outlasted is the generation of the last round that has waited in vain.
+	outlasted atomic.Uint32
+}
+
+func replaceLocks(base blockstore.GCBlockstore, own nodeRepo) blockstore.GCBlockstore {
+	return &protection{GCBlockstore: base, store: own.blocks, watch: own.watch,
+		patience: 2 * time.Second,
+		held:     make(map[uint32]int)}
+}
+
+// Protect keeps the blocks that are stored or used from now on, until release is called. It keeps
+// the others of their generation too. It never waits, and release may be called twice.
+func (p *LocalPins) Protect() (release func()) { return p.guard.protect() }
+
+// ProtectNew is Protect for a long request. It first begins a generation, so that it keeps no
+// earlier garbage.
+func (p *LocalPins) ProtectNew(context.Context) (release func()) {
+	_, _ = p.guard.next() // after a failure, recent garbage is protected too
+	return p.guard.protect()
+}
+
+// Hold keeps whichever blocks at and below c are stored, until release is called. It does not
+// survive a restart. It is for a fetch, which stores a block before those below it, and for content
+// that outlives its request without a pin. release may be called twice.
+func (p *LocalPins) Hold(c cid.Cid) (release func()) { return p.guard.holds.add(c) }
+
+func (p *protection) protect() (release func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	began := p.current
+	if p.store != nil {
+		began = p.store.Generation()
+	}
+	p.held[began]++
+	return sync.OnceFunc(func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.held[began]--; p.held[began] == 0 {
+			delete(p.held, began)
+			p.ended.Wake()
+		}
+	})
+}
+
+// PinLock implements blockstore.GCLocker, as Protect.
+func (p *protection) PinLock(context.Context) blockstore.Unlocker { return unlocker(p.protect()) }
+
+// GCRequested implements blockstore.GCLocker. No collection needs an add to pause.
+func (*protection) GCRequested(context.Context) bool { return false }
+
+type unlocker func()
+
+// Unlock implements blockstore.Unlocker.
+func (f unlocker) Unlock(context.Context) { f() }
+
+// next begins a generation and returns it.
+func (p *protection) next() (uint32, error) {
+	if p.store != nil {
+		return p.store.NextGeneration()
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.current++
+	return p.current, nil
+}
+
+// round is the beginning of a removal of blocks.
+type round struct {
+	generation uint32 // began with it
+	// before is the generation of the oldest request that still runs, and generation at most. No
+	// request relies on a block for its use before that.
+	before uint32
+}
+
+// settled reports whether all earlier requests have ended.
+func (r round) settled() bool { return r.before == r.generation }
+
+// begin begins a generation, and waits for some time until the earlier requests have ended. It does
+// not wait for the same request twice.
+func (p *protection) begin(ctx context.Context, wait time.Duration) (r round, err error) {
+	r.generation, err = p.next()
+	if err != nil {
+		return round{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	for {
+		ended := p.ended.Next()
+		if r.before = p.oldest(r.generation); r.settled() || r.before < p.outlasted.Load() {
+			return r, nil
+		}
+		select {
+		case <-ended:
+		case <-ctx.Done():
+			if wait > 0 && p.store != nil { // another store can only refuse
+				p.outlasted.Store(r.generation)
+			}
+			return r, nil
+		}
+	}
+}
+
+// oldest returns the oldest generation that a request holds, and latest at most.
+func (p *protection) oldest(latest uint32) uint32 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Min(slices.AppendSeq([]uint32{latest}, maps.Keys(p.held)))
+}

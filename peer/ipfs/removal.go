@@ -1,0 +1,114 @@
+package ipfs
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ipfs/boxo/blockstore"
+	block "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/packs"
+)
+
+// This file removes single blocks, for block rm and for the blocks outside the packs: those of a
+// custom Datastore.Spec, of a filestore, and of format 1. They have no generations, so their uses
+// are noted in memory while a removal runs.
+
+// watch has the running removal of a node.
+type watch struct {
+	turn    sync.Mutex // held during a removal
+	running atomic.Pointer[removal]
+}
+
+// removal deletes blocks unless a request may rely on them.
+type removal struct {
+	mu   sync.Mutex
+	used *marks // since it began
+	round
+}
+
+// beginRemoval waits for another removal, and for some time for earlier requests.
+func (p *protection) beginRemoval(ctx context.Context, wait time.Duration) (r round, end func(),
+	err error) {
+	p.watch.turn.Lock()
+	running := &removal{used: newMarks()}
+	p.watch.running.Store(running)
+	r, err = p.begin(ctx, wait)
+	running.mu.Lock()
+	defer running.mu.Unlock()
+	running.round = r
+	return r, func() {
+		p.watch.running.Store(nil)
+		p.watch.turn.Unlock()
+	}, err
+}
+
+// GCLock implements blockstore.GCLocker, for block rm. That command then checks the pinset.
+func (p *protection) GCLock(ctx context.Context) blockstore.Unlocker {
+	_, end, _ := p.beginRemoval(ctx, p.patience) // without a generation, all blocks count as used
+	return unlocker(end)
+}
+
+// DeleteBlock implements blockstore.Blockstore. During a removal it may fail with packs.ErrInUse.
+func (p *protection) DeleteBlock(ctx context.Context, c cid.Cid) error {
+	r := p.watch.running.Load()
+	if r == nil {
+		return p.GCBlockstore.DeleteBlock(ctx, c)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.used.has(c.Hash()) || p.store == nil && !r.settled() {
+		return packs.ErrInUse
+	}
+	return p.GCBlockstore.DeleteBlock(blocks.IfUnusedSince(ctx, r.before), c)
+}
+
+// watchedStore tells the running removal of each use of a block, before that use.
+type watchedStore struct {
+	blockstore.Blockstore
+	watch *watch
+}
+
+func (s watchedStore) note(ctx context.Context, c cid.Cid) {
+	if r := s.watch.running.Load(); r != nil && !blocks.OfVisitor(ctx) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.used.add(c.Hash())
+	}
+}
+
+// Has implements blockstore.Blockstore.
+func (s watchedStore) Has(ctx context.Context, c cid.Cid) (bool, error) {
+	s.note(ctx, c)
+	return s.Blockstore.Has(ctx, c)
+}
+
+// Get implements blockstore.Blockstore.
+func (s watchedStore) Get(ctx context.Context, c cid.Cid) (block.Block, error) {
+	s.note(ctx, c)
+	return s.Blockstore.Get(ctx, c)
+}
+
+// GetSize implements blockstore.Blockstore.
+func (s watchedStore) GetSize(ctx context.Context, c cid.Cid) (int, error) {
+	s.note(ctx, c)
+	return s.Blockstore.GetSize(ctx, c)
+}
+
+// Put implements blockstore.Blockstore.
+func (s watchedStore) Put(ctx context.Context, b block.Block) error {
+	s.note(ctx, b.Cid())
+	return s.Blockstore.Put(ctx, b)
+}
+
+// PutMany implements blockstore.Blockstore.
+func (s watchedStore) PutMany(ctx context.Context, all []block.Block) error {
+	for _, b := range all {
+		s.note(ctx, b.Cid())
+	}
+	return s.Blockstore.PutMany(ctx, all)
+}
