@@ -21,7 +21,8 @@ import (
 
 const bareServerPackage = "github.com/underlay/underlay/bench/bareserver"
 
-// workVariable limits BenchmarkGateway to the kinds of work with this prefix.
+// workVariable limits BenchmarkGateway to the kinds of work with this prefix. For BenchmarkSize it
+// is a list.
 const workVariable = "BENCH_WORK"
 
 // gatewayMoment is the length of a measurement.
