@@ -1,6 +1,9 @@
 // Package dags reads the links of blocks and walks DAGs. It does not import kubo, so its importers
 // and their tests link quickly.
 //
+// Promise: a walk with [Visits] visits each block once. Its memory does not grow with the number of
+// blocks, but only with the links that it has yet to follow along its current paths.
+//
 // Not promised: [DecodeLinks] knows only raw blocks, dag-pb, and the codecs that the program has
 // registered with go-ipld-prime.
 package dags
