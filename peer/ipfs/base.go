@@ -8,6 +8,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // A new version of a website shares most of its blocks with the one before. If the node pins that
@@ -57,59 +59,63 @@ func (p *LocalPins) PinOnto(ctx context.Context, wanted api.Pin, base api.Cid) e
 	return p.PinLocally(ctx, wanted)
 }
 
-// difference finds blocks of a base during a walk over a new DAG. For each new node it reads the
-// one with the same path in the base, so its cost grows with the change only. A nil one finds none.
+// difference finds blocks of a base during a walk over a new DAG, and marks them as visited. For
+// each new node it reads the one with the same path in the base, so its cost grows with the change
+// only. A nil one finds none.
 type difference struct {
-	local ipld.NodeGetter
+	local  ipld.NodeGetter
+	visits *dags.Visits // of the walk
 
 	mu       sync.Mutex
-	shared   map[cid.Cid]bool    // these are in the base, with all blocks below them
 	replaces map[cid.Cid]cid.Cid // the counterparts of new nodes that are not visited yet
 }
 
-func newDifference(local ipld.NodeGetter, root, base cid.Cid) *difference {
+func newDifference(local ipld.NodeGetter, visits *dags.Visits, root, base cid.Cid) *difference {
 	if !base.Defined() {
 		return nil
 	}
-	return &difference{local: local, shared: map[cid.Cid]bool{base: true},
-		replaces: map[cid.Cid]cid.Cid{root: base}}
-}
-
-// inBase reports whether a block is known to be in the base.
-func (d *difference) inBase(c cid.Cid) bool {
-	if d == nil {
-		return false
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.shared[c]
+	return &difference{local: local, visits: visits, replaces: map[cid.Cid]cid.Cid{root: base}}
 }
 
 // visit compares a new node with its counterpart, before the walk follows its links.
-func (d *difference) visit(ctx context.Context, node ipld.Node) {
-	if d == nil || len(node.Links()) == 0 {
-		return
+func (d *difference) visit(ctx context.Context, node ipld.Node) error {
+	if d == nil {
+		return nil
 	}
-	counterpart := d.takeCounterpart(node.Cid())
-	if !counterpart.Defined() {
-		return
+	counterpart, links := d.takeCounterpart(node.Cid()), node.Links()
+	if !counterpart.Defined() || len(links) == 0 {
+		return nil
 	}
 	old, err := d.local.Get(ctx, counterpart)
 	if err != nil {
-		return // the walk visits all blocks below the node
+		return nil // the walk visits all blocks below the node
+	}
+	if _, err := d.visits.Add(counterpart); err != nil {
+		return err
+	}
+	named := make(map[string]cid.Cid)
+	for _, link := range old.Links() {
+		if _, err := d.visits.Add(link.Cid); err != nil {
+			return err
+		}
+		named[link.Name] = link.Cid
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	named := make(map[string]cid.Cid)
-	for _, link := range old.Links() {
-		d.shared[link.Cid] = true
-		named[link.Name] = link.Cid
-	}
-	for _, link := range node.Links() {
-		if before, found := named[link.Name]; found && link.Name != "" && !d.shared[link.Cid] {
+	for _, link := range links {
+		before, found := named[link.Name]
+		if !found || link.Name == "" || link.Cid.Type() == cid.Raw {
+			continue
+		}
+		visited, err := d.visits.Has(link.Cid)
+		if err != nil {
+			return err
+		}
+		if !visited {
 			d.replaces[link.Cid] = before
 		}
 	}
+	return nil
 }
 
 func (d *difference) takeCounterpart(c cid.Cid) cid.Cid {

@@ -200,15 +200,22 @@ func (p *LocalPins) fetch(ctx context.Context, pin api.Pin, base api.Cid,
 	if pin.MaxDepth == 0 || err != nil {
 		return err
 	}
-	var how []merkledag.WalkOption
-	if len(root.Links()) == 0 {
-		how = append(how, merkledag.Concurrency(1)) // one block needs no more workers
-	}
-	dag := countedDAG{DAGService: p.node.DAG, session: session, store: p.store,
-		base: newDifference(p.local, pin.Cid.Cid, base.Cid), progress: progress,
-		gap: newFirstGap(ctx, p.node.Blockstore)}
-	return merkledag.FetchGraph(ctx, pin.Cid.Cid, dag, how...)
+	visits := p.newVisits()
+	defer visits.Close()
+	f := countedFetch{session: session, store: p.store, progress: progress, client: trackerOf(ctx),
+		base: newDifference(p.local, visits, pin.Cid.Cid, base.Cid),
+		gap:  newFirstGap(ctx, p.node.Blockstore)}
+	return visits.WalkTogether(ctx, pin.Cid.Cid, fetchWorkers,
+		func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
+			if c == pin.Cid.Cid {
+				return f.follow(ctx, root)
+			}
+			return f.visit(ctx, c)
+		})
 }
+
+// newVisits returns an empty set for a walk.
+func (p *LocalPins) newVisits() *dags.Visits { return &dags.Visits{Dir: p.node.Repo.Path()} }
 
 // dialRepeatedly dials an origin up to three times during a fetch. One dial is not enough: kubo's
 // client dials the peers at the same moment, and two crossing dials can both fail.

@@ -4,11 +4,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // This file is the read-only half of kubo's pinner over any source of pins. With it the cluster's
@@ -121,7 +124,10 @@ func (v PinView) appendIndirect(ctx context.Context, pins PinSnapshot, key func(
 	if len(search) == 0 {
 		return result, nil
 	}
-	visited := cid.NewSet()
+	var visits dags.Visits
+	defer visits.Close()
+	var mu sync.Mutex // of search and result, during a walk
+	getLinks := merkledag.GetLinksWithDAG(v.DAG)
 	err := pins.Each(ctx, func(root pin.Pinned) error {
 		if len(search) == 0 {
 			return nil
@@ -132,15 +138,21 @@ func (v PinView) appendIndirect(ctx context.Context, pins PinSnapshot, key func(
 			}
 			return nil
 		}
-		visit := func(c cid.Cid) bool {
-			if len(search) == 0 || !visited.Visit(c) {
-				return false
-			}
-			result = append(result, search.take(key(c), pin.Pinned{Mode: pin.Indirect, Via: root.Key})...)
-			return true
-		}
-		return merkledag.Walk(ctx, merkledag.GetLinksWithDAG(v.DAG), root.Key, visit,
-			merkledag.Concurrent())
+		return visits.WalkTogether(ctx, root.Key, fetchWorkers,
+			func(ctx context.Context, c cid.Cid) (below []cid.Cid, err error) {
+				mu.Lock()
+				searching := len(search) > 0
+				result = append(result, search.take(key(c), pin.Pinned{Mode: pin.Indirect, Via: root.Key})...)
+				mu.Unlock()
+				if !searching {
+					return nil, nil
+				}
+				links, err := getLinks(ctx, c)
+				for _, link := range links {
+					below = append(below, link.Cid)
+				}
+				return below, err
+			})
 	})
 	if err != nil {
 		return nil, err

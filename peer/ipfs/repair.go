@@ -125,28 +125,10 @@ func (p *LocalPins) WhenDamaged(refetch func(cid.Cid)) { p.refetch = refetch }
 // FindDamaged calls found for each local pin that lacks a block. Has returns false for it until it
 // is pinned again. It stays in the table, so that collections keep its other blocks.
 func (p *LocalPins) FindDamaged(ctx context.Context, found func(cid.Cid)) error {
-	whole := cid.NewSet() // roots of complete subtrees
+	whole := p.newVisits() // roots of complete subtrees
+	defer whole.Close()
 	return p.Each(ctx, func(root cid.Cid, mode api.IPFSPinStatus) error {
-		seen := cid.NewSet()
-		wanted := func(c cid.Cid) bool { return c.Type() == cid.Raw || !whole.Has(c) && seen.Visit(c) }
-		err := dags.Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
-			if c.Type() == cid.Raw || mode == api.IPFSPinStatusDirect {
-				seen.Remove(c)
-				_, err := p.node.Blockstore.GetSize(ctx, c)
-				return nil, err
-			}
-			node, err := p.local.Get(ctx, c)
-			if err != nil {
-				return nil, err
-			}
-			return dags.Links(node), nil
-		})
-		if err == nil {
-			return seen.ForEach(func(c cid.Cid) error {
-				whole.Add(c)
-				return nil
-			})
-		}
+		err := p.checkStored(ctx, root, mode, whole)
 		if !ipld.IsNotFound(err) {
 			return err
 		}
@@ -156,4 +138,34 @@ func (p *LocalPins) FindDamaged(ctx context.Context, found func(cid.Cid)) error 
 		found(root)
 		return nil
 	})
+}
+
+// checkStored returns nil if all blocks of a local pin are stored. It skips the subtrees in whole,
+// and adds those of a complete pin.
+func (p *LocalPins) checkStored(ctx context.Context, root cid.Cid, mode api.IPFSPinStatus,
+	whole *dags.Visits) error {
+	seen := p.newVisits()
+	defer seen.Close()
+	all := func(cid.Cid) bool { return true }
+	err := dags.Walk(ctx, root, all, func(c cid.Cid) ([]cid.Cid, error) {
+		if c.Type() == cid.Raw || mode == api.IPFSPinStatusDirect {
+			_, err := p.node.Blockstore.GetSize(ctx, c)
+			return nil, err
+		}
+		if known, err := whole.Has(c); known || err != nil {
+			return nil, err
+		}
+		if added, err := seen.Add(c); !added {
+			return nil, err
+		}
+		node, err := p.local.Get(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		return dags.Links(node), nil
+	})
+	if err != nil {
+		return err
+	}
+	return whole.AddAll(seen)
 }

@@ -16,9 +16,13 @@ import (
 // unless most is 0.
 func (p *LocalPins) Size(ctx context.Context, pin api.Pin,
 	most uint64) (bytes uint64, known bool, err error) {
-	var seen visits
-	wanted := func(c cid.Cid) bool { return (most == 0 || bytes <= most) && seen.visit(c) }
-	err = dags.Walk(ctx, pin.Cid.Cid, wanted, func(c cid.Cid) ([]cid.Cid, error) {
+	visits := p.newVisits()
+	defer visits.Close()
+	visits.AnyVersion = true
+	err = visits.Walk(ctx, pin.Cid.Cid, func(c cid.Cid) ([]cid.Cid, error) {
+		if most > 0 && bytes > most {
+			return nil, nil
+		}
 		size, links, err := p.block(ctx, c)
 		if err != nil {
 			return nil, err

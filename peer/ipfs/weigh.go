@@ -9,7 +9,6 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
-	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // trustedLink is the largest size in a link that Weigh does not check. It includes every leaf.
@@ -20,8 +19,10 @@ const trustedLink = 2 << 20
 // result serves for choosing holders, but not for quotas.
 func (p *LocalPins) Weigh(ctx context.Context, pin api.Pin) (bytes uint64, err error) {
 	ctx = blocks.ForVisitor(ctx) // a cached block stays cached
-	var seen visits
-	err = dags.Walk(ctx, pin.Cid.Cid, seen.visit, func(c cid.Cid) (large []cid.Cid, err error) {
+	visits := p.newVisits()
+	defer visits.Close()
+	visits.AnyVersion = true
+	err = visits.Walk(ctx, pin.Cid.Cid, func(c cid.Cid) (large []cid.Cid, err error) {
 		if c.Type() == cid.Raw || pin.MaxDepth == 0 {
 			size, err := p.node.Blockstore.GetSize(ctx, c)
 			bytes += uint64(max(0, size))
@@ -35,7 +36,9 @@ func (p *LocalPins) Weigh(ctx context.Context, pin api.Pin) (bytes uint64, err e
 		for _, link := range node.Links() {
 			if link.Size == 0 || link.Size > trustedLink {
 				large = append(large, link.Cid)
-			} else if seen.visit(link.Cid) {
+			} else if added, err := visits.Add(link.Cid); err != nil {
+				return nil, err
+			} else if added {
 				bytes += link.Size
 			}
 		}

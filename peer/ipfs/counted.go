@@ -1,0 +1,79 @@
+package ipfs
+
+import (
+	"context"
+
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/dags"
+)
+
+// fetchWorkers is the number of blocks that a fetch waits for at the same time, as in kubo.
+const fetchWorkers = 32
+
+// countedFetch gets and counts the blocks of one fetch. It skips reading leaves that this process
+// has stored.
+type countedFetch struct {
+	session  ipld.NodeGetter
+	store    *blocks.Store // may be nil
+	base     *difference   // may be nil
+	progress *merkledag.ProgressTracker
+	client   *merkledag.ProgressTracker // of a command; may be nil
+	gap      *firstGap                  // may be nil
+}
+
+// visit gets a block, and returns its links.
+func (f countedFetch) visit(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
+	if f.store != nil && c.Type() == cid.Raw {
+		if size, err := f.store.Stored(c.Hash()); err == nil {
+			f.count(size)
+			return nil, nil
+		}
+	}
+	f.gap.check(ctx, c)
+	node, err := f.session.Get(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	return f.follow(ctx, node)
+}
+
+// follow is visit for a block that was read.
+func (f countedFetch) follow(ctx context.Context, node ipld.Node) ([]cid.Cid, error) {
+	f.count(len(node.RawData()))
+	return dags.Links(node), f.base.visit(ctx, node)
+}
+
+func (f countedFetch) count(bytes int) {
+	f.progress.Update(uint64(bytes))
+	if f.client != nil {
+		f.client.Update(uint64(bytes))
+	}
+}
+
+// trackerOf returns the tracker in a context, or nil. Its key is private to boxo, so this function
+// watches a walk look it up. That walk reads nothing.
+func trackerOf(ctx context.Context) *merkledag.ProgressTracker {
+	w := &watchedContext{Context: ctx}
+	_ = merkledag.FetchGraph(w, cid.Undef, &merkledag.ErrorService{Err: context.Canceled},
+		merkledag.Concurrency(1))
+	return w.tracker
+}
+
+// watchedContext notes the tracker that is looked up in it.
+type watchedContext struct {
+	context.Context
+	tracker *merkledag.ProgressTracker
+}
+
+// Value implements context.Context.
+func (w *watchedContext) Value(key any) any {
+	value := w.Context.Value(key)
+	if tracker, ok := value.(*merkledag.ProgressTracker); ok {
+		w.tracker = tracker
+	}
+	return value
+}
