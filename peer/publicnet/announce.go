@@ -1,6 +1,7 @@
 package publicnet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -158,7 +159,9 @@ func (s *Service) walk(ctx context.Context, root cid.Cid, onlyNew bool,
 	visit func(cid.Cid) bool) error {
 	store := s.o.Node.Blockstore
 	read := walker.NodeFetcherFromBlockstore(store)
-	return walker.WalkEntityRoots(ctx, root,
+	visited := &tracker{Visits: dags.Visits{Dir: s.o.Node.Repo.Path(), AnyVersion: true}}
+	defer visited.Close()
+	err := walker.WalkEntityRoots(ctx, root,
 		func(ctx context.Context, c cid.Cid) ([]cid.Cid, walker.EntityType, error) {
 			if c.Type() == cid.Raw {
 				return nil, walker.EntityFile, nil
@@ -166,13 +169,35 @@ func (s *Service) walk(ctx context.Context, root cid.Cid, onlyNew bool,
 			return read(ctx, c)
 		},
 		func(c cid.Cid) bool { return c == root || visit(c) },
-		walker.WithVisitedTracker(walker.NewMapTracker()),
+		walker.WithVisitedTracker(visited),
 		walker.WithLocality(func(ctx context.Context, c cid.Cid) (bool, error) {
 			if onlyNew && c != root && s.isFresh(ctx, c) {
 				return false, nil
 			}
 			return store.Has(ctx, c)
 		}))
+	return errors.Join(err, visited.err)
+}
+
+// tracker implements walker.VisitedTracker, which cannot fail. The walk skips the blocks whose
+// lookup fails, and its caller must return err.
+type tracker struct {
+	dags.Visits
+	err error
+}
+
+// Visit implements walker.VisitedTracker.
+func (t *tracker) Visit(c cid.Cid) bool {
+	added, err := t.Add(c)
+	t.err = cmp.Or(t.err, err)
+	return added
+}
+
+// Has implements walker.VisitedTracker.
+func (t *tracker) Has(c cid.Cid) bool {
+	found, err := t.Visits.Has(c)
+	t.err = cmp.Or(t.err, err)
+	return found || err != nil
 }
 
 // isFresh reports whether this node has announced a block recently, as far as it can tell.
