@@ -16,12 +16,15 @@ import (
 )
 
 // walk calls visit once for each block of a pin, depth first. visit returns the block's links.
-func walk(ctx context.Context, pin api.Pin, visit func(cid.Cid) ([]cid.Cid, error)) error {
+func (r *run) walk(ctx context.Context, pin api.Pin,
+	visit func(cid.Cid) ([]cid.Cid, error)) error {
 	if pin.MaxDepth == 0 {
 		_, err := visit(pin.Cid.Cid)
 		return err
 	}
-	return dags.Walk(ctx, pin.Cid.Cid, cid.NewSet().Visit, visit)
+	visits := dags.Visits{Dir: r.o.Node.Repo.Path()}
+	defer visits.Close()
+	return visits.Walk(ctx, pin.Cid.Cid, visit)
 }
 
 // block returns a block of this peer. A dry run also looks in the source repository, which is not
@@ -80,7 +83,7 @@ func (r *run) checkComplete(ctx context.Context, pin api.Pin) error {
 	if err != nil || held {
 		return err
 	}
-	return walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) { return r.links(ctx, c) })
+	return r.walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) { return r.links(ctx, c) })
 }
 
 // store stores a block, unless it is here. It counts once, even if several workers bring it.

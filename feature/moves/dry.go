@@ -57,7 +57,7 @@ func (r *run) checkInCluster(ctx context.Context, pin api.Pin) error {
 	if err != nil {
 		return err
 	}
-	return walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) {
+	return r.walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) {
 		links, err := r.links(ctx, c)
 		if errors.As(err, new(missing)) {
 			if b := read(c); b != nil {

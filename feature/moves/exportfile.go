@@ -2,6 +2,7 @@ package moves
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -155,8 +156,23 @@ func (r *run) claimsToBeHuge(ctx context.Context, root cid.Cid) bool {
 	return err == nil && size > hugeBytes
 }
 
-func newCAR(w io.Writer, root cid.Cid) (storage.WritableCar, error) {
-	return storage.NewWritable(w, []cid.Cid{root}, car.WriteAsCarV1(true), car.UseWholeCIDs(true))
+// newCAR writes the header of a CAR, and returns the function that appends a block. The library's
+// writer would keep an index of all blocks in memory.
+func newCAR(w io.Writer, root cid.Cid) (put func(blocks.Block) error, err error) {
+	inOrder := struct{ io.Writer }{w} // hides WriteAt, which would not advance a file
+	_, err = storage.NewWritable(inOrder, []cid.Cid{root}, car.WriteAsCarV1(true))
+	return func(b blocks.Block) error {
+		c := b.Cid()
+		if dags.IsInline(c) {
+			return nil
+		}
+		head := binary.AppendUvarint(nil, uint64(c.ByteLen()+len(b.RawData())))
+		if _, err := w.Write(append(head, c.KeyString()...)); err != nil {
+			return err
+		}
+		_, err := w.Write(b.RawData())
+		return err
+	}, err
 }
 
 // writeCAR writes a pin as a CAR. Blocks fetched from other members are only cached here.
@@ -167,14 +183,14 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin, copied fun
 			return missing{errUnheld}
 		}
 	}
-	out, err := newCAR(w, pin.Cid.Cid)
+	put, err := newCAR(w, pin.Cid.Cid)
 	if err != nil {
 		return err
 	}
 	ctx, end := context.WithCancel(stored.ForVisitor(ctx))
 	defer end()
 	session := blockservice.NewSession(ctx, r.o.Node.Blocks)
-	return walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) {
+	return r.walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) {
 		limited, cancel := context.WithTimeout(ctx, r.patience)
 		defer cancel()
 		b, err := session.GetBlock(limited, c)
@@ -186,7 +202,7 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin, copied fun
 			return nil, missing{fmt.Errorf("decode block %s: %w", c, err)}
 		}
 		copied(len(b.RawData()))
-		return links, out.Put(ctx, c.KeyString(), b.RawData())
+		return links, put(b)
 	})
 }
 
@@ -204,18 +220,18 @@ func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedF
 	}
 	name := root.String() + partialSuffix
 	write := func(w io.Writer, copied func(int)) error {
-		out, err := newCAR(w, root)
+		put, err := newCAR(w, root)
 		if err != nil {
 			return err
 		}
-		return dags.Walk(ctx, root, cid.NewSet().Visit, func(c cid.Cid) ([]cid.Cid, error) {
+		return r.walk(ctx, api.PinCid(api.NewCid(root)), func(c cid.Cid) ([]cid.Cid, error) {
 			b := get(c)
 			if b == nil {
 				return nil, nil
 			}
 			links, _ := dags.DecodeLinks(b) // an undecodable block is saved without its links
 			copied(len(b.RawData()))
-			return links, out.Put(ctx, c.KeyString(), b.RawData())
+			return links, put(b)
 		})
 	}
 	err = createFile(ctx, to, name, false, func() (int64, error) {

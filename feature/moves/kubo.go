@@ -122,7 +122,7 @@ func (r *run) checkSizes(ctx context.Context, pin api.Pin) error {
 	if !r.oversized {
 		return nil
 	}
-	return walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) {
+	return r.walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) {
 		links, err := r.links(ctx, c)
 		if !isTooLarge(err) { // the holders report other faults
 			return links, nil
