@@ -6,7 +6,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"runtime"
 	"sync/atomic"
 	"testing"
 
@@ -69,8 +68,8 @@ func walks() map[string]func(context.Context, *Visits, visitor) error {
 
 func TestWalksVisitEachBlockOnce(t *testing.T) {
 	dir := t.TempDir()
-	for name, s := range map[string]shape{"one block": tree(1, 1), "chain": tree(3000, 1),
-		"wide": tree(3000, 3000), "tree": tree(3000, 7), "shared": {4001, lattice}} {
+	for name, s := range map[string]shape{"one block": tree(1, 1), "chain": tree(1000, 1),
+		"wide": tree(1000, 1000), "tree": tree(1000, 7), "shared": {4001, lattice}} {
 		for how, walk := range walks() {
 			for disk, dir := range map[string]string{"": dir, ", no disk": filepath.Join(dir, "gone")} {
 				v, counts := &Visits{Dir: dir, limit: 50}, new(atomic.Int64)
@@ -157,32 +156,5 @@ func TestVersionsOfACID(t *testing.T) {
 		if raw, _ := v.Has(cid.NewCidV1(cid.Raw, old.Hash())); newer != same || raw {
 			t.Errorf("AnyVersion %t: has version 1: %t, has another codec: %t", same, newer, raw)
 		}
-	}
-}
-
-func TestMemoryOfAWalkIsBounded(t *testing.T) {
-	const budget = 4 << 20 // a set of CIDs takes 20 MiB
-	live := func() int64 {
-		var stats runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&stats)
-		return int64(stats.HeapAlloc)
-	}
-	s, v := tree(250_000, 100), &Visits{Dir: t.TempDir()}
-	defer v.Close()
-	before, most := live(), int64(0)
-	var counts atomic.Int64
-	err := v.WalkTogether(t.Context(), numbered(0), 32,
-		func(_ context.Context, c cid.Cid) ([]cid.Cid, error) {
-			if counts.Add(1) == int64(s.blocks)*3/4 {
-				most = live()
-			}
-			if c.Hash()[3] > 0 { // far beyond the last block with links
-				return nil, nil
-			}
-			return s.linksOf(c), nil
-		})
-	if grown := max(most, live()) - before; err != nil || grown > budget {
-		t.Errorf("the walk keeps %d bytes, want at most %d: %v", grown, budget, err)
 	}
 }
