@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -27,6 +28,8 @@ const (
 	rootTimeoutMax = time.Minute
 	// maxParked bounds the attempts without a slot.
 	maxParked = 1024
+	// maxIdle bounds the goroutines that wait for another attempt.
+	maxIdle = 64
 )
 
 var (
@@ -35,8 +38,12 @@ var (
 	errAllParked = fmt.Errorf("%w, and %d others wait already", ipfs.ErrNoProgress, maxParked)
 )
 
-// dispatch starts an attempt for each queued CID, using one slot each.
+// dispatch starts an attempt for each queued CID, using one slot each. It reuses the goroutines of
+// earlier attempts, because a new stack would have to grow to 32 KiB for each pin.
 func (r *Reconciler) dispatch(ctx context.Context, g *errgroup.Group) {
+	next := make(chan cid.Cid)
+	defer close(next)
+	var idle atomic.Int32
 	for {
 		select {
 		case r.slots <- struct{}{}:
@@ -48,18 +55,33 @@ func (r *Reconciler) dispatch(ctx context.Context, g *errgroup.Group) {
 			<-r.slots
 			return
 		}
+		select {
+		case next <- c:
+			continue
+		default:
+		}
 		g.Go(func() error {
 			stack.Grow()
-			a := attempt{Reconciler: r, cid: c, release: sync.OnceFunc(func() { <-r.slots })}
-			defer func() { a.release() }()
-			err := a.run(ctx)
-			if ctx.Err() == nil {
-				r.finishAttempt(c, err)
+			for more := true; more; idle.Add(-1) {
+				r.try(ctx, c)
+				if more = idle.Add(1) <= maxIdle; more {
+					c, more = <-next
+				}
 			}
-			r.queue.done(c)
 			return nil
 		})
 	}
+}
+
+// try makes one attempt. The caller has taken a slot for it, and its CID from the queue.
+func (r *Reconciler) try(ctx context.Context, c cid.Cid) {
+	a := attempt{Reconciler: r, cid: c, release: sync.OnceFunc(func() { <-r.slots })}
+	defer func() { a.release() }()
+	err := a.run(ctx)
+	if ctx.Err() == nil {
+		r.finishAttempt(c, err)
+	}
+	r.queue.done(c)
 }
 
 // attempt brings the local pin of one CID in line with the pinset.
