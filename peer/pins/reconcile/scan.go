@@ -21,6 +21,8 @@ const (
 	// for a scan instead.
 	maxScanned = 4096
 	maxFresh   = 16384
+	// manyMissing is the number of missing pins in a page from which their roots are fetched together.
+	manyMissing = 64
 )
 
 // scanWhenAsked compares the pinset with the local pins, at the start and whenever any pin may have
@@ -45,13 +47,8 @@ func (r *Reconciler) scanWhenAsked(ctx context.Context) error {
 
 // scan queues every CID whose local pin differs from the pinset.
 func (r *Reconciler) scan(ctx context.Context) error {
-	err := r.eachPin(ctx, func(pin api.Pin) error {
-		differs, err := r.differs(ctx, pin)
-		if err != nil || !differs {
-			return err
-		}
-		return r.enqueueScanned(ctx, pin.Cid.Cid)
-	})
+	err := consensus.EachPage(ctx, r.feed.Local(), scanPage, consensus.Every,
+		func(page []api.Pin) error { return r.scanPins(ctx, page) })
 	if err != nil {
 		return fmt.Errorf("compare pinset with local pins: %w", err)
 	}
@@ -66,6 +63,33 @@ func (r *Reconciler) scan(ctx context.Context) error {
 		return fmt.Errorf("compare local pins with pinset: %w", err)
 	}
 	for _, c := range r.surplus.list() { // its pin may be gone, and it may have no local pin
+		if err := r.enqueueScanned(ctx, c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// scanPins queues the pins that differ. If many are missing, as on a new peer, it first fetches
+// their roots together.
+func (r *Reconciler) scanPins(ctx context.Context, page []api.Pin) error {
+	var different, missing []cid.Cid
+	for _, pin := range page {
+		differs, err := r.differs(ctx, pin)
+		if err != nil {
+			return err
+		}
+		if differs {
+			different = append(different, pin.Cid.Cid)
+		}
+		if differs && r.Wants(pin) {
+			missing = append(missing, pin.Cid.Cid)
+		}
+	}
+	if len(missing) >= manyMissing {
+		r.pins.FetchRoots(ctx, missing)
+	}
+	for _, c := range different {
 		if err := r.enqueueScanned(ctx, c); err != nil {
 			return err
 		}

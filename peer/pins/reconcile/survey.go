@@ -40,10 +40,10 @@ func (r *Reconciler) Unsettled(ctx context.Context, s Survey,
 	if err := r.feed.WaitApplied(ctx, s.Index); err != nil {
 		return err
 	}
-	looked := 0
+	looked, self := 0, r.Self()
 	return r.eachOf(ctx, s.Cids, func(pin api.Pin) error {
-		if op, _ := r.stateOf(ctx, pin); op.shown() != IdleStatus(pin, r.id) {
-			if err := differs(r.pinStatus(ctx, pin), op.fetched()); err != nil {
+		if op, settled := r.stateOf(ctx, pin); op.shown() != IdleStatus(pin, r.id) {
+			if err := differs(r.statusOf(self, pin, op, settled), op.fetched()); err != nil {
 				return err
 			}
 		}

@@ -21,13 +21,13 @@ func (r *Reconciler) StatusLocal(ctx context.Context, c api.Cid) api.PinInfo {
 	pin, err := r.feed.Local().Get(ctx, c)
 	switch {
 	case errors.Is(err, state.ErrNotFound):
-		info := r.info(api.PinCid(c), api.TrackerStatusUnpinned, nil)
+		info := r.info(r.Self(), api.PinCid(c), api.TrackerStatusUnpinned, nil)
 		if op, ok := r.operation(c.Cid); ok && op.status != api.TrackerStatusPinQueued {
 			r.describe(&info, op)
 		}
 		return info
 	case err != nil:
-		return r.info(api.PinCid(c), api.TrackerStatusClusterError, err)
+		return r.info(r.Self(), api.PinCid(c), api.TrackerStatusClusterError, err)
 	}
 	return r.pinStatus(ctx, pin)
 }
@@ -35,7 +35,13 @@ func (r *Reconciler) StatusLocal(ctx context.Context, c api.Cid) api.PinInfo {
 // pinStatus returns the status of a pin of the pinset.
 func (r *Reconciler) pinStatus(ctx context.Context, pin api.Pin) api.PinInfo {
 	op, settled := r.stateOf(ctx, pin)
-	info := r.info(pin, op.shown(), op.err)
+	return r.statusOf(r.Self(), pin, op, settled)
+}
+
+// statusOf is pinStatus for the results of Self, which is slow, and of stateOf.
+func (r *Reconciler) statusOf(self api.PinInfoShort, pin api.Pin, op operation,
+	settled bool) api.PinInfo {
+	info := r.info(self, pin, op.shown(), op.err)
 	if !settled {
 		r.describe(&info, op)
 	}
@@ -101,11 +107,12 @@ func (o operation) failure() string {
 	return fmt.Sprintf("%v; tried %s, %s", o.err, human.Plural(o.attempts, "time"), next)
 }
 
-func (r *Reconciler) info(pin api.Pin, status api.TrackerStatus, err error) api.PinInfo {
+func (r *Reconciler) info(self api.PinInfoShort, pin api.Pin, status api.TrackerStatus,
+	err error) api.PinInfo {
 	info := api.PinInfo{
 		Cid: pin.Cid, Name: pin.Name, Peer: r.id, Allocations: pin.Allocations,
 		Origins: pin.Origins, Created: pin.Timestamp, Metadata: pin.Metadata,
-		PinInfoShort: r.Self(),
+		PinInfoShort: self,
 	}
 	info.Status = status
 	info.TS = pin.Timestamp
@@ -121,9 +128,10 @@ func (r *Reconciler) info(pin api.Pin, status api.TrackerStatus, err error) api.
 // StatusAllLocal calls f with the status of every pin of the pinset that the filter matches.
 func (r *Reconciler) StatusAllLocal(ctx context.Context, filter api.TrackerStatus,
 	f func(api.PinInfo) error) error {
+	self := r.Self()
 	return r.eachPin(ctx, func(pin api.Pin) error {
-		if info := r.pinStatus(ctx, pin); filter.Match(info.Status) {
-			return f(info)
+		if op, settled := r.stateOf(ctx, pin); filter.Match(op.shown()) {
+			return f(r.statusOf(self, pin, op, settled))
 		}
 		return nil
 	})
@@ -132,7 +140,7 @@ func (r *Reconciler) StatusAllLocal(ctx context.Context, filter api.TrackerStatu
 // RecoverAllLocal queues every pin in error, and calls f with its new status.
 func (r *Reconciler) RecoverAllLocal(ctx context.Context, f func(api.PinInfo) error) error {
 	return r.eachPin(ctx, func(pin api.Pin) error {
-		if !recoverable(r.pinStatus(ctx, pin).Status) {
+		if op, _ := r.stateOf(ctx, pin); !recoverable(op.shown()) {
 			return nil
 		}
 		r.retry(pin.Cid.Cid)

@@ -1,0 +1,88 @@
+package reconcile
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/ipfs/kubo/core"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
+)
+
+// smallPins returns pins of one block each, and their blocks.
+func smallPins(n int) (pins []api.Pin, blocks []ipld.Node) {
+	for i := range n {
+		block := merkledag.NewRawNode(fmt.Append(nil, "block ", i))
+		blocks = append(blocks, block)
+		pins = append(pins, api.PinWithOpts(api.NewCid(block.Cid()),
+			api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}))
+	}
+	return pins, blocks
+}
+
+// addMember connects the node of another member, which has some blocks.
+func (g *rig) addMember(blocks []ipld.Node) {
+	member := ipfstest.New(g.t)
+	for node, to := range map[*core.IpfsNode]*core.IpfsNode{g.node: member, member: g.node} {
+		members, err := ipfs.Members(node)
+		if err != nil {
+			g.t.Fatal(err)
+		}
+		members.Admit(to.Identity, "")
+	}
+	err := member.DAG.AddMany(g.t.Context(), blocks)
+	if err == nil {
+		err = g.node.PeerHost.Connect(g.t.Context(),
+			peer.AddrInfo{ID: member.Identity, Addrs: member.PeerHost.Addrs()})
+	}
+	if err != nil {
+		g.t.Fatal(err)
+	}
+}
+
+// A pin whose root is fetched alone is read twice. A root that no member has must delay no others.
+func TestANewPeerFetchesRootsTogether(t *testing.T) {
+	g := newRig(t)
+	pins, blocks := smallPins(2 * manyMissing)
+	g.addMember(blocks[1:])
+	var reads atomic.Int64
+	g.feed.afterGet = func() { reads.Add(1) }
+	g.feed.replace(pins...)
+	g.feed.changes.All = false // the first scan is enough
+	close(g.feed.ready)
+	g.serve()
+	for _, pin := range pins[1:] {
+		g.awaitLocal(pin, api.IPFSPinStatusRecursive)
+	}
+	if got, most := int(reads.Load()), len(pins)*3/2; got > most {
+		t.Errorf("%d pins were read %d times, want at most %d", len(pins), got, most)
+	}
+	g.supply(blocks[0])
+	g.awaitLocal(pins[0], api.IPFSPinStatusRecursive)
+}
+
+// The members survey a new peer again and again, while nearly all its pins are missing.
+func TestCostOfASurveyOfMissingPins(t *testing.T) {
+	const budget = 68 // allocations for each pin; listing the addresses of the node takes 26 more
+	g := newRig(t)
+	pins, _ := smallPins(200)
+	g.feed.replace(pins...)
+	close(g.feed.ready)
+	all := testing.AllocsPerRun(3, func() {
+		err := g.Unsettled(t.Context(), Survey{},
+			func(api.PinInfo, pinstatus.Progress) error { return nil }, nil)
+		if err != nil {
+			t.Error(err)
+		}
+	})
+	if each := all / float64(len(pins)); each > budget {
+		t.Errorf("the survey allocates %.1f times for each pin, want at most %d", each, budget)
+	}
+}
