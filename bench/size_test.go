@@ -195,12 +195,14 @@ func (f *filled) measureFetch() {
 	})
 }
 
-// BenchmarkJoin measures a peer that joins a cluster with pins of one small block each.
+// BenchmarkJoin measures the third peer of a cluster, as after a replacement. Each pin is one small
+// block.
 func BenchmarkJoin(b *testing.B) {
 	pins := intSetting(b, existingVariable, 100000)
 	limitMemory(b)
 	f := &filled{side: &side{name: "underlay", client: newClient()}, b: b, table: newTable()}
-	f.store = newOurStore(b, f.side)
+	o := newOurStore(b, f.side)
+	f.store = o
 	f.step("fill", func() {
 		var cids []string
 		f.litter(func(put blockSink) {
@@ -210,7 +212,8 @@ func BenchmarkJoin(b *testing.B) {
 				put(leaf)
 			}
 		})
-		f.store.pin(cids)
+		o.pin(cids)
+		o.awaitPins(o.join(), pins)
 	})
 	f.measureFetch()
 	fmt.Printf("\n### A peer joins, %d pins\n\n%s\n", pins, f.table.markdown())
