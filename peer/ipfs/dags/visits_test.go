@@ -100,8 +100,9 @@ func TestWalksDoNotSucceedEarly(t *testing.T) {
 		strike func(v *Visits, cancel func()) error
 		want   error
 	}{
-		"a visit fails":    {func(*Visits, func()) error { return failure }, failure},
-		"the context ends": {func(_ *Visits, cancel func()) error { cancel(); return nil }, context.Canceled},
+		"a visit fails": {func(*Visits, func()) error { return failure }, failure},
+		"the context ends": {func(_ *Visits, cancel func()) error { cancel(); return nil },
+			context.Canceled},
 		"a run is unreadable": {func(v *Visits, _ func()) error {
 			v.mu.Lock()
 			defer v.mu.Unlock()
