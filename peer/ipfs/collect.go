@@ -110,8 +110,9 @@ func (k *Keeper) sweepListed(ctx context.Context, needed *marks, removed Removed
 func (k *Keeper) withMarks(ctx context.Context, r round,
 	sweep func(*walk, packs.Garbage) error) error {
 	removed := k.pins.pinner.table.removed.Load()
-	w, err := k.markNeeded(ctx)
-	if err != nil {
+	w := k.pins.newWalk()
+	defer w.close()
+	if err := k.markNeeded(ctx, w); err != nil {
 		return err
 	}
 	g := packs.Garbage{Before: r.before, Spared: w.marked.has}

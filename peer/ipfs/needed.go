@@ -41,17 +41,17 @@ func (p *LocalPins) CollectOnlyIf(may func() error) { p.mayCollect = may }
 
 // markNeeded marks the blocks of the pins, the holds and the protected content. The caller has begun
 // a round. It fails at the first pinned block whose links it cannot get.
-func (k *Keeper) markNeeded(ctx context.Context) (*walk, error) {
-	w := newWalk(k.store, k.node.Blockstore)
-	return w, k.walkNeeded(ctx, w, k.fetchBlock, nil)
+func (k *Keeper) markNeeded(ctx context.Context, w *walk) error {
+	return k.walkNeeded(ctx, w, k.fetchBlock, nil)
 }
 
 // findLost is markNeeded, but also records the absent blocks of pins and files as missing. If it
 // cannot get the links of some, it goes on, and returns an error at the end.
-func (k *Keeper) findLost(ctx context.Context) (*walk, error) {
+func (k *Keeper) findLost(ctx context.Context) (*marks, error) {
 	var first sync.Once
 	var unread error
-	w := newWalk(k.store, k.node.Blockstore)
+	w := k.pins.newWalk()
+	defer w.close()
 	err := k.walkNeeded(ctx, w, func(ctx context.Context, c cid.Cid) (block.Block, error) {
 		b, err := k.fetchBlock(ctx, c)
 		if err != nil {
@@ -60,7 +60,7 @@ func (k *Keeper) findLost(ctx context.Context) (*walk, error) {
 		}
 		return b, nil
 	}, k.expect)
-	return w, errors.Join(err, unread)
+	return w.marked, errors.Join(err, unread)
 }
 
 // walkNeeded walks all that stays. It calls fetch for an absent block of a pin that may have links,

@@ -109,13 +109,13 @@ func (k *Keeper) forgetUnreferenced(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w, err := k.findLost(ctx)
+	needed, err := k.findLost(ctx)
 	if err != nil {
 		return fmt.Errorf("find out which missing blocks are needed: %w", err)
 	}
 	return k.store.ForgetMissing(packs.Garbage{Before: r.before,
 		Spared: func(hash multihash.Multihash) bool {
-			return w.marked.has(hash) && !dags.IsInline(cid.NewCidV1(cid.Raw, hash))
+			return needed.has(hash) && !dags.IsInline(cid.NewCidV1(cid.Raw, hash))
 		}})
 }
 

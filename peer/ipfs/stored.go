@@ -16,7 +16,8 @@ import (
 func EachStored(ctx context.Context, local ipld.NodeGetter, roots []cid.Cid,
 	visit func(cid.Cid) error) error {
 	ctx = blocks.ForReader(ctx) // a full store cannot keep a cached block
-	var seen visits
+	seen := dags.Visits{AnyVersion: true}
+	defer seen.Close()
 	visitStored := func(c cid.Cid) ([]cid.Cid, error) {
 		if err := visit(c); err != nil || c.Type() == cid.Raw {
 			return nil, err
@@ -31,7 +32,7 @@ func EachStored(ctx context.Context, local ipld.NodeGetter, roots []cid.Cid,
 		return dags.Links(node), nil
 	}
 	for _, root := range roots {
-		if err := dags.Walk(ctx, root, seen.visit, visitStored); err != nil {
+		if err := seen.Walk(ctx, root, visitStored); err != nil {
 			return err
 		}
 	}

@@ -37,14 +37,19 @@ type walk struct {
 	// each is called for every block, maybe more than once. It may be nil.
 	each func(cid.Cid) error
 
-	read   visits
+	read   *dags.Visits
 	unsure []cid.Cid // of dag-pb, and not looked up yet
 	unread []cid.Cid
 }
 
-func newWalk(store *blocks.Store, local blockstore.Blockstore) *walk {
-	return &walk{store: store, local: local, marked: newMarks()}
+// newWalk returns a walk, which the caller closes.
+func (p *LocalPins) newWalk() *walk {
+	read := p.newVisits()
+	read.AnyVersion = true
+	return &walk{store: p.store, local: p.guard, marked: newMarks(), read: read}
 }
+
+func (w *walk) close() { w.read.Close() }
 
 // add adds a root. The blocks below it are marked when finish has returned.
 func (w *walk) add(ctx context.Context, root cid.Cid) error {
@@ -78,10 +83,20 @@ func (w *walk) reach(c cid.Cid) error {
 	case codec == cid.Raw:
 	case codec == cid.DagProtobuf && w.store != nil:
 		w.unsure = append(w.unsure, c)
-	case w.read.visit(c):
-		w.unread = append(w.unread, c)
+	default:
+		if err := w.readOnce(c); err != nil {
+			return err
+		}
 	}
 	return w.mark(c)
+}
+
+func (w *walk) readOnce(c cid.Cid) error {
+	first, err := w.read.Add(c)
+	if first {
+		w.unread = append(w.unread, c)
+	}
+	return err
 }
 
 // finish marks the blocks below the roots so far. It works depth first, so that few blocks wait.
@@ -104,8 +119,8 @@ func (w *walk) skipLeaves() error {
 		return fmt.Errorf("look up %d blocks: %w", len(w.unsure), err)
 	}
 	for _, c := range others {
-		if w.read.visit(c) {
-			w.unread = append(w.unread, c)
+		if err := w.readOnce(c); err != nil {
+			return err
 		}
 	}
 	w.unsure = w.unsure[:0]
