@@ -63,7 +63,8 @@ func (s *system) accept(ctx context.Context, base uint64, list io.Reader) error 
 			absent = append(absent, item.cid)
 		}
 	}
-	if err := s.storeHeld(ctx, base, cids, inline); err != nil {
+	defer s.held.expect(base, cids)()
+	if err := s.storeInline(ctx, inline); err != nil {
 		return err
 	}
 	if err := s.fetch(ctx, absent); err != nil {
@@ -87,13 +88,11 @@ func verified(item holdItem) (blocks.Block, error) {
 	return blocks.NewBlockWithCid(item.data, item.cid)
 }
 
-// storeHeld stores blocks. No collection can run between protecting the listed blocks and storing
-// them.
-func (s *system) storeHeld(ctx context.Context, base uint64, cids []cid.Cid,
-	inline []blocks.Block) error {
+// storeInline stores the blocks that came with a list. It waits for a running collection, which may
+// have missed the list.
+func (s *system) storeInline(ctx context.Context, inline []blocks.Block) error {
 	lock := s.blocks.PinLock(ctx)
 	defer lock.Unlock(ctx)
-	s.held.expect(base, cids)
 	if err := s.blocks.PutMany(forStoring(ctx, inline...), inline); err != nil {
 		return fmt.Errorf("store %d blocks: %w", len(inline), err)
 	}

@@ -38,10 +38,12 @@ type writer struct {
 	lost   error              // root's last error when storing a node
 }
 
-// obsolete reports whether a later tree has replaced the writer's base, so that it can commit
-// nothing more. The caller holds the mutex.
-func (w *writer) obsolete(now tree) bool {
-	return w.commit == nil && now.Revision > w.base.Revision
+// checkBase fails the writer for good if another tree has replaced its base. A fence leaves the
+// root as it is, so it replaces nothing. The caller holds the mutex.
+func (w *writer) checkBase(now tree) {
+	if w.failed == nil && w.commit == nil && w.base.replacedBy(now) {
+		w.failed = fmt.Errorf("another peer has changed the files: %w", consensus.ErrConflict)
+	}
 }
 
 // commit is a running call of publish.
@@ -144,9 +146,8 @@ func (s *system) current(ctx context.Context) (*writer, error) {
 	}
 	s.mu.Lock()
 	w := s.writer
-	// An upload cannot be repeated after a conflict, so it must not begin on an obsolete tree.
-	if w != nil && w.failed == nil && w.obsolete(now) {
-		w.failed = fmt.Errorf("another peer has changed the files: %w", consensus.ErrConflict)
+	if w != nil {
+		w.checkBase(now) // an upload cannot be repeated, so it must not begin on an obsolete tree
 	}
 	if w != nil && w.failed == nil {
 		s.mu.Unlock()

@@ -13,5 +13,5 @@
 //
 // Start reading at files.go, then change.go (an operation) and publish.go (its commit). read.go is
 // for readers, held.go tracks the tree that a peer has, and protected.go shields it from
-// collection.
+// collection. fence.go frees the blocks of failed changes.
 package files

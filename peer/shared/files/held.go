@@ -16,10 +16,6 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// expectLimit is how long blocks are protected for a change that may still be committed. It exceeds
-// the time that a peer spends trying to commit.
-const expectLimit = 2 * time.Minute
-
 // heldKey, followed by a system's ID, is the key under which a node records the tree it has. It
 // differs from kubo's own key, because kubo does not start if the root stored there is missing, and
 // overwrites that key at shutdown.
@@ -37,7 +33,7 @@ type held struct {
 	tree     tree
 	gaps     []cid.Cid // up to maxGaps; they may include blocks of earlier trees
 	version  int       // counts the trees that have added gaps
-	expected []expectation
+	expected []*expectation
 	partial  partial
 	changed  syncs.Broadcast // when tree or partial changes
 }
@@ -54,11 +50,12 @@ type partial struct {
 	cids     []cid.Cid
 }
 
-// expectation lists the blocks of a tree that may replace the tree at revision base.
+// expectation lists the blocks of a tree that may replace the tree at revision base. Time proves
+// nothing about such a change. Only a later revision decides it, see fence.go.
 type expectation struct {
-	base  uint64
-	cids  []cid.Cid
-	since time.Time
+	base   uint64
+	cids   []cid.Cid
+	stored time.Time // when this peer ended its work on the list; zero until then
 }
 
 func newHeld(store datastore.Datastore, id string) *held {
@@ -96,13 +93,45 @@ func (h *held) now() tree {
 	return h.tree
 }
 
-// expect protects blocks from collections, unless this peer has a later tree than base already.
-func (h *held) expect(base uint64, cids []cid.Cid) {
+// expect protects blocks from collections until done is called. They stay protected after that,
+// until this peer has a later tree than base.
+func (h *held) expect(base uint64, cids []cid.Cid) (done func()) {
+	e := &expectation{base: base, cids: cids}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if base >= h.tree.Revision {
-		h.expected = append(h.expected, expectation{base, cids, time.Now()})
+	h.expected = append(h.expected, e)
+	return func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		e.stored = time.Now()
+		h.dropLocked(max(h.tree.Revision, h.partial.revision))
 	}
+}
+
+// drop ends the protection of the lists for earlier revisions.
+func (h *held) drop(revision uint64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.dropLocked(revision)
+}
+
+// dropLocked is drop for the holder of the mutex. The blocks of those lists are either in the tree
+// at that revision, or no longer needed.
+func (h *held) dropLocked(revision uint64) {
+	h.expected = slices.DeleteFunc(h.expected,
+		func(e *expectation) bool { return e.base < revision && !e.stored.IsZero() })
+}
+
+// undecided returns when the latest list for a revision was stored, or zero if there is none.
+func (h *held) undecided(revision uint64) (latest time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, e := range h.expected {
+		if e.base == revision && e.stored.After(latest) {
+			latest = e.stored
+		}
+	}
+	return latest
 }
 
 // set records a complete tree, whose blocks are on the disk. After that the previous one may be
@@ -125,10 +154,7 @@ func (h *held) set(ctx context.Context, t tree, added ...cid.Cid) error {
 		h.version++
 	}
 	h.partial = partial{}
-	old := time.Now().Add(-expectLimit)
-	// Blocks expected for an earlier revision are either in this tree or no longer needed.
-	h.expected = slices.DeleteFunc(h.expected,
-		func(e expectation) bool { return e.base < t.Revision || !e.since.After(old) })
+	h.dropLocked(t.Revision)
 	h.changed.Wake()
 	return nil
 }
@@ -191,6 +217,7 @@ func (h *held) setPartial(p partial) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.partial = p
+	h.dropLocked(p.revision)
 	h.changed.Wake()
 }
 

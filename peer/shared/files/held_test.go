@@ -30,8 +30,8 @@ func TestHeldIsRemembered(t *testing.T) {
 func TestExpectedBlocksAreSpared(t *testing.T) {
 	h := newHeld(datastore.NewMapDatastore(), "")
 	a, b := named(t, "a"), named(t, "b")
-	h.expect(3, []cid.Cid{a})
-	h.expect(5, []cid.Cid{b})
+	h.expect(3, []cid.Cid{a})()
+	h.expect(5, []cid.Cid{b})()
 	for _, c := range []struct {
 		revision uint64
 		want     []cid.Cid
@@ -43,6 +43,21 @@ func TestExpectedBlocksAreSpared(t *testing.T) {
 		if _, got := h.all(); !slices.Equal(got, c.want) {
 			t.Errorf("at revision %d %v are spared, want %v", c.revision, got, c.want)
 		}
+	}
+}
+
+// A list is dropped only after its blocks have arrived. A tree that does not fit drops it too.
+func TestListIsSparedWhileItArrives(t *testing.T) {
+	h := newHeld(datastore.NewMapDatastore(), "")
+	h.expect(3, []cid.Cid{named(t, "stored")})()
+	done := h.expect(3, []cid.Cid{named(t, "arriving")})
+	h.setPartial(partial{revision: 4})
+	if _, got := h.all(); !slices.Equal(got, []cid.Cid{named(t, "arriving")}) {
+		t.Errorf("%v are spared, want the arriving block", got)
+	}
+	done()
+	if _, got := h.all(); len(got) > 0 {
+		t.Errorf("%v are still spared", got)
 	}
 }
 

@@ -75,16 +75,14 @@ func (s *system) inUse(now tree) (roots, single []cid.Cid, err error) {
 	}
 	s.mu.Lock()
 	w := s.writer
-	if w == nil || w.obsolete(now) {
+	if w != nil {
+		w.checkBase(now) // the same root may return after a collection has removed the writer's blocks
+	}
+	if w == nil || w.failed != nil { // if its change may still be committed, replicate has listed it
 		s.mu.Unlock()
 		return roots, single, nil
 	}
-	roots = append(roots, w.base.Root)
-	if w.failed != nil { // if its change may still be committed, replicate has listed the blocks
-		s.mu.Unlock()
-		return roots, single, nil
-	}
-	roots = append(roots, w.next)
+	roots = append(roots, w.base.Root, w.next)
 	if w.commit != nil {
 		roots = append(roots, w.commit.next)
 	}

@@ -45,7 +45,7 @@ func TestRemovedFilesAreNotProtected(t *testing.T) {
 			remove(ctx, name)
 			own, err := r.of(ctx)
 			must(t, err)
-			must(t, own.storeHeld(ctx, 0, []cid.Cid{leaf(name).Cid()}, nil))
+			own.held.expect(0, []cid.Cid{leaf(name).Cid()})()
 		}},
 	} {
 		ctx := consensus.WithOwner(t.Context(),

@@ -2,6 +2,7 @@ package files
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/ipfs/go-cid"
@@ -9,6 +10,9 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 )
+
+// maxFences bounds the fences that one commit passes.
+const maxFences = 5
 
 // publish commits next as the cluster's tree in place of base, and returns it. First it copies the
 // new blocks to the disks of a majority. audit stores the audit entries of the changes.
@@ -20,13 +24,35 @@ func (s *system) publish(ctx context.Context, base tree, next cid.Cid,
 	if next == base.Root && len(audit) == 0 {
 		return base, s.confirm(ctx, base)
 	}
+	for fences := 0; ; fences++ { // members may have dropped the blocks after a fence
+		base = s.afterFences(base)
+		done, err := s.replicateAndCommit(ctx, base, next, audit)
+		if !errors.Is(err, consensus.ErrConflict) || fences == maxFences || s.afterFences(base) == base {
+			return done, err
+		}
+	}
+}
+
+// replicateAndCommit is one attempt of publish.
+func (s *system) replicateAndCommit(ctx context.Context, base tree, next cid.Cid,
+	audit []pinset.Op) (tree, error) {
 	if err := s.replicate(ctx, base, next); err != nil {
 		return tree{}, err
 	}
 	if err := s.reached(ctx, Held); err != nil {
 		return tree{}, err
 	}
-	op := s.trees.Put(s.id, treeRecord{next}).IfRevision(base.Revision)
+	done, err := s.commitRoot(ctx, base, next, audit...)
+	if err != nil {
+		return tree{}, err
+	}
+	return done, s.reached(ctx, Committed)
+}
+
+// commitRoot commits a root, if base is still the latest revision.
+func (s *system) commitRoot(ctx context.Context, base tree, root cid.Cid,
+	audit ...pinset.Op) (tree, error) {
+	op := s.trees.Put(s.id, treeRecord{root}).IfRevision(base.Revision)
 	done, err := s.opts.Consensus.CommitAtomic(ctx, append([]pinset.Op{op}, audit...)...)
 	if err == nil {
 		err = done.Err()
@@ -34,14 +60,14 @@ func (s *system) publish(ctx context.Context, base tree, next cid.Cid,
 	if err != nil {
 		return tree{}, fmt.Errorf("commit the root of the files: %w", err)
 	}
-	return tree{next, done.Index}, s.reached(ctx, Committed)
+	return tree{root, done.Index}, nil
 }
 
 // confirm checks that base is still the cluster's tree, so that an operation without a change
 // never returns stale data.
 func (s *system) confirm(ctx context.Context, base tree) error {
 	now, err := s.tree(ctx)
-	if err == nil && now.Revision != base.Revision {
+	if err == nil && now.Root != base.Root {
 		err = fmt.Errorf("the files have changed: %w", consensus.ErrConflict)
 	}
 	return err

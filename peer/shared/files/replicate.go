@@ -51,7 +51,7 @@ func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 	if err != nil {
 		return errors.Join(err, <-synced)
 	}
-	s.held.expect(base.Revision, added) // on this peer too, even if the change fails
+	defer s.held.expect(base.Revision, added)() // on this peer too, even if the change fails
 	sending, cancel := context.WithCancel(ctx)
 	others, need := holdersBeside(s.opts.ID, voters)
 	outcomes := make(chan error, len(others))

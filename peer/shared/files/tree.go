@@ -27,6 +27,11 @@ type tree struct {
 
 func emptyTree() tree { return tree{Root: unixfs.EmptyDirNode().Cid()} }
 
+// replacedBy reports whether another tree is a later one with other content.
+func (t tree) replacedBy(other tree) bool {
+	return other.Revision > t.Revision && other.Root != t.Root
+}
+
 // treeRecord is the replicated form of a tree. The record supplies the revision.
 type treeRecord struct {
 	Root cid.Cid `json:"root"`
