@@ -16,6 +16,7 @@ func (p *Peer) DropUnwanted(ctx context.Context) error {
 	if err := p.consensus.Barrier(ctx); err != nil {
 		return fmt.Errorf("read the current pinset: %w", err)
 	}
+	p.files.FenceFailed(ctx)
 	if err := p.files.CatchUp(ctx); err != nil {
 		return err
 	}
