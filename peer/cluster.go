@@ -17,9 +17,6 @@ import (
 // memberTimeout bounds a short call to a member.
 const memberTimeout = 15 * time.Second
 
-// sizeTimeout bounds the measurement of one pin on another member.
-const sizeTimeout = time.Minute
-
 // questions are the calls of IPFS Cluster's API that need every member.
 type questions struct {
 	id         *link.Question[struct{}, api.ID]
@@ -45,7 +42,7 @@ func (p *Peer) openQuestions(context.Context) error {
 				})
 				return all, err
 			}),
-		link.NewQuestion(p, "/node/pin/size", sizeTimeout, p.pinset.LocalSize),
+		link.NewQuestion(p, "/node/pin/size", 0, p.pinset.LocalSize),
 	}
 	return nil
 }

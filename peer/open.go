@@ -262,6 +262,8 @@ func (p *Peer) openPins(context.Context) error {
 	p.pinset = pins.New(pins.Options{
 		ID: p.ID(), Consensus: p.consensus, Node: p.localPins, DAG: p.node.DAG, Reconciler: p.reconciler,
 		SizeOn: func(ctx context.Context, member peer.ID, c api.Cid) (uint64, error) {
+			ctx, stop := link.UntilSilent(ctx, member, p.members.Alive)
+			defer stop()
 			return p.questions.size.Ask(ctx, member, c)
 		},
 		Blocks: p.node.Blockstore, MemberBlocks: p.members.Blocks(), Transport: p.Transport(),
