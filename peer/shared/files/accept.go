@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// maxListBytes bounds a list. It is enough for several hundred thousand blocks.
+// maxListBytes bounds a list. A larger change has several.
 const maxListBytes = 64 << 20
 
 // ServeHTTP stores the blocks of a list that a member sends to HoldPath. It reports success once

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
@@ -13,10 +12,6 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 )
-
-// operationLimit bounds an operation. Operations run one at a time, and only wait for missing
-// blocks.
-const operationLimit = 20 * time.Second
 
 // writer holds this peer's changes to the tree. It is discarded when another peer replaces its
 // base. The mutex of its system guards its fields, unless noted.
@@ -35,7 +30,7 @@ type writer struct {
 	uses   int                // uploads that add to root
 	joined bool               // root may have nodes of uploads, which hold no pin lock
 	end    context.CancelFunc // cancels the context of root
-	lost   error              // root's last error when storing a node
+	lost   error              // root's last failure to store or find a node
 }
 
 // checkBase fails the writer for good if another tree has replaced its base. A fence leaves the
@@ -65,7 +60,7 @@ func (s *system) closeRoot(w *writer) {
 }
 
 // Begin starts an operation. The caller may change root until it calls end, and no other operation
-// runs meanwhile.
+// runs meanwhile. It may take any time, but fails if it waits too long for one block.
 //
 // After end the caller must call commit. It returns when all changes of the operation are
 // acknowledged. On consensus.ErrConflict another peer has changed the tree, and the caller must
@@ -87,13 +82,12 @@ func (f *Files) Begin(ctx context.Context) (
 	// The lock keeps collections from removing new blocks until the writer knows the new tree.
 	lock := s.opts.Node.Blockstore.PinLock(ctx)
 	over := context.AfterFunc(ctx, w.end)
-	late := time.AfterFunc(operationLimit, w.end)
 	before := w.next // only the holder of the turn changes it
 	return w.root, func() func(context.Context) error {
 		defer s.giveTurn()
 		defer lock.Unlock(ctx)
-		if inTime := late.Stop(); !over() || !inTime { // the operation was interrupted
-			return s.discard(w, cmp.Or(errors.Join(ctx.Err(), s.ctx.Err()), errSlow))
+		if !over() { // the operation was interrupted
+			return s.discard(w, ctx.Err())
 		}
 		return s.finish(ctx, w, before)
 	}, nil
@@ -123,11 +117,14 @@ func (s *system) ready(ctx context.Context) (*writer, error) {
 	}
 	rootCtx, cancel := context.WithCancel(s.ctx)
 	defer context.AfterFunc(ctx, cancel)()
-	root, err := s.openRoot(rootCtx, w.next, publishNothing, func(err error) {
+	root, err := s.openRoot(rootCtx, w.next, publishNothing, s.changing(func(err error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		w.lost = err
-	})
+		if errors.Is(err, errSlow) {
+			cancel() // the operation must not wait for each further block
+		}
+	}))
 	if err != nil {
 		cancel()
 		return nil, err
@@ -187,7 +184,7 @@ func (s *system) finish(ctx context.Context, w *writer,
 	err = cmp.Or(w.lost, err)
 	s.mu.Unlock()
 	if err != nil {
-		return s.discard(w, fmt.Errorf("store the changed files: %w", err))
+		return s.discard(w, fmt.Errorf("change the files: %w", err))
 	}
 	if err := s.checkGrowth(ctx, w.next, node); err != nil {
 		return s.discard(w, err)

@@ -71,6 +71,8 @@ type Files struct {
 	// released is set on an edge that has given up its trees. It reads them from the members.
 	released atomic.Bool
 
+	patience time.Duration // blockPatience, except in tests
+
 	ctx     context.Context // ends with Close
 	end     context.CancelFunc
 	running sync.WaitGroup // work that outlives its call
@@ -96,7 +98,7 @@ func Open(o Options) (*Files, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Files{opts: o, systems: make(map[string]*system),
+	f := &Files{opts: o, systems: make(map[string]*system), patience: blockPatience,
 		trees: records.Table[treeRecord]{State: o.Consensus, Prefix: treeKeys,
 			Codec: records.JSON[treeRecord](0)},
 		wake: make(chan struct{}, 1), late: make(chan struct{}, maxLate),

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,14 +43,14 @@ func (f *Files) HandOver(ctx context.Context, from string, to consensus.Owner) (
 
 // receive adds the entries of a directory to the root of the owner of ctx.
 func (f *Files) receive(ctx context.Context, c cid.Cid) (added int, err error) {
-	reading, cancel := context.WithTimeout(ctx, operationLimit)
-	defer cancel()
-	given, err := f.openRoot(reading, c, nil, func(error) {})
+	reading, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	given, err := f.openRoot(reading, c, nil, f.changing(cancel))
 	if err != nil {
 		return 0, err
 	}
 	names, err := given.GetDirectory().ListNames(reading)
-	if err != nil {
+	if err = cmp.Or(context.Cause(reading), err); err != nil {
 		return 0, err
 	}
 	root, end, err := f.Begin(ctx)

@@ -80,7 +80,7 @@ func (s *system) viewOf(ctx context.Context, c cid.Cid, whole bool) (*view, erro
 	}
 	rootCtx, cancel := context.WithCancel(blocks.ForReader(s.ctx))
 	defer context.AfterFunc(ctx, cancel)()
-	root, err := s.openRoot(rootCtx, c, nil, func(error) {})
+	root, err := s.openRoot(rootCtx, c, nil, detachedDAG{s.opts.Node.DAG, func(error) {}})
 	if err != nil {
 		cancel()
 		return nil, err

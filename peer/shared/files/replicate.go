@@ -22,11 +22,11 @@ const (
 	// inlineLimit bounds the block content sent inline in a list. The receiver fetches the remaining
 	// blocks.
 	inlineLimit = 1 << 20
+	// listBytes is the size at which another list begins. It is below maxListBytes.
+	listBytes = 32 << 20
 	// reachLimit bounds the attempts to reach a peer, and reachRound is the pause between them.
 	reachLimit = 15 * time.Second
 	reachRound = 100 * time.Millisecond
-	// replicateLimit bounds how long a peer may take to fetch the blocks.
-	replicateLimit = 10 * time.Minute
 	// lateLimit is how long the other peers may continue after a majority is done, and maxLate is how
 	// many changes may have late peers at a time. After that they fetch the blocks themselves.
 	lateLimit = 5 * time.Second
@@ -47,7 +47,7 @@ func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 	if err != nil {
 		return errors.Join(err, <-synced)
 	}
-	list, err := s.list(ctx, added)
+	lists, err := s.lists(ctx, added, listBytes)
 	if err != nil {
 		return errors.Join(err, <-synced)
 	}
@@ -56,7 +56,7 @@ func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 	others, need := holdersBeside(s.opts.ID, voters)
 	outcomes := make(chan error, len(others))
 	for _, id := range others {
-		s.running.Go(func() { outcomes <- s.sendHold(sending, id, base.Revision, list) })
+		s.running.Go(func() { outcomes <- s.sendLists(sending, id, base.Revision, lists) })
 	}
 	if err := <-synced; err != nil {
 		cancel()
@@ -128,12 +128,15 @@ func (s *system) cancelLater(cancel context.CancelFunc) {
 	})
 }
 
-// list encodes the list of blocks, with the content of the first ones.
-func (s *system) list(ctx context.Context, cids []cid.Cid) ([]byte, error) {
+// lists encodes blocks as lists of about size bytes, with the content of the first blocks.
+func (s *system) lists(ctx context.Context, cids []cid.Cid, size int) (full [][]byte, _ error) {
 	var out bytes.Buffer
 	for _, c := range cids {
+		if out.Len() >= size {
+			full, out = append(full, out.Bytes()), bytes.Buffer{}
+		}
 		item := holdItem{cid: c}
-		if out.Len() < inlineLimit {
+		if len(full) == 0 && out.Len() < inlineLimit {
 			block, err := s.blocks.Get(ctx, c)
 			if err != nil {
 				return nil, fmt.Errorf("read block %s of the change: %w", c, err)
@@ -143,17 +146,27 @@ func (s *system) list(ctx context.Context, cids []cid.Cid) ([]byte, error) {
 		}
 		item.appendTo(&out)
 	}
-	return out.Bytes(), nil
+	return append(full, out.Bytes()), nil
 }
 
-// sendHold sends a list to a peer, which stores and protects the blocks. It retries while the peer
-// may be restarting.
+// sendLists sends lists to a peer, which stores and protects the blocks. That may take any time
+// while the peer answers, because its own fetch gives up on a missing block.
+func (s *system) sendLists(ctx context.Context, id peer.ID, base uint64, lists [][]byte) error {
+	ctx, stop := link.UntilSilent(ctx, id, s.opts.Alive)
+	defer stop()
+	for _, list := range lists {
+		if err := s.sendHold(ctx, id, base, list); err != nil {
+			return errors.Join(err, context.Cause(ctx))
+		}
+	}
+	return nil
+}
+
+// sendHold sends one list. It retries while the peer may be restarting.
 func (s *system) sendHold(ctx context.Context, id peer.ID, base uint64, list []byte) error {
 	target := HoldPath + "?base=" + url.QueryEscape(strconv.FormatUint(base, 10)+s.id)
 	for giveUp := time.Now().Add(reachLimit); ; {
-		attempt, cancel := context.WithTimeout(ctx, replicateLimit)
-		_, err := link.Post(attempt, s.opts.Transport, id, target, list)
-		cancel()
+		_, err := link.Post(ctx, s.opts.Transport, id, target, list)
 		if err == nil || time.Now().After(giveUp) || !syncs.Sleep(ctx, reachRound) {
 			return err
 		}

@@ -1,9 +1,12 @@
 package files
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"testing"
+
+	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
 )
@@ -30,6 +33,27 @@ func TestChangeWaitsForAMajority(t *testing.T) {
 		err := s.awaitHeld(cancel, outcomes, 2)
 		if !errors.Is(err, c.want) || (sending.Err() != nil) != c.cancelled {
 			t.Errorf("%s: got %v, sending ended with %v", name, err, sending.Err())
+		}
+	}
+}
+
+// A change of any size reaches a member, in lists that it accepts.
+func TestLargeChangeHasSeveralLists(t *testing.T) {
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	member, contents := r.another(), []string{"one", "two", "three"}
+	var cids []cid.Cid
+	for _, content := range contents {
+		must(t, r.blocks.Put(ctx, leaf(content)))
+		cids = append(cids, leaf(content).Cid())
+	}
+	lists, err := r.system("").lists(ctx, cids, 1)
+	if err != nil || len(lists) != len(cids) {
+		t.Fatalf("%d lists, %v", len(lists), err)
+	}
+	for i, list := range lists {
+		must(t, member.system("").accept(ctx, 0, bytes.NewReader(list)))
+		if !member.spares(contents[i]) {
+			t.Errorf("the member does not protect block %d", i)
 		}
 	}
 }

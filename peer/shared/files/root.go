@@ -18,9 +18,8 @@ const rootLimit = 5 * time.Second
 
 // openRoot opens the directory as the root of a file system, as kubo does for its own. It fetches
 // missing blocks until ctx ends. A root that can be flushed needs publish, and must be closed.
-// noteFailure receives write errors, because mfs does not return all of them.
 func (f *Files) openRoot(ctx context.Context, c cid.Cid, publish mfs.PubFunc,
-	noteFailure func(error)) (*mfs.Root, error) {
+	dag ipld.DAGService) (*mfs.Root, error) {
 	conf, err := f.opts.Node.Repo.Config()
 	if err != nil {
 		return nil, fmt.Errorf("read IPFS configuration: %w", err)
@@ -40,8 +39,8 @@ func (f *Files) openRoot(ctx context.Context, c cid.Cid, publish mfs.PubFunc,
 	if !ok {
 		return nil, fmt.Errorf("read the root directory %s of the files: %w", c, merkledag.ErrNotProtobuf)
 	}
-	root, err := mfs.NewRoot(ctx, detachedDAG{f.opts.Node.DAG, noteFailure}, directory, publish,
-		nil, options...) // package publicnet announces committed trees
+	// It gets no provider, because package publicnet announces committed trees.
+	root, err := mfs.NewRoot(ctx, dag, directory, publish, nil, options...)
 	if err != nil {
 		return nil, fmt.Errorf("open the root directory %s of the files: %w", c, err)
 	}
@@ -74,27 +73,3 @@ func (f *Files) directory(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 // publishNothing replaces kubo's publisher of roots, which would silently retry forever. This
 // package commits roots itself.
 func publishNothing(context.Context, cid.Cid) error { return nil }
-
-// detachedDAG keeps storing nodes after a root's context is cancelled, because closing a root
-// writes nodes.
-type detachedDAG struct {
-	ipld.DAGService
-	noteFailure func(error)
-}
-
-// Add implements ipld.DAGService.
-func (d detachedDAG) Add(ctx context.Context, node ipld.Node) error {
-	return d.noted(d.DAGService.Add(context.WithoutCancel(forStoring(ctx, node)), node))
-}
-
-// AddMany implements ipld.DAGService.
-func (d detachedDAG) AddMany(ctx context.Context, nodes []ipld.Node) error {
-	return d.noted(d.DAGService.AddMany(context.WithoutCancel(ctx), nodes))
-}
-
-func (d detachedDAG) noted(err error) error {
-	if err != nil {
-		d.noteFailure(err)
-	}
-	return err
-}

@@ -1,0 +1,74 @@
+package files
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ipfs/boxo/ipld/unixfs"
+	"github.com/ipfs/boxo/mfs"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// An operation may take longer than the patience. Only the wait for a block fails it.
+func TestOperationFailsOnlyWithoutProgress(t *testing.T) {
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r.patience = 50 * time.Millisecond
+	root, end, err := r.Begin(ctx)
+	must(t, err)
+	for began := time.Now(); time.Since(began) < 2*r.patience; {
+		must(t, mfs.Mkdir(root, "/long", mfs.MkdirOpts{Mkparents: true}))
+		syncs.Sleep(ctx, r.patience/10)
+	}
+	absent, holey := unixfs.EmptyDirNode(), unixfs.EmptyDirNode()
+	must(t, errors.Join(absent.AddNodeLink("a", leaf("a")), holey.AddNodeLink("absent", absent)))
+	must(t, errors.Join(mfs.PutNode(root, "/holey", holey), end()(ctx)))
+
+	root, end, err = r.Begin(ctx)
+	must(t, err)
+	must(t, mfs.PutNode(root, "/discarded", leaf("b")))
+	_, _ = mfs.Lookup(root, "/holey/absent/a") // a command may ignore the error
+	if err := end()(ctx); !errors.Is(err, errSlow) {
+		t.Errorf("an operation on a missing block: %v, want %v", err, errSlow)
+	}
+	must(t, r.put(ctx, "next", "c"))
+	r.expect(ctx, "holey long next")
+}
+
+// pacedDAG sends one block after each pause.
+type pacedDAG struct {
+	ipld.DAGService
+	pause time.Duration
+}
+
+func (d pacedDAG) GetMany(ctx context.Context, cids []cid.Cid) <-chan *ipld.NodeOption {
+	out := make(chan *ipld.NodeOption, len(cids))
+	go func() {
+		defer close(out)
+		for i := 0; i < len(cids) && syncs.Sleep(ctx, d.pause); i++ {
+			out <- &ipld.NodeOption{}
+		}
+	}()
+	return out
+}
+
+func TestEachBlockRenewsThePatience(t *testing.T) {
+	for pause, want := range map[time.Duration]error{blockPatience / 2: nil, time.Hour: errSlow} {
+		synctest.Test(t, func(t *testing.T) {
+			var noted error
+			dag := impatientDAG{detachedDAG{pacedDAG{pause: pause}, func(err error) { noted = err }},
+				blockPatience}
+			for range dag.GetMany(t.Context(), make([]cid.Cid, 10)) {
+			}
+			if !errors.Is(noted, want) {
+				t.Errorf("a block every %s: got %v, want %v", pause, noted, want)
+			}
+		})
+	}
+}
