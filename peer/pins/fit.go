@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins/borrow"
 )
 
 // CheckRoom returns an error if the members have no room for so many new bytes, in the default
@@ -43,4 +45,21 @@ func (p *Pinset) CheckRoom(ctx context.Context, bytes uint64) error {
 			"storage.max, or add peers", human.Size(needed-room))
 	}
 	return nil
+}
+
+// MostRoom returns the most bytes that one member can still take.
+func (p *Pinset) MostRoom(ctx context.Context) (room uint64, _ error) {
+	cluster, err := p.o.Cluster(ctx)
+	if err != nil {
+		return 0, err
+	}
+	for _, m := range cluster.Members {
+		if borrow.Lends(m) && m.Stores() {
+			room = max(room, m.Room)
+		}
+	}
+	if !slices.ContainsFunc(cluster.Members, borrow.Lends) { // none has reported its room
+		return math.MaxUint64, nil
+	}
+	return room, nil
 }
