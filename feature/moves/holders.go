@@ -24,47 +24,65 @@ const (
 
 // awaitHolders waits until the holders have all pins. After r.patience without progress, it reports
 // the rest as incomplete. They stay pinned, so the holders keep trying.
-func (r *run) awaitHolders(ctx context.Context) error {
+func (r *run) awaitHolders(ctx context.Context) (err error) {
 	if r.dry || len(r.pending) == 0 {
 		return ctx.Err()
 	}
-	best := make(map[api.Cid]uint64) // a new attempt counts from zero, which is no progress
-	retried := make(map[api.Cid]bool)
-	advanced := time.Now()
-	observe := func(c api.Cid, s pinstatus.Summary) error {
-		if s.Any(api.TrackerStatusPinError) && !retried[c] { // its backoff may be long
-			retried[c] = true
-			_, _ = r.o.Recover(ctx, c) // the next round shows the result
-		}
-		if reached := fetched(s); reached > best[c] {
-			best[c] = reached
-			advanced = time.Now()
-		}
-		return nil
-	}
+	watch := r.watchHolders()
 	for {
 		began, before := time.Now(), len(r.pending)
 		r.update(func(m *move) {
 			m.State = wire.MoveSecuring
 			m.Pending = before
 		})
-		if err := r.eachUnsafe(ctx, observe); err != nil {
+		if r.pending, err = watch.poll(ctx, r.pending); err != nil {
 			return err
 		}
-		if len(r.pending) < before {
-			advanced = time.Now()
-		}
-		if len(r.pending) == 0 || time.Since(advanced) > r.patience {
+		if len(r.pending) == 0 || watch.idle() > r.patience {
 			r.update(func(m *move) { m.Pending = 0 })
 			return r.listUnsafe(ctx)
 		}
-		// Spend at most a quarter of the time polling. The next round polls only the remaining pins.
+		// Spend at most a quarter of the time polling. The next poll has only the remaining pins.
 		next := time.Since(began) / time.Duration(before) * time.Duration(len(r.pending))
 		if !syncs.Sleep(ctx, max(100*time.Millisecond, 3*next)) {
 			return ctx.Err()
 		}
 	}
 }
+
+// holderWatch follows the progress of holders.
+type holderWatch struct {
+	r        *run
+	best     map[api.Cid]uint64 // a new attempt counts from zero, which is no progress
+	retried  map[api.Cid]bool
+	advanced time.Time
+}
+
+func (r *run) watchHolders() *holderWatch {
+	return &holderWatch{r, make(map[api.Cid]uint64), make(map[api.Cid]bool), time.Now()}
+}
+
+// poll returns the pins that still lack holders.
+func (w *holderWatch) poll(ctx context.Context, pins []api.Cid) ([]api.Cid, error) {
+	left, err := w.r.unsafeAmong(ctx, pins, func(c api.Cid, s pinstatus.Summary) error {
+		if s.Any(api.TrackerStatusPinError) && !w.retried[c] { // its backoff may be long
+			w.retried[c] = true
+			_, _ = w.r.o.Recover(ctx, c) // the next poll shows the result
+		}
+		if reached := fetched(s); reached > w.best[c] {
+			w.best[c] = reached
+			w.advanced = time.Now()
+		}
+		return nil
+	})
+	if len(left) < len(pins) {
+		w.advanced = time.Now()
+	}
+	return left, err
+}
+
+// idle returns the time since the last progress.
+func (w *holderWatch) idle() time.Duration { return time.Since(w.advanced) }
 
 // fetched measures the progress of a pin's holders. A complete copy outweighs any number of blocks.
 func fetched(s pinstatus.Summary) uint64 {
@@ -77,14 +95,22 @@ func fetched(s pinstatus.Summary) uint64 {
 
 // eachUnsafe removes the pins that have their holders from r.pending, and calls f for the others.
 func (r *run) eachUnsafe(ctx context.Context, f func(api.Cid, pinstatus.Summary) error) error {
+	left, err := r.unsafeAmong(ctx, r.pending, f)
+	r.pending = left
+	return err
+}
+
+// unsafeAmong calls f for the pins that lack holders, and returns them.
+func (r *run) unsafeAmong(ctx context.Context, pins []api.Cid,
+	f func(api.Cid, pinstatus.Summary) error) ([]api.Cid, error) {
 	var left []api.Cid
 	var mu sync.Mutex
 	var asking errgroup.Group
 	asking.SetLimit(askWorkers)
-	for some := range slices.Chunk(r.pending, askPins) {
+	for some := range slices.Chunk(pins, askPins) {
 		asking.Go(func() error {
 			summaries, err := r.summaries(ctx, some)
-			if err != nil { // the next round asks again
+			if err != nil { // the next poll asks again
 				summaries = slices.Repeat([]pinstatus.Summary{{Pinned: true, Need: 1, Away: 1}}, len(some))
 			}
 			mu.Lock()
@@ -101,8 +127,7 @@ func (r *run) eachUnsafe(ctx context.Context, f func(api.Cid, pinstatus.Summary)
 		})
 	}
 	err := asking.Wait()
-	r.pending = left
-	return cmp.Or(err, ctx.Err())
+	return left, cmp.Or(err, ctx.Err())
 }
 
 // summaries returns the status of pins, judged by the copies that the adopting account asks for.

@@ -39,7 +39,9 @@ func (r *run) readFile(ctx context.Context) error {
 	}
 	if car != nil {
 		defer car.Close()
-		return r.readCAR(ctx, bufio.NewReader(car), pinlist.Entry{CAR: place})
+		return r.inRound(ctx, func(ctx context.Context) error {
+			return r.readCAR(ctx, bufio.NewReader(car), pinlist.Entry{CAR: place})
+		})
 	}
 	defer list.Close()
 	if err := r.checkList(ctx, fromStart(list)); err != nil {
@@ -232,7 +234,9 @@ func (r *run) take(ctx context.Context, e pinlist.Entry, open opener) error {
 	}
 	if e.CAR != "" {
 		r.work.Go(func() error {
-			err := r.takeCAR(ctx, e, open)
+			err := r.inRoundWithRoom(ctx, func(ctx context.Context) error {
+				return r.takeCAR(ctx, e, open)
+			})
 			return r.report(ctx, redacted(e.CAR), e.Name, err)
 		})
 	}

@@ -72,14 +72,17 @@ func (r *run) admitDownload(ctx context.Context, pin api.Pin) (bool, error) {
 }
 
 func (r *run) downloadAndPin(ctx context.Context, pin api.Pin) error {
-	here, err := r.download(ctx, pin)
-	if err != nil {
-		return r.report(ctx, pin.Cid.String(), pin.Name, err)
-	}
-	if here {
-		return r.pinLocal(ctx, pin)
-	}
-	return r.pinElsewhere(ctx, pin)
+	return r.inRoundWithRoom(ctx, func(ctx context.Context) error {
+		noteRoot(ctx, pin)
+		here, err := r.download(ctx, pin)
+		if err != nil {
+			return r.report(ctx, pin.Cid.String(), pin.Name, err)
+		}
+		if here {
+			return r.pinLocal(ctx, pin)
+		}
+		return r.pinElsewhere(ctx, pin)
+	})
 }
 
 // checkAccepted returns the reason for which flush would refuse a pin.

@@ -37,6 +37,7 @@ type run struct {
 	web      *http.Client
 	work     *errgroup.Group // during withWorkers
 	repo     *kuborepo.Repo  // the source, if it is one
+	rounds   *rounds         // nil if the move stores no blocks
 
 	oversized bool     // the repository has a block that is too large
 	dryBlocks sync.Map // a dry run keeps a dryBlock for each new block here, by hash
@@ -110,10 +111,10 @@ func (r *run) do(ctx context.Context) (err error) {
 
 // adopt pins the content of a source, and waits until its holders have it.
 func (r *run) adopt(ctx context.Context, source func(context.Context) error) error {
-	unprotect := r.o.Local.ProtectNew(ctx) // blocks come before their pins
-	defer unprotect()
-	ctx, endLoan := r.o.Pinset.Borrow(ctx, api.PinOptions{})
-	defer endLoan()
+	if !r.dry {
+		r.rounds = &rounds{life: ctx}
+		defer r.rounds.end()
+	}
 	if err := r.pinAll(ctx, source); err != nil {
 		r.advise(err)
 		return err
@@ -154,12 +155,17 @@ func (r *run) readSource(ctx context.Context, source func(context.Context) error
 	if err := r.withWorkers(ctx, source); err != nil {
 		return err
 	}
-	for _, step := range r.late {
-		if err := step(ctx); err != nil {
-			return err
-		}
+	if len(r.late) == 0 && r.rounds != nil && r.rounds.current == nil { // it has read no file
+		return nil
 	}
-	return r.checkStrays(ctx)
+	return r.inRound(ctx, func(ctx context.Context) error { // its lender may have their blocks
+		for _, step := range r.late {
+			if err := step(ctx); err != nil {
+				return err
+			}
+		}
+		return r.checkStrays(ctx)
+	})
 }
 
 // catchUp waits until this peer has applied all commits, those of the move included.

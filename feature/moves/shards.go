@@ -41,6 +41,13 @@ type carRoot struct {
 
 func rootOf(pin api.Pin) carRoot { return carRoot{pin.Cid.Cid, pin.MaxDepth == 0} }
 
+func (c carRoot) pin() api.Pin {
+	if c.direct {
+		return api.PinWithOpts(api.NewCid(c.cid), api.PinOptions{Mode: api.PinModeDirect})
+	}
+	return api.PinCid(api.NewCid(c.cid))
+}
+
 // add notes a root, and reports whether it is new.
 func (s *shards) add(pin api.Pin) bool {
 	s.mu.Lock()
@@ -58,8 +65,10 @@ func (s *shards) add(pin api.Pin) bool {
 func (r *run) takeWhenComplete(ctx context.Context, c cid.Cid, e pinlist.Entry) error {
 	pin := pinOf(c, e)
 	if r.shards.add(pin) && r.checkComplete(ctx, pin) == nil {
+		noteRoot(ctx, pin)
 		return r.takeRoot(ctx, c, e)
 	}
+	noteDeferred(ctx, pin)
 	r.afterwards(func(ctx context.Context) error {
 		if usable, err := r.checkLateRoot(ctx, pin); !usable {
 			return err
@@ -93,6 +102,7 @@ func (r *run) readRootless(ctx context.Context, in *carfile.File, name string) e
 	if s.listErr != nil {
 		return fatal{s.listErr}
 	}
+	noteRound(ctx, func(d *round) { d.rootless = true })
 	var stored []cid.Cid
 	err := importCAR(ctx, in, func(b blocks.Block) error {
 		stored = append(stored, b.Cid())
