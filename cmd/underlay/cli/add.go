@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -38,8 +39,8 @@ func addCommand(g *globals) *cobra.Command {
 		SuggestFor: []string{"upload", "put", "share"},
 		Short:      "Add and pin files and directories",
 		Long: "Add files and directories to the cluster, and pin them. With - the command adds " +
-			"standard input. It returns when the pins are committed and enough peers hold the blocks " +
-			"(cluster.ack_replicas).",
+			"standard input. It prints the CIDs when the pins are committed and enough peers hold " +
+			"the blocks (cluster.ack_replicas).",
 		Example: "  underlay add --cid-version=1 picture.jpg\n" +
 			"  underlay add --recursive --name=website --replication=2 --wait public/\n" +
 			"  tar c directory | underlay add -q -",
@@ -74,14 +75,25 @@ func (o *addOptions) add(ctx context.Context, s *session, args []string) error {
 	}
 	last, err := os.Stat(args[len(args)-1])
 	dir := o.wrap || err == nil && last.IsDir()
-	roots, err := o.upload(ctx, s, args, query, s.added)
+	var lines bytes.Buffer // the peer reports each file at once, but may still refuse the pins
+	heldBack := *s
+	heldBack.out, heldBack.bar = &sink{w: &lines}, &progress{}
+	roots, err := o.upload(ctx, s, args, query, heldBack.added)
 	switch {
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:
 		return stoppedAdd(ctx, s, roots)
+	case err != nil && len(roots) > 1: // they are pinned one after the other
+		if pinned, _ := pinnedAmong(ctx, s, roots); pinned != "" { // err says more than a failed check
+			s.warn("pinned, but perhaps on too few peers: %s", pinned)
+		}
+		return err
 	case err != nil:
 		return err
 	}
 	s.bar.hide()
+	if _, err := lines.WriteTo(s.out); err != nil {
+		return err
+	}
 	if len(roots) > 0 {
 		defer s.showLink(ctx, roots[len(roots)-1], dir)
 	}
@@ -131,33 +143,43 @@ func (o *addOptions) send(ctx context.Context, s *session, content files.Directo
 const (
 	// settleTime is how long a peer may take to notice a cancelled upload.
 	settleTime = 300 * time.Millisecond
-	// stoppedTimeout bounds the status requests after an interrupt.
+	// stoppedTimeout bounds the status requests after an unfinished add.
 	stoppedTimeout = 5 * time.Second
 )
 
 // stoppedAdd reports the roots that an interrupted add has pinned. Usually there are none, because
 // the peer pins them after the last block.
 func stoppedAdd(ctx context.Context, s *session, roots []api.AddedOutput) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stoppedTimeout)
-	defer cancel()
+	ctx = context.WithoutCancel(ctx)
 	if len(roots) > 0 {
 		syncs.Sleep(ctx, settleTime)
 	}
+	pinned, err := pinnedAmong(ctx, s, roots)
+	switch {
+	case err != nil:
+		return interruption{fmt.Sprintf("interrupted, perhaps after pinning: %v; see "+
+			"\"underlay pin ls\"", err)}
+	case pinned == "":
+		return interruption{"interrupted: nothing was pinned"}
+	}
+	return interruption{"interrupted: pinned only " + pinned}
+}
+
+// pinnedAmong names the roots of an unfinished add that have a pin.
+func pinnedAmong(ctx context.Context, s *session, roots []api.AddedOutput) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, stoppedTimeout)
+	defer cancel()
 	var pinned []string
 	for _, root := range roots {
 		info, err := s.api.Status(ctx, root.Cid.String())
 		if err != nil {
-			return interruption{fmt.Sprintf("interrupted, perhaps after pinning: %v; see "+
-				"\"underlay pin ls\"", err)}
+			return "", err
 		}
 		if !isGone(info) {
 			pinned = append(pinned, joined(root.Cid.String(), printable(root.Name)))
 		}
 	}
-	if len(pinned) == 0 {
-		return interruption{"interrupted: nothing was pinned"}
-	}
-	return interruption{"interrupted: pinned only " + strings.Join(pinned, ", ")}
+	return strings.Join(pinned, ", "), nil
 }
 
 // isRoot reports whether the object with this name gets a pin.
@@ -215,12 +237,12 @@ func (o *addOptions) open(args []string,
 			unknown = true
 			continue
 		}
-		entry, bytes, err := o.openPath(path)
+		entry, size, err := o.openPath(path)
 		if err != nil {
 			return nil, 0, UsageError{err}
 		}
 		entries = append(entries, entry)
-		total += bytes
+		total += size
 	}
 	if unknown {
 		total = 0
