@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"net/url"
 
 	wire "github.com/underlay/underlay/api"
 )
@@ -33,6 +34,14 @@ func (c *Client) CheckName(ctx context.Context, address string,
 // NameBlocks lists the blocks of a name's current version, for an upload with wire.FormatChanges.
 func (c *Client) NameBlocks(ctx context.Context, address string) (wire.NameBlocks, error) {
 	return call[wire.NameBlocks](ctx, c, route("GET /names/{}/blocks", address))
+}
+
+// NameLinks lists the links of the blocks at some positions in a name's current version, see
+// wire.RootPosition. A peer of release 0.4 returns the result of NameBlocks instead.
+func (c *Client) NameLinks(ctx context.Context, address string,
+	positions []string) (wire.NameBlocks, error) {
+	return call[wire.NameBlocks](ctx, c,
+		route("GET /names/{}/blocks", address).params(url.Values{"at": positions}))
 }
 
 // ExportKey returns the private key of a name, or the key with that name in `ipfs key list`. The

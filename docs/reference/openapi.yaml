@@ -356,6 +356,10 @@ paths:
       summary: List the blocks of the current version, which an upload with `format=car-changes` can leave out.
       parameters:
         - { name: name, in: path, required: true, schema: { type: string } }
+        - name: at
+          in: query
+          description: List only the links of the blocks at these positions. `0` is the root, and `0.3` its fourth link.
+          schema: { type: array, items: { type: string } }
       responses:
         "200":
           description: The list of a very large version is incomplete.
@@ -368,6 +372,11 @@ paths:
                 properties:
                   base: { type: string, description: The CID of the version. Missing if an upload cannot build on it. }
                   blocks: { type: array, items: { type: string } }
+                  links:
+                    description: The links at each position, in place of `blocks`. If it ends early, ask for the remaining positions.
+                    type: array
+                    items: { type: array, items: { type: string } }
+        "400": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
   /names/{name}/check:

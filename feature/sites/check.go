@@ -94,7 +94,8 @@ func (s *Sites) compare(ctx context.Context, n keys.Site, next keys.SiteVersion)
 			"has no %s, so a list of its files replaces the website %s", homeFile, n.Label)}}
 	}
 	named := current.Project != "" && next.Project != ""
-	if named && current.Project == next.Project {
+	if named && current.Project == next.Project ||
+		!named && !shareNoWord(s.homeOf(ctx, from).title, s.homeOf(ctx, to).title) {
 		return nil
 	}
 	was, is := s.survey(ctx, from, false), s.survey(ctx, to, false)
@@ -135,9 +136,7 @@ func (s survey) continues(old survey) bool {
 // titles share no word, and most of the old pages are missing. Other files count only if there are
 // no pages, because websites with the same theme share them.
 func (s survey) isUnrelatedTo(old survey) bool {
-	is, was := wordsOf(s.home.title), wordsOf(old.home.title)
-	if len(is) == 0 || len(was) == 0 || !s.complete ||
-		slices.ContainsFunc(is, func(word string) bool { return slices.Contains(was, word) }) {
+	if !s.complete || !shareNoWord(s.home.title, old.home.title) {
 		return false
 	}
 	paths := old.pages()
@@ -152,6 +151,13 @@ func (s survey) isUnrelatedTo(old survey) bool {
 		}
 	}
 	return 2*missing > len(paths)
+}
+
+// shareNoWord reports whether two titles both have words, but none in common.
+func shareNoWord(first, second string) bool {
+	a, b := wordsOf(first), wordsOf(second)
+	return len(a) > 0 && len(b) > 0 &&
+		!slices.ContainsFunc(a, func(word string) bool { return slices.Contains(b, word) })
 }
 
 func wordsOf(title string) []string {

@@ -1,13 +1,16 @@
 package sites
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"time"
 
+	format "github.com/ipfs/boxo/ipld/unixfs"
 	unixfs "github.com/ipfs/boxo/ipld/unixfs/io"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -93,11 +96,7 @@ func (c *comparison) walk(ctx context.Context, d difference) error {
 		c.found = append(c.found, d)
 		return nil
 	}
-	is, err := c.list(ctx, d.is)
-	var was map[string]cid.Cid
-	if err == nil {
-		was, err = c.list(ctx, d.was)
-	}
+	was, is, err := c.listBoth(ctx, d)
 	if errors.Is(err, unixfs.ErrNotADir) {
 		c.found = append(c.found, d)
 		return nil
@@ -113,30 +112,73 @@ func (c *comparison) walk(ctx context.Context, d difference) error {
 	return nil
 }
 
-// list returns the entries of a folder. The error is unixfs.ErrNotADir for other content.
-func (c *comparison) list(ctx context.Context, id cid.Cid) (map[string]cid.Cid, error) {
+// listBoth returns the entries of two folders. It leaves out the shards that large folders have in
+// common. The error is unixfs.ErrNotADir for other content.
+func (c *comparison) listBoth(ctx context.Context,
+	d difference) (was, is map[string]cid.Cid, err error) {
+	was, is = make(map[string]cid.Cid), make(map[string]cid.Cid)
+	old, next := map[cid.Cid]bool{d.was: true}, map[cid.Cid]bool{d.is: true}
+	for len(old)+len(next) > 0 {
+		for shard := range old {
+			if next[shard] {
+				delete(old, shard)
+				delete(next, shard)
+			}
+		}
+		if next, err = c.list(ctx, next, is); err != nil {
+			return nil, nil, err
+		}
+		if old, err = c.list(ctx, old, was); err != nil {
+			return nil, nil, err
+		}
+	}
+	return was, is, nil
+}
+
+// list adds the entries in some blocks of a folder to entries, and returns the shards below them.
+func (c *comparison) list(ctx context.Context, parts map[cid.Cid]bool,
+	entries map[string]cid.Cid) (shards map[cid.Cid]bool, _ error) {
+	shards = make(map[cid.Cid]bool)
+	for part := range parts {
+		links, prefix, err := c.read(ctx, part)
+		if err != nil {
+			return nil, err
+		}
+		if c.entries += len(links); c.entries > comparedEntries {
+			return nil, errTooDifferent
+		}
+		for _, link := range links {
+			if prefix > 0 && len(link.Name) <= prefix {
+				shards[link.Cid] = true
+			} else {
+				entries[link.Name[prefix:]] = link.Cid
+			}
+		}
+	}
+	return shards, nil
+}
+
+// read returns the links of a folder's block. In a shard each name begins with the number of its
+// slot, of prefix bytes. A link with no more than that leads to another shard.
+func (c *comparison) read(ctx context.Context, id cid.Cid) (_ []*ipld.Link, prefix int, _ error) {
 	if id.Type() != cid.DagProtobuf {
-		return nil, unixfs.ErrNotADir
+		return nil, 0, unixfs.ErrNotADir
 	}
 	if err := ctx.Err(); err != nil { // local blocks are read even after the timeout
-		return nil, err
+		return nil, 0, err
 	}
 	node, err := c.dag.Get(ctx, id)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	folder, err := unixfs.NewDirectoryFromNode(c.dag, node)
-	if err != nil {
-		return nil, err
+	folder, err := format.ExtractFSNode(node)
+	if err != nil || !folder.IsDir() {
+		return nil, 0, cmp.Or(err, unixfs.ErrNotADir)
 	}
-	entries := make(map[string]cid.Cid)
-	return entries, folder.ForEachLink(ctx, func(l *ipld.Link) error {
-		entries[l.Name] = l.Cid
-		if c.entries++; c.entries > comparedEntries {
-			return errTooDifferent
-		}
-		return nil
-	})
+	if folder.Type() == format.THAMTShard {
+		prefix = len(strconv.FormatUint(folder.Fanout()-1, 16))
+	}
+	return node.Links(), prefix, nil
 }
 
 // summarize describes differences by the first one. It returns nil if they name no file.

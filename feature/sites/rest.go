@@ -80,5 +80,5 @@ func (s *Sites) serveDomains(r *http.Request) (any, error) {
 }
 
 func (s *Sites) serveBlocks(r *http.Request) (any, error) {
-	return s.Blocks(r.Context(), r.PathValue("name"))
+	return s.Blocks(r.Context(), r.PathValue("name"), r.URL.Query()["at"]...)
 }

@@ -26,10 +26,7 @@ type survey struct {
 // survey lists a folder, as far as time and maxSurveyed allow. A brief survey ends as soon as it
 // can tell that the folder is neither empty nor a single-page app.
 func (s *Sites) survey(ctx context.Context, root unixfs.Directory, brief bool) survey {
-	found := survey{files: make(map[string]cid.Cid)}
-	if text, err := s.readFile(ctx, root, homeFile, maxHomeBytes); err == nil {
-		found.home = parseHomePage(text)
-	}
+	found := survey{home: s.homeOf(ctx, root), files: make(map[string]cid.Cid)}
 	type folder struct {
 		unixfs.Directory
 		path string
@@ -61,6 +58,15 @@ func (s *Sites) survey(ctx context.Context, root unixfs.Directory, brief bool) s
 	}
 	found.complete = true
 	return found
+}
+
+// homeOf returns the home page of a folder, which is zero if there is none.
+func (s *Sites) homeOf(ctx context.Context, root unixfs.Directory) homePage {
+	text, err := s.readFile(ctx, root, homeFile, maxHomeBytes)
+	if err != nil {
+		return homePage{}
+	}
+	return parseHomePage(text)
 }
 
 // folderAt returns the folder with a CID, or nil for other content.

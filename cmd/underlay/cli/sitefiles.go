@@ -156,6 +156,22 @@ func (s *siteFiles) content() files.Directory {
 	return files.NewSliceDirectory([]files.DirEntry{s.root.open()})
 }
 
+// only returns an entry without the files that wanted refuses, and whether any are left. wanted gets
+// paths that begin with the name of the entry.
+func (e siteEntry) only(parent string, wanted func(path string) bool) (_ siteEntry, left bool) {
+	at, all := path.Join(parent, e.name), e.entries
+	if !e.folder {
+		return e, wanted(at)
+	}
+	e.entries = nil
+	for _, below := range all {
+		if below, left := below.only(at, wanted); left {
+			e.entries = append(e.entries, below)
+		}
+	}
+	return e, len(e.entries) > 0
+}
+
 func (e siteEntry) open() files.DirEntry {
 	if !e.folder {
 		return files.FileEntry(e.name, files.NewReaderFile(&lazyFile{path: e.path}))

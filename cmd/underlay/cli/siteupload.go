@@ -66,19 +66,22 @@ func (o *publishOptions) upload(ctx context.Context, s *session, path, name stri
 
 // sendChanges uploads the blocks that the name's current version lacks.
 func sendChanges(ctx context.Context, s *session, site *siteFiles, name string) (string, error) {
-	known, err := s.api.NameBlocks(ctx, name)
-	if err != nil || known.Base == "" { // a lasting fault fails the full upload too
+	top, err := s.api.NameLinks(ctx, name, []string{wire.RootPosition})
+	if err != nil || top.Base == "" { // a lasting fault fails the full upload too
 		return "", errNoBase
 	}
 	s.bar.show("looking for changes", 0, 0, "")
 	options := uploadOptions(name)
-	changes, err := findChanges(ctx, site.content(), options, known.Blocks)
+	changes, err := findChanges(ctx, site, options, top,
+		func(positions []string) (wire.NameBlocks, error) {
+			return s.api.NameLinks(ctx, name, positions)
+		})
 	if err != nil {
 		return "", fmt.Errorf("compare %s with the current version: %w", site.root.name, err)
 	}
 	defer changes.Close()
 	options.Set("format", wire.FormatChanges)
-	options.Set("base", known.Base)
+	options.Set("base", top.Base)
 	car := files.FileEntry(site.root.name, files.NewReaderFile(changes))
 	root, err := sendVersion(ctx, s, files.NewSliceDirectory([]files.DirEntry{car}), changes.size,
 		options)
