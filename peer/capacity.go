@@ -10,14 +10,16 @@ import (
 func (p *Peer) capacity(ctx context.Context) members.Capacity {
 	s := members.Capacity{Queue: p.reconciler.Queued(), Stuck: p.reconciler.AnyStuck(),
 		Fetching: p.isFetching(p.ID()), Tags: p.tags(), Edge: p.opts.Edge}
+	// A surplus copy becomes a released one, and that garbage, so they are read in this order.
+	s.Unmeasured = max(p.reconciler.SurplusFor(), p.keeper.Unmeasured())
+	garbage := p.keeper.Garbage()
 	repo, err := p.connector.RepoStat(ctx)
 	if err != nil {
 		return s // without room
 	}
 	s.Size = max(1, repo.StorageMax)
-	kept := repo.RepoSize - min(repo.RepoSize, p.keeper.Garbage())
-	s.Room = repo.StorageMax - min(kept, repo.StorageMax)
-	s.Used = kept - min(kept, p.reconciler.SurplusBytes()) // they leave once others confirm theirs
+	s.Used = repo.RepoSize - min(repo.RepoSize, garbage)
+	s.Room = repo.StorageMax - min(s.Used, repo.StorageMax)
 	return s
 }
 

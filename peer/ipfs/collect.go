@@ -60,7 +60,7 @@ func (k *Keeper) collect(ctx context.Context, removed Removed) error {
 		return errBusy
 	}
 	unpacked := k.store == nil || k.store.Migrating() || k.node.Filestore != nil
-	return k.withMarks(ctx, r, func(w *walk, g packs.Garbage) error {
+	return k.withMarks(ctx, r, func(w *walk, g packs.Garbage, _ []cid.Cid) error {
 		if k.store != nil {
 			err := k.store.Sweep(ctx, g, func(s packs.Swept) error {
 				return removed(cid.NewCidV1(cid.Raw, s.Hash), s.Size)
@@ -106,26 +106,27 @@ func (k *Keeper) sweepListed(ctx context.Context, needed *marks, removed Removed
 	return ctx.Err()
 }
 
-// withMarks marks the needed blocks, calls sweep with the others, and measures what is left of them.
+// withMarks marks the needed blocks, and calls sweep with the others. That must at least remove the
+// released copies. withMarks then measures what is left.
 func (k *Keeper) withMarks(ctx context.Context, r round,
-	sweep func(*walk, packs.Garbage) error) error {
-	removed := k.pins.pinner.table.removed.Load()
+	sweep func(w *walk, g packs.Garbage, released []cid.Cid) error) error {
+	released := k.garbage.releasedBefore(r.before)
 	w := k.pins.newWalk()
 	defer w.close()
 	if err := k.markNeeded(ctx, w); err != nil {
 		return err
 	}
 	g := packs.Garbage{Before: r.before, Spared: w.marked.has}
-	if err := sweep(w, g); err != nil || k.store == nil {
+	if err := sweep(w, g, released); err != nil || k.store == nil {
 		return err
 	}
-	left, err := k.store.Measure(ctx, g)
+	found := newMarks()
+	left, err := k.store.Measure(ctx, g, found.add)
 	if err != nil {
 		return fmt.Errorf("measure the unreferenced blocks: %w", err)
 	}
-	k.garbage.walked(left.Garbage, r.before)
+	k.garbage.walked(foundGarbage{left.Garbage, found, r.before})
 	k.garbage.kept.Store(k.store.Stats().Kept - left.Recent)
-	k.garbage.removed.Store(removed)
 	return nil
 }
 
@@ -137,8 +138,7 @@ func (k *Keeper) tidyAnd(ctx context.Context, sweep func(packs.Garbage) error) e
 		if err != nil {
 			return err
 		}
-		released := k.garbage.releasedBefore(r.before)
-		return k.withMarks(ctx, r, func(w *walk, g packs.Garbage) error {
+		return k.withMarks(ctx, r, func(w *walk, g packs.Garbage, released []cid.Cid) error {
 			if err := k.removeReleased(ctx, w, released, g); err != nil {
 				return fmt.Errorf("remove the copies that other members have taken over: %w", err)
 			}

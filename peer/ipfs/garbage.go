@@ -1,6 +1,7 @@
 package ipfs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -24,6 +25,8 @@ const (
 	// maxReleased and releasedFor bound the number and the age of released copies.
 	maxReleased = 1 << 17
 	releasedFor = time.Hour
+	// unknownSize stands for the size of a released copy that has none. It makes a walk due.
+	unknownSize = 1 << 40
 	// walkShare is the least pause after a walk, as a multiple of its duration.
 	walkShare = 20
 	// A running upload protects all blocks of its generation. A release of so many bytes therefore
@@ -32,21 +35,38 @@ const (
 	generationPause = 100 * time.Millisecond
 )
 
-// garbage estimates the kept blocks that nothing needs.
+// garbage has the result of the last walk, and knows when that is outdated.
 type garbage struct {
+	table *pinTable
+
 	mu       sync.Mutex
-	found    int64          // bytes, at the last walk
+	found    foundGarbage
+	measured pinCounts // at the beginning of the last walk
+	running  pinCounts // at the beginning of the current one
+	space    float64   // bytes, at the last check
+	shared   bool      // see Upkeep
+
 	released []releasedCopy // since then, oldest first
-	bytes    int64          // of those, unless other pins share their blocks
-	since    time.Time      // of the first one
+	most     int64          // bytes that those free, if they share no blocks
 	// recent is the bytes released since the generation that a release began at renewed.
 	recent  int64
 	renewed time.Time
 
-	// These describe the last walk.
-	kept    atomic.Int64  // without the blocks of running uploads
-	removed atomic.Uint64 // the number of removed pins
-	next    time.Time     // only the goroutine that frees space uses it
+	kept atomic.Int64 // bytes after the last walk, without the blocks of running uploads
+	next time.Time    // the earliest time of the next walk; only tidy uses it
+}
+
+// foundGarbage is the garbage that a walk has left.
+type foundGarbage struct {
+	bytes      int64
+	blocks     *marks // nil before the first walk
+	generation uint32 // they were last needed before it
+}
+
+// pinCounts counts the changes of the local pins until a time.
+type pinCounts struct {
+	added, removed uint64
+	at             time.Time
 }
 
 // releasedCopy is a pin that other members have taken over.
@@ -54,12 +74,18 @@ type releasedCopy struct {
 	root       cid.Cid
 	bytes      int64
 	generation uint32 // of the release
+	at         time.Time
 }
 
-// Release notes that other members hold a pin of about so many bytes, which this node has unpinned.
-// Unlike other unreferenced blocks, its blocks are removed before their space is needed.
+// Release notes that other members hold a pin of about so many bytes, which this node has unpinned;
+// 0: unknown. Unlike other unreferenced blocks, its blocks are removed before their space is
+// needed. The bytes only decide how soon that happens.
 func (k *Keeper) Release(root cid.Cid, bytes uint64) {
-	if k.store == nil || !k.garbage.add(releasedCopy{root, int64(bytes), k.store.Generation()}) {
+	if k.store == nil {
+		return
+	}
+	size := cmp.Or(int64(bytes), unknownSize)
+	if !k.garbage.add(releasedCopy{root, size, k.store.Generation(), time.Now()}) {
 		return
 	}
 	if _, err := k.pins.guard.next(); err != nil {
@@ -71,12 +97,9 @@ func (k *Keeper) Release(root cid.Cid, bytes uint64) {
 func (g *garbage) add(c releasedCopy) (renew bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if len(g.released) == 0 {
-		g.since = time.Now()
-	}
 	if len(g.released) < maxReleased { // the others are found as garbage
 		g.released = append(g.released, c)
-		g.bytes += c.bytes
+		g.most += c.bytes
 	}
 	g.recent += c.bytes
 	if g.recent < generationBytes || time.Since(g.renewed) < generationPause {
@@ -86,18 +109,53 @@ func (g *garbage) add(c releasedCopy) (renew bool) {
 	return true
 }
 
-// Garbage estimates the bytes that would be freed if space were needed, besides cached blocks.
+// Garbage returns the bytes of unreferenced blocks that the last walk has found. They are freed
+// when space is needed. Pins that were removed since then count as used.
 func (k *Keeper) Garbage() uint64 {
 	g := &k.garbage
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return uint64(g.found + g.bytes)
+	return uint64(g.found.bytes)
 }
 
-// releasedBefore returns the copies that were released before a generation.
+// Unmeasured returns the age of the oldest change that Garbage may lack. It is 0 if all such
+// changes are too small to matter. Otherwise a walk is due.
+func (k *Keeper) Unmeasured() time.Duration {
+	if k.store == nil {
+		return 0
+	}
+	since, outdated := k.garbage.outdated(k.store.Stats().Kept)
+	if !outdated {
+		return 0
+	}
+	return time.Since(since)
+}
+
+// outdated reports whether a walk is needed, and since when changes are not measured.
+func (g *garbage) outdated(kept int64) (since time.Time, _ bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	since = g.measured.at
+	if g.space == 0 { // the peer has just started
+		return since, kept > 0
+	}
+	if float64(g.most) > releasedShare*g.space || len(g.released) >= maxReleased {
+		if first := g.released[0].at; first.Before(since) { // a running upload has protected it
+			since = first
+		}
+		return since, true
+	}
+	matters := func(bytes int64) bool { return g.shared && float64(bytes) > growthShare*g.space }
+	return since, matters(kept-g.kept.Load()) ||
+		matters(kept) && g.table.removed.Load() != g.measured.removed ||
+		matters(g.found.bytes) && g.table.added.Load() != g.measured.added // they may need the garbage
+}
+
+// releasedBefore begins a walk. It returns the copies that were released before a generation.
 func (g *garbage) releasedBefore(generation uint32) (roots []cid.Cid) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.running = pinCounts{g.table.added.Load(), g.table.removed.Load(), time.Now()}
 	for _, c := range g.released {
 		if c.generation < generation {
 			roots = append(roots, c.root)
@@ -106,26 +164,25 @@ func (g *garbage) releasedBefore(generation uint32) (roots []cid.Cid) {
 	return roots
 }
 
-// releasesDue reports whether the released copies are worth a walk.
-func (g *garbage) releasesDue(space float64) bool {
+// walked stores the result of a walk, which has removed the copies released before its generation.
+func (g *garbage) walked(found foundGarbage) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return float64(g.bytes) > releasedShare*space || len(g.released) >= maxReleased ||
-		len(g.released) > 0 && time.Since(g.since) > releasedFor
+	g.found, g.measured = found, g.running
+	g.released = slices.DeleteFunc(g.released, func(c releasedCopy) bool {
+		if c.generation < found.generation {
+			g.most -= c.bytes
+		}
+		return c.generation < found.generation
+	})
 }
 
-// walked stores the result of a walk, which has removed the copies released before a generation.
-func (g *garbage) walked(found int64, generation uint32) {
+// overdue reports whether a released copy has waited too long for a walk.
+func (g *garbage) overdue() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.found = found
-	g.since = time.Now()
-	g.released = slices.DeleteFunc(g.released, func(c releasedCopy) bool {
-		if c.generation < generation {
-			g.bytes -= c.bytes
-		}
-		return c.generation < generation
-	})
+	return len(g.released) > 0 && time.Since(g.released[0].at) > releasedFor &&
+		time.Since(g.measured.at) > releasedFor
 }
 
 // tidy removes released copies and measures the other garbage, if that is due.
@@ -144,19 +201,14 @@ func (k *Keeper) tidy(ctx context.Context, u Upkeep) error {
 
 func (k *Keeper) tidyIsDue(shared bool) (bool, error) {
 	g := &k.garbage
-	if time.Now().Before(g.next) {
-		return false, nil
-	}
 	room, err := k.store.Room()
 	if err != nil {
 		return false, err
 	}
 	kept := k.store.Stats().Kept
-	space := float64(room + kept)
-	if g.releasesDue(space) {
-		return true, nil
-	}
-	changed := float64(kept-g.kept.Load()) > growthShare*space ||
-		k.pins.pinner.table.removed.Load() != g.removed.Load()
-	return shared && changed && float64(kept) > growthShare*space, nil
+	g.mu.Lock()
+	g.space, g.shared = float64(room+kept), shared
+	g.mu.Unlock()
+	_, outdated := g.outdated(kept)
+	return !time.Now().Before(g.next) && (outdated || g.overdue()), nil
 }

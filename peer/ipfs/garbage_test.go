@@ -2,11 +2,14 @@ package ipfs
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
@@ -40,8 +43,8 @@ func TestReleasedCopiesGoUnlessNeeded(t *testing.T) {
 		k.Release(root, large)
 	}
 	must(t, pins.PinLocally(ctx, pinOf(returned.root, api.PinModeRecursive)))
-	if got := k.Garbage(); got != 3*large {
-		t.Errorf("before the walk the garbage is %d, want the released bytes", got)
+	if got := k.Garbage(); got != 0 || k.Unmeasured() == 0 {
+		t.Errorf("before the walk the garbage is %d, unmeasured for %s", got, k.Unmeasured())
 	}
 	tidyNow(t, k, false)
 	expect(t, node, moved, false, "moved")
@@ -52,6 +55,9 @@ func TestReleasedCopiesGoUnlessNeeded(t *testing.T) {
 		t.Errorf("after the walk the garbage is %d, want the size of the unrelated tree", got)
 	}
 	expect(t, node, unrelated, true, "unrelated")
+	if age := k.Unmeasured(); age != 0 {
+		t.Errorf("after the walk the garbage is unmeasured for %s", age)
+	}
 	collect(t, k)
 	if got := k.Garbage(); got != 0 {
 		t.Errorf("after a collection the garbage is %d", got)
@@ -72,6 +78,9 @@ func TestReleasedCopyOutlivesAnUpload(t *testing.T) {
 	tidyNow(t, k, false)
 	expect(t, node, earlier, false, "moved")
 	expect(t, node, again, true, "uploaded")
+	if since, _ := k.garbage.outdated(0); !since.Before(k.garbage.measured.at) {
+		t.Error("a copy that the upload has protected counts as measured")
+	}
 	upload.Unlock(t.Context())
 	tidyNow(t, k, false)
 	expect(t, node, during, false, "later moved")
@@ -86,7 +95,7 @@ func TestWalksAreRare(t *testing.T) {
 	if tidyNow(t, k, true) {
 		t.Error("one small copy causes a walk")
 	}
-	k.garbage.since = time.Now().Add(-2 * releasedFor)
+	k.garbage.released[0].at = time.Now().Add(-2 * releasedFor)
 	tidyNow(t, k, false)
 	expect(t, node, small, false, "small, after an hour")
 	for _, b := range rawBlocks(500) {
@@ -100,16 +109,56 @@ func TestWalksAreRare(t *testing.T) {
 	}
 }
 
+// Each change that may falsify the garbage makes it unmeasured, until one walk has run.
+func TestChangesAreMeasured(t *testing.T) {
+	node := newNode(t)
+	k, pins := newKeeper(t, node)
+	ctx := t.Context()
+	k.Limit(blocks.Limits{Max: 1 << 20})
+	const size = 100 << 10
+	file := merkledag.NewRawNode(make([]byte, size))
+	first, second := parentOf(t, "first", file), parentOf(t, "second", file)
+	tidyNow(t, k, true)
+	for _, change := range []struct {
+		name    string
+		do      func() error
+		garbage uint64 // the file, or not
+	}{
+		{"an add without a pin", func() error {
+			return node.DAG.AddMany(ctx, []ipld.Node{file, first, second})
+		}, 1},
+		{"pins of garbage", func() error {
+			return errors.Join(pins.PinLocally(ctx, pinOf(first, api.PinModeRecursive)),
+				pins.PinLocally(ctx, pinOf(second, api.PinModeRecursive)))
+		}, 0},
+		{"the release of shared blocks", func() error {
+			defer k.Release(first.Cid(), size)
+			return pins.Unpin(ctx, first.Cid())
+		}, 0},
+		{"a release without a size", func() error { k.Release(first.Cid(), 0); return nil }, 0},
+		{"an unpin", func() error { return pins.Unpin(ctx, second.Cid()) }, 1},
+	} {
+		before := k.Garbage()
+		must(t, change.do())
+		if k.Unmeasured() == 0 || k.Garbage() != before {
+			t.Errorf("%s: it counts as measured, with %d bytes of garbage", change.name, k.Garbage())
+		}
+		if !tidyNow(t, k, true) || k.Unmeasured() != 0 || k.Garbage()/size != change.garbage {
+			t.Errorf("%s: the walk has found %d bytes of garbage", change.name, k.Garbage())
+		}
+	}
+}
+
 func TestReleasedCopiesAreBounded(t *testing.T) {
-	var g garbage
+	g := garbage{space: large}
 	for range maxReleased + 10 {
 		g.add(releasedCopy{bytes: 1, generation: 1})
 	}
-	if len(g.released) != maxReleased || !g.releasesDue(large) {
+	if _, due := g.outdated(0); len(g.released) != maxReleased || !due {
 		t.Errorf("%d copies are noted, want %d and a walk", len(g.released), maxReleased)
 	}
-	g.walked(7, 2)
-	if len(g.released) != 0 || g.bytes != 0 || g.found != 7 {
-		t.Errorf("after the walk: %d copies, %d bytes", len(g.released), g.bytes+g.found)
+	g.walked(foundGarbage{bytes: 7, generation: 2})
+	if len(g.released) != 0 || g.most != 0 || g.found.bytes != 7 {
+		t.Errorf("after the walk: %d copies, %d bytes", len(g.released), g.most+g.found.bytes)
 	}
 }

@@ -49,6 +49,7 @@ type pinTable struct {
 	store   datastore.Batching
 	closing chan struct{}
 	removed atomic.Uint64 // counts removals
+	added   atomic.Uint64 // counts additions
 	users   syncs.Gate    // calls that are using the store
 	once    sync.Once
 }
@@ -82,6 +83,7 @@ func tableKey(c cid.Cid) datastore.Key { return dshelp.NewKeyFromBinary(c.Bytes(
 
 // put pins c in the given mode, in place of any other mode.
 func (t *pinTable) put(ctx context.Context, c cid.Cid, mode pin.Mode) error {
+	t.added.Add(1)
 	value := tableRecursive
 	if mode == pin.Direct {
 		value = tableDirect

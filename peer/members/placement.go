@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
@@ -57,10 +58,13 @@ func (p *Membership) lastHeard(ctx context.Context) func(peer.ID) (greeting, err
 
 func (s greeting) forPlacement() placement.Member {
 	c := s.Capacity
+	if s.capability() == capability.Privacy {
+		c.Unmeasured = placement.SilentLag
+	}
 	return placement.Member{
 		Zone: c.Tags["zone"], Tags: fmt.Sprint(c.Tags), // sorted by name
 		Size: c.Size, Used: c.Used, Room: c.Room, Coming: s.promised, Queue: c.Queue, Stuck: c.Stuck,
-		Edge: c.Edge, Measured: s.at,
+		Edge: c.Edge, Reported: s.at, Measured: s.at.Add(-c.Unmeasured),
 	}
 }
 

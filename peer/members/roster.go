@@ -23,6 +23,8 @@ type Capacity struct {
 	// pins that do not fit.
 	Size, Used uint64
 	Stuck      bool
+	// Unmeasured is the time for which it may have freed blocks that still count in Used and Room.
+	Unmeasured time.Duration
 	// Fetching is set while a new member fetches its pins.
 	Fetching bool
 	Tags     map[string]string // such as its zone

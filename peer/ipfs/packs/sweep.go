@@ -47,6 +47,13 @@ type Garbage struct {
 	Spared func(multihash.Multihash) bool
 }
 
+// UnusedSince reports whether a block is only cached, or was last needed before a generation. A walk
+// that marks it is no use. The error is ErrNotFound for a block that is in no pack.
+func (s *Store) UnusedSince(hash multihash.Multihash, generation uint32) (bool, error) {
+	at, err := s.find(hash)
+	return err == nil && at.unusedSince(generation), err
+}
+
 func (at place) unusedSince(generation uint32) bool {
 	return at.class == Cached || at.used < generation
 }
@@ -134,13 +141,16 @@ type Unneeded struct {
 	byPack  map[uint32]int64
 }
 
-// Measure measures the garbage among the kept blocks.
-func (s *Store) Measure(ctx context.Context, g Garbage) (Unneeded, error) {
+// Measure measures the garbage among the kept blocks, and calls each for its blocks. The hash is valid
+// during the call.
+func (s *Store) Measure(ctx context.Context, g Garbage,
+	each func(multihash.Multihash)) (Unneeded, error) {
 	u, current := Unneeded{byPack: make(map[uint32]int64)}, s.generation.Load()
 	err := s.eachEntry(ctx, func(hash multihash.Multihash, at place) error {
 		switch size := weight(hash, at.length); {
 		case at.class != Kept || at.damaged || at.used >= current || g.Spared(hash):
 		case at.used < g.Before:
+			each(hash)
 			u.Garbage += size
 			u.byPack[at.pack] += size
 		default:
@@ -160,7 +170,7 @@ func (s *Store) Free(ctx context.Context, g Garbage, bytes int64) (freed int64, 
 	if err != nil {
 		return 0, err
 	}
-	u, err := s.Measure(ctx, g)
+	u, err := s.Measure(ctx, g, func(multihash.Multihash) {})
 	if err != nil {
 		return 0, fmt.Errorf("measure the unneeded blocks: %w", err)
 	}

@@ -7,6 +7,8 @@
 // leader resumes its work. A transfer that was cut short has left one holder too many, which the
 // next round drops.
 //
+// Promise: it balances only on figures that the members have measured since its last transfers.
+//
 // Not promised: that it finds work at once. It reads all pins when members or the policy change,
 // and otherwise at growing intervals.
 //

@@ -13,7 +13,7 @@ func TestDrainIgnoresWhatNeverFitted(t *testing.T) {
 	}
 	w.upload(w.hosts[0], mib, mib)
 	pin := &w.pins[0]
-	w.sizes[pin.Cid], pin.Bytes = 500*mib, 0
+	w.contents[pin.Cid], pin.Bytes = content{{500 * mib}}, 0
 	for _, id := range pin.Pin.Allocations {
 		h := w.host(id)
 		h.discard(pin.Cid)

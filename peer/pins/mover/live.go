@@ -39,6 +39,7 @@ type LiveOptions struct {
 	Holdings   *holdings.Holdings
 	Reconciler *reconcile.Reconciler
 	Node       *ipfs.LocalPins
+	Keeper     *ipfs.Keeper
 	LostAfter  func() time.Duration // see Situation
 }
 
@@ -47,6 +48,7 @@ type Live struct {
 	o     LiveOptions
 	weigh *link.Question[[]api.Cid, []uint64]
 	size  *link.Question[[]api.Cid, []uint64]
+	lacks *link.Question[[][]api.Cid, []*uint64]
 	stuck *link.Question[struct{}, []api.Cid]
 
 	known Situation // has the policy at its revision
@@ -61,6 +63,7 @@ func NewLive(o LiveOptions) *Live {
 			bytes, _, err := o.Node.Size(ctx, pin, 0)
 			return bytes, err
 		}))
+	w.lacks = link.NewQuestion(o.Link, "/node/pins/lacks", weighTimeout, w.answerLacks)
 	w.stuck = link.NewQuestion(o.Link, "/node/pins/stuck", link.QuestionTimeout,
 		func(context.Context, struct{}) ([]api.Cid, error) { return o.Reconciler.Stuck(maxStuck), nil })
 	return w
@@ -90,6 +93,31 @@ func (w *Live) each(measure func(context.Context, api.Pin) (uint64, error)) func
 		}
 		return sizes, nil
 	}
+}
+
+// answerLacks measures groups of pins. It skips the pins that have been removed.
+func (w *Live) answerLacks(ctx context.Context, groups [][]api.Cid) ([]*uint64, error) {
+	answers := make([]*uint64, len(groups))
+	for i, cids := range groups {
+		var pins []api.Pin
+		for _, c := range cids {
+			e, err := w.o.Consensus.Local().Entry(ctx, c)
+			if err != nil {
+				return nil, err
+			}
+			if e.Pin.Defined() {
+				pins = append(pins, e.Pin)
+			}
+		}
+		bytes, known, err := w.o.Keeper.Lacks(ctx, pins)
+		if err != nil {
+			return nil, err
+		}
+		if known && len(pins) > 0 { // otherwise this peer's pinset may lag
+			answers[i] = &bytes
+		}
+	}
+	return answers, nil
 }
 
 // Now implements World.
@@ -195,6 +223,15 @@ func (w *Live) Weigh(ctx context.Context, member peer.ID, cids []api.Cid,
 		err = fmt.Errorf("%s has sent %d sizes for %d pins", member, len(sizes), len(cids))
 	}
 	return sizes, err
+}
+
+// Lacks implements World.
+func (w *Live) Lacks(ctx context.Context, member peer.ID, groups [][]api.Cid) ([]*uint64, error) {
+	answers, err := w.lacks.Ask(ctx, member, groups)
+	if err == nil && len(answers) != len(groups) {
+		err = fmt.Errorf("%s has sent %d sizes for %d groups of pins", member, len(answers), len(groups))
+	}
+	return answers, err
 }
 
 // Stuck implements World.

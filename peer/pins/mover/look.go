@@ -29,6 +29,7 @@ func (m *Mover) look(ctx context.Context) (Situation, error) {
 		mv.project(s.Cluster)
 	}
 	lasting := m.staysUneven(s.Cluster)
+	s.measured = s.MeasuredSince(m.changed)
 	switch {
 	case len(m.listeners) > 0:
 		s.Pace.BalanceRate = 0
@@ -45,10 +46,17 @@ const unevenFor = 10 * time.Second
 
 func (m *Mover) staysUneven(c placement.Cluster) bool {
 	now := m.world.Now()
-	if !c.Uneven() || m.level.IsZero() {
-		m.level = now
+	switch {
+	case !c.Uneven():
+		m.uneven = time.Time{}
+		return false
+	case m.uneven.IsZero():
+		m.uneven = now
+		if m.changed.Before(now) { // the cause may be garbage
+			m.changed = now
+		}
 	}
-	return now.Sub(m.level) > unevenFor
+	return now.Sub(m.uneven) > unevenFor
 }
 
 // markLost marks the members that have not answered for too long. A new leader counts from its
@@ -75,8 +83,7 @@ func (m *Mover) markLost(s Situation) {
 // signature changes when the members or an operator's decisions do.
 func (s Situation) signature() string {
 	var b strings.Builder
-	fmt.Fprint(&b, s.Rules.Default, s.Rules.Agreed, s.Rules.Commanded, s.Pace, len(s.Heirs),
-		s.Uneven())
+	fmt.Fprint(&b, s.Rules.Default, s.Rules.Agreed, s.Rules.Commanded, s.Pace, len(s.Heirs))
 	for _, m := range s.Members {
 		fmt.Fprint(&b, []any{string(m.ID), m.Tags, m.Presence == placement.Alive, m.Stores(),
 			m.Draining, m.Stuck, m.Room > 0})
@@ -87,7 +94,8 @@ func (s Situation) signature() string {
 // reportLag is how long a member may take until its reports include a change of holders.
 const reportLag = time.Second
 
-// ledger has the finished transfers that the members' reports may lack.
+// ledger has the finished transfers that the members' reports may lack. A member reports new blocks
+// at once, but freed ones only when it has measured them.
 type ledger []effect
 
 type effect struct {
@@ -99,22 +107,18 @@ type effect struct {
 func (l ledger) unreported(c placement.Cluster) ledger {
 	return slices.DeleteFunc(l, func(e effect) bool {
 		m, member := c.Member(e.member)
-		return !member || m.Measured.After(e.at.Add(reportLag))
-	})
-}
-
-// awaits reports whether a member that answers has yet to report a transfer.
-func (l ledger) awaits(c placement.Cluster) bool {
-	return slices.ContainsFunc(l, func(e effect) bool {
-		m, _ := c.Member(e.member)
-		return m.Presence == placement.Alive
+		known := m.Reported
+		if e.bytes < 0 {
+			known = m.Measured
+		}
+		return !member || known.After(e.at.Add(reportLag))
 	})
 }
 
 // with returns the ledger with a change of a member's use.
 func (l ledger) with(member peer.ID, bytes int64, now time.Time) ledger {
 	for i := len(l) - 1; i >= 0 && l[i].at.Equal(now); i-- {
-		if l[i].member == member {
+		if l[i].member == member && l[i].bytes < 0 == (bytes < 0) {
 			l[i].bytes += bytes
 			return l
 		}

@@ -25,8 +25,10 @@ type move struct {
 	pinset.Entry
 	step       placement.Step
 	renumbered bool      // its number of copies differs from the stored one
-	weight     uint64    // the bytes that it adds to a member, or frees
 	failing    []peer.ID // holders on which it does not fit
+	gains      []uint64  // the most bytes that it adds to each new holder
+	frees      uint64    // the most bytes that it frees on a former holder
+	postponed  bool      // its step waits until the members have reported the room of other moves
 
 	answers map[peer.ID]Answer // the latest ones
 	polls   int
@@ -41,17 +43,22 @@ func (mv *move) why() placement.Reason {
 	return mv.step.Why
 }
 
-// copies returns the bytes that the move copies.
-func (mv *move) copies() uint64 { return mv.weight * uint64(len(mv.step.Add)) }
+// copies returns the most bytes that the move copies.
+func (mv *move) copies() (bytes uint64) {
+	for _, gain := range mv.gains {
+		bytes += gain
+	}
+	return bytes
+}
 
-// eachEffect calls f with the change of each member's use.
+// eachEffect calls f with the largest change of each member's use.
 func (mv *move) eachEffect(f func(id peer.ID, bytes int64)) {
-	for _, id := range mv.step.Add {
-		f(id, int64(mv.weight))
+	for i, id := range mv.step.Add {
+		f(id, int64(mv.gains[i]))
 	}
 	for _, id := range mv.step.Drop {
 		if !slices.Contains(mv.failing, id) {
-			f(id, -int64(mv.weight))
+			f(id, -int64(mv.frees))
 		}
 	}
 }

@@ -30,7 +30,8 @@ type Mover struct {
 
 	mu        sync.Mutex            // held for a whole step
 	missing   map[peer.ID]time.Time // when each member stopped answering
-	level     time.Time             // when the disks were last seen level
+	uneven    time.Time             // since when the disks differ; zero: they do not
+	changed   time.Time             // balancing needs measurements from this time or later
 	ledger    ledger
 	schedule  schedule
 	round     *round // nil between rounds
@@ -52,7 +53,8 @@ func (m *Mover) reset() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.missing = make(map[peer.ID]time.Time)
-	m.level = time.Time{}
+	m.uneven = time.Time{}
+	m.changed = m.world.Now().Add(reportLag) // an earlier leader may just have moved pins
 	m.ledger = nil
 	m.schedule = schedule{}
 	m.round = nil
@@ -94,13 +96,16 @@ func (m *Mover) Step(ctx context.Context) (pause time.Duration, err error) {
 		m.round == nil) {
 		m.round = nil
 	}
+	if m.round == nil {
+		m.schedule.noticeFill(s.Uneven(), now)
+	}
 	switch {
 	case m.round == nil && now.Before(m.schedule.due) && len(m.pending.moves) > 0:
 		return 0, nil
 	case m.round == nil && now.Before(m.schedule.due):
 		return min(lookInterval, m.schedule.due.Sub(now)), nil
-	case m.round == nil && m.schedule.stage != stageCopies && m.ledger.awaits(s.Cluster):
-		return reportLag / 4, nil // until then, a transfer may count twice
+	case m.round == nil && m.schedule.stage != stageCopies && !s.measured:
+		return m.schedule.awaitMeasurement(now), nil
 	case m.round == nil:
 		return 0, m.beginRound(ctx)
 	case !m.round.scanned:

@@ -2,6 +2,7 @@ package mover
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -18,19 +19,34 @@ const overhead = 4 << 10
 type planner struct {
 	world World
 	stage stage
-	// listed has the bytes that the pinset lists for each member. It is set for stageListed.
-	listed   map[peer.ID]uint64
-	weighAll bool                          // otherwise only pins that may move are weighed
-	stuck    map[api.Cid][]peer.ID         // the members on which a pin does not fit
-	families map[string]placement.Transfer // the transfers of this pass
-	gained   map[peer.ID]bool              // members that balancing has given pins in this pass
+	// forecast has the use of each member when a later stage began, changed by the moves since. The
+	// reports meanwhile would show only a part of those.
+	forecast map[peer.ID]uint64
+	weighAll bool                  // otherwise only pins that may move are weighed
+	stuck    map[api.Cid][]peer.ID // the members on which a pin does not fit
+	families families              // as of the last survey
+
+	along map[string]placement.Step     // the first step of each family in this pass
+	lacks map[string]map[peer.ID]uint64 // the members' answers, by the key of a load
 }
 
 // fresh returns the planner for another pass.
 func (p planner) fresh() *planner {
-	p.families = make(map[string]placement.Transfer)
-	p.gained = make(map[peer.ID]bool)
+	p.along = make(map[string]placement.Step)
+	p.lacks = make(map[string]map[peer.ID]uint64)
+	p.forecast = maps.Clone(p.forecast)
 	return &p
+}
+
+// begin sets the stage. last is the latest survey.
+func (p *planner) begin(next stage, s Situation, last survey) {
+	p.stage, p.families, p.forecast = next, last.families, make(map[peer.ID]uint64)
+	for _, m := range s.Members {
+		p.forecast[m.ID] = m.Used + m.Coming
+		if next == stageListed {
+			p.forecast[m.ID] = last.listed[m.ID]
+		}
+	}
 }
 
 // view returns the situation as this stage sees it.
@@ -39,6 +55,7 @@ func (p *planner) view(s Situation) Situation {
 	switch p.stage {
 	case stageCopies:
 		s.Aim = placement.Copies
+		return s
 	case stageSpread:
 		s.Aim = placement.Spread
 	case stageLevel:
@@ -46,44 +63,102 @@ func (p *planner) view(s Situation) Situation {
 	case stageListed:
 		s.Aim = placement.Spread
 		s.Band = 0
-		for i, m := range s.Members {
-			s.Members[i].Used = p.listed[m.ID]
-			s.Members[i].Coming = 0
-		}
+	}
+	for i := range s.Members {
+		m := &s.Members[i]
+		m.Used = p.forecast[m.ID]
+		m.Room = min(m.Room-min(m.Room, m.Coming), m.Size-min(m.Size, m.Used))
+		m.Coming = 0
 	}
 	return s
 }
 
 // plan returns the move of a pin. It is empty if the pin is as it should be.
 func (p *planner) plan(stored pinset.Entry, s Situation) move {
-	if stored.Pin.Type == api.MetaType {
-		return move{}
+	mv, placed := p.prepare(stored, s)
+	pin := p.measured(mv.Entry, s)
+	if placed {
+		pin.Failing = mv.failing
+		pin.Along = p.along[pin.Key]
+		if pin.Along.Why != placement.Nothing && p.stage != stageCopies {
+			pin.Size, pin.Lacks = overhead, nil // the first step has counted the whole family
+		}
+		mv.step = placement.Next(pin, s.Cluster)
+		if mv.postponed = gainsByWaiting(pin, mv.step, s.Cluster); mv.postponed {
+			mv.step = placement.Step{}
+		}
 	}
-	mv := move{Entry: stored, weight: stored.Bytes + overhead}
+	for _, id := range mv.step.Add {
+		mv.gains = append(mv.gains, max(overhead, pin.Needs(id)))
+	}
+	mv.frees = max(overhead, pin.Size)
+	if len(pin.Along.Drop) > 0 && slices.Equal(pin.Along.Drop, mv.step.Drop) {
+		mv.frees = overhead
+	}
+	return mv
+}
+
+// planAtBest returns the move of a pin if every member had all its blocks. It has no sizes.
+func (p *planner) planAtBest(stored pinset.Entry, s Situation) move {
+	mv, placed := p.prepare(stored, s)
+	if placed {
+		pin := placement.PinOf(mv.Entry)
+		pin.Size = min(pin.Size, 1)
+		pin.Failing = mv.failing
+		pin.Along = p.along[pin.Key]
+		c, _ := reported(s.Cluster, pin)
+		mv.step = placement.Next(pin, c)
+	}
+	return mv
+}
+
+// prepare returns a move with the pin's current number of copies. placed reports whether placement
+// chooses its step.
+func (p *planner) prepare(stored pinset.Entry, s Situation) (mv move, placed bool) {
+	if stored.Pin.Type == api.MetaType {
+		return move{}, false
+	}
 	mv.Entry, mv.renumbered = s.Rules.Apply(stored)
 	if mv.Pin.IsPinEverywhere() {
 		if !stored.Pin.IsPinEverywhere() {
 			mv.step = toEverywhere(stored, s)
 			mv.Pin.Allocations = []peer.ID{}
 		}
-		return mv
+		return mv, false
 	}
 	if stored.Pin.IsPinEverywhere() {
 		mv.Pin.Allocations = s.Stores()
 	}
 	mv.failing = p.stuck[stored.Cid]
-	pin := placement.PinOf(mv.Entry)
-	pin.Size = mv.weight
-	if stored.Bytes == 0 {
-		pin.Size = 0
+	return mv, true
+}
+
+// gainsByWaiting reports whether other moves keep a pin from a copy that it needs, or from a member
+// that shares its blocks. Their sizes are reserved until they have arrived, but they may need less.
+func gainsByWaiting(pin placement.Pin, step placement.Step, c placement.Cluster) bool {
+	c, changed := reported(c, pin)
+	if !changed {
+		return false
 	}
-	pin.Failing = mv.failing
-	pin.Along = p.families[stored.Family]
-	mv.step = placement.Next(pin, s.Cluster)
-	if pin.Along.From != "" && slices.Contains(mv.step.Add, pin.Along.To) {
-		mv.weight = overhead // the blocks have moved with an earlier version
+	later := placement.Next(pin, c)
+	return later.Why.Needed() && (len(later.Add) > len(step.Add) ||
+		slices.ContainsFunc(later.Add,
+			func(id peer.ID) bool { return pin.Shares(id) && !slices.Contains(step.Add, id) }))
+}
+
+// reported returns a cluster without the reservations that leave too little room for a pin.
+func reported(c placement.Cluster, pin placement.Pin) (_ placement.Cluster, changed bool) {
+	reserved := func(m placement.Member) bool { return m.Coming > 0 && !m.Fits(pin.Needs(m.ID)) }
+	if !slices.ContainsFunc(c.Members, reserved) {
+		return c, false
 	}
-	return mv
+	c.Members = slices.Clone(c.Members)
+	for i, m := range c.Members {
+		if reserved(m) {
+			c.Members[i].Coming = 0
+		}
+	}
+	return c, true
 }
 
 // toEverywhere returns the step of a pin whose default has become every peer. All members fetch it
@@ -104,21 +179,20 @@ func (p *planner) take(stored pinset.Entry, s Situation) move {
 	if stored.Bytes == 0 && !mv.step.Why.Needed() {
 		mv.step = placement.Step{} // nobody has it, so a transfer gains nothing
 	}
-	if mv.step.Why == placement.Balance {
-		if p.gained[mv.step.Drop[0]] && p.families[stored.Family].From == "" {
-			mv.step = placement.Step{} // its reports may count the gain a second time
-		} else {
-			p.gained[mv.step.Add[0]] = true
-		}
-	}
+	mv.gains = mv.gains[:len(mv.step.Add)]
 	mv.project(s.Cluster)
-	if stored.Family != "" && len(mv.step.Add) == 1 && len(mv.step.Drop) == 1 {
-		p.families[stored.Family] = placement.Transfer{From: mv.step.Drop[0], To: mv.step.Add[0]}
+	mv.eachEffect(func(id peer.ID, bytes int64) {
+		p.forecast[id] = uint64(max(0, int64(p.forecast[id])+bytes))
+	})
+	if mv.step.Why != placement.Nothing && p.families.has(stored) {
+		if key := placement.PinOf(stored).Key; p.along[key].Why == placement.Nothing {
+			p.along[key] = mv.step
+		}
 	}
 	return mv
 }
 
-// page reads the pins after a CID, with the sizes of those that may move.
+// page reads the pins after a CID, and measures those that may move.
 func (p *planner) page(ctx context.Context, after api.Cid, s Situation) ([]pinset.Entry, error) {
 	page, err := p.world.Entries(ctx, after, pageSize)
 	if err != nil {
@@ -136,6 +210,10 @@ func (p *planner) page(ctx context.Context, after api.Cid, s Situation) ([]pinse
 	}
 	p.weigh(ctx, unknown, s, false)
 	p.weigh(ctx, doubtful, s, true)
+	maps.DeleteFunc(p.lacks, func(key string, _ map[peer.ID]uint64) bool {
+		return p.stage == stageCopies || len(p.families[key].cids) == 0 // the loads of earlier pages
+	})
+	p.askLacks(ctx, page, s)
 	return page, ctx.Err()
 }
 
@@ -145,7 +223,7 @@ func (p *planner) needsWeight(e pinset.Entry, s Situation) bool {
 	if e.Bytes > 0 && p.stage == stageCopies {
 		return false
 	}
-	why := p.plan(e, s).step.Why
+	why := p.planAtBest(e, s).step.Why
 	if e.Bytes > 0 {
 		return why != placement.Nothing && !why.Needed()
 	}

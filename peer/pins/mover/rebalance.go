@@ -86,16 +86,17 @@ func (m *Mover) lookOnRequest(ctx context.Context) (Situation, error) {
 
 // listTransfers calls each with the transfers that a rebalance would begin with.
 func (m *Mover) listTransfers(ctx context.Context, s Situation, each func(wire.Move) error) error {
-	p := planner{world: m.world, stage: stageCopies, weighAll: true,
-		stuck: stuckPins(ctx, m.world, s)}
+	p := planner{world: m.world, weighAll: true, stuck: stuckPins(ctx, m.world, s)}
+	p.begin(stageCopies, s, survey{})
 	found, err := takeSurvey(ctx, p.fresh(), s, func(move) error { return nil })
 	if err != nil {
 		return err
 	}
-	p.stage, p.listed = stageListed, found.listed
-	if s.Uneven() {
-		p.stage = stageSpread
+	next := stageListed
+	if s.Uneven() || !found.sumsHold(s) {
+		next = stageSpread
 	}
+	p.begin(next, s, found)
 	_, err = takeSurvey(ctx, p.fresh(), s, func(mv move) error {
 		for _, transfer := range mv.transfers(nil) {
 			if err := each(transfer); err != nil {

@@ -35,12 +35,13 @@ func (m *Mover) beginRound(ctx context.Context) error {
 		return err
 	}
 	began := m.world.Now()
-	p := planner{world: m.world, stage: m.schedule.stage, weighAll: len(m.listeners) > 0,
-		stuck: stuckPins(ctx, m.world, s), listed: maps.Clone(m.progress.last.listed)}
+	p := planner{world: m.world, weighAll: len(m.listeners) > 0, stuck: stuckPins(ctx, m.world, s)}
+	p.begin(m.schedule.stage, s, m.progress.last)
 	found, err := takeSurvey(ctx, p.fresh(), s, func(move) error { return nil })
 	if err != nil {
 		return fmt.Errorf("count the pins that need other holders: %w", err)
 	}
+	p.families = found.families
 	m.schedule.began = began
 	m.schedule.took = m.world.Now().Sub(began)
 	m.round = &round{planner: p.fresh(), survey: found, scanned: found.pins == 0}
@@ -90,7 +91,6 @@ func (m *Mover) takeMoves(ctx context.Context, s Situation, limited bool) ([]*mo
 		}
 		moves = append(moves, &mv)
 		window.add(&mv)
-		r.relist(mv)
 		if limited {
 			m.budget.bytes -= float64(max(overhead, mv.copies()))
 		}
@@ -109,19 +109,6 @@ func (r *round) nextPage(ctx context.Context, s Situation) error {
 		r.after = page[len(page)-1].Cid
 	}
 	return nil
-}
-
-// relist counts a move in the listed bytes of the members.
-func (p *planner) relist(mv move) {
-	if p.stage != stageListed {
-		return
-	}
-	for _, id := range mv.step.Add {
-		p.listed[id] += mv.weight
-	}
-	for _, id := range mv.step.Drop {
-		p.listed[id] -= min(p.listed[id], mv.weight)
-	}
 }
 
 // commitAdditions commits the first half of moves. A pin that has changed meanwhile waits for the
@@ -167,6 +154,8 @@ func (m *Mover) endRound(s Situation) {
 	switch {
 	case r.done > 0 && r.stage != stageListed:
 		m.schedule.restart(now)
+	case r.waiting > 0: // for the reports of the members
+		m.schedule.restart(now.Add(max(reportLag, share*m.schedule.took)))
 	case found:
 		m.schedule.stage = next
 	default:
@@ -185,7 +174,7 @@ func (r *round) nextStage(s Situation, requested bool) (_ stage, found bool) {
 		return stageSpread, true
 	case r.stage < stageLevel && s.Uneven():
 		return stageLevel, true
-	case r.stage < stageListed && requested && !s.Uneven():
+	case r.stage < stageListed && requested && !s.Uneven() && r.sumsHold(s):
 		return stageListed, true
 	}
 	return 0, false

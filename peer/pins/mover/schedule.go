@@ -36,6 +36,7 @@ type schedule struct {
 	stage stage
 
 	signature string        // of the situation at the last restart
+	uneven    bool          // the disks, when no round was last running
 	began     time.Time     // of the last round
 	took      time.Duration // to read all pins
 	idle      int           // rounds without work in a row
@@ -53,6 +54,15 @@ func (s *schedule) notice(signature string, now time.Time) (restarted bool) {
 	s.signature = signature
 	s.restart(now)
 	return true
+}
+
+// noticeFill starts over if the disks have become uneven or level. It is not called during a round,
+// which must move the remaining versions of a family even if the first has levelled the disks.
+func (s *schedule) noticeFill(uneven bool, now time.Time) {
+	if uneven != s.uneven && !now.Before(s.began.Add(2*s.took)) {
+		s.uneven = uneven
+		s.restart(now)
+	}
 }
 
 // noticePolicy is notice for the copies of buckets and names. Any owner may change them, so they
@@ -75,6 +85,15 @@ func (s *schedule) restart(due time.Time) {
 	s.due = due
 	s.stage = stageCopies
 	s.idle = 0
+}
+
+// awaitMeasurement returns the pause of a later stage that waits for the members' figures. That may
+// take long, so the first stage is repeated meanwhile.
+func (s *schedule) awaitMeasurement(now time.Time) time.Duration {
+	if now.Sub(s.began) > max(blockedPause, share*s.took) {
+		s.stage = stageCopies
+	}
+	return reportLag / 4
 }
 
 // rest pauses after the last stage.

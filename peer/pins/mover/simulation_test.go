@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -60,15 +61,27 @@ func simulate(t *testing.T, seed uint64) {
 }
 
 func (c *chaos) joinAny() {
-	c.join(fmt.Sprint("zone ", c.rand.IntN(c.zones)), uint64(100+c.rand.IntN(400))*mib)
+	h := c.join(fmt.Sprint("zone ", c.rand.IntN(c.zones)), uint64(100+c.rand.IntN(400))*mib)
+	h.previous = c.rand.IntN(8) == 0
 }
 
 func (c *chaos) anyHost() *host { return c.hosts[c.rand.IntN(len(c.hosts))] }
 
-// uploadAny stores a pin whose size the pinset knows, does not know, or underestimates.
+// uploadAny stores a pin whose size the pinset knows, does not know, or underestimates. Half of the
+// pins share blocks with an earlier one, and half of those are its next version.
 func (c *chaos) uploadAny() {
-	size := uint64(1+c.rand.IntN(8<<10)) << 10
-	c.upload(c.anyHost(), size, []uint64{size, size, size, 0, 1}[c.rand.IntN(5)])
+	parts := content{{uint64(1+c.rand.IntN(8<<10)) << 10}}
+	var previous pinset.Entry
+	if len(c.pins) > 0 && c.rand.IntN(2) == 0 {
+		earlier := c.pins[c.rand.IntN(len(c.pins))]
+		parts[0].size >>= c.rand.IntN(8)
+		parts = append(parts, c.contents[earlier.Cid]...)
+		if c.rand.IntN(2) == 0 {
+			previous = earlier
+		}
+	}
+	size := parts.size()
+	c.store(c.anyHost(), parts, []uint64{size, size, size, 0, 1}[c.rand.IntN(5)], previous)
 }
 
 func (c *chaos) changeCopies() {
@@ -130,20 +143,20 @@ func (c *chaos) heal() {
 }
 
 // checkPins checks the pins that have survived the losses of disks.
-func (c *chaos) checkPins() {
-	want := c.policy.Rules.Default
-	for _, e := range c.pins {
-		pin, copies := placement.PinOf(e), c.realCopies(e.Pin)
+func (w *world) checkPins() {
+	want := w.policy.Rules.Default
+	for _, e := range w.pins {
+		pin, copies := placement.PinOf(e), w.realCopies(e.Pin)
 		switch {
 		case pin.Min != want.Min || pin.Max != want.Max:
-			c.t.Errorf("a pin has %d to %d copies, want %v", pin.Min, pin.Max, want)
+			w.t.Errorf("a pin has %d to %d copies, want %v", pin.Min, pin.Max, want)
 		case copies == 0 || e.Pin.IsPinEverywhere():
 		case copies < pin.Min || copies > pin.Max || copies != len(pin.Holders):
-			c.t.Errorf("%d of the holders %q have a pin, want %v", copies, pin.Holders, want)
-		case placement.Crowded(pin, c.cluster()):
-			c.t.Errorf("the holders %q share a zone", pin.Holders)
-		case slices.ContainsFunc(c.hosts, func(h *host) bool { return h.draining && c.holds(h, e.Cid) }):
-			c.t.Errorf("one of the holders %q is draining", pin.Holders)
+			w.t.Errorf("%d of the holders %q have a pin, want %v", copies, pin.Holders, want)
+		case placement.Crowded(pin, w.cluster()):
+			w.t.Errorf("the holders %q share a zone", pin.Holders)
+		case slices.ContainsFunc(w.hosts, func(h *host) bool { return h.draining && w.holds(h, e.Cid) }):
+			w.t.Errorf("one of the holders %q is draining", pin.Holders)
 		}
 	}
 }

@@ -52,6 +52,7 @@ func (m *Mover) noteSurvey(found survey, s Situation) {
 // noteEnd counts a move that has ended, well or not.
 func (m *Mover) noteEnd(mv *move, err error) {
 	m.tell(mv, err)
+	m.changed = m.world.Now().Add(reportLag)
 	p := &m.progress
 	p.last.pins = max(0, p.last.pins-1)
 	p.last.bytes -= min(p.last.bytes, mv.copies())
@@ -100,7 +101,7 @@ func (m *Mover) publish(s Situation) {
 	if !p.counted {
 		return
 	}
-	t := &wire.Transfers{Pins: p.last.pins, Bytes: p.last.bytes, Copied: p.copied,
+	t := &wire.Transfers{Pins: p.last.pins + p.last.waiting, Bytes: p.last.bytes, Copied: p.copied,
 		Unplaced: p.last.unplaced, Crowded: min(p.crowded, p.last.crowded)}
 	if t.Pins > 0 {
 		t.Reason = reasonOf(p.last.why)
@@ -112,7 +113,11 @@ func (m *Mover) publish(s Situation) {
 	for _, member := range s.Members {
 		if member.Draining {
 			uncounted := &wire.Drain{Peer: member.ID.String()}
-			t.Drains = append(t.Drains, *cmp.Or(p.last.drains[member.ID], uncounted))
+			drain := *cmp.Or(p.last.drains[member.ID], uncounted)
+			if member.Size > 0 { // pins may share blocks
+				drain.Bytes = min(drain.Bytes, member.Used)
+			}
+			t.Drains = append(t.Drains, drain)
 		} else {
 			delete(p.last.drains, member.ID) // it may get pins before it is drained again
 		}

@@ -22,8 +22,10 @@ type survey struct {
 	why   placement.Reason
 
 	listed   map[peer.ID]uint64 // bytes of the pins that name a peer, with their overhead
+	families families
 	drains   map[peer.ID]*wire.Drain
 	movable  bool // some pins are not on every peer
+	waiting  int  // pins whose moves are postponed
 	unplaced int  // see wire.Transfers
 	crowded  int  // pins whose holders share a zone, and that this pass does not separate
 	strayed  int  // pins that a chosen member does not hold
@@ -33,7 +35,8 @@ type survey struct {
 func takeSurvey(ctx context.Context, p *planner, s Situation,
 	each func(move) error) (survey, error) {
 	s = p.view(s)
-	found := survey{listed: make(map[peer.ID]uint64), drains: make(map[peer.ID]*wire.Drain)}
+	found := survey{listed: make(map[peer.ID]uint64), families: make(families),
+		drains: make(map[peer.ID]*wire.Drain)}
 	for _, m := range s.Members {
 		if m.Draining {
 			found.drains[m.ID] = &wire.Drain{Peer: m.ID.String(), Done: true}
@@ -71,13 +74,17 @@ func (v *survey) count(stored pinset.Entry, mv move, s Situation) {
 		return
 	}
 	v.movable = true
+	v.families.add(stored)
+	if mv.postponed {
+		v.waiting++
+	}
 	after := placement.PinOf(mv.Entry)
 	after.Holders = mv.step.Done(mv.Pin.Allocations)
 	for _, id := range mv.Pin.Allocations {
 		v.listed[id] += stored.Bytes + overhead
 		// A member has no copy to give away if the pin did not fit on it.
 		if drain := v.drains[id]; drain != nil && !slices.Contains(mv.failing, id) {
-			countDrain(drain, after, slices.Contains(after.Holders, id), s)
+			countDrain(drain, after, slices.Contains(after.Holders, id) && !mv.postponed, s)
 		}
 	}
 	counting := 0
@@ -86,7 +93,7 @@ func (v *survey) count(stored pinset.Entry, mv move, s Situation) {
 			counting++
 		}
 	}
-	if counting < after.Min {
+	if counting < after.Min && !mv.postponed {
 		v.unplaced++
 	}
 	if placement.Crowded(after, s.Cluster) {
@@ -113,9 +120,17 @@ func countDrain(d *wire.Drain, pin placement.Pin, stays bool, s Situation) {
 	}
 	if others < pin.Min {
 		d.NoPeer++
-	} else {
+	} else if s.measured { // otherwise a member may have more room than it knows
 		d.NoRoom++
 	}
+}
+
+// sumsHold reports whether the listed bytes of the members are about their measured use. They are
+// more if pins share blocks.
+func (v survey) sumsHold(s Situation) bool {
+	return !slices.ContainsFunc(s.Members, func(m placement.Member) bool {
+		return m.Size > 0 && float64(v.listed[m.ID]) > float64(m.Used)+placement.Band/4*float64(m.Size)
+	})
 }
 
 // blocked reports whether pins wait for room or for members.
@@ -125,5 +140,5 @@ func (v survey) blocked() bool {
 			return true
 		}
 	}
-	return v.pins > 0 || v.unplaced > 0 || v.crowded > 0
+	return v.pins > 0 || v.waiting > 0 || v.unplaced > 0 || v.crowded > 0
 }

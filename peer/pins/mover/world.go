@@ -29,6 +29,9 @@ type World interface {
 	// Weigh returns the bytes of pins on a member; 0: it lacks blocks. Unless exact is set, they are
 	// estimates.
 	Weigh(ctx context.Context, member peer.ID, cids []api.Cid, exact bool) ([]uint64, error)
+	// Lacks returns the room that a member needs for each group of pins; nil: unknown. The member may
+	// stop counting when its room is exceeded.
+	Lacks(ctx context.Context, member peer.ID, groups [][]api.Cid) ([]*uint64, error)
 	// Stuck lists some of the pins that do not fit on a member.
 	Stuck(ctx context.Context, member peer.ID) ([]api.Cid, error)
 	// Tidy forgets former members. listed are those that pins still name.
@@ -43,6 +46,8 @@ type Situation struct {
 	Revision uint64 // changes with Rules and Pace
 	// LostAfter is how long a member may be away before its pins get other holders; 0: forever.
 	LostAfter time.Duration
+
+	measured bool // the members' figures include the mover's last changes
 }
 
 // Question asks whether a member holds a pin, as of a revision.

@@ -31,19 +31,6 @@ const (
 	lostAfter   = 30 * time.Second
 )
 
-// host is a simulated member. Unlike a real one it deletes a copy as soon as it is not listed, so
-// only the mover stands between a pin and its loss.
-type host struct {
-	id             peer.ID
-	zone           string
-	size           uint64
-	up, draining   bool
-	copies         map[api.Cid]uint64 // the bytes that it has
-	full           map[api.Cid]bool
-	report         placement.Member
-	used, received uint64
-}
-
 // world is a simulated cluster with its own clock.
 type world struct {
 	t        *testing.T
@@ -51,19 +38,20 @@ type world struct {
 	now      time.Time
 	hosts    []*host
 	joined   int
-	pins     []pinset.Entry     // sorted by CID
-	sizes    map[api.Cid]uint64 // the real ones
+	pins     []pinset.Entry // sorted by CID
+	contents map[api.Cid]content
 	index    uint64
 	policy   Situation
 	commits  int
 	fetching bool   // a host may lack a pin
 	meddle   func() // runs before each commit of a mover, unless nil
+	surveyed func() // runs when a round begins, unless nil
 	failing  bool   // some commits fail, or hide their outcome
 }
 
 func newWorld(t *testing.T, seed uint64, copies int) *world {
 	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 0)), now: time.Unix(1e9, 0),
-		sizes: make(map[api.Cid]uint64), policy: Situation{Pace: replication.DefaultPace()}}
+		contents: make(map[api.Cid]content), policy: Situation{Pace: replication.DefaultPace()}}
 	w.setCopies(copies, copies)
 	return w
 }
@@ -77,8 +65,7 @@ func (w *world) setCopies(low, high int) {
 
 func (w *world) join(zone string, size uint64) *host {
 	w.joined++
-	h := &host{id: peer.ID(fmt.Sprint("host ", w.joined)), zone: zone, size: size, up: true,
-		copies: make(map[api.Cid]uint64), full: make(map[api.Cid]bool)}
+	h := newHost(peer.ID(fmt.Sprint("host ", w.joined)), zone, size)
 	w.hosts = append(w.hosts, h)
 	h.tell(w.now)
 	w.fetching = true
@@ -98,22 +85,7 @@ func (w *world) host(id peer.ID) *host {
 	return nil
 }
 
-func (h *host) room() uint64 { return h.size - min(h.size, h.used) }
-
-func (h *host) fill() float64 { return float64(h.used) / float64(h.size) }
-
-func (h *host) tell(now time.Time) {
-	h.report = placement.Member{ID: h.id, Zone: h.zone, Tags: h.zone, Size: h.size, Used: h.used,
-		Room: h.room(), Stuck: len(h.full) > 0, Measured: now}
-}
-
-func (h *host) discard(c api.Cid) {
-	h.used -= h.copies[c]
-	delete(h.copies, c)
-	delete(h.full, c)
-}
-
-func (w *world) holds(h *host, c api.Cid) bool { return h != nil && h.copies[c] == w.sizes[c] }
+func (w *world) holds(h *host, c api.Cid) bool { return h != nil && h.whole[c] }
 
 // realCopies counts the listed hosts that have a pin, whether they run or not.
 func (w *world) realCopies(pin api.Pin) (n int) {
@@ -125,47 +97,56 @@ func (w *world) realCopies(pin api.Pin) (n int) {
 	return n
 }
 
-// upload stores a pin as a request through a host would, and reports whether it is acknowledged.
-// told is the size that the pinset gets.
+// upload stores a pin that shares no blocks, and reports whether it is acknowledged. told is the
+// size that the pinset gets.
 func (w *world) upload(via *host, size, told uint64) bool {
+	return w.store(via, content{{size}}, told, pinset.Entry{}).Cid.Defined()
+}
+
+// store stores a pin as a request through a host would. It is a version of previous, unless that is
+// the zero entry. The result is the zero entry if the request is refused.
+func (w *world) store(via *host, parts content, told uint64, previous pinset.Entry) pinset.Entry {
 	sum, err := multihash.Sum(fmt.Append(nil, w.rand.Uint64()), multihash.SHA2_256, -1)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	c := api.NewCid(cid.NewCidV1(cid.Raw, sum))
+	c := api.NewCid(cid.NewCidV1(cid.DagProtobuf, sum))
 	claim := pinset.Claim{Pin: api.PinCid(c), Copies: pinset.DefaultCopies}
 	w.policy.Rules.Default.SetIn(&claim.Pin.PinOptions)
 	e := pinset.Entry{Cid: c, Layout: pinset.Layout{Bytes: told}}.With(claim)
-	if !e.Pin.IsPinEverywhere() && !w.choose(&e, via, size) {
-		return false
+	request := placement.Write{Need: e.Pin.ReplicationFactorMin, Here: via.id}
+	if previous.Cid.Defined() {
+		e.Family = placement.PinOf(previous).Key
+		request.Here, request.Prefer = "", previous.Pin.Allocations
+	}
+	if !e.Pin.IsPinEverywhere() && !w.choose(&e, request, parts) {
+		return pinset.Entry{}
 	}
 	var holders []*host
 	for _, h := range w.hosts {
-		if !e.Pin.IsRemotePin(h.id) && h.up && h.room() >= size {
+		if !e.Pin.IsRemotePin(h.id) && h.up && h.room() >= h.lacks(parts) {
 			holders = append(holders, h)
 		}
 	}
 	if len(holders) < max(1, e.Pin.ReplicationFactorMin) {
-		return false
+		return pinset.Entry{}
 	}
 	for _, h := range holders {
-		h.copies[c] = size
-		h.used += size
-		h.report.Coming += told
+		h.report.Coming += min(told, h.fetch(c, parts, parts.size()))
 	}
-	w.sizes[c] = size
+	w.contents[c] = parts
 	w.index++
 	e.Revision = w.index
 	i, _ := w.find(c)
 	w.pins = slices.Insert(w.pins, i, e)
 	w.fetching = true
-	return true
+	return e
 }
 
 // choose gives a new pin its holders, and substitutes those on which it does not fit.
-func (w *world) choose(e *pinset.Entry, via *host, size uint64) bool {
+func (w *world) choose(e *pinset.Entry, request placement.Write, parts content) bool {
 	pin := placement.PinOf(*e)
-	pin.Write = &placement.Write{Need: pin.Min, Here: via.id}
+	pin.Write = &request
 	for {
 		step := placement.Next(pin, w.cluster())
 		if placement.CheckWrite(pin, w.cluster(), step) != nil {
@@ -174,7 +155,7 @@ func (w *world) choose(e *pinset.Entry, via *host, size uint64) bool {
 		pin.Holders = step.Done(pin.Holders)
 		failing := len(pin.Failing)
 		for _, id := range step.Add {
-			if w.host(id).room() < size {
+			if h := w.host(id); h.room() < h.lacks(parts) {
 				pin.Failing = append(pin.Failing, id)
 			}
 		}
@@ -207,7 +188,7 @@ func (w *world) pass(d time.Duration) {
 		if h.up && follow {
 			w.follow(h, uint64(d.Seconds()*fetchRate))
 		}
-		if h.up && w.now.Sub(h.report.Measured) >= reportEvery {
+		if h.up && w.now.Sub(h.report.Reported) >= reportEvery {
 			h.tell(w.now)
 		}
 	}
@@ -216,21 +197,18 @@ func (w *world) pass(d time.Duration) {
 func (w *world) follow(h *host, budget uint64) {
 	for _, e := range w.pins {
 		c := e.Cid
-		switch lacking := w.sizes[c] - h.copies[c]; {
+		switch {
 		case e.Pin.IsRemotePin(h.id):
 			h.discard(c)
-		case lacking == 0:
+		case h.whole[c]:
 		case !slices.ContainsFunc(w.hosts, func(o *host) bool { return o.up && w.holds(o, c) }):
-		case lacking > h.room():
+		case h.lacks(w.contents[c]) > h.room():
 			h.discard(c)
 			h.full[c] = true
 		default:
-			got := min(lacking, budget)
+			got := h.fetch(c, w.contents[c], budget)
 			budget -= got
-			h.copies[c] += got
-			h.used += got
 			h.received += got
-			delete(h.full, c)
 			w.fetching = true
 		}
 	}
@@ -249,9 +227,15 @@ func (w *world) cluster() placement.Cluster {
 	return c
 }
 
-func (w *world) Now() time.Time                        { return w.now }
-func (w *world) Barrier(context.Context) error         { return nil }
-func (w *world) Tidy(context.Context, []peer.ID) error { return nil }
+func (w *world) Now() time.Time                { return w.now }
+func (w *world) Barrier(context.Context) error { return nil }
+
+func (w *world) Tidy(context.Context, []peer.ID) error {
+	if w.surveyed != nil {
+		w.surveyed()
+	}
+	return nil
+}
 
 func (w *world) Look(context.Context) (Situation, error) {
 	s := w.policy
@@ -328,17 +312,36 @@ func (w *world) answer(q Question) Answer {
 	case h.full[q.Cid]:
 		return Answer{Copy: Full}
 	}
-	return Answer{Copy: Fetching, Blocks: int(h.copies[q.Cid] >> 10)}
+	parts := h.copies[q.Cid]
+	return Answer{Copy: Fetching, Blocks: int((parts.size() - h.lacks(parts)) >> 10)}
 }
 
 func (w *world) Weigh(_ context.Context, id peer.ID, cids []api.Cid, _ bool) ([]uint64, error) {
 	sizes := make([]uint64, len(cids))
 	for i, c := range cids {
 		if w.holds(w.host(id), c) {
-			sizes[i] = w.sizes[c]
+			sizes[i] = w.contents[c].size()
 		}
 	}
 	return sizes, nil
+}
+
+func (w *world) Lacks(_ context.Context, id peer.ID, groups [][]api.Cid) ([]*uint64, error) {
+	h := w.host(id)
+	if h.previous {
+		return nil, errors.New("404 page not found")
+	}
+	lacks := make([]*uint64, len(groups))
+	for i, cids := range groups {
+		var all []content
+		for _, c := range cids {
+			if _, pinned := w.find(c); pinned {
+				all = append(all, w.contents[c])
+			}
+		}
+		lacks[i] = new(h.lacks(all...))
+	}
+	return lacks, nil
 }
 
 func (w *world) Stuck(_ context.Context, id peer.ID) ([]api.Cid, error) {

@@ -15,11 +15,12 @@ func (d *draft) improve() {
 	fullestFirst := slices.SortedStableFunc(slices.Values(d.kept),
 		func(a, b Member) int { return cmp.Compare(b.fill(0), a.fill(0)) })
 	movable := without(fullestFirst, d.Chosen)
-	if len(movable) > 0 && d.replace([]Member{d.worstOf(movable)}, Zones, d.chosen) ||
-		d.replace(without(fullestFirst, d.binding()), Zones, separates) {
-		return
-	}
-	if !d.replace(movable, Balance, d.follows) {
+	switch {
+	case len(movable) > 0 && d.replace([]Member{d.worstOf(movable)}, Zones, d.chosen):
+	case d.Along.Why != Nothing: // a family makes one transfer at a time
+		d.replace(movable, max(Zones, d.Along.Why), d.follows)
+	case d.replace(without(fullestFirst, d.binding()), Zones, separates):
+	default:
 		d.replace(movable, Balance, d.levels)
 	}
 }
@@ -57,12 +58,14 @@ func separates(to, from Member, rest []Member) bool {
 
 // follows reports whether a transfer keeps the pin with others that share its blocks.
 func (d *draft) follows(to, from Member, rest []Member) bool {
-	return d.Along == Transfer{from.ID, to.ID} && !separates(from, to, rest)
+	return slices.Contains(d.Along.Drop, from.ID) && slices.Contains(d.Along.Add, to.ID) &&
+		!separates(from, to, rest)
 }
 
 // overshoot is the share of a pin's size by which a transfer must not reverse the order of two
 // members. With one half, every transfer lowers the sum of used bytes times fill over all members,
-// so the transfers come to an end. The rest is a margin for errors of measurement.
+// so the transfers come to an end. The rest is a margin for errors of measurement. They also end if
+// other pins keep the blocks on the fuller member, because no member rises to that one's level.
 const overshoot = 0.75
 
 // atMean is the share of a pin's size within which a member counts as being at the mean fill.
@@ -73,11 +76,10 @@ func (d *draft) levels(to, from Member, rest []Member) bool {
 	if from.fill(0)-to.fill(0) <= d.cluster.Band || separates(from, to, rest) {
 		return false
 	}
-	moved := overshoot * float64(d.Size)
-	if to.fill(moved) >= from.fill(-moved) {
+	gained, freed := float64(d.Needs(to.ID)), float64(d.Size) // both at most
+	if to.fill(overshoot*gained) >= from.fill(-overshoot*freed) {
 		return false
 	}
 	mean := d.cluster.meanFill()
-	margin := atMean * float64(d.Size)
-	return d.cluster.Aim == Level || from.fill(-margin) > mean && to.fill(margin) < mean
+	return d.cluster.Aim == Level || from.fill(-atMean*freed) > mean && to.fill(atMean*gained) < mean
 }

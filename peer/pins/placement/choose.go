@@ -40,7 +40,7 @@ func (d *draft) hasRoom(m Member) bool {
 	if w := d.Write; w != nil && (m.ID == w.Here || slices.Contains(w.Prefer, m.ID)) {
 		return m.Room > 0
 	}
-	return m.fits(d.Size)
+	return m.Fits(d.Needs(m.ID))
 }
 
 // best returns the eligible member that suits the pin best, beside some holders.
@@ -61,6 +61,7 @@ func (d *draft) best(beside []Member, eligible func(Member) bool) (best Member, 
 			cmp.Compare(a.Presence, b.Presence),
 			crowding(a, beside).compare(crowding(b, beside)),
 			cmp.Compare(place(d.Chosen, a.ID), place(d.Chosen, b.ID)),
+			compareBool(d.Shares(b.ID), d.Shares(a.ID)),
 			cmp.Compare(place(preferred, a.ID), place(preferred, b.ID)))
 		if order != 0 {
 			return order
@@ -124,6 +125,7 @@ func (d *draft) worstOf(holders []Member) Member {
 			compareBool(a.Draining, b.Draining),
 			crowding(a, holders).compare(crowding(b, holders)),
 			cmp.Compare(place(d.Chosen, a.ID), place(d.Chosen, b.ID)),
+			compareBool(slices.Contains(d.Along.Drop, a.ID), slices.Contains(d.Along.Drop, b.ID)),
 			compareFill(a, b, d.cluster.Band),
 			byScore(d.Key, a.ID, b.ID, float64(max(1, a.Size)), float64(max(1, b.Size))))
 	})

@@ -29,11 +29,17 @@ type Member struct {
 	// Size is its space for blocks in bytes; 0: unknown. Used is the part that pins and files need,
 	// and Room the part that they may still take.
 	Size, Used, Room uint64
-	Coming           uint64    // bytes of new pins that Used does not include yet
+	Coming           uint64    // the most that new pins add to Used
 	Queue            int       // pins that wait to be fetched
 	Stuck            bool      // it has pins that do not fit
-	Measured         time.Time // when it reported these figures
+	Reported         time.Time // when it reported these figures
+	// Measured is the time since which it may have freed blocks that still count as used.
+	Measured time.Time
 }
+
+// SilentLag is the assumed age of a member's measurement if it does not report one, as in release
+// 0.4. Until its next walk, such a member counts every pin that it has given up as free.
+const SilentLag = 15 * time.Second
 
 // Stores reports whether the member is meant to hold pins.
 func (m Member) Stores() bool { return !m.Edge && !m.Draining && m.Presence != Lost }
@@ -52,7 +58,8 @@ func (m Member) fill(change float64) float64 {
 // measurable reports whether the member takes part in balancing.
 func (m Member) measurable() bool { return m.Stores() && m.Presence == Alive && m.Size > 0 }
 
-func (m Member) fits(bytes uint64) bool { return m.Room > 0 && m.Room >= m.Coming+bytes }
+// Fits reports whether the member has room for so many more bytes.
+func (m Member) Fits(bytes uint64) bool { return m.Room > 0 && m.Room >= m.Coming+bytes }
 
 // Cluster is what placement knows about the cluster.
 type Cluster struct {
@@ -127,6 +134,17 @@ func (c Cluster) Uneven() bool {
 		}
 	}
 	return highest-lowest > c.Band
+}
+
+// MeasuredSince reports whether the figures of all members that take part in balancing include the
+// changes before a time.
+func (c Cluster) MeasuredSince(t time.Time) bool {
+	for _, m := range c.Members {
+		if m.measurable() && m.Measured.Before(t) {
+			return false
+		}
+	}
+	return true
 }
 
 // Settled reports whether all members that store pins answer. Otherwise only needed steps are

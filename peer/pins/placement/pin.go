@@ -20,8 +20,10 @@ type Pin struct {
 	// Contested is set if some owners have not asked for those holders. Zones then come first.
 	Contested bool
 	Failing   []peer.ID // holders that cannot get the pin, for example because it does not fit
-	// Along is the transfer that a pin with the same key has made. This one makes it too.
-	Along Transfer
+	// Lacks has the bytes that members lack of the pin. The others need room for its size.
+	Lacks map[peer.ID]uint64
+	// Along is the step that a pin with the same key has just made. This one follows it if it can.
+	Along Step
 	// Write is set while a request changes the pin.
 	Write *Write
 }
@@ -36,9 +38,6 @@ type Write struct {
 	Here peer.ID
 }
 
-// Transfer takes the copy of a pin from one member to another.
-type Transfer struct{ From, To peer.ID }
-
 // PinOf describes an entry of the pinset.
 func PinOf(e pinset.Entry) Pin {
 	return Pin{
@@ -49,6 +48,19 @@ func PinOf(e pinset.Entry) Pin {
 			return len(c.Pin.UserAllocations) < len(e.Pin.UserAllocations)
 		}),
 	}
+}
+
+// Needs returns the room that the pin needs on a member that does not hold it.
+func (p Pin) Needs(id peer.ID) uint64 {
+	if lacks, known := p.Lacks[id]; known {
+		return lacks
+	}
+	return p.Size
+}
+
+// Shares reports whether a member has most of the pin's blocks, or is getting a pin of its family.
+func (p Pin) Shares(id peer.ID) bool {
+	return p.Needs(id) < p.Size/2 || slices.Contains(p.Along.Add, id)
 }
 
 // binding returns the chosen holders that come before zones.

@@ -31,12 +31,11 @@ type surplus struct {
 
 	mu     sync.Mutex
 	copies map[cid.Cid]*surplusCopy
-	bytes  uint64 // of all copies
+	since  time.Time // when there was last none
 }
 
 type surplusCopy struct {
 	release   func() // ends the protection of its blocks
-	bytes     uint64 // 0 if it is incomplete, or its size is unknown
 	questions int    // so far, without a confirmation
 }
 
@@ -45,12 +44,14 @@ func newSurplus() *surplus {
 }
 
 // add records a copy. It calls protect if the copy is new.
-func (s *surplus) add(c cid.Cid, bytes uint64, protect func(cid.Cid) (release func())) {
+func (s *surplus) add(c cid.Cid, protect func(cid.Cid) (release func())) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(s.copies) == 0 {
+		s.since = time.Now()
+	}
 	if s.copies[c] == nil {
-		s.copies[c] = &surplusCopy{release: protect(c), bytes: bytes}
-		s.bytes += bytes
+		s.copies[c] = &surplusCopy{release: protect(c)}
 	}
 	s.queue.add(c, true)
 }
@@ -61,7 +62,6 @@ func (s *surplus) remove(c cid.Cid) {
 	defer s.mu.Unlock()
 	if kept := s.copies[c]; kept != nil {
 		kept.release()
-		s.bytes -= kept.bytes
 		delete(s.copies, c)
 	}
 }
@@ -88,11 +88,15 @@ func (s *surplus) list() []cid.Cid {
 	return slices.Collect(maps.Keys(s.copies))
 }
 
-// SurplusBytes returns the size of the copies that this peer gives up once their holders confirm.
-func (r *Reconciler) SurplusBytes() uint64 {
+// SurplusFor returns for how long this peer has had copies that it gives up once their holders
+// confirm. Copies that stay for more than a minute use their space like any other.
+func (r *Reconciler) SurplusFor() time.Duration {
 	r.surplus.mu.Lock()
 	defer r.surplus.mu.Unlock()
-	return r.surplus.bytes
+	if len(r.surplus.copies) == 0 {
+		return 0
+	}
+	return min(time.Since(r.surplus.since), confirmMax)
 }
 
 // heldElsewhere reports whether a pin has blocks, and is assigned to other members only. An
@@ -129,18 +133,7 @@ func (r *Reconciler) keepSurplus(ctx context.Context, c cid.Cid) error {
 	if err != nil || !here {
 		return err
 	}
-	entry, err := r.feed.Local().Entry(ctx, api.NewCid(c))
-	if err != nil {
-		return fmt.Errorf("read pin %s: %w", c, err)
-	}
-	whole, err := r.isPinned(ctx, c)
-	if err != nil {
-		return err
-	}
-	if !whole {
-		entry.Bytes = 0
-	}
-	r.surplus.add(c, entry.Bytes, r.pins.Hold)
+	r.surplus.add(c, r.pins.Hold)
 	return nil
 }
 

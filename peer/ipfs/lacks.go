@@ -1,0 +1,135 @@
+package ipfs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	block "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/dags"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
+)
+
+// errNowhere ends a walk at a block that no member sends.
+var errNowhere = errors.New("no member has the block")
+
+// Lacks estimates the room that some pins need here together. Blocks that count as Garbage are
+// lacking too, because their space counts as room. Like Weigh it believes the links to small parts.
+// It reads absent blocks with links from the members, and stores none.
+//
+// It stops counting when the room is exceeded. known is false if no member sends a block, or the
+// node uses another store.
+func (k *Keeper) Lacks(ctx context.Context, pins []api.Pin) (bytes uint64, known bool, err error) {
+	if k.store == nil {
+		return 0, false, nil
+	}
+	members, err := Members(k.node)
+	if err != nil {
+		return 0, false, err
+	}
+	room, err := k.store.Room()
+	if err != nil {
+		return 0, false, err
+	}
+	k.garbage.mu.Lock()
+	w := lackWalk{Keeper: k, source: members.NewSource(), found: k.garbage.found,
+		room: uint64(room + k.garbage.found.bytes), seen: k.pins.newVisits()}
+	k.garbage.mu.Unlock()
+	defer w.seen.Close()
+	w.seen.AnyVersion = true
+	ctx = blocks.ForVisitor(ctx) // so that reading a block is no use
+	for _, pin := range pins {
+		err := w.pin(ctx, pin)
+		if errors.Is(err, errNowhere) {
+			return 0, false, nil
+		}
+		if err != nil {
+			return 0, false, fmt.Errorf("measure the room that %s needs: %w", pin.Cid, err)
+		}
+	}
+	return w.bytes, true, nil
+}
+
+// lackWalk adds up the lacking blocks of pins.
+type lackWalk struct {
+	*Keeper
+	source      *exchange.Source
+	found       foundGarbage
+	room, bytes uint64
+	seen        *dags.Visits
+}
+
+func (w *lackWalk) pin(ctx context.Context, pin api.Pin) error {
+	fits := func(cid.Cid) bool { return w.bytes <= w.room }
+	return dags.Walk(ctx, pin.Cid.Cid, fits, func(c cid.Cid) ([]cid.Cid, error) {
+		if pin.MaxDepth != 0 {
+			if first, err := w.seen.Add(c); !first {
+				return nil, err
+			}
+		}
+		has, leaf := w.has(c), c.Type() == cid.Raw || pin.MaxDepth == 0
+		if has && leaf {
+			return nil, nil
+		}
+		b, err := w.read(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		if !has {
+			w.bytes += uint64(len(b.RawData()))
+		}
+		if leaf {
+			return nil, nil
+		}
+		return w.largeLinks(b)
+	})
+}
+
+// largeLinks counts the small parts below a block, and returns the links to the others.
+func (w *lackWalk) largeLinks(b block.Block) (large []cid.Cid, err error) {
+	if b.Cid().Type() != cid.DagProtobuf {
+		return dags.DecodeLinks(b)
+	}
+	node, err := merkledag.DecodeProtobufBlock(b)
+	if err != nil {
+		return nil, err
+	}
+	for _, link := range node.Links() {
+		if link.Size == 0 || link.Size > trustedLink {
+			large = append(large, link.Cid)
+		} else if first, err := w.seen.Add(link.Cid); err != nil {
+			return nil, err
+		} else if first && !w.has(link.Cid) {
+			w.bytes += link.Size
+		}
+	}
+	return large, nil
+}
+
+// has reports whether a block counts in the used space. One that cannot be looked up does not.
+func (w *lackWalk) has(c cid.Cid) bool {
+	var since uint32
+	if w.found.blocks != nil && w.found.blocks.has(c.Hash()) {
+		since = w.found.generation
+	}
+	unused, err := w.store.UnusedSince(c.Hash(), since)
+	return dags.IsInline(c) || err == nil && !unused
+}
+
+func (w *lackWalk) read(ctx context.Context, c cid.Cid) (block.Block, error) {
+	b, err := w.node.Blockstore.Get(ctx, c)
+	if !ipld.IsNotFound(err) {
+		return b, err
+	}
+	b, _, err = w.source.Get(ctx, c)
+	if b == nil && err == nil {
+		return nil, errNowhere
+	}
+	return b, err
+}

@@ -1,0 +1,44 @@
+package ipfs
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	ipld "github.com/ipfs/go-ipld-format"
+)
+
+func TestLacks(t *testing.T) {
+	node := newNode(t)
+	k, pins := newKeeper(t, node)
+	ctx := t.Context()
+	leaf := func(b byte) ipld.Node { return merkledag.NewRawNode(bytes.Repeat([]byte{b}, 1<<20)) }
+	own := func(n ipld.Node) uint64 { return uint64(len(n.RawData())) }
+	held, garbage, absent := leaf(1), leaf(2), leaf(3)
+	file := parentOf(t, "file", held, held, held)
+	first, second := parentOf(t, "1", file, absent), parentOf(t, "2", file, absent, garbage)
+	must(t, node.DAG.AddMany(ctx, []ipld.Node{held, garbage, file, first, second}))
+	must(t, pins.PinLocally(ctx, pinOf(file, api.PinModeRecursive)))
+	k.Release(absent.Cid(), large)
+	tidyNow(t, k, true)
+	for name, c := range map[string]struct {
+		roots []ipld.Node
+		want  uint64
+		known bool
+	}{
+		"a pin":             {[]ipld.Node{file}, 0, true},
+		"a part of it":      {[]ipld.Node{first}, own(first) + 1<<20, true},
+		"garbage is absent": {[]ipld.Node{second}, own(second) + 2<<20, true},
+		"shared parts":      {[]ipld.Node{first, second}, own(first) + own(second) + 2<<20, true},
+		"a root is nowhere": {[]ipld.Node{first, parentOf(t, "nowhere", file)}, 0, false},
+	} {
+		var wanted []api.Pin
+		for _, root := range c.roots {
+			wanted = append(wanted, pinOf(root, api.PinModeRecursive))
+		}
+		if got, known, err := k.Lacks(ctx, wanted); got != c.want || known != c.known || err != nil {
+			t.Errorf("%s: got %d, %t, %v, want %d", name, got, known, err, c.want)
+		}
+	}
+}
