@@ -86,7 +86,9 @@ func (p *Pinset) withHolders(ctx context.Context, e pinset.Entry, before api.Pin
 	if err := arrived.doubt(cluster, step.Add, p.o.ID, e.Bytes); err != nil {
 		return e, err
 	}
-	p.o.Promise(step.Add, e.Bytes)
+	p.o.Promise(slices.DeleteFunc(slices.Clone(step.Add), func(id peer.ID) bool {
+		return e.Family != "" && slices.Contains(w.Prefer, id) // it has the earlier version
+	}), e.Bytes)
 	e.Pin.Allocations = step.Done(pin.Holders)
 	return e, nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -17,7 +18,12 @@ import (
 // given it as Coming. Later reports cannot replace it, because they lack the blocks in transit.
 type restoring struct {
 	members map[peer.ID]placement.Member
+	holders map[string][]peer.ID // of the first restored version, by the key of its family
 }
+
+// leastVersion is the size below which a restore does not remember a pin without a family. Any pin
+// may be the first version of a later one.
+const leastVersion = 1 << 20
 
 type restoringKey struct{}
 
@@ -28,7 +34,8 @@ func Restoring(ctx context.Context) context.Context {
 	if restoringOf(ctx) != nil {
 		return ctx
 	}
-	return context.WithValue(ctx, restoringKey{}, &restoring{make(map[peer.ID]placement.Member)})
+	return context.WithValue(ctx, restoringKey{},
+		&restoring{make(map[peer.ID]placement.Member), make(map[string][]peer.ID)})
 }
 
 // restoringOf returns nil outside a restore.
@@ -42,6 +49,8 @@ type placer struct {
 	cluster placement.Cluster
 	stores  []peer.ID
 	given   map[peer.ID]uint64 // bytes, in this attempt
+	// The holders of families, from the committed attempts and from this one.
+	earlier, holders map[string][]peer.ID
 }
 
 func (p *Pinset) newPlacer(ctx context.Context) (*placer, error) {
@@ -59,7 +68,8 @@ func (p *Pinset) newPlacer(ctx context.Context) (*placer, error) {
 			m.Used, m.Room, m.Coming, m.Queue = first.Used, first.Room, first.Coming, first.Queue
 		}
 	}
-	return &placer{cluster, stores, make(map[peer.ID]uint64)}, nil
+	return &placer{cluster, stores, make(map[peer.ID]uint64), restoringOf(ctx).holders,
+		make(map[string][]peer.ID)}, nil
 }
 
 // notePlaced records that the pins of an attempt are committed.
@@ -67,6 +77,7 @@ func (p *Pinset) notePlaced(ctx context.Context, by *placer) {
 	for _, m := range by.cluster.Members {
 		restoringOf(ctx).members[m.ID] = m
 	}
+	maps.Copy(restoringOf(ctx).holders, by.holders)
 	for id, bytes := range by.given {
 		p.o.Promise([]peer.ID{id}, bytes)
 	}
@@ -91,6 +102,10 @@ func (pl *placer) choose(e pinset.Entry) ([]peer.ID, error) {
 	pin.Holders = slices.DeleteFunc(slices.Clone(pin.Holders), pl.stranger)
 	pin.Min = max(1, pin.Min)
 	pin.Max = max(pin.Min, pin.Max)
+	pin.Along.Add, pin.Lacks = pl.family(pin.Key), make(map[peer.ID]uint64)
+	for _, id := range pin.Along.Add {
+		pin.Lacks[id] = 0 // if it does not fit after all, the mover finds another holder
+	}
 	if holders := placement.Next(pin, pl.cluster).Begun(pin.Holders); len(holders) > 0 {
 		return holders, nil
 	}
@@ -105,10 +120,23 @@ func (pl *placer) choose(e pinset.Entry) ([]peer.ID, error) {
 	}).ID}, nil
 }
 
-// count counts a new pin against the room of its holders.
+// family returns the members that this restore has given another version of a pin.
+func (pl *placer) family(key string) []peer.ID {
+	if holders, found := pl.earlier[key]; found {
+		return holders
+	}
+	return pl.holders[key]
+}
+
+// count counts a new pin against the room of its holders. The versions of a family count once.
 func (pl *placer) count(e pinset.Entry) {
+	key := placement.PinOf(e).Key
+	counted := pl.family(key)
+	if counted == nil && (e.Family != "" || e.Bytes >= leastVersion) {
+		pl.holders[key] = e.Pin.Allocations
+	}
 	for i, m := range pl.cluster.Members {
-		if !m.Edge && !e.Pin.IsRemotePin(m.ID) {
+		if !m.Edge && !e.Pin.IsRemotePin(m.ID) && !slices.Contains(counted, m.ID) {
 			pl.cluster.Members[i].Coming += e.Bytes
 			pl.given[m.ID] += e.Bytes
 		}

@@ -3,6 +3,7 @@ package pins
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"testing"
@@ -73,6 +74,26 @@ func TestRestoreIntoOtherMembers(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The versions of a site get the same holders, although no two would fit on one by their sizes.
+func TestRestoreKeepsVersionsTogether(t *testing.T) {
+	r := start(t)
+	r.withMembers(15, 15, 15, 15)
+	saved := lostPins(0, 6)
+	for i := range saved {
+		saved[i].Family = []byte("site")
+	}
+	ctx := Restoring(consensus.AsOperator(t.Context()))
+	for batch := range slices.Chunk(saved, 3) {
+		if err := r.CommitPins(ctx, batch, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	given := slices.Collect(maps.Values(r.bytesByHolder(ctx, t, saved)))
+	if !slices.Equal(given, []uint64{60, 60}) {
+		t.Errorf("the holders have %v bytes, want all versions on two of them", given)
 	}
 }
 
