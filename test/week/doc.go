@@ -10,7 +10,8 @@
 //   - a change with an unknown outcome happens wholly or not at all;
 //   - acknowledged content reads back, and gets all its copies again after a fault;
 //   - each account's lists, claims and usage equal the model, and all peers give the same lists;
-//   - nothing is left after everything has been removed and collected.
+//   - nothing is left after everything has been removed and collected;
+//   - pins that share blocks then drain within the necessary bytes, and peers report their fill.
 //
 // The seed fixes the choices of each worker and the faults, but not their interleaving. No check
 // depends on the speed of the machine, apart from one generous limit on every wait.

@@ -52,6 +52,9 @@ func TestWeek(t *testing.T) {
 			r := start(t, s)
 			r.live(length)
 			r.finish()
+			if s.copies != everyPeer {
+				r.shareBlocks()
+			}
 		})
 	}
 }
