@@ -1992,7 +1992,7 @@ components:
           properties:
             used: { type: integer }
             free: { type: integer, description: Bytes left for pins and files. }
-            garbage: { type: integer, description: "Estimate of the used bytes that no pin or file needs. They make room when space is needed." }
+            garbage: { type: integer, description: "The used bytes that no pin or file needed at the last measurement. They make room when space is needed." }
             cached: { type: integer, description: "Bytes that only visitors have read. They make room when space is needed." }
             damaged: { type: integer, description: Damaged or lost blocks that no other peer has sent yet. }
             repaired: { type: integer, description: Blocks that were repaired since the peer's start. }
