@@ -286,7 +286,7 @@ func (p *Peer) openFiles(context.Context) (err error) {
 	p.files, err = files.Open(files.Options{
 		ID: p.ID(), Node: p.node, Consensus: p.consensus, Sync: p.localPins.SyncBlocks,
 		Transport: p.Transport(), Edge: p.opts.Edge, HeldElsewhere: p.filesHeldElsewhere,
-		Alive: p.members.Alive, Stores: p.Stores,
+		Alive: p.members.Alive, Stores: p.Stores, Hold: p.localPins.HoldAll,
 		Logger: p.logger, Reached: p.opts.FilesReached,
 	})
 	if err != nil {

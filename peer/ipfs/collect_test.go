@@ -258,3 +258,25 @@ func TestUndecodableRootStopsNoCollection(t *testing.T) {
 	collect(t, k)
 	expect(t, node, garbage, false, "unpinned")
 }
+
+// A request that links to garbage finds none of it after a collection, and never a part. Other
+// content needs no wait.
+func TestHoldAllWaitsOnlyForGarbage(t *testing.T) {
+	node, ctx := newNode(t), t.Context()
+	k, pins := newKeeper(t, node)
+	garbage, pinned := addTree(t, node, "garbage"), addTree(t, node, "pinned")
+	must(t, pins.PinLocally(ctx, pinOf(pinned.root, api.PinModeRecursive)))
+	var linking sync.WaitGroup
+	pins.ProtectAlso(func(context.Context, func(cid.Cid, Extent) error) error {
+		linking.Go(func() {
+			defer pins.HoldAll(ctx, garbage.root.Cid())()
+			expect(t, node, garbage, false, "collected")
+		})
+		for _, tr := range []tree{pinned, addTree(t, node, "new"), makeTree(t, "absent")} {
+			pins.HoldAll(ctx, tr.root.Cid())()
+		}
+		return nil
+	})
+	collect(t, k)
+	linking.Wait()
+}

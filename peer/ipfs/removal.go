@@ -2,10 +2,12 @@ package ipfs
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
 	block "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -29,13 +31,14 @@ type removal struct {
 	mu   sync.Mutex
 	used *marks // since it began
 	round
+	ended chan struct{}
 }
 
 // beginRemoval waits for another removal, and for some time for earlier requests.
 func (p *protection) beginRemoval(ctx context.Context, wait time.Duration) (r round, end func(),
 	err error) {
 	p.watch.turn.Lock()
-	running := &removal{used: newMarks()}
+	running := &removal{used: newMarks(), ended: make(chan struct{})}
 	p.watch.running.Store(running)
 	r, err = p.begin(ctx, wait)
 	running.mu.Lock()
@@ -43,6 +46,7 @@ func (p *protection) beginRemoval(ctx context.Context, wait time.Duration) (r ro
 	running.round = r
 	return r, func() {
 		p.watch.running.Store(nil)
+		close(running.ended)
 		p.watch.turn.Unlock()
 	}, err
 }
@@ -65,6 +69,31 @@ func (p *protection) DeleteBlock(ctx context.Context, c cid.Cid) error {
 		return packs.ErrInUse
 	}
 	return p.GCBlockstore.DeleteBlock(blocks.IfUnusedSince(ctx, r.before), c)
+}
+
+// HoldAll is Hold for a request that links to content without a fetch, and so cannot tell lost blocks
+// from those that are not fetched yet. If a running collection may be removing that content, HoldAll
+// waits for its end. The request then finds all of the content, or not even its root.
+func (p *LocalPins) HoldAll(ctx context.Context, root cid.Cid) (release func()) {
+	release = p.Hold(root)
+	r := p.guard.watch.running.Load()
+	if status, _ := p.Status(ctx, root); r == nil || status == api.IPFSPinStatusRecursive {
+		return release
+	}
+	r.mu.Lock()
+	begun := r.round
+	r.mu.Unlock()
+	if p.store != nil {
+		unused, err := p.store.UnusedSince(root.Hash(), begun.before)
+		if err == nil && !unused || errors.Is(err, packs.ErrNotFound) && !p.store.Migrating() {
+			return release
+		}
+	}
+	select {
+	case <-r.ended:
+	case <-ctx.Done():
+	}
+	return release
 }
 
 // watchedStore tells the running removal of each use of a block, before that use.

@@ -35,6 +35,8 @@ type Files interface {
 	// SetRoot replaces the whole tree, and returns the previous root. After consensus.ErrConflict the
 	// caller repeats the call.
 	SetRoot(ctx context.Context, root cid.Cid) (old cid.Cid, err error)
+	// Hold keeps content that an operation is going to link to from collections.
+	Hold(ctx context.Context, root cid.Cid) (release func())
 	// Prepare replicates large content before an operation links to it.
 	Prepare(ctx context.Context, root cid.Cid)
 	// Join returns a root for an upload, which adds each node in one step and then calls commit.

@@ -137,6 +137,9 @@ func (a *filesAPI) fetchSource(r *http.Request) {
 	if err != nil {
 		return
 	}
+	if immutable, err := path.NewImmutablePath(p); err == nil {
+		atEnd(ctx, a.files.Hold(ctx, immutable.RootCid()))
+	}
 	if node, err := api.ResolveNode(ctx, p); err == nil {
 		a.files.Prepare(ctx, node.Cid())
 	}

@@ -88,6 +88,8 @@ func (f *fakeFiles) EachProtected(ctx context.Context, spare func(cid.Cid) error
 	})
 }
 
+func (f *fakeFiles) Hold(context.Context, cid.Cid) func() { return func() {} }
+
 func (f *fakeFiles) Prepare(context.Context, cid.Cid) {}
 
 func (f *fakeFiles) Join(context.Context) (*mfs.Root, func(context.Context) error, error) {

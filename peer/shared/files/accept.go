@@ -64,8 +64,8 @@ func (s *system) accept(ctx context.Context, base uint64, list io.Reader) error 
 		}
 	}
 	defer s.held.expect(base, cids)()
-	if err := s.storeInline(ctx, inline); err != nil {
-		return err
+	if err := s.blocks.PutMany(forStoring(ctx, inline...), inline); err != nil {
+		return fmt.Errorf("store %d blocks: %w", len(inline), err)
 	}
 	if err := s.fetch(ctx, absent); err != nil {
 		return err
@@ -86,17 +86,6 @@ func verified(item holdItem) (blocks.Block, error) {
 		return nil, fmt.Errorf("block %s: %w", item.cid, blockstore.ErrHashMismatch)
 	}
 	return blocks.NewBlockWithCid(item.data, item.cid)
-}
-
-// storeInline stores the blocks that came with a list. It waits for a running collection, which may
-// have missed the list.
-func (s *system) storeInline(ctx context.Context, inline []blocks.Block) error {
-	lock := s.blocks.PinLock(ctx)
-	defer lock.Unlock(ctx)
-	if err := s.blocks.PutMany(forStoring(ctx, inline...), inline); err != nil {
-		return fmt.Errorf("store %d blocks: %w", len(inline), err)
-	}
-	return nil
 }
 
 // fetch fetches missing blocks from the other members.

@@ -17,6 +17,7 @@ func (f *Files) SetRoot(ctx context.Context, next cid.Cid) (old cid.Cid, err err
 	if err != nil {
 		return cid.Undef, err
 	}
+	defer f.Hold(ctx, next)()
 	node, err := s.findRoot(ctx, next)
 	if err != nil {
 		return cid.Undef, fmt.Errorf("read the new root %s of the files: %w", next, err)

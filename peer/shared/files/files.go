@@ -30,7 +30,8 @@ type Options struct {
 	ID        peer.ID // of this peer
 	Node      *core.IpfsNode
 	Consensus *consensus.Consensus
-	Sync      func(context.Context) error // syncs all stored blocks to the disk
+	Hold      func(context.Context, cid.Cid) (release func()) // see ipfs.LocalPins.HoldAll
+	Sync      func(context.Context) error                     // syncs all stored blocks to the disk
 	// Transport sends requests to the member whose ID is the host of the URL. Each member serves
 	// Files there, see ServeHTTP.
 	Transport http.RoundTripper

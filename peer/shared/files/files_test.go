@@ -47,6 +47,7 @@ func newRig(t *testing.T) rig {
 	<-state.Ready(t.Context())
 	return open(t, Options{ID: host.ID(), Node: ipfstest.New(t), Consensus: state,
 		Stores: state.Peers,
+		Hold:   func(context.Context, cid.Cid) func() { return func() {} },
 		Sync:   func(context.Context) error { return nil }, Logger: slog.New(slog.DiscardHandler)})
 }
 

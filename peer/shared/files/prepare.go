@@ -10,6 +10,12 @@ import (
 // commit batches the changes of many requests, and should not wait for a large one.
 const prepareBlocks = 64
 
+// Hold keeps the stored blocks of content that a change is going to link to, until release is
+// called. Call it before any of them is read.
+func (f *Files) Hold(ctx context.Context, root cid.Cid) (release func()) {
+	return f.opts.Hold(ctx, root)
+}
+
 // Prepare copies a large DAG to a majority before it becomes part of the tree. The change does the
 // same, and reports any failure, so a failure here only costs time.
 func (f *Files) Prepare(ctx context.Context, root cid.Cid) {
