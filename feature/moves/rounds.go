@@ -103,8 +103,8 @@ func (r *run) inRound(ctx context.Context, item func(context.Context) error) err
 	return err
 }
 
-// inRoundWithRoom is inRound for an item that can be repeated. Its round may protect the copies that
-// take its room, so it gets further attempts in later rounds.
+// inRoundWithRoom is inRound for an item that can be repeated. Its round may protect the copies
+// that take its room, so it gets further attempts in later rounds.
 func (r *run) inRoundWithRoom(ctx context.Context, item func(context.Context) error) error {
 	err := r.inRound(ctx, item)
 	giveUp := time.Now().Add(min(r.patience, roomPatience))

@@ -107,7 +107,7 @@ func (k *Keeper) sweepListed(ctx context.Context, needed *marks, removed Removed
 }
 
 // withMarks marks the needed blocks, and calls sweep with the others. That must at least remove the
-// released copies. withMarks then measures what is left.
+// released copies. withMarks then measures the remaining garbage.
 func (k *Keeper) withMarks(ctx context.Context, r round,
 	sweep func(w *walk, g packs.Garbage, released []cid.Cid) error) error {
 	released := k.garbage.releasedBefore(r.before)

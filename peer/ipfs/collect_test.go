@@ -85,7 +85,8 @@ func watchReads(pins *LocalPins) *readingStore {
 	return s
 }
 
-// A collection lists what it removes. It reads a shared block once, however many paths lead to it.
+// A collection lists the removed blocks. It reads a shared block once, however many paths lead to
+// it.
 func TestCollectionSparesWhatIsPinned(t *testing.T) {
 	node := newNode(t)
 	k, pins := newKeeper(t, node)
@@ -232,7 +233,8 @@ func TestBlockOfARunningRequestIsNotRemoved(t *testing.T) {
 	earlier := addTree(t, node, "earlier")
 	defer pins.ProtectNew(ctx)()
 	uploaded := addTree(t, node, "uploaded")
-	for c, want := range map[cid.Cid]error{earlier.left.Cid(): nil, uploaded.left.Cid(): packs.ErrInUse} {
+	for c, want := range map[cid.Cid]error{earlier.left.Cid(): nil,
+		uploaded.left.Cid(): packs.ErrInUse} {
 		lock := node.Blockstore.GCLock(ctx)
 		if err := node.Blockstore.DeleteBlock(ctx, c); !errors.Is(err, want) {
 			t.Errorf("got %v, want %v", err, want)

@@ -34,8 +34,8 @@ type Keeper struct {
 
 // NewKeeper returns the keeper of a node that Open has opened.
 func NewKeeper(node *core.IpfsNode, pins *LocalPins, log *slog.Logger) *Keeper {
-	return &Keeper{node: node, pins: pins, store: pins.store, log: log, walking: make(chan struct{}, 1),
-		garbage: garbage{table: pins.pinner.table}}
+	return &Keeper{node: node, pins: pins, store: pins.store, log: log,
+		walking: make(chan struct{}, 1), garbage: garbage{table: pins.pinner.table}}
 }
 
 // Limit changes the limits on the space for blocks.

@@ -44,7 +44,7 @@ func TestCollectorModel(t *testing.T) {
 	}
 }
 
-// model is a real node with content that shares blocks, and what it must keep.
+// model is a real node with content that shares blocks, and the roots that it must keep.
 type model struct {
 	*testing.T
 	random *rand.Rand
@@ -109,7 +109,7 @@ func (m *model) anyPin() cid.Cid {
 	return m.any()
 }
 
-// below lists the blocks of a root, each before those that it links to.
+// below lists the blocks of a root, parents first.
 func (m *model) below(root cid.Cid) []cid.Cid {
 	all := []cid.Cid{root}
 	for _, c := range m.links[root] {

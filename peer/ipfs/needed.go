@@ -39,8 +39,8 @@ func (p *LocalPins) ProtectAlso(more Roots) { p.protected = append(p.protected, 
 // the collection fails with it before removing any block. Call it before any collection.
 func (p *LocalPins) CollectOnlyIf(may func() error) { p.mayCollect = may }
 
-// markNeeded marks the blocks of the pins, the holds and the protected content. The caller has begun
-// a round. It fails at the first pinned block whose links it cannot get.
+// markNeeded marks the blocks of the pins, the holds and the protected content. The caller has
+// begun a round. It fails at the first pinned block whose links it cannot get.
 func (k *Keeper) markNeeded(ctx context.Context, w *walk) error {
 	return k.walkNeeded(ctx, w, k.fetchBlock, nil)
 }

@@ -56,7 +56,8 @@ func newNodeRepo(r repo.Repo, pins datastore.Batching, store *blocks.Store,
 
 // Config implements repo.Repo. It hides the bootstrappers during the last phase of startup.
 // Otherwise the node waits up to 10 s for them if they are gone. It also turns off kubo's cache of
-// keys above the packs, which would hide the uses of a block, and would report it after its removal.
+// keys above the packs, which would hide the uses of a block, and would report it after its
+// removal.
 func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 	conf, err := r.Repo.Config()
 	if err != nil {

@@ -19,9 +19,9 @@ import (
 // stored or used. A request holds the generation in which it began, and a collection removes only
 // blocks that were last used before all held generations.
 //
-// So a request must store or use each block that it is going to need, and look for it with a context
-// that is not a visitor's. It may skip the blocks below a root that is pinned or held: a collection
-// reads the pins and the holds at one instant, after it has begun its generation.
+// So a request must store or use each block that it is going to need, and look for it with a
+// context that is not a visitor's. It may skip the blocks below a root that is pinned or held: a
+// collection reads the pins and the holds at one instant, after it has begun its generation.
 
 // protection is the node's blockstore. Its pin lock holds a generation.
 type protection struct {

@@ -71,9 +71,9 @@ func (p *protection) DeleteBlock(ctx context.Context, c cid.Cid) error {
 	return p.GCBlockstore.DeleteBlock(blocks.IfUnusedSince(ctx, r.before), c)
 }
 
-// HoldAll is Hold for a request that links to content without a fetch, and so cannot tell lost blocks
-// from those that are not fetched yet. If a running collection may be removing that content, HoldAll
-// waits for its end. The request then finds all of the content, or not even its root.
+// HoldAll is Hold for a request that links to content without a fetch, and so cannot tell lost
+// blocks from those that are not fetched yet. If a running collection may be removing that content,
+// HoldAll waits for its end. The request then finds all of the content, or not even its root.
 func (p *LocalPins) HoldAll(ctx context.Context, root cid.Cid) (release func()) {
 	release = p.Hold(root)
 	r := p.guard.watch.running.Load()

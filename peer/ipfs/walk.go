@@ -25,14 +25,14 @@ const (
 )
 
 // walk marks the stored blocks below many roots. It reads only blocks that may have links, and each
-// of them once. It is no use of a block.
+// of them once. That does not count as a use of them.
 type walk struct {
 	store  *blocks.Store // may be nil
 	local  blockstore.Blockstore
 	marked *marks
 	// absent is called for a block that may have links and is not stored, from any goroutine. It
-	// returns the block, or nil to go on without it. If absent is nil, the roots need not be whole: the
-	// walk goes on without such a block, and takes one that it cannot decode for a leaf.
+	// returns the block, or nil to go on without it. If absent is nil, the roots need not be whole:
+	// the walk goes on without such a block, and takes one that it cannot decode for a leaf.
 	absent func(context.Context, cid.Cid) (block.Block, error)
 	// each is called for every block, maybe more than once. It may be nil.
 	each func(cid.Cid) error

@@ -156,8 +156,8 @@ func (s *siteFiles) content() files.Directory {
 	return files.NewSliceDirectory([]files.DirEntry{s.root.open()})
 }
 
-// only returns an entry without the files that wanted refuses, and whether any are left. wanted gets
-// paths that begin with the name of the entry.
+// only returns an entry without the files that wanted refuses, and whether any are left. wanted
+// gets paths that begin with the name of the entry.
 func (e siteEntry) only(parent string, wanted func(path string) bool) (_ siteEntry, left bool) {
 	at, all := path.Join(parent, e.name), e.entries
 	if !e.folder {

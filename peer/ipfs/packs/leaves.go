@@ -14,8 +14,8 @@ import (
 
 // With kubo's default CIDs, a leaf and a folder have the same codec. The index therefore remembers
 // which blocks have no links as dag-pb, so that a walk need not read them. A wrong entry would lose
-// the blocks below it. So it comes from the stored bytes alone, and never from the codec under which
-// they were put: one hash may be a raw block in one pin and a folder in another.
+// the blocks below it. So it comes from the stored bytes alone, and never from the codec under
+// which they were put: one hash may be a raw block in one pin and a folder in another.
 
 // isLeaf reports whether data decodes as dag-pb without links. It is then empty, or nothing but the
 // field Data.

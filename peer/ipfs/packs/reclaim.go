@@ -26,7 +26,8 @@ func (s *Store) Delete(hash multihash.Multihash) error {
 // ErrInUse reports a block that was not deleted, because it was used too recently.
 var ErrInUse = errors.New("a running upload or pin may need the block; try again when it has ended")
 
-// DeleteUnused is Delete, but returns ErrInUse for a block that was needed in a generation or later.
+// DeleteUnused is Delete, but returns ErrInUse for a block that was needed in a generation or
+// later.
 func (s *Store) DeleteUnused(hash multihash.Multihash, generation uint32) error {
 	inUse := false
 	err := s.edit(func(b batch) error {
@@ -156,7 +157,7 @@ func stepOf(blocks []found) (n int) {
 	return n
 }
 
-// rewrite stores blocks again, unless they have moved or gone. That is no use of them.
+// rewrite stores blocks again, unless they have moved or gone. That does not count as a use.
 func (s *Store) rewrite(some []found) error {
 	var intact []found
 	var content [][]byte
@@ -193,7 +194,8 @@ func (b batch) move(f found, data []byte) error {
 	if err := b.forget(f.hash, now); err != nil {
 		return err
 	}
-	return b.appendUsed(now.class, Block{Hash: f.hash, Codec: now.codec, Data: data}, now.sum, now.used)
+	moved := Block{Hash: f.hash, Codec: now.codec, Data: data}
+	return b.appendUsed(now.class, moved, now.sum, now.used)
 }
 
 // removePack removes a pack without live blocks. By then the index on the disk has no entry for it.

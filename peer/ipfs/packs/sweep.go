@@ -47,8 +47,8 @@ type Garbage struct {
 	Spared func(multihash.Multihash) bool
 }
 
-// UnusedSince reports whether a block is only cached, or was last needed before a generation. A walk
-// that marks it is no use. The error is ErrNotFound for a block that is in no pack.
+// UnusedSince reports whether a block is only cached, or was last needed before a generation. The
+// error is ErrNotFound for a block that is in no pack.
 func (s *Store) UnusedSince(hash multihash.Multihash, generation uint32) (bool, error) {
 	at, err := s.find(hash)
 	return err == nil && at.unusedSince(generation), err
@@ -141,8 +141,8 @@ type Unneeded struct {
 	byPack  map[uint32]int64
 }
 
-// Measure measures the garbage among the kept blocks, and calls each for its blocks. The hash is valid
-// during the call.
+// Measure measures the garbage among the kept blocks, and calls each for its blocks. The hash is
+// valid during the call.
 func (s *Store) Measure(ctx context.Context, g Garbage,
 	each func(multihash.Multihash)) (Unneeded, error) {
 	u, current := Unneeded{byPack: make(map[uint32]int64)}, s.generation.Load()

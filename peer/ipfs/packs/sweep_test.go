@@ -14,8 +14,8 @@ func before(generation uint32) Garbage {
 	return Garbage{Before: generation, Spared: func(multihash.Multihash) bool { return false }}
 }
 
-// A sweep removes no blocks that are spared, or were needed since its generation began, even after it
-// has listed them. Visitors' reads do not count.
+// A sweep removes no blocks that are spared, or were needed since its generation began, even after
+// it has listed them. Visitors' reads do not count.
 func TestSweepSparesWhatIsNeeded(t *testing.T) {
 	for name, sweep := range map[string]func(*Store, Garbage) error{
 		"sweep": func(s *Store, g Garbage) error { return s.Sweep(t.Context(), g, nil) },

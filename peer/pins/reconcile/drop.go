@@ -58,8 +58,8 @@ func (r *Reconciler) dropAllUnwanted(ctx context.Context) error {
 	return r.dropSurplus(ctx)
 }
 
-// awaitAttempts gives running fetches the time to notice that their pins are gone. Their last blocks
-// would otherwise outlast the collection.
+// awaitAttempts gives running fetches the time to notice that their pins are gone. Their last
+// blocks would otherwise outlast the collection.
 func (r *Reconciler) awaitAttempts(ctx context.Context, cids []cid.Cid) {
 	ctx, cancel := context.WithTimeout(ctx, dropTimeout)
 	defer cancel()

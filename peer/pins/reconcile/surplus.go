@@ -193,8 +193,8 @@ func (r *Reconciler) giveUp(ctx context.Context, c cid.Cid) error {
 	return nil
 }
 
-// unpin removes the local pin of c, and the protection of its surplus copy or its running fetch. The
-// caller holds the CID's lock.
+// unpin removes the local pin of c, and the protection of its surplus copy or its running fetch.
+// The caller holds the CID's lock.
 func (r *Reconciler) unpin(ctx context.Context, c cid.Cid) error {
 	if err := r.pins.Unpin(ctx, c); err != nil {
 		return err

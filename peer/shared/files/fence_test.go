@@ -144,7 +144,8 @@ func TestRunningChangesPassAFence(t *testing.T) {
 	}
 }
 
-// A collection may remove the blocks of a replaced writer, so it must not commit if its base returns.
+// A collection may remove the blocks of a replaced writer, so it must not commit if its base
+// returns.
 func TestWriterStaysReplaced(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	other := r.another()
