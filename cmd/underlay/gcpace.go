@@ -16,6 +16,10 @@ const (
 	limitShare = 32
 	// defaultPercent is Go's default, which lets the heap double between two collections.
 	defaultPercent = 100
+	// largePercent applies from largeHeap. Most of such a heap is the caches of the databases, which
+	// have no pointers and cost a collection little.
+	largePercent = 50
+	largeHeap    = 128 << 20
 	// startPercent applies in the first second, in which a starting peer allocates much.
 	startPercent = 400
 )
@@ -23,8 +27,8 @@ const (
 // paceGC adjusts the garbage collector until ctx ends. limit is the result of [memoryLimit].
 //
 // By default a busy process with a small heap collects many times a second, and requests wait for
-// that. Pace lets a few seconds' worth of garbage accumulate, within a bound. An idle process, and
-// one with a large heap, keeps the default.
+// that. Pace lets a few seconds' worth of garbage accumulate, within a bound. An idle process keeps
+// the default, and a large heap grows by half.
 func paceGC(ctx context.Context, limit int64) {
 	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/stack:bytes"},
 		{Name: "/gc/heap/live:bytes"}}
@@ -52,6 +56,9 @@ func paceGC(ctx context.Context, limit int64) {
 // percent returns the GOGC value for the bytes allocated per second and the live bytes. It changes
 // in steps, because each change stops the world.
 func percent(allocated, live uint64, limit int64) int {
+	if live >= largeHeap {
+		return largePercent
+	}
 	garbage := min(allocated*gatherSeconds, maxGarbage)
 	if limit > 0 {
 		garbage = min(garbage, uint64(limit)/limitShare)

@@ -13,7 +13,7 @@ func TestGCPercentFollowsAllocations(t *testing.T) {
 		{"idle", mib, 10 * mib, 0, 100},
 		{"busy with a small heap", 500 * mib, 16 * mib, 0, 600},
 		{"a little busy", 9 * mib, 16 * mib, 0, 200},
-		{"busy with a large heap", 500 * mib, 900 * mib, 4096 * mib, 100},
+		{"busy with a large heap", 500 * mib, 900 * mib, 4096 * mib, 50},
 		{"busy in a small container", 500 * mib, 16 * mib, 512 * mib, 100},
 		{"before the first collection", 500 * mib, 0, 0, 2400},
 	} {
