@@ -149,8 +149,8 @@ fault-network: build ## an imitation of the public IPFS network that loses each 
 	BUILT_PROGRAMS=underlay $(FAULT) -timeout 60m -run '^TestPublicNetwork' ./test/stock
 fault-week: build ## half an hour of all features at once, against a model (UNDERLAY_FAULT_TIME=30m)
 	$(FAULT) -parallel 1 -timeout 90m ./test/week
-fault-consensus: ## many more seeds for the simulations of the consensus, the mover and crashes of the block store, and the gateway's large inputs
-	$(FAULT) -timeout 180m ./consensus/... ./gateway ./peer/pins/mover ./peer/ipfs/packs
+fault-consensus: ## many more seeds for the simulations of the consensus, the mover, the collector and crashes of the block store, and the gateway's large inputs
+	$(FAULT) -timeout 180m ./consensus/... ./gateway ./peer/pins/mover ./peer/ipfs ./peer/ipfs/packs
 fault-fuzz: ## two hours of fuzzing
 	internal/tools/fuzz.sh 600 7200
 
