@@ -149,6 +149,10 @@ func TestWalksReadNoLeaves(t *testing.T) {
 		_, err := k.free(t.Context(), 1<<40, true)
 		must(t, err)
 		collect(t, k)
+		pins.local = dags.LocalDAG(reads)
+		if _, known, err := pins.Size(t.Context(), pinOf(pinned.root, api.PinModeRecursive), 0); !known {
+			t.Errorf("the size of the pin is unknown: %v", err)
+		}
 		if got := reads.leaves.Load(); got != 0 {
 			t.Errorf("later walks have read %d leaves", got)
 		}

@@ -28,6 +28,15 @@ func isLeaf(data []byte) bool {
 	return n > 0 && length == uint64(len(data)-1-n)
 }
 
+// IsLeaf reports whether c is of dag-pb, and its block is known to have no links.
+func (s *Store) IsLeaf(c cid.Cid) bool {
+	if c.Type() != cid.DagProtobuf {
+		return false
+	}
+	at, err := s.find(c.Hash())
+	return err == nil && at.leaf
+}
+
 // WithoutLeaves removes from some CIDs of dag-pb those whose blocks are known to have no links. It
 // reads no block, and changes the order.
 func (s *Store) WithoutLeaves(cids []cid.Cid) ([]cid.Cid, error) {
