@@ -53,6 +53,8 @@ func (s *session) search(ctx context.Context, network exchange.Fetcher,
 	} else if ipld.IsNotFound(err) && s.hasGateways(ctx) { // bitswap is turned off
 		<-ctx.Done()
 		err = ctx.Err()
+	} else if s.lifetime != nil { // if it ends just before ctx, bitswap names no cause
+		err = cmp.Or(s.lifetime.Err(), err)
 	}
 	cancel()
 	others.Wait()
