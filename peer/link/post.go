@@ -53,5 +53,13 @@ func PostStream(ctx context.Context, t http.RoundTripper, id peer.ID, target str
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10)) // as much as has arrived
 	failure := struct{ Message string }{string(bytes.TrimSpace(text))}
 	_ = json.Unmarshal(text, &failure) // kubo's errors are JSON, all others plain text
-	return nil, fmt.Errorf("ask peer %s: %s", id, failure.Message)
+	return nil, fmt.Errorf("ask peer %s: %w", id, &Refusal{resp.StatusCode, failure.Message})
 }
+
+// Refusal is the error in a member's answer. Its status is not that of the caller's own request.
+type Refusal struct {
+	Status  int
+	Message string
+}
+
+func (r *Refusal) Error() string { return r.Message }

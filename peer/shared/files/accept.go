@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/ipfs/boxo/blockstore"
 	blocks "github.com/ipfs/go-block-format"
@@ -33,11 +34,14 @@ func (f *Files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		defer context.AfterFunc(f.ctx, cancel)()
 		err = f.system(id).accept(ctx, base, http.MaxBytesReader(w, r.Body, maxListBytes))
 	}
-	if err != nil {
+	switch {
+	case errors.Is(err, syscall.ENOSPC):
+		http.Error(w, err.Error(), http.StatusInsufficientStorage)
+	case err != nil:
 		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
+	default:
+		w.WriteHeader(http.StatusNoContent)
 	}
-	w.WriteHeader(http.StatusNoContent)
 }
 
 // accept stores and protects the blocks of a list.

@@ -3,6 +3,7 @@ package files
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/ipfs/boxo/mfs"
@@ -59,7 +60,7 @@ func (s *system) commitJoined(ctx context.Context, w *writer, root *mfs.Root,
 	}
 	if !same {
 		s.giveTurn()
-		return errReplaced
+		return s.whyReplaced(w)
 	}
 	lock := s.opts.Node.Blockstore.PinLock(ctx)
 	await := s.finish(ctx, w, before)
@@ -67,7 +68,19 @@ func (s *system) commitJoined(ctx context.Context, w *writer, root *mfs.Root,
 	s.giveTurn()
 	err = await(ctx)
 	if errors.Is(err, consensus.ErrConflict) { // only the client can repeat an upload
-		return errReplaced
+		return s.whyReplaced(w)
 	}
 	return err
+}
+
+// whyReplaced returns the error of an upload whose writer has ended. It names a cause that may
+// recur.
+func (s *system) whyReplaced(w *writer) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if errors.Is(w.failed, ErrTooFew) {
+		return fmt.Errorf("the upload is not in the files, because a change beside it has failed: %w",
+			w.failed)
+	}
+	return errReplaced
 }

@@ -162,11 +162,15 @@ func (s *system) sendLists(ctx context.Context, id peer.ID, base uint64, lists [
 	return nil
 }
 
-// sendHold sends one list. It retries while the peer may be restarting.
+// sendHold sends one list. It retries while the peer may be restarting. A full one has already
+// tried to make room.
 func (s *system) sendHold(ctx context.Context, id peer.ID, base uint64, list []byte) error {
 	target := HoldPath + "?base=" + url.QueryEscape(strconv.FormatUint(base, 10)+s.id)
 	for giveUp := time.Now().Add(reachLimit); ; {
 		_, err := link.Post(ctx, s.opts.Transport, id, target, list)
+		if r, ok := errors.AsType[*link.Refusal](err); ok && r.Status == http.StatusInsufficientStorage {
+			return err
+		}
 		if err == nil || time.Now().After(giveUp) || !syncs.Sleep(ctx, reachRound) {
 			return err
 		}

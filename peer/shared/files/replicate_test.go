@@ -4,11 +4,19 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 
+	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/reach"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // With five voters a change needs two other peers. It fails as soon as too many have failed, and
@@ -55,5 +63,45 @@ func TestLargeChangeHasSeveralLists(t *testing.T) {
 		if !member.spares(contents[i]) {
 			t.Errorf("the member does not protect block %d", i)
 		}
+	}
+}
+
+// toHandler sends requests to a handler, and counts them.
+type toHandler struct {
+	http.Handler
+	requests int
+}
+
+func (h *toHandler) RoundTrip(r *http.Request) (*http.Response, error) {
+	h.requests++
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, r)
+	return w.Result(), nil
+}
+
+// All other changes wait for a change, even those that would make room. So it asks a full member
+// once. An upload that fails with it names the cause.
+func TestFullMemberIsAskedOnce(t *testing.T) {
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	member, s := r.another(), r.system("")
+	pins, err := ipfs.NewLocalPins(member.opts.Node, reach.Networks(nil))
+	must(t, err)
+	ipfs.NewKeeper(member.opts.Node, pins, r.opts.Logger).Limit(blocks.Limits{Max: 1})
+	transport := &toHandler{Handler: member.Files}
+	s.opts.Transport = transport
+	must(t, r.blocks.Put(ctx, leaf("one")))
+	lists, err := s.lists(ctx, []cid.Cid{leaf("one").Cid()}, listBytes)
+	must(t, err)
+	full := s.sendHold(ctx, r.opts.ID, 0, lists[0])
+	if !strings.Contains(fmt.Sprint(full), "no room") || transport.requests != 1 {
+		t.Errorf("got %v after %d requests", full, transport.requests)
+	}
+
+	root, commit, err := r.Join(ctx)
+	must(t, err)
+	must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
+	s.writer.failed = fmt.Errorf("%w: %w", ErrTooFew, full)
+	if err := commit(ctx); !errors.Is(err, full) {
+		t.Errorf("the upload: got %v", err)
 	}
 }
