@@ -59,30 +59,45 @@ func (k *Keeper) collect(ctx context.Context, removed Removed) error {
 	if k.store == nil && !r.settled() {
 		return errBusy
 	}
-	unpacked := k.store == nil || k.store.Migrating() || k.node.Filestore != nil
-	return k.withMarks(ctx, r, func(w *walk, g packs.Garbage, _ []cid.Cid) error {
-		if k.store != nil {
-			err := k.store.Sweep(ctx, g, func(s packs.Swept) error {
-				return removed(cid.NewCidV1(cid.Raw, s.Hash), s.Size)
-			})
-			if err != nil {
-				return fmt.Errorf("remove the unneeded blocks: %w", err)
-			}
-		}
-		if unpacked && r.settled() {
-			if err := k.sweepListed(ctx, w.marked, removed); err != nil {
-				return err
-			}
-		}
-		if all, ok := k.node.Repo.Datastore().(datastore.GCDatastore); ok {
-			return all.CollectGarbage(ctx)
-		}
+	w, g, _, err := k.mark(ctx, r)
+	defer w.close()
+	if err == nil {
+		err = k.sweepAll(ctx, r, g, removed)
+	}
+	switch {
+	case err != nil || k.store == nil:
+		return err
+	case r.settled(): // no garbage is left
+		k.measured(foundGarbage{generation: r.before}, 0)
 		return nil
-	})
+	}
+	return k.measure(ctx, g)
 }
 
-// sweepListed removes the unmarked blocks that the node lists, during a removal.
-func (k *Keeper) sweepListed(ctx context.Context, needed *marks, removed Removed) error {
+// sweepAll removes all garbage and frees its space, during a removal.
+func (k *Keeper) sweepAll(ctx context.Context, r round, g packs.Garbage, removed Removed) error {
+	if k.store != nil {
+		err := k.store.Sweep(ctx, g, func(s packs.Swept) error {
+			return removed(cid.NewCidV1(cid.Raw, s.Hash), s.Size)
+		})
+		if err != nil {
+			return fmt.Errorf("remove the unneeded blocks: %w", err)
+		}
+	}
+	unpacked := k.store == nil || k.store.Migrating() || k.node.Filestore != nil
+	if unpacked && r.settled() {
+		if err := k.sweepListed(ctx, g, removed); err != nil {
+			return err
+		}
+	}
+	if all, ok := k.node.Repo.Datastore().(datastore.GCDatastore); ok {
+		return all.CollectGarbage(ctx)
+	}
+	return nil
+}
+
+// sweepListed removes the garbage among the blocks that the node lists.
+func (k *Keeper) sweepListed(ctx context.Context, g packs.Garbage, removed Removed) error {
 	ctx, cancel := context.WithCancel(blocks.ForVisitor(ctx)) // ends the list
 	defer cancel()
 	all, err := k.node.Blockstore.AllKeysChan(ctx)
@@ -90,7 +105,7 @@ func (k *Keeper) sweepListed(ctx context.Context, needed *marks, removed Removed
 		return fmt.Errorf("list the blocks: %w", err)
 	}
 	for c := range all {
-		if needed.has(c.Hash()) {
+		if g.Spared(c.Hash()) {
 			continue
 		}
 		size, _ := k.node.Blockstore.GetSize(ctx, c) // the file of a reference may be gone
@@ -106,28 +121,31 @@ func (k *Keeper) sweepListed(ctx context.Context, needed *marks, removed Removed
 	return ctx.Err()
 }
 
-// withMarks marks the needed blocks, and calls sweep with the others. That must at least remove the
-// released copies. withMarks then measures the remaining garbage.
-func (k *Keeper) withMarks(ctx context.Context, r round,
-	sweep func(w *walk, g packs.Garbage, released []cid.Cid) error) error {
-	released := k.garbage.releasedBefore(r.before)
+// mark marks the needed blocks, and returns the others as garbage. The caller closes the walk, even
+// after an error. It removes at least the released copies, and then measures.
+func (k *Keeper) mark(ctx context.Context,
+	r round) (_ *walk, _ packs.Garbage, released []cid.Cid, _ error) {
+	released = k.garbage.releasedBefore(r.before)
 	w := k.pins.newWalk()
-	defer w.close()
-	if err := k.markNeeded(ctx, w); err != nil {
-		return err
-	}
-	g := packs.Garbage{Before: r.before, Spared: w.marked.has}
-	if err := sweep(w, g, released); err != nil || k.store == nil {
-		return err
-	}
+	err := k.walkNeeded(ctx, w, k.fetchBlock, nil)
+	return w, packs.Garbage{Before: r.before, Spared: w.marked.has}, released, err
+}
+
+// measure measures the garbage that a sweep has left.
+func (k *Keeper) measure(ctx context.Context, g packs.Garbage) error {
 	found := newMarks()
 	left, err := k.store.Measure(ctx, g, found.add)
 	if err != nil {
 		return fmt.Errorf("measure the unreferenced blocks: %w", err)
 	}
-	k.garbage.walked(foundGarbage{left.Garbage, found, r.before})
-	k.garbage.kept.Store(k.store.Stats().Kept - left.Recent)
+	k.measured(foundGarbage{left.Garbage, found, g.Before}, left.Recent)
 	return nil
+}
+
+// measured stores the result of a walk. recent is the bytes that only running requests protect.
+func (k *Keeper) measured(found foundGarbage, recent int64) {
+	k.garbage.walked(found)
+	k.garbage.kept.Store(k.store.Stats().Kept - recent)
 }
 
 // tidyAnd removes the released copies, and then calls sweep with the other garbage. It waits for no
@@ -138,12 +156,18 @@ func (k *Keeper) tidyAnd(ctx context.Context, sweep func(packs.Garbage) error) e
 		if err != nil {
 			return err
 		}
-		return k.withMarks(ctx, r, func(w *walk, g packs.Garbage, released []cid.Cid) error {
-			if err := k.removeReleased(ctx, w, released, g); err != nil {
-				return fmt.Errorf("remove the copies that other members have taken over: %w", err)
-			}
-			return sweep(g)
-		})
+		w, g, released, err := k.mark(ctx, r)
+		defer w.close()
+		if err != nil {
+			return fmt.Errorf("find out which blocks are needed: %w", err)
+		}
+		if err := k.removeReleased(ctx, w, released, g); err != nil {
+			return fmt.Errorf("remove the copies that other members have taken over: %w", err)
+		}
+		if err := sweep(g); err != nil {
+			return err
+		}
+		return k.measure(ctx, g)
 	})
 }
 

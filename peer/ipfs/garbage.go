@@ -59,7 +59,7 @@ type garbage struct {
 // foundGarbage is the garbage that a walk has left.
 type foundGarbage struct {
 	bytes      int64
-	blocks     *marks // nil before the first walk
+	blocks     *marks // may be nil if there are none
 	generation uint32 // they were last needed before it
 }
 

@@ -39,13 +39,7 @@ func (p *LocalPins) ProtectAlso(more Roots) { p.protected = append(p.protected, 
 // the collection fails with it before removing any block. Call it before any collection.
 func (p *LocalPins) CollectOnlyIf(may func() error) { p.mayCollect = may }
 
-// markNeeded marks the blocks of the pins, the holds and the protected content. The caller has
-// begun a round. It fails at the first pinned block whose links it cannot get.
-func (k *Keeper) markNeeded(ctx context.Context, w *walk) error {
-	return k.walkNeeded(ctx, w, k.fetchBlock, nil)
-}
-
-// findLost is markNeeded, but also records the absent blocks of pins and files as missing. If it
+// findLost marks the needed blocks, and records the absent ones of pins and files as missing. If it
 // cannot get the links of some, it goes on, and returns an error at the end.
 func (k *Keeper) findLost(ctx context.Context) (*marks, error) {
 	var first sync.Once
@@ -63,8 +57,9 @@ func (k *Keeper) findLost(ctx context.Context) (*marks, error) {
 	return w.marked, errors.Join(err, unread)
 }
 
-// walkNeeded walks all that stays. It calls fetch for an absent block of a pin that may have links,
-// and expect, unless that is nil, for every block that should be stored.
+// walkNeeded walks the pins, the holds and the protected content, after a round has begun. It calls
+// fetch for an absent block of a pin that may have links, and expect, unless that is nil, for every
+// block that should be stored.
 func (k *Keeper) walkNeeded(ctx context.Context, w *walk,
 	fetch func(context.Context, cid.Cid) (block.Block, error), expect func(cid.Cid) error) error {
 	if may := k.pins.mayCollect; may != nil {
