@@ -52,7 +52,11 @@ func TestWeek(t *testing.T) {
 			r := start(t, s)
 			r.live(length)
 			r.finish()
-			if s.copies != everyPeer {
+			switch {
+			case s.copies == everyPeer:
+			case testkit.FaultMode(): // by now the index alone takes much of a small disk
+				t.Run("shared blocks", func(t *testing.T) { start(t, s).shareBlocks() })
+			default:
 				r.shareBlocks()
 			}
 		})
