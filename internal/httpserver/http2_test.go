@@ -1,11 +1,14 @@
 package httpserver
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -101,6 +104,14 @@ func TestDrainOfHTTP2(t *testing.T) {
 func TestDrainOfHTTP2LosesNothing(t *testing.T) {
 	for range 10 {
 		s, client := serve2(t, hello(), patience)
+		var stopped atomic.Bool
+		client.Transport.(*http.Transport).DialContext = func(ctx context.Context, network,
+			addr string) (net.Conn, error) {
+			if stopped.Load() { // a client retries after a second, when another test may have the port
+				return nil, syscall.ECONNREFUSED
+			}
+			return new(net.Dialer).DialContext(ctx, network, addr)
+		}
 		failed := make(chan error, 8)
 		answered := make(chan struct{}, 1)
 		for range cap(failed) {
@@ -119,13 +130,14 @@ func TestDrainOfHTTP2LosesNothing(t *testing.T) {
 		}
 		<-answered
 		s.cancel()
+		if err := s.ended(t); err != nil {
+			t.Errorf("serve: %v", err)
+		}
+		stopped.Store(true)
 		for range cap(failed) {
 			if err := <-failed; !errors.Is(err, syscall.ECONNREFUSED) {
 				t.Errorf("a request is lost: %v", err)
 			}
-		}
-		if err := s.ended(t); err != nil {
-			t.Errorf("serve: %v", err)
 		}
 	}
 }
