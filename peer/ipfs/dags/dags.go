@@ -54,6 +54,9 @@ func DecodeLinks(b blocks.Block) (links []cid.Cid, err error) {
 	case cid.Raw:
 		return nil, nil
 	case cid.DagProtobuf:
+		if links, ok := canonicalLinks(b.RawData()); ok {
+			return links, nil
+		}
 		node, err := merkledag.DecodeProtobufBlock(b)
 		if err != nil {
 			return nil, err
