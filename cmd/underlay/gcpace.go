@@ -2,67 +2,81 @@ package main
 
 import (
 	"context"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
 )
 
 const (
-	// maxGarbage bounds the garbage that Pace allows on top of a small heap.
-	maxGarbage = 96 << 20
+	// roomyHeap is the size to which paceGC lets a small heap grow with garbage.
+	roomyHeap = 112 << 20
 	// gatherSeconds is the target interval between two collections.
 	gatherSeconds = 4
 	// limitShare bounds the garbage on small hosts to the memory limit divided by this number.
 	limitShare = 32
 	// defaultPercent is Go's default, which lets the heap double between two collections.
 	defaultPercent = 100
-	// largePercent applies from largeHeap. Most of such a heap is the caches of the databases, which
-	// have no pointers and cost a collection little.
+	// largePercent replaces defaultPercent once the live heap reaches largeHeap. Most of such a heap is
+	// the caches of the databases, which have no pointers and cost a collection little.
 	largePercent = 50
-	largeHeap    = 128 << 20
-	// startPercent applies in the first second, in which a starting peer allocates much.
-	startPercent = 400
+	largeHeap    = 48 << 20
 )
 
 // paceGC adjusts the garbage collector until ctx ends. limit is the result of [memoryLimit].
 //
 // By default a busy process with a small heap collects many times a second, and requests wait for
-// that. Pace lets a few seconds' worth of garbage accumulate, within a bound. An idle process keeps
-// the default, and a large heap grows by half.
+// that. paceGC lets a few seconds' worth of garbage accumulate, within a bound. A small heap may always
+// double, and a large one may always grow by half.
 func paceGC(ctx context.Context, limit int64) {
 	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/stack:bytes"},
 		{Name: "/gc/heap/live:bytes"}}
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	defer debug.SetGCPercent(defaultPercent)
-	metrics.Read(samples)
-	debug.SetGCPercent(startPercent)
-	for current := startPercent; ; {
-		before := samples[0].Value.Uint64()
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	var before uint64
+	rate := uint64(roomyHeap) // bytes per second; a starting peer allocates much
+	collected := afterCollection()
+	for current, ticked := defaultPercent, false; ; {
 		metrics.Read(samples)
+		if allocated := samples[0].Value.Uint64(); ticked {
+			rate, before = allocated-before, allocated
+		}
 		live := samples[1].Value.Uint64() + samples[2].Value.Uint64()
-		if wanted := percent(samples[0].Value.Uint64()-before, live, limit); wanted != current {
+		if wanted := percent(rate, live, limit); wanted != current {
 			current = wanted
 			debug.SetGCPercent(current)
 		}
+		select {
+		case <-tick.C:
+			ticked = true
+		case <-collected: // at once, because a high GOGC on a grown heap would overshoot
+			collected, ticked = afterCollection(), false
+		case <-ctx.Done():
+			return
+		}
 	}
+}
+
+// afterCollection returns a channel that is closed when Go has next collected its garbage.
+func afterCollection() <-chan struct{} {
+	done := make(chan struct{})
+	runtime.AddCleanup(new(*byte), func(c chan struct{}) { close(c) }, done)
+	return done
 }
 
 // percent returns the GOGC value for the bytes allocated per second and the live bytes. It changes
 // in steps, because each change stops the world.
 func percent(allocated, live uint64, limit int64) int {
+	least := defaultPercent
 	if live >= largeHeap {
-		return largePercent
+		least = largePercent
 	}
-	garbage := min(allocated*gatherSeconds, maxGarbage)
+	garbage := min(allocated*gatherSeconds, roomyHeap-min(live, roomyHeap))
 	if limit > 0 {
 		garbage = min(garbage, uint64(limit)/limitShare)
 	}
 	const minHeap = 4 << 20 // as in the runtime
-	return defaultPercent * max(1, int(garbage/max(live, minHeap)))
+	const step = 25
+	return max(least, int(100*garbage/max(live, minHeap))/step*step)
 }

@@ -12,10 +12,12 @@ func TestGCPercentFollowsAllocations(t *testing.T) {
 	}{
 		{"idle", mib, 10 * mib, 0, 100},
 		{"busy with a small heap", 500 * mib, 16 * mib, 0, 600},
-		{"a little busy", 9 * mib, 16 * mib, 0, 200},
+		{"a little busy", 9 * mib, 16 * mib, 0, 225},
+		{"busy with a growing heap", 500 * mib, 64 * mib, 0, 75},
+		{"idle with a large heap", mib, 64 * mib, 0, 50},
 		{"busy with a large heap", 500 * mib, 900 * mib, 4096 * mib, 50},
 		{"busy in a small container", 500 * mib, 16 * mib, 512 * mib, 100},
-		{"before the first collection", 500 * mib, 0, 0, 2400},
+		{"before the first collection", 500 * mib, 0, 0, 2800},
 	} {
 		if got := percent(c.allocated, c.live, c.limit); got != c.want {
 			t.Errorf("%s: GOGC %d, want %d", c.name, got, c.want)
