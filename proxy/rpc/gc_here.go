@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/go-cid"
@@ -45,8 +46,23 @@ func collectHere(c Collector, next http.Handler) http.Handler {
 			}
 			return NoteFailure(ctx, err)
 		}
-		next.ServeHTTP(w, withRun(r, run))
+		next.ServeHTTP(&rarelyFlushed{ResponseWriter: w}, withRun(r, run))
 	}))
+}
+
+// rarelyFlushed sends the CIDs of a collection together. Kubo's handler flushes after each, which
+// costs more than the removal of its block. The last few may wait until the collection has ended.
+type rarelyFlushed struct {
+	http.ResponseWriter
+	last time.Time
+}
+
+// Flush implements http.Flusher.
+func (w *rarelyFlushed) Flush() {
+	if time.Since(w.last) > 100*time.Millisecond {
+		w.last = time.Now()
+		_ = http.NewResponseController(w.ResponseWriter).Flush() // the client is gone if this fails
+	}
 }
 
 // removesBlocks reports whether a request is block/rm. Its look at a block must not count as a use,
