@@ -156,7 +156,7 @@ func (r *run) nextRound(ctx context.Context) error {
 		all.current = nil
 	}
 	if all.current == nil {
-		d := &round{unprotect: r.o.Local.ProtectNew(ctx), deferred: make(map[carRoot]bool)}
+		d := &round{unprotect: r.o.Local.ProtectNew(), deferred: make(map[carRoot]bool)}
 		d.ctx, d.endLoan = r.o.Pinset.Borrow(context.WithValue(all.life, roundKey{}, d),
 			api.PinOptions{})
 		all.current = d

@@ -92,8 +92,16 @@ func ofMine(ctx context.Context, all <-chan pin.StreamedPin) <-chan pin.Streamed
 	if !ok {
 		return all
 	}
-	return filter(ctx, all,
-		func(s pin.StreamedPin) bool { return s.Err != nil || selection.Mine(s.Pin.Key) })
+	mine := make(chan pin.StreamedPin)
+	go func() {
+		defer close(mine)
+		for s := range all {
+			if (s.Err != nil || selection.Mine(s.Pin.Key)) && syncs.Send(ctx, mine, s) != nil {
+				return
+			}
+		}
+	}()
+	return mine
 }
 
 // files implements provider.KeyChanFunc.
@@ -105,18 +113,4 @@ func (a *announcing) files(ctx context.Context) (<-chan cid.Cid, error) {
 		_ = a.selection.Files(ctx, func(c cid.Cid) error { return syncs.Send(ctx, out, c) })
 	}()
 	return out, nil
-}
-
-// filter passes on the values for which keep returns true, until ctx ends.
-func filter[T any](ctx context.Context, all <-chan T, keep func(T) bool) <-chan T {
-	out := make(chan T)
-	go func() {
-		defer close(out)
-		for v := range all {
-			if keep(v) && syncs.Send(ctx, out, v) != nil {
-				return
-			}
-		}
-	}()
-	return out
 }

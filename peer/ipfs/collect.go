@@ -35,11 +35,12 @@ func (k *Keeper) Collect(ctx context.Context, removed Removed) error {
 	return err
 }
 
-// inTurn runs one walk at a time.
+// inTurn runs one walk at a time, and adds processors for it.
 func (k *Keeper) inTurn(ctx context.Context, walk func() error) error {
 	select {
 	case k.walking <- struct{}{}:
 		defer func() { <-k.walking }()
+		defer addProcessors()()
 		return walk()
 	case <-ctx.Done():
 		return ctx.Err()
@@ -60,11 +61,11 @@ func (k *Keeper) collect(ctx context.Context, removed Removed) error {
 		return errBusy
 	}
 	w, g, _, err := k.mark(ctx, r)
-	defer w.close()
-	if err == nil {
-		err = k.sweepAll(ctx, r, g, removed)
+	if err != nil {
+		return err
 	}
-	switch {
+	w.close()
+	switch err := k.sweepAll(ctx, r, g, removed); {
 	case err != nil || k.store == nil:
 		return err
 	case r.settled(): // no garbage is left
@@ -121,14 +122,19 @@ func (k *Keeper) sweepListed(ctx context.Context, g packs.Garbage, removed Remov
 	return ctx.Err()
 }
 
-// mark marks the needed blocks, and returns the others as garbage. The caller closes the walk, even
-// after an error. It removes at least the released copies, and then measures.
+// mark marks the needed blocks, and returns the others as garbage. The caller closes the walk,
+// removes at least the released copies, and then measures.
 func (k *Keeper) mark(ctx context.Context,
-	r round) (_ *walk, _ packs.Garbage, released []cid.Cid, _ error) {
+	r round) (w *walk, g packs.Garbage, released []cid.Cid, err error) {
 	released = k.garbage.releasedBefore(r.before)
-	w := k.pins.newWalk()
-	err := k.walkNeeded(ctx, w, k.fetchBlock, nil)
-	return w, packs.Garbage{Before: r.before, Spared: w.marked.has}, released, err
+	if w, err = k.pins.newWalk(ctx); err != nil {
+		return nil, g, nil, err
+	}
+	if err := k.walkNeeded(ctx, w, k.fetchBlock, nil); err != nil {
+		w.close()
+		return nil, g, nil, err
+	}
+	return w, packs.Garbage{Before: r.before, Spared: w.marked.has}, released, nil
 }
 
 // measure measures the garbage that a sweep has left.
@@ -157,10 +163,10 @@ func (k *Keeper) tidyAnd(ctx context.Context, sweep func(packs.Garbage) error) e
 			return err
 		}
 		w, g, released, err := k.mark(ctx, r)
-		defer w.close()
 		if err != nil {
 			return fmt.Errorf("find out which blocks are needed: %w", err)
 		}
+		defer w.close()
 		if err := k.removeReleased(ctx, w, released, g); err != nil {
 			return fmt.Errorf("remove the copies that other members have taken over: %w", err)
 		}
@@ -178,7 +184,7 @@ func (k *Keeper) removeReleased(ctx context.Context, w *walk, roots []cid.Cid,
 	if len(roots) == 0 {
 		return nil
 	}
-	w.marked = newMarks()
+	w.marked = newReached(w.marked.census)
 	if err := w.markAll(ctx, roots); err != nil {
 		return err
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/ipfs/kubo/gc"
 	"github.com/multiformats/go-multihash"
 
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/packs"
@@ -124,6 +125,29 @@ func TestCollectionSparesWhatIsPinned(t *testing.T) {
 	expect(t, node, garbage, false, "unpinned")
 }
 
+// A collection looks up no needed leaf in the index, where each lookup may read a page.
+func TestCollectionLooksUpNoLeaves(t *testing.T) {
+	work := new(disk.Work)
+	node, err := Open(context.Background(), Options{Dir: filepath.Join(t.TempDir(), "ipfs"),
+		Arrange: arranged(), CloseTimeout: 10 * time.Second, Work: work})
+	must(t, err)
+	t.Cleanup(func() { closeNode(t, node) })
+	k, pins := newKeeper(t, node)
+	var leaves []ipld.Node
+	for i := range 500 {
+		leaves = append(leaves, merkledag.NodeWithData(fmt.Append(nil, i)),
+			merkledag.NewRawNode(fmt.Append(nil, i)))
+	}
+	root := parentOf(t, "root", leaves...)
+	must(t, node.DAG.AddMany(t.Context(), append(leaves, root)))
+	must(t, pins.PinLocally(t.Context(), pinOf(root, api.PinModeRecursive)))
+	before := work.Done().Reads
+	removed := collect(t, k)
+	if reads := work.Done().Reads - before; len(removed) > 0 || reads == 0 || reads > 50 {
+		t.Errorf("%d lookups and scans for %d leaves; removed: %v", reads, len(leaves), removed)
+	}
+}
+
 // No walk reads a leaf of dag-pb, whatever keeps it. A new index learns them in its first walk.
 func TestWalksReadNoLeaves(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "ipfs")
@@ -209,7 +233,7 @@ func TestCollectionAndEarlierRequests(t *testing.T) {
 	node := newNode(t)
 	k, pins := newKeeper(t, node)
 	before := addTree(t, node, "before")
-	release := pins.ProtectNew(t.Context())
+	release := pins.ProtectNew()
 	during := addTree(t, node, "during")
 	pins.guard.patience = 0
 	collect(t, k)
@@ -235,7 +259,7 @@ func TestBlockOfARunningRequestIsNotRemoved(t *testing.T) {
 	pins := newPins(t, node)
 	pins.guard.patience = time.Millisecond
 	earlier := addTree(t, node, "earlier")
-	defer pins.ProtectNew(ctx)()
+	defer pins.ProtectNew()()
 	uploaded := addTree(t, node, "uploaded")
 	for c, want := range map[cid.Cid]error{earlier.left.Cid(): nil,
 		uploaded.left.Cid(): packs.ErrInUse} {

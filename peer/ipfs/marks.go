@@ -4,10 +4,42 @@ import (
 	"hash/maphash"
 
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
-// marks is a set of blocks, whatever their codec. A walk over all pins meets every block of the
-// store, so each takes about twelve bytes and no pointer, whereas a cid.Set takes about a hundred.
+// reached is the set of blocks that a walk has met, whatever their codec. It takes one bit for a
+// block of its census.
+type reached struct {
+	census *packs.Census
+	bits   []uint64 // by the numbers of the census
+	others *marks   // the blocks that the census lacks
+}
+
+func newReached(census *packs.Census) *reached {
+	return &reached{census, make([]uint64, census.Len()/64+1), newMarks()}
+}
+
+// add adds a block, and reports whether it is known to have no links as dag-pb.
+func (r *reached) add(hash multihash.Multihash) (leaf bool) {
+	n, leaf := r.census.Find(hash)
+	if n < 0 {
+		r.others.add(hash)
+	} else {
+		r.bits[n/64] |= 1 << (n % 64)
+	}
+	return leaf
+}
+
+func (r *reached) has(hash multihash.Multihash) bool {
+	if n, _ := r.census.Find(hash); n >= 0 {
+		return r.bits[n/64]&(1<<(n%64)) != 0
+	}
+	return r.others.has(hash)
+}
+
+// marks is a set of blocks, whatever their codec. It may have most blocks of the store, so each
+// takes about twelve bytes and no pointer, whereas a cid.Set takes about a hundred.
 // The set very rarely contains a block that was not added. The next set has another seed, and does
 // not.
 //

@@ -41,12 +41,15 @@ func (p *LocalPins) CollectOnlyIf(may func() error) { p.mayCollect = may }
 
 // findLost marks the needed blocks, and records the absent ones of pins and files as missing. If it
 // cannot get the links of some, it goes on, and returns an error at the end.
-func (k *Keeper) findLost(ctx context.Context) (*marks, error) {
+func (k *Keeper) findLost(ctx context.Context) (*reached, error) {
 	var first sync.Once
 	var unread error
-	w := k.pins.newWalk()
+	w, err := k.pins.newWalk(ctx)
+	if err != nil {
+		return nil, err
+	}
 	defer w.close()
-	err := k.walkNeeded(ctx, w, func(ctx context.Context, c cid.Cid) (block.Block, error) {
+	err = k.walkNeeded(ctx, w, func(ctx context.Context, c cid.Cid) (block.Block, error) {
 		b, err := k.fetchBlock(ctx, c)
 		if err != nil {
 			first.Do(func() { unread = &unreadableError{c, err} })
@@ -62,11 +65,6 @@ func (k *Keeper) findLost(ctx context.Context) (*marks, error) {
 // block that should be stored.
 func (k *Keeper) walkNeeded(ctx context.Context, w *walk,
 	fetch func(context.Context, cid.Cid) (block.Block, error), expect func(cid.Cid) error) error {
-	if may := k.pins.mayCollect; may != nil {
-		if err := may(); err != nil {
-			return err
-		}
-	}
 	// The pins come first. The walk reads a block once, and for other roots it may be absent.
 	w.absent, w.each = fetch, expect
 	parts, err := k.walkPins(ctx, w)
@@ -103,7 +101,8 @@ func (k *Keeper) walkPins(ctx context.Context, w *walk) (held []cid.Cid, err err
 	err = table.eachAt(ctx, func(open func()) { held = k.pins.guard.holds.listDuring(open) },
 		func(p pin.Pinned) error {
 			if p.Mode == pin.Direct {
-				return w.mark(p.Key)
+				_, err := w.mark(p.Key)
+				return err
 			}
 			return w.add(ctx, p.Key)
 		})

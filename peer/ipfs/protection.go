@@ -15,9 +15,10 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// No request waits for a collection. The store records the generation in which each block was last
-// stored or used. A request holds the generation in which it began, and a collection removes only
-// blocks that were last used before all held generations.
+// The store records the generation in which each block was last stored or used. A request holds the
+// generation in which it began, and a collection removes only blocks that were last used before all
+// held generations. Only block rm waits for a collection, and a request that links to garbage (see
+// HoldAll).
 //
 // So a request must store or use each block that it is going to need, and look for it with a
 // context that is not a visitor's. It may skip the blocks below a root that is pinned or held: a
@@ -53,7 +54,7 @@ func (p *LocalPins) Protect() (release func()) { return p.guard.protect() }
 
 // ProtectNew is Protect for a long request. It first begins a generation, so that it keeps no
 // earlier garbage.
-func (p *LocalPins) ProtectNew(context.Context) (release func()) {
+func (p *LocalPins) ProtectNew() (release func()) {
 	_, _ = p.guard.next() // after a failure, recent garbage is protected too
 	return p.guard.protect()
 }

@@ -77,7 +77,10 @@ func (p *protection) DeleteBlock(ctx context.Context, c cid.Cid) error {
 func (p *LocalPins) HoldAll(ctx context.Context, root cid.Cid) (release func()) {
 	release = p.Hold(root)
 	r := p.guard.watch.running.Load()
-	if status, _ := p.Status(ctx, root); r == nil || status == api.IPFSPinStatusRecursive {
+	if r == nil {
+		return release
+	}
+	if status, _ := p.Status(ctx, root); status == api.IPFSPinStatusRecursive {
 		return release
 	}
 	r.mu.Lock()

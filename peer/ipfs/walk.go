@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/verifcid"
@@ -14,14 +15,14 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/dags"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 const (
-	// walkReaders is the number of blocks that a walk reads at the same time.
-	walkReaders = 16
-	// walkBatch is the number of blocks that a walk looks up together. In the order of their hashes
-	// that is several times faster than one by one.
-	walkBatch = 1 << 17
+	// walkReaders is the number of blocks that a walk reads at the same time from a slow disk.
+	walkReaders = 32
+	// slowRead is longer than a read from the page cache, and shorter than one from a network disk.
+	slowRead = 400 * time.Microsecond
 )
 
 // walk marks the stored blocks below many roots. It reads only blocks that may have links, and each
@@ -29,7 +30,7 @@ const (
 type walk struct {
 	store  *blocks.Store // may be nil
 	local  blockstore.Blockstore
-	marked *marks
+	marked *reached
 	// absent is called for a block that may have links and is not stored, from any goroutine. It
 	// returns the block, or nil to go on without it. If absent is nil, the roots need not be whole:
 	// the walk goes on without such a block, and takes one that it cannot decode for a leaf.
@@ -38,22 +39,33 @@ type walk struct {
 	each func(cid.Cid) error
 
 	read   *dags.Visits
-	unsure []cid.Cid // of dag-pb, and not looked up yet
 	unread []cid.Cid
 }
 
-// newWalk returns a walk, which the caller closes.
-func (p *LocalPins) newWalk() *walk {
+// newWalk returns a walk, which the caller closes. It fails while no collection may run.
+func (p *LocalPins) newWalk(ctx context.Context) (*walk, error) {
+	if may := p.mayCollect; may != nil {
+		if err := may(); err != nil {
+			return nil, err
+		}
+	}
+	census := new(packs.Census)
+	if p.store != nil {
+		var err error
+		if census, err = p.store.TakeCensus(ctx); err != nil {
+			return nil, fmt.Errorf("list the stored blocks: %w", err)
+		}
+	}
 	read := p.newVisits()
 	read.AnyVersion = true
-	return &walk{store: p.store, local: p.guard, marked: newMarks(), read: read}
+	return &walk{store: p.store, local: p.guard, marked: newReached(census), read: read}, nil
 }
 
 func (w *walk) close() { w.read.Close() }
 
 // add adds a root. The blocks below it are marked when finish has returned.
 func (w *walk) add(ctx context.Context, root cid.Cid) error {
-	if err := w.reach(root); err != nil || len(w.unsure)+len(w.unread) < walkBatch {
+	if err := w.reach(root); err != nil || len(w.unread) < walkReaders {
 		return err
 	}
 	return w.finish(ctx)
@@ -69,29 +81,21 @@ func (w *walk) markAll(ctx context.Context, roots []cid.Cid) error {
 	return w.finish(ctx)
 }
 
-// mark marks a block without those below it.
-func (w *walk) mark(c cid.Cid) error {
-	w.marked.add(c.Hash())
-	if w.each == nil {
-		return nil
+// mark marks a block without those below it. leaf is true if it is a known leaf of dag-pb.
+func (w *walk) mark(c cid.Cid) (leaf bool, err error) {
+	leaf = w.marked.add(c.Hash())
+	if w.each != nil {
+		err = w.each(c)
 	}
-	return w.each(c)
+	return leaf, err
 }
 
+// reach marks a block, and notes it for a read if it may have links.
 func (w *walk) reach(c cid.Cid) error {
-	switch codec := c.Type(); {
-	case codec == cid.Raw:
-	case codec == cid.DagProtobuf && w.store != nil:
-		w.unsure = append(w.unsure, c)
-	default:
-		if err := w.readOnce(c); err != nil {
-			return err
-		}
+	leaf, err := w.mark(c)
+	if codec := c.Type(); err != nil || codec == cid.Raw || codec == cid.DagProtobuf && leaf {
+		return err
 	}
-	return w.mark(c)
-}
-
-func (w *walk) readOnce(c cid.Cid) error {
 	first, err := w.read.Add(c)
 	if first {
 		w.unread = append(w.unread, c)
@@ -100,54 +104,44 @@ func (w *walk) readOnce(c cid.Cid) error {
 }
 
 // finish marks the blocks below the roots so far. It works depth first, so that few blocks wait.
-func (w *walk) finish(ctx context.Context) (err error) {
+func (w *walk) finish(ctx context.Context) error {
 	ctx = blocks.ForVisitor(ctx)
-	for err == nil && len(w.unsure)+len(w.unread) > 0 {
-		if len(w.unread) == 0 || len(w.unsure) >= walkBatch {
-			err = w.skipLeaves()
-		} else {
-			err = w.readSome(ctx)
-		}
-	}
-	return err
-}
-
-// skipLeaves asks the index which of the unsure blocks must be read.
-func (w *walk) skipLeaves() error {
-	others, err := w.store.WithoutLeaves(w.unsure)
-	if err != nil {
-		return fmt.Errorf("look up %d blocks: %w", len(w.unsure), err)
-	}
-	for _, c := range others {
-		if err := w.readOnce(c); err != nil {
-			return err
-		}
-	}
-	w.unsure = w.unsure[:0]
-	return nil
-}
-
-// readSome reads the last unread blocks, and marks those that they link to.
-func (w *walk) readSome(ctx context.Context) error {
-	type result struct {
-		links []cid.Cid
-		err   error
-	}
-	rest := max(0, len(w.unread)-walkReaders)
-	some := slices.Clone(w.unread[rest:])
-	w.unread = w.unread[:rest]
-	for _, r := range syncs.Parallel(some, func(c cid.Cid) (r result) {
-		r.links, r.err = w.linksOf(ctx, c)
-		return r
-	}) {
-		for i := 0; i < len(r.links) && r.err == nil; i++ {
-			r.err = w.reach(r.links[i])
-		}
-		if r.err != nil {
-			return r.err
+	for len(w.unread) > 0 && ctx.Err() == nil {
+		rest := max(0, len(w.unread)-walkReaders)
+		some := slices.Clone(w.unread[rest:])
+		w.unread = w.unread[:rest]
+		for _, r := range w.readAll(ctx, some) {
+			for i := 0; i < len(r.links) && r.err == nil; i++ {
+				r.err = w.reach(r.links[i])
+			}
+			if r.err != nil {
+				return r.err
+			}
 		}
 	}
 	return ctx.Err()
+}
+
+// linksRead is the result of reading a block.
+type linksRead struct {
+	links []cid.Cid
+	err   error
+}
+
+// readAll reads blocks one by one, which leaves the other processors to requests. After a slow read
+// it reads the rest at the same time.
+func (w *walk) readAll(ctx context.Context, some []cid.Cid) (all []linksRead) {
+	read := func(c cid.Cid) (r linksRead) {
+		r.links, r.err = w.linksOf(ctx, c)
+		return r
+	}
+	for i, c := range some {
+		began := time.Now()
+		if all = append(all, read(c)); time.Since(began) > slowRead {
+			return append(all, syncs.Parallel(some[i+1:], read)...)
+		}
+	}
+	return all
 }
 
 func (w *walk) linksOf(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {

@@ -23,8 +23,8 @@ type lentSpace struct {
 }
 
 // Lend begins the loan of another member. Its blocks are protected like those of a local upload.
-func (p *Pinset) Lend(ctx context.Context) borrow.Space {
-	return &lentSpace{p: p, releases: []func(){p.o.Node.ProtectNew(ctx)}}
+func (p *Pinset) Lend() borrow.Space {
+	return &lentSpace{p: p, releases: []func(){p.o.Node.ProtectNew()}}
 }
 
 // Put implements borrow.Space.

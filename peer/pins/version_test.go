@@ -111,7 +111,7 @@ func TestLenderMeasuresExactlyOnlyForAQuota(t *testing.T) {
 		"other content":        {api.CidUndef, 0, false},
 	} {
 		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: "ann", MaxBytes: row.quota})
-		space := r.Lend(ctx)
+		space := r.Lend()
 		size, err := space.Hold(ctx,
 			api.PinWithOpts(api.NewCid(second.Cid()), api.PinOptions{PinUpdate: row.previous}), 0)
 		if want := (borrow.Size{Bytes: bytes, Estimated: row.estimated}); size != want || err != nil {
@@ -138,7 +138,7 @@ func TestLenderGivesUpEarly(t *testing.T) {
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: "ann", MaxBytes: row.quota})
-		space := r.Lend(ctx)
+		space := r.Lend()
 		_, err := space.Hold(ctx, api.PinCid(api.NewCid(root.Cid())), row.patience)
 		if !errors.Is(err, row.want) {
 			t.Errorf("%s: %v, want %v", name, err, row.want)

@@ -1,5 +1,6 @@
-// Package packs stores blocks in packs: CAR v1 files of up to 64 MiB to which blocks are appended
-// once. An index in Pebble locates each block. It can be rebuilt from the packs.
+// Package packs stores blocks in packs: CAR v1 files of up to 64 MiB or about 22,000 blocks, to
+// which blocks are appended once. An index in Pebble locates each block. It can be rebuilt from the
+// packs.
 //
 // Promise: a block that was put is on the disk when a later Sync has returned. A block is returned
 // whole or not at all: every read checks a CRC32C, and a damaged block counts as absent until it is
@@ -13,6 +14,6 @@
 // Not promised: a rebuilt index forgets deletions whose space was not reclaimed. Such blocks come
 // back and stay until the next collection.
 //
-// Start reading at store.go; put.go writes, get.go reads, open.go recovers, sweep.go removes
-// garbage, and reclaim.go frees its space.
+// Start reading at store.go; put.go writes, get.go reads, open.go recovers, census.go numbers the
+// blocks for a walk, sweep.go removes garbage, and reclaim.go frees its space.
 package packs

@@ -13,10 +13,10 @@ func (s *Store) Evict(ctx context.Context, bytes int64) (freed int64, err error)
 		if freed >= bytes {
 			break
 		}
-		size := p.end
+		size, rebuilds := p.end, s.counts.rebuilds.Load()
 		err := s.drop(ctx, p)
 		if err == nil {
-			err = s.removePack(p)
+			err = s.removePack(p, rebuilds)
 		}
 		if err != nil {
 			return freed, fmt.Errorf("remove cached blocks of pack %d: %w", p.number, err)
@@ -35,7 +35,7 @@ func (s *Store) drop(ctx context.Context, p *pack) error {
 	if err != nil {
 		return err
 	}
-	for chunk := range slices.Chunk(blocks, 1024) { // small steps, because writes wait meanwhile
+	for chunk := range slices.Chunk(blocks, stepBlocks) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}

@@ -1,7 +1,6 @@
 package packs
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -276,32 +275,6 @@ func lookUp(db *database.DB, hash multihash.Multihash) (place, error) {
 	}
 	defer closer.Close()
 	return decodePlace(value)
-}
-
-// lookUpSorted calls f for those of n blocks that have an entry. appendHash appends the hash of one
-// to a key; the hashes ascend. For many blocks that is several times faster than lookUp.
-func lookUpSorted(db *database.DB, n int, appendHash func(key []byte, i int) []byte,
-	f func(i int, at place)) error {
-	it, err := db.NewIter(keySpace(keyBlock))
-	if err != nil {
-		return err
-	}
-	key := []byte{keyBlock}
-	for i := range n {
-		key = appendHash(key[:1], i)
-		if !it.SeekGE(key) {
-			break
-		}
-		if !bytes.Equal(it.Key(), key) {
-			continue
-		}
-		at, err := decodePlace(it.Value())
-		if err != nil {
-			return errors.Join(err, it.Close())
-		}
-		f(i, at)
-	}
-	return it.Close()
 }
 
 // getValue returns the value of a one-byte key, which must have the given size. If the key is

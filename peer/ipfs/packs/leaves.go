@@ -3,13 +3,9 @@ package packs
 import (
 	"encoding/binary"
 	"errors"
-	"slices"
-	"strings"
 
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
-
-	"github.com/underlay/underlay/internal/database"
 )
 
 // With kubo's default CIDs, a leaf and a folder have the same codec. The index therefore remembers
@@ -35,36 +31,6 @@ func (s *Store) IsLeaf(c cid.Cid) bool {
 	}
 	at, err := s.find(c.Hash())
 	return err == nil && at.leaf
-}
-
-// WithoutLeaves removes from some CIDs of dag-pb those whose blocks are known to have no links. It
-// reads no block, and changes the order.
-func (s *Store) WithoutLeaves(cids []cid.Cid) ([]cid.Cid, error) {
-	slices.SortFunc(cids, func(a, b cid.Cid) int { return strings.Compare(hashOfPB(a), hashOfPB(b)) })
-	leaves := make([]bool, len(cids))
-	err := s.read(func(db *database.DB) error {
-		return lookUpSorted(db, len(cids), func(key []byte, i int) []byte {
-			return append(key, hashOfPB(cids[i])...)
-		}, func(i int, at place) { leaves[i] = at.leaf })
-	})
-	if err != nil {
-		return nil, err
-	}
-	others := cids[:0]
-	for i, c := range cids {
-		if !leaves[i] {
-			others = append(others, c)
-		}
-	}
-	return others, nil
-}
-
-// hashOfPB returns the multihash in a CID of dag-pb, without a copy.
-func hashOfPB(c cid.Cid) string {
-	if c.Version() == 0 {
-		return c.KeyString()
-	}
-	return c.KeyString()[2:] // after the version and the codec
 }
 
 // NoteLeaf records that a block has no links as dag-pb, if data shows that and is its stored copy.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+
+	"github.com/multiformats/go-multihash"
 )
 
 // A list names the blocks in a pack, so that a lost index is rebuilt without reading all data:
@@ -17,20 +19,22 @@ const (
 	listMagic   = "packlst1"
 	listSuffix  = ".list"
 	listTrailer = 12
+	usualItem   = 48 // bytes, with SHA2-256
 )
 
 var errList = errors.New("damaged list of a pack")
 
-func encodeList(blocks []found, covers int64) []byte {
-	b := append(make([]byte, 0, 64*len(blocks)+32), listMagic...)
-	for _, f := range blocks {
-		b = binary.AppendUvarint(b, uint64(len(f.hash)))
-		b = append(b, f.hash...)
-		b = binary.AppendUvarint(b, f.at.codec)
-		b = binary.BigEndian.AppendUint32(b, f.at.offset)
-		b = binary.BigEndian.AppendUint32(b, f.at.length)
-		b = binary.BigEndian.AppendUint32(b, f.at.sum)
-	}
+// appendItem adds a block to a list that has no trailer yet.
+func appendItem(b []byte, hash multihash.Multihash, at place) []byte {
+	b = binary.AppendUvarint(b, uint64(len(hash)))
+	b = append(b, hash...)
+	b = binary.AppendUvarint(b, at.codec)
+	b = binary.BigEndian.AppendUint32(b, at.offset)
+	b = binary.BigEndian.AppendUint32(b, at.length)
+	return binary.BigEndian.AppendUint32(b, at.sum)
+}
+
+func appendTrailer(b []byte, covers int64) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(covers))
 	return binary.BigEndian.AppendUint32(b, checksum(b))
 }
@@ -45,6 +49,7 @@ func decodeList(b []byte) (blocks []found, covers int64, err error) {
 		return nil, 0, errList
 	}
 	covers = int64(binary.BigEndian.Uint64(body[len(body)-8:]))
+	blocks = make([]found, 0, len(body)/usualItem)
 	for rest := body[len(listMagic) : len(body)-8]; len(rest) > 0; {
 		var f found
 		f, rest, err = decodeItem(rest)

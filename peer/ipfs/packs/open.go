@@ -64,6 +64,9 @@ func (s *Store) findPacks() (map[uint32]int64, error) {
 			return nil, fmt.Errorf("two packs have the number %d; move one of them away", number)
 		}
 		s.packs[number] = &pack{number: number, class: class}
+		if list, err := os.Stat(s.path(number, class) + listSuffix); err == nil {
+			s.packs[number].listBytes = list.Size()
+		}
 		sizes[number] = info.Size()
 	}
 	return sizes, s.removeLists(entries)
@@ -257,7 +260,7 @@ func (s *Store) resume(sizes map[uint32]int64) {
 		}
 	}
 	for class, p := range last {
-		if p == nil || p.end >= packSize || sizes[p.number] != p.end {
+		if p == nil || p.end >= packSize || p.listBytes >= fullList || sizes[p.number] != p.end {
 			continue
 		}
 		if w, err := s.reopen(p); err == nil { // on an error a new pack takes the next block

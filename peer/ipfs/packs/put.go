@@ -195,7 +195,7 @@ func (b batch) appendUsed(class Class, block Block, sum, used uint32) error {
 		b.store.copies.add(extent{w.pack.number, w.head, end})
 	}
 	w.head = end
-	w.blocks = append(w.blocks, found{bytes.Clone(block.Hash), at})
+	w.list = appendItem(w.list, block.Hash, at)
 	b.live[w.pack] += weight(block.Hash, at.length)
 	return b.Set(blockKey(block.Hash), at.encode(), nil)
 }

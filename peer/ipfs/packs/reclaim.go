@@ -68,18 +68,17 @@ func (s *Store) Reclaim(ctx context.Context, share float64) (freed int64, err er
 	return freed, err
 }
 
-const (
-	// smallPack is the length below which a pack is small.
-	smallPack = packSize / 2
-	// manySmall is the number of small packs per class that Merge tolerates.
-	manySmall = 8
-)
+// manySmall is the number of small packs per class that Merge tolerates.
+const manySmall = 8
+
+// isSmall reports whether a pack is less than half full.
+func (p *pack) isSmall() bool { return p.end < packSize/2 && p.listBytes < fullList/2 }
 
 // Merge combines small packs when there are many. Every crash leaves one, because only a pack that
 // was closed properly takes more blocks.
 func (s *Store) Merge(ctx context.Context) error {
 	for _, class := range []Class{Kept, Cached} {
-		small := s.sealed(func(p *pack) bool { return p.class == class && p.end < smallPack })
+		small := s.sealed(func(p *pack) bool { return p.class == class && p.isSmall() })
 		if len(small) <= manySmall {
 			continue
 		}
@@ -107,15 +106,13 @@ func (s *Store) sealed(matches func(*pack) bool) (all []*pack) {
 
 // compact copies the live blocks of a pack to the current one, and removes the pack.
 func (s *Store) compact(ctx context.Context, p *pack) error {
+	rebuilds := s.counts.rebuilds.Load()
 	blocks, err := s.contents(p)
 	if gone(err) {
 		return s.losePack(p.number, err)
 	}
 	if err != nil {
 		return err
-	}
-	if blocks, err = s.current(blocks); err != nil {
-		return fmt.Errorf("free space of pack %d: %w", p.number, err)
 	}
 	for len(blocks) > 0 {
 		n := stepOf(blocks)
@@ -128,25 +125,7 @@ func (s *Store) compact(ctx context.Context, p *pack) error {
 		}
 		blocks = blocks[n:]
 	}
-	return s.removePack(p)
-}
-
-// current returns those of a pack's blocks whose current copy is there, with their entries, in the
-// order of the pack.
-func (s *Store) current(blocks []found) (live []found, err error) {
-	slices.SortFunc(blocks, func(a, b found) int { return bytes.Compare(a.hash, b.hash) })
-	err = s.read(func(db *database.DB) error {
-		live = nil
-		return lookUpSorted(db, len(blocks), func(key []byte, i int) []byte {
-			return append(key, blocks[i].hash...)
-		}, func(i int, at place) {
-			if at.sameCopy(blocks[i].at) {
-				live = append(live, found{blocks[i].hash, at})
-			}
-		})
-	})
-	slices.SortFunc(live, func(a, b found) int { return cmp.Compare(a.at.offset, b.at.offset) })
-	return live, err
+	return s.removePack(p, rebuilds)
 }
 
 // stepOf returns how many of the first blocks are copied in one step.
@@ -162,11 +141,18 @@ func (s *Store) rewrite(some []found) error {
 	var intact []found
 	var content [][]byte
 	for _, f := range some {
-		data, err := s.readPlace(nil, f.at)
+		at, err := s.find(f.hash)
+		if errors.Is(err, ErrNotFound) || err == nil && !at.sameCopy(f.at) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		data, err := s.readPlace(nil, at)
 		if err == nil {
-			intact, content = append(intact, f), append(content, data)
+			intact, content = append(intact, found{f.hash, at}), append(content, data)
 		} else if errors.Is(err, errDamaged) {
-			_, err = s.markDamaged(f.hash, f.at, err)
+			_, err = s.markDamaged(f.hash, at, err)
 		}
 		if err != nil {
 			return err
@@ -198,20 +184,20 @@ func (b batch) move(f found, data []byte) error {
 	return b.appendUsed(now.class, moved, now.sum, now.used)
 }
 
-// removePack removes a pack without live blocks. By then the index on the disk has no entry for it.
-func (s *Store) removePack(p *pack) error {
+// removePack removes a pack that the caller has emptied. rebuilds is the count of rebuilt indexes
+// before it began. Writes do not wait for the syncs.
+func (s *Store) removePack(p *pack, rebuilds int64) error {
 	if err := s.Sync(); err != nil {
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	err := s.change(func(db *database.DB) error { return db.Delete(packKey(p.number), pebble.Sync) })
-	if err != nil {
+	if err := s.forgetPack(p, rebuilds); err != nil {
+		return err
+	}
+	// After this sync, no entry on the disk points into the pack.
+	if err := s.read(func(db *database.DB) error { return db.LogData(nil, pebble.Sync) }); err != nil {
 		return err
 	}
 	s.step()
-	delete(s.packs, p.number)
-	delete(s.dirty, p)
 	s.files.Remove(p.number)
 	path := s.path(p.number, p.class)
 	if err := os.Remove(path + listSuffix); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -222,6 +208,26 @@ func (s *Store) removePack(p *pack) error {
 		return err
 	}
 	return nil
+}
+
+// errRebuilt keeps a pack whose removed blocks a new index may have again.
+var errRebuilt = errors.New("the index of blocks was rebuilt while a pack was emptied; try again")
+
+// forgetPack deletes the record of a pack, without a sync.
+func (s *Store) forgetPack(p *pack, rebuilds int64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.change(func(db *database.DB) error {
+		if s.counts.rebuilds.Load() != rebuilds {
+			return errRebuilt
+		}
+		if err := db.Delete(packKey(p.number), pebble.NoSync); err != nil {
+			return err
+		}
+		delete(s.packs, p.number) // before change can rebuild the index
+		delete(s.dirty, p)
+		return nil
+	})
 }
 
 // Each calls f for every intact block of a snapshot, with its size.

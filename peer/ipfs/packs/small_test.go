@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -42,6 +43,31 @@ func TestSmallPacksMerge(t *testing.T) {
 	}
 	closeStore(t, s)
 	want(t, openStore(t, dir), all, 120, "after a restart")
+}
+
+// A pack of tiny blocks is full by their number. It takes no more after a restart, and does not
+// count as small.
+func TestPacksOfTinyBlocks(t *testing.T) {
+	dir := t.TempDir()
+	s := openStore(t, dir)
+	const perPack = fullList / usualItem
+	all := blocks(t, 1, slices.Repeat([]int{16}, (manySmall+1)*(perPack+1))...)
+	for some := range slices.Chunk(all, 4096) {
+		put(t, s, Kept, some...)
+	}
+	closeStore(t, s)
+	s = openStore(t, dir)
+	before := files(t, dir, packSuffix)
+	if err := s.Merge(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if after := files(t, dir, packSuffix); len(before) != manySmall+1 || !slices.Equal(before, after) {
+		t.Errorf("the packs are %v, and after merging %v", before, after)
+	}
+	put(t, s, Kept, blocks(t, 2, 16)...)
+	if packs := files(t, dir, packSuffix); len(packs) != len(before)+1 {
+		t.Errorf("a full pack has taken another block: %v", packs)
+	}
 }
 
 // unread returns the packs that a start after a crash would read, and the directory after that

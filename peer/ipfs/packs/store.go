@@ -19,10 +19,13 @@ import (
 const (
 	// packSize is the length at which a pack is full.
 	packSize = 64 << 20
+	// fullList is the length of a list at which its pack is full too: about 22,000 blocks. It bounds
+	// the memory for writing, checking and compacting a pack of tiny blocks.
+	fullList = 1 << 20
 	// maxBlock keeps the offsets in a pack below 4 GiB.
 	maxBlock = 1 << 30
 	// openFiles is the maximum number of packs kept open for reading.
-	openFiles = 64
+	openFiles = 128
 )
 
 var (
@@ -77,8 +80,9 @@ type Store struct {
 
 // pack is one file. Store.mu guards its fields.
 type pack struct {
-	number uint32
-	class  Class
+	number    uint32
+	class     Class
+	listBytes int64 // the length of its list when it was last closed; 0 without a list
 	packRecord
 }
 

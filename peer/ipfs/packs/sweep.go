@@ -14,9 +14,11 @@ import (
 )
 
 const (
-	// stepBlocks and stepBytes bound one step of a sweep or a compaction. Writes wait during a step.
-	stepBlocks = 128
-	stepBytes  = 1 << 20
+	// stepBlocks bounds one step of a sweep, an eviction or a compaction. A step holds the store's
+	// lock, which a small add takes about ten times.
+	stepBlocks = 16
+	// stepBytes bounds the data that one step of a compaction copies.
+	stepBytes = 1 << 20
 	// SweptWaste is the share of removed blocks that stays in a pack after a sweep. Freeing less is
 	// not worth a copy of the others.
 	SweptWaste = 0.1

@@ -12,9 +12,9 @@ type writer struct {
 	pack    *pack
 	file    *os.File
 	buffer  *bufio.Writer
-	blocks  []found // all blocks of the pack
-	head    int64   // offset of the next section; data after pack.end is not in the index yet
-	advised int64   // the kernel was asked to write the bytes before this offset
+	list    []byte // of the pack, without a trailer
+	head    int64  // offset of the next section; data after pack.end is not in the index yet
+	advised int64  // the kernel was asked to write the bytes before this offset
 }
 
 // writeBuffer is the size of a writer's buffer.
@@ -38,7 +38,7 @@ func (w *writer) write(head, data []byte) error {
 func (b batch) writer(class Class) (*writer, error) {
 	s := b.store
 	if w := s.writers[class]; w != nil {
-		if w.head < packSize {
+		if w.head < packSize && len(w.list) < fullList {
 			return w, nil
 		}
 		if err := s.seal(w); err != nil {
@@ -68,7 +68,7 @@ func (s *Store) begin(class Class) (*writer, error) {
 	s.packs[p.number] = p
 	s.fresh = true
 	return &writer{pack: p, file: file, buffer: bufio.NewWriterSize(file, writeBuffer),
-		head: p.end}, nil
+		list: []byte(listMagic), head: p.end}, nil
 }
 
 // reopen reopens a pack from an earlier process for appending.
@@ -77,7 +77,7 @@ func (s *Store) reopen(p *pack) (*writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	blocks, covers, err := decodeList(raw)
+	_, covers, err := decodeList(raw)
 	if err != nil {
 		return nil, err
 	}
@@ -88,8 +88,8 @@ func (s *Store) reopen(p *pack) (*writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &writer{pack: p, file: file, buffer: bufio.NewWriterSize(file, writeBuffer), blocks: blocks,
-		head: p.end}, nil
+	return &writer{pack: p, file: file, buffer: bufio.NewWriterSize(file, writeBuffer),
+		list: raw[:len(raw)-listTrailer], head: p.end}, nil
 }
 
 // seal closes a pack for writes. The next sync covers it. Its list is not synced, because losing it
@@ -100,11 +100,11 @@ func (s *Store) seal(w *writer) error {
 		return err
 	}
 	s.writers[w.pack.class] = nil
-	w.pack.end = w.head
+	w.pack.end, w.pack.listBytes = w.head, int64(len(w.list))
 	s.dirty[w.pack] = true
 	s.step()
 	path := s.path(w.pack.number, w.pack.class) + listSuffix
-	if err := os.WriteFile(path, encodeList(w.blocks, w.head), 0o600); err != nil {
+	if err := os.WriteFile(path, appendTrailer(w.list, w.head), 0o600); err != nil {
 		s.opts.Logger.Warn("a pack has no list; a rebuild of the index will read all of it", "error", err)
 		_ = os.Remove(path)
 	}

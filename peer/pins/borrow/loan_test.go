@@ -67,7 +67,7 @@ func newBorrower(t *testing.T, others ...*disk) *borrower {
 	disks, addrs := make(map[peer.ID]*disk), make(map[string]string)
 	for i, d := range others {
 		id := peer.ID(fmt.Sprint("member", i))
-		server := httptest.NewServer(Handler(func(context.Context) Space { return d }))
+		server := httptest.NewServer(Handler(func() Space { return d }))
 		t.Cleanup(server.Close)
 		disks[id], addrs[id.String()] = d, server.Listener.Addr().String()
 		cluster.Members = append(cluster.Members, placement.Member{ID: id, Size: 1000, Room: 1000})

@@ -32,7 +32,7 @@ type Space interface {
 }
 
 // Handler serves the loans of other members at Path. lend begins one.
-func Handler(lend func(context.Context) Space) http.Handler {
+func Handler(lend func() Space) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn := http.NewResponseController(w)
 		if err := conn.EnableFullDuplex(); err != nil {
@@ -50,7 +50,7 @@ func Handler(lend func(context.Context) Space) http.Handler {
 			defer close(orders)
 			readOrders(ctx, r.Body, orders)
 		})
-		serve(ctx, lend(ctx), orders, w)
+		serve(ctx, lend(), orders, w)
 	})
 }
 

@@ -1,0 +1,84 @@
+package packs
+
+import (
+	"context"
+	"encoding/binary"
+	"hash/maphash"
+	"slices"
+
+	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/database"
+)
+
+// Census numbers the blocks that the index had at one instant, and knows the leaves among them. A
+// walk over all pins asks it about every block. The index itself would read a page for each.
+//
+// A block takes nine bytes: the census keeps seeded digests of 63 bits instead of multihashes. It
+// compares a digest only with those of the neighbours in the index, so it mistakes fewer than one
+// block in 10^17 for another, however large the store is.
+type Census struct {
+	seed maphash.Seed
+	// groups has the digests in the order of the index. The lowest bit is set for a leaf.
+	groups []*[censusGroup]uint64
+	starts []uint64 // the sort key of the first block of each group
+	length int
+}
+
+const censusGroup = 32
+
+// TakeCensus reads the whole index once.
+func (s *Store) TakeCensus(ctx context.Context) (c *Census, err error) {
+	err = s.read(func(db *database.DB) error {
+		c = &Census{seed: maphash.MakeSeed()}
+		return eachPlace(db, func(hash multihash.Multihash, at place) error {
+			c.add(hash, at.leaf)
+			return ctx.Err()
+		})
+	})
+	return c, err
+}
+
+func (c *Census) add(hash multihash.Multihash, leaf bool) {
+	if c.length%censusGroup == 0 {
+		c.groups = append(c.groups, new([censusGroup]uint64))
+		c.starts = append(c.starts, sortKey(hash))
+	}
+	digest := c.digest(hash)
+	if leaf {
+		digest |= 1
+	}
+	c.groups[c.length/censusGroup][c.length%censusGroup] = digest
+	c.length++
+}
+
+// digest is even, and never 0 like the unused end of the last group.
+func (c *Census) digest(hash multihash.Multihash) uint64 {
+	return max(2, maphash.Bytes(c.seed, hash)&^1)
+}
+
+// sortKey returns the first bytes of a hash, as a number that ascends with the index.
+func sortKey(hash multihash.Multihash) uint64 {
+	var first [8]byte
+	copy(first[:], hash)
+	return binary.BigEndian.Uint64(first[:])
+}
+
+// Len returns the number of blocks. They are numbered from 0.
+func (c *Census) Len() int { return c.length }
+
+// Find returns the number of a block, or -1 if the index did not have it. leaf is true if the block
+// is known to have no links as dag-pb. The zero Census has no blocks.
+func (c *Census) Find(hash multihash.Multihash) (number int, leaf bool) {
+	key := sortKey(hash)
+	next, _ := slices.BinarySearch(c.starts, key)
+	for g := max(0, next-1); g < len(c.groups) && c.starts[g] <= key; g++ {
+		wanted := c.digest(hash)
+		for i, digest := range c.groups[g] {
+			if digest&^1 == wanted {
+				return g*censusGroup + i, digest&1 != 0
+			}
+		}
+	}
+	return -1, false
+}
