@@ -14,7 +14,7 @@ const (
 	// ones still wait, so that a stall counts by its length.
 	writeEvery = 40 * time.Millisecond
 	// leastWrites is the number of writes through each peer for a percentile.
-	leastWrites = 200
+	leastWrites = 500
 	// mostWaiting bounds the writes that wait at the same time.
 	mostWaiting = 512
 )
