@@ -17,8 +17,8 @@ const (
 	limitShare = 32
 	// defaultPercent is Go's default, which lets the heap double between two collections.
 	defaultPercent = 100
-	// largePercent replaces defaultPercent once the live heap reaches largeHeap. Most of such a heap is
-	// the caches of the databases, which have no pointers and cost a collection little.
+	// largePercent replaces defaultPercent once the live heap reaches largeHeap. Most of such a heap
+	// is the caches of the databases, which have no pointers and cost a collection little.
 	largePercent = 50
 	largeHeap    = 48 << 20
 )
@@ -26,8 +26,8 @@ const (
 // paceGC adjusts the garbage collector until ctx ends. limit is the result of [memoryLimit].
 //
 // By default a busy process with a small heap collects many times a second, and requests wait for
-// that. paceGC lets a few seconds' worth of garbage accumulate, within a bound. A small heap may always
-// double, and a large one may always grow by half.
+// that. paceGC lets a few seconds' worth of garbage accumulate, within a bound. A small heap may
+// always double, and a large one may always grow by half.
 func paceGC(ctx context.Context, limit int64) {
 	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/stack:bytes"},
 		{Name: "/gc/heap/live:bytes"}}

@@ -9,8 +9,8 @@ import (
 const walkProcessors = 4
 
 // addProcessors lets Go run more threads than a small machine has cores, until restore is called.
-// While all of Go's processors are busy, it looks for network events only every 10 ms, and one write
-// needs several events. The kernel, however, runs a waking thread at once.
+// While all of Go's processors are busy, it looks for network events only every 10 ms, and one
+// write needs several events. The kernel, however, runs a waking thread at once.
 //
 // It respects a user's GOMAXPROCS, and a container's quota, which more threads would use up.
 func addProcessors() (restore func()) {
