@@ -3,7 +3,6 @@ package sites
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -24,27 +23,22 @@ import (
 // content, it returns when enough peers hold that content.
 func (s *Sites) Change(ctx context.Context, address string,
 	b wire.NameRequest) (wire.Name, error) {
-	return s.changeIf(ctx, address, b, func(keys.Site) error { return nil })
+	return s.applyRequest(ctx, address, b, false)
 }
 
-// ErrNotUp reports a name that was taken down or removed.
-var ErrNotUp = errors.New("the name was taken down or removed")
+// ErrNotUp is the conflict that ChangeIfUp returns for a name that is no longer published.
+var ErrNotUp = conflict("the name has just been taken down or removed; look at it, then try again")
 
-// ChangeIfUp is Change for work in the background. It fails with ErrNotUp instead of bringing a
-// name back, even if that was taken down or removed a moment ago.
+// ChangeIfUp is like Change, but never brings a name back. It fails if the name has been taken down
+// or removed by the time of the commit.
 func (s *Sites) ChangeIfUp(ctx context.Context, address string,
 	b wire.NameRequest) (wire.Name, error) {
-	return s.changeIf(ctx, address, b, func(n keys.Site) error {
-		if n.Gone != nil || len(n.Versions) == 0 {
-			return ErrNotUp
-		}
-		return nil
-	})
+	return s.applyRequest(ctx, address, b, true)
 }
 
-// changeIf is Change with a condition on the name, which holds at the commit.
-func (s *Sites) changeIf(ctx context.Context, address string, b wire.NameRequest,
-	condition func(keys.Site) error) (wire.Name, error) {
+// applyRequest implements Change and ChangeIfUp.
+func (s *Sites) applyRequest(ctx context.Context, address string, b wire.NameRequest,
+	onlyIfUp bool) (wire.Name, error) {
 	r, err := parseRequest(b)
 	if err != nil {
 		return wire.Name{}, err
@@ -69,11 +63,9 @@ func (s *Sites) changeIf(ctx context.Context, address string, b wire.NameRequest
 		c.gained = []pins.Gain{{Cid: content, Previous: c.of.shown()}}
 	}
 	c.request = r.NameRequest
+	c.onlyIfUp = onlyIfUp
 	var warnings []keys.SiteWarning
 	c.edit = func(ctx context.Context, n *keys.Site) (err error) {
-		if err := condition(*n); err != nil {
-			return err
-		}
 		if !c.of.may(ctx, consensus.Change) { // the share may have ended during the upload
 			if err := s.checkEditor(ctx, *n); err != nil {
 				return err

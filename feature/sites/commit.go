@@ -28,6 +28,8 @@ type change struct {
 	newKey  bool        // the key is not stored yet
 	gained  []pins.Gain // content to fetch first
 	record  []pinset.Op // operations that store the caller's own IPNS record
+	// onlyIfUp refuses the change if the name has been taken down or removed.
+	onlyIfUp bool
 	// edit changes the name, and removes it by leaving no version. It runs again after a conflict.
 	edit func(context.Context, *keys.Site) error
 }
@@ -131,6 +133,8 @@ func (s *Sites) attempt(ctx context.Context, c change, owner string) (*step, err
 func (c change) checkStillAllowed(ctx context.Context, now name) error {
 	switch {
 	case c.record != nil: // its own conditions decide
+	case c.onlyIfUp && (now.Gone != nil || !now.exists()):
+		return ErrNotUp
 	case c.of.exists() && !now.exists():
 		return notFound(c.of.Label)
 	case !c.newKey && now.Account != c.of.Account:

@@ -48,7 +48,7 @@ func (b *Bucket) PublishWith(ctx context.Context, config string) error {
 	if err := b.checkFree(ctx, name); err != nil {
 		return err
 	}
-	name, err = b.publish(consensus.AsSideEffect(ctx), name, errorKeyIn(config), b.s.o.Sites.Change)
+	name, err = b.publish(consensus.AsSideEffect(ctx), name, errorKeyIn(config))
 	if err != nil {
 		return err
 	}
@@ -113,13 +113,11 @@ func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 	})
 }
 
-// nameChanger is Sites.Change or Sites.ChangeIfUp.
-type nameChanger func(context.Context, string, wire.NameRequest) (wire.Name, error)
-
 // publish makes a name show the objects. It refuses a name that is not the bucket's and shows other
 // content. One that shows the same may be left from a request whose outcome was unknown.
-func (b *Bucket) publish(ctx context.Context, as wire.Name, errorKey string,
-	commit nameChanger) (wire.Name, error) {
+//
+// Building the folder takes time. If the name was up and is taken down meanwhile, it stays down.
+func (b *Bucket) publish(ctx context.Context, as wire.Name, errorKey string) (wire.Name, error) {
 	d := b.s.drafts.take(b.ID)
 	release, err := b.s.o.Pins.Stage(ctx, b.update(d, as.Current().Cid, errorKey))
 	if err != nil {
@@ -136,6 +134,10 @@ func (b *Bucket) publish(ctx context.Context, as wire.Name, errorKey string,
 	address, change := as.IPNS, wire.NameRequest{Cid: root.String()}
 	if address == "" {
 		address, change.Over = parse.Label(b.Name), wire.OverNothing
+	}
+	commit := b.s.o.Sites.Change
+	if as.IPNS != "" && as.Gone == nil {
+		commit = b.s.o.Sites.ChangeIfUp
 	}
 	name, err := commit(b.asOwner(ctx), address, change)
 	if err != nil && as.IPNS == "" && fault.Status(err) == http.StatusConflict {
@@ -215,10 +217,9 @@ func (b *Bucket) updateName(ctx context.Context) (siteRefusal, error) {
 	return b.addVersion(ctx, name)
 }
 
-// addVersion publishes the current objects under a name that was up. Building their folder takes
-// time, and a takedown in the meantime must last.
+// addVersion publishes the current objects under a name that was up.
 func (b *Bucket) addVersion(ctx context.Context, name wire.Name) (siteRefusal, error) {
-	_, err := b.publish(ctx, name, errorKeyIn(b.Documents[SiteConfig]), b.s.o.Sites.ChangeIfUp)
+	_, err := b.publish(ctx, name, errorKeyIn(b.Documents[SiteConfig]))
 	_, overQuota := errors.AsType[*consensus.QuotaError](err)
 	switch {
 	case err == nil:
