@@ -16,10 +16,8 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/member"
 )
-
-// peerHeader carries the responding peer's ID in every response to a kubo command.
-const peerHeader = "X-Underlay-Peer"
 
 // Options configure the accounts.
 type Options struct {
@@ -213,7 +211,7 @@ func (g *Guard) refuse(dialect Dialect, w http.ResponseWriter, r *http.Request, 
 		return
 	}
 	if strings.HasPrefix(r.URL.Path, access.CommandPath) {
-		w.Header().Set(peerHeader, g.registry.peers.ID().String())
+		w.Header().Set(member.Header, g.registry.peers.ID().String())
 	}
 	dialect.refuse(w, r, f)
 }

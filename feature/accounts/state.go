@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/member"
 )
 
 // confirmAttempts bounds the queries to the leader for a change without a credential. Together they
@@ -89,7 +90,7 @@ func causeOf(err error) error {
 func onlyInspects(r *http.Request) bool {
 	command, isCommand := strings.CutPrefix(r.URL.Path, access.CommandPath)
 	switch {
-	case r.Header.Get(peerHeader) != "", r.URL.Query().Has("peer"): // either selects another peer
+	case member.Named(r) != "", r.URL.Query().Has(member.Parameter): // either selects another peer
 		return false
 	case !isCommand:
 		return r.Method == http.MethodGet || r.Method == http.MethodHead
@@ -123,7 +124,7 @@ func (g *Guard) serveAnybody(next http.Handler, w http.ResponseWriter, r *http.R
 // refuse them from its own. Those members have checked the credentials.
 func (g *Guard) WrapMembers(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get(peerHeader) != "" {
+		if member.Named(r) != "" {
 			row, _ := g.Row(r)
 			if s := g.state.Admit(r.Context(), g.knowledgeFor(r, row)); s != nil {
 				g.refuse(Private, w, r, notNow(s.Private()))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/internal/peerstate"
+	"github.com/underlay/underlay/proxy/member"
 )
 
 // A peer that was cut off before the first credential must not take a change for the operator's.
@@ -93,7 +94,7 @@ func TestRequestsToAPeerWithoutRules(t *testing.T) {
 		for via, handler := range map[string]http.Handler{"a client": r.handler, "a member": members} {
 			req, got := httptest.NewRequest(c.method, c.path, nil), httptest.NewRecorder()
 			req.Header.Set("Authorization", "Bearer "+admin)
-			req.Header.Set(peerHeader, r.id.String())
+			req.Header.Set(member.Header, r.id.String())
 			if handler.ServeHTTP(got, req); got.Code != c.want {
 				t.Errorf("%s %s from %s: status %d, want %d", c.method, c.path, via, got.Code, c.want)
 			}

@@ -60,11 +60,17 @@ func Address(peers link.Members, alone, cluster http.Handler, logger *slog.Logge
 
 // ServeHTTP implements http.Handler.
 func (a *Addressed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	switch id, ok := a.Resolve(w, r); {
-	case !ok:
-	case id == "":
+	if id, ok := a.Resolve(w, r); ok {
+		a.ServeOn(id, w, r)
+	}
+}
+
+// ServeOn serves a request on the member with the ID, or for the whole cluster if the ID is empty.
+func (a *Addressed) ServeOn(id peer.ID, w http.ResponseWriter, r *http.Request) {
+	switch id {
+	case "":
 		a.Cluster.ServeHTTP(w, r)
-	case id == a.Members.ID():
+	case a.Members.ID():
 		a.Alone.ServeHTTP(w, r)
 	default:
 		a.Send(id, w, r)

@@ -106,23 +106,24 @@ func (a *filesAPI) read(w http.ResponseWriter, r *http.Request) {
 // receiving peer never forwards them.
 func routeFiles(files Files, next *member.Addressed) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodOptions { // a CORS preflight runs no command, and has no owner
+		use := usesFiles(r)
+		// A CORS preflight runs no command, and has no owner.
+		if r.Method == http.MethodOptions || use == filesUnused {
 			next.ServeHTTP(w, r)
 			return
 		}
-		use := usesFiles(r)
-		prefix := ""
-		if use != filesUnused {
-			if _, known := next.Resolve(w, r); !known { // even if the command runs elsewhere
-				return
-			}
+		named, known := next.Resolve(w, r) // an unknown peer is refused even if the leader is used
+		if !known {
+			return
 		}
-		if use != filesUnused && consensus.OwnerOf(r.Context()).Files() != "" {
+		prefix := ""
+		if consensus.OwnerOf(r.Context()).Files() != "" {
 			r.Header.Del(member.Header) // see tenantPath
+			named = ""
 			prefix = tenantPath
 		}
-		if use == filesUnused || use == filesRead {
-			next.ServeHTTP(w, r)
+		if use == filesRead {
+			next.ServeOn(named, w, r)
 			return
 		}
 		leader := files.Place(r.Context())
