@@ -10,7 +10,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/underlay/underlay/internal/textfile"
 	"github.com/underlay/underlay/internal/tlsfiles"
 	"github.com/underlay/underlay/internal/weburl"
 )
@@ -115,9 +114,9 @@ func readSecret(inline Secret, setting, file, subject string,
 	if file == "" {
 		return inline, nil
 	}
-	raw, err := textfile.Read(file)
+	raw, err := readNamedFile(setting, file)
 	if err != nil {
-		return "", fmt.Errorf("%s: %w", setting, err)
+		return "", err
 	}
 	secret := Secret(strings.TrimSpace(string(raw)))
 	if problem := problemOf(secret); problem != "" {

@@ -15,7 +15,6 @@ import (
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/internal/disk"
-	"github.com/underlay/underlay/internal/textfile"
 	"github.com/underlay/underlay/internal/tlsfiles"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -89,24 +88,23 @@ func (d *daemon) readSecrets() (err error) {
 // checkFiles validates the files that the settings name. It only warns about unreadable files and
 // missing credentials, because they may be available by the time the peer starts.
 func (e environment) checkFiles(conf config.Config) (faults error) {
-	check := func(_ any, err error) {
+	check := func(err error) {
 		if errors.As(err, new(*fs.PathError)) {
 			e.warn(fmt.Errorf("%w; the peer does not start unless it can read this file", err))
 		} else {
 			faults = errors.Join(faults, err)
 		}
 	}
-	check(conf.Cluster.ReadSecret())
-	check(conf.API.ReadAdminToken())
-	check(conf.API.ReadMetricsToken())
-	check(conf.Access.OIDC.ReadClientSecret())
-	check(conf.Gateway.ReadACMERoots())
-	check(readNamed("gateway.landing_page", conf.Gateway.LandingPage))
-	check(readNamed("gateway.robots_file", conf.Gateway.RobotsFile))
-	e.warnOfOptionalFiles(conf.Gateway)
+	required, optional := conf.FileFaults()
+	for _, err := range required {
+		check(err)
+	}
+	for _, err := range optional {
+		e.warn(err)
+	}
 	if conf.API.TLSCert != "" && conf.API.TLSKey != "" {
 		files, err := certificates(conf.API).Open(slog.New(slog.DiscardHandler))
-		check(files, err)
+		check(err)
 		if err == nil && time.Now().After(files.Certificates()[0].End) {
 			e.warn(conf.API.TLSCert + " has expired; clients will refuse it")
 		}
@@ -116,32 +114,6 @@ func (e environment) checkFiles(conf config.Config) (faults error) {
 			errNoCredentials(conf)))
 	}
 	return faults
-}
-
-// warnOfOptionalFiles warns about the files that a peer cannot use, but starts without.
-func (e environment) warnOfOptionalFiles(g config.Gateway) {
-	token := func(setting, file string) {
-		if _, err := readNamed(setting, file); err != nil {
-			e.warn(fmt.Errorf("%w; purges fail until the peer can read this file", err))
-		}
-	}
-	token("gateway.purge_token_file", g.PurgeTokenFile)
-	token("gateway.cloudflare_token_file", g.CloudflareTokenFile)
-	if _, err := os.ReadDir(g.DenylistDir); err != nil && g.DenylistDir != "" {
-		e.warn(fmt.Errorf("gateway.denylist_dir: %w; none of its lists is in force", err))
-	}
-}
-
-// readNamed returns the text of the file that a setting names, or nil if it names none.
-func readNamed(setting, file string) ([]byte, error) {
-	if file == "" {
-		return nil, nil
-	}
-	text, err := textfile.Read(file)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", setting, err)
-	}
-	return text, nil
 }
 
 func certificates(conf config.API) tlsfiles.Files {
