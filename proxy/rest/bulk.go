@@ -206,24 +206,9 @@ func (b *bulkBatch) add(number int, line []byte) {
 	b.results = append(b.results, result)
 }
 
-// checkIDs refuses a change with an ID that is too long to be decoded.
-func checkIDs(line []byte) error {
-	if parse.Words(line) == nil {
-		return nil
-	}
-	var fields map[string]json.RawMessage
-	_ = json.Unmarshal(line, &fields) // the caller reports invalid JSON
-	for name, value := range fields {
-		if err := parse.Words(value); err != nil && name != "name" && name != "metadata" {
-			return fmt.Errorf("field %.40q: %w", name, err)
-		}
-	}
-	return nil
-}
-
 func parseBulk(line []byte) (bulkChange, error) {
 	var change bulkChange
-	if err := checkIDs(line); err != nil {
+	if err := parse.PinLine(line); err != nil {
 		return change, fmt.Errorf("parse change: %w", err)
 	}
 	if err := fault.DecodeJSON(line, &change); err != nil {

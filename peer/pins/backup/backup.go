@@ -29,6 +29,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/internal/textfile"
 )
 
@@ -292,7 +293,7 @@ func (r *reader) pin(line []byte) error {
 
 func (r *reader) decodePin(line []byte) (p Pin, err error) {
 	if r.summary.Stock { // its own types know all forms that IPFS Cluster writes
-		if err := checkLimits(line); err != nil {
+		if err := parse.PinLine(line); err != nil {
 			return p, err
 		}
 		err = json.Unmarshal(line, &p)
