@@ -2,7 +2,6 @@ package overview
 
 import (
 	"fmt"
-	"strings"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
@@ -32,8 +31,7 @@ func (o draft) content() string {
 	case len(down) == 0 && o.Pins == 0:
 		return "Everything works. Nothing is pinned yet."
 	case held && o.Pins > 0 && len(damaged) > 0 && o.soundCopies() == 0:
-		return strings.TrimSuffix(pinstatus.Availability(down, o.Pins, o.Copies), ".") +
-			", unless it needs a damaged block of " + strings.Join(damaged, " or ") + "."
+		return pinstatus.Availability(down, o.Pins, o.Copies, damaged...)
 	case len(down) == 0 && held:
 		return "Everything is available."
 	}

@@ -9,8 +9,9 @@ import (
 )
 
 // Availability says which peers are down, and whether all content can be read. c is nil if the
-// copies have not been counted yet.
-func Availability(down []string, pins uint64, c *wire.Copies) string {
+// copies have not been counted yet. damaged names the peers with damaged blocks, if some content
+// may have no other copy.
+func Availability(down []string, pins uint64, c *wire.Copies, damaged ...string) string {
 	begin := ""
 	back := "they are"
 	switch n := len(down); n {
@@ -24,6 +25,10 @@ func Availability(down []string, pins uint64, c *wire.Copies) string {
 	default:
 		begin = fmt.Sprintf("%d peers are down. ", n)
 	}
+	end := "."
+	if len(damaged) > 0 {
+		end = ", unless it needs a damaged block of " + strings.Join(damaged, " or ") + "."
+	}
 	switch {
 	case pins == 0:
 		return begin + "Nothing is pinned."
@@ -35,7 +40,7 @@ func Availability(down []string, pins uint64, c *wire.Copies) string {
 		return begin + "All content is available, except " + human.Plural(c.Incomplete, "pin") +
 			" without a complete copy yet."
 	case begin != "":
-		return begin + "All content is still available."
+		return begin + "All content is still available" + end
 	}
-	return "All content is available."
+	return "All content is available" + end
 }
