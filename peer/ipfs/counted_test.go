@@ -35,8 +35,8 @@ func TestMemoryOfAFetchIsBounded(t *testing.T) {
 	pins, progress := newPins(t, node), new(merkledag.ProgressTracker)
 	enough := errors.New("only the last block is missing")
 	before, _ := testkit.LiveHeap()
-	err := pins.Fetch(within(t, time.Minute), pinOf(root, api.PinModeRecursive), progress,
-		func(time.Duration) error {
+	err := pins.FetchOnto(within(t, time.Minute), pinOf(root, api.PinModeRecursive),
+		api.CidUndef, progress, func(time.Duration) error {
 			if progress.Value() < folders*(files+1) {
 				return nil
 			}
@@ -63,7 +63,7 @@ func TestWalksEndDespiteManyPaths(t *testing.T) {
 	must(t, pins.PinLocally(t.Context(), pin))
 	for name, walk := range map[string]func(context.Context) error{
 		"fetch": func(ctx context.Context) error {
-			return pins.Fetch(ctx, pin, progress, GiveUpWhenStalled)
+			return pins.FetchOnto(ctx, pin, api.CidUndef, progress, GiveUpWhenStalled)
 		},
 		"size":   func(ctx context.Context) error { _, _, err := pins.Size(ctx, pin, 0); return err },
 		"weight": func(ctx context.Context) error { _, err := pins.Weigh(ctx, pin); return err },

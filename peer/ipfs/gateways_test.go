@@ -31,13 +31,14 @@ func TestGatewaysAreAskedForPublicPinsOnly(t *testing.T) {
 	pins, pin := newPins(t, node), pinOf(block, api.PinModeRecursive)
 
 	pin.Name = consensus.PrivatePin + "s3://bucket"
-	err = pins.Fetch(t.Context(), pin, new(merkledag.ProgressTracker),
+	err = pins.FetchOnto(t.Context(), pin, api.CidUndef, new(merkledag.ProgressTracker),
 		func(time.Duration) error { return ErrNoProgress })
 	if !errors.Is(err, ErrNoProgress) {
 		t.Errorf("a private pin: %v", err)
 	}
 	pin.Name = "public"
-	err = pins.Fetch(within(t, 20*time.Second), pin, new(merkledag.ProgressTracker), GiveUpWhenStalled)
+	err = pins.FetchOnto(within(t, 20*time.Second), pin,
+		api.CidUndef, new(merkledag.ProgressTracker), GiveUpWhenStalled)
 	if err != nil {
 		t.Errorf("a public pin: %v", err)
 	}

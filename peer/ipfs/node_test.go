@@ -47,8 +47,9 @@ func TestFetchAfterBeingDialedDuringStart(t *testing.T) {
 				Addrs: source.PeerHost.Addrs()}) == nil
 		})
 		tr := addTree(t, source, fmt.Sprint("round ", round))
-		err := newPins(t, target).Fetch(within(t, 25*time.Second), // bitswap asks again after 30 s
-			pinOf(tr.root, api.PinModeRecursive), new(merkledag.ProgressTracker), GiveUpWhenStalled)
+		err := newPins(t, target).FetchOnto(within(t, 25*time.Second), // bitswap asks again after 30 s
+			pinOf(tr.root, api.PinModeRecursive),
+			api.CidUndef, new(merkledag.ProgressTracker), GiveUpWhenStalled)
 		if err != nil {
 			t.Errorf("round %d: %v", round, err)
 		}

@@ -34,14 +34,14 @@ var ErrNoProgress = httperr.With(http.StatusGatewayTimeout,
 const (
 	// stallTimeout bounds the time without a new block.
 	stallTimeout = time.Minute
-	// watchEvery is the interval at which Fetch calls its watch function.
+	// watchEvery is the interval at which FetchOnto calls its watch function.
 	watchEvery = 400 * time.Millisecond
 	// redialPause is longer than the 5 s for which libp2p refuses to repeat a failed dial.
 	redialPause = 6 * time.Second
 )
 
-// GiveUpWhenStalled is the default watch function for Fetch. It aborts the fetch after a minute
-// without a new block.
+// GiveUpWhenStalled is the default watch function for FetchOnto. It aborts the fetch after a
+// minute without a new block.
 func GiveUpWhenStalled(idle time.Duration) error {
 	if idle > stallTimeout {
 		return fmt.Errorf("%w for %s", ErrNoProgress, stallTimeout)
@@ -154,19 +154,12 @@ func (p *LocalPins) Whole(ctx context.Context, wanted api.Pin) (bool, error) {
 	return wanted.MaxDepth == 0 || len(root.Links()) == 0, nil
 }
 
-// Fetch fetches the missing blocks of a pin: of its whole DAG, or one block for a direct pin. It
-// counts them in progress, and in the tracker of ctx if there is one. progress may be read
-// meanwhile.
+// FetchOnto fetches the missing blocks of a pin: of its whole DAG, or one block for a direct pin.
+// It skips the blocks that it finds in base, which comes from Base or is undefined. It counts the
+// blocks in progress, and in the tracker of ctx if there is one. progress may be read meanwhile.
 //
-// Fetch calls watch several times a second with the time since the last new block. An error aborts
-// the fetch. The caller protects the blocks until it has pinned them, see Hold.
-func (p *LocalPins) Fetch(ctx context.Context, pin api.Pin, progress *merkledag.ProgressTracker,
-	watch func(idle time.Duration) error) error {
-	return p.FetchOnto(ctx, pin, api.CidUndef, progress, watch)
-}
-
-// FetchOnto is Fetch, but skips the blocks that it finds in a base. That comes from Base, and may
-// be undefined. The caller then pins with PinOnto.
+// FetchOnto calls watch several times a second with the time since the last new block. An error
+// aborts the fetch. The caller protects the blocks with Hold until PinOnto has pinned them.
 func (p *LocalPins) FetchOnto(ctx context.Context, pin api.Pin, base api.Cid,
 	progress *merkledag.ProgressTracker, watch func(idle time.Duration) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)

@@ -125,8 +125,8 @@ func TestFetchFromAnotherNode(t *testing.T) {
 
 	tr := addTree(t, source, "fetched whole")
 	progress, asked := new(merkledag.ProgressTracker), new(merkledag.ProgressTracker)
-	if err := pins.Fetch(asked.DeriveContext(ctx), pinOf(tr.root, api.PinModeRecursive), progress,
-		GiveUpWhenStalled); err != nil {
+	if err := pins.FetchOnto(asked.DeriveContext(ctx), pinOf(tr.root, api.PinModeRecursive),
+		api.CidUndef, progress, GiveUpWhenStalled); err != nil {
 		t.Fatal(err)
 	}
 	if got := stored(t, target, tr.root.Cid(), tr.left.Cid(), tr.right.Cid()); !slices.Equal(got,
@@ -138,8 +138,8 @@ func TestFetchFromAnotherNode(t *testing.T) {
 	}
 
 	tr = addTree(t, source, "fetched at the top")
-	if err := pins.Fetch(ctx, pinOf(tr.root, api.PinModeDirect), new(merkledag.ProgressTracker),
-		GiveUpWhenStalled); err != nil {
+	if err := pins.FetchOnto(ctx, pinOf(tr.root, api.PinModeDirect),
+		api.CidUndef, new(merkledag.ProgressTracker), GiveUpWhenStalled); err != nil {
 		t.Fatal(err)
 	}
 	if got := stored(t, target, tr.root.Cid(), tr.left.Cid(), tr.right.Cid()); !slices.Equal(got,
@@ -168,8 +168,8 @@ func TestFetchCountsLeavesThatAreHere(t *testing.T) {
 	}
 	progress, asked := new(merkledag.ProgressTracker), new(merkledag.ProgressTracker)
 	ctx := asked.DeriveContext(within(t, 20*time.Second))
-	if err := newPins(t, target).Fetch(ctx, pinOf(root, api.PinModeRecursive), progress,
-		GiveUpWhenStalled); err != nil {
+	if err := newPins(t, target).FetchOnto(ctx, pinOf(root, api.PinModeRecursive),
+		api.CidUndef, progress, GiveUpWhenStalled); err != nil {
 		t.Fatal(err)
 	}
 	if got := stored(t, target, root.Cid(), leaves[0].Cid(), leaves[1].Cid()); slices.Contains(
@@ -197,8 +197,8 @@ func TestFetchDialsOrigins(t *testing.T) {
 		t.Fatal(err)
 	}
 	pin.Origins = append(pin.Origins, nameless)
-	if err := newPins(t, target).Fetch(within(t, 20*time.Second), pin, new(merkledag.ProgressTracker),
-		GiveUpWhenStalled); err != nil {
+	if err := newPins(t, target).FetchOnto(within(t, 20*time.Second), pin,
+		api.CidUndef, new(merkledag.ProgressTracker), GiveUpWhenStalled); err != nil {
 		t.Fatal(err)
 	}
 	if got := stored(t, target, tr.left.Cid()); !got[0] {
@@ -216,8 +216,8 @@ func TestFetchDialsAnOriginAgain(t *testing.T) {
 		address, id := peer.SplitAddr(origin.Value())
 		target.PeerHost.Network().(*swarm.Swarm).Backoff().AddBackoff(id, address)
 	}
-	if err := newPins(t, target).Fetch(within(t, 40*time.Second), pin, new(merkledag.ProgressTracker),
-		GiveUpWhenStalled); err != nil {
+	if err := newPins(t, target).FetchOnto(within(t, 40*time.Second), pin,
+		api.CidUndef, new(merkledag.ProgressTracker), GiveUpWhenStalled); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -247,7 +247,7 @@ func TestFetchDoesNotWaitForOrigins(t *testing.T) {
 		pin.Origins = append(pin.Origins, origin)
 	}
 	ctx := within(t, 20*time.Second)
-	err := pins.Fetch(ctx, pin, new(merkledag.ProgressTracker), GiveUpWhenStalled)
+	err := pins.FetchOnto(ctx, pin, api.CidUndef, new(merkledag.ProgressTracker), GiveUpWhenStalled)
 	if err != nil || ctx.Err() != nil {
 		t.Errorf("fetch: %v; its context: %v", err, ctx.Err())
 	}
@@ -266,7 +266,8 @@ func TestFetchEndsWithItsContext(t *testing.T) {
 	tr := makeTree(t, "nowhere")
 	for _, mode := range []api.PinMode{api.PinModeRecursive, api.PinModeDirect} {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		err := pins.Fetch(ctx, pinOf(tr.root, mode), new(merkledag.ProgressTracker), GiveUpWhenStalled)
+		err := pins.FetchOnto(ctx, pinOf(tr.root, mode),
+			api.CidUndef, new(merkledag.ProgressTracker), GiveUpWhenStalled)
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("%v fetch of what nobody has: %v", mode, err)

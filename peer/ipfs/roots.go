@@ -22,7 +22,7 @@ const (
 )
 
 // FetchRoots fetches the missing roots of many pins from members, and stores them together. For a
-// small pin that costs a fraction of a Fetch. It is only an optimization: it may skip any root, and
+// small pin that costs a fraction of a fetch. It is only an optimization: it may skip any root, and
 // nothing protects the stored ones until their pins are fetched as usual.
 func (p *LocalPins) FetchRoots(ctx context.Context, roots []cid.Cid) {
 	members, err := Members(p.node)

@@ -184,7 +184,7 @@ func (a *attempt) fetchRoot(ctx context.Context, pin api.Pin) (found bool, err e
 	timeout := syncs.Backoff(rootTimeoutMin, rootTimeoutMax, op.attempts)
 	root := pin
 	root.MaxDepth = 0
-	err = a.pins.Fetch(ctx, root, progress, func(idle time.Duration) error {
+	err = a.pins.FetchOnto(ctx, root, api.CidUndef, progress, func(idle time.Duration) error {
 		if err := a.stillWanted(ctx); err != nil {
 			return err
 		}
