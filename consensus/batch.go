@@ -246,6 +246,9 @@ func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []pinset.Op) (
 	if !c.disk.hasRoom() && !slices.ContainsFunc(ops, pinset.Op.Urgent) {
 		return Commit{}, fmt.Errorf("%w on this peer; %s", ErrDiskFull, freeDisk)
 	}
+	if err := c.refuseEarlyRequirements(ctx, ops); err != nil {
+		return Commit{}, err
+	}
 	if err := c.protectPinned(ctx, ops); err != nil {
 		return Commit{}, err
 	}

@@ -13,10 +13,13 @@ import (
 // Transact commits the operations that decide derives from the state, all or none, in one entry.
 //
 // decide must read with the context that it gets, and each operation must name the revision that it
-// is based on (Op.IfRevision). Transact calls decide again when a revision is outdated or an
-// operation has nothing to remove, so decide must have no side effects. The first call reads this
-// peer's applied state, which needs no network call; later ones follow a Barrier. An error from
-// decide is returned only if it follows a Barrier; otherwise it triggers one and a retry.
+// is based on (Op.IfRevision). For a value that it depends on but does not change, it adds a
+// requirement (pinset.RequireOp).
+//
+// Transact calls decide again when a revision is outdated or an operation has nothing to remove, so
+// decide must have no side effects. The first call reads this peer's applied state, which needs no
+// network call; later ones follow a Barrier. An error from decide is returned only if it follows a
+// Barrier; otherwise it triggers one and a retry.
 //
 // When Transact returns, every read after a Barrier sees the operations, on any peer, but Local may
 // not yet. It returns the errors of decide and Commit.

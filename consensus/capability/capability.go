@@ -21,7 +21,8 @@ const (
 	// Privacy (release 0.4) added private objects, limited S3 keys, editors of names, the mover,
 	// edges, leases on names and denials, and backups with content.
 	Privacy Number = 1
-	// Finishing (release 0.5) added this number, and the record of a finished upgrade.
+	// Finishing (release 0.5) added this number, the record of a finished upgrade, and requirements in
+	// log entries (see consensus.MayRequire).
 	Finishing Number = 2
 )
 

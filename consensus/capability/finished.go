@@ -27,8 +27,14 @@ func finishes(s records.State) records.Table[finish] {
 // Finished reports whether the cluster has finished its upgrade to a number. It reads one value of
 // this peer's applied state, and asks no other peer. It returns false if that read fails.
 func Finished(ctx context.Context, s records.State, n Number) bool {
+	_, finished := FinishedAt(ctx, s, n)
+	return finished
+}
+
+// FinishedAt is Finished, and also returns the time at which the latest upgrade was finished.
+func FinishedAt(ctx context.Context, s records.State, n Number) (at time.Time, finished bool) {
 	r, err := finishes(s).Get(consensus.WithStale(ctx), finishID)
-	return err == nil && r.Revision > 0 && r.Value.Capability >= n
+	return r.Value.At, err == nil && r.Revision > 0 && r.Value.Capability >= n
 }
 
 // Finish records that the upgrade to Current is finished, unless check fails. It writes nothing if

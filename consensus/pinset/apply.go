@@ -145,8 +145,11 @@ func (a *application) applyCall(call entryCall) ([]byte, error) {
 }
 
 func (a *application) applyOp(op *Op) (byte, error) {
-	if op.Kind == OpSetMember || op.Kind == OpDelMember {
+	switch op.Kind {
+	case OpSetMember, OpDelMember:
 		return resultOK, a.applyMember(op)
+	case OpRequire:
+		return a.require(op)
 	}
 	s, err := a.slot(op.storeKey())
 	if err != nil {

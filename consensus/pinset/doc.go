@@ -12,6 +12,18 @@
 // Applying reads no clock and no randomness. The package knows nothing of the network, of elections
 // or of other peers: package consensus adds them. Reads show this peer's applied state.
 //
+// Its nouns:
+//
+//   - An operation changes or compares one thing. A call is the operations of one commit, and a log
+//     entry is the calls that one proposer, its client, has batched.
+//   - A value is opaque data under a key. Its revision, like a pin's, is the index of the log entry
+//     that wrote it.
+//   - A condition compares the revision of the pin or value that its operation changes. A
+//     requirement is an operation that compares values and changes nothing.
+//   - A claim is one owner's reason to keep a pin. The type [Entry] is a pin with its claims.
+//   - A charge counts a pin toward an account's quota. It is settled once the pin's size is known.
+//   - A moment is a view of the state that later log entries do not change.
+//
 // Start with op.go for the operations, apply.go for their effects, and read.go, scan.go and
 // value.go for reads.
 package pinset

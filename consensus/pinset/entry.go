@@ -30,6 +30,7 @@ import (
 //	set value:     uvarint length, key, data
 //	delete value:  uvarint length, key
 //	settle:        uvarint bytes, uvarint length, the bytes of a CID
+//	require:       uvarint length, key, and uvarint count if the key is a prefix
 const (
 	entryVersion = 1
 	flagAtomic   = 1
@@ -64,6 +65,9 @@ func EncodeCall(atomic bool, ops ...Op) ([]byte, error) {
 	}
 	b = binary.AppendUvarint(b, uint64(len(ops)))
 	for _, op := range ops {
+		if op.Kind == OpRequire && !atomic {
+			return nil, fmt.Errorf("%w: a requirement has no effect outside an atomic call", ErrInvalid)
+		}
 		payload, err := op.payload()
 		if err != nil {
 			return nil, err
@@ -240,6 +244,8 @@ func (op *Op) decode(payload []byte) (err error) {
 		return op.decodeMember(payload)
 	case OpSetValue, OpDelValue:
 		return op.decodeValue(payload)
+	case OpRequire:
+		return op.decodeRequire(payload)
 	default:
 		return fmt.Errorf("%w: kind %d", ErrCorrupt, op.Kind)
 	}
@@ -286,7 +292,7 @@ func (op *Op) describe() string {
 	switch op.Kind {
 	case OpPin, OpUnpin, OpSettle:
 		return op.Pin.Cid.String()
-	case OpSetValue, OpDelValue:
+	case OpSetValue, OpDelValue, OpRequire:
 		return op.Value.Key
 	default:
 		return op.Member.ID.String()

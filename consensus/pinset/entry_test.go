@@ -204,7 +204,7 @@ func TestBadEntriesAreRefused(t *testing.T) {
 			binary.AppendUvarint(nil, 1<<62)),
 		"long form number":   join(head, []byte{0x81, 0x00}, good[1+clientIDLen+2:]),
 		"overflowing number": join(head, []byte{255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 1}),
-		"unknown kind":       join(head, []byte{1, 1, 0, 1, 7, 0}),
+		"unknown kind":       join(head, []byte{1, 1, 0, 1, 9, 0}),
 		"garbage CID":        join(head, []byte{1, 1, 0, 1, byte(OpUnpin), 3, 1, 2, 3}),
 		"garbage pin":        join(head, []byte{1, 1, 0, 1, byte(OpPin), 3, 1, 2, 3}),
 		"empty pin":          join(head, []byte{1, 1, 0, 1, byte(OpPin), 4, 0, 2, 0, 0}),
@@ -213,6 +213,10 @@ func TestBadEntriesAreRefused(t *testing.T) {
 		"garbage key":        join(head, []byte{1, 1, 0, 1, byte(OpSetValue), 2, 1, 0xff}),
 		"deleted with data":  join(head, []byte{1, 1, 0, 1, byte(OpDelValue), 3, 1, 'k', 'd'}),
 		"member condition":   join(head, []byte{1, 1, 0, 1, byte(OpDelMember) | conditional, 1, 0}),
+		"bare requirement":   join(head, []byte{1, 1, 1, 1, byte(OpRequire), 2, 1, 'k'}),
+		"nothing required":   join(head, []byte{1, 1, 1, 1, byte(OpRequire) | conditional, 0, 1, 0}),
+		"two counts": join(head,
+			[]byte{1, 1, 1, 1, byte(OpRequire) | conditional, 0, 4, 1, 'k', 0, 0}),
 	}
 	for name, data := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -30,6 +30,9 @@ const (
 	// size exceeds the quota, the pin is removed and the result is ErrOverBytes. If the size is
 	// already known, the result is state.ErrNotFound.
 	OpSettle OpKind = 7
+	// OpRequire changes nothing. Its result is ErrConflict unless a value, or the set of values with
+	// a prefix, is as its proposer has read it. See require.go. Release 0.4 stops when it reaches it.
+	OpRequire OpKind = 8
 )
 
 const (
@@ -52,8 +55,8 @@ type MemberRecord struct {
 	Record []byte
 }
 
-// Op is one operation. OpUnpin uses only Pin.Cid, OpDelMember only Member.ID, OpDelValue only
-// Value.Key.
+// Op is one operation. OpUnpin uses only Pin.Cid, OpDelMember only Member.ID, OpDelValue and
+// OpRequire only Value.Key.
 type Op struct {
 	Kind   OpKind
 	Pin    api.Pin
@@ -63,6 +66,8 @@ type Op struct {
 
 	hasCondition bool
 	revision     uint64
+	isPrefix     bool   // the key of this OpRequire is a prefix
+	count        uint64 // of the values with that prefix
 	charge       *Charge
 	claims       []Claim
 	layout       Layout
@@ -133,13 +138,14 @@ func (o Op) Removes() bool {
 	return o.Kind == OpUnpin || o.Kind == OpDelMember || o.Kind == OpDelValue
 }
 
-// Urgent reports whether the operation removes something or takes content down. A call with such an
-// operation is accepted on a full disk, because it is the remedy or cannot wait.
+// Urgent reports whether the operation removes something, or names a value of an urgent space. A
+// call with such an operation is accepted on a full disk, because it is the remedy or cannot wait.
 func (o Op) Urgent() bool {
-	return o.Removes() || o.Kind == OpSetValue && space.Of(o.Value.Key).Urgent
+	return o.Removes() || o.Value.Key != "" && space.Of(o.Value.Key).Urgent
 }
 
-// Leased reports whether the operation changes a value that peers read under a lease.
+// Leased reports whether the operation changes or requires a value that peers read under a lease.
+// Its commit returns only when all peers know that value.
 func (o Op) Leased() bool { return o.Value.Key != "" && space.Of(o.Value.Key).Leased }
 
 // hasRevision reports whether operations of this kind can have a condition.
@@ -193,6 +199,8 @@ func (o Op) payload() ([]byte, error) {
 			return b, nil
 		}
 		return append(b, o.Value.Data...), nil
+	case OpRequire:
+		return o.encodeRequire()
 	default:
 		return nil, fmt.Errorf("%w: kind %d", ErrInvalid, o.Kind)
 	}

@@ -14,6 +14,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(goldenValues(f))
 	f.Add(goldenCharges(f))
 	f.Add(goldenRecount(f))
+	f.Add(goldenRequire(f))
 	f.Add(good[:len(good)-1])
 	f.Add(EncodeEntry(ClientID{}, 0))
 	f.Add([]byte{entryVersion})
@@ -82,6 +83,8 @@ func rawCall(call entryCall) []byte {
 			payload = append(appendBytes(nil, []byte(op.Member.ID)), op.Member.Record...)
 		case OpSetValue, OpDelValue:
 			payload = append(appendBytes(nil, []byte(op.Value.Key)), op.Value.Data...)
+		case OpRequire:
+			payload, _ = op.payload() // after an error, the bytes differ
 		}
 		b = appendBytes(op.appendHead(b), payload)
 	}

@@ -1,8 +1,10 @@
-// Package records keeps typed values in the replicated state. A [Table] describes one kind of
-// value: its encoding, its keys, and whether it is sealed. Package space lists the kinds.
+// Package records keeps typed values in the replicated state. A [Record] is one such value, with
+// its ID and revision. A [Table] describes one kind of record: its encoding, its keys, and whether
+// it is sealed, which means encrypted with a key of the cluster. Package space lists the kinds. A
+// [Use] is a reference from a record to content.
 //
 // Changes are operations, which callers commit together with others. They are compare-and-swap on
-// the record's revision.
+// the record's revision. A commit may also require that a record is unchanged, without writing it.
 package records
 
 import (
@@ -169,6 +171,12 @@ func (t Table[T]) Put(id string, value T) pinset.Op {
 // Delete returns the operation that deletes a record, if it has not changed.
 func (t Table[T]) Delete(r Record[T]) pinset.Op {
 	return pinset.DelValueOp(t.Prefix + r.ID).IfRevision(r.Revision)
+}
+
+// Require returns the operation that makes a commit fail with consensus.ErrConflict if a record has
+// changed, appeared or vanished since it was read. It writes nothing. See consensus.MayRequire.
+func (t Table[T]) Require(r Record[T]) pinset.Op {
+	return pinset.RequireOp(t.Prefix+r.ID, r.Revision)
 }
 
 // Commit applies all operations or none. It returns the error of the failed operation.

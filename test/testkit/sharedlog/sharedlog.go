@@ -110,6 +110,11 @@ func (m *Member) Barrier(context.Context) error {
 	return nil // connected members have applied all entries
 }
 
+// Value is consensus.Consensus.Value.
+func (m *Member) Value(ctx context.Context, key string) (pinset.Value, error) {
+	return m.machine.Value(ctx, key)
+}
+
 // Values is consensus.Consensus.Values.
 func (m *Member) Values(ctx context.Context, prefix string) ([]pinset.Value, error) {
 	return m.machine.Values(ctx, prefix)
