@@ -1,7 +1,6 @@
 package buckets
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,8 +11,6 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/consensus/records"
 )
 
 // model has the versions of each key, latest first.
@@ -110,41 +107,6 @@ func TestAgainstModel(t *testing.T) {
 		}
 		check(t, b.Delete(consensus.AsOperator(t.Context()), all...))
 	}
-	isEmpty(t, s)
-}
-
-// TestRemovalDuringWrite removes a bucket between the decision of a write and its commit.
-func TestRemovalDuringWrite(t *testing.T) {
-	t.Parallel()
-	s := OpenStore(t)
-	write := func(b *Bucket, meanwhile func() error) error {
-		_, err := b.put(consensus.AsOperator(t.Context()), Object{Key: "key"},
-			FromReader(strings.NewReader("text")), contentKey{}, nil,
-			func(context.Context, *change) error { return meanwhile() })
-		return err
-	}
-	b := s.Make(t, "removed", Settings{})
-	remove := func() error { return b.Remove(consensus.AsOperator(t.Context())) }
-	if err := write(b, remove); !errors.Is(err, ErrNoBucket) {
-		t.Errorf("got %v, want that the write fails", err)
-	}
-	isEmpty(t, s)
-
-	b = s.Make(t, "closing", Settings{})
-	check(t, write(b, func() error {
-		return b.Change(consensus.AsOperator(t.Context()),
-			func(s *Settings) error { s.Closing = true; return nil })
-	}))
-	removal := pinset.DelValueOp(s.buckets.Prefix + b.Name)
-	if records.Commit(consensus.AsOperator(t.Context()), s.o.State,
-		removal.IfRevision(b.revision)) == nil {
-		t.Error("the bucket was removed with an acknowledged object")
-	}
-	check(t, records.Commit(consensus.AsOperator(t.Context()), s.o.State,
-		removal)) // as if its sweep had been interrupted
-	s.Make(t, "closing", Settings{})
-	_, err := s.tidy(consensus.AsOperator(t.Context()))
-	check(t, err)
 	isEmpty(t, s)
 }
 

@@ -24,8 +24,9 @@ type change struct {
 	ops  []pinset.Op
 	err  error // of a record with a damaged CID
 
-	notesKind bool // ops has the note for a change of the kind
-	endsParts bool // uses may release parts
+	notesKind bool // ops has the note that restarts the rewriting of objects
+	endsParts bool // uses may release the parts of an upload
+	unguarded bool // ops does not require the bucket's settings, see compat.go
 }
 
 func (c *change) add(op pinset.Op) { c.ops = append(c.ops, op) }
@@ -95,70 +96,32 @@ func (b *Bucket) awaitHolders(ctx context.Context, content Content) error {
 	return b.transact(ctx, claimed, func(context.Context, *change) error { return nil })
 }
 
-// commit is like transact, but the bucket must still exist afterwards. decide sees the bucket's
-// latest settings.
+// commit is like transact, but decide sees the bucket's latest settings, and the change takes effect
+// only while the bucket exists with those settings.
 func (b *Bucket) commit(ctx context.Context, store pins.Store,
 	decide func(context.Context, *change) error) error {
-	var noted bool
-	var kind Kind
+	var decided *change
 	err := b.transact(ctx, store, func(ctx context.Context, c *change) (err error) {
+		decided = c
 		c.Bucket, err = b.reload(ctx)
 		if err != nil {
 			return err
 		}
-		if err := decide(ctx, c); err != nil {
+		mayRequire := c.mayRequire(ctx)
+		if err := decide(ctx, c); err != nil || len(c.ops) == 0 {
 			return err
 		}
-		noted, kind = c.Site.On, c.Kind
-		if noted && len(c.ops) > 0 {
+		if c.Site.On {
 			c.add(b.note(siteNotes))
 		}
+		if mayRequire {
+			c.add(b.s.buckets.Require(c.record()))
+		}
+		c.unguarded = !mayRequire
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	ctx = consensus.AsSideEffect(ctx)
-	now, err := b.reload(ctx)
-	if err == nil && now.Closing { // any change of the settings cancels the removal
-		err = now.Change(ctx, func(*Settings) error { return nil })
-	}
-	if err == nil && now.Kind != kind { // the leader may have passed the changed records already
-		err = b.renewKindNote(ctx)
-	}
-	switch {
-	case errors.Is(err, ErrNoBucket):
-		return errors.Join(err, b.sweep(ctx))
-	case err == nil && now.Site.On && !noted:
-		return records.Commit(ctx, b.s.o.State, b.note(siteNotes))
-	}
-	return err
-}
-
-// sweep deletes the records of a removed bucket in batches, and releases their content.
-func (b *Bucket) sweep(ctx context.Context) error {
-	all := records.NewTable[Content](b.s.o.State, "")
-	for from := b.keyPrefix(""); ; {
-		var page []pinset.Value
-		err := b.transact(ctx, nil, func(ctx context.Context, c *change) (err error) {
-			page, err = b.s.o.State.ValuesBetween(ctx, from, b.keyPrefix(endOfPrefix), batch)
-			if err != nil {
-				return err
-			}
-			found, err := all.Read(page)
-			if err != nil {
-				return err
-			}
-			c.endsParts = len(found) > 0
-			for _, r := range found {
-				c.release(r.Value)
-				c.add(pinset.DelValueOp(r.ID).IfRevision(r.Revision))
-			}
-			return nil
-		})
-		if err != nil || len(page) < batch {
-			return err
-		}
-		from = page[len(page)-1].Key + nextKey
-	}
+	return decided.repairIfUnguarded(ctx)
 }

@@ -37,8 +37,8 @@ func (b *Bucket) SetCopies(ctx context.Context, copies replication.Copies) error
 		if err != nil {
 			return nil, err
 		}
-		// The bucket's revision orders this change and a removal, which deletes the number.
-		return append(ops, b.s.buckets.Put(b.Name, now.Settings).IfRevision(now.revision)), nil
+		// The new revision makes a concurrent removal decide again, so that it deletes the number too.
+		return append(ops, b.s.buckets.Set(now.record())), nil
 	})
 	if err != nil {
 		return err

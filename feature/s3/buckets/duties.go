@@ -26,8 +26,6 @@ const (
 	quietPeriod = 2 * time.Second
 	// maxDelay is when a note becomes due even if writes never pause.
 	maxDelay = 5 * time.Minute
-	// recheckFor is how long after a change of its kind the tidying checks the versions of a bucket.
-	recheckFor = 3 * time.Hour
 	// The backoff after errNoRoom is minBackoff, plus backoffFactor times the attempt's duration.
 	minBackoff, backoffFactor = 5 * time.Second, 20
 )
@@ -125,8 +123,8 @@ func (w *noteWorker) finish(ctx context.Context, note pinset.Value) error {
 	return err
 }
 
-// tidy visits each bucket that has records. It applies the rules, retries a refused publication,
-// checks a recent change of the kind, and sweeps the remains of an interrupted removal.
+// tidy visits each bucket that has records. It applies the lifecycle rules, retries a refused
+// publication of the website, and sweeps the remains of an interrupted removal.
 func (s *Store) tidy(ctx context.Context) (more bool, err error) {
 	const all = space.Object + "/"
 	for from := all; ; {
@@ -158,10 +156,8 @@ func (b *Bucket) tidy(ctx context.Context) error {
 			return err
 		}
 	}
-	if b.s.o.Now().Sub(now.Turned) < recheckFor {
-		if err := now.checkVersions(ctx); err != nil {
-			return err
-		}
+	if err := now.recheckKind(ctx); err != nil {
+		return err
 	}
 	if now.Site.Problem == "" {
 		return nil

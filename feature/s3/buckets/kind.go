@@ -88,8 +88,8 @@ func (b *Bucket) renewKindNote(ctx context.Context) error {
 	return b.s.commitOne(consensus.AsSideEffect(ctx), b.note(kindNotes))
 }
 
-// checkVersions restarts the rewriting if it has missed a version. That needs a restore, or a
-// writer that lags and then fails before it can renew the note.
+// checkVersions restarts the rewriting if any version has the wrong kind, as it may after a
+// restore.
 func (b *Bucket) checkVersions(ctx context.Context) error {
 	for o, err := range b.selected(ctx, Query{Versions: true}, "") {
 		if err != nil {

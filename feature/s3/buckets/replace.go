@@ -130,7 +130,7 @@ func (c *change) replace(ctx context.Context, of original) (Content, error) {
 		return old, err
 	}
 	if records.Uses(entry.Of(c.claimant())) > 1 {
-		c.add(c.replacements().Set(prepared)) // guards it
+		c.requireReplacement(ctx, prepared)
 	} else {
 		c.release(prepared.Value)
 		c.add(c.replacements().Delete(prepared))

@@ -88,7 +88,7 @@ type Settings struct {
 	Restricted bool `json:"restricted,omitempty"`
 	// Documents are settings that only package s3 reads, such as the policy.
 	Documents map[string]string `json:"documents"`
-	// Closing announces a removal, see [Bucket.Remove].
+	// Closing announces a removal to writers that do not require the settings, see compat.go.
 	Closing bool `json:"closing,omitempty"`
 }
 
@@ -112,6 +112,11 @@ type Bucket struct {
 
 func (s *Store) bucketOf(r records.Record[Settings]) *Bucket {
 	return &Bucket{Settings: r.Value, Name: r.ID, s: s, revision: r.Revision}
+}
+
+// record returns the bucket's record as the handle has read it.
+func (b *Bucket) record() records.Record[Settings] {
+	return records.Record[Settings]{ID: b.Name, Value: b.Settings, Revision: b.revision}
 }
 
 // Bucket returns a bucket of any account, or ErrNoBucket.
@@ -242,7 +247,7 @@ func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 			return nil, err
 		}
 		turns = len(ops) > 0
-		return append(ops, b.s.buckets.Put(b.Name, now.Settings).IfRevision(now.revision)), nil
+		return append(ops, b.s.buckets.Set(now.record())), nil
 	})
 	if err != nil {
 		return err
@@ -252,44 +257,6 @@ func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 		return err
 	}
 	return b.endIfEmpty(ctx, done.Index)
-}
-
-// Remove deletes an empty bucket with its unfinished uploads, and takes its website down.
-//
-// Writers do not lock the bucket, so Remove announces itself before it looks for objects, and each
-// writer looks for that announcement after its commit. At least one of the two sees the other.
-func (b *Bucket) Remove(ctx context.Context) error {
-	consensus.Describe(ctx, "remove the bucket %s", b.Name)
-	announce := func(s *Settings) error {
-		s.Closing = true
-		return nil
-	}
-	for {
-		if err := b.Change(consensus.AsSideEffect(ctx), announce); err != nil {
-			return err
-		}
-		for _, err := range b.heads(ctx, "") {
-			if err != nil {
-				return err
-			}
-			return fmt.Errorf("%s: %w", b.Name, ErrNotEmpty)
-		}
-		if err := b.takeDown(ctx); err != nil {
-			return err
-		}
-		ops, err := b.s.o.Pins.Policy().SetOwn(ctx, b.claimant(), replication.Copies{})
-		if err != nil {
-			return err
-		}
-		ops = append(ops, pinset.DelValueOp(b.s.buckets.Prefix+b.Name).IfRevision(b.revision))
-		err = records.Commit(ctx, b.s.o.State, ops...)
-		if err == nil {
-			return b.sweep(ctx)
-		}
-		if !errors.Is(err, consensus.ErrConflict) {
-			return err
-		}
-	}
 }
 
 // Give hands the bucket and its website over to the account with a name or ID. The objects count

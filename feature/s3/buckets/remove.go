@@ -1,0 +1,105 @@
+package buckets
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/pins/replication"
+)
+
+// Remove deletes an empty bucket with its unfinished uploads, and takes its website down.
+//
+// The removal requires that the bucket has no object, and each write requires the bucket's record.
+// If they race, the later commit fails.
+func (b *Bucket) Remove(ctx context.Context) error {
+	consensus.Describe(ctx, "remove the bucket %s", b.Name)
+	for {
+		ops, err := b.requireEmpty(ctx)
+		if err != nil {
+			return err
+		}
+		if err := b.takeDown(ctx); err != nil {
+			return err
+		}
+		resetCopies, err := b.s.o.Pins.Policy().SetOwn(ctx, b.claimant(), replication.Copies{})
+		if err != nil {
+			return err
+		}
+		ops = append(append(ops, resetCopies...), b.s.buckets.Delete(b.record()))
+		err = records.Commit(ctx, b.s.o.State, ops...)
+		if err == nil {
+			return b.sweep(ctx)
+		}
+		if !errors.Is(err, consensus.ErrConflict) {
+			return err
+		}
+	}
+}
+
+// requireEmpty returns ErrNotEmpty, or the operations that make a commit fail if the bucket has got
+// an object by then. It brings the handle's settings up to date.
+func (b *Bucket) requireEmpty(ctx context.Context) ([]pinset.Op, error) {
+	if !consensus.MayRequire(ctx, b.s.o.State) {
+		return nil, b.announceRemoval(ctx)
+	}
+	now, err := b.reload(ctx)
+	if err != nil {
+		return nil, err
+	}
+	b.Settings, b.revision = now.Settings, now.revision
+	if err := b.checkEmpty(ctx); err != nil { // so that the next read is short
+		return nil, err
+	}
+	// Links of deleted long keys may be left. A new key behind a link writes that link again.
+	links, err := b.s.o.State.Values(consensus.WithStale(ctx), b.keyPrefix("o/"))
+	if err != nil {
+		return nil, err
+	}
+	if err := b.checkEmpty(ctx); err != nil { // links may include an object that has just come
+		return nil, err
+	}
+	return []pinset.Op{pinset.RequirePrefixOp(b.keyPrefix("o/"), links)}, nil
+}
+
+// checkEmpty returns ErrNotEmpty if the bucket has a version of an object, or a delete marker.
+func (b *Bucket) checkEmpty(ctx context.Context) error {
+	for _, err := range b.heads(ctx, "") {
+		if err != nil {
+			return err
+		}
+		return fmt.Errorf("%s: %w", b.Name, ErrNotEmpty)
+	}
+	return nil
+}
+
+// sweep deletes the records of a removed bucket in batches, and releases their content.
+func (b *Bucket) sweep(ctx context.Context) error {
+	all := records.NewTable[Content](b.s.o.State, "")
+	for from := b.keyPrefix(""); ; {
+		var page []pinset.Value
+		err := b.transact(ctx, nil, func(ctx context.Context, c *change) (err error) {
+			page, err = b.s.o.State.ValuesBetween(ctx, from, b.keyPrefix(endOfPrefix), batch)
+			if err != nil {
+				return err
+			}
+			found, err := all.Read(page)
+			if err != nil {
+				return err
+			}
+			c.endsParts = len(found) > 0
+			for _, r := range found {
+				c.release(r.Value)
+				c.add(pinset.DelValueOp(r.ID).IfRevision(r.Revision))
+			}
+			return nil
+		})
+		if err != nil || len(page) < batch {
+			return err
+		}
+		from = page[len(page)-1].Key + nextKey
+	}
+}
