@@ -41,8 +41,9 @@ func (r *Registry) change(ctx context.Context, decide func(*edit) error) error {
 		if err := decide(e); err != nil {
 			return err
 		}
-		unchanged := pinset.SetValueOp(changeKey, nil).IfRevision(b.revision)
-		done, err := r.values.CommitAtomic(ctx, append(e.ops, unchanged)...)
+		// The requirement comes first, because it would see the edit's own operations.
+		ops := append([]pinset.Op{r.requireUnchanged(ctx, b)}, e.ops...)
+		done, err := r.values.CommitAtomic(ctx, ops...)
 		if err != nil {
 			return fmt.Errorf("change the credentials of the cluster: %w", err)
 		}

@@ -24,8 +24,6 @@ const (
 	userKeys  = prefix + "user/"  // followed by the name of a user
 	// personKeys is followed by the ID of a person who signs in with OpenID Connect; see personID.
 	personKeys = prefix + "oidc/"
-	// changeKey is set with every change. Its revision detects concurrent ones.
-	changeKey = prefix + "change"
 )
 
 // version is the format of the records.
@@ -83,9 +81,11 @@ type snapshot struct {
 	byKey      map[string]*credential
 	accounts   map[string]*account // by ID
 	exists     bool                // there is a credential, readable or not
-	revision   uint64              // of changeKey
 	tenancy    tenancy
 	unreadable map[string]bool // the keys of the records that this build cannot read
+
+	unchanged      pinset.Op // requires that no record has been added, changed or deleted since
+	changeRevision uint64    // of changeKey, see compat.go
 }
 
 // newSnapshot decodes credentials and accounts. It returns an error for each one that this build
@@ -95,6 +95,7 @@ func newSnapshot(values []pinset.Value) (*snapshot, []error) {
 		consensus.ByCluster: {Name: consensus.ByCluster, id: consensus.ByCluster, stored: true},
 	}}
 	b.unreadable = make(map[string]bool)
+	b.unchanged = pinset.RequirePrefixOp(space.Access, values)
 	var faults []error
 	for _, v := range values {
 		if err := b.add(v); err != nil {
@@ -110,7 +111,7 @@ func newSnapshot(values []pinset.Value) (*snapshot, []error) {
 func (b *snapshot) add(v pinset.Value) error {
 	switch id, isAccount := strings.CutPrefix(v.Key, accountKeys); {
 	case v.Key == changeKey:
-		b.revision = v.Revision
+		b.changeRevision = v.Revision
 	case v.Key == tenancyKey:
 		if err := json.Unmarshal(v.Data, &b.tenancy); err != nil {
 			b.tenancy.Chosen = true // fail safe

@@ -20,6 +20,8 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/test/testkit/sharedlog"
 )
@@ -69,7 +71,16 @@ func newRigs(t testing.TB, n int, edit func(*Options)) []*rig {
 		r.serve()
 		*rigs = append(*rigs, r)
 	}
+	(*rigs)[0].commit(pinset.SetValueOp(consensus.FinishKey, nil)) // as in a new cluster
 	return *rigs
+}
+
+// commit changes the replicated values behind the registry's back.
+func (r *rig) commit(op pinset.Op) {
+	r.t.Helper()
+	if err := records.Commit(consensus.AsOperator(r.t.Context()), r.values, op); err != nil {
+		r.t.Fatal(err)
+	}
 }
 
 // newGuard returns a guard that also knows rows like those of the console and the pinning service.

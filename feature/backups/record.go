@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/feature/backups/vault"
 	"github.com/underlay/underlay/peer/link"
 )
@@ -116,7 +118,7 @@ func (b *Backups) read(ctx context.Context) (both, error) {
 	l, err := b.ledger.Get(ctx, ledgerID)
 	for ctx = consensus.WithStale(ctx); err == nil; {
 		s, failure := b.sources.Get(ctx, sourcesID)
-		before := l.Revision // every change of the sources changes it too
+		before := l.Revision // if it is still the same, the ledger was current when s was read
 		if l, err = b.ledger.Get(ctx, ledgerID); failure != nil || err == nil && l.Revision == before {
 			return both{l.Value, s.Value.All}, failure
 		}
@@ -124,33 +126,55 @@ func (b *Backups) read(ctx context.Context) (both, error) {
 	return both{}, err
 }
 
-// change edits both records in one commit. edit may be called several times.
+// change edits the ledger and the sources in one commit. edit may be called several times.
 func (b *Backups) change(ctx context.Context, edit func(*both) error) error {
 	_, err := b.state.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
-		l, err := b.ledger.Get(ctx, ledgerID)
-		if err != nil {
-			return nil, err
-		}
-		s, err := b.sources.Get(ctx, sourcesID)
-		if err != nil {
-			return nil, err
-		}
-		r := both{l.Value, slices.Clone(s.Value.All)}
-		if err := edit(&r); err != nil {
-			return nil, err
-		}
-		l.Value = r.ledger
-		ops := []pinset.Op{b.ledger.Set(l)} // its revision guards the sources too
-		switch {
-		case slices.Equal(r.sources, s.Value.All):
-		case len(r.sources) == 0:
-			ops = append(ops, b.sources.Delete(s))
-		default:
-			ops = append(ops, b.sources.Put(sourcesID, sourceList{r.sources}))
-		}
-		return ops, nil
+		return b.decide(ctx, edit)
 	})
 	return err
+}
+
+// decide returns the operations of an edit. They write the records that it has changed, and require
+// the others.
+func (b *Backups) decide(ctx context.Context, edit func(*both) error) ([]pinset.Op, error) {
+	l, err := b.ledger.Get(ctx, ledgerID)
+	if err != nil {
+		return nil, err
+	}
+	s, err := b.sources.Get(ctx, sourcesID)
+	if err != nil {
+		return nil, err
+	}
+	before, err := b.ledger.Codec.Encode(l.Value) // a copy would share its jobs with the edit
+	if err != nil {
+		return nil, err
+	}
+	r := both{l.Value, slices.Clone(s.Value.All)}
+	if err := edit(&r); err != nil {
+		return nil, err
+	}
+	l.Value = r.ledger
+	after, err := b.ledger.Codec.Encode(l.Value)
+	if err != nil {
+		return nil, err
+	}
+	onLedger := b.ledger.Require(l)
+	if !bytes.Equal(before, after) {
+		onLedger = b.ledger.Set(l)
+	}
+	return b.supportedOps(ctx, l, onLedger, b.sourcesOp(s, r.sources)), nil
+}
+
+// sourcesOp returns the operation that makes the stored record have the edited sources.
+func (b *Backups) sourcesOp(stored records.Record[sourceList], edited []source) pinset.Op {
+	switch {
+	case slices.Equal(edited, stored.Value.All):
+		return b.sources.Require(stored)
+	case len(edited) == 0:
+		return b.sources.Delete(stored)
+	}
+	stored.Value.All = edited
+	return b.sources.Set(stored)
 }
 
 // Status describes the backups, including all acknowledged changes unless ctx allows stale reads.
