@@ -5,24 +5,10 @@ import "context"
 // This file marks the context of a request that adds content. If the caller has already pinned that
 // content, the pin keeps its options.
 
-type (
-	addKey     struct{}
-	addNameKey struct{}
-)
+type addKey struct{}
 
 // WithAdd returns the context of a request that adds content.
 func WithAdd(ctx context.Context) context.Context { return context.WithValue(ctx, addKey{}, true) }
 
 // IsAdd reports whether the request of ctx adds content.
 func IsAdd(ctx context.Context) bool { return ctx.Value(addKey{}) != nil }
-
-// WithAddName returns a context in which unnamed pins get the given name.
-func WithAddName(ctx context.Context, name string) context.Context {
-	return context.WithValue(ctx, addNameKey{}, name)
-}
-
-// AddName returns the name set by WithName, or "".
-func AddName(ctx context.Context) string {
-	name, _ := ctx.Value(addNameKey{}).(string)
-	return name
-}

@@ -126,9 +126,13 @@ func (c *Consensus) chargePin(ctx context.Context, b *bill, i int, change pinCha
 	atomic bool) {
 	op := b.ops[i]
 	charge := pinset.Charge{Account: payer.Name, MaxPins: payer.MaxPins, MaxBytes: payer.MaxBytes}
-	measured := payer.MaxBytes > 0 && c.opts.PinSize != nil && change.needsSize()
+	size, known := op.KnownSize()
+	measured := payer.MaxBytes > 0 && (known || c.opts.PinSize != nil) && change.needsSize()
+	if measured && !known {
+		size, known = c.opts.PinSize(ctx, op.Pin, payer.MaxBytes)
+	}
 	if measured {
-		charge.Bytes, charge.Known = c.opts.PinSize(ctx, op.Pin, payer.MaxBytes)
+		charge.Bytes, charge.Known = size, known
 	}
 	stale := change.keepsCharge()
 	switch {

@@ -32,7 +32,7 @@ func TestCollectionWhileContentIsStored(t *testing.T) {
 			return err
 		},
 	} {
-		err := run(func(ctx context.Context, dag ipld.DAGService) ([]api.Cid, error) {
+		err := run(func(ctx context.Context, _ pins.Write, _ ipld.DAGService) ([]api.Cid, error) {
 			root, leaf := r.addTree(name)
 			collected := make(chan error, 1)
 			go func() {

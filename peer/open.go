@@ -183,7 +183,8 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 		Gone:      members.Gone(p.opts.Machines),
 		Replaced:  members.Replaced,
 		PinSize: func(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool) {
-			return p.pinset.PinSize(ctx, pin, most)
+			bytes, known, err := p.localPins.Size(ctx, pin, most)
+			return bytes, known && err == nil
 		},
 		Outside:         p.whyOutside,
 		ExpectsNoLeader: p.expectsNoLeader,

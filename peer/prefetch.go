@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/ipfs"
@@ -19,10 +18,6 @@ func (p *Peer) openPrefetcher(context.Context) error {
 	}
 	p.prefetcher = prefetch.New(prefetch.Options{Offer: exchange.Offer,
 		Blocks: p.node.Blockstore, Members: p.members.Blocks(), Transport: p.Transport(),
-		Holders: func(ctx context.Context) ([]peer.ID, error) {
-			holders, err := p.pinset.Place(ctx, api.PinOptions{})
-			return p.earlyHolders(holders), err
-		},
 		NearlyFull: p.keeper.NearlyFull,
 	})
 	return nil

@@ -131,7 +131,7 @@ func (d *daemon) rpcOptions() rpc.Options {
 		Files:    p.Files(),
 		Size:     p.RepoStat,
 		Prefetch: p.Prefetcher(), Unpinned: p.Public().Unpinned,
-		Borrow:   p.Pinset(),
+		Writes:   p.Pinset(),
 		Copies:   p.DefaultCopies,
 		Stores:   p.KnownStores,
 		Dials:    reach.Networks(config.Prefixes(c.API.DialNetworks)),

@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/rpc"
@@ -83,7 +84,7 @@ func usesOfPins(d *daemon, c api.Cid) []resourceUse {
 	p := d.peer.Pinset()
 	return []resourceUse{
 		{"dry adoption", func(ctx context.Context) error {
-			return errOf(p.Adopt(ctx, []api.Pin{api.PinCid(c)}, true))
+			return errOf(p.Adopt(ctx, pins.Write{}, []api.Pin{api.PinCid(c)}, true))
 		}},
 		{"pin", func(ctx context.Context) error { return errOf(p.Pin(ctx, c, api.PinOptions{})) }},
 		{"get", func(ctx context.Context) error { return errOf(p.PinGet(ctx, c)) }},

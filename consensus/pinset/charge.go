@@ -224,3 +224,18 @@ func (s *Store) Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.
 	}
 	return s.firstCids(ctx, between(from, []byte{keyUnsettled + 1}), 1, limit)
 }
+
+// WithKnownSize returns a pin operation with the exact bytes of its content, for a peer that cannot
+// measure them itself. The size is not encoded; it only serves to compute the operation's Charge.
+func (op Op) WithKnownSize(bytes uint64) Op {
+	op.knownSize = &bytes
+	return op
+}
+
+// KnownSize returns the size set by WithKnownSize.
+func (op Op) KnownSize() (bytes uint64, known bool) {
+	if op.knownSize == nil {
+		return 0, false
+	}
+	return *op.knownSize, true
+}

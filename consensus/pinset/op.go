@@ -69,6 +69,7 @@ type Op struct {
 	isPrefix     bool   // the key of this OpRequire is a prefix
 	count        uint64 // of the values with that prefix
 	charge       *Charge
+	knownSize    *uint64 // see WithKnownSize
 	claims       []Claim
 	layout       Layout
 	implied      Copies // of the cluster's claim, if that is the only one

@@ -33,7 +33,7 @@ func (s nodeBlocks) Graft(ctx context.Context, root cid.Cid, path string,
 	child cid.Cid) (_ cid.Cid, release func(), err error) {
 	var changed cid.Cid
 	release, err = s.pinset.Stage(ctx,
-		func(ctx context.Context, dag ipld.DAGService) ([]api.Cid, error) {
+		func(ctx context.Context, _ pins.Write, dag ipld.DAGService) ([]api.Cid, error) {
 			ctx, cancel := context.WithTimeout(ctx, graftTimeout)
 			defer cancel()
 			folder, err := dag.Get(ctx, root)

@@ -11,7 +11,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/pins"
-	"github.com/underlay/underlay/peer/pins/borrow"
 )
 
 const (
@@ -23,7 +22,7 @@ const (
 
 // pinLocal pins content whose blocks are on this peer or its lender, and prefers that as a holder.
 func (r *run) pinLocal(ctx context.Context, pin api.Pin) error {
-	pin.Allocations = []peer.ID{cmp.Or(borrow.Of(ctx).Lender(), r.o.ID)}
+	pin.Allocations = []peer.ID{cmp.Or(roundWrite(ctx).Lender(), r.o.ID)}
 	added, err := r.pin(ctx, pin)
 	if err != nil || !added {
 		return err
@@ -89,7 +88,7 @@ func (r *run) downloadAndPin(ctx context.Context, pin api.Pin) error {
 func (r *run) checkAccepted(ctx context.Context, pin api.Pin) error {
 	var refused []error
 	err := r.retry(ctx, func() (err error) {
-		refused, err = r.o.Pinset.Adopt(ctx, []api.Pin{pin}, true)
+		refused, err = r.o.Pinset.Adopt(ctx, roundWrite(ctx), []api.Pin{pin}, true)
 		return err
 	})
 	if err != nil {
@@ -186,7 +185,7 @@ func (r *run) flush(ctx context.Context) error {
 	}
 	var refused []error
 	err := r.retry(ctx, func() (err error) {
-		refused, err = r.o.Pinset.Adopt(ctx, r.batch, r.dry)
+		refused, err = r.o.Pinset.Adopt(ctx, roundWrite(ctx), r.batch, r.dry)
 		return err
 	})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
@@ -44,11 +45,12 @@ type rounds struct {
 
 // round is a part of an adoption whose blocks are protected together, here or on a lender.
 type round struct {
-	ctx                context.Context // with its loan
-	unprotect, endLoan func()
-	budget             uint64      // bytes
-	bytes, items       uint64      // of the adoption, when the budget began
-	starved            atomic.Bool // an item has found no room since then
+	ctx          context.Context // for the blocks of write
+	write        pins.Write      // only borrows, because a loan may outlast the protection
+	unprotect    func()
+	budget       uint64      // bytes
+	bytes, items uint64      // of the adoption, when the budget began
+	starved      atomic.Bool // an item has found no room since then
 
 	mu       sync.Mutex
 	roots    []api.Cid        // of its items
@@ -63,6 +65,14 @@ type protection struct {
 }
 
 type roundKey struct{}
+
+// roundWrite returns the write of the round of ctx. It is zero outside a round.
+func roundWrite(ctx context.Context) pins.Write {
+	if d, ok := ctx.Value(roundKey{}).(*round); ok {
+		return d.write
+	}
+	return pins.Write{}
+}
 
 // noteRound records the content of an item in its round, if ctx has one.
 func noteRound(ctx context.Context, note func(*round)) {
@@ -157,8 +167,8 @@ func (r *run) nextRound(ctx context.Context) error {
 	}
 	if all.current == nil {
 		d := &round{unprotect: r.o.Local.ProtectNew(), deferred: make(map[carRoot]bool)}
-		d.ctx, d.endLoan = r.o.Pinset.Borrow(context.WithValue(all.life, roundKey{}, d),
-			api.PinOptions{})
+		d.ctx, d.write = r.o.Pinset.BeginWrite(context.WithValue(all.life, roundKey{}, d),
+			pins.WriteOptions{Borrow: true})
 		all.current = d
 	}
 	d := all.current
@@ -175,7 +185,7 @@ func (r *run) nextRound(ctx context.Context) error {
 // canEnd reports whether all blocks for the deferred steps are on this peer, below their roots.
 // Otherwise only the round protects them, as when the files of a split DAG have not all come.
 func (r *run) canEnd(d *round) bool {
-	if d.rootless || len(d.deferred) > 0 && borrow.Of(d.ctx).Used() {
+	if d.rootless || len(d.deferred) > 0 && d.write.Lender() != "" {
 		return false
 	}
 	for root := range d.deferred {
@@ -216,7 +226,7 @@ func (r *run) endRound(ctx context.Context, d *round) error {
 	if len(left) > 0 {
 		all.waiting = append(all.waiting, r.protect(d, left))
 	} else {
-		d.endLoan()
+		d.write.End()
 	}
 	d.unprotect()
 	return nil
@@ -224,7 +234,7 @@ func (r *run) endRound(ctx context.Context, d *round) error {
 
 // protect keeps the blocks of some pins after their round, whether they are here or on its lender.
 func (r *run) protect(d *round, roots []api.Cid) protection {
-	ends := []func(){d.endLoan}
+	ends := []func(){d.write.End}
 	for _, c := range roots {
 		ends = append(ends, r.o.Local.Hold(c.Cid))
 	}
@@ -253,7 +263,7 @@ func (r *run) awaitRound(ctx context.Context, left []api.Cid) (_ []api.Cid, err 
 // end ends all protection, after the last item.
 func (all *rounds) end() {
 	if d := all.current; d != nil {
-		d.endLoan()
+		d.write.End()
 		d.unprotect()
 	}
 	for _, p := range all.waiting {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/peer/pins/borrow"
 )
 
 // ErrPinned reports a pin that its owner already has.
@@ -18,8 +17,10 @@ var ErrPinned = errors.New("pinned already")
 // Adopt commits pins of different CIDs in one step, with their timestamps. Their allocations are
 // the preferred holders. It leaves out each pin that has an error in refused. Existing claims are
 // kept, with ErrPinned, unless they become recursive or expire later. They do get a name and
-// options that they lack, with ErrCompleted or ErrKeepsMore. A dry run commits nothing.
-func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused []error, err error) {
+// options that they lack, with ErrCompleted or ErrKeepsMore. A dry run commits nothing. w is the
+// write that has stored the blocks, if there is one.
+func (p *Pinset) Adopt(ctx context.Context, w Write, pins []api.Pin,
+	dry bool) (refused []error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
@@ -40,7 +41,7 @@ func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused [
 				refused[i] = known
 				continue
 			}
-			entry, refused[i] = p.Claim(ctx, entry, who, pin)
+			entry, refused[i] = p.claimFor(ctx, w, entry, who, pin)
 			if errors.As(refused[i], new(tooFewPeers)) { // not specific to this pin
 				return nil, refused[i]
 			}
@@ -62,9 +63,7 @@ func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused [
 		return refused, err
 	}
 	_, err = p.o.Consensus.Transact(ctx, decide)
-	if loan := borrow.Of(ctx); loan != nil {
-		loan.Committed(errors.Is(err, consensus.ErrUnknownOutcome))
-	}
+	w.noteCommit(err)
 	return refused, err
 }
 

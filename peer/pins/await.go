@@ -63,13 +63,13 @@ var errNoSubstitute = errors.New("no other member can hold the pin")
 func (p *Pinset) substitute(ctx context.Context, c api.Cid, need int, source peer.ID,
 	failing []peer.ID) error {
 	ctx = consensus.WithMaintenance(consensus.AsOperator(consensus.AsSideEffect(ctx)))
-	_, err := p.update(ctx, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
+	_, err := p.update(ctx, Write{}, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		if !e.Pin.Defined() || e.Pin.IsPinEverywhere() {
 			return e, errNoSubstitute
 		}
-		w := p.wishFor(e, need, []peer.ID{source})
-		w.failing = failing
-		next, err := p.withHolders(ctx, e, e.Pin, w)
+		request := p.holderRequestFor(e, need, []peer.ID{source})
+		request.failing = failing
+		next, err := p.withHolders(ctx, Write{}, e, e.Pin, request)
 		if err != nil {
 			return e, err
 		}

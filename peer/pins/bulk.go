@@ -59,7 +59,7 @@ func (p *Pinset) prepare(ctx context.Context, change pinset.Op) (pinset.Op, erro
 	case change.Removes():
 		entry, err = p.releaseUnsharded(ctx, entry)
 	default:
-		entry, err = p.decide(ctx, entry, p.withOptions(ctx, c, change.Pin.PinOptions))
+		entry, err = p.decide(ctx, Write{}, entry, p.withOptions(ctx, c, change.Pin.PinOptions))
 	}
 	return entry.Op(), err
 }
@@ -71,6 +71,6 @@ func (p *Pinset) change(ctx context.Context, change pinset.Op) error {
 		_, err := p.Unpin(ctx, c)
 		return err
 	}
-	_, err := p.commitClaim(ctx, c, p.withOptions(ctx, c, change.Pin.PinOptions))
+	_, err := p.commitClaim(ctx, Write{}, c, p.withOptions(ctx, c, change.Pin.PinOptions))
 	return err
 }

@@ -14,9 +14,9 @@ import (
 )
 
 // PinChanged is PinUploaded for an upload without the blocks of the pin base. It commits the pin
-// only when one member has the whole DAG, and prefers the holders of base. The context comes from
-// Uploads. The error has the status 409 unless the owner of ctx sees a pin of base.
-func (p *Pinset) PinChanged(ctx context.Context, c, base api.Cid,
+// only when one member has the whole DAG, and prefers the holders of base. The error has the status
+// 409 unless the owner of ctx sees a pin of base.
+func (p *Pinset) PinChanged(ctx context.Context, w Write, c, base api.Cid,
 	o api.PinOptions) (await func(context.Context) error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func (p *Pinset) PinChanged(ctx context.Context, c, base api.Cid,
 	wanted := api.PinWithOpts(c, o)
 	wanted.PinUpdate = base
 	decide := p.withOptions(ctx, c, o)
-	return p.pinContent(ctx, wanted, mayLack, func(old api.Pin) (api.Pin, error) {
+	return p.pinContent(ctx, w, wanted, mayLackBlocks, func(old api.Pin) (api.Pin, error) {
 		pin, err := decide(old)
 		if len(pin.Allocations) == 0 {
 			pin.Allocations = earlier.Pin.Allocations

@@ -10,7 +10,6 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/peer/pins/prefetch"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
@@ -19,12 +18,19 @@ import (
 // connected peers as it asks for itself, and none if it asks for fewer than before.
 func (p *Pinset) Claim(ctx context.Context, e pinset.Entry, owner string,
 	wanted api.Pin) (pinset.Entry, error) {
-	return p.claim(ctx, e, consensus.PayerOf(ctx).ClaimOf(owner), wanted)
+	return p.claimFor(ctx, Write{}, e, owner, wanted)
 }
 
-func (p *Pinset) claim(ctx context.Context, e pinset.Entry, made pinset.Claim,
+// claimFor is Claim within a write.
+func (p *Pinset) claimFor(ctx context.Context, w Write, e pinset.Entry, owner string,
 	wanted api.Pin) (pinset.Entry, error) {
-	copies, origin, err := p.copiesFor(ctx, made.Owner, wanted.PinOptions)
+	return p.claim(ctx, w, e, consensus.PayerOf(ctx).ClaimOf(owner), wanted)
+}
+
+// claim is claimFor with a prepared claim, which names the owner and the paying account.
+func (p *Pinset) claim(ctx context.Context, w Write, e pinset.Entry, made pinset.Claim,
+	wanted api.Pin) (pinset.Entry, error) {
+	copies, origin, err := p.copiesFor(ctx, w, made.Owner, wanted.PinOptions)
 	if err != nil {
 		return e, err
 	}
@@ -47,21 +53,23 @@ func (p *Pinset) claim(ctx context.Context, e pinset.Entry, made pinset.Claim,
 	if err != nil {
 		return e, err
 	}
-	w := p.wishFor(e, max(0, copies.Min), wanted.Allocations)
-	w.Prefer = slices.Concat(w.Prefer, prefetch.Holders(ctx))
-	w.chosen = wanted.UserAllocations
+	request := p.holderRequestFor(e, max(0, copies.Min), wanted.Allocations)
+	if w.upload != nil {
+		request.Prefer = slices.Concat(request.Prefer, w.upload.Holders())
+	}
+	request.chosen = wanted.UserAllocations
 	wanted.Timestamp, wanted.Allocations = p.o.Now(), nil
 	made.Pin, made.Copies = wanted, origin
-	next, err := p.withHolders(ctx, e.With(made), e.Pin, w)
+	next, err := p.withHolders(ctx, w, e.With(made), e.Pin, request)
 	if err != nil && lowers(wanted, e.WithoutExpired(p.o.Now()).Of(made.Owner)) {
-		w.Need = 0
-		next, err = p.withHolders(ctx, e.With(made), e.Pin, w)
+		request.Need = 0
+		next, err = p.withHolders(ctx, w, e.With(made), e.Pin, request)
 	}
 	if err != nil {
 		return e, err
 	}
-	if !e.Pin.Defined() {
-		prefetch.Offer(ctx, e.Cid.Cid, next.Pin.Allocations)
+	if w.upload != nil && !e.Pin.Defined() {
+		w.upload.Offer(e.Cid.Cid, next.Pin.Allocations)
 	}
 	return next, nil
 }
@@ -96,23 +104,22 @@ func (p *Pinset) inherited(ctx context.Context, from pinset.Entry) (api.Pin, err
 
 // mergeAdd returns the pin of an add. If the caller has pinned the content before, the pin keeps
 // options that the add does not name. It never gets an earlier expiry or fewer holders than were
-// promised. held is the pin as all owners see it, if this owner may see it. An add in the console
-// keeps held's name.
-func (p *Pinset) mergeAdd(ctx context.Context, pin, before, held api.Pin) api.Pin {
+// promised. held is the pin as all owners see it, if this owner may see it. A first claim of a
+// write with a DefaultName, as in the console, takes the name and the metadata of held.
+func (p *Pinset) mergeAdd(ctx context.Context, w Write, pin, before, held api.Pin) api.Pin {
 	if !consensus.IsAdd(ctx) {
 		return pin
 	}
-	called := consensus.AddName(ctx)
 	if !before.Defined() || before.ExpiredAt(p.o.Now()) {
-		if called == "" || !held.Defined() {
-			pin.Name = cmp.Or(pin.Name, called)
+		if w.DefaultName == "" || !held.Defined() {
+			pin.Name = cmp.Or(pin.Name, w.DefaultName)
 			return pin
 		}
 		before = api.PinWithOpts(pin.Cid, api.PinOptions{Name: held.Name, Metadata: held.Metadata,
 			ExpireAt: pin.ExpireAt})
 	}
 	pin = pinset.Strictest(pin, before)
-	pin.Name = cmp.Or(pin.Name, before.Name, called)
+	pin.Name = cmp.Or(pin.Name, before.Name, w.DefaultName)
 	if len(before.Metadata) > 0 {
 		metadata := maps.Clone(before.Metadata)
 		maps.Copy(metadata, pin.Metadata)

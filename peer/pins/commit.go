@@ -56,9 +56,10 @@ type pinned struct {
 // commitClaim commits the pin that decide returns for the current claim of the owner of ctx, which
 // is undefined if there is none. The log entry contains the replication factors, the holders and
 // the time, so all peers agree on them.
-func (p *Pinset) commitClaim(ctx context.Context, c api.Cid, decide decision) (pinned, error) {
-	return p.update(ctx, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
-		return p.decide(ctx, e, decide)
+func (p *Pinset) commitClaim(ctx context.Context, w Write, c api.Cid,
+	decide decision) (pinned, error) {
+	return p.update(ctx, w, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
+		return p.decide(ctx, w, e, decide)
 	})
 }
 
@@ -67,7 +68,7 @@ type decision = func(old api.Pin) (api.Pin, error)
 
 // update replaces the entry of a CID with the result of change. action names the change in errors.
 // As in consensus.Transact, change runs again after a conflict, so no concurrent change is lost.
-func (p *Pinset) update(ctx context.Context, action string, c api.Cid,
+func (p *Pinset) update(ctx context.Context, w Write, action string, c api.Cid,
 	change func(pinset.Entry) (pinset.Entry, error)) (pinned, error) {
 	var entry pinset.Entry
 	var refused error
@@ -76,7 +77,7 @@ func (p *Pinset) update(ctx context.Context, action string, c api.Cid,
 		if refused == nil {
 			entry, refused = change(entry)
 		}
-		return []pinset.Op{entry.Op()}, refused
+		return w.gathered.withLentSizes(entry.Op()), refused
 	})
 	switch {
 	case err == nil:
@@ -89,7 +90,7 @@ func (p *Pinset) update(ctx context.Context, action string, c api.Cid,
 
 // decide returns the entry with the claim that decide returns for the owner of ctx. An add never
 // weakens the owner's earlier claim.
-func (p *Pinset) decide(ctx context.Context, entry pinset.Entry,
+func (p *Pinset) decide(ctx context.Context, w Write, entry pinset.Entry,
 	decide decision) (pinset.Entry, error) {
 	who := consensus.OwnerOf(ctx)
 	held := who.Mask(entry).Pin
@@ -107,7 +108,7 @@ func (p *Pinset) decide(ctx context.Context, entry pinset.Entry,
 	if replication.CopiesOf(pin.PinOptions) != (replication.Copies{}) {
 		mine = entry.Of(who.Name) // a number of the request is compared with the promised one
 	}
-	return p.Claim(ctx, entry, who.Name, p.mergeAdd(ctx, pin, mine, held))
+	return p.claimFor(ctx, w, entry, who.Name, p.mergeAdd(ctx, w, pin, mine, held))
 }
 
 // RepinAt changes the options of a pin that has the given revision. Otherwise the error is
@@ -128,7 +129,7 @@ func (p *Pinset) RepinAt(ctx context.Context, c api.Cid, opts api.PinOptions,
 	default: // it must not count against the caller's quota
 		ctx = consensus.WithPayer(ctx, consensus.Owner{Name: claim.Owner})
 	}
-	entry, err = p.claim(ctx, entry, claim, api.PinWithOpts(c, opts))
+	entry, err = p.claim(ctx, Write{}, entry, claim, api.PinWithOpts(c, opts))
 	if err != nil {
 		return api.Pin{}, err
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // copiesFor returns the copies of an owner's claim with these options, and where they come from.
-func (p *Pinset) copiesFor(ctx context.Context, owner string,
+func (p *Pinset) copiesFor(ctx context.Context, w Write, owner string,
 	o api.PinOptions) (replication.Copies, pinset.Copies, error) {
 	rules, err := p.o.Policy.For(consensus.WithStale(ctx), owner)
 	if err != nil {
@@ -26,7 +26,7 @@ func (p *Pinset) copiesFor(ctx context.Context, owner string,
 	if err := copies.Check(); err != nil {
 		return replication.Copies{}, 0, err
 	}
-	if asked.Min > 1 && restoringOf(ctx) == nil {
+	if asked.Min > 1 && !w.restoring {
 		members, err := p.stores(ctx)
 		if err != nil {
 			return replication.Copies{}, 0, err

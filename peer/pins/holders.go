@@ -12,25 +12,26 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// wish is what a request knows about the holders that its pin should get.
-type wish struct {
+// holderRequest is one change's input for the choice of a pin's holders.
+type holderRequest struct {
 	placement.Write
 	chosen  []peer.ID // by this request; they come before those of other claims
 	failing []peer.ID // holders that cannot get the pin
 }
 
-// wishFor returns the wish of a request that names some members with the blocks of an entry. If
-// this peer is among them, it has received an upload. A family stays with its holders in any case.
-func (p *Pinset) wishFor(e pinset.Entry, need int, withBlocks []peer.ID) wish {
-	w := wish{Write: placement.Write{Need: need}}
+// holderRequestFor returns a request for need holders that prefers the members with the blocks of
+// an entry. If this peer is among them, it has received an upload. A family stays with its holders
+// in any case.
+func (p *Pinset) holderRequestFor(e pinset.Entry, need int, withBlocks []peer.ID) holderRequest {
+	request := holderRequest{Write: placement.Write{Need: need}}
 	for _, id := range withBlocks {
 		if id == p.o.ID && e.Family == "" {
-			w.Here = id
+			request.Here = id
 		} else {
-			w.Prefer = append(w.Prefer, id)
+			request.Prefer = append(request.Prefer, id)
 		}
 	}
-	return w
+	return request
 }
 
 // withFamily returns a new entry in the family of the pin that it updates.
@@ -49,8 +50,8 @@ func (p *Pinset) withFamily(ctx context.Context, e pinset.Entry,
 
 // withHolders returns an entry with the holders that placement.Next gives it. before is the pin
 // before the change.
-func (p *Pinset) withHolders(ctx context.Context, e pinset.Entry, before api.Pin,
-	w wish) (pinset.Entry, error) {
+func (p *Pinset) withHolders(ctx context.Context, w Write, e pinset.Entry, before api.Pin,
+	request holderRequest) (pinset.Entry, error) {
 	if e.Pin.IsPinEverywhere() {
 		e.Pin.Allocations = []peer.ID{} // clients need a list
 		return e, nil
@@ -59,35 +60,35 @@ func (p *Pinset) withHolders(ctx context.Context, e pinset.Entry, before api.Pin
 	if err != nil {
 		return e, err
 	}
-	if restoringOf(ctx) != nil {
-		w.Need = min(w.Need, 1)
+	if w.restoring {
+		request.Need = min(request.Need, 1)
 	}
 	if before.Defined() && before.IsPinEverywhere() {
 		e.Pin.Allocations = cluster.Stores()
 	}
-	if w.Need > 0 && (e.Bytes == 0 || before.Defined() && before.MaxDepth != e.Pin.MaxDepth) {
-		e.Bytes, err = p.weigh(ctx, e.Pin)
+	if request.Need > 0 && (e.Bytes == 0 || before.Defined() && before.MaxDepth != e.Pin.MaxDepth) {
+		e.Bytes, err = p.weigh(ctx, w, e.Pin)
 		if err != nil {
 			return e, err
 		}
 	}
-	arrived := arrivalOf(ctx, e.Cid)
-	cluster = arrived.correct(cluster, &w.Write, p.o.ID, e.Bytes)
+	gathered := w.gathered[e.Cid]
+	cluster = gathered.correctRoom(cluster, &request.Write, p.o.ID, e.Bytes)
 	pin := placement.PinOf(e)
-	pin.Chosen = slices.Concat(w.chosen, pin.Chosen)
-	pin.Write = &w.Write
-	if w.Need > 0 {
-		pin.Failing = slices.Concat(w.failing, p.fullAndLacking(ctx, e.Pin, cluster))
+	pin.Chosen = slices.Concat(request.chosen, pin.Chosen)
+	pin.Write = &request.Write
+	if request.Need > 0 {
+		pin.Failing = slices.Concat(request.failing, p.fullAndLacking(ctx, e.Pin, cluster))
 	}
 	step := placement.Next(pin, cluster)
 	if err := placement.CheckWrite(pin, cluster, step); err != nil {
 		return e, refusalOf(pin, cluster, fmt.Errorf("choose holders of %s: %w", e.Cid, err))
 	}
-	if err := arrived.doubt(cluster, step.Add, p.o.ID, e.Bytes); err != nil {
+	if err := gathered.checkNewHolders(cluster, step.Add, p.o.ID, e.Bytes); err != nil {
 		return e, err
 	}
 	p.o.Promise(slices.DeleteFunc(slices.Clone(step.Add), func(id peer.ID) bool {
-		return e.Family != "" && slices.Contains(w.Prefer, id) // it has the earlier version
+		return e.Family != "" && slices.Contains(request.Prefer, id) // it has the earlier version
 	}), e.Bytes)
 	e.Pin.Allocations = step.Done(pin.Holders)
 	return e, nil
@@ -109,6 +110,11 @@ func (p *Pinset) fullAndLacking(ctx context.Context, pin api.Pin,
 // TrimHolders removes surplus holders from an entry that has lost claims. It keeps them when it
 // cannot choose.
 func (p *Pinset) TrimHolders(ctx context.Context, e pinset.Entry) pinset.Entry {
+	return p.trimHolders(ctx, Write{}, e)
+}
+
+// trimHolders is TrimHolders within a write.
+func (p *Pinset) trimHolders(ctx context.Context, w Write, e pinset.Entry) pinset.Entry {
 	if !e.Pin.Defined() {
 		return e
 	}
@@ -117,7 +123,7 @@ func (p *Pinset) TrimHolders(ctx context.Context, e pinset.Entry) pinset.Entry {
 		before = api.PinWithOpts(e.Cid, api.PinOptions{ReplicationFactorMin: -1,
 			ReplicationFactorMax: -1})
 	}
-	trimmed, err := p.withHolders(ctx, e, before, wish{})
+	trimmed, err := p.withHolders(ctx, w, e, before, holderRequest{})
 	if err != nil {
 		return e
 	}

@@ -2,18 +2,16 @@ package pins
 
 import (
 	"context"
-	"sync"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	ipld "github.com/ipfs/go-ipld-format"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 )
 
-// Store stores blocks with the given context, and returns their roots. Blocks below them may be on
-// other members.
-type Store = func(context.Context, ipld.DAGService) ([]api.Cid, error)
+// Store stores the blocks of a write with the given context, and returns their roots. Blocks below
+// the roots may be on other members.
+type Store = func(context.Context, Write, ipld.DAGService) ([]api.Cid, error)
 
 // Keep is CommitUses for the content that store returns. store may be nil if there is no content.
 // Keep returns when enough peers hold it.
@@ -33,11 +31,10 @@ func (p *Pinset) storeAndCommit(ctx context.Context, owner string, store Store,
 	if store == nil {
 		return p.CommitUses(ctx, owner, nil, decide)
 	}
-	ctx, release := p.protectAndBorrow(ctx, owner, api.PinOptions{})
-	defer release()
-	ctx, end := p.o.Prefetcher.Begin(ctx)
-	defer end()
-	roots, err := store(ctx, p.o.DAG)
+	ctx, w := p.BeginWrite(ctx,
+		WriteOptions{Protect: true, Borrow: true, Owner: owner, Announce: true})
+	defer w.End()
+	roots, err := store(ctx, w, p.o.DAG)
 	if err != nil {
 		return nil, err
 	}
@@ -45,50 +42,21 @@ func (p *Pinset) storeAndCommit(ctx context.Context, owner string, store Store,
 	for i, root := range roots {
 		gained[i].Cid = root
 	}
-	return p.commitUses(ctx, owner, gained, decide)
-}
-
-// protectAndBorrow begins a request that stores or fetches content of an owner, for pins with these
-// options. No collection removes its blocks until end is called.
-func (p *Pinset) protectAndBorrow(ctx context.Context, owner string,
-	o api.PinOptions) (_ context.Context, end func()) {
-	release := p.o.Node.Protect()
-	ctx, endLoan := p.borrowFor(ctx, owner, o)
-	return ctx, func() {
-		release()
-		endLoan()
-	}
+	return p.commitUses(ctx, w, owner, gained, decide)
 }
 
 // Stage protects store's single root from garbage collection until release is called.
 func (p *Pinset) Stage(ctx context.Context, store Store) (release func(), err error) {
-	defer p.o.Node.Protect()()
-	ctx, endLoan := p.Borrow(ctx, api.PinOptions{})
-	roots, err := store(ctx, p.o.DAG)
+	defer p.o.Node.Protect()() // until the root is held
+	ctx, w := p.BeginWrite(ctx, WriteOptions{Borrow: true})
+	roots, err := store(ctx, w, p.o.DAG)
 	if err != nil {
-		endLoan()
+		w.End()
 		return nil, err
 	}
 	endHold := p.o.Node.Hold(roots[0].Cid)
 	return func() {
 		endHold()
-		endLoan()
+		w.End()
 	}, nil
-}
-
-// Uploads returns the store for the blocks of an upload with these options: this peer's node, or
-// another member's once it is full. The caller stores and pins them with the returned context. The
-// holders fetch them while the upload runs. No collection removes them before release is called.
-func (p *Pinset) Uploads(ctx context.Context, o api.PinOptions,
-	holders []peer.ID) (_ context.Context, to ipld.DAGService, release func()) {
-	prefetcher := *p.o.Prefetcher
-	prefetcher.Holders = func(context.Context) ([]peer.ID, error) {
-		return p.o.EarlyHolders(holders), nil
-	}
-	ctx, endRequest := p.protectAndBorrow(ctx, "", o)
-	ctx, end := prefetcher.Begin(ctx)
-	return ctx, p.o.DAG, sync.OnceFunc(func() {
-		end()
-		endRequest()
-	})
 }

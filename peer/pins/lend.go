@@ -18,7 +18,7 @@ import (
 // lentSpace is this peer's store, for a request on another member.
 type lentSpace struct {
 	p        *Pinset
-	held     []arrival
+	held     []gatheredPin
 	releases []func()
 }
 
@@ -42,7 +42,9 @@ func (s *lentSpace) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 }
 
 // Whole implements borrow.Space.
-func (s *lentSpace) Whole(ctx context.Context, c api.Cid) (bool, error) { return s.p.Whole(ctx, c) }
+func (s *lentSpace) Whole(ctx context.Context, c api.Cid) (bool, error) {
+	return s.p.Whole(ctx, Write{}, c)
+}
 
 // Hold implements borrow.Space.
 func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
@@ -64,7 +66,7 @@ func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
 	if err != nil {
 		return borrow.Size{}, err
 	}
-	s.held = append(s.held, arrival{pin: pin, base: base})
+	s.held = append(s.held, gatheredPin{pin: pin, base: base})
 	s.releases = append(s.releases, release)
 	return size, nil
 }
@@ -74,8 +76,10 @@ func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
 func (s *lentSpace) measure(ctx context.Context, pin api.Pin,
 	base api.Cid) (size borrow.Size, err error) {
 	node, whole := s.p.o.Node, true
-	size.Estimated = base.Defined() && consensus.OwnerOf(ctx).MaxBytes == 0 &&
-		s.p.checkBase(ctx, pin, base) == nil
+	if base.Defined() && consensus.OwnerOf(ctx).MaxBytes == 0 {
+		still, err := s.p.baseOf(ctx, pin)
+		size.Estimated = err == nil && still == base
+	}
 	if size.Estimated {
 		size.Bytes, err = node.Weigh(ctx, pin)
 		whole = size.Bytes > 0
@@ -107,11 +111,11 @@ func (s *lentSpace) End(ctx context.Context, settled bool) {
 	if settled && s.p.o.Consensus.Barrier(ctx) == nil {
 		outcome = nil
 	}
-	for _, a := range s.held {
-		if err := s.pinLocally(ctx, a.pin, a.base); err != nil {
+	for _, g := range s.held {
+		if err := s.pinLocally(ctx, g.pin, g.base); err != nil {
 			outcome = consensus.ErrUnknownOutcome // protects the blocks without a local pin
 		}
-		s.p.rollBack(a.pin, outcome)
+		s.p.rollBack(g.pin, outcome)
 	}
 }
 

@@ -18,7 +18,8 @@ import (
 )
 
 // NodePinset is the pinset for kubo's commands. Their blocks are on this peer's node, so they
-// change its local pins too.
+// change its local pins too. Kubo passes only a context to its pinner, so these methods take the
+// Write from there.
 type NodePinset struct{ *Pinset }
 
 // ForNode returns the pinset for kubo's commands.
@@ -44,8 +45,8 @@ func (p NodePinset) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, err
 // PinAndCommit pins a CID on this peer's node and commits the pin to the cluster. First it fetches
 // missing blocks, unless stored says that the caller has just stored all of them. An existing pin
 // keeps its options except name, mode and expiry. await waits for the holders that an
-// acknowledgement needs, see awaitHolders. With a context from Borrow, another member takes this
-// peer's part if it has no room.
+// acknowledgement needs, see awaitHolders. If the write of ctx may borrow, another member takes
+// this peer's part when this peer has no room.
 //
 // The caller protects the blocks that it has stored until PinAndCommit returns, with the node's pin
 // lock. When the commit fails or is cancelled, PinAndCommit removes the local pin.
@@ -66,26 +67,27 @@ func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMod
 		}
 		wanted = pinset.Strictest(wanted, old.Pin) // other claims may need the whole DAG
 	}
-	return p.pinContent(ctx, wanted, stored, p.keepOptions(wanted.Cid, mode, name))
+	return p.pinContent(ctx, writeOf(ctx), wanted, stored, p.keepOptions(wanted.Cid, mode, name))
 }
 
 // pinContent commits the pin that decide returns for the existing one. stored and await are as in
 // PinAndCommit.
-func (p *Pinset) pinContent(ctx context.Context, wanted api.Pin, stored bool,
+func (p *Pinset) pinContent(ctx context.Context, w Write, wanted api.Pin, stored bool,
 	decide decision) (await func(context.Context) error, err error) {
 	var done pinned
-	arrived, err := p.commitContent(ctx, []api.Pin{wanted}, stored, func(ctx context.Context) error {
-		done, err = p.commitClaim(ctx, wanted.Cid, decide)
+	commit := func(ctx context.Context, w Write) (err error) {
+		done, err = p.commitClaim(ctx, w, wanted.Cid, decide)
 		if err != nil {
 			return err
 		}
 		return p.awaitApplied(ctx, done.index)
-	})
+	}
+	gathered, err := p.commitContent(ctx, w, []api.Pin{wanted}, stored, commit)
 	if err != nil {
 		return nil, err
 	}
 	claim := done.Of(consensus.OwnerOf(ctx).Name)
-	return p.awaitHolders(done.Pin, claim, done.index, arrived.source(wanted.Cid, p.o.ID)), nil
+	return p.awaitHolders(done.Pin, claim, done.index, gathered.source(wanted.Cid, p.o.ID)), nil
 }
 
 // fetchMissing fetches the missing blocks of a pin, as FetchOnto does. patience, unless 0, shortens
@@ -155,39 +157,41 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 		ops = append(ops, rest.Op())
 	}
 	pin.Cid, pin.PinUpdate = api.NewCid(to), api.NewCid(from)
-	return p.commitUpdate(ctx, ops, entry, pin)
+	return p.commitUpdate(ctx, writeOf(ctx), ops, entry, pin)
 }
 
 // commitUpdate commits ops together with the claim of the owner of ctx on a pin, whose present
 // entry is given. await is as in PinAndCommit.
-func (p *Pinset) commitUpdate(ctx context.Context, ops []pinset.Op, entry pinset.Entry,
+func (p *Pinset) commitUpdate(ctx context.Context, w Write, ops []pinset.Op, entry pinset.Entry,
 	pin api.Pin) (await func(context.Context) error, err error) {
 	who := consensus.OwnerOf(ctx)
 	wanted := pinset.Strictest(pin, entry.Pin)
 	wanted.Allocations = pin.Allocations // they have most of the blocks
 	wanted.PinUpdate = pin.PinUpdate
 	var done pinned
-	arrived, err := p.commitContent(ctx, []api.Pin{wanted}, mayLack, func(ctx context.Context) error {
-		next, err := p.claim(ctx, entry, who.ClaimOf(who.Name), pin)
+	commit := func(ctx context.Context, w Write) error {
+		next, err := p.claim(ctx, w, entry, who.ClaimOf(who.Name), pin)
 		if err != nil {
 			return err
 		}
-		commit, err := p.o.Consensus.CommitAtomic(ctx, append(ops, next.Op())...)
+		result, err := p.o.Consensus.CommitAtomic(ctx,
+			w.gathered.withLentSizes(append(ops, next.Op())...)...)
 		if err == nil {
-			err = commit.Err()
+			err = result.Err()
 		}
 		if err != nil {
 			return fmt.Errorf("commit update of pin %s to %s: %w", pin.PinUpdate, pin.Cid, err)
 		}
-		done = pinned{next, commit.Index}
+		done = pinned{next, result.Index}
 		return nil
-	})
+	}
+	gathered, err := p.commitContent(ctx, w, []api.Pin{wanted}, mayLackBlocks, commit)
 	if err != nil {
 		return nil, err
 	}
 	p.o.Reconciler.Hint(pin.Cid.Cid) // other peers may be the holders
-	return p.awaitHolders(done.Pin, done.Of(who.Name), done.index, arrived.source(pin.Cid, p.o.ID)),
-		nil
+	source := gathered.source(pin.Cid, p.o.ID)
+	return p.awaitHolders(done.Pin, done.Of(who.Name), done.index, source), nil
 }
 
 // keepOptions returns the decision for a pin made by a kubo command. It keeps the options of an

@@ -37,7 +37,7 @@ func TestWaitingPinKeepsItsBlocks(t *testing.T) {
 	if err := <-pinned; err != nil {
 		t.Error(err)
 	}
-	if whole, err := r.Whole(consensus.AsOperator(t.Context()),
+	if whole, err := r.Whole(consensus.AsOperator(t.Context()), Write{},
 		api.NewCid(root.Cid())); !whole || err != nil {
 		t.Errorf("all blocks are here: %t, %v", whole, err)
 	}

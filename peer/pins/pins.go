@@ -1,14 +1,31 @@
 // Package pins changes the pins of the cluster: their claims, holders, expiry and quota charges.
 //
-// Promise: writes are compare-and-swap on the pin's revision, so no concurrent change is lost. The
+// Promise: changes are compare-and-swap on the pin's revision, so no concurrent change is lost. The
 // log entry contains the holders and the times, so all members agree on them. The blocks of a pin
 // stay on this peer until its outcome is known.
 //
 // Not promised: that members follow the pinset. Package reconcile ensures that, and package
 // mover transfers pins to other holders.
 //
-// Start reading at commitClaim in commit.go; claim.go has the rules. nodepinset.go serves
-// kubo's commands, and keep.go the features. Both bring their content through arrival.go.
+// Nouns:
+//
+//   - A claim is one owner's demand for a CID. A pin exists while it has claims.
+//   - A holder is a member that must store the content of a pin.
+//   - A write is one request that stores or fetches content, and commits claims on it; see [Write].
+//   - To gather a pin is to bring all its blocks onto one member before the commit.
+//   - A lender is another member that stores the blocks of a write, within the write's loan; see
+//     package borrow.
+//   - A trial lets a holder that seems too small fetch the content before the commit.
+//   - A base is the local pin of an earlier version, whose blocks a fetch may skip. The versions of
+//     some content are a family, and share their holders.
+//   - A use is one reference from a record of a [Resource] to content. A counted claim has the
+//     number of its owner's uses.
+//   - A pin is in doubt while the outcome of its commit is unknown.
+//   - A charge counts a pin toward an account's quota. It is unsettled until the pin is measured,
+//     and provisional if it was settled without a size.
+//
+// Start reading at write.go, gather.go and commitClaim in commit.go; claim.go has the rules.
+// nodepinset.go serves kubo's commands, upload.go the REST API, and keep.go the features.
 package pins
 
 import (
@@ -179,7 +196,7 @@ func (p *Pinset) Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Sum
 
 // Pin pins a CID with the given options.
 func (p *Pinset) Pin(ctx context.Context, c api.Cid, opts api.PinOptions) (api.Pin, error) {
-	done, err := p.commitClaim(ctx, c, p.withOptions(ctx, c, opts))
+	done, err := p.commitClaim(ctx, Write{}, c, p.withOptions(ctx, c, opts))
 	return done.As(consensus.OwnerOf(ctx).Name, p.o.Now()), err
 }
 

@@ -230,7 +230,7 @@ func (p *Pinset) restoreClaim(ctx context.Context, c api.Cid, claim pinset.Claim
 	} else { // it must not count against the caller's quota
 		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: claim.Owner})
 	}
-	_, err := p.update(ctx, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
+	_, err := p.update(ctx, Write{}, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		if e.Of(claim.Owner).Defined() {
 			return e, ErrPinned
 		}
@@ -238,7 +238,7 @@ func (p *Pinset) restoreClaim(ctx context.Context, c api.Cid, claim pinset.Claim
 		if err != nil {
 			return e, err
 		}
-		return p.claim(ctx, e, claim, api.PinWithOpts(c, asked.PinOptions))
+		return p.claim(ctx, Write{}, e, claim, api.PinWithOpts(c, asked.PinOptions))
 	})
 	if errors.Is(err, ErrPinned) {
 		return nil

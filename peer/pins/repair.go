@@ -80,7 +80,7 @@ type repair struct {
 // Writes may continue. They change a record and its claim together, so a difference is real if the
 // pin is the same before and after the records were read.
 func (p *Pinset) Repair(ctx context.Context, how Repairs) error {
-	ctx = Restoring(withoutQuota(ctx))
+	ctx = withoutQuota(ctx)
 	r := repair{Pinset: p, Repairs: how, seed: maphash.MakeSeed(), limited: make(map[string]bool),
 		inDoubt: make(map[string]bool)}
 	sums, sizes := make([]uint64, repairPartitions), make([]int, repairPartitions)
@@ -264,7 +264,8 @@ func (r repair) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tal
 			continue
 		}
 		payer := consensus.WithPayer(ctx, consensus.Owner{Name: t.root.Account})
-		entry, err = r.addUses(payer, entry, owner, useChange{name: t.root.Name, more: t.roots - t.uses})
+		change := useChange{name: t.root.Name, more: t.roots - t.uses}
+		entry, err = r.addUses(payer, Write{restoring: true}, entry, owner, change)
 		if err != nil {
 			return nil, err
 		}

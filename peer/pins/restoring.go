@@ -14,9 +14,12 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// restoring has each member's first report during a restore, with the bytes that the restore has
-// given it as Coming. Later reports cannot replace it, because they lack the blocks in transit.
-type restoring struct {
+// Restore commits the pins of one backup, in batches that must not run concurrently. The batches
+// count each other's pins against the members' room.
+type Restore struct {
+	p *Pinset
+	// members has each member's first report, with the bytes that the restore has given it as Coming.
+	// Later reports cannot replace the first, because they lack the blocks in transit.
 	members map[peer.ID]placement.Member
 	holders map[string][]peer.ID // of the first restored version, by the key of its family
 }
@@ -25,23 +28,9 @@ type restoring struct {
 // may be the first version of a later one.
 const leastVersion = 1 << 20
 
-type restoringKey struct{}
-
-// Restoring returns the context for all commits of one restore, which must not run concurrently.
-// They count each other's pins against the members' room. They also accept fewer holders than a pin
-// asks for; the mover adds the others when it can.
-func Restoring(ctx context.Context) context.Context {
-	if restoringOf(ctx) != nil {
-		return ctx
-	}
-	return context.WithValue(ctx, restoringKey{},
-		&restoring{make(map[peer.ID]placement.Member), make(map[string][]peer.ID)})
-}
-
-// restoringOf returns nil outside a restore.
-func restoringOf(ctx context.Context) *restoring {
-	r, _ := ctx.Value(restoringKey{}).(*restoring)
-	return r
+// BeginRestore returns a Restore, which need not be ended.
+func (p *Pinset) BeginRestore() *Restore {
+	return &Restore{p, make(map[peer.ID]placement.Member), make(map[string][]peer.ID)}
 }
 
 // placer chooses the holders for one attempt to commit restored pins.
@@ -53,33 +42,33 @@ type placer struct {
 	earlier, holders map[string][]peer.ID
 }
 
-func (p *Pinset) newPlacer(ctx context.Context) (*placer, error) {
-	stores, err := p.stores(ctx)
+func (r *Restore) newPlacer(ctx context.Context) (*placer, error) {
+	stores, err := r.p.stores(ctx)
 	if err != nil {
 		return nil, err
 	}
-	cluster, err := p.o.Cluster(ctx)
+	cluster, err := r.p.o.Cluster(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for i := range cluster.Members {
 		m := &cluster.Members[i]
-		if first, known := restoringOf(ctx).members[m.ID]; known && first.Size == m.Size {
+		if first, known := r.members[m.ID]; known && first.Size == m.Size {
 			m.Used, m.Room, m.Coming, m.Queue = first.Used, first.Room, first.Coming, first.Queue
 		}
 	}
-	return &placer{cluster, stores, make(map[peer.ID]uint64), restoringOf(ctx).holders,
+	return &placer{cluster, stores, make(map[peer.ID]uint64), r.holders,
 		make(map[string][]peer.ID)}, nil
 }
 
 // notePlaced records that the pins of an attempt are committed.
-func (p *Pinset) notePlaced(ctx context.Context, by *placer) {
+func (r *Restore) notePlaced(by *placer) {
 	for _, m := range by.cluster.Members {
-		restoringOf(ctx).members[m.ID] = m
+		r.members[m.ID] = m
 	}
-	maps.Copy(restoringOf(ctx).holders, by.holders)
+	maps.Copy(r.holders, by.holders)
 	for id, bytes := range by.given {
-		p.o.Promise([]peer.ID{id}, bytes)
+		r.p.o.Promise([]peer.ID{id}, bytes)
 	}
 }
 

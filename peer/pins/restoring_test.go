@@ -60,9 +60,9 @@ func TestRestoreIntoOtherMembers(t *testing.T) {
 		t.Run(fmt.Sprint(test.sizes), func(t *testing.T) {
 			members := r.withMembers(test.sizes...)
 			saved := lostPins(i*pins, pins)
-			ctx := Restoring(consensus.AsOperator(t.Context()))
+			ctx, restore := consensus.AsOperator(t.Context()), r.BeginRestore()
 			for batch := range slices.Chunk(saved, 100) {
-				if err := r.CommitPins(ctx, batch, nil); err != nil {
+				if err := restore.Commit(ctx, batch, nil, nothingStays); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -85,9 +85,9 @@ func TestRestoreKeepsVersionsTogether(t *testing.T) {
 	for i := range saved {
 		saved[i].Family = []byte("site")
 	}
-	ctx := Restoring(consensus.AsOperator(t.Context()))
+	ctx, restore := consensus.AsOperator(t.Context()), r.BeginRestore()
 	for batch := range slices.Chunk(saved, 3) {
-		if err := r.CommitPins(ctx, batch, nil); err != nil {
+		if err := restore.Commit(ctx, batch, nil, nothingStays); err != nil {
 			t.Fatal(err)
 		}
 	}

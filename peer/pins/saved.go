@@ -69,26 +69,30 @@ func saved(e pinset.Entry, counted []pinset.Counted) backup.Pin {
 	return s
 }
 
-// CommitPins commits pins as stored in a backup, and removes others, in one log entry. Pins without
-// owners belong to the cluster, alongside the claims of others. Removing a missing pin is not an
-// error. Pins that no member holds get new holders, see Restoring. CommitPins does not wait for
-// blocks.
+// CommitPins is a Restore with one batch, which keeps no current claim.
 func (p *Pinset) CommitPins(ctx context.Context, pins []backup.Pin, remove []api.Cid) error {
-	return p.RestorePins(ctx, pins, remove,
-		func(context.Context, pinset.Claim, uint64, bool) bool { return false })
+	return p.BeginRestore().Commit(ctx, pins, remove, nothingStays)
 }
 
 // Stays reports whether a restore keeps a current claim. revision is that of the claim's pin, and
 // saved says that the backup has a claim of the same owner on it.
 type Stays func(ctx context.Context, c pinset.Claim, revision uint64, saved bool) bool
 
-// RestorePins is CommitPins, but keeps the current claims that stay selects.
-func (p *Pinset) RestorePins(ctx context.Context, pins []backup.Pin, remove []api.Cid,
+func nothingStays(context.Context, pinset.Claim, uint64, bool) bool { return false }
+
+// Commit commits pins as stored in a backup, and removes others, in one log entry. It keeps the
+// current claims that stay selects. Pins without owners belong to the cluster, alongside the claims
+// of others. Removing a missing pin is not an error.
+//
+// Pins that no member holds get new holders, maybe fewer than they ask for; the mover adds the
+// others when it can. Commit does not wait for blocks.
+func (r *Restore) Commit(ctx context.Context, pins []backup.Pin, remove []api.Cid,
 	stay Stays) error {
-	ctx = Restoring(withoutQuota(ctx))
+	p := r.p
+	ctx = withoutQuota(ctx)
 	var place *placer
 	_, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, err error) {
-		if place, err = p.newPlacer(ctx); err != nil {
+		if place, err = r.newPlacer(ctx); err != nil {
 			return nil, err
 		}
 		ops = make([]pinset.Op, 0, len(pins)+len(remove))
@@ -114,7 +118,7 @@ func (p *Pinset) RestorePins(ctx context.Context, pins []backup.Pin, remove []ap
 	if err != nil {
 		return fmt.Errorf("commit %d changes: %w", len(pins)+len(remove), err)
 	}
-	p.notePlaced(ctx, place)
+	r.notePlaced(place)
 	return nil
 }
 
@@ -213,7 +217,7 @@ func (p *Pinset) holdersOf(ctx context.Context, pin backup.Pin, entry pinset.Ent
 		entry.Pin.Allocations = current.Allocations
 	}
 	if entry.Bytes == 0 {
-		if entry.Bytes, err = p.weigh(ctx, entry.Pin); err != nil {
+		if entry.Bytes, err = p.o.Node.Weigh(ctx, entry.Pin); err != nil {
 			return nil, err
 		}
 	}

@@ -12,77 +12,81 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// This file keeps a request from committing holders on which its content does not fit.
+// This file keeps a write from committing holders on which its content does not fit. A holder that
+// seems too small gets a trial: it fetches the content before the commit.
 
-// maxTrials is the number of members that may try in vain to fit one pin. Each fills its disk.
+// maxTrials is the number of members that may fail the trial for one pin. Each fills its disk.
 const maxTrials = 2
 
-// correct replaces the members' figures by what the request has found out about content of so many
-// bytes. a may be nil.
-func (a *arrival) correct(c placement.Cluster, w *placement.Write, self peer.ID,
+// correctRoom returns the cluster with the room that the write has observed for a pin of so many
+// bytes, in place of the reported room. It also makes the request prefer the members that have the
+// blocks. g may be nil.
+func (g *gatheredPin) correctRoom(c placement.Cluster, request *placement.Write, self peer.ID,
 	bytes uint64) placement.Cluster {
-	if a == nil {
+	if g == nil {
 		return c
 	}
-	if a.lender != "" && w.Here == self {
-		w.Here = a.lender
+	if g.lender != "" && request.Here == self {
+		request.Here = g.lender
 	}
-	w.Prefer = slices.Concat(a.fits, w.Prefer)
+	request.Prefer = slices.Concat(g.passedTrial, request.Prefer)
 	c.Members = slices.Clone(c.Members)
 	for i, m := range c.Members {
-		hopeless := m.Size > 0 && m.Size < bytes || len(a.full) >= maxTrials && m.Room < bytes
+		hopeless := m.Size > 0 && m.Size < bytes || len(g.failedTrial) >= maxTrials && m.Room < bytes
 		switch {
-		case m.ID == a.lender || slices.Contains(a.fits, m.ID):
+		case m.ID == g.lender || slices.Contains(g.passedTrial, m.ID):
 			c.Members[i].Room = max(1, m.Room)
-		case m.ID == self && (a.lender == "" || a.roomy): // it has the blocks, or can get them
-		case m.ID == self || hopeless || slices.Contains(a.full, m.ID):
+		case m.ID == self && (g.lender == "" || g.lentForBase): // it has the blocks, or can get them
+		case m.ID == self || hopeless || slices.Contains(g.failedTrial, m.ID):
 			c.Members[i].Room = 0
 		}
 	}
 	return c
 }
 
-// uncertainty is the room that a member may have lost since its last greeting.
-func uncertainty(m placement.Member) uint64 { return min(m.Size/10, 256<<20) }
+// roomMargin is the room that a member may have lost since its last greeting.
+func roomMargin(m placement.Member) uint64 { return min(m.Size/10, 256<<20) }
 
-// doubt returns a doubtfulHolder if a new holder may have no room for the content. a may be nil.
-func (a *arrival) doubt(c placement.Cluster, added []peer.ID, self peer.ID, bytes uint64) error {
-	if a == nil {
+// checkNewHolders returns a *trialNeeded if a new holder may have no room for a pin of so many
+// bytes. g may be nil.
+func (g *gatheredPin) checkNewHolders(c placement.Cluster, added []peer.ID, self peer.ID,
+	bytes uint64) error {
+	if g == nil {
 		return nil
 	}
 	for _, id := range added {
 		m, _ := c.Member(id)
-		if id == self && a.roomy {
-			return &doubtfulHolder{a, id}
+		if id == self && g.lentForBase {
+			return &trialNeeded{g, id}
 		}
-		hasBlocks := id == self || id == a.lender || slices.Contains(a.fits, id)
-		if !hasBlocks && borrow.Lends(m) && m.Room < m.Coming+bytes+uncertainty(m) {
-			return &doubtfulHolder{a, id}
+		hasBlocks := id == self || id == g.lender || slices.Contains(g.passedTrial, id)
+		if !hasBlocks && borrow.Lends(m) && m.Room < m.Coming+bytes+roomMargin(m) {
+			return &trialNeeded{g, id}
 		}
 	}
 	return nil
 }
 
-// doubtfulHolder stops a commit whose content does not fit on a holder, according to its figures.
-// They may be outdated, or it may have most of the blocks, so it gets a trial before the commit.
-type doubtfulHolder struct {
-	*arrival
-	id peer.ID
+// trialNeeded is the error that interrupts a commit, because a new holder reports too little room
+// for a pin. The report may be outdated, or the holder may have most of the blocks already.
+type trialNeeded struct {
+	*gatheredPin
+	holder peer.ID
 }
 
 // Error implements error.
-func (d *doubtfulHolder) Error() string {
-	return fmt.Sprintf("peer %s may have no room for %s", d.id, d.pin.Cid)
+func (t *trialNeeded) Error() string {
+	return fmt.Sprintf("peer %s may have no room for %s", t.holder, t.pin.Cid)
 }
 
-// try makes the member fetch the content, and notes whether it could.
-func (d *doubtfulHolder) try(ctx context.Context, loan *borrow.Loan) error {
-	_, err := loan.Hold(ctx, d.id, d.pin)
+// run makes the holder fetch the content, and records whether it could.
+func (t *trialNeeded) run(ctx context.Context, loan *borrow.Loan) error {
+	_, err := loan.Hold(ctx, t.holder, t.pin)
 	switch {
 	case err == nil:
-		d.fits = append(d.fits, d.id)
+		t.passedTrial = append(t.passedTrial, t.holder)
 	case borrow.IsFull(err), errors.Is(err, borrow.ErrLost):
-		d.full = append(d.full, d.id)
+		t.failedTrial = append(t.failedTrial, t.holder)
 	default:
 		return err
 	}

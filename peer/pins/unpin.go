@@ -81,7 +81,7 @@ func (p *Pinset) needed(ctx context.Context, on api.Cid, c pinset.Claim) error {
 
 // endClaim removes the claim of the owner of ctx. It returns the pin as that owner saw it.
 func (p *Pinset) endClaim(ctx context.Context, c api.Cid) (pin api.Pin, index uint64, err error) {
-	done, err := p.update(ctx, "unpin", c, func(e pinset.Entry) (pinset.Entry, error) {
+	done, err := p.update(ctx, Write{}, "unpin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		pin = p.shown(ctx, e)
 		return p.releaseUnsharded(ctx, e)
 	})

@@ -6,17 +6,25 @@ import (
 	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
-	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
+// BeginUpload is BeginWrite for a caller without access to the node. It also returns the store for
+// the blocks.
+func (p *Pinset) BeginUpload(ctx context.Context,
+	o WriteOptions) (context.Context, Write, ipld.DAGService) {
+	ctx, w := p.BeginWrite(ctx, o)
+	return ctx, w, p.o.DAG
+}
+
 // Place chooses the holders of an upload before its CID is known. It refuses impossible options.
 func (p *Pinset) Place(ctx context.Context, o api.PinOptions) ([]peer.ID, error) {
-	copies, _, err := p.copiesFor(ctx, "", o)
+	copies, _, err := p.copiesFor(ctx, Write{}, "", o)
 	if err != nil {
 		return nil, err
 	}
@@ -39,36 +47,36 @@ func (p *Pinset) Place(ctx context.Context, o api.PinOptions) ([]peer.ID, error)
 	return step.Add, nil
 }
 
-// Whole reports whether the DAG below a CID is complete where the request has stored its blocks: on
+// Whole reports whether the DAG below a CID is complete where a write has stored its blocks: on
 // this peer's node, or on its lender.
-func (p *Pinset) Whole(ctx context.Context, c api.Cid) (bool, error) {
-	if loan := borrow.Of(ctx); loan.Used() {
-		return loan.Whole(ctx, c)
+func (p *Pinset) Whole(ctx context.Context, w Write, c api.Cid) (bool, error) {
+	if w.Lender() != "" {
+		return w.loan.Whole(ctx, c)
 	}
-	_, whole, err := p.o.Node.Size(blocks.WithOverflow(ctx, nil), api.PinCid(c), 0)
+	_, whole, err := p.o.Node.Size(blocks.WithoutOverflow(ctx), api.PinCid(c), 0)
 	return whole, err
 }
 
 // PinUploaded pins uploaded content, preferably on the holders that Place chose. The caller then
-// calls the release from Uploads, followed by await, which waits for the holders that an
-// acknowledgement needs. If the upload had only a part of the DAG, the rest is fetched in the
-// background, and await returns immediately.
-func (p *Pinset) PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions,
+// ends the write, and calls await, which waits for the holders that an acknowledgement needs. If
+// the upload had only a part of the DAG, the rest is fetched in the background, and await returns
+// immediately.
+func (p *Pinset) PinUploaded(ctx context.Context, w Write, c api.Cid, o api.PinOptions,
 	holders []peer.ID) (await func(context.Context) error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
 	wanted := api.PinWithOpts(c, o)
-	complete, err := p.Whole(ctx, c)
+	complete, err := p.Whole(ctx, w, c)
 	if err != nil {
 		return nil, err
 	}
+	decide := p.withOptions(ctx, c, o)
 	if !complete {
-		_, err := p.Pin(ctx, c, o)
+		_, err := p.commitClaim(ctx, w, c, decide)
 		return func(context.Context) error { return nil }, err
 	}
-	decide := p.withOptions(ctx, c, o)
-	return p.pinContent(ctx, wanted, true, func(old api.Pin) (api.Pin, error) {
+	return p.pinContent(ctx, w, wanted, allStored, func(old api.Pin) (api.Pin, error) {
 		pin, err := decide(old)
 		if len(pin.Allocations) == 0 {
 			pin.Allocations = holders

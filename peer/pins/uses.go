@@ -40,16 +40,16 @@ func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []Gain,
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
+	var w Write
 	if len(gained) > 0 {
-		var end func()
-		ctx, end = p.protectAndBorrow(ctx, owner, api.PinOptions{})
-		defer end()
+		ctx, w = p.BeginWrite(ctx, WriteOptions{Protect: true, Borrow: true, Owner: owner})
+		defer w.End()
 	}
-	return p.commitUses(ctx, owner, gained, decide)
+	return p.commitUses(ctx, w, owner, gained, decide)
 }
 
-// commitUses is CommitUses for a caller that protects its blocks, unless gained is empty.
-func (p *Pinset) commitUses(ctx context.Context, owner string, gained []Gain,
+// commitUses is CommitUses within a write, which must protect its blocks unless gained is empty.
+func (p *Pinset) commitUses(ctx context.Context, w Write, owner string, gained []Gain,
 	decide Decide) (await func(context.Context) error, err error) {
 	pins := make([]api.Pin, len(gained))
 	for i, g := range gained {
@@ -57,41 +57,42 @@ func (p *Pinset) commitUses(ctx context.Context, owner string, gained []Gain,
 		pins[i].PinUpdate = g.Previous
 	}
 	var done consensus.Commit
-	arrived, err := p.commitContent(ctx, pins, mayLack, func(ctx context.Context) error {
+	commit := func(ctx context.Context, w Write) (err error) {
 		done, err = p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 			uses, ops, err := decide(ctx)
 			if err != nil {
 				return nil, err
 			}
-			claimed, err := p.claimUses(ctx, owner, uses)
+			claimed, err := p.claimUses(ctx, w, owner, uses)
 			if err != nil {
 				return nil, err
 			}
-			return append(ops, claimed...), nil
+			return w.gathered.withLentSizes(append(ops, claimed...)...), nil
 		})
 		if err != nil {
 			return err
 		}
 		return p.awaitApplied(ctx, done.Index)
-	})
+	}
+	gathered, err := p.commitContent(ctx, w, pins, mayLackBlocks, commit)
 	if err != nil {
 		return nil, err
 	}
-	return p.awaitAll(ctx, owner, arrived, done.Index), nil
+	return p.awaitAll(ctx, owner, gathered, done.Index), nil
 }
 
-// awaitAll returns the function that waits for the holders of arrived content. That includes
+// awaitAll returns the function that waits for the holders of gathered content. That includes
 // content with an unchanged claim, because the request may retry one whose wait has failed.
-func (p *Pinset) awaitAll(ctx context.Context, owner string, arrived arrivals,
+func (p *Pinset) awaitAll(ctx context.Context, owner string, gathered gatheredPins,
 	index uint64) func(context.Context) error {
 	var waits []func(context.Context) error
 	var errs []error
-	for c := range arrived {
+	for c := range gathered {
 		entry, err := p.o.Consensus.Local().Entry(ctx, c)
 		if err != nil {
 			errs = append(errs, err)
 		} else if entry.Pin.Defined() {
-			source := arrived.source(c, p.o.ID)
+			source := gathered.source(c, p.o.ID)
 			waits = append(waits, p.awaitHolders(entry.Pin, entry.Of(owner), index, source))
 		}
 		if !entry.Pin.Defined() || !p.o.Reconciler.Wants(entry.Pin) {
@@ -145,7 +146,7 @@ func sumUses(uses []records.Use) []*useChange {
 }
 
 // claimUses returns the operations on the pins whose use count changes for an owner.
-func (p *Pinset) claimUses(ctx context.Context, owner string,
+func (p *Pinset) claimUses(ctx context.Context, w Write, owner string,
 	uses []records.Use) (ops []pinset.Op, err error) {
 	for _, change := range sumUses(uses) {
 		if change.more == 0 && !change.relabeled {
@@ -155,13 +156,13 @@ func (p *Pinset) claimUses(ctx context.Context, owner string,
 		if err != nil {
 			return nil, err
 		}
-		next, err := p.addUses(ctx, entry, owner, *change)
+		next, err := p.addUses(ctx, w, entry, owner, *change)
 		if err != nil {
 			return nil, err
 		}
 		if change.uploaded { // afterwards, so that the holders of the upload stay
 			rest := next.Without(temporary(consensus.OwnerOf(ctx).Name, p.o.Now()))
-			next = p.TrimHolders(ctx, rest)
+			next = p.trimHolders(ctx, w, rest)
 		}
 		if !next.Pin.Defined() && !entry.Pin.Defined() {
 			continue
@@ -180,14 +181,14 @@ func temporary(owner string, now time.Time) func(pinset.Claim) bool {
 
 // addUses returns an entry with its owner's use count changed by the given number. Only a
 // new use needs holders.
-func (p *Pinset) addUses(ctx context.Context, entry pinset.Entry, owner string,
+func (p *Pinset) addUses(ctx context.Context, w Write, entry pinset.Entry, owner string,
 	change useChange) (pinset.Entry, error) {
 	pin := entry.Of(owner)
 	name, more := change.name, change.more
 	count := records.Uses(pin) + more
 	if count <= 0 {
 		rest := entry.Without(func(c pinset.Claim) bool { return c.Owner == owner })
-		return p.TrimHolders(ctx, rest), nil
+		return p.trimHolders(ctx, w, rest), nil
 	}
 	if !pin.Defined() {
 		pin = api.PinWithOpts(entry.Cid, api.PinOptions{Name: name})
@@ -205,14 +206,14 @@ func (p *Pinset) addUses(ctx context.Context, entry pinset.Entry, owner string,
 	claim := consensus.PayerOf(ctx).ClaimOf(owner)
 	claim.Pin = pin
 	if more > 0 {
-		return p.claimUse(ctx, entry, claim, change)
+		return p.claimUse(ctx, w, entry, claim, change)
 	}
 	return entry.With(claim), nil
 }
 
-// claimUse is Claim for content that has arrived here. A version stays with the holders of the one
-// before it.
-func (p *Pinset) claimUse(ctx context.Context, entry pinset.Entry, claim pinset.Claim,
+// claimUse is Claim for a new use of content. A version stays with the holders of the one before
+// it.
+func (p *Pinset) claimUse(ctx context.Context, w Write, entry pinset.Entry, claim pinset.Claim,
 	change useChange) (pinset.Entry, error) {
 	claim.Copies = entry.ClaimOf(claim.Owner).Copies
 	pin, err := p.asked(ctx, claim)
@@ -241,5 +242,5 @@ func (p *Pinset) claimUse(ctx context.Context, entry pinset.Entry, claim pinset.
 			pin.Allocations = previous.Pin.Allocations
 		}
 	}
-	return p.claim(ctx, entry, claim, pin)
+	return p.claim(ctx, w, entry, claim, pin)
 }

@@ -15,30 +15,30 @@ import (
 
 // This file lets a request pin a new version by its difference from the one in its PinUpdate.
 
-// fetchVersion fetches the missing blocks of an arrival. If only other members hold the earlier
-// version, one of them does that, and becomes the lender. It would not dial the origins of a pin.
-// loan may be nil.
-func (p *Pinset) fetchVersion(ctx context.Context, loan *borrow.Loan, a *arrival) (err error) {
-	a.base, err = p.baseOf(ctx, a.pin)
+// fetchVersion fetches the missing blocks of a pin. If only other members hold the earlier version,
+// one of them fetches the blocks instead, and becomes the lender. A pin with origins is always
+// fetched here, because a lender would not dial them.
+func (p *Pinset) fetchVersion(ctx context.Context, w Write, g *gatheredPin) (err error) {
+	g.base, err = p.baseOf(ctx, g.pin)
 	if err != nil {
 		return err
 	}
-	if !a.base.Defined() && loan != nil && a.pin.PinUpdate.Defined() && len(a.pin.Origins) == 0 {
-		if lent, err := p.askEarlierHolder(ctx, loan, a); lent || err != nil {
+	if !g.base.Defined() && w.loan != nil && g.pin.PinUpdate.Defined() && len(g.pin.Origins) == 0 {
+		if lent, err := p.askEarlierHolder(ctx, w.loan, g); lent || err != nil {
 			return err
 		}
 	}
-	return p.fetchMissing(ctx, a.pin, a.base, 0)
+	return p.fetchMissing(ctx, g.pin, g.base, 0)
 }
 
-// askEarlierHolder makes a holder of the earlier version the lender of an arrival, unless this peer
-// has either version. If that member fails, lent is false and this peer can still do the work.
+// askEarlierHolder makes a holder of the earlier version the lender of a pin, unless this peer has
+// either version. If that member fails, lent is false and this peer can still do the work.
 func (p *Pinset) askEarlierHolder(ctx context.Context, loan *borrow.Loan,
-	a *arrival) (lent bool, err error) {
-	if here, err := p.o.Node.Has(ctx, a.pin); here || err != nil {
+	g *gatheredPin) (lent bool, err error) {
+	if here, err := p.o.Node.Has(ctx, g.pin); here || err != nil {
 		return false, err
 	}
-	earlier, err := p.o.Consensus.Local().Entry(ctx, a.pin.PinUpdate)
+	earlier, err := p.o.Consensus.Local().Entry(ctx, g.pin.PinUpdate)
 	if err != nil || !earlier.Pin.Defined() || p.o.Reconciler.Wants(earlier.Pin) {
 		return false, err
 	}
@@ -52,21 +52,21 @@ func (p *Pinset) askEarlierHolder(ctx context.Context, loan *borrow.Loan,
 	if i < 0 {
 		return false, nil
 	}
-	root := a.pin // first, so that content that is nowhere is searched only once
+	root := g.pin // first, so that content that is nowhere is searched only once
 	root.MaxDepth = 0
 	if err := p.fetchMissing(ctx, root, api.CidUndef, 0); err != nil {
 		return false, err
 	}
 	holder := cluster.Members[i].ID
-	size, err := loan.TryHold(ctx, holder, a.pin)
+	size, err := loan.TryHold(ctx, holder, g.pin)
 	switch {
 	case err == nil:
-		a.lender, a.size, a.roomy = holder, size, true
+		g.lender, g.size, g.lentForBase = holder, size, true
 		return true, nil
 	case errors.Is(err, consensus.ErrOverBytes):
 		return false, err
 	case borrow.IsFull(err):
-		a.full = append(a.full, holder)
+		g.failedTrial = append(g.failedTrial, holder)
 	}
 	return false, ctx.Err()
 }
@@ -83,13 +83,13 @@ func (p *Pinset) baseOf(ctx context.Context, pin api.Pin) (api.Cid, error) {
 	return p.o.Node.Base(ctx, pin, pin.PinUpdate)
 }
 
-// checkBase returns ipfs.ErrBaseGone unless a result of baseOf still holds.
-func (p *Pinset) checkBase(ctx context.Context, pin api.Pin, base api.Cid) error {
+// checkBaseInPinset returns ipfs.ErrBaseGone if the pinset has lost a result of baseOf.
+func (p *Pinset) checkBaseInPinset(ctx context.Context, base api.Cid) error {
 	if !base.Defined() {
 		return nil
 	}
-	still, err := p.baseOf(ctx, pin)
-	if err == nil && still != base {
+	listed, err := p.o.Consensus.Local().Has(ctx, base)
+	if err == nil && !listed {
 		return ipfs.ErrBaseGone
 	}
 	return err

@@ -49,7 +49,9 @@ func (r *running) supply(block ipld.Node, meanwhile func() error) {
 func TestRequestVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 	for name, remove := range map[string]func(*running, api.Cid) error{
 		"the earlier one stays": nil,
-		"its local pin goes":    func(r *running, c api.Cid) error { return r.o.Node.Unpin(t.Context(), c.Cid) },
+		"its local pin goes": func(r *running, c api.Cid) error {
+			return r.o.Node.Unpin(t.Context(), c.Cid)
+		},
 		"the pinset loses it": func(r *running, c api.Cid) error {
 			_, err := r.CommitUses(consensus.AsOperator(t.Context()), consensus.ForName+"site", nil,
 				func(context.Context) ([]records.Use, []pinset.Op, error) {

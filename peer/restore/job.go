@@ -73,7 +73,7 @@ type Cluster struct {
 // the pins of an export from IPFS Cluster. After an error it may be repeated.
 func Run(ctx context.Context, c Cluster, r Request) (wire.Restored, error) {
 	j := &job{Request: r, Cluster: c, held: make(map[string]bool), settled: make(map[string]bool),
-		inUse: make(map[string]bool)}
+		inUse: make(map[string]bool), pinBatches: c.Pins.BeginRestore()}
 	if err := j.check(ctx); err != nil {
 		return wire.Restored{}, err
 	}
@@ -84,7 +84,7 @@ func Run(ctx context.Context, c Cluster, r Request) (wire.Restored, error) {
 		j.done.Plan = j.plan.shown()
 		return j.done, nil
 	}
-	err := j.apply(pins.Restoring(ctx))
+	err := j.apply(ctx)
 	if err != nil && j.done != (wire.Restored{}) {
 		err = fmt.Errorf("restored %d values and %d pins; repeating is safe: %w", j.done.Values,
 			j.done.Pins, err)
@@ -112,6 +112,8 @@ type job struct {
 	unread  []string        // the first errors of unreadable records
 	done    wire.Restored
 	plan    plan
+
+	pinBatches *pins.Restore
 }
 
 // keepsResources reports whether the restore leaves the records of all resources as they are.

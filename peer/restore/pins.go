@@ -186,7 +186,7 @@ func (m *pinMerge) flush() error {
 
 func (j *job) commitPins(ctx context.Context, b pinBatch) error {
 	if !j.DryRun {
-		if err := j.Pins.RestorePins(ctx, b.pins, b.remove, j.keepsClaim); err != nil {
+		if err := j.pinBatches.Commit(ctx, b.pins, b.remove, j.keepsClaim); err != nil {
 			return err
 		}
 	}

@@ -76,7 +76,7 @@ func (u *uploaded) storeCARs(ctx context.Context, dir files.Directory,
 			added[i].Allocations = nil
 			continue
 		}
-		whole, err := u.cluster.Whole(ctx, o.Cid)
+		whole, err := u.cluster.Whole(ctx, u.write, o.Cid)
 		if err != nil {
 			return fmt.Errorf("look for the blocks below %s: %w", o.Cid, err)
 		}

@@ -44,15 +44,14 @@ type Cluster interface {
 	ChangePins(ctx context.Context, changes []pinset.Op) []error
 
 	Place(ctx context.Context, o api.PinOptions) ([]peer.ID, error)
-	Uploads(ctx context.Context, o api.PinOptions, holders []peer.ID) (_ context.Context,
-		to ipld.DAGService, release func())
-	Whole(ctx context.Context, c api.Cid) (bool, error)
+	BeginUpload(context.Context, pins.WriteOptions) (context.Context, pins.Write, ipld.DAGService)
+	Whole(ctx context.Context, w pins.Write, c api.Cid) (bool, error)
 	Unheld(ctx context.Context) ([]cid.Cid, error)
 	StoredLinks(ctx context.Context, c cid.Cid) ([]cid.Cid, error)
 	Supply(ctx context.Context, root cid.Cid, from *carfile.Strays) (bool, error)
-	PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions, holders []peer.ID) (
+	PinUploaded(ctx context.Context, w pins.Write, c api.Cid, o api.PinOptions, holders []peer.ID) (
 		await func(context.Context) error, err error)
-	PinChanged(ctx context.Context, c, base api.Cid, o api.PinOptions) (
+	PinChanged(ctx context.Context, w pins.Write, c, base api.Cid, o api.PinOptions) (
 		await func(context.Context) error, err error)
 
 	Status(ctx context.Context, c api.Cid) (pinstatus.Status, error)

@@ -27,6 +27,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
@@ -126,14 +127,14 @@ func (f *fakeCluster) Place(context.Context, api.PinOptions) ([]peer.ID, error) 
 	return []peer.ID{mustPeer(pid1)}, nil
 }
 
-// Uploads implements Cluster.
-func (f *fakeCluster) Uploads(ctx context.Context, _ api.PinOptions,
-	_ []peer.ID) (context.Context, ipld.DAGService, func()) {
-	return ctx, mdtest.Mock(), func() {}
+// BeginUpload implements Cluster.
+func (f *fakeCluster) BeginUpload(ctx context.Context,
+	_ pins.WriteOptions) (context.Context, pins.Write, ipld.DAGService) {
+	return ctx, pins.Write{}, mdtest.Mock()
 }
 
 // Whole implements Cluster.
-func (f *fakeCluster) Whole(_ context.Context, c api.Cid) (bool, error) {
+func (f *fakeCluster) Whole(_ context.Context, _ pins.Write, c api.Cid) (bool, error) {
 	return !f.lacking[c.String()], nil
 }
 
@@ -149,16 +150,16 @@ func (f *fakeCluster) Supply(context.Context, cid.Cid, *carfile.Strays) (bool, e
 func (f *fakeCluster) StoredLinks(context.Context, cid.Cid) ([]cid.Cid, error) { return nil, nil }
 
 // PinUploaded implements Cluster.
-func (f *fakeCluster) PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions,
+func (f *fakeCluster) PinUploaded(ctx context.Context, _ pins.Write, c api.Cid, o api.PinOptions,
 	_ []peer.ID) (func(context.Context) error, error) {
 	_, err := f.Pin(ctx, c, o)
 	return func(context.Context) error { return nil }, err
 }
 
 // PinChanged implements Cluster.
-func (f *fakeCluster) PinChanged(ctx context.Context, c, _ api.Cid,
+func (f *fakeCluster) PinChanged(ctx context.Context, w pins.Write, c, _ api.Cid,
 	o api.PinOptions) (func(context.Context) error, error) {
-	return f.PinUploaded(ctx, c, o, nil)
+	return f.PinUploaded(ctx, w, c, o, nil)
 }
 
 // ScanPins ignores the query.

@@ -17,9 +17,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
+	"github.com/underlay/underlay/peer/pins"
 )
 
 var errNoFile = badRequest("the upload has no file")
@@ -33,10 +33,10 @@ type uploaded struct {
 	holders   []peer.ID
 	nameRoots bool // unnamed pins get the names of their files and folders
 
-	blocks  *ipld.Batch
-	release func()
-	roots   []api.Cid
-	names   map[api.Cid]string // of the roots
+	blocks *ipld.Batch
+	write  pins.Write
+	roots  []api.Cid
+	names  map[api.Cid]string // of the roots
 
 	strays   carfile.Strays // the blocks of CAR files without a root
 	unheld   []cid.Cid      // the pins that lacked blocks before the first such file
@@ -77,10 +77,11 @@ func (u *uploaded) store(ctx context.Context, form *multipart.Reader,
 	if u.params.NoPin || u.base.Defined() { // the holders of a base are preferred
 		fetching = nil
 	}
-	ctx, to, release := u.cluster.Uploads(ctx, u.params.PinOptions, fetching)
-	defer release()
+	ctx, write, to := u.cluster.BeginUpload(ctx, pins.WriteOptions{Protect: true,
+		Borrow: true, Pin: u.params.PinOptions, Announce: true, Placed: true, Holders: fetching})
+	defer write.End()
 	u.blocks = ipld.NewBatch(ctx, to)
-	u.release = release
+	u.write = write
 	if u.params.Format == "car" {
 		return u.storeCARs(ctx, dir, emit)
 	}
@@ -200,7 +201,7 @@ func (u *uploaded) Finalize(_ context.Context, root api.Cid) (api.Cid, error) {
 }
 
 // Close lets garbage collections remove unpinned blocks. It may be called twice.
-func (u *uploaded) Close() error { u.release(); return nil }
+func (u *uploaded) Close() error { u.write.End(); return nil }
 
 // flush waits until all blocks are stored.
 func (u *uploaded) flush() error {
@@ -217,10 +218,6 @@ func (u *uploaded) pin(ctx context.Context) error {
 	}
 	var awaits []func(context.Context) error
 	for _, c := range u.roots {
-		ctx := ctx
-		if u.nameRoots {
-			ctx = consensus.WithAddName(ctx, u.names[c])
-		}
 		await, err := u.pinRoot(ctx, c)
 		if err != nil {
 			return fmt.Errorf("pin added root %s: %w", c, err)
@@ -228,7 +225,7 @@ func (u *uploaded) pin(ctx context.Context) error {
 		awaits = append(awaits, await)
 	}
 	// Other holders may wait for a garbage collection, which in turn waits for this lock.
-	u.release()
+	u.write.End()
 	var errs []error
 	for _, await := range awaits {
 		errs = append(errs, await(ctx))
@@ -237,8 +234,12 @@ func (u *uploaded) pin(ctx context.Context) error {
 }
 
 func (u *uploaded) pinRoot(ctx context.Context, c api.Cid) (func(context.Context) error, error) {
-	if u.base.Defined() {
-		return u.cluster.PinChanged(ctx, c, u.base, u.params.PinOptions)
+	write := u.write
+	if u.nameRoots {
+		write.DefaultName = u.names[c]
 	}
-	return u.cluster.PinUploaded(ctx, c, u.params.PinOptions, u.holders)
+	if u.base.Defined() {
+		return u.cluster.PinChanged(ctx, write, c, u.base, u.params.PinOptions)
+	}
+	return u.cluster.PinUploaded(ctx, write, c, u.params.PinOptions, u.holders)
 }

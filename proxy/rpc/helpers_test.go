@@ -3,7 +3,6 @@ package rpc
 import (
 	"context"
 	"errors"
-	"net/http"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -205,8 +204,3 @@ func eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
 	testkit.Eventually(t, proxytest.Patience, what, ok)
 }
-
-// noPrefetch is a Prefetcher that announces nothing.
-type noPrefetch struct{ http.Handler }
-
-func (noPrefetch) Begin(ctx context.Context) (context.Context, func()) { return ctx, func() {} }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/underlay/underlay/peer/pins/prefetch"
 	"github.com/underlay/underlay/proxy/member"
 )
 
@@ -32,5 +33,5 @@ func serveMembers(o Options, forClients, own http.Handler) {
 	o.Peers.Handle(tenantPath+"/", http.StripPrefix(tenantPath, forClients))
 	o.Peers.Handle(nodePath+"/", http.StripPrefix(nodePath, own))
 	o.Peers.Handle(filesPath, o.Files)
-	o.Peers.Handle(prefetchPath, o.Prefetch)
+	o.Peers.Handle(prefetch.Path, o.Prefetch)
 }

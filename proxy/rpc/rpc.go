@@ -34,8 +34,8 @@ type Options struct {
 	Settings Settings       // of Node; most are shared by all peers
 	Files    Files          // of the cluster
 	Size     Sizer          // of Node's repository
-	Prefetch Prefetcher     // replicates uploads while they run
-	Borrow   Borrower       // stores content that does not fit on this peer; may be nil
+	Prefetch http.Handler   // fetches the blocks of uploads that other members announce
+	Writes   Writes         // may be nil
 	Dials    reach.Rule     // addresses that clients may make Node connect to
 	Listener net.Listener   // for clients
 	Logger   *slog.Logger
@@ -86,7 +86,7 @@ func New(o Options) (*API, error) {
 	common := func(next http.Handler) http.Handler {
 		next = mark(o.Unpinned, storesUnpinned, requirePinset(o.Pinset, files.use(next)))
 		return mark(o.ForReads, onlyReads, settings.use(proxy.WithConsistency(
-			withAcks(borrowRoom(o.Borrow, announceUploads(o.Prefetch, next))))))
+			withAcks(withWrite(o.Writes, next)))))
 	}
 	alone := commandMux{
 		"repo/gc":   collectHere(o.Collect, own),

@@ -86,7 +86,7 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 	r.options = Options{
 		Node: node, Repo: dir, Pinset: pinset, Keys: r.keys, Peers: r.self, Collect: r,
 		Settings: r.settings, Files: r.files,
-		Size: ipfs.NewConnector(node, pins, dir).RepoStat, Prefetch: noPrefetch{http.NotFoundHandler()},
+		Size: ipfs.NewConnector(node, pins, dir).RepoStat, Prefetch: http.NotFoundHandler(),
 		Stores:   func(ctx context.Context) ([]peer.ID, error) { return member.Everyone(ctx, r.self) },
 		Copies:   func(context.Context) (int, error) { return -1, nil },
 		Listener: l, Logger: slog.New(slog.DiscardHandler),

@@ -72,13 +72,13 @@ func (d *draft) discard() {
 // update returns the step that brings a draft up to date. shown is the CID that the website shows.
 // Only that folder is certain to be stored, so a draft of another one is built again.
 func (b *Bucket) update(d *draft, shown, errorKey string) pins.Store {
-	return func(ctx context.Context, to ipld.DAGService) ([]api.Cid, error) {
+	return func(ctx context.Context, w pins.Write, to ipld.DAGService) ([]api.Cid, error) {
 		keys, known := b.changedKeys(d)
 		if !known || d.root.String() != shown || d.errorKey != errorKey {
 			d.discard()
 			d.changes = b.s.o.State.WatchValues(b.keyPrefix(""))
 			d.errorKey = errorKey
-			return b.asFolder(&d.root, nil, errorKey)(ctx, to)
+			return b.asFolder(&d.root, nil, errorKey)(ctx, w, to)
 		}
 		node, err := revision{b, linkingDAG{to}, errorKey}.root(ctx, d.root.Cid, keys)
 		if err != nil {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
+	"github.com/underlay/underlay/peer/pins"
 )
 
 // The layout of `ipfs add --cid-version=1`.
@@ -181,7 +182,8 @@ func oneLeaf(ctx context.Context, to Target, data []byte, sum hash.Hash) (Conten
 }
 
 // importCAR stores the blocks of a stored CAR file, and returns its root.
-func (b *Bucket) importCAR(ctx context.Context, to ipld.DAGService, c Content) (api.Cid, error) {
+func (b *Bucket) importCAR(ctx context.Context, w pins.Write, to ipld.DAGService,
+	c Content) (api.Cid, error) {
 	file, err := b.Open(ctx, c, 0, c.Size)
 	if err != nil {
 		return api.CidUndef, err
@@ -204,7 +206,7 @@ func (b *Bucket) importCAR(ctx context.Context, to ipld.DAGService, c Content) (
 	if err := batch.Commit(); err != nil {
 		return root, err
 	}
-	if whole, err := b.s.o.Pins.Whole(ctx, root); !whole {
+	if whole, err := b.s.o.Pins.Whole(ctx, w, root); !whole {
 		return root, errors.Join(ErrBadCAR, err)
 	}
 	return root, nil

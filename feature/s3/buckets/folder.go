@@ -119,7 +119,7 @@ func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission, errorKe
 // asFolder returns the step that stores the current objects as a folder. It reads no content.
 // Unless may is nil, it must allow reading each object. errorKey may name an error document.
 func (b *Bucket) asFolder(root *api.Cid, may Permission, errorKey string) pins.Store {
-	return func(ctx context.Context, to ipld.DAGService) ([]api.Cid, error) {
+	return func(ctx context.Context, _ pins.Write, to ipld.DAGService) ([]api.Cid, error) {
 		f := &folders{dag: linkingDAG{to}}
 		if err := f.putAll(ctx, b, may, errorKey); err != nil {
 			return nil, fmt.Errorf("make a folder of bucket %s: %w", b.Name, err)

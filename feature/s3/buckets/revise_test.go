@@ -15,6 +15,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/pins"
 )
 
 // countingDAG counts the blocks that are stored.
@@ -49,7 +50,7 @@ func newSiteModel(t *testing.T, with Settings) *siteModel {
 // revise updates the draft, and returns the number of blocks that this has stored.
 func (m *siteModel) revise() int64 {
 	m.dag.stored.Store(0)
-	_, err := m.update(&m.draft, m.draft.root.String(), m.errorKey)(m.ctx, m.dag)
+	_, err := m.update(&m.draft, m.draft.root.String(), m.errorKey)(m.ctx, pins.Write{}, m.dag)
 	check(m.t, err)
 	return m.dag.stored.Load()
 }
@@ -62,7 +63,7 @@ func (m *siteModel) compare(when string) {
 		m.t.Fatalf("%s: the folder was built from all objects", when)
 	}
 	var want api.Cid
-	_, err := m.asFolder(&want, nil, m.errorKey)(m.ctx, m.dag)
+	_, err := m.asFolder(&want, nil, m.errorKey)(m.ctx, pins.Write{}, m.dag)
 	check(m.t, err)
 	if m.draft.root != want {
 		m.t.Fatalf("%s: got the root %s, want %s", when, m.draft.root, want)

@@ -48,7 +48,7 @@ func rewrite(ctx context.Context, to Target, c Content) (Content, error) {
 // storeStep returns the step of a commit that fills in a Content. It imports a CAR file only if
 // that is not private.
 func (b *Bucket) storeStep(from Source, key contentKey, c *Content, isCAR bool) pins.Store {
-	return func(ctx context.Context, to ipld.DAGService) (_ []api.Cid, err error) {
+	return func(ctx context.Context, w pins.Write, to ipld.DAGService) (_ []api.Cid, err error) {
 		if key.block == nil {
 			to = whileOnIPFS{to, b}
 		}
@@ -64,7 +64,7 @@ func (b *Bucket) storeStep(from Source, key contentKey, c *Content, isCAR bool) 
 		if !isCAR || c.IsPrivate() {
 			return []api.Cid{file}, nil
 		}
-		root, err := b.importCAR(ctx, to, *c)
+		root, err := b.importCAR(ctx, w, to, *c)
 		if err != nil {
 			return nil, err
 		}

@@ -21,20 +21,13 @@ type Overflow interface {
 	Get(ctx context.Context, c cid.Cid) (block.Block, error)
 }
 
-type overflowKey struct{}
-
-// WithOverflow returns a context whose kept blocks go through an overflow. nil removes it.
-func WithOverflow(ctx context.Context, o Overflow) context.Context {
-	return context.WithValue(ctx, overflowKey{}, o)
-}
-
-// overflowOf returns the overflow of a context, or nil. Visitors and readers need none.
+// overflowOf returns the overflow of the write of ctx, or nil. Visitors and readers need none.
 func overflowOf(ctx context.Context) Overflow {
-	o, _ := ctx.Value(overflowKey{}).(Overflow)
-	if o == nil || classOf(ctx) != packs.Kept || ctx.Value(readerKey{}) != nil {
+	w := WriteOf(ctx)
+	if w == nil || classOf(ctx) != packs.Kept || ctx.Value(readerKey{}) != nil {
 		return nil
 	}
-	return o
+	return w.Overflow()
 }
 
 // putThrough is putHere through the overflow of ctx, if it has one.

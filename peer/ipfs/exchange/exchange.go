@@ -12,6 +12,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/time/rate"
+
+	ipfsblocks "github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // The rate and burst limits for new bitswap sessions. Closing a session holds a global lock for a
@@ -76,21 +78,18 @@ func (x *Exchange) Close() error {
 type storedKey struct{}
 
 // OnStored returns a context that calls f with all blocks that are stored with it. f must not
-// block. The functions of ctx are still called.
+// block, and replaces any such function of ctx.
 func OnStored(ctx context.Context, f func([]blocks.Block)) context.Context {
-	earlier, _ := ctx.Value(storedKey{}).(func([]blocks.Block))
-	return context.WithValue(ctx, storedKey{}, func(fresh []blocks.Block) {
-		if earlier != nil {
-			earlier(fresh)
-		}
-		f(fresh)
-	})
+	return context.WithValue(ctx, storedKey{}, f)
 }
 
 // NotifyNewBlocks implements exchange.Interface. Members are not notified, because they ask.
 func (x *Exchange) NotifyNewBlocks(ctx context.Context, fresh ...blocks.Block) error {
 	if f, ok := ctx.Value(storedKey{}).(func([]blocks.Block)); ok {
 		f(fresh)
+	}
+	if w := ipfsblocks.WriteOf(ctx); w != nil {
+		w.NoteStored(fresh)
 	}
 	return x.wider.NotifyNewBlocks(ctx, fresh...)
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
@@ -52,27 +51,12 @@ type Size struct {
 	Estimated bool // it serves for choosing holders, but not for quotas
 }
 
-type loanKey struct{}
-
-// Begin returns a context whose blocks go to another member once this peer is full. The caller
-// calls End after its commits.
-func Begin(ctx context.Context, o Options) (context.Context, *Loan) {
-	l := &Loan{o: o, life: ctx}
-	return blocks.WithOverflow(context.WithValue(ctx, loanKey{}, l), l), l
-}
-
-// Of returns the loan of a request, or nil.
-func Of(ctx context.Context) *Loan {
-	l, _ := ctx.Value(loanKey{}).(*Loan)
-	return l
-}
+// Begin returns the loan of a request, which is its blocks.Overflow. All sessions with lenders end
+// with ctx. The caller calls End after its commits.
+func Begin(ctx context.Context, o Options) *Loan { return &Loan{o: o, life: ctx} }
 
 // Lender returns the member that has the blocks of the request, or "" while they are on this peer.
-// l may be nil.
 func (l *Loan) Lender() peer.ID {
-	if l == nil {
-		return ""
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.upload.lender == nil {
@@ -81,7 +65,7 @@ func (l *Loan) Lender() peer.ID {
 	return l.upload.lender.lender
 }
 
-// Used reports whether blocks of the request have gone to another member. l may be nil.
+// Used reports whether blocks of the request have gone to another member.
 func (l *Loan) Used() bool { return l.Lender() != "" }
 
 // HoldAnywhere is Hold on the first member that has room. It tries the likely ones first, which may

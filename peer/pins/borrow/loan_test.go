@@ -75,7 +75,7 @@ func newBorrower(t *testing.T, others ...*disk) *borrower {
 	connect := func(ctx context.Context, network, addr string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, addrs[strings.TrimSuffix(addr, ":80")])
 	}
-	_, b.Loan = Begin(t.Context(), Options{ID: "self", Blocks: b.own.Blockstore,
+	b.Loan = Begin(t.Context(), Options{ID: "self", Blocks: b.own.Blockstore,
 		Transport: &http.Transport{DialContext: connect, DisableKeepAlives: true},
 		Cluster:   func(context.Context) (placement.Cluster, error) { return cluster, nil },
 		Alive:     func(id peer.ID) bool { return !disks[id].frozen.Load() },

@@ -196,7 +196,7 @@ func (l *Loan) Whole(ctx context.Context, c api.Cid) (bool, error) {
 // read returns a block from the place of the upload.
 func (l *Loan) read(ctx context.Context, c cid.Cid) (block.Block, error) {
 	if l.upload.lender == nil {
-		return l.o.Blocks.Get(blocks.WithOverflow(ctx, nil), c)
+		return l.o.Blocks.Get(blocks.WithoutOverflow(ctx), c)
 	}
 	r, err := l.upload.lender.ask(ctx, order{Verb: verbGet, Cids: []cid.Cid{c}})
 	if err != nil {

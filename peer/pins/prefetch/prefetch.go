@@ -10,7 +10,6 @@
 package prefetch
 
 import (
-	"context"
 	"net/http"
 
 	"github.com/ipfs/boxo/blockstore"
@@ -26,8 +25,6 @@ type Options struct {
 	Offer   func(blocks.Block, []peer.ID) // see exchange.Exchange.Offer
 	// Transport sends requests to the member whose ID is the host of the URL.
 	Transport http.RoundTripper
-	// Holders chooses the other peers that fetch an upload while it runs.
-	Holders func(context.Context) ([]peer.ID, error)
 	// NearlyFull reports whether pins and files have nearly filled this peer's storage.
 	NearlyFull func() (bool, error)
 }

@@ -44,9 +44,7 @@ func makeBlocks(n int) []blocks.Block {
 }
 
 // store says, as the node does, that an upload has stored a block.
-func store(ctx context.Context, b blocks.Block) {
-	ctx.Value(uploadKey{}).(*upload).note([]blocks.Block{b})
-}
+func store(u *Upload, b blocks.Block) { u.NoteStored([]blocks.Block{b}) }
 
 func holders(ids ...peer.ID) func(context.Context) ([]peer.ID, error) {
 	return func(context.Context) ([]peer.ID, error) { return ids, nil }
@@ -58,7 +56,7 @@ func TestLargeUploadIsAnnounced(t *testing.T) {
 		got := map[string][]cid.Cid{}
 		refused := false
 		lists := make(chan struct{}, 1)
-		a := New(Options{Holders: holders("a", "b"),
+		a := New(Options{
 			Transport: transport(func(r *http.Request) (*http.Response, error) {
 				lists <- struct{}{}
 				defer func() { <-lists }()
@@ -70,17 +68,17 @@ func TestLargeUploadIsAnnounced(t *testing.T) {
 				got[r.URL.Host] = append(got[r.URL.Host], cids...)
 				return answer(http.StatusNoContent), err
 			})})
-		ctx, end := a.Begin(t.Context())
+		u := a.Begin(t.Context(), holders("a", "b"))
 		all := makeBlocks(12)
 		for _, b := range all {
-			store(ctx, b)
+			store(u, b)
 			synctest.Wait()
 		}
 		time.Sleep(2 * retryPause) // of the synctest clock
-		if ids := Holders(ctx); !slices.Contains(ids, "a") || !slices.Contains(ids, "b") {
+		if ids := u.Holders(); !slices.Contains(ids, "a") || !slices.Contains(ids, "b") {
 			t.Errorf("the holders are %v", ids)
 		}
-		end()
+		u.End()
 		want := []cid.Cid{all[8].Cid(), all[9].Cid(), all[10].Cid(), all[11].Cid()}
 		if a := got[peer.ID("a").String()]; !slices.Equal(a, want) {
 			t.Errorf("one holder learns of %v, want %v", a, want)
@@ -99,14 +97,14 @@ func TestSmallRootIsOffered(t *testing.T) {
 			t.Errorf("offered to %v, want a", to)
 		}
 	}})
-	ctx, end := a.Begin(t.Context())
-	defer end()
+	u := a.Begin(t.Context(), holders())
+	defer u.End()
 	root, large := blocks.NewBlock([]byte("root")), makeBlocks(1)[0]
 	for _, b := range []blocks.Block{large, root, blocks.NewBlock([]byte("wrapper"))} {
-		store(ctx, b)
+		store(u, b)
 	}
 	for _, c := range []cid.Cid{large.Cid(), root.Cid(), root.Cid(), blocks.NewBlock(nil).Cid()} {
-		Offer(ctx, c, []peer.ID{"a"})
+		u.Offer(c, []peer.ID{"a"})
 	}
 	if want := []cid.Cid{root.Cid()}; !slices.Equal(offered, want) {
 		t.Errorf("offered %v, want %v", offered, want)
@@ -115,17 +113,16 @@ func TestSmallRootIsOffered(t *testing.T) {
 
 func TestSmallUploadIsNotAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := New(Options{Holders: func(context.Context) ([]peer.ID, error) {
+		u := New(Options{}).Begin(t.Context(), func(context.Context) ([]peer.ID, error) {
 			t.Error("somebody looks for holders")
 			return nil, nil
-		}})
-		ctx, end := a.Begin(t.Context())
+		})
 		for _, b := range makeBlocks(7) {
-			store(ctx, b)
+			store(u, b)
 		}
 		synctest.Wait()
-		end()
-		if ids := Holders(ctx); ids != nil {
+		u.End()
+		if ids := u.Holders(); ids != nil {
 			t.Errorf("its holders are %v", ids)
 		}
 	})
@@ -134,28 +131,25 @@ func TestSmallUploadIsNotAnnounced(t *testing.T) {
 // An upload takes no time for a holder that hangs or a cluster that chooses none.
 func TestUploadNeverWaits(t *testing.T) {
 	hang := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
-	for name, o := range map[string]Options{
-		"a holder hangs": {Holders: holders("a"),
-			Transport: transport(func(r *http.Request) (*http.Response, error) {
-				return nil, hang(r.Context())
-			})},
-		"no holders are chosen": {Holders: func(ctx context.Context) ([]peer.ID, error) {
-			return nil,
-				hang(ctx)
-		}},
+	o := Options{Transport: transport(func(r *http.Request) (*http.Response, error) {
+		return nil, hang(r.Context())
+	})}
+	for name, choose := range map[string]func(context.Context) ([]peer.ID, error){
+		"a holder hangs":        holders("a"),
+		"no holders are chosen": func(ctx context.Context) ([]peer.ID, error) { return nil, hang(ctx) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began := time.Now()
-				ctx, end := New(o).Begin(t.Context())
+				u := New(o).Begin(t.Context(), choose)
 				block := makeBlocks(1)[0]
 				for range 2 * backlog {
-					store(ctx, block)
+					store(u, block)
 				}
 				synctest.Wait()
-				store(ctx, block)
-				end()
-				store(ctx, block) // a straggler
+				store(u, block)
+				u.End()
+				store(u, block) // a straggler
 				if took := time.Since(began); took > 0 {
 					t.Errorf("it took %s", took)
 				}

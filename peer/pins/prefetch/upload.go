@@ -28,11 +28,14 @@ const (
 	lastBlocks = 4
 )
 
-// upload announces the blocks of one request to their future holders.
-type upload struct {
-	*Prefetcher
-	ctx     context.Context // ends with the upload
-	running sync.WaitGroup
+// Upload announces the blocks of one request to their future holders. Its methods may be called
+// from any goroutine.
+type Upload struct {
+	o             Options
+	chooseHolders func(context.Context) ([]peer.ID, error)
+	ctx           context.Context // ends with the upload
+	cancel        context.CancelFunc
+	running       sync.WaitGroup
 
 	mu      sync.Mutex
 	stored  int // bytes
@@ -40,51 +43,43 @@ type upload struct {
 	small   []blocks.Block // the latest ones, oldest first
 }
 
-type uploadKey struct{}
-
-// Begin announces the blocks that are stored with the returned context, until end is called. The
-// caller must call end.
-func (p *Prefetcher) Begin(ctx context.Context) (_ context.Context, end func()) {
-	u := &upload{Prefetcher: p}
-	var cancel context.CancelFunc
-	u.ctx, cancel = context.WithCancel(ctx)
-	return context.WithValue(exchange.OnStored(ctx, u.note), uploadKey{}, u), func() {
-		u.mu.Lock() // no goroutine starts after this
-		cancel()
-		u.mu.Unlock()
-		u.running.Wait()
-	}
+// Begin begins the announcements of an upload. Once that has proved large, chooseHolders selects
+// the other peers that fetch its blocks. The caller must call End.
+func (p *Prefetcher) Begin(ctx context.Context,
+	chooseHolders func(context.Context) ([]peer.ID, error)) *Upload {
+	u := &Upload{o: p.Options, chooseHolders: chooseHolders}
+	u.ctx, u.cancel = context.WithCancel(ctx)
+	return u
 }
 
-// Holders returns the peers to which the upload of ctx is announced, so that its pin can prefer
-// them.
-func Holders(ctx context.Context) []peer.ID {
-	u, ok := ctx.Value(uploadKey{}).(*upload)
-	if !ok {
-		return nil
-	}
+// End cancels the announcements and waits for them. It may be called twice.
+func (u *Upload) End() {
+	u.mu.Lock() // no goroutine starts after this
+	u.cancel()
+	u.mu.Unlock()
+	u.running.Wait()
+}
+
+// Holders returns the peers to which the upload is announced, so that its pin can prefer them.
+func (u *Upload) Holders() []peer.ID {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return slices.Collect(maps.Keys(u.holders))
 }
 
-// Offer sends the root of the upload of ctx to its holders, or to all members if there are none.
-// Most uploads have no other block. It does nothing if the upload has not just stored that root.
-func Offer(ctx context.Context, root cid.Cid, holders []peer.ID) {
-	u, ok := ctx.Value(uploadKey{}).(*upload)
-	if !ok {
-		return
-	}
+// Offer sends the root of the upload to its holders, or to all members if there are none. Most
+// uploads have no other block. It does nothing if the upload has not just stored that root.
+func (u *Upload) Offer(root cid.Cid, holders []peer.ID) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if i := slices.IndexFunc(u.small, func(b blocks.Block) bool { return b.Cid() == root }); i >= 0 {
-		u.Offer(u.small[i], holders)
+		u.o.Offer(u.small[i], holders)
 		u.small = slices.Delete(u.small, i, i+1)
 	}
 }
 
-// note announces blocks that were stored. It never waits for another peer.
-func (u *upload) note(fresh []blocks.Block) {
+// NoteStored announces blocks that were stored. It never waits for another peer.
+func (u *Upload) NoteStored(fresh []blocks.Block) {
 	size := 0
 	list := make([]byte, 0, 40*len(fresh))
 	for _, b := range fresh {
@@ -111,13 +106,13 @@ func (u *upload) note(fresh []blocks.Block) {
 }
 
 // start runs f alongside the upload, which continues if f fails.
-func (u *upload) start(f func() error) {
+func (u *Upload) start(f func() error) {
 	u.running.Go(func() { _ = request.Run(u.ctx, f) })
 }
 
 // choose picks the holders and starts announcing. If there are none, the pin picks its own later.
-func (u *upload) choose() error {
-	chosen, err := u.Holders(u.ctx)
+func (u *Upload) choose() error {
+	chosen, err := u.chooseHolders(u.ctx)
 	if err != nil {
 		return err
 	}
@@ -134,11 +129,12 @@ func (u *upload) choose() error {
 }
 
 // announce sends block lists to one peer, waiting until it has fetched one before sending the next.
-func (u *upload) announce(id peer.ID, lists <-chan []byte) error {
+func (u *Upload) announce(id peer.ID, lists <-chan []byte) error {
 	for {
 		select {
 		case list := <-lists:
-			if _, err := link.Post(u.ctx, u.Transport, id, Path, list); err != nil { // nothing depends on it
+			_, err := link.Post(u.ctx, u.o.Transport, id, Path, list)
+			if err != nil { // the holder fetches these blocks after the commit
 				syncs.Sleep(u.ctx, retryPause)
 			}
 		case <-u.ctx.Done():

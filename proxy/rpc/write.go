@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
 	blocks "github.com/ipfs/go-block-format"
 	cmds "github.com/ipfs/go-ipfs-cmds"
@@ -12,20 +11,26 @@ import (
 	"github.com/ipfs/kubo/core"
 
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/pins"
 )
 
-// Borrower lets a request use the room of other members; see pins.Pinset.Borrow.
-type Borrower interface {
-	Borrow(ctx context.Context, o api.PinOptions) (_ context.Context, end func())
+// Writes begins the writes of commands; see pins.Pinset.BeginWrite.
+type Writes interface {
+	BeginWrite(context.Context, pins.WriteOptions) (context.Context, pins.Write)
 }
 
-// borrowRoom makes commands that store or fetch content work on a full peer. That excludes the
-// files, which are on every peer.
-func borrowRoom(borrower Borrower, next http.Handler) http.Handler {
+// withWrite runs each command that stores or fetches content within a pins.Write. The command may
+// borrow the room of another member, unless it uses the files, which are on every peer. An upload
+// is announced to its future holders if it pins all its blocks. Kubo's pin lock protects them.
+func withWrite(writes Writes, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if borrower != nil && traitsOf(commandOf(r)).stores && usesFiles(r) == filesUnused {
-			ctx, end := borrower.Borrow(r.Context(), api.PinOptions{})
-			defer end()
+		o := pins.WriteOptions{
+			Borrow:   traitsOf(commandOf(r)).stores && usesFiles(r) == filesUnused,
+			Announce: pinsUpload(r),
+		}
+		if writes != nil && (o.Borrow || o.Announce) {
+			ctx, write := writes.BeginWrite(r.Context(), o)
+			defer write.End()
 			r = r.WithContext(ctx)
 		}
 		next.ServeHTTP(w, r)
@@ -33,7 +38,7 @@ func borrowRoom(borrower Borrower, next http.Handler) http.Handler {
 }
 
 // withBoundWrites runs a command on a node whose writes all belong to the request. An add stores
-// some directories with context.TODO, which has no loan.
+// some directories with context.TODO, which lacks the request's pins.Write.
 func withBoundWrites(run cmds.Function) cmds.Function {
 	return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
 		usual, ok := env.(*commands.Context)

@@ -1,0 +1,188 @@
+package pins
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/pins/borrow"
+)
+
+// This file gathers the blocks of each pin on one member, and protects them during the commit.
+
+// gatheredPin is a pin that a write is about to commit. This peer or a lender has all its blocks.
+type gatheredPin struct {
+	pin  api.Pin
+	base api.Cid // the local pin whose blocks the fetch has skipped; may be undefined
+
+	lender peer.ID     // empty: this peer has the blocks
+	size   borrow.Size // as measured by the lender
+	// lentForBase says that the lender was chosen because it has the earlier version. Otherwise a
+	// lender means that this peer has no room.
+	lentForBase bool
+
+	passedTrial []peer.ID // further members that have fetched the content, and thus have room
+	failedTrial []peer.ID // members that could not fetch it
+}
+
+// gatheredPins are the pins of one commit.
+type gatheredPins map[api.Cid]*gatheredPin
+
+// source returns the member that has the blocks of a pin.
+func (all gatheredPins) source(c api.Cid, self peer.ID) peer.ID {
+	if g := all[c]; g != nil && g.lender != "" {
+		return g.lender
+	}
+	return self
+}
+
+// lentSize returns the size of a pin if a lender has measured it in the same mode.
+func (all gatheredPins) lentSize(pin api.Pin) (size borrow.Size, measured bool) {
+	g := all[pin.Cid]
+	if g == nil || g.lender == "" || (g.pin.MaxDepth == 0) != (pin.MaxDepth == 0) {
+		return borrow.Size{}, false
+	}
+	return g.size, true
+}
+
+// withLentSizes adds the exact sizes that lenders have measured to the operations of a commit.
+// Quotas need them, and this peer lacks the blocks to measure them itself.
+func (all gatheredPins) withLentSizes(ops ...pinset.Op) []pinset.Op {
+	for i, op := range ops {
+		if size, measured := all.lentSize(op.Pin); measured && !size.Estimated {
+			ops[i] = op.WithKnownSize(size.Bytes)
+		}
+	}
+	return ops
+}
+
+// weigh estimates the bytes of a pin that a write is committing; 0: unknown.
+func (p *Pinset) weigh(ctx context.Context, w Write, pin api.Pin) (uint64, error) {
+	if size, measured := w.gathered.lentSize(pin); measured {
+		return max(1, size.Bytes), nil
+	}
+	return p.o.Node.Weigh(ctx, pin)
+}
+
+// These are the values for the argument stored of commitContent.
+const (
+	allStored     = true  // the write has stored every block of its pins
+	mayLackBlocks = false // missing blocks must be fetched
+)
+
+// commitStep commits the claims on gathered pins, and returns once this peer has applied them. It
+// must make the claims with the given Write. It may be called again after a refusal.
+type commitStep = func(context.Context, Write) error
+
+// commitContent gathers the content of some pins, and protects it while commit runs. Missing blocks
+// are fetched, unless the write has stored all. A pin's PinUpdate names an earlier version that may
+// have most of them.
+func (p *Pinset) commitContent(ctx context.Context, w Write, pins []api.Pin, stored bool,
+	commit commitStep) (gatheredPins, error) {
+	if len(pins) == 0 {
+		return nil, commit(ctx, w)
+	}
+	ctx = blocks.WithoutOverflow(ctx) // a local pin needs local blocks
+	for _, pin := range pins {
+		defer p.o.Node.Hold(pin.Cid.Cid)()
+	}
+	for {
+		all, err := p.gatherAndCommit(ctx, w, pins, stored, commit)
+		if !errors.Is(err, ipfs.ErrBaseGone) {
+			return all, err
+		}
+	}
+}
+
+// gatherAndCommit is one attempt of commitContent.
+func (p *Pinset) gatherAndCommit(ctx context.Context, w Write, pins []api.Pin, stored bool,
+	commit commitStep) (_ gatheredPins, err error) {
+	all := make(gatheredPins, len(pins))
+	for _, pin := range pins {
+		all[pin.Cid], err = p.gather(ctx, w, pin, stored)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if w.loan != nil { // otherwise there is no lender, and no member can get a trial
+		w.gathered = all
+	}
+	for {
+		err := p.withLocalPins(ctx, all, func() error { return commit(ctx, w) })
+		if errors.Is(err, ipfs.ErrBaseGone) {
+			return nil, err
+		}
+		trial, needed := errors.AsType[*trialNeeded](err)
+		if !needed {
+			w.noteCommit(err)
+			return all, err
+		}
+		if trial.holder == p.o.ID { // it is needed as a holder, so it fetches the content after all
+			trial.pin.PinUpdate = api.CidUndef
+			all[trial.pin.Cid], err = p.gather(ctx, w, trial.pin, stored)
+		} else {
+			err = trial.run(ctx, w.loan)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// gather makes one member have all blocks of a pin: this peer, or a lender if this peer has no room
+// or lacks the earlier version.
+func (p *Pinset) gather(ctx context.Context, w Write, pin api.Pin,
+	stored bool) (*gatheredPin, error) {
+	g := &gatheredPin{pin: pin}
+	var refusal error
+	if w.Lender() == "" {
+		if !stored {
+			refusal = p.fetchVersion(ctx, w, g)
+		}
+		if w.loan == nil || !borrow.IsFull(refusal) {
+			return g, refusal
+		}
+	}
+	entry, err := p.o.Consensus.Local().Entry(ctx, pin.Cid)
+	if err != nil {
+		return nil, err
+	}
+	likely := slices.Concat(entry.Pin.Allocations, pin.Allocations)
+	g.lender, g.size, err = w.loan.HoldAnywhere(ctx, pin, likely, refusal)
+	return g, err
+}
+
+// withLocalPins calls commit while the gathered content on this peer has local pins. It rolls them
+// back if commit fails.
+func (p *Pinset) withLocalPins(ctx context.Context, all gatheredPins,
+	commit func() error) (err error) {
+	var here, bases []api.Cid
+	for c, g := range all {
+		if g.lender == "" {
+			here = append(here, c)
+			bases = append(bases, g.base)
+		}
+	}
+	// The locks keep the local pins until this peer has applied the commit.
+	defer p.o.Node.LockAll(slices.Concat(here, bases))()
+	for _, c := range here {
+		if err := p.checkBaseInPinset(ctx, all[c].base); err != nil {
+			return err
+		}
+		if err := p.o.Node.PinOnto(ctx, all[c].pin, all[c].base); err != nil {
+			return err
+		}
+		defer func() {
+			if err != nil {
+				p.rollBack(all[c].pin, err)
+			}
+		}()
+	}
+	return commit()
+}

@@ -1,0 +1,147 @@
+package pins
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	block "github.com/ipfs/go-block-format"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/pins/borrow"
+	"github.com/underlay/underlay/peer/pins/prefetch"
+)
+
+// WriteOptions say what a Write does for the blocks of its request.
+type WriteOptions struct {
+	// Protect keeps the blocks from garbage collection until End. Without it the caller protects
+	// them, as kubo's commands do with the node's pin lock.
+	Protect bool
+
+	// Borrow sends the blocks to another member if this peer has no room for them. That happens only
+	// if a claim of Owner with the options Pin does not need this peer as a holder.
+	Borrow bool
+	Owner  string
+	Pin    api.PinOptions
+
+	// Announce lets the future holders fetch a large upload while it runs. They are taken from
+	// Holders if Placed is set, and are otherwise chosen as for a pin with the default options.
+	Announce bool
+	Placed   bool
+	Holders  []peer.ID
+}
+
+// Write is one request that stores or fetches content, and commits claims on it. Every step that
+// depends on the request's state takes the Write as an argument. Copies of a Write share its loan,
+// its announcements and its protection, and may be used from any goroutine.
+//
+// The zero Write is for a change that stores no blocks. It need not be ended.
+type Write struct {
+	// DefaultName is the name for an added pin that would otherwise have none; see mergeAdd.
+	DefaultName string
+
+	unprotect func()           // nil without WriteOptions.Protect
+	loan      *borrow.Loan     // nil without WriteOptions.Borrow
+	upload    *prefetch.Upload // nil without WriteOptions.Announce
+
+	// gathered is the content of the running commit. It is set only in the copy that commitContent
+	// passes to its callback, and only if the write has a loan.
+	gathered gatheredPins
+	// restoring accepts fewer holders than a claim asks for. The mover adds the others when it can.
+	restoring bool
+}
+
+// BeginWrite begins a write. The caller stores and reads the blocks with the returned context,
+// passes the Write to the methods that commit their pins, and then calls End.
+func (p *Pinset) BeginWrite(ctx context.Context, o WriteOptions) (context.Context, Write) {
+	var w Write
+	if o.Protect {
+		w.unprotect = p.o.Node.Protect()
+	}
+	if o.Borrow {
+		w.loan = borrow.Begin(ctx, borrow.Options{ID: p.o.ID, Blocks: p.o.Blocks,
+			Transport: p.o.Transport, Cluster: p.o.Cluster, Alive: p.o.Alive,
+			OverQuota: p.o.Consensus.OverBytes,
+			Optional: func(ctx context.Context) (bool, error) {
+				return p.needNotHold(ctx, o.Owner, o.Pin)
+			}})
+	}
+	if o.Announce {
+		w.upload = p.o.Prefetcher.Begin(ctx, func(ctx context.Context) ([]peer.ID, error) {
+			if o.Placed {
+				return p.o.EarlyHolders(o.Holders), nil
+			}
+			holders, err := p.Place(ctx, api.PinOptions{})
+			return p.o.EarlyHolders(holders), err
+		})
+	}
+	return blocks.WithWrite(ctx, w), w
+}
+
+// writeOf returns the write of one of kubo's commands, which passes only its context to the pinner.
+// It is zero if the command has none.
+func writeOf(ctx context.Context) Write {
+	w, _ := blocks.WriteOf(ctx).(Write)
+	return w
+}
+
+// End ends the announcements, the protection and the loan. Committed content stays, on this peer
+// or on its lender, until enough holders have it. End may be called twice.
+func (w Write) End() {
+	if w.upload != nil {
+		w.upload.End()
+	}
+	if w.unprotect != nil {
+		w.unprotect()
+	}
+	if w.loan != nil {
+		w.loan.End()
+	}
+}
+
+// Lender returns the member that has the blocks of the write, or "" while they are on this peer.
+func (w Write) Lender() peer.ID {
+	if w.loan == nil {
+		return ""
+	}
+	return w.loan.Lender()
+}
+
+// Overflow implements blocks.Write.
+func (w Write) Overflow() blocks.Overflow {
+	if w.loan == nil {
+		return nil
+	}
+	return w.loan
+}
+
+// NoteStored implements blocks.Write.
+func (w Write) NoteStored(fresh []block.Block) {
+	if w.upload != nil {
+		w.upload.NoteStored(fresh)
+	}
+}
+
+// noteCommit tells the loan that a commit has ended with the result err.
+func (w Write) noteCommit(err error) {
+	if w.loan != nil {
+		w.loan.Committed(errors.Is(err, consensus.ErrUnknownOutcome))
+	}
+}
+
+// needNotHold reports whether an owner's pin with these options can do without this peer.
+func (p *Pinset) needNotHold(ctx context.Context, owner string, o api.PinOptions) (bool, error) {
+	copies, _, err := p.copiesFor(ctx, Write{}, owner, o)
+	if err != nil {
+		return false, err
+	}
+	cluster, err := p.o.Cluster(ctx)
+	if err != nil {
+		return false, err
+	}
+	stores := cluster.Stores()
+	return copies.Min > 0 && copies.Min < len(stores) || !slices.Contains(stores, p.o.ID), nil
+}

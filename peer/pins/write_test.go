@@ -1,0 +1,112 @@
+package pins
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	block "github.com/ipfs/go-block-format"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/pins/borrow"
+	"github.com/underlay/underlay/peer/pins/prefetch"
+)
+
+// useOf returns the decision that adds one use of a CID.
+func useOf(c api.Cid) Decide {
+	return func(context.Context) ([]records.Use, []pinset.Op, error) {
+		return []records.Use{{Cid: c}}, nil, nil
+	}
+}
+
+// A write sees the blocks that are stored with its context, and every kind of commit gets the
+// write. The offer of a small root needs both.
+func TestWriteReachesTheStoreAndTheCommit(t *testing.T) {
+	r := start(t)
+	var offered []api.Cid
+	r.o.Prefetcher = prefetch.New(prefetch.Options{Offer: func(b block.Block, _ []peer.ID) {
+		offered = append(offered, api.NewCid(b.Cid()))
+	}})
+	errOf := func(_ any, err error) error { return err }
+	for name, commit := range map[string]func(context.Context, Write, api.Cid) error{
+		"a command of kubo": func(ctx context.Context, _ Write, c api.Cid) error {
+			return errOf(r.ForNode().PinAndCommit(ctx, c.Cid, api.PinModeRecursive, "", allStored))
+		},
+		"an upload": func(ctx context.Context, w Write, c api.Cid) error {
+			return errOf(r.PinUploaded(ctx, w, c, api.PinOptions{}, nil))
+		},
+		"a use": func(ctx context.Context, w Write, c api.Cid) error {
+			return errOf(r.commitUses(ctx, w, consensus.ForName+"site", []Gain{{Cid: c}}, useOf(c)))
+		},
+		"an adoption": func(ctx context.Context, w Write, c api.Cid) error {
+			return errOf(r.Adopt(ctx, w, []api.Pin{api.PinCid(c)}, false))
+		},
+	} {
+		ctx, w := r.BeginWrite(consensus.AsOperator(t.Context()),
+			WriteOptions{Protect: true, Announce: true})
+		leaf := merkledag.NewRawNode([]byte(name))
+		c := api.NewCid(leaf.Cid())
+		err := errors.Join(r.node.DAG.Add(blocks.WithoutOverflow(ctx), leaf), commit(ctx, w, c))
+		w.End()
+		if err != nil || !slices.Contains(offered, c) {
+			t.Errorf("%s has not offered its root: %v", name, err)
+		}
+	}
+}
+
+func TestOnlyABorrowingWriteHasAnOverflow(t *testing.T) {
+	r := start(t)
+	for _, borrows := range []bool{false, true} {
+		ctx, w := r.BeginWrite(t.Context(), WriteOptions{Borrow: borrows})
+		if has := blocks.WriteOf(ctx).Overflow() != nil; has != borrows {
+			t.Errorf("a write with Borrow=%t has an overflow: %t", borrows, has)
+		}
+		if blocks.WriteOf(blocks.WithoutOverflow(ctx)).Overflow() != nil {
+			t.Errorf("a write with Borrow=%t keeps an overflow that was removed", borrows)
+		}
+		w.End()
+	}
+}
+
+// A peer cannot measure content that is on its lender. A quota counts the lender's exact size, but
+// no estimate.
+func TestQuotaCountsTheSizeFromALender(t *testing.T) {
+	r := start(t)
+	for name, commit := range map[string]func(context.Context, Write, api.Cid) error{
+		"a pin": func(ctx context.Context, w Write, c api.Cid) error {
+			_, err := r.commitClaim(ctx, w, c, r.withOptions(ctx, c, api.PinOptions{}))
+			return err
+		},
+		"an update": func(ctx context.Context, w Write, c api.Cid) error {
+			_, err := r.commitUpdate(ctx, w, nil, pinset.Entry{Cid: c}, api.PinCid(c))
+			return err
+		},
+		"a use": func(ctx context.Context, w Write, c api.Cid) error {
+			_, err := r.commitUses(ctx, w, consensus.ForName+"site", nil, useOf(c))
+			return err
+		},
+	} {
+		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: name, MaxBytes: 1000})
+		root, _ := r.addTree(name)
+		c := api.NewCid(root.Cid())
+		for _, row := range []struct {
+			size borrow.Size
+			want error
+		}{
+			{borrow.Size{Bytes: 1001}, consensus.ErrOverBytes},
+			{borrow.Size{Bytes: 1001, Estimated: true}, nil},
+		} {
+			lent := gatheredPins{c: {pin: api.PinCid(c), lender: stranger(t), size: row.size}}
+			if err := commit(ctx, Write{gathered: lent}, c); !errors.Is(err, row.want) {
+				t.Errorf("%s of %+v: got %v, want %v", name, row.size, err, row.want)
+			}
+		}
+	}
+}
