@@ -14,7 +14,6 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 	"github.com/underlay/underlay/peer/publicnet"
 )
@@ -62,7 +61,7 @@ func (p *Peer) selectAnnounced(ctx context.Context) error {
 	if ctx.Err() == nil {
 		ipfs.Announce(p.node, ipfs.Announced{Mine: p.public.Announces,
 			Files: func(ctx context.Context, f func(cid.Cid) error) error {
-				return ipfs.EachStored(ctx, dags.LocalDAG(p.node.Blockstore), p.public.Trees(ctx), f)
+				return ipfs.EachStored(ctx, p.node.Blockstore, p.public.Trees(ctx), f)
 			}})
 	}
 	return nil

@@ -30,7 +30,7 @@ const (
 type walk struct {
 	store  *blocks.Store // may be nil
 	local  blockstore.Blockstore
-	marked *reached
+	marked *reached // nil: the walk only calls each
 	// absent is called for a block that may have links and is not stored, from any goroutine. It
 	// returns the block, or nil to go on without it. If absent is nil, the roots need not be whole:
 	// the walk goes on without such a block, and takes one that it cannot decode for a leaf.
@@ -61,6 +61,22 @@ func (p *LocalPins) newWalk(ctx context.Context) (*walk, error) {
 	return &walk{store: p.store, local: p.guard, marked: newReached(census), read: read}, nil
 }
 
+// EachStored calls visit once for every block in local at or below the roots, and for the missing
+// blocks that those link to. A collection keeps the same blocks for a StoredPart.
+func EachStored(ctx context.Context, local blockstore.Blockstore, roots []cid.Cid,
+	visit func(cid.Cid) error) error {
+	visited := dags.Visits{AnyVersion: true}
+	defer visited.Close()
+	w := walk{local: local, read: &dags.Visits{AnyVersion: true}, each: func(c cid.Cid) error {
+		if first, err := visited.Add(c); !first {
+			return err
+		}
+		return visit(c)
+	}}
+	defer w.close()
+	return w.markAll(ctx, roots)
+}
+
 func (w *walk) close() { w.read.Close() }
 
 // add adds a root. The blocks below it are marked when finish has returned.
@@ -83,7 +99,9 @@ func (w *walk) markAll(ctx context.Context, roots []cid.Cid) error {
 
 // mark marks a block without those below it. leaf is true if it is a known leaf of dag-pb.
 func (w *walk) mark(c cid.Cid) (leaf bool, err error) {
-	leaf = w.marked.add(c.Hash())
+	if w.marked != nil {
+		leaf = w.marked.add(c.Hash())
+	}
 	if w.each != nil {
 		err = w.each(c)
 	}

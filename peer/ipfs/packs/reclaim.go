@@ -106,6 +106,15 @@ func (s *Store) sealed(matches func(*pack) bool) (all []*pack) {
 
 // compact copies the live blocks of a pack to the current one, and removes the pack.
 func (s *Store) compact(ctx context.Context, p *pack) error {
+	if err := s.emptyPack(ctx, p, s.rewrite); err != nil {
+		return fmt.Errorf("free space of pack %d: %w", p.number, err)
+	}
+	return nil
+}
+
+// emptyPack passes the blocks of a pack to takeOut in small steps, and then removes the pack.
+// takeOut must leave no index entry that points to the given copies.
+func (s *Store) emptyPack(ctx context.Context, p *pack, takeOut func([]found) error) error {
 	rebuilds := s.counts.rebuilds.Load()
 	blocks, err := s.contents(p)
 	if gone(err) {
@@ -115,20 +124,19 @@ func (s *Store) compact(ctx context.Context, p *pack) error {
 		return err
 	}
 	for len(blocks) > 0 {
-		n := stepOf(blocks)
-		err := ctx.Err()
-		if err == nil {
-			err = s.rewrite(blocks[:n])
+		if err := ctx.Err(); err != nil {
+			return err
 		}
-		if err != nil {
-			return fmt.Errorf("free space of pack %d: %w", p.number, err)
+		n := stepOf(blocks)
+		if err := takeOut(blocks[:n]); err != nil {
+			return err
 		}
 		blocks = blocks[n:]
 	}
 	return s.removePack(p, rebuilds)
 }
 
-// stepOf returns how many of the first blocks are copied in one step.
+// stepOf returns how many of the first blocks leave their pack in one step.
 func stepOf(blocks []found) (n int) {
 	for size := 0; n < min(len(blocks), stepBlocks) && size < stepBytes; n++ {
 		size += int(blocks[n].at.length)

@@ -17,7 +17,7 @@ const (
 	// stepBlocks bounds one step of a sweep, an eviction or a compaction. A step holds the store's
 	// lock, which a small add takes about ten times.
 	stepBlocks = 16
-	// stepBytes bounds the data that one step of a compaction copies.
+	// stepBytes bounds the data in one step of a compaction or an eviction.
 	stepBytes = 1 << 20
 	// SweptWaste is the share of removed blocks that stays in a pack after a sweep. Freeing less is
 	// not worth a copy of the others.

@@ -51,7 +51,7 @@ func (f *Files) EachProtected(ctx context.Context, keep func(cid.Cid) error) err
 	if err != nil {
 		return err
 	}
-	return ipfs.EachStored(ctx, f.blocks.here, roots, keep)
+	return ipfs.EachStored(ctx, f.blocks.GCBlockstore, roots, keep)
 }
 
 // HeldRoots returns the root of each tree that this peer has completely, by the ID of its system.
