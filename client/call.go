@@ -12,12 +12,33 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	wire "github.com/underlay/underlay/api"
 )
 
 // Error is an error response from the API.
 type Error struct {
 	Status  int
-	Message string
+	Message string // for people; its wording may change in any release
+	// Code is the kind of the error, for programs. It follows from Status if the response names
+	// none, like those of the RPC API and of load balancers.
+	Code wire.ErrorCode `json:"error_code"`
+}
+
+// CodeOf returns the code of the [*Error] in the chain of err, or "" if there is none.
+func CodeOf(err error) wire.ErrorCode {
+	if answer, ok := errors.AsType[*Error](err); ok {
+		return answer.Code
+	}
+	return ""
+}
+
+// withCode returns e, after giving it a code if the response to a request for path has named none.
+func (e *Error) withCode(path string) *Error {
+	if e.Code == "" {
+		e.Code = cmp.Or(codeByText(path, e), wire.CodeOfStatus(e.Status))
+	}
+	return e
 }
 
 // Error implements error.
@@ -156,7 +177,7 @@ func (c *Client) send(ctx context.Context, r *request) (*http.Response, error) {
 	if json.Unmarshal(raw, fault) != nil { // the body has the status too, as "code"
 		fault.Message = strings.TrimSpace(string(raw))
 	}
-	return nil, fault
+	return nil, fault.withCode(r.path)
 }
 
 // open sends a request and returns the body of the response. If the response fails midway, the body

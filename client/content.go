@@ -130,8 +130,8 @@ func (c *counter) Read(p []byte) (int, error) {
 // PinAbove returns a recursive pin that contains a block, or "" if the search finds none.
 // It may read all pinned content, so ctx should have a deadline.
 func (c *Client) PinAbove(ctx context.Context, cid string) (string, error) {
-	// Kubo has no codes for these two errors.
 	_, err := call[struct{}](ctx, c, rpc("block/stat", cid).flag("offline", true))
+	// Foreign text of kubo: the RPC API has no codes.
 	if err != nil && strings.Contains(err.Error(), "could not find") {
 		return "", nil
 	}
@@ -139,6 +139,7 @@ func (c *Client) PinAbove(ctx context.Context, cid string) (string, error) {
 		Keys map[string]struct{ Type string }
 	}](ctx, c,
 		rpc("pin/ls", cid).param("type", "indirect"))
+	// Foreign text of kubo: the RPC API has no codes.
 	if err != nil && strings.Contains(err.Error(), "is not pinned") {
 		return "", nil
 	}

@@ -11,11 +11,14 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+
+	wire "github.com/underlay/underlay/api"
 )
 
 const (
 	streamError  = "X-Stream-Error"  // the trailer with errors that follow the first line
 	streamStatus = "X-Stream-Status" // the trailer with the status of a single such error
+	streamCode   = "X-Stream-Code"   // the trailer with the code of that error
 	maxLine      = 16 << 20          // bytes
 )
 
@@ -108,7 +111,9 @@ func (c *Client) parse(line []byte, item any) (err error) {
 // trailer returns the errors that follow the body.
 func trailer(resp *http.Response) error {
 	if status, err := strconv.Atoi(resp.Trailer.Get(streamStatus)); err == nil {
-		return &Error{Status: status, Message: resp.Trailer.Get(streamError)}
+		late := &Error{Status: status, Message: resp.Trailer.Get(streamError),
+			Code: wire.ErrorCode(resp.Trailer.Get(streamCode))}
+		return late.withCode("")
 	}
 	var faults []error
 	for _, text := range resp.Trailer.Values(streamError) {

@@ -5,20 +5,22 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 var (
 	// ErrNoLeader: no leader was found in time. Nothing was changed.
-	ErrNoLeader = errors.New("the cluster has no leader")
+	ErrNoLeader = httperr.WithCode(httperr.NoLeader, errors.New("the cluster has no leader"))
 	// ErrUnknownOutcome: the operations were proposed, but this peer did not learn in time whether
 	// they were committed.
-	ErrUnknownOutcome = errors.New("outcome of the operation is unknown")
+	ErrUnknownOutcome = httperr.WithCode(httperr.UnknownOutcome,
+		errors.New("outcome of the operation is unknown"))
 	// ErrOverloaded: this peer's bounded queue of operations is full. Nothing
 	// was changed.
 	ErrOverloaded = errors.New("too many operations are waiting")
 	// ErrDiskFull: this peer or the leader has too little free space. Nothing was changed. Removals
 	// and takedowns are still accepted.
-	ErrDiskFull = errors.New("disk is full")
+	ErrDiskFull = httperr.WithCode(httperr.NoRoom, errors.New("disk is full"))
 	// ErrClosed: this peer's consensus is closed or closing.
 	ErrClosed = pinset.ErrClosed
 	// ErrMomentEnded: a snapshot has replaced the state during AtOneMoment. A new call may succeed.

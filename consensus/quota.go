@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // QuotaError reports a pin that exceeds its account's quota. It matches ErrOverPins or
@@ -44,6 +45,9 @@ func (e *QuotaError) Unwrap() error { return e.err }
 
 // HTTPStatus returns the status that the APIs return.
 func (e *QuotaError) HTTPStatus() int { return http.StatusInsufficientStorage }
+
+// ErrorCode returns the code that the APIs return.
+func (e *QuotaError) ErrorCode() httperr.Code { return httperr.OverQuota }
 
 // OverBytes returns the error for content of the given size that exceeds the account's quota.
 func (c *Consensus) OverBytes(account Owner, bytes uint64) *QuotaError {

@@ -166,7 +166,7 @@ func (p *Peer) Ready() error {
 	case status.Hangs:
 		return errors.New("the disk does not answer; check the volume")
 	case status.Leader == "":
-		return errors.New("the cluster has no leader")
+		return consensus.ErrNoLeader
 	case status.LastContact > p.readyLag():
 		return fmt.Errorf("no message from the leader for %s", status.LastContact.Round(time.Millisecond))
 	}

@@ -3,7 +3,6 @@ package peer
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -155,8 +154,10 @@ func (p *Peer) checkFilesElsewhere(ctx context.Context, name string, leaving []p
 		"another one has fetched them", name)
 }
 
+// ForceAdvice ends the message of each refused removal that force=true overrides.
+const ForceAdvice = ", or use force=true to remove it anyway"
+
 // keepMember refuses a removal.
 func keepMember(format string, args ...any) error {
-	return httperr.With(http.StatusConflict,
-		fmt.Errorf(format+", or use force=true to remove it anyway", args...))
+	return httperr.NeedsForce(fmt.Errorf(format+ForceAdvice, args...))
 }

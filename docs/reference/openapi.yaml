@@ -6,8 +6,8 @@ info:
     The routes that this API adds to those of IPFS Cluster v1.1.6. docs/concepts.md explains the words.
 
     A stream has one JSON object per line. An empty stream gets 204. If a stream fails midway, the
-    trailers `X-Stream-Error` and `X-Stream-Status` have the error; behind a proxy the response is
-    aborted instead. Every other error has the form of `Error`.
+    trailers `X-Stream-Error`, `X-Stream-Status` and `X-Stream-Code` have the error; behind a proxy
+    the response is aborted instead. Every other error has the form of `Error`.
     Reads show every change that was acknowledged before them on any peer. With
     `consistency=stale` they show the state of this peer, even without a leader.
 servers:
@@ -1638,11 +1638,14 @@ components:
         repaired: { type: integer, description: Blocks that were repaired during the check. }
     Error:
       type: object
-      required: [code, message]
+      required: [code, message, error_code]
       additionalProperties: false
       properties:
-        code: { type: integer }
-        message: { type: string }
+        code: { type: integer, description: The HTTP status. }
+        message: { type: string, description: For people. Its wording may change. }
+        error_code:
+          type: string
+          description: For programs. docs/reference/rest.md lists the codes; later releases may add some.
     Pin:
       type: object
       required: [cid, name, mode, allocations, replication_factor_min, replication_factor_max, timestamp]

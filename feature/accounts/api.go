@@ -13,6 +13,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
@@ -87,7 +88,7 @@ func newAPI(g *Guard) http.Handler {
 		}))
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		Private(w, r, http.StatusNotFound, "not found")
+		Private(w, r, http.StatusNotFound, fault.ErrUnknownRoute)
 	})
 	return answer(func(w http.ResponseWriter, r *http.Request) error {
 		if err := access.CheckOrigin(r); err != nil {
@@ -115,7 +116,7 @@ func refusalOf(err error) *refusal {
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return refuse(http.StatusRequestEntityTooLarge, "the body has more than %d bytes", maxBody)
 	}
-	return refuse(fault.Status(err), "%s", err)
+	return &refusal{status: fault.Status(err), code: httperr.CodeOf(err), text: err.Error()}
 }
 
 // show describes a credential, with its usage according to this peer's local state.

@@ -250,6 +250,11 @@ func (g *Guard) checkLastAdmin(b *snapshot, c *credential, r *http.Request) erro
 			advice = "the others expire before it, so create one that lasts as long first"
 		}
 	}
-	return refuse(http.StatusConflict, "%s is the last credential with the scope admin; "+
-		"%s, or use force=true to go ahead", c, advice)
+	f := refuse(http.StatusConflict, "%s is the last credential with the scope admin; %s%s", c,
+		advice, ForceAdvice)
+	f.code = wire.CodeNeedsForce
+	return f
 }
+
+// ForceAdvice ends the message of each refusal of this package that force=true overrides.
+const ForceAdvice = ", or use force=true to go ahead"

@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"net/http"
@@ -8,9 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
 	cmds "github.com/ipfs/go-ipfs-cmds"
 
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -18,6 +20,7 @@ import (
 // refusal is an error with a status.
 type refusal struct {
 	status  int
+	code    wire.ErrorCode // empty: it follows from the status
 	text    string
 	wait    time.Duration // for Retry-After
 	kubo    bool          // has the form of kubo's own errors
@@ -28,6 +31,9 @@ func (f *refusal) Error() string { return f.text }
 
 // HTTPStatus is the status of the response.
 func (f *refusal) HTTPStatus() int { return f.status }
+
+// ErrorCode is the specific code of the response, if it has one.
+func (f *refusal) ErrorCode() wire.ErrorCode { return f.code }
 
 func refuse(status int, format string, args ...any) *refusal {
 	return &refusal{status: status, text: fmt.Sprintf(format, args...)}
@@ -44,6 +50,9 @@ const unavailableWait = time.Second
 func unavailable(err error) *refusal {
 	f := refuse(http.StatusServiceUnavailable, "this peer cannot check the credential now: %s", err)
 	f.wait = unavailableWait
+	if errors.Is(err, consensus.ErrNoLeader) {
+		f.code = wire.CodeCredentialUnchecked
+	}
 	return f
 }
 
@@ -55,23 +64,23 @@ func tooMany(wait time.Duration) *refusal {
 }
 
 // Dialect writes an error in the form of an API.
-type Dialect func(w http.ResponseWriter, r *http.Request, status int, text string)
+type Dialect func(w http.ResponseWriter, r *http.Request, status int, err error)
 
 // Private chooses the dialect by the path, for listeners that serve several APIs.
-func Private(w http.ResponseWriter, r *http.Request, status int, text string) {
+func Private(w http.ResponseWriter, r *http.Request, status int, err error) {
 	switch {
 	case strings.HasPrefix(r.URL.Path, access.CommandPath):
-		fault.WriteJSON(w, status, cmds.Errorf(cmds.ErrNormal, "%s", text))
+		fault.WriteJSON(w, status, cmds.Errorf(cmds.ErrNormal, "%s", err))
 	case strings.HasPrefix(r.URL.Path, "/psa/"):
-		Pinning(w, r, status, text)
+		Pinning(w, r, status, err)
 	default:
-		fault.WriteJSON(w, status, api.Error{Code: status, Message: text})
+		fault.WriteREST(w, status, err)
 	}
 }
 
 // Pinning is the dialect of the pinning service API.
-func Pinning(w http.ResponseWriter, _ *http.Request, status int, text string) {
-	fault.WritePinning(w, status, "", text)
+func Pinning(w http.ResponseWriter, _ *http.Request, status int, err error) {
+	fault.WritePinning(w, status, "", err.Error())
 }
 
 // refuse sends a refusal.
@@ -87,5 +96,5 @@ func (d Dialect) refuse(w http.ResponseWriter, r *http.Request, f *refusal) {
 		http.Error(w, f.text, f.status)
 		return
 	}
-	d(w, r, f.status, f.text)
+	d(w, r, f.status, f)
 }

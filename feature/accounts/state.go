@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/member"
@@ -137,7 +138,8 @@ func (g *Guard) WrapMembers(next http.Handler) http.Handler {
 
 // notNow refuses a request that another peer, or a later attempt, may answer.
 func notNow(why error) *refusal {
-	return &refusal{status: http.StatusServiceUnavailable, text: why.Error(), wait: unavailableWait}
+	return &refusal{status: http.StatusServiceUnavailable, code: httperr.CodeOf(why),
+		text: why.Error(), wait: unavailableWait}
 }
 
 // Unavailable sends the refusal of a peer whose state does not allow a request.

@@ -11,6 +11,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -147,7 +148,9 @@ func revoke(c *call) error {
 func (c *call) delete(route, action, section string) error {
 	route += "/" + url.PathEscape(c.form.Get("id"))
 	if err := c.callAPI(http.MethodDelete, route, nil, nil); err != nil {
-		text, _, _ := strings.Cut(err.Error(), ", or use force=true") // the console cannot force
+		// The console cannot force, so it does not advise that.
+		text := strings.TrimSuffix(err.Error(), accounts.ForceAdvice)
+		text = strings.TrimSuffix(text, peer.ForceAdvice)
 		return fault.Errorf(fault.Status(err), "%s", text)
 	}
 	return c.backToAdmin(action, section)

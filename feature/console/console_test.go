@@ -104,7 +104,7 @@ func TestDialect(t *testing.T) {
 		"/pins": "application/json",
 	} {
 		w := httptest.NewRecorder()
-		refuse(w, newRequest(http.MethodGet, path, nil), http.StatusForbidden, "<b>no</b>")
+		refuse(w, newRequest(http.MethodGet, path, nil), http.StatusForbidden, errors.New("<b>no</b>"))
 		if got := w.Header().Get("Content-Type"); w.Code != http.StatusForbidden || got != kind ||
 			strings.Contains(w.Body.String(), "<b>") {
 			t.Errorf("%s: %d %s %s", path, w.Code, got, w.Body)

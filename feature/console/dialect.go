@@ -35,15 +35,16 @@ func waysOut(status int) []anchor {
 // Dialect refuses requests for the console with an HTML page, and all others in the given dialect.
 func Dialect(others accounts.Dialect) accounts.Dialect {
 	page := template.Must(template.New("refused").Parse(refusedPage))
-	return func(w http.ResponseWriter, r *http.Request, status int, text string) {
+	return func(w http.ResponseWriter, r *http.Request, status int, err error) {
 		if !strings.HasPrefix(r.URL.Path+"/", Root) {
-			others(w, r, status, text)
+			others(w, r, status, err)
 			return
 		}
 		w.Header().Set("Content-Security-Policy", policy)
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Header().Set("Cache-Control", "no-store")
 		w.WriteHeader(status)
+		text := err.Error()
 		if status == http.StatusUnauthorized && r.Header.Get("Authorization") == "" {
 			text = "you are signed out" // instead of advice for programs
 		}

@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -31,7 +32,7 @@ func TestRefusalsLeadOn(t *testing.T) {
 	} {
 		w := httptest.NewRecorder()
 		console.Dialect(nil)(w, httptest.NewRequest(http.MethodPost, "/ui/add", nil), status,
-			"the reason")
+			errors.New("the reason"))
 		for _, want := range wants {
 			if !strings.Contains(w.Body.String(), want) {
 				t.Errorf("%d, without %q: %s", status, want, w.Body)

@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -29,7 +30,7 @@ func TestInvisibleCharactersOnAllPages(t *testing.T) {
 	f.settings = []console.Setting{{Path: "name", Value: name}}
 	c := newConsole(t, f)
 	refused := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		console.Dialect(accounts.Private)(w, r, http.StatusForbidden, name)
+		console.Dialect(accounts.Private)(w, r, http.StatusForbidden, errors.New(name))
 	})
 	fields := regexp.MustCompile(` value="[^"]*"|(?s)<textarea.*?</textarea>`)
 	check := func(path string, w *httptest.ResponseRecorder) {

@@ -19,7 +19,7 @@ type filesTree struct{ *call }
 func (c filesTree) stat(p string) (entry, error) {
 	var s struct{ Hash, Type string }
 	err := c.runCommand(c.ctx, "files/stat", url.Values{"arg": {p}}, &s)
-	// Kubo's errors for missing paths differ from others only in their text.
+	// Foreign text of kubo: its errors for missing paths have no code.
 	if err != nil && (strings.Contains(err.Error(), "does not exist") ||
 		strings.Contains(err.Error(), "not a directory")) {
 		err = noSuchPath(p)

@@ -21,7 +21,9 @@ func errGrantee() s3err.APIError {
 }
 
 // isAboutGrantee reports whether the library has failed because it does not know a grantee. That
-// happens only after it has authorized the request. Its own error for this has no type.
+// happens only after it has authorized the request.
+//
+// Foreign text of versitygw: its own error for this has no type.
 func isAboutGrantee(err error) bool {
 	return errors.Is(err, errGrantee()) ||
 		err != nil && strings.HasPrefix(err.Error(), "accounts does not exist")

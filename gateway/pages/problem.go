@@ -125,7 +125,7 @@ func (p *Pages) explain(r *http.Request, h http.Header, status int, message stri
 func explainAddress(r *http.Request, message string) problem {
 	root := rootOf(r)
 	switch _, err := cid.Decode(root); {
-	case strings.Contains(message, "DNS label length"): // boxo's error has no type
+	case strings.Contains(message, "DNS label length"): // Foreign text of boxo: it has no type
 		return explained("This CID or name is too long for a host name",
 			"This gateway puts it into a host name, which allows 63 characters.",
 			"Use a gateway that serves content by path, such as this one under its IP address.",

@@ -149,7 +149,7 @@ func (c *Cloud) Explain(ctx context.Context, stack, reason string) error {
 // cloudformation:DescribeStacks.
 func (c *Cloud) StackParameters(ctx context.Context, stack string) (map[string]string, error) {
 	got, err := c.describeStack(ctx, stack)
-	// An invalid name has the same code.
+	// Foreign text of CloudFormation: an invalid name has the same code.
 	if isFault(err, "ValidationError") && strings.Contains(err.Error(), "does not exist") {
 		return nil, nil
 	}

@@ -114,6 +114,8 @@ func (c *Cloud) tryAttach(ctx context.Context, volume, me string) (why string, e
 
 // isNameTaken reports whether EC2 has refused a device name. It documents a code for that, but
 // mostly uses the one for all invalid values.
+//
+// Foreign text of EC2: only the message tells the invalid values apart.
 func isNameTaken(err error) bool {
 	return isFault(err, "InvalidDevice.InUse") ||
 		isFault(err, "InvalidParameterValue") && strings.Contains(err.Error(), "already in use")

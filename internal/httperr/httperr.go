@@ -1,5 +1,8 @@
-// Package httperr attaches HTTP statuses to errors, in packages that serve no HTTP themselves. The
-// APIs read them with fault.Status.
+// Package httperr attaches HTTP statuses and codes to errors, also in packages that serve no HTTP
+// themselves. The APIs read them with fault.Status and fault.Code.
+//
+// A code names the kind of an error, so that no caller depends on its text. A [Packed] error keeps
+// its status and its code on the way to another member.
 package httperr
 
 import "errors"

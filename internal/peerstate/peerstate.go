@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -67,7 +68,7 @@ func (s *State) Refuses(need Need) bool {
 
 // Public returns the reason for a refusal, without details about the cluster.
 func (s *State) Public() error {
-	reason := "the cluster has no leader"
+	var reason string
 	switch s.Phase {
 	case Starting:
 		reason = "starting: this peer is not open yet"
@@ -77,6 +78,8 @@ func (s *State) Public() error {
 		reason = "starting: this peer is catching up with the cluster"
 	case Restored:
 		reason = "this peer runs on a restored disk"
+	default:
+		return httperr.WithCode(httperr.NoLeader, errors.New("the cluster has no leader; "+advice))
 	}
 	return errors.New(reason + "; " + advice)
 }

@@ -2,6 +2,7 @@ package link
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,8 @@ import (
 	"net/http"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // ErrUnreachable means that a member returned no answer, or only a part of it.
@@ -51,15 +54,27 @@ func PostStream(ctx context.Context, t http.RoundTripper, id peer.ID, target str
 		return nil, fmt.Errorf("ask peer %s: 404 Not Found", id)
 	}
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10)) // as much as has arrived
-	failure := struct{ Message string }{string(bytes.TrimSpace(text))}
-	_ = json.Unmarshal(text, &failure) // kubo's errors are JSON, all others plain text
-	return nil, fmt.Errorf("ask peer %s: %w", id, &Refusal{resp.StatusCode, failure.Message})
+	failure := httperr.Packed{Message: cmp.Or(string(bytes.TrimSpace(text)), resp.Status)}
+	_ = json.Unmarshal(text, &failure) // some handlers send plain text
+	return nil, fmt.Errorf("ask peer %s: %w", id, &Refusal{resp.StatusCode, failure})
 }
 
-// Refusal is the error in a member's answer. Its status is not that of the caller's own request.
+// WriteError answers a member's request with an error. [Post] returns that error to the member with
+// its text, its status and its code.
+func WriteError(w http.ResponseWriter, err error) {
+	w.Header().Set("Content-Type", "application/json")
+	// The error's own status is in the body, because a 404 means that the path is unknown.
+	w.WriteHeader(http.StatusInternalServerError)
+	_ = json.NewEncoder(w).Encode(httperr.Pack(err)) // the member is gone if this fails
+}
+
+// Refusal is a member's error response.
 type Refusal struct {
-	Status  int
-	Message string
+	Status int // of the response; it does not become the status of the caller's own request
+	cause  httperr.Packed
 }
 
-func (r *Refusal) Error() string { return r.Message }
+func (r *Refusal) Error() string { return r.cause.Message }
+
+// Unwrap returns the member's error, with the status and the code that the response's body names.
+func (r *Refusal) Unwrap() error { return r.cause.Unpack() }

@@ -23,6 +23,7 @@ import (
 //
 // Promise: a member that is down, slow or failing delays a question for its timeout at most, and
 // does not hide the answers of the others. The request's account and trace travel with it.
+// The error of an answer keeps its status and its code, whichever member has answered.
 //
 // Not promised: retries, or authorization. Members trust each other.
 //
@@ -155,7 +156,7 @@ func (q *Question[Q, A]) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case err != nil:
-		http.Error(w, err.Error(), http.StatusInternalServerError)
+		WriteError(w, err)
 	case isEmpty[A]():
 		w.WriteHeader(http.StatusNoContent)
 	default:

@@ -8,11 +8,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/link"
 )
 
@@ -98,6 +101,49 @@ func TestQuestionToAllMembers(t *testing.T) {
 	if !errors.Is(answers[0].Err, link.ErrUnreachable) ||
 		errors.Is(answers[1].Err, link.ErrUnreachable) {
 		t.Errorf("unreachable: %v, but not %v", answers[0].Err, answers[1].Err)
+	}
+}
+
+// An error has the same text, status and code, whichever member has answered.
+func TestQuestionKeepsTheKindOfAnError(t *testing.T) {
+	kinds := []error{consensus.ErrNoLeader, consensus.ErrUnknownOutcome, syscall.ENOSPC}
+	for _, cause := range append(kinds, errors.New("plain"), &consensus.QuotaError{},
+		httperr.With(http.StatusNotFound, errors.New("no such snapshot"))) {
+		sent := fmt.Errorf("look it up: %w", cause)
+		all := members("there", "here")
+		var question *link.Question[int, int]
+		for _, m := range all {
+			question = link.NewQuestion(m, "/q", 0,
+				func(context.Context, int) (int, error) { return 0, sent })
+		}
+		_, got := question.Ask(t.Context(), all[0].id, 1)
+		want := httperr.Pack(fmt.Errorf("ask peer %s: %w", all[0].id, sent))
+		if httperr.Pack(got) != want {
+			t.Errorf("got %+v, want %+v", httperr.Pack(got), want)
+		}
+		for _, kind := range kinds {
+			if errors.Is(got, kind) != errors.Is(sent, kind) {
+				t.Errorf("errors.Is(%q, %q) differs on the member that has asked", sent, kind)
+			}
+		}
+	}
+}
+
+// The status of another handler's response does not become that of the caller's request.
+func TestRefusalsOfOtherHandlers(t *testing.T) {
+	for _, body := range []string{"the reason\n", `{"Message":"the reason","Code":1,"Type":"error"}`,
+		`{"code":400,"message":"the reason"}`} {
+		all := members("here", "there")
+		all[1].HandleFunc("/q", func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(http.StatusBadRequest)
+			fmt.Fprint(w, body)
+		})
+		_, err := link.Post(t.Context(), all[0], all[1].id, "/q", nil)
+		refusal, _ := errors.AsType[*link.Refusal](err)
+		if refusal == nil || refusal.Status != http.StatusBadRequest ||
+			httperr.Pack(refusal) != (httperr.Packed{Message: "the reason"}) {
+			t.Errorf("%s: %+v", body, httperr.Pack(err))
+		}
 	}
 }
 

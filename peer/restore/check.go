@@ -14,10 +14,10 @@ import (
 )
 
 var (
-	errNotEmpty = httperr.With(http.StatusConflict,
+	errNotEmpty = httperr.NeedsForce(
 		errors.New("the cluster already has pins; use force=true to replace them all"))
-	errValuesExist = httperr.With(http.StatusConflict, errors.New("the cluster already has keys, "+
-		"settings, files, requests or a denylist; use force=true to replace them all, or "+
+	errValuesExist = httperr.NeedsForce(errors.New("the cluster already has keys, " +
+		"settings, files, requests or a denylist; use force=true to replace them all, or " +
 		"pins-only=true to keep them"))
 	// ErrOtherSecret refuses a backup whose values this cluster cannot decrypt.
 	ErrOtherSecret = httperr.With(http.StatusConflict, errors.New("the backup was made with another "+

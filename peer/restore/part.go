@@ -3,12 +3,14 @@ package restore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
@@ -38,8 +40,8 @@ func (j *job) checkAbsent(what string, exists bool) error {
 	if !exists || j.Force || j.Resumed {
 		return nil
 	}
-	return refuse(http.StatusConflict, "%s exists; use force=true to replace it with the one in the "+
-		"backup", what)
+	return httperr.NeedsForce(
+		fmt.Errorf("%s exists; use force=true to replace it with the one in the backup", what))
 }
 
 // checkAccount refuses a thing whose owner the cluster does not have.

@@ -1,9 +1,10 @@
 // Package fault turns results and errors into HTTP responses. [Status] maps an error to a status
-// for all private APIs, and the Write functions write it in the form of each API. [Handler] is the
-// common form of their routes.
+// for all private APIs, [Code] maps it to a code for the REST API, and the Write functions write it
+// in the form of each API. [Handler] is the common form of their routes.
 package fault
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/ipld/go-ipld-prime/datamodel"
 	"github.com/libp2p/go-libp2p/core/routing"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
 )
@@ -28,8 +30,16 @@ const RetryAfter = "1"
 // a proxy get an aborted response instead; see proxy.ExposeLateErrors.
 const StreamError = "X-Stream-Error"
 
-// StreamStatus is the REST API's trailer for the status that such an error would have had.
-const StreamStatus = "X-Stream-Status"
+// The REST API's trailers for the status and the code of an error after the first byte.
+const (
+	StreamStatus = "X-Stream-Status"
+	StreamCode   = "X-Stream-Code"
+)
+
+// ErrUnknownRoute is the error for a path that the REST API does not have. The command line of
+// release 0.4 recognizes it by its text.
+var ErrUnknownRoute = httperr.WithCode(wire.CodeUnknownRoute,
+	Errorf(http.StatusNotFound, "not found"))
 
 // With attaches an HTTP status to err without changing its text.
 func With(status int, err error) error { return httperr.With(status, err) }
@@ -71,6 +81,11 @@ func Status(err error) int {
 		return http.StatusRequestEntityTooLarge
 	}
 	return http.StatusInternalServerError
+}
+
+// Code returns the code of an error that is sent with a status: its own, or that of the status.
+func Code(status int, err error) wire.ErrorCode {
+	return cmp.Or(httperr.CodeOf(err), wire.CodeOfStatus(status))
 }
 
 // Unavailable reports whether a retry on another peer, or here a little later, may succeed.

@@ -4,14 +4,15 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
 	cmds "github.com/ipfs/go-ipfs-cmds"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // WriteJSON sends a JSON value.
@@ -27,7 +28,7 @@ func WriteJSON(w http.ResponseWriter, status int, v any) {
 
 // WriteREST sends an error in the form of the REST API.
 func WriteREST(w http.ResponseWriter, status int, err error) {
-	WriteJSON(w, status, api.Error{Code: status, Message: err.Error()})
+	WriteJSON(w, status, wire.Error{Status: status, Message: err.Error(), Code: Code(status, err)})
 }
 
 // PinningError is the error body of the pinning service API.
@@ -67,9 +68,9 @@ func KuboOf(resp *http.Response) error {
 	if err != nil {
 		return fmt.Errorf("read its answer: %w", err)
 	}
-	var failure struct{ Message string } // matches "message" too
+	var failure httperr.Packed // its "message" matches kubo's "Message" too
 	if json.Unmarshal(body, &failure) == nil && failure.Message != "" {
-		return With(resp.StatusCode, errors.New(failure.Message))
+		return With(resp.StatusCode, failure.Unpack())
 	}
 	return With(resp.StatusCode, fmt.Errorf("it answers %s: %s", resp.Status, bytes.TrimSpace(body)))
 }

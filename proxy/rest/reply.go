@@ -118,7 +118,9 @@ func Stream[T any](logger *slog.Logger, w http.ResponseWriter, r *http.Request,
 		w.Header().Add(fault.StreamError, e.Error())
 	}
 	if len(errs) == 1 {
-		w.Header().Set(http.TrailerPrefix+fault.StreamStatus, strconv.Itoa(fault.Status(s.err)))
+		status := fault.Status(s.err)
+		w.Header().Set(http.TrailerPrefix+fault.StreamStatus, strconv.Itoa(status))
+		w.Header().Set(http.TrailerPrefix+fault.StreamCode, string(fault.Code(status, s.err)))
 	}
 	logger.Warn("REST stream failed", "method", r.Method, "path", r.URL.Path, "sent", lines.sent,
 		"error", s.err)

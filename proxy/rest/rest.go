@@ -195,7 +195,7 @@ func unrouted(router *mux.Router) fault.Handler {
 			}
 		}
 		if len(allowed) == 0 {
-			return fault.Errorf(http.StatusNotFound, "not found")
+			return fault.ErrUnknownRoute
 		}
 		return fault.NotAllowed(w, r, allowed)
 	}

@@ -1,4 +1,4 @@
-// Package lint checks the rules of the source code that need type information.
+// Package lint checks the rules of the source code that need its syntax tree or its types.
 package lint
 
 import (

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 // normalise captures variables and makes an answer comparable. Names replace the values that belong
 // to the target, such as its identities, those that earlier steps have captured, and masked text.
 func (t *target) normalise(s step, got apidiff.Answer, vars variables) apidiff.Answer {
+	got = withoutCodes(got)
 	known := maps.Clone(vars)
 	a := vars.Capture(s.captures, got[apidiff.Body])
 	own := strings.NewReplacer(t.own...)
@@ -32,6 +34,18 @@ func (t *target) normalise(s step, got apidiff.Answer, vars variables) apidiff.A
 		delete(a, name)
 	}
 	return a
+}
+
+var errorCode = regexp.MustCompile(`,"error_code":"\w+"`)
+
+// withoutCodes removes the code of an error, which our API adds to every error of the stock one.
+func withoutCodes(got apidiff.Answer) apidiff.Answer {
+	got = maps.Clone(got)
+	delete(got, "trailer X-Stream-Code")
+	if body, ok := got[apidiff.Body]; ok {
+		got[apidiff.Body] = errorCode.ReplaceAllString(body, "")
+	}
+	return got
 }
 
 // choose returns the entries of a JSON list, or the lines, that contain part.

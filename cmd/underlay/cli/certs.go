@@ -3,9 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -64,9 +62,6 @@ func renewCert(ctx context.Context, s *session, args []string) error {
 		return usagef("%q is not a host name, such as www.example.org", args[0])
 	}
 	c, err := s.api.RenewCertificate(ctx, host)
-	if isStatus(err, http.StatusTooManyRequests) {
-		return errors.New(err.Error()) // without the status, whose exit code means "unreachable"
-	}
 	if err != nil {
 		return err
 	}

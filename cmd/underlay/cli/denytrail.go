@@ -43,7 +43,7 @@ func (s *session) follow(ctx context.Context, rule string) trail {
 		t.forms = append(t.forms, strings.Join(append([]string{at}, steps[i:]...), "/"))
 		var err error
 		if at, err = s.api.ResolveOffline(ctx, at+"/"+step); err != nil {
-			// Kubo's errors differ only in their text.
+			// Foreign text of kubo: the RPC API has no codes.
 			t.missing = i < len(steps) && strings.Contains(err.Error(), "no link named")
 			return t
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/cmd/underlay/cli/cdncheck"
 	"github.com/underlay/underlay/internal/human"
@@ -50,6 +51,9 @@ var ErrNotFound = errors.New("not found")
 func ExitCode(err error) int {
 	if err == nil {
 		return exitOK
+	}
+	if client.CodeOf(err) == wire.CodeRenewalLimit { // its status would mean "unreachable"
+		return exitFailed
 	}
 	if answer, ok := errors.AsType[*client.Error](err); ok {
 		return exitOfStatus(answer.Status)
@@ -200,7 +204,9 @@ func isStatus(err error, status int) bool {
 	return ok && answer.Status == status
 }
 
-// about prefixes an error with the name of the object it concerns.
+// about prefixes an error with the name of the object it concerns, unless it begins with it.
+//
+// Foreign text of the user: only the name is compared, and no word of the message.
 func about(name string, err error) error {
 	if strings.HasPrefix(err.Error(), name+" ") {
 		return err

@@ -184,6 +184,8 @@ func printable(text string) string {
 }
 
 // brief reduces a libp2p dial error, which has a line for each address, to the last cause.
+//
+// Foreign text of libp2p: the API reports the errors of single peers as text.
 func brief(problem string) string {
 	if !strings.Contains(problem, "failed to dial") {
 		return problem

@@ -159,12 +159,6 @@ func (o *publishOptions) goLive(ctx context.Context, s *session, name string,
 	return n, nil
 }
 
-// refusesField reports whether a peer of a release before 0.4 has refused a field of a request.
-func refusesField(err error, field string) bool {
-	return isStatus(err, http.StatusBadRequest) && strings.Contains(err.Error(), `"`+field+`"`) &&
-		strings.Contains(err.Error(), "unknown field")
-}
-
 // showWarnings prints warnings. --quiet hides all but the breaking ones.
 func showWarnings(s *session, warnings []wire.Warning) {
 	for _, w := range warnings {

@@ -71,7 +71,7 @@ func TestPublishToMixedReleases(t *testing.T) {
 			}
 			fmt.Fprintf(w, `{"name":"dist","cid":%q}`+"\n", root)
 		case r.URL.Path != "/names/site":
-			refuse(http.StatusNotFound, noRoute)
+			refuse(http.StatusNotFound, "not found")
 		case change.Project != "":
 			refuse(http.StatusBadRequest, `json: unknown field "project"`)
 		case change.SPA != nil:

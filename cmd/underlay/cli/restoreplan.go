@@ -3,10 +3,8 @@ package cli
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 
 	wire "github.com/underlay/underlay/api"
@@ -42,9 +40,8 @@ func (s *session) restore(ctx context.Context, how restoreFlags, send restorer) 
 func (s *session) confirmRestore(ctx context.Context, how restoreFlags, send restorer) error {
 	how.DryRun = true
 	planned, err := send(ctx, how.RestoreOptions)
-	answer, _ := errors.AsType[*client.Error](err)
 	switch {
-	case answer != nil && answer.Status == http.StatusNotFound && answer.Message == noRoute:
+	case client.CodeOf(err) == wire.CodeUnknownRoute:
 		if !how.Only.IsZero() {
 			return err
 		}

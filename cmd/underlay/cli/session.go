@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 )
 
@@ -57,21 +58,20 @@ func (s *session) finish(err error) error {
 	return s.explain(cmp.Or(err, s.out.err))
 }
 
-// Error messages that indicate a wrong address.
+// The messages of net/http that indicate a wrong address.
 const (
-	noRoute     = "not found"          // from the API
 	otherServer = "404 page not found" // from the gateway, and from other Go servers
 	needsTLS    = "Client sent an HTTP request to an HTTPS server."
 )
 
-// lacksLeaderToSignIn reports whether a peer has refused a credential because it has no leader.
-func lacksLeaderToSignIn(answer *client.Error) bool {
-	return answer != nil && answer.Status == http.StatusServiceUnavailable &&
-		strings.Contains(answer.Message, "cannot check the credential") &&
-		strings.Contains(answer.Message, "no leader")
+// serverSays reports whether an error response is one of those messages of net/http.
+//
+// Foreign text of net/http: its own responses have no code.
+func serverSays(answer *client.Error, message string) bool {
+	return answer != nil && answer.Message == message
 }
 
-// withoutLeader explains such a refusal by the peer at a URL.
+// withoutLeader explains why the peer at a URL cannot check a credential.
 const withoutLeader = `the cluster has no leader, so the peer at %s cannot check your credential
 That peer runs. Most of the peers must run and reach each other: start those that are down.
 Until then, these work:
@@ -90,10 +90,10 @@ func (s *session) explain(err error) error {
 		return interruption{"interrupted"}
 	case errors.Is(err, context.DeadlineExceeded) && s.timeout > 0:
 		return fmt.Errorf("timed out after %s: %w", s.timeout, err)
-	case answer != nil && answer.Message == otherServer:
+	case serverSays(answer, otherServer):
 		return fmt.Errorf("%s is not the API of a peer, whose port is 9095 by default (address from %s)",
 			s.api.URL(), s.source)
-	case answer != nil && answer.Message == needsTLS:
+	case serverSays(answer, needsTLS):
 		return usagef("%s needs TLS; begin its address with https:// (address from %s)", s.api.URL(),
 			s.source)
 	case errors.Is(err, client.ErrUnreachable) && s.guessed:
@@ -101,12 +101,14 @@ func (s *session) explain(err error) error {
 			"\"underlay dev\", or set the address of another with --api or %s", err, envAPI)
 	case errors.Is(err, client.ErrUnreachable):
 		return fmt.Errorf("%w (address from %s)", err, s.source)
-	case answer != nil && answer.Status == http.StatusNotFound && answer.Message == noRoute:
+	case client.CodeOf(err) == wire.CodeUnknownRoute:
 		return fmt.Errorf("%s does not support this command; it may run another version, or not be a "+
 			"peer: unknown API route", s.api.URL())
-	case lacksLeaderToSignIn(answer):
-		return &client.Error{Status: answer.Status, Message: fmt.Sprintf(withoutLeader, s.api.URL())}
+	case client.CodeOf(err) == wire.CodeCredentialUnchecked:
+		return &client.Error{Status: answer.Status, Code: answer.Code,
+			Message: fmt.Sprintf(withoutLeader, s.api.URL())}
 	case answer != nil && answer.Status == http.StatusConflict:
+		// The remedies name parameters of the API, for which the commands have flags.
 		flags := strings.NewReplacer("force=true", "--force", "pins-only=true", "--pins-only")
 		return errors.New(flags.Replace(err.Error()))
 	case answer != nil && answer.Status == http.StatusUnauthorized && s.client.Token == "" &&

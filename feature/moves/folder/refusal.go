@@ -50,7 +50,8 @@ func isFull(err error) bool {
 	case "QuotaExceeded", "StorageQuotaExceeded", "XMinioStorageFull",
 		"XMinioAdminBucketQuotaExceeded":
 		return true
-	case "AccessDenied": // B2 has no code of its own for this
+	case "AccessDenied":
+		// Foreign text of Backblaze B2: it has no code of its own for this.
 		return strings.Contains(err.Error(), "storage cap exceeded")
 	}
 	return statusOf(err) == http.StatusInsufficientStorage

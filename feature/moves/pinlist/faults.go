@@ -66,6 +66,7 @@ func explainValue(label string, err error) error {
 // offset. The problem is empty if there is none.
 func syntaxFault(raw []byte) (at int, problem string) {
 	fault, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(raw, new(json.RawMessage)))
+	// Foreign text of encoding/json: an early end of the input has the same type.
 	if !ok || !strings.HasPrefix(fault.Error(), "invalid character") {
 		return 0, ""
 	}

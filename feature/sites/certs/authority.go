@@ -113,6 +113,7 @@ func (a *authority) order(ctx context.Context, host, oldPEM string, replaces boo
 	o.refusals = w.refusals
 	if err != nil {
 		o.err, o.retryAfter = cmp.Or(w.refusal, o.err, err), w.retryAfter
+		// Foreign text of Let's Encrypt: all its rate limits have one problem type.
 		o.limitsAll = w.status == http.StatusServiceUnavailable || sharedLimit.MatchString(o.err.Error())
 		return o
 	}

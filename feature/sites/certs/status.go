@@ -125,8 +125,9 @@ func (c *Certs) Renew(ctx context.Context, host string) (wire.HostCertificate, e
 			return nil
 		}
 		if limit, until := r.demand(now, held); limit != "" {
-			return httperr.With(http.StatusTooManyRequests, fmt.Errorf("cannot renew the certificate "+
-				"of %s: %s; try again after %s", host, limit, timeText(until)))
+			return httperr.With(http.StatusTooManyRequests, httperr.WithCode(wire.CodeRenewalLimit,
+				fmt.Errorf("cannot renew the certificate of %s: %s; try again after %s", host, limit,
+					timeText(until))))
 		}
 		return nil
 	})

@@ -35,6 +35,7 @@ type watcher struct {
 
 // Write implements zapcore.Core.
 func (w *watcher) Write(entry zapcore.Entry, fields []zapcore.Field) error {
+	// Foreign text of acmez: it reports these steps only in its log.
 	switch entry.Message {
 	case "challenge failed":
 		w.refusals++

@@ -2,7 +2,9 @@ package holdings
 
 import (
 	"context"
+	"errors"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -37,6 +39,7 @@ func (answer await) serve(ctx context.Context, stream network.Stream) {
 			reply, err := answer(out.ctx, q.AwaitRequest)
 			if err != nil {
 				reply.Error = err.Error()
+				reply.Full = errors.Is(err, syscall.ENOSPC)
 			}
 			out.post(awaitAnswer{q.number, reply}.append)
 		})

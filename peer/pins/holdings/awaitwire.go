@@ -26,6 +26,8 @@ const (
 	awaitSurplus
 	awaitLacks
 	awaitUnchecked
+	awaitFull
+	awaitNotFull // release 0.4 sends neither of these two
 )
 
 type awaitQuestion struct {
@@ -72,6 +74,11 @@ func (a awaitAnswer) append(to []byte) []byte {
 	if a.Unchecked {
 		flags |= awaitUnchecked
 	}
+	if a.Full {
+		flags |= awaitFull
+	} else if a.Error != "" {
+		flags |= awaitNotFull
+	}
 	to = binary.AppendUvarint(to, a.number)
 	to = binary.AppendUvarint(to, flags)
 	to = binary.AppendUvarint(to, uint64(a.Blocks))
@@ -89,5 +96,6 @@ func readAnswer(r *bufio.Reader) (a awaitAnswer, err error) {
 	a.Unchecked = flags&awaitUnchecked != 0
 	a.Blocks = int(f.number("blocks") & math.MaxInt32)
 	a.Error = f.errorText()
+	a.Full = flags&awaitFull != 0 || flags&awaitNotFull == 0 && saysFull(a.Error)
 	return a, f.err
 }

@@ -183,12 +183,12 @@ func (h *Holdings) wait(ctx context.Context, id peer.ID, r Receipt, substituted 
 			since = time.Now()
 		}
 		idle := time.Since(since)
-		failing := reply.Full() || failure != nil && (!h.o.Alive(id) || idle > failingAfter)
+		failing := reply.Full || failure != nil && (!h.o.Alive(id) || idle > failingAfter)
 		if failing && substituted() {
 			return fmt.Errorf("peer %s: %w", id, errChanged)
 		}
 		// A full holder gets one more round, because its error may be from an earlier attempt.
-		if idle > h.o.Stalled() || reply.Full() && idle > awaitRound/2 {
+		if idle > h.o.Stalled() || reply.Full && idle > awaitRound/2 {
 			if failure == nil {
 				return fmt.Errorf("peer %s makes no progress after %d blocks", id, reply.Blocks)
 			}

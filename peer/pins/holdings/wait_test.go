@@ -24,7 +24,7 @@ type fullPeer struct{ settled }
 
 func (fullPeer) Await(ctx context.Context, r reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
 	syncs.Sleep(ctx, r.Timeout)
-	return reconcile.AwaitReply{Error: "fetch: " + blocks.ErrFull.Error()}, nil
+	return reconcile.AwaitReply{Error: "fetch: " + blocks.ErrFull.Error(), Full: true}, nil
 }
 
 func TestNoWaitForAFullHolder(t *testing.T) {

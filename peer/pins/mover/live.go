@@ -193,7 +193,7 @@ func (w *Live) Ask(ctx context.Context, questions []Question) []Answer {
 			return Answer{}
 		case reply.Held:
 			return Answer{Copy: Held}
-		case reply.Full():
+		case reply.Full:
 			return Answer{Copy: Full}
 		case reply.Gone && reply.Error == "":
 			return Answer{Copy: Unlisted}

@@ -2,15 +2,12 @@ package reconcile
 
 import (
 	"context"
-	"strings"
-	"syscall"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/internal/request"
-	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // AwaitRequest asks whether a peer holds a pin. The answer comes when it does, or after Timeout
@@ -36,12 +33,7 @@ type AwaitReply struct {
 	Lacks  bool
 	Blocks int    // blocks that it has fetched or checked so far
 	Error  string // the error of the latest attempt
-}
-
-// Full reports whether the latest attempt found no room. Only the text of its error is sent.
-func (r AwaitReply) Full() bool {
-	return strings.Contains(r.Error, blocks.ErrFull.Error()) ||
-		strings.Contains(r.Error, syscall.ENOSPC.Error())
+	Full   bool   // that attempt has failed for lack of room
 }
 
 // Await waits until this node holds the pin, the pinset no longer wants it here, or the request
@@ -158,6 +150,7 @@ func (r *Reconciler) progress(c cid.Cid) AwaitReply {
 	}
 	if op.err != nil {
 		reply.Error = op.err.Error()
+		reply.Full = op.full()
 	}
 	return reply
 }

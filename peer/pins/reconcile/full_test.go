@@ -19,6 +19,9 @@ func TestRetryOnFullDisk(t *testing.T) {
 		t.Errorf("the fourth attempt comes in %s", time.Until(op.next))
 	}
 	r.unsettled.set(other, operation{err: syscall.EIO})
+	if !r.progress(full).Full || r.progress(other).Full {
+		t.Errorf("the replies are %+v and %+v", r.progress(full), r.progress(other))
+	}
 	r.RetryFull()
 	if c, _ := r.queue.pop(); c != full || r.queue.len() != 0 {
 		t.Errorf("queued %s and %d more, want only %s", c, r.queue.len(), full)

@@ -1,0 +1,49 @@
+package httperr
+
+import (
+	"errors"
+	"net/http"
+	"syscall"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+// Code is the kind of an error. Package api lists all codes.
+type Code = wire.ErrorCode
+
+// The codes for packages that must not import package api, such as consensus.
+const (
+	NoLeader       = wire.CodeNoLeader
+	NoRoom         = wire.CodeNoRoom
+	OverQuota      = wire.CodeOverQuota
+	UnknownOutcome = wire.CodeUnknownOutcome
+)
+
+// WithCode attaches a specific code to err without changing its text or its status.
+func WithCode(code Code, err error) error { return &withCode{err, code} }
+
+// NeedsForce marks err as a refusal that the parameter force=true overrides. Its status is 409.
+func NeedsForce(err error) error {
+	return With(http.StatusConflict, WithCode(wire.CodeNeedsForce, err))
+}
+
+// CodeOf returns the specific code that err or one of its causes has, or "". An error type has a
+// code through a method ErrorCode() Code. A syscall.ENOSPC has the code NoRoom.
+func CodeOf(err error) Code {
+	var own interface{ ErrorCode() Code }
+	switch {
+	case errors.As(err, &own):
+		return own.ErrorCode()
+	case errors.Is(err, syscall.ENOSPC):
+		return NoRoom
+	}
+	return ""
+}
+
+type withCode struct {
+	error
+	code Code
+}
+
+func (e *withCode) Unwrap() error   { return e.error }
+func (e *withCode) ErrorCode() Code { return e.code }
