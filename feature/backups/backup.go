@@ -42,7 +42,7 @@ func (r *run) backUp(ctx context.Context, v *vault.Vault) error {
 		r.warn("%s is %s", r.job.Place, human.OwnDisk(ownDisk))
 	}
 	r.edit(func(j *job) { j.Snapshot = &made.Summary })
-	err = r.save(ctx, func(now *both) {
+	err = r.save(ctx, func(now *stored) {
 		now.Latest, now.Writer, now.Place, now.OwnDisk = &made.Summary, r.job.Peer, r.job.Place, ownDisk
 		now.Secret = made.SecretMark
 		if made.Complete {
@@ -80,10 +80,10 @@ func (r *run) saveSnapshot(ctx context.Context, v *vault.Vault) (vault.Snapshot,
 			if err := r.before.checkOwn(r.job.Place, all); err != nil && !r.job.TakeOver {
 				return err
 			}
-			return r.save(ctx, func(now *both) { now.Cluster = cluster })
+			return r.save(ctx, func(now *stored) { now.Cluster = cluster })
 		},
 		Announce: func(ctx context.Context, rank string) error {
-			return r.save(ctx, func(now *both) { now.announce(r.job.Place, rank) })
+			return r.save(ctx, func(now *stored) { now.announce(r.job.Place, rank) })
 		}}, r)
 	if n := v.Archived(); n > 0 {
 		r.warn("%s has %s in an archive class of storage, so backups write their content again; "+
@@ -238,7 +238,7 @@ func (r *run) check(ctx context.Context, v *vault.Vault, how vault.Check) error 
 	if !how.Note {
 		return nil
 	}
-	return r.save(ctx, func(now *both) {
+	return r.save(ctx, func(now *stored) {
 		now.Check, now.Checked = &result, last
 		now.Unnoted = slices.DeleteFunc(now.Unnoted, // a restore may have added others meanwhile
 			func(name string) bool { return slices.Contains(r.before.Unnoted, name) })

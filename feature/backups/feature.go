@@ -1,6 +1,16 @@
 // Package backups saves the state and all content of the cluster to a directory or a bucket, on a
 // schedule and on request, and restores them. Package vault has the format and the work on it.
 //
+// Its nouns:
+//
+//   - A snapshot is one backup with content. A destination, or place, is the directory or bucket
+//     that has the snapshots. The chain is the snapshots there that this cluster has written.
+//   - A job is a backup, check, prune or restore, see package jobs. A run is one attempt at it.
+//   - The ledger is the replicated record with the latest jobs and their results.
+//   - A source is a snapshot from which the members read blocks after a restore. The reserve serves
+//     those blocks, and the holders are filling until they have them all.
+//   - A witness is a member that has reported whether it can reach a destination.
+//
 // Promise: the cluster runs one job at a time. The job is a replicated record, so it resumes after
 // a restart, or on another member. A cluster writes snapshots only after one that its own state
 // knows. After a restore the members read from the destination until the holders have the content.
@@ -19,10 +29,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/jobs"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature"
@@ -121,15 +130,7 @@ func (b *Backups) Feature() feature.Feature {
 }
 
 func (b *Backups) serve(ctx context.Context) error {
-	select {
-	case <-b.state.Ready(ctx):
-	case <-ctx.Done():
-		return nil
-	}
-	g, ctx := errgroup.WithContext(ctx)
-	for _, apply := range []func(context.Context) error{b.runOwn, b.reserve.follow, b.endSources} {
-		g.Go(func() error { return records.Follow(ctx, b.state, space.Backup, b.o.Logger, apply) })
-	}
-	g.Go(func() error { return b.schedule(ctx) })
-	return g.Wait()
+	runner := jobs.Runner{State: b.state, Space: space.Backup, Logger: b.o.Logger, Begin: b.beginOwn}
+	return runner.Serve(ctx, runner.OnChange(b.reserve.follow), runner.OnChange(b.endSources),
+		b.schedule)
 }

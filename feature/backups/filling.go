@@ -74,7 +74,7 @@ func (b *Backups) review(ctx context.Context, before source) error {
 			return err
 		}
 	}
-	return b.change(ctx, func(r *both) error {
+	return b.change(ctx, func(r *stored) error {
 		if j := r.jobByID(before.ID); j != nil && worst.Count > j.ProblemCount {
 			j.Problems, j.ProblemCount = worst.Problems, worst.Count
 		}
@@ -92,7 +92,7 @@ func (b *Backups) review(ctx context.Context, before source) error {
 
 // recordDamage lets the ledger know of the damage that the members have met.
 func (b *Backups) recordDamage(ctx context.Context, answers []link.Answer[need]) error {
-	err := b.change(ctx, func(r *both) error {
+	err := b.change(ctx, func(r *stored) error {
 		for _, a := range answers {
 			r.addUnnoted(a.Value.Unnoted)
 		}

@@ -115,30 +115,30 @@ func TestASnapshotThatLacksAPinIsIncompleteWhoeverMadeIt(t *testing.T) {
 func TestWhichRequestsResumeARestore(t *testing.T) {
 	at := func(key string) location { return location{From: "s3://to", S3: folder.Access{Key: key}} }
 	for name, row := range map[string]struct {
-		edit    func(r *both, again *job)
+		edit    func(r *stored, again *job)
 		resumes bool
 	}{
-		"a new key":                      {func(*both, *job) {}, true},
-		"its snapshot":                   {func(_ *both, j *job) { j.Wanted = "2026" }, true},
-		"another snapshot":               {func(_ *both, j *job) { j.Wanted = "2025" }, false},
-		"the latest, after an older one": {func(r *both, _ *job) { r.Job.Older = true }, false},
-		"another place":                  {func(_ *both, j *job) { j.Where.From = "s3://other" }, false},
-		"one bucket":                     {func(_ *both, j *job) { j.Only.Bucket = "photos" }, false},
-		"with force":                     {func(_ *both, j *job) { j.Force = true }, false},
-		"a check":                        {func(_ *both, j *job) { j.Kind = wire.JobCheck }, false},
-		"half a state":                   {func(r *both, _ *job) { r.Job.Restored = nil }, false},
-		"nothing wrong":                  {func(_ *both, j *job) { j.Where = at("old") }, false},
-		"the same key after an error": {func(r *both, j *job) {
+		"a new key":                      {func(*stored, *job) {}, true},
+		"its snapshot":                   {func(_ *stored, j *job) { j.Wanted = "2026" }, true},
+		"another snapshot":               {func(_ *stored, j *job) { j.Wanted = "2025" }, false},
+		"the latest, after an older one": {func(r *stored, _ *job) { r.Job.Older = true }, false},
+		"another place":                  {func(_ *stored, j *job) { j.Where.From = "s3://other" }, false},
+		"one bucket":                     {func(_ *stored, j *job) { j.Only.Bucket = "photos" }, false},
+		"with force":                     {func(_ *stored, j *job) { j.Force = true }, false},
+		"a check":                        {func(_ *stored, j *job) { j.Kind = wire.JobCheck }, false},
+		"half a state":                   {func(r *stored, _ *job) { r.Job.Restored = nil }, false},
+		"nothing wrong":                  {func(_ *stored, j *job) { j.Where = at("old") }, false},
+		"the same key after an error": {func(r *stored, j *job) {
 			j.Where, r.sources[0].Error = at("old"), "archived"
 		}, true},
-		"after later jobs": {func(r *both, _ *job) {
+		"after later jobs": {func(r *stored, _ *job) {
 			for range 3 {
 				r.push(&job{State: wire.JobDone})
 			}
 		}, true},
 	} {
 		asked := request{Kind: wire.JobRestore, Where: at("new")}
-		r := both{sources: []source{{ID: "first", Where: at("old"), Snapshot: "20261230"}}}
+		r := stored{sources: []source{{ID: "first", Where: at("old"), Snapshot: "20261230"}}}
 		r.Job = &job{ID: "first", request: asked, State: wire.JobDone, Began: true,
 			Restored: &restored{}}
 		again := &job{request: asked}
@@ -149,7 +149,7 @@ func TestWhichRequestsResumeARestore(t *testing.T) {
 }
 
 func TestFailedBackupsAreRepeatedLessAndLessOften(t *testing.T) {
-	r, began := both{}, time.Now()
+	r, began := stored{}, time.Now()
 	var pauses []time.Duration
 	for now := began; now.Sub(began) < time.Hour; now = r.NotBefore {
 		r.Job = &job{request: request{Kind: wire.JobBackup}}

@@ -141,7 +141,7 @@ func (b *Backups) learn(ctx context.Context, before ledger, place string, all []
 	}
 	ctx, cancel := context.WithTimeout(consensus.AsSideEffect(ctx), link.QuestionTimeout)
 	defer cancel()
-	err := b.change(ctx, func(r *both) error {
+	err := b.change(ctx, func(r *stored) error {
 		if !reflect.DeepEqual(r.Job, before.Job) {
 			return errOvertaken
 		}

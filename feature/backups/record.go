@@ -78,8 +78,8 @@ type sourceList struct {
 	All []source `json:"all"`
 }
 
-// both is the content of both records.
-type both struct {
+// stored is the content of both replicated records: the ledger, and the list of sources.
+type stored struct {
 	ledger
 	sources []source
 }
@@ -105,7 +105,7 @@ func (l *ledger) jobByID(id string) *job {
 }
 
 // sourceByID returns nil for a source that has ended.
-func (r *both) sourceByID(id string) *source {
+func (r *stored) sourceByID(id string) *source {
 	if i := slices.IndexFunc(r.sources, func(s source) bool { return s.ID == id }); i >= 0 {
 		return &r.sources[i]
 	}
@@ -114,20 +114,20 @@ func (r *both) sourceByID(id string) *source {
 
 // read returns both records as of one moment, including all acknowledged changes unless ctx allows
 // stale reads.
-func (b *Backups) read(ctx context.Context) (both, error) {
+func (b *Backups) read(ctx context.Context) (stored, error) {
 	l, err := b.ledger.Get(ctx, ledgerID)
 	for ctx = consensus.WithStale(ctx); err == nil; {
 		s, failure := b.sources.Get(ctx, sourcesID)
 		before := l.Revision // if it is still the same, the ledger was current when s was read
 		if l, err = b.ledger.Get(ctx, ledgerID); failure != nil || err == nil && l.Revision == before {
-			return both{l.Value, s.Value.All}, failure
+			return stored{l.Value, s.Value.All}, failure
 		}
 	}
-	return both{}, err
+	return stored{}, err
 }
 
 // change edits the ledger and the sources in one commit. edit may be called several times.
-func (b *Backups) change(ctx context.Context, edit func(*both) error) error {
+func (b *Backups) change(ctx context.Context, edit func(*stored) error) error {
 	_, err := b.state.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		return b.decide(ctx, edit)
 	})
@@ -136,7 +136,7 @@ func (b *Backups) change(ctx context.Context, edit func(*both) error) error {
 
 // decide returns the operations of an edit. They write the records that it has changed, and require
 // the others.
-func (b *Backups) decide(ctx context.Context, edit func(*both) error) ([]pinset.Op, error) {
+func (b *Backups) decide(ctx context.Context, edit func(*stored) error) ([]pinset.Op, error) {
 	l, err := b.ledger.Get(ctx, ledgerID)
 	if err != nil {
 		return nil, err
@@ -149,7 +149,7 @@ func (b *Backups) decide(ctx context.Context, edit func(*both) error) ([]pinset.
 	if err != nil {
 		return nil, err
 	}
-	r := both{l.Value, slices.Clone(s.Value.All)}
+	r := stored{l.Value, slices.Clone(s.Value.All)}
 	if err := edit(&r); err != nil {
 		return nil, err
 	}
@@ -166,15 +166,15 @@ func (b *Backups) decide(ctx context.Context, edit func(*both) error) ([]pinset.
 }
 
 // sourcesOp returns the operation that makes the stored record have the edited sources.
-func (b *Backups) sourcesOp(stored records.Record[sourceList], edited []source) pinset.Op {
+func (b *Backups) sourcesOp(r records.Record[sourceList], edited []source) pinset.Op {
 	switch {
-	case slices.Equal(edited, stored.Value.All):
-		return b.sources.Require(stored)
+	case slices.Equal(edited, r.Value.All):
+		return b.sources.Require(r)
 	case len(edited) == 0:
-		return b.sources.Delete(stored)
+		return b.sources.Delete(r)
 	}
-	stored.Value.All = edited
-	return b.sources.Set(stored)
+	r.Value.All = edited
+	return b.sources.Set(r)
 }
 
 // Status describes the backups, including all acknowledged changes unless ctx allows stale reads.

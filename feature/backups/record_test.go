@@ -15,12 +15,12 @@ func TestChangesRace(t *testing.T) {
 	state, ctx := peertest.Start(t, nil).Replicated(), consensus.AsOperator(t.Context())
 	b := &Backups{state: state, ledger: records.NewTable[ledger](state, "backup/"),
 		sources: records.NewTable[sourceList](state, "backup/")}
-	edits := map[string]func(*both) error{
-		"the ledger":  func(r *both) error { r.Job.Attempt++; return nil },
-		"the sources": func(r *both) error { r.sources = append(r.sources, source{}); return nil },
+	edits := map[string]func(*stored) error{
+		"the ledger":  func(r *stored) error { r.Job.Attempt++; return nil },
+		"the sources": func(r *stored) error { r.sources = append(r.sources, source{}); return nil },
 	}
 	// change commits an edit, and returns the revision of the ledger afterwards.
-	change := func(edit func(*both) error) uint64 {
+	change := func(edit func(*stored) error) uint64 {
 		if err := b.change(ctx, edit); err != nil {
 			t.Fatal(err)
 		}
@@ -35,7 +35,7 @@ func TestChangesRace(t *testing.T) {
 		for first := range edits {
 			for second := range edits {
 				peertest.SetFinished(t, state, upgrade.Before)
-				before := change(func(r *both) error { r.push(&job{ID: first + second}); return nil })
+				before := change(func(r *stored) error { r.push(&job{ID: first + second}); return nil })
 				ops, err := b.decide(ctx, edits[first])
 				if err != nil {
 					t.Fatal(err)

@@ -57,7 +57,7 @@ func (r *run) restoreOnce(ctx context.Context, v *vault.Vault, j *job) error {
 		return err
 	}
 	result := &restored{done.Values, done.Pins, done.Removed, done.Warning}
-	return r.save(ctx, func(now *both) {
+	return r.save(ctx, func(now *stored) {
 		now.Job.Restored = result // in one commit with the rest
 		if s := now.sourceByID(j.ID); s != nil {
 			s.Committed = true
@@ -92,7 +92,7 @@ func choose(ctx context.Context, v *vault.Vault, j *job) (all []vault.Snapshot, 
 
 // inherit lets the cluster continue the snapshots of another one, after its latest. The schedule
 // waits for one period. If this is a trial and the other cluster runs, that one writes first.
-func (r *run) inherit(now *both, all []vault.Snapshot) {
+func (r *run) inherit(now *stored, all []vault.Snapshot) {
 	s, latest := r.o.Settings(), all[len(all)-1]
 	now.Continues, now.NotBefore = latest.ID, time.Time{}
 	if samePlace(r.job.Place, s.To) {
@@ -113,7 +113,7 @@ func (j *job) asStarter(ctx context.Context) context.Context {
 // begin adds the source before the first pin, so that no member looks for a block in vain.
 func (r *run) begin(ctx context.Context, snapshot vault.Snapshot) error {
 	r.edit(func(j *job) { j.Began, j.Step = true, "restoring the state" })
-	return r.save(ctx, func(now *both) {
+	return r.save(ctx, func(now *stored) {
 		now.renewKey(now.Job.Place, now.Job.Where)
 		if j := now.Job; now.sourceByID(j.ID) == nil {
 			now.sources = append(now.sources, source{ID: j.ID, Where: j.Where, Place: j.Place,

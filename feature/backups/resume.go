@@ -10,7 +10,7 @@ import (
 
 // resumedBy returns the restore that a request repeats, or nil. Its state is back, and the members
 // cannot read its content, or the request has another key for that.
-func (r *both) resumedBy(j *job) *job {
+func (r *stored) resumedBy(j *job) *job {
 	if j.Kind != wire.JobRestore || j.Force {
 		return nil
 	}
@@ -38,7 +38,7 @@ func (b *Backups) resume(ctx context.Context, earlier *job, at location) error {
 		return explain(seen.Place, err)
 	}
 	consensus.Describe(ctx, "resume the restore at %s", earlier.Place)
-	return b.change(ctx, func(r *both) error {
+	return b.change(ctx, func(r *stored) error {
 		r.renewKey(earlier.Place, at)
 		if j := r.jobByID(earlier.ID); j != nil {
 			j.State, j.Error, j.Status = wire.JobDone, "", 0
@@ -48,7 +48,7 @@ func (b *Backups) resume(ctx context.Context, earlier *job, at location) error {
 }
 
 // renewKey gives the sources at a place the access that has just worked there.
-func (r *both) renewKey(place string, at location) {
+func (r *stored) renewKey(place string, at location) {
 	for i, s := range r.sources {
 		if samePlace(s.Place, place) && s.Where != at {
 			r.sources[i].Where, r.sources[i].Error = at, ""

@@ -1,12 +1,8 @@
 package backups
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -14,12 +10,11 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/jobs"
 	"github.com/underlay/underlay/feature/backups/vault"
-	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
-	saveEvery = time.Second
 	// slowedFor is how long the progress mentions a pause that the destination has asked for.
 	slowedFor = time.Minute
 	// shownProblems is the number of problems in the record of a job.
@@ -28,88 +23,59 @@ const (
 	problemsFile = "problems.ndjson"
 )
 
-var errStopped = errors.New("the job was stopped, or another member has taken it up")
-
-// run is one attempt at a job on this peer. It implements vault.Work.
+// run is one attempt at a job on this peer. It implements jobs.Attempt and vault.Work.
 type run struct {
 	*Backups
-	before ledger // when the attempt began
+	before   ledger         // when the attempt began
+	problems *jobs.Problems // during Work
 
 	saving sync.Mutex                // held during a save
 	slowed atomic.Pointer[time.Time] // when the destination has last asked for a pause
 
-	mu       sync.Mutex // guards the progress in job, and problems
-	job      job
-	problems *bufio.Writer
+	mu  sync.Mutex // guards the progress in job
+	job job
 }
 
-// runOwn runs the cluster's job if it is assigned to this peer.
-func (b *Backups) runOwn(ctx context.Context) error {
+// beginOwn starts an attempt at the cluster's job if that is assigned to this peer.
+func (b *Backups) beginOwn(ctx context.Context) (jobs.Attempt, error) {
 	mine := func(l ledger) bool { return l.running() && l.Job.Peer == b.peer.ID().String() }
 	if now, err := b.read(consensus.WithStale(ctx)); err != nil || !mine(now.ledger) {
-		return err
+		return nil, err
 	}
 	r := &run{Backups: b}
-	err := b.change(ctx, func(now *both) error {
+	err := b.change(ctx, func(now *stored) error {
 		if !mine(now.ledger) {
-			return errStopped
+			return jobs.ErrStopped
 		}
 		now.Job.Attempt++
 		now.Job.Problems, now.Job.ProblemCount = nil, 0
 		r.job, r.before = *now.Job, now.ledger
 		return nil
 	})
-	if err == nil {
-		err = r.supervise(ctx)
-	}
-	if errors.Is(err, errStopped) {
-		return nil
-	}
-	return err
+	return r, err
 }
 
-// supervise runs the job and saves its progress. After an error it is attempted again.
-func (r *run) supervise(ctx context.Context) error {
-	running, stop := context.WithCancelCause(ctx)
-	var saver sync.WaitGroup
-	saver.Go(func() {
-		for syncs.Sleep(running, saveEvery) {
-			if err := r.Confirm(running); errors.Is(err, errStopped) { // others only delay the progress
-				stop(err)
-			}
-		}
-	})
-	failure := r.do(running)
-	stop(nil)
-	saver.Wait()
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
+// ProblemsFile implements jobs.Attempt.
+func (r *run) ProblemsFile() string { return filepath.Join(r.dir, problemsFile) }
+
+// Save implements jobs.Attempt.
+func (r *run) Save(ctx context.Context) error { return r.save(ctx, nil) }
+
+// End implements jobs.Attempt. A job that has met an outage of the cluster is attempted again.
+func (r *run) End(ctx context.Context, failure error) error {
 	if isOutage(failure) {
 		return failure
 	}
-	err := r.save(ctx, func(now *both) { now.end(failure, r.peer.Now()) })
+	err := r.save(ctx, func(now *stored) { now.end(failure, r.peer.Now()) })
 	if err == nil && failure != nil {
 		r.o.Logger.Error("a backup job has failed", "kind", r.job.Kind, "error", failure)
 	}
 	return err
 }
 
-// do does the work, and writes its problems to a file.
-func (r *run) do(ctx context.Context) error {
-	if err := os.MkdirAll(r.dir, 0o700); err != nil {
-		return err
-	}
-	file, err := os.OpenFile(filepath.Join(r.dir, problemsFile),
-		os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	r.problems = bufio.NewWriter(file)
-	return errors.Join(r.work(ctx), r.problems.Flush(), file.Close())
-}
-
-func (r *run) work(ctx context.Context) error {
+// Work implements jobs.Attempt.
+func (r *run) Work(ctx context.Context, problems *jobs.Problems) error {
+	r.problems = problems
 	f, place, err := r.open(ctx, r.job.Where, func(error) { r.slowed.Store(new(time.Now())) })
 	if err != nil {
 		return err
@@ -152,7 +118,7 @@ func (r *run) review(ctx context.Context, v *vault.Vault) error {
 	if err != nil {
 		return err
 	}
-	return r.save(ctx, func(now *both) {
+	return r.save(ctx, func(now *stored) {
 		now.learn(r.job.Place, all)
 		now.addUnnoted(v.Unnoted())
 	})
@@ -164,16 +130,16 @@ func (r *run) slowedLately() bool {
 	return at != nil && time.Since(*at) < slowedFor
 }
 
-// save commits the progress, and another change unless that is nil. The error is errStopped if the
-// job no longer belongs to this attempt.
-func (r *run) save(ctx context.Context, edit func(*both)) error {
+// save commits the progress, and another change unless that is nil. The error is jobs.ErrStopped
+// if the job no longer belongs to this attempt.
+func (r *run) save(ctx context.Context, edit func(*stored)) error {
 	r.saving.Lock()
 	defer r.saving.Unlock()
-	return r.change(ctx, func(now *both) error {
+	return r.change(ctx, func(now *stored) error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if !now.running() || now.Job.ID != r.job.ID || now.Job.Attempt != r.job.Attempt {
-			return errStopped
+			return jobs.ErrStopped
 		}
 		now.Job.advance(r.job, r.peer.Now())
 		if r.slowedLately() {
@@ -199,7 +165,7 @@ func (r *run) warn(format string, args ...any) {
 }
 
 // Confirm implements vault.Work.
-func (r *run) Confirm(ctx context.Context) error { return r.save(ctx, nil) }
+func (r *run) Confirm(ctx context.Context) error { return r.Save(ctx) }
 
 // Step implements vault.Work.
 func (r *run) Step(text string) { r.edit(func(j *job) { j.Step = text }) }
@@ -215,7 +181,7 @@ func (r *run) Moved(read, written int) {
 // Report implements vault.Work.
 func (r *run) Report(p vault.Problem) {
 	r.edit(func(j *job) {
-		_ = json.NewEncoder(r.problems).Encode(p) // Flush returns the error
+		r.problems.Add(p)
 		if j.ProblemCount++; len(j.Problems) < shownProblems {
 			j.Problems = append(j.Problems, p)
 			r.o.Logger.Warn("a backup job has found a problem", "kind", j.Kind, "file", p.File,

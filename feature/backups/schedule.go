@@ -114,7 +114,7 @@ func (b *Backups) startDue(ctx context.Context, l ledger, patient bool) error {
 		patient && errors.Is(failure, errSlow) {
 		return failure
 	}
-	return errors.Join(failure, b.change(ctx, func(r *both) error {
+	return errors.Join(failure, b.change(ctx, func(r *stored) error {
 		err := stillDue(r.ledger)
 		r.fail(failure.Error(), b.peer.Now())
 		return err
@@ -139,7 +139,7 @@ func (b *Backups) reassign(ctx context.Context, l ledger) error {
 		errors.Is(failure, errSlow) && b.peer.Now().Sub(next.Updated) < slowLimit {
 		return failure
 	}
-	return b.change(ctx, func(r *both) error {
+	return b.change(ctx, func(r *stored) error {
 		if !r.running() || r.Job.ID != next.ID || r.Job.Attempt != next.Attempt ||
 			!r.Job.Updated.Equal(next.Updated) {
 			return errOvertaken
@@ -155,7 +155,7 @@ func (b *Backups) reassign(ctx context.Context, l ledger) error {
 }
 
 // end ends the job, with an error or without.
-func (r *both) end(err error, now time.Time) {
+func (r *stored) end(err error, now time.Time) {
 	j := r.Job
 	j.finish(wire.JobDone, now)
 	if s := r.sourceByID(j.ID); s != nil {

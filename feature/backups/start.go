@@ -94,7 +94,7 @@ func (b *Backups) start(ctx context.Context, l ledger, j *job, may func(ledger) 
 	j.Started = b.peer.Now().UTC()
 	j.Updated = j.Started
 	consensus.Describe(ctx, "start a %s at %s", j.Kind, j.Place)
-	return b.change(ctx, func(r *both) error {
+	return b.change(ctx, func(r *stored) error {
 		if r.running() && j.displaces(r.Job) {
 			r.Job.finish(wire.JobStopped, j.Started)
 		}
@@ -123,7 +123,7 @@ func (b *Backups) startWhenFree(ctx context.Context, j *job,
 		return emit(waiting)
 	}
 	for began := time.Now(); err == nil; {
-		var r both
+		var r stored
 		if r, err = b.read(ctx); err != nil {
 			break
 		}
@@ -142,7 +142,7 @@ func (b *Backups) startWhenFree(ctx context.Context, j *job,
 		case r.Job.request == j.request && j.Kind != wire.JobBackup:
 			return r.Job.ID, nil
 		default:
-			err = b.watch(ctx, func(now both) (bool, error) {
+			err = b.watch(ctx, func(now stored) (bool, error) {
 				if !now.running() || now.Job.ID != r.Job.ID {
 					return true, nil
 				}
@@ -157,7 +157,7 @@ func (b *Backups) startWhenFree(ctx context.Context, j *job,
 const keepAlive = 10 * time.Second
 
 // watch calls f with the records now and after each change, until it is done.
-func (b *Backups) watch(ctx context.Context, f func(both) (done bool, err error)) error {
+func (b *Backups) watch(ctx context.Context, f func(stored) (done bool, err error)) error {
 	if err := b.state.Barrier(ctx); err != nil {
 		return err
 	}
@@ -184,7 +184,7 @@ func (b *Backups) watch(ctx context.Context, f func(both) (done bool, err error)
 func (b *Backups) follow(ctx context.Context, id string, fill bool,
 	emit func(wire.BackupJob) error) error {
 	var last wire.BackupJob
-	return b.watch(ctx, func(r both) (bool, error) {
+	return b.watch(ctx, func(r stored) (bool, error) {
 		if j := r.jobByID(id); j != nil {
 			last = j.shown()
 		} else if !last.Ended() || last.ID == "" {
@@ -201,7 +201,7 @@ func (b *Backups) follow(ctx context.Context, id string, fill bool,
 // stop stops the running job, or else the reading from the destinations of restores.
 func (b *Backups) stop(ctx context.Context) error {
 	consensus.Describe(ctx, "stop a backup job or a restore")
-	return b.change(ctx, func(r *both) error {
+	return b.change(ctx, func(r *stored) error {
 		switch {
 		case r.running():
 			r.Job.finish(wire.JobStopped, b.peer.Now())

@@ -1,6 +1,10 @@
 // Package moves brings content into the cluster and out of it. A move reads a source, commits its
 // pins in batches, and waits until their holders have the blocks.
 //
+// An adoption is a move into the cluster, and an export is a move out of it. Each move is a job of
+// package jobs, and a run is one attempt at it. A problem is an item that the move has skipped. The
+// patience of a move is how long it waits for a failing source or for missing blocks.
+//
 // Promise: every step is idempotent. A move therefore keeps no position: after a stop or a crash it
 // starts over and skips finished items. Its record is replicated, so any peer can show and stop it.
 // It waits for missing content only while blocks arrive.

@@ -4,12 +4,16 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/consensus"
 )
+
+// connectLimit bounds the connecting to the nodes that a move names.
+const connectLimit = 10 * time.Second
 
 // maxNodes bounds the addresses of nodes in the record of a move.
 const maxNodes = 64

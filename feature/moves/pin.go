@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/jobs"
 	"github.com/underlay/underlay/peer/pins"
 )
 
@@ -158,7 +159,7 @@ func (r *run) pin(ctx context.Context, pin api.Pin) (added bool, err error) {
 	}
 	_, again := r.seen[pin.Cid]
 	if again || len(r.batch) == batchPins || r.batchSize > batchBytes ||
-		time.Since(r.flushed) > saveEvery {
+		time.Since(r.flushed) > jobs.SaveEvery {
 		if err := r.flush(ctx); err != nil {
 			return false, err
 		}

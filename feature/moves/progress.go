@@ -1,7 +1,6 @@
 package moves
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,9 +61,7 @@ func (r *run) report(ctx context.Context, what, name string, err error) error {
 	p := problem{What: what, Name: name, Reason: err.Error(),
 		Incomplete: errors.As(err, new(missing))}
 	r.update(func(m *move) {
-		if err := r.problems.Encode(p); err != nil {
-			r.unlisted = cmp.Or(r.unlisted, err)
-		}
+		r.problems.Add(p)
 		if p.Incomplete {
 			m.Incomplete++
 		} else {

@@ -3,10 +3,7 @@ package moves
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"net/http"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,6 +14,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/jobs"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
@@ -49,11 +47,11 @@ type run struct {
 	listing   sync.Mutex
 	unclaimed map[cid.Cid]bool // the roots that resources keep without a claim; nil until needed
 
+	problems *jobs.Problems // during Work
+
 	mu       sync.Mutex
 	record   move
-	problems *json.Encoder
-	unlisted error                         // why problems are missing from the file
-	late     []func(context.Context) error // steps that need all files
+	deferred []func(context.Context) error // steps that run after the whole source is read
 
 	pinning   sync.Mutex
 	batch     []api.Pin
@@ -78,16 +76,11 @@ func newRun(m *Moves, of move) *run {
 	return r
 }
 
-// do runs the move. Problems with individual items are not errors.
-func (r *run) do(ctx context.Context) (err error) {
+// Work implements jobs.Attempt. Problems with individual items are not errors.
+func (r *run) Work(ctx context.Context, problems *jobs.Problems) error {
 	ctx = r.record.asStarter(ctx)
 	defer r.web.CloseIdleConnections()
-	file, err := os.Create(r.file(r.id, "problems"))
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, r.unlisted, file.Close()) }()
-	r.problems = json.NewEncoder(file)
+	r.problems = problems
 	for _, node := range r.request.Nodes {
 		if err := r.addNode(ctx, node); err != nil {
 			return err
@@ -155,11 +148,11 @@ func (r *run) readSource(ctx context.Context, source func(context.Context) error
 	if err := r.withWorkers(ctx, source); err != nil {
 		return err
 	}
-	if len(r.late) == 0 && r.rounds != nil && r.rounds.current == nil { // it has read no file
+	if len(r.deferred) == 0 && r.rounds != nil && r.rounds.current == nil { // it has read no file
 		return nil
 	}
 	return r.inRound(ctx, func(ctx context.Context) error { // its lender may have their blocks
-		for _, step := range r.late {
+		for _, step := range r.deferred {
 			if err := step(ctx); err != nil {
 				return err
 			}
@@ -185,5 +178,5 @@ func (r *run) withWorkers(ctx context.Context, f func(context.Context) error) er
 func (r *run) afterwards(step func(context.Context) error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.late = append(r.late, step)
+	r.deferred = append(r.deferred, step)
 }

@@ -2,100 +2,65 @@ package moves
 
 import (
 	"context"
-	"errors"
 	"slices"
-	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/jobs"
 	"github.com/underlay/underlay/consensus/space"
-	"github.com/underlay/underlay/internal/syncs"
 )
 
-const (
-	saveEvery    = time.Second // how often a move saves its progress
-	connectLimit = 10 * time.Second
-)
-
-var errStopped = errors.New("the move was stopped")
+// This file connects moves to package jobs.
 
 // Serve runs the moves of this peer, oldest first, and connects to the nodes of all members' moves,
 // until ctx ends.
 func (m *Moves) Serve(ctx context.Context) error {
-	select {
-	case <-m.o.State.Ready(ctx):
-	case <-ctx.Done():
-		return nil
-	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return records.Follow(ctx, m.o.State, space.Move, m.o.Logger, m.runNext) })
-	g.Go(func() error { return records.Follow(ctx, m.o.State, space.Move, m.o.Logger, m.connect) })
-	return g.Wait()
+	runner := jobs.Runner{State: m.o.State, Space: space.Move, Logger: m.o.Logger, Begin: m.begin,
+		Tidy: m.tidy}
+	return runner.Serve(ctx, runner.OnChange(m.connect))
 }
 
-// runNext runs one move. Finishing it changes its record, which triggers the next call.
-func (m *Moves) runNext(ctx context.Context) error {
+// begin starts an attempt at this peer's oldest unfinished move.
+func (m *Moves) begin(ctx context.Context) (jobs.Attempt, error) {
 	all, err := m.all(consensus.WithStale(ctx))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for _, r := range slices.Backward(all) {
-		if r.Value.Peer != m.o.ID.String() || r.Value.ended() {
-			continue
+	for _, stored := range slices.Backward(all) {
+		if stored.Value.Peer == m.o.ID.String() && !stored.Value.ended() {
+			r := newRun(m, stored.Value)
+			return r, r.Save(ctx)
 		}
-		err := m.supervise(ctx, newRun(m, r.Value))
-		if err != nil && !errors.Is(err, errStopped) {
-			return err
-		}
-		return m.tidy(ctx)
 	}
-	return nil
+	return nil, nil
 }
 
-// supervise runs a move and saves its progress.
-func (m *Moves) supervise(ctx context.Context, r *run) error {
-	if err := r.save(ctx); err != nil {
-		return err
-	}
-	running, stop := context.WithCancel(ctx)
-	var saving sync.WaitGroup
-	saving.Go(func() {
-		for syncs.Sleep(running, saveEvery) {
-			if errors.Is(r.save(running), errStopped) { // other errors only delay the progress
-				stop()
-			}
-		}
-	})
-	err := r.do(running)
-	stop()
-	saving.Wait()
-	if ctx.Err() != nil {
-		return ctx.Err() // it resumes at the next start
-	}
-	if err != nil {
-		r.record.end(wire.MoveFailed)
-		r.record.Error = cut(err.Error(), 1000)
-	} else {
-		r.record.end(wire.MoveDone)
-	}
-	return r.save(ctx)
-}
+// ProblemsFile implements jobs.Attempt.
+func (r *run) ProblemsFile() string { return r.file(r.id, "problems") }
 
-// save commits the progress. The error is errStopped if the record no longer belongs to this run.
-func (r *run) save(ctx context.Context) error {
+// Save implements jobs.Attempt.
+func (r *run) Save(ctx context.Context) error {
 	_, err := r.change(ctx, r.id, func(saved *move) error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if saved.ended() || !saved.Started.Equal(r.record.Started) {
-			return errStopped
+			return jobs.ErrStopped
 		}
 		*saved = r.record
 		saved.Updated = time.Now().UTC()
 		return nil
 	})
 	return err
+}
+
+// End implements jobs.Attempt.
+func (r *run) End(ctx context.Context, failure error) error {
+	if failure != nil {
+		r.record.end(wire.MoveFailed)
+		r.record.Error = cut(failure.Error(), 1000)
+	} else {
+		r.record.end(wire.MoveDone)
+	}
+	return r.Save(ctx)
 }

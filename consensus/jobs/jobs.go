@@ -1,0 +1,133 @@
+// Package jobs runs long work that a replicated record assigns to one member, such as a backup or
+// an adoption. Package duty runs the work of the leader.
+//
+// A job is that record, whose format belongs to its feature. An attempt is one run of a job on its
+// member. A problem is a fault of one item, which does not end the job.
+//
+// Promise: a runner makes one attempt at a time, and saves its progress every second. It cancels an
+// attempt whose record has been stopped or given to another attempt. It records no result if its
+// peer stops, so the job is attempted again after the next start.
+//
+// Not promised: that attempts on two members never overlap. The earlier one notices at its next
+// save.
+//
+// Start reading at [Runner].
+package jobs
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// SaveEvery is how often an attempt saves its progress.
+const SaveEvery = time.Second
+
+// ErrStopped says that the record of a job no longer belongs to an attempt.
+var ErrStopped = errors.New("the job was stopped, or another member has taken it up")
+
+// Attempt is one run of a job on this peer.
+type Attempt interface {
+	// ProblemsFile returns the path of the file for the attempt's problems. The runner replaces it.
+	ProblemsFile() string
+	// Work does the job. It returns soon after ctx ends.
+	Work(ctx context.Context, problems *Problems) error
+	// Save commits the progress, or returns ErrStopped. It is called while Work runs.
+	Save(ctx context.Context) error
+	// End commits the result of Work, or returns ErrStopped. Any other error leaves the job running,
+	// so that it is attempted again.
+	End(ctx context.Context, failure error) error
+}
+
+// Runner runs one feature's jobs on this peer.
+type Runner struct {
+	State  *consensus.Consensus
+	Space  string // of the jobs' records
+	Logger *slog.Logger
+	// Begin records a new attempt at this peer's next job. It returns nil or ErrStopped if there is
+	// no such job. It is called after each change in Space, and again after an error.
+	Begin func(context.Context) (Attempt, error)
+	// Tidy is called after a job has ended or was stopped. It may be nil.
+	Tidy func(context.Context) error
+}
+
+// Serve waits until this peer has caught up with the cluster. It then runs the jobs, and the given
+// tasks beside them, until ctx ends or a task fails.
+func (r Runner) Serve(ctx context.Context, beside ...func(context.Context) error) error {
+	select {
+	case <-r.State.Ready(ctx):
+	case <-ctx.Done():
+		return nil
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	for _, task := range append(beside, r.OnChange(r.runNext)) {
+		g.Go(func() error { return task(ctx) })
+	}
+	return g.Wait()
+}
+
+// OnChange returns a task for Serve that calls apply at once, and after each change in Space.
+func (r Runner) OnChange(apply func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		return records.Follow(ctx, r.State, r.Space, r.Logger, apply)
+	}
+}
+
+// runNext makes one attempt. The end of its job changes Space, which causes the next call.
+func (r Runner) runNext(ctx context.Context) error {
+	a, err := r.Begin(ctx)
+	if err == nil && a == nil {
+		return nil
+	}
+	if err == nil {
+		err = supervise(ctx, a)
+	}
+	if err != nil && !errors.Is(err, ErrStopped) {
+		return err
+	}
+	if r.Tidy == nil {
+		return nil
+	}
+	return r.Tidy(ctx)
+}
+
+// supervise runs an attempt, saves its progress meanwhile, and commits its result.
+func supervise(ctx context.Context, a Attempt) error {
+	running, stop := context.WithCancelCause(ctx)
+	var saver sync.WaitGroup
+	saver.Go(func() {
+		for syncs.Sleep(running, SaveEvery) {
+			if err := a.Save(running); errors.Is(err, ErrStopped) { // others only delay the progress
+				stop(err)
+			}
+		}
+	})
+	failure := work(running, a)
+	stop(nil)
+	saver.Wait()
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return a.End(ctx, failure)
+}
+
+// work calls Work with an empty file of problems. The attempt fails if that file is incomplete.
+func work(ctx context.Context, a Attempt) error {
+	problems, err := createProblems(a.ProblemsFile())
+	if err != nil {
+		return err
+	}
+	failure := a.Work(ctx, problems)
+	if err := problems.close(); err != nil {
+		return errors.Join(failure, err)
+	}
+	return failure
+}
