@@ -10,6 +10,7 @@ import (
 	"net/http"
 
 	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/peer/overview"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -29,8 +30,11 @@ type Feature struct {
 	Serve func(context.Context) error
 	// Duties run on the leader.
 	Duties []duty.Duty
-	// Resource is the kind of thing that accounts own through the feature.
+	// Resource is the kind of thing that accounts own through the feature. Its rules for a restore
+	// are its methods, see restore.Keeper.
 	Resource pins.Resource
+	// Overview adds the feature's state and alerts to the status of the cluster.
+	Overview overview.Section
 	// Close is called after Serve has returned, and before the peer closes.
 	Close func() error
 }

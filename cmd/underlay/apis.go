@@ -144,7 +144,7 @@ func (d *daemon) rpcOptions() rpc.Options {
 	return o
 }
 
-// vitals adds settings, certificates, buckets and backups to this peer's vitals.
+// vitals adds the daemon's settings, certificates and purges to this peer's vitals.
 type vitals struct {
 	*peer.Peer
 	d *daemon
@@ -153,8 +153,6 @@ type vitals struct {
 // Vitals implements overview.Self.
 func (s vitals) Vitals(ctx context.Context) (wire.Vitals, error) {
 	v, err := s.Peer.Vitals(ctx)
-	v.FaultyBuckets, _ = s.d.s3.Buckets().Faulty(ctx) // an error must not make this peer look down
-	v.Backup = s.d.backups.Vitals(ctx)
 	v.Purges = s.d.purgeVitals()
 	v.Gateway = gatewayURL(s.d.conf.Gateway)
 	v.Expiring = s.d.expiry.soon()

@@ -78,6 +78,7 @@ func (d *daemon) openFeatures() error {
 			return err
 		}
 		d.features.all = append(d.features.all, f)
+		d.overview.Add(f.Overview)
 		if f.Resource == nil {
 			continue
 		}

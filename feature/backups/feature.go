@@ -126,7 +126,8 @@ func Open(p *peer.Peer, o Options) (*Backups, error) {
 
 // Feature describes the backups to the daemon.
 func (b *Backups) Feature() feature.Feature {
-	return feature.Feature{Routes: b.routes(), Serve: b.serve, Close: b.reserve.close}
+	return feature.Feature{Routes: b.routes(), Serve: b.serve, Close: b.reserve.close,
+		Overview: b.section()}
 }
 
 func (b *Backups) serve(ctx context.Context) error {

@@ -56,7 +56,7 @@ func Open(p *peer.Peer, o Options) (*Service, error) {
 
 // Feature describes S3 to the daemon.
 func (s *Service) Feature() feature.Feature {
-	return feature.Feature{Routes: s.routes(), Resource: s.buckets,
+	return feature.Feature{Routes: s.routes(), Resource: s.buckets, Overview: s.section(),
 		Duties:  append(s.buckets.Duties(), s.shares.Duty()),
 		Gateway: map[string]http.Handler{shares.Path: s.shares}}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/underlay/underlay/feature/sites/certs"
 	"github.com/underlay/underlay/feature/sites/domains"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/overview"
 )
 
 // Options configure published names, their domains and their certificates.
@@ -44,7 +45,7 @@ func Open(p *peer.Peer, o Options) (*Sites, error) {
 // Feature describes the published names to the daemon.
 func (s *Sites) Feature() feature.Feature {
 	f := feature.Feature{Routes: append(s.routes(), s.certificateRoutes()...), Duties: s.Duties(),
-		Resource: s}
+		Resource: s, Overview: overview.Section{Summarize: certificateAlerts}}
 	if s.o.Certs != nil {
 		f.Duties = append(f.Duties, s.o.Certs.Duties()...)
 		f.Close = s.o.Certs.Close

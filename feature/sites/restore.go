@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
 	boxoipns "github.com/ipfs/boxo/ipns"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -16,6 +18,7 @@ import (
 	"github.com/underlay/underlay/peer/restore"
 	"github.com/underlay/underlay/peer/shared/ipns"
 	"github.com/underlay/underlay/peer/shared/keys"
+	"github.com/underlay/underlay/proxy/fault"
 )
 
 // This file implements restore.Keeper. A name that was taken down stays down, even if the backup
@@ -52,6 +55,16 @@ func (s *Sites) Restoring(ctx context.Context, from restore.Source) (_ restore.R
 		rules.Part, err = r.selectName(ctx, from)
 	}
 	return rules, err
+}
+
+// Selection implements restore.PartKeeper.
+func (*Sites) Selection(only wire.RestorePart) restore.Selection {
+	s := restore.Selection{Parameter: "name"}
+	if only.Name != "" {
+		s.NotFound = fault.Errorf(http.StatusNotFound, "the backup has no published name %q; check the "+
+			"label, or choose an earlier backup or --snapshot", only.Name)
+	}
+	return s
 }
 
 // holdTakenDown finds the names that were taken down, and that the backup lacks. It returns the

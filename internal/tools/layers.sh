@@ -70,6 +70,14 @@ features_only='\b(consensus\.For(Name|Bucket|Request)|space\.(Bucket|Object|Move
 if git grep --untracked -nE "$features_only" -- {peer,proxy,gateway}/'*.go' ':!*_test.go' >&2; then
 	broken 4 "the core knows no feature's claims or values; ask pins.Resource"
 fi
+features_status='\b(FaultyBuckets|Uncertified|BackupVitals|wire\.Alert(Buckets|HTTPS|Backup))\b'
+if git grep --untracked -nE "$features_status" -- {peer,proxy,gateway}/'*.go' ':!*_test.go' >&2 ||
+	git grep --untracked -nE '[Bb]ucket|\.Backup\b' -- 'peer/overview/*.go' ':!*_test.go' >&2; then
+	broken 4 "the core knows no feature's status; add an overview.Section to the feature"
+fi
+if git grep --untracked -niE 'bucket|Only\.Name' -- 'peer/restore/*.go' ':!*_test.go' >&2; then
+	broken 4 "the core knows no feature's rules for a restore; implement restore.PartKeeper"
+fi
 
 while read -r pkg; do
 	users=$(awk -v p="$pkg" '$2 == p {sub("/.*", "", $1); print $1}' <<<"$imports" |

@@ -13,8 +13,8 @@ import (
 // farBehind is how many log entries a peer may be behind. Busy clusters always have a few.
 const farBehind = 10_000
 
-// alerts lists all problems, the most severe first.
-func (o draft) alerts() []wire.Alert {
+// alerts lists all problems, including those of the sections, the most severe first.
+func (o draft) alerts(ofSections []wire.Alert) []wire.Alert {
 	all := []wire.Alert{}
 	if o.Leader == "" {
 		all = append(all, wire.Alert{Grave: true, Kind: wire.AlertLeader,
@@ -44,8 +44,7 @@ func (o draft) alerts() []wire.Alert {
 				"file, and reload the peer. Keep a copy for your backups."})
 	}
 	all = append(all, slices.Concat(o.roomAlerts(), o.transferAlerts(), o.zoneAlerts(),
-		o.settingAlerts(), o.bucketAlerts(), o.certificateAlerts(),
-		o.backupAlerts(), o.purgeAlerts())...)
+		o.settingAlerts(), ofSections, o.purgeAlerts())...)
 	if o.caution != "" {
 		all = append(all, wire.Alert{Kind: wire.AlertVote,
 			Text: strings.ToUpper(o.caution[:1]) + o.caution[1:] + "."})
@@ -57,17 +56,11 @@ func (o draft) alerts() []wire.Alert {
 
 // copiesAlert describes the pins with fewer copies than their minimum.
 func (o draft) copiesAlert() wire.Alert {
-	a := wire.Alert{Kind: wire.AlertCopies,
+	return wire.Alert{Kind: wire.AlertCopies,
 		Text: have(o.Copies.BelowMinimum) + " fewer copies than the minimum.",
 		Repair: "Replace no disk until this ends. Start the peers that are down, make room on the " +
 			"full ones, or add a peer. \"underlay pin ls --missing-copies\" lists the pins that " +
 			"lack a copy."}
-	if o.filling() {
-		a.Text += " The holders are still filling up after a restore."
-		a.Repair = "Wait, and keep the backup readable. \"underlay backups\" names the peers that " +
-			"still need it. Start those that are down, and make room on the full ones."
-	}
-	return a
 }
 
 // downAlert describes a peer that does not answer. If it lost its disk, a new member may have taken

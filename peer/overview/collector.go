@@ -5,6 +5,10 @@
 // that do not answer. Concurrent requests share one overview. Its parts may date from slightly
 // different moments. Its cost does not depend on the number of pins; counter.go has the exceptions.
 //
+// Vitals are one member's report on itself. An alert is one problem with its remedy, and the
+// verdict sums up the overview. The margin is how many more peers may fail. A caution is the reason
+// why no disk may be replaced now. A section is a feature's part in all of this.
+//
 // Start reading at [Collector].
 package overview
 
@@ -50,6 +54,8 @@ type Collector struct {
 	counter *counter
 	latest  atomic.Pointer[wire.Overview]
 
+	sections []Section
+
 	mu   sync.Mutex
 	seen map[peer.ID]lastReport // the last report of each member
 }
@@ -61,11 +67,10 @@ type lastReport struct {
 
 // New creates a collector. It sends no requests yet. Serve must run.
 func New(self Self, peers link.Members, pins Pins, logger *slog.Logger) *Collector {
-	return &Collector{
-		self: self, peers: peers, counter: newCounter(pins, peers, logger),
-		survey: link.NewSurvey(peers, "/node/vitals", maxAge, self.Vitals),
-		seen:   make(map[peer.ID]lastReport),
-	}
+	c := &Collector{self: self, peers: peers, counter: newCounter(pins, peers, logger),
+		seen: make(map[peer.ID]lastReport)}
+	c.survey = link.NewSurvey(peers, "/node/vitals", maxAge, c.vitals)
+	return c
 }
 
 // Serve reads all pins when an overview cannot do without that. It returns when ctx ends.
@@ -91,6 +96,7 @@ func (c *Collector) Overview(ctx context.Context) (wire.Overview, error) {
 	}
 	o := c.combine(answers)
 	o.addRoles(cluster, c.self.Voters())
+	o.sections = c.sections
 	o.copies = replication.Copies
 	o.caution = c.self.Caution(ctx)
 	o.count = c.counter.count(ctx, seatsOf(cluster, func(m placement.Member) bool {
@@ -132,6 +138,8 @@ type draft struct {
 	caution string         // names the new members that still lack a vote or their pins
 	copies  wire.CopyRange // the default
 	count   *count         // nil: unknown
+
+	sections []Section
 }
 
 // addRoles adds the facts that this peer knows without a member's answer.
@@ -178,19 +186,20 @@ func (o *draft) complete() {
 	if leader.Answers() {
 		o.Transfers = o.ofMembers(leader.Transfers)
 	}
-	o.Backup = o.backup()
 	asked, _ := o.Peer(o.Asked)
 	o.Upgrade = asked.Upgrade
 	for i := range o.Peers {
 		p := &o.Peers[i]
-		p.Transfers, p.Backup, p.Upgrade = nil, nil, nil
+		p.Transfers, p.Upgrade = nil, nil
 		p.Behind = furthest - min(furthest, p.Consensus.Applied)
 		p.Waiting = leader.Consensus.Waiting[p.ID]
 	}
 	o.addCount()
 	o.Room = o.room()
-	o.Alerts = o.alerts()
+	ofSections := o.summarizeSections()
+	o.Alerts = o.alerts(ofSections)
 	o.Verdict = o.verdict()
+	o.explainSections()
 }
 
 // ofMembers leaves out the drains of removed peers, which the leader reports until its next pass.

@@ -4,16 +4,12 @@ import (
 	"fmt"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // verdict sums up the overview.
 func (o draft) verdict() wire.Verdict {
 	v := wire.Verdict{Grade: wire.Good, Text: o.content(), Next: o.next()}
-	if o.filling() {
-		v.Text += " " + human.Filling(o.Backup)
-	}
 	switch {
 	case o.Leader == "" || o.Copies != nil && o.Copies.Away > 0:
 		v.Grade = wire.Bad

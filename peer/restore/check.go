@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/space"
@@ -72,12 +71,10 @@ func (j *job) check(ctx context.Context) error {
 }
 
 func (j *job) checkRequest() error {
-	selections := slices.DeleteFunc([]string{j.Only.Name, j.Only.Bucket, j.Only.Pin},
-		func(text string) bool { return text == "" })
-	switch {
-	case len(selections) > 1, len(selections) > 0 && j.PinsOnly:
-		return refuse(http.StatusBadRequest, "name, bucket, pin and pins-only exclude each other")
-	case j.Force && !j.Summary.Stock && !j.Summary.Sorted:
+	if err := j.checkOneSelection(); err != nil {
+		return err
+	}
+	if j.Force && !j.Summary.Stock && !j.Summary.Sorted {
 		return refuse(http.StatusBadRequest, "%w: its pins are not in order", backup.ErrDamaged)
 	}
 	return nil

@@ -1,5 +1,10 @@
 // Package restore brings the state in a backup back into a cluster: all of it, or one thing.
 //
+// A keeper owns replicated values, and has the rules for restoring them; each feature is its own. A
+// part is one thing that is restored alone. A plan lists the effects of a restore for a dry run. A
+// mark is the record of a restore that has not ended. A late value is one that the backup lacks,
+// and that a client has written during the restore.
+//
 // Promise: a restore makes all checks before its first change. It turns back no lock, denial,
 // revocation or sequence number that the cluster knows. After an error it may be repeated. Its
 // memory does not grow with the number of pins or objects, because it merges sorted streams. It

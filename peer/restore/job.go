@@ -172,8 +172,8 @@ func (j *job) finish(ctx context.Context) error {
 func (j *job) report(err error) {
 	if len(j.unread) < maxExamples && !slices.Contains(j.unread, err.Error()) {
 		j.unread = append(j.unread, err.Error())
-		j.done.Warning = "some records are unreadable, so their buckets or names may be " +
-			"incomplete: " + strings.Join(j.unread, "; ")
+		j.done.Warning = fmt.Sprintf("some records are unreadable, so their %s may be incomplete: %s",
+			strings.Join(j.parameters("s"), " or "), strings.Join(j.unread, "; "))
 	}
 }
 

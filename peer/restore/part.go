@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
@@ -17,17 +18,55 @@ import (
 
 // This file has the checks for a restore of one thing.
 
-// checkPart refuses a name or bucket that the backup lacks, or that cannot come back.
-func (j *job) checkPart(ctx context.Context) error {
-	switch {
-	case j.Only.IsZero():
+// selections returns the request's selection for each resource that can restore a thing alone, in
+// the order of their registration.
+func (j *job) selections() (all []Selection) {
+	for _, r := range slices.Backward(j.Pins.Resources()) {
+		if k, ok := r.(PartKeeper); ok {
+			all = append(all, k.Selection(j.Only))
+		}
+	}
+	return all
+}
+
+// parameters returns the parameters of all selections, each with a suffix.
+func (j *job) parameters(suffix string) (names []string) {
+	for _, s := range j.selections() {
+		names = append(names, s.Parameter+suffix)
+	}
+	return names
+}
+
+// checkOneSelection refuses a request that limits the restore in more than one way.
+func (j *job) checkOneSelection() error {
+	limits := []bool{j.Only.Pin != "", j.PinsOnly}
+	for _, s := range j.selections() {
+		limits = append(limits, s.NotFound != nil)
+	}
+	if len(slices.DeleteFunc(limits, func(set bool) bool { return !set })) <= 1 {
 		return nil
-	case j.part == nil && j.Only.Name != "":
-		return refuse(http.StatusNotFound, "the backup has no published name %q; check the label, or "+
-			"choose an earlier backup or --snapshot", j.Only.Name)
-	case j.part == nil:
-		return refuse(http.StatusNotFound, "the backup has no bucket %q; check the name, or choose "+
-			"an earlier backup or --snapshot", j.Only.Bucket)
+	}
+	return refuse(http.StatusBadRequest, "%s and pins-only exclude each other",
+		strings.Join(append(j.parameters(""), "pin"), ", "))
+}
+
+// notFound returns the error for a selected thing that no keeper has found in the backup.
+func (j *job) notFound() error {
+	for _, s := range j.selections() {
+		if s.NotFound != nil {
+			return s.NotFound
+		}
+	}
+	return refuse(http.StatusNotFound, "this peer has no feature that restores the selected thing")
+}
+
+// checkPart refuses a selected thing that the backup lacks, or that cannot come back.
+func (j *job) checkPart(ctx context.Context) error {
+	if j.Only.IsZero() {
+		return nil
+	}
+	if j.part == nil {
+		return j.notFound()
 	}
 	j.part.Prefixes = append(j.part.Prefixes, replication.KeyOfOwner(j.part.Claims))
 	if err := j.checkAccount(ctx, j.part.What, j.part.Account); err != nil {
@@ -66,7 +105,8 @@ func (j *job) findPin(ctx context.Context) error {
 	switch {
 	case !direct:
 		return refuse(http.StatusConflict, "the backup has %s only as the content of %q; restore that "+
-			"name or bucket instead, or repeat that request", saved.Cid, saved.Name)
+			"%s instead, or repeat that request", saved.Cid, saved.Name,
+			strings.Join(j.parameters(""), " or "))
 	case saved.Type != api.DataType:
 		return refuse(http.StatusConflict, "%s is part of a sharded pin, which cannot be restored "+
 			"alone; use pins-only=true", saved.Cid)

@@ -17,6 +17,21 @@ type Keeper interface {
 	Restoring(ctx context.Context, from Source) (Rules, error)
 }
 
+// PartKeeper is a resource whose things can be restored alone.
+type PartKeeper interface {
+	Keeper
+	// Selection describes its field of Request.Only.
+	Selection(only wire.RestorePart) Selection
+}
+
+// Selection is a request's choice among the things of one PartKeeper.
+type Selection struct {
+	Parameter string // of the request; it is also the noun for one thing in messages
+	// NotFound is nil unless the request selects such a thing. Otherwise it is the error for a backup
+	// that lacks the thing.
+	NotFound error
+}
+
 // Source describes a restore to a Keeper.
 type Source struct {
 	Only  wire.RestorePart
@@ -57,7 +72,7 @@ type Rules struct {
 
 // Part is one thing in a backup.
 type Part struct {
-	What    string // for messages, such as "the bucket photos"
+	What    string // for messages, such as "the album holidays"
 	Account string // its owner in the backup; empty: the operator
 	Exists  bool   // the cluster has it, so the restore needs force
 	// Keys and Prefixes select its values, both in the backup and in the cluster.
@@ -91,7 +106,7 @@ type Change struct {
 }
 
 // Describe names the thing that the value represents. The plan lists it if the result removes or
-// changes it. kind is in the plural, such as "buckets".
+// changes it. kind is in the plural, such as "keys".
 func (c *Change) Describe(kind, name string) { c.subject = mention{kind: kind, name: name} }
 
 // Stay leaves the value as the cluster has it, which may be absent.

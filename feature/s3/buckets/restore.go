@@ -14,6 +14,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -83,6 +84,16 @@ func (s *Store) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 		return s.findTurned(ctx, key, data, turned)
 	})
 	return rules, cmp.Or(err, refuseTurned(turned))
+}
+
+// Selection implements restore.PartKeeper.
+func (*Store) Selection(only wire.RestorePart) restore.Selection {
+	s := restore.Selection{Parameter: "bucket"}
+	if only.Bucket != "" {
+		s.NotFound = fault.Errorf(http.StatusNotFound, "the backup has no bucket %q; check the name, "+
+			"or choose an earlier backup or --snapshot", only.Bucket)
+	}
+	return s
 }
 
 func (r *restoring) selects(name string) bool { return r.only == "" || r.only == name }

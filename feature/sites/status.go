@@ -1,12 +1,13 @@
-package overview
+package sites
 
 import (
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer/overview"
 )
 
 // certificateAlerts returns one alert for all hosts of the gateway that lack a certificate.
-func (o draft) certificateAlerts() []wire.Alert {
-	hosts := o.named(func(p wire.PeerOverview) []string { return p.Uncertified })
+func certificateAlerts(o *wire.Overview) []wire.Alert {
+	hosts := overview.Names(o, func(p wire.PeerOverview) []string { return p.Uncertified })
 	if hosts == "" {
 		return nil
 	}

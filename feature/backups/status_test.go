@@ -1,4 +1,4 @@
-package overview
+package backups
 
 import (
 	"strings"
@@ -9,14 +9,16 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// withBackups returns the overview of three members with these reports.
-func withBackups(now time.Time, down int, copies wire.Copies, reports ...*wire.BackupVitals) draft {
-	o := unfinished(3, down, 5, &copies)
-	o.At = now
+// withBackups returns the overview of three members with these reports. The last ones are down.
+func withBackups(now time.Time, down int, reports ...*wire.BackupVitals) wire.Overview {
+	o := wire.Overview{At: now, Peers: make([]wire.PeerOverview, 3)}
+	for i := range down {
+		o.Peers[2-i].Error = "no route"
+	}
 	for i, b := range reports {
 		o.Peers[i].Backup = b
 	}
-	o.complete()
+	o.Alerts = summarizeVitals(&o)
 	return o
 }
 
@@ -51,17 +53,17 @@ func TestBackupAlerts(t *testing.T) {
 		// The first member runs an earlier release, and only the last one has a destination.
 		writer := row.b
 		writer.Destination, writer.Every = true, 3600
-		o := withBackups(now, 0, wire.Copies{}, nil, &row.b, &writer)
-		if got := human.Backup(o.Overview); !strings.Contains(got, row.line) {
+		o := withBackups(now, 0, nil, &row.b, &writer)
+		if got := human.Backup(o); !strings.Contains(got, row.line) {
 			t.Errorf("%s: got the line %q, want %q", row.name, got, row.line)
 		}
 		if row.alert == "" && len(o.Alerts) > 0 || row.alert != "" && (len(o.Alerts) != 1 ||
 			!strings.Contains(o.Alerts[0].Text, row.alert) || o.Alerts[0].Repair == "") {
 			t.Errorf("%s: got the alerts %+v, want %q", row.name, o.Alerts, row.alert)
 		}
-		o = withBackups(now, 0, wire.Copies{}, &row.b)
-		if got := human.Backup(o.Overview); !strings.Contains(got, "set backup.to") ||
-			(o.Verdict.Grade == wire.Good) == row.b.Unreadable {
+		o = withBackups(now, 0, &row.b)
+		if got := human.Backup(o); !strings.Contains(got, "set backup.to") ||
+			(len(o.Alerts) == 0) == row.b.Unreadable {
 			t.Errorf("%s, without a destination: got %q and %+v", row.name, got, o.Alerts)
 		}
 	}
@@ -69,16 +71,16 @@ func TestBackupAlerts(t *testing.T) {
 
 func TestUnknownBackupsAreNotMissing(t *testing.T) {
 	now := time.Now()
-	if o := withBackups(now, 0, wire.Copies{}); o.Backup != nil || human.Backup(o.Overview) != "" {
+	if o := withBackups(now, 0); o.Backup != nil || human.Backup(o) != "" {
 		t.Errorf("without reports: got %+v, want nil", o.Backup)
 	}
 	none := &wire.BackupVitals{}
-	o := withBackups(now, 1, wire.Copies{}, none, none)
-	if got := human.Backup(o.Overview); !strings.Contains(got, "no peer that answers") {
+	o := withBackups(now, 1, none, none)
+	if got := human.Backup(o); !strings.Contains(got, "no peer that answers") {
 		t.Errorf("with a silent member: got %q", got)
 	}
 	// The last report of a member that is down has the destination, but outdated results.
-	o = withBackups(now, 2, wire.Copies{}, &wire.BackupVitals{Complete: now}, none,
+	o = withBackups(now, 2, &wire.BackupVitals{Complete: now}, none,
 		&wire.BackupVitals{Destination: true, Failing: true})
 	if want := (wire.BackupVitals{Destination: true, Complete: now}); *o.Backup != want {
 		t.Errorf("without a leader: got %+v, want %+v", o.Backup, want)
@@ -86,8 +88,9 @@ func TestUnknownBackupsAreNotMissing(t *testing.T) {
 }
 
 func TestMissingCopiesMentionTheRestore(t *testing.T) {
-	o := withBackups(time.Now(), 0, wire.Copies{Incomplete: 5, BelowMinimum: 5},
-		&wire.BackupVitals{Filling: true})
+	o := withBackups(time.Now(), 0, &wire.BackupVitals{Filling: true})
+	o.Alerts = append(o.Alerts, wire.Alert{Kind: wire.AlertCopies})
+	explainFilling(&o)
 	for _, text := range []string{o.Verdict.Text, o.Alerts[0].Text} {
 		if !strings.Contains(text, "filling up after a restore") {
 			t.Errorf("got %q, want it to mention the restore", text)

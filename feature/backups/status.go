@@ -1,15 +1,32 @@
-package overview
+package backups
 
 import (
+	"context"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/overview"
 )
 
-// backup merges the members' reports on backups. The most current member knows the results, but
-// any member may have the destination, even one that is down.
-func (o draft) backup() *wire.BackupVitals {
+// section returns the part of backups in the cluster's overview.
+func (b *Backups) section() overview.Section {
+	return overview.Section{Summarize: summarizeVitals, Explain: explainFilling,
+		Report: func(ctx context.Context, v *wire.Vitals) { v.Backup = b.Vitals(ctx) }}
+}
+
+// summarizeVitals replaces the members' reports on backups with one, and returns its alerts.
+func summarizeVitals(o *wire.Overview) []wire.Alert {
+	o.Backup = mergeVitals(o)
+	for i := range o.Peers {
+		o.Peers[i].Backup = nil
+	}
+	return alertsOf(o)
+}
+
+// mergeVitals merges the members' reports on backups. The most current member knows the results,
+// but any member may have the destination, even one that is down.
+func mergeVitals(o *wire.Overview) *wire.BackupVitals {
 	var best wire.PeerOverview
 	for _, p := range o.Peers {
 		if p.Answers() && p.Backup != nil &&
@@ -32,12 +49,24 @@ func (o draft) backup() *wire.BackupVitals {
 	return &merged
 }
 
-// filling reports whether the holders are fetching the content of a restore.
-func (o draft) filling() bool { return o.Backup != nil && o.Backup.Filling }
+// explainFilling names a restore as the cause of missing copies, while the holders are filling.
+func explainFilling(o *wire.Overview) {
+	if o.Backup == nil || !o.Backup.Filling {
+		return
+	}
+	o.Verdict.Text += " " + human.Filling(o.Backup)
+	for i := range o.Alerts {
+		if a := &o.Alerts[i]; a.Kind == wire.AlertCopies {
+			a.Text += " The holders are still filling up after a restore."
+			a.Repair = "Wait, and keep the backup readable. \"underlay backups\" names the peers that " +
+				"still need it. Start those that are down, and make room on the full ones."
+		}
+	}
+}
 
-// backupAlerts lists the problems of backups and restores. A missing destination is none, because
+// alertsOf lists the problems of backups and restores. A missing destination is no problem, because
 // many clusters need no backup.
-func (o draft) backupAlerts() (found []wire.Alert) {
+func alertsOf(o *wire.Overview) (found []wire.Alert) {
 	b := o.Backup
 	if b == nil {
 		return nil

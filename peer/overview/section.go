@@ -1,0 +1,73 @@
+package overview
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+// Section is a feature's part in the overview. All fields are optional.
+type Section struct {
+	// Report adds the feature's state on this peer to the peer's vitals. It must not wait for other
+	// peers. It leaves out anything that it cannot read, so that the peer does not look down.
+	Report func(context.Context, *wire.Vitals)
+	// Summarize derives the feature's fields of an overview from the peers' vitals, and returns its
+	// alerts.
+	Summarize func(*wire.Overview) []wire.Alert
+	// Explain may add to the texts of the finished overview's alerts and verdict.
+	Explain func(*wire.Overview)
+}
+
+// Add adds a feature's section. It must be called before Serve, and before any request.
+func (c *Collector) Add(s Section) { c.sections = append(c.sections, s) }
+
+// vitals returns this peer's report, with the parts of all sections.
+func (c *Collector) vitals(ctx context.Context) (wire.Vitals, error) {
+	v, err := c.self.Vitals(ctx)
+	for _, s := range c.sections {
+		if s.Report != nil {
+			s.Report(ctx, &v)
+		}
+	}
+	return v, err
+}
+
+// summarizeSections fills in the fields of the sections, and returns their alerts.
+func (o *draft) summarizeSections() (alerts []wire.Alert) {
+	for _, s := range o.sections {
+		if s.Summarize != nil {
+			alerts = append(alerts, s.Summarize(&o.Overview)...)
+		}
+	}
+	return alerts
+}
+
+func (o *draft) explainSections() {
+	for _, s := range o.sections {
+		if s.Explain != nil {
+			s.Explain(&o.Overview)
+		}
+	}
+}
+
+// mostNamed is the number of things that an alert names.
+const mostNamed = 10
+
+// Names joins the names that the responding peers report, for an alert. It is empty if there are
+// none.
+func Names(o *wire.Overview, of func(wire.PeerOverview) []string) string {
+	var names []string
+	for _, p := range o.Peers {
+		if p.Answers() {
+			names = append(names, of(p)...)
+		}
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	if len(names) > mostNamed {
+		names = append(names[:mostNamed], "and more")
+	}
+	return strings.Join(names, ", ")
+}
