@@ -11,11 +11,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/test/testkit/sim"
 )
@@ -69,6 +71,7 @@ func TestFailedHandoversLeaveNoTrace(t *testing.T) {
 	for name, attempt := range map[string]func(ctx context.Context, l *life){
 		"before a stop": func(ctx context.Context, l *life) { _ = l.Handover(ctx) },
 		"for space":     func(_ context.Context, l *life) { l.handOverForSpace() },
+		"for its vote":  func(_ context.Context, l *life) { l.handOverVote(l.Voters()) },
 		"before removal": func(_ context.Context, l *life) {
 			l.changeMemberAsLeader(memberRemove, l.id.String())
 		},
@@ -105,6 +108,19 @@ func TestHandoverAfterVotersCatchUp(t *testing.T) {
 	})
 }
 
+// A full leader asks its voters for room, which takes a second for each silent one. A handover
+// before a stop does not wait for that.
+func TestHandoverPassesASearchForRoom(t *testing.T) {
+	inWorld(t, 3, func(t *testing.T, w *world) {
+		old := w.leader()
+		handOver := sync.OnceValue(func() error { return old.up().transfer(anyVoter) })
+		_ = old.up().transfer(func(peer.ID) bool { return handOver() != nil })
+		if err := handOver(); err != nil {
+			t.Errorf("the handover has failed: %v", err)
+		}
+	})
+}
+
 // The voter that would be chosen has just been lost, and the leader does not know it yet.
 func TestHandoverPassesOverALostVoter(t *testing.T) {
 	cut := sim.Link{Blocked: true}
@@ -120,7 +136,7 @@ func TestHandoverPassesOverALostVoter(t *testing.T) {
 				inWorld(t, peers, func(t *testing.T, w *world) {
 					old := w.leader()
 					w.elect(t, old)
-					first := old.up().successors()[0]
+					first := old.up().successors(old.up().raft.CurrentTerm())[0]
 					lost := w.peers[slices.Index(w.ids(), first)]
 					defer lost.disk.Thaw()
 					lose(w, lost, old)

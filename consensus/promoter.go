@@ -37,11 +37,21 @@ func (s *succession) CalculatePromotionsAndDemotions(conf *autopilot.Config,
 	if step.Demote != "" {
 		changes.Demotions = []raft.ServerID{raft.ServerID(step.Demote.String())}
 	}
-	// A successor without room would hand the leadership back.
-	if i := slices.IndexFunc(step.Successors, s.d.c.hasRoomAt); i >= 0 {
-		changes.Leader = raft.ServerID(step.Successors[i].String())
+	if len(step.Successors) > 0 {
+		s.d.c.handOverVote(step.Successors)
 	}
 	return changes
+}
+
+// handOverVote passes the lead to one of the successors, because this peer must lose its vote.
+// Autopilot could do that, but it would call raft without the precautions in transfer.go.
+func (c *Consensus) handOverVote(successors []peer.ID) {
+	err := c.transfer(func(id peer.ID) bool { // one without room would hand the lead back
+		return slices.Contains(successors, id) && c.hasRoomAt(id)
+	})
+	if voterFailed(err) {
+		c.log.Warn("handover before giving up the vote failed", "error", err)
+	}
 }
 
 // nextStep decides the next step, and marks the members that it leaves without a vote as spares.

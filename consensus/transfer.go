@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -11,54 +12,81 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// To transfer leadership to a voter that is behind, raft leaves a request for the goroutine that
-// replicates to it. There is room for one, and it stays there when the transfer times out. A second
-// transfer then blocks, and does so for good if the leader steps down. raft never ends that
-// transfer, and refuses all writes whenever this peer leads again. So a voter that has failed to
-// take the lead is not asked again until it has caught up.
+// Upstream: to transfer leadership to a voter that is behind, raft's leadershipTransfer sends a
+// request to the goroutine that replicates to that voter. Their channel, triggerDeferErrorCh, holds
+// one request, which stays there when the transfer times out. A second transfer then blocks, for
+// good if the leader steps down. raft never ends that transfer, and refuses all writes whenever
+// this peer leads again. Every transfer therefore goes through this file, which does not ask a
+// failed voter again until it has caught up.
 
 var errNoSuccessor = errors.New("no other voter is connected and able to take the lead")
 
 // transfers remembers the transfers of leadership that have failed in one term.
 type transfers struct {
-	running sync.Mutex // held during an attempt; guards the other fields
-	term    uint64
-	failed  map[peer.ID]failedTransfers
+	running sync.Mutex // held during an attempt
+
+	mu     sync.Mutex
+	term   uint64
+	failed map[peer.ID]failedTransfers
+}
+
+// failuresIn returns a copy of the failures in a term. It forgets those of earlier terms.
+func (t *transfers) failuresIn(term uint64) map[peer.ID]failedTransfers {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.failed == nil || term > t.term {
+		t.term, t.failed = term, make(map[peer.ID]failedTransfers)
+	}
+	return maps.Clone(t.failed)
+}
+
+// noteFailure records that a voter has not taken the lead in a term, unless that term is over.
+func (t *transfers) noteFailure(id peer.ID, term, lastIndex uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if term == t.term {
+		t.failed[id] = failedTransfers{count: t.failed[id].count + 1, lastIndex: lastIndex}
+	}
 }
 
 // failedTransfers are the failures of one voter.
 type failedTransfers struct {
 	count     int
-	lastIndex uint64 // of this peer's log, at the last one
+	lastIndex uint64 // of this peer's log, at the latest failure
 }
 
 func anyVoter(peer.ID) bool { return true }
 
 // transfer makes one attempt to pass the lead to a voter that suits. raft's election timeout bounds
 // it. Success means only that this peer has stepped down. It can still win the next election.
+//
+// suits may ask the voter over the network. Other attempts can run meanwhile.
 func (c *Consensus) transfer(suits func(peer.ID) bool) error {
-	if !c.gate.Enter() {
-		return ErrClosed
-	}
-	defer c.gate.Leave()
-	t := &c.transfers
-	if !t.running.TryLock() {
-		return raft.ErrLeadershipTransferInProgress
-	}
-	defer t.running.Unlock()
-	if term := c.raft.CurrentTerm(); t.failed == nil || term != t.term {
-		t.term, t.failed = term, make(map[peer.ID]failedTransfers)
-	}
-	candidates := c.successors()
+	candidates := c.successors(c.raft.CurrentTerm())
 	i := slices.IndexFunc(candidates, suits)
 	if i < 0 {
 		return errNoSuccessor
 	}
-	id := candidates[i]
+	return c.transferTo(candidates[i])
+}
+
+func (c *Consensus) transferTo(id peer.ID) error {
+	if !c.gate.Enter() {
+		return ErrClosed
+	}
+	defer c.gate.Leave()
+	if !c.transfers.running.TryLock() {
+		return raft.ErrLeadershipTransferInProgress
+	}
+	defer c.transfers.running.Unlock()
+	term := c.raft.CurrentTerm()
+	if !slices.Contains(c.successors(term), id) { // another attempt has just asked it in vain
+		return errNoSuccessor
+	}
 	to := id.String()
 	err := c.raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to)).Error()
 	if err != nil {
-		t.failed[id] = failedTransfers{count: t.failed[id].count + 1, lastIndex: c.raft.LastIndex()}
+		c.transfers.noteFailure(id, term, c.raft.LastIndex())
 		return fmt.Errorf("transfer to peer %s: %w", id, err)
 	}
 	return nil
@@ -73,18 +101,18 @@ func voterFailed(err error) bool {
 
 // successors returns the voters that may be asked to take the lead. Those with the fewest failures
 // come first, and among them those with the most entries.
-func (c *Consensus) successors() []peer.ID {
-	t := &c.transfers
+func (c *Consensus) successors(term uint64) []peer.ID {
+	failed := c.transfers.failuresIn(term)
 	reach := make(map[peer.ID]uint64)
 	var ids []peer.ID
 	for _, id := range c.Voters() {
-		reach[id] = c.guard.notices.reach(raft.ServerID(id.String()), t.term)
-		if id != c.id && c.isReachable(id) && reach[id] >= t.failed[id].lastIndex {
+		reach[id] = c.guard.notices.reach(raft.ServerID(id.String()), term)
+		if id != c.id && c.isReachable(id) && reach[id] >= failed[id].lastIndex {
 			ids = append(ids, id)
 		}
 	}
 	slices.SortStableFunc(ids, func(a, b peer.ID) int {
-		return cmp.Or(cmp.Compare(t.failed[a].count, t.failed[b].count), cmp.Compare(reach[b], reach[a]))
+		return cmp.Or(cmp.Compare(failed[a].count, failed[b].count), cmp.Compare(reach[b], reach[a]))
 	})
 	return ids
 }
