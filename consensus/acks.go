@@ -9,8 +9,8 @@ import (
 // leaderAcks records when each voter last acknowledged this peer as the leader of a term. It orders
 // this peer's appends by sequence number instead of by time.
 //
-// raft's VerifyLeader also counts responses to heartbeats sent long before the call. A leader that
-// was frozen finds such responses waiting and believes that it is still the leader.
+// Upstream: raft's VerifyLeader also counts responses to heartbeats sent long before the call. A
+// leader that was frozen finds such responses waiting, and believes that it is still the leader.
 type leaderAcks struct {
 	mu    sync.Mutex
 	seq   uint64 // of the latest append

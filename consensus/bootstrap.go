@@ -50,12 +50,14 @@ func firstMembers(peers []peer.ID) raft.Configuration {
 // storeFirst stores the configuration as the first log entry. The caller must hold the guard, so
 // that nothing else reaches raft.
 //
-// raft refuses to bootstrap a peer that has a term, and a vote request from another founding member
-// is enough to set one. If that member died before it sent the entry, no peer could bootstrap any
-// more. Storing the entry despite a term is safe. Entry 1 of term 1 is the same on all founding
-// members, so a late peer behaves like one that had the entry from the start and was unreachable.
-// Until then it can only have voted for members that have the entry, as it would have if it had the
-// entry itself. Term and vote stay as they are.
+// Upstream: raft's BootstrapCluster refuses a peer that has a term (HasExistingState). A vote
+// request from another founding member is enough to set one. If that member died before it sent the
+// entry, no peer could bootstrap any more.
+//
+// Storing the entry despite a term is safe. Entry 1 of term 1 is the same on all founding members,
+// so a late peer behaves like one that had the entry from the start and was unreachable. Until then
+// it can only have voted for members that have the entry, as it would have with the entry itself.
+// Term and vote stay as they are.
 func (c *Consensus) storeFirst(conf raft.Configuration) error {
 	if err := c.raft.BootstrapCluster(conf).Error(); !errors.Is(err, raft.ErrCantBootstrap) {
 		return err

@@ -70,7 +70,8 @@ type Consensus struct {
 	cancel     context.CancelFunc
 	closing    chan struct{}
 	background syncs.Gate // our own goroutines
-	// Calls made while raft shuts down never return, so every call passes this gate first.
+	// Every call of raft passes this gate first. Upstream: raft's Shutdown leaves queued futures
+	// unanswered, so their callers would never return.
 	gate syncs.Gate
 
 	closeOnce sync.Once
@@ -176,8 +177,8 @@ func (c *Consensus) startRaft() error {
 	return nil
 }
 
-// newRaft is raft.NewRaft with its panic converted to an error. raft panics when it cannot read the
-// log.
+// newRaft is raft.NewRaft with its panic converted to an error. Upstream: NewRaft panics when it
+// cannot read an entry of the log.
 func (c *Consensus) newRaft(conf *raft.Config, t raft.Transport) (r *raft.Raft, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -259,7 +260,8 @@ func isClosed(signal <-chan struct{}) bool {
 	}
 }
 
-// stopRaft disconnects raft, waits for its handlers and stops it.
+// stopRaft disconnects raft, waits for its handlers and stops it. Upstream: raft's NetworkTransport
+// does not wait for its handlers, so a late heartbeat could reach a closed log.
 func (c *Consensus) stopRaft() error {
 	ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()

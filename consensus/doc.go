@@ -11,6 +11,23 @@
 // It does not fetch, pin or check blocks. Package peer makes the local IPFS node follow the pinset,
 // with Next and Local.
 //
+// Its nouns:
+//
+//   - A call is the operations of one commit. The batcher packs calls into one log entry.
+//   - A barrier waits until this peer has applied everything acknowledged before. A stale read
+//     skips the barrier.
+//   - The guard stands between the network and raft, and corrects raft's calls.
+//   - A peer's floor is the lowest term in which it votes. A foreign entry is one that this peer
+//     has committed, and that the cluster has lost.
+//   - A spare is a member that has caught up, and has no vote because there are enough voters.
+//   - The owner of a context is the account that a request acts for. An action is the request's
+//     entry in the audit log.
+//   - A provisional charge counts a pin toward a quota before its size is known. An interim pin
+//     holds unfinished work, and counts only with its bytes.
+//
+// A comment with "Upstream:" names a behaviour of hashicorp/raft 1.7.3 that the code corrects.
+// Check each one when you update that module.
+//
 // Start with consensus.go (Open, Close and their parts), then pins.go for reads and batch.go for
 // the path of a write. Package pinset is the state machine, package raftstore raft's storage.
 // docs/design/consensus.md has the invariants and the state after a crash at each point.

@@ -12,17 +12,18 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// raft detects a missing leader by a timeout of one to two Heartbeats. The peers usually know
-// sooner: they have just started, or the connection to the leader broke because its process died.
-// This file uses that knowledge.
+// Upstream: raft's runFollower detects a missing leader only by a random timeout of one to two
+// Heartbeats, and there is no call to start an election. The peers usually know sooner: they have
+// just started, or the connection to the leader broke because its process died. This file uses that
+// knowledge.
 //
 // Once a majority is connected, the voters campaign one by one, in the order of their
 // IDs, electionStep apart. The first one with all committed entries wins, so votes are not split.
 //
 // To make a follower campaign, this peer briefly shortens its heartbeat timeout to the leader's
-// lease, half a Heartbeat. raft then checks its timer immediately. A shorter timeout could elect a
-// second leader alongside the old one. A permanently short timeout would cause needless elections
-// on slow machines.
+// lease, half a Heartbeat. raft's ReloadConfig then fires the timer immediately. A shorter timeout
+// could elect a second leader alongside the old one. A permanently short timeout would cause
+// needless elections on slow machines.
 //
 // A live leader is safe: a peer in contact with it neither campaigns nor votes for others.
 

@@ -9,12 +9,14 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// A disk that is rolled back forgets terms and votes. Its peer could then help to elect a second
-// leader for a term, and two entries could have the same index and term. Terms therefore grow with
-// time: a peer takes part in elections only for terms above its floor, which is its start time in
-// milliseconds. All terms in use before a rollback are below the floor of the peer that restarts on
-// that disk. Entries written since then also win elections against entries that other disks have
-// lost.
+// Upstream: raft assumes that its stable store never forgets a term or a vote, and electSelf counts
+// terms up by one. A disk that is rolled back does forget. Its peer could then help to elect a
+// second leader for a term, and two entries could have the same index and term.
+//
+// Here terms grow with time: a peer takes part in elections only for terms above its floor, which
+// is its start time in milliseconds. All terms in use before a rollback are below the floor of the
+// peer that restarts on that disk. Entries written since then also win elections against entries
+// that other disks have lost.
 //
 // A candidate below a voter's floor learns a new term from the refusal, and campaigns again. A
 // handover needs no floor, because its voters follow a leader, and they would not if a later leader
@@ -52,9 +54,10 @@ func (g *guard) belowFloor(req *raft.RequestVoteRequest) bool {
 	return req.Term < g.floor && !req.LeadershipTransfer
 }
 
-// noteTerm remembers the term with which a member has refused this peer as its leader. raft steps
-// down then, but does not adopt the term. It relies on that member's next campaign, which voters
-// ignore if the member has no vote. The member would then depose every leader.
+// noteTerm remembers the term with which a member has refused this peer as its leader. Upstream:
+// raft's handleStaleTerm steps down then, but does not adopt the term. It relies on that member's
+// next campaign, which voters ignore if the member has no vote. The member would then depose every
+// leader.
 func (g *guard) noteTerm(term uint64) {
 	for known := g.deposedBy.Load(); term > known; known = g.deposedBy.Load() {
 		g.deposedBy.CompareAndSwap(known, term)

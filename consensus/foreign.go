@@ -7,12 +7,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A committed entry is final. Raft lets a leader overwrite the log of a follower, and relies on the
-// voters not to elect a leader that lacks a final entry. Voters whose disks were rolled back may
-// elect one anyway. A follower with more entries would then drop them from its log and keep their
-// effects in its state. The guard therefore compares a leader's entries with this peer's final ones
-// before raft sees them. If they differ, this peer stops with ErrForeign, and must not return under
-// its old ID.
+// A committed entry is final. Upstream: raft's appendEntries deletes any entries of a follower that
+// differ from the leader's, even committed ones. It relies on the voters not to elect a leader that
+// lacks a committed entry, but voters whose disks were rolled back may elect one. A follower would
+// then drop such "foreign" entries from its log, and keep their effects in its state. The guard
+// therefore compares a leader's entries with this peer's committed ones before raft sees them. If
+// they differ, this peer stops with ErrForeign, and must not return under its old ID.
 //
 // Two entries can be compared by their terms, because no term has two leaders: see floor.go.
 
@@ -33,7 +33,7 @@ func (g *guard) lastCommitted() uint64 { return max(g.applied(), g.raft.CommitIn
 
 // compare returns the local term of a leader's entry, and whether the two differ. Entries before
 // the snapshot are gone, but terms never decrease, so theirs were at most the snapshot's.
-func (g *guard) compare(e, snapshot position) (own uint64, compare bool) {
+func (g *guard) compare(e, snapshot position) (own uint64, differs bool) {
 	var entry raft.Log
 	switch {
 	case e.index == snapshot.index:
@@ -72,7 +72,8 @@ func (g *guard) checkAppend(req *raft.AppendEntriesRequest) error {
 }
 
 // checkSnapshot compares the end of a leader's snapshot with this peer's entry there. They differ
-// if this peer has many foreign entries, committed or not. raft could not resume after it.
+// if this peer has many foreign entries, committed or not. raft could not resume after such a
+// snapshot.
 func (g *guard) checkSnapshot(req *raft.InstallSnapshotRequest) error {
 	end := position{req.LastLogIndex, req.LastLogTerm}
 	if own, differs := g.compare(end, g.snapshot()); differs {
@@ -93,7 +94,7 @@ func (g *guard) halt(err error) {
 	}
 }
 
-// refuse rejects a call if end was called, and reports whether it did.
+// refuse rejects a call if halt was called, and reports whether it did.
 func (g *guard) refuse(rpc raft.RPC) bool {
 	err := g.halted.Load()
 	if err == nil {

@@ -22,11 +22,12 @@ var (
 // an older snapshot or an earlier term (see terms), from electing two leaders for a term (see
 // floor.go), and from overwriting committed entries (see foreign.go).
 //
-// When a follower's responses are lost, the leader may underestimate how far it has caught up.
-// raft's follower refuses an append that follows an entry covered only by its snapshot, so the
-// leader ends up sending a snapshot. The follower accepts even one that is older than its log. It
-// then drops acknowledged entries, its state goes back, and it panics or restarts endlessly. The
-// guard relies on the fact that every snapshot holds only committed entries.
+// Upstream: when a follower's responses are lost, the leader may underestimate how far it has
+// caught up. raft's appendEntries refuses an append whose previous entry is only in the
+// follower's snapshot, so the leader sends a snapshot. raft's installSnapshot accepts even one that
+// is older than the follower's log. The follower then drops acknowledged entries, its state goes
+// back, and it panics or restarts endlessly. The guard corrects such calls, which is safe because
+// every snapshot holds only committed entries.
 type guard struct {
 	*raft.NetworkTransport
 	terms      *terms
@@ -37,11 +38,11 @@ type guard struct {
 	applied    func() uint64 // index of the state
 	logger     *slog.Logger
 	fatal      func(error)
-	raft       progress      // set by serve
-	floor      uint64        // see floor.go
-	deposedBy  atomic.Uint64 // see noteTerm
-	low        chan struct{} // signalled when this peer campaigns below its floor or deposedBy
-	agreedTerm atomic.Uint64
+	raft       progress              // set by serve
+	floor      uint64                // see floor.go
+	deposedBy  atomic.Uint64         // see noteTerm
+	low        chan struct{}         // signalled when this peer campaigns below its floor or deposedBy
+	agreedTerm atomic.Uint64         // its leader has all entries that are committed here
 	halted     atomic.Pointer[error] // why this peer has left its cluster
 	rpcs       chan raft.RPC
 	passing    chan struct{} // a lock, held while a call is passed to raft
@@ -147,9 +148,9 @@ func (g *guard) pass(rpc raft.RPC) {
 
 // AppendEntries implements raft.Transport. It records the followers' acknowledgements.
 //
-// A leader with a hung disk sends nothing, so that the others elect another one. raft itself would
-// keep sending heartbeats: their goroutines do not write, and the one that checks the lease waits
-// for the disk.
+// A leader with a hung disk sends nothing, so that the others elect another one. Upstream: raft's
+// heartbeat goroutines never write, so they would go on, while leaderLoop waits for the disk and
+// never reaches checkLeaderLease.
 func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if g.hangs() {
@@ -174,9 +175,10 @@ func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 
 // RequestPreVote implements raft.WithPreVote.
 //
-// A leader steps down when its log refuses entries. It is then the first to campaign, and would win
-// and step down again and again, so it abstains. It does so only for a while: it may have room
-// again, and be the only reachable voter with all committed entries.
+// Upstream: raft's dispatchLogs makes a leader step down when its log refuses entries, and nothing
+// keeps it from campaigning. It is the first to do so, and would win and step down again and again.
+// Here it abstains, but only for a while: it may have room again, and be the only reachable voter
+// with all committed entries.
 func (g *guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if g.abstains() {
@@ -186,7 +188,7 @@ func (g *guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 }
 
 // SetHeartbeatHandler implements raft.Transport. Heartbeats from any term but the current one go to
-// raft's main loop.
+// raft's main loop. Upstream: processHeartbeat would set the term outside that loop, see terms.
 func (g *guard) SetHeartbeatHandler(handle func(raft.RPC)) {
 	g.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		req, ok := rpc.Command.(*raft.AppendEntriesRequest)
@@ -260,12 +262,13 @@ func (g *guard) follow(rpc raft.RPC, req *raft.AppendEntriesRequest) {
 
 // trim adjusts a request that begins before the end of this peer's log.
 //
-// It lowers the commit index to the request's last entry. raft would commit its whole log up to
-// that index, including later entries of a deposed leader.
+// It lowers the commit index to the request's last entry. Upstream: raft's appendEntries bounds
+// that index by the end of the follower's log, not of the request. It would thus commit later
+// entries of a deposed leader.
 //
 // It also removes the entries that this peer's snapshot covers. The rest then claims to follow
-// entry 0, because raft compares nothing before entry 1. That is safe, since the leader's entries
-// and ours are equal up to the snapshot.
+// entry 0, for which appendEntries looks up no previous entry. That is safe, since the leader's
+// entries and ours are equal up to the snapshot.
 func (g *guard) trim(req *raft.AppendEntriesRequest) {
 	if last, err := g.log.LastIndex(); err != nil || req.PrevLogEntry >= last || isHeartbeat(req) {
 		return // it continues our log, or raft refuses it correctly

@@ -108,12 +108,12 @@ func (w *leaderWatch) refresh() (peer.ID, <-chan struct{}) {
 // hopeInterval is how often a waiting call checks whether a leader is still expected.
 const hopeInterval = 250 * time.Millisecond
 
-// wait returns the leader as soon as there is one. It fails once hopeless reports true, unless that
-// is nil.
+// wait returns the leader as soon as there is one. It fails once hopeless reports that no leader is
+// expected. hopeless may be nil.
 func (w *leaderWatch) wait(ctx context.Context, closing <-chan struct{},
 	hopeless func() bool) (peer.ID, <-chan struct{}, error) {
 	for {
-		// Ask raft each time: it sends no event when this peer itself stops being the leader.
+		// Ask raft each time: its events arrive later, and a hung disk causes none.
 		id, changed := w.refresh()
 		if id != "" {
 			return id, changed, nil

@@ -38,9 +38,10 @@ func (s slogSink) Accept(name string, level hclog.Level, msg string, args ...any
 	s.log.Log(context.Background(), at, msg, args...)
 }
 
-// slogLevel lowers the levels of raft's log lines. raft logs every failed attempt to reach a peer
-// as an error, and ordinary steps as warnings. This package logs leader changes and silent members
-// itself, once each. Most other failures are also returned as errors, so they are warnings here.
+// slogLevel lowers the levels of raft's log lines. Upstream: raft logs every failed attempt to
+// reach a peer as an error, and ordinary steps as warnings. This package logs leader changes and
+// silent members itself, once each. Most other failures are also returned as errors, so they are
+// warnings here.
 func slogLevel(part string, l hclog.Level, args []any) slog.Level {
 	if l < hclog.Error || part == netPart || ofPeer(args) {
 		return slog.LevelDebug

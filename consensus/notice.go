@@ -7,8 +7,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Followers learn of a commit with raft's next append, which an idle leader sends only after its
-// CommitTimeout. A notice updates them immediately. It is an empty append, so it needs no sync.
+// Upstream: followers learn of a commit only with the next append, because raft's heartbeats carry
+// no commit index. The replicate loop of an idle leader sends that append after its CommitTimeout.
+// A notice tells the followers immediately. It is an empty append, so it needs no sync.
 //
 // A notice follows the last entry that the follower has acknowledged, and commits nothing beyond
 // that entry. raft does not see it, and a lost one only costs time.

@@ -45,7 +45,8 @@ func Recover(dir string, id peer.ID, log *slog.Logger) error {
 	return nil
 }
 
-// releasing releases each snapshot after it is written, because raft's RecoverCluster does not.
+// releasing releases each snapshot after it is written. Upstream: raft's RecoverCluster never calls
+// Release.
 type releasing struct{ raft.FSM }
 
 // Snapshot implements raft.FSM.

@@ -159,8 +159,9 @@ func (s *stores) readSnapshot() error {
 	return errors.Join(err, content.Close())
 }
 
-// trimLog drops a log that ends before the snapshot, because the next entry would leave a gap. That
-// happens when the peer dies after it has received a snapshot.
+// trimLog drops a log that ends before the snapshot, because the next entry would leave a gap.
+// Upstream: raft's installSnapshot stores the snapshot before it removes the old log, and NewRaft
+// does not finish that after a crash in between.
 func (s *stores) trimLog() error {
 	first, last, snapshot, err := s.extent()
 	if err != nil || last == 0 || last >= snapshot {

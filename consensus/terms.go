@@ -17,14 +17,15 @@ const (
 // terms is raft's stable store with two more guarantees.
 //
 // This peer's term never decreases. After a step from term 4 to 3 it could vote a second time in
-// both. raft handles heartbeats in parallel with its main loop, so that a slow disk does not delay
-// them. A heartbeat of term n that arrives while the main loop moves from n to n+1 sets the term
-// back to n. Here the two are mutually exclusive: the term does not rise while a heartbeat is
-// handled, and only heartbeats of the current term bypass the main loop.
+// both. Upstream: raft's processHeartbeat runs appendEntries in parallel with the main loop, so
+// that a slow disk does not delay heartbeats. One of term n that arrives while the main loop moves
+// from n to n+1 sets the term back to n. Here the two are mutually exclusive: the term does not
+// rise while a heartbeat is handled, and only heartbeats of the current term bypass the main loop.
 //
-// A vote is never half stored. raft stores its term and then its candidate. If the peer dies in
-// between, the previous candidate gets a vote that raft mistakes for a repeat, without checking the
-// candidate's log. terms stores the candidate first, so a crash leaves an old term instead.
+// A vote is never half stored. Upstream: raft's persistVote stores the term and then the candidate.
+// If the peer dies in between, the previous candidate gets a vote that requestVote mistakes for a
+// repeat, without checking the candidate's log. terms stores the candidate first, so a crash leaves
+// an old term instead.
 type terms struct {
 	raft.StableStore
 	changing chan struct{} // a lock, held while the term rises or a heartbeat is handled
@@ -65,7 +66,7 @@ func (t *terms) Set(key, value []byte) error {
 func (t *terms) set(value uint64) error {
 	switch current := t.current.Load(); {
 	case value == current:
-		return nil // a heartbeat sets only this one, while it holds the lock
+		return nil // a heartbeat sets only the current term, and holds the lock already
 	case value < current:
 		return fmt.Errorf("raft would go back from term %d to %d", current, value)
 	}

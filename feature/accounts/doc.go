@@ -1,6 +1,11 @@
 // Package accounts has the credentials, accounts and sessions, and the guard that enforces the rows
 // of proxy/access. Credentials are replicated values, so all peers share them.
 //
+// A credential is a token, a user with a password, a person who signs in with OpenID Connect, or an
+// S3 key. It belongs to an account, which owns resources and has a quota. Tenants are accounts that
+// cannot see each other's resources. The registry is a peer's cache of all these records, and a
+// snapshot is its content at one moment. The guard checks each request against it.
+//
 // Promise: once a credential exists, every request needs one with the right scope. Once a
 // revocation is acknowledged, all peers refuse the credential and soon cancel its running requests.
 // Endless requests, such as streams, are also cancelled when it expires. No secret is stored,

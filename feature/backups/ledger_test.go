@@ -122,7 +122,7 @@ func TestWhichRequestsResumeARestore(t *testing.T) {
 		"its snapshot":                   {func(_ *stored, j *job) { j.Wanted = "2026" }, true},
 		"another snapshot":               {func(_ *stored, j *job) { j.Wanted = "2025" }, false},
 		"the latest, after an older one": {func(r *stored, _ *job) { r.Job.Older = true }, false},
-		"another place":                  {func(_ *stored, j *job) { j.Where.From = "s3://other" }, false},
+		"another place":                  {func(_ *stored, j *job) { j.Where.From = "s3://b" }, false},
 		"one bucket":                     {func(_ *stored, j *job) { j.Only.Bucket = "photos" }, false},
 		"with force":                     {func(_ *stored, j *job) { j.Force = true }, false},
 		"a check":                        {func(_ *stored, j *job) { j.Kind = wire.JobCheck }, false},

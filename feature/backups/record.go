@@ -26,8 +26,8 @@ type ledger struct {
 	// Cluster marks the snapshots of this cluster. It may also continue after the snapshot Continues.
 	Cluster   string `json:"cluster,omitempty"`
 	Continues string `json:"continues,omitempty"`
-	// Heads has the rank of the last snapshot that it was about to publish, for each destination.
-	// Proven is the first such rank. A member of release 0.4 drops both.
+	// Heads has, for each destination, the rank of the last snapshot that this cluster has begun to
+	// publish. Proven is the first such rank. A member of release 0.4 drops both fields.
 	Heads  map[string]string `json:"heads,omitempty"`
 	Proven string            `json:"proven,omitempty"`
 
@@ -38,7 +38,8 @@ type ledger struct {
 	OwnDisk  string         `json:"own_disk,omitempty"` // see api.Backups
 	Unnoted  []string       `json:"unnoted,omitempty"`  // see vault.Vault.Unnoted
 
-	// Secret marks the cluster's secret at its last backup or restore; empty: release 0.4 ran that.
+	// Secret is the mark of the cluster's secret at its last backup or restore. Release 0.4 leaves it
+	// empty.
 	Secret string `json:"secret,omitempty"`
 
 	Failure      string    `json:"failure,omitempty"`
@@ -51,7 +52,7 @@ type ledger struct {
 	// Job is the latest job. Previous stays for a client that has not seen it end yet.
 	Job      *job `json:"job,omitempty"`
 	Previous *job `json:"previous,omitempty"`
-	// Restore is the latest restore before these. Its holders may find damage many jobs later.
+	// Restore is the latest restore before Previous. Its holders may find damage many jobs later.
 	Restore *job `json:"restore,omitempty"`
 }
 

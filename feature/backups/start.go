@@ -83,7 +83,7 @@ func (j *job) snapshotPrefix() string {
 }
 
 // start makes j the cluster's job, unless another one runs. A restore stops a scheduled backup.
-// may, unless it is nil, can refuse.
+// An error from may, which is called with the latest ledger unless it is nil, refuses the job.
 func (b *Backups) start(ctx context.Context, l ledger, j *job, may func(ledger) error) error {
 	if err := b.assign(ctx, l, j); err != nil {
 		if errors.Is(err, errVanished) {

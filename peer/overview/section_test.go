@@ -11,7 +11,9 @@ import (
 // lonePeer reports only its name.
 type lonePeer struct{ Self }
 
-func (lonePeer) Vitals(context.Context) (wire.Vitals, error) { return wire.Vitals{Name: "own"}, nil }
+func (lonePeer) Vitals(context.Context) (wire.Vitals, error) {
+	return wire.Vitals{Name: "own"}, nil
+}
 
 // A section's report becomes an alert, which lowers the verdict. Silent peers are left out.
 func TestSections(t *testing.T) {

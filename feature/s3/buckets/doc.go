@@ -1,6 +1,16 @@
 // Package buckets keeps buckets of objects in the replicated state. An object is a record, and its
 // content is a UnixFS file that the bucket claims.
 //
+// Its nouns:
+//
+//   - The head of an object's key is its latest version, which may be a delete marker.
+//   - A bucket's kind is private or on IPFS. A pass is one round of the leader over all keys, which
+//     rewrites the versions of the other kind. A replacement is their rewritten content.
+//   - A note is an empty record that tells the leader of pending work for a bucket.
+//   - A link is a record that leads to the rest of a long key. A stem is the part before it.
+//   - A draft is the folder that the leader last built for a bucket's website.
+//   - A document is a setting that only package s3 interprets, such as the policy.
+//
 // Promise: a write commits the record, the claim on the new content and the release of the old in
 // one step. It returns when as many peers hold the content as for a pin. Files have the CIDs of
 // `ipfs add --cid-version=1`, unless they are private: those are encrypted before they are stored.

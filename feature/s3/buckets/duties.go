@@ -30,7 +30,8 @@ const (
 	minBackoff, backoffFactor = 5 * time.Second, 20
 )
 
-// These errors keep a note for a retry: at once, after the next pause, or after the backoff.
+// Work returns these errors to keep its note. The retry comes at once for errMore, after the next
+// quietPeriod for errLater, and after the backoff for errNoRoom.
 var (
 	errMore   = errors.New("the work goes on after that for other buckets")
 	errLater  = errors.New("the work has to wait")

@@ -32,11 +32,11 @@ func (s Settings) isOtherKind(o Object) bool {
 	return o.Exists() && o.IsPrivate() != s.wantsPrivate(o)
 }
 
-// needsPrivacy reports whether the bucket's record has version 2.
+// needsPrivacy reports whether the bucket's record needs version 2, which release 0.3 refuses.
 func (s Settings) needsPrivacy() bool { return s.HadPrivate || s.Documents[AccessBlock] != "" }
 
-// settingsCodec gives the record of such a bucket a version that release 0.3 refuses to read. That
-// release would serve ciphertext and store plaintext.
+// settingsCodec gives version 2 to the record of a bucket with private objects or a public access
+// block. Release 0.3 refuses that version, because it would serve ciphertext and store plaintext.
 func settingsCodec() records.Codec[Settings] {
 	first, second := records.JSON[Settings](1), records.JSON[Settings](2)
 	return records.Codec[Settings]{
@@ -64,7 +64,7 @@ func checkKind(kind Kind) error {
 }
 
 // SetKind chooses the kind of the bucket. It holds for new objects at once, and the leader rewrites
-// the others. Choosing it again makes the leader look again.
+// the others. Choosing the same kind again makes the leader check all versions once more.
 func (b *Bucket) SetKind(ctx context.Context, kind Kind) error {
 	if kind == "" {
 		return ErrBadKind

@@ -142,7 +142,7 @@ func (c *change) replace(ctx context.Context, of original) (Content, error) {
 	return content, nil
 }
 
-// dropReplacements releases those that no version has come for.
+// dropReplacements releases the replacements whose versions were deleted or changed meanwhile.
 func (b *Bucket) dropReplacements(ctx context.Context) error {
 	left, err := b.replacements().All(consensus.WithStale(ctx))
 	if err != nil {

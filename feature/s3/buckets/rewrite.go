@@ -32,9 +32,9 @@ const (
 // pass is the record of the leader's progress, from which the next one resumes.
 type pass struct {
 	Private bool   `json:"to_private,omitempty"`
-	Note    uint64 `json:"note"`           // its revision when the pass began
-	From    string `json:"from,omitempty"` // the next key
-	Again   bool   `json:"again,omitempty"`
+	Note    uint64 `json:"note"`            // the revision of the bucket's note when the pass began
+	From    string `json:"from,omitempty"`  // the next key
+	Again   bool   `json:"again,omitempty"` // an earlier pass has reached the last key
 	// Versions and Bytes count the content before From.
 	Versions uint64 `json:"versions,omitempty"`
 	Bytes    uint64 `json:"bytes,omitempty"`
