@@ -17,8 +17,17 @@ const (
 	tenantsRoute   = "/access/tenants"
 )
 
-// Names returns the lookup of account names.
-func (c *call) Names() wire.AccountNames { return c.o.AccountName }
+// accountRoutes returns the routes of the area Accounts, which needs only the credentials API.
+func accountRoutes() []route {
+	page := withLeader(accountsPage)
+	return []route{
+		{"GET", accountsRoot, page},
+		{"POST", accountsRoot, withForm(changeAccounts).orShow(page)},
+	}
+}
+
+// Names returns the function that maps account IDs to names, for templates.
+func (c *call) Names() wire.AccountNames { return c.accountName }
 
 // Who returns the display name of an account.
 func (c *call) Who(account string) string { return c.Names().Of(account) }
@@ -44,7 +53,7 @@ func (c *call) AccountChoices() (choices []option, err error) {
 	return choices, nil
 }
 
-// checkChosen refuses a form whose list of accounts was left empty.
+// checkChosen refuses a form in which the user has selected no account.
 func checkChosen(account string) error {
 	if account == "" {
 		return badRequest("choose an account")
@@ -52,9 +61,9 @@ func checkChosen(account string) error {
 	return nil
 }
 
-func accountsPage(c *call) error { return c.showAccounts(noticeOf(c.r)) }
+func accountsPage(c *call) error { return showAccounts(c, noticeOf(c.r)) }
 
-func (c *call) showAccounts(done notice) error {
+func showAccounts(c *call, done notice) error {
 	d := struct {
 		Done     notice
 		Accounts []wire.Account
@@ -82,7 +91,7 @@ func changeAccounts(c *call) (err error) {
 		var given wire.Given
 		err = c.callAPI(http.MethodPost, route+"/give", wire.GiveRequest{To: form.Get("to")}, &given)
 		if err == nil {
-			return c.showAccounts(notice{Text: "Handed over (" + given.Summary() + ")."})
+			return showAccounts(c, notice{Text: "Handed over (" + given.Summary() + ")."})
 		}
 	default:
 		wanted := wire.AccountRequest{Name: c.field("name")}

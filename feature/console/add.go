@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
-	"mime/multipart"
 	"net/http"
 	"net/url"
 	"slices"
@@ -25,42 +23,63 @@ import (
 )
 
 const (
-	// maxShown is how many of the added files a page lists.
-	maxShown = 100
+	// maxAddedShown is the number of added files that the result page lists.
+	maxAddedShown = 100
 	// resolveTimeout limits the time to resolve a path or name to a CID.
 	resolveTimeout = 20 * time.Second
 )
 
+// addPages is the area Add, which takes new content for each audience.
+type addPages struct {
+	pins      pinStore
+	uploader  uploader
+	publisher *publisher
+	private   privateStore
+}
+
+func (pg *addPages) routes() []route {
+	page := withOverview(addPage)
+	return []route{
+		{"GET", addRoot, page},
+		{"GET", uploadRoot, withLeader(pg.private.askAboutPrivate)},
+		{"POST", uploadRoot, withUpload(pg.storeFor).orShow(page)},
+		{"POST", addRoot, withUpload(onlyFor(forCID, pg.add)).orShow(page)},
+		{"POST", namesRoot, withUpload(onlyFor(forAnybody, pg.publisher.publishUpload))},
+		{"POST", publishRoot, withForm(pg.publisher.answerQuestion)},
+		{"POST", pinsRoot, withForm(pg.pinByCID)},
+	}
+}
+
 // addData is the input of the template for uploads.
 type addData struct {
-	Audiences    []audience // the answers in plain sight
-	Expert       *audience  // the answer among the options, if any
+	Audiences    []audience // those that the form shows directly
+	Expert       *audience  // the one under the advanced options, if any
 	Who, Project string     // the user's choice, or the default
 	Action       string
 	Lifetimes    []option
-	Link         *sharedUpload // the result for people who get the link
+	Link         *sharedUpload // the new share link, if the upload has one
 
 	CanPin bool
 	Halted string            // why the cluster accepts no content now
 	Stored int               // stored files and folders
-	Roots  []row             // pinned content, up to maxShown
-	More   int               // further roots
-	Files  []api.AddedOutput // stored files and folders, up to maxShown
+	Roots  []row             // pinned content, up to maxAddedShown
+	More   int               // the number of roots that Roots omits
+	Files  []api.AddedOutput // stored files and folders, up to maxAddedShown
 
 	folder string // the last top-level folder with stored entries
 }
 
 // addPage shows the form for uploads.
-func addPage(c *call) error { return c.showAdd(addData{}) }
+func addPage(c *call) error { return showAdd(c, addData{}) }
 
-func (c *call) showAdd(d addData) error {
+func showAdd(c *call, d addData) error {
 	d.CanPin = c.can(pinsRoot, access.Pin) && !c.isTenant()
-	d.Audiences, d.Lifetimes, d.Action = c.audiences(), lifetimes(), addRoot
+	d.Audiences, d.Lifetimes, d.Action = audiences(c), lifetimes(), addRoot
 	d.Who, d.Project = c.form.Get("who"), cmp.Or(c.field("project"), c.r.URL.Query().Get("project"))
 	if d.Project != "" || c.r.Method == http.MethodPost && c.r.URL.Path == addRoot {
 		d.Who = cmp.Or(d.Who, forCID)
 	}
-	if _, err := c.audienceOf(d.Who); err != nil && len(d.Audiences) > 0 {
+	if _, err := audienceOf(c, d.Who); err != nil && len(d.Audiences) > 0 {
 		d.Who = d.Audiences[0].Value
 	}
 	if last := len(d.Audiences) - 1; last > 0 {
@@ -76,37 +95,30 @@ func (c *call) showAdd(d addData) error {
 }
 
 // add stores and pins an upload. The page lists the stored files, even after an error.
-func add(c *call) error {
-	options, err := c.addOptions()
+func (pg *addPages) add(c *call) error {
+	options, err := addOptions(c)
 	if err == nil {
-		err = c.upload.forOthers()
+		err = c.upload.excludeHiddenFiles()
 	}
 	if err != nil {
 		return err
 	}
 	c.ctx = consensus.WithAdd(c.ctx) // the guard marks only routes that need no other scope
 	var d addData
-	c.failed = c.feedAdder(options, func(o api.AddedOutput) { d.note(c, o) })
+	c.failed = pg.uploader.feedAdder(c, options, func(o api.AddedOutput) { d.addStored(c, o) })
 	if c.failed != nil { // the roots before the failure may be pinned
 		c.ctx = consensus.WithStale(c.ctx) // the leader may be gone
 		d.More = 0
 		d.Roots = slices.DeleteFunc(d.Roots, func(root row) bool {
 			cid, err := parseCID(root.CID)
-			return err != nil || c.checkEditable(cid) != nil
+			return err != nil || pg.pins.checkEditable(c, cid) != nil
 		})
 	}
-	return c.showAdd(d)
-}
-
-// feedAdder streams the files of the upload to the adder.
-func (c *call) feedAdder(options url.Values, added func(api.AddedOutput)) error {
-	return c.upload.feed(c.ctx, func(boundary string, files io.Reader) error {
-		return c.o.Add(c.ctx, options, multipart.NewReader(files, boundary), added)
-	})
+	return showAdd(c, d)
 }
 
 // addOptions converts the form to options of the REST API.
-func (c *call) addOptions() (url.Values, error) {
+func addOptions(c *call) (url.Values, error) {
 	if !c.form.Has("copies") { // the form of release 0.1
 		c.form.Set("copies", c.field("replication"))
 	}
@@ -118,11 +130,11 @@ func (c *call) addOptions() (url.Values, error) {
 	if version != "0" && version != "1" {
 		return nil, badRequest("the CID version must be 0 or 1, not %q", version)
 	}
-	end, err := parseExpiry(c.field("expires"), c.o.Pins.Now())
+	end, err := parseExpiry(c.field("expires"), c.clock.Now())
 	if err != nil {
 		return nil, err
 	}
-	q := c.nameAndProject()
+	q := nameAndProject(c)
 	q.Set("replication-min", strconv.Itoa(low))
 	q.Set("replication-max", strconv.Itoa(high))
 	q.Set("cid-version", version)
@@ -135,7 +147,7 @@ func (c *call) addOptions() (url.Values, error) {
 }
 
 // nameAndProject returns these fields of the form as options of a pin.
-func (c *call) nameAndProject() url.Values {
+func nameAndProject(c *call) url.Values {
 	q := url.Values{"name": {c.form.Get("name")}}
 	if project := c.field("project"); project != "" {
 		q.Set("meta-"+projectKey, project)
@@ -143,8 +155,8 @@ func (c *call) nameAndProject() url.Values {
 	return q
 }
 
-// note adds a stored file or folder to the result.
-func (d *addData) note(c *call, o api.AddedOutput) {
+// addStored adds a stored file or folder to the result of an upload.
+func (d *addData) addStored(c *call, o api.AddedOutput) {
 	d.Stored++
 	top, _, inFolder := strings.Cut(o.Name, "/")
 	if inFolder {
@@ -156,18 +168,18 @@ func (d *addData) note(c *call, o api.AddedOutput) {
 			root.Name = cmp.Or(c.form.Get("name"), "Folder with all files")
 		}
 		root.Open, _ = c.links(root.CID, o.Name, o.Name == "" || o.Name == d.folder)
-		if len(d.Roots) < maxShown {
+		if len(d.Roots) < maxAddedShown {
 			d.Roots = append(d.Roots, root)
 		} else {
 			d.More++
 		}
 	}
-	if len(d.Files) < maxShown && o.Name != "" {
+	if len(d.Files) < maxAddedShown && o.Name != "" {
 		d.Files = append(d.Files, o)
 	}
 }
 
-// Offers reports whether the user may give an answer.
+// Offers reports whether the page offers the audience with this value.
 func (d addData) Offers(who string) bool {
 	return d.Expert != nil && d.Expert.Value == who ||
 		slices.ContainsFunc(d.Audiences, func(a audience) bool { return a.Value == who })
@@ -178,18 +190,18 @@ func (d addData) Hidden() int { return d.Stored - len(d.Files) }
 
 // pinByCID pins the content of a CID, a path or a link. An existing pin keeps the options that the
 // form does not set.
-func pinByCID(c *call) error {
+func (pg *addPages) pinByCID(c *call) error {
 	wanted, err := parse.Path(c.form.Get("cid"))
 	if err != nil {
 		return fault.With(http.StatusBadRequest, err)
 	}
-	o, err := rest.ParsePinOptions(c.nameAndProject(), c.o.Pins.Now())
+	o, err := rest.ParsePinOptions(nameAndProject(c), c.clock.Now())
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, resolveTimeout)
 	defer cancel()
-	pin, err := c.o.Pins.PinPath(consensus.WithAdd(ctx), wanted.String(), o)
+	pin, err := pg.pins.PinPath(consensus.WithAdd(ctx), wanted.String(), o)
 	if _, ok := errors.AsType[datamodel.ErrWrongKind](err); ok {
 		return fault.Errorf(http.StatusNotFound, "%s does not exist: a part of it is not a folder",
 			wanted)

@@ -13,10 +13,36 @@ import (
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/rest"
 )
 
 // adminRoot is the path of the Admin page. The routes of its forms are below it.
 const adminRoot = Root + "admin"
+
+// adminPages is the area Admin: credentials, members, backups, settings and the audit log.
+type adminPages struct {
+	sessions *accounts.Guard
+	backups  Backups
+	settings func() ([]Setting, error)
+	audit    rest.Audit
+}
+
+func (pg *adminPages) routes() []route {
+	page := withLeader(pg.adminPage)
+	return []route{
+		{"GET", adminRoot, page},
+		{"GET", adminRoot + "/settings", pg.settingsPage},
+		{"GET", adminRoot + "/audit", withOverview(pg.auditPage)},
+		{"POST", adminRoot + "/tokens", withForm(pg.createToken).orShow(page)},
+		{"POST", adminRoot + "/users", withForm(pg.createUser).orShow(page)},
+		{"POST", adminRoot + "/revoke", withForm(revoke).orShow(page)},
+		{"POST", adminRoot + "/members", withForm(withLeader(removeMember)).orShow(page)},
+		{"POST", adminRoot + "/members/keep", withForm(cancelDrain).orShow(page)},
+		{"POST", adminRoot + "/collect", handler(pg.collect).orShow(page)},
+		{"GET", backupRoot, withLeader(pg.backupPage)},
+		{"POST", backupRoot, handler(pg.startBackup).orShow(page)},
+	}
+}
 
 // adminData is the input of the template for the Admin page.
 type adminData struct {
@@ -28,25 +54,25 @@ type adminData struct {
 	NewToken    *wire.Grant // the page shows it only once
 	Snippet     string      // commands that use NewToken
 	NewAccount  string      // explains the account of NewToken, if that may be a surprise
-	Collected   []collected
-	Deleted     int // blocks on all peers
+	Collected   []collectionResult
+	Deleted     int // blocks removed on all peers
 }
 
-// credential is a token or a user.
+// credential is a token or a user, as the Admin page lists it.
 type credential struct {
 	wire.Grant
 	Kind      string
-	Remaining string // the access that its account has without it
+	Remaining string // describes the account's other credentials
 }
 
-// collected is the error of a garbage collection on one peer, if any.
-type collected struct{ Peer, Fault string }
+// collectionResult is the outcome of a garbage collection on one peer. Fault is empty on success.
+type collectionResult struct{ Peer, Fault string }
 
-func adminPage(c *call) error { return c.showAdmin(adminData{}) }
+func (pg *adminPages) adminPage(c *call) error { return pg.showAdmin(c, adminData{}) }
 
 // showAdmin shows the page with the result of an action in d.
-func (c *call) showAdmin(d adminData) error {
-	owners, err := c.accountsByID()
+func (pg *adminPages) showAdmin(c *call, d adminData) error {
+	owners, err := accountsByID(c)
 	if err != nil {
 		return err
 	}
@@ -57,7 +83,7 @@ func (c *call) showAdmin(d adminData) error {
 		}
 		for _, one := range found {
 			one.ID = cmp.Or(one.ID, one.Name)
-			if one.Parent == "" { // revocation includes children
+			if one.Parent == "" { // derived tokens are revoked with their parent
 				remaining := human.RemainingAccess(owners[one.Account], kind+" "+one.ID)
 				d.Credentials = append(d.Credentials, credential{one, kind, remaining})
 			}
@@ -69,9 +95,9 @@ func (c *call) showAdmin(d adminData) error {
 	if d.NewToken != nil {
 		d.NewAccount = human.AccountOfToken(*d.NewToken, slices.Collect(maps.Values(owners)))
 	}
-	d.Backups = c.readBackups()
+	d.Backups = pg.readBackups(c)
 	d.Rights = rights()
-	d.Open = len(d.Credentials) == 0 && c.isAnonymous()
+	d.Open = len(d.Credentials) == 0 && isAnonymous(c)
 	d.Done = noticeOf(c.r)
 	q := c.r.URL.Query()
 	if q.Get("done") == "revoked" {
@@ -85,7 +111,7 @@ func (c *call) showAdmin(d adminData) error {
 }
 
 // accountsByID returns all accounts.
-func (c *call) accountsByID() (map[string]wire.Account, error) {
+func accountsByID(c *call) (map[string]wire.Account, error) {
 	var all []wire.Account
 	if err := c.callAPI(http.MethodGet, accountsRoute, nil, &all); err != nil {
 		return nil, err
@@ -98,37 +124,37 @@ func (c *call) accountsByID() (map[string]wire.Account, error) {
 }
 
 // isAnonymous reports whether the user got in without a credential.
-func (c *call) isAnonymous() bool {
+func isAnonymous(c *call) bool {
 	kind := accounts.IdentityOf(c.ctx).Kind
 	return kind == accounts.KindAnybody || kind == accounts.KindCertificate
 }
 
 // backToAdmin redirects to a section of the page, with the notice of an action.
-func (c *call) backToAdmin(action, section string) error {
+func backToAdmin(c *call, action, section string) error {
 	return c.seeOther(adminRoot + "?done=" + action + "#" + section)
 }
 
 // createToken creates a token, and shows it with commands that use it.
-func createToken(c *call) error {
-	created, err := c.createCredential(tokensRoute)
+func (pg *adminPages) createToken(c *call) error {
+	created, err := createCredential(c, tokensRoute)
 	if err != nil {
 		return err
 	}
-	return c.showAdmin(adminData{NewToken: &created, Snippet: snippet(c.r, created)})
+	return pg.showAdmin(c, adminData{NewToken: &created, Snippet: snippet(c.r, created)})
 }
 
-func createUser(c *call) error {
-	created, err := c.createCredential(usersRoute)
+func (pg *adminPages) createUser(c *call) error {
+	created, err := createCredential(c, usersRoute)
 	if err != nil {
 		return err
 	}
-	if c.isAnonymous() { // creating the first user ends open access, so sign them in
-		session, err := c.o.Sessions.SignIn(c.r, c.field("name"), c.form.Get("password"))
+	if isAnonymous(c) { // creating the first user ends open access, so sign them in
+		session, err := pg.sessions.SignIn(c.r, c.field("name"), c.form.Get("password"))
 		if err == nil && session != nil {
 			http.SetCookie(c.w, session)
 		}
 	}
-	return c.backToAdmin("user&name="+url.QueryEscape(created.Name), "access")
+	return backToAdmin(c, "user&name="+url.QueryEscape(created.Name), "access")
 }
 
 // revoke revokes a token or deletes a user.
@@ -141,11 +167,12 @@ func revoke(c *call) error {
 	if account := c.form.Get("account"); account != "" {
 		action += "&account=" + url.QueryEscape(account)
 	}
-	return c.delete(route, action, "access")
+	return deleteResource(c, route, action, "access")
 }
 
-// delete deletes the resource below route that the form names.
-func (c *call) delete(route, action, section string) error {
+// deleteResource sends DELETE to an API route, for the ID in the form. It then redirects to a
+// section of the Admin page.
+func deleteResource(c *call, route, action, section string) error {
 	route += "/" + url.PathEscape(c.form.Get("id"))
 	if err := c.callAPI(http.MethodDelete, route, nil, nil); err != nil {
 		// The console cannot force, so it does not advise that.
@@ -153,11 +180,11 @@ func (c *call) delete(route, action, section string) error {
 		text = strings.TrimSuffix(text, peer.ForceAdvice)
 		return fault.Errorf(fault.Status(err), "%s", text)
 	}
-	return c.backToAdmin(action, section)
+	return backToAdmin(c, action, section)
 }
 
 // collect runs a garbage collection on all peers.
-func collect(c *call) error {
+func (pg *adminPages) collect(c *call) error {
 	var all struct {
 		PeerMap map[string]struct {
 			Peername string
@@ -170,7 +197,7 @@ func collect(c *call) error {
 	}
 	var d adminData
 	for id, one := range all.PeerMap {
-		peer := collected{Peer: cmp.Or(one.Peername, id), Fault: one.Error}
+		peer := collectionResult{Peer: cmp.Or(one.Peername, id), Fault: one.Error}
 		for _, key := range one.Keys {
 			if key.Error == "" {
 				d.Deleted++
@@ -180,6 +207,8 @@ func collect(c *call) error {
 		}
 		d.Collected = append(d.Collected, peer)
 	}
-	slices.SortFunc(d.Collected, func(a, b collected) int { return cmp.Compare(a.Peer, b.Peer) })
-	return c.showAdmin(d)
+	slices.SortFunc(d.Collected, func(a, b collectionResult) int {
+		return cmp.Compare(a.Peer, b.Peer)
+	})
+	return pg.showAdmin(c, d)
 }

@@ -29,23 +29,26 @@ func (c *call) callAPI(method, route string, in, out any) (err error) {
 	if err != nil {
 		return fmt.Errorf("request %s: %w", route, err)
 	}
-	return invoke(c.o.API, r, out)
+	return invoke(c.api, r, out)
 }
 
-// runCommand runs a command of the IPFS RPC API, such as files/ls. Like callAPI, it runs as the
+// commandRunner runs the commands of the IPFS RPC API.
+type commandRunner struct{ handler http.Handler }
+
+// run runs a command of the IPFS RPC API, such as files/ls. Like callAPI, it runs as the
 // user and does not check permissions again. out receives the output, as in invoke.
-func (c *Console) runCommand(ctx context.Context, name string, options url.Values, out any) error {
-	return invoke(c.o.Commands, commandRequest(ctx, name, options), out)
+func (r commandRunner) run(ctx context.Context, name string, options url.Values, out any) error {
+	return invoke(r.handler, commandRequest(ctx, name, options), out)
 }
 
-// feedCommand is runCommand with the files of the upload as its input.
+// feedCommand runs a command with the files of the upload as its input.
 func (c *call) feedCommand(name string, options url.Values, out any) error {
 	return c.upload.feed(c.ctx, func(boundary string, files io.Reader) error {
 		r := commandRequest(c.ctx, name, options)
 		r.Header.Set("Content-Type", "multipart/form-data; boundary="+boundary)
 		r.Body = io.NopCloser(files)
 		r.ContentLength = -1 // the length is unknown
-		return invoke(c.o.Commands, r, out)
+		return invoke(c.commands.handler, r, out)
 	})
 }
 

@@ -54,7 +54,7 @@ func loadAssets() assets {
 	return a
 }
 
-// compress uses a reusable writer, because each writer takes more than a megabyte.
+// compress returns content in the gzip format.
 func compress(content []byte) []byte {
 	var zipped bytes.Buffer
 	w := gzip.NewWriter(&zipped)
@@ -72,8 +72,11 @@ func (a assets) url(name string) (string, error) {
 	return file.url, nil
 }
 
-func serveAsset(c *call) error {
-	file, ok := c.assets[withoutHash(c.r.PathValue("name"))]
+func (a assets) routes() []route { return []route{{"GET", assetRoot + "{name}", a.serve}} }
+
+// serve sends a static file, compressed if the browser accepts that.
+func (a assets) serve(c *call) error {
+	file, ok := a[withoutHash(c.r.PathValue("name"))]
 	if !ok {
 		http.Error(c.w, "no such file", http.StatusNotFound)
 		return nil

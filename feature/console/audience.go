@@ -11,16 +11,16 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// This file has the one question of the page Add: who may see it?
+// This file defines the audiences that the page Add offers under "Who may see it?".
 
 const (
 	addRoot = Root + "add"
-	// uploadRoot takes the uploads of that page. Releases before 0.4 lack it, so none of them can take
-	// a private upload for a public one.
+	// uploadRoot receives the uploads of the page Add. Releases before 0.4 lack this route, so they
+	// cannot mistake a private upload for a public one.
 	uploadRoot = Root + "upload"
 )
 
-// The values of the field "who".
+// The audiences, as values of the form field "who".
 const (
 	forAnybody = "anybody" // a published name
 	forLink    = "link"    // a private object with a share link
@@ -28,47 +28,47 @@ const (
 	forCID     = "cid"     // a pin
 )
 
-// audience is an answer to the question.
+// audience is one choice of who may see an upload.
 type audience struct {
 	Value, Icon, Title, Text string
 	Verb                     string // on the button
-	store                    handler
 }
 
-// isTenant reports whether the user sees only their own resources. The errors of public pages have
-// no owner.
+// isTenant reports whether the user sees only their own resources. It is false on pages that need
+// no sign-in, whose requests have no owner.
 func (c *call) isTenant() bool {
 	return consensus.CheckOwner(c.ctx) == nil && consensus.OwnerOf(c.ctx).Apart
 }
 
-// audiences returns the answers that the user may give. The first one is the default.
-func (c *call) audiences() (all []audience) {
+// audiences returns the audiences that the user may choose. The first one is the default.
+func audiences(c *call) (all []audience) {
 	const both = access.Add | access.Pin
 	canChoose := c.can(uploadRoot, both)
 	if canChoose && !c.isTenant() && c.can(namesRoot, both) {
 		all = append(all, audience{forAnybody, "website", "Anybody",
 			"At a readable link that stays the same. Earlier versions are kept.",
-			"Publish", publishOrAsk})
+			"Publish"})
 	}
-	if canChoose && c.o.Buckets != nil && c.can(bucketsRoot, both) {
+	if canChoose && c.hasBuckets && c.can(bucketsRoot, both) {
 		others := "Administrators can open it too."
 		if accounts.IdentityOf(c.ctx).Anonymous() {
 			others = "Without a sign-in, all users of this console can open it too."
 		}
 		all = append(all, audience{forLink, "link", "People with the link",
-			"Stored encrypted. The link expires, and you can revoke it.", "Create link", shareUpload},
-			audience{forMe, "lock", "Only me", "Stored encrypted. " + others, "Store", keepUpload})
+			"Stored encrypted. The link expires, and you can revoke it.", "Create link"},
+			audience{forMe, "lock", "Only me", "Stored encrypted. " + others, "Store"})
 	}
 	if !c.isTenant() && c.can(addRoot, access.Add) {
 		all = append(all, audience{forCID, "content", "Anybody who learns its CID",
-			"A plain IPFS pin without versions. Its link changes with the content.", "Pin", add})
+			"A plain IPFS pin without versions. Its link changes with the content.", "Pin"})
 	}
 	return all
 }
 
-// audienceOf returns an answer. There is no default, because a mistake must not publish anything.
-func (c *call) audienceOf(who string) (audience, error) {
-	all := c.audiences()
+// audienceOf returns the audience with a value, if the user may choose it. An empty value is an
+// error, because a mistake must not publish anything.
+func audienceOf(c *call, who string) (audience, error) {
+	all := audiences(c)
 	if i := slices.IndexFunc(all, func(a audience) bool { return a.Value == who }); i >= 0 {
 		return all[i], nil
 	}
@@ -79,9 +79,9 @@ func (c *call) audienceOf(who string) (audience, error) {
 	return audience{}, badRequest("choose who may see it")
 }
 
-// storeFor stores an upload as its field "who" says.
-func storeFor(c *call) error {
-	a, err := c.audienceOf(c.form.Get("who"))
+// storeFor stores an upload for the audience in the form field "who".
+func (pg *addPages) storeFor(c *call) error {
+	a, err := audienceOf(c, c.form.Get("who"))
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,15 @@ func storeFor(c *call) error {
 	if c.field("name") != "" && (a.Value == forLink || a.Value == forMe) {
 		return badRequest("private files keep their own names; leave the name empty")
 	}
-	return a.store(c)
+	switch a.Value {
+	case forAnybody:
+		return pg.publisher.publishOrAsk(c)
+	case forLink:
+		return pg.private.shareUpload(c)
+	case forMe:
+		return pg.private.keepUpload(c)
+	}
+	return pg.add(c)
 }
 
 // onlyFor refuses a form that asks a route with a fixed audience for another one.

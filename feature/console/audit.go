@@ -10,9 +10,9 @@ import (
 const auditShown = 500
 
 // auditPage shows the audit log, with the latest entry first.
-func auditPage(c *call) error {
+func (pg *adminPages) auditPage(c *call) error {
 	q := wire.AuditQuery{Limit: auditShown, NoPins: !c.r.URL.Query().Has("pins")}
-	entries, err := c.o.Audit.Entries(c.r.Context(), q) // never the last known state
+	entries, err := pg.audit.Entries(c.r.Context(), q) // never the last known state
 	if err != nil {
 		return err
 	}

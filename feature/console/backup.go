@@ -19,14 +19,14 @@ type backupData struct {
 	wire.Backups
 	Fault         string // why the status is unknown
 	Elsewhere     bool   // only other peers have a destination
-	NoDestination bool   // no responding peer has one
+	NoDestination bool   // no responding peer has a destination
 	Warnings      []string
 }
 
-// readBackups needs the overview. It reports an error in the card, so that the rest of the Admin
-// page stays usable.
-func (c *call) readBackups() backupData {
-	status, err := c.o.Backups.Status(c.ctx)
+// readBackups returns the data of the backup card; the route must have loaded the overview. The
+// card shows any error, so that the rest of the Admin page stays usable.
+func (pg *adminPages) readBackups(c *call) backupData {
+	status, err := pg.backups.Status(c.ctx)
 	if err != nil {
 		return backupData{Fault: err.Error()}
 	}
@@ -45,12 +45,15 @@ func (c *call) readBackups() backupData {
 	return d
 }
 
-// backupPage shows only the card. The Admin page polls it, which saves listing all credentials.
-func backupPage(c *call) error { return c.show("backup", "Admin", c.readBackups()) }
+// backupPage shows only the backup card. The Admin page polls it, which saves listing all
+// credentials.
+func (pg *adminPages) backupPage(c *call) error {
+	return c.show("backup", "Admin", pg.readBackups(c))
+}
 
 // startBackup starts a backup of the state and all content. The card shows its progress.
-func startBackup(c *call) error {
-	if err := c.o.Backups.StartBackup(c.ctx); err != nil {
+func (pg *adminPages) startBackup(c *call) error {
+	if err := pg.backups.StartBackup(c.ctx); err != nil {
 		return err
 	}
 	return c.seeOther(adminRoot + "#backup")

@@ -22,15 +22,22 @@ const (
 	objectsShown = 100
 )
 
-func (c *Console) bucketRoutes() []access.Route {
-	return []access.Route{
-		c.route("GET", bucketsRoot, withLeader(bucketList)),
-		c.route("POST", bucketsRoot, withForm(createBucket)),
-		c.route("GET", bucketsRoot+"/{bucket}", withLeader(bucketPage)),
-		c.route("GET", bucketsRoot+"/{bucket}/object", withLeader(sendObject)),
-		c.route("POST", bucketsRoot+"/{bucket}", withForm(changeBucket)),
-		c.route("POST", bucketsRoot+"/{bucket}/upload", withUpload(withObjectFolder(uploadObjects))),
-		c.route("GET", bucketsRoot+"/{bucket}/upload", withLeader(withObjectFolder(askAboutObjects))),
+// bucketPages is the area Buckets, which browses and changes buckets and shares their objects.
+type bucketPages struct {
+	buckets *buckets.Store
+	shares  *shares.Store
+}
+
+func (pg *bucketPages) routes() []route {
+	const base = bucketsRoot + "/{bucket}"
+	return []route{
+		{"GET", bucketsRoot, withLeader(pg.bucketList)},
+		{"POST", bucketsRoot, withForm(pg.createBucket)},
+		{"GET", base, withLeader(pg.bucketPage)},
+		{"POST", base, withForm(pg.changeBucket)},
+		{"GET", base + "/object", withLeader(pg.sendObject)},
+		{"GET", base + "/upload", withLeader(pg.withObjectFolder(askAboutObjects))},
+		{"POST", base + "/upload", withUpload(pg.withObjectFolder(uploadObjects))},
 	}
 }
 
@@ -58,10 +65,10 @@ func bucketPath(name, prefix string) string {
 }
 
 // ForUploads reports whether the page shows private files, which are never meant for IPFS.
-func (d bucketsData) ForUploads() bool { return d.Bucket != nil && holdsPrivateFiles(d.Bucket) }
+func (d bucketsData) ForUploads() bool { return d.Bucket != nil && isPrivateUploadBucket(d.Bucket) }
 
-func bucketList(c *call) error {
-	all, err := c.o.Buckets.List(c.ctx)
+func (pg *bucketPages) bucketList(c *call) error {
+	all, err := pg.buckets.List(c.ctx)
 	if err != nil {
 		return err
 	}
@@ -72,16 +79,16 @@ func bucketList(c *call) error {
 		if err != nil {
 			return err
 		}
-		d.Rows = append(d.Rows, objectRow{Name: c.bucketTitle(b), Page: bucketPath(b.Name, ""),
+		d.Rows = append(d.Rows, objectRow{Name: bucketTitle(c, b), Page: bucketPath(b.Name, ""),
 			Bucket: &shown,
-			Note:   "of " + c.o.AccountName(shown.Account) + ", made " + human.Ago(b.Created, time.Now())})
+			Note:   "of " + c.accountName(shown.Account) + ", made " + human.Ago(b.Created, time.Now())})
 	}
 	return c.show("buckets", "Buckets", d)
 }
 
-// ownBucket returns the bucket of the request, and the decisions of its policy.
-func (c *call) ownBucket() (*buckets.Bucket, buckets.Permission, error) {
-	b, err := c.o.Buckets.OwnBucket(c.ctx, c.r.PathValue("bucket"))
+// ownBucket returns the bucket in the request path, and the user's permissions under its policy.
+func (pg *bucketPages) ownBucket(c *call) (*buckets.Bucket, buckets.Permission, error) {
+	b, err := pg.buckets.OwnBucket(c.ctx, c.r.PathValue("bucket"))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -89,20 +96,21 @@ func (c *call) ownBucket() (*buckets.Bucket, buckets.Permission, error) {
 	return b, may, err
 }
 
-func bucketPage(c *call) error {
-	b, may, err := c.ownBucket()
+func (pg *bucketPages) bucketPage(c *call) error {
+	b, may, err := pg.ownBucket(c)
 	if err != nil {
 		return err
 	}
-	return c.showBucket(b, may, bucketsData{Done: noticeOf(c.r)})
+	return pg.showBucket(c, b, may, bucketsData{Done: noticeOf(c.r)})
 }
 
 // showBucket shows a folder of a bucket, with the result of an action in d.
-func (c *call) showBucket(b *buckets.Bucket, may buckets.Permission, d bucketsData) error {
+func (pg *bucketPages) showBucket(c *call, b *buckets.Bucket, may buckets.Permission,
+	d bucketsData) error {
 	d.CanChange, d.Lifetimes = c.can(bucketsRoot, access.Add|access.Pin), lifetimes()
 	d.Bucket, d.State, d.Prefix = b, b.Shown(), c.r.FormValue("prefix")
 	d.Above = []anchor{{Path: bucketsRoot, Title: "Buckets"}}
-	if c.holdsOwnFiles(b) && !c.isTenant() {
+	if isOwnPrivateBucket(c, b) && !c.isTenant() {
 		c.section, d.Above = pinsRoot, []anchor{{Path: pinsRoot, Title: "Content"}}
 	}
 	q := buckets.Query{Prefix: d.Prefix, Delimiter: "/", After: c.r.FormValue("after"),
@@ -115,11 +123,11 @@ func (c *call) showBucket(b *buckets.Bucket, may buckets.Permission, d bucketsDa
 		return err
 	}
 	if d.Prefix == "" {
-		if err := c.describeBucket(&d, may); err != nil {
+		if err := pg.describeBucket(c, &d, may); err != nil {
 			return err
 		}
 	}
-	title := c.bucketTitle(b)
+	title := bucketTitle(c, b)
 	at := ""
 	for name := range strings.SplitAfterSeq(d.Prefix, "/") {
 		if name != "" {
@@ -133,7 +141,7 @@ func (c *call) showBucket(b *buckets.Bucket, may buckets.Permission, d bucketsDa
 			Page: bucketPath(b.Name, folder)})
 	}
 	for _, o := range page.Objects {
-		d.Rows = append(d.Rows, c.rowOfObject(b, o, d.Prefix, may))
+		d.Rows = append(d.Rows, rowOfObject(c, b, o, d.Prefix, may))
 	}
 	if page.More {
 		d.Next = withQuery(bucketPath(b.Name, d.Prefix), url.Values{"after": {page.Last}})
@@ -141,8 +149,9 @@ func (c *call) showBucket(b *buckets.Bucket, may buckets.Permission, d bucketsDa
 	return c.show("buckets", title, d)
 }
 
-// describeBucket adds the parts that only the top of a bucket shows.
-func (c *call) describeBucket(d *bucketsData, may buckets.Permission) error {
+// describeBucket adds the copies, share links and website of a bucket, which only its first page
+// shows.
+func (pg *bucketPages) describeBucket(c *call, d *bucketsData, may buckets.Permission) error {
 	b := d.Bucket
 	copies, err := b.Copies(c.ctx)
 	if err != nil {
@@ -153,7 +162,7 @@ func (c *call) describeBucket(d *bucketsData, may buckets.Permission) error {
 	if err != nil {
 		return err
 	}
-	d.Links, err = c.linksOf(b, may)
+	d.Links, err = pg.linksOf(c, b, may)
 	if err != nil {
 		return err
 	}
@@ -170,30 +179,16 @@ func (c *call) describeBucket(d *bucketsData, may buckets.Permission) error {
 	return nil
 }
 
-// bucketOf returns the bucket that is published as a name, if the user sees one.
-func (c *call) bucketOf(n wire.Name) string {
-	if c.o.Buckets == nil {
-		return ""
-	}
-	all, _ := c.o.Buckets.List(c.ctx) // only for a notice
-	for _, b := range all {
-		if b.Shown().Website == n.IPNS {
-			return b.Name
-		}
-	}
-	return ""
-}
-
-func createBucket(c *call) error {
+func (pg *bucketPages) createBucket(c *call) error {
 	with := buckets.Settings{Kind: buckets.Kind(c.r.FormValue("kind"))}
-	if err := c.o.Buckets.Create(c.ctx, c.r.FormValue("name"), with); err != nil {
+	if err := pg.buckets.Create(c.ctx, c.r.FormValue("name"), with); err != nil {
 		return err
 	}
 	return c.seeOther(bucketPath(c.r.FormValue("name"), ""))
 }
 
-func changeBucket(c *call) error {
-	b, may, err := c.ownBucket()
+func (pg *bucketPages) changeBucket(c *call) error {
+	b, may, err := pg.ownBucket(c)
 	if err != nil {
 		return err
 	}
@@ -202,9 +197,9 @@ func changeBucket(c *call) error {
 	var do func(context.Context) error
 	switch c.r.FormValue("do") {
 	case "share":
-		return shareObject(c, b, may)
-	case "unshare": // no policy keeps a link alive
-		if err := c.o.Shares.Revoke(c.ctx, b, c.r.FormValue("id")); err != nil {
+		return pg.shareObject(c, b, may)
+	case "unshare": // allowed whatever the bucket's policy says
+		if err := pg.shares.Revoke(c.ctx, b, c.r.FormValue("id")); err != nil {
 			return err
 		}
 		return c.done(next, "unshared")

@@ -3,6 +3,8 @@ package console
 import (
 	"context"
 	"errors"
+	"html/template"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -25,37 +27,52 @@ const (
 	electionTimeout = 1500 * time.Millisecond
 )
 
-// call is one request to the console.
+// frame is the part of the console that all areas share. It renders pages, and sends requests to
+// this peer's APIs on behalf of the user.
+type frame struct {
+	templates   map[string]func() *template.Template // by file name, without the extension
+	overview    func(context.Context) (wire.Overview, error)
+	api         http.Handler // the REST API and the credentials API
+	commands    commandRunner
+	clock       interface{ Now() time.Time } // returns the cluster's time
+	accountName func(id string) string
+	gateway     Gateway
+	hasBuckets  bool // private uploads are possible
+	version     string
+	logger      *slog.Logger
+}
+
+// call is one request to the console, with its response writer and its parsed input.
 type call struct {
-	*Console
+	*frame
 	w   http.ResponseWriter
 	r   *http.Request
 	ctx context.Context
 
-	cluster wire.Overview     // set by withOverview and withLeader
-	form    url.Values        // set by withForm and withUpload
-	upload  *upload           // set by withUpload
-	failed  error             // for the page to show
-	logged  bool              // the guard logs the errors of this call, within a limit
-	counted map[*census]tally // the results that this request uses
-	section string            // the entry of the main menu, unless the path decides
-	status  int               // of the page, unless the call has failed
+	cluster       wire.Overview            // set by withOverview and withLeader
+	form          url.Values               // set by withForm and withUpload
+	upload        *upload                  // set by withUpload
+	failed        error                    // the error that the page shows
+	logged        bool                     // the guard logs the errors, so show does not
+	censusResults map[*census]censusResult // cached for this request
+	section       string                   // the active menu entry; empty: by the path
+	status        int                      // HTTP status, unless failed is set
 }
 
 // handler serves a page or an action. If it returns an error, it has not written a response.
 type handler func(*call) error
 
 // serve returns an HTTP handler that shows the error of handle as a page.
-func (c *Console) serve(handle handler) http.HandlerFunc {
+func (f *frame) serve(handle handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		_ = handle.orShow(errorPage)(&call{Console: c, w: w, r: r, ctx: r.Context(),
+		_ = handle.orShow(errorPage)(&call{frame: f, w: w, r: r, ctx: r.Context(),
 			status: http.StatusOK}) // errorPage never fails
 	}
 }
 
 // orShow returns a handler that shows a page if the action fails, with the error and the user's
-// input. If the page fails too, the error of the action is the more useful one. A question has its
-// own page.
+// input. If that page fails too, the handler returns the action's error. If the action returns a
+// prompt, the handler shows the prompt instead.
 func (action handler) orShow(page handler) handler {
 	return func(c *call) error {
 		err := action(c)
@@ -109,7 +126,7 @@ func explain(status int) (title, advice string) {
 // page reads this peer's last known state.
 func withOverview(page handler) handler {
 	return func(c *call) (err error) {
-		c.cluster, err = c.o.Overview(c.ctx)
+		c.cluster, err = c.overview(c.ctx)
 		if err != nil {
 			return err
 		}
@@ -125,7 +142,7 @@ func withOverview(page handler) handler {
 func withLeader(handle handler) handler {
 	return func(c *call) (err error) {
 		for begin := time.Now(); ; {
-			c.cluster, err = c.o.Overview(c.ctx)
+			c.cluster, err = c.overview(c.ctx)
 			if err != nil {
 				return err
 			}
@@ -172,7 +189,7 @@ func (c *call) seeOther(to string) error {
 	return nil
 }
 
-// done redirects to a page that shows the notice of an action.
+// done redirects to a page that shows the success notice of an action; see noticeOf.
 func (c *call) done(to, action string) error {
 	return c.seeOther(withQuery(to, url.Values{"done": {action}}))
 }

@@ -14,39 +14,40 @@ import (
 )
 
 const (
-	// censusSlice is how long one request works on a census. The next request continues it.
-	censusSlice = 400 * time.Millisecond
-	// censusCached is how long a census is used, as a multiple of the time that it took.
-	censusCached = 20
-	// minRun is the length from which a run of objects is remembered.
-	minRun = 64
+	// censusTimePerRequest is how long one request works on a census. The next request continues it.
+	censusTimePerRequest = 400 * time.Millisecond
+	// censusCacheFactor is how long a census stays cached, as a multiple of the time that it took.
+	censusCacheFactor = 20
+	// minObjectRun is the number of consecutive objects from which a census records them as a run.
+	minObjectRun = 64
 )
 
-// census finds the objects of buckets in an index of the pinset, which has no index without them.
-// With its result, a page of the list costs the same among a million objects as among none.
+// census records where the objects of buckets lie in one index of the pinset. The content list
+// hides objects, and the pinset has no index without them. The list skips the recorded runs of
+// objects, so a page costs the same with a million objects as with none.
 //
-// New pins lie outside the runs by date, so they appear at once. A pin that gets a place inside a
-// run, by its name or by an earlier date, appears with the next census.
+// In the index by date, new pins follow all runs, so the list shows them at once. A pin that sorts
+// into a run appears after the next census.
 type census struct {
-	mu    sync.Mutex // held during a slice
-	last  tally      // of the last complete census
-	until time.Time  // when the next one begins
+	mu    sync.Mutex   // held while a request advances it
+	last  censusResult // of the last complete census
+	until time.Time    // when last expires
 
-	next  tally // in progress
+	next  censusResult // in progress
 	after string
-	open  run // the objects since the last other pin
+	open  objectRun // the unfinished run
 	spent time.Duration
 }
 
-// tally is the result of a census.
-type tally struct {
+// censusResult has the runs of objects in an index, and the number of the other pins.
+type censusResult struct {
 	hasObjects bool
-	others     uint64 // pins that are no objects; 0 until the first census is complete
-	runs       []run  // from the end of the index to its beginning
+	others     uint64      // pins that are not objects; 0 until the first census is complete
+	runs       []objectRun // from the end of the index to its beginning
 }
 
-// run is a part of an index that has only objects, between two keys.
-type run struct {
+// objectRun is a range of keys in an index of the pinset that contains only objects of buckets.
+type objectRun struct {
 	low, high string
 	length    int
 }
@@ -57,13 +58,14 @@ func keyOf(index pinset.Query, p api.Pin) string {
 	return string(key)
 }
 
-// endOfRun returns the cursor after the run that a scan has reached with p.
-func (t tally) endOfRun(q pinset.Query, p api.Pin) (cursor string, ok bool) {
+// endOfRun returns the cursor at which a scan continues after the run of objects that contains p.
+// ok is false if p is in no run.
+func (t censusResult) endOfRun(q pinset.Query, p api.Pin) (cursor string, ok bool) {
 	if len(t.runs) == 0 {
 		return "", false
 	}
 	key := keyOf(q, p)
-	i, _ := slices.BinarySearchFunc(t.runs, key, func(r run, key string) int {
+	i, _ := slices.BinarySearchFunc(t.runs, key, func(r objectRun, key string) int {
 		return cmp.Compare(key, r.low)
 	})
 	if i == len(t.runs) || key > t.runs[i].high {
@@ -76,28 +78,28 @@ func (t tally) endOfRun(q pinset.Query, p api.Pin) (cursor string, ok bool) {
 	return base64.RawURLEncoding.EncodeToString([]byte(end)), true
 }
 
-// tallyOf returns what is known about the objects in an index. It works on the census once for each
-// request. After a failed read the list is only slower, and the next request tries again.
-func (c *call) tallyOf(s *census, index pinset.Query) tally {
-	t, ok := c.counted[s]
+// censusOf returns the latest result of a census. Each request advances the census at most once. A
+// failed read only makes the list slower, and the next request retries it.
+func (pf *pinFinder) censusOf(c *call, s *census, index pinset.Query) censusResult {
+	t, ok := c.censusResults[s]
 	if ok {
 		return t
 	}
-	if c.hasObjects() {
-		t = s.advance(c, index)
+	if pf.pins.hasObjects(c) {
+		t = s.advance(c, pf.pins, index)
 		t.hasObjects = true
 	}
-	if c.counted == nil {
-		c.counted = make(map[*census]tally)
+	if c.censusResults == nil {
+		c.censusResults = make(map[*census]censusResult)
 	}
-	c.counted[s] = t
+	c.censusResults[s] = t
 	return t
 }
 
 // hasObjects reports whether any pin is named like an object.
-func (c *call) hasObjects() (found bool) {
+func (ps pinStore) hasObjects(c *call) (found bool) {
 	for _, prefix := range []string{objectPin, consensus.PrivatePin + objectPin} {
-		_, err := c.o.Pins.ScanPins(c.ctx, pinset.Query{NamePrefix: prefix, Limit: 1},
+		_, err := ps.ScanPins(c.ctx, pinset.Query{NamePrefix: prefix, Limit: 1},
 			func(api.Pin) error { found = true; return nil })
 		found = found || err != nil
 	}
@@ -105,17 +107,17 @@ func (c *call) hasObjects() (found bool) {
 }
 
 // advance continues the census if one is due, and returns the best result so far.
-func (s *census) advance(c *call, index pinset.Query) tally {
+func (s *census) advance(c *call, pins pinStore, index pinset.Query) censusResult {
 	const chunk = 1000
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	index.Backward, index.Limit = true, chunk
-	for begin := time.Now(); time.Now().After(s.until) && time.Since(begin) < censusSlice; {
+	for begin := time.Now(); time.Now().After(s.until) && time.Since(begin) < censusTimePerRequest; {
 		index.After = s.after
 		scanning := time.Now()
-		next, err := c.o.Pins.ScanPins(consensus.WithStale(c.ctx), index, func(p api.Pin) error {
-			isObject := c.isObject(p)
-			if err := c.ctx.Err(); err != nil { // the claims are unknown
+		next, err := pins.ScanPins(consensus.WithStale(c.ctx), index, func(p api.Pin) error {
+			isObject := pins.isObject(c, p)
+			if err := c.ctx.Err(); err != nil { // isObject could not read the claims
 				return err
 			}
 			s.count(keyOf(index, p), isObject)
@@ -132,34 +134,35 @@ func (s *census) advance(c *call, index pinset.Query) tally {
 		}
 	}
 	if s.until.IsZero() {
-		return tally{runs: s.withOpenRun()}
+		return censusResult{runs: s.withOpenRun()}
 	}
 	return s.last
 }
 
-// count adds the pin before those that are counted.
+// count records the next pin of the census, which scans the index backwards.
 func (s *census) count(key string, isObject bool) {
 	if isObject {
-		s.open = run{low: key, high: cmp.Or(s.open.high, key), length: s.open.length + 1}
+		s.open = objectRun{low: key, high: cmp.Or(s.open.high, key), length: s.open.length + 1}
 		return
 	}
 	s.next.others++
-	if s.open.length >= minRun {
+	if s.open.length >= minObjectRun {
 		s.next.runs = append(s.next.runs, s.open)
 	}
-	s.open = run{}
+	s.open = objectRun{}
 }
 
-// withOpenRun returns the runs of the census in progress. Earlier results stay unchanged.
-func (s *census) withOpenRun() []run {
-	if s.open.length < minRun {
+// withOpenRun returns the runs that the current census has found, including the unfinished one. It
+// does not modify slices that it has returned before.
+func (s *census) withOpenRun() []objectRun {
+	if s.open.length < minObjectRun {
 		return s.next.runs
 	}
 	return append(slices.Clip(s.next.runs), s.open)
 }
 
 func (s *census) finish() {
-	s.last = tally{others: s.next.others, runs: s.withOpenRun()}
-	s.until = time.Now().Add(censusCached * s.spent)
-	s.next, s.after, s.open, s.spent = tally{}, "", run{}, 0
+	s.last = censusResult{others: s.next.others, runs: s.withOpenRun()}
+	s.until = time.Now().Add(censusCacheFactor * s.spent)
+	s.next, s.after, s.open, s.spent = censusResult{}, "", objectRun{}, 0
 }

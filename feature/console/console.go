@@ -2,14 +2,12 @@ package console
 
 import (
 	"context"
-	"html/template"
 	"log/slog"
 	"mime/multipart"
 	"net/http"
 	"net/url"
-	"sync"
+	"slices"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	wire "github.com/underlay/underlay/api"
@@ -57,17 +55,24 @@ type Options struct {
 // Sources are Options with the parts of the peer that the console shows. All are required.
 type Sources struct {
 	Options
-	Pins     pinAPI
-	Contents func(context.Context, []api.Cid) map[api.Cid]ContentInfo
-	// Unfinished lists the pins that some peer still has to fetch or remove.
-	Unfinished func(context.Context, PendingQuery) (PendingList, error)
-	// Add stores and pins the files of a form, like [rest.Adder.Add].
-	Add func(ctx context.Context, options url.Values, form *multipart.Reader,
-		added func(api.AddedOutput)) error
-	Events  Events
-	Outages Survey[[]wire.Outage]
-	Audit   rest.Audit
+	Pins       pinAPI
+	Contents   ContentsFunc
+	Unfinished UnfinishedFunc
+	Add        AddFunc
+	Events     Events
+	Outages    Survey[[]wire.Outage]
+	Audit      rest.Audit
 }
+
+// ContentsFunc returns the sizes and kinds of content. It omits unknown CIDs.
+type ContentsFunc func(context.Context, []api.Cid) map[api.Cid]ContentInfo
+
+// UnfinishedFunc lists the pins that some peer still has to fetch or remove.
+type UnfinishedFunc func(context.Context, PendingQuery) (PendingList, error)
+
+// AddFunc stores and pins the files of a form, like [rest.Adder.Add].
+type AddFunc func(ctx context.Context, options url.Values, form *multipart.Reader,
+	added func(api.AddedOutput)) error
 
 // Sites are the published names, see sites.Sites.
 type Sites interface {
@@ -85,28 +90,30 @@ type Survey[T any] func(context.Context) (link.Answers[T], error)
 
 // Console serves the pages. It is safe for concurrent use.
 type Console struct {
-	o              Sources
-	assets         assets
-	projects       projectCache
-	byDate, byName census                     // of the two indexes that the list reads
-	pictures       *lru.Cache[string, []byte] // the small ones, by CID
-	scaling        sync.Mutex                 // held while an image is decoded
-	listings       listings
-	pages          map[string]func() *template.Template // by template name
-	mux            http.ServeMux
+	frame  *frame
+	routes []access.Route
+	mux    http.ServeMux
 }
 
 // New creates the console, which serves all paths below Root.
-func New(o Sources) *Console {
-	c := &Console{o: o, assets: loadAssets()}
-	c.pages = loadPages(c.assets)
-	c.pictures, _ = lru.New[string, []byte](maxCached) // fails only if the size is 0
-	for _, route := range c.pageRoutes() {
-		c.mux.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) {
-			_ = route.Handle(w, r) // never fails, see route
-		})
+func New(s Sources) *Console {
+	files := loadAssets()
+	c := &Console{frame: &frame{
+		templates: loadPages(files), overview: s.Overview, api: s.API,
+		commands: commandRunner{s.Commands}, clock: s.Pins, accountName: s.AccountName,
+		gateway: s.Gateway, hasBuckets: s.Buckets != nil, version: s.Version, logger: s.Logger,
+	}}
+	for _, page := range slices.Concat(contentRoutes(s), clusterRoutes(s), files.routes()) {
+		pattern := page.method + " " + page.path
+		serve := c.frame.serve(page.handler())
+		c.mux.Handle(pattern, serve)
+		c.routes = append(c.routes, access.Route{Pattern: pattern,
+			Handle: func(w http.ResponseWriter, r *http.Request) error {
+				serve(w, r) // shows an error as a page
+				return nil
+			}})
 	}
-	c.mux.Handle("/", c.serve(func(*call) error {
+	c.mux.Handle("/", c.frame.serve(func(*call) error {
 		return fault.Errorf(http.StatusNotFound, "there is no such page")
 	}))
 	return c
@@ -126,7 +133,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		err = access.CheckHost(r)
 	}
 	if err != nil {
-		c.serve(func(*call) error { return fault.With(http.StatusForbidden, err) })(w, r)
+		c.frame.serve(func(*call) error { return fault.With(http.StatusForbidden, err) })(w, r)
 		return
 	}
 	c.mux.ServeHTTP(w, r)

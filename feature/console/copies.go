@@ -5,8 +5,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
-
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/rest"
@@ -59,16 +57,4 @@ func parseCopies(value string) (low, high int, err error) {
 		return 0, 0, badRequest("%q copies: %w", value, err)
 	}
 	return low, high, nil
-}
-
-// asAsked returns a pin with the copies that the user has asked for, so that a change of another
-// option leaves it following the default.
-func (c *call) asAsked(pin api.Pin) (api.Pin, error) {
-	low, high, err := c.o.Pins.AskedCopies(c.ctx, pin.Cid)
-	if err != nil {
-		return api.Pin{}, notPinned(pin.Cid, err)
-	}
-	pin.ReplicationFactorMin = low
-	pin.ReplicationFactorMax = high
-	return pin, nil
 }

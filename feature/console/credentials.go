@@ -57,8 +57,8 @@ func rightsText(scopes []string) string {
 }
 
 // createCredential creates the token or user that the form describes.
-func (c *call) createCredential(route string) (created wire.Grant, err error) {
-	wanted, err := c.grantRequest()
+func createCredential(c *call, route string) (created wire.Grant, err error) {
+	wanted, err := grantRequest(c)
 	if err != nil {
 		return created, err
 	}
@@ -68,7 +68,7 @@ func (c *call) createCredential(route string) (created wire.Grant, err error) {
 }
 
 // grantRequest returns the credential that the form describes, without its scopes.
-func (c *call) grantRequest() (wire.GrantRequest, error) {
+func grantRequest(c *call) (wire.GrantRequest, error) {
 	wanted := wire.GrantRequest{Name: c.field("name"), Password: c.form.Get("password"),
 		For: c.field("for")}
 	if text := c.field("bytes"); text != "" {

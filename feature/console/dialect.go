@@ -19,8 +19,8 @@ const refusedPage = `<!DOCTYPE html>
 <p>{{range .Links}}<a class="button" href="{{.Path}}">{{.Title}}</a> {{end}}</p></div></main></html>
 `
 
-// waysOut returns links to the pages that help after a refusal.
-func waysOut(status int) []anchor {
+// helpfulLinks returns links to the pages that help after a refusal.
+func helpfulLinks(status int) []anchor {
 	signIn := anchor{Path: accounts.SignInPath, Title: "Sign in"}
 	switch status {
 	case http.StatusUnauthorized:
@@ -32,7 +32,8 @@ func waysOut(status int) []anchor {
 	return []anchor{{Path: Root, Title: "Overview"}}
 }
 
-// Dialect refuses requests for the console with an HTML page, and all others in the given dialect.
+// Dialect returns a writer of refusals for the guard. It sends an HTML page for the console's
+// paths, and leaves all other paths to others.
 func Dialect(others accounts.Dialect) accounts.Dialect {
 	page := template.Must(template.New("refused").Parse(refusedPage))
 	return func(w http.ResponseWriter, r *http.Request, status int, err error) {
@@ -50,7 +51,7 @@ func Dialect(others accounts.Dialect) accounts.Dialect {
 		}
 		title, advice := explain(status)
 		_ = page.Execute(w, map[string]any{"Title": title, "Text": human.Visible(sentence(text)),
-			"Advice": advice, "Links": waysOut(status)}) // fails only if the browser has disconnected
+			"Advice": advice, "Links": helpfulLinks(status)}) // fails only if the browser has disconnected
 	}
 }
 

@@ -2,12 +2,25 @@
 //
 // The server renders all pages as HTML. Live parts of a page reload themselves at short intervals.
 // Pages load nothing from other hosts and have no inline scripts or styles; the
-// Content-Security-Policy forbids both. A page has a template, and usually a Go file of the same
-// name.
+// Content-Security-Policy forbids both.
 //
 // The console escapes all names that users choose, and rejects changes sent by pages of other
 // sites. Package access decides who may open a page.
 //
-// Start reading at routes.go. Each handler gets a call (call.go), and passes its data to
-// a template, which formats it (render.go, text.go).
+// The package uses these terms:
+//
+//   - An area is a group of pages with its own routes and dependencies, such as adminPages.
+//   - The frame is the part that all areas share. It renders pages and calls this peer's APIs.
+//   - A call is one request. A page handler renders a template; an action handler changes
+//     something, and usually redirects to a page with a notice of the result.
+//   - A prompt asks the user to confirm or choose before an action continues.
+//   - A name is a published name of package sites. An object is a file in an S3 bucket.
+//   - A place is a tree of files that the user can browse: a name, a pin, or `ipfs files`.
+//   - An audience says who may see an upload. It decides whether the upload becomes a name, a
+//     private object or a pin.
+//   - A census records the runs of consecutive objects in an index of the pinset, so that the
+//     content list can skip them.
+//
+// Start reading at routes.go, which builds the areas. A page has a template, and usually a Go file
+// of the same name. Templates format their data with the functions in text.go.
 package console

@@ -40,10 +40,10 @@ func (eventsData) ObjectPrefixes() string {
 }
 
 // eventsPage shows the latest events. The page's script adds new ones.
-func eventsPage(c *call) error {
+func (pg *historyPages) eventsPage(c *call) error {
 	d := eventsData{Kinds: []string{wire.EventPinned, wire.EventUnpinned, wire.EventStatus,
 		wire.EventMembership}}
-	recent, since := c.o.Events.RecentEvents(recentEvents)
+	recent, since := pg.events.RecentEvents(recentEvents)
 	d.Recent = slices.Clone(recent)
 	d.Since = since
 	slices.Reverse(d.Recent)

@@ -14,34 +14,35 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// This file handles uploads whose names exist. Before an upload, the script sends the names to the
-// same URL with GET. It shows the question that it gets, and uploads with the answer in the field
-// "existing". The field "shown" has marks of the content that the question was about, and only that
-// content is replaced.
+// This file handles uploads whose names already exist. Before an upload, the page's script sends
+// the names to the upload's URL with GET. If it gets a prompt, it shows that, and uploads with the
+// answer in the field "existing". The field "shown" has fingerprints of the content that the prompt
+// named. The upload replaces only content with these fingerprints.
 
-// The values of that field. Without one, the upload replaces nothing.
+// The values of the form field "existing". Without that field, the upload replaces nothing.
 const replaceExisting, keepExisting = "replace", "keep"
 
-// shownField has the marks, separated by spaces. A form may have it several times.
+// shownField is the form field with the fingerprints, separated by spaces. A form may repeat it.
 const shownField = "shown"
 
-// lookUp returns a text that changes with a file or folder in the target of an upload. It is empty
-// if there is none with the name.
-type lookUp func(name string) (string, error)
+// stateLookup returns the state of a file or folder in the target of an upload: a text that changes
+// with its content. The state is empty if no entry has the name.
+type stateLookup func(name string) (string, error)
 
-// markOf returns a short text that stands for a name in some state.
-func markOf(name, state string) string {
+// fingerprintOf returns a short hash of an entry's name and state.
+func fingerprintOf(name, state string) string {
 	sum := sha256.Sum256([]byte(name + "/" + state))
 	return base64.RawURLEncoding.EncodeToString(sum[:9])
 }
 
-// checkShown returns an error if a name exists, but not in the state that the user was asked about.
-func (c *call) checkShown(name string, look lookUp) error {
+// checkFingerprint returns an error if an entry exists, and has changed since the user agreed to
+// replace it.
+func checkFingerprint(c *call, name string, look stateLookup) error {
 	state, err := look(name)
 	if err != nil || state == "" {
 		return err
 	}
-	mark := markOf(name, state)
+	mark := fingerprintOf(name, state)
 	if slices.ContainsFunc(c.form[shownField], func(s string) bool {
 		return strings.Contains(s, mark)
 	}) {
@@ -55,18 +56,18 @@ func changedMeanwhile(name string) error {
 		"replaced; look at it, and add yours again", name)
 }
 
-// replaces reports whether the user has agreed to replace existing entries.
-func (c *call) replaces() bool { return c.form.Get("existing") == replaceExisting }
+// userAgreesToReplace reports whether the user has agreed to replace existing entries.
+func userAgreesToReplace(c *call) bool { return c.form.Get("existing") == replaceExisting }
 
-// nameFor returns the name under which a file or folder of the upload is stored. If the user keeps
-// both, that is a free one such as "plan (2).txt".
-func (c *call) nameFor(name string, look lookUp) (string, error) {
+// storedNameFor returns the name under which a file or folder of the upload is stored. If the user
+// keeps both, that is a free one such as "plan (2).txt".
+func storedNameFor(c *call, name string, look stateLookup) (string, error) {
 	const most = 1000
 	switch answer := c.form.Get("existing"); answer {
 	case "":
 		return name, nil
 	case replaceExisting:
-		return name, c.checkShown(name, look)
+		return name, checkFingerprint(c, name, look)
 	case keepExisting:
 	default:
 		return "", badRequest("existing must be replace or keep, not %q", answer)
@@ -82,16 +83,16 @@ func (c *call) nameFor(name string, look lookUp) (string, error) {
 	return "", fault.Errorf(http.StatusConflict, "there are too many copies of %q; rename it", name)
 }
 
-// askNothing lets the upload begin.
-func (c *call) askNothing() error {
+// allowUpload tells the page's script that the upload can begin without a prompt.
+func allowUpload(c *call) error {
 	c.w.Header().Set("Cache-Control", "no-store")
 	c.w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-// askAboutExisting asks what to do if some of the names exist. Those of folders end with a slash.
-// effect says what replacing does.
-func (c *call) askAboutExisting(names []string, look lookUp, effect string) error {
+// askAboutExisting shows a prompt if some names of an upload already exist. The names of folders
+// end with a slash. effect describes the consequences of replacing.
+func askAboutExisting(c *call, names []string, look stateLookup, effect string) error {
 	var found, marks []string
 	for _, name := range names {
 		name = strings.TrimSuffix(name, "/")
@@ -103,15 +104,15 @@ func (c *call) askAboutExisting(names []string, look lookUp, effect string) erro
 			return err
 		}
 		if state != "" {
-			found, marks = append(found, name), append(marks, markOf(name, state))
+			found, marks = append(found, name), append(marks, fingerprintOf(name, state))
 		}
 	}
 	if len(found) == 0 {
-		return c.askNothing()
+		return allowUpload(c)
 	}
 	q := prompt{Title: "“" + human.Visible(found[0]) + "” already exists", Text: effect,
 		Fields:  url.Values{shownField: marks},
-		Answers: []reply{{replaceExisting, "Replace", true}, {keepExisting, "Keep both", false}}}
+		Answers: []promptButton{{replaceExisting, "Replace", true}, {keepExisting, "Keep both", false}}}
 	if len(found) > 1 {
 		q.Title = fmt.Sprintf("“%s” and %s already exist", human.Visible(found[0]),
 			human.Plural(len(found)-1, "other"))
@@ -129,11 +130,11 @@ func askAboutEntries(c *call, pl place) error {
 	if pl.name != nil {
 		effect = "Replacing publishes a new version. The earlier version keeps the old content."
 	}
-	return c.askAboutExisting(c.r.URL.Query()["name"], pl.stateIn(p), effect)
+	return askAboutExisting(c, c.r.URL.Query()["name"], pl.lookupIn(p), effect)
 }
 
-// stateIn returns the function that looks up the entries of a folder.
-func (pl place) stateIn(folder string) lookUp {
+// lookupIn returns the function that looks up the entries of a folder.
+func (pl place) lookupIn(folder string) stateLookup {
 	return func(name string) (string, error) {
 		e, err := pl.stat(path.Join(folder, name))
 		if err != nil && fault.Status(err) == http.StatusNotFound {

@@ -32,5 +32,5 @@ func Open(p *peer.Peer, o Options) (*Console, error) {
 
 // Feature describes the console to the daemon.
 func (c *Console) Feature() feature.Feature {
-	return feature.Feature{Routes: append(rows(), c.pageRoutes()...), Path: Root, Handler: c}
+	return feature.Feature{Routes: append(accessRows(), c.routes...), Path: Root, Handler: c}
 }

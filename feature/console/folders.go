@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"path"
 	"slices"
+	"strconv"
 	"sync"
 )
 
@@ -31,8 +32,8 @@ type listings struct {
 
 // list returns the entries of a folder: folders first, then files, both by name. It reads only from
 // the cluster. The caller must not change the result.
-func (c *Console) list(ctx context.Context, cid string) ([]entry, error) {
-	l := &c.listings
+func (cr *contentReader) list(ctx context.Context, cid string) ([]entry, error) {
+	l := &cr.listings
 	l.mu.Lock()
 	entries, cached := l.folders[cid]
 	l.mu.Unlock()
@@ -40,7 +41,8 @@ func (c *Console) list(ctx context.Context, cid string) ([]entry, error) {
 		return entries, nil
 	}
 	var listed struct{ Objects [1]struct{ Links []entry } }
-	err := c.runCommand(ctx, "ls", url.Values{"arg": {"/ipfs/" + cid}, "offline": {"true"}}, &listed)
+	options := url.Values{"arg": {"/ipfs/" + cid}, "offline": {"true"}}
+	err := cr.commands.run(ctx, "ls", options, &listed)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -62,14 +64,14 @@ func (c *Console) list(ctx context.Context, cid string) ([]entry, error) {
 	return entries, nil
 }
 
-// located is an entry at a path of a place.
-type located struct {
+// placedEntry is a file or folder, together with its place and its path in that place.
+type placedEntry struct {
 	entry
 	place place
 	path  string
 }
 
-func hashes(all []located) (cids []string) {
+func hashes(all []placedEntry) (cids []string) {
 	for _, at := range all {
 		cids = append(cids, at.Hash)
 	}
@@ -78,12 +80,12 @@ func hashes(all []located) (cids []string) {
 
 // findFiles searches the queued folders breadth first for entries whose names match, and
 // returns up to a page. complete is false if it has reached a limit or an unreadable folder.
-func (c *Console) findFiles(ctx context.Context, queue []located,
-	words matcher) (found []located, complete bool) {
+func (cr *contentReader) findFiles(ctx context.Context, queue []placedEntry,
+	words matcher) (found []placedEntry, complete bool) {
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
 	for complete = true; len(queue) > 0; queue = queue[1:] {
-		entries, err := c.list(ctx, queue[0].Hash)
+		entries, err := cr.list(ctx, queue[0].Hash)
 		complete = complete && err == nil
 		if ctx.Err() != nil || len(queue) > maxListed {
 			return found, false
@@ -92,7 +94,7 @@ func (c *Console) findFiles(ctx context.Context, queue []located,
 			if checkName(e.Name) != nil {
 				continue
 			}
-			at := located{e, queue[0].place, path.Join(queue[0].path, e.Name)}
+			at := placedEntry{e, queue[0].place, path.Join(queue[0].path, e.Name)}
 			if words.matches(e.Name) {
 				if len(found) == entriesShown {
 					return found, false
@@ -105,4 +107,13 @@ func (c *Console) findFiles(ctx context.Context, queue []located,
 		}
 	}
 	return found, complete
+}
+
+// readBeginning reads the beginning of a file. It reads only from the cluster, not from the IPFS
+// network.
+func (cr *contentReader) readBeginning(ctx context.Context, cid string,
+	length int) (data []byte, err error) {
+	err = cr.commands.run(ctx, "cat", url.Values{"arg": {"/ipfs/" + cid}, "offline": {"true"},
+		"length": {strconv.Itoa(length)}}, &data)
+	return data, err
 }

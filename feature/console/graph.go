@@ -18,10 +18,10 @@ const (
 	maxNameLength           = 13
 )
 
-// graphData is the graph of all connections.
+// graphData is the drawing of the connections between all peers, and between their IPFS nodes.
 type graphData struct {
 	Width, Height int
-	Summary       string // the same in words
+	Summary       string // describes the graph in words
 	Missing       bool   // some connections are missing
 	Peers         []graphPeer
 	Links         []graphLink

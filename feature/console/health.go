@@ -9,9 +9,23 @@ import (
 	"strings"
 	"time"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/metrics"
 	"github.com/underlay/underlay/peer/link"
 )
+
+// healthPages is the area Health, which shows the connections and metrics of all peers.
+type healthPages struct {
+	links Survey[wire.Links]
+	hours Survey[metrics.Hour]
+}
+
+func (pg *healthPages) routes() []route {
+	return []route{
+		{"GET", Root + "health", pg.healthPage},
+		{"GET", Root + "health/hour", pg.hourJSON},
+	}
+}
 
 // healthData is the input of the template for the health page.
 type healthData struct {
@@ -21,12 +35,12 @@ type healthData struct {
 }
 
 // healthPage shows the connections between the peers, and their metrics in the last hour.
-func healthPage(c *call) error {
-	links, err := c.o.Links(c.ctx)
+func (pg *healthPages) healthPage(c *call) error {
+	links, err := pg.links(c.ctx)
 	if err != nil {
 		return err
 	}
-	hours, err := c.o.Hours(c.ctx)
+	hours, err := pg.hours(c.ctx)
 	if err != nil {
 		return err
 	}
@@ -36,8 +50,8 @@ func healthPage(c *call) error {
 }
 
 // hourJSON returns the values of the charts, for the script of the page.
-func hourJSON(c *call) error {
-	hours, err := c.o.Hours(c.ctx)
+func (pg *healthPages) hourJSON(c *call) error {
+	hours, err := pg.hours(c.ctx)
 	if err != nil {
 		return err
 	}
@@ -75,7 +89,7 @@ type figure struct {
 	Lines []line  `json:"lines"`
 }
 
-// line is the line of one peer.
+// line is the curve of one peer in a chart.
 type line struct {
 	Label         string     `json:"label"`
 	Values        []*float64 `json:"values"`

@@ -20,9 +20,24 @@ const (
 	// historyLines is how many lines a page has, and historyEvents how many events it reads.
 	historyLines  = 100
 	historyEvents = 100_000
-	// historyChanges is how many of the latest changes of names it reads.
+	// historyChanges is how many of the latest changes of names a page of the history reads.
 	historyChanges = 5000
 )
+
+// historyPages is the area History, which shows past changes and outages, and live events.
+type historyPages struct {
+	sites   Sites
+	history nameHistory
+	events  Events
+	outages Survey[[]wire.Outage]
+}
+
+func (pg *historyPages) routes() []route {
+	return []route{
+		{"GET", historyRoot, withOverview(pg.historyPage)},
+		{"GET", Root + "events", withOverview(pg.eventsPage)},
+	}
+}
 
 // historyData is the input of the template for the history.
 type historyData struct {
@@ -34,27 +49,27 @@ type historyData struct {
 	Live    bool         // the page reloads itself
 }
 
-// period is a time span that the user can choose.
+// period is a time span of the history that the user can choose.
 type period struct {
 	Path, Title string
 	from, until time.Time // zero: no limit
 }
 
-// historyDay has the lines of one day.
+// historyDay has the history's lines for one day.
 type historyDay struct {
 	Title string
 	Lines []historyLine
 }
 
 // historyPage shows outages, and the changes of names and pins with their authors.
-func historyPage(c *call) error {
+func (pg *historyPages) historyPage(c *call) error {
 	now := c.cluster.At.In(zoneOf(c.r))
 	query := c.r.URL.Query()
 	d := historyData{Periods: periods(now), Zone: now.Format("MST")}
 	d.Shown = d.Periods[max(0, slices.IndexFunc(d.Periods, func(p period) bool {
 		return p.Path == periodPath(query.Get("period"))
 	}))]
-	s := &summary{from: d.Shown.from, until: d.Shown.until, now: now, who: c.Who,
+	s := &historyBuilder{from: d.Shown.from, until: d.Shown.until, now: now, who: c.Who,
 		versions: make(map[string]bool), latest: make(map[string]*historyLine),
 		nameless: make(map[string][]*namedPin)}
 	if until, err := strconv.ParseInt(query.Get("until"), 10, 64); err == nil {
@@ -64,23 +79,23 @@ func historyPage(c *call) error {
 	if d.Live {
 		s.until = now.Add(time.Minute) // the leader's clock may be ahead
 	}
-	changes, err := c.o.Sites.History(c.ctx, "", historyChanges)
+	changes, err := pg.sites.History(c.ctx, "", historyChanges)
 	if err != nil {
 		return err
 	}
 	for _, change := range changes {
 		s.versions[change.Cid] = true
 	}
-	if err := c.o.Events.EventsBefore(c.ctx, s.until, s.add); err != nil {
+	if err := pg.events.EventsBefore(c.ctx, s.until, s.add); err != nil {
 		return err
 	}
-	s.addChanges(c.changeLines(changes))
+	s.addChanges(pg.history.changeLines(c, changes))
 	if s.more {
 		query.Set("until", strconv.FormatInt(s.oldest.UnixMicro(), 10))
 		d.Earlier = historyRoot + "?" + query.Encode()
 		s.from = s.oldest
 	}
-	outages, err := c.o.Outages(c.ctx)
+	outages, err := pg.outages(c.ctx)
 	if err != nil {
 		return err
 	}
@@ -118,20 +133,23 @@ func zoneOf(r *http.Request) *time.Location {
 	return time.FixedZone(name, minutes*60)
 }
 
+// nameHistory describes the changes of names, for the history and for the page of a name.
+type nameHistory struct{ sites Sites }
+
 // changeLines describes changes of names. The latest change of each name can be undone.
-func (c *call) changeLines(changes []wire.NameChange) (lines []*historyLine) {
+func (nh nameHistory) changeLines(c *call, changes []wire.NameChange) (lines []*historyLine) {
 	icons := map[string]string{wire.DidPublish: "link", wire.DidReplace: "upload",
 		wire.DidPreview: "open", wire.DidReturn: "undo", wire.DidRename: "rename",
 		wire.DidHandOver: "user", wire.DidShare: "user", wire.DidUnshare: "user",
 		wire.DidTakeDown: "bad", wire.DidRestore: "good", wire.DidRemove: "remove"}
-	now := c.o.Pins.Now()
+	now := c.clock.Now()
 	seen := make(map[string]bool)
 	for _, did := range changes {
 		line := &historyLine{Icon: cmp.Or(icons[did.Did], "admin"), Who: did.Author(c.Names()),
 			What: human.Visible(did.Action(c.Names())), Was: did.Was,
 			Pins: []*namedPin{{Path: namePath(did.IPNS), Name: did.Title}},
 			When: human.Ago(did.At, now), from: did.At, to: did.At}
-		if !seen[did.IPNS] && c.mayUndo(did) {
+		if !seen[did.IPNS] && nh.mayUndo(c, did) {
 			undo, _ := json.Marshal(did.Undo) // never fails
 			line.Undo = string(undo)
 		}

@@ -22,6 +22,41 @@ const (
 	previewText = 1500
 )
 
+// placePages is the area that browses and changes places: published names, and the tree of `ipfs
+// files`.
+type placePages struct {
+	places        *placeFinder
+	reader        *contentReader
+	sites         Sites
+	pins          pinStore
+	history       nameHistory
+	publisher     *publisher
+	cannotPublish func(account string) bool
+}
+
+func (pg *placePages) routes() []route {
+	name := namePath("{name}")
+	withPlace, changeItem := pg.places.withPlace, pg.places.changeItem
+	item := withOverview(withPlace(pg.itemPage))
+	all := []route{
+		{"GET", filesRoot, withLeader(withPlace(pg.itemPage))},
+		{"GET", name, item},
+		{"POST", name, withForm(withPlace(pg.changeName)).orShow(item)},
+		{"GET", name + "/domains", withPlace(pg.domainsPage)},
+	}
+	for _, base := range []string{filesRoot, name} {
+		all = append(all, []route{
+			{"POST", base + "/folder", withForm(changeItem(makeFolder)).orShow(item)},
+			{"POST", base + "/move", withForm(changeItem(moveItem)).orShow(item)},
+			{"POST", base + "/remove", withForm(changeItem(removeItem)).orShow(item)},
+			{"GET", base + "/upload", withLeader(withPlace(askAboutEntries))},
+			{"POST", base + "/upload", withUpload(changeItem(uploadInto)).orShow(item)},
+			{"POST", base + "/replace", withUpload(changeItem(replaceItem)).orShow(item)},
+		}...)
+	}
+	return all
+}
+
 // itemData is the input of the template for a file or folder of a place.
 type itemData struct {
 	row
@@ -46,7 +81,7 @@ type preview struct {
 }
 
 // itemPage shows the file or folder at the path of the request.
-func itemPage(c *call, pl place) error {
+func (pg *placePages) itemPage(c *call, pl place) error {
 	p, err := c.path("/")
 	if err != nil {
 		return err
@@ -55,31 +90,32 @@ func itemPage(c *call, pl place) error {
 	if err != nil && (pl.name == nil || p != "/") { // names without content can be managed too
 		return err
 	}
-	at := located{e, pl, p}
-	d := itemData{row: c.rows(at)[0], Base: pl.Base, Path: p, Above: pl.crumbs(p),
-		CanChange: pl.Base == filesRoot && c.mayChangeFiles(), Limits: c.limitsOn(pl, p),
+	at := placedEntry{e, pl, p}
+	d := itemData{row: pg.reader.rows(c, at)[0], Base: pl.Base, Path: p, Above: pl.crumbs(p),
+		CanChange: pl.Base == filesRoot && mayChangeFiles(c), Limits: explainLimits(c, pl, p),
 		Begun: c.upload != nil && c.upload.begun && c.r.URL.Path == filesRoot+"/upload"}
-	d.Preview = c.previewOf(at, d.row, previewTimeout)
+	d.Preview = pg.reader.previewOf(c, at, d.row, previewTimeout)
 	if pl.name != nil {
-		if err := c.describeName(&d, *pl.name); err != nil {
+		if err := pg.describeName(c, &d, *pl.name); err != nil {
 			return err
 		}
 	}
 	if d.CanChange && p != "/" {
-		d.Targets = c.targets(pl, p)
+		d.Targets = pg.reader.moveTargets(c, pl, p)
 	}
 	return c.show("item", human.Visible(d.Name), d)
 }
 
-// targets returns the ancestor and sibling folders of p. If that fails, the user can type a path.
-func (c *call) targets(pl place, p string) (folders []anchor) {
+// moveTargets returns the ancestor and sibling folders of p. If that fails, the user can type a
+// path.
+func (cr *contentReader) moveTargets(c *call, pl place, p string) (folders []anchor) {
 	dir := path.Dir(p)
 	for up := dir; up != "/"; {
 		up = path.Dir(up)
 		folders = append(folders, anchor{Title: pl.nameAt(up), Path: strings.TrimSuffix(up, "/") + "/"})
 	}
 	above, _ := pl.stat(dir)
-	entries, _ := c.list(c.ctx, above.Hash)
+	entries, _ := cr.list(c.ctx, above.Hash)
 	for _, e := range entries[:min(len(entries), entriesShown)] {
 		if to := path.Join(dir, e.Name); e.isFolder() && to != p {
 			folders = append(folders, anchor{Title: e.Name, Path: to + "/"})
@@ -89,31 +125,32 @@ func (c *call) targets(pl place, p string) (folders []anchor) {
 }
 
 // previewOf returns a preview. It reads only content that the cluster has.
-func (c *call) previewOf(at located, shown row, timeout time.Duration) (p preview) {
+func (cr *contentReader) previewOf(c *call, at placedEntry, shown row,
+	timeout time.Duration) (p preview) {
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
 	switch {
 	case shown.Picture != "":
 		p.Picture = shown.Picture + "?large"
 	case shown.Kind == "text", shown.Kind == "table", shown.Kind == "file":
-		if text, err := c.content(ctx, at.Hash, previewText); err == nil && isText(text) {
+		if text, err := cr.readBeginning(ctx, at.Hash, previewText); err == nil && isText(text) {
 			p.Text = strings.ToValidUTF8(string(text), "")
 		}
 	case shown.Folder():
-		entries, err := c.list(ctx, at.Hash)
+		entries, err := cr.list(ctx, at.Hash)
 		p.Folder = true
 		if err != nil {
 			p.Fault = "cannot list this folder: " + err.Error()
 		}
 		entries, p.pager = pageOf(c.r, entries, at.place.page(at.path))
-		below := make([]located, len(entries))
+		below := make([]placedEntry, len(entries))
 		for i, e := range entries {
-			below[i] = located{entry: e}
+			below[i] = placedEntry{entry: e}
 			if checkName(e.Name) == nil { // other names cannot appear in a path
-				below[i] = located{e, at.place, path.Join(at.path, e.Name)}
+				below[i] = placedEntry{e, at.place, path.Join(at.path, e.Name)}
 			}
 		}
-		p.Entries = c.rows(below...)
+		p.Entries = cr.rows(c, below...)
 	}
 	return p
 }

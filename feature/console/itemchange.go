@@ -10,20 +10,24 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// changed opens the page of a path after a change. The page of a name offers to undo the change.
-func (c *call) changed(pl place, p string) error {
+// redirectAfterChange redirects to the page of a path in a place, after a change there.
+func redirectAfterChange(c *call, pl place, p string) error {
 	if pl.name != nil {
-		return c.done(c.withLeftOut(pl.page(p)), "1")
+		return redirectToName(c, pl.page(p))
 	}
 	return c.seeOther(pl.page(p))
 }
 
-// change applies the form to the entry at a path. next is the path to show afterwards.
+// redirectToName redirects to a page of a name, which then offers to undo the latest change.
+func redirectToName(c *call, page string) error { return c.done(withLeftOut(c, page), "1") }
+
+// change applies a submitted form to the file or folder at the path p of a place. next is the path
+// to show afterwards.
 type change func(c *call, pl place, p string) (next string, err error)
 
-// changeItem returns the handler of a change.
-func changeItem(do change) handler {
-	return withPlace(func(c *call, pl place) error {
+// changeItem returns a handler that applies a change to the place and path of the request.
+func (pf *placeFinder) changeItem(do change) handler {
+	return pf.withPlace(func(c *call, pl place) error {
 		p, err := c.path("")
 		if err != nil {
 			return err
@@ -36,7 +40,7 @@ func changeItem(do change) handler {
 		if err != nil {
 			return err
 		}
-		return c.changed(pl, next)
+		return redirectAfterChange(c, pl, next)
 	})
 }
 
@@ -104,7 +108,7 @@ func removeItem(c *call, pl place, p string) (next string, err error) {
 	if p == "/" {
 		return "", errRoot()
 	}
-	if err := c.checkUnchanged(pl, p); err != nil {
+	if err := checkUnchanged(c, pl, p); err != nil {
 		return "", err
 	}
 	return path.Dir(p), pl.remove(p, c.form.Get("folder") != "")
@@ -112,15 +116,15 @@ func removeItem(c *call, pl place, p string) (next string, err error) {
 
 // checkUnchanged returns an error if a path does not exist, or no longer has the content that the
 // form was rendered with.
-func (c *call) checkUnchanged(pl place, p string) error {
+func checkUnchanged(c *call, pl place, p string) error {
 	now, err := pl.stat(p)
 	if seen := c.form.Get("seen"); err == nil && seen != "" && seen != now.Hash {
-		return outdated(pl.nameAt(p))
+		return staleForm(pl.nameAt(p))
 	}
 	return err
 }
 
-func outdated(what string) error {
+func staleForm(what string) error {
 	return fault.Errorf(http.StatusConflict, "%q has changed since you opened the page; reload it, "+
 		"and try again", what)
 }
@@ -128,13 +132,15 @@ func outdated(what string) error {
 // uploadInto adds an upload to the folder p. Entries appear only when they are complete.
 func uploadInto(c *call, pl place, p string) (next string, err error) {
 	c.upload.inside = true
-	c.upload.rename = func(name string) (string, error) { return c.nameFor(name, pl.stateIn(p)) }
-	if !c.replaces() {
-		c.upload.onTop = func(name string) error { return pl.checkFree(path.Join(p, name)) }
+	c.upload.rename = func(name string) (string, error) {
+		return storedNameFor(c, name, pl.lookupIn(p))
+	}
+	if !userAgreesToReplace(c) {
+		c.upload.onTopLevel = func(name string) error { return pl.checkFree(path.Join(p, name)) }
 	} else if folder, err := pl.stat(p); err != nil || !folder.isFolder() {
 		return "", cmp.Or(err, badRequest("%s is not a folder", pl.nameAt(p)))
 	}
-	return p, c.uploadTo(pl, p, pl.addInto)
+	return p, uploadTo(c, pl, p, pl.addInto)
 }
 
 // replaceItem replaces a file or folder with an upload.
@@ -143,23 +149,24 @@ func replaceItem(c *call, pl place, p string) (next string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if old.isFolder() && c.isOneFile() {
+	if old.isFolder() && isOneFile(c) {
 		return "", badRequest("%q is a folder; choose a folder to replace it, or add the file to it",
 			pl.nameAt(p))
 	}
-	return p, c.uploadTo(pl, p, pl.swap)
+	return p, uploadTo(c, pl, p, pl.swap)
 }
 
-// uploadTo calls store if the path p exists.
-func (c *call) uploadTo(pl place, p string, store func(p string) error) error {
+// uploadTo records an upload for the audit log, and calls store. It fails if the path p is missing,
+// or has changed since the form was rendered.
+func uploadTo(c *call, pl place, p string, store func(p string) error) error {
 	consensus.Describe(c.ctx, "uploaded to %s", path.Join(pl.Title, p))
 	if pl.name != nil {
-		if err := c.upload.forOthers(); err != nil {
+		if err := c.upload.excludeHiddenFiles(); err != nil {
 			return err
 		}
 	}
 	if p != "/" {
-		if err := c.checkUnchanged(pl, p); err != nil {
+		if err := checkUnchanged(c, pl, p); err != nil {
 			return err
 		}
 	}

@@ -15,16 +15,19 @@ import (
 const (
 	// keysRoot is the path of the page of S3 keys.
 	keysRoot = adminRoot + "/keys"
-	// keysRoute is their route in the credentials API.
+	// keysRoute is the route of S3 keys in the credentials API.
 	keysRoute = "/access/s3keys"
 )
 
-func (c *Console) keyRoutes() []access.Route {
-	page := withLeader(func(c *call) error { return c.showKeys(nil) })
-	return []access.Route{
-		c.route("GET", keysRoot, page),
-		c.route("POST", keysRoot, withForm(createKey).orShow(page)),
-		c.route("POST", keysRoot+"/revoke", withForm(revokeKey).orShow(page)),
+// keyPages is the area that lists, creates and revokes S3 keys.
+type keyPages struct{ buckets *buckets.Store }
+
+func (pg *keyPages) routes() []route {
+	page := withLeader(func(c *call) error { return showKeys(c, nil) })
+	return []route{
+		{"GET", keysRoot, page},
+		{"POST", keysRoot, withForm(pg.createKey).orShow(page)},
+		{"POST", keysRoot + "/revoke", withForm(revokeKey).orShow(page)},
 	}
 }
 
@@ -42,7 +45,7 @@ type keyRow struct {
 	Owner, Can string
 }
 
-// keyRights lists the choices of what a key may do.
+// keyRights lists the choices of permissions for an S3 key.
 func keyRights() []option {
 	return []option{
 		{"buckets", "manage buckets and objects"},
@@ -52,7 +55,7 @@ func keyRights() []option {
 	}
 }
 
-// keyRightsText describes in words what a key may do.
+// keyRightsText describes the permissions of an S3 key in words.
 func keyRightsText(key wire.Grant) string {
 	scopes, _ := access.ParseScopes(key.Scopes) // the peer has written them
 	switch {
@@ -70,14 +73,14 @@ func keyRightsText(key wire.Grant) string {
 	return "manage buckets and objects"
 }
 
-func (c *call) showKeys(created *wire.S3Key) error {
+func showKeys(c *call, created *wire.S3Key) error {
 	var all []wire.Grant
 	if err := c.callAPI(http.MethodGet, keysRoute, nil, &all); err != nil {
 		return err
 	}
 	d := keysData{Done: noticeOf(c.r), Rights: keyRights(), New: created}
 	for _, key := range all {
-		d.Keys = append(d.Keys, keyRow{key, c.o.AccountName(key.Account), keyRightsText(key)})
+		d.Keys = append(d.Keys, keyRow{key, c.accountName(key.Account), keyRightsText(key)})
 	}
 	if created != nil {
 		d.Snippet = keySnippet(c.r, *created)
@@ -85,8 +88,8 @@ func (c *call) showKeys(created *wire.S3Key) error {
 	return c.show("keys", "S3 keys", d)
 }
 
-// keySnippet returns the variables for clients. They always name an endpoint, because clients would
-// otherwise send their data to Amazon.
+// keySnippet returns the environment variables with which S3 clients use a key. They always name an
+// endpoint, because clients would otherwise send their data to Amazon.
 func keySnippet(r *http.Request, key wire.S3Key) string {
 	endpoint := "http://127.0.0.1:9098"
 	if at, err := url.Parse(key.Endpoint); err == nil && at.Host != "" {
@@ -101,8 +104,8 @@ func keySnippet(r *http.Request, key wire.S3Key) string {
 		key.Secret, endpoint, key.Region)
 }
 
-func createKey(c *call) error {
-	common, err := c.grantRequest()
+func (pg *keyPages) createKey(c *call) error {
+	common, err := grantRequest(c)
 	if err != nil {
 		return err
 	}
@@ -120,7 +123,7 @@ func createKey(c *call) error {
 		return badRequest("the form names no permission")
 	}
 	if wanted.Bucket != "" && wanted.For == "" { // the key acts for the bucket's owner
-		switch b, err := c.o.Buckets.OwnBucket(c.ctx, wanted.Bucket); {
+		switch b, err := pg.buckets.OwnBucket(c.ctx, wanted.Bucket); {
 		case err == nil:
 			wanted.For = b.Shown().Account
 		case !errors.Is(err, buckets.ErrNoBucket):
@@ -131,7 +134,7 @@ func createKey(c *call) error {
 	if err := c.callAPI(http.MethodPost, keysRoute, wanted, &created); err != nil {
 		return err
 	}
-	return c.showKeys(&created)
+	return showKeys(c, &created)
 }
 
 func revokeKey(c *call) error {

@@ -10,26 +10,27 @@ import (
 	"github.com/underlay/underlay/gateway/website"
 )
 
-// This file leaves hidden files out of everything that others get, and tells the user.
+// This file omits hidden files, such as .env, from uploads that other people can read. The next
+// page lists the omitted files.
 
 const (
-	// leftOutField has their names, in forms and in the URL of the next page.
+	// leftOutField has the names of omitted hidden files, in forms and in the URL of the next page.
 	leftOutField = "left"
-	// leftOutShown is how many names a page shows, and leftOutLength their greatest length.
+	// leftOutShown is how many omitted names a page shows. leftOutLength is the longest one it shows.
 	leftOutShown, leftOutLength = 5, 24
 )
 
-// forOthers makes an upload leave out hidden files, and skips those at its beginning. It fails if
-// there are no other files.
-func (u *upload) forOthers() (err error) {
+// excludeHiddenFiles makes an upload leave out hidden files, and skips those at its beginning. It
+// fails if there are no other files.
+func (u *upload) excludeHiddenFiles() (err error) {
 	for u.public = true; u.first == "" || u.leavesOut(u.first); {
 		u.next, err = u.parts.NextPart()
 		if errors.Is(err, io.EOF) {
 			return badRequest("hidden files such as %q are never given to others, and the upload has "+
-				"nothing else; to send one, add it for “Only me” and share it from there", u.left[0])
+				"nothing else; to send one, add it for “Only me” and share it from there", u.omitted[0])
 		}
 		if err != nil {
-			return unreadable(err)
+			return badUpload(err)
 		}
 		if u.first, _, err = u.nameOf(u.next); err != nil {
 			return err
@@ -49,39 +50,40 @@ func (u *upload) leavesOut(path string) bool {
 	if !u.public || i < 0 {
 		return false
 	}
-	if len(u.left) <= leftOutShown && !slices.Contains(u.left, parts[i]) {
-		u.left = append(u.left, parts[i])
+	if len(u.omitted) <= leftOutShown && !slices.Contains(u.omitted, parts[i]) {
+		u.omitted = append(u.omitted, parts[i])
 	}
 	return true
 }
 
-// withLeftOut adds the names for the notice to the URL of the next page.
-func (c *call) withLeftOut(to string) string {
-	if len(c.leftOut()) == 0 {
+// withLeftOut adds the names of omitted hidden files to a URL, whose page then shows a notice.
+func withLeftOut(c *call, to string) string {
+	if len(leftOut(c)) == 0 {
 		return to
 	}
-	return withQuery(to, url.Values{leftOutField: c.leftOut()})
+	return withQuery(to, url.Values{leftOutField: leftOut(c)})
 }
 
-// leftOut returns the names that this upload, or the one before a question, has left out.
-func (c *call) leftOut() []string {
+// leftOut returns the names of the hidden files that were omitted from this upload. After a prompt,
+// they come from its form.
+func leftOut(c *call) []string {
 	if c.upload != nil {
-		return c.upload.left
+		return c.upload.omitted
 	}
 	return c.form[leftOutField]
 }
 
-// omission is the notice about hidden files.
+// omission is the notice that lists the hidden files omitted from an upload.
 type omission struct {
 	Names []string
 	More  bool
 }
 
-// LeftOut returns the notice for the page after an upload, or nil.
+// LeftOut returns the notice about hidden files for the page after a redirect, or nil.
 func (v view) LeftOut() *omission { return omissionOf(v.Query[leftOutField]) }
 
-// LeftOutNow returns the notice for the upload of this request, or nil.
-func (v view) LeftOutNow() *omission { return omissionOf(v.leftOut()) }
+// LeftOutNow returns the notice about the hidden files in this request's upload, or nil.
+func (v view) LeftOutNow() *omission { return omissionOf(leftOut(v.call)) }
 
 // omissionOf returns the notice for some names, or nil. Anybody can craft a link, so it has only
 // short names of hidden files, which cannot form a sentence.

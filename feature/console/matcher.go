@@ -10,7 +10,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// matcher has the folded words of a search. All searches of the console use it.
+// matcher has the words of a search, without case and accents. All searches of the console use it.
 type matcher []string
 
 func newMatcher(search string) matcher { return strings.Fields(fold(search)) }
@@ -31,7 +31,7 @@ func fold(text string) string {
 	}
 	var b strings.Builder
 	for _, r := range cases.Fold().String(norm.NFKD.String(text)) {
-		if plain := spelled(r); plain != "" {
+		if plain := plainSpelling(r); plain != "" {
 			b.WriteString(plain)
 		} else if !isAccent(r) {
 			b.WriteRune(r)
@@ -44,8 +44,8 @@ func fold(text string) string {
 // and the vowels of Hebrew and Arabic. The marks of other scripts make another letter.
 func isAccent(r rune) bool { return r < 0x700 && unicode.Is(unicode.Mn, r) }
 
-// spelled returns the plain spelling of a small letter that has no decomposed form, or "".
-func spelled(r rune) string {
+// plainSpelling returns the plain spelling of a small letter that has no decomposed form, or "".
+func plainSpelling(r rune) string {
 	switch r {
 	case 'æ':
 		return "ae"

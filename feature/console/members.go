@@ -10,11 +10,11 @@ import (
 )
 
 // removeMember removes a peer from the cluster. If pins still name it as a holder, it begins a
-// drain instead. The API keeps a member that answers and has the last copy of a pin.
+// drain instead. The REST API refuses to remove a reachable member with the last copy of a pin.
 func removeMember(c *call) error {
 	p, member := c.cluster.Peer(c.form.Get("id"))
 	switch {
-	case !member: // the API has the error
+	case !member: // the REST API reports that
 	case p.Counts == nil:
 		return fault.Errorf(http.StatusConflict, "the copies of the pins are not counted yet, so %s "+
 			"may have the last one; try again later", p.Label())
@@ -23,9 +23,9 @@ func removeMember(c *call) error {
 			"\"underlay peers rm --force %s\" if it is lost for good", p.Label(),
 			human.Plural(p.Counts.Last, "pin"), p.ID)
 	case mustDrain(c.cluster, p):
-		return c.changeDrain(http.MethodPost, "draining")
+		return changeDrain(c, http.MethodPost, "draining")
 	}
-	return c.delete("/peers", "left", "members")
+	return deleteResource(c, "/peers", "left", "members")
 }
 
 // mustDrain reports whether a member has pins that others can take over.
@@ -35,14 +35,14 @@ func mustDrain(o wire.Overview, p wire.PeerOverview) bool {
 }
 
 // cancelDrain makes a draining member hold pins again.
-func cancelDrain(c *call) error { return c.changeDrain(http.MethodDelete, "saved") }
+func cancelDrain(c *call) error { return changeDrain(c, http.MethodDelete, "saved") }
 
-func (c *call) changeDrain(method, action string) error {
+func changeDrain(c *call, method, action string) error {
 	route := "/peers/" + url.PathEscape(c.form.Get("id")) + "/drain"
 	if err := c.callAPI(method, route, nil, nil); err != nil {
 		return err
 	}
-	return c.backToAdmin(action, "members")
+	return backToAdmin(c, action, "members")
 }
 
 // drainText describes the drain of a member, which the leader may not have counted yet.

@@ -12,6 +12,16 @@ import (
 
 const movesRoot = adminRoot + "/moves"
 
+// moveRoutes returns the routes of the area for adoptions and exports. It needs only the REST API.
+func moveRoutes() []route {
+	page := withLeader(movesPage)
+	return []route{
+		{"GET", movesRoot, page},
+		{"POST", movesRoot, handler(startMove).orShow(page)},
+		{"POST", movesRoot + "/{id}/stop", stopMove},
+	}
+}
+
 // movesPage shows adoptions and exports.
 func movesPage(c *call) error {
 	var moves []wire.MoveStatus
@@ -22,7 +32,7 @@ func movesPage(c *call) error {
 }
 
 func startMove(c *call) error {
-	wanted, err := c.readMove()
+	wanted, err := readMove(c)
 	if err == nil {
 		err = c.callAPI(http.MethodPost, "/moves", wanted, nil)
 	}
@@ -35,7 +45,7 @@ func startMove(c *call) error {
 	return c.seeOther(movesRoot + "#live")
 }
 
-func (c *call) readMove() (m wire.MoveRequest, err error) {
+func readMove(c *call) (m wire.MoveRequest, err error) {
 	c.r.Body = http.MaxBytesReader(c.w, c.r.Body, wire.MoveListBytes)
 	if err := c.r.ParseMultipartForm(wire.MoveListBytes); err != nil {
 		return m, badRequest("cannot read the form: %w", err)

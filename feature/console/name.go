@@ -20,7 +20,7 @@ const (
 
 func namePath(address string) string { return namesRoot + "/" + address }
 
-// nameData is the part of a page that only names have.
+// nameData is the template input that only the page of a published name has.
 type nameData struct {
 	wire.Name
 	State              pinState
@@ -33,20 +33,21 @@ type nameData struct {
 	Problems           []problem
 }
 
-// Asks reports whether the page has the field of an action, which then shows the action's error.
+// Asks reports whether the page has an input field for an action. The action's error then appears
+// beside that field.
 func (d nameData) Asks(action string) bool {
 	switch action {
 	case "rename", "add-domain":
 		return d.CanManage && d.Gone == nil
 	case "share":
-		return len(d.Sharing.Colleagues) > 0 && !d.Sharing.Tenants
+		return len(d.Sharing.PossibleEditors) > 0 && !d.Sharing.Tenants
 	case "hand-over":
-		return len(d.Sharing.Heirs) > 0
+		return len(d.Sharing.PossibleOwners) > 0
 	}
 	return false
 }
 
-// problem is a group of warnings under one heading.
+// problem is a group of warnings about a website, under one heading.
 type problem struct {
 	Kind, Title string
 	Warnings    []wire.Warning
@@ -55,8 +56,8 @@ type problem struct {
 // Suggests reports whether the problem is only a suggestion.
 func (p problem) Suggests() bool { return p.Kind == wire.WarnSPA }
 
-// problemsOf groups the warnings of a name, the worst first. Visitors see none of them while the
-// name is taken down.
+// problemsOf groups the warnings of a name, the worst first. It returns none for a name that is
+// taken down.
 func problemsOf(n wire.Name) (found []problem) {
 	if n.Gone != nil {
 		return nil
@@ -89,15 +90,15 @@ func onlineState(n wire.Name) state {
 }
 
 // describeName adds the versions and changes of a name to a page.
-func (c *call) describeName(d *itemData, n wire.Name) error {
-	changes, err := c.o.Sites.History(c.ctx, n.IPNS, changesShown)
+func (pg *placePages) describeName(c *call, d *itemData, n wire.Name) error {
+	changes, err := pg.sites.History(c.ctx, n.IPNS, changesShown)
 	if err != nil {
 		return err
 	}
-	p := &nameData{Name: n, Changes: c.changeLines(changes), Problems: problemsOf(n),
-		CanManage: c.mayManage(n.Account), CanDeny: c.can(adminRoot, access.Admin)}
+	p := &nameData{Name: n, Changes: pg.history.changeLines(c, changes), Problems: problemsOf(n),
+		CanManage: mayManage(c, n.Account), CanDeny: c.can(adminRoot, access.Admin)}
 	d.Versioned = true
-	d.CanChange = c.mayEdit(n)
+	d.CanChange = mayEdit(c, n)
 	if c.r.URL.Query().Has("done") && len(p.Changes) > 0 {
 		d.Done = p.Changes[0]
 	}
@@ -107,41 +108,41 @@ func (c *call) describeName(d *itemData, n wire.Name) error {
 	if n.KeepFor > 0 {
 		p.KeptFor = strconv.FormatFloat(n.KeepFor.Hours()/24, 'f', -1, 64)
 	}
-	p.Bucket = c.bucketOf(n)
+	p.Bucket = pg.publisher.bucketOf(c, n)
 	var cids []string
 	for _, v := range n.Versions {
 		cids = append(cids, v.Cid)
 	}
-	p.About = c.describe(c.ctx, cids...)
-	p.State = c.nameStates(n)[0]
+	p.About = pg.reader.describe(c.ctx, cids...)
+	p.State = pg.pins.nameStates(c, n)[0]
 	if p.CanManage {
-		p.Sharing = c.sharingOf(n)
+		p.Sharing = pg.sharingOf(c, n)
 	}
 	d.Published = p
 	return nil
 }
 
 // domainsPage shows the checks of a name's custom domains. The page of the name embeds it.
-func domainsPage(c *call, pl place) error {
-	checks, err := c.o.Sites.Domains(c.ctx, pl.name.IPNS)
+func (pg *placePages) domainsPage(c *call, pl place) error {
+	checks, err := pg.sites.Domains(c.ctx, pl.name.IPNS)
 	if err != nil {
 		return err
 	}
 	return c.show("domains", "Domains of "+pl.Title, map[string]any{
-		"Base": pl.Base, "Checks": checks, "CanManage": c.mayManage(pl.name.Account)})
+		"Base": pl.Base, "Checks": checks, "CanManage": mayManage(c, pl.name.Account)})
 }
 
 // changeName applies the form of a name. Its field "do" has the action, and "value" the argument.
-func changeName(c *call, pl place) error {
+func (pg *placePages) changeName(c *call, pl place) error {
 	do := c.form.Get("do")
 	value := c.field("value")
 	req, err := nameRequest(*pl.name, do, value, c.form)
 	if err == nil && do == "undo" {
-		err = c.checkLatest(pl, value)
+		err = pg.checkLatest(c, pl, value)
 	}
 	change := func(label string) error {
 		req.Label = label
-		_, err := c.o.Sites.Change(c.ctx, pl.name.IPNS, req)
+		_, err := pg.sites.Change(c.ctx, pl.name.IPNS, req)
 		return err
 	}
 	switch {
@@ -149,7 +150,7 @@ func changeName(c *call, pl place) error {
 	case do == "return" && pl.name.Gone != nil:
 		err = takenDown()
 	case do == "delete":
-		if err = c.o.Sites.Remove(c.ctx, pl.name.IPNS); err == nil {
+		if err = pg.sites.Remove(c.ctx, pl.name.IPNS); err == nil {
 			return c.done(pinsRoot, "deleted")
 		}
 	case do == "rename":
@@ -160,20 +161,20 @@ func changeName(c *call, pl place) error {
 	if err != nil {
 		return err
 	}
-	return c.changed(pl, "/")
+	return redirectAfterChange(c, pl, "/")
 }
 
 // checkLatest returns an error unless undo reverts the latest change of a name.
-func (c *call) checkLatest(pl place, undo string) error {
-	changes, err := c.o.Sites.History(c.ctx, pl.name.IPNS, 1)
-	if err == nil && (len(changes) == 0 || c.changeLines(changes)[0].Undo != undo) &&
-		(c.mayManage(pl.name.Account) || c.mayEdit(*pl.name)) { // others get a clearer error
-		return outdated(pl.Title)
+func (pg *placePages) checkLatest(c *call, pl place, undo string) error {
+	changes, err := pg.sites.History(c.ctx, pl.name.IPNS, 1)
+	if err == nil && (len(changes) == 0 || pg.history.changeLines(c, changes)[0].Undo != undo) &&
+		(mayManage(c, pl.name.Account) || mayEdit(c, *pl.name)) { // others get a clearer error
+		return staleForm(pl.Title)
 	}
 	return err
 }
 
-// nameRequest returns the request for an action.
+// nameRequest converts the action and the value in a name's form to a request for Sites.Change.
 func nameRequest(n wire.Name, do, value string, form url.Values) (req wire.NameRequest, err error) {
 	switch do {
 	case "delete":

@@ -26,18 +26,18 @@ type nameRow struct {
 
 // addNames adds the matching names to the first page of the list, and the files that a search
 // finds.
-func (c *call) addNames(d *pinsData, all []wire.Name) {
+func (pg *listPages) addNames(c *call, d *pinsData, all []wire.Name) {
 	if d.After+d.Before+d.Project+d.CID+d.Name+d.Meta != "" {
 		return
 	}
 	words := newMatcher(d.Text)
-	c.sortNames(all, d.Sort)
+	pg.sortNames(c, all, d.Sort)
 	d.Top = !d.Searches()
 	if d.Text != "" {
-		folders, allKnown := c.foldersToSearch(all, d.hides)
-		found, complete := c.findFiles(c.ctx, folders, words)
-		private, allPrivate := c.findPrivate(words)
-		d.Files = append(private, c.rows(found...)...)
+		folders, allKnown := pg.foldersToSearch(c, all, d.hides)
+		found, complete := pg.reader.findFiles(c.ctx, folders, words)
+		private, allPrivate := pg.private.findPrivate(c, words)
+		d.Files = append(private, pg.reader.rows(c, found...)...)
 		if !allKnown || !complete || !allPrivate {
 			d.Notes = append(d.Notes, "The search did not cover all folders, so there may be more files.")
 		}
@@ -45,16 +45,17 @@ func (c *call) addNames(d *pinsData, all []wire.Name) {
 	all, d.Pager = pageOf(c.r, slices.DeleteFunc(all, func(n wire.Name) bool {
 		return !words.matches(append([]string{n.Title, n.Label, n.Current().File}, n.Hosts...)...)
 	}), d.url())
-	states := c.nameStates(all...)
-	for i, shown := range c.rows(c.tops(all)...) {
+	states := pg.pins.nameStates(c, all...)
+	for i, shown := range pg.reader.rows(c, pg.places.rootsOfNames(c, all)...) {
 		d.Names = append(d.Names, nameRow{shown, all[i], states[i]})
 	}
 }
 
-// tops returns the current versions of names. A version that is a path has no CID here.
-func (c *call) tops(names []wire.Name) (tops []located) {
+// rootsOfNames returns the root entry of each name's current version. Its CID is empty if the
+// version is a path.
+func (pf *placeFinder) rootsOfNames(c *call, names []wire.Name) (tops []placedEntry) {
 	for _, n := range names {
-		top := located{place: c.namePlace(n), path: "/"}
+		top := placedEntry{place: pf.namePlace(c, n), path: "/"}
 		if v := n.Current(); v.Path == "" {
 			top.Name = v.File
 			top.Hash = v.Cid
@@ -65,7 +66,7 @@ func (c *call) tops(names []wire.Name) (tops []located) {
 }
 
 // versionPins returns the CIDs that are pinned only as versions of names.
-func (c *call) versionPins(names []wire.Name) map[api.Cid]bool {
+func (ps pinStore) versionPins(c *call, names []wire.Name) map[api.Cid]bool {
 	only := make(map[api.Cid]bool)
 	for _, n := range names {
 		for _, v := range n.Versions {
@@ -73,7 +74,7 @@ func (c *call) versionPins(names []wire.Name) map[api.Cid]bool {
 			if err != nil || n.Plain {
 				continue
 			}
-			claims, err := c.o.Pins.Owners(consensus.WithStale(c.ctx), cid)
+			claims, err := ps.Owners(consensus.WithStale(c.ctx), cid)
 			if err == nil && !slices.ContainsFunc(claims, isOwnClaim) {
 				only[cid] = true
 			}
@@ -85,10 +86,10 @@ func (c *call) versionPins(names []wire.Name) map[api.Cid]bool {
 func isOwnClaim(c pinset.Claim) bool { return !strings.HasPrefix(c.Owner, consensus.ForName) }
 
 // sortNames sorts names in one of the orders of pinSorts.
-func (c *call) sortNames(names []wire.Name, sort string) {
+func (pg *listPages) sortNames(c *call, names []wire.Name, sort string) {
 	var known map[string]ContentInfo
 	if sort == bySize {
-		known = c.describe(c.ctx, hashes(c.tops(names))...)
+		known = pg.reader.describe(c.ctx, hashes(pg.places.rootsOfNames(c, names))...)
 	}
 	slices.SortStableFunc(names, func(a, b wire.Name) int {
 		if sort == byName {
@@ -102,40 +103,41 @@ func (c *call) sortNames(names []wire.Name, sort string) {
 }
 
 // foldersToSearch returns the folders that a search opens. complete is false if a read has failed.
-func (c *call) foldersToSearch(names []wire.Name,
-	hides func(api.Pin) bool) (tops []located, complete bool) {
-	tops = c.tops(names)
-	latest, _, err := pins.CollectMatches(c.ctx, c.listed(), pins.Query{ByDate: true, Backward: true,
-		Limit: searchedPins, Keep: func(p api.Pin) bool { return !hides(p) },
-		Stop: func(scanned int) bool { return scanned >= maxScanned }})
+func (pg *listPages) foldersToSearch(c *call, names []wire.Name,
+	hides func(api.Pin) bool) (tops []placedEntry, complete bool) {
+	tops = pg.places.rootsOfNames(c, names)
+	q := pins.Query{ByDate: true, Backward: true, Limit: searchedPins,
+		Keep: func(p api.Pin) bool { return !hides(p) },
+		Stop: func(scanned int) bool { return scanned >= maxScanned }}
+	latest, _, err := pins.CollectMatches(c.ctx, pg.finder.listScanner(c), q)
 	complete = err == nil
 	for _, p := range latest {
-		tops = append(tops, c.pinTop(nameOr(p.Name, p.Cid), p.Cid))
+		tops = append(tops, pg.places.rootOfPin(c, nameOr(p.Name, p.Cid), p.Cid))
 	}
-	known := c.describe(c.ctx, hashes(tops)...)
-	tops = slices.DeleteFunc(tops, func(at located) bool { return !isFolder(known[at.Hash].Kind) })
-	files := c.filesPlace()
+	known := pg.reader.describe(c.ctx, hashes(tops)...)
+	tops = slices.DeleteFunc(tops, func(at placedEntry) bool { return !isFolder(known[at.Hash].Kind) })
+	files := filesPlace(c)
 	if !consensus.IsStale(c.ctx) && c.can(filesRoot, access.Read) {
 		root, err := files.stat("/")
 		if err != nil {
 			return tops, false
 		}
-		tops = append(tops, located{root, files, "/"})
+		tops = append(tops, placedEntry{root, files, "/"})
 	}
 	return tops, complete
 }
 
 // nameStates returns the states of names, with the copies of their current versions.
-func (c *call) nameStates(names ...wire.Name) []pinState {
+func (ps pinStore) nameStates(c *call, names ...wire.Name) []pinState {
 	var pins []api.Pin
 	for _, n := range names {
 		if cid, err := api.DecodeCid(n.Current().Cid); err == nil {
-			if pin, _, err := c.o.Pins.PinRevision(consensus.WithStale(c.ctx), cid); err == nil {
+			if pin, _, err := ps.PinRevision(consensus.WithStale(c.ctx), cid); err == nil {
 				pins = append(pins, pin)
 			}
 		}
 	}
-	listed, _ := c.withStates(c.ctx, pins) // the copies are only a detail
+	listed, _ := ps.withStates(c.ctx, pins) // the page also works without the copies
 	states := make([]pinState, len(names))
 	for i, n := range names {
 		s := &states[i]

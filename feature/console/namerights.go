@@ -16,58 +16,58 @@ import (
 const lacksScopes = "Your account is not allowed to make changes here. An administrator can " +
 	"allow it."
 
-func (c *call) mayPublish() bool { return c.can(namesRoot, access.Add|access.Pin) }
+func mayPublish(c *call) bool { return c.can(namesRoot, access.Add|access.Pin) }
 
 // mayManage reports whether the user may make all changes to the names of an account.
-func (c *call) mayManage(account string) bool {
-	return c.mayPublish() && consensus.OwnerOf(c.ctx).May(consensus.Change, consensus.AKey, account)
+func mayManage(c *call, account string) bool {
+	return mayPublish(c) && consensus.OwnerOf(c.ctx).May(consensus.Change, consensus.AKey, account)
 }
 
 // owns reports whether a name belongs to the user's own account.
-func (c *call) owns(n wire.Name) bool { return n.Account == consensus.OwnerOf(c.ctx).Name }
+func owns(c *call, n wire.Name) bool { return n.Account == consensus.OwnerOf(c.ctx).Name }
 
 // mayEdit reports whether the user may change the content of a name now.
-func (c *call) mayEdit(n wire.Name) bool {
-	isEditor := c.mayPublish() && slices.Contains(n.Editors, consensus.OwnerOf(c.ctx).Name)
-	return n.Gone == nil && (isEditor || c.mayManage(n.Account))
+func mayEdit(c *call, n wire.Name) bool {
+	isEditor := mayPublish(c) && slices.Contains(n.Editors, consensus.OwnerOf(c.ctx).Name)
+	return n.Gone == nil && (isEditor || mayManage(c, n.Account))
 }
 
 // mayUndo reports whether the user may revert the latest change of a name.
-func (c *call) mayUndo(did wire.NameChange) bool {
+func (nh nameHistory) mayUndo(c *call, did wire.NameChange) bool {
 	switch {
-	case did.Undo == nil || !c.mayPublish():
+	case did.Undo == nil || !mayPublish(c):
 		return false
-	case c.mayManage(did.Account):
+	case mayManage(c, did.Account):
 		return true
 	case did.Undo.NeedsOwner():
 		return false
 	}
-	n, err := c.o.Sites.Get(consensus.WithStale(c.ctx), did.IPNS) // the history was just read
-	return err == nil && c.mayEdit(n)
+	n, err := nh.sites.Get(consensus.WithStale(c.ctx), did.IPNS) // the history was just read
+	return err == nil && mayEdit(c, n)
 }
 
-// limitsOn tells the user which changes of a path are missing, and whom to ask. It is empty if the
-// user may make all.
-func (c *call) limitsOn(pl place, p string) string {
+// explainLimits returns a text that says why the user cannot make some changes at a path, and whom
+// to ask. It is empty if the user may make all changes.
+func explainLimits(c *call, pl place, p string) string {
 	n := pl.name
 	switch {
 	case n == nil && pl.Base != filesRoot:
 		return "The files in a pin cannot be changed. A published folder can."
-	case n == nil && c.mayChangeFiles(), n != nil && c.mayManage(n.Account):
+	case n == nil && mayChangeFiles(c), n != nil && mayManage(c, n.Account):
 		return ""
-	case n != nil && !c.mayPublish() && slices.Contains(n.Editors, consensus.OwnerOf(c.ctx).Name):
+	case n != nil && !mayPublish(c) && slices.Contains(n.Editors, consensus.OwnerOf(c.ctx).Name):
 		return "This is shared with you, but your account is not allowed to make changes. An " +
 			"administrator can allow it."
-	case n == nil || !c.mayPublish():
+	case n == nil || !mayPublish(c):
 		return lacksScopes
 	}
-	owner, contact := c.Who(n.Account), c.contactFor(n.Account)
+	owner, contact := c.Who(n.Account), contactFor(c, n.Account)
 	switch {
 	case n.Gone != nil:
 		return fmt.Sprintf("This belongs to %s. Ask %s to bring it back.", owner, contact)
-	case c.mayEdit(*n) && p != "/":
+	case mayEdit(c, *n) && p != "/":
 		return ""
-	case c.mayEdit(*n):
+	case mayEdit(c, *n):
 		return fmt.Sprintf("This is shared with you, so you can change its content. Ask %s to rename "+
 			"it, give it a domain or take it down.", contact)
 	}
@@ -75,10 +75,10 @@ func (c *call) limitsOn(pl place, p string) string {
 		"you.", owner, contact)
 }
 
-func (c *call) mayChangeFiles() bool { return c.can(filesRoot+"/folder", access.Add|access.Pin) }
+func mayChangeFiles(c *call) bool { return c.can(filesRoot+"/folder", access.Add|access.Pin) }
 
 // contactFor names the people to ask about the resources of an account, which may be a program's.
-func (c *call) contactFor(account string) string {
+func contactFor(c *call, account string) string {
 	if account == "" {
 		return "an administrator"
 	}
@@ -87,15 +87,15 @@ func (c *call) contactFor(account string) string {
 
 // sharingData has the choices in the forms that share a name and hand it over.
 type sharingData struct {
-	Colleagues []option // who could become editors
-	Heirs      []option
-	Unable     []string // editors whose accounts may not publish
-	Tenants    bool     // nothing can be shared
-	Fault      string   // why there are no choices
+	PossibleEditors []option
+	PossibleOwners  []option
+	Unable          []string // editors whose accounts may not publish
+	Tenants         bool     // tenants are on, so names cannot be shared
+	Fault           string   // why there are no choices
 }
 
-// sharingOf returns the choices for the owner of a name.
-func (c *call) sharingOf(n wire.Name) (d sharingData) {
+// sharingOf returns the accounts that a name can be shared with, or handed over to.
+func (pg *placePages) sharingOf(c *call, n wire.Name) (d sharingData) {
 	all, err := c.AccountChoices()
 	if err != nil { // the other parts of the page still work
 		return sharingData{Fault: "cannot list the accounts: " + err.Error()}
@@ -104,16 +104,16 @@ func (c *call) sharingOf(n wire.Name) (d sharingData) {
 		if a.Value == n.Account || a.Value == wire.OperatorID && n.Account == "" {
 			continue
 		}
-		d.Heirs = append(d.Heirs, a)
+		d.PossibleOwners = append(d.PossibleOwners, a)
 		if a.Value != wire.OperatorID && !slices.Contains(n.Editors, a.Value) {
-			if c.o.CannotPublish(a.Value) {
+			if pg.cannotPublish(a.Value) {
 				a.Title += " (may not make changes)"
 			}
-			d.Colleagues = append(d.Colleagues, a)
+			d.PossibleEditors = append(d.PossibleEditors, a)
 		}
 	}
 	for _, editor := range n.Editors {
-		if c.o.CannotPublish(editor) {
+		if pg.cannotPublish(editor) {
 			d.Unable = append(d.Unable, editor)
 		}
 	}

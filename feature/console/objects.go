@@ -13,7 +13,7 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// objectRow is a bucket or folder, which has a Page, or an object.
+// objectRow is a row in the area Buckets: a bucket, a folder or an object. Objects have no Page.
 type objectRow struct {
 	Name, Note, Page, Key, Kind, Link, Download string
 
@@ -22,7 +22,7 @@ type objectRow struct {
 }
 
 // rowOfObject returns the row of an object. It has links only if the user may read the object.
-func (c *call) rowOfObject(b *buckets.Bucket, o buckets.Object, prefix string,
+func rowOfObject(c *call, b *buckets.Bucket, o buckets.Object, prefix string,
 	may buckets.Permission) objectRow {
 	row := objectRow{Name: cmp.Or(o.Key[len(prefix):], "(this folder)"), Key: o.Key,
 		Note:    human.Size(uint64(o.Size)) + ", " + human.Ago(o.Modified(), time.Now()),
@@ -42,8 +42,8 @@ func (c *call) rowOfObject(b *buckets.Bucket, o buckets.Object, prefix string,
 }
 
 // sendObject shows or downloads an object without the gateway.
-func sendObject(c *call) error {
-	b, may, err := c.ownBucket()
+func (pg *bucketPages) sendObject(c *call) error {
+	b, may, err := pg.ownBucket(c)
 	if err != nil {
 		return err
 	}
@@ -69,23 +69,25 @@ func parseLifetime(text string) (time.Duration, error) {
 }
 
 // shareObject creates a link, and shows it once.
-func shareObject(c *call, b *buckets.Bucket, may buckets.Permission) error {
+func (pg *bucketPages) shareObject(c *call, b *buckets.Bucket, may buckets.Permission) error {
 	lifetime, err := parseLifetime(c.field("lifetime"))
 	if err != nil {
 		return err
 	}
-	link, err := c.o.Shares.Create(c.ctx, b, may, c.form.Get("key"), lifetime)
+	link, err := pg.shares.Create(c.ctx, b, may, c.form.Get("key"), lifetime)
 	if err != nil {
 		return err
 	}
 	link.Address = c.Gateway() + link.Address
 	c.status = http.StatusCreated
-	return c.showBucket(b, may, bucketsData{NewLink: &link})
+	return pg.showBucket(c, b, may, bucketsData{NewLink: &link})
 }
 
-// linksOf returns the share links of a bucket. Those of objects that the policy hides have no key.
-func (c *call) linksOf(b *buckets.Bucket, may buckets.Permission) ([]shares.Link, error) {
-	links, err := c.o.Shares.List(c.ctx, b)
+// linksOf returns the share links of a bucket. It blanks the keys of objects that the user may not
+// read.
+func (pg *bucketPages) linksOf(c *call, b *buckets.Bucket,
+	may buckets.Permission) ([]shares.Link, error) {
+	links, err := pg.shares.List(c.ctx, b)
 	for i, link := range links {
 		if may(buckets.Act{Action: buckets.GetObject, Key: link.Key}) != nil {
 			links[i].Key = ""

@@ -24,18 +24,18 @@ type objectFolder struct {
 	stamps map[string]int64 // by key: the only versions that Replace may overwrite
 }
 
-func (c *call) folderOf(b *buckets.Bucket, may buckets.Permission, prefix string) objectFolder {
+func folderOf(c *call, b *buckets.Bucket, may buckets.Permission, prefix string) objectFolder {
 	return objectFolder{c, b, may, prefix, make(map[string]int64)}
 }
 
 // withObjectFolder calls handle with the bucket and the prefix in the URL.
-func withObjectFolder(handle func(objectFolder) error) handler {
+func (pg *bucketPages) withObjectFolder(handle func(objectFolder) error) handler {
 	return func(c *call) error {
-		b, may, err := c.ownBucket()
+		b, may, err := pg.ownBucket(c)
 		if err != nil {
 			return err
 		}
-		return handle(c.folderOf(b, may, c.r.URL.Query().Get("prefix")))
+		return handle(folderOf(c, b, may, c.r.URL.Query().Get("prefix")))
 	}
 }
 
@@ -43,23 +43,23 @@ func withObjectFolder(handle func(objectFolder) error) handler {
 func uploadObjects(f objectFolder) error {
 	if f.bucket.Site.On {
 		f.c.upload.inside = true
-		if err := f.c.upload.forOthers(); err != nil {
+		if err := f.c.upload.excludeHiddenFiles(); err != nil {
 			return err
 		}
 	}
 	if err := f.putUpload(); err != nil {
 		return err
 	}
-	return f.c.seeOther(f.c.withLeftOut(bucketPath(f.bucket.Name, f.prefix)))
+	return f.c.seeOther(withLeftOut(f.c, bucketPath(f.bucket.Name, f.prefix)))
 }
 
 func (f objectFolder) putUpload() error {
-	f.c.upload.rename = func(top string) (string, error) { return f.c.nameFor(top, f.stateOf) }
+	f.c.upload.rename = func(top string) (string, error) { return storedNameFor(f.c, top, f.stateOf) }
 	return f.c.upload.eachFile(func(name string, part *multipart.Part) error {
 		if isEmptyFolder(part) {
 			name += "/"
 		}
-		return f.put(name, part.Header.Get("Content-Type"), incoming{part})
+		return f.put(name, part.Header.Get("Content-Type"), uploadReader{part})
 	})
 }
 
@@ -76,16 +76,16 @@ func (f objectFolder) put(name, contentType string, content io.Reader) error {
 		return err
 	}
 	o := buckets.Object{Key: key, Type: cmp.Or(mime.TypeByExtension(path.Ext(name)), contentType),
-		StaysPrivate: holdsPrivateFiles(b) || old.StaysPrivate}
+		StaysPrivate: isPrivateUploadBucket(b) || old.StaysPrivate}
 	_, err = b.Put(f.c.ctx, o, buckets.FromReader(content), func(now buckets.Object) error {
-		if now.Exists() && !f.c.replaces() && b.Versioning != buckets.Enabled {
+		if now.Exists() && !userAgreesToReplace(f.c) && b.Versioning != buckets.Enabled {
 			return fault.Errorf(http.StatusConflict, "%q already exists; delete it first", key)
 		}
-		if now.Exists() && f.c.replaces() && now.Stamp != f.stamps[key] {
+		if now.Exists() && userAgreesToReplace(f.c) && now.Stamp != f.stamps[key] {
 			return changedMeanwhile(key)
 		}
 		if now.StaysPrivate && !o.StaysPrivate {
-			return outdated(key)
+			return staleForm(key)
 		}
 		return nil
 	})
@@ -101,8 +101,8 @@ func (f objectFolder) latest(key string) (buckets.Object, error) {
 	return o, err
 }
 
-// stateOf returns the state of the object and the folder with a name, as far as the user may list
-// them. It records the stamps of their objects.
+// stateOf is the stateLookup of a bucket's folder. The state covers the object with a name and all
+// objects below that name, if the user may list them. It records their stamps for put.
 func (f objectFolder) stateOf(name string) (string, error) {
 	q := buckets.Query{Prefix: f.prefix + name + "/", Limit: maxListed}
 	if f.may(buckets.Act{Action: buckets.ListBucket, List: q}) != nil {
@@ -134,7 +134,7 @@ func askAboutObjects(f objectFolder) error { return f.ask(f.c.r.URL.Query()["nam
 func (f objectFolder) ask(names []string) error {
 	effect := "Replacing overwrites files with the same names, and ends their share links. "
 	if f.bucket.Versioning == buckets.Enabled {
-		return f.c.askAboutExisting(names, f.stateOf, effect+"The bucket keeps their earlier versions.")
+		return askAboutExisting(f.c, names, f.stateOf, effect+"The bucket keeps their earlier versions.")
 	}
-	return f.c.askAboutExisting(names, f.stateOf, effect+"It cannot be undone.")
+	return askAboutExisting(f.c, names, f.stateOf, effect+"It cannot be undone.")
 }

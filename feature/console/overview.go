@@ -16,15 +16,28 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
+// overviewPages is the area Overview, the console's first page.
+type overviewPages struct {
+	pins   pinStore
+	finder *pinFinder
+}
+
+func (pg *overviewPages) routes() []route {
+	return []route{
+		{"GET", Root + "{$}", withOverview(pg.overviewPage)},
+		{"POST", Root + "retry", retryAll},
+	}
+}
+
 // overviewData is the input of the template for the overview.
 type overviewData struct {
 	Used, Free uint64              // disk space on all peers but the edges
 	Actions    map[string][]action // by the kind of alert that they repair
 	Moved      bar                 // the progress of the transfers between members
-	Fetching   []fetching          // some of the copies in progress
+	Fetching   []fetchedPin        // some of the copies in progress
 }
 
-// action is a link, or a button that sends a POST request.
+// action is a link or button beside an alert of the overview. A button sends a POST request.
 type action struct {
 	Path, Title string
 	Post        bool
@@ -60,7 +73,7 @@ func barOf(used, all uint64) bar {
 }
 
 // overviewPage shows the state of the whole cluster.
-func overviewPage(c *call) error {
+func (pg *overviewPages) overviewPage(c *call) error {
 	d := overviewData{Actions: make(map[string][]action)}
 	for _, p := range c.cluster.Peers {
 		if !p.Edge {
@@ -79,7 +92,7 @@ func overviewPage(c *call) error {
 		}
 	}
 	if left := c.cluster.Unfinished(); left.Queued+left.Pinning > 0 {
-		d.Fetching = c.fetching()
+		d.Fetching = pg.copiesInProgress(c)
 	}
 	return c.show("overview", "Overview", d)
 }
@@ -138,18 +151,18 @@ func inDays(d time.Duration) string {
 // fetchingShown is how many copies in progress the overview shows.
 const fetchingShown = 5
 
-// fetching is a pin that some peers are fetching.
-type fetching struct {
+// fetchedPin is a pin that some peers are fetching.
+type fetchedPin struct {
 	Path, Name string
 	Peers      []fetcher
 }
 
-// fetcher is the progress of one peer.
+// fetcher is the progress of one peer that fetches a pin.
 type fetcher struct{ Name, Progress string }
 
-// fetching returns some of the pins that peers are fetching or will fetch next. It ignores errors,
-// because the overview shows the total number in any case.
-func (c *call) fetching() (list []fetching) {
+// copiesInProgress returns some of the pins that peers are fetching or will fetch next. It ignores
+// errors, because the overview shows the total number in any case.
+func (pg *overviewPages) copiesInProgress(c *call) (list []fetchedPin) {
 	ctx, cancel := context.WithTimeout(consensus.WithStale(c.ctx), statusTimeout)
 	defer cancel()
 	var listed []api.Pin
@@ -158,18 +171,18 @@ func (c *call) fetching() (list []fetching) {
 		q := pins.Query{Limit: fetchingShown - len(listed), Keep: func(p api.Pin) bool {
 			return !slices.Contains(cidsOf(listed), p.Cid)
 		}}
-		from := c.source(filter, &q, new([]string))
+		from := pg.finder.scannerFor(c, filter, &q, new([]string))
 		if q.Limit > 0 {
 			more, _, _ := pins.CollectMatches(ctx, from, q)
 			listed = append(listed, more...)
 		}
 	}
-	found, err := c.o.Pins.StatusOf(ctx, listed, api.TrackerStatusPinning|api.TrackerStatusPinQueued)
+	found, err := pg.pins.StatusOf(ctx, listed, api.TrackerStatusPinning|api.TrackerStatusPinQueued)
 	if err != nil {
 		return nil
 	}
 	for i, pin := range listed {
-		f := fetching{Path: pinPath(pin.Cid), Name: cmp.Or(pin.Name, pin.Cid.String())}
+		f := fetchedPin{Path: pinPath(pin.Cid), Name: cmp.Or(pin.Name, pin.Cid.String())}
 		if found[i] == nil {
 			continue
 		}

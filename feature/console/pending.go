@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	pendingTimeout = 1500 * time.Millisecond // for an answer
-	// maxPending is the largest page.
+	pendingTimeout = 1500 * time.Millisecond // for a member's answer
+	// maxPending is the greatest number of unfinished pins in one page.
 	maxPending = 1000
 )
 
-// pendingSource is this peer.
+// pendingSource lists the unfinished pins of this peer.
 type pendingSource interface {
 	// UnfinishedPins returns up to limit CIDs that match a filter and follow from, sorted by their
 	// bytes. With backward they precede it.
@@ -43,30 +43,30 @@ type PendingList struct {
 	Away     []string // the names of peers that did not answer
 }
 
-// question is a Query for one member.
-type question struct {
+// pendingQuestion is a PendingQuery as it is sent to a member.
+type pendingQuestion struct {
 	Filter   int     `json:"filter,string"`
 	From     api.Cid `json:"from,omitzero"`
 	Backward bool    `json:"backward,string"`
 	Limit    int     `json:"limit,string"`
 }
 
-// answer is the answer of one member.
-type answer struct {
+// pendingAnswer is one member's page of its unfinished pins.
+type pendingAnswer struct {
 	Cids     []api.Cid `json:"cids"`
 	Scanning bool      `json:"scanning"`
 }
 
 // pendingLister asks all members for the pins that they do not hold yet, or failed to fetch. Each
-// keeps its own table of them, so finished pins add nothing to the cost of a page. A peer that has
-// just started may not have found all of its own yet. It is safe for concurrent use.
+// member has a table of its unfinished pins, so finished pins add nothing to the cost of a page.
+// That table may be incomplete just after a start. The lister is safe for concurrent use.
 type pendingLister struct {
-	question *link.Question[question, answer]
+	question *link.Question[pendingQuestion, pendingAnswer]
 }
 
 // newPendingLister returns a lister, which answers the other members too.
 func newPendingLister(self pendingSource, peers link.Members) *pendingLister {
-	here := func(_ context.Context, q question) (a answer, err error) {
+	here := func(_ context.Context, q pendingQuestion) (a pendingAnswer, err error) {
 		if q.Limit < 1 || q.Limit > maxPending+1 {
 			return a, fmt.Errorf("limit: %d is not a number from 1 to %d", q.Limit, maxPending+1)
 		}
@@ -80,7 +80,8 @@ func newPendingLister(self pendingSource, peers link.Members) *pendingLister {
 // know the members.
 func (l *pendingLister) List(ctx context.Context, q PendingQuery) (list PendingList, err error) {
 	// One more than the limit shows whether there is another page.
-	answers, err := l.question.All(ctx, question{int(q.Filter), q.From, q.Backward, q.Limit + 1})
+	answers, err := l.question.All(ctx,
+		pendingQuestion{int(q.Filter), q.From, q.Backward, q.Limit + 1})
 	if err != nil {
 		return PendingList{}, fmt.Errorf("list unfinished pins: %w", err)
 	}

@@ -2,15 +2,15 @@ package console
 
 import (
 	"bytes"
-	"context"
 	"image"
 	"image/color"
 	_ "image/gif"
 	"image/jpeg"
 	_ "image/png"
 	"net/http"
-	"net/url"
-	"strconv"
+	"sync"
+
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -18,15 +18,31 @@ import (
 const (
 	// smallSide and largeSide are the longer sides of the pictures in the list and on a pin's page.
 	smallSide, largeSide = 96, 720
-	// maxCached is how many small pictures are cached. Each has a few kilobytes.
-	maxCached = 500
+	// maxThumbnails is how many small pictures are cached. Each has a few kilobytes.
+	maxThumbnails = 500
 	// samples is how many source pixels are averaged per output pixel, along each axis.
 	samples = 4
 )
 
+// picturePages is the area that serves scaled-down images.
+type picturePages struct {
+	reader     *contentReader
+	thumbnails *lru.Cache[string, []byte] // by CID
+	scaling    sync.Mutex                 // held while an image is decoded
+}
+
+func newPicturePages(reader *contentReader) *picturePages {
+	thumbnails, _ := lru.New[string, []byte](maxThumbnails) // fails only if the size is 0
+	return &picturePages{reader: reader, thumbnails: thumbnails}
+}
+
+func (pg *picturePages) routes() []route {
+	return []route{{"GET", pinsRoot + "/{cid}/picture", pg.picture}}
+}
+
 // picture serves a thumbnail for the list or, with ?large, a larger image for the item's page. The
 // response is always a JPEG that this peer has encoded, never the original file.
-func picture(c *call) error {
+func (pg *picturePages) picture(c *call) error {
 	file, err := parseCID(c.r.PathValue("cid"))
 	if err != nil {
 		return err
@@ -35,7 +51,7 @@ func picture(c *call) error {
 	if c.r.URL.Query().Has("large") {
 		side = largeSide
 	}
-	made, err := c.pictureOf(file.String(), side)
+	made, err := pg.pictureOf(c, file.String(), side)
 	if err != nil {
 		return err
 	}
@@ -43,34 +59,27 @@ func picture(c *call) error {
 }
 
 // pictureOf returns the picture of a CID, and caches small ones. It scales one image at a time.
-func (c *call) pictureOf(cid string, side int) ([]byte, error) {
-	if made, ok := c.pictures.Get(cid); ok && side == smallSide {
+func (pg *picturePages) pictureOf(c *call, cid string, side int) ([]byte, error) {
+	if made, ok := pg.thumbnails.Get(cid); ok && side == smallSide {
 		return made, nil
 	}
-	c.scaling.Lock()
-	defer c.scaling.Unlock()
-	if made, ok := c.pictures.Get(cid); ok && side == smallSide {
+	pg.scaling.Lock()
+	defer pg.scaling.Unlock()
+	if made, ok := pg.thumbnails.Get(cid); ok && side == smallSide {
 		return made, nil // another request has scaled it meanwhile
 	}
 	if err := c.ctx.Err(); err != nil {
 		return nil, err // the browser has disconnected
 	}
-	file, err := c.content(c.ctx, cid, maxImage)
+	file, err := pg.reader.readBeginning(c.ctx, cid, maxImage)
 	if err != nil {
 		return nil, err
 	}
 	made, err := shrink(file, side)
 	if err == nil && side == smallSide {
-		c.pictures.Add(cid, made)
+		pg.thumbnails.Add(cid, made)
 	}
 	return made, err
-}
-
-// content reads the beginning of a file. It reads only from the cluster, not from the IPFS network.
-func (c *Console) content(ctx context.Context, cid string, length int) (data []byte, err error) {
-	err = c.runCommand(ctx, "cat", url.Values{"arg": {"/ipfs/" + cid}, "offline": {"true"},
-		"length": {strconv.Itoa(length)}}, &data)
-	return data, err
 }
 
 // shrink scales an image down until its longer side fits, and encodes it as JPEG.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"path"
 	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -15,35 +16,50 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// pinned is a pin with its revision.
-type pinned struct {
+// pinPages is the area that shows, changes and repairs one pin.
+type pinPages struct {
+	pins      pinStore
+	reader    *contentReader
+	places    *placeFinder
+	items     *placePages // shows the paths inside a pin
+	uploader  uploader
+	publisher *publisher
+}
+
+func (pg *pinPages) routes() []route {
+	const base = pinsRoot + "/{cid}"
+	withPin, withPinForm := pg.pins.withPin, pg.pins.withPinForm
+	page := withOverview(withPin(pg.pinPage))
+	unpinning := withOverview(withPin(pg.unpinPage))
+	return []route{
+		{"GET", base, page},
+		{"POST", base, withPinForm(pg.changePin).orShow(page)},
+		{"GET", base + "/found", announcementsPage},
+		{"POST", base + "/replace", withUpload(withPin(pg.replacePin)).orShow(page)},
+		{"POST", base + "/mend", withUpload(withPin(pg.uploadMissing)).orShow(page)},
+		{"POST", base + "/address", withForm(withPin(pg.addAddress)).orShow(page)},
+		{"POST", base + "/name", withPin(pg.publishPin)},
+		{"POST", base + "/recover", withPin(pg.recoverPin).orShow(page)},
+		{"GET", base + "/unpin", withLeader(withPin(pg.unpinPage))},
+		{"POST", base + "/unpin", withPinForm(pg.unpin).orShow(unpinning)},
+	}
+}
+
+// pinWithRevision is a pin with the revision at which it was read. Forms carry that revision, so
+// that they never overwrite a concurrent change.
+type pinWithRevision struct {
 	api.Pin
 	Revision uint64
 }
 
 // Path returns the path of the pin's page.
-func (p pinned) Path() string { return pinPath(p.Cid) }
+func (p pinWithRevision) Path() string { return pinPath(p.Cid) }
 
 // Title returns the heading of the pin's page.
-func (p pinned) Title() string { return cmp.Or(p.Name, "Unnamed") }
+func (p pinWithRevision) Title() string { return cmp.Or(p.Name, "Unnamed") }
 
 // Whole reports whether the pin is an ordinary one, rather than part of sharded content.
-func (p pinned) Whole() bool { return p.Type == api.DataType }
-
-// withPin loads the pin named in the request path before it calls handle.
-func withPin(handle func(*call, pinned) error) handler {
-	return func(c *call) error {
-		named, err := parseCID(c.r.PathValue("cid"))
-		if err != nil {
-			return err
-		}
-		pin, err := c.findPin(named)
-		if err != nil {
-			return err
-		}
-		return handle(c, pin)
-	}
-}
+func (p pinWithRevision) Whole() bool { return p.Type == api.DataType }
 
 func parseCID(text string) (api.Cid, error) {
 	c, err := api.DecodeCid(text)
@@ -55,7 +71,7 @@ func parseCID(text string) (api.Cid, error) {
 
 // pinData is the input of the templates for one pin.
 type pinData struct {
-	pinned
+	pinWithRevision
 	Link, Size string
 	Done       notice
 	State      pinState
@@ -88,37 +104,39 @@ type pinPeer struct {
 }
 
 // pinPage shows a pin, or a path inside it.
-func pinPage(c *call, pin pinned) error {
+func (pg *pinPages) pinPage(c *call, pin pinWithRevision) error {
 	if p, err := c.path("/"); err != nil {
 		return err
 	} else if p != "/" {
-		return itemPage(c, c.pinTop(nameOr(pin.Name, pin.Cid), pin.Cid).place)
+		return pg.items.itemPage(c, pg.places.rootOfPin(c, nameOr(pin.Name, pin.Cid), pin.Cid).place)
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, statusTimeout)
 	defer cancel()
-	found, err := c.o.Pins.StatusOf(ctx, []api.Pin{pin.Pin}, api.TrackerStatusUndefined)
+	found, err := pg.pins.StatusOf(ctx, []api.Pin{pin.Pin}, api.TrackerStatusUndefined)
 	if err != nil {
 		return err
 	}
-	asked, err := c.asAsked(pin.Pin)
+	asked, err := pg.pins.withRequestedCopies(c, pin.Pin)
 	if err != nil {
 		return err
 	}
-	about := c.o.Contents(c.ctx, []api.Cid{pin.Cid})[pin.Cid]
-	d := pinData{pinned: pin, Size: sizeOf(about), Done: noticeOf(c.r), Owner: c.ownersOf(pin.Cid),
-		Change: changeOf(asked, c.form), Fault: failureText(c.failed)}
+	about := pg.reader.contents(c.ctx, []api.Cid{pin.Cid})[pin.Cid]
+	d := pinData{pinWithRevision: pin, Size: sizeOf(about), Done: noticeOf(c.r),
+		Owner: pg.pins.ownerNames(c, pin.Cid), Change: changeOf(asked, c.form),
+		Fault: failureText(c.failed)}
 	d.CanPin = c.can(pin.Path(), access.Pin)
 	d.CanAdd = c.can(pin.Path()+"/replace", access.Add|access.Pin)
 	d.addStatus(*found[0], about.Bytes)
 	if c.r.Header.Get("HX-Request") == "" { // live updates need none of this
-		d.ReadOnly = c.checkEditable(pin.Cid)
-		d.Removable = c.mayRemove(pin.Cid)
+		d.ReadOnly = pg.pins.checkEditable(c, pin.Cid)
+		d.Removable = pg.pins.mayRemove(c, pin.Cid)
 		d.Link, _ = c.links(pin.Cid.String(), pin.Name, isFolder(about.Kind))
-		at := c.pinTop(d.Title(), pin.Cid)
+		at := pg.places.rootOfPin(c, d.Title(), pin.Cid)
 		if !d.Stuck {
-			d.Preview = c.previewOf(at, c.rows(at)[0], scanTimeout) // the state matters more
+			// The short timeout keeps the preview from delaying the state of the pin.
+			d.Preview = pg.reader.previewOf(c, at, pg.reader.rows(c, at)[0], scanTimeout)
 		}
-		d.Names, err = c.namesOf(pin.Cid)
+		d.Names, err = pg.places.namesOf(c, pin.Cid)
 		if err != nil {
 			return err
 		}
@@ -144,20 +162,6 @@ func (d *pinData) addStatus(s pinstatus.Status, size uint64) {
 	})
 }
 
-// namesOf returns the names that have a CID as a version.
-func (c *call) namesOf(cid api.Cid) (found []place, err error) {
-	all, err := c.o.Sites.List(c.ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, n := range all {
-		if slices.ContainsFunc(n.Versions, func(v wire.Version) bool { return v.Cid == cid.String() }) {
-			found = append(found, c.namePlace(n))
-		}
-	}
-	return found, nil
-}
-
 // percent returns how much of a transfer is done. It is 1 to 99 once the transfer has begun.
 func percent(part, whole uint64) int {
 	if part == 0 || whole == 0 {
@@ -181,4 +185,14 @@ func failureText(err error) string {
 			"Reload the page to check."
 	}
 	return "Nothing was changed: " + errorText(err) + "."
+}
+
+// publishPin publishes pinned content under a new name. The pin is kept.
+func (pg *pinPages) publishPin(c *call, pin pinWithRevision) error {
+	req := wire.NameRequest{Cid: pin.Cid.String(), Title: pin.Title()}
+	if pg.reader.describe(c.ctx, req.Cid)[req.Cid].Kind == "file" {
+		req.File = path.Base(req.Title)
+		req.Title = titleOf(req.Title)
+	}
+	return pg.publisher.createName(c, req)
 }

@@ -3,15 +3,12 @@ package console
 import (
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/rest"
@@ -91,55 +88,31 @@ func (f pinChange) apply(o api.PinOptions, now time.Time) (api.PinOptions, error
 	return o, nil
 }
 
-// withPinForm parses a form about a pin. It calls handle if the pin still has the revision that the
-// page showed.
-func withPinForm(handle func(*call, pinned) error) handler {
-	return withFormUpTo(maxPinForm, withPin(func(c *call, pin pinned) error {
-		shown, err := strconv.ParseUint(c.form.Get("revision"), 10, 64)
-		if err != nil || shown == 0 {
-			return badRequest("the form has no valid revision: %q", c.form.Get("revision"))
-		}
-		if shown != pin.Revision {
-			return consensus.ErrConflict
-		}
-		return handle(c, pin)
-	}))
-}
-
 // changePin changes the options of a pin.
-func changePin(c *call, pin pinned) error {
-	o, err := changeOf(pin.Pin, c.form).apply(pin.PinOptions, c.o.Pins.Now())
+func (pg *pinPages) changePin(c *call, pin pinWithRevision) error {
+	o, err := changeOf(pin.Pin, c.form).apply(pin.PinOptions, c.clock.Now())
 	if err != nil {
 		return err
 	}
-	if _, err := c.o.Pins.RepinAt(c.ctx, pin.Cid, o, pin.Revision); err != nil {
-		return c.explainRefusal(pin.Cid, err)
+	if _, err := pg.pins.RepinAt(c.ctx, pin.Cid, o, pin.Revision); err != nil {
+		return pg.pins.explainRefusal(c, pin.Cid, err)
 	}
 	return c.done(pin.Path(), "changed")
 }
 
 // unpinPage asks the user to confirm the removal of a pin.
-func unpinPage(c *call, pin pinned) error {
-	return c.show("unpin", "Remove from the cluster", pinData{pinned: pin,
-		CanPin: c.can(pin.Path(), access.Pin), Removable: c.mayRemove(pin.Cid),
-		ReadOnly: c.checkEditable(pin.Cid), Fault: failureText(c.failed)})
+func (pg *pinPages) unpinPage(c *call, pin pinWithRevision) error {
+	return c.show("unpin", "Remove from the cluster", pinData{pinWithRevision: pin,
+		CanPin: c.can(pin.Path(), access.Pin), Removable: pg.pins.mayRemove(c, pin.Cid),
+		ReadOnly: pg.pins.checkEditable(c, pin.Cid), Fault: failureText(c.failed)})
 }
 
-func unpin(c *call, pin pinned) error {
-	undo, err := c.removePin(pin, nameOr(pin.Name, pin.Cid))
+func (pg *pinPages) unpin(c *call, pin pinWithRevision) error {
+	undo, err := pg.pins.removePin(c, pin, nameOr(pin.Name, pin.Cid))
 	if err != nil {
 		return err
 	}
 	return c.seeOther(pinsRoot + "?done=remove&undo=" + undo)
-}
-
-// removePin removes a pin unless it has changed, and returns the ID that undoes the removal.
-func (c *call) removePin(pin pinned, title string) (undo string, err error) {
-	undo, err = c.o.Pins.BeginRemoval(c.ctx, pins.Removal{Title: title, Pins: 1})
-	if err != nil {
-		return "", err
-	}
-	return undo, c.explainRefusal(pin.Cid, c.o.Pins.Remove(c.ctx, undo, pin.Cid, pin.Revision))
 }
 
 // parseExpiry parses the expiry of a pin: a time, or a duration from now such as 30d. Empty means

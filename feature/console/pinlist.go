@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,10 +10,7 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	clusterstate "github.com/ipfs-cluster/ipfs-cluster/state"
 
-	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
 )
 
@@ -28,8 +24,8 @@ const (
 	maxSorted = 5000
 	// scanTimeout is how long a search may scan the pinset.
 	scanTimeout = 3 * time.Second
-	// maxScannable is how many pins a search can scan in that time. Larger pinsets are scanned newest
-	// first, which is slower.
+	// maxScannable is how many pins a search can scan within scanTimeout. Larger pinsets are scanned
+	// newest first, which is slower.
 	maxScannable = 300_000
 	// statusTimeout is how long a page waits for the peers to report the state of its pins.
 	statusTimeout = 1500 * time.Millisecond
@@ -53,23 +49,24 @@ type pinList struct {
 
 // listPins returns a page of a search. If there are too many matches to sort, it falls back to the
 // order of an index where possible.
-func (c *call) listPins(s pinSearch) (pinList, error) {
+func (pg *listPages) listPins(c *call, s pinSearch) (pinList, error) {
 	q, filter, err := s.query()
 	if err != nil {
 		return pinList{}, err
 	}
 	if from, err := strconv.Atoi(cmp.Or(s.After, "0")); s.needsSort() && s.Before == "" &&
 		err == nil && from >= 0 {
-		l, complete, err := c.sortedPage(s, q, from)
+		l, complete, err := pg.sortedPage(c, s, q, from)
 		if err != nil || complete || s.Text != "" || s.Sort == bySize {
 			return l, err
 		}
 	}
-	return c.indexedPage(s, q, filter)
+	return pg.indexedPage(c, s, q, filter)
 }
 
 // indexedPage returns a page of a search in the order of an index.
-func (c *call) indexedPage(s pinSearch, q pins.Query, filter pinFilter) (l pinList, err error) {
+func (pg *listPages) indexedPage(c *call, s pinSearch, q pins.Query,
+	filter pinFilter) (l pinList, err error) {
 	if len(q.Meta) == 0 && q.NamePrefix == "" && filter.unfinished == 0 {
 		q.ByName = s.Sort == byName
 		q.ByDate = s.Sort != byName
@@ -79,10 +76,10 @@ func (c *call) indexedPage(s pinSearch, q pins.Query, filter pinFilter) (l pinLi
 	q.After = cmp.Or(s.Before, s.After)
 	q.Limit = pageSize
 	q.Stop = func(scanned int) bool { return scanned >= maxScanned }
-	from := c.source(filter.unfinished, &q, &l.Notes)
+	from := pg.finder.scannerFor(c, filter.unfinished, &q, &l.Notes)
 	span, err := pins.EachMatch(c.ctx, from, q, func(ctx context.Context,
 		pins []api.Pin) ([]*pinRow, error) {
-		listed, err := c.withStates(ctx, pins)
+		listed, err := pg.pins.withStates(ctx, pins)
 		if err != nil {
 			return nil, err
 		}
@@ -111,13 +108,13 @@ func (c *call) indexedPage(s pinSearch, q pins.Query, filter pinFilter) (l pinLi
 
 // sortedPage collects and sorts the matches of a search, and returns the page at an offset.
 // complete is false if the search has reached a limit.
-func (c *call) sortedPage(s pinSearch, q pins.Query,
+func (pg *listPages) sortedPage(c *call, s pinSearch, q pins.Query,
 	from int) (l pinList, complete bool, err error) {
 	q.ByDate = c.cluster.Pins > maxScannable || !s.Searches()
 	q.Backward = q.ByDate
 	q.Limit = maxSorted
 	q.Stop = stopAfter(scanTimeout)
-	found, span, err := pins.CollectMatches(c.ctx, c.listed(), q)
+	found, span, err := pins.CollectMatches(c.ctx, pg.finder.listScanner(c), q)
 	if err != nil {
 		return l, false, err
 	}
@@ -126,7 +123,7 @@ func (c *call) sortedPage(s pinSearch, q pins.Query,
 			"results are from %s pins. Search for a longer part of the name, or in a project.",
 			count(uint64(span.Scanned))))
 	}
-	c.sortPins(c.ctx, found, s.Sort)
+	pg.sortPins(c.ctx, found, s.Sort)
 	l.Found = len(found)
 	from = min(from, len(found))
 	if from > pageSize {
@@ -137,18 +134,18 @@ func (c *call) sortedPage(s pinSearch, q pins.Query,
 	if from+pageSize < len(found) {
 		l.Later = s.at(strconv.Itoa(from+pageSize), "")
 	}
-	l.Rows, err = c.withStates(c.ctx, found[from:min(from+pageSize, len(found))])
+	l.Rows, err = pg.pins.withStates(c.ctx, found[from:min(from+pageSize, len(found))])
 	return l, span.Next == "", err
 }
 
-// stopAfter ends a search after some time.
+// stopAfter returns a function for pins.Query.Stop that ends a scan after the timeout.
 func stopAfter(timeout time.Duration) func(int) bool {
 	end := time.Now().Add(timeout)
 	return func(int) bool { return time.Now().After(end) }
 }
 
 // sortPins sorts pins in one of the orders of pinSorts.
-func (c *Console) sortPins(ctx context.Context, pins []api.Pin, sort string) {
+func (pg *listPages) sortPins(ctx context.Context, pins []api.Pin, sort string) {
 	order := func(a, b api.Pin) int { return b.Timestamp.Compare(a.Timestamp) }
 	switch sort {
 	case byName:
@@ -157,7 +154,7 @@ func (c *Console) sortPins(ctx context.Context, pins []api.Pin, sort string) {
 				cmp.Compare(a.Name, b.Name))
 		}
 	case bySize:
-		about := c.o.Contents(ctx, cidsOf(pins))
+		about := pg.reader.contents(ctx, cidsOf(pins))
 		order = func(a, b api.Pin) int { return cmp.Compare(about[b.Cid].Bytes, about[a.Cid].Bytes) }
 	}
 	slices.SortFunc(pins, func(a, b api.Pin) int {
@@ -171,71 +168,4 @@ func cidsOf(pins []api.Pin) []api.Cid {
 		cids[i] = p.Cid
 	}
 	return cids
-}
-
-// withStates adds the states of pins. Slow peers count as unreachable.
-func (c *Console) withStates(ctx context.Context, pins []api.Pin) ([]*pinRow, error) {
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
-	defer cancel()
-	found, err := c.o.Pins.StatusOf(ctx, pins, api.TrackerStatusUndefined)
-	if err != nil {
-		return nil, err
-	}
-	listed := make([]*pinRow, len(found))
-	for i, status := range found {
-		listed[i] = &pinRow{Pin: pins[i], State: pinStateOf(status.Summary())}
-	}
-	return listed, nil
-}
-
-// source returns the source of the pins for a filter, and adapts the query to it.
-func (c *call) source(filter api.TrackerStatus, q *pins.Query,
-	notes *[]string) pins.Scanner {
-	if filter == 0 {
-		return c.listed()
-	}
-	q.Cursor = func(pin api.Pin) string { return pin.Cid.String() }
-	return unfinishedPins{c.Console, filter, notes}
-}
-
-// unfinishedPins is the source of the pins that some peer has not finished. Its cursors are CIDs.
-type unfinishedPins struct {
-	*Console
-	filter api.TrackerStatus
-	notes  *[]string // receives warnings if the last scan was incomplete
-}
-
-// ScanPins implements pins.Scanner.
-func (s unfinishedPins) ScanPins(ctx context.Context, q pinset.Query,
-	f func(api.Pin) error) (next string, err error) {
-	from, err := api.DecodeCid(q.After)
-	if err != nil && q.After != "" {
-		return "", badRequest("%q is not a position in the list", q.After)
-	}
-	list, err := s.o.Unfinished(ctx,
-		PendingQuery{Filter: s.filter, From: from, Backward: q.Backward, Limit: q.Limit})
-	if err != nil {
-		return "", err
-	}
-	for _, c := range list.Cids {
-		pin, _, err := s.o.Pins.PinRevision(ctx, c)
-		if err == nil {
-			err = f(pin)
-		}
-		if err != nil && !errors.Is(err, clusterstate.ErrNotFound) { // not found: just removed
-			return "", err
-		}
-		ctx = consensus.WithStale(ctx) // the first read has brought this peer up to date
-	}
-	if list.More {
-		next = list.Cids[len(list.Cids)-1].String()
-	}
-	*s.notes = nil
-	for _, name := range list.Away {
-		*s.notes = append(*s.notes, name+" does not answer, so its unfinished pins are missing here.")
-	}
-	if list.Scanning {
-		*s.notes = append(*s.notes, "Some peers are still checking their pins, so this list may grow.")
-	}
-	return next, nil
 }

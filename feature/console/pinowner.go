@@ -13,9 +13,9 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// ownersOf names the accounts that own claims on a pin. It omits the operator.
-func (c *call) ownersOf(cid api.Cid) string {
-	claims, _ := c.o.Pins.Owners(consensus.WithStale(c.ctx), cid) // none if it has just been removed
+// ownerNames names the accounts that own claims on a pin. It omits the operator.
+func (ps pinStore) ownerNames(c *call, cid api.Cid) string {
+	claims, _ := ps.Owners(consensus.WithStale(c.ctx), cid) // none if it has just been removed
 	var names []string
 	for _, claim := range claims {
 		if account := consensus.AccountOf(claim); account != "" && isOwnClaim(claim) {
@@ -26,21 +26,21 @@ func (c *call) ownersOf(cid api.Cid) string {
 }
 
 // checkEditable returns an error unless the user can change the options of a pin, or replace it.
-func (c *call) checkEditable(cid api.Cid) error {
+func (ps pinStore) checkEditable(c *call, cid api.Cid) error {
 	if !c.can(pinPath(cid), access.Pin) {
 		return fault.Errorf(http.StatusForbidden, "you may not change pins; ask an administrator for "+
 			"that right")
 	}
-	claims, err := c.o.Pins.Owners(c.ctx, cid)
+	claims, err := ps.Owners(c.ctx, cid)
 	if _, ok := consensus.OwnerOf(c.ctx).Edits(claims); ok || err != nil {
 		return notPinned(cid, err)
 	}
 	var owners []string
 	advice := ""
 	for _, claim := range claims {
-		owners = append(owners, cmp.Or(c.o.Pins.KindOf(claim).One, c.Who(claim.Owner)))
+		owners = append(owners, cmp.Or(ps.KindOf(claim).One, c.Who(claim.Owner)))
 		if !consensus.IsResource(claim.Owner) {
-			advice = "; ask " + c.contactFor(claim.Owner) + " to change it"
+			advice = "; ask " + contactFor(c, claim.Owner) + " to change it"
 		}
 	}
 	slices.Sort(owners)
@@ -49,13 +49,13 @@ func (c *call) checkEditable(cid api.Cid) error {
 }
 
 // mayRemove reports whether the user can remove a claim on a pin.
-func (c *call) mayRemove(cid api.Cid) bool { return c.o.Pins.MayUnpin(c.ctx, cid) == nil }
+func (ps pinStore) mayRemove(c *call, cid api.Cid) bool { return ps.MayUnpin(c.ctx, cid) == nil }
 
-// explainRefusal improves the error of a change to a pin. It names the owners if they are the
-// reason.
-func (c *call) explainRefusal(cid api.Cid, err error) error {
+// explainRefusal rewrites the error of a change to a pin for the user. It names the pin's owners if
+// the change was forbidden because of them.
+func (ps pinStore) explainRefusal(c *call, cid api.Cid, err error) error {
 	if err != nil && fault.Status(err) == http.StatusForbidden {
-		return cmp.Or(c.checkEditable(cid), err)
+		return cmp.Or(ps.checkEditable(c, cid), err)
 	}
 	return notPinned(cid, err)
 }

@@ -15,11 +15,13 @@ import (
 )
 
 // recoverPin makes the peers retry a pin immediately.
-func recoverPin(c *call, pin pinned) error { return c.retry(pin, "recovered") }
+func (pg *pinPages) recoverPin(c *call, pin pinWithRevision) error {
+	return pg.retry(c, pin, "recovered")
+}
 
 // retry makes the peers retry a pin, and opens its page with the notice of an action.
-func (c *call) retry(pin pinned, action string) error {
-	if _, err := c.o.Pins.Recover(c.ctx, pin.Cid); err != nil {
+func (pg *pinPages) retry(c *call, pin pinWithRevision, action string) error {
+	if _, err := pg.pins.Recover(c.ctx, pin.Cid); err != nil {
 		return err
 	}
 	return c.done(pin.Path(), action)
@@ -27,22 +29,22 @@ func (c *call) retry(pin pinned, action string) error {
 
 // uploadMissing stores the content of a pin that no peer could fetch. The other peers then fetch it
 // from this one.
-func uploadMissing(c *call, pin pinned) error {
-	if err := c.storeMissing(pin.Cid); err != nil {
+func (pg *pinPages) uploadMissing(c *call, pin pinWithRevision) error {
+	if err := storeMissing(c, pin.Cid); err != nil {
 		return err
 	}
-	return c.retry(pin, "mended")
+	return pg.retry(c, pin, "mended")
 }
 
 // storeMissing stores an upload that must have this CID: a file, a folder, or a CAR containing it.
-func (c *call) storeMissing(wanted api.Cid) error {
+func storeMissing(c *call, wanted api.Cid) error {
 	name := c.upload.first
-	c.upload.onTop = onlyOne()
+	c.upload.onTopLevel = onlyOne()
 	if strings.HasSuffix(name, ".car") {
 		options := url.Values{"pin-roots": {"false"}, "allow-big-block": {"true"}}
 		return c.feedCommand("dag/import", options, nil)
 	}
-	options := formatOf(wanted)
+	options := cidFormatOptions(wanted)
 	options.Set("pin", "false")
 	var output []byte
 	if err := c.feedCommand("add", options, &output); err != nil {
@@ -61,17 +63,17 @@ func (c *call) storeMissing(wanted api.Cid) error {
 }
 
 // addAddress adds the address of a node from which the peers can fetch the pin.
-func addAddress(c *call, pin pinned) error {
+func (pg *pinPages) addAddress(c *call, pin pinWithRevision) error {
 	text := c.field("address")
 	address, err := api.NewMultiaddr(text)
 	if err != nil || !strings.Contains(text, "/p2p/") {
 		return badRequest("%q is not the address of an IPFS node. Use the form "+
 			"/ip4/192.0.2.7/tcp/4001/p2p/12D3KooW...", text)
 	}
-	if err := c.repin(pin.Cid, func(o *api.PinOptions) {
+	if err := pg.pins.repin(c, pin.Cid, func(o *api.PinOptions) {
 		o.Origins = append(slices.Clip(o.Origins), address)
 	}); err != nil {
 		return err
 	}
-	return c.retry(pin, "address")
+	return pg.retry(c, pin, "address")
 }

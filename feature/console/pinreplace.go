@@ -15,46 +15,46 @@ var errOldPinKept = errors.New("the old pin was not removed")
 
 // replacePin replaces a pin with an upload, and keeps its name, labels and number of copies. If a
 // published name points to the pin, the upload becomes the next version of that name instead.
-func replacePin(c *call, old pinned) error {
-	names, err := c.namesOf(old.Cid)
+func (pg *pinPages) replacePin(c *call, old pinWithRevision) error {
+	names, err := pg.places.namesOf(c, old.Cid)
 	if err != nil {
 		return err
 	}
 	for _, pl := range names {
 		if n := pl.name; n.Current().Target() == "/ipfs/"+old.Cid.String() && n.Gone == nil &&
-			c.mayManage(n.Account) {
+			mayManage(c, n.Account) {
 			if _, err := replaceItem(c, pl, "/"); err != nil {
 				return err
 			}
-			return c.changed(pl, "/")
+			return redirectAfterChange(c, pl, "/")
 		}
 	}
-	if err := c.checkEditable(old.Cid); err != nil {
+	if err := pg.pins.checkEditable(c, old.Cid); err != nil {
 		return err
 	}
-	asked, err := c.asAsked(old.Pin)
+	asked, err := pg.pins.withRequestedCopies(c, old.Pin)
 	if err != nil {
 		return err
 	}
 	options, err := optionsLike(asked)
 	if err == nil {
-		err = c.upload.forOthers()
+		err = c.upload.excludeHiddenFiles()
 	}
 	if err != nil {
 		return err
 	}
-	next, err := c.addWhole(options)
+	next, err := pg.uploader.addAsOneRoot(c, options)
 	if err != nil {
 		return err
 	}
 	if next.Cid == old.Cid.String() {
 		return sameContent()
 	}
-	undo, err := c.removePin(old, "Earlier version of "+nameOr(old.Name, old.Cid))
+	undo, err := pg.pins.removePin(c, old, "Earlier version of "+nameOr(old.Name, old.Cid))
 	if err != nil {
 		return fmt.Errorf("the upload is pinned as %s, but %w: %w", next.Cid, errOldPinKept, err)
 	}
-	return c.seeOther(c.withLeftOut(pinsRoot + "/" + next.Cid + "?done=replaced&undo=" + undo))
+	return c.seeOther(withLeftOut(c, pinsRoot+"/"+next.Cid+"?done=replaced&undo="+undo))
 }
 
 // optionsLike returns options for an add that creates a pin like an existing one.
@@ -67,12 +67,12 @@ func optionsLike(pin api.Pin) (url.Values, error) {
 		return nil, fmt.Errorf("copy the options of %s: %w", pin.Cid, err)
 	}
 	options, err := url.ParseQuery(query)
-	maps.Copy(options, formatOf(pin.Cid))
+	maps.Copy(options, cidFormatOptions(pin.Cid))
 	return options, err
 }
 
-// formatOf returns options for an add that creates CIDs in the format of an existing one.
-func formatOf(like api.Cid) url.Values {
+// cidFormatOptions returns options for an add that creates CIDs in the format of an existing one.
+func cidFormatOptions(like api.Cid) url.Values {
 	version := like.Cid.Version()
 	return url.Values{"cid-version": {strconv.FormatUint(version, 10)},
 		"raw-leaves": {strconv.FormatBool(version > 0)}}

@@ -81,7 +81,7 @@ func (s pinSearch) needsSort() bool {
 	return s.State == "" && (s.Sort == bySize || s.Searches())
 }
 
-// query returns the conditions of the search: those on the pin, and the one on its state.
+// query converts a search to a query of the pinset, and a filter on the state of the pins.
 func (s pinSearch) query() (pins.Query, pinFilter, error) {
 	q := pins.Query{NamePrefix: s.Name, Meta: make(map[string]string), Keep: s.keeps()}
 	if key, value, _ := strings.Cut(s.Meta, "="); key != "" {

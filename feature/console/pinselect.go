@@ -26,23 +26,23 @@ const (
 	maxAttempts = 5
 )
 
-// selection is a set of pins selected in the list, or all results of a search.
+// selection has the pins that the user has ticked in the list, or all results of a search.
 type selection struct {
 	search pinSearch
 	cids   []api.Cid
 	title  string
 }
 
-// pinAction changes one pin.
+// pinAction applies a bulk action to one of the selected pins.
 type pinAction func(api.Cid) error
 
 // changeSelected applies the same action to many pins.
-func changeSelected(c *call) error {
-	s, err := c.selected()
+func (pg *listPages) changeSelected(c *call) error {
+	s, err := pg.readSelection(c)
 	result := url.Values{"done": {c.form.Get("do")}, "n": {fmt.Sprint(len(s.cids))}}
 	var act pinAction
 	if err == nil {
-		act, err = c.action(s, result)
+		act, err = pg.bulkAction(c, s, result)
 	}
 	if err == nil {
 		if errs := request.Each(c.ctx, s.cids, act); len(errs) > 0 {
@@ -55,7 +55,7 @@ func changeSelected(c *call) error {
 	}
 	c.failed = err
 	if err != nil {
-		return c.showPins(pinsData{pinSearch: s.search,
+		return pg.showPins(c, pinsData{pinSearch: s.search,
 			Done: notice{Text: err.Error(), Undo: result.Get("undo"), Bad: true}})
 	}
 	to := s.search.url()
@@ -65,8 +65,8 @@ func changeSelected(c *call) error {
 	return c.seeOther(withQuery(to, result))
 }
 
-// selected returns the pins that the form selects.
-func (c *call) selected() (s selection, err error) {
+// readSelection returns the pins that the form selects.
+func (pg *listPages) readSelection(c *call) (s selection, err error) {
 	search, err := url.ParseQuery(strings.TrimPrefix(c.form.Get("search"), pinsRoot+"?"))
 	s.search = readSearch(search)
 	if err != nil {
@@ -75,7 +75,7 @@ func (c *call) selected() (s selection, err error) {
 	if c.form.Has("all") {
 		s.search.After, s.search.Before = "", ""
 		s.title = s.search.title()
-		s.cids, err = c.allPins(s.search)
+		s.cids, err = pg.allPins(c, s.search)
 	} else {
 		for _, text := range c.form["cid"] {
 			cid, err := parseCID(text)
@@ -89,7 +89,7 @@ func (c *call) selected() (s selection, err error) {
 		err = badRequest("Select some content first")
 	}
 	if err == nil && s.title == "" {
-		pin, _, _ := c.o.Pins.PinRevision(consensus.WithStale(c.ctx), s.cids[0]) // only for the name
+		pin, _, _ := pg.pins.PinRevision(consensus.WithStale(c.ctx), s.cids[0]) // only for the name
 		s.title = nameOr(pin.Name, s.cids[0])
 		if more := len(s.cids) - 1; more > 0 {
 			s.title += fmt.Sprintf(" and %d more", more)
@@ -115,18 +115,18 @@ func (s pinSearch) title() string {
 }
 
 // allPins returns all results of a search.
-func (c *call) allPins(s pinSearch) (cids []api.Cid, err error) {
+func (pg *listPages) allPins(c *call, s pinSearch) (cids []api.Cid, err error) {
 	if s.State == storedFilter {
 		return nil, badRequest("select these pins one by one, because their state can change")
 	}
-	if _, _, err := c.hideListedElsewhere(&s); err != nil {
+	if _, _, err := pg.hideListedElsewhere(c, &s); err != nil {
 		return nil, err
 	}
 	q, filter, err := s.query()
 	if err != nil {
 		return nil, err
 	}
-	from := c.source(filter.unfinished, &q, new([]string))
+	from := pg.finder.scannerFor(c, filter.unfinished, &q, new([]string))
 	_, err = pins.EachMatch(c.ctx, from, q, pins.Unchanged, func(pin api.Pin) error {
 		cids = append(cids, pin.Cid)
 		if len(cids) > maxSelected {
@@ -137,29 +137,30 @@ func (c *call) allPins(s pinSearch) (cids []api.Cid, err error) {
 	return cids, err
 }
 
-// action returns the action of the form. For a removal, it adds the ID for undo to result.
-func (c *call) action(s selection, result url.Values) (pinAction, error) {
+// bulkAction returns the action that the form applies to each selected pin. For a removal, it adds
+// the ID that undoes it to result.
+func (pg *listPages) bulkAction(c *call, s selection, result url.Values) (pinAction, error) {
 	switch c.form.Get("do") {
 	case "remove":
-		id, err := c.o.Pins.BeginRemoval(c.ctx, pins.Removal{Title: s.title, Pins: len(s.cids)})
+		id, err := pg.pins.BeginRemoval(c.ctx, pins.Removal{Title: s.title, Pins: len(s.cids)})
 		if err != nil {
 			return nil, err
 		}
 		result.Set("undo", id)
 		return func(cid api.Cid) error {
-			return c.explainRefusal(cid, c.o.Pins.Remove(c.ctx, id, cid, 0))
+			return pg.pins.explainRefusal(c, cid, pg.pins.Remove(c.ctx, id, cid, 0))
 		}, nil
 	case "retry":
 		return func(cid api.Cid) error {
-			_, err := c.o.Pins.Recover(c.ctx, cid)
+			_, err := pg.pins.Recover(c.ctx, cid)
 			return err
 		}, nil
 	}
-	change, err := optionsChange(c.form, c.o.Pins.Now())
+	change, err := optionsChange(c.form, c.clock.Now())
 	if err != nil {
 		return nil, err
 	}
-	return func(cid api.Cid) error { return c.repin(cid, change) }, nil
+	return func(cid api.Cid) error { return pg.pins.repin(c, cid, change) }, nil
 }
 
 // optionsChange returns the change that a form makes to the options of each pin.
@@ -205,31 +206,10 @@ func setLabel(key, value string) func(*api.PinOptions) {
 	}
 }
 
-// repin changes the options of a pin. It retries if another user changes the pin at the same time.
-func (c *call) repin(cid api.Cid, change func(*api.PinOptions)) error {
-	for try := 1; ; try++ {
-		pin, revision, err := c.o.Pins.PinRevision(c.ctx, cid)
-		if err != nil {
-			return notPinned(cid, err)
-		}
-		pin, err = c.asAsked(pin)
-		if err != nil {
-			return err
-		}
-		o := pin.PinOptions
-		o.PinUpdate = api.CidUndef
-		change(&o)
-		_, err = c.o.Pins.RepinAt(c.ctx, cid, o, revision)
-		if !errors.Is(err, consensus.ErrConflict) || try == maxAttempts {
-			return c.explainRefusal(cid, err)
-		}
-	}
-}
-
 // undo restores the pins of a removal. A replacement pin is kept too, because garbage collection
 // may have removed the old blocks.
-func undo(c *call) error {
-	r, err := c.o.Pins.UndoRemoval(c.ctx, c.form.Get("id"))
+func (pg *listPages) undo(c *call) error {
+	r, err := pg.pins.UndoRemoval(c.ctx, c.form.Get("id"))
 	if errors.Is(err, clusterstate.ErrNotFound) {
 		err = fault.Errorf(http.StatusNotFound, "cannot undo this removal: it is too old, or "+
 			"already undone")

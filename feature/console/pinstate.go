@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
-// state is a state in words, with its CSS class: good, warn, bad, or empty for a neutral one.
+// state is a status label on a page, with its CSS class: good, warn, bad, or empty for neutral.
 type state struct{ Class, Text string }
 
 // stateOf returns the state of a pin on one peer.

@@ -16,38 +16,47 @@ import (
 
 const filesRoot = Root + "files"
 
-// place is an entry on the Content page that can be browsed: a published name, a pin, or the tree
-// of `ipfs files`.
+// place is a tree of files that the user can browse: a published name, a pin, or the tree of `ipfs
+// files`.
 type place struct {
 	Title, Base string     // Base is the path of its page, and the prefix of its actions
 	name        *wire.Name // nil unless it is a published name
 	tree
 }
 
-func (c *call) filesPlace() place { return place{"Files", filesRoot, nil, filesTree{c}} }
-
-func (c *call) namePlace(n wire.Name) place {
-	return place{n.Called(), namePath(n.IPNS), &n, version{c, n.Current(), n}}
+// placeFinder builds the places of names and pins, with the trees that read and change them.
+type placeFinder struct {
+	sites     Sites
+	pins      pinStore
+	reader    *contentReader
+	uploader  uploader
+	publisher *publisher
 }
 
-// pinTop returns the root of a pin's place. No route changes its files.
-func (c *call) pinTop(title string, cid api.Cid) located {
-	content := version{c: c, at: wire.Version{Cid: cid.String()}}
-	return located{entry{Hash: cid.String()}, place{title, pinPath(cid), nil, content}, "/"}
+func filesPlace(c *call) place { return place{"Files", filesRoot, nil, filesTree{c}} }
+
+func (pf *placeFinder) namePlace(c *call, n wire.Name) place {
+	return place{n.Called(), namePath(n.IPNS), &n, versionTree{c, pf, n.Current(), n}}
+}
+
+// rootOfPin returns the root of a pin's place. No route changes its files.
+func (pf *placeFinder) rootOfPin(c *call, title string, cid api.Cid) placedEntry {
+	content := versionTree{c: c, places: pf, at: wire.Version{Cid: cid.String()}}
+	return placedEntry{entry{Hash: cid.String()}, place{title, pinPath(cid), nil, content}, "/"}
 }
 
 // withPlace calls handle with the name in the request path, or otherwise with the tree of `ipfs
 // files`.
-func withPlace(handle func(*call, place) error) handler {
+func (pf *placeFinder) withPlace(handle func(*call, place) error) handler {
 	return func(c *call) error {
 		if c.r.PathValue("name") == "" {
-			return handle(c, c.filesPlace())
+			return handle(c, filesPlace(c))
 		}
-		n, err := c.o.Sites.Get(c.ctx, c.r.PathValue("name"))
+		n, err := pf.sites.Get(c.ctx, c.r.PathValue("name"))
 		if err != nil {
 			return err
 		}
-		return handle(c, c.namePlace(n))
+		return handle(c, pf.namePlace(c, n))
 	}
 }
 
@@ -75,7 +84,7 @@ func (pl place) nameAt(p string) string {
 	return path.Base(p)
 }
 
-// crumbs returns the pages above a path, from Content down.
+// crumbs returns the breadcrumb links for a path, beginning with the content list.
 func (pl place) crumbs(p string) (above []anchor) {
 	for p != "/" {
 		p = path.Dir(p)
@@ -123,4 +132,18 @@ func cleanPath(p string) (string, error) {
 		}
 	}
 	return p, nil
+}
+
+// namesOf returns the names that have a CID as a version.
+func (pf *placeFinder) namesOf(c *call, cid api.Cid) (found []place, err error) {
+	all, err := pf.sites.List(c.ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range all {
+		if slices.ContainsFunc(n.Versions, func(v wire.Version) bool { return v.Cid == cid.String() }) {
+			found = append(found, pf.namePlace(c, n))
+		}
+	}
+	return found, nil
 }

@@ -22,17 +22,23 @@ import (
 // This file stores private uploads, in a bucket that the console creates for each account.
 
 const (
-	// privatePrefix begins the names of these buckets. A random suffix follows.
+	// privatePrefix begins the names of the buckets for private uploads. A random suffix follows.
 	privatePrefix = "private-files-"
-	// privateTitle is what the pages call them.
+	// privateTitle is the title that pages show for a bucket of private uploads.
 	privateTitle = "Private files"
 	// defaultLifetime is how long the link to an upload is valid, unless the user chooses.
 	defaultLifetime = "30d"
 )
 
-// holdsPrivateFiles reports whether a bucket is for private uploads. One with a policy or another
-// document is not, because others may be allowed to read it.
-func holdsPrivateFiles(b *buckets.Bucket) bool {
+// privateStore stores, shares and searches the private uploads of users.
+type privateStore struct {
+	buckets *buckets.Store
+	shares  *shares.Store
+}
+
+// isPrivateUploadBucket reports whether a bucket is for private uploads. One with a policy or
+// another document is not, because others may be allowed to read it.
+func isPrivateUploadBucket(b *buckets.Bucket) bool {
 	for _, document := range b.Documents {
 		if document != "" {
 			return false
@@ -41,54 +47,57 @@ func holdsPrivateFiles(b *buckets.Bucket) bool {
 	return strings.HasPrefix(b.Name, privatePrefix) && b.IsPrivate()
 }
 
-// holdsOwnFiles reports whether a bucket is for the user's private uploads.
-func (c *call) holdsOwnFiles(b *buckets.Bucket) bool {
-	return b.Account == consensus.OwnerOf(c.ctx).Name && holdsPrivateFiles(b)
+// isOwnPrivateBucket reports whether a bucket is for the user's private uploads.
+func isOwnPrivateBucket(c *call, b *buckets.Bucket) bool {
+	return b.Account == consensus.OwnerOf(c.ctx).Name && isPrivateUploadBucket(b)
 }
 
 // bucketTitle returns the name of a bucket for people.
-func (c *call) bucketTitle(b *buckets.Bucket) string {
+func bucketTitle(c *call, b *buckets.Bucket) string {
 	switch {
-	case c.holdsOwnFiles(b):
+	case isOwnPrivateBucket(c, b):
 		return privateTitle
-	case holdsPrivateFiles(b):
+	case isPrivateUploadBucket(b):
 		return privateTitle + " of " + c.Who(b.Account)
 	}
 	return b.Name
 }
 
-// privateFiles returns the bucket with the user's private uploads, or nil if there is none yet.
-func (c *call) privateFiles() (*buckets.Bucket, error) {
-	if c.o.Buckets == nil {
+// ownBucket returns the bucket with the user's private uploads, or nil if there is none yet.
+func (ps privateStore) ownBucket(c *call) (*buckets.Bucket, error) {
+	if ps.buckets == nil {
 		return nil, nil
 	}
-	all, _, err := c.o.Buckets.Readable(c.ctx)
-	if i := slices.IndexFunc(all, c.holdsOwnFiles); i >= 0 {
-		return all[i], err
+	all, _, err := ps.buckets.Readable(c.ctx)
+	for _, b := range all {
+		if isOwnPrivateBucket(c, b) {
+			return b, err
+		}
 	}
 	return nil, err
 }
 
-// openPrivateFiles returns the top of that bucket, and creates it if needed.
-func (c *call) openPrivateFiles() (objectFolder, error) {
-	b, err := c.privateFiles()
+// openOwnFolder returns the root folder of the user's bucket for private uploads. It creates that
+// bucket if needed.
+func (ps privateStore) openOwnFolder(c *call) (objectFolder, error) {
+	b, err := ps.ownBucket(c)
 	if err == nil && b == nil {
 		name := privatePrefix + strings.ToLower(rand.Text()[:6])
-		err = c.o.Buckets.Create(c.ctx, name, buckets.Settings{Kind: buckets.Private})
+		err = ps.buckets.Create(c.ctx, name, buckets.Settings{Kind: buckets.Private})
 		if err == nil {
-			b, err = c.o.Buckets.OwnBucket(c.ctx, name)
+			b, err = ps.buckets.OwnBucket(c.ctx, name)
 		}
 	}
 	if err != nil {
 		return objectFolder{}, err
 	}
 	may, err := b.Permission(c.r)
-	return c.folderOf(b, may, ""), err
+	return folderOf(c, b, may, ""), err
 }
 
 // keepUpload stores an upload in the user's private files.
-func keepUpload(c *call) error {
-	to, err := c.openPrivateFiles()
+func (ps privateStore) keepUpload(c *call) error {
+	to, err := ps.openOwnFolder(c)
 	if err == nil {
 		err = to.putUpload()
 	}
@@ -99,15 +108,15 @@ func keepUpload(c *call) error {
 }
 
 // shareUpload stores an upload as one private object, and shows a link to it.
-func shareUpload(c *call) error {
+func (ps privateStore) shareUpload(c *call) error {
 	lifetime, err := parseLifetime(cmp.Or(c.field("lifetime"), defaultLifetime))
 	if err != nil {
 		return err
 	}
-	if err := c.upload.forOthers(); err != nil {
+	if err := c.upload.excludeHiddenFiles(); err != nil {
 		return err
 	}
-	to, err := c.openPrivateFiles()
+	to, err := ps.openOwnFolder(c)
 	if err != nil {
 		return err
 	}
@@ -115,13 +124,13 @@ func shareUpload(c *call) error {
 	if err != nil {
 		return err
 	}
-	link, err := c.o.Shares.Create(c.ctx, to.bucket, to.may, key, lifetime)
+	link, err := ps.shares.Create(c.ctx, to.bucket, to.may, key, lifetime)
 	if err != nil {
 		return err
 	}
 	link.Address = c.Gateway() + link.Address
 	c.status = http.StatusCreated
-	return c.showAdd(addData{Link: &sharedUpload{link, bucketPath(to.bucket.Name, "")}})
+	return showAdd(c, addData{Link: &sharedUpload{link, bucketPath(to.bucket.Name, "")}})
 }
 
 // sharedUpload is a new link, with the page that lists and revokes it.
@@ -144,10 +153,10 @@ func (f objectFolder) putAsOne() (key string, err error) {
 	u := f.c.upload
 	key, _, _ = strings.Cut(u.first, "/")
 	write := u.writeOnlyFile
-	if !f.c.isOneFile() {
+	if !isOneFile(f.c) {
 		key, write = archiveName(key, u.several), u.writeArchive
 	}
-	key, err = f.c.nameFor(key, f.stateOf)
+	key, err = storedNameFor(f.c, key, f.stateOf)
 	if err != nil {
 		return "", err
 	}
@@ -159,8 +168,8 @@ func (f objectFolder) putAsOne() (key string, err error) {
 		done <- err
 	}()
 	err = f.put(key, u.next.Header.Get("Content-Type"), from)
-	_ = from.CloseWithError(errUnwanted) // never fails
-	if own := <-done; own != nil && !errors.Is(own, errUnwanted) {
+	_ = from.CloseWithError(errConsumerDone) // never fails
+	if own := <-done; own != nil && !errors.Is(own, errConsumerDone) {
 		return "", own
 	}
 	return key, err
@@ -168,9 +177,9 @@ func (f objectFolder) putAsOne() (key string, err error) {
 
 // writeOnlyFile writes the file of an upload, and fails if another one follows.
 func (u *upload) writeOnlyFile(w io.Writer) error {
-	u.onTop = onlyOne()
+	u.onTopLevel = onlyOne()
 	return u.eachFile(func(_ string, file *multipart.Part) error {
-		_, err := io.Copy(w, incoming{file})
+		_, err := io.Copy(w, uploadReader{file})
 		return err
 	})
 }
@@ -184,7 +193,7 @@ func (u *upload) writeArchive(w io.Writer) error {
 		}
 		to, err := archive.CreateHeader(&zip.FileHeader{Name: name, Modified: time.Now()})
 		if err == nil && !isEmptyFolder(file) {
-			_, err = io.Copy(to, incoming{file})
+			_, err = io.Copy(to, uploadReader{file})
 		}
 		return err
 	})
@@ -194,17 +203,17 @@ func (u *upload) writeArchive(w io.Writer) error {
 	return archive.Close()
 }
 
-// askAboutPrivate asks whether an upload to the page Add should replace private files. For a
-// published name the question follows the upload.
-func askAboutPrivate(c *call) error {
+// askAboutPrivate shows a prompt if an upload to the page Add would replace private files. The
+// prompt about a published name comes only after the upload.
+func (ps privateStore) askAboutPrivate(c *call) error {
 	q := c.r.URL.Query()
 	names, who := q["name"], q.Get("who")
-	b, err := c.privateFiles()
+	b, err := ps.ownBucket(c)
 	if err != nil {
 		return err
 	}
 	if b == nil || len(names) == 0 || who != forLink && who != forMe {
-		return c.askNothing()
+		return allowUpload(c)
 	}
 	if who == forLink && (len(names) > 1 || strings.HasSuffix(names[0], "/")) {
 		first := max(0, slices.IndexFunc(names, func(n string) bool { return !website.IsHidden(n) }))
@@ -214,5 +223,5 @@ func askAboutPrivate(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.folderOf(b, may, "").ask(names)
+	return folderOf(c, b, may, "").ask(names)
 }

@@ -14,8 +14,8 @@ const searchedObjects = 20_000
 
 // findPrivate returns up to a page of the user's own private files whose paths match. complete is
 // false if it has reached a limit, or a read has failed.
-func (c *call) findPrivate(words matcher) (found []row, complete bool) {
-	b, err := c.privateFiles()
+func (ps privateStore) findPrivate(c *call, words matcher) (found []row, complete bool) {
+	b, err := ps.ownBucket(c)
 	if b == nil {
 		return nil, err == nil
 	}
@@ -35,7 +35,7 @@ func (c *call) findPrivate(words matcher) (found []row, complete bool) {
 		if len(found) == entriesShown {
 			return found, false
 		}
-		if shown := c.rowOfObject(b, o, folder, may); shown.Link != "" {
+		if shown := rowOfObject(c, b, o, folder, may); shown.Link != "" {
 			found = append(found, row{Name: name, Size: human.Size(uint64(o.Size)), Kind: shown.Kind,
 				Page: bucketPath(b.Name, folder), In: strings.TrimSuffix(privateTitle+"/"+folder, "/"),
 				Open: shown.Link, Download: shown.Download})

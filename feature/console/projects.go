@@ -15,15 +15,16 @@ import (
 const (
 	// projectsTimeout limits the time to sum up the projects.
 	projectsTimeout = 1500 * time.Millisecond
-	// projectsCached is how long the sums are cached, as a multiple of the time they took.
-	projectsCached = 20
+	// projectsCacheFactor is how long the projects' sizes stay cached, as a multiple of the time it
+	// took to compute them.
+	projectsCacheFactor = 20
 	// projectsShown is how many projects a page shows before the user expands the rest.
 	projectsShown = 8
 	// sizesChunk is how many pins have their sizes looked up at a time.
 	sizesChunk = 1000
 )
 
-// projects are all groups of pins with the same project label, by name.
+// projects lists all projects by name. A project is the group of pins with the same project label.
 type projects struct {
 	All  []projectData
 	More bool // the scan was incomplete: there may be more projects, or pins in the last one
@@ -54,35 +55,38 @@ func (p projectData) Size() string {
 	return human.Size(p.Bytes)
 }
 
-// projectCache keeps the sums of the projects, so that scans take at most a twentieth of the time.
+// projectCache computes and caches the sizes of the projects, so that its scans take at most a
+// twentieth of the time. It is safe for concurrent use.
 type projectCache struct {
+	pins     pinStore
+	contents ContentsFunc
+
 	mu    sync.Mutex // held during a scan
 	last  projects
 	until time.Time
 }
 
-func (c *Console) listProjects(ctx context.Context) (projects, error) {
-	l := &c.projects
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (pc *projectCache) listProjects(ctx context.Context) (projects, error) {
+	pc.mu.Lock()
+	defer pc.mu.Unlock()
 	begin := time.Now()
-	if begin.Before(l.until) {
-		return l.last, nil
+	if begin.Before(pc.until) {
+		return pc.last, nil
 	}
-	found, err := c.sumProjects(ctx)
+	found, err := pc.sumProjects(ctx)
 	if err == nil {
-		l.last = found
-		l.until = time.Now().Add(projectsCached * time.Since(begin))
+		pc.last = found
+		pc.until = time.Now().Add(projectsCacheFactor * time.Since(begin))
 	}
 	return found, err
 }
 
 // sumProjects scans the pins of all projects. It stops after projectsTimeout.
-func (c *Console) sumProjects(ctx context.Context) (p projects, err error) {
+func (pc *projectCache) sumProjects(ctx context.Context) (p projects, err error) {
 	var cids []api.Cid
 	var of []int // the project of each CID
 	q := pins.Query{Meta: map[string]string{projectKey: ""}, Stop: stopAfter(projectsTimeout)}
-	span, err := pins.EachMatch(ctx, c.o.Pins, q, pins.Unchanged, func(pin api.Pin) error {
+	span, err := pins.EachMatch(ctx, pc.pins, q, pins.Unchanged, func(pin api.Pin) error {
 		name := pin.Metadata[projectKey]
 		if n := len(p.All); n == 0 || p.All[n-1].Name != name {
 			p.All = append(p.All, projectData{Name: name, Page: pinSearch{Project: name}.url()})
@@ -104,7 +108,7 @@ func (c *Console) sumProjects(ctx context.Context) (p projects, err error) {
 			}
 			break
 		}
-		about := c.o.Contents(ctx, page)
+		about := pc.contents(ctx, page)
 		for i, cid := range page {
 			known, ok := about[cid]
 			project := &p.All[of[begin+i]]

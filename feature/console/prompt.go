@@ -7,13 +7,13 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-// prompt is the input of the template that asks the user before an action goes on. An action
-// returns it as its error.
+// prompt asks the user to confirm or choose before an action continues. An action returns it as its
+// error, and the template "question" shows it.
 type prompt struct {
 	Title, Text string
 	Link        *anchor // to the content that would be replaced
 	Warnings    []wire.Warning
-	Answers     []reply // the user can always cancel too
+	Answers     []promptButton // the user can always cancel too
 
 	// The form sends Fields to Action, with the answer in the field "do". Without an Action, the
 	// script for uploads takes the answer.
@@ -21,8 +21,8 @@ type prompt struct {
 	Fields url.Values
 }
 
-// reply is a button of a question.
-type reply struct {
+// promptButton is one possible answer to a prompt.
+type promptButton struct {
 	Value, Title string
 	Main         bool
 }

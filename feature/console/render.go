@@ -46,7 +46,7 @@ func loadPages(a assets) map[string]func() *template.Template {
 	return pages
 }
 
-// anchor is a link to a page.
+// anchor is a link to a page of the console.
 type anchor struct{ Path, Icon, Title string }
 
 // option is a choice in a form.
@@ -128,7 +128,7 @@ func (v view) AddPath() string {
 }
 
 // Now returns the time of the cluster.
-func (v view) Now() time.Time { return v.o.Pins.Now() }
+func (v view) Now() time.Time { return v.clock.Now() }
 
 // Local returns a time in the browser's time zone.
 func (v view) Local(t time.Time) time.Time { return t.In(zoneOf(v.r)) }
@@ -144,11 +144,11 @@ func (v view) Peer(id string) string {
 func (c *call) show(name, title string, data any) error {
 	v := view{Title: title, Data: data, Cluster: c.cluster, Query: c.r.URL.Query(), call: c,
 		Form:    form{Values: c.form, What: cmp.Or(c.form.Get("do"), path.Base(c.r.URL.Path))},
-		Version: c.o.Version}
+		Version: c.version}
 	if name != "signin" {
 		tenant := c.isTenant() // the other pages show all accounts' resources
 		v.Path = cmp.Or(c.section, section(c.r.URL.Path))
-		v.CanAdd = len(c.audiences()) > 0
+		v.CanAdd = len(audiences(c)) > 0
 		v.User = accounts.IdentityOf(c.ctx)
 		v.Nav = slices.DeleteFunc(navigation(), func(l anchor) bool {
 			return tenant && l.Path != bucketsRoot ||
@@ -159,7 +159,7 @@ func (c *call) show(name, title string, data any) error {
 		v.Form.Fault = errorText(c.failed)
 		c.status = fault.Status(c.failed)
 		if !c.logged {
-			fault.Log(c.o.Logger, "console request failed", c.r, c.failed)
+			fault.Log(c.logger, "console request failed", c.r, c.failed)
 		}
 		if c.status == http.StatusServiceUnavailable {
 			c.w.Header().Set("Retry-After", fault.RetryAfter)
@@ -169,8 +169,8 @@ func (c *call) show(name, title string, data any) error {
 		}
 	}
 	var html bytes.Buffer
-	if err := c.pages[name]().ExecuteTemplate(&html, "page", v); err != nil {
-		c.o.Logger.Error("cannot render a console page", "page", name, "error", err)
+	if err := c.templates[name]().ExecuteTemplate(&html, "page", v); err != nil {
+		c.logger.Error("cannot render a console page", "page", name, "error", err)
 		http.Error(c.w, "cannot render this page: "+err.Error(), http.StatusInternalServerError)
 		return nil
 	}

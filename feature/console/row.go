@@ -24,8 +24,16 @@ type row struct {
 // Folder reports whether the row has entries.
 func (r row) Folder() bool { return isFolder(r.Kind) }
 
+// contentReader describes files and folders for pages. It reads only content that the cluster has,
+// and is safe for concurrent use.
+type contentReader struct {
+	contents ContentsFunc
+	commands commandRunner
+	listings listings
+}
+
 // describe returns the kinds and sizes of content by CID, as far as they are known.
-func (c *Console) describe(ctx context.Context, texts ...string) map[string]ContentInfo {
+func (cr *contentReader) describe(ctx context.Context, texts ...string) map[string]ContentInfo {
 	var cids []api.Cid
 	for _, text := range texts {
 		if cid, err := api.DecodeCid(text); err == nil {
@@ -33,15 +41,15 @@ func (c *Console) describe(ctx context.Context, texts ...string) map[string]Cont
 		}
 	}
 	known := make(map[string]ContentInfo)
-	for cid, about := range c.o.Contents(ctx, cids) {
+	for cid, about := range cr.contents(ctx, cids) {
 		known[cid.String()] = about
 	}
 	return known
 }
 
 // rows describes entries. Links to the entries of a name always point to its current version.
-func (c *call) rows(all ...located) []row {
-	known := c.describe(c.ctx, hashes(all)...)
+func (cr *contentReader) rows(c *call, all ...placedEntry) []row {
+	known := cr.describe(c.ctx, hashes(all)...)
 	rows := make([]row, len(all))
 	for i, at := range all {
 		about := known[at.Hash]
@@ -94,7 +102,7 @@ func (c *call) links(cid, name string, folder bool) (open, download string) {
 // Gateway returns the URL of the gateway.
 func (c *call) Gateway() string {
 	host := (&url.URL{Host: c.r.Host}).Hostname()
-	return cmp.Or(c.o.Gateway.URL, "http://"+net.JoinHostPort(host, c.o.Gateway.Port))
+	return cmp.Or(c.gateway.URL, "http://"+net.JoinHostPort(host, c.gateway.Port))
 }
 
 // maxImage is the size of the largest image that the console makes a thumbnail of.

@@ -6,9 +6,9 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// rows has the access rows of the pages. Most cover several pages, which share a name in the
-// metrics.
-func rows() []access.Route {
+// accessRows returns the rows of the access table for the console. Most rows cover several pages,
+// which then share a name in the metrics.
+func accessRows() []access.Route {
 	return slices.Concat(
 		access.Row{Needs: access.Public, On: "this peer"}.For("GET /ui/static/{name}"),
 		access.Row{Needs: access.Public, On: "the credential itself"}.For(

@@ -11,8 +11,8 @@ type Setting struct {
 }
 
 // settingsPage shows the settings of this peer, the changed ones first.
-func settingsPage(c *call) error {
-	all, err := c.o.Settings()
+func (pg *adminPages) settingsPage(c *call) error {
+	all, err := pg.settings()
 	if err != nil {
 		return err
 	}

@@ -8,10 +8,26 @@ import (
 	"github.com/underlay/underlay/feature/accounts"
 )
 
+// signInPages is the area that begins and ends sessions, and shows the user's own account.
+type signInPages struct{ sessions *accounts.Guard }
+
+func (pg *signInPages) routes() []route {
+	page := pg.signInPage
+	return []route{
+		{"GET", accounts.SignInPath, page},
+		{"POST", accounts.SignInPath, withForm(pg.signIn).orShow(page)},
+		{"GET", accounts.SignInPath + "/provider", handler(pg.toProvider).orShow(page)},
+		{"GET", accounts.ReturnPath, handler(pg.fromProvider).orShow(page)},
+		{"GET", accounts.AccountPath, accountPage},
+		{"POST", accounts.AccountPath, withForm(pg.changePassword).orShow(accountPage)},
+		{"POST", accounts.AccountPath + "/sign-out", pg.signOut},
+	}
+}
+
 // signInPage shows the sign-in form.
-func signInPage(c *call) error {
+func (pg *signInPages) signInPage(c *call) error {
 	return c.show("signin", "Sign in", struct{ Next, Provider string }{
-		nextPage(cmp.Or(c.form.Get("next"), c.r.URL.Query().Get("next"))), c.o.Sessions.Provider()})
+		nextPage(cmp.Or(c.form.Get("next"), c.r.URL.Query().Get("next"))), pg.sessions.Provider()})
 }
 
 // nextPage returns the page to open after the sign-in. It is always a console page.
@@ -23,16 +39,16 @@ func nextPage(wanted string) string {
 }
 
 // signIn begins a session with a name and password, or a token.
-func signIn(c *call) error {
-	session, err := c.o.Sessions.SignIn(c.r, c.field("name"), c.form.Get("password"))
+func (pg *signInPages) signIn(c *call) error {
+	session, err := pg.sessions.SignIn(c.r, c.field("name"), c.form.Get("password"))
 	if err != nil {
 		return err
 	}
-	return c.enter(nextPage(c.form.Get("next")), session)
+	return redirectWithCookie(c, nextPage(c.form.Get("next")), session)
 }
 
-// enter opens a page with a new cookie.
-func (c *call) enter(next string, cookie *http.Cookie) error {
+// redirectWithCookie sets a cookie, unless it is nil, and redirects to the next page.
+func redirectWithCookie(c *call, next string, cookie *http.Cookie) error {
 	if cookie != nil {
 		http.SetCookie(c.w, cookie)
 	}
@@ -41,44 +57,44 @@ func (c *call) enter(next string, cookie *http.Cookie) error {
 }
 
 // toProvider sends the browser to the OpenID Connect provider.
-func toProvider(c *call) error {
+func (pg *signInPages) toProvider(c *call) error {
 	c.logged = true
-	provider, cookie, err := c.o.Sessions.BeginLogin(c.r, nextPage(c.r.URL.Query().Get("next")))
+	provider, cookie, err := pg.sessions.BeginLogin(c.r, nextPage(c.r.URL.Query().Get("next")))
 	if err != nil {
 		return err
 	}
-	return c.enter(provider, cookie)
+	return redirectWithCookie(c, provider, cookie)
 }
 
 // fromProvider begins the session of a user who returns from the provider, or sends the browser
 // there again.
-func fromProvider(c *call) error {
+func (pg *signInPages) fromProvider(c *call) error {
 	c.logged = true
-	next, cookie, err := c.o.Sessions.FinishLogin(c.r)
+	next, cookie, err := pg.sessions.FinishLogin(c.r)
 	if err != nil { // a planted session would block the next attempt too
 		accounts.RemovePlanted(c.w, c.r)
 		return err
 	}
-	return c.enter(next, cookie) // toProvider has checked the page
+	return redirectWithCookie(c, next, cookie) // toProvider has checked the page
 }
 
 // accountPage shows the user's own account.
 func accountPage(c *call) error { return c.show("account", "Your account", nil) }
 
 // changePassword changes the user's own password.
-func changePassword(c *call) error {
-	session, err := c.o.Sessions.ChangePassword(c.r, c.form.Get("old"), c.form.Get("password"))
+func (pg *signInPages) changePassword(c *call) error {
+	session, err := pg.sessions.ChangePassword(c.r, c.form.Get("old"), c.form.Get("password"))
 	if err != nil {
 		return err
 	}
-	return c.enter(accounts.AccountPath+"?done=password", session)
+	return redirectWithCookie(c, accounts.AccountPath+"?done=password", session)
 }
 
 // signOut ends the session.
-func signOut(c *call) error {
-	ended, err := c.o.Sessions.SignOut(c.r)
+func (pg *signInPages) signOut(c *call) error {
+	ended, err := pg.sessions.SignOut(c.r)
 	if err != nil {
 		return err
 	}
-	return c.enter(accounts.SignInPath, ended)
+	return redirectWithCookie(c, accounts.SignInPath, ended)
 }

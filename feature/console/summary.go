@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	// groupWithin is the longest pause between two events in the same line.
+	// groupWithin is the longest pause between two events that share a line of the history.
 	groupWithin = 10 * time.Minute
-	// namedPins is how many pins a line names. It counts the others.
+	// namedPins is how many pins a line of the history names. The line counts the others.
 	namedPins = 3
-	// distinctPins is how many pins of a line are checked for duplicates.
+	// distinctPins is how many pins of a history line are checked for duplicates.
 	distinctPins = 1000
 )
 
@@ -35,8 +35,9 @@ type historyLine struct {
 // namedPin is a link to a pin.
 type namedPin struct{ CID, Path, Name string }
 
-// summary groups events into lines. It takes them from the latest to the earliest.
-type summary struct {
+// historyBuilder groups events into the lines of one page of the history. It takes the events from
+// the latest to the earliest.
+type historyBuilder struct {
 	from, until, now time.Time
 	who              func(account string) string
 	versions         map[string]bool // CIDs of versions of names; their events are hidden
@@ -50,7 +51,7 @@ type summary struct {
 }
 
 // add adds a change of the pinset. It returns false when the page is full.
-func (s *summary) add(e wire.Event) bool {
+func (s *historyBuilder) add(e wire.Event) bool {
 	if e.At.Before(s.from) {
 		return false
 	}
@@ -64,7 +65,7 @@ func (s *summary) add(e wire.Event) bool {
 	if isObject {
 		s.forget(e)
 	}
-	if strings.HasPrefix(bucket, privatePrefix) && isObject { // nobody else's business
+	if strings.HasPrefix(bucket, privatePrefix) && isObject { // the history omits private uploads
 		return true
 	}
 	key := e.Type + " " + e.By
@@ -92,8 +93,8 @@ func (s *summary) add(e wire.Event) bool {
 	return true
 }
 
-// newLine returns a line for events like e. That of objects names only their bucket.
-func (s *summary) newLine(e wire.Event) *historyLine {
+// newLine returns a line for events like e. A line about objects names only their bucket.
+func (s *historyBuilder) newLine(e wire.Event) *historyLine {
 	line := &historyLine{Icon: "add", What: "pinned", to: e.At, cids: make(map[string]bool)}
 	if e.By != "" { // otherwise the author is unknown
 		line.Who = s.who(e.By)
@@ -117,7 +118,7 @@ func (s *summary) newLine(e wire.Event) *historyLine {
 
 // name adds the pin of an event to a line. Unpin events have no name, so it is taken from the
 // earlier pin event.
-func (s *summary) name(line *historyLine, e wire.Event) {
+func (s *historyBuilder) name(line *historyLine, e wire.Event) {
 	if e.Name != "" {
 		for _, p := range s.nameless[e.Cid] {
 			p.Name = e.Name
@@ -143,7 +144,7 @@ func (s *summary) name(line *historyLine, e wire.Event) {
 
 // forget removes a temporary pin or an object from the line of its unpin event. That event has no
 // name, so the pin is only recognized at the earlier event that created it.
-func (s *summary) forget(e wire.Event) {
+func (s *historyBuilder) forget(e wire.Event) {
 	for _, line := range s.lines {
 		if !line.cids[e.Cid] {
 			continue
@@ -158,7 +159,7 @@ func (s *summary) forget(e wire.Event) {
 }
 
 // addChanges adds the name changes within the page's time span, until the page is full.
-func (s *summary) addChanges(lines []*historyLine) {
+func (s *historyBuilder) addChanges(lines []*historyLine) {
 	lines = slices.DeleteFunc(lines, func(l *historyLine) bool {
 		return l.to.Before(s.from) || !l.to.Before(s.until) || s.more && l.to.Before(s.oldest)
 	})
@@ -172,7 +173,7 @@ func (s *summary) addChanges(lines []*historyLine) {
 }
 
 // addOutages adds the outages within the page's time span.
-func (s *summary) addOutages(outages []wire.Outage, o wire.Overview) {
+func (s *historyBuilder) addOutages(outages []wire.Outage, o wire.Overview) {
 	for _, outage := range outages {
 		end := outage.To
 		if end.IsZero() {
@@ -204,7 +205,7 @@ func outageText(outage wire.Outage, length string, o wire.Overview) string {
 }
 
 // days groups the lines by day, the latest first.
-func (s *summary) days() (days []historyDay) {
+func (s *historyBuilder) days() (days []historyDay) {
 	slices.SortStableFunc(s.lines, func(a, b *historyLine) int { return b.to.Compare(a.to) })
 	for _, l := range s.lines {
 		from, to := l.from.In(s.now.Location()), l.to.In(s.now.Location())
@@ -223,7 +224,7 @@ func (s *summary) days() (days []historyDay) {
 }
 
 // dayOf returns the heading for a day, such as Today.
-func (s *summary) dayOf(t time.Time) string {
+func (s *historyBuilder) dayOf(t time.Time) string {
 	switch t.Format(time.DateOnly) {
 	case s.now.Format(time.DateOnly):
 		return "Today"

@@ -7,7 +7,8 @@ type tree interface {
 	mkdir(p string) error
 	move(from, to string, moved entry) error
 	remove(p string, folder bool) error
-	// addInto stores the upload in a folder, and swap replaces p with it.
+	// addInto stores the request's upload in a folder.
 	addInto(folder string) error
+	// swap replaces the file or folder p with the request's upload.
 	swap(p string) error
 }

@@ -14,11 +14,11 @@ import (
 )
 
 // filesTree is the tree of `ipfs files`.
-type filesTree struct{ *call }
+type filesTree struct{ c *call }
 
-func (c filesTree) stat(p string) (entry, error) {
+func (t filesTree) stat(p string) (entry, error) {
 	var s struct{ Hash, Type string }
-	err := c.runCommand(c.ctx, "files/stat", url.Values{"arg": {p}}, &s)
+	err := t.c.commands.run(t.c.ctx, "files/stat", url.Values{"arg": {p}}, &s)
 	// Foreign text of kubo: its errors for missing paths have no code.
 	if err != nil && (strings.Contains(err.Error(), "does not exist") ||
 		strings.Contains(err.Error(), "not a directory")) {
@@ -30,87 +30,88 @@ func (c filesTree) stat(p string) (entry, error) {
 	return entry{Hash: s.Hash}, err
 }
 
-func (c filesTree) mkdir(p string) error {
-	return c.runCommand(c.ctx, "files/mkdir", url.Values{"arg": {p}}, nil)
+func (t filesTree) mkdir(p string) error {
+	return t.c.commands.run(t.c.ctx, "files/mkdir", url.Values{"arg": {p}}, nil)
 }
 
-func (c filesTree) mv(from, to string) error {
-	return c.runCommand(c.ctx, "files/mv", url.Values{"arg": {from, to}}, nil)
+func (t filesTree) mv(from, to string) error {
+	return t.c.commands.run(t.c.ctx, "files/mv", url.Values{"arg": {from, to}}, nil)
 }
 
-func (c filesTree) move(from, to string, moved entry) error {
-	if err := c.mv(from, to); err != nil {
+func (t filesTree) move(from, to string, moved entry) error {
+	if err := t.mv(from, to); err != nil {
 		return err
 	}
 	// Between folders of the same name, such as /a/x/f and /b/x/f, kubo copies instead of moving.
-	left, err := c.stat(from)
+	left, err := t.stat(from)
 	switch {
 	case err != nil && fault.Status(err) != http.StatusNotFound:
 		return fmt.Errorf("check that no copy is left at %s: %w", from, err)
 	case err == nil && left.Hash == moved.Hash:
-		return c.remove(from, true)
+		return t.remove(from, true)
 	}
 	return nil
 }
 
-func (c filesTree) remove(p string, folder bool) error {
+func (t filesTree) remove(p string, folder bool) error {
 	options := url.Values{"arg": {p}}
 	if folder {
 		options.Set("recursive", "true")
 	}
-	return c.runCommand(c.ctx, "files/rm", options, nil)
+	return t.c.commands.run(t.c.ctx, "files/rm", options, nil)
 }
 
-func (c filesTree) addInto(folder string) error {
-	if c.replaces() {
-		return c.replaceIn(folder)
+func (t filesTree) addInto(folder string) error {
+	if userAgreesToReplace(t.c) {
+		return t.replaceIn(folder)
 	}
-	return c.store(folder)
+	return t.store(folder)
 }
 
 // replaceIn stores an upload in a temporary folder. When it is complete, its entries take the place
 // of those with the same names.
-func (c filesTree) replaceIn(folder string) error {
+func (t filesTree) replaceIn(folder string) error {
 	temporary := temporaryIn(folder)
-	if err := c.mkdir(temporary); err != nil {
+	if err := t.mkdir(temporary); err != nil {
 		return err
 	}
-	if err := c.store(temporary); err != nil {
-		return errors.Join(err, c.discard(temporary))
+	if err := t.store(temporary); err != nil {
+		return errors.Join(err, t.discard(temporary))
 	}
-	for name := range c.upload.tops { // they may have changed during the upload
-		if err := c.checkShown(name, c.filesPlace().stateIn(folder)); err != nil {
-			return errors.Join(err, c.discard(temporary))
+	for name := range t.c.upload.tops { // they may have changed during the upload
+		if err := checkFingerprint(t.c, name, filesPlace(t.c).lookupIn(folder)); err != nil {
+			return errors.Join(err, t.discard(temporary))
 		}
 	}
-	for name := range c.upload.tops {
+	for name := range t.c.upload.tops {
 		p := path.Join(folder, name)
-		err := c.moveAside(p, temporaryIn(temporary))
+		err := t.moveAside(p, temporaryIn(temporary))
 		if err == nil {
-			err = c.mv(path.Join(temporary, name), p)
+			err = t.mv(path.Join(temporary, name), p)
 		}
 		if err != nil {
 			return fmt.Errorf("replace %s; the old and the new content may be in %s: %w", p,
 				temporary, err)
 		}
 	}
-	return c.discard(temporary)
+	return t.discard(temporary)
 }
 
-// moveAside moves the entry that an upload replaces, if there is one. Files has no conditional
-// change, so it checks the entry afterwards, and moves it back if it has just changed.
-func (c filesTree) moveAside(p, to string) error {
-	pl := c.filesPlace()
-	state, err := pl.stateIn(path.Dir(p))(path.Base(p))
+// moveAside moves the entry that an upload replaces, if there is one. `ipfs files` has no
+// conditional move, so moveAside checks the entry afterwards, and moves it back if it has just
+// changed.
+func (t filesTree) moveAside(p, to string) error {
+	pl := filesPlace(t.c)
+	state, err := pl.lookupIn(path.Dir(p))(path.Base(p))
 	if err == nil && state != "" {
-		err = c.mv(p, to)
+		err = t.mv(p, to)
 	}
 	if err != nil || state == "" {
 		return err
 	}
-	moved := func(string) (string, error) { return pl.stateIn(path.Dir(to))(path.Base(to)) }
-	if err := c.checkShown(path.Base(p), moved); err != nil {
-		return errors.Join(err, c.mv(to, p))
+	moved := func(string) (string, error) { return pl.lookupIn(path.Dir(to))(path.Base(to)) }
+	if err := checkFingerprint(t.c, path.Base(p), moved); err != nil {
+		return errors.Join(err, t.mv(to, p))
 	}
 	return nil
 }
@@ -118,45 +119,45 @@ func (c filesTree) moveAside(p, to string) error {
 func temporaryIn(folder string) string { return path.Join(folder, ".replacing-"+rand.Text()[:8]) }
 
 // discard removes a temporary folder, even if the browser has disconnected.
-func (c filesTree) discard(temporary string) error {
-	return c.runCommand(context.WithoutCancel(c.ctx), "files/rm",
+func (t filesTree) discard(temporary string) error {
+	return t.c.commands.run(context.WithoutCancel(t.c.ctx), "files/rm",
 		url.Values{"arg": {temporary}, "recursive": {"true"}}, nil)
 }
 
-func (c filesTree) store(folder string) error {
+func (t filesTree) store(folder string) error {
 	options := url.Values{"to-files": {strings.TrimSuffix(folder, "/") + "/"}, "pin": {"false"},
 		"silent": {"true"}}
-	return c.feedCommand("add", options, nil)
+	return t.c.feedCommand("add", options, nil)
 }
 
 // swap stores an upload in a temporary folder beside p. When the upload is complete, it replaces
 // the old version.
-func (c filesTree) swap(p string) error {
+func (t filesTree) swap(p string) error {
 	if p == "/" {
 		return errRoot()
 	}
 	temporary := temporaryIn(path.Dir(p))
 	name := ""
-	onTop := onlyOne()
-	c.upload.onTop = func(top string) error {
+	onTopLevel := onlyOne()
+	t.c.upload.onTopLevel = func(top string) error {
 		name = top
-		return onTop(top)
+		return onTopLevel(top)
 	}
-	if err := c.mkdir(temporary); err != nil {
+	if err := t.mkdir(temporary); err != nil {
 		return err
 	}
-	err := c.store(temporary)
+	err := t.store(temporary)
 	if err == nil { // p may have changed during the upload
-		err = c.checkUnchanged(c.filesPlace(), p)
+		err = checkUnchanged(t.c, filesPlace(t.c), p)
 	}
 	if err == nil {
-		err = c.mv(p, temporary+"/.old")
+		err = t.mv(p, temporary+"/.old")
 	}
 	if err == nil {
-		err = c.mv(path.Join(temporary, name), p)
+		err = t.mv(path.Join(temporary, name), p)
 	}
-	if _, failed := c.stat(p); failed != nil {
+	if _, failed := t.stat(p); failed != nil {
 		return errors.Join(err, failed) // the temporary folder still has the old version
 	}
-	return errors.Join(err, c.discard(temporary))
+	return errors.Join(err, t.discard(temporary))
 }

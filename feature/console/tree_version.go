@@ -21,17 +21,18 @@ const (
 	uploadPin = "Upload into a published folder"
 )
 
-// version is the tree of a name's version. Each change publishes a new one, unless another user
-// has published one meanwhile.
-type version struct {
-	c    *call
-	at   wire.Version
-	name wire.Name
+// versionTree is the tree of files in one version of a name, or in a pin. Each change publishes a
+// new version. It fails if another user has published one meanwhile.
+type versionTree struct {
+	c      *call
+	places *placeFinder
+	at     wire.Version
+	name   wire.Name
 }
 
-func (v version) stat(p string) (entry, error) {
+func (v versionTree) stat(p string) (entry, error) {
 	e := entry{Name: v.at.File, Hash: v.at.Cid}
-	switch kind := v.c.describe(v.c.ctx, e.Hash)[e.Hash].Kind; {
+	switch kind := v.places.reader.describe(v.c.ctx, e.Hash)[e.Hash].Kind; {
 	case isFolder(kind):
 		e.Type = folderType
 	case kind == "" && p != "/":
@@ -42,7 +43,7 @@ func (v version) stat(p string) (entry, error) {
 		if !e.isFolder() {
 			return entry{}, noSuchPath(p)
 		}
-		entries, err := v.c.list(v.c.ctx, e.Hash)
+		entries, err := v.places.reader.list(v.c.ctx, e.Hash)
 		if err != nil {
 			return entry{}, err
 		}
@@ -55,35 +56,36 @@ func (v version) stat(p string) (entry, error) {
 	return e, nil
 }
 
-// below returns the path below the CID, if `ipfs name publish` has published one.
-func (v version) below() string { return strings.TrimPrefix(v.at.Path, "/ipfs/"+v.at.Cid) }
+// below returns the part of the version's path after its CID. Only `ipfs name publish` creates
+// versions with such a part.
+func (v versionTree) below() string { return strings.TrimPrefix(v.at.Path, "/ipfs/"+v.at.Cid) }
 
-func (v version) mkdir(p string) error {
+func (v versionTree) mkdir(p string) error {
 	return v.publish(map[string]string{p: emptyFolderCID})
 }
 
-func (v version) move(from, to string, moved entry) error {
+func (v versionTree) move(from, to string, moved entry) error {
 	return v.publish(map[string]string{to: moved.Hash, from: ""})
 }
 
-func (v version) remove(p string, _ bool) error {
+func (v versionTree) remove(p string, _ bool) error {
 	return v.publish(map[string]string{p: ""})
 }
 
-func (v version) addInto(folder string) error {
+func (v versionTree) addInto(folder string) error {
 	return v.upload(func(top string) string { return path.Join(folder, top) })
 }
 
-func (v version) swap(p string) error {
+func (v versionTree) swap(p string) error {
 	if p == "/" {
-		return v.c.replaceName(v.name)
+		return v.places.publisher.replaceName(v.c, v.name)
 	}
-	v.c.upload.onTop = onlyOne()
+	v.c.upload.onTopLevel = onlyOne()
 	return v.upload(func(string) string { return p })
 }
 
 // upload publishes a version with the uploaded files and folders. to returns the path of each.
-func (v version) upload(to func(top string) string) error {
+func (v versionTree) upload(to func(top string) string) error {
 	// With a random folder, the temporary pin cannot collide with a pin of the user.
 	v.c.upload.folder = rand.Text() + "/"
 	options := temporaryPin()
@@ -91,7 +93,7 @@ func (v version) upload(to func(top string) string) error {
 	root := api.CidUndef
 	options.Set("name", uploadPin)
 	options.Set("wrap-with-directory", "true")
-	if err := v.c.feedAdder(options, func(o api.AddedOutput) {
+	if err := v.places.uploader.feedAdder(v.c, options, func(o api.AddedOutput) {
 		root = o.Cid // it comes last
 		if top, ok := strings.CutPrefix(o.Name, v.c.upload.folder); ok && !strings.Contains(top, "/") {
 			edits[to(top)] = o.Cid.String()
@@ -105,7 +107,7 @@ func (v version) upload(to func(top string) string) error {
 }
 
 // publish publishes a version with new CIDs at the given paths. An empty CID removes its path.
-func (v version) publish(edits map[string]string) error {
+func (v versionTree) publish(edits map[string]string) error {
 	if v.name.Gone != nil {
 		return takenDown()
 	}
@@ -120,7 +122,7 @@ func (v version) publish(edits map[string]string) error {
 	for p, hash := range edits {
 		child, _ := cid.Decode(hash) // undefined if empty
 		var release func()
-		root, release, err = v.c.o.Pins.Graft(v.c.ctx, root, p, child)
+		root, release, err = v.places.pins.Graft(v.c.ctx, root, p, child)
 		if err != nil {
 			return err
 		}
@@ -129,7 +131,7 @@ func (v version) publish(edits map[string]string) error {
 	if root.String() == v.at.Cid {
 		return sameContent()
 	}
-	_, err = v.c.o.Sites.Change(v.c.ctx, v.name.IPNS,
+	_, err = v.places.sites.Change(v.c.ctx, v.name.IPNS,
 		wire.NameRequest{Cid: root.String(), Over: v.at.Cid})
 	return err
 }

@@ -29,26 +29,26 @@ const (
 
 // upload is a form with files. The files are streamed, never held in memory.
 type upload struct {
-	// onTop is called with the name of each top-level file or folder. Its error ends the upload.
-	onTop func(name string) error
+	// onTopLevel is called with the name of each top-level file or folder. Its error ends the upload.
+	onTopLevel func(name string) error
 	// rename returns the name under which a top-level file or folder is stored. It may be nil.
 	rename func(name string) (string, error)
 	// folder is prepended to the path of each file. It is empty, or ends with a slash.
-	folder string
-	public bool            // hidden files are left out
-	inside bool            // it goes into a folder, so its top-level names are part of the paths
-	begun  bool            // some files may be stored
-	left   []string        // the first names of those hidden files
-	tops   map[string]bool // the names of the top-level files and folders so far
+	folder  string
+	public  bool            // hidden files are left out
+	inside  bool            // the target is a folder, so top-level names are part of the paths
+	begun   bool            // some files may be stored
+	omitted []string        // the names of the first hidden files
+	tops    map[string]bool // the names of the top-level files and folders so far
 
 	parts   *multipart.Reader
 	next    *multipart.Part // the first file
-	first   string          // its path
+	first   string          // the path of the first file
 	encoded bool            // our script has percent-encoded the names
-	several bool            // it has several top-level files or folders
+	several bool            // the upload has several top-level files or folders
 }
 
-// onlyOne returns an onTop function that rejects a second file or folder.
+// onlyOne returns an onTopLevel function that rejects a second file or folder.
 func onlyOne() func(string) error {
 	tops := 0
 	return func(string) error {
@@ -66,7 +66,7 @@ func withUpload(handle handler) handler {
 		_ = http.NewResponseController(c.w).EnableFullDuplex() // HTTP/2 always has it
 		c.r.Body = uploads.Guard(c.w, c.r.Body, uploads.Stall)
 		c.form = make(url.Values)
-		c.upload = &upload{onTop: func(string) error { return nil }, tops: make(map[string]bool)}
+		c.upload = &upload{onTopLevel: func(string) error { return nil }, tops: make(map[string]bool)}
 		if err := c.upload.readFields(c.r, c.form); err != nil {
 			return err
 		}
@@ -86,7 +86,7 @@ func (u *upload) readFields(r *http.Request, fields url.Values) (err error) {
 			return badRequest("choose a file or a folder first")
 		}
 		if err != nil {
-			return unreadable(err)
+			return badUpload(err)
 		}
 		name, isFile, err := u.nameOf(u.next)
 		switch {
@@ -98,7 +98,7 @@ func (u *upload) readFields(r *http.Request, fields url.Values) (err error) {
 		case !isFile:
 			value, err := io.ReadAll(io.LimitReader(u.next, maxField+1))
 			if err != nil {
-				return unreadable(err)
+				return badUpload(err)
 			}
 			if len(value) > maxField || !utf8.Valid(value) {
 				return badRequest("%s is too long, or not UTF-8", u.next.FormName())
@@ -111,14 +111,14 @@ func (u *upload) readFields(r *http.Request, fields url.Values) (err error) {
 	return badRequest("the form has too many fields")
 }
 
-func unreadable(err error) error { return badRequest("read the upload: %w", err) }
+func badUpload(err error) error { return badRequest("read the upload: %w", err) }
 
 // nameOf returns the path of a file. Parts without a file name are fields, and an empty file input
 // sends an empty name.
 func (u *upload) nameOf(part *multipart.Part) (name string, isFile bool, err error) {
 	_, params, err := mime.ParseMediaType(part.Header.Get("Content-Disposition"))
 	if err != nil {
-		return "", false, unreadable(err)
+		return "", false, badUpload(err)
 	}
 	name, isFile = params["filename"]
 	if !isFile || name == "" {
@@ -127,7 +127,7 @@ func (u *upload) nameOf(part *multipart.Part) (name string, isFile bool, err err
 	if u.encoded {
 		name, err = url.PathUnescape(name)
 		if err != nil {
-			return "", true, unreadable(err)
+			return "", true, badUpload(err)
 		}
 	} else {
 		// Browsers encode only these characters, and not the percent sign, so "%22" in a name
@@ -155,8 +155,9 @@ func checkName(name string) error {
 	return nil
 }
 
-// errUnwanted ends the reading of an upload whose consumer has returned.
-var errUnwanted = errors.New("the consumer of the upload has returned")
+// errConsumerDone stops the goroutine that reads an upload, after the upload's consumer has
+// returned.
+var errConsumerDone = errors.New("the consumer of the upload has returned")
 
 // feed passes the files to use as a multipart stream, with file names encoded as the APIs expect.
 // An upload error takes precedence over an error from use.
@@ -178,8 +179,8 @@ func (u *upload) feed(ctx context.Context, use func(boundary string, form io.Rea
 		_ = to.CloseWithError(err) // never fails
 	}()
 	err := use(form.Boundary(), from)
-	_ = from.CloseWithError(errUnwanted) // never fails
-	if own := <-done; own != nil && !errors.Is(own, errUnwanted) {
+	_ = from.CloseWithError(errConsumerDone) // never fails
+	if own := <-done; own != nil && !errors.Is(own, errConsumerDone) {
 		return own
 	}
 	return err
@@ -210,12 +211,13 @@ func (u *upload) eachFile(f func(name string, file *multipart.Part) error) error
 			return nil
 		}
 		if err != nil {
-			return unreadable(err)
+			return badUpload(err)
 		}
 	}
 }
 
-// begin announces a top-level file or folder, and returns the name under which it is stored.
+// begin calls the hooks rename and onTopLevel for a top-level file or folder. It returns the name
+// under which that is stored.
 func (u *upload) begin(top string) (_ string, err error) {
 	if u.rename != nil {
 		if top, err = u.rename(top); err != nil {
@@ -223,7 +225,7 @@ func (u *upload) begin(top string) (_ string, err error) {
 		}
 	}
 	u.tops[top] = true
-	return top, u.onTop(top)
+	return top, u.onTopLevel(top)
 }
 
 func isEmptyFolder(file *multipart.Part) bool {
@@ -243,18 +245,18 @@ func copyFile(form *multipart.Writer, name string, file *multipart.Part) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(to, incoming{file})
+	_, err = io.Copy(to, uploadReader{file})
 	return err
 }
 
-// incoming marks read errors as errors of the upload.
-type incoming struct{ io.Reader }
+// uploadReader reports errors in reading an upload as the client's, with the status 400.
+type uploadReader struct{ io.Reader }
 
 // Read implements io.Reader.
-func (i incoming) Read(p []byte) (int, error) {
+func (i uploadReader) Read(p []byte) (int, error) {
 	n, err := i.Reader.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
-		err = unreadable(err)
+		err = badUpload(err)
 	}
 	return n, err
 }

@@ -9,43 +9,43 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// This file keeps the uploads that wait for an answer out of the list of content.
+// This file hides uploads from the content list while they wait for the answer to a prompt.
 
-// The label of their pins.
+// The metadata key and value that mark the pin of a waiting upload.
 const waitingKey, waitingValue = "upload", "awaited an answer"
 
-// isTemporary reports whether a pin expires as soon as one of temporaryPin.
-func (c *call) isTemporary(p api.Pin) bool {
-	left := p.ExpireAt.Sub(c.o.Pins.Now())
+// isTemporary reports whether a pin expires within an hour, like those made with temporaryPin.
+func isTemporary(c *call, p api.Pin) bool {
+	left := p.ExpireAt.Sub(c.clock.Now())
 	return left > 0 && left <= time.Hour
 }
 
 // holdsOnlyUpload reports whether a pin is temporary, and nobody else needs its content.
-func (c *call) holdsOnlyUpload(p api.Pin) bool {
-	if !c.isTemporary(p) {
+func (ps pinStore) holdsOnlyUpload(c *call, p api.Pin) bool {
+	if !isTemporary(c, p) {
 		return false
 	}
-	claims, err := c.o.Pins.Owners(consensus.WithStale(c.ctx), p.Cid)
+	claims, err := ps.Owners(consensus.WithStale(c.ctx), p.Cid)
 	return err == nil && len(claims) == 1
 }
 
-// markWaiting labels the pin of an upload, unless the content was pinned before. If that fails, the
-// pin is only listed until it ends.
-func (c *call) markWaiting(upload string) {
+// markWaiting labels the temporary pin of an upload as waiting, unless the content was pinned
+// before. If that fails, the content list shows the pin until it expires.
+func (ps pinStore) markWaiting(c *call, upload string) {
 	content, err := parseCID(upload)
 	if err != nil {
 		return
 	}
-	if pin, _, err := c.o.Pins.PinRevision(c.ctx, content); err == nil && c.holdsOnlyUpload(pin) {
-		_ = c.repin(content, setLabel(waitingKey, waitingValue))
+	if pin, _, err := ps.PinRevision(c.ctx, content); err == nil && ps.holdsOnlyUpload(c, pin) {
+		_ = ps.repin(c, content, setLabel(waitingKey, waitingValue))
 	}
 }
 
 // addWaiting adds the CIDs of the waiting uploads to a set.
-func (c *call) addWaiting(to map[api.Cid]bool) error {
+func (ps pinStore) addWaiting(c *call, to map[api.Cid]bool) error {
 	q := pinset.Query{MetaKey: waitingKey, MetaValue: waitingValue, Limit: maxScanned}
-	_, err := c.o.Pins.ScanPins(consensus.WithStale(c.ctx), q, func(p api.Pin) error {
-		if p.Metadata[waitingKey] == waitingValue && c.holdsOnlyUpload(p) {
+	_, err := ps.ScanPins(consensus.WithStale(c.ctx), q, func(p api.Pin) error {
+		if p.Metadata[waitingKey] == waitingValue && ps.holdsOnlyUpload(c, p) {
 			to[p.Cid] = true
 		}
 		return nil

@@ -1,0 +1,127 @@
+package console
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterstate "github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins"
+)
+
+// pinFinder provides the pins for lists and searches. It is safe for concurrent use.
+type pinFinder struct {
+	pins           pinStore
+	unfinished     UnfinishedFunc
+	byDate, byName census // one for each index that the list reads
+}
+
+// scannerFor returns the scanner for the pins with a status, or for all pins if filter is 0. It
+// adapts the query's cursors to that scanner, which writes its warnings to notes.
+func (pf *pinFinder) scannerFor(c *call, filter api.TrackerStatus, q *pins.Query,
+	notes *[]string) pins.Scanner {
+	if filter == 0 {
+		return pf.listScanner(c)
+	}
+	q.Cursor = func(pin api.Pin) string { return pin.Cid.String() }
+	return unfinishedPins{pf, filter, notes}
+}
+
+// unfinishedPins is the source of the pins that some peer has not finished. Its cursors are CIDs.
+type unfinishedPins struct {
+	*pinFinder
+	filter api.TrackerStatus
+	notes  *[]string // receives warnings if the last scan was incomplete
+}
+
+// ScanPins implements pins.Scanner.
+func (s unfinishedPins) ScanPins(ctx context.Context, q pinset.Query,
+	f func(api.Pin) error) (next string, err error) {
+	from, err := api.DecodeCid(q.After)
+	if err != nil && q.After != "" {
+		return "", badRequest("%q is not a position in the list", q.After)
+	}
+	list, err := s.unfinished(ctx,
+		PendingQuery{Filter: s.filter, From: from, Backward: q.Backward, Limit: q.Limit})
+	if err != nil {
+		return "", err
+	}
+	for _, c := range list.Cids {
+		pin, _, err := s.pins.PinRevision(ctx, c)
+		if err == nil {
+			err = f(pin)
+		}
+		if err != nil && !errors.Is(err, clusterstate.ErrNotFound) { // not found: just removed
+			return "", err
+		}
+		ctx = consensus.WithStale(ctx) // the first read has brought this peer up to date
+	}
+	if list.More {
+		next = list.Cids[len(list.Cids)-1].String()
+	}
+	*s.notes = nil
+	for _, name := range list.Away {
+		*s.notes = append(*s.notes, name+" does not answer, so its unfinished pins are missing here.")
+	}
+	if list.Scanning {
+		*s.notes = append(*s.notes, "Some peers are still checking their pins, so this list may grow.")
+	}
+	return next, nil
+}
+
+// countListed returns the number of pins in the unfiltered list, or 0 while that is unknown.
+func (pf *pinFinder) countListed(c *call, versions int) uint64 {
+	total := c.cluster.Pins
+	if t := pf.censusOf(c, &pf.byDate, pinset.Query{ByDate: true}); t.hasObjects {
+		total = t.others
+	}
+	return total - min(total, uint64(versions))
+}
+
+// listScanner returns a scanner of the pinset that skips most objects of buckets.
+func (pf *pinFinder) listScanner(c *call) pins.Scanner { return skippingScanner{pf, c} }
+
+// skippingScanner scans the pinset, but jumps over long runs of objects in the indexes by date and
+// by name. It may pass other objects on.
+type skippingScanner struct {
+	*pinFinder
+	c *call
+}
+
+// errSkip ends a scan at the first object of a run, so that it can resume after that run.
+var errSkip = errors.New("a run of objects begins")
+
+// ScanPins implements pins.Scanner.
+func (s skippingScanner) ScanPins(ctx context.Context, q pinset.Query,
+	f func(api.Pin) error) (next string, err error) {
+	var known censusResult
+	switch {
+	case q.MetaKey != "" || q.NamePrefix != "":
+	case q.ByName:
+		known = s.censusOf(s.c, &s.byName, pinset.Query{ByName: true})
+	case q.ByDate:
+		known = s.censusOf(s.c, &s.byDate, pinset.Query{ByDate: true})
+	}
+	for {
+		passed, resume := 0, ""
+		next, err = s.pins.ScanPins(ctx, q, func(p api.Pin) error {
+			if end, ok := known.endOfRun(q, p); ok && s.pins.isObject(s.c, p) {
+				resume = end
+				return errSkip
+			}
+			passed++
+			return f(p)
+		})
+		if !errors.Is(err, errSkip) {
+			return next, err
+		}
+		q.After = resume
+		if q.Limit > 0 {
+			q.Limit -= passed // the scan has stopped before its limit, so some of it is left
+		}
+		ctx = consensus.WithStale(ctx) // the first scan has brought this peer up to date
+	}
+}

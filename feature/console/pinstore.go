@@ -1,0 +1,152 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterstate "github.com/ipfs-cluster/ipfs-cluster/state"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+// pinAPI reads and changes the pinset. peer.API implements it and documents the methods.
+type pinAPI interface {
+	pins.Scanner
+	Now() time.Time
+	PinRevision(ctx context.Context, c api.Cid) (api.Pin, uint64, error)
+	AskedCopies(ctx context.Context, c api.Cid) (low, high int, err error)
+	StatusOf(ctx context.Context, pins []api.Pin, filter api.TrackerStatus) (
+		[]*pinstatus.Status, error)
+	Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error)
+	KindOf(c pinset.Claim) pins.Kind
+	MayUnpin(ctx context.Context, c api.Cid) error
+
+	PinPath(ctx context.Context, path string, o api.PinOptions) (api.Pin, error)
+	Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error)
+	RepinAt(ctx context.Context, c api.Cid, o api.PinOptions, revision uint64) (api.Pin, error)
+	Graft(ctx context.Context, root cid.Cid, path string, child cid.Cid) (_ cid.Cid, release func(),
+		err error)
+
+	BeginRemoval(ctx context.Context, r pins.Removal) (id string, err error)
+	Remove(ctx context.Context, removal string, c api.Cid, revision uint64) error
+	Removals(ctx context.Context, limit int) ([]pins.Removal, error)
+	UndoRemoval(ctx context.Context, id string) (pins.Removal, error)
+}
+
+// pinStore reads and changes single pins on behalf of the user. Its errors are meant for pages.
+type pinStore struct{ pinAPI }
+
+// findPin returns the pin of a CID in either version.
+func (ps pinStore) findPin(c *call, named api.Cid) (pinWithRevision, error) {
+	pin, revision, err := ps.PinRevision(c.ctx, named)
+	if other, ok := parse.OtherCIDVersion(named.Cid); ok && errors.Is(err, clusterstate.ErrNotFound) {
+		pin, revision, err = ps.PinRevision(c.ctx, api.NewCid(other))
+	}
+	return pinWithRevision{pin, revision}, notPinned(named, err)
+}
+
+// notPinned replaces state.ErrNotFound with an error that names the CID.
+func notPinned(c api.Cid, err error) error {
+	if errors.Is(err, clusterstate.ErrNotFound) {
+		return fault.With(http.StatusNotFound, errors.New(c.String()+" is not pinned"))
+	}
+	return err
+}
+
+// withPin loads the pin named in the request path before it calls handle.
+func (ps pinStore) withPin(handle func(*call, pinWithRevision) error) handler {
+	return func(c *call) error {
+		named, err := parseCID(c.r.PathValue("cid"))
+		if err != nil {
+			return err
+		}
+		pin, err := ps.findPin(c, named)
+		if err != nil {
+			return err
+		}
+		return handle(c, pin)
+	}
+}
+
+// withPinForm parses a form about a pin. It calls handle if the pin still has the revision that the
+// page showed.
+func (ps pinStore) withPinForm(handle func(*call, pinWithRevision) error) handler {
+	return withFormUpTo(maxPinForm, ps.withPin(func(c *call, pin pinWithRevision) error {
+		shown, err := strconv.ParseUint(c.form.Get("revision"), 10, 64)
+		if err != nil || shown == 0 {
+			return badRequest("the form has no valid revision: %q", c.form.Get("revision"))
+		}
+		if shown != pin.Revision {
+			return consensus.ErrConflict
+		}
+		return handle(c, pin)
+	}))
+}
+
+// withRequestedCopies returns a pin with the number of copies that its user requested, where 0
+// means the default. A pin that follows the default then still does after a change of another
+// option.
+func (ps pinStore) withRequestedCopies(c *call, pin api.Pin) (api.Pin, error) {
+	low, high, err := ps.AskedCopies(c.ctx, pin.Cid)
+	if err != nil {
+		return api.Pin{}, notPinned(pin.Cid, err)
+	}
+	pin.ReplicationFactorMin = low
+	pin.ReplicationFactorMax = high
+	return pin, nil
+}
+
+// withStates adds the states of pins. Slow peers count as unreachable.
+func (ps pinStore) withStates(ctx context.Context, pins []api.Pin) ([]*pinRow, error) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	found, err := ps.StatusOf(ctx, pins, api.TrackerStatusUndefined)
+	if err != nil {
+		return nil, err
+	}
+	listed := make([]*pinRow, len(found))
+	for i, status := range found {
+		listed[i] = &pinRow{Pin: pins[i], State: pinStateOf(status.Summary())}
+	}
+	return listed, nil
+}
+
+// repin changes the options of a pin. It retries if another user changes the pin at the same time.
+func (ps pinStore) repin(c *call, cid api.Cid, change func(*api.PinOptions)) error {
+	for try := 1; ; try++ {
+		pin, revision, err := ps.PinRevision(c.ctx, cid)
+		if err != nil {
+			return notPinned(cid, err)
+		}
+		pin, err = ps.withRequestedCopies(c, pin)
+		if err != nil {
+			return err
+		}
+		o := pin.PinOptions
+		o.PinUpdate = api.CidUndef
+		change(&o)
+		_, err = ps.RepinAt(c.ctx, cid, o, revision)
+		if !errors.Is(err, consensus.ErrConflict) || try == maxAttempts {
+			return ps.explainRefusal(c, cid, err)
+		}
+	}
+}
+
+// removePin removes a pin unless it has changed, and returns the ID that undoes the removal.
+func (ps pinStore) removePin(c *call, pin pinWithRevision, title string) (undo string, err error) {
+	undo, err = ps.BeginRemoval(c.ctx, pins.Removal{Title: title, Pins: 1})
+	if err != nil {
+		return "", err
+	}
+	return undo, ps.explainRefusal(c, pin.Cid, ps.Remove(c.ctx, undo, pin.Cid, pin.Revision))
+}

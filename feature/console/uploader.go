@@ -1,0 +1,85 @@
+package console
+
+import (
+	"cmp"
+	"io"
+	"mime/multipart"
+	"net/url"
+	"path"
+	"strconv"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// uploader stores and pins the files of an upload.
+type uploader struct{ add AddFunc }
+
+// feedAdder streams the files of the upload to the adder.
+func (up uploader) feedAdder(c *call, options url.Values, added func(api.AddedOutput)) error {
+	return c.upload.feed(c.ctx, func(boundary string, files io.Reader) error {
+		return up.add(c.ctx, options, multipart.NewReader(files, boundary), added)
+	})
+}
+
+// addAsOneRoot stores an upload under one CID, and returns the request that publishes it. Several
+// files need the field "wrap", and become a folder.
+func (up uploader) addAsOneRoot(c *call, options url.Values) (wire.NameRequest, error) {
+	form := c.upload
+	top, _, _ := strings.Cut(form.first, "/")
+	req := wire.NameRequest{Title: top, Uploaded: true}
+	var tops []string
+	options.Set("wrap-with-directory", strconv.FormatBool(form.several))
+	form.onTopLevel = onlyOne()
+	if form.several {
+		form.onTopLevel = func(top string) error { tops = append(tops, top); return nil }
+	} else if isOneFile(c) {
+		req.File = top
+		req.Title = titleOf(top)
+	}
+	err := up.feedAdder(c, options, func(o api.AddedOutput) {
+		req.Cid = o.Cid.String() // the root comes last
+	})
+	if len(tops) > 0 {
+		req.Title = titleOf(tops[0])
+	}
+	if len(tops) > 1 {
+		req.Title += " and " + human.Plural(len(tops)-1, "other")
+	}
+	return req, err
+}
+
+// temporaryPin returns add options for a pin that only has to last until a name holds the content.
+func temporaryPin() url.Values {
+	return url.Values{"expire-in": {"1h"}, "cid-version": {"1"}, "raw-leaves": {"true"}}
+}
+
+// addTemporary is addAsOneRoot under a temporary pin. If the user has pinned the same content, that
+// pin keeps its options and does not expire.
+func (up uploader) addTemporary(c *call) (wire.NameRequest, error) {
+	adding := *c
+	adding.ctx = consensus.WithAdd(c.ctx)
+	return up.addAsOneRoot(&adding, temporaryPin())
+}
+
+// addPublic stores an upload for a new name, without its hidden files.
+func (up uploader) addPublic(c *call) (wire.NameRequest, error) {
+	if err := c.upload.excludeHiddenFiles(); err != nil {
+		return wire.NameRequest{}, err
+	}
+	consensus.Describe(c.ctx, "uploaded %s to publish it", strings.Split(c.upload.first, "/")[0])
+	return up.addTemporary(c)
+}
+
+// isOneFile reports whether the upload is a single file.
+func isOneFile(c *call) bool {
+	return !c.upload.several && !strings.Contains(c.upload.first, "/") &&
+		!isEmptyFolder(c.upload.next)
+}
+
+// titleOf returns the name of a file without its extension.
+func titleOf(file string) string { return cmp.Or(strings.TrimSuffix(file, path.Ext(file)), file) }
