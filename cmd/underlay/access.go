@@ -19,7 +19,8 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// tokens are the tokens in the settings. Empty ones are not set.
+// tokens are the admin token and the metrics token in the settings. An empty token is not
+// configured.
 type tokens struct{ admin, metrics config.Secret }
 
 func readTokens(conf config.Config) (t tokens, err error) {
@@ -120,7 +121,8 @@ func certificates(conf config.API) tlsfiles.Files {
 	return tlsfiles.Files{Cert: conf.TLSCert, Key: conf.TLSKey, ClientCA: conf.TLSClientCA}
 }
 
-// oidcOptions reads the client's secret, and the scopes of each group.
+// oidcOptions returns the options for the sign-in with OpenID Connect. It reads the client secret,
+// and parses the scopes of each group.
 func oidcOptions(conf config.OIDC) (o accounts.OIDC, err error) {
 	o = accounts.OIDC{Issuer: conf.Issuer, ClientID: conf.ClientID, GroupsClaim: conf.GroupsClaim,
 		RequestScopes: conf.RequestScopes, Groups: make(map[string]access.Scopes)}

@@ -84,7 +84,7 @@ func (s *Sites) applyRequest(ctx context.Context, address string, b wire.NameReq
 	return s.withCopies(ctx, after)
 }
 
-// edit applies a request to a name, and returns the mistakes in the version that it adds.
+// edit applies a request to a name, and returns the warnings about the version that it adds.
 func (s *Sites) edit(ctx context.Context, n *keys.Site, r request) ([]keys.SiteWarning, error) {
 	if n.Plain && (r.Cid != "" || r.configures()) {
 		if err := s.adopt(ctx, n, r.Label); err != nil {
@@ -193,8 +193,8 @@ func (s *Sites) begin(ctx context.Context, address string, create bool) (change,
 	return change{of: n, account: n.Account, newKey: newKey}, nil
 }
 
-// admit refuses a request before its content is fetched. It checks the parts that need more than
-// the right to change the content.
+// admit refuses a request before its content is fetched. It checks the rights for the name's
+// settings; begin has checked the right to change its content.
 func (s *Sites) admit(ctx context.Context, n name, r request) error {
 	who := consensus.OwnerOf(ctx)
 	switch {

@@ -20,9 +20,9 @@ import (
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
-// change is one change of a name.
+// change describes a requested change of a published name, which commit then attempts.
 type change struct {
-	of      name   // as it was when the caller's rights were checked
+	of      name   // the name as it was when the caller's rights were checked
 	account string // the owner, unless the request hands the name over
 	request wire.NameRequest
 	newKey  bool        // the key is not stored yet
@@ -34,15 +34,16 @@ type change struct {
 	edit func(context.Context, *keys.Site) error
 }
 
-// step is one attempt to commit a change.
+// step is one attempt to commit a change, with the name before and after it, and the log
+// operations.
 type step struct {
 	change
 	before     name
 	after      keys.Site
 	ops        []pinset.Op
 	signed     []byte             // the IPNS record that the step has made
-	copies     replication.Copies // the name's own number afterwards
-	renumbered bool               // the step changes that number
+	copies     replication.Copies // the name's own number of copies after the step
+	renumbered bool               // the step changes the number of copies
 }
 
 func (st *step) add(ops ...pinset.Op) { st.ops = append(st.ops, ops...) }
@@ -132,7 +133,7 @@ func (s *Sites) attempt(ctx context.Context, c change, owner string) (*step, err
 // checkStillAllowed refuses a change that the name, as it is now, no longer allows.
 func (c change) checkStillAllowed(ctx context.Context, now name) error {
 	switch {
-	case c.record != nil: // its own conditions decide
+	case c.record != nil: // the record's operations have their own conditions
 	case c.onlyIfUp && (now.Gone != nil || !now.exists()):
 		return ErrNotUp
 	case c.of.exists() && !now.exists():
@@ -145,8 +146,8 @@ func (c change) checkStillAllowed(ctx context.Context, now name) error {
 	return nil
 }
 
-// fit drops the oldest versions of a name until its record fits in one replicated value. That takes
-// very long paths or file names.
+// fit drops the oldest versions of a name until its record fits in one replicated value. Only very
+// long paths or file names make a record too large.
 func (s *Sites) fit(n *keys.Site) error {
 	for last := len(n.Versions) - 1; last > 0 && n.Versions[last] != n.Current(); last-- {
 		data, err := s.published.Codec.Encode(*n)
@@ -161,7 +162,7 @@ func (s *Sites) fit(n *keys.Site) error {
 	return nil
 }
 
-// storeKey stores a new key, and a new owner.
+// storeKey adds the operations that store a name's new IPNS key, or the key's new owner.
 func (s *Sites) storeKey(ctx context.Context, st *step) error {
 	key := st.of.key
 	switch {
@@ -185,7 +186,8 @@ func (s *Sites) storeKey(ctx context.Context, st *step) error {
 	return nil
 }
 
-// store stores or deletes the name itself. Its revision orders concurrent changes.
+// store adds the operation that stores or deletes the name's record. The record's revision orders
+// concurrent changes.
 func (s *Sites) store(_ context.Context, st *step) error {
 	record := st.before.stored
 	switch {
@@ -198,7 +200,7 @@ func (s *Sites) store(_ context.Context, st *step) error {
 	return nil
 }
 
-// updateRecord makes the IPNS record follow the current version.
+// updateRecord adds the operations that point the name's IPNS record at its current version.
 func (s *Sites) updateRecord(ctx context.Context, st *step) error {
 	is := st.after.Target()
 	switch {
@@ -228,7 +230,7 @@ func (st *step) unchanged() bool {
 	return !st.renumbered && reflect.DeepEqual(st.before.Site, st.after)
 }
 
-// uses returns the changes of the claims on the versions.
+// uses returns the changes to the claims that keep the name's versions pinned.
 func (st *step) uses() (uses []records.Use) {
 	had, has := contentOf(st.before.stored.Value), contentOf(st.after)
 	anew := st.before.Account != st.after.Account || st.before.Label != st.after.Label

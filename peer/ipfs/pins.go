@@ -137,7 +137,8 @@ func wantedMode(wanted api.Pin) pin.Mode {
 	return pin.Recursive
 }
 
-// Whole reports whether all of a pin's blocks are local, using one read. Only true is conclusive.
+// Whole reports whether all of a pin's blocks are local, using one read. It may return false
+// although they are.
 func (p *LocalPins) Whole(ctx context.Context, wanted api.Pin) (bool, error) {
 	if c := wanted.Cid.Cid; p.store != nil && c.Type() == cid.Raw {
 		if _, err := p.store.Stored(c.Hash()); err == nil {

@@ -24,9 +24,9 @@ import (
 )
 
 const (
-	// bulkLine is the limit of a line, in bytes.
+	// bulkLine is the maximum length of a line in a bulk request, in bytes.
 	bulkLine = 1 << 20
-	// bulkLines and bulkBytes are the limits of a batch.
+	// bulkLines and bulkBytes are the maximum size of a batch of lines that is committed together.
 	bulkLines = 512
 	bulkBytes = 1 << 20
 	// bulkInFlight is the number of batches that a request runs at a time.
@@ -143,8 +143,8 @@ type bulkBatch struct {
 	changes []pinset.Op
 	places  []int // the index of each change in results
 	results []wire.BulkResult
-	cids    map[api.Cid]bool // of the changes
-	bytes   int              // of the lines
+	cids    map[api.Cid]bool // the CIDs in changes
+	bytes   int              // the total length of the lines
 	done    chan struct{}    // closed when the results are complete
 }
 

@@ -17,7 +17,7 @@ import (
 // Files is the cluster's mutable file system. It serves other peers under filesPath.
 type Files interface {
 	http.Handler
-	// Place returns the leader, which makes all changes.
+	// Place returns the leader, which makes all changes to the files.
 	Place(ctx context.Context) peer.ID
 	// Sync waits until this peer has applied every acknowledged change, unless ctx is stale.
 	Sync(ctx context.Context) error
@@ -35,7 +35,7 @@ type Files interface {
 	// SetRoot replaces the whole tree, and returns the previous root. After consensus.ErrConflict the
 	// caller repeats the call.
 	SetRoot(ctx context.Context, root cid.Cid) (old cid.Cid, err error)
-	// Hold keeps content that an operation is going to link to from collections.
+	// Hold protects content from garbage collection until an operation has linked to it.
 	Hold(ctx context.Context, root cid.Cid) (release func())
 	// Prepare replicates large content before an operation links to it.
 	Prepare(ctx context.Context, root cid.Cid)
@@ -45,7 +45,8 @@ type Files interface {
 
 const filesPath = "/files/"
 
-// tenantPath precedes the path of a forwarded command for a tenant's own files.
+// tenantPath is the path prefix of a command on a tenant's own files that is forwarded to the
+// leader.
 const tenantPath = "/tenant"
 
 // filesAPI runs kubo's commands for files, each on a copy of the node with the root for that
@@ -102,8 +103,8 @@ func (a *filesAPI) read(w http.ResponseWriter, r *http.Request) {
 	}).ServeHTTP(w, r)
 }
 
-// routeFiles sends changes of the files to the leader, even if they name another peer. The
-// receiving peer never forwards them.
+// routeFiles sends commands that change the files to the leader, even if the request names another
+// peer. The peer that receives such a forwarded command never forwards it again.
 func routeFiles(files Files, next *member.Addressed) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		use := usesFiles(r)

@@ -69,7 +69,8 @@ type Value struct {
 	Data []byte `json:"data"`
 	// Sealed replaces both fields if the key is confidential too.
 	Sealed []byte `json:"sealed,omitempty"`
-	// With is the key for Sealed, itself sealed. Only the first such value of a file has it.
+	// With is the key that decrypts Sealed, and is itself sealed. Only the first sealed value of a
+	// file has it.
 	With []byte `json:"with,omitempty"`
 }
 
@@ -89,7 +90,7 @@ type footer struct {
 // Summary describes the content of a file.
 type Summary struct {
 	Values int
-	// Placement counts those of the values that only say where pins are kept. Every cluster has some,
+	// Placement is the number of values that only say where pins are kept. Every cluster has some,
 	// and none is sealed.
 	Placement int
 	Seal      []byte // shows whether a cluster's secret can decrypt the values
