@@ -138,7 +138,7 @@ func (e Entry) Counting(counted []Counted) []Op {
 	ops := make([]Op, len(counted))
 	for i, c := range counted {
 		ops[i] = op.WithCharge(Charge{Account: c.Account, Bytes: c.Bytes, Known: true})
-		op.hasCondition = false // the first one has changed the revision
+		op.hasCondition = false // the first operation changes the revision
 	}
 	return ops
 }
@@ -151,7 +151,7 @@ func (o Op) Recharging(account string) (drop, add Op) {
 	drop = o
 	add = o
 	add.hasCondition = false // drop changes the revision
-	// The account keeps a claim that does not count, or it would see an event that unpins.
+	// The account keeps an uncharged claim in between. Otherwise it would see an event that unpins.
 	kept := Claim{Owner: account}
 	drop.charge = nil
 	drop.claims = nil

@@ -151,7 +151,8 @@ func (t *clientTable) latest() (id ClientID, seq, index uint64) {
 	return id, seq, index
 }
 
-// has reports whether an entry was applied before this table's state, as far as the table shows.
+// has reports whether the table includes the effect of a log entry. An evicted outcome counts as
+// included.
 func (t *clientTable) has(id ClientID, seq, index uint64) bool {
 	switch o, v := t.lookup(id, seq); {
 	case v == entryRepeated:

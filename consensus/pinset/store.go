@@ -79,7 +79,7 @@ func openStore(o Options) (*Store, error) {
 		CacheSize:          o.CacheBytes,
 		FormatMajorVersion: pebble.FormatTableFormatV6,
 		MemTableSize:       memTableBytes,
-		// Applying continues while tables are written.
+		// Applying continues while Pebble writes its tables.
 		MemTableStopWritesThreshold: 4,
 		EventListener: &pebble.EventListener{
 			// The caller that hit the corruption also gets an error. While the state is being opened, that
@@ -92,7 +92,8 @@ func openStore(o Options) (*Store, error) {
 		},
 	}
 	database.Guard(po, "state in "+o.Dir, o.Logger, o.Fatal, o.Work)
-	// Locked here, because Pebble leaves a goroutine behind when its own attempt fails.
+	// The directory is locked here, because Pebble leaves a goroutine behind when its own attempt
+	// fails.
 	lock, err := pebble.LockDirectory(o.Dir, po.FS)
 	if err != nil {
 		return nil, fmt.Errorf("lock state in %s: %w", o.Dir, err)

@@ -14,8 +14,8 @@ import (
 // Each peer derives running sums from the values that it applies. They need nothing in the log,
 // so they include the writes of members that keep none, and writers never conflict on them.
 //
-// Their keys lie among the local keys of claims, where no owner's name leads. Releases before 0.4
-// therefore leave them out of snapshots, without knowing them.
+// The keys of the sums have the prefix of the local index of claims, with a name that no owner has.
+// Releases before 0.4 therefore leave them out of snapshots.
 const (
 	prefixSums = "o\x00\x01" // then a group; the value is three numbers of 8 bytes, big endian
 	endOfSums  = "o\x00\x02"
@@ -64,7 +64,8 @@ func (s *Store) Sums(prefix string) (map[string]space.Sum, error) {
 	return sums, nil
 }
 
-// sumOfStored returns the share of a stored value, which may be nil.
+// sumOfStored returns the amount that a stored value adds to its group's sums. The value may be
+// nil.
 func sumOfStored(stored []byte) (space.Sum, error) {
 	if stored == nil {
 		return space.Sum{}, nil
@@ -97,7 +98,7 @@ func (c sumChanges) note(key string, before, after []byte) error {
 	return nil
 }
 
-// updateSums follows the changed values of a batch of entries.
+// updateSums updates the sums for the values that a batch of entries has changed.
 func (a *application) updateSums(keys []string) error {
 	changes := make(sumChanges)
 	for _, key := range keys {

@@ -73,7 +73,7 @@ type runningTotals struct {
 	groups  groups
 	index   uint64
 	counted bool
-	resets  int // makes a count of a replaced state void
+	resets  int // a count is discarded if this changes meanwhile
 }
 
 // reset forgets the totals, because the state at index is unknown.

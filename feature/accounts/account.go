@@ -170,7 +170,7 @@ func (e *edit) sweep(now time.Time) {
 	if excess := len(e.accounts) - maxAccounts; excess > 0 {
 		inUse := e.inUse(time.Time{}, anyCredential)
 		left := e.accountsWhere(func(a *account) bool {
-			return a.revision > 0 && !inUse[a.id] && a.Issuer == "" // or another issuer could get it
+			return a.revision > 0 && !inUse[a.id] && a.Issuer == "" // or another issuer could reuse its ID
 		})
 		slices.SortFunc(left, func(x, y *account) int { return cmp.Compare(x.revision, y.revision) })
 		for _, a := range left[:min(len(left), excess, sweptAtOnce)] {

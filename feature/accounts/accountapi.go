@@ -137,7 +137,7 @@ func (g *Guard) give(r *http.Request, w wire.GiveRequest) (any, error) {
 	return given, nil
 }
 
-// parties looks up the two accounts of a hand-over.
+// parties looks up the giving and the receiving account of a hand-over.
 func (g *Guard) parties(ctx context.Context, giver,
 	receiver string) (from string, to consensus.Owner, err error) {
 	if receiver == "" {

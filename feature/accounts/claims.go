@@ -72,7 +72,8 @@ func (c claims) withheld(name string) (marker string) {
 }
 
 // unverified reports whether a text is an e-mail address that the provider marks as unverified.
-// Anybody may have entered it, so it counts in no claim. Some providers send no mark.
+// Anybody may have entered such an address, so it is ignored in all claims. Some providers do not
+// send email_verified.
 func (c claims) unverified(text string) bool {
 	var marked, isAddress bool
 	for _, source := range c.sources() {

@@ -54,8 +54,8 @@ func RemovePlanted(w http.ResponseWriter, r *http.Request) {
 	host := (&url.URL{Host: r.Host}).Hostname()
 	for _, domain := range cookieDomains(host) {
 		for _, path := range cookiePaths(r.URL.EscapedPath()) {
-			// Some browsers do not tell the host alone from the domain of the same name. That place is
-			// therefore left to a second attempt.
+			// Some browsers do not tell the host alone from the domain of the same name. The cookie of
+			// that domain is therefore removed only in a second attempt.
 			genuine := domain == "" || domain == host && !r.URL.Query().Has(clearedParameter)
 			if !genuine || path != "/" {
 				http.SetCookie(w, &http.Cookie{Name: sessionCookie, Domain: domain, Path: path, MaxAge: -1})

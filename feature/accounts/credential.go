@@ -171,7 +171,8 @@ func (c *credential) administers(now time.Time) bool {
 	return c.Parent == "" && !c.isS3() && c.Scopes.Allows(access.Admin) && !c.expired(now)
 }
 
-// succeeds reports whether a credential administers the cluster for as long as another one would.
+// succeeds reports whether a credential is an administrator's, and stays valid at least as long as
+// another one.
 func (c *credential) succeeds(other *credential, now time.Time) bool {
 	return c.administers(now) &&
 		(c.Expires.IsZero() || !other.Expires.IsZero() && !c.Expires.Before(other.Expires))

@@ -42,7 +42,8 @@ func quote(text string, limit int) string {
 // shownError quotes an error, which may contain a response of the provider.
 func shownError(err error) string { return quote(strings.TrimSpace(err.Error()), maxShownError) }
 
-// hide removes a credential from a provider's error. Some repeat the one that they refuse.
+// hide removes a credential from a provider's error. Some providers quote the credential that they
+// refuse.
 func hide(text, credential string) string {
 	if credential == "" {
 		return text

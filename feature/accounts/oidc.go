@@ -41,7 +41,7 @@ type login struct {
 	State, Nonce, Verifier string
 	Next                   string // the page to open afterwards
 	End                    time.Time
-	Replaces               []string // those who were signed in at the beginning
+	Replaces               []string // the sessions that the browser had at first
 	Scopes                 []string // the requested OAuth 2.0 scopes
 }
 
@@ -151,7 +151,7 @@ func (g *Guard) logRefusal(r *http.Request, err error) {
 	}
 }
 
-// signedIn names those whose sessions a request has.
+// signedIn returns the names of the credentials whose session cookies a request has.
 func (g *Guard) signedIn(r *http.Request) (names []string, err error) {
 	all, fault := g.sessions(r)
 	if fault != nil {

@@ -88,7 +88,7 @@ func (r *Registry) update(ctx context.Context) error {
 func (r *Registry) cached() *snapshot { return r.known.Load() }
 
 // exist reports whether this peer has applied any credential. It does not wait for Serve, because
-// the first one must end open access immediately. So does a failed read.
+// the first credential must end open access immediately. It also returns true after a failed read.
 func (r *Registry) exist() bool {
 	if r.cached().exists {
 		return true

@@ -28,8 +28,9 @@ func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*accou
 	return &account{Name: c.Name, id: id}, nil
 }
 
-// abandoned returns the accounts that a new credential could take over. They have its name, an ID
-// with the prefix kind, and no rival for it. Accounts without any valid credential take precedence.
+// abandoned returns the accounts that a new credential could take over. Such an account has the
+// credential's name, an ID with the prefix kind, and no competing credential (see hasRival).
+// Accounts without any valid credential take precedence.
 func (b *snapshot) abandoned(c *credential, kind string, now time.Time) []*account {
 	namesakesBut := func(taken map[string]bool) []*account {
 		return b.accountsWhere(func(a *account) bool {
@@ -42,9 +43,9 @@ func (b *snapshot) abandoned(c *credential, kind string, now time.Time) []*accou
 	return namesakesBut(b.inUse(now, c.hasRival))
 }
 
-// hasRival reports whether another credential could be doing the job of c. Its account may then be
-// somebody else's. An S3 key cannot replace a token or a user, and a publish token can replace only
-// another one. Valid tokens with equal names are always rivals.
+// hasRival reports whether an account has another credential for the same purpose as c. The account
+// may then belong to somebody else. An S3 key cannot replace a token or a user, and a publish token
+// can replace only another one. Valid tokens with equal names are always rivals.
 func (c *credential) hasRival(other *credential) bool {
 	switch {
 	case other.isS3():

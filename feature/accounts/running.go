@@ -52,7 +52,7 @@ func (r *Registry) begin(ctx context.Context, c *credential, need access.Scopes,
 		seesAll: !consensus.OwnerOf(ctx).Apart})
 }
 
-// track is begin for any request.
+// track registers a running request, with or without a credential. It returns the same as begin.
 func (r *Registry) track(ctx context.Context, q *inFlight) (_ context.Context, end func() bool) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	q.cut = cancel

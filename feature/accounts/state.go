@@ -17,7 +17,8 @@ import (
 // last as long as the change itself would wait for an election.
 const confirmAttempts = 4
 
-// checkState refuses a request that this peer cannot judge in its current state.
+// checkState refuses a request that this peer cannot authorize in its current state, such as before
+// it has the credentials.
 func (g *Guard) checkState(r *http.Request, row access.Row) *refusal {
 	need := g.knowledgeFor(r, row)
 	if s := g.state.Admit(r.Context(), need); s != nil {
@@ -136,7 +137,7 @@ func (g *Guard) WrapMembers(next http.Handler) http.Handler {
 	})
 }
 
-// notNow refuses a request that another peer, or a later attempt, may answer.
+// notNow refuses a request with 503, because another peer or a later attempt may succeed.
 func notNow(why error) *refusal {
 	return &refusal{status: http.StatusServiceUnavailable, code: httperr.CodeOf(why),
 		text: why.Error(), wait: unavailableWait}

@@ -19,8 +19,9 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// tenancyKey is in the credentials' space, so peers learn of both the same way. It lacks their
-// prefix, because releases before 0.3 treat every value under it as a credential.
+// tenancyKey is the key of the record of tenancy. It is in the credentials' space, so peers learn
+// of both the same way. It lacks their prefix, because releases before 0.3 treat every value under
+// it as a credential.
 const tenancyKey = space.Access
 
 // tenancy records who has asked the cluster to isolate its accounts.

@@ -100,8 +100,8 @@ func (r *run) ownDisk() string {
 	return ""
 }
 
-// onOwnDisk reports whether a place would be lost with this peer's machine, as a directory below a
-// mount point that is not mounted would.
+// onOwnDisk reports whether a destination would be lost with this peer's machine. That includes a
+// directory whose disk is not mounted.
 func (b *Backups) onOwnDisk(place string) bool {
 	return !folder.IsBucket(place) &&
 		(disk.Same(place, b.peer.Options().Dir) || disk.Same(place, "/"))
@@ -212,7 +212,8 @@ func (r *run) prune(ctx context.Context, v *vault.Vault, expected string) error 
 	return err
 }
 
-// checkAll reads a whole destination. It notes the damage only in the cluster's own.
+// checkAll reads a whole destination. It records damage there only if the destination is the
+// cluster's own.
 func (r *run) checkAll(ctx context.Context, v *vault.Vault) error {
 	if !r.isSetting(r.job.Where) {
 		return r.check(ctx, v, vault.Check{})
@@ -258,7 +259,7 @@ func explain(place string, err error) error {
 	return fmt.Errorf("%s: %w", place, err)
 }
 
-// isOutage reports whether an error comes from the consensus, and passes when that is back.
+// isOutage reports whether an error means that the consensus is unavailable for now.
 func isOutage(err error) bool {
 	return fault.Unavailable(err) || errors.Is(err, consensus.ErrUnknownOutcome) ||
 		errors.Is(err, consensus.ErrMomentEnded)

@@ -12,9 +12,9 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// The snapshots of a destination form a chain. A cluster continues it only if its ledger knows the
-// end. A new cluster would otherwise bury the snapshots that it is meant to be restored from, and a
-// cluster from copied disks would mix its own with the original's.
+// The snapshots of a destination form a chain. A cluster adds to the chain only if its ledger knows
+// the latest snapshot. A new cluster would otherwise bury the snapshots that it is meant to be
+// restored from, and a cluster from copied disks would mix its own with the original's.
 
 // maxUnnoted bounds the names in ledger.Unnoted.
 const maxUnnoted = 1000
@@ -41,14 +41,15 @@ func (l *ledger) knows(place string, s vault.Snapshot) bool {
 		slices.Contains(slices.Collect(maps.Values(l.Heads)), s.Rank())
 }
 
-// mayHaveMade reports whether a job, which may be nil, was a backup at the moment of a snapshot.
+// mayHaveMade reports whether a job is a backup that was running when a snapshot was taken. The job
+// may be nil.
 func (j *job) mayHaveMade(s vault.Snapshot) bool {
 	return j != nil && j.Kind == wire.JobBackup && s.Taken.After(j.Started) &&
 		s.Taken.Before(j.Updated)
 }
 
-// checkOwn returns errForeign unless the cluster may continue the snapshots of a place. One that is
-// unreadable or forged says nothing about its author.
+// checkOwn returns errForeign unless the cluster may continue the snapshots of a place. It ignores
+// unreadable and forged snapshots, whose authors are unknown.
 func (l *ledger) checkOwn(place string, all []vault.Snapshot) error {
 	for _, s := range slices.Backward(all) {
 		if l.knows(place, s) {
@@ -64,7 +65,8 @@ func (l *ledger) checkOwn(place string, all []vault.Snapshot) error {
 	return errForeign
 }
 
-// announce enters a snapshot before it becomes visible, so that a crash cannot make it foreign.
+// announce records a snapshot in the ledger before it is written. The cluster then recognizes it as
+// its own, even after a crash.
 func (l *ledger) announce(place, rank string) {
 	heads := make(map[string]string)
 	maps.Copy(heads, l.Heads)
@@ -86,7 +88,8 @@ func (l *ledger) proven() vault.Proven {
 	return p
 }
 
-// learn takes over the current verdicts on the snapshots of a place, if Latest belongs there.
+// learn updates the ledger's summaries from a listing of a destination, if the latest snapshot was
+// written there.
 func (l *ledger) learn(place string, all []vault.Snapshot) {
 	isLatest := func(s vault.Snapshot) bool { return s.ID == l.Latest.ID }
 	if l.Latest == nil || !samePlace(place, l.Place) && !slices.ContainsFunc(all, isLatest) {
@@ -111,7 +114,8 @@ func (l *ledger) learn(place string, all []vault.Snapshot) {
 	}
 }
 
-// addUnnoted keeps the names of damaged files that the destination has no note of.
+// addUnnoted adds damaged files to the ledger, for which no note could be stored in the
+// destination.
 func (l *ledger) addUnnoted(names []string) {
 	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(l.Unnoted, names))))
 	l.Unnoted = all[max(0, len(all)-maxUnnoted):]

@@ -18,16 +18,17 @@ import (
 )
 
 const (
-	// The leader asks the members about a source after a fiftieth of its age, within these limits.
+	// The leader polls the members about a source. The pause is a fiftieth of the source's age,
+	// within these limits.
 	firstAsk = 100 * time.Millisecond
 	lastAsk  = 5 * time.Second
-	// manyUnfinished pins exceed the limit of a peer's backlog.
+	// manyUnfinished is a number of unfinished pins that exceeds the limit of a peer's backlog.
 	manyUnfinished = 1 << 15
 )
 
-// need is a member's answer about a source.
+// need says whether a member still needs a source, and which problems it has found there.
 type need struct {
-	Why      string          `json:"why,omitempty"` // it needs the source; empty: it does not
+	Why      string          `json:"why,omitempty"` // the reason; empty: the member needs no more
 	Error    string          `json:"error,omitempty"`
 	Problems []vault.Problem `json:"problems,omitempty"` // the first of Count
 	Count    int             `json:"count,omitempty"`
@@ -90,7 +91,7 @@ func (b *Backups) review(ctx context.Context, before source) error {
 	})
 }
 
-// recordDamage lets the ledger know of the damage that the members have met.
+// recordDamage adds the damaged files that the members have found to the ledger.
 func (b *Backups) recordDamage(ctx context.Context, answers []link.Answer[need]) error {
 	err := b.change(ctx, func(r *stored) error {
 		for _, a := range answers {
@@ -153,7 +154,7 @@ func (b *Backups) needHere(ctx context.Context, id *string) (n need, err error) 
 	return n, err
 }
 
-// lacks returns the reason why this peer still needs a supply, or "".
+// lacks returns the reason why this peer still needs the blocks of a source, or "".
 func (b *Backups) lacks(ctx context.Context, seen supplyView, partial bool) (string, error) {
 	unfinished, known, err := b.unfinished(ctx)
 	if err != nil {

@@ -28,7 +28,7 @@ type job struct {
 	Attempt int `json:"attempt"`
 	// Began is set when a restore has passed its checks. It keeps its Snapshot from then on.
 	Began bool `json:"began,omitempty"`
-	Older bool `json:"older,omitempty"` // that Snapshot was not the latest
+	Older bool `json:"older,omitempty"` // the restored Snapshot is not the latest
 
 	State   string    `json:"state"`
 	Started time.Time `json:"started"`

@@ -27,7 +27,8 @@ const patience = time.Minute
 var errNoDestination = httperr.With(http.StatusConflict, errors.New("no peer has a destination "+
 	"for backups; set backup.to to a directory or to s3://BUCKET/PREFIX"))
 
-// location is a destination, as each member resolves it. A directory may exist on some only.
+// location is a destination, as each member resolves it. A directory may exist on only some of the
+// members.
 type location struct {
 	From     string        `json:"from,omitempty"` // empty: the member's setting
 	S3       folder.Access `json:"s3,omitzero"`
@@ -43,7 +44,7 @@ func (b *Backups) isSetting(at location) bool {
 	return at.From == "" || samePlace(at.From, b.o.Settings().To)
 }
 
-// open returns a location's folder on this peer, and its place for people. waiting may be nil, see
+// open returns a location's folder on this peer, and its name for messages. waiting may be nil, see
 // folder.Options.
 func (b *Backups) open(ctx context.Context, at location,
 	waiting func(error)) (_ folder.Folder, place string, _ error) {
@@ -63,7 +64,7 @@ func (b *Backups) open(ctx context.Context, at location,
 	return f, place, err
 }
 
-// advice says where the access to a bucket comes from.
+// advice says where the keys for a bucket are set, for error messages.
 func (at location) advice(place string) string {
 	switch {
 	case !folder.IsBucket(place):
@@ -81,7 +82,8 @@ func (b *Backups) vaultOf(f folder.Folder, place, dir string, l ledger) *vault.V
 		Proven: l.proven(), Unnoted: l.Unnoted})
 }
 
-// reach returns a folder with the snapshot of a lookout, through other members if necessary.
+// reach opens a folder that has the requested snapshot. It reads through other members if this peer
+// lacks the snapshot.
 func (b *Backups) reach(ctx context.Context, q lookout) (folder.Folder, sighting, error) {
 	readers, err := b.readers(ctx, q)
 	if err != nil {
@@ -98,8 +100,8 @@ func (b *Backups) reach(ctx context.Context, q lookout) (folder.Folder, sighting
 	return remote{b, q.Where, through}, readers[0].Value, nil
 }
 
-// snapshots lists the snapshots at a place. What it learns about the cluster's own goes into the
-// ledger.
+// snapshots lists the snapshots at a place. If the place is the cluster's own destination, it also
+// updates the ledger.
 func (b *Backups) snapshots(ctx context.Context, at location) (wire.Snapshots, error) {
 	able, silent, err := b.witnesses(ctx, lookout{Where: at})
 	if err != nil {
@@ -132,7 +134,8 @@ func (b *Backups) snapshots(ctx context.Context, at location) (wire.Snapshots, e
 	return found, nil
 }
 
-// learn commits the verdicts of a listing if they are news, unless a job has run during it.
+// learn commits the state of the listed snapshots if the ledger differs, unless a job has run
+// during the listing.
 func (b *Backups) learn(ctx context.Context, before ledger, place string, all []vault.Snapshot) {
 	after := before
 	after.learn(place, all)

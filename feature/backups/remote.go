@@ -18,7 +18,7 @@ import (
 // maxPiece bounds the bytes of one read through a member.
 const maxPiece = 512 << 10
 
-// The first byte of a piece.
+// A member's reply with a piece of a file begins with one of these bytes.
 const (
 	pieceFound byte = iota
 	pieceMissing
@@ -44,7 +44,7 @@ type fileRequest struct {
 	Archives bool `json:"archives,omitempty"`
 }
 
-// fileListing has the sizes of files by their names. That of an archived file is negative.
+// fileListing has the sizes of files by their names. The size of an archived file is negative.
 type fileListing map[string]int64
 
 // askAny asks one member after the other, until one answers.

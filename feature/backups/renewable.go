@@ -8,7 +8,8 @@ import (
 	"github.com/underlay/underlay/feature/moves/folder"
 )
 
-// renewable is a folder.Folder whose way to the files can be replaced while it is in use.
+// renewable is a folder.Folder whose underlying folder can be replaced while it is in use, for
+// example after a change of the key.
 type renewable struct{ now atomic.Pointer[folder.Folder] }
 
 func newRenewable(f folder.Folder) *renewable {

@@ -91,7 +91,7 @@ func supplyOf(all []*supply, id string) *supply {
 	return nil
 }
 
-// follow opens and closes supplies without waiting for a request.
+// follow opens a supply for each new source, and closes those of ended sources.
 func (r *reserve) follow(context.Context) error {
 	_, err := r.current()
 	return err
@@ -145,7 +145,7 @@ func (r *reserve) await(ctx context.Context, id string, report func(vault.Proble
 		report(p)
 	}
 	if seen.reader != nil || errors.Is(seen.failure, folder.ErrArchived) {
-		return nil // the holders repeat a failed read, and the source shows its error
+		return nil // holders retry failed reads, and the source reports the error
 	}
 	return seen.failure
 }

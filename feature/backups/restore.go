@@ -90,8 +90,9 @@ func choose(ctx context.Context, v *vault.Vault, j *job) (all []vault.Snapshot, 
 	return all, i, v.Assess(ctx, all[i:i+1])
 }
 
-// inherit lets the cluster continue the snapshots of another one, after its latest. The schedule
-// waits for one period. If this is a trial and the other cluster runs, that one writes first.
+// inherit lets this cluster add to the snapshots of the cluster that it was restored from. The
+// schedule first waits for one period. If the restore is only a trial, the original cluster thus
+// writes first and keeps its chain.
 func (r *run) inherit(now *stored, all []vault.Snapshot) {
 	s, latest := r.o.Settings(), all[len(all)-1]
 	now.Continues, now.NotBefore = latest.ID, time.Time{}
@@ -104,13 +105,15 @@ func (r *run) inherit(now *stored, all []vault.Snapshot) {
 
 func (r *run) partial() bool { return r.job.PinsOnly || r.job.Only != part{} }
 
-// asStarter returns the context in which the changes of a restore are the deeds of its starter.
+// asStarter returns the context in which the audit log attributes a restore's changes to the
+// account that started it.
 func (j *job) asStarter(ctx context.Context) context.Context {
 	return consensus.WithAction(consensus.WithActor(ctx, j.Starter),
 		&consensus.Action{Source: j.Source})
 }
 
-// begin adds the source before the first pin, so that no member looks for a block in vain.
+// begin commits the snapshot as a source before any pin is restored, so that the holders find its
+// blocks.
 func (r *run) begin(ctx context.Context, snapshot vault.Snapshot) error {
 	r.edit(func(j *job) { j.Began, j.Step = true, "restoring the state" })
 	return r.save(ctx, func(now *stored) {
@@ -128,8 +131,8 @@ func (b *Backups) restoreRequest(r request) peer.RestoreRequest {
 		DryRun: r.DryRun, Accounts: b.o.Accounts}
 }
 
-// restoreState downloads the state of the first of some snapshots, checks it, and restores it. The
-// others are the later ones. It calls warn before the first change.
+// restoreState downloads the state of a snapshot, checks it, and restores it. It gets a list with
+// that snapshot first, followed by all later ones. It calls warn before the first change.
 func (b *Backups) restoreState(ctx context.Context, v *vault.Vault, from []vault.Snapshot,
 	how peer.RestoreRequest, warn func(string)) (wire.Restored, error) {
 	snapshot := from[0]

@@ -8,8 +8,8 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// resumedBy returns the restore that a request repeats, or nil. Its state is back, and the members
-// cannot read its content, or the request has another key for that.
+// resumedBy returns the restore that a request repeats, or nil. That restore has committed its
+// state, but the members cannot read its content, or the request has a new key for the destination.
 func (r *stored) resumedBy(j *job) *job {
 	if j.Kind != wire.JobRestore || j.Force {
 		return nil

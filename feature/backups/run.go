@@ -107,7 +107,8 @@ func (r *run) Work(ctx context.Context, problems *jobs.Problems) error {
 	return err
 }
 
-// review ends a job in the cluster's destination. It brings the ledger's verdicts up to date.
+// review updates the ledger's summaries of the snapshots, after a job in the cluster's own
+// destination.
 func (r *run) review(ctx context.Context, v *vault.Vault) error {
 	flawless := r.job.Kind == wire.JobBackup && r.job.Snapshot != nil && r.job.Snapshot.Complete &&
 		(r.job.Check == nil || r.job.Check.Incomplete == 0)

@@ -93,7 +93,8 @@ func (b *Backups) due(ctx context.Context, l ledger) bool {
 }
 
 // startDue starts a scheduled backup. A new cluster makes none before it has content, because it
-// may be about to be restored. While it is patient, a slow destination is no failure.
+// may be about to be restored. If patient is set, a throttled destination does not count as a
+// failure.
 func (b *Backups) startDue(ctx context.Context, l ledger, patient bool) error {
 	if l.Latest == nil {
 		err := b.peer.Pinset().EachKept(ctx, func(pins.Kept) error { return errFound })
@@ -159,7 +160,7 @@ func (r *stored) end(err error, now time.Time) {
 	j := r.Job
 	j.finish(wire.JobDone, now)
 	if s := r.sourceByID(j.ID); s != nil {
-		s.Committed = true // even the pins of a failed restore need their content
+		s.Committed = true // even a failed restore's pins need their blocks
 	}
 	if err != nil {
 		j.State, j.Error, j.Status = wire.JobFailed, err.Error(), fault.Status(err)

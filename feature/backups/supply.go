@@ -28,7 +28,7 @@ const (
 	keptProblems = 100_000
 )
 
-// supply reads the blocks of one source on this peer.
+// supply is this peer's reader for the blocks of one source.
 type supply struct {
 	source
 	b      *Backups
@@ -49,10 +49,10 @@ type supply struct {
 // supplyView is the state of a supply.
 type supplyView struct {
 	reader   *vault.Reader // nil: it is not open
-	failure  error         // of opening, or of reading stuck
+	failure  error         // of opening the source, or of reading the block stuck
 	stuck    cid.Cid
 	lost     int   // roots
-	harms    int64 // of the reader, when it counted them
+	harms    int64 // the reader's count of damage when lost was set
 	problems []vault.Problem
 }
 
@@ -82,7 +82,7 @@ func (s *supply) move(at location) {
 	defer s.mu.Unlock()
 	if s.at != at {
 		s.at = at
-		if s.seen.stuck.Defined() { // that was about the old key
+		if s.seen.stuck.Defined() { // that read failed with the old key
 			s.seen.failure = nil
 		}
 		syncs.Notify(s.moved)
@@ -146,14 +146,14 @@ func (s *supply) open(ready func()) (err error) {
 	for s.ctx.Err() == nil {
 		s.retryPins()
 		s.awaitChange(reader, f)
-		for syncs.Sleep(s.ctx, reopenAfter) && s.admit(reader) != nil { // the pause gathers more
+		for syncs.Sleep(s.ctx, reopenAfter) && s.admit(reader) != nil { // the pause batches damage
 			s.fail(errors.New("cannot find the content of a damaged pack"), cid.Undef)
 		}
 	}
 	return nil
 }
 
-// retryPins spares failed pins the wait for their next attempt. That comes in any case.
+// retryPins retries this peer's failed pins now, instead of after their backoff.
 func (s *supply) retryPins() {
 	_ = s.b.peer.API().RecoverAllLocal(s.ctx, func(api.PinInfo) error { return nil })
 }

@@ -41,7 +41,8 @@ func (b *Backups) Vitals(ctx context.Context) *wire.BackupVitals {
 	return v
 }
 
-// headway remembers when a job has last advanced. Its record is saved even while it is stuck.
+// headway remembers when a job last made progress. The job's record cannot tell, because a stuck
+// job saves it too.
 type headway struct {
 	mu   sync.Mutex
 	seen position

@@ -15,8 +15,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/backup"
 )
 
-// warnOf says what an operator must know before the restore of the first of some snapshots. The
-// others are the later ones.
+// warnOf calls warn with the risks of restoring from[0]. The rest of from are the later snapshots.
 func (b *Backups) warnOf(ctx context.Context, from []vault.Snapshot, how peer.RestoreRequest,
 	warn func(string)) error {
 	s := from[0]
@@ -44,8 +43,8 @@ func (b *Backups) warnOf(ctx context.Context, from []vault.Snapshot, how peer.Re
 	return err
 }
 
-// administrators returns a sentence about those that a restore brings back, or "" if it brings back
-// no credentials.
+// administrators returns a sentence that names the administrators that a restore brings back, or ""
+// if it brings back no credentials.
 func (b *Backups) administrators(how peer.RestoreRequest) (string, error) {
 	if how.PinsOnly || !how.Only.IsZero() {
 		return "", nil

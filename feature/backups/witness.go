@@ -21,9 +21,11 @@ import (
 // This file asks the members what they see at a location, and chooses among them.
 
 const (
-	// lookLimit bounds a question about a destination, and lookFor the look that answers it.
+	// lookLimit is the timeout of a question about a destination. lookFor is how long the asked
+	// member tries to list it.
 	lookLimit, lookFor = 20 * time.Second, 18 * time.Second
-	// maxLooks bounds the looks at once, and so the threads that a hanging mount can take.
+	// maxLooks bounds the concurrent listings of destinations, and thus the threads that a hanging
+	// mount can block.
 	maxLooks = 256
 	// slowLimit is how long a job waits to start while its destination asks to slow down.
 	slowLimit = 5 * time.Minute
@@ -40,7 +42,7 @@ type lookout struct {
 	Snapshot string   `json:"snapshot,omitempty"` // the start of an ID
 }
 
-// sighting is the answer to a lookout.
+// sighting is a member's report on a destination, in reply to a lookout.
 type sighting struct {
 	Place  string `json:"place,omitempty"`  // empty: the member has no destination
 	Latest string `json:"latest,omitempty"` // the greatest ID that matches
@@ -51,7 +53,8 @@ type sighting struct {
 	Slow    bool `json:"slow,omitempty"`     // Error is errSlow
 }
 
-// sight answers a lookout. A call to a mount that hangs ignores its context, so it is left behind.
+// sight lists a destination for another member. A call to a hanging mount ignores its context, so
+// sight returns without waiting for it.
 func (b *Backups) sight(ctx context.Context, q *lookout) (sighting, error) {
 	if b.looks.Add(1) > maxLooks {
 		b.looks.Add(-1)
@@ -123,7 +126,8 @@ func missingError(place string) error {
 type witness = link.Answer[sighting]
 
 // witnesses returns the members that can read a location, the one with the latest matching snapshot
-// first. This peer comes before its equals. silent has the members without an answer.
+// first. This peer comes first among members that see the same snapshot. silent lists the members
+// that did not respond.
 func (b *Backups) witnesses(ctx context.Context, q lookout) (able, silent []witness, err error) {
 	all, err := b.sightings.All(ctx, &q)
 	if err != nil {
@@ -170,7 +174,7 @@ func (s sighting) absence() int {
 	return 0
 }
 
-// silenceError reports that only members without an answer may have something.
+// silenceError reports that no responding member has the snapshot, but a silent one may.
 func silenceError(has string, silent []witness) error {
 	return httperr.With(http.StatusServiceUnavailable, fmt.Errorf(
 		"%s does not answer, and no other peer %s; start it", silent[0].Label(), has))
@@ -198,8 +202,9 @@ func (b *Backups) readers(ctx context.Context, q lookout) ([]witness, error) {
 	return slices.DeleteFunc(able, func(w witness) bool { return w.Value.Latest != best.Latest }), nil
 }
 
-// writer returns the member that continues the cluster's backups. That is the last one if possible,
-// because it has the catalog. It refuses a destination that has lost its snapshots.
+// writer returns the member that continues the cluster's backups. It prefers the member that wrote
+// the last one, because that member has the catalog. It refuses a destination that has lost its
+// snapshots.
 func (b *Backups) writer(ctx context.Context, l ledger, takeOver bool) (witness, error) {
 	able, silent, err := b.witnesses(ctx, lookout{})
 	if err != nil {
@@ -207,7 +212,7 @@ func (b *Backups) writer(ctx context.Context, l ledger, takeOver bool) (witness,
 	}
 	isLast := func(w witness) bool { return w.ID.String() == l.Writer }
 	best := able[0]
-	// During an upgrade the last one may run release 0.4, which authenticates nothing.
+	// During an upgrade the last writer may run release 0.4, which authenticates nothing.
 	if i := slices.IndexFunc(able, isLast); i >= 0 && able[i].Value.Latest == best.Value.Latest &&
 		(best.ID != b.peer.ID() || capability.Finished(ctx, b.state, capability.Finishing)) {
 		best = able[i]
@@ -220,7 +225,8 @@ func (b *Backups) writer(ctx context.Context, l ledger, takeOver bool) (witness,
 			"only %s has the snapshots in %s, and it does not answer; start it, or begin anew on "+
 				"another peer with \"underlay backup --take-over\"", silent[i].Label(), best.Value.Place))
 	}
-	// A disk that is not mounted looks like this. The backup would fill the one below it.
+	// An empty destination may be a disk that is not mounted. The backup would then fill the disk
+	// below the mount point.
 	if samePlace(best.Value.Place, l.Place) {
 		return witness{}, httperr.With(http.StatusConflict, fmt.Errorf("%s had the snapshots, and %w; "+
 			"mount it, or begin anew with \"underlay backup --take-over\"", best.Value.Place,

@@ -14,7 +14,8 @@ func (m *move) noteStarter(ctx context.Context) {
 	consensus.Describe(ctx, "start the move %s: %s %s", m.ID, m.Kind, m.Place)
 }
 
-// asStarter returns the context in which the move's changes are the deeds of its starter.
+// asStarter returns the context in which the audit log attributes the move's changes to the account
+// that started it.
 func (m *move) asStarter(ctx context.Context) context.Context {
 	source := consensus.Source{Credential: m.Credential, From: m.Client}
 	ctx = consensus.WithActor(consensus.WithOwner(ctx, m.Owner), m.Owner.Name)

@@ -40,7 +40,7 @@ func (r *run) block(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 }
 
 // links returns the links of a block that this peer has, or would have after a dry run. It fails
-// for a block that no other peer would take from this one.
+// for a block that other peers would refuse.
 func (r *run) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	if err := checkCID(c); err != nil {
 		return nil, err
@@ -86,7 +86,8 @@ func (r *run) checkComplete(ctx context.Context, pin api.Pin) error {
 	return r.walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) { return r.links(ctx, c) })
 }
 
-// store stores a block, unless it is here. It counts once, even if several workers bring it.
+// store stores a block, unless this peer has it. The progress counts a block once, even if several
+// workers store it.
 func (r *run) store(ctx context.Context, b blocks.Block) error {
 	if err := checkCID(b.Cid()); err != nil {
 		return err

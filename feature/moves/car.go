@@ -80,7 +80,7 @@ func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) erro
 		}
 	}
 	for _, c := range roots {
-		if e.Published != nil { // the name pins it
+		if e.Published != nil { // the published name keeps the content
 			r.shards.add(pinOf(c, e))
 			noteDeferred(ctx, pinOf(c, e))
 		} else if err := r.takeWhenComplete(ctx, c, e); err != nil {

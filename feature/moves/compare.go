@@ -80,7 +80,8 @@ func (r *run) absentKeys(ctx context.Context, state *kuborepo.State) (absent []p
 	return absent
 }
 
-// lacksKey ignores an identity that has published no name.
+// lacksKey reports whether the cluster lacks a key of the repository. It ignores an identity that
+// has published no name.
 func (r *run) lacksKey(ctx context.Context, state *kuborepo.State, k kuborepo.Key) bool {
 	if id, err := peer.IDFromPrivateKey(k.Key); err == nil && k.Name == "self" {
 		if record, err := state.Record(ctx, id); err == nil && record == nil {

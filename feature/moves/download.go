@@ -55,7 +55,7 @@ func (r *run) heldByMember(ctx context.Context, pin api.Pin) bool {
 	return err == nil && summaries[0].Held() > 0
 }
 
-// downloadFrom accepts only blocks that an earlier one links to.
+// downloadFrom reads a CAR from a gateway. It accepts only blocks that an earlier block links to.
 func (r *run) downloadFrom(ctx context.Context, gateway string, pin api.Pin) error {
 	query := "format=car"
 	if pin.MaxDepth == 0 {

@@ -13,8 +13,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
-// A dry run stores and commits nothing. This file finds the problems that a real run meets only by
-// doing so.
+// A dry run stores and commits nothing. This file predicts the problems that a real run finds while
+// it stores and commits.
 
 // dryBlock is all that a dry run keeps of a block.
 type dryBlock struct {
@@ -39,7 +39,8 @@ func decodeLinks(b blocks.Block) ([]cid.Cid, error) {
 	return links, nil
 }
 
-// foresee lists a pin in a dry run if its holders could not get all blocks from a member.
+// foresee reports a pin as a problem of a dry run if its holders could not get all blocks from a
+// member.
 func (r *run) foresee(ctx context.Context, pin api.Pin) error {
 	if !r.dry {
 		return nil
@@ -68,8 +69,8 @@ func (r *run) checkInCluster(ctx context.Context, pin api.Pin) error {
 	})
 }
 
-// foreseeRoom lists the new content of a dry run if it does not fit on the peers, or in the quota
-// of its account.
+// foreseeRoom reports a problem if the new content of a dry run does not fit on the peers, or in
+// the quota of its account.
 func (r *run) foreseeRoom(ctx context.Context) error {
 	if !r.dry {
 		return nil
@@ -78,7 +79,8 @@ func (r *run) foreseeRoom(ctx context.Context) error {
 	return r.report(ctx, "the new content", "", err)
 }
 
-// checkQuota counts only the bytes of new blocks, so the content may need more.
+// checkQuota compares the bytes of new blocks with the account's quota. The real charge may be
+// higher.
 func (r *run) checkQuota(ctx context.Context) error {
 	account := consensus.PayerOf(ctx)
 	if !account.Limited() {

@@ -40,8 +40,8 @@ func (c *counter) Write(p []byte) (int, error) {
 	return c.Writer.Write(p)
 }
 
-// exportFile makes a CAR file complete, and enters it in its entries. A failure is reported as a
-// problem, and does not end the export.
+// exportFile writes a CAR file unless it is complete, and names it in its entries of the export's
+// list. A failure is reported as a problem, and does not end the export.
 func (r *run) exportFile(ctx context.Context, to folder.Folder, file *exportedFile) error {
 	first := *file.entries[0]
 	c, err := cid.Decode(first.Cid)
@@ -115,8 +115,8 @@ func (r *run) completeFile(ctx context.Context, to folder.Folder, file *exported
 	return createFile(ctx, to, file.name, huge, measure, write)
 }
 
-// createFile writes a file that may be too large for a bucket's usual parts. A measurement reads
-// all blocks, so it is taken only for a huge file, or after a refusal.
+// createFile writes a file that may be too large for a bucket's usual parts. Measuring its size
+// reads all blocks, so that is done only for a huge file, or after the bucket has refused the file.
 func createFile(ctx context.Context, to folder.Folder, name string, huge bool,
 	measure func() (int64, error), write func(io.Writer) error) error {
 	if !huge {
@@ -207,7 +207,7 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin, copied fun
 }
 
 // savePartial writes the available blocks of an incomplete root that is kept without a claim. One
-// missing file in a tree must not cost the others.
+// missing file must not keep the rest of a tree out of the export.
 func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedFile,
 	root cid.Cid) error {
 	last := file.entries[len(file.entries)-1] // the entries without a claim come last

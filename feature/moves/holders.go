@@ -53,7 +53,7 @@ func (r *run) awaitHolders(ctx context.Context) (err error) {
 // holderWatch follows the progress of holders.
 type holderWatch struct {
 	r        *run
-	best     map[api.Cid]uint64 // a new attempt counts from zero, which is no progress
+	best     map[api.Cid]uint64 // the highest progress so far; retries restart at zero
 	retried  map[api.Cid]bool
 	advanced time.Time
 }
@@ -93,14 +93,15 @@ func fetched(s pinstatus.Summary) uint64 {
 	return total
 }
 
-// eachUnsafe removes the pins that have their holders from r.pending, and calls f for the others.
+// eachUnsafe calls f for each pending pin that too few peers hold. It removes the other pins from
+// r.pending.
 func (r *run) eachUnsafe(ctx context.Context, f func(api.Cid, pinstatus.Summary) error) error {
 	left, err := r.unsafeAmong(ctx, r.pending, f)
 	r.pending = left
 	return err
 }
 
-// unsafeAmong calls f for the pins that lack holders, and returns them.
+// unsafeAmong calls f for the pins that too few peers hold, and returns them.
 func (r *run) unsafeAmong(ctx context.Context, pins []api.Cid,
 	f func(api.Cid, pinstatus.Summary) error) ([]api.Cid, error) {
 	var left []api.Cid

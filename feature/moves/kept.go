@@ -57,8 +57,8 @@ func (r *run) awaitLater(c cid.Cid) {
 	r.addPending(api.NewCid(c))
 }
 
-// isClaimed reports whether the claim behind an entry exists. The adopting account's own claim does
-// not count, because the entry may extend it.
+// isClaimed reports whether the cluster has the claim that an entry was exported from. The adopting
+// account's own claim does not count, because the entry may extend it.
 func (r *run) isClaimed(ctx context.Context, c cid.Cid, e pinlist.Entry) (bool, error) {
 	if e.KeptBy == nil && (e.CAR == "" || e.Timestamp.IsZero()) {
 		return false, nil
@@ -75,7 +75,7 @@ func (r *run) isClaimed(ctx context.Context, c cid.Cid, e pinlist.Entry) (bool, 
 	}), nil
 }
 
-// isBehind reports whether an entry was exported from a claim.
+// isBehind reports whether an entry of an export was made from the given claim.
 func isBehind(claim pinset.Claim, e pinlist.Entry) bool {
 	if e.KeptBy == nil { // the exports of release 0.3 name no owners
 		return claim.Pin.Name == e.Name && claim.Pin.Timestamp.Unix() == e.Timestamp.Unix()
@@ -125,7 +125,8 @@ func addUnclaimedRoots(ctx context.Context, from pins.Resource, to map[cid.Cid]b
 	})
 }
 
-// spread gives content without a claim the copies of a file tree, and checks that it is complete.
+// spread gives content without a claim as many copies as a file tree has, and checks that it is
+// complete.
 func (r *run) spread(ctx context.Context, c cid.Cid) error {
 	var err error
 	if !r.dry {

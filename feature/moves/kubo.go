@@ -41,7 +41,7 @@ func (r *run) adoptRepo(ctx context.Context) (err error) {
 		if err := r.serveRepo(); err != nil {
 			return errors.Join(err, r.repo.Close())
 		}
-		if r.dry { // otherwise the store owns it
+		if r.dry { // otherwise the block store closes it
 			defer r.repo.Close()
 		}
 	}
@@ -79,7 +79,8 @@ func (r *run) serveRepo() error {
 	return r.o.Local.Adopted().Add(r.repo)
 }
 
-// readRepo imports the settings last, because a policy among them may back up the files.
+// readRepo takes over the state of a kubo repository. It imports the settings last, because a
+// policy among them may back up the files.
 func (r *run) readRepo(ctx context.Context) error {
 	state, err := r.repo.State()
 	if err != nil {
@@ -104,7 +105,8 @@ func (r *run) readRepo(ctx context.Context) error {
 		errors.New("\"ipfs add --nocopy\" has left them outside; add their files again"))
 }
 
-// findOversized sets r.oversized. It costs much less than a walk of all pins.
+// findOversized checks whether the repository has any block that is too large. That costs much less
+// than a walk of all pins.
 func (r *run) findOversized(ctx context.Context) error {
 	err := r.repo.Each(ctx, func(hash multihash.Multihash) error {
 		size, _ := r.repo.Size(hash) // a pin that needs an unreadable block is incomplete

@@ -52,7 +52,7 @@ func (r *run) readFile(ctx context.Context) error {
 	})
 }
 
-// headBytes is enough to recognize the kind of a file.
+// headBytes is how much of a file is read to recognize its format.
 const headBytes = 64
 
 func fromStart(file *os.File) io.Reader { return io.NewSectionReader(file, 0, math.MaxInt64) }

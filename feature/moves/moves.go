@@ -163,7 +163,7 @@ func (m *Moves) List(ctx context.Context) ([]wire.MoveStatus, error) {
 	return list, nil
 }
 
-// shown sets PeerDown in a status, because a peer cannot record that it is down.
+// shown marks the status of a move whose peer is down. That peer cannot record it itself.
 func (m *Moves) shown(s wire.MoveStatus) wire.MoveStatus {
 	if id, err := peer.Decode(s.Peer); err == nil {
 		s.PeerDown = !s.Ended() && id != m.o.ID && !m.o.Connected(id)

@@ -21,7 +21,8 @@ const (
 	pinBytes   = 70 << 10
 )
 
-// pinLocal pins content whose blocks are on this peer or its lender, and prefers that as a holder.
+// pinLocal pins content whose blocks are on this peer, or on the member that lends it space. It
+// prefers that peer as a holder.
 func (r *run) pinLocal(ctx context.Context, pin api.Pin) error {
 	pin.Allocations = []peer.ID{cmp.Or(roundWrite(ctx).Lender(), r.o.ID)}
 	added, err := r.pin(ctx, pin)
@@ -57,7 +58,8 @@ func (r *run) pinWith(ctx context.Context, pin api.Pin, download func() error) e
 
 func (r *run) downloads() bool { return !r.dry && len(r.request.Gateways) > 0 }
 
-// admitDownload skips and refuses as pin does, but before anything is fetched.
+// admitDownload reports whether a pin should be downloaded. It skips duplicates and refuses invalid
+// pins before anything is fetched.
 func (r *run) admitDownload(ctx context.Context, pin api.Pin) (bool, error) {
 	if _, err := encodedSize(pin); err != nil {
 		return false, r.report(ctx, pin.Cid.String(), cut(pin.Name, textBytes), err)
@@ -140,7 +142,8 @@ func (r *run) skips(pin api.Pin) bool {
 	return hasAsDeep(r.seen, pin)
 }
 
-// hasAsDeep reports whether a set has the CID of a pin, at least as deep. True means recursive.
+// hasAsDeep reports whether a set already covers a pin. The set maps each CID to whether it is
+// pinned recursively.
 func hasAsDeep(set map[api.Cid]bool, pin api.Pin) bool {
 	recursive, found := set[pin.Cid]
 	return found && (recursive || pin.MaxDepth == 0)
@@ -210,7 +213,7 @@ func (r *run) flush(ctx context.Context) error {
 	return nil
 }
 
-// noteExisting says what an adoption has done to an existing pin.
+// noteExisting adds a note about the adoption's effect on an existing pin.
 func (r *run) noteExisting(result error) {
 	switch {
 	case errors.Is(result, pins.ErrCompleted):

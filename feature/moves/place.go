@@ -22,7 +22,7 @@ func hasUser(place string) bool {
 }
 
 // hasRawPassword reports whether the password in a URL has unescaped characters that end it early.
-// The remainder would be displayed, and looked up as a host.
+// The rest of that password would be displayed, and looked up as a host.
 func hasRawPassword(place string) bool {
 	if !strings.HasPrefix(place, "http") || !strings.Contains(place, "@") {
 		return false

@@ -42,7 +42,7 @@ func (r *run) note(format string, args ...any) {
 	})
 }
 
-// missing reports content that lacks blocks.
+// missing is the error for content that lacks blocks.
 type missing struct{ error }
 
 var errUnheld = errors.New("no reachable peer has all its blocks")
@@ -50,7 +50,8 @@ var errUnheld = errors.New("no reachable peer has all its blocks")
 // fatal is an error that aborts the move, because every further item would fail too.
 type fatal struct{ error }
 
-// report lists an item if err is not nil. It returns an error if the move must end instead.
+// report records an item as a problem if err is not nil. It returns an error if the move must end
+// instead.
 func (r *run) report(ctx context.Context, what, name string, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()

@@ -16,13 +16,14 @@ import (
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
-// Blocks come before their pins, so an adoption must protect all blocks that it stores. That
-// protection also keeps the copies that other members have taken over. An adoption therefore works
-// in rounds. After each one it commits its pins, waits for their holders, and protects only the
-// content that still lacks either.
+// An adoption stores blocks before it commits their pins, so it must protect them from garbage
+// collection. That protection also keeps the copies that other members have taken over. An adoption
+// therefore works in rounds. After each one it commits its pins, waits for their holders, and goes
+// on protecting only the content that still lacks a pin or its holders.
 
 const (
-	// roundShare divides the room of the emptiest member, and gives the bytes of a round.
+	// roundShare is the divisor for a round's budget in bytes, which is a share of the emptiest
+	// member's free space.
 	roundShare = 4
 	// roundPatience bounds the wait for holders without progress, between two rounds.
 	roundPatience = 15 * time.Second
@@ -40,7 +41,7 @@ type rounds struct {
 	current   *round         // nil before the first item
 	items     uint64         // so far, in all rounds
 	waiting   []protection   // of pins of earlier rounds that lack holders
-	deferred  []func()       // end the protection of the roots of deferred steps
+	deferred  []func()       // each ends the protection of a deferred step's root
 }
 
 // round is a part of an adoption whose blocks are protected together, here or on a lender.
@@ -113,8 +114,8 @@ func (r *run) inRound(ctx context.Context, item func(context.Context) error) err
 	return err
 }
 
-// inRoundWithRoom is inRound for an item that can be repeated. Its round may protect the copies
-// that take its room, so it gets further attempts in later rounds.
+// inRoundWithRoom is inRound for an item that can be repeated. An item without room is retried in
+// later rounds, because its round may be protecting the copies that fill the disk.
 func (r *run) inRoundWithRoom(ctx context.Context, item func(context.Context) error) error {
 	err := r.inRound(ctx, item)
 	giveUp := time.Now().Add(min(r.patience, roomPatience))
@@ -148,7 +149,8 @@ func (r *run) joinRound(ctx context.Context) (*round, error) {
 	return all.current, nil
 }
 
-// isFull reports whether a round has used its budget. Running items count as average ones.
+// isFull reports whether a round has used its budget. It assumes that each running item has the
+// average size.
 func (r *run) isFull(d *round) bool {
 	var bytes uint64
 	r.update(func(m *move) { bytes = m.Bytes })

@@ -38,7 +38,8 @@ type selection struct {
 // reference is a CID and its owner.
 type reference struct{ owner, cid string }
 
-// selected returns the entries that the request selects, and notes everything that they leave out.
+// selected returns the entries that the request selects, and adds notes about the content that is
+// left out.
 func (r *run) selected(ctx context.Context) ([]*pinlist.Entry, error) {
 	q := r.request
 	s := &selection{run: r, account: q.Account, objects: make(map[reference]bool),
@@ -236,7 +237,7 @@ func (s *selection) noteNames(labels []string, text string) {
 }
 
 // addUnclaimed adds the content that resources keep without a claim, such as file trees. An
-// unreadable record is reported, and does not cost the content of other resources.
+// unreadable record is reported, and the content of other resources is still exported.
 func (s *selection) addUnclaimed(ctx context.Context) error {
 	for _, resource := range s.run.o.Pinset.Resources() {
 		kind := resource.Kind().Name

@@ -105,7 +105,8 @@ func (r *run) takeRequest(ctx context.Context, s serviceRequest) error {
 // pageBytes bounds a page, which has at most 1000 requests.
 const pageBytes = 128 << 20
 
-// getPage asks for all statuses, because the default is only "pinned".
+// getPage reads one page of a service's requests. It asks for all statuses, because the default is
+// only "pinned".
 func (s *server) getPage(ctx context.Context, before time.Time,
 	limit int) (page servicePage, err error) {
 	query := fmt.Sprintf("limit=%d&status=queued,pinning,pinned,failed", limit)

@@ -19,7 +19,7 @@ import (
 // A DAG may be split into many CAR files, its shards, which arrive in any order. Some splitters
 // name the root in every shard, and others only in the first or the last one.
 
-// shards is the knowledge of a run about the DAGs in its CAR files.
+// shards tracks the DAGs that are split over the CAR files of a run.
 type shards struct {
 	strays carfile.Strays
 
@@ -78,8 +78,9 @@ func (r *run) takeWhenComplete(ctx context.Context, c cid.Cid, e pinlist.Entry) 
 	return nil
 }
 
-// checkLateRoot reports whether a root may be pinned, and otherwise lists it once. A root that only
-// lacks blocks is pinned, because other nodes may have them.
+// checkLateRoot reports whether a root may be pinned after all files are read. Otherwise it reports
+// the root as a problem, once. A root that only lacks blocks is pinned, because other nodes may
+// have them.
 func (r *run) checkLateRoot(ctx context.Context, pin api.Pin) (bool, error) {
 	if r.shards.verdicts == nil {
 		r.shards.verdicts = make(map[carRoot]error)
@@ -120,8 +121,8 @@ func (r *run) readRootless(ctx context.Context, in *carfile.File, name string) e
 	return nil
 }
 
-// checkStrays lists the files without a root whose blocks a garbage collection would remove. All
-// other work of the source has ended.
+// checkStrays reports a problem for each file without a root whose blocks a garbage collection
+// would remove. All other work of the source has ended.
 func (r *run) checkStrays(ctx context.Context) error {
 	s := &r.shards
 	roots := slices.Collect(maps.Keys(s.roots))

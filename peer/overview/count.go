@@ -7,13 +7,14 @@ import (
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
-// count sums up the status of all pins on all members. It does not change once it is complete.
+// count sums up the status of all pins on all members. A complete count is immutable.
 type count struct {
 	pinstatus.Tally
 	peers    map[string]*wire.PeerCounts // by ID
 	byCopies map[int]int                 // pins that have been stored, by their reachable copies
-	// scarce counts, by ID, those of a member's last copies whose pins ask for more than one. New
-	// pins that other holders are fetching are left out, because under load there are always some.
+	// scarce counts, for each member's ID, the pins that ask for several copies and have their only
+	// one on that member. New pins that other holders are fetching are left out, because under load
+	// there are always some.
 	scarce map[string]int
 }
 

@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// backlogCost is how long a count stays valid for each pin in the backlogs. Long backlogs thus
-// take a bounded share of the time.
+// backlogCost extends the validity of a count for each pin in the members' backlogs. Counting long
+// backlogs thus takes a bounded share of the time.
 const backlogCost = 500 * time.Microsecond
 
 // Pins reads the pins on this peer and their status on all peers.
@@ -33,7 +33,7 @@ type Pins interface {
 	StatusAll(ctx context.Context, filter api.TrackerStatus, f func(pinstatus.Status) error) error
 }
 
-// seat is a member's part in a count.
+// seat describes a member for a count: whether it responds, and whether it is an edge.
 type seat struct {
 	id            peer.ID
 	answers, edge bool
@@ -105,7 +105,7 @@ func (c *counter) fromTotals(ctx context.Context, seats []seat) (*count, error) 
 	return next.count, nil
 }
 
-// valid reports whether a count serves a call, which must see the caller's own writes.
+// valid reports whether a cached count is recent enough. A caller must see its own writes.
 func (d derived) valid(called time.Time, seats []seat, index uint64) bool {
 	age := called.Sub(d.began)
 	if d.count == nil || !slices.Equal(d.seats, seats) {
@@ -139,7 +139,7 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals, seats []seat
 			return derived{}, err
 		}
 		if e.Revision == 0 || e.Revision > totals.Index {
-			continue // the totals do not have this version
+			continue // the totals lack this revision of the pin
 		}
 		status := idleStatus(e.Pin, reports)
 		found.add(status, -1)
@@ -160,7 +160,8 @@ type report struct {
 	reconcile.Backlog
 }
 
-// ask returns a member's backlog. One that fails counts as away, as in the status of a pin.
+// ask returns a member's backlog. A member that does not respond counts as unreachable, as in the
+// status of a pin.
 func (c *counter) ask(ctx context.Context, s seat, index uint64) report {
 	r := report{seat: s, name: s.id.String()}
 	if s.answers {

@@ -29,7 +29,7 @@ const (
 type recounter struct {
 	pins    Pins
 	logger  *slog.Logger
-	wanted  chan struct{}   // signals a call of recent
+	wanted  chan struct{}   // signals that a count is wanted
 	changed chan struct{}   // signals that a peer has come or gone
 	done    syncs.Broadcast // signals a new count
 

@@ -37,8 +37,8 @@ func (o draft) room() *wire.Room {
 // shared reports whether new pins are on some members only.
 func (o draft) shared() bool { return o.copies.Max > 0 }
 
-// usable returns how much content fits into some spaces, with each copy in another one. A space
-// that is larger than that content is not filled.
+// usable returns how much content fits on members with the given free space, if each copy is on a
+// different member. No member takes more than one copy of everything.
 func usable(spaces []uint64, copies int) uint64 {
 	if copies == 0 || len(spaces) < copies {
 		return 0

@@ -55,7 +55,8 @@ func (o draft) damaged() (names []string) {
 }
 
 // soundCopies returns the fewest reachable copies of any pin. It leaves out the damaged peers,
-// which do not know at once whose blocks they have lost. The pins must have been counted.
+// because they do not know at once which pins their lost blocks belong to. The pins must have been
+// counted.
 func (o draft) soundCopies() int {
 	stores := 0
 	for _, p := range o.Peers {
@@ -83,7 +84,7 @@ func (o draft) votes() (voters, online int) {
 	return voters, online
 }
 
-// margin returns how many peers may be lost. The pins must have been counted.
+// margin returns how many more peers may fail without an outage. The pins must have been counted.
 func (o draft) margin() *wire.Margin {
 	var m wire.Margin
 	if voters, online := o.votes(); o.Leader != "" {

@@ -216,7 +216,7 @@ func (j *job) merge(ctx context.Context, queue func(commit) error) error {
 	}}
 	switch {
 	case j.PinsOnly:
-	case j.keepsResources(): // these need no secret
+	case j.keepsResources(): // these values need no secret
 		visitor.Value = values.add
 	default:
 		visitor.Value = j.revealing(values.add)

@@ -16,7 +16,8 @@ import (
 // A running restore leaves a mark in the cluster. After an interruption, the same request thus
 // needs no force to replace the things that it has restored itself.
 
-// markLifetime bounds that right, because clients may use a half-restored cluster.
+// markLifetime is how long an interrupted restore may be repeated without force. It is bounded
+// because clients may use a half-restored cluster.
 const markLifetime = 24 * time.Hour
 
 // endOfMarks is greater than the name of every space. Unlike endOfKeys, JSON can store it.
@@ -25,7 +26,7 @@ const endOfMarks = "\x7f"
 // mark is the record of an unfinished restore.
 type mark struct {
 	Began time.Time `json:"began"`
-	// Reached is the last key of Rules.Atomic that was committed.
+	// Reached is the last committed key of the spaces whose rules are Atomic.
 	Reached string `json:"reached,omitempty"`
 }
 

@@ -27,9 +27,9 @@ type pinMerge struct {
 // pinBatch is one commit of pins.
 type pinBatch struct {
 	pins     []backup.Pin
-	remove   []api.Cid // they lose the claims that do not stay
+	remove   []api.Cid // pins that the backup lacks
 	equal    int       // pins that need no change
-	removed  int       // those of remove that lose all claims
+	removed  int       // the number of pins that lose all claims
 	mentions []mention
 }
 
@@ -58,8 +58,8 @@ func (j *job) stays(owner string) bool {
 	return j.held[owner] || j.part != nil && !strings.HasPrefix(owner, j.part.Claims)
 }
 
-// keepsClaim implements pins.Stays. A record that a client writes during the restore may stay, and
-// so must its claim. The repair drops a counted one that has no record in the end.
+// keepsClaim implements pins.Stays. A record that a client writes during the restore may stay, so
+// its claim must stay too. The final repair drops counted claims without a record.
 func (j *job) keepsClaim(ctx context.Context, c pinset.Claim, revision uint64, saved bool) bool {
 	if j.stays(c.Owner) || saved {
 		return j.stays(c.Owner)
@@ -75,7 +75,7 @@ func (j *job) keepsClaim(ctx context.Context, c pinset.Claim, revision uint64, s
 }
 
 // claimsOf returns the claims of a pin, each with its options. A pin of a release before 0.3 has
-// the operator's.
+// one claim, the operator's.
 func claimsOf(p backup.Pin) []backup.Claim {
 	claims := slices.Clone(p.Claims)
 	if claims == nil {
@@ -141,7 +141,7 @@ func (j *job) turnsBack(current, saved backup.Pin) bool {
 	})
 }
 
-// lacking takes a pin that only the cluster has.
+// lacking handles a pin that the cluster has and the backup lacks.
 func (m *pinMerge) lacking(p backup.Pin) error {
 	lost := slices.DeleteFunc(claimsOf(p), func(c backup.Claim) bool { return m.stays(c.Owner) })
 	if len(lost) == 0 {
@@ -151,7 +151,7 @@ func (m *pinMerge) lacking(p backup.Pin) error {
 	if len(lost) == len(p.Claims) {
 		m.batch.removed++
 	}
-	// The plan lists the content of resources as their records.
+	// The plan names the records of resources, so it leaves out their pins.
 	ofAccount := func(c backup.Claim) bool { return !consensus.IsResource(c.Owner) }
 	if slices.ContainsFunc(lost, ofAccount) {
 		m.batch.mention(removes, p)
@@ -170,9 +170,10 @@ func (m *pinMerge) flushIfFull() error {
 	return m.flush()
 }
 
-// end takes the rest of the cluster's pins.
+// end handles the cluster's pins that come after the last one of the backup.
 func (m *pinMerge) end() error {
-	if _, _, err := m.current.advance(endOfKeys, m.lacking); err != nil { // no CID begins so
+	// It is greater than any CID.
+	if _, _, err := m.current.advance(endOfKeys, m.lacking); err != nil {
 		return err
 	}
 	return m.flush()

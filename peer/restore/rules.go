@@ -55,8 +55,8 @@ type Rules struct {
 	// again. It reads this peer's applied state.
 	Spaces []string
 	Decide func(context.Context, *Change) error
-	// Atomic commits the values of Spaces in one log entry, if they fit. The repeat of a restore
-	// without force does not decide them again, so what was deleted in between stays deleted.
+	// Atomic commits the values of Spaces in one log entry, if they fit. A repeated restore without
+	// force does not decide them again, so values deleted in between stay deleted.
 	Atomic bool
 	// Held lists the owners of claims whose records may stay although the backup lacks them. Their
 	// claims stay too, until the records are final.

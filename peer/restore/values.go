@@ -96,7 +96,7 @@ func (m *valueMerge) add(v backup.Value) error {
 	return m.push(item{v.Key, Value{Data: v.Data, Exists: true}})
 }
 
-// lacking takes a key that only the cluster has.
+// lacking handles a key that the cluster has and the backup lacks.
 func (m *valueMerge) lacking(key string) error { return m.push(item{key: key}) }
 
 func (m *valueMerge) push(it item) error {
@@ -117,7 +117,8 @@ func (j *job) isAtomic(key string) bool {
 
 func (r Rules) covers(key string) bool { return slices.Contains(r.Spaces, spaceOf(key)) }
 
-// end takes the rest of the cluster's keys. Further calls do nothing.
+// end handles the cluster's keys that come after the last one of the backup. Further calls do
+// nothing.
 func (m *valueMerge) end() error {
 	if _, _, err := m.current.advance(endOfKeys, m.lacking); err != nil {
 		return err

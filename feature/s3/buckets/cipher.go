@@ -20,7 +20,8 @@ import (
 
 const (
 	keyBytes = 32
-	// keyPlace is the place that keys are sealed for. It names no record, so that a copy shares them.
+	// keyPlace is the label under which the keys of private content are sealed. It names no record,
+	// so a copied object can share its sealed key.
 	keyPlace = "object key"
 )
 

@@ -71,12 +71,12 @@ func (s *Store) EachConcealed(ctx context.Context,
 }
 
 // EachSaved returns a visitor that calls f with the ID and the name of the buckets in a backup,
-// several times. It needs no secret, and leaves out only the empty ones that had private objects.
+// several times. It needs no secret. It misses only empty buckets that once had private objects.
 func (s *Store) EachSaved(f func(id, name string)) backup.Visitor {
 	return backup.Visitor{Again: true,
 		Value: func(v backup.Value) error {
 			if name, ok := strings.CutPrefix(v.Key, s.buckets.Prefix); ok {
-				saved, _ := s.buckets.Codec.Decode(v.Data) // a damaged one serves nothing
+				saved, _ := s.buckets.Codec.Decode(v.Data) // a damaged bucket serves nothing
 				f(saved.ID, name)
 			}
 			return nil

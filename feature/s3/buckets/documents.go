@@ -26,7 +26,7 @@ type Documents interface {
 	Check(kind, document string) error
 	// Permission implements [Bucket.Permission].
 	Permission(r *http.Request, b *Bucket) (Permission, error)
-	// Readers returns those whom the policy and the ACL let read objects, apart from the owner.
+	// Readers returns who besides the owner may read objects under the policy and the ACL.
 	Readers(b *Bucket) ([]wire.Readers, error)
 	// KeepBlock gives the settings of a backup the restrictions of the current public access block.
 	KeepBlock(saved *Settings, now Settings)

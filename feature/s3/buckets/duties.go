@@ -143,7 +143,8 @@ func (s *Store) tidy(ctx context.Context) (more bool, err error) {
 	}
 }
 
-// tidy needs only the name and the ID of the bucket, which may have been removed.
+// tidy does the hourly cleanup of one bucket, which may have been removed. The handle needs only
+// its name and its ID.
 func (b *Bucket) tidy(ctx context.Context) error {
 	now, err := b.reload(ctx)
 	if errors.Is(err, ErrNoBucket) {

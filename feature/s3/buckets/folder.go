@@ -24,7 +24,8 @@ type folders struct {
 	open []ufsio.Directory // one for each name of path
 }
 
-// leave stores the innermost folder. It replaces a file with the same name.
+// leave stores the innermost open folder, and links it into its parent. It replaces a file with the
+// same name.
 func (f *folders) leave(ctx context.Context) (ipld.Node, error) {
 	n := len(f.open) - 1
 	node, err := f.dag.store(ctx, f.open[n])
@@ -57,7 +58,7 @@ func (f *folders) enter(ctx context.Context, path ...string) error {
 	return nil
 }
 
-// isPath reports whether a key has a place in a folder.
+// isPath reports whether an object's key is a valid path in a folder.
 func isPath(key string) bool {
 	invalid := func(name string) bool { return name == "" || name == "." || name == ".." }
 	return !slices.ContainsFunc(strings.Split(strings.TrimSuffix(key, "/"), "/"), invalid)

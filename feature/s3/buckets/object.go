@@ -146,7 +146,8 @@ func (b *Bucket) read(ctx context.Context, key, at string) (Object, error) {
 	return r.Value, nil
 }
 
-// head returns the latest version of a key. Its revision guards all versions.
+// head returns the latest version of a key. Every change of any version is conditional on the
+// revision of this record.
 func (b *Bucket) head(ctx context.Context, key string) (Object, error) {
 	if err := checkKey(key); err != nil {
 		return Object{}, err

@@ -25,7 +25,7 @@ type Portable struct {
 	ContentKey []byte `json:"content_key"`
 }
 
-// portablePlace is the place for which a Portable is sealed.
+// portablePlace is the label under which a Portable is sealed.
 const portablePlace = "exported object"
 
 // ErrOtherSecret reports a Portable that this cluster cannot open.

@@ -19,9 +19,10 @@ import (
 )
 
 const (
-	// readAhead is the number of leaves that are fetched together, once one was not stored here.
+	// readAhead is the number of leaves that are fetched together, after the first leaf that this
+	// peer lacks.
 	readAhead = 8
-	// fetchTimeout bounds the wait for them.
+	// fetchTimeout bounds the wait for those fetched leaves.
 	fetchTimeout = time.Minute
 )
 
@@ -35,7 +36,7 @@ type reader struct {
 	key        contentKey
 	ready      []portion
 	buffer     []byte // from the pool; has the ready leaf if that is stored here
-	remote     bool   // a leaf was not stored here
+	remote     bool   // some leaf had to be fetched
 }
 
 // newReader returns a reader of files that have the same key, or none.

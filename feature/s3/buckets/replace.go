@@ -56,8 +56,8 @@ func (b *Bucket) prepare(ctx context.Context, of original, key contentKey) error
 // quotaAttempts bounds the attempts at a commit for which other workers have taken the room.
 const quotaAttempts = 4 * rewriters
 
-// storeReplacement raises the account's limits by what it needs, because a quota must not keep a
-// bucket public.
+// storeReplacement stores and claims the replacement of some content. It raises the account's
+// limits for that commit, because a quota must not keep a bucket public.
 func (b *Bucket) storeReplacement(ctx context.Context, of original, key contentKey) (err error) {
 	var content Content
 	from, roomy := Same(of.Content), *b
@@ -167,7 +167,8 @@ func (b *Bucket) dropReplacements(ctx context.Context) error {
 	return nil
 }
 
-// rewriteVersions rewrites versions of one key in turn, because they share the guard of its head.
+// rewriteVersions rewrites versions of one key in turn, because each commit is conditional on the
+// key's head.
 func (b *Bucket) rewriteVersions(ctx context.Context, all []Object) error {
 	var first error
 	for _, o := range all {

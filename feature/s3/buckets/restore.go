@@ -218,7 +218,8 @@ func (r *restoring) decide(ctx context.Context, c *restore.Change) error {
 	return nil
 }
 
-// isUndone reports whether a record is an earlier version that was written with an undone head.
+// isUndone reports whether a record is an earlier version that a client wrote during the restore,
+// together with a head that the restore has turned back.
 func (r *restoring) isUndone(c *restore.Change) bool {
 	return c.Written <= r.undone[c.Key[:strings.LastIndex(c.Key, "/")+1]]
 }
@@ -284,7 +285,8 @@ func (r *restoring) decideBucket(name string, c *restore.Change) error {
 	return err
 }
 
-// describeRecord names a current record in the plan. rest is its key without the bucket's prefix.
+// describeRecord names a current record in the plan of the restore. rest is its key without the
+// bucket's prefix.
 func (b *Bucket) describeRecord(rest string, c *restore.Change) {
 	kind, key, _ := strings.Cut(rest, "/")
 	if kind == "l" {
@@ -302,7 +304,8 @@ func (b *Bucket) describeRecord(rest string, c *restore.Change) {
 	}
 }
 
-// nameInPlan never names a private object, because plans end up in logs.
+// nameInPlan returns an object's name for the plan of a restore. It leaves out the key of a private
+// object, because plans end up in logs.
 func (b *Bucket) nameInPlan(key string) string {
 	if b.HadPrivate || key == "" || len(key) >= stemBytes {
 		return b.Name

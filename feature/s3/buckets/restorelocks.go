@@ -40,13 +40,14 @@ func (l Lock) equals(other Lock) bool {
 	return l.Mode == other.Mode && l.Legal == other.Legal && l.Until.Equal(other.Until)
 }
 
-// lockScan describes the locked versions of a bucket at the start of a restore. It grows only with
-// those that have parts or a long key.
+// lockScan describes the locked versions of a bucket at the start of a restore. Its size depends
+// only on the locked versions that have parts or a long key.
 type lockScan struct {
 	*Bucket
-	// needed has the links to them, and the key prefixes of their layouts.
+	// needed has the links that lead to locked versions, and the key prefixes of those versions'
+	// layouts.
 	needed map[string]bool
-	// stems has the beginning of their keys, by the range of a link.
+	// stems has the beginnings of the locked versions' long keys, by the range of a link.
 	stems map[string]string
 }
 

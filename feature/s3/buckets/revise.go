@@ -94,8 +94,8 @@ func groupByName(paths []string) map[string][]string {
 	return groups
 }
 
-// open returns a folder for changes. A sharded one stays sharded: boxo decides on that by the order
-// of the changes, and by other sizes than when it shards a folder.
+// open returns a folder for changes. A sharded one stays sharded: boxo would unshard it depending
+// on the order of the changes, and by another threshold than it shards with.
 func (r revision) open(node ipld.Node) (ufsio.Directory, error) {
 	if node == nil {
 		return r.dag.newFolder()

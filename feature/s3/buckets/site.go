@@ -67,7 +67,7 @@ func (b *Bucket) PublishWith(ctx context.Context, config string) error {
 	if err != nil {
 		return err
 	}
-	// The note is for writes in the meantime.
+	// Objects may have changed since the folder was built, so the leader publishes once more.
 	if err := records.Commit(ctx, b.s.o.State, b.note(siteNotes)); err != nil {
 		return err
 	}

@@ -14,7 +14,8 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// Upload is an unfinished multipart upload. The revision of its record guards its parts.
+// Upload is an unfinished multipart upload. Each change of a part rewrites its record, so that the
+// upload cannot end without seeing that part.
 type Upload struct {
 	ID    string    `json:"id"`
 	Key   string    `json:"key"`
