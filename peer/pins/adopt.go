@@ -14,11 +14,13 @@ import (
 // ErrPinned reports a pin that its owner already has.
 var ErrPinned = errors.New("pinned already")
 
-// Adopt commits pins of different CIDs in one step, with their timestamps. Their allocations are
-// the preferred holders. It leaves out each pin that has an error in refused. Existing claims are
-// kept, with ErrPinned, unless they become recursive or expire later. They do get a name and
-// options that they lack, with ErrCompleted or ErrKeepsMore. A dry run commits nothing. w is the
-// write that has stored the blocks, if there is one.
+// Adopt commits pins from another system in one log entry, with their timestamps. Their CIDs must
+// differ, and their allocations are the preferred holders. w is the write that has stored their
+// blocks, if there is one. A dry run commits nothing.
+//
+// refused has one result for each pin. An existing claim is replaced only if it becomes recursive
+// or expires later; otherwise the result matches ErrPinned. Such a claim still gets the name and
+// the options that it lacks, see ErrCompleted and ErrKeepsMore. Any other error leaves the pin out.
 func (p *Pinset) Adopt(ctx context.Context, w Write, pins []api.Pin,
 	dry bool) (refused []error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
@@ -32,11 +34,11 @@ func (p *Pinset) Adopt(ctx context.Context, w Write, pins []api.Pin,
 			if err != nil {
 				return nil, err
 			}
-			old, err := p.asked(ctx, entry.ClaimOf(who))
+			old, err := p.requestedPin(ctx, entry.ClaimOf(who))
 			if err != nil {
 				return nil, err
 			}
-			pin, changes, known := p.adopted(old, pin, entry.ClaimOf(who).Pin)
+			pin, changes, known := p.adoptedPin(old, pin, entry.ClaimOf(who).Pin)
 			if !changes {
 				refused[i] = known
 				continue
@@ -67,20 +69,20 @@ func (p *Pinset) Adopt(ctx context.Context, w Write, pins []api.Pin,
 	return refused, err
 }
 
-// adopted returns the claim that results from adopting a pin, and whether it differs from the old
-// one. Current is old with its actual number of copies. Known is nil if the pin is new or extended,
-// and otherwise matches ErrPinned.
-func (p *Pinset) adopted(old, pin, current api.Pin) (next api.Pin, changes bool, known error) {
+// adoptedPin returns the claim that results from adopting a pin, and whether it differs from the
+// old one. current is old with its actual number of copies. known is nil if the pin is new, becomes
+// recursive or expires later. Otherwise it matches ErrPinned.
+func (p *Pinset) adoptedPin(old, pin, current api.Pin) (next api.Pin, changes bool, known error) {
 	if !old.Defined() {
 		return pin, true, nil
 	}
 	if old.MaxDepth == 0 && pin.MaxDepth != 0 {
-		return deepened(old, pin, current), true, nil
+		return deepenedPin(old, pin, current), true, nil
 	}
-	next, changes = completed(old, pin, current)
+	next, changes = completedPin(old, pin, current)
 	changes = changes && (old.ExpireAt.IsZero() || old.ExpireAt.After(p.o.Now()))
 	switch {
-	case extends(pin, old):
+	case expiresLater(pin, old):
 		next.ExpireAt, next.Timestamp = pin.ExpireAt, pin.Timestamp
 		return next, true, nil
 	case keepsMore(old, pin):
@@ -91,9 +93,9 @@ func (p *Pinset) adopted(old, pin, current api.Pin) (next api.Pin, changes bool,
 	return old, false, ErrPinned
 }
 
-// extends reports whether a pin has the mode of old, is not older, and expires later. Sources
-// without timestamps, such as kubo, have no expiry either.
-func extends(pin, old api.Pin) bool {
+// expiresLater reports whether a pin has the mode of old, is not older, and expires later.
+// Sources without timestamps, such as kubo, have no expiry either.
+func expiresLater(pin, old api.Pin) bool {
 	return pin.Mode == old.Mode && !pin.Timestamp.Before(old.Timestamp) && !old.ExpireAt.IsZero() &&
 		(pin.ExpireAt.IsZero() || pin.ExpireAt.Unix() > old.ExpireAt.Unix())
 }

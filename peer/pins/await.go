@@ -15,9 +15,9 @@ import (
 )
 
 // awaitHolders returns the function that waits for the holders of a pin whose blocks are on the
-// member source. If it is not a holder, its reconciler keeps its copy until the holders have
-// theirs. claim has the options of the change that waits. The caller must not hold the node's pin
-// lock during the wait.
+// member source. If source is not a holder, it keeps its copy until the holders have theirs. claim
+// is the committed claim, which decides how many copies are awaited. The caller must not hold the
+// node's pin lock during the wait.
 func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64,
 	source peer.ID) func(context.Context) error {
 	here := source == p.o.ID && !pin.IsRemotePin(p.o.ID)
@@ -37,8 +37,8 @@ func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64,
 	}
 }
 
-// copiesToAck returns the number of copies that acknowledge a claim on a pin. Absent holders that
-// the claim does not need, and those that only a stricter claim asks for, do not raise it.
+// copiesToAck returns how many holders must have a pin before a claim on it is acknowledged. Absent
+// holders count only up to the claim's minimum, and stricter claims of other owners do not count.
 func (p *Pinset) copiesToAck(pin, claim api.Pin, holders []peer.ID) int {
 	if !claim.Defined() {
 		claim = pin
@@ -58,12 +58,12 @@ func (p *Pinset) copiesToAck(pin, claim api.Pin, holders []peer.ID) int {
 
 var errNoSubstitute = errors.New("no other member can hold the pin")
 
-// substitute adds holders to a pin, so that need of them can get it. The failing ones stay listed
-// until the mover drops them.
+// substitute adds holders to a pin, until it has need holders besides the failing ones. Those stay
+// listed until the mover drops them. source is the member that has the blocks.
 func (p *Pinset) substitute(ctx context.Context, c api.Cid, need int, source peer.ID,
 	failing []peer.ID) error {
 	ctx = consensus.WithMaintenance(consensus.AsOperator(consensus.AsSideEffect(ctx)))
-	_, err := p.update(ctx, Write{}, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
+	_, err := p.updateEntry(ctx, Write{}, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		if !e.Pin.Defined() || e.Pin.IsPinEverywhere() {
 			return e, errNoSubstitute
 		}

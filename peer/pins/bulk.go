@@ -25,7 +25,7 @@ func (p *Pinset) ChangePins(ctx context.Context, changes []pinset.Op) []error {
 	for i, change := range changes {
 		again := seen[change.Pin.Cid]
 		seen[change.Pin.Cid] = true
-		op, err := p.prepare(ctx, change)
+		op, err := p.prepareChange(ctx, change)
 		if err != nil || again { // the state may be old, or an earlier change has changed it
 			single = append(single, i)
 			continue
@@ -45,27 +45,28 @@ func (p *Pinset) ChangePins(ctx context.Context, changes []pinset.Op) []error {
 	}
 	slices.Sort(single)
 	for _, i := range single {
-		results[i] = p.change(ctx, changes[i])
+		results[i] = p.commitChange(ctx, changes[i])
 	}
 	return results
 }
 
-// prepare returns the operation for a change, conditional on the pin revision that this peer knows.
-func (p *Pinset) prepare(ctx context.Context, change pinset.Op) (pinset.Op, error) {
+// prepareChange returns the operation for a change, conditional on the pin revision that this
+// peer knows.
+func (p *Pinset) prepareChange(ctx context.Context, change pinset.Op) (pinset.Op, error) {
 	c := change.Pin.Cid
 	entry, err := p.o.Consensus.Local().Entry(ctx, c)
 	switch {
 	case err != nil:
 	case change.Removes():
-		entry, err = p.releaseUnsharded(ctx, entry)
+		entry, err = p.unpinUnsharded(ctx, entry)
 	default:
-		entry, err = p.decide(ctx, Write{}, entry, p.withOptions(ctx, c, change.Pin.PinOptions))
+		entry, err = p.decideEntry(ctx, Write{}, entry, p.withOptions(ctx, c, change.Pin.PinOptions))
 	}
 	return entry.Op(), err
 }
 
-// change commits a single change.
-func (p *Pinset) change(ctx context.Context, change pinset.Op) error {
+// commitChange commits a single change.
+func (p *Pinset) commitChange(ctx context.Context, change pinset.Op) error {
 	c := change.Pin.Cid
 	if change.Removes() {
 		_, err := p.Unpin(ctx, c)

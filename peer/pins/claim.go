@@ -13,9 +13,10 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// Claim adds a claim to an entry, for the owner of ctx or for one of its requests. It chooses the
-// values that the request omits, and refuses impossible ones. The claim needs only as many
-// connected peers as it asks for itself, and none if it asks for fewer than before.
+// Claim returns an entry with a new claim and its holders, and commits nothing. owner is the owner
+// of ctx or one of its resources. Claim fills in omitted options, and refuses impossible ones. The
+// claim needs only as many connected peers as it asks for itself, and none if it asks for fewer
+// than before.
 func (p *Pinset) Claim(ctx context.Context, e pinset.Entry, owner string,
 	wanted api.Pin) (pinset.Entry, error) {
 	return p.claimFor(ctx, Write{}, e, owner, wanted)
@@ -44,7 +45,7 @@ func (p *Pinset) claim(ctx context.Context, w Write, e pinset.Entry, made pinset
 	if err := checkMode(wanted, e.Of(made.Owner)); err != nil {
 		return e, err
 	}
-	if !wanted.PinUpdate.Defined() { // an update inherits them
+	if !wanted.PinUpdate.Defined() { // an update inherits its chosen holders unchecked
 		if err := p.checkChosen(ctx, wanted.UserAllocations, e.Pin.UserAllocations); err != nil {
 			return e, err
 		}
@@ -61,7 +62,7 @@ func (p *Pinset) claim(ctx context.Context, w Write, e pinset.Entry, made pinset
 	wanted.Timestamp, wanted.Allocations = p.o.Now(), nil
 	made.Pin, made.Copies = wanted, origin
 	next, err := p.withHolders(ctx, w, e.With(made), e.Pin, request)
-	if err != nil && lowers(wanted, e.WithoutExpired(p.o.Now()).Of(made.Owner)) {
+	if err != nil && asksFewerCopies(wanted, e.WithoutExpired(p.o.Now()).Of(made.Owner)) {
 		request.Need = 0
 		next, err = p.withHolders(ctx, w, e.With(made), e.Pin, request)
 	}
@@ -74,8 +75,8 @@ func (p *Pinset) claim(ctx context.Context, w Write, e pinset.Entry, made pinset
 	return next, nil
 }
 
-// lowers reports whether a claim asks for fewer copies than the one that it replaces.
-func lowers(claim, old api.Pin) bool {
+// asksFewerCopies reports whether a claim asks for fewer copies than the one that it replaces.
+func asksFewerCopies(claim, old api.Pin) bool {
 	if !old.Defined() || claim.IsPinEverywhere() {
 		return false
 	}
@@ -84,15 +85,15 @@ func lowers(claim, old api.Pin) bool {
 			claim.ReplicationFactorMax < old.ReplicationFactorMax
 }
 
-// inherited returns the pin that an update from an entry copies. It has the copies that the owner
-// has asked for, and the holders of the entry, which have most of the blocks.
-func (p *Pinset) inherited(ctx context.Context, from pinset.Entry) (api.Pin, error) {
-	pin := p.shown(ctx, from)
+// inheritedPin returns the options that a pin update takes over from the old entry. They have the
+// copies that the owner has requested, and the old holders, which have most of the blocks.
+func (p *Pinset) inheritedPin(ctx context.Context, from pinset.Entry) (api.Pin, error) {
+	pin := p.visiblePin(ctx, from)
 	source := from.WithoutExpired(p.o.Now()).ClaimOf(consensus.OwnerOf(ctx).Name)
 	if !source.Pin.Defined() && len(from.Claims) == 1 {
 		source = from.Claims[0]
 	}
-	asked, err := p.asked(ctx, source)
+	asked, err := p.requestedPin(ctx, source)
 	if err != nil {
 		return api.Pin{}, err
 	}
@@ -102,10 +103,12 @@ func (p *Pinset) inherited(ctx context.Context, from pinset.Entry) (api.Pin, err
 	return pin, nil
 }
 
-// mergeAdd returns the pin of an add. If the caller has pinned the content before, the pin keeps
-// options that the add does not name. It never gets an earlier expiry or fewer holders than were
-// promised. held is the pin as all owners see it, if this owner may see it. A first claim of a
-// write with a DefaultName, as in the console, takes the name and the metadata of held.
+// mergeAdd merges the pin of an add with the owner's claim before it, and leaves other requests'
+// pins unchanged. The result keeps the options that the add omits, and never has an earlier expiry
+// or fewer copies.
+//
+// held is the pin of all owners together, if this owner may see it. A first claim takes its name
+// and its metadata if the write has a DefaultName, as in the console.
 func (p *Pinset) mergeAdd(ctx context.Context, w Write, pin, before, held api.Pin) api.Pin {
 	if !consensus.IsAdd(ctx) {
 		return pin

@@ -29,8 +29,8 @@ func (tooFewPeers) HTTPStatus() int { return http.StatusServiceUnavailable }
 
 func (e tooFewPeers) Unwrap() error { return e.error }
 
-// refusalOf returns the error for a pin that cannot get enough holders. If enough members answer,
-// they lack room, and a retry does not help.
+// refusalOf returns the error for a pin that cannot get enough holders. Its status is 503 if absent
+// members may return. It is 507 if enough members answer but lack room.
 func refusalOf(pin placement.Pin, c placement.Cluster, err error) error {
 	answering := 0
 	for _, m := range c.Members {
@@ -47,29 +47,29 @@ func refusalOf(pin placement.Pin, c placement.Cluster, err error) error {
 		fmt.Errorf("%w; add a peer, enlarge a disk or its storage.max, or remove pins", err)})
 }
 
-// pinned is a committed entry.
-type pinned struct {
+// committedEntry is a pin as a commit has left it.
+type committedEntry struct {
 	pinset.Entry
 	index uint64 // of the log entry
 }
 
-// commitClaim commits the pin that decide returns for the current claim of the owner of ctx, which
-// is undefined if there is none. The log entry contains the replication factors, the holders and
-// the time, so all peers agree on them.
+// commitClaim replaces the claim of the owner of ctx on a CID with the result of decide. The log
+// entry contains the replication factors, the holders and the time, so all peers agree on them.
 func (p *Pinset) commitClaim(ctx context.Context, w Write, c api.Cid,
-	decide decision) (pinned, error) {
-	return p.update(ctx, w, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
-		return p.decide(ctx, w, e, decide)
+	decide decision) (committedEntry, error) {
+	return p.updateEntry(ctx, w, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
+		return p.decideEntry(ctx, w, e, decide)
 	})
 }
 
-// decision returns an owner's new pin for its old one.
+// decision computes an owner's new claim from its old one, which is undefined if there is none.
 type decision = func(old api.Pin) (api.Pin, error)
 
-// update replaces the entry of a CID with the result of change. action names the change in errors.
-// As in consensus.Transact, change runs again after a conflict, so no concurrent change is lost.
-func (p *Pinset) update(ctx context.Context, w Write, action string, c api.Cid,
-	change func(pinset.Entry) (pinset.Entry, error)) (pinned, error) {
+// updateEntry replaces the entry of a CID with the result of change. action names the change in
+// errors. As in consensus.Transact, change runs again after a conflict, so no concurrent change is
+// lost.
+func (p *Pinset) updateEntry(ctx context.Context, w Write, action string, c api.Cid,
+	change func(pinset.Entry) (pinset.Entry, error)) (committedEntry, error) {
 	var entry pinset.Entry
 	var refused error
 	done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
@@ -81,23 +81,23 @@ func (p *Pinset) update(ctx context.Context, w Write, action string, c api.Cid,
 	})
 	switch {
 	case err == nil:
-		return pinned{entry, done.Index}, nil
+		return committedEntry{entry, done.Index}, nil
 	case refused != nil:
-		return pinned{}, err
+		return committedEntry{}, err
 	}
-	return pinned{}, fmt.Errorf("commit %s of %s: %w", action, c, err)
+	return committedEntry{}, fmt.Errorf("commit %s of %s: %w", action, c, err)
 }
 
-// decide returns the entry with the claim that decide returns for the owner of ctx. An add never
-// weakens the owner's earlier claim.
-func (p *Pinset) decide(ctx context.Context, w Write, entry pinset.Entry,
+// decideEntry returns an entry in which the owner of ctx has the claim that decide returns. An add
+// never weakens the owner's earlier claim.
+func (p *Pinset) decideEntry(ctx context.Context, w Write, entry pinset.Entry,
 	decide decision) (pinset.Entry, error) {
 	who := consensus.OwnerOf(ctx)
 	held := who.Mask(entry).Pin
 	if !who.Sees(entry) {
 		held = api.Pin{}
 	}
-	mine, err := p.asked(ctx, entry.ClaimOf(who.Name))
+	mine, err := p.requestedPin(ctx, entry.ClaimOf(who.Name))
 	if err != nil {
 		return entry, err
 	}
@@ -106,7 +106,7 @@ func (p *Pinset) decide(ctx context.Context, w Write, entry pinset.Entry,
 		return entry, err
 	}
 	if replication.CopiesOf(pin.PinOptions) != (replication.Copies{}) {
-		mine = entry.Of(who.Name) // a number of the request is compared with the promised one
+		mine = entry.Of(who.Name) // mergeAdd compares the requested copies with the actual ones
 	}
 	return p.claimFor(ctx, w, entry, who.Name, p.mergeAdd(ctx, w, pin, mine, held))
 }
@@ -126,7 +126,7 @@ func (p *Pinset) RepinAt(ctx context.Context, c api.Cid, opts api.PinOptions,
 		return api.Pin{}, notYours(c)
 	case claim.Owner == who.Name:
 		claim = who.ClaimOf(who.Name)
-	default: // it must not count against the caller's quota
+	default: // another owner's claim must not count against the caller's quota
 		ctx = consensus.WithPayer(ctx, consensus.Owner{Name: claim.Owner})
 	}
 	entry, err = p.claim(ctx, Write{}, entry, claim, api.PinWithOpts(c, opts))
@@ -187,7 +187,7 @@ func (p *Pinset) withOptions(ctx context.Context, c api.Cid, opts api.PinOptions
 		if !consensus.OwnerOf(ctx).Sees(source) {
 			return pin, state.ErrNotFound
 		}
-		from, err := p.inherited(ctx, source)
+		from, err := p.inheritedPin(ctx, source)
 		if err != nil {
 			return pin, err
 		}

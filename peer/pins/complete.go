@@ -16,12 +16,12 @@ var (
 	ErrKeepsMore = fmt.Errorf("%w, and keeps more", ErrPinned)
 )
 
-// completed returns old with the name, metadata and origins of pin, where it has none. A pin that
-// was only a CID also takes a greater number of copies than its current one. Nothing that could
-// lose content is taken: a direct mode, an expiry, or fewer copies.
-func completed(old, pin, current api.Pin) (next api.Pin, changed bool) {
+// completedPin fills the missing name, metadata and origins of old from pin. If old has no options
+// at all, it also takes a greater number of copies. It takes nothing that could lose content: no
+// direct mode, no expiry, and no lower number of copies.
+func completedPin(old, pin, current api.Pin) (next api.Pin, changed bool) {
 	next = old
-	unnamed := old.Name == "" || old.Name == old.Cid.String() // after a file of an export
+	unnamed := old.Name == "" || old.Name == old.Cid.String() // an export's files are named by CID
 	if unnamed {
 		next.Name = cmp.Or(pin.Name, old.Name)
 	}
@@ -31,16 +31,16 @@ func completed(old, pin, current api.Pin) (next api.Pin, changed bool) {
 	if len(old.Origins) == 0 {
 		next.Origins = pin.Origins
 	}
-	if unnamed && len(old.Metadata) == 0 && old.ReplicationFactorMin == 0 { // it was only a CID
+	if unnamed && len(old.Metadata) == 0 && old.ReplicationFactorMin == 0 { // no options
 		next.ReplicationFactorMin, next.ReplicationFactorMax = greaterCopies(old, pin, current)
 	}
 	return next, next.Name != old.Name || len(next.Metadata) != len(old.Metadata) ||
 		len(next.Origins) != len(old.Origins) || next.ReplicationFactorMin != old.ReplicationFactorMin
 }
 
-// deepened returns the recursive pin that replaces the direct pin old. It keeps whatever old has
-// and pin lacks, the later expiry, and the greater number of copies.
-func deepened(old, pin, current api.Pin) api.Pin {
+// deepenedPin returns the recursive pin that replaces the direct pin old. It keeps the name and the
+// metadata of old if pin has none, the later expiry, and the greater number of copies.
+func deepenedPin(old, pin, current api.Pin) api.Pin {
 	next := pin
 	next.Name = cmp.Or(pin.Name, old.Name)
 	if len(pin.Metadata) == 0 {

@@ -24,7 +24,7 @@ func TestOnlyBarePinsTakeMoreCopies(t *testing.T) {
 		"its own number":    {with("", 1), with("", 3), 1, 1},
 		"a pin with a name": {with("x", 0), with("", 3), 2, 0},
 	} {
-		got, changed := completed(c.old, c.pin, with("", c.current))
+		got, changed := completedPin(c.old, c.pin, with("", c.current))
 		if got.ReplicationFactorMin != c.want || got.ReplicationFactorMax != c.want ||
 			changed != (c.want != c.old.ReplicationFactorMin) {
 			t.Errorf("%s: got %+v, %t, want %d copies", name, got.PinOptions, changed, c.want)
@@ -49,7 +49,7 @@ func TestAdoptionLowersNoCopies(t *testing.T) {
 		"recursive by default": {with(direct, 0, 0), with(direct, 2, 3), with(recursive, 0, 0),
 			with(recursive, 0, 0)},
 	} {
-		if got, _, _ := p.adopted(c.old, c.pin, c.current); !got.Equals(c.want) {
+		if got, _, _ := p.adoptedPin(c.old, c.pin, c.current); !got.Equals(c.want) {
 			t.Errorf("%s: got %+v", name, got.PinOptions)
 		}
 	}

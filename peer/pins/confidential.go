@@ -6,10 +6,10 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// Confidential is a Resource with records that only the cluster's secret may reveal, and not even
-// their keys.
+// Confidential is a Resource with records that must be unreadable without the cluster's secret,
+// including their keys.
 type Confidential interface {
-	// Confidential reports whether this peer's value with a key is such a record. Backups seal those.
+	// Confidential reports whether the value under a key is such a record. Backups encrypt those.
 	Confidential(ctx context.Context, key string) (bool, error)
 	// Collecting is called before all members collect garbage, and done only if they all succeed.
 	Collecting(ctx context.Context) (done func() error, err error)
@@ -27,7 +27,7 @@ func (p *Pinset) eachConfidential(f func(Confidential) error) error {
 	return nil
 }
 
-// IsConfidential asks all resources about the key of a value.
+// IsConfidential reports whether any resource has a confidential record under a key.
 func (p *Pinset) IsConfidential(ctx context.Context, key string) (is bool, err error) {
 	err = p.eachConfidential(func(c Confidential) error {
 		says, err := c.Confidential(ctx, key)

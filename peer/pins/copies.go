@@ -11,7 +11,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// copiesFor returns the copies of an owner's claim with these options, and where they come from.
+// copiesFor returns the copies of an owner's claim with these options. The second result says
+// whether they are the default or the claim's own.
 func (p *Pinset) copiesFor(ctx context.Context, w Write, owner string,
 	o api.PinOptions) (replication.Copies, pinset.Copies, error) {
 	rules, err := p.o.Policy.For(consensus.WithStale(ctx), owner)
@@ -27,7 +28,7 @@ func (p *Pinset) copiesFor(ctx context.Context, w Write, owner string,
 		return replication.Copies{}, 0, err
 	}
 	if asked.Min > 1 && !w.restoring {
-		members, err := p.stores(ctx)
+		members, err := p.storingMembers(ctx)
 		if err != nil {
 			return replication.Copies{}, 0, err
 		}
@@ -40,9 +41,9 @@ func (p *Pinset) copiesFor(ctx context.Context, w Write, owner string,
 	return copies, pinset.OwnCopies, nil
 }
 
-// asked returns the pin of a claim as its owner has asked for it: without a number of copies if it
-// follows the default.
-func (p *Pinset) asked(ctx context.Context, c pinset.Claim) (api.Pin, error) {
+// requestedPin returns the pin of a claim as its owner has requested it: without a number of copies
+// if it follows the default.
+func (p *Pinset) requestedPin(ctx context.Context, c pinset.Claim) (api.Pin, error) {
 	if !c.Pin.Defined() {
 		return api.Pin{}, nil
 	}
@@ -65,7 +66,7 @@ func (p *Pinset) AskedCopies(ctx context.Context, c api.Cid) (low, high int, err
 	}
 	pin := entry.Pin
 	if claim, editable := consensus.OwnerOf(ctx).Edits(entry.Claims); editable {
-		pin, err = p.asked(ctx, claim)
+		pin, err = p.requestedPin(ctx, claim)
 		if err != nil {
 			return 0, 0, err
 		}
@@ -73,12 +74,12 @@ func (p *Pinset) AskedCopies(ctx context.Context, c api.Cid) (low, high int, err
 	return pin.ReplicationFactorMin, pin.ReplicationFactorMax, nil
 }
 
-// merged returns a claim that also satisfies another one, which it replaces. It follows the default
-// only if both do. into has no Pin if it is new.
-func (p *Pinset) merged(ctx context.Context, into, other pinset.Claim) (pinset.Claim, error) {
+// mergedClaim returns the claim into, extended so that it can replace the claim other. The result
+// follows the default copies only if both claims do. into has no Pin if it is new.
+func (p *Pinset) mergedClaim(ctx context.Context, into, other pinset.Claim) (pinset.Claim, error) {
 	origin := pinset.DefaultCopies
 	for _, c := range []pinset.Claim{into, other} {
-		asked, err := p.asked(ctx, c)
+		asked, err := p.requestedPin(ctx, c)
 		if err != nil {
 			return pinset.Claim{}, err
 		}
@@ -91,5 +92,5 @@ func (p *Pinset) merged(ctx context.Context, into, other pinset.Claim) (pinset.C
 	return into, nil
 }
 
-// Policy returns the cluster's decisions about copies.
+// Policy returns the cluster's rules for the number of copies.
 func (p *Pinset) Policy() *replication.Policy { return p.o.Policy }

@@ -8,14 +8,14 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// stores lists the members that are not edges.
-func (p *Pinset) stores(ctx context.Context) ([]peer.ID, error) {
+// storingMembers lists the members that are not edges.
+func (p *Pinset) storingMembers(ctx context.Context) ([]peer.ID, error) {
 	everywhere := api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}
 	return p.o.Holdings.Holders(ctx, api.Pin{PinOptions: everywhere})
 }
 
-// checkChosen refuses an edge among the holders that a request chooses. One that was chosen before
-// it became an edge may stay, so that the pin's other options can still be changed.
+// checkChosen refuses an edge among the holders that a request chooses. A holder that the pin had
+// chosen before may stay although it is an edge now, so that other options can still be changed.
 func (p *Pinset) checkChosen(ctx context.Context, chosen, before []peer.ID) error {
 	if len(chosen) == 0 {
 		return nil

@@ -47,7 +47,7 @@ func (p *Pinset) CheckRoom(ctx context.Context, bytes uint64) error {
 	return nil
 }
 
-// MostRoom returns the most bytes that one member can still take.
+// MostRoom returns the free bytes of the member with the most room.
 func (p *Pinset) MostRoom(ctx context.Context) (room uint64, _ error) {
 	cluster, err := p.o.Cluster(ctx)
 	if err != nil {

@@ -158,8 +158,8 @@ func (p *Pinset) gather(ctx context.Context, w Write, pin api.Pin,
 	return g, err
 }
 
-// withLocalPins calls commit while the gathered content on this peer has local pins. It rolls them
-// back if commit fails.
+// withLocalPins calls commit while the gathered content on this peer has local pins. If commit
+// fails, the reconciler removes those that the pinset does not need.
 func (p *Pinset) withLocalPins(ctx context.Context, all gatheredPins,
 	commit func() error) (err error) {
 	var here, bases []api.Cid
@@ -180,7 +180,7 @@ func (p *Pinset) withLocalPins(ctx context.Context, all gatheredPins,
 		}
 		defer func() {
 			if err != nil {
-				p.rollBack(all[c].pin, err)
+				p.recheckLocalPin(all[c].pin, err)
 			}
 		}()
 	}

@@ -144,7 +144,8 @@ func (p *Pinset) LocalSize(ctx context.Context, c api.Cid) (uint64, error) {
 	return bytes, err
 }
 
-// handOverOps returns the operation that hands over the claims on a CID of so many bytes, or none.
+// handOverOps returns the operation that hands over the claims on a CID, or none. bytes is the
+// size that the receiver is charged.
 func (p *Pinset) handOverOps(ctx context.Context, c api.Cid, bytes uint64, from string,
 	to consensus.Owner) ([]pinset.Op, error) {
 	entry, err := p.o.Consensus.Local().Entry(ctx, c)
@@ -161,13 +162,13 @@ func (p *Pinset) handOverOps(ctx context.Context, c api.Cid, bytes uint64, from 
 		if !given(old) {
 			continue
 		}
-		claim := to.ClaimOf(old.Owner) // of a request, a name or the like
+		claim := to.ClaimOf(old.Owner) // a resource remains the owner
 		claim.Pin = old.Pin
 		if old.Owner == from && ofAccount(old) {
 			claim = to.ClaimOf(to.Name)
 			claim.Pin = entry.Of(to.Name)
 			claim.Copies = entry.ClaimOf(to.Name).Copies
-			claim, err = p.merged(ctx, claim, old)
+			claim, err = p.mergedClaim(ctx, claim, old)
 			if err != nil {
 				return nil, err
 			}

@@ -15,7 +15,7 @@ import (
 // holderRequest is one change's input for the choice of a pin's holders.
 type holderRequest struct {
 	placement.Write
-	chosen  []peer.ID // by this request; they come before those of other claims
+	chosen  []peer.ID // named by this request; preferred to those that other claims name
 	failing []peer.ID // holders that cannot get the pin
 }
 
@@ -34,7 +34,8 @@ func (p *Pinset) holderRequestFor(e pinset.Entry, need int, withBlocks []peer.ID
 	return request
 }
 
-// withFamily returns a new entry in the family of the pin that it updates.
+// withFamily makes a new entry the next version of the pin updated, and puts it into that family.
+// It leaves an existing entry unchanged.
 func (p *Pinset) withFamily(ctx context.Context, e pinset.Entry,
 	updated api.Cid) (pinset.Entry, error) {
 	if e.Pin.Defined() || !updated.Defined() {
@@ -94,7 +95,7 @@ func (p *Pinset) withHolders(ctx context.Context, w Write, e pinset.Entry, befor
 	return e, nil
 }
 
-// fullAndLacking lists the full holders that a pin did not fit on.
+// fullAndLacking lists the holders of a pin that are full and do not have its blocks.
 func (p *Pinset) fullAndLacking(ctx context.Context, pin api.Pin,
 	cluster placement.Cluster) (ids []peer.ID) {
 	for _, id := range pin.Allocations {
@@ -119,7 +120,7 @@ func (p *Pinset) trimHolders(ctx context.Context, w Write, e pinset.Entry) pinse
 		return e
 	}
 	before := api.Pin{}
-	if len(e.Pin.Allocations) == 0 && e.Revision > 0 { // it has been on every peer
+	if len(e.Pin.Allocations) == 0 && e.Revision > 0 { // the pin has been on every peer
 		before = api.PinWithOpts(e.Cid, api.PinOptions{ReplicationFactorMin: -1,
 			ReplicationFactorMax: -1})
 	}

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// inDoubtFor is how long an operation with an unknown outcome may still reach a leader. It exceeds
-	// the time that peers spend trying to commit.
-	inDoubtFor = time.Minute
+	// inDoubtTimeout is how long an operation with an unknown outcome may still reach a leader. It
+	// exceeds the time that peers spend trying to commit.
+	inDoubtTimeout = time.Minute
 	// resolveInterval is how often in-doubt pins are checked.
 	resolveInterval = time.Second
 )
@@ -35,24 +35,26 @@ type inDoubtPin struct {
 	release func()
 }
 
-// rollBack queues a check of the local pin after a failed commit. The caller still holds its root.
-func (p *Pinset) rollBack(pin api.Pin, err error) {
+// recheckLocalPin makes the reconciler compare a local pin with the pinset, after a commit with
+// the result err. If the outcome is unknown, the blocks stay protected. The caller must still
+// protect them with its own hold.
+func (p *Pinset) recheckLocalPin(pin api.Pin, err error) {
 	if errors.Is(err, consensus.ErrUnknownOutcome) {
 		p.inDoubt.add(inDoubtPin{pin, time.Now(), p.o.Node.Hold(pin.Cid.Cid)})
 	}
 	p.o.Reconciler.Hint(pin.Cid.Cid)
 }
 
-// resolveInDoubt resolves in-doubt pins until ctx ends. When one is old enough, a read of the
-// current pinset decides.
+// resolveInDoubt resolves in-doubt pins until ctx ends. After inDoubtTimeout, the current pinset
+// shows whether a pin was committed.
 func (p *Pinset) resolveInDoubt(ctx context.Context) error {
 	for syncs.Sleep(ctx, resolveInterval) {
-		p.resolveOlder(ctx, time.Now().Add(-inDoubtFor))
+		p.resolveOlder(ctx, time.Now().Add(-inDoubtTimeout))
 	}
 	return nil
 }
 
-// resolveOlder resolves the pins older than a time, as far as possible.
+// resolveOlder resolves the pins that were in doubt before a time. Unresolved ones wait again.
 func (p *Pinset) resolveOlder(ctx context.Context, before time.Time) {
 	due := p.inDoubt.due(before)
 	if len(due) == 0 {
@@ -60,15 +62,17 @@ func (p *Pinset) resolveOlder(ctx context.Context, before time.Time) {
 	}
 	pins, err := p.o.Consensus.Pins(ctx) // without a leader the outcome stays unknown
 	for _, d := range due {
-		if err != nil || !p.resolve(ctx, pins, d) {
+		if err != nil || !p.releaseIfResolved(ctx, pins, d) {
 			d.since = time.Now() // start again
 			p.inDoubt.add(d)
 		}
 	}
 }
 
-// resolve releases the blocks of an in-doubt pin if it does not exist, or its holders have them.
-func (p *Pinset) resolve(ctx context.Context, pins consensus.PinReader, d inDoubtPin) bool {
+// releaseIfResolved releases the blocks of an in-doubt pin if the pin does not exist, or its
+// holders have them. It reports whether it did.
+func (p *Pinset) releaseIfResolved(ctx context.Context, pins consensus.PinReader,
+	d inDoubtPin) bool {
 	found, err := pins.Get(ctx, d.pin.Cid)
 	switch {
 	case errors.Is(err, state.ErrNotFound):
@@ -87,7 +91,7 @@ func (p *Pinset) resolve(ctx context.Context, pins consensus.PinReader, d inDoub
 	return true
 }
 
-// due removes and returns the pins older than a time.
+// due removes and returns the pins that were in doubt before a time.
 func (d *inDoubtPins) due(before time.Time) []inDoubtPin {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -13,8 +13,8 @@ import (
 // the roots may be on other members.
 type Store = func(context.Context, Write, ipld.DAGService) ([]api.Cid, error)
 
-// Keep is CommitUses for the content that store returns. store may be nil if there is no content.
-// Keep returns when enough peers hold it.
+// Keep stores content with store, and commits a change with CommitUses. It returns when enough
+// peers hold the content. store may be nil if the change has no new content.
 func (p *Pinset) Keep(ctx context.Context, owner string, store Store, decide Decide) error {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return err
@@ -45,7 +45,8 @@ func (p *Pinset) storeAndCommit(ctx context.Context, owner string, store Store,
 	return p.commitUses(ctx, w, owner, gained, decide)
 }
 
-// Stage protects store's single root from garbage collection until release is called.
+// Stage stores content without a pin. store must return one root, whose blocks are protected from
+// garbage collection until release is called.
 func (p *Pinset) Stage(ctx context.Context, store Store) (release func(), err error) {
 	defer p.o.Node.Protect()() // until the root is held
 	ctx, w := p.BeginWrite(ctx, WriteOptions{Borrow: true})

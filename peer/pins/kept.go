@@ -14,7 +14,7 @@ import (
 type Kept struct {
 	Cid    api.Cid
 	Direct bool   // only the block itself is kept, and none below it
-	Name   string // for people; never the name of a private object
+	Name   string // for display; never the name of a private object
 	Pinned bool   // by a pin, and not by a resource without claims
 	// Err says that records of the kind Name are unreadable, so the list may lack their content. Cid
 	// is undefined then.

@@ -12,17 +12,18 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/borrow"
 )
 
-// lentSpace is this peer's store, for a request on another member.
+// lentSpace is the lender's side of a loan: this peer's store, used by a write on another member.
 type lentSpace struct {
 	p        *Pinset
 	held     []gatheredPin
 	releases []func()
 }
 
-// Lend begins the loan of another member. Its blocks are protected like those of a local upload.
+// Lend begins a loan to another member. Its blocks are protected like those of a local upload.
 func (p *Pinset) Lend() borrow.Space {
 	return &lentSpace{p: p, releases: []func(){p.o.Node.ProtectNew()}}
 }
@@ -49,7 +50,8 @@ func (s *lentSpace) Whole(ctx context.Context, c api.Cid) (bool, error) {
 // Hold implements borrow.Space.
 func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
 	patience time.Duration) (size borrow.Size, err error) {
-	release := s.p.o.Node.Hold(pin.Cid.Cid) // before the check of the base, whose part it takes
+	// The hold must precede the check of the base. It protects the shared blocks if the base goes.
+	release := s.p.o.Node.Hold(pin.Cid.Cid)
 	defer func() {
 		if err != nil {
 			release()
@@ -59,7 +61,13 @@ func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
 	if err != nil {
 		return size, err
 	}
-	if err := s.p.fetchMissing(ctx, pin, base, patience); err != nil {
+	err = s.p.fetchMissing(ctx, pin, base, func(idle time.Duration) error {
+		if patience > 0 && idle > patience {
+			return ipfs.ErrNoProgress
+		}
+		return ipfs.GiveUpWhenStalled(idle)
+	})
+	if err != nil {
 		return size, err
 	}
 	size, err = s.measure(ctx, pin, base)
@@ -98,8 +106,9 @@ func (s *lentSpace) measure(ctx context.Context, pin api.Pin,
 	return size, nil
 }
 
-// End implements borrow.Space. The reconciler takes the held content over, like that of a local
-// upload: it keeps it as a holder, until the holders confirm their copies, or not at all.
+// End implements borrow.Space. The reconciler then treats the fetched content like a local upload.
+// It keeps the content if this peer is a holder, keeps it until the holders confirm their copies if
+// this peer is none, and removes it if no pin was committed.
 func (s *lentSpace) End(ctx context.Context, settled bool) {
 	for _, release := range s.releases {
 		defer release()
@@ -115,7 +124,7 @@ func (s *lentSpace) End(ctx context.Context, settled bool) {
 		if err := s.pinLocally(ctx, g.pin, g.base); err != nil {
 			outcome = consensus.ErrUnknownOutcome // protects the blocks without a local pin
 		}
-		s.p.rollBack(g.pin, outcome)
+		s.p.recheckLocalPin(g.pin, outcome)
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/peer/ipfs"
 )
 
 // NodePinset is the pinset for kubo's commands. Their blocks are on this peer's node, so they
@@ -70,11 +69,11 @@ func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMod
 	return p.pinContent(ctx, writeOf(ctx), wanted, stored, p.keepOptions(wanted.Cid, mode, name))
 }
 
-// pinContent commits the pin that decide returns for the existing one. stored and await are as in
-// PinAndCommit.
+// pinContent gathers the content of wanted, and commits the claim that decide returns. stored and
+// await are as in PinAndCommit.
 func (p *Pinset) pinContent(ctx context.Context, w Write, wanted api.Pin, stored bool,
 	decide decision) (await func(context.Context) error, err error) {
-	var done pinned
+	var done committedEntry
 	commit := func(ctx context.Context, w Write) (err error) {
 		done, err = p.commitClaim(ctx, w, wanted.Cid, decide)
 		if err != nil {
@@ -90,10 +89,11 @@ func (p *Pinset) pinContent(ctx context.Context, w Write, wanted api.Pin, stored
 	return p.awaitHolders(done.Pin, claim, done.index, gathered.source(wanted.Cid, p.o.ID)), nil
 }
 
-// fetchMissing fetches the missing blocks of a pin, as FetchOnto does. patience, unless 0, shortens
-// the wait for a block. The caller holds the pin's root.
+// fetchMissing fetches the missing blocks of a pin, as FetchOnto does. It gives up when the payer's
+// quota is exceeded, or when checkIdle fails for the time without a new block. The caller protects
+// the pin's root with a hold.
 func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin, base api.Cid,
-	patience time.Duration) error {
+	checkIdle func(time.Duration) error) error {
 	whole, err := p.o.Node.Has(ctx, pin)
 	if !whole && err == nil && pin.Cid.Type() == cid.Raw { // one block needs no session
 		whole, err = p.o.Node.Whole(ctx, pin)
@@ -107,10 +107,7 @@ func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin, base api.Cid,
 		if err := p.o.Consensus.CheckSize(consensus.PayerOf(ctx), fetched); err != nil {
 			return err
 		}
-		if patience > 0 && idle > patience {
-			return ipfs.ErrNoProgress
-		}
-		return ipfs.GiveUpWhenStalled(idle)
+		return checkIdle(idle)
 	})
 }
 
@@ -136,7 +133,7 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 	if err != nil {
 		return nil, fmt.Errorf("read pin of %s: %w", from, err)
 	}
-	pin, err := p.inherited(ctx, old)
+	pin, err := p.inheritedPin(ctx, old)
 	who := consensus.OwnerOf(ctx)
 	if err == nil && (!who.Sees(old) || pin.ExpiredAt(p.o.Now())) { // the new pin would expire at once
 		err = state.ErrNotFound
@@ -150,7 +147,7 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 	}
 	var ops []pinset.Op
 	if unpin { // first, so that its bytes are free in the account
-		rest, err := p.release(ctx, old)
+		rest, err := p.unpinAndTrim(ctx, old)
 		if err != nil {
 			return nil, fmt.Errorf("unpin %s: %w", from, err)
 		}
@@ -166,9 +163,9 @@ func (p *Pinset) commitUpdate(ctx context.Context, w Write, ops []pinset.Op, ent
 	pin api.Pin) (await func(context.Context) error, err error) {
 	who := consensus.OwnerOf(ctx)
 	wanted := pinset.Strictest(pin, entry.Pin)
-	wanted.Allocations = pin.Allocations // they have most of the blocks
+	wanted.Allocations = pin.Allocations // the holders of the earlier version have most blocks
 	wanted.PinUpdate = pin.PinUpdate
-	var done pinned
+	var done committedEntry
 	commit := func(ctx context.Context, w Write) error {
 		next, err := p.claim(ctx, w, entry, who.ClaimOf(who.Name), pin)
 		if err != nil {
@@ -182,7 +179,7 @@ func (p *Pinset) commitUpdate(ctx context.Context, w Write, ops []pinset.Op, ent
 		if err != nil {
 			return fmt.Errorf("commit update of pin %s to %s: %w", pin.PinUpdate, pin.Cid, err)
 		}
-		done = pinned{next, result.Index}
+		done = committedEntry{next, result.Index}
 		return nil
 	}
 	gathered, err := p.commitContent(ctx, w, []api.Pin{wanted}, mayLackBlocks, commit)

@@ -138,11 +138,11 @@ func (p *Pinset) PinRevision(ctx context.Context, c api.Cid) (api.Pin, uint64, e
 	if err == nil && !consensus.OwnerOf(ctx).Sees(entry) {
 		return api.Pin{}, 0, state.ErrNotFound
 	}
-	return p.shown(ctx, entry), entry.Revision, err
+	return p.visiblePin(ctx, entry), entry.Revision, err
 }
 
-// shown returns a pin as the owner of ctx sees it.
-func (p *Pinset) shown(ctx context.Context, e pinset.Entry) api.Pin {
+// visiblePin returns a pin as the owner of ctx sees it.
+func (p *Pinset) visiblePin(ctx context.Context, e pinset.Entry) api.Pin {
 	who := consensus.OwnerOf(ctx)
 	return who.Mask(e).As(who.Name, p.o.Now())
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// correctAll corrects the provisional charges whose size this peer knows. It continues after a
-// failure.
-func (p *Pinset) correctAll(ctx context.Context) (failed error) {
+// correctCharges corrects the provisional charges whose size this peer knows. It continues after
+// a failure.
+func (p *Pinset) correctCharges(ctx context.Context) (failed error) {
 	for after := (consensus.Provisional{}); ; {
 		open, err := p.o.Consensus.Provisionals(ctx, after, sizeBatch)
 		if err != nil || len(open) == 0 {
@@ -25,19 +25,20 @@ func (p *Pinset) correctAll(ctx context.Context) (failed error) {
 		for i, charge := range open {
 			cids[i] = charge.Cid
 		}
-		fetching, err := p.fetching(ctx, cids)
+		fetching, err := p.runningFetches(ctx, cids)
 		if err != nil {
 			return errors.Join(failed, err)
 		}
 		for _, charge := range open {
-			failed = errors.Join(failed, p.correct(ctx, charge, fetching))
+			failed = errors.Join(failed, p.correctCharge(ctx, charge, fetching))
 		}
 	}
 }
 
-// correct charges the size of a pin to an account, or removes its claims if it has no room. Other
-// accounts keep theirs.
-func (p *Pinset) correct(ctx context.Context, open consensus.Provisional, fetching fetches) error {
+// correctCharge replaces a provisional charge with the pin's size. If that exceeds the account's
+// quota, it removes the account's claims instead. Other accounts keep theirs.
+func (p *Pinset) correctCharge(ctx context.Context, open consensus.Provisional,
+	fetching fetches) error {
 	ctx = consensus.WithMaintenance(consensus.WithStale(ctx))
 	entry, paid, due, err := p.chargeOf(ctx, open)
 	if err != nil {
@@ -55,7 +56,7 @@ func (p *Pinset) correct(ctx context.Context, open consensus.Provisional, fetchi
 	if err != nil {
 		return err
 	}
-	tooLarge := bytes > max(paid, roomOf(usage))
+	tooLarge := bytes > max(paid, bytesLeft(usage))
 	switch unpaid := p.unpaidClaims(open.Account, paid); {
 	case tooLarge && slices.ContainsFunc(entry.Claims, unpaid):
 		return p.refuseClaims(ctx, entry, unpaid, bytes)
@@ -71,8 +72,8 @@ func (p *Pinset) correct(ctx context.Context, open consensus.Provisional, fetchi
 		pinset.Charge{Account: open.Account, MaxBytes: usage.MaxBytes, Bytes: bytes, Known: true}))
 }
 
-// chargeOf returns the pin of a provisional charge and the bytes that count so far. due is false if
-// the account has no claim left that could need more.
+// chargeOf returns the pin of a provisional charge, and the bytes charged so far. due is false if
+// the account has no claim left that could cost more.
 func (p *Pinset) chargeOf(ctx context.Context, open consensus.Provisional) (
 	entry pinset.Entry, paid uint64, due bool, err error) {
 	entry, err = p.o.Consensus.Local().Entry(ctx, open.Cid)
@@ -94,7 +95,7 @@ func (p *Pinset) chargeOf(ctx context.Context, open consensus.Provisional) (
 }
 
 // exceedsPaid reports whether a claim of an account may need more than the bytes that it has paid.
-// Any bytes cover a direct claim.
+// A direct claim needs one block, which any charge above zero covers.
 func exceedsPaid(c pinset.Claim, account string, paid uint64) bool {
 	return c.Account == account && (paid == 0 || c.Pin.Mode == api.PinModeRecursive)
 }
@@ -106,10 +107,10 @@ func (p *Pinset) unpaidClaims(account string, paid uint64) func(pinset.Claim) bo
 	}
 }
 
-// refuseClaims removes the selected claims, which exceed a quota with so many bytes.
+// refuseClaims removes the selected claims, because the pin's size, bytes, exceeds their quota.
 func (p *Pinset) refuseClaims(ctx context.Context, entry pinset.Entry,
 	refused func(pinset.Claim) bool, bytes uint64) error {
-	ops := append(refusals(entry.Claims, refused), p.TrimHolders(ctx, entry.Without(refused)).Op())
+	ops := append(refusalOps(entry.Claims, refused), p.TrimHolders(ctx, entry.Without(refused)).Op())
 	if err := records.Commit(ctx, p.o.Consensus, ops...); err != nil {
 		return err
 	}
@@ -118,8 +119,8 @@ func (p *Pinset) refuseClaims(ctx context.Context, entry pinset.Entry,
 	return nil
 }
 
-// refusals returns the operations that tell resources which of their claims a quota has refused.
-func refusals(claims []pinset.Claim, refused func(pinset.Claim) bool) (ops []pinset.Op) {
+// refusalOps returns the operations that tell resources which of their claims a quota has refused.
+func refusalOps(claims []pinset.Claim, refused func(pinset.Claim) bool) (ops []pinset.Op) {
 	for _, c := range claims {
 		if refused(c) && consensus.IsResource(c.Owner) {
 			ops = append(ops, pinset.SetValueOp(consensus.RefusedKeys+c.Owner, nil))

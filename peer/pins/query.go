@@ -43,7 +43,7 @@ type Query struct {
 	Cursor func(api.Pin) string
 }
 
-// Span describes the part of the index that Each has read.
+// Span describes the part of the index that EachMatch has read.
 type Span struct {
 	First   string // cursor of the first scanned pin; empty: there was none
 	Next    string // cursor for the following page; empty: there is none
@@ -136,7 +136,7 @@ func CollectMatches(ctx context.Context, from Scanner,
 	return found, s, err
 }
 
-// Unchanged is the conversion for Each that keeps all pins as they are.
+// Unchanged is the conversion for EachMatch that keeps all pins as they are.
 func Unchanged(_ context.Context, pins []api.Pin) ([]*api.Pin, error) {
 	same := make([]*api.Pin, len(pins))
 	for i := range pins {

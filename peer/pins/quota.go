@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	// sizeRound is the minimum interval between two rounds that measure pins.
-	sizeRound = time.Second
-	// sizeShare is the pause after a round, as a multiple of its duration.
-	sizeShare = 10
+	// minSizePause is the minimum interval between two rounds that measure pins.
+	minSizePause = time.Second
+	// sizePauseFactor is the pause after a round, as a multiple of its duration.
+	sizePauseFactor = 10
 	// sizeBatch is the number of pins that are measured together.
 	sizeBatch = 256
 )
@@ -31,16 +31,17 @@ const (
 func (p *Pinset) settleSizes(ctx context.Context) error {
 	for {
 		began := time.Now()
-		err := errors.Join(p.settleAll(ctx), p.correctAll(ctx))
+		err := errors.Join(p.settleAll(ctx), p.correctCharges(ctx))
 		if err != nil && ctx.Err() == nil {
 			p.o.Logger.Debug("could not measure some pins; retrying", "error", err)
 		}
-		if !syncs.Sleep(ctx, max(sizeRound, sizeShare*time.Since(began))) {
+		if !syncs.Sleep(ctx, max(minSizePause, sizePauseFactor*time.Since(began))) {
 			return nil
 		}
 	}
 }
 
+// settleAll calls settleBatch for all pins with an unsettled charge.
 func (p *Pinset) settleAll(ctx context.Context) error {
 	for after := api.CidUndef; ; {
 		cids, err := p.o.Consensus.Unsettled(ctx, after, sizeBatch)
@@ -48,16 +49,16 @@ func (p *Pinset) settleAll(ctx context.Context) error {
 			return err
 		}
 		after = cids[len(cids)-1]
-		if err := p.settle(ctx, cids); err != nil {
+		if err := p.settleBatch(ctx, cids); err != nil {
 			return err
 		}
 	}
 }
 
-// settle sets the sizes of the pins for which this peer is responsible, and of running fetches that
-// are already too large.
-func (p *Pinset) settle(ctx context.Context, cids []api.Cid) error {
-	fetching, err := p.fetching(ctx, cids)
+// settleBatch commits the sizes of the pins that this peer should measure. For a running fetch it
+// commits the size so far, if that exceeds the quota already.
+func (p *Pinset) settleBatch(ctx context.Context, cids []api.Cid) error {
+	fetching, err := p.runningFetches(ctx, cids)
 	if err != nil {
 		return err
 	}
@@ -68,7 +69,7 @@ func (p *Pinset) settle(ctx context.Context, cids []api.Cid) error {
 		if err != nil {
 			return err
 		}
-		most, err := p.allowance(ctx, c)
+		most, err := p.quotaLeftFor(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -86,7 +87,7 @@ func (p *Pinset) settle(ctx context.Context, cids []api.Cid) error {
 		if errors.Is(err, consensus.ErrOverBytes) {
 			p.o.Logger.Info("removed a pin that exceeds its account's quota", "cid",
 				ops[i].Pin.Cid, "bytes", ops[i].Bytes)
-			refused = append(refused, refusals(claims[i], func(pinset.Claim) bool { return true })...)
+			refused = append(refused, refusalOps(claims[i], func(pinset.Claim) bool { return true })...)
 		}
 	}
 	_, err = p.o.Consensus.Commit(ctx, refused...)
@@ -96,7 +97,8 @@ func (p *Pinset) settle(ctx context.Context, cids []api.Cid) error {
 // fetches has the bytes fetched so far, for pins that this peer does not hold yet.
 type fetches map[cid.Cid]uint64
 
-func (p *Pinset) fetching(ctx context.Context, cids []api.Cid) (fetches, error) {
+// runningFetches returns the progress of those among the CIDs that this peer is still fetching.
+func (p *Pinset) runningFetches(ctx context.Context, cids []api.Cid) (fetches, error) {
 	found := make(fetches)
 	err := p.o.Reconciler.Unsettled(ctx, reconcile.Survey{Cids: cids},
 		func(pin api.PinInfo, fetched pinstatus.Progress) error {
@@ -113,34 +115,34 @@ func (p *Pinset) measure(ctx context.Context, pin api.Pin,
 	if bytes, running := fetching[pin.Cid.Cid]; running || !pin.Defined() {
 		return bytes, false, nil
 	}
-	if reconcile.IdleStatus(pin, p.o.ID) != api.TrackerStatusPinned || !p.measures(pin) {
+	if reconcile.IdleStatus(pin, p.o.ID) != api.TrackerStatusPinned || !p.shouldMeasure(pin) {
 		return 0, false, nil
 	}
 	return p.o.Node.Size(ctx, pin, 0)
 }
 
-// allowance returns the bytes that are left in the account of a pin without a size.
-func (p *Pinset) allowance(ctx context.Context, c api.Cid) (uint64, error) {
+// quotaLeftFor returns the bytes left in the quota of the account that pays for an unmeasured pin.
+func (p *Pinset) quotaLeftFor(ctx context.Context, c api.Cid) (uint64, error) {
 	counted, err := p.o.Consensus.Counted(ctx, c)
 	open := slices.IndexFunc(counted, func(c pinset.Counted) bool { return !c.Settled })
 	if err != nil || open < 0 {
 		return math.MaxUint64, err
 	}
 	usage, err := p.o.Consensus.UsageWithInterim(consensus.WithStale(ctx), counted[open].Account)
-	return roomOf(usage), err
+	return bytesLeft(usage), err
 }
 
-// roomOf returns the bytes that are left in an account.
-func roomOf(usage pinset.Account) uint64 {
+// bytesLeft returns the bytes left in an account's quota.
+func bytesLeft(usage pinset.Account) uint64 {
 	if usage.MaxBytes == 0 {
 		return math.MaxUint64
 	}
 	return usage.MaxBytes - min(usage.Bytes, usage.MaxBytes)
 }
 
-// measures reports whether this peer should measure a pin that it holds. That is the leader, or
+// shouldMeasure reports whether this peer should measure a pin that it holds. The leader does, or
 // every holder if the leader is not a holder. Several measurements do no harm.
-func (p *Pinset) measures(pin api.Pin) bool {
+func (p *Pinset) shouldMeasure(pin api.Pin) bool {
 	leader := p.o.Consensus.Status().Leader
 	return leader == p.o.ID || len(pin.Allocations) > 0 && !slices.Contains(pin.Allocations, leader)
 }

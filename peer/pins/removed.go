@@ -24,14 +24,14 @@ import (
 // latest first.
 const (
 	removedSpace = "removed/"
-	// removedFor is how long a removal can be undone.
-	removedFor = 7 * 24 * time.Hour
+	// undoPeriod is how long a removal can be undone.
+	undoPeriod = 7 * 24 * time.Hour
 	// removalsAtOnce bounds the concurrent changes of one removal.
 	removalsAtOnce = 64
-	// removedSweep bounds the old values that a new removal deletes.
-	removedSweep = 1000
-	// removedCounted bounds the pins that Removals reads. Larger removals show their planned size.
-	removedCounted = 200
+	// maxSweptValues bounds the old values that a new removal deletes.
+	maxSweptValues = 1000
+	// maxCountedPins bounds the pins that Removals reads. Larger removals show their planned size.
+	maxCountedPins = 200
 )
 
 // removedPin is the stored form of a pin.
@@ -52,8 +52,8 @@ func (p *Pinset) BeginRemoval(ctx context.Context, r Removal) (id string, err er
 		return "", fmt.Errorf("begin removal: %w", err)
 	}
 	values := p.o.Consensus
-	old, err := values.ValuesBetween(ctx, removedSpace+removalID(now.Add(-removedFor)),
-		removedSpace+endOfKeys, removedSweep)
+	old, err := values.ValuesBetween(ctx, removedSpace+removalID(now.Add(-undoPeriod)),
+		removedSpace+endOfKeys, maxSweptValues)
 	if err != nil {
 		return "", err
 	}
@@ -75,7 +75,7 @@ func (p *Pinset) Remove(ctx context.Context, id string, c api.Cid, revision uint
 		if revision != 0 && entry.Revision != revision {
 			return fmt.Errorf("pin of %s: %w", c, consensus.ErrConflict)
 		}
-		rest, err := p.release(ctx, entry)
+		rest, err := p.unpinAndTrim(ctx, entry)
 		if err != nil {
 			return err
 		}
@@ -125,7 +125,7 @@ func (p *Pinset) Removals(ctx context.Context, limit int) (latest []Removal, err
 		if isPin {
 			continue // a removal without a title is being deleted
 		}
-		values, err := p.o.Consensus.ValuesBetween(ctx, removedSpace+id+"/", from, removedCounted)
+		values, err := p.o.Consensus.ValuesBetween(ctx, removedSpace+id+"/", from, maxCountedPins)
 		if err != nil {
 			return latest, err
 		}
@@ -137,7 +137,7 @@ func (p *Pinset) Removals(ctx context.Context, limit int) (latest []Removal, err
 		if err := json.Unmarshal(found[0].Data, &r); err != nil {
 			return latest, fmt.Errorf("read removal %s: %w", id, err)
 		}
-		if len(gone) < removedCounted {
+		if len(gone) < maxCountedPins {
 			r.Pins = countPins(gone)
 		}
 		latest = append(latest, r)
@@ -230,11 +230,11 @@ func (p *Pinset) restoreClaim(ctx context.Context, c api.Cid, claim pinset.Claim
 	} else { // it must not count against the caller's quota
 		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: claim.Owner})
 	}
-	_, err := p.update(ctx, Write{}, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
+	_, err := p.updateEntry(ctx, Write{}, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		if e.Of(claim.Owner).Defined() {
 			return e, ErrPinned
 		}
-		asked, err := p.asked(ctx, claim)
+		asked, err := p.requestedPin(ctx, claim)
 		if err != nil {
 			return e, err
 		}

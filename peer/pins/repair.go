@@ -20,7 +20,7 @@ import (
 const (
 	// repairBatch is the number of claims that one log entry repairs.
 	repairBatch = 64
-	// repairRounds bounds the attempts at claims that change during a repair.
+	// repairRounds bounds the retries for claims that change during a repair.
 	repairRounds = 5
 	// repairPartitions is the number of checksums that compare the claims with the records.
 	repairPartitions = 1 << 16
@@ -46,7 +46,7 @@ type tally struct {
 type Repairs struct {
 	// HasQuota reports whether an account has a quota.
 	HasQuota func(ctx context.Context, account string) (bool, error)
-	// Prefix begins the owners of the claims to repair; empty: all.
+	// Prefix selects the claims to repair by the beginning of their owner; empty: all.
 	Prefix string
 	// Drops selects the owners whose claims are removed if they have no record. It may be nil.
 	Drops func(owner string) bool
@@ -58,7 +58,7 @@ type Repairs struct {
 // unreadable records, and leaves the claims of their owners as they are.
 type RootsByOwner interface {
 	// RootsOf is Roots for the owners that begin with prefix. It continues after an unreadable record,
-	// and passes the beginning of the owners that this may concern to unreadable.
+	// and calls unreadable with the prefix of the owners that the record may belong to.
 	RootsOf(ctx context.Context, prefix string, f func(Root),
 		unreadable func(prefix string, err error)) error
 }
@@ -69,7 +69,8 @@ type repair struct {
 	Repairs
 	seed    maphash.Seed
 	limited map[string]bool // the results of HasQuota so far
-	inDoubt map[string]bool // the beginnings of the owners with unreadable records
+	// unreadableOwners has the prefixes of the owners whose records are unreadable.
+	unreadableOwners map[string]bool
 }
 
 // Repair makes the counted claims match the records of their resources, as a restore needs. Content
@@ -82,7 +83,7 @@ type repair struct {
 func (p *Pinset) Repair(ctx context.Context, how Repairs) error {
 	ctx = withoutQuota(ctx)
 	r := repair{Pinset: p, Repairs: how, seed: maphash.MakeSeed(), limited: make(map[string]bool),
-		inDoubt: make(map[string]bool)}
+		unreadableOwners: make(map[string]bool)}
 	sums, sizes := make([]uint64, repairPartitions), make([]int, repairPartitions)
 	add := func(id claimID, uses int) {
 		i := r.partitionOf(id.cid)
@@ -125,7 +126,7 @@ func (r repair) repairPartitions(ctx context.Context, partitions map[int]bool) e
 			return err
 		}
 		maps.DeleteFunc(tallies, func(id claimID, t tally) bool {
-			return t.uses == t.roots || r.isInDoubt(id.owner)
+			return t.uses == t.roots || r.isUnreadable(id.owner)
 		})
 		if suspects, err = r.repairAll(ctx, tallies); err != nil || len(suspects) == 0 {
 			return err
@@ -186,7 +187,7 @@ func (r repair) eachUse(ctx context.Context, claim func(id claimID, uses int, re
 func (r repair) eachRoot(ctx context.Context, resource Resource, f func(Root)) error {
 	if byOwner, ok := resource.(RootsByOwner); ok {
 		return byOwner.RootsOf(ctx, r.Prefix, f, func(prefix string, err error) {
-			if r.inDoubt[prefix] = true; r.Unreadable != nil {
+			if r.unreadableOwners[prefix] = true; r.Unreadable != nil {
 				r.Unreadable(err)
 			}
 		})
@@ -199,8 +200,8 @@ func (r repair) eachRoot(ctx context.Context, resource Resource, f func(Root)) e
 	})
 }
 
-func (r repair) isInDoubt(owner string) bool {
-	for prefix := range r.inDoubt {
+func (r repair) isUnreadable(owner string) bool {
+	for prefix := range r.unreadableOwners {
 		if strings.HasPrefix(owner, prefix) {
 			return true
 		}
@@ -264,7 +265,7 @@ func (r repair) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tal
 			continue
 		}
 		payer := consensus.WithPayer(ctx, consensus.Owner{Name: t.root.Account})
-		change := useChange{name: t.root.Name, more: t.roots - t.uses}
+		change := useChange{name: t.root.Name, delta: t.roots - t.uses}
 		entry, err = r.addUses(payer, Write{restoring: true}, entry, owner, change)
 		if err != nil {
 			return nil, err
@@ -291,7 +292,7 @@ func (r repair) asAccountPin(ctx context.Context, e pinset.Entry, owner string,
 	old.Pin.Metadata = nil // the count of uses
 	account := consensus.AccountOf(old)
 	claim := pinset.Claim{Owner: account, Pin: e.Of(account), Copies: e.ClaimOf(account).Copies}
-	claim, err := r.merged(ctx, claim, old)
+	claim, err := r.mergedClaim(ctx, claim, old)
 	if err != nil {
 		return e, err
 	}
@@ -301,7 +302,8 @@ func (r repair) asAccountPin(ctx context.Context, e pinset.Entry, owner string,
 	return e.With(claim).Without(ofResource), nil
 }
 
-// chargeRepaired adds an account to the charges of a pin, if it has a quota. It may exceed that.
+// chargeRepaired adds an account to the charges of a pin, if the account has a quota. The charge
+// may exceed that quota.
 func (r repair) chargeRepaired(ctx context.Context, pin api.Pin, account string,
 	charges []pinset.Counted) ([]pinset.Counted, error) {
 	if account == "" || isCharged(charges, account) {

@@ -19,8 +19,8 @@ import (
 // feature and the core, which builds unpinning, hand-over, restore and export on it. The suite in
 // test/contract checks each one.
 //
-// Its records are replicated values, which backups include. If a restore must not turn some of them
-// back, such as locks, it implements restore.Keeper too. Its methods act for the operator.
+// Its records are replicated values, which backups include. If a restore must not revert some of
+// them, such as locks, it implements restore.Keeper too. Its methods act for the operator.
 // HandOver must refuse a context without an owner, see consensus.CheckOwner.
 type Resource interface {
 	Kind() Kind
@@ -39,8 +39,8 @@ type Resource interface {
 type Kind struct {
 	Name string // in the plural, such as "buckets"
 	One  string // for messages, such as "a bucket"
-	// ClaimPrefix begins the owners of its claims, see consensus.ClaimPrefix. It is empty if the
-	// resource makes no claims. Only such a resource may keep content without one.
+	// ClaimPrefix is the prefix of its claims' owners, see consensus.ClaimPrefix. It is empty if
+	// the resource makes no claims. Only such a resource may keep content without one.
 	ClaimPrefix string
 	// Counted claims are made with CommitUses or Keep, and have one use for each of their roots. No
 	// quota removes them later, and a restore repairs them.
@@ -52,7 +52,7 @@ type Root struct {
 	Cid     api.Cid
 	Account string // empty: the operator's
 	Owner   string // of the claim; empty if the content is kept without one
-	Name    string // for people, like the name of a pin
+	Name    string // for display, like the name of a pin
 }
 
 // Register adds a kind of resource. It must be called before Serve, and before any request.
@@ -108,7 +108,8 @@ func (p *Pinset) resourceOf(c pinset.Claim) Resource {
 	return unknownResource{}
 }
 
-// unknownResource owns the claims of a feature that only a later release has. They stay.
+// unknownResource owns the claims of a feature that only a later release has. No unpin removes
+// them.
 type unknownResource struct{ Resource }
 
 func (unknownResource) Kind() Kind {
@@ -127,7 +128,8 @@ func (accountPins) Kind() Kind { return Kind{Name: "pins", One: "a pin"} }
 
 func (accountPins) Needs(context.Context, pinset.Claim) error { return nil }
 
-// Roots names the operator as consensus.ByCluster in Owner, because its claims have an empty one.
+// Roots implements Resource. The operator's claims have an empty owner, which would mean no claim
+// in a Root, so they are listed with the owner consensus.ByCluster.
 func (p accountPins) Roots(ctx context.Context, f func(Root) error) error {
 	return p.eachEntry(ctx, func(e pinset.Entry) error {
 		for _, c := range e.Claims {

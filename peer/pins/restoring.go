@@ -24,9 +24,9 @@ type Restore struct {
 	holders map[string][]peer.ID // of the first restored version, by the key of its family
 }
 
-// leastVersion is the size below which a restore does not remember a pin without a family. Any pin
-// may be the first version of a later one.
-const leastVersion = 1 << 20
+// minVersionBytes is the size from which a restore remembers the holders of a pin without a family.
+// Any such pin may turn out to be the first version of a later one, but memory is limited.
+const minVersionBytes = 1 << 20
 
 // BeginRestore returns a Restore, which need not be ended.
 func (p *Pinset) BeginRestore() *Restore {
@@ -37,13 +37,13 @@ func (p *Pinset) BeginRestore() *Restore {
 type placer struct {
 	cluster placement.Cluster
 	stores  []peer.ID
-	given   map[peer.ID]uint64 // bytes, in this attempt
-	// The holders of families, from the committed attempts and from this one.
-	earlier, holders map[string][]peer.ID
+	given   map[peer.ID]uint64   // bytes, in this attempt
+	earlier map[string][]peer.ID // the holders of families, from the committed batches
+	holders map[string][]peer.ID // the same, from this attempt
 }
 
 func (r *Restore) newPlacer(ctx context.Context) (*placer, error) {
-	stores, err := r.p.stores(ctx)
+	stores, err := r.p.storingMembers(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func (r *Restore) newPlacer(ctx context.Context) (*placer, error) {
 		make(map[string][]peer.ID)}, nil
 }
 
-// notePlaced records that the pins of an attempt are committed.
+// notePlaced keeps the choices of a placer whose batch is committed.
 func (r *Restore) notePlaced(by *placer) {
 	for _, m := range by.cluster.Members {
 		r.members[m.ID] = m
@@ -72,23 +72,24 @@ func (r *Restore) notePlaced(by *placer) {
 	}
 }
 
-// usable reports whether a pin has the holders that it needs, and all of them are storing members.
-func (pl *placer) usable(pin api.Pin) bool {
+// hasUsableHolders reports whether a pin has holders if it needs any, and all of them are storing
+// members.
+func (pl *placer) hasUsableHolders(pin api.Pin) bool {
 	unheld := pin.Type == api.DataType && !pin.IsPinEverywhere() && len(pin.Allocations) == 0
-	return !unheld && !slices.ContainsFunc(pin.Allocations, pl.stranger)
+	return !unheld && !slices.ContainsFunc(pin.Allocations, pl.isNotStoring)
 }
 
-func (pl *placer) stranger(id peer.ID) bool { return !slices.Contains(pl.stores, id) }
+func (pl *placer) isNotStoring(id peer.ID) bool { return !slices.Contains(pl.stores, id) }
 
 // choose replaces the holders of an entry that are not storing members, as far as the others have
-// room. If the pin fits nowhere, the member with the most room gets it, and reports the failure.
-// Nobody would try to fetch a pin without a holder.
+// room. If the pin fits nowhere, the member with the most room gets it anyway. That member then
+// reports the failure, whereas nobody would try to fetch a pin without a holder.
 func (pl *placer) choose(e pinset.Entry) ([]peer.ID, error) {
 	if e.Pin.IsPinEverywhere() {
 		return []peer.ID{}, nil // clients need a list
 	}
 	pin := placement.PinOf(e)
-	pin.Holders = slices.DeleteFunc(slices.Clone(pin.Holders), pl.stranger)
+	pin.Holders = slices.DeleteFunc(slices.Clone(pin.Holders), pl.isNotStoring)
 	pin.Min = max(1, pin.Min)
 	pin.Max = max(pin.Min, pin.Max)
 	pin.Along.Add, pin.Lacks = pl.family(pin.Key), make(map[peer.ID]uint64)
@@ -121,7 +122,7 @@ func (pl *placer) family(key string) []peer.ID {
 func (pl *placer) count(e pinset.Entry) {
 	key := placement.PinOf(e).Key
 	counted := pl.family(key)
-	if counted == nil && (e.Family != "" || e.Bytes >= leastVersion) {
+	if counted == nil && (e.Family != "" || e.Bytes >= minVersionBytes) {
 		pl.holders[key] = e.Pin.Allocations
 	}
 	for i, m := range pl.cluster.Members {

@@ -21,7 +21,7 @@ const savedPage = 512
 // every change acknowledged before the call.
 func (p *Pinset) EachSaved(ctx context.Context, f func(backup.Pin) error) error {
 	return p.eachCounted(ctx, func(entry pinset.Entry, counted []pinset.Counted) error {
-		return f(saved(entry, counted))
+		return f(backupPinOf(entry, counted))
 	})
 }
 
@@ -30,8 +30,8 @@ func (p *Pinset) eachEntry(ctx context.Context, f func(pinset.Entry) error) erro
 	return p.eachCounted(ctx, func(entry pinset.Entry, _ []pinset.Counted) error { return f(entry) })
 }
 
-// eachCounted is eachEntry with the charges. Outside a moment, an entry may have changed since its
-// page was read.
+// eachCounted is eachEntry with the charges. Unless ctx is from consensus.AtOneMoment, an entry may
+// have changed since its page was read.
 func (p *Pinset) eachCounted(ctx context.Context,
 	f func(pinset.Entry, []pinset.Counted) error) error {
 	if _, err := p.o.Consensus.Pins(ctx); err != nil { // checks the owner, and catches up
@@ -54,7 +54,7 @@ func (p *Pinset) eachCounted(ctx context.Context,
 	}
 }
 
-func saved(e pinset.Entry, counted []pinset.Counted) backup.Pin {
+func backupPinOf(e pinset.Entry, counted []pinset.Counted) backup.Pin {
 	s := backup.Pin{Pin: e.Pin, Bytes: e.Bytes, Family: []byte(e.Family)}
 	for _, c := range e.Claims {
 		claim := backup.Claim{Owner: c.Owner, Account: c.Account, Copies: byte(c.Copies)}
@@ -203,10 +203,11 @@ func isCharged(charges []pinset.Counted, account string) bool {
 }
 
 // holdersOf returns the holders of a restored pin: the backup's, if they are all storing members.
-// Otherwise the current pin's holders stay, or new ones are chosen. An expired pin keeps its own.
+// Otherwise the current pin's holders stay, or new ones are chosen. An expired pin keeps those of
+// the backup.
 func (p *Pinset) holdersOf(ctx context.Context, pin backup.Pin, entry pinset.Entry,
 	current api.Pin, place *placer) (holders []peer.ID, err error) {
-	if pin.ExpiredAt(p.o.Now()) || place.usable(pin.Pin) {
+	if pin.ExpiredAt(p.o.Now()) || place.hasUsableHolders(pin.Pin) {
 		if pin.Claims != nil || len(entry.Claims) == 1 {
 			return pin.Allocations, nil
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
-// saved returns the lines of a backup, and the pins that are read from them.
-func (r *running) saved() (lines string, all []backup.Pin) {
+// backupPinOf returns the lines of a backup, and the pins that are read from them.
+func (r *running) backupPinOf() (lines string, all []backup.Pin) {
 	r.t.Helper()
 	if err := r.EachSaved(consensus.AsOperator(r.t.Context()), func(p backup.Pin) error {
 		line, err := json.Marshal(p)
@@ -50,7 +50,7 @@ func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 			}
 		}
 	}
-	want, saved := old.saved()
+	want, saved := old.backupPinOf()
 	if len(saved) != 3 || len(saved[0].Claims)+len(saved[1].Claims)+len(saved[2].Claims) != 5 {
 		t.Fatalf("saved %s", want)
 	}
@@ -63,7 +63,7 @@ func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 			MaxPins: 1}), saved, nil); err != nil {
 			t.Fatal(err)
 		}
-		if got, _ := fresh.saved(); got != want {
+		if got, _ := fresh.backupPinOf(); got != want {
 			t.Errorf("%s: restored\n%s\nwant\n%s", what, got, want)
 		}
 	}

@@ -13,9 +13,9 @@ import (
 // errSharded reports a pin that only unpinSharded can remove.
 var errSharded = errors.New("sharded content is made of several pins")
 
-// releaseUnsharded is release, but fails with errSharded for sharded content.
-func (p *Pinset) releaseUnsharded(ctx context.Context, e pinset.Entry) (pinset.Entry, error) {
-	rest, err := p.release(ctx, e)
+// unpinUnsharded is unpinAndTrim, but fails with errSharded for sharded content.
+func (p *Pinset) unpinUnsharded(ctx context.Context, e pinset.Entry) (pinset.Entry, error) {
+	rest, err := p.unpinAndTrim(ctx, e)
 	if err == nil && e.Pin.Type != api.DataType {
 		err = errSharded
 	}

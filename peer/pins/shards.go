@@ -19,8 +19,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
-// askPins is the number of pins in one question of Unheld to the members.
-const askPins = 4096
+// pinsPerQuestion is the number of pins in one question of Unheld to the members.
+const pinsPerQuestion = 4096
 
 // Unheld lists the recursive pins of the owner of ctx that no reachable member holds. A CAR file
 // without a root may have their missing blocks. It reads the whole pinset.
@@ -36,7 +36,7 @@ func (p *Pinset) Unheld(ctx context.Context) (roots []cid.Cid, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the unheld pins: %w", err)
 	}
-	for some := range slices.Chunk(notHere, askPins) {
+	for some := range slices.Chunk(notHere, pinsPerQuestion) {
 		summaries, err := p.Summaries(ctx, some)
 		if err != nil {
 			return nil, fmt.Errorf("ask for the unheld pins: %w", err)
@@ -66,8 +66,9 @@ func (p *Pinset) StoredLinks(ctx context.Context, c cid.Cid) ([]cid.Cid, error) 
 	return dags.DecodeLinks(b)
 }
 
-// Supply is Reach for the root of an existing pin. If that needs some of the strays, its holders
-// fetch them before Supply returns, because a garbage collection on another peer would remove them.
+// Supply reports whether an existing pin needs some of the strays, the blocks from CAR files
+// without a root. It marks them as carfile.Strays.Reach does. The pin's holders fetch them before
+// Supply returns, because a garbage collection would remove them from a peer that is not a holder.
 func (p *Pinset) Supply(ctx context.Context, root cid.Cid, from *carfile.Strays) (bool, error) {
 	var reached []cid.Cid
 	needs, err := from.Reach(ctx, root, func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {

@@ -27,23 +27,24 @@ func (p *Pinset) MayUnpin(ctx context.Context, c api.Cid) error {
 	if err != nil {
 		return err
 	}
-	_, err = p.unpinned(ctx, entry)
+	_, err = p.withoutUnpinnedClaims(ctx, entry)
 	return err
 }
 
-// release returns an entry after an unpin by the owner of ctx, without surplus holders.
-func (p *Pinset) release(ctx context.Context, e pinset.Entry) (pinset.Entry, error) {
-	rest, err := p.unpinned(ctx, e)
+// unpinAndTrim returns an entry after an unpin by the owner of ctx, without surplus holders.
+func (p *Pinset) unpinAndTrim(ctx context.Context, e pinset.Entry) (pinset.Entry, error) {
+	rest, err := p.withoutUnpinnedClaims(ctx, e)
 	if err != nil {
 		return e, err
 	}
 	return p.TrimHolders(ctx, rest), nil
 }
 
-// unpinned is the rule for every unpin. It removes the claim of the owner of ctx from an entry. An
-// owner without one removes all claims that it may change, unless their resources need them. The
-// error is state.ErrNotFound when there is no pin.
-func (p *Pinset) unpinned(ctx context.Context, e pinset.Entry) (pinset.Entry, error) {
+// withoutUnpinnedClaims is the rule for every unpin. It removes the claim of the owner of ctx from
+// an entry. An owner without a claim removes all claims that it may change, unless their resources
+// need them. The error is state.ErrNotFound when there is no pin.
+func (p *Pinset) withoutUnpinnedClaims(ctx context.Context,
+	e pinset.Entry) (pinset.Entry, error) {
 	who := consensus.OwnerOf(ctx)
 	if !e.Pin.Defined() || !who.Sees(e) {
 		return e, state.ErrNotFound
@@ -57,7 +58,7 @@ func (p *Pinset) unpinned(ctx context.Context, e pinset.Entry) (pinset.Entry, er
 		if !who.May(consensus.See, consensus.APin, account) {
 			return false
 		}
-		if err := p.needed(ctx, e.Cid, c); err != nil {
+		if err := p.whyNeeded(ctx, e.Cid, c); err != nil {
 			reason = cmp.Or(reason, err)
 			return false
 		}
@@ -69,8 +70,8 @@ func (p *Pinset) unpinned(ctx context.Context, e pinset.Entry) (pinset.Entry, er
 	return rest, nil
 }
 
-// needed returns why a resource needs its claim on a CID, or nil.
-func (p *Pinset) needed(ctx context.Context, on api.Cid, c pinset.Claim) error {
+// whyNeeded returns why a resource needs its claim on a CID, or nil.
+func (p *Pinset) whyNeeded(ctx context.Context, on api.Cid, c pinset.Claim) error {
 	r := p.resourceOf(c)
 	if r == nil {
 		return nil
@@ -81,9 +82,9 @@ func (p *Pinset) needed(ctx context.Context, on api.Cid, c pinset.Claim) error {
 
 // endClaim removes the claim of the owner of ctx. It returns the pin as that owner saw it.
 func (p *Pinset) endClaim(ctx context.Context, c api.Cid) (pin api.Pin, index uint64, err error) {
-	done, err := p.update(ctx, Write{}, "unpin", c, func(e pinset.Entry) (pinset.Entry, error) {
-		pin = p.shown(ctx, e)
-		return p.releaseUnsharded(ctx, e)
+	done, err := p.updateEntry(ctx, Write{}, "unpin", c, func(e pinset.Entry) (pinset.Entry, error) {
+		pin = p.visiblePin(ctx, e)
+		return p.unpinUnsharded(ctx, e)
 	})
 	if errors.Is(err, errSharded) {
 		err = p.unpinSharded(ctx, pin)

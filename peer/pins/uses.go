@@ -22,7 +22,7 @@ import (
 // may be called several times, as in consensus.Transact.
 type Decide = func(context.Context) ([]records.Use, []pinset.Op, error)
 
-// Gain is content whose use count may rise.
+// Gain is content whose use count a commit may raise. It is gathered before the commit is decided.
 type Gain struct {
 	Cid      api.Cid
 	Previous api.Cid // see records.Use
@@ -110,7 +110,7 @@ func (p *Pinset) awaitAll(ctx context.Context, owner string, gathered gatheredPi
 // useChange is the sum of a commit's uses of one CID.
 type useChange struct {
 	cid                 api.Cid
-	more                int // the change of the use count
+	delta               int // the change of the use count
 	name                string
 	relabeled, uploaded bool
 	previous            api.Cid // see records.Use
@@ -129,19 +129,19 @@ func sumUses(uses []records.Use) []*useChange {
 			changes = append(changes, change)
 		}
 		if u.Release {
-			change.more--
+			change.delta--
 			continue
 		}
 		if u.Relabel {
 			change.relabeled = true
 		} else {
-			change.more++
+			change.delta++
 		}
 		change.name, change.uploaded = u.Name, u.Uploaded
 		change.previous = u.Previous
 		change.copiesOf = u.CopiesOf
 	}
-	slices.SortStableFunc(changes, func(a, b *useChange) int { return cmp.Compare(a.more, b.more) })
+	slices.SortStableFunc(changes, func(a, b *useChange) int { return cmp.Compare(a.delta, b.delta) })
 	return changes
 }
 
@@ -149,7 +149,7 @@ func sumUses(uses []records.Use) []*useChange {
 func (p *Pinset) claimUses(ctx context.Context, w Write, owner string,
 	uses []records.Use) (ops []pinset.Op, err error) {
 	for _, change := range sumUses(uses) {
-		if change.more == 0 && !change.relabeled {
+		if change.delta == 0 && !change.relabeled {
 			continue
 		}
 		entry, err := p.o.Consensus.Local().Entry(ctx, change.cid)
@@ -160,8 +160,8 @@ func (p *Pinset) claimUses(ctx context.Context, w Write, owner string,
 		if err != nil {
 			return nil, err
 		}
-		if change.uploaded { // afterwards, so that the holders of the upload stay
-			rest := next.Without(temporary(consensus.OwnerOf(ctx).Name, p.o.Now()))
+		if change.uploaded { // the upload's temporary claim goes last, so that its holders stay
+			rest := next.Without(temporaryClaimOf(consensus.OwnerOf(ctx).Name, p.o.Now()))
 			next = p.trimHolders(ctx, w, rest)
 		}
 		if !next.Pin.Defined() && !entry.Pin.Defined() {
@@ -172,8 +172,8 @@ func (p *Pinset) claimUses(ctx context.Context, w Write, owner string,
 	return ops, nil
 }
 
-// temporary selects an owner's claim if it expires within an hour.
-func temporary(owner string, now time.Time) func(pinset.Claim) bool {
+// temporaryClaimOf selects an owner's claim if it expires within an hour.
+func temporaryClaimOf(owner string, now time.Time) func(pinset.Claim) bool {
 	return func(c pinset.Claim) bool {
 		return c.Owner == owner && c.Pin.ExpiredAt(now.Add(time.Hour))
 	}
@@ -184,15 +184,15 @@ func temporary(owner string, now time.Time) func(pinset.Claim) bool {
 func (p *Pinset) addUses(ctx context.Context, w Write, entry pinset.Entry, owner string,
 	change useChange) (pinset.Entry, error) {
 	pin := entry.Of(owner)
-	name, more := change.name, change.more
-	count := records.Uses(pin) + more
+	name, delta := change.name, change.delta
+	count := records.Uses(pin) + delta
 	if count <= 0 {
 		rest := entry.Without(func(c pinset.Claim) bool { return c.Owner == owner })
 		return p.trimHolders(ctx, w, rest), nil
 	}
 	if !pin.Defined() {
 		pin = api.PinWithOpts(entry.Cid, api.PinOptions{Name: name})
-	} else if more == 0 {
+	} else if delta == 0 {
 		pin.Name = cmp.Or(name, pin.Name)
 	}
 	pin.Metadata = maps.Clone(pin.Metadata)
@@ -205,7 +205,7 @@ func (p *Pinset) addUses(ctx context.Context, w Write, entry pinset.Entry, owner
 	}
 	claim := consensus.PayerOf(ctx).ClaimOf(owner)
 	claim.Pin = pin
-	if more > 0 {
+	if delta > 0 {
 		return p.claimUse(ctx, w, entry, claim, change)
 	}
 	return entry.With(claim), nil
@@ -216,7 +216,7 @@ func (p *Pinset) addUses(ctx context.Context, w Write, entry pinset.Entry, owner
 func (p *Pinset) claimUse(ctx context.Context, w Write, entry pinset.Entry, claim pinset.Claim,
 	change useChange) (pinset.Entry, error) {
 	claim.Copies = entry.ClaimOf(claim.Owner).Copies
-	pin, err := p.asked(ctx, claim)
+	pin, err := p.requestedPin(ctx, claim)
 	if err != nil {
 		return entry, err
 	}
@@ -238,7 +238,7 @@ func (p *Pinset) claimUse(ctx context.Context, w Write, entry pinset.Entry, clai
 		}
 		if len(previous.Pin.Allocations) > 0 {
 			entry.Family = placement.PinOf(previous).Key
-			entry.Pin.Allocations = nil // those of its upload keep their copies until the others confirm
+			entry.Pin.Allocations = nil // they keep their copies until the new holders confirm
 			pin.Allocations = previous.Pin.Allocations
 		}
 	}

@@ -13,7 +13,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// This file lets a request pin a new version by its difference from the one in its PinUpdate.
+// This file lets a write fetch only the blocks in which a pin differs from its earlier version.
+// The field PinUpdate names that version.
 
 // fetchVersion fetches the missing blocks of a pin. If only other members hold the earlier version,
 // one of them fetches the blocks instead, and becomes the lender. A pin with origins is always
@@ -28,7 +29,7 @@ func (p *Pinset) fetchVersion(ctx context.Context, w Write, g *gatheredPin) (err
 			return err
 		}
 	}
-	return p.fetchMissing(ctx, g.pin, g.base, 0)
+	return p.fetchMissing(ctx, g.pin, g.base, ipfs.GiveUpWhenStalled)
 }
 
 // askEarlierHolder makes a holder of the earlier version the lender of a pin, unless this peer has
@@ -52,9 +53,9 @@ func (p *Pinset) askEarlierHolder(ctx context.Context, loan *borrow.Loan,
 	if i < 0 {
 		return false, nil
 	}
-	root := g.pin // first, so that content that is nowhere is searched only once
+	root := g.pin // fetched first, so that only one member searches for unavailable content
 	root.MaxDepth = 0
-	if err := p.fetchMissing(ctx, root, api.CidUndef, 0); err != nil {
+	if err := p.fetchMissing(ctx, root, api.CidUndef, ipfs.GiveUpWhenStalled); err != nil {
 		return false, err
 	}
 	holder := cluster.Members[i].ID

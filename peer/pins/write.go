@@ -65,7 +65,7 @@ func (p *Pinset) BeginWrite(ctx context.Context, o WriteOptions) (context.Contex
 		w.loan = borrow.Begin(ctx, borrow.Options{ID: p.o.ID, Blocks: p.o.Blocks,
 			Transport: p.o.Transport, Cluster: p.o.Cluster, Alive: p.o.Alive,
 			OverQuota: p.o.Consensus.OverBytes,
-			Optional: func(ctx context.Context) (bool, error) {
+			MayBorrow: func(ctx context.Context) (bool, error) {
 				return p.needNotHold(ctx, o.Owner, o.Pin)
 			}})
 	}
@@ -128,7 +128,7 @@ func (w Write) NoteStored(fresh []block.Block) {
 // noteCommit tells the loan that a commit has ended with the result err.
 func (w Write) noteCommit(err error) {
 	if w.loan != nil {
-		w.loan.Committed(errors.Is(err, consensus.ErrUnknownOutcome))
+		w.loan.NoteCommit(errors.Is(err, consensus.ErrUnknownOutcome))
 	}
 }
 

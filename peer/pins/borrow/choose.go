@@ -10,15 +10,15 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// Lends reports whether a member can be asked for a loan. Its size must be known.
+// Lends reports whether a member can be asked for a loan. The member's size must be known.
 func Lends(m placement.Member) bool {
 	return m.Presence == placement.Alive && !m.Edge && m.Size > 0
 }
 
-// choose returns the members to ask, for content that has so many bytes and may have more. The
-// first is a likely holder of a new pin. The other has the most room: what does not fit there fits
-// nowhere, and must not fill one disk after the other.
-func choose(c placement.Cluster, bytes uint64, except []peer.ID) []peer.ID {
+// chooseLenders returns up to two members to ask for a loan of at least so many bytes. The first is
+// a likely holder of a new pin, and the second has the most room. No others are asked, because
+// content that fits nowhere would fill one disk after the other.
+func chooseLenders(c placement.Cluster, bytes uint64, except []peer.ID) []peer.ID {
 	c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(m placement.Member) bool {
 		return !Lends(m) || !m.Stores() || m.Room <= bytes || slices.Contains(except, m.ID)
 	})

@@ -26,34 +26,35 @@ type Options struct {
 	Transport http.RoundTripper
 	Cluster   func(context.Context) (placement.Cluster, error)
 	Alive     func(peer.ID) bool
-	// Optional reports whether the content may be on other members only.
-	Optional func(context.Context) (bool, error)
-	// OverQuota returns the error for content of so many bytes.
+	// MayBorrow reports whether the content may be stored on other members only. If not, a full peer
+	// refuses it.
+	MayBorrow func(context.Context) (bool, error)
+	// OverQuota returns the error for content whose bytes exceed an owner's quota.
 	OverQuota func(consensus.Owner, uint64) *consensus.QuotaError
 }
 
 // Loan is the space that one request borrows. It costs nothing while this peer has room. Its
 // methods may be called from any goroutine.
 type Loan struct {
-	o    Options
-	life context.Context // of the request
+	o       Options
+	request context.Context // ends all sessions
 
-	mu       sync.Mutex // held during an order
+	mu       sync.Mutex // held while a lender is asked
 	sessions map[peer.ID]*session
 	upload   upload
-	inDoubt  bool
+	inDoubt  bool // a commit has an unknown outcome
 	ended    bool
 }
 
 // Size is the size of content that a lender holds.
 type Size struct {
 	Bytes     uint64
-	Estimated bool // it serves for choosing holders, but not for quotas
+	Estimated bool // Bytes is good enough to choose holders, but not for quotas
 }
 
 // Begin returns the loan of a request, which is its blocks.Overflow. All sessions with lenders end
 // with ctx. The caller calls End after its commits.
-func Begin(ctx context.Context, o Options) *Loan { return &Loan{o: o, life: ctx} }
+func Begin(ctx context.Context, o Options) *Loan { return &Loan{o: o, request: ctx} }
 
 // Lender returns the member that has the blocks of the request, or "" while they are on this peer.
 func (l *Loan) Lender() peer.ID {
@@ -68,8 +69,9 @@ func (l *Loan) Lender() peer.ID {
 // Used reports whether blocks of the request have gone to another member.
 func (l *Loan) Used() bool { return l.Lender() != "" }
 
-// HoldAnywhere is Hold on the first member that has room. It tries the likely ones first, which may
-// have the blocks already. full is this peer's refusal, or nil if the loan is used.
+// HoldAnywhere is Hold on the first member that has room. It tries the likely members first, which
+// may have the blocks already. full is the error with which this peer has refused the content, or
+// nil if the loan has a lender already.
 func (l *Loan) HoldAnywhere(ctx context.Context, pin api.Pin, likely []peer.ID,
 	full error) (lender peer.ID, size Size, err error) {
 	asked, err := l.candidates(ctx, likely, full)
@@ -85,7 +87,7 @@ func (l *Loan) HoldAnywhere(ctx context.Context, pin api.Pin, likely []peer.ID,
 		}
 	}
 	if IsFull(err) {
-		err = errNowhere(err)
+		err = noMemberHasRoom(err)
 	}
 	return "", Size{}, err
 }
@@ -94,7 +96,7 @@ func (l *Loan) HoldAnywhere(ctx context.Context, pin api.Pin, likely []peer.ID,
 func (l *Loan) candidates(ctx context.Context, likely []peer.ID, full error) ([]peer.ID, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.checkOptional(ctx, full); err != nil {
+	if err := l.checkMayBorrow(ctx, full); err != nil {
 		return nil, err
 	}
 	cluster, err := l.o.Cluster(ctx)
@@ -110,22 +112,23 @@ func (l *Loan) candidates(ctx context.Context, likely []peer.ID, full error) ([]
 	if s := l.upload.lender; s != nil && !slices.Contains(asked, s.lender) {
 		asked = append(asked, s.lender)
 	}
-	return append(asked, choose(cluster, l.upload.bytes, append(slices.Clip(asked), l.o.ID))...), nil
+	others := chooseLenders(cluster, l.upload.bytes, append(slices.Clip(asked), l.o.ID))
+	return append(asked, others...), nil
 }
 
-// checkOptional returns this peer's refusal if it must hold the content itself.
-func (l *Loan) checkOptional(ctx context.Context, full error) error {
+// checkMayBorrow returns the error full if this peer must hold the content itself.
+func (l *Loan) checkMayBorrow(ctx context.Context, full error) error {
 	if l.upload.lender != nil {
 		return nil
 	}
-	optional, err := l.o.Optional(ctx)
-	if err != nil || optional {
+	allowed, err := l.o.MayBorrow(ctx)
+	if err != nil || allowed {
 		return err
 	}
 	return full
 }
 
-func errNowhere(full error) error {
+func noMemberHasRoom(full error) error {
 	return fmt.Errorf("no member that answers has room for the content: %w", full)
 }
 
@@ -136,20 +139,20 @@ func (l *Loan) Hold(ctx context.Context, id peer.ID, pin api.Pin) (Size, error) 
 	return l.hold(ctx, id, pin, 0)
 }
 
-// briefly is the wait for a block of a lender whose work this peer could do too.
-const briefly = 5 * time.Second
+// shortPatience is how long a lender waits for a block, if this peer could fetch it instead.
+const shortPatience = 5 * time.Second
 
 // TryHold is Hold for a peer that may have room itself. The member soon gives up on a block that it
 // cannot find. TryHold fails if this peer must hold the content.
 func (l *Loan) TryHold(ctx context.Context, id peer.ID, pin api.Pin) (Size, error) {
-	optional, err := l.o.Optional(ctx)
+	allowed, err := l.o.MayBorrow(ctx)
 	if err != nil {
 		return Size{}, err
 	}
-	if !optional {
+	if !allowed {
 		return Size{}, errors.New("this peer must hold the content")
 	}
-	return l.hold(ctx, id, pin, briefly)
+	return l.hold(ctx, id, pin, shortPatience)
 }
 
 func (l *Loan) hold(ctx context.Context, id peer.ID, pin api.Pin,
@@ -179,7 +182,7 @@ func (l *Loan) sessionWith(id peer.ID) (*session, error) {
 	if s := l.sessions[id]; s != nil {
 		return s, nil
 	}
-	s, err := dial(l.life, l.o, id)
+	s, err := dial(l.request, l.o, id)
 	if err != nil {
 		return nil, err
 	}
@@ -190,23 +193,24 @@ func (l *Loan) sessionWith(id peer.ID) (*session, error) {
 	return s, nil
 }
 
-// Committed notes the end of a commit. The blocks that were stored before it no longer follow the
-// request to another lender. If the outcome is in doubt, lenders keep its content until they know.
-func (l *Loan) Committed(inDoubt bool) {
+// NoteCommit records that a commit has ended. The blocks stored before it are not moved if the
+// lender changes later. If its outcome is in doubt, the lenders keep its content until they have
+// learned the outcome from the pinset.
+func (l *Loan) NoteCommit(inDoubt bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.upload.cids, l.upload.bytes, l.upload.fixed = nil, 0, false
+	l.upload.cids, l.upload.bytes, l.upload.immovable = nil, 0, false
 	l.inDoubt = l.inDoubt || inDoubt
 }
 
-// End returns the space. A lender keeps committed content until enough holders have confirmed their
+// End ends the loan. A lender keeps committed content until enough holders have confirmed their
 // copies. End may be called twice.
 func (l *Loan) End() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range l.sessions {
 		if !l.inDoubt {
-			_, _ = s.ask(l.life, order{Verb: verbEnd}) // without it, the lender waits for the outcome
+			_, _ = s.ask(l.request, order{Verb: verbEnd}) // without it, the lender waits for the outcome
 		}
 		s.close()
 	}

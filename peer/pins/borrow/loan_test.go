@@ -79,7 +79,7 @@ func newBorrower(t *testing.T, others ...*disk) *borrower {
 		Transport: &http.Transport{DialContext: connect, DisableKeepAlives: true},
 		Cluster:   func(context.Context) (placement.Cluster, error) { return cluster, nil },
 		Alive:     func(id peer.ID) bool { return !disks[id].frozen.Load() },
-		Optional:  func(context.Context) (bool, error) { return true, nil }})
+		MayBorrow: func(context.Context) (bool, error) { return true, nil }})
 	t.Cleanup(b.End)
 	return b
 }
@@ -157,7 +157,7 @@ func TestLenderLearnsOfAnUnknownOutcome(t *testing.T) {
 		if err := b.store(t.Context(), 3); err != nil {
 			t.Fatal(err)
 		}
-		b.Committed(inDoubt)
+		b.NoteCommit(inDoubt)
 		b.End()
 		if settled := <-lender.ended; settled == inDoubt {
 			t.Errorf("a commit with doubt=%v leaves a loan with settled=%v", inDoubt, settled)

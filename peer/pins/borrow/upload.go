@@ -16,24 +16,26 @@ import (
 )
 
 const (
-	// maxBatch is the number of bytes at which the blocks of a move are sent.
+	// maxBatch is the size of the batches in which an upload is moved to a new lender, in bytes.
 	maxBatch = 4 << 20
-	// maxNoted bounds the memory of an upload. With more distinct blocks it stays where it is.
-	maxNoted = 1 << 19
+	// maxMovableBlocks bounds the memory for the CIDs of an upload. An upload with more distinct
+	// blocks cannot move to another member.
+	maxMovableBlocks = 1 << 19
 )
 
 // upload is the blocks that a request has stored. They are all in one place, because a full member
 // soon removes the unreferenced blocks that it has.
 type upload struct {
-	lender *session // nil: they are on this peer
-	cids   map[cid.Cid]struct{}
-	bytes  uint64    // of those
-	fixed  bool      // it has too many blocks to move
-	tried  []peer.ID // as lenders
+	lender    *session // nil: they are on this peer
+	cids      map[cid.Cid]struct{}
+	bytes     uint64    // of the blocks in cids
+	immovable bool      // it has exceeded maxMovableBlocks, and cids is nil
+	tried     []peer.ID // the members that were asked to take it
 }
 
+// note records stored blocks, so that they can be moved later.
 func (u *upload) note(stored []block.Block) {
-	if u.fixed {
+	if u.immovable {
 		return
 	}
 	if u.cids == nil {
@@ -45,8 +47,8 @@ func (u *upload) note(stored []block.Block) {
 			u.bytes += uint64(len(b.RawData()))
 		}
 	}
-	if len(u.cids) > maxNoted {
-		u.cids, u.fixed = nil, true
+	if len(u.cids) > maxMovableBlocks {
+		u.cids, u.immovable = nil, true
 	}
 }
 
@@ -60,29 +62,29 @@ func sizeOf(all []block.Block) (bytes uint64) {
 // Put implements blocks.Overflow.
 func (l *Loan) Put(ctx context.Context, all []block.Block, here func(context.Context) error) error {
 	if l.Used() {
-		return l.keep(ctx, all, nil)
+		return l.addToUpload(ctx, all, nil)
 	}
 	full := here(blocks.WithoutWaiting(ctx))
 	if full != nil && !IsFull(full) {
 		return full
 	}
-	err := l.keep(ctx, all, full)
+	err := l.addToUpload(ctx, all, full)
 	if err == nil || l.Used() {
 		return err
 	}
 	full = here(ctx) // waits until this peer has removed its garbage
 	switch {
 	case full == nil:
-		return l.keep(ctx, all, nil)
+		return l.addToUpload(ctx, all, nil)
 	case IsFull(full):
 		return err
 	}
 	return full
 }
 
-// keep adds blocks to the upload, and sends them to its lender if it has one. If full is set, this
-// peer has refused them.
-func (l *Loan) keep(ctx context.Context, all []block.Block, full error) error {
+// addToUpload adds blocks to the upload, and sends them to its lender if it has one. full is the
+// error with which this peer has refused them, or nil.
+func (l *Loan) addToUpload(ctx context.Context, all []block.Block, full error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	err := full
@@ -98,13 +100,13 @@ func (l *Loan) keep(ctx context.Context, all []block.Block, full error) error {
 	return err
 }
 
-// move sends the upload and more blocks to a new lender. full is the refusal of their present
-// place.
+// move sends the whole upload and more blocks to a new lender. full is the error with which this
+// peer or the present lender has refused the blocks.
 func (l *Loan) move(ctx context.Context, more []block.Block, full error) error {
-	if l.upload.fixed {
+	if l.upload.immovable {
 		return full
 	}
-	if err := l.checkOptional(ctx, full); err != nil {
+	if err := l.checkMayBorrow(ctx, full); err != nil {
 		return err
 	}
 	cluster, err := l.o.Cluster(ctx)
@@ -112,9 +114,9 @@ func (l *Loan) move(ctx context.Context, more []block.Block, full error) error {
 		return err
 	}
 	u := &l.upload
-	asked := choose(cluster, u.bytes+sizeOf(more), append(slices.Clip(u.tried), l.o.ID))
+	asked := chooseLenders(cluster, u.bytes+sizeOf(more), append(slices.Clip(u.tried), l.o.ID))
 	if u.lender != nil {
-		slices.Reverse(asked) // the upload is large
+		slices.Reverse(asked) // it has filled a lender, so try the most room first
 	}
 	err = full
 	for _, id := range asked {
@@ -125,7 +127,7 @@ func (l *Loan) move(ctx context.Context, more []block.Block, full error) error {
 		}
 	}
 	if IsFull(err) {
-		return errNowhere(err)
+		return noMemberHasRoom(err)
 	}
 	return err
 }
@@ -179,7 +181,7 @@ func (l *Loan) Get(ctx context.Context, c cid.Cid) (block.Block, error) {
 	return l.read(ctx, c)
 }
 
-// Whole reports whether the lender of a used loan has all blocks below a CID.
+// Whole reports whether the lender has all blocks below a CID. It is false without a lender.
 func (l *Loan) Whole(ctx context.Context, c api.Cid) (bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -193,7 +195,7 @@ func (l *Loan) Whole(ctx context.Context, c api.Cid) (bool, error) {
 	return !r.Missing, nil
 }
 
-// read returns a block from the place of the upload.
+// read returns a block of the upload, from its lender or from this peer.
 func (l *Loan) read(ctx context.Context, c cid.Cid) (block.Block, error) {
 	if l.upload.lender == nil {
 		return l.o.Blocks.Get(blocks.WithoutOverflow(ctx), c)
