@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	rpc "github.com/libp2p/go-libp2p-gorpc"
@@ -95,12 +94,7 @@ func TestCloneEndsAtALateRefusal(t *testing.T) {
 	clone := startPeer(t, testOptions(filepath.Join(dir, "clone"), addrs[1], addrs...))
 	member.awaitReady()
 	clone.awaitReady()
-	eventually(t, "the frequent greetings after a start have ended", func() bool {
-		pings := clone.members.LatestMetrics(consensus.AsOperator(t.Context()), "ping")
-		return slices.ContainsFunc(pings, func(m api.Metric) bool {
-			return time.Since(time.Unix(0, m.ReceivedAt)) > 1200*time.Millisecond
-		})
-	})
+	awaitAlive(t, clone, member)
 	server := rpc.NewServer(member.host, "/underlay/peer/1")
 	if err := server.RegisterName("Peer", new(onceRefusing)); err != nil {
 		t.Fatal(err)
@@ -145,11 +139,18 @@ func TestCloneDisplacesNoRunningPeer(t *testing.T) {
 			}
 
 			original.stop()
-			clone := startReplaced(t, copied)
+			clone := awaitReplaced(t, startPeer(t, copied))
 			awaitAlive(t, clone, member, third)
 			refused(t, one)
 			clone.awaitReady()
 			clone.stop()
+			refused(t, one)
+
+			// After a restart, the members know the copy's node only from its record.
+			member.stop()
+			third.stop()
+			member, third = startPeer(t, member.opts), startPeer(t, third.opts)
+			awaitAlive(t, member, third)
 			refused(t, one)
 
 			// The copy is lost for good, and the operator follows the advice.
@@ -172,11 +173,12 @@ func TestCloneDisplacesNoRunningPeer(t *testing.T) {
 	}
 }
 
-// startReplaced starts a copy that the other members must replace. If they are slow, it opens as
-// restored. It then takes its new identity and starts again, as in the daemon.
-func startReplaced(t *testing.T, o Options) *running {
+// awaitReplaced returns the successor of a copy that the other members must replace. If they were
+// slow, the copy has opened as restored. It then takes its new identity and starts again, as in the
+// daemon. Any other peer is returned unchanged.
+func awaitReplaced(t *testing.T, r *running) *running {
 	t.Helper()
-	r := startPeer(t, o)
+	o := r.opts
 	if !r.restored {
 		return r
 	}

@@ -25,12 +25,20 @@ type listedPlaces struct {
 	mu    sync.Mutex
 	addrs []string
 	err   error
+	asked int
 }
 
 func (l *listedPlaces) Addrs(context.Context) ([]string, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.asked++
 	return slices.Clone(l.addrs), l.err
+}
+
+func (l *listedPlaces) timesAsked() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.asked
 }
 
 func (l *listedPlaces) set(addrs []string, err error) {

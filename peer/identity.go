@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/secrets"
@@ -60,27 +61,29 @@ func replaceIdentity(ctx context.Context, o Options, damage error) (err error) {
 	}
 	o.Logger.Error("this peer cannot continue as the same member; asking the others to replace it "+
 		"with a new one", "error", damage)
-	if err := retire(ctx, o, dir, old, known); err != nil {
+	waiting := func(why error) { o.State.Set(peerstate.State{Phase: peerstate.Starting, Why: why}) }
+	if err := retire(ctx, o, dir, old, known, waiting); err != nil {
 		return errors.Join(damage, err) // the advice comes last
 	}
 	return succeed(dir, o.Logger)
 }
 
-// retire returns nil when the other members have replaced an identity with its successor.
+// retire returns nil when the other members have replaced an identity with its successor. While
+// an operator's removal prevents that, it reports the reason to waiting.
 func retire(ctx context.Context, o Options, dir *datadir.Dir, old *clusterconfig.Identity,
-	known *secrets.Secrets) error {
+	known *secrets.Secrets, waiting func(why error)) error {
 	next, err := dir.PrepareSuccession(old.ID)
 	if err != nil {
 		return err
 	}
 	return members.Retire(ctx, members.Options{Discovery: o.Discovery, Key: old.PrivateKey,
-		Secrets: known.Network, Logger: o.Logger}, next)
+		Secrets: known.Network, Waiting: waiting, Logger: o.Logger}, next)
 }
 
 // awaitReplacement is the only work of a restored peer. It neither pins nor collects, because its
 // pinset is outdated.
 func (p *Peer) awaitReplacement(ctx context.Context) error {
-	err := retire(ctx, p.opts, p.dir, p.identity, p.secrets)
+	err := retire(ctx, p.opts, p.dir, p.identity, p.secrets, p.setWaiting)
 	if ctx.Err() != nil {
 		return nil // the next start asks again
 	}

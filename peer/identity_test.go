@@ -134,7 +134,7 @@ func TestCopyJoinsAnew(t *testing.T) {
 	refused(t, copied)
 	original.stop()
 
-	again := startReplaced(t, copied)
+	again := awaitReplaced(t, startPeer(t, copied))
 	again.awaitReady()
 	eventually(t, "the copy is a member in the place of the original", func() bool {
 		members, err := peers[0].consensus.Peers(t.Context())
@@ -149,7 +149,7 @@ func TestCopyJoinsAnew(t *testing.T) {
 	}
 	again.served <- nil
 	again.stop()
-	anew := startReplaced(t, copied)
+	anew := awaitReplaced(t, startPeer(t, copied))
 	anew.awaitReady()
 	v, err := anew.Vitals(consensus.AsOperator(t.Context()))
 	if err != nil || len(v.SetAside) != 2 || !strings.Contains(v.SetAside[1], wire.ForeignMark) ||

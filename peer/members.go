@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/http"
 	"os"
@@ -45,7 +46,7 @@ func (p *Peer) openMembers(context.Context) error {
 		Node: p.node, Consensus: p.consensus, Dir: p.dir.Cluster(),
 		Ballot: ballot, Record: p.opts.Record, Damaged: p.dir.Damaged,
 		FoundingReached: p.opts.FoundingReached, Capacity: p.capacity,
-		Waiting: func(why error) { p.waiting.Store(&why) },
+		Waiting: p.setWaiting,
 		Tags:    p.tags(), Copies: p.opts.copies(), Edge: p.opts.Edge, MaxVoters: p.opts.MaxVoters,
 		Logger: p.logger,
 	})
@@ -88,9 +89,21 @@ type leadership struct {
 
 func (o leadership) Leads() bool { return o.State.Leads() && o.membership.KnowsTime() }
 
-// whyOutside returns the reason why this peer has not joined a cluster since its start, or nil if
-// it has.
+func (p *Peer) setWaiting(why error) { p.waiting.Store(&why) }
+
+// whyRemoved returns members.ErrRemoved with the remedy while this peer is removed, or else nil.
+func (p *Peer) whyRemoved() error {
+	if why := p.waiting.Load(); why != nil && errors.Is(*why, members.ErrRemoved) {
+		return *why
+	}
+	return nil
+}
+
+// whyOutside returns an error if this peer is removed, or has not joined a cluster since its start.
 func (p *Peer) whyOutside() error {
+	if why := p.whyRemoved(); why != nil {
+		return why
+	}
 	if p.restored {
 		return errRestored
 	}

@@ -161,7 +161,7 @@ func (p *Peer) readyLag() time.Duration { return 3 * p.opts.Heartbeat }
 // otherwise the reason.
 func (p *Peer) Ready() error {
 	switch status := p.consensus.Status(); {
-	case !p.consensus.CaughtUp():
+	case !p.consensus.CaughtUp(), p.whyRemoved() != nil:
 		return cmp.Or(p.whyOutside(), errors.New("catching up with the cluster"))
 	case status.Hangs:
 		return errors.New("the disk does not answer; check the volume")

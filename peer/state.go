@@ -21,6 +21,7 @@ func leaderPatience(o Options) time.Duration { return max(leastPatience, 5*o.Hea
 
 // facts decide the phase of an open peer.
 type facts struct {
+	removed    bool // an operator has removed it, so its rules stay outdated
 	restored   bool // runs on a copied disk
 	complete   bool // has caught up on this disk, perhaps in an earlier run
 	caughtUp   bool // has caught up in this run
@@ -31,7 +32,7 @@ type facts struct {
 // after returns the phase that follows another one.
 func (f facts) after(before peerstate.Phase) peerstate.Phase {
 	switch {
-	case !f.complete && !f.leader:
+	case f.removed, !f.complete && !f.leader:
 		return peerstate.Joining
 	case !f.complete:
 		return peerstate.CatchingUp
@@ -60,9 +61,10 @@ func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) er
 	catchesUp := p.consensus.Ready(ctx)
 	// Rounds are counted instead of time, so that a suspended process is still patient afterwards.
 	for waited := time.Duration(0); ; {
-		f := facts{restored: p.restored, complete: p.consensus.Complete(),
-			caughtUp: p.consensus.CaughtUp(), leader: p.consensus.Status().Leader != ""}
-		if f.leader {
+		f := facts{removed: p.whyRemoved() != nil, restored: p.restored,
+			complete: p.consensus.Complete(), caughtUp: p.consensus.CaughtUp(),
+			leader: p.consensus.Status().Leader != ""}
+		if f.leader || f.removed {
 			waited = 0
 		}
 		f.leaderless = waited >= leaderPatience(p.opts)

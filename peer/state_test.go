@@ -19,6 +19,8 @@ func TestPhaseAfter(t *testing.T) {
 			peerstate.CatchingUp, peerstate.CatchingUp},
 		"it has served without a majority": {facts{complete: true, leader: true},
 			peerstate.NoMajority, peerstate.NoMajority},
+		"it is removed": {facts{removed: true, complete: true, caughtUp: true, leaderless: true},
+			peerstate.NoMajority, peerstate.Joining},
 		"an election begins": {facts{complete: true, caughtUp: true},
 			peerstate.Ready, peerstate.Electing},
 	} {

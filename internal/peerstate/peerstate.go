@@ -25,7 +25,7 @@ type Phase int
 // The phases.
 const (
 	Starting   Phase = iota // the data directory is not open yet
-	Joining                 // has never caught up on this disk, and has no leader
+	Joining                 // was removed, or has no leader and has never caught up on this disk
 	CatchingUp              // may have missed changes, and expects to get them soon
 	Restored                // runs on a copied disk, and no majority can replace it
 	NoMajority              // has known no leader for longer than an election takes

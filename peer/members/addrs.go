@@ -9,21 +9,19 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 )
 
-// The replicated address book reaches a member through the leader. If both of them have new
-// addresses, they find each other through a third member's greetings.
+// A member receives the address book from the leader. If both the member and the leader have new
+// addresses, they find each other through the addresses in a third member's greetings.
 
 // knownAddrs returns the addresses of this host and of the peers that greeted it recently, each
 // with its ID.
-func (r *roster) knownAddrs(h host.Host) []api.Multiaddr {
+func (t *contacts) knownAddrs(h host.Host) []api.Multiaddr {
 	self := peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}
 	all, _ := peer.AddrInfoToP2pAddrs(&self) // it fails only without an ID
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for id, s := range r.greetings {
-		if time.Now().After(s.expiry()) {
+	for id, c := range t.all() {
+		if time.Now().After(c.expiry()) {
 			continue
 		}
-		for _, a := range s.Addrs {
+		for _, a := range c.Addrs {
 			if _, owner := peer.SplitAddr(a.Value()); owner == id {
 				all = append(all, a.Value())
 			}

@@ -9,8 +9,8 @@ import (
 // Two peers with new addresses meet through the greetings of a third one.
 func TestGreetingsCarryAddresses(t *testing.T) {
 	one, two, third := newHost(t), newHost(t), newHost(t)
-	var none, met roster
-	met.note(one.ID(), Hello{Addrs: none.knownAddrs(one)})
+	var none, met contacts
+	met.storeGreeting(one.ID(), Hello{Addrs: none.knownAddrs(one)})
 	storeAddrs(two, Hello{Addrs: met.knownAddrs(third)})
 	for _, h := range []peer.ID{one.ID(), third.ID()} {
 		if err := two.Connect(t.Context(), peer.AddrInfo{ID: h}); err != nil {
@@ -22,9 +22,9 @@ func TestGreetingsCarryAddresses(t *testing.T) {
 // A peer passes on only what it heard from the owner of an address, because others may be late.
 func TestHearsayIsNotPassedOn(t *testing.T) {
 	one, two, third := newHost(t), newHost(t), newHost(t)
-	var none, met, last roster
-	met.note(one.ID(), Hello{Addrs: none.knownAddrs(one)})
-	last.note(two.ID(), Hello{Addrs: met.knownAddrs(two)})
+	var none, met, last contacts
+	met.storeGreeting(one.ID(), Hello{Addrs: none.knownAddrs(one)})
+	last.storeGreeting(two.ID(), Hello{Addrs: met.knownAddrs(two)})
 	for _, a := range last.knownAddrs(third) {
 		if _, id := peer.SplitAddr(a.Value()); id == one.ID() {
 			t.Errorf("passed on %s", a)

@@ -14,17 +14,17 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// Peers that were started alone have each founded a cluster. If their settings name each other
-// later, they stay apart, because raft cannot merge clusters. A peer leaves an empty cluster and
-// joins the other one. Any other peer reports the split, and how an operator can resolve it.
+// Peers that were started alone have each founded a cluster, and raft cannot merge clusters. If
+// their settings name each other later, a peer with an empty cluster joins the other cluster. A
+// peer with content reports the split, and how an operator can resolve it.
 
 // ErrJoinsOther ends Serve when this peer leaves its empty cluster for another one. peer.Vacate
 // then prepares it to join that cluster at the next Open.
 var ErrJoinsOther = errors.New("this peer leaves its empty cluster and joins another one")
 
-// apart describes the configured peers that are in another cluster.
-type apart struct {
-	texts        []string  // a sentence about each
+// split describes the configured peers that are in another cluster.
+type split struct {
+	texts        []string  // one message for the operator about each of them
 	misplaced    bool      // this peer is alone, and should join another cluster
 	refusedSince time.Time // since when the secret has been refused; zero if it is not
 }
@@ -33,7 +33,7 @@ type apart struct {
 // longer than a start or stop.
 const refusalGrace = 5 * time.Second
 
-// clusterSize decides which of two clusters yields.
+// clusterSize has the facts that decide which of two clusters is given up for the other.
 type clusterSize struct {
 	members int
 	vacant  bool
@@ -59,25 +59,17 @@ func (s clusterSize) yields(other clusterSize) bool {
 		cmp.Compare(other.first, s.first)) < 0
 }
 
-// neighbour is a peer of another cluster.
-type neighbour struct {
-	contact
-	addr string
-}
-
-// neighbours returns the peers at the configured addresses that are not in the cluster of these
-// members, and the addresses that refuse the secret.
-func (p *Membership) neighbours(members []peer.ID) (others []neighbour, refusing []string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, addr := range p.addrs {
-		a := p.peers[addr]
+// outsiders returns the neighbours that are in another cluster than the given members, and the
+// addresses that refuse the secret.
+func (p *Membership) outsiders(members []peer.ID) (others []neighbour, refusing []string) {
+	all, _ := p.neighbours()
+	for _, n := range all {
 		switch {
-		case a.id == p.o.Host.ID(), slices.Contains(members, a.id):
-		case errors.Is(a.err, link.ErrSecretDiffers):
-			refusing = append(refusing, addr)
-		case a.err == nil && len(a.hello.Members) > 0 && !sameCluster(members, a.hello.Members):
-			others = append(others, neighbour{a, addr})
+		case n.id == p.o.Host.ID(), slices.Contains(members, n.id):
+		case errors.Is(n.err, link.ErrSecretDiffers):
+			refusing = append(refusing, n.addr)
+		case n.err == nil && len(n.hello.Members) > 0 && !sameCluster(members, n.hello.Members):
+			others = append(others, n)
 		}
 	}
 	return others, refusing
@@ -89,15 +81,15 @@ func (p *Membership) contents(ctx context.Context) (pins uint64, vacant bool) {
 	return pins, p.o.Consensus.CaughtUp() && p.o.Consensus.Vacant(ctx) == nil
 }
 
-// checkApart updates p.apart. The error is ErrJoinsOther when this peer should join another
-// cluster.
-func (p *Membership) checkApart(ctx context.Context, members []peer.ID) error {
+// checkSplit looks for neighbours in other clusters, and stores the result for Apart and Misplaced.
+// It returns ErrJoinsOther if this peer should leave its empty cluster and join one of them.
+func (p *Membership) checkSplit(ctx context.Context, members []peer.ID) error {
 	if len(members) == 0 || !p.o.Consensus.CaughtUp() {
-		p.apart.Store(&apart{})
+		p.split.Store(&split{})
 		return nil
 	}
-	others, refusing := p.neighbours(members)
-	now := apart{refusedSince: p.apart.Load().refusedSince}
+	others, refusing := p.outsiders(members)
+	now := split{refusedSince: p.split.Load().refusedSince}
 	pins, vacant := p.contents(ctx)
 	own := clusterSize{len(members), vacant, pins, slices.Min(members)}
 	for _, other := range others {
@@ -108,7 +100,7 @@ func (p *Membership) checkApart(ctx context.Context, members []peer.ID) error {
 			return ErrJoinsOther
 		}
 		now.misplaced = now.misplaced || yields && len(members) == 1
-		now.texts = append(now.texts, p.explainApart(other, yields))
+		now.texts = append(now.texts, p.explainSplit(other, yields))
 	}
 	switch {
 	case len(refusing) == 0:
@@ -119,17 +111,17 @@ func (p *Membership) checkApart(ctx context.Context, members []peer.ID) error {
 		now.texts = append(now.texts, fmt.Sprintf("No peer with the secret of this one answers at %s. "+
 			"Give all peers the same cluster.secret.", strings.Join(refusing, ", ")))
 	}
-	if !slices.Equal(now.texts, p.apart.Load().texts) {
+	if !slices.Equal(now.texts, p.split.Load().texts) {
 		for _, text := range now.texts {
 			p.o.Logger.Warn("a configured peer is not in this cluster", "why", text)
 		}
 	}
-	p.apart.Store(&now)
+	p.split.Store(&now)
 	return nil
 }
 
-// explainApart describes how an operator can merge the two clusters.
-func (p *Membership) explainApart(other neighbour, yields bool) string {
+// explainSplit describes how an operator can merge the two clusters.
+func (p *Membership) explainSplit(other neighbour, yields bool) string {
 	text := fmt.Sprintf("%s at %s is in another cluster with the same secret.",
 		cmp.Or(other.hello.Name, other.id.String()), other.addr)
 	if !yields {
@@ -143,11 +135,11 @@ func (p *Membership) explainApart(other neighbour, yields bool) string {
 // Apart describes each configured peer outside the cluster, each peer of an incompatible release,
 // and any refused twin of this peer.
 func (p *Membership) Apart() []string {
-	texts := slices.Clip(p.apart.Load().texts)
-	for _, reason := range p.roster.recentRejections() {
+	texts := slices.Clip(p.split.Load().texts)
+	for _, reason := range p.contacts.recentRejections() {
 		texts = append(texts, reason.Error()+".")
 	}
-	if twin := p.roster.refused(p.o.Host.ID()); twin != nil {
+	if twin := p.contacts.get(p.o.Host.ID()).twin.notice(); twin != nil {
 		texts = append(texts, fmt.Sprintf("another peer with its identity, at %s, was "+
 			"refused. A data directory and its copy must not be used by two peers: keep the refused one "+
 			"stopped.", twin.At))
@@ -157,7 +149,7 @@ func (p *Membership) Apart() []string {
 
 // Misplaced returns an error if this peer is alone and should join another cluster.
 func (p *Membership) Misplaced() error {
-	if now := p.apart.Load(); now.misplaced {
+	if now := p.split.Load(); now.misplaced {
 		return errors.New("this peer is in a cluster of its own: " + now.texts[0])
 	}
 	return nil

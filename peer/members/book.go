@@ -6,31 +6,24 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members/secrets"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// The intervals at which a peer compares its record in the address book with its actual state, and
-// reconnects to lost members.
-const (
-	announceInterval = 10 * time.Second
-	memberInterval   = time.Second
-)
+// announceInterval is how often a peer compares its record with its actual state.
+const announceInterval = 10 * time.Second
 
 // member is a peer's record in the cluster's address book, which is replicated with the pinset.
 // Peers thus find each other after restarts at new addresses, as long as one of them has kept its
@@ -39,10 +32,10 @@ type member struct {
 	ID      peer.ID `json:"-"`
 	Name    string  `json:"name"`
 	Version string  `json:"version"`
-	// Slot is the place in the cluster that the peer fills, see slot.go.
+	// Slot is the peer's setting cluster.slot. Only one member of a slot has a vote.
 	Slot    string `json:"slot,omitempty"`
 	Machine string `json:"machine,omitempty"` // name of its machine, if known
-	// Secret is the mark of the peer's cluster secret; releases before 0.3 omit it.
+	// Secret is a fingerprint of the peer's cluster secret; releases before 0.3 omit it.
 	Secret  string         `json:"secret,omitempty"`
 	Removed bool           `json:"removed,omitempty"` // by an operator; it cannot rejoin on its own
 	Addrs   []ma.Multiaddr `json:"addrs"`
@@ -54,11 +47,13 @@ type member struct {
 	// Voters is the limit of voters in the peer's settings. Releases before 0.4 omit it, and have
 	// none.
 	Voters int `json:"voters,omitempty"`
-	// Capability is the peer's number, and Upgraded the time since which it has it; see upgrade.go.
+	// Capability identifies the peer's release, and Upgraded is when it first ran that release.
 	Capability capability.Number `json:"capability,omitempty"`
 	Upgraded   time.Time         `json:"upgraded,omitzero"`
 	// Privacy is true since release 0.4, which recognizes upgraded members by it and by Copies.
 	Privacy bool `json:"privacy,omitempty"`
+	// Node is the ID of the peer's IPFS node. Releases before 0.5 omit it.
+	Node peer.ID `json:"node,omitempty"`
 }
 
 // encode returns equal bytes for equal records.
@@ -97,7 +92,7 @@ func (p *Membership) addressBook(ctx context.Context) (map[peer.ID]member, error
 	return book, nil
 }
 
-// currentBook is addressBook with every change that any member has acknowledged.
+// currentBook returns the address book after a read barrier, so it has all committed changes.
 func (p *Membership) currentBook(ctx context.Context) (map[peer.ID]member, error) {
 	if err := p.o.Consensus.Barrier(ctx); err != nil {
 		return nil, err
@@ -161,7 +156,7 @@ func (p *Membership) announce(ctx context.Context) error {
 		pause := announceInterval
 		if err != nil && ctx.Err() == nil {
 			p.o.Logger.Debug("could not announce this peer's addresses; retrying", "error", err)
-			pause = memberInterval // a new member is not ready meanwhile
+			pause = bookInterval // a new member is not ready until it has a record
 		}
 		if !syncs.Sleep(ctx, pause) {
 			return nil
@@ -183,8 +178,8 @@ func (p *Membership) Announce(ctx context.Context) error {
 	return p.setMember(ctx, self)
 }
 
-// Recorded returns an error until this peer has announced itself for the first time. Without that
-// record, other members may not know its name, and refuse a restore or a new secret.
+// Recorded returns an error until this peer has written its own record. Without that record, other
+// members may not know its name, and they refuse a restore or a new secret.
 func (p *Membership) Recorded(ctx context.Context) error {
 	if p.recorded.Load() {
 		return nil
@@ -231,7 +226,7 @@ func (p *Membership) self(ctx context.Context) member {
 		ID: p.o.Host.ID(), Name: p.o.Name, Version: p.o.Version, Addrs: p.o.Host.Addrs(), Slot: p.o.Slot,
 		Machine: p.machine.name(ctx), Secret: link.Mark(p.o.Secrets.Current()),
 		Tags: p.o.Tags, Copies: &p.o.Copies, Edge: p.o.Edge, Voters: p.o.MaxVoters,
-		Capability: capability.Current, Privacy: true,
+		Capability: capability.Current, Privacy: true, Node: p.o.Node.Identity,
 	}
 }
 
@@ -259,98 +254,4 @@ func (p *Membership) setMember(ctx context.Context, m member) error {
 		return fmt.Errorf("commit record of peer %s: %w", m.ID, err)
 	}
 	return nil
-}
-
-// redialMembers stays connected to all members of the address book until ctx ends.
-func (p *Membership) redialMembers(ctx context.Context) error {
-	for {
-		if err := p.greetMembers(ctx); err != nil && ctx.Err() == nil {
-			return err
-		}
-		if !syncs.Sleep(ctx, memberInterval) {
-			return nil
-		}
-	}
-}
-
-// greetMembers connects to all members without a connection, concurrently.
-func (p *Membership) greetMembers(ctx context.Context) error {
-	members, err := p.addressBook(ctx)
-	if err != nil {
-		return err
-	}
-	spares, err := p.o.Consensus.Spares(ctx)
-	if err != nil {
-		return err
-	}
-	p.syncBans(slices.Collect(maps.Values(members)))
-	settled := append(p.o.Consensus.Voters(), spares...)
-	g, ctx := errgroup.WithContext(ctx)
-	for _, other := range members {
-		logging.NameMember(p.o.Logger, other.ID.String(), other.Name)
-		known := p.contactAt(other.ID.String())
-		if other.ID == p.o.Host.ID() || other.Removed ||
-			(p.connected(known) && recent(known.greeted, greetInterval) && !p.isNew(other.ID, settled)) {
-			continue
-		}
-		g.Go(func() error {
-			a := p.greetMember(ctx, other)
-			if errors.Is(a.err, ErrTwin) {
-				return a.err
-			}
-			if ctx.Err() == nil {
-				p.setContact(other.ID.String(), a)
-			}
-			return nil
-		})
-	}
-	return g.Wait()
-}
-
-// isNew reports whether a member lacks its pins, or is not among the settled voters and spares. It
-// is greeted more often, because an operator waits for both.
-func (p *Membership) isNew(id peer.ID, settled []peer.ID) bool {
-	return p.Fetching(id) || !slices.Contains(settled, id)
-}
-
-// syncBans excludes or admits the nodes of the members, as their records say.
-func (p *Membership) syncBans(members []member) {
-	for node, owner := range p.nodeOwners(members) {
-		p.links.setBanned(owner.ID, node, owner.Removed)
-	}
-}
-
-// nodeOwners returns the member of each known node. A peer that returns as a new member keeps its
-// node, so a removed member yields to any other.
-func (p *Membership) nodeOwners(members []member) map[peer.ID]member {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	owners := make(map[peer.ID]member)
-	for _, other := range members {
-		for _, a := range p.peers {
-			owner, taken := owners[a.hello.Node]
-			if a.id == other.ID && a.hello.Node != "" && (!taken || owner.Removed) {
-				owners[a.hello.Node] = other
-			}
-		}
-	}
-	return owners
-}
-
-func (p *Membership) greetMember(ctx context.Context, other member) contact {
-	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
-	defer cancel()
-	a := contact{id: other.ID}
-	if !p.Connected(other.ID) {
-		a.err = p.connectTo(ctx, peer.AddrInfo{ID: other.ID, Addrs: other.Addrs})
-		if a.err != nil {
-			return a
-		}
-	}
-	a.hello, a.err = p.greet(ctx, other.ID)
-	if a.err == nil {
-		a.greeted = time.Now()
-		p.connectNodes(ctx, a)
-	}
-	return a
 }

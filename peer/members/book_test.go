@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -63,17 +64,23 @@ func TestRecordFormat(t *testing.T) {
 
 // Removing a peer's former identity must not exclude the node that it still has.
 func TestRemovedMemberYieldsItsNode(t *testing.T) {
-	old, now := member{ID: testID(t), Removed: true}, member{ID: testID(t)}
-	node := Hello{Node: testID(t)}
-	p := &Membership{peers: map[string]contact{
-		"old": {id: old.ID, hello: node}, "now": {id: now.ID, hello: node},
-	}}
-	for _, row := range []struct {
-		members []member
-		want    member
-	}{{[]member{old}, old}, {[]member{old, now}, now}, {[]member{now, old}, now}} {
-		if got := p.nodeOwners(row.members)[node.Node]; got.ID != row.want.ID {
-			t.Errorf("of %v the node belongs to %s, want %s", row.members, got.ID, row.want.ID)
+	node := testID(t)
+	for name, row := range map[string]struct{ recorded, greeted peer.ID }{
+		"the records name the node":    {recorded: node},
+		"only greetings do, as in 0.4": {greeted: node},
+	} {
+		old := member{ID: testID(t), Removed: true, Node: row.recorded}
+		now := member{ID: testID(t), Node: row.recorded}
+		p := new(Membership)
+		p.contacts.storeGreeting(old.ID, Hello{Node: row.greeted})
+		p.contacts.storeGreeting(now.ID, Hello{Node: row.greeted})
+		if got := p.nodeOwners(map[peer.ID]member{old.ID: old})[node]; got.ID != old.ID {
+			t.Errorf("%s: the node belongs to %q, want the removed member", name, got.ID)
+		}
+		for range 20 { // the order of a map varies
+			if got := p.nodeOwners(map[peer.ID]member{old.ID: old, now.ID: now})[node]; got.ID != now.ID {
+				t.Fatalf("%s: the node belongs to %q, want the new member", name, got.ID)
+			}
 		}
 	}
 }

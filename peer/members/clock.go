@@ -19,9 +19,8 @@ func (p *Membership) Now() time.Time {
 	clocks := []time.Time{now}
 	members, _ := p.o.Consensus.Peers(context.Background()) // none outside a cluster
 	for _, id := range members {
-		s, known := p.roster.latest(id)
-		if known && id != p.o.Host.ID() {
-			clocks = append(clocks, s.clock(now))
+		if c := p.contacts.get(id); c.known() {
+			clocks = append(clocks, c.clock(now))
 		}
 	}
 	return median(clocks)
@@ -30,14 +29,14 @@ func (p *Membership) Now() time.Time {
 // KnowsTime reports whether Now is based on a majority of the voters. A peer may be elected before
 // it has received any greeting.
 func (p *Membership) KnowsTime() bool {
-	return p.roster.hasMajority(p.o.Host.ID(), p.o.Consensus.Voters())
+	return p.contacts.hasMajority(p.o.Host.ID(), p.o.Consensus.Voters())
 }
 
 // hasMajority reports whether this peer has greetings from a majority of voters, counting itself.
-func (r *roster) hasMajority(self peer.ID, voters []peer.ID) bool {
+func (t *contacts) hasMajority(self peer.ID, voters []peer.ID) bool {
 	greeted := 0
 	for _, id := range voters {
-		if _, known := r.latest(id); known || id == self {
+		if id == self || t.get(id).known() {
 			greeted++
 		}
 	}
@@ -45,19 +44,10 @@ func (r *roster) hasMajority(self peer.ID, voters []peer.ID) bool {
 }
 
 // clock returns the current time on the sender's clock.
-func (s greeting) clock(now time.Time) time.Time { return s.Time.Add(now.Sub(s.at)) }
+func (g greeting) clock(now time.Time) time.Time { return g.Time.Add(now.Sub(g.received)) }
 
-// median returns the median, or the earlier one of two, by the wall clock alone.
+// median returns the middle time, or the earlier of two middle times, without a monotonic reading.
 func median(clocks []time.Time) time.Time {
 	slices.SortFunc(clocks, time.Time.Compare)
 	return clocks[(len(clocks)-1)/2].Round(0)
-}
-
-// recent reports whether less than d has passed since at, by both the wall clock and the monotonic
-// clock. The latter stops while the machine is suspended, which makes the times derived from
-// earlier greetings wrong.
-func recent(at time.Time, d time.Duration) bool {
-	now := time.Now()
-	shown := now.Round(0).Sub(at.Round(0))
-	return now.Sub(at) < d && shown < d && shown > -d
 }

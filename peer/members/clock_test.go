@@ -24,7 +24,7 @@ func TestClockInTheMiddle(t *testing.T) {
 		clocks := []time.Time{now}
 		for _, ahead := range c.ahead[1:] { // greeted half a minute ago
 			greeting := greeting{Hello: Hello{Time: right.Add(ahead - 30*time.Second)},
-				at: now.Add(-30 * time.Second)}
+				received: now.Add(-30 * time.Second)}
 			clocks = append(clocks, greeting.clock(now))
 		}
 		if got := median(clocks).Sub(right); got != c.want {
@@ -34,13 +34,13 @@ func TestClockInTheMiddle(t *testing.T) {
 }
 
 func TestTimeNeedsAMajority(t *testing.T) {
-	var r roster
+	var r contacts
 	three := []peer.ID{"self", "second", "third"}
-	r.note("stranger", Hello{})
+	r.storeGreeting("stranger", Hello{})
 	if !r.hasMajority("self", three[:1]) || r.hasMajority("self", three) {
 		t.Error("without a greeting by a voter only a single peer knows the time")
 	}
-	if r.note("second", Hello{}); !r.hasMajority("self", three) {
+	if r.storeGreeting("second", Hello{}); !r.hasMajority("self", three) {
 		t.Error("two clocks of three are not enough")
 	}
 }

@@ -1,22 +1,34 @@
 package members
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/link"
 )
 
-// The intervals at which a peer asks for the addresses of others: outside a cluster, and as a
-// member.
+// This file finds out which peer is at each address. The loops of follow.go then greet these peers.
+
+// Discovery runs at the first interval while this peer looks for its cluster, and otherwise at the
+// second one.
 const (
 	discoverInterval        = time.Second
 	discoverIntervalSettled = 30 * time.Second
 )
+
+var errNotConnected = errors.New("not connected")
 
 // Discovery returns the possible addresses of other peers, see package discover.
 type Discovery interface {
@@ -24,14 +36,51 @@ type Discovery interface {
 	Addrs(ctx context.Context) ([]string, error)
 }
 
-// discover asks for addresses until ctx ends, and keeps a connection to the peer at each. An error
-// means that this peer must stop.
+// handshake is the result of the latest attempt to identify the peer at an address.
+type handshake struct {
+	id  peer.ID // from the latest success; empty before the first one
+	err error
+}
+
+// addresses has the latest result of discovery. Any goroutine may call its methods.
+type addresses struct {
+	mu         sync.Mutex
+	handshakes map[string]handshake // by host:port; nil until discovery has returned a result
+}
+
+// replace keeps the handshakes of the listed addresses, and forgets all others.
+func (a *addresses) replace(addrs []string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	listed := make(map[string]handshake, len(addrs))
+	for _, addr := range addrs {
+		listed[addr] = a.handshakes[addr]
+	}
+	a.handshakes = listed
+}
+
+// store stores a handshake, unless its address is no longer listed.
+func (a *addresses) store(addr string, h handshake) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if _, listed := a.handshakes[addr]; listed {
+		a.handshakes[addr] = h
+	}
+}
+
+func (a *addresses) snapshot() map[string]handshake {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return maps.Clone(a.handshakes)
+}
+
+// discover asks for addresses until ctx ends, and watches each of them. An error means that this
+// peer must stop.
 func (p *Membership) discover(ctx context.Context) error {
 	if p.o.Discovery == nil {
 		return nil
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	keeping := make(map[string]context.CancelFunc)
+	loops, ctx := newLoopSet(ctx, p.watchAddr)
 	failures := logging.Throttle{
 		Logger: p.o.Logger, Fails: "peer discovery is incomplete; retrying",
 		Works: "peer discovery works again",
@@ -42,37 +91,136 @@ func (p *Membership) discover(ctx context.Context) error {
 			failures.Note(err)
 		}
 		if err == nil || len(addrs) > 0 {
-			p.setAddrs(addrs, keeping)
+			p.addresses.replace(addrs)
+			loops.runFor(addrs)
 		}
-		for _, addr := range addrs {
-			if keeping[addr] != nil {
-				continue
-			}
-			at, cancel := context.WithCancel(ctx)
-			keeping[addr] = cancel
-			g.Go(func() error { return p.stayConnected(at, addr) })
-		}
-		interval := discoverInterval
-		if p.o.Consensus.HasState() {
-			interval = discoverIntervalSettled
-		}
-		if !syncs.Sleep(ctx, interval) {
-			return g.Wait()
+		if !p.awaitNextDiscovery(ctx) {
+			return loops.stop()
 		}
 	}
 }
 
-// setAddrs forgets the addresses that are no longer listed.
-func (p *Membership) setAddrs(addrs []string, keeping map[string]context.CancelFunc) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.addrs = addrs
-	p.asked = true
-	for addr, cancel := range keeping {
-		if !slices.Contains(addrs, addr) {
-			cancel()
-			delete(keeping, addr)
-			delete(p.peers, addr)
+// awaitNextDiscovery waits until discovery is due, and returns false when ctx ends. It waits only
+// briefly while there is no leader, because all members may have moved to new addresses.
+func (p *Membership) awaitNextDiscovery(ctx context.Context) bool {
+	for began := time.Now(); syncs.Sleep(ctx, discoverInterval); {
+		settled := p.hasLeader() || p.isRemoved()
+		if !settled || time.Since(began) >= discoverIntervalSettled {
+			return true
 		}
 	}
+	return false
+}
+
+// watchAddr identifies the peer at an address, and does so again whenever the connection is lost,
+// because addresses are reused. It returns ErrTwin if an earlier twin of this peer is there.
+func (p *Membership) watchAddr(ctx context.Context, addr string) error {
+	for last := (handshake{}); last.id != p.o.Host.ID(); {
+		if last.id == "" || last.err != nil || !p.Connected(last.id) {
+			id, err := p.connectToAddr(ctx, addr)
+			if ctx.Err() != nil {
+				return nil
+			}
+			if errors.Is(err, ErrTwin) {
+				return err
+			}
+			p.logHandshake(addr, last.err, err)
+			last = handshake{cmp.Or(id, last.id), err}
+			p.addresses.store(addr, last)
+			if err == nil {
+				p.noteNewPeers()
+			}
+		}
+		if !syncs.Sleep(ctx, retryInterval) {
+			return nil
+		}
+	}
+	return nil // the address is this peer's own
+}
+
+// connectToAddr connects to the peer at host:port, and returns its ID. That may be this peer's own.
+func (p *Membership) connectToAddr(ctx context.Context, addr string) (peer.ID, error) {
+	id, err := link.Identify(ctx, addr, p.o.Key, p.o.Secrets)
+	if err != nil {
+		return "", err
+	}
+	target, err := addrInfo(id, addr)
+	if err != nil {
+		return "", err
+	}
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	if id == p.o.Host.ID() {
+		err = p.checkOwnAddr(ctx, addr, target)
+	} else if err = ipfs.ConnectNow(ctx, p.o.Host, target); err != nil {
+		err = fmt.Errorf("connect to peer %s at %s: %w", id, addr, err)
+	}
+	if err != nil {
+		return "", err
+	}
+	return id, nil
+}
+
+// addrInfo returns the dial target of a peer at host:port.
+func addrInfo(id peer.ID, addr string) (peer.AddrInfo, error) {
+	target, err := link.DialAddr(addr)
+	if err != nil {
+		return peer.AddrInfo{}, err
+	}
+	return peer.AddrInfo{ID: id, Addrs: []ma.Multiaddr{target}}, nil
+}
+
+// logHandshake logs the first of consecutive failures at an address, and the success after them.
+func (p *Membership) logHandshake(addr string, before, now error) {
+	switch {
+	case now == nil && before != nil:
+		p.o.Logger.Info("reached peer", "addr", addr)
+	case errors.Is(now, link.ErrSecretDiffers) && !errors.Is(before, link.ErrSecretDiffers):
+		p.o.Logger.Error("cannot join peer", "addr", addr, "error", now)
+	case now != nil && before == nil:
+		p.o.Logger.Info("cannot reach peer yet", "addr", addr, "error", now)
+	}
+}
+
+// noteNewPeers makes followAll check now for peers without a loop.
+func (p *Membership) noteNewPeers() { syncs.Notify(p.newPeers) }
+
+// neighbour describes the peer at a discovered address.
+type neighbour struct {
+	addr  string
+	id    peer.ID // empty before the first handshake
+	hello Hello   // the latest greeting; its Node is empty before the first one
+	err   error   // why the peer does not answer now
+}
+
+// neighbours describes the peer at each discovered address, sorted by address. complete is false
+// until discovery has returned a result.
+func (p *Membership) neighbours() (all []neighbour, complete bool) {
+	handshakes := p.addresses.snapshot()
+	for _, addr := range slices.Sorted(maps.Keys(handshakes)) {
+		h := handshakes[addr]
+		n := neighbour{addr: addr, id: h.id, err: h.err}
+		if h.id != "" && h.id != p.o.Host.ID() {
+			c := p.contacts.get(h.id)
+			n.hello = c.Hello
+			n.err = cmp.Or(h.err, p.whyUnreachable(h.id, c))
+		}
+		all = append(all, n)
+	}
+	return all, handshakes != nil || p.o.Discovery == nil
+}
+
+// whyUnreachable returns nil if a peer is connected, and this peer's latest greeting did not fail.
+func (p *Membership) whyUnreachable(id peer.ID, c contact) error {
+	if c.failure == nil && !p.Connected(id) {
+		return errNotConnected
+	}
+	return c.failure
+}
+
+// triedAll reports whether each address is this peer's own, has failed, or has sent a greeting.
+func triedAll(self peer.ID, all []neighbour) bool {
+	return !slices.ContainsFunc(all, func(n neighbour) bool {
+		return n.id != self && n.err == nil && n.hello.Node == ""
+	})
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// departure says how a member gives up its pins. It is apart from the member's record, which the
-// member itself overwrites.
+// departure marks a member that gives up its pins. It is stored separately from the member's
+// record, because the member overwrites its own record.
 type departure struct {
 	Since time.Time `json:"since"`
 	// Heir has the member's disk under a new identity. Without an heir, the member is draining.
@@ -33,7 +33,7 @@ func departuresIn(state *consensus.Consensus) records.Table[departure] {
 	return records.NewTable[departure](state, space.Member+"/leaving/")
 }
 
-// SetDraining makes a member give its pins to the others, or ends that.
+// SetDraining starts or cancels a drain, which moves a member's pins to the other members.
 func (p *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool) error {
 	verb := "drain"
 	if !draining {
@@ -73,8 +73,8 @@ func (p *Membership) bequeath(ctx context.Context, id, heir peer.ID) error {
 	return nil
 }
 
-// ForgetDeparted deletes the departures of former members, except those of the listed ones, which
-// still hold pins. A peer that is added again thus is no longer draining.
+// ForgetDeparted deletes the departures of former members, so that a peer is not draining when it
+// is added again. It keeps the heirs of the listed peers, because pins still name those as holders.
 func (p *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error {
 	table := p.departures()
 	all, err := table.All(consensus.WithStale(ctx))

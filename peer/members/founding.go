@@ -9,22 +9,21 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members/genesis"
 )
 
-// NeverFound is the Expect of a peer that only joins an existing cluster.
+// NeverFound is the value of Options.Expect for a peer that never founds a cluster, and only joins.
 const NeverFound = -1
 
 const (
 	// secretGrace is how long all responding peers must refuse the secret before a first start fails.
 	// It is longer than a peer takes to start or stop.
 	secretGrace = 3 * time.Second
-	// agreeInterval is the pause between steps towards the first members. It is longer with a genesis
-	// record, which may be remote.
-	agreeInterval       = 100 * time.Millisecond
+	// agreeInterval is the pause between two attempts to agree on the first members. It is longer if a
+	// genesis.Record decides, because reading that may be a call to a cloud service.
+	agreeInterval       = 50 * time.Millisecond
 	agreeIntervalRecord = time.Second
 )
 
@@ -67,8 +66,8 @@ func (p *Membership) foundOrWait(ctx context.Context) error {
 // errStorage reports that this peer cannot store its vote.
 var errStorage = errors.New("the data directory cannot be written")
 
-// agree takes a step towards the first members. It returns them when the cluster may be founded.
-// Until then the error gives the reason for waiting.
+// agree makes one attempt to agree on the first members. It returns them when the cluster may be
+// founded. Until then the error gives the reason for waiting.
 func (p *Membership) agree(ctx context.Context) (genesis.Set, error) {
 	if damaged, err := p.o.Damaged(); err != nil || len(damaged) > 0 {
 		return nil, errors.Join(fmt.Errorf("%w: waiting for the cluster that this peer was in before "+
@@ -86,18 +85,17 @@ func (p *Membership) agree(ctx context.Context) (genesis.Set, error) {
 			return nil, fmt.Errorf("%w: %w", errStorage, err)
 		}
 	}
-	if missing := p.o.Ballot.Missing(); len(missing) > 0 {
-		p.greetAll(ctx, missing)
-	}
-	set := p.o.Ballot.Vote() // a greeting may have changed it
-	if missing := p.o.Ballot.Missing(); len(missing) > 0 {
+	set := p.o.Ballot.Vote()
+	// A greeting may change this peer's vote at any moment.
+	if missing := p.o.Ballot.Missing(); len(missing) > 0 || !set.Equal(p.o.Ballot.Vote()) {
+		p.greetSoon(missing)
 		return nil, fmt.Errorf("%w: waiting for %v to agree that the first members are %v", errWaiting,
 			missing, set)
 	}
 	return set, p.beforeFounding(ctx)
 }
 
-// agreeByRecord is agree for when a genesis record decides instead of votes.
+// agreeByRecord agrees on the first members through Options.Record instead of through votes.
 func (p *Membership) agreeByRecord(ctx context.Context) (genesis.Set, error) {
 	set, err := p.o.Record.Read(ctx)
 	if err == nil && len(set) == 0 {
@@ -119,7 +117,11 @@ func (p *Membership) agreeByRecord(ctx context.Context) (genesis.Set, error) {
 
 // proposeFounders returns the first members if this peer should propose them.
 func (p *Membership) proposeFounders() (genesis.Set, error) {
-	founders, err := p.founders()
+	all, complete := p.neighbours()
+	if !complete {
+		return nil, fmt.Errorf("%w: waiting for peer discovery", errWaiting)
+	}
+	founders, err := p.o.founders(all)
 	if err != nil {
 		return nil, err
 	}
@@ -137,31 +139,6 @@ func (p *Membership) beforeFounding(ctx context.Context) error {
 		return nil
 	}
 	return p.o.FoundingReached(ctx)
-}
-
-// noteGreeting records another peer's greeting.
-func (p *Membership) noteGreeting(from peer.ID, hello Hello) {
-	logging.NameMember(p.o.Logger, from.String(), hello.Name)
-	p.roster.note(from, hello)
-	storeAddrs(p.o.Host, hello)
-	if from == "" || p.o.Consensus.HasState() {
-		return
-	}
-	if err := p.o.Ballot.Receive(from, genesis.NewSet(hello.Genesis)); err != nil {
-		p.o.Logger.Error("cannot agree on the first members of the cluster", "error", err)
-	}
-}
-
-// greetAll greets the given peers concurrently, if they are connected.
-func (p *Membership) greetAll(ctx context.Context, ids []peer.ID) {
-	ctx, cancel := context.WithTimeout(ctx, dialInterval)
-	defer cancel()
-	if err := errors.Join(syncs.Parallel(ids, func(id peer.ID) error {
-		_, err := p.greet(ctx, id) // greet calls noteGreeting
-		return err
-	})...); err != nil {
-		p.o.Logger.Debug("not all peers agree on the first members yet", "error", err)
-	}
 }
 
 func (p *Membership) bootstrap(founders []peer.ID) error {

@@ -1,9 +1,11 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -17,67 +19,127 @@ import (
 // joinInterval is the pause between attempts to join.
 const joinInterval = time.Second
 
-// ErrRemoved reports a peer that an operator removed from its cluster.
+// ErrRemoved reports that an operator has removed this peer from its cluster. The peer keeps asking
+// to join until an operator adds it again.
 var ErrRemoved = errors.New("this peer was removed from its cluster")
 
-// refusedError returns a member's refusal as ErrTwin, or as ErrRemoved with the remedy.
-func refusedError(id peer.ID, reason string, twin bool) error {
-	if twin {
-		return twinError(reason)
+// asError returns nil, ErrTwin, or ErrRemoved with the remedy. id is the peer that was refused.
+func (r Refusal) asError(id peer.ID) error {
+	switch {
+	case r.Refused == "":
+		return nil
+	case r.Twin:
+		return twinError(r.Refused)
 	}
 	return fmt.Errorf("%w (%s); to let it in again, run \"underlay peers add %s\" on a member",
-		ErrRemoved, reason, id)
+		ErrRemoved, r.Refused, id)
 }
 
-// isRefusal reports whether err is from refusedError. Asking again would not help.
-func isRefusal(err error) bool { return errors.Is(err, ErrRemoved) || errors.Is(err, ErrTwin) }
+// refuseIfRemoved refuses a peer whose record says that an operator has removed it.
+func (p *Membership) refuseIfRemoved(record member) Refusal {
+	if !record.Removed {
+		return Refusal{}
+	}
+	return Refusal{Refused: "according to " + p.o.Name}
+}
 
-// stayMember joins the cluster whenever this peer is not a member, because it is new or was away
-// for too long. It returns a member's refusal, and ErrJoinsOther if this peer is alone in an empty
-// cluster and meets another one.
+// stayMember asks to join whenever this peer is not a member: it is new, was away for too long, or
+// was removed. It ends with ErrTwin if a member refuses it as a copy, and with ErrJoinsOther if
+// this peer is alone in an empty cluster and meets another cluster.
 func (p *Membership) stayMember(ctx context.Context) error {
+	var joined time.Time
 	for {
 		known, _ := p.o.Consensus.Peers(ctx) // with no known members, any cluster will do
-		if err := p.checkApart(ctx, known); err != nil {
+		if err := p.checkSplit(ctx, known); err != nil {
 			return err
 		}
-		var refusal error
-		if reasons := p.roster.recentRejections(); len(reasons) > 0 {
-			refusal = fmt.Errorf("%w: %w", errWaiting, reasons[0])
+		var why error
+		if reasons := p.contacts.recentRejections(); len(reasons) > 0 {
+			why = fmt.Errorf("%w: %w", errWaiting, reasons[0])
 		}
-		if via, ok := p.clusterToJoin(known); ok {
-			switch err := p.askToJoin(ctx, via); {
-			case isRefusal(err):
-				return err
-			case err != nil && ctx.Err() == nil:
-				refusal = err
-				p.o.Logger.Info("not a member yet; will ask again", "via", via, "error", err)
-			case err == nil:
-				p.o.Logger.Info("joined the cluster", "via", via)
-			}
+		via := p.clusterToJoin(known, joined)
+		if via != "" {
+			why = p.askToJoin(ctx, via)
 		}
-		p.noteLeftOut(refusal)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case errors.Is(why, ErrTwin):
+			return why
+		case via != "" && why == nil:
+			joined = time.Now()
+			p.o.Logger.Info("joined the cluster", "via", via)
+		case p.isRemoved(): // only a successful join ends a removal
+			why = *p.leftOut.Load()
+		case errors.Is(why, ErrRemoved):
+			p.o.Logger.Error("waiting for an operator to add this peer again", "error", why)
+		case via != "":
+			p.o.Logger.Info("not a member yet; will ask again", "via", via, "error", why)
+		}
+		p.setLeftOut(why)
 		if !syncs.Sleep(ctx, joinInterval) {
 			return nil
 		}
 	}
 }
 
-// noteLeftOut reports why this peer is left out of a cluster, or with nil that it is not.
-func (p *Membership) noteLeftOut(why error) {
-	p.refusal.Store(&why) // first, or foundOrWait could replace the reason with its own
+// isRemoved reports whether a member has told this peer that it was removed.
+func (p *Membership) isRemoved() bool { return errors.Is(*p.leftOut.Load(), ErrRemoved) }
+
+// setLeftOut reports why a cluster does not let this peer in. nil clears the reason.
+func (p *Membership) setLeftOut(why error) {
+	p.leftOut.Store(&why) // before Waiting, or foundOrWait could replace the reason with its own
 	if why != nil || p.o.Consensus.HasState() {
 		p.o.Waiting(why)
 	}
 }
 
-// reportWaiting reports why this peer founds no cluster. If a cluster exists and has refused this
-// peer, it reports that instead, because that is what the operator must mend.
+// reportWaiting reports why this peer founds no cluster. If an existing cluster does not let this
+// peer in, it reports that reason instead, because the operator must act on it.
 func (p *Membership) reportWaiting(why error) {
-	if refusal := p.refusal.Load(); why != nil && refusal != nil && *refusal != nil {
-		why = *refusal
+	if why != nil {
+		why = cmp.Or(*p.leftOut.Load(), why)
 	}
 	p.o.Waiting(why)
+}
+
+// clusterToJoin returns the peer that this one should ask to let it join, or "". known are the
+// members of this peer's last cluster. Greetings from before this peer joined are ignored.
+func (p *Membership) clusterToJoin(known []peer.ID, joined time.Time) peer.ID {
+	self := p.o.Host.ID()
+	if all, _ := p.neighbours(); len(known) == 0 && !triedAll(self, all) {
+		return "" // a larger cluster may be at an untried address
+	}
+	candidates := make(map[peer.ID]Hello)
+	for _, id := range p.contacts.followedIDs() {
+		c := p.contacts.get(id)
+		// "peers add" lists a removed peer as a member at once, but only a join restores its record.
+		outside := p.isRemoved() || !slices.Contains(c.Members, self)
+		if outside && c.received.After(joined) && p.whyUnreachable(id, c) == nil {
+			candidates[id] = c.Hello
+		}
+	}
+	return largestCluster(known, candidates)
+}
+
+// largestCluster returns a peer of the largest cluster that has a leader, or "". It ignores
+// clusters that have none of the known members.
+func largestCluster(known []peer.ID, greetings map[peer.ID]Hello) (best peer.ID) {
+	for id, hello := range greetings {
+		if hello.HasLeader && sameCluster(known, hello.Members) &&
+			(best == "" || sizeOf(greetings[best]).yields(sizeOf(hello))) {
+			best = id
+		}
+	}
+	return best
+}
+
+// sameCluster reports whether members includes at least one of the known members. If none are
+// known, any cluster matches.
+func sameCluster(known, members []peer.ID) bool {
+	return len(known) == 0 || slices.ContainsFunc(known, func(id peer.ID) bool {
+		return slices.Contains(members, id)
+	})
 }
 
 func (p *Membership) askToJoin(ctx context.Context, via peer.ID) error {
@@ -93,46 +155,34 @@ func (p *Membership) askToJoin(ctx context.Context, via peer.ID) error {
 	if err != nil {
 		return fmt.Errorf("%w: ask %s to let this peer in: %w", errWaiting, via, err)
 	}
-	if reply.Refused != "" {
-		return refusedError(p.o.Host.ID(), reply.Refused, reply.Twin)
-	}
-	p.noteMembers(via, reply.Members)
-	return nil
+	return reply.asError(self.ID)
 }
 
-// noteMembers updates the members in the latest greetings, so that this peer does not ask again.
-func (p *Membership) noteMembers(via peer.ID, members []peer.ID) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for key, a := range p.peers {
-		if a.id == via || a.hello.HasLeader {
-			a.hello.Members = members
-			p.peers[key] = a
-		}
-	}
-}
-
-// onJoin makes the caller a member, unless an operator removed it, its copy is a member, or its
-// release is incompatible. Its addresses go into the address book first, because the leader may be
-// another peer and needs them.
+// onJoin makes the caller a member, unless it was removed, a member has its node, or its release is
+// incompatible. It writes the caller's record first, because the leader needs the addresses in it.
 func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 	in JoinRequest) (JoinReply, error) {
 	book, err := p.currentBook(ctx)
 	if err != nil {
 		return JoinReply{}, err
 	}
-	if book[caller].Removed {
-		return JoinReply{Refused: "according to " + p.o.Name}, nil
+	record, recorded := book[caller]
+	refusal := p.refuseIfRemoved(record)
+	if refusal.Refused == "" {
+		refusal = p.refuseIfNodeIsTaken(ctx, caller, book)
 	}
-	if reason := p.copyInItsPlace(ctx, caller); reason != "" {
-		return JoinReply{Refused: reason, Twin: true}, nil
+	if refusal.Refused != "" {
+		return JoinReply{Refusal: refusal}, nil
 	}
 	joining, err := p.newMember(ctx, caller, in)
 	if err != nil {
 		return JoinReply{}, err
 	}
-	if err := p.setMember(ctx, joining); err != nil {
-		return JoinReply{}, err
+	// A repeated request must not overwrite the fuller record that the member has written since.
+	if !recorded || !p.o.Consensus.IsMember(caller) {
+		if err := p.setMember(ctx, joining); err != nil {
+			return JoinReply{}, err
+		}
 	}
 	if err := p.o.Consensus.AddPeer(ctx, caller); err != nil {
 		return JoinReply{}, err
@@ -146,19 +196,19 @@ func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 
 // newMember returns the first record of a peer that asks to join.
 func (p *Membership) newMember(ctx context.Context, id peer.ID, in JoinRequest) (member, error) {
-	if reason := p.roster.rejection(id).reason; reason != nil {
-		return member{}, reason
+	c := p.contacts.get(id)
+	if c.rejection.reason != nil {
+		return member{}, c.rejection.reason
 	}
-	s, greeted := p.roster.latest(id)
-	if !greeted {
+	if !c.known() {
 		return member{}, fmt.Errorf("%s has no greeting from %s yet", p.o.Name, in.Name)
 	}
-	if err := p.checkRelease(ctx, in.Name, s.capability()); err != nil {
+	if err := p.checkRelease(ctx, in.Name, c.capability()); err != nil {
 		return member{}, err
 	}
 	m := member{ID: id, Name: in.Name, Version: in.Version, Slot: in.Slot, Machine: in.Machine,
-		Tags: in.Tags, Edge: in.Edge, Voters: in.Voters, Copies: in.Copies, Capability: s.Capability,
-		Privacy: s.Privacy}
+		Tags: in.Tags, Edge: in.Edge, Voters: in.Voters, Copies: in.Copies, Capability: c.Capability,
+		Privacy: c.Privacy, Node: c.Node}
 	for _, a := range in.Addrs {
 		m.Addrs = append(m.Addrs, a.Value())
 	}
@@ -168,8 +218,8 @@ func (p *Membership) newMember(ctx context.Context, id peer.ID, in JoinRequest) 
 	return m, err
 }
 
-// ClearRemoval lifts an operator's removal of a peer, so that it can join again. Other records
-// stay.
+// ClearRemoval deletes the record of a removed peer, so that the peer can join again. It does
+// nothing if the peer is not removed.
 func (p *Membership) ClearRemoval(ctx context.Context, id peer.ID) error {
 	book, err := p.currentBook(ctx) // the peer may have been removed through another member
 	if err != nil || !book[id].Removed {

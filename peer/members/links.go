@@ -18,8 +18,8 @@ import (
 //
 // The first greeting from a process closes earlier connections to its node, for two reasons. First,
 // QUIC detects a dead process only after half a minute, and bitswap would lose its only reply on
-// the old connection. Second, bitswap asks only some peers for rare blocks, including those in its
-// peering list, and does not go back to a peer that it skipped before the peering.
+// the old connection. Second, bitswap asks only selected nodes for rare blocks, such as those in
+// its peering list. It does not select a node that was connected before it was added to that list.
 //
 // Only peers with the cluster secret can greet, and a greeting names their node. These nodes may
 // therefore use the cluster's own block exchange, see package exchange. Between nodes that cannot
@@ -39,7 +39,7 @@ type links struct {
 // reach it less often. It is longer than a start.
 const unreachableAfter = 10 * time.Second
 
-// newLinks connects a node. h is the host of the private network.
+// newLinks returns the links of this peer's node. h is the host of the private network.
 func newLinks(node *core.IpfsNode, h host.Host) (*links, error) {
 	blocks, err := ipfs.Members(node)
 	if err != nil {
@@ -50,8 +50,8 @@ func newLinks(node *core.IpfsNode, h host.Host) (*links, error) {
 		banned: make(map[peer.ID]bool), failingSince: make(map[peer.ID]time.Time)}, nil
 }
 
-// noteProcess records the process of the peer with this ID. For a new process it closes the
-// connections to its node. Concurrent calls wait meanwhile, so that no new connection is closed.
+// noteProcess records which process runs a peer's node. If the process is new, it closes the old
+// connections to that node. Concurrent calls wait for that, so that no new connection is closed.
 func (l *links) noteProcess(id peer.ID, other Hello) {
 	if other.Node == "" {
 		return
@@ -85,7 +85,7 @@ func (l *links) setBanned(id, node peer.ID, removed bool) {
 	}
 }
 
-// connect adds the other node to the peering, and connects.
+// connect adds another peer's node to the peering list of this peer's node, and connects the two.
 func (l *links) connect(ctx context.Context, id peer.ID, other Hello) error {
 	l.noteProcess(id, other)
 	info := peer.AddrInfo{ID: other.Node}
@@ -94,7 +94,7 @@ func (l *links) connect(ctx context.Context, id peer.ID, other Hello) error {
 			info.Addrs = append(info.Addrs, addr)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	err := ipfs.Join(ctx, l.node, info)
 	l.mu.Lock()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,7 +18,6 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/internal/logging"
-	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members/genesis"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -28,7 +26,7 @@ import (
 // Options describe this peer and its cluster.
 type Options struct {
 	Name, Version string
-	Slot          string   // the place in the cluster that this peer fills; empty: none in particular
+	Slot          string   // the setting cluster.slot: a place in the cluster that has one vote
 	Machines      Machines // may be nil
 	Tags          map[string]string
 	Copies        replication.Copies // in this peer's settings
@@ -36,11 +34,11 @@ type Options struct {
 	Edge          bool               // this peer neither votes nor holds pins
 
 	Discovery Discovery // nil: this peer is a cluster of one
-	Expect    int       // how many first members a new cluster has; 0: one at each address
+	Expect    int       // the number of first members of a new cluster; 0 means one per address
 	Stays     bool      // this peer never leaves an empty cluster, see ErrJoinsOther
 
-	Host      host.Host // of the private network; for greetings, which reach copies too
-	Admitted  host.Host // the same behind [Membership.Admits]; for all other streams
+	Host      host.Host // the private network, for greetings, which also reach twins
+	Admitted  host.Host // Host, limited by [Membership.Admits], for all other streams
 	Key       crypto.PrivKey
 	Secrets   *link.Secrets
 	Node      *core.IpfsNode
@@ -53,8 +51,8 @@ type Options struct {
 	// FoundingReached, unless nil, is called before this peer founds a cluster.
 	FoundingReached func(context.Context) error
 
-	Capacity func(context.Context) Capacity // of this peer
-	// Waiting receives the reason why this peer is in no cluster yet, nil when there is none.
+	Capacity func(context.Context) Capacity // returns this peer's current capacity
+	// Waiting receives the reason why this peer is not in a cluster, and nil once it is in one.
 	Waiting func(why error)
 	Logger  *slog.Logger
 }
@@ -66,18 +64,17 @@ type Membership struct {
 	life    Life
 	service *service
 	links   *links
-	roster  roster
 	machine machine
-	apart   atomic.Pointer[apart]
-	refusal atomic.Pointer[error] // why this peer is left out, if it is; see stayMember
+
+	contacts  contacts
+	addresses addresses
+	newPeers  chan struct{} // wakes followAll
+
+	split   atomic.Pointer[split]
+	leftOut atomic.Pointer[error] // why a cluster does not let this peer in; see stayMember
 	// proposed is set while this peer may have founded a new cluster, see finishNewCluster.
 	proposed atomic.Bool
 	recorded atomic.Bool // caches the success of Recorded
-
-	mu    sync.Mutex
-	asked bool               // o.Discovery has returned addresses
-	addrs []string           // its latest result
-	peers map[string]contact // by address, or by the ID of a member
 }
 
 // New returns a membership that knows no peers yet.
@@ -89,10 +86,11 @@ func New(o Options) (*Membership, error) {
 	p := &Membership{
 		o: o, links: links,
 		life:    Life{Process: rand.Text(), Started: time.Now(), Capability: capability.Current},
-		machine: machine{of: o.Machines, logger: o.Logger}, peers: make(map[string]contact),
+		machine: machine{of: o.Machines, logger: o.Logger}, newPeers: make(chan struct{}, 1),
 	}
 	logging.NameMember(o.Logger, o.Host.ID().String(), o.Name)
-	p.apart.Store(&apart{})
+	p.split.Store(&split{})
+	p.leftOut.Store(new(error))
 	p.service = &service{link.NewGate(), p.life, p.onHello, p.onJoin, p.onRetire}
 	return p, nil
 }
@@ -111,7 +109,7 @@ func (p *Membership) Listen() (end func() error, err error) {
 func (p *Membership) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, serve := range []func(context.Context) error{
-		p.discover, p.redialMembers, p.foundOrWait, p.stayMember, p.announce, p.pulse,
+		p.discover, p.followAll, p.foundOrWait, p.stayMember, p.announce,
 	} {
 		g.Go(func() error { return serve(ctx) })
 	}
@@ -125,33 +123,3 @@ func (p *Membership) Connected(id peer.ID) bool {
 
 // Blocks fetches blocks from the members' nodes only.
 func (p *Membership) Blocks() exchange.SessionExchange { return p.links.blocks.MembersOnly() }
-
-// onHello answers a greeting.
-func (p *Membership) onHello(ctx context.Context, from peer.ID, other Hello) (Hello, error) {
-	twin := p.findTwin(ctx, from, other.Process)
-	if twin == nil {
-		if err := p.checkGreeting(ctx, from, other); err != nil {
-			return p.replyToRejected(from, err)
-		}
-		p.noteTwin(other.Twin)
-		p.links.noteProcess(from, other)
-		p.noteGreeting(from, other)
-		twin = p.roster.refused(from)
-	}
-	hello := p.hello(ctx)
-	hello.Twin = twin
-	return hello, nil
-}
-
-func (p *Membership) hello(ctx context.Context) Hello {
-	members, _ := p.o.Consensus.Peers(ctx) // none outside a cluster
-	pins, vacant := p.contents(ctx)
-	return Hello{
-		Name: p.o.Name, Version: p.o.Version, Process: p.life.Process, Node: p.o.Node.Identity,
-		NodeAddrs: ipfs.Addrs(p.o.Node),
-		HasState:  p.o.Consensus.HasState(), HasLeader: p.o.Consensus.Status().Leader != "",
-		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offered(ctx), Time: time.Now(),
-		Pins: pins, Vacant: vacant, Addrs: p.roster.knownAddrs(p.o.Host),
-		OnlyJoins: p.o.Expect == NeverFound, Capability: capability.Current, Privacy: true,
-	}
-}

@@ -28,6 +28,35 @@ func (p *Membership) Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, er
 	return nodes, nil
 }
 
+// nodeOf returns the ID of a peer's node, or "" if it is unknown. A peer of release 0.4 names its
+// node only in greetings.
+func (p *Membership) nodeOf(id peer.ID, book map[peer.ID]member) peer.ID {
+	return cmp.Or(book[id].Node, p.contacts.get(id).Node)
+}
+
+// banRemovedNodes excludes the nodes of removed peers from the block exchange, and lifts the bans
+// of all other nodes.
+func (p *Membership) banRemovedNodes(book map[peer.ID]member) {
+	for node, owner := range p.nodeOwners(book) {
+		if owner.ID != p.o.Host.ID() {
+			p.links.setBanned(owner.ID, node, owner.Removed)
+		}
+	}
+}
+
+// nodeOwners returns the record that owns each known node. A peer that returns under a new ID keeps
+// its node, so a record that is not removed takes precedence.
+func (p *Membership) nodeOwners(book map[peer.ID]member) map[peer.ID]member {
+	owners := make(map[peer.ID]member)
+	for id, record := range book {
+		node := p.nodeOf(id, book)
+		if owner, taken := owners[node]; node != "" && (!taken || owner.Removed) {
+			owners[node] = record
+		}
+	}
+	return owners
+}
+
 // UnreachableNodes returns the names of the connected members whose nodes this peer's node cannot
 // reach.
 func (p *Membership) UnreachableNodes(ctx context.Context) (names []string) {

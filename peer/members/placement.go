@@ -15,6 +15,25 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
+// Capacity decides how many new pins a member gets. Each greeting carries it.
+type Capacity struct {
+	Room  uint64 // bytes of blocks that the member could still store
+	Queue int    // number of pins that wait to be fetched
+	// Size is the member's space for blocks, and Used the part that its pins and the files need.
+	Size, Used uint64
+	Stuck      bool // some of its pins do not fit
+	// Unmeasured is the time since the member's last measurement, if it has released pins since. Used
+	// and Room do not reflect those releases yet.
+	Unmeasured time.Duration
+	// Fetching is set while a new member fetches its pins.
+	Fetching bool
+	Tags     map[string]string // from its settings, such as the zone
+	Edge     bool              // it neither votes nor holds pins
+}
+
+// Fetching reports whether a new member is still fetching its pins.
+func (p *Membership) Fetching(id peer.ID) bool { return p.contacts.get(id).Capacity.Fetching }
+
 // Cluster describes the members for the choice of holders, from their latest greetings and this
 // peer's applied state. Outside a cluster a peer knows only itself.
 func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
@@ -26,7 +45,7 @@ func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
 			return placement.Cluster{}, err
 		}
 		if id == p.o.Host.ID() {
-			s = greeting{Hello: Hello{Capacity: p.o.Capacity(ctx)}, at: time.Now()}
+			s = greeting{Hello: Hello{Capacity: p.o.Capacity(ctx)}, received: time.Now()}
 		}
 		m := s.forPlacement()
 		m.ID = id
@@ -36,17 +55,17 @@ func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
 	return p.withDepartures(ctx, c)
 }
 
-// lastHeard returns a function for the latest greeting of a peer. Without one, it fills in the tags
-// and the role from the peer's record. For this peer it fills in only the role.
+// lastHeard returns a function that looks up the latest greeting of a peer. If there is none, the
+// result has the tags and Edge from the peer's record. For this peer itself it has only Edge.
 func (p *Membership) lastHeard(ctx context.Context) func(peer.ID) (greeting, error) {
 	readBook := sync.OnceValues(func() (map[peer.ID]member, error) { return p.addressBook(ctx) })
 	return func(id peer.ID) (greeting, error) {
-		s, greeted := p.roster.latest(id)
+		s := p.contacts.get(id).greeting
 		if id == p.o.Host.ID() {
 			s.Capacity.Edge = p.o.Edge
 			return s, nil
 		}
-		if greeted {
+		if s.known() {
 			return s, nil
 		}
 		book, err := readBook()
@@ -64,7 +83,7 @@ func (s greeting) forPlacement() placement.Member {
 	return placement.Member{
 		Zone: c.Tags["zone"], Tags: fmt.Sprint(c.Tags), // sorted by name
 		Size: c.Size, Used: c.Used, Room: c.Room, Coming: s.promised, Queue: c.Queue, Stuck: c.Stuck,
-		Edge: c.Edge, Reported: s.at, Measured: s.at.Add(-c.Unmeasured),
+		Edge: c.Edge, Reported: s.received, Measured: s.received.Add(-c.Unmeasured),
 	}
 }
 
@@ -93,10 +112,16 @@ func (p *Membership) withDepartures(ctx context.Context,
 }
 
 // Promise counts the bytes of a new pin against the room of its holders, until their next greeting.
-func (p *Membership) Promise(holders []peer.ID, bytes uint64) { p.roster.promise(holders, bytes) }
+func (p *Membership) Promise(holders []peer.ID, bytes uint64) {
+	for _, id := range holders {
+		if id != p.o.Host.ID() { // this peer's own capacity is always current
+			p.contacts.update(id, func(c *contact) { c.promised += bytes })
+		}
+	}
+}
 
-// CommonSetting returns the storing members, and the number of copies in their settings. That is
-// the zero value if they differ or one is unknown.
+// CommonSetting returns the members that are not edges, and the number of copies in their settings.
+// The number is the zero value if the settings differ, or if one of them is unknown.
 func (p *Membership) CommonSetting(ctx context.Context) (replication.Setting, error) {
 	ids, err := p.Stores(ctx)
 	if err != nil {

@@ -22,21 +22,25 @@ const (
 	votersInterval = 200 * time.Millisecond
 )
 
-// RemoveMember removes a member at an operator's request. The peer cannot rejoin on its own. A
-// voter stays if the others could not go on without it.
+// RemoveMember removes a member at an operator's request. The peer cannot rejoin on its own. The
+// removal is refused if the other voters would have no majority.
 func (p *Membership) RemoveMember(ctx context.Context, id peer.ID) error {
 	consensus.Describe(ctx, "remove the member %s", id)
 	if err := p.AwaitOtherVoters(ctx, id); err != nil {
 		return fmt.Errorf("remove peer %s: %w", id, err)
 	}
-	if err := p.setMember(ctx, member{ID: id, Removed: true}); err != nil {
+	book, err := p.addressBook(ctx)
+	if err != nil {
+		return err
+	}
+	if err := p.setMember(ctx, member{ID: id, Removed: true, Node: p.nodeOf(id, book)}); err != nil {
 		return err
 	}
 	return p.o.Consensus.RmPeer(ctx, id)
 }
 
-// AwaitOtherVoters returns nil when the cluster can do without a member's vote. It waits while
-// another member may still get one.
+// AwaitOtherVoters returns nil when the other voters have a majority without the given member. It
+// waits while a connected member may still get a vote.
 func (p *Membership) AwaitOtherVoters(ctx context.Context, id peer.ID) error {
 	for giveUp := time.Now().Add(votersTimeout); ; {
 		book, err := p.currentBook(ctx)
@@ -73,7 +77,7 @@ func (p *Membership) AwaitOtherVoters(ctx context.Context, id peer.ID) error {
 // remainder counts the members that stay after a removal.
 type remainder struct {
 	voters, alive int  // alive counts voters only
-	lasting       bool // one of the voters keeps its vote
+	lasting       bool // at least one voter is neither an edge nor about to be removed
 	mayImprove    bool // a connected member may yet get a vote, or answer again
 }
 

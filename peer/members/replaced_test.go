@@ -6,20 +6,24 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// A machine with an empty disk is recognised by its name or address. Names and addresses that other
-// members have too prove nothing.
+// A machine with an empty disk is recognised by its name. An address proves nothing, and neither
+// does a name that is made from an address, or that another member has too.
 func TestReplaced(t *testing.T) {
 	const (
 		old    = `{"name":"a","addrs":["/ip4/127.0.0.1/tcp/9096","/ip4/192.0.2.1/tcp/9096"]}`
 		others = `{"name":"b","addrs":["/ip4/127.0.0.1/tcp/9096","/ip4/192.0.2.2/tcp/9096"]}`
+		ec2    = `{"name":"ip-192-0-2-1.ec2.internal","addrs":["/ip4/192.0.2.1/tcp/9096"]}`
 	)
+	node := `"node":"` + testID(t).String() + `"}`
 	for _, c := range []struct {
 		name, old, fresh string
 		want             bool
 	}{
 		{"same host", old, old, true},
 		{"same name", old, `{"name":"a","addrs":["/ip4/192.0.2.9/tcp/9096"]}`, true},
-		{"same address", old, `{"name":"x","addrs":["/ip4/192.0.2.1/tcp/9096"]}`, true},
+		{"same address", old, `{"name":"x","addrs":["/ip4/192.0.2.1/tcp/9096"]}`, false},
+		{"named after the address", ec2, ec2, false},
+		{"same node", `{"name":"a","machine":"m",` + node, `{"name":"x","machine":"n",` + node, true},
 		{"another port", old, `{"name":"x","addrs":["/ip4/192.0.2.1/tcp/9097"]}`, false},
 		{"loopback", old, `{"name":"x","addrs":["/ip4/127.0.0.1/tcp/9096"]}`, false},
 		{"common name", `{"name":"b","addrs":[]}`, `{"name":"b","addrs":[]}`, false},

@@ -16,48 +16,50 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// onRetire replaces the caller with its successor, which gets its pins. It is idempotent. It
-// refuses a copy whose original runs.
+// onRetire replaces the calling member with its successor, which is the same disk under a new ID
+// and gets the caller's pins. It is idempotent. It refuses a copy whose original is running.
 func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
-	in RetireRequest) (RetireReply, error) {
-	if reason := p.runningOriginal(ctx, caller); reason != "" {
-		return RetireReply{Refused: reason, Twin: true}, nil
+	in RetireRequest) (Refusal, error) {
+	if refusal := p.refuseIfRunning(caller); refusal.Refused != "" {
+		return refusal, nil
 	}
 	book, err := p.currentBook(ctx)
 	if err != nil {
-		return RetireReply{}, err
+		return Refusal{}, err
 	}
-	successor, recorded := book[caller]
+	record, recorded := book[caller]
 	_, repeated := book[in.Successor]
 	switch {
-	case successor.Removed:
-		return RetireReply{Refused: "according to " + p.o.Name}, nil
+	case record.Removed:
+		return p.refuseIfRemoved(record), nil
 	case recorded:
-		successor.ID = in.Successor
-		if err := p.setMember(ctx, successor); err != nil {
-			return RetireReply{}, err
+		record.ID = in.Successor
+		if err := p.setMember(ctx, record); err != nil {
+			return Refusal{}, err
 		}
-	case !repeated:
-		return RetireReply{}, errors.New("the caller was never a member of this cluster")
+	case repeated, p.o.Consensus.IsMember(in.Successor):
+	case !p.o.Consensus.IsMember(caller): // a peer that was added again has no record
+		return Refusal{}, errors.New("the caller was never a member of this cluster")
 	}
 	// The successor must be a member before it gets the pins. Otherwise they would count as lost, and
 	// go to others.
 	if err := p.o.Consensus.AddPeer(ctx, in.Successor); err != nil {
-		return RetireReply{}, err
+		return Refusal{}, err
 	}
 	if err := p.bequeath(ctx, caller, in.Successor); err != nil {
-		return RetireReply{}, err
+		return Refusal{}, err
 	}
 	if err := p.o.Consensus.RmPeer(ctx, caller); err != nil {
-		return RetireReply{}, err
+		return Refusal{}, err
 	}
 	p.o.Logger.Warn("replaced a member whose consensus data is damaged", "peer", caller, "new",
 		in.Successor)
-	return RetireReply{}, records.Commit(ctx, p.o.Consensus, pinset.DelMemberOp(caller))
+	return Refusal{}, records.Commit(ctx, p.o.Consensus, pinset.DelMemberOp(caller))
 }
 
-// Retire asks the other members, until one agrees, to replace the peer with this key. It uses only
-// the options Discovery, Key, Secrets and Logger.
+// Retire asks the other members to replace the peer that has o.Key with its successor, until one of
+// them agrees. It reports ErrRemoved to o.Waiting while an operator's removal prevents that. Of the
+// other options it uses only Discovery, Secrets and Logger.
 func Retire(ctx context.Context, o Options, successor peer.ID) error {
 	h, err := link.OpenCaller(libp2p.Identity(o.Key), o.Secrets)
 	if err != nil {
@@ -74,7 +76,7 @@ func Retire(ctx context.Context, o Options, successor peer.ID) error {
 		members := make([]peer.AddrInfo, 0, len(addrs))
 		for _, addr := range addrs {
 			there, err := o.identify(ctx, h, addr)
-			if errors.Is(err, ErrTwin) { // it must not be removed
+			if errors.Is(err, ErrTwin) { // the original runs, and must keep its place
 				return err
 			}
 			if err == nil {
@@ -87,8 +89,11 @@ func Retire(ctx context.Context, o Options, successor peer.ID) error {
 			if err == nil {
 				failures.Note(nil)
 			}
-			if err == nil || isRefusal(err) {
+			if err == nil || errors.Is(err, ErrTwin) {
 				return err
+			}
+			if errors.Is(err, ErrRemoved) {
+				o.Waiting(err)
 			}
 			faults = append(faults, err)
 		}
@@ -117,12 +122,9 @@ func retireVia(ctx context.Context, h host.Host, member peer.AddrInfo, successor
 	if err := h.Connect(ctx, member); err != nil {
 		return fmt.Errorf("connect to the peer at %v: %w", member.Addrs, err)
 	}
-	reply, err := call[RetireReply](ctx, h, member.ID, "Retire", RetireRequest{successor})
+	reply, err := call[Refusal](ctx, h, member.ID, "Retire", RetireRequest{successor})
 	if err != nil {
 		return fmt.Errorf("ask the peer at %v: %w", member.Addrs, err)
 	}
-	if reply.Refused != "" {
-		return refusedError(h.ID(), reply.Refused, reply.Twin)
-	}
-	return nil
+	return reply.asError(h.ID())
 }

@@ -76,11 +76,16 @@ type JoinRequest struct {
 	Copies *replication.Copies // see member
 }
 
-// JoinReply answers a JoinRequest.
+// Refusal says why a member refuses a request. The zero value means that it does not.
+type Refusal struct {
+	Refused string // the reason
+	Twin    bool   // the caller is a copy of another peer; otherwise an operator has removed it
+}
+
+// JoinReply answers a JoinRequest. Without a refusal, the caller is a member now.
 type JoinReply struct {
-	Refused string // the reason; empty: the caller is a member now
-	Twin    bool   // the reason is another process with its identity
-	Members []peer.ID
+	Refusal
+	Members []peer.ID // read only by release 0.4
 }
 
 // RetireRequest asks to remove the caller from the cluster, because its consensus data is damaged.
@@ -89,19 +94,13 @@ type RetireRequest struct {
 	Successor peer.ID // the caller's next identity, which gets its pins
 }
 
-// RetireReply answers a RetireRequest.
-type RetireReply struct {
-	Refused string // the reason; empty: the caller is no longer a member
-	Twin    bool   // see JoinReply
-}
-
 // service answers the calls of other peers.
 type service struct {
 	gate  *link.Gate
 	life  Life
 	hello func(context.Context, peer.ID, Hello) (Hello, error)
 	join  func(context.Context, peer.ID, JoinRequest) (JoinReply, error)
-	leave func(context.Context, peer.ID, RetireRequest) (RetireReply, error)
+	leave func(context.Context, peer.ID, RetireRequest) (Refusal, error)
 }
 
 // Hello answers a greeting with this peer's own.
@@ -128,7 +127,7 @@ func (s *service) Join(ctx context.Context, in JoinRequest, out *JoinReply) erro
 }
 
 // Retire removes the caller from this peer's cluster.
-func (s *service) Retire(ctx context.Context, in RetireRequest, out *RetireReply) error {
+func (s *service) Retire(ctx context.Context, in RetireRequest, out *Refusal) error {
 	return forCaller(ctx, s.gate, s.leave, in, out)
 }
 

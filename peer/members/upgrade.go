@@ -17,13 +17,13 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// Each member's record says since when the member has its number. The previous release drops that
-// time when it rewrites the record. A rollback thus restarts the period, whichever release leads.
+// Each member's record has the time of its upgrade. The previous release drops that time when it
+// rewrites the record. A rollback therefore restarts the rollback period, whichever release leads.
 
 // rollbackPeriod is the time from the upgrade of the last member to the automatic finish.
 const rollbackPeriod = 7 * 24 * time.Hour
 
-// errOutdated refuses to finish an upgrade.
+// errOutdated reports members whose release prevents the finish of an upgrade.
 var errOutdated = errors.New("not all members are known to run release " +
 	capability.CurrentRelease)
 
@@ -45,7 +45,7 @@ func (p *Membership) Upgrade(ctx context.Context) (wire.Upgrade, error) {
 	return u, nil
 }
 
-// upgradeProgress is roster.upgradeProgress for the current members.
+// upgradeProgress returns the outdated members, and the time of the last upgrade if there are none.
 func (p *Membership) upgradeProgress(ctx context.Context) (outdated []string, last time.Time,
 	err error) {
 	ids, err := p.o.Consensus.Peers(ctx)
@@ -56,20 +56,19 @@ func (p *Membership) upgradeProgress(ctx context.Context) (outdated []string, la
 	if err != nil {
 		return nil, last, err
 	}
-	outdated, last = p.roster.upgradeProgress(p.o.Host.ID(), ids, book)
+	outdated, last = p.contacts.upgradeProgress(p.o.Host.ID(), ids, book)
 	return outdated, last, nil
 }
 
-// upgradeProgress returns the sorted names of the members with a lower or unknown number, and the
-// time of the last member's upgrade. That is zero until all members have recorded theirs.
-func (r *roster) upgradeProgress(self peer.ID, ids []peer.ID,
+// upgradeProgress returns the sorted names of the members with an older or unknown release, and the
+// time of the last member's upgrade. The time is zero until all members have recorded an upgrade.
+func (t *contacts) upgradeProgress(self peer.ID, ids []peer.ID,
 	book map[peer.ID]member) (outdated []string, last time.Time) {
 	recorded := true
 	for _, id := range ids {
-		record := book[id]
-		if id != self && r.capabilityOf(id, record) < capability.Current {
-			s, _ := r.latest(id)
-			outdated = append(outdated, cmp.Or(record.Name, s.Name, id.String()))
+		record, c := book[id], t.get(id)
+		if id != self && c.lowestCapability(record) < capability.Current {
+			outdated = append(outdated, cmp.Or(record.Name, c.Name, id.String()))
 		}
 		since := record.currentSince()
 		recorded = recorded && !since.IsZero()
@@ -84,23 +83,22 @@ func (r *roster) upgradeProgress(self peer.ID, ids []peer.ID,
 	return nil, last
 }
 
-// capabilityOf returns the number of another peer. If its greeting and its record differ, either
-// may be stale, so the lower number counts.
-func (r *roster) capabilityOf(id peer.ID, record member) capability.Number {
+// lowestCapability returns the capability of another peer. If its greeting and its record differ,
+// either may be stale, so the lower number counts.
+func (c contact) lowestCapability(record member) capability.Number {
 	recorded := capability.Of(record.Capability, record.Privacy)
-	s, greeted := r.latest(id)
 	switch {
-	case r.rejection(id).reason != nil:
+	case c.rejection.reason != nil:
 		return capability.Unknown
-	case !greeted:
+	case !c.known():
 		return recorded
-	case recorded == capability.Unknown: // it has not written its record yet
-		return s.capability()
+	case recorded == capability.Unknown: // the peer has not written its record yet
+		return c.capability()
 	}
-	return min(recorded, s.capability())
+	return min(recorded, c.capability())
 }
 
-// currentSince returns since when a member has this program's number, or the zero time.
+// currentSince returns when a member was upgraded to this release, or the zero time if it was not.
 func (m member) currentSince() time.Time {
 	if m.Capability < capability.Current {
 		return time.Time{}
@@ -109,7 +107,7 @@ func (m member) currentSince() time.Time {
 }
 
 // FinishUpgrade ends the period in which a rollback works. It is idempotent. The error is a
-// conflict that names the members with a lower or unknown number.
+// conflict that names the members with an older or unknown release.
 func (p *Membership) FinishUpgrade(ctx context.Context) error {
 	err := p.o.Consensus.Barrier(ctx)
 	if err == nil {
@@ -144,8 +142,8 @@ func (p *Membership) FinishDueUpgrade(ctx context.Context, now time.Time) error 
 	return nil
 }
 
-// finishNewCluster finishes the upgrade of a cluster whose first members this peer has proposed,
-// unless one of them runs the previous release. Only the proposer knows that no member had data.
+// finishNewCluster marks a new cluster as upgraded, unless a member runs the previous release. Only
+// the peer that proposed the first members does so, because only it knows that the cluster is new.
 func (p *Membership) finishNewCluster(ctx context.Context) error {
 	if !p.proposed.Load() {
 		return nil

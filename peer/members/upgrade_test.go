@@ -32,12 +32,12 @@ func TestUpgradeProgress(t *testing.T) {
 		"not upgraded, down":   {record: oldRecord, outdated: true},
 		"never heard from yet": {outdated: true},
 	} {
-		var r roster
+		var r contacts
 		if c.hello != nil {
-			r.note(other, *c.hello)
+			r.storeGreeting(other, *c.hello)
 		}
 		if c.rejected {
-			r.reject(other, "process", errRelease)
+			r.storeRejection(other, "process", errRelease)
 		}
 		outdated, last := r.upgradeProgress(self, []peer.ID{self, other}, map[peer.ID]member{
 			self: {Capability: capability.Current, Upgraded: first}, other: c.record})

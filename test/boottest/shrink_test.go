@@ -55,7 +55,7 @@ func (c *cluster) remove(slot string) *instance {
 	return leaving
 }
 
-// staysOut replaces the machine of a removed member. Its peer must stop, and say why.
+// staysOut replaces the machine of a removed member. Its peer must wait, and say why.
 func (c *cluster) staysOut(removed *instance) {
 	c.t.Helper()
 	c.terminate(removed)

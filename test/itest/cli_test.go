@@ -268,7 +268,7 @@ func TestCommandLineMaintenance(t *testing.T) {
 
 	removed := c.Peers[2]
 	u.expect(0, "has 2 members left", "peers", "rm", removed.Name)
-	c.AwaitEnd(removed)
+	c.StopRemoved(removed)
 	if got := u.must("peers", "ls"); strings.Contains(got, removed.ID) {
 		t.Errorf("a removed peer is still a member: %s", got)
 	}

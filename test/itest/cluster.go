@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -214,11 +215,30 @@ func (c *Cluster) awaitExit(p *Peer) {
 	p.paused = false
 }
 
-// AwaitEnd waits until a peer's process has ended by itself, as that of a removed member does.
+// AwaitEnd waits until a peer's process has ended by itself.
 func (c *Cluster) AwaitEnd(p *Peer) {
 	c.t.Helper()
 	c.awaitExit(p)
 	p.running = false
+}
+
+// StopRemoved waits until a removed peer reports its removal, and then stops it.
+func (c *Cluster) StopRemoved(p *Peer) {
+	c.t.Helper()
+	c.awaitRemoved(p)
+	c.Stop(p)
+}
+
+// awaitRemoved waits until a peer's health check says that it was removed, and how to add it again.
+func (c *Cluster) awaitRemoved(p *Peer) {
+	c.t.Helper()
+	Eventually(c.t, time.Minute, func() error {
+		err := health(p)
+		if err == nil || !strings.Contains(err.Error(), "underlay peers add") {
+			return fmt.Errorf("%s does not report its removal: %v", p.Name, err)
+		}
+		return nil
+	})
 }
 
 // Restart starts a peer that has ended. It does not wait until the peer is ready.

@@ -98,7 +98,7 @@ func TestRemovalBehindABalancer(t *testing.T) {
 	v := startVisitors(t, 5, 20*time.Millisecond, b.URL+"/ipfs/"+cid, content)
 	v.awaitSteps(50)
 	u.must("--api", c.Peers[0].API, "peers", "rm", leaving.Name)
-	c.AwaitEnd(leaving)
+	c.StopRemoved(leaving)
 	v.awaitSteps(50)
 	v.stop()
 	Eventually(t, time.Minute, func() error { return c.Peers[0].PinnedOn(cid, 1) })

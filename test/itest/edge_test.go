@@ -54,7 +54,7 @@ func TestEdge(t *testing.T) {
 	user := c.shell()
 	user.env = append(user.env, "UNDERLAY_TOKEN="+token)
 	user.must("peers", "rm", c.edge.Name, "--api", c.stores[0].API)
-	c.AwaitEnd(c.edge)
+	c.StopRemoved(c.edge)
 	c.must(nil, c.stores[0].PinnedOn(c.everywhere, 2))
 }
 

@@ -145,7 +145,7 @@ func (g *growth) shrink(leaving ...*Peer) {
 	for _, p := range leaving {
 		g.library.shut(p)
 		g.command("peers", "rm", p.Name)
-		g.AwaitEnd(p)
+		g.StopRemoved(p)
 		g.Wipe(p)
 	}
 	g.awaitRest()

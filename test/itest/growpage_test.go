@@ -54,7 +54,7 @@ func TestGrowPage(t *testing.T) {
 	leaving := g.Peers[1]
 	g.library.shut(leaving)
 	follow("Remove a peer")
-	g.AwaitEnd(leaving)
+	g.StopRemoved(leaving)
 	g.awaitRest()
 	readers.stop()
 	readers.expectNoFailures()

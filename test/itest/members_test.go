@@ -2,14 +2,13 @@ package itest
 
 import (
 	"fmt"
-	"os/exec"
-	"strings"
+	"net/http"
 	"testing"
 	"time"
 )
 
 // A new peer that knows the address of one member joins, fetches the content and then gets a vote.
-// After its removal it ends with the reason, and joins again only when an operator allows it.
+// After its removal it serves nothing, and waits until an operator adds it again.
 func TestJoinAndRemove(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
@@ -31,34 +30,20 @@ func TestJoinAndRemove(t *testing.T) {
 	t.Logf("voter after %s", time.Since(began))
 
 	c.must(c.Peers[2].Do("DELETE", "/peers/"+fourth.ID))
-	c.awaitRefusal(fourth)
+	c.StopRemoved(fourth)
 	c.Restart(fourth)
-	c.awaitRefusal(fourth) // it cannot join again by itself
+	c.awaitRemoved(fourth) // it cannot join again by itself
+	c.must(fourth.Fetch("/healthz"))
+	Eventually(t, 10*time.Second, func() error {
+		if _, err := fourth.Fetch("/ipfs/" + cid); !isStatus(err, http.StatusServiceUnavailable) {
+			return fmt.Errorf("the removed peer serves content by its outdated rules: %v", err)
+		}
+		return nil
+	})
 
-	if _, err := c.Peers[0].post("/peers", `{"peer_id":"`+fourth.ID+`"}`); err != nil {
-		t.Logf("the removed peer may join again, but does not answer yet: %v", err)
-	}
-	c.RestartReady(fourth)
-}
-
-// awaitRefusal waits until a removed peer has ended by itself.
-func (c *Cluster) awaitRefusal(p *Peer) {
-	c.t.Helper()
-	done := make(chan struct{})
-	go func(cmd *exec.Cmd) {
-		defer close(done)
-		_ = cmd.Wait() // the exit code is checked below
-	}(p.cmd)
-	select {
-	case <-done:
-	case <-time.After(40 * time.Second):
-		c.t.Fatalf("%s still runs 40 s after its removal", p.Name)
-	}
-	code := p.cmd.ProcessState.ExitCode()
-	p.cmd, p.running = nil, false
-	if log := p.log(c.t); code != 1 || !strings.Contains(log, "was removed from its cluster") {
-		c.t.Errorf("%s ended with code %d, want 1 and the reason in its log:\n%s", p.Name, code, log)
-	}
+	c.must(c.Peers[0].post("/peers", `{"peer_id":"`+fourth.ID+`"}`))
+	c.AwaitReady(fourth)
+	c.must(fourth.Fetch("/ipfs/" + cid))
 }
 
 // Peers that restart at new addresses find each other, although all settings have the old ones. The

@@ -23,18 +23,18 @@ const size = 3
 
 // target is a cluster with the REST API. All requests go to its first peer.
 type target struct {
-	name  string
-	rest  string   // URL of the first peer's REST API
-	all   []string // URLs of all peers
-	http  *http.Client
-	own   []string    // pairs of a value that only this target has, and a name for it
-	given variables   // the variables with which every case begins
-	ended func(n int) // called when peer n has stopped
+	name    string
+	rest    string   // URL of the first peer's REST API
+	all     []string // URLs of all peers
+	http    *http.Client
+	own     []string    // pairs of a value that only this target has, and a name for it
+	given   variables   // the variables with which every case begins
+	removed func(n int) // stops the removed peer n, unless it stops by itself
 }
 
 func newTarget(name string) *target {
 	return &target{
-		name: name, given: make(variables), ended: func(int) {},
+		name: name, given: make(variables), removed: func(int) {},
 		http: &http.Client{
 			Transport:     &http.Transport{DisableCompression: true},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -120,7 +120,7 @@ func stockTarget(t *testing.T, c *stock.Cluster) *target {
 func oursTarget(t *testing.T, c *itest.Cluster) *target {
 	t.Helper()
 	tg := newTarget("ours")
-	tg.ended = func(n int) { c.AwaitEnd(c.Peers[n-1]) }
+	tg.removed = func(n int) { c.StopRemoved(c.Peers[n-1]) }
 	for _, p := range c.Peers {
 		tg.addPeer(t, p.Name, p.ID, p.REST, filepath.Join(c.Dir, p.Name, "data", "ipfs"))
 	}
@@ -170,15 +170,15 @@ func (tg *target) linked() error {
 	return nil
 }
 
-// probe is an action that checks whether a peer answers.
+// probe is an action that checks whether a removed peer has stopped.
 type probe struct{ peer int }
 
 func (p probe) uses() []string { return nil }
 
 func (p probe) do(_ context.Context, t *target, _ variables) (apidiff.Answer, error) {
+	t.removed(p.peer)
 	resp, err := t.http.Get(t.all[p.peer-1] + "/health")
 	if err != nil {
-		t.ended(p.peer)
 		return apidiff.Answer{apidiff.Body: "down"}, nil
 	}
 	resp.Body.Close()

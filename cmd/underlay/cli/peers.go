@@ -146,8 +146,8 @@ func peersRemoveCommand(g *globals) *cobra.Command {
 		Use:   "rm NAME|ID",
 		Short: "Remove a member from the cluster",
 		Long: "Remove a member from the cluster. A running member is drained first, so that no pin " +
-			"lacks a copy at any time. It then fails its health checks for its drain_delay, and ends. " +
-			"It cannot join again before " +
+			"lacks a copy at any time. It then fails its health checks for its drain_delay. After " +
+			"its removal it serves nothing, and waits until you stop it or " +
 			"\"underlay peers add\" readmits it. The pins of a member that is down get new holders " +
 			"afterwards.",
 		ValidArgsFunction: onlyFirst(g.completing(offerPeers)),

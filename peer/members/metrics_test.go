@@ -11,8 +11,8 @@ import (
 // A member that falls silent is an alert, and its metrics expire.
 func TestSilentMembers(t *testing.T) {
 	ids, now := []peer.ID{"a", "b"}, time.Now()
-	greetings := []greeting{{Hello: Hello{Name: "a"}, at: now},
-		{Hello: Hello{Name: "b"}, at: now.Add(-greetingTTL)}}
+	greetings := []greeting{{Hello: Hello{Name: "a"}, received: now},
+		{Hello: Hello{Name: "b"}, received: now.Add(-greetingTTL)}}
 	alerts := alertsOf(ids, greetings)
 	if len(alerts) != 1 || alerts[0].Peer != ids[1] || alerts[0].Name != pingMetric ||
 		time.Since(alerts[0].TriggeredAt) > greetingTTL {

@@ -1,7 +1,6 @@
 package members
 
 import (
-	"context"
 	"log/slog"
 	"testing"
 	"time"
@@ -34,9 +33,7 @@ func TestSlowTwinsAreToldApart(t *testing.T) {
 				t.Fatal("the original is refused")
 			}
 			clone.connect(t, member)
-			ctx, cancel := context.WithTimeout(t.Context(), slow/10) // the greeting is about to end
-			defer cancel()
-			if twin := member.findTwin(ctx, clone.ID(), clone.name); twin == nil || !twin.First {
+			if twin := member.earlierTwin(clone.ID(), clone.name); twin == nil || !twin.First {
 				t.Error("the clone is not refused")
 			}
 		})
@@ -112,11 +109,9 @@ func (p process) connect(t *testing.T, member *Membership) {
 func (p process) greet(t *testing.T, member *Membership) *Twin {
 	t.Helper()
 	p.connect(t, member)
-	ctx, cancel := context.WithTimeout(t.Context(), greetTimeout)
-	defer cancel()
-	twin := member.findTwin(ctx, p.ID(), p.name)
+	twin := member.earlierTwin(p.ID(), p.name)
 	if twin == nil {
-		member.roster.note(p.ID(), Hello{Process: p.name})
+		member.contacts.storeGreeting(p.ID(), Hello{Process: p.name})
 	}
 	return twin
 }

@@ -1,0 +1,209 @@
+package members
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/peer/ipfs"
+)
+
+// This file runs one loop for each other peer. The loop connects to the peer, greets it, and
+// connects the two nodes. No other code greets. docs/design/members.md draws the states.
+
+const (
+	// greetInterval is the age of a peer's latest greeting at which this peer greets it. A random
+	// delay of up to greetJitter keeps two peers from greeting each other at the same moment.
+	greetInterval = 1500 * time.Millisecond
+	greetJitter   = 500 * time.Millisecond
+	// refreshInterval is the longest time between this peer's own greetings, because a twin learns of
+	// its refusal only from a reply. It also paces the dials to a connected or unreachable node.
+	refreshInterval = 15 * time.Second
+	// retryInterval is the pause after a failed dial, handshake or greeting.
+	retryInterval = 500 * time.Millisecond
+	// attemptTimeout bounds one dial or greeting.
+	attemptTimeout = 5 * time.Second
+	// bookInterval is how often the address book is checked for new and removed peers.
+	bookInterval = time.Second
+)
+
+// followAll runs a loop for each peer that peersToFollow lists, until ctx ends. An error means that
+// this peer must stop.
+func (p *Membership) followAll(ctx context.Context) error {
+	wake := func(_ network.Network, conn network.Conn) { p.contacts.wake(conn.RemotePeer()) }
+	notifiee := &network.NotifyBundle{ConnectedF: wake, DisconnectedF: wake}
+	p.o.Host.Network().Notify(notifiee)
+	defer p.o.Host.Network().StopNotify(notifiee)
+
+	loops, ctx := newLoopSet(ctx, p.follow)
+	for {
+		book, err := p.addressBook(ctx)
+		if err != nil && ctx.Err() == nil {
+			return errors.Join(err, loops.stop())
+		}
+		for id, record := range book {
+			logging.NameMember(p.o.Logger, id.String(), record.Name)
+		}
+		p.banRemovedNodes(book)
+		ids := p.peersToFollow(ctx, book)
+		p.contacts.setFollowed(ids)
+		loops.runFor(ids)
+		if !sleep(ctx, bookInterval, p.newPeers) {
+			return loops.stop()
+		}
+	}
+}
+
+// peersToFollow lists the other members, the peers in the address book that are not removed, and
+// the neighbours. Before founding, it includes the proposed first members.
+func (p *Membership) peersToFollow(ctx context.Context, book map[peer.ID]member) []peer.ID {
+	ids, _ := p.o.Consensus.Peers(ctx) // empty outside a cluster
+	if !p.o.Consensus.HasState() {
+		ids = append(ids, p.o.Ballot.Vote()...)
+	}
+	for id, record := range book {
+		if !record.Removed {
+			ids = append(ids, id)
+		}
+	}
+	all, _ := p.neighbours()
+	for _, n := range all {
+		ids = append(ids, n.id)
+	}
+	return slices.DeleteFunc(ids, func(id peer.ID) bool { return id == "" || id == p.o.Host.ID() })
+}
+
+// follow is the loop for one other peer. It runs until ctx ends, or until that peer refuses this
+// one as a twin.
+func (p *Membership) follow(ctx context.Context, id peer.ID) error {
+	peerDials, nodeDials := newDialer(), newDialer()
+	defer peerDials.wait()
+	defer nodeDials.wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	for {
+		pause := retryInterval
+		if p.Connected(id) {
+			if err := p.greetIfDue(ctx, id); errors.Is(err, ErrTwin) {
+				return err
+			}
+			c := p.contacts.get(id)
+			pause = min(c.untilGreeting()+rand.N(greetJitter), p.dialNodeIfDue(ctx, id, c, nodeDials))
+		} else {
+			peerDials.start("", retryInterval, func() { p.dialRecorded(ctx, id) })
+		}
+		if !sleep(ctx, pause, p.contacts.wakeups(id)) {
+			return nil
+		}
+	}
+}
+
+// untilGreeting returns the time until this peer must greet the contact. It is negative if the
+// greeting is overdue.
+func (c contact) untilGreeting() time.Duration {
+	switch {
+	case c.urgent:
+		return 0
+	case c.failure != nil:
+		return time.Until(c.attempted.Add(retryInterval))
+	}
+	return min(time.Until(c.received.Add(greetInterval)), time.Until(c.attempted.Add(refreshInterval)))
+}
+
+// greetIfDue greets a peer if that is due, and stores the result in its contact.
+func (p *Membership) greetIfDue(ctx context.Context, id peer.ID) error {
+	before := p.contacts.get(id)
+	if before.untilGreeting() > 0 {
+		return nil
+	}
+	p.contacts.update(id, func(c *contact) {
+		c.urgent = false
+		if c.awaitedSince.IsZero() {
+			c.awaitedSince = time.Now()
+		}
+	})
+	err := p.greet(ctx, id)
+	if ctx.Err() != nil {
+		return nil
+	}
+	p.contacts.update(id, func(c *contact) { c.attempted, c.failure = time.Now(), err })
+	if err != nil && before.failure == nil {
+		p.o.Logger.Info("cannot greet peer; retrying", "peer", id, "error", err)
+	}
+	return err
+}
+
+// greetSoon makes the loops of some peers greet them at once.
+func (p *Membership) greetSoon(ids []peer.ID) {
+	for _, id := range ids {
+		p.contacts.update(id, func(c *contact) { c.urgent = true })
+		p.contacts.wake(id)
+	}
+	p.noteNewPeers()
+}
+
+// dialRecorded dials a peer at the addresses in its record, and at those from greetings. The loop
+// ignores a failure, because it retries as long as there is no connection.
+func (p *Membership) dialRecorded(ctx context.Context, id peer.ID) {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	book, _ := p.addressBook(ctx) // followAll reports a failure
+	_ = ipfs.ConnectNow(ctx, p.o.Host, peer.AddrInfo{ID: id, Addrs: book[id].Addrs})
+}
+
+// dialNodeIfDue connects this peer's node to the contact's node if that is due. It returns the
+// longest pause before the next call. A failure does not affect the membership.
+func (p *Membership) dialNodeIfDue(ctx context.Context, id peer.ID, c contact,
+	dials *dialer) time.Duration {
+	if !c.known() {
+		return refreshInterval
+	}
+	interval := retryInterval
+	if p.links.connected(c.Hello) || p.links.unreachable(c.Hello) {
+		interval = refreshInterval
+	}
+	if !dials.start(c.Process, interval, func() {
+		if err := p.links.connect(ctx, id, c.Hello); err != nil {
+			p.o.Logger.Debug("cannot connect to the other peer's IPFS node yet", "error", err)
+		}
+	}) {
+		return interval
+	}
+	return retryInterval
+}
+
+// dialer runs one dial at a time in the background. A dial to a dead address takes seconds, which
+// must not delay a greeting.
+type dialer struct {
+	running errgroup.Group
+	target  string    // of the latest dial
+	started time.Time // of the latest dial
+}
+
+func newDialer() *dialer {
+	d := new(dialer)
+	d.running.SetLimit(1)
+	return d
+}
+
+// start runs dial and returns true, unless a dial is running, or one to the same target has started
+// within the interval.
+func (d *dialer) start(target string, interval time.Duration, dial func()) bool {
+	if target == d.target && time.Since(d.started) < interval {
+		return false
+	}
+	if !d.running.TryGo(func() error { dial(); return nil }) {
+		return false
+	}
+	d.target, d.started = target, time.Now()
+	return true
+}
+
+func (d *dialer) wait() { _ = d.running.Wait() } // a dial returns no error

@@ -1,0 +1,95 @@
+package members
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/link"
+)
+
+// errWaiting reports a peer that is not in a cluster yet.
+var errWaiting = fmt.Errorf("%w yet", consensus.ErrNotMember)
+
+// founders chooses the first members of a new cluster among this peer and its neighbours, sorted.
+// It needs enough greeted peers, and none of them may have cluster data. Until then the error gives
+// the reason for waiting. The error is link.ErrSecretDiffers if no neighbour accepts the secret.
+func (o Options) founders(all []neighbour) ([]peer.ID, error) {
+	self := o.Host.ID()
+	ids := []peer.ID{self}
+	edges := map[peer.ID]bool{self: o.Edge}
+	var silent []string
+	var refused error
+	countIsCertain := o.Expect > 0 // or if one of the addresses turns out to be this peer's own
+	for _, n := range all {
+		switch {
+		case n.id == self:
+			countIsCertain = true
+		case errors.Is(n.err, errRelease): // the rejected peer may have a cluster
+			return nil, fmt.Errorf("%w: %w", errWaiting, n.err)
+		case n.hello.Node == "":
+			silent = append(silent, n.addr)
+			if errors.Is(n.err, link.ErrSecretDiffers) {
+				refused = fmt.Errorf("peer at %s: %w", n.addr, n.err)
+			}
+		case n.hello.HasState:
+			return nil, fmt.Errorf("%w: waiting for the cluster of %s to find a leader and admit this "+
+				"peer; it needs \"underlay recover-majority\" only if most of its members have lost "+
+				"their data (see docs/operate/backup.md)", errWaiting, n.addr)
+		case !n.hello.OnlyJoins:
+			ids = append(ids, n.id)
+			edges[n.id] = n.hello.Capacity.Edge
+		}
+	}
+	slices.Sort(ids)
+	ids = slices.Compact(ids)
+	expect := o.Expect
+	if expect == 0 {
+		expect = len(ids) + len(silent)
+	}
+	switch {
+	case len(ids) >= expect && expect != NeverFound:
+		return firstMembers(ids, edges, expect)
+	case refused != nil && len(ids) == 1:
+		return nil, refused
+	case expect == NeverFound:
+		return nil, fmt.Errorf("%w: waiting for a cluster to join, because cluster.bootstrap_expect "+
+			"is -1%s", errWaiting, noAnswer(silent))
+	case !countIsCertain && !triedAll(self, all):
+		return nil, fmt.Errorf("%w: trying the addresses of cluster.peers", errWaiting)
+	}
+	err := fmt.Errorf("%w: waiting for %d peers, have %d%s", errWaiting, expect, len(ids),
+		noAnswer(silent))
+	if !countIsCertain {
+		err = fmt.Errorf("%w; this peer counts as one more, because it answers at no address of "+
+			"cluster.peers; if one is its own, check cluster.listen and the firewall", err)
+	}
+	return nil, err
+}
+
+// firstMembers chooses n of the sorted peers, and as few edges as possible. An edge among them has
+// a vote until the first leader takes it.
+func firstMembers(ids []peer.ID, edges map[peer.ID]bool, n int) ([]peer.ID, error) {
+	chosen := slices.DeleteFunc(slices.Clone(ids), func(id peer.ID) bool { return edges[id] })
+	if len(chosen) == 0 {
+		return nil, fmt.Errorf("%w: waiting for a peer that is not an edge, because edges cannot found "+
+			"a cluster; see cluster.edge and cluster.peers", errWaiting)
+	}
+	for _, id := range ids {
+		if edges[id] {
+			chosen = append(chosen, id)
+		}
+	}
+	return slices.Sorted(slices.Values(chosen[:n])), nil
+}
+
+func noAnswer(addrs []string) string {
+	if len(addrs) == 0 {
+		return ""
+	}
+	return "; no answer from " + strings.Join(addrs, ", ")
+}

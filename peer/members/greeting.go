@@ -1,0 +1,128 @@
+package members
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/capability"
+	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/members/genesis"
+)
+
+// greetingTTL is how long the facts in a greeting are valid.
+const greetingTTL = 35 * time.Second
+
+// greeting is a Hello that this peer has accepted.
+type greeting struct {
+	Hello
+	received time.Time
+	promised uint64 // bytes of the pins that this peer has assigned to the sender since
+}
+
+// known reports whether there has been a greeting.
+func (g greeting) known() bool { return !g.received.IsZero() }
+
+// expiry returns when the facts in the greeting become invalid.
+func (g greeting) expiry() time.Time { return g.received.Add(greetingTTL) }
+
+// ownHello describes this peer's current state.
+func (p *Membership) ownHello(ctx context.Context) Hello {
+	members, _ := p.o.Consensus.Peers(ctx) // empty outside a cluster
+	pins, vacant := p.contents(ctx)
+	return Hello{
+		Name: p.o.Name, Version: p.o.Version, Process: p.life.Process, Node: p.o.Node.Identity,
+		NodeAddrs: ipfs.Addrs(p.o.Node),
+		HasState:  p.o.Consensus.HasState(), HasLeader: p.hasLeader(),
+		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offered(ctx), Time: time.Now(),
+		Pins: pins, Vacant: vacant, Addrs: p.contacts.knownAddrs(p.o.Host),
+		OnlyJoins: p.o.Expect == NeverFound, Capability: capability.Current, Privacy: true,
+	}
+}
+
+func (p *Membership) hasLeader() bool { return p.o.Consensus.Status().Leader != "" }
+
+// greet sends this peer's greeting, and accepts the one in the reply. The error is ErrTwin if the
+// other peer refuses this one as a twin.
+func (p *Membership) greet(ctx context.Context, id peer.ID) error {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	own, c := p.ownHello(ctx), p.contacts.get(id)
+	own.Twin = c.twin.notice()
+	if c.rejection.reason != nil {
+		own.Capacity.Room = 0 // so that the rejected peer assigns no pins to this one
+	}
+	reply, err := call[Hello](ctx, p.o.Host, id, "Hello", own)
+	if err == nil {
+		err = p.checkReplyForTwins(ctx, id, reply)
+	}
+	if err != nil {
+		return fmt.Errorf("greet peer %s: %w", id, err)
+	}
+	return p.acceptGreeting(ctx, id, reply)
+}
+
+// onHello accepts another peer's greeting, and returns this peer's own.
+func (p *Membership) onHello(ctx context.Context, from peer.ID, hello Hello) (Hello, error) {
+	twin := p.earlierTwin(from, hello.Process)
+	if twin == nil {
+		if err := p.acceptGreeting(ctx, from, hello); err != nil {
+			return p.replyToRejected(from, err)
+		}
+		twin = p.contacts.get(from).twin.notice()
+	}
+	reply := p.ownHello(ctx)
+	reply.Twin = twin
+	return reply, nil
+}
+
+// acceptGreeting stores a greeting and applies its facts. It fails if the sender is rejected.
+func (p *Membership) acceptGreeting(ctx context.Context, from peer.ID, hello Hello) error {
+	if err := p.checkGreeting(ctx, from, hello); err != nil {
+		return err
+	}
+	logging.NameMember(p.o.Logger, from.String(), hello.Name)
+	p.noteOwnTwin(hello.Twin)
+	p.links.noteProcess(from, hello)
+	storeAddrs(p.o.Host, hello)
+	if p.contacts.storeGreeting(from, hello) {
+		p.contacts.wake(from) // its loop connects the nodes
+	}
+	if p.o.Consensus.HasState() {
+		return nil
+	}
+	if err := p.o.Ballot.Receive(from, genesis.NewSet(hello.Genesis)); err != nil {
+		p.o.Logger.Error("cannot agree on the first members of the cluster", "error", err)
+	}
+	return nil
+}
+
+// sortedMembers lists the members. Outside a cluster it lists only this peer.
+func (p *Membership) sortedMembers(ctx context.Context) []peer.ID {
+	members, err := p.o.Consensus.Peers(ctx)
+	if err != nil {
+		return []peer.ID{p.o.Host.ID()}
+	}
+	slices.Sort(members)
+	return members
+}
+
+// memberGreetings returns the latest greetings of the members, this peer included, sorted by ID. It
+// omits members without a greeting.
+func (p *Membership) memberGreetings(ctx context.Context) (ids []peer.ID, greetings []greeting) {
+	for _, id := range p.sortedMembers(ctx) {
+		g := p.contacts.get(id).greeting
+		if id == p.o.Host.ID() {
+			g = greeting{Hello: p.ownHello(ctx), received: time.Now()}
+		}
+		if g.known() {
+			ids = append(ids, id)
+			greetings = append(greetings, g)
+		}
+	}
+	return ids, greetings
+}

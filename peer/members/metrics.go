@@ -1,0 +1,103 @@
+package members
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+// LastKnown describes a member from its latest greeting. If there was none since this peer started,
+// it returns only the name.
+func (p *Membership) LastKnown(ctx context.Context, id peer.ID) api.PinInfoShort {
+	c := p.contacts.get(id)
+	if !c.known() {
+		names, _ := p.MemberNames(ctx) // on an error the name stays empty
+		c.Name = names[id]
+	}
+	return api.PinInfoShort{PeerName: c.Name, IPFS: c.Node, IPFSAddresses: c.NodeAddrs}
+}
+
+// MetricNames lists the names of the members' metrics. A metric is a fact from a greeting, in the
+// format of IPFS Cluster's REST API.
+func (p *Membership) MetricNames(ctx context.Context) []string {
+	var names []string
+	_, greetings := p.memberGreetings(ctx)
+	for _, s := range greetings {
+		for _, metric := range s.metrics("") {
+			names = append(names, metric.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// LatestMetrics returns one metric of every member that has sent it recently.
+func (p *Membership) LatestMetrics(ctx context.Context, name string) []api.Metric {
+	found := []api.Metric{}
+	ids, greetings := p.memberGreetings(ctx)
+	for i, s := range greetings {
+		for _, metric := range s.metrics(ids[i]) {
+			if metric.Name == name && time.Now().Before(s.expiry()) {
+				found = append(found, metric)
+			}
+		}
+	}
+	return found
+}
+
+// pingMetric is IPFS Cluster's metric that shows that a member is alive. Its value names the node.
+const pingMetric = "ping"
+
+// metrics converts a greeting to the metrics of IPFS Cluster.
+func (s greeting) metrics(id peer.ID) []api.Metric {
+	c := s.Capacity
+	all := []api.Metric{
+		{Name: pingMetric, Value: s.pingValue()},
+		// The conversion cannot overflow with real disks.
+		{Name: "freespace", Value: strconv.FormatUint(c.Room, 10), Weight: int64(c.Room)},
+		{Name: "pinqueue", Value: strconv.Itoa(c.Queue), Weight: -int64(c.Queue)},
+	}
+	for tag, value := range c.Tags {
+		all = append(all, api.Metric{Name: "tag:" + tag, Value: value, Partitionable: true})
+	}
+	for i := range all {
+		all[i].Peer = id
+		all[i].Valid = true
+		all[i].ReceivedAt = s.received.UnixNano()
+		all[i].Expire = s.expiry().UnixNano()
+	}
+	return all
+}
+
+func (s greeting) pingValue() string {
+	value, err := json.Marshal(struct {
+		Name  string          `json:"peer_name"`
+		Node  peer.ID         `json:"ipfs_id"`
+		Addrs []api.Multiaddr `json:"ipfs_addresses"`
+	}{s.Name, s.Node, s.NodeAddrs})
+	if err != nil {
+		return ""
+	}
+	return string(value)
+}
+
+// Alerts lists the members without a recent greeting, latest first.
+func (p *Membership) Alerts() []api.Alert {
+	return alertsOf(p.memberGreetings(context.Background()))
+}
+
+func alertsOf(ids []peer.ID, greetings []greeting) []api.Alert {
+	alerts := []api.Alert{}
+	for i, s := range greetings {
+		if time.Now().After(s.expiry()) {
+			alerts = append(alerts, api.Alert{Metric: s.metrics(ids[i])[0], TriggeredAt: s.expiry()})
+		}
+	}
+	slices.SortFunc(alerts, func(a, b api.Alert) int { return b.TriggeredAt.Compare(a.TriggeredAt) })
+	return alerts
+}

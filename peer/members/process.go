@@ -1,0 +1,104 @@
+package members
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p"
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/peerstore"
+	ma "github.com/multiformats/go-multiaddr"
+	manet "github.com/multiformats/go-multiaddr/net"
+
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/link"
+)
+
+// lifeTimeout bounds the call that identifies the process behind a connection. A slower process
+// counts as dead. A restarted peer waits that long if its earlier connections are still open, as
+// after a power cut.
+const lifeTimeout = 3 * time.Second
+
+// liveProcess is a process that has just answered on a connection.
+type liveProcess struct {
+	name    string
+	started time.Time // by this machine's clock
+	ip      string
+	conn    network.Conn
+}
+
+// askLife asks the process behind one connection of h to identify itself.
+func askLife(ctx context.Context, h host.Host, conn network.Conn) (Life, error) {
+	return call[Life](ctx, link.OverConn(h, conn), conn.RemotePeer(), "Life", struct{}{})
+}
+
+// processBehind returns the process behind one connection of h.
+func processBehind(ctx context.Context, h host.Host, conn network.Conn) (liveProcess, error) {
+	life, err := askLife(ctx, h, conn)
+	if err != nil {
+		return liveProcess{}, err
+	}
+	return liveProcess{life.Process, life.startTime(), ipOf(conn.RemoteMultiaddr()), conn}, nil
+}
+
+// processAt returns the process that answers at the addresses of a peer. A libp2p host dials
+// neither its own ID nor a connected one, so a temporary host with a random ID makes the call.
+func (p *Membership) processAt(ctx context.Context, at peer.AddrInfo) (liveProcess, error) {
+	caller, err := link.OpenCaller(libp2p.RandomIdentity, p.o.Secrets)
+	if err != nil {
+		return liveProcess{}, err
+	}
+	defer caller.Close()
+	caller.Peerstore().AddAddrs(at.ID, at.Addrs, peerstore.TempAddrTTL)
+	conn, err := caller.Network().DialPeer(ctx, at.ID)
+	if err != nil {
+		return liveProcess{}, err
+	}
+	return processBehind(ctx, caller, conn)
+}
+
+// liveProcesses returns the process behind each connection to a peer, and the connections without
+// an answer. It takes no context, because a cancellation would make a slow process look dead.
+func (p *Membership) liveProcesses(id peer.ID) (alive []liveProcess, silent []network.Conn) {
+	ctx, cancel := context.WithTimeout(context.Background(), lifeTimeout)
+	defer cancel()
+	conns := p.o.Host.Network().ConnsToPeer(id)
+	answers := syncs.Parallel(conns, func(conn network.Conn) liveProcess {
+		process, _ := processBehind(ctx, p.o.Host, conn) // the zero value on a failure
+		return process
+	})
+	for i, process := range answers {
+		if process.conn == nil {
+			silent = append(silent, conns[i])
+		} else {
+			alive = append(alive, process)
+		}
+	}
+	return alive, silent
+}
+
+// earliest returns the process that started first. The list must not be empty.
+func earliest(alive []liveProcess) liveProcess {
+	return slices.MinFunc(alive, func(a, b liveProcess) int { return a.started.Compare(b.started) })
+}
+
+// ipOf returns the IP address in an address, or else the whole address.
+func ipOf(addr ma.Multiaddr) string {
+	ip, err := manet.ToIP(addr)
+	if err != nil {
+		return addr.String()
+	}
+	return ip.String()
+}
+
+// comesFrom reports whether a connection leads to one of the addresses, or to the same machine.
+// Every machine has the loopback address, so there the port must match too.
+func comesFrom(conn network.Conn, addrs []ma.Multiaddr) bool {
+	remote := conn.RemoteMultiaddr()
+	return slices.ContainsFunc(addrs, func(addr ma.Multiaddr) bool {
+		return addr.Equal(remote) || !manet.IsIPLoopback(addr) && ipOf(addr) == ipOf(remote)
+	})
+}

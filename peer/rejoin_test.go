@@ -1,0 +1,113 @@
+package peer
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/peerstate"
+	"github.com/underlay/underlay/peer/members"
+	"github.com/underlay/underlay/test/testkit"
+)
+
+func startTrio(t *testing.T, options []Options) (peers []*running) {
+	t.Helper()
+	for _, o := range options {
+		peers = append(peers, startPeer(t, o))
+	}
+	return peers
+}
+
+// All peers restart at new addresses before discovery lists those, as pods do. They must not wait
+// for the long interval at which a healthy cluster repeats its discovery.
+func TestAllPeersMove(t *testing.T) {
+	t.Parallel()
+	options, list := trio(t)
+	peers := startTrio(t, options)
+	oneCluster(t, peers...)
+	moved := freePorts(t, len(peers))
+	for i, p := range peers {
+		p.stop()
+		options[i].Listen = moved[i]
+	}
+	asked := list.timesAsked()
+	peers = startTrio(t, options)
+	eventually(t, "the peers have the old addresses", func() bool {
+		return list.timesAsked() >= asked+len(peers)
+	})
+	list.set(moved, nil)
+	began := time.Now()
+	testkit.Eventually(t, 25*time.Second, "there is a leader", func() bool {
+		return peers[0].Consensus().Leader != ""
+	})
+	t.Logf("a leader after %s", time.Since(began).Round(time.Millisecond))
+	oneCluster(t, peers...)
+}
+
+// A removed peer waits in each state of its disk, and returns when an operator adds it again.
+func TestRemovedPeerWaits(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		stopped bool // during its removal
+		spoil   func(t *testing.T, dir string)
+	}{
+		"running": {},
+		"stopped": {stopped: true},
+		"on a copied disk": {true, func(t *testing.T, dir string) {
+			if err := os.WriteFile(filepath.Join(dir, "cluster", "copied"), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}},
+		"with a damaged log": {true, damageLog},
+	} {
+		t.Run(name, func(t *testing.T) {
+			operator := consensus.AsOperator(t.Context())
+			options, _ := trio(t)
+			peers := startTrio(t, options)
+			oneCluster(t, peers...)
+			member, leaving, id := peers[0], peers[2], peers[2].ID()
+			if row.stopped {
+				leaving.stop()
+			}
+			if row.spoil != nil {
+				row.spoil(t, options[2].Dir)
+			}
+			eventually(t, "the peer is removed", func() bool {
+				return member.members.RemoveMember(operator, id) == nil
+			})
+			// Open does not return while a damaged peer waits.
+			options[2].State = peerstate.New(peerstate.Starting)
+			started := make(chan *running, 1)
+			if row.stopped {
+				go func() { started <- startPeer(t, options[2]) }()
+			} else {
+				started <- leaving
+			}
+			leaving = nil
+			eventually(t, "the peer waits", func() bool {
+				if len(started) > 0 {
+					leaving = <-started
+				}
+				if leaving == nil {
+					return errors.Is(options[2].State.Now().Why, members.ErrRemoved)
+				}
+				return errors.Is(leaving.Ready(), members.ErrRemoved)
+			})
+			if leaving != nil && len(leaving.served) > 0 {
+				t.Fatal("the removed peer has ended")
+			}
+			err := errors.Join(member.members.ClearRemoval(operator, id),
+				member.consensus.AddPeer(operator, id))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if leaving == nil {
+				leaving = <-started
+			}
+			oneCluster(t, member, peers[1], awaitReplaced(t, leaving))
+		})
+	}
+}
