@@ -53,7 +53,7 @@ func TestCloneIsRefused(t *testing.T) {
 	if err := copyIdentity(one.Dir, copied.Dir); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, copied)
+	startPeer(t, copied).expectEnd(members.ErrTwin)
 	eventually(t, "the original says so", func() bool {
 		v, err := original.Vitals(consensus.AsOperator(t.Context()))
 		return err == nil && len(v.Apart) == 1 && strings.Contains(v.Apart[0], "identity")
@@ -99,11 +99,7 @@ func TestCloneEndsAtALateRefusal(t *testing.T) {
 	if err := server.RegisterName("Peer", new(onceRefusing)); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the copy ends", func() bool { return len(clone.served) > 0 })
-	if err := <-clone.served; !errors.Is(err, members.ErrTwin) {
-		t.Errorf("serve: %v", err)
-	}
-	clone.served <- nil // for stop
+	clone.expectEnd(members.ErrTwin)
 }
 
 // A copy that was made during a write, or is marked as old, asks to be replaced. It must not
@@ -182,13 +178,7 @@ func awaitReplaced(t *testing.T, r *running) *running {
 	if !r.restored {
 		return r
 	}
-	eventually(t, "the copy is replaced", func() bool { return len(r.served) > 0 })
-	err := <-r.served
-	r.served <- nil // for stop
-	r.stop()
-	if !errors.Is(err, ErrReplaced) {
-		t.Fatalf("serve: %v", err)
-	}
+	r.expectEnd(ErrReplaced)
 	if err := Succeed(o.Dir, o.Logger); err != nil {
 		t.Fatal(err)
 	}

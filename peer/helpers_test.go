@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"errors"
 	"log/slog"
 	"net/http"
 	"os"
@@ -164,6 +165,18 @@ func (r *running) stop() {
 	}
 	if took := time.Since(began); took > 10*time.Second {
 		r.t.Errorf("stopping took %s", took)
+	}
+}
+
+// expectEnd waits until Serve ends by itself with an error, and closes the peer.
+func (r *running) expectEnd(want error) {
+	r.t.Helper()
+	eventually(r.t, "the peer ends", func() bool { return len(r.served) > 0 })
+	err := <-r.served
+	r.served <- nil // for stop
+	r.stop()
+	if !errors.Is(err, want) {
+		r.t.Fatalf("serve: %v, want %v", err, want)
 	}
 }
 

@@ -89,7 +89,15 @@ type leadership struct {
 
 func (o leadership) Leads() bool { return o.State.Leads() && o.membership.KnowsTime() }
 
-func (p *Peer) setWaiting(why error) { p.waiting.Store(&why) }
+// setWaiting stores why this peer is not in a cluster. A removed peer also takes its node off the
+// network until the next Open, because it would keep serving blocks that the cluster has taken
+// down.
+func (p *Peer) setWaiting(why error) {
+	p.waiting.Store(&why)
+	if errors.Is(why, members.ErrRemoved) {
+		_ = p.node.PeerHost.Network().Close() // it returns no error, and may be called again
+	}
+}
 
 // whyRemoved returns members.ErrRemoved with the remedy while this peer is removed, or else nil.
 func (p *Peer) whyRemoved() error {

@@ -97,8 +97,9 @@ type closer struct {
 
 // Serve finds the other peers, founds or rejoins the cluster and follows its pinset until ctx ends.
 // It returns an error when the configuration makes that impossible. After consensus.ErrForeign, the
-// next Open makes this peer a new member; after ErrReplaced, Succeed does. The peer keeps serving
-// other peers until Close. All this work acts for the operator.
+// next Open makes this peer a new member; after ErrReplaced, Succeed does. After
+// members.ErrReadmitted it only needs another Open. The peer keeps serving other peers until Close.
+// All this work acts for the operator.
 func (p *Peer) Serve(ctx context.Context) error {
 	ctx = consensus.AsOperator(ctx)
 	if p.restored {

@@ -96,8 +96,10 @@ func TestRemovedPeerWaits(t *testing.T) {
 				}
 				return errors.Is(leaving.Ready(), members.ErrRemoved)
 			})
-			if leaving != nil && len(leaving.served) > 0 {
-				t.Fatal("the removed peer has ended")
+			if leaving != nil {
+				eventually(t, "its node accepts no connections", func() bool {
+					return len(leaving.node.PeerHost.Network().ListenAddresses()) == 0
+				})
 			}
 			err := errors.Join(member.members.ClearRemoval(operator, id),
 				member.consensus.AddPeer(operator, id))
@@ -106,6 +108,10 @@ func TestRemovedPeerWaits(t *testing.T) {
 			}
 			if leaving == nil {
 				leaving = <-started
+			}
+			if row.spoil == nil {
+				leaving.expectEnd(members.ErrReadmitted)
+				leaving = startPeer(t, options[2])
 			}
 			oneCluster(t, member, peers[1], awaitReplaced(t, leaving))
 		})

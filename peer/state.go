@@ -64,7 +64,7 @@ func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) er
 		f := facts{removed: p.whyRemoved() != nil, restored: p.restored,
 			complete: p.consensus.Complete(), caughtUp: p.consensus.CaughtUp(),
 			leader: p.consensus.Status().Leader != ""}
-		if f.leader || f.removed {
+		if f.leader {
 			waited = 0
 		}
 		f.leaderless = waited >= leaderPatience(p.opts)

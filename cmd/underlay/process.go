@@ -125,12 +125,19 @@ func (pr *process) serveUntilDone(ctx context.Context, timeout time.Duration) er
 	}
 }
 
-// serveAndRejoin calls serve again after the peer has left an empty cluster to join another one, or
-// has left its own cluster to rejoin it.
+// serveAndRejoin calls serve again after the peer has left an empty cluster to join another one,
+// has left its own cluster to rejoin it, or was added again after its removal.
 func (pr *process) serveAndRejoin(ctx context.Context) error {
 	for {
 		err := pr.serve(ctx)
 		if errors.Is(err, consensus.ErrForeign) && ctx.Err() == nil {
+			continue
+		}
+		if errors.Is(err, members.ErrReadmitted) {
+			if ctx.Err() != nil {
+				return nil
+			}
+			pr.logger.Info(members.ErrReadmitted.Error())
 			continue
 		}
 		if errors.Is(err, peer.ErrReplaced) {

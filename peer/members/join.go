@@ -23,6 +23,10 @@ const joinInterval = time.Second
 // to join until an operator adds it again.
 var ErrRemoved = errors.New("this peer was removed from its cluster")
 
+// ErrReadmitted ends Serve when an operator has added a removed peer again. The caller must close
+// the peer and open it again.
+var ErrReadmitted = errors.New("this peer is a member again, and restarts")
+
 // asError returns nil, ErrTwin, or ErrRemoved with the remedy. id is the peer that was refused.
 func (r Refusal) asError(id peer.ID) error {
 	switch {
@@ -44,10 +48,10 @@ func (p *Membership) refuseIfRemoved(record member) Refusal {
 }
 
 // stayMember asks to join whenever this peer is not a member: it is new, was away for too long, or
-// was removed. It ends with ErrTwin if a member refuses it as a copy, and with ErrJoinsOther if
-// this peer is alone in an empty cluster and meets another cluster.
+// was removed. It ends with ErrTwin, ErrReadmitted or ErrJoinsOther.
 func (p *Membership) stayMember(ctx context.Context) error {
 	var joined time.Time
+	p.recallRemoval(ctx)
 	for {
 		known, _ := p.o.Consensus.Peers(ctx) // with no known members, any cluster will do
 		if err := p.checkSplit(ctx, known); err != nil {
@@ -61,19 +65,22 @@ func (p *Membership) stayMember(ctx context.Context) error {
 		if via != "" {
 			why = p.askToJoin(ctx, via)
 		}
+		admitted := via != "" && why == nil
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(why, ErrTwin):
 			return why
-		case via != "" && why == nil:
+		case p.isRemoved():
+			// The barrier replaces the removal in this peer's own state, before the next start reads it.
+			if admitted && p.o.Consensus.Barrier(ctx) == nil {
+				return ErrReadmitted
+			}
+			why = *p.leftOut.Load()
+		case admitted:
 			joined = time.Now()
 			p.o.Logger.Info("joined the cluster", "via", via)
-		case p.isRemoved(): // only a successful join ends a removal
-			why = *p.leftOut.Load()
-		case errors.Is(why, ErrRemoved):
-			p.o.Logger.Error("waiting for an operator to add this peer again", "error", why)
-		case via != "":
+		case via != "" && !errors.Is(why, ErrRemoved):
 			p.o.Logger.Info("not a member yet; will ask again", "via", via, "error", why)
 		}
 		p.setLeftOut(why)
@@ -83,11 +90,24 @@ func (p *Membership) stayMember(ctx context.Context) error {
 	}
 }
 
-// isRemoved reports whether a member has told this peer that it was removed.
+// recallRemoval reports a removal that this peer has stored before its start, because no member may
+// be there to report it again.
+func (p *Membership) recallRemoval(ctx context.Context) {
+	self := p.o.Host.ID()
+	book, _ := p.addressBook(ctx) // followAll reports a failure
+	if book[self].Removed && !p.o.Consensus.IsMember(self) {
+		p.setLeftOut(Refusal{Refused: "according to its own record"}.asError(self))
+	}
+}
+
+// isRemoved reports whether this peer has learned of its removal. That holds until Serve ends.
 func (p *Membership) isRemoved() bool { return errors.Is(*p.leftOut.Load(), ErrRemoved) }
 
 // setLeftOut reports why a cluster does not let this peer in. nil clears the reason.
 func (p *Membership) setLeftOut(why error) {
+	if errors.Is(why, ErrRemoved) && !p.isRemoved() {
+		p.o.Logger.Error("waiting for an operator to add this peer again", "error", why)
+	}
 	p.leftOut.Store(&why) // before Waiting, or foundOrWait could replace the reason with its own
 	if why != nil || p.o.Consensus.HasState() {
 		p.o.Waiting(why)
