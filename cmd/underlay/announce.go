@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/underlay/underlay/cmd/underlay/cli"
-	"github.com/underlay/underlay/cmd/underlay/runfile"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/runfile"
 	"github.com/underlay/underlay/internal/syncs"
 )
 

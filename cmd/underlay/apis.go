@@ -13,7 +13,7 @@ import (
 	libp2p "github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/cmd/underlay/cli"
+	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/console"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/underlay/underlay/cmd/underlay/cli"
+	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/cmd/underlay/ownsettings"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/feature/moves/folder"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/underlay/underlay/cmd/underlay/cli"
+	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/underlay/underlay/cmd/underlay/cli"
+	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/config"
 )
 

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/cmd/underlay/cli"
+	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/backups"

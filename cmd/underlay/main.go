@@ -15,7 +15,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/underlay/underlay/cmd/underlay/cli"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/cmd/underlay/commands"
 	"github.com/underlay/underlay/config"
 )
 
@@ -79,7 +80,7 @@ func run(ctx context.Context, args []string, env environment) int {
 	cli.AddToGroup(root, cli.GroupRepair, recoverCommand(env))
 	root.AddCommand(versionCommand(env))
 	cli.Complete(root, cli.Environment{Lookup: env.lookup, Stdin: env.stdin, Stdout: env.stdout,
-		Stderr: env.stderr, Program: env.program})
+		Stderr: env.stderr, Program: env.program}, commands.All()...)
 	err := root.ExecuteContext(ctx)
 	if err != nil {
 		fmt.Fprintln(env.stderr, cli.Pasteable(env.program, "underlay: "+err.Error()))

@@ -18,8 +18,8 @@ func TestCommandsInMessages(t *testing.T) {
 		`([a-z][a-z0-9-]*(?: -{0,2}[a-z][a-z0-9-]*)*)`)
 	continued := regexp.MustCompile(`" ?\+\n\s*"`)
 	source, commands := os.DirFS("../.."), 0
-	for _, folder := range []string{"cmd", "client", "config", "consensus", "gateway", "internal",
-		"peer", "proxy"} {
+	for _, folder := range []string{"cli", "client", "cmd", "config", "consensus", "feature",
+		"gateway", "internal", "peer", "proxy"} {
 		if err := fs.WalkDir(source, folder, func(file string, _ fs.DirEntry, err error) error {
 			if ext := path.Ext(file); err != nil || strings.HasSuffix(file, "_test.go") ||
 				ext != ".go" && ext != ".html" && ext != ".js" {

@@ -16,7 +16,7 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/underlay/underlay/cmd/underlay/cli"
+	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/logging"

@@ -11,9 +11,8 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/cmd/underlay/cli"
+	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/cmd/underlay/meter"
-	"github.com/underlay/underlay/cmd/underlay/runfile"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/gateway"
@@ -21,6 +20,7 @@ import (
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/internal/runfile"
 	"github.com/underlay/underlay/internal/tlsfiles"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/ipfs/exchange"

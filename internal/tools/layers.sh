@@ -8,17 +8,18 @@ module=$(go list -m)
 declare -A allowed=(
 	[api]=""
 	[bench]=""
-	[cmd]="api client config consensus feature gateway internal peer proxy"
+	[cmd]="api cli client config consensus feature gateway internal peer proxy"
+	[cli]="api client internal"
 	[client]="api internal"
 	[config]="internal"
 	[consensus]="internal"
 	[docs]="" # examples of clients
-	[feature]="api consensus gateway internal peer proxy"
+	[feature]="api cli client consensus gateway internal peer proxy"
 	[gateway]="internal"
 	[internal]="api"
 	[peer]="api consensus internal"
 	[proxy]="api consensus internal peer"
-	[test]="api client config consensus feature gateway internal peer proxy"
+	[test]="api cli client config consensus feature gateway internal peer proxy"
 )
 
 # The features, in the order in which the daemon opens them.
@@ -50,6 +51,10 @@ while read -r pkg import; do
 	[[ " $top ${allowed[$top]} " == *" ${import%%/*} "* ]] || broken 1 "$pkg must not import $import"
 done <<<"$imports"
 
+if grep -E '^feature/[^ ]+ (cli|client|feature/[^ ]+cli)$' <<<"$imports" | grep -vE '^[^ ]+(cli|test) ' >&2; then
+	broken 1 "only a feature's commands, such as feature/s3/s3cli, import the command line or the client"
+fi
+
 for folder in feature/*/; do
 	[[ -n $(position "$folder") ]] || broken 2 "$folder has no line in cmd/underlay/features.go"
 done
@@ -57,6 +62,10 @@ while read -r pkg import; do
 	(($(position "$import") + 0 <= $(position "$pkg") + 0)) ||
 		broken 2 "$pkg must not import $import, which is opened after it"
 done < <(grep -E '^feature/[^ ]+ feature/' <<<"$imports")
+for folder in feature/*/*cli; do
+	grep -q "${folder##*/}.Feature()" cmd/underlay/commands/features.go ||
+		broken 2 "$folder has no line in cmd/underlay/commands/features.go"
+done
 opens="\b($(IFS='|' && echo "${features[*]}"))\.Open\b"
 if git grep --untracked -nE "$opens" -- '*.go' ':!*_test.go' ':!cmd/underlay/features.go' >&2; then
 	broken 2 "only cmd/underlay/features.go opens a feature"

@@ -18,6 +18,7 @@ const modulePrefix = "github.com/underlay/underlay/"
 func nearest() map[string]string {
 	return map[string]string{
 		"":                   "itest/cost* itest/dev",
+		"cli":                "itest/cli*",
 		"cmd/underlay":       "itest/cli* itest/shared itest/reload",
 		"consensus":          "itest/forming itest/majority itest/states",
 		"deploy":             "deploy/*",
@@ -122,6 +123,9 @@ func (t tree) addImporters(set map[string]bool, all bool) {
 func nearestTo(dir string) (patterns []string) {
 	for ; dir != "."; dir = path.Dir(dir) {
 		patterns = append(patterns, testFiles(nearest()[dir])...)
+		if isCommands, _ := path.Match("feature/*/*cli", dir); isCommands {
+			patterns = append(patterns, testFiles(nearest()["cli"])...)
+		}
 	}
 	return patterns
 }

@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// FollowDefault is the number of copies of a bucket or name that has none of its own.
+const FollowDefault = "default"
+
+// CopiesColumn says whether a table of buckets or names shows their copies, as its last column but
+// one. It does if one of them has its own number.
+type CopiesColumn bool
+
+// Cells returns the cells of a row that the table shows.
+func (shown CopiesColumn) Cells(all ...string) []string {
+	if shown {
+		return all
+	}
+	return slices.Delete(all, len(all)-2, len(all)-1)
+}
+
+// OwnCopies formats the number of copies of a bucket or a name.
+func OwnCopies(copies *wire.CopyRange) string {
+	if copies == nil {
+		return FollowDefault
+	}
+	return human.Copies(copies.Min, copies.Max)
+}
+
+// RemovedBlocks returns the CIDs of the blocks that a peer has removed, and the first error.
+func RemovedBlocks(one api.RepoGC) (cids []string, fault string) {
+	fault = ShortenDialError(one.Error)
+	for _, key := range one.Keys {
+		if key.Error == "" {
+			cids = append(cids, key.Key.String())
+		} else {
+			fault = cmp.Or(fault, key.Error)
+		}
+	}
+	return cids, fault
+}

@@ -1,0 +1,116 @@
+package cli
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/underlay/underlay/client"
+)
+
+// Environment is the process environment and standard I/O that the commands use.
+type Environment struct {
+	Lookup func(string) (string, bool)
+	Stdin  io.Reader
+	Stdout io.Writer
+	Stderr io.Writer
+	// Program is the result of [Program].
+	Program string
+}
+
+// The groups of commands in the help.
+const (
+	GroupUse    = "use"
+	GroupRun    = "run"
+	GroupRepair = "repair"
+)
+
+// Globals has the flags that all commands share. Its methods connect a command to a peer.
+type Globals struct {
+	api, token, auth string
+	tokenFile        string
+	tls              client.TLS
+	json, quiet      bool
+	timeout          time.Duration
+
+	env Environment
+}
+
+// Complete adds the commands of features and the global flags to the root command. Its help and
+// usage errors also apply to commands that the root already has, so call it last.
+func Complete(root *cobra.Command, env Environment, features ...Feature) {
+	g := &Globals{env: env}
+	root.AddGroup(
+		&cobra.Group{ID: GroupUse, Title: "Use a cluster:"},
+		&cobra.Group{ID: GroupRun, Title: "Run peers:"},
+		&cobra.Group{ID: GroupRepair, Title: "Back up and repair:"})
+	for _, f := range features {
+		f.AddCommands(root, g)
+	}
+	AddToGroup(root, GroupUse, useCommand(g))
+	root.AddCommand(manCommand(g))
+	flags := root.PersistentFlags()
+	flags.StringVar(&g.api, "api", "", "`URL` of the peer's API; \"underlay help\" explains the "+
+		"default")
+	flags.StringVar(&g.token, "token", "", "access `token`; UNDERLAY_TOKEN is safer, because other "+
+		"users can see command lines")
+	flags.StringVar(&g.tokenFile, "token-file", "", "`file` with the access token")
+	flags.StringVar(&g.auth, "auth", "", "`user:password`; UNDERLAY_AUTH is safer")
+	flags.StringVar(&g.tls.CA, "tls-ca", "", "`file` with the certificate authorities to trust "+
+		"(default: the system's)")
+	flags.StringVar(&g.tls.Cert, "tls-cert", "", "`file` with the client certificate")
+	flags.StringVar(&g.tls.Key, "tls-key", "", "`file` with the key of the client certificate")
+	flags.BoolVar(&g.json, "json", false, "print one JSON object per line")
+	flags.BoolVarP(&g.quiet, "quiet", "q", false, "print only CIDs, IDs or names, for scripts")
+	DurationVar(flags, &g.timeout, "timeout", "give up after this `time`, such as 30s or 5m "+
+		"(default: never)")
+	ShowFirst(root, "\"underlay status --help\" lists the other common flags.",
+		"api", "json", "quiet", "help", "version")
+	CommandGroup(root)
+	checkUsage(root)
+	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { showHelp(cmd.OutOrStdout(), cmd) })
+	root.SetFlagErrorFunc(unknownFlag)
+}
+
+// AddToGroup adds commands to root, under one of the headings of its help.
+func AddToGroup(root *cobra.Command, group string, commands ...*cobra.Command) {
+	for _, cmd := range commands {
+		cmd.GroupID = group
+		root.AddCommand(cmd)
+	}
+}
+
+// Action implements a command that talks to a peer.
+type Action func(ctx context.Context, s *Session, args []string) error
+
+// Changing makes cmd a command that changes the cluster. It refuses to guess between clusters.
+func (g *Globals) Changing(cmd *cobra.Command, run Action) *cobra.Command {
+	return g.WithSession(cmd, new(true), run)
+}
+
+// Reading makes cmd a command that only reads from a peer.
+func (g *Globals) Reading(cmd *cobra.Command, run Action) *cobra.Command {
+	return g.WithSession(cmd, new(false), run)
+}
+
+// WithSession makes cmd a command that calls a peer. changes may point to the value of a flag.
+func (g *Globals) WithSession(cmd *cobra.Command, changes *bool, run Action) *cobra.Command {
+	annotate(cmd, usesPeer, "yes")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		s, err := g.open(*changes)
+		if err != nil {
+			return err
+		}
+		defer s.API.Close()
+		ctx := cmd.Context()
+		if s.timeout > 0 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, s.timeout)
+			defer cancel()
+		}
+		return s.finish(run(ctx, s, args))
+	}
+	return cmd
+}

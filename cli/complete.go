@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// completeTimeout is how long a completion waits for the peer.
+const completeTimeout = 2 * time.Second
+
+// Completing returns a completion that queries a peer. It ignores errors, because a completion
+// cannot show them.
+func (g *Globals) Completing(offers func(ctx context.Context, s *Session,
+	prefix string) []cobra.Completion) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, _ []string, prefix string) ([]cobra.Completion,
+		cobra.ShellCompDirective) {
+		ctx, cancel := context.WithTimeout(cmd.Context(), completeTimeout)
+		defer cancel()
+		quiet := *g
+		quiet.quiet = true
+		s, err := quiet.open(false)
+		if err != nil {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		defer s.API.Close()
+		return offers(ctx, s, prefix), cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+// OnlyFirst limits a completion to the first argument.
+func OnlyFirst(complete cobra.CompletionFunc) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, given []string, prefix string) ([]cobra.Completion,
+		cobra.ShellCompDirective) {
+		if len(given) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return complete(cmd, given, prefix)
+	}
+}
+
+// CompleteFlag registers the completion function for a flag's values.
+func CompleteFlag(cmd *cobra.Command, name string, complete cobra.CompletionFunc) {
+	_ = cmd.RegisterFlagCompletionFunc(name, complete) // fails only for an unknown flag
+}
+
+// OneOf returns a completion with fixed choices.
+func OneOf(choices ...string) cobra.CompletionFunc {
+	return cobra.FixedCompletions(choices, cobra.ShellCompDirectiveNoFileComp)
+}

@@ -1,0 +1,34 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"os"
+	"strings"
+)
+
+// Terminal returns standard input, if a person reads the output and can answer a question.
+func (s *Session) Terminal() (in *os.File, ok bool) {
+	in, ok = s.Stdin.(*os.File)
+	return in, ok && IsTerminal(in) && IsTerminal(s.Stdout) && IsTerminal(s.Stderr) && s.ForPeople()
+}
+
+// ReadYes reads a line, and returns an error unless that confirms. If ctx ends first, the reading
+// goroutine ends with the process.
+func ReadYes(ctx context.Context, in io.Reader) error {
+	answer := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(in).ReadString('\n') // no input is no confirmation
+		answer <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case line := <-answer:
+		if line != "y" && line != "yes" {
+			return Usagef("not confirmed; nothing was changed")
+		}
+		return nil
+	}
+}

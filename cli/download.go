@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/underlay/underlay/internal/disk"
+)
+
+// CheckReplaceable refuses a destination that exists, unless it is an empty file or an earlier
+// download of this kind.
+func CheckReplaceable(path, kind string, isKind func(io.Reader) bool) error {
+	info, err := os.Lstat(path)
+	if path == "-" || err != nil || info.Mode().IsRegular() && info.Size() == 0 {
+		return nil // Download reports other errors
+	}
+	info, err = os.Stat(path)
+	if err == nil && info.Mode().IsRegular() {
+		file, err := os.Open(path)
+		if err != nil {
+			return fmt.Errorf("check the file before replacing it: %w", err)
+		}
+		defer file.Close()
+		if isKind(file) {
+			return nil
+		}
+	}
+	return Usagef("%s exists and is not a %s; remove it, or choose another name", path, kind)
+}
+
+// Download copies a body to a private file, or to standard output for "-", while check reads it. A
+// failure leaves an older file unchanged.
+func (s *Session) Download(body io.ReadCloser, path string, check func(io.Reader) error) error {
+	defer body.Close()
+	write := func(w io.Writer) error {
+		if err := check(io.TeeReader(body, w)); err != nil {
+			return err
+		}
+		_, err := io.Copy(w, body)
+		return err
+	}
+	if path == "-" {
+		return write(s.out)
+	}
+	return disk.CreateForUser(path, write)
+}

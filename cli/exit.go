@@ -1,0 +1,222 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// The exit codes. The program's help and docs/reference/cli.md describe them.
+const (
+	ExitOK           = 0
+	ExitFailed       = 1
+	ExitUsage        = 2
+	ExitNotFound     = 3
+	ExitUnreachable  = 4
+	ExitUnauthorized = 5
+	ExitInterrupted  = 130 // as in shells
+)
+
+// UsageError reports an invalid command line or invalid settings.
+type UsageError struct{ Err error }
+
+// Error implements error.
+func (e UsageError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e UsageError) Unwrap() error { return e.Err }
+
+// Usagef returns a [UsageError] with a formatted message.
+func Usagef(format string, args ...any) error {
+	return UsageError{Err: fmt.Errorf(format,
+		args...)}
+}
+
+// Interruption reports that the user has interrupted a command.
+type Interruption string
+
+// Error implements error.
+func (i Interruption) Error() string { return string(i) }
+
+var (
+	// ErrNotFound maps to exit code 3.
+	ErrNotFound = errors.New("not found")
+	// ErrUnreachable maps to exit code 4. It marks a server other than the peer's API.
+	ErrUnreachable = errors.New("unreachable")
+)
+
+// ExitCode maps the outcome of a command to the program's exit code.
+func ExitCode(err error) int {
+	if err == nil {
+		return ExitOK
+	}
+	if client.CodeOf(err) == wire.CodeRenewalLimit { // its status would mean "unreachable"
+		return ExitFailed
+	}
+	if answer, ok := errors.AsType[*client.Error](err); ok {
+		return exitOfStatus(answer.Status)
+	}
+	switch {
+	case errors.As(err, new(Interruption)):
+		return ExitInterrupted
+	case errors.As(err, new(UsageError)):
+		return ExitUsage
+	case errors.Is(err, ErrNotFound):
+		return ExitNotFound
+	case errors.Is(err, client.ErrUnreachable), errors.Is(err, ErrUnreachable):
+		return ExitUnreachable
+	}
+	return ExitFailed
+}
+
+func exitOfStatus(status int) int {
+	switch status {
+	case http.StatusBadRequest:
+		return ExitUsage
+	case http.StatusUnauthorized, http.StatusForbidden:
+		return ExitUnauthorized
+	case http.StatusNotFound, http.StatusGone:
+		return ExitNotFound
+	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable,
+		http.StatusGatewayTimeout:
+		return ExitUnreachable
+	}
+	return ExitFailed
+}
+
+// checkUsage makes cmd and its subcommands check their arguments, by default against their usage
+// line. All failures are usage errors.
+func checkUsage(cmd *cobra.Command) {
+	check := cmd.Args
+	if check == nil {
+		check = argumentsOf(cmd.Use)
+	}
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		err := check(cmd, args)
+		if errors.As(err, new(UsageError)) {
+			return err
+		}
+		if slip := checkSlips(cmd, args); slip != nil || err == nil {
+			return slip
+		}
+		return Usagef("wrong number of arguments; the usage is: %s\nSee \"%s --help\"", cmd.UseLine(),
+			cmd.CommandPath())
+	}
+	for _, sub := range cmd.Commands() {
+		checkUsage(sub)
+	}
+}
+
+// argumentsOf returns the check for a usage line such as "rollback NAME [CID]" or "rm NAME...".
+func argumentsOf(use string) cobra.PositionalArgs {
+	named := strings.Count(use, " ")
+	optional := strings.Count(use, "[")
+	if strings.Contains(use, "...") {
+		return cobra.MinimumNArgs(named - optional)
+	}
+	return cobra.RangeArgs(named-optional, named)
+}
+
+// checkSlips refuses empty arguments, which would name the current directory, and flags whose
+// dashes a word processor has replaced.
+func checkSlips(cmd *cobra.Command, args []string) error {
+	for i, arg := range args {
+		name, _, _ := strings.Cut(strings.TrimLeft(arg, "–—−-"), "=")
+		switch {
+		case arg == "":
+			return Usagef("argument %d is empty; is a variable of the shell not set?", i+1)
+		case strings.IndexAny(arg, "–—−") == 0 && cmd.Flags().Lookup(name) != nil:
+			return Usagef("argument %d begins with a typographic dash; type --%s", i+1, name)
+		}
+	}
+	return nil
+}
+
+// CommandGroup makes cmd the parent of other commands. Without arguments it prints its help. An
+// unknown subcommand is a usage error.
+func CommandGroup(cmd *cobra.Command, commands ...*cobra.Command) *cobra.Command {
+	cmd.AddCommand(commands...)
+	cmd.Args = cobra.ArbitraryArgs // cobra's own check returns no usage error
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return cmd.Help()
+		}
+		text := fmt.Sprintf("there is no command \"%s %s\"", cmd.CommandPath(), args[0])
+		if near := nearCommand(cmd, args[0]); near != nil {
+			text += fmt.Sprintf("; did you mean \"%s\"?", near.CommandPath())
+		}
+		return Usagef("%s\nSee \"%s --help\"", text, cmd.CommandPath())
+	}
+	return cmd
+}
+
+// unknownFlag adds the closest matching flag to the error as a suggestion.
+func unknownFlag(cmd *cobra.Command, err error) error {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok || unknown.GetSpecifiedShortnames() != "" {
+		return Usagef("%w; see \"%s --help\"", err, cmd.CommandPath())
+	}
+	var names []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
+	text := fmt.Sprintf("%s has no flag --%s", cmd.Name(), unknown.GetSpecifiedName())
+	if near := human.Closest(unknown.GetSpecifiedName(), names); near != "" {
+		text += "; did you mean --" + near + "?"
+	}
+	return Usagef("%s\nSee \"%s --help\"", text, cmd.CommandPath())
+}
+
+// suggestedFor returns the subcommand, at any depth, that has name among its SuggestFor; or nil.
+func suggestedFor(cmd *cobra.Command, name string) *cobra.Command {
+	for _, sub := range cmd.Commands() {
+		if slices.Contains(sub.SuggestFor, name) {
+			return sub
+		}
+		if meant := suggestedFor(sub, name); meant != nil {
+			return meant
+		}
+	}
+	return nil
+}
+
+// nearCommand returns the subcommand that the user probably meant, or nil.
+func nearCommand(cmd *cobra.Command, name string) *cobra.Command {
+	if meant := suggestedFor(cmd, name); meant != nil {
+		return meant
+	}
+	var names []string
+	for _, sub := range cmd.Commands() {
+		if sub.IsAvailableCommand() {
+			names = append(names, sub.Name())
+		}
+	}
+	if near := human.Closest(name, names); near != "" {
+		sub, _, _ := cmd.Find([]string{near}) // it exists
+		return sub
+	}
+	return nil
+}
+
+// IsStatus reports whether err is a response with this status.
+func IsStatus(err error, status int) bool {
+	answer, ok := errors.AsType[*client.Error](err)
+	return ok && answer.Status == status
+}
+
+// About prefixes an error with the name of the object it concerns, unless it begins with it.
+//
+// Foreign text of the user: only the name is compared, and no word of the message.
+func About(name string, err error) error {
+	if strings.HasPrefix(err.Error(), name+" ") {
+		return err
+	}
+	return fmt.Errorf("%s: %w", name, err)
+}

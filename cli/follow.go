@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// Pace is the longest pause between two requests about a job.
+type Pace time.Duration
+
+const (
+	// Often is the pace for cheap requests.
+	Often = Pace(250 * time.Millisecond)
+	// Seldom is the pace for requests that are costly, or whose answer changes rarely.
+	Seldom = Pace(2 * time.Second)
+)
+
+// firstPause lets a command notice the end of a short job at once.
+const firstPause = 50 * time.Millisecond
+
+// Follow waits for a job that the cluster runs. It calls look, which asks the peer and shows the
+// progress, until look reports that the job is done or returns an error. The pauses grow up to
+// pace. If ctx ends during a pause, Follow returns its error. The job continues in any case.
+func Follow(ctx context.Context, pace Pace, look func() (done bool, err error)) error {
+	for looks := 0; ; looks++ {
+		if done, err := look(); done || err != nil {
+			return err
+		}
+		if !syncs.Sleep(ctx, syncs.Backoff(firstPause, time.Duration(pace), looks)) {
+			return ctx.Err()
+		}
+	}
+}
+
+// GaveUp returns the error for an aborted wait. Its message shows only the progress.
+func GaveUp(cause error, progress string) error {
+	if errors.Is(cause, context.Canceled) {
+		return Interruption("interrupted while waiting; the peers continue: " + progress)
+	}
+	return fmt.Errorf("%s%.0w", progress, cause)
+}

@@ -1,0 +1,143 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+const (
+	linkTimeout = 2 * time.Second        // for looking up the gateway's address after an add
+	dialTimeout = 100 * time.Millisecond // within this machine
+)
+
+// ShowLink prints a link to added content on standard error.
+func (s *Session) ShowLink(ctx context.Context, root api.AddedOutput, dir bool) {
+	if !s.ForPeople() {
+		return
+	}
+	gateway := s.gatewayURL(ctx)
+	if gateway == "" {
+		return
+	}
+	link := gateway + "/ipfs/" + root.Cid.String()
+	switch {
+	case dir:
+		link += "/"
+	case root.Name != "" && root.Name != root.Cid.String():
+		link += "?filename=" + url.QueryEscape(root.Name) // tells browsers the type
+	}
+	s.Progress.Hide()
+	fmt.Fprintf(s.Stderr, "\nOpen it: %s\n", link)
+}
+
+// gatewayURL returns the URL of the peer's gateway for links, or "" if it is unknown.
+func (s *Session) gatewayURL(ctx context.Context) string {
+	if s.gateway != "" {
+		return s.linkTo(s.gateway)
+	}
+	ctx, cancel := context.WithTimeout(ctx, linkTimeout)
+	defer cancel()
+	seen, _ := s.API.Overview(ctx) // empty on failure
+	asked, _ := seen.Peer(seen.Asked)
+	return s.linkTo(asked.Gateway)
+}
+
+// gatewayOf returns the URL of the gateway for links to a name.
+func (s *Session) gatewayOf(n wire.Name) string { return s.linkTo(cmp.Or(s.gateway, n.Gateway)) }
+
+// AddressOf returns the link to a name for the user.
+func (s *Session) AddressOf(n wire.Name) string {
+	return cmp.Or(s.forBrowser(n, n.LocalURL), n.Address(s.gatewayOf(n)))
+}
+
+// AddressOfVersion returns the link to one version of a name for the user.
+func (s *Session) AddressOfVersion(n wire.Name, v wire.Version) string {
+	return cmp.Or(s.forBrowser(n, v.LocalURL), v.Address(s.gatewayOf(n)))
+}
+
+// forBrowser returns a URL below localhost if a person on the peer's machine reads it, or else "".
+// Scripts get the gateway's path, which sends browsers on to that host.
+func (s *Session) forBrowser(n wire.Name, local string) string {
+	if !IsTerminal(s.Stdout) || !s.ForPeople() || s.gatewayOf(n) != n.Gateway {
+		return ""
+	}
+	return local
+}
+
+// linkTo converts the URL that a peer reports for its gateway into one that the user's browser can
+// reach. The browser may run on a different machine than this command.
+func (s *Session) linkTo(gateway string) string {
+	if link, ok := s.links[gateway]; ok {
+		return link
+	}
+	there, everywhere := ReachedFrom(s.API.URL(), gateway)
+	if there == nil {
+		return ""
+	}
+	ssh := strings.Fields(Variable(s.Lookup, "SSH_CONNECTION")) // client, port, server, port
+	host := there.Hostname()
+	port := there.Port()
+	if isLoopback(host) && everywhere {
+		there.Host = net.JoinHostPort(cmp.Or(ownAddress(ssh, port), host), port)
+	} else if isLoopback(host) && len(ssh) == 4 {
+		s.Note("the link works only on this machine. For others, set gateway.listen or "+
+			"gateway.public_url; for yourself, connect with ssh -L %s:%s", port, there.Host)
+	}
+	s.links[gateway] = there.String()
+	return there.String()
+}
+
+// ReachedFrom returns the URL of a peer's listener as seen by a client that uses the given API URL,
+// or nil. everywhere reports whether the listener is bound to all addresses of its machine.
+func ReachedFrom(api, listener string) (there *url.URL, everywhere bool) {
+	there, err := url.Parse(strings.TrimSuffix(listener, "/"))
+	here, hereErr := url.Parse(api)
+	if err != nil || hereErr != nil || listener == "" {
+		return nil, false
+	}
+	switch ip, _ := netip.ParseAddr(there.Hostname()); {
+	case ip.IsUnspecified():
+		there.Host = net.JoinHostPort(here.Hostname(), there.Port())
+		return there, true
+	case ip.IsLoopback() && !isLoopback(here.Hostname()):
+		return nil, false
+	}
+	return there, false
+}
+
+// ownAddress returns an address of this machine at which a port is open, preferably that of the SSH
+// session. It returns "" if there is none, as when the API is at the end of a tunnel.
+func ownAddress(ssh []string, port string) string {
+	var hosts []string
+	if len(ssh) == 4 {
+		hosts = append(hosts, ssh[2])
+	}
+	all, _ := net.InterfaceAddrs() // empty on failure
+	for _, a := range all {
+		if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() {
+			hosts = append(hosts, n.IP.String())
+		}
+	}
+	for _, host := range hosts {
+		if conn, err := net.DialTimeout("tcp", net.JoinHostPort(host, port), dialTimeout); err == nil {
+			_ = conn.Close() // nothing was sent
+			return host
+		}
+	}
+	return ""
+}
+
+func isLoopback(host string) bool {
+	ip, err := netip.ParseAddr(host)
+	return host == "localhost" || err == nil && ip.IsLoopback()
+}

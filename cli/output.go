@@ -1,0 +1,211 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/term"
+)
+
+// IsTerminal reports whether w is a terminal.
+func IsTerminal(w io.Writer) bool {
+	file, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(file.Fd()))
+}
+
+// ForPeople reports whether neither --json nor --quiet is set.
+func (s *Session) ForPeople() bool { return !s.JSON && !s.Quiet }
+
+// Note prints a message on standard error, unless --quiet is set.
+func (s *Session) Note(format string, args ...any) {
+	if !s.Quiet {
+		s.Warn(format, args...)
+	}
+}
+
+// Warn prints a message on standard error, even with --quiet.
+func (s *Session) Warn(format string, args ...any) {
+	s.Progress.Hide()
+	fmt.Fprintln(s.Stderr, Pasteable(s.Program, fmt.Sprintf("underlay: "+format, args...)))
+}
+
+// sink keeps the first write error, so that truncated output makes the command fail.
+type sink struct {
+	w   io.Writer
+	err error
+}
+
+// Write implements io.Writer.
+func (k *sink) Write(p []byte) (int, error) {
+	if k.err != nil {
+		return 0, k.err
+	}
+	n, err := k.w.Write(p)
+	if err != nil {
+		k.err = fmt.Errorf("print the result: %w", err)
+	}
+	return n, k.err
+}
+
+// Output returns the writer for results that are no lines, such as the content of a file.
+func (s *Session) Output() io.Writer { return s.out }
+
+// OutputError returns the first error of printing a result. The command fails with it in any case.
+func (s *Session) OutputError() error { return s.out.err }
+
+// Printf prints a line of the result.
+func (s *Session) Printf(format string, args ...any) {
+	s.EndTable()
+	fmt.Fprintf(s.out, format+"\n", args...)
+}
+
+// PrintJSON prints a result as JSON.
+func (s *Session) PrintJSON(v any) error {
+	s.Progress.Hide()
+	return json.NewEncoder(s.out).Encode(v)
+}
+
+// Result prints v with --json, short with --quiet, and otherwise line. Empty strings print nothing.
+func (s *Session) Result(v any, short, line string) error {
+	switch {
+	case s.JSON:
+		return s.PrintJSON(v)
+	case s.Quiet:
+		line = short
+	}
+	if line != "" {
+		s.Printf("%s", line)
+	}
+	return nil
+}
+
+// BeginTable begins a table, unless --json or --quiet is set. The next Printf ends it, or else
+// the end of the command.
+func (s *Session) BeginTable(heads ...string) {
+	s.EndTable()
+	if s.ForPeople() {
+		s.table = &table{out: s.out, rows: [][]string{heads}}
+	}
+}
+
+// Row prints v with --json, short with --quiet, and otherwise the cells. If that fails, the
+// command fails at its end.
+func (s *Session) Row(v any, short string, cells ...string) {
+	if s.table != nil {
+		s.table.add(cells...)
+	} else if err := s.Result(v, short, ""); err != nil {
+		s.out.err = err
+	}
+}
+
+// EndTable removes the progress line and prints the pending rows, so that other output can follow.
+func (s *Session) EndTable() {
+	s.Progress.Hide()
+	if s.table != nil {
+		s.table.flush()
+		s.table = nil
+	}
+}
+
+// ErrEnough ends a stream at its limit. The command succeeds.
+var ErrEnough = errors.New("limit reached")
+
+// UpTo returns a callback that shows the items of a stream. It ends the stream when the output
+// fails, or after limit items if that is positive.
+func UpTo[T any](s *Session, limit int, show func(T)) func(T) error {
+	return func(item T) error {
+		show(item)
+		limit--
+		if limit == 0 {
+			return ErrEnough
+		}
+		return s.out.err
+	}
+}
+
+// Removal is the JSON output of the commands that remove something other than pins.
+type Removal struct {
+	ID      string `json:"id,omitempty"`   // of a peer, token or key
+	Name    string `json:"name,omitempty"` // of a user, or a published name
+	Rule    string `json:"rule,omitempty"`
+	Removed bool   `json:"removed,omitempty"`
+	Revoked bool   `json:"revoked,omitempty"`
+}
+
+// tableSample is the number of rows that set the column widths. Later rows are printed immediately,
+// so a table can have any length.
+const tableSample = 200
+
+// table prints rows in aligned columns.
+type table struct {
+	out    *sink
+	rows   [][]string // not printed yet
+	widths []int      // nil until they are known
+}
+
+// add adds a row. Control characters in cells are escaped.
+func (t *table) add(cells ...string) {
+	for i := range cells {
+		cells[i] = Printable(cells[i])
+	}
+	t.rows = append(t.rows, cells)
+	if t.widths != nil || len(t.rows) > tableSample {
+		t.flush()
+	}
+}
+
+func (t *table) flush() {
+	if t.widths == nil {
+		t.widths = make([]int, len(t.rows[0]))
+		for _, row := range t.rows {
+			for i, cell := range row {
+				t.widths[i] = max(t.widths[i], utf8.RuneCountInString(cell))
+			}
+		}
+	}
+	for _, row := range t.rows {
+		var line strings.Builder
+		for i, cell := range row {
+			fmt.Fprintf(&line, "%-*s  ", t.widths[i], cell)
+		}
+		fmt.Fprintln(t.out, strings.TrimRight(line.String(), " "))
+	}
+	t.rows = nil
+}
+
+// Printable escapes control characters, because they could manipulate the terminal.
+func Printable(text string) string {
+	if strings.IndexFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) < 0 {
+		return text
+	}
+	quoted := strconv.Quote(text)
+	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)
+}
+
+// ShortenDialError reduces a libp2p dial error, which has a line for each address, to the last
+// cause.
+//
+// Foreign text of libp2p: the API reports the errors of single peers as text.
+func ShortenDialError(problem string) string {
+	if !strings.Contains(problem, "failed to dial") {
+		return problem
+	}
+	cause := problem[strings.LastIndex(problem, ": ")+1:]
+	if strings.Contains(cause, "backoff") { // an earlier dial has failed
+		return "cannot connect"
+	}
+	return "cannot connect: " + strings.TrimSpace(cause)
+}
+
+// JoinWords joins the non-empty words.
+func JoinWords(words ...string) string {
+	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
+}

@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+)
+
+// Name is the program's name in messages.
+const Name = "underlay"
+
+// Program returns the command that runs this program in a shell: its name if that is in PATH,
+// otherwise its quoted path.
+func Program() string {
+	exe, err := os.Executable()
+	if err != nil {
+		return Name
+	}
+	own, err := os.Stat(exe)
+	if err != nil {
+		return Name
+	}
+	if found, err := exec.LookPath(Name); err == nil {
+		if other, err := os.Stat(found); err == nil && os.SameFile(own, other) {
+			return Name
+		}
+	}
+	if strings.ContainsAny(exe, " '\"\\$&;()<>|*?`") {
+		return ShellQuote(exe)
+	}
+	return exe
+}
+
+// ShellQuote returns text as one word for a shell.
+func ShellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
+
+// Pasteable replaces the program's name in the commands within a text, so that users can paste
+// them. Commands are recognized in quotes or parentheses, after a pipe, or on a line of their own.
+func Pasteable(program, text string) string {
+	if program == "" || program == Name {
+		return text
+	}
+	return strings.NewReplacer(`"`+Name+" ", `"`+program+" ", "\n  "+Name+" ", "\n  "+program+" ",
+		"| "+Name+" ", "| "+program+" ", "("+Name+" ", "("+program+" ").Replace(text)
+}

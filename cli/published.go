@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/parse"
+)
+
+// This file finds the content of published names, for read-only commands.
+
+// published returns the name with a label, a custom domain or an IPNS name. It returns the zero
+// name if the caller sees none, and for commands that change the cluster.
+func (s *Session) published(ctx context.Context, address string) (wire.Name, error) {
+	_, isHost := parse.Host(address)
+	if s.changes || address == "" || !isHost && address != parse.Label(address) {
+		return wire.Name{}, nil
+	}
+	n, err := s.API.Name(ctx, address)
+	switch {
+	case IsStatus(err, http.StatusNotFound), IsStatus(err, http.StatusForbidden):
+		return wire.Name{}, nil
+	case err != nil:
+		return wire.Name{}, fmt.Errorf("look for the published name %q: %w", address, err)
+	}
+	return n, nil
+}
+
+// pathIn returns a content path in the version that a label shows, or "" for the zero name. As in
+// the gateway, a single file is also found under its own name.
+func pathIn(n wire.Name, label, below string) string {
+	shown := n.Current()
+	for _, v := range n.Versions {
+		if v.Label == label { // a preview
+			shown = v
+		}
+	}
+	below = strings.Trim(below, "/")
+	if shown.Target() == "" || below == "" || below == shown.File {
+		return shown.Target()
+	}
+	return shown.Target() + "/" + below
+}
+
+// pathAt returns the content path for an address of a published name, or "" if arg is none.
+func (s *Session) pathAt(ctx context.Context, arg string) (string, error) {
+	address, below := splitAddress(arg)
+	n, err := s.published(ctx, address)
+	if err != nil {
+		return "", err
+	}
+	if label, domain, isHost := strings.Cut(address, "."); isHost && len(n.Versions) == 0 {
+		n, err = s.published(ctx, label)
+		own, _ := url.Parse(n.URL) // nil if it is invalid
+		if err != nil || own == nil || own.Hostname() != n.Label+"."+domain {
+			return "", err
+		}
+		address = label // it is in the sites' domain
+	}
+	if n.Gone != nil {
+		return "", fmt.Errorf("%w: %s was taken down", ErrNotFound, n.Label)
+	}
+	return pathIn(n, address, below), nil
+}
+
+// splitAddress returns the label or the host in /ipns/LABEL/PATH or in a URL, and the path below
+// it. Both are empty for other texts.
+func splitAddress(arg string) (address, below string) {
+	if rest, ok := strings.CutPrefix(arg, "/ipns/"); ok {
+		address, below, _ = strings.Cut(rest, "/")
+		return address, below
+	}
+	if first, _, _ := strings.Cut(arg, "/"); strings.Contains(first, ".") {
+		arg = "http://" + arg
+	}
+	u, err := url.Parse(arg)
+	if err != nil || u.Host == "" {
+		return "", ""
+	}
+	if strings.HasPrefix(u.Path, "/ipns/") {
+		return splitAddress(u.Path)
+	}
+	address, _, _ = strings.Cut(strings.ToLower(u.Hostname()), ".ipns.")
+	return address, u.Path
+}

@@ -1,0 +1,139 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/client"
+)
+
+// Session is the state of a running command: a client of the peer, and the output.
+type Session struct {
+	Environment
+	API         *client.Client
+	Progress    *Progress
+	JSON, Quiet bool // the flags --json and --quiet
+
+	settings
+	changes bool // the command changes the cluster
+	out     *sink
+	table   *table            // nil unless one is being printed
+	links   map[string]string // results of linkTo
+}
+
+// NewSession returns a session with a client of the peer. It shows no progress.
+func NewSession(env Environment, api *client.Client) *Session {
+	return &Session{Environment: env, API: api, Progress: &Progress{}, out: &sink{w: env.Stdout},
+		links: make(map[string]string)}
+}
+
+// PrintingTo returns a copy of the session that prints its results to w, and shows no progress.
+func (s *Session) PrintingTo(w io.Writer) *Session {
+	other := *s
+	other.out = &sink{w: w}
+	other.Progress = &Progress{}
+	return &other
+}
+
+// open chooses the peer, as resolve does, but does not connect.
+func (g *Globals) open(changes bool) (*Session, error) {
+	found, err := g.resolve(changes)
+	if err != nil {
+		return nil, err
+	}
+	api, err := client.New(found.client)
+	if err != nil {
+		return nil, Usagef("%s: %w", found.source, err)
+	}
+	s := NewSession(g.env, api)
+	s.settings = found
+	s.changes = changes
+	s.JSON = g.json
+	s.Quiet = g.quiet
+	if s.ForPeople() && IsTerminal(s.Stderr) && Variable(s.Lookup, "TERM") != "dumb" {
+		s.Progress = NewProgress(s.Stderr)
+	}
+	if found.note != "" {
+		s.Note("%s", found.note)
+	}
+	return s, nil
+}
+
+// finish prints the rest of the output, and returns the command's final error.
+func (s *Session) finish(err error) error {
+	if errors.Is(err, ErrEnough) {
+		err = nil
+	}
+	if err != nil && s.table != nil && s.table.widths == nil && len(s.table.rows) == 1 {
+		s.table = nil // do not print headings without rows
+	}
+	s.EndTable()
+	return s.explain(cmp.Or(err, s.out.err))
+}
+
+// The messages of net/http that indicate a wrong address.
+const (
+	otherServer = "404 page not found" // from the gateway, and from other Go servers
+	needsTLS    = "Client sent an HTTP request to an HTTPS server."
+)
+
+// serverSays reports whether an error response is one of those messages of net/http.
+//
+// Foreign text of net/http: its own responses have no code.
+func serverSays(answer *client.Error, message string) bool {
+	return answer != nil && answer.Message == message
+}
+
+// withoutLeader explains why the peer at a URL cannot check a credential.
+const withoutLeader = `the cluster has no leader, so the peer at %s cannot check your credential
+That peer runs. Most of the peers must run and reach each other: start those that are down.
+Until then, these work:
+  underlay status --token-file=FILE   shows which peers are down; FILE has the admin token of the
+                                      settings, api.admin_token_file or api.admin_token
+  underlay health                     needs no credential, and succeeds once there is a leader
+  the console                         can still be read with your password`
+
+// explain adds a remedy to an error.
+func (s *Session) explain(err error) error {
+	answer, _ := errors.AsType[*client.Error](err)
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, context.Canceled):
+		return Interruption("interrupted")
+	case errors.Is(err, context.DeadlineExceeded) && s.timeout > 0:
+		return fmt.Errorf("timed out after %s: %w", s.timeout, err)
+	case serverSays(answer, otherServer):
+		return fmt.Errorf("%s is not the API of a peer, whose port is 9095 by default (address from %s)",
+			s.API.URL(), s.source)
+	case serverSays(answer, needsTLS):
+		return Usagef("%s needs TLS; begin its address with https:// (address from %s)", s.API.URL(),
+			s.source)
+	case errors.Is(err, client.ErrUnreachable) && s.guessed:
+		return fmt.Errorf("%w\nYou have no running peer on this machine. Start one with "+
+			"\"underlay dev\", or set the address of another with --api or %s", err, envAPI)
+	case errors.Is(err, client.ErrUnreachable):
+		return fmt.Errorf("%w (address from %s)", err, s.source)
+	case client.CodeOf(err) == wire.CodeUnknownRoute:
+		return fmt.Errorf("%s does not support this command; it may run another version, or not be a "+
+			"peer: unknown API route", s.API.URL())
+	case client.CodeOf(err) == wire.CodeCredentialUnchecked:
+		return &client.Error{Status: answer.Status, Code: answer.Code,
+			Message: fmt.Sprintf(withoutLeader, s.API.URL())}
+	case answer != nil && answer.Status == http.StatusConflict:
+		// The remedies name parameters of the API, for which the commands have flags.
+		flags := strings.NewReplacer("force=true", "--force", "pins-only=true", "--pins-only")
+		return errors.New(flags.Replace(err.Error()))
+	case answer != nil && answer.Status == http.StatusUnauthorized && s.client.Token == "" &&
+		s.client.User == "":
+		return fmt.Errorf("%w\nThe API needs credentials. Set %s or %s, or use --token or --auth", err,
+			envToken, envAuth)
+	}
+	return err
+}

@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/files"
+
+	"github.com/underlay/underlay/internal/human"
+)
+
+// Upload adds content of about total bytes with a progress line, and closes it. A total of 0 means
+// unknown. query has the options of POST /add. Upload calls each for every added object; a root is
+// an object that gets a pin. It returns the roots, even with an error.
+func (s *Session) Upload(ctx context.Context, content files.Directory, total uint64,
+	query url.Values,
+	each func(added api.AddedOutput, root bool) error) (roots []api.AddedOutput, err error) {
+	defer content.Close()
+	wrapped := query.Get("wrap-with-directory") == "true"
+	err = s.API.Add(ctx, content, query, meter(s.Progress, total), func(added api.AddedOutput) error {
+		if !added.Cid.Defined() {
+			return nil // a progress report
+		}
+		root := added.Name == "" || !wrapped && !strings.Contains(added.Name, "/")
+		if root {
+			roots = append(roots, added)
+			defer s.Progress.Show("waiting for the peers to store it", 0, 0, "")
+		}
+		return each(added, root)
+	})
+	if err != nil {
+		err = fmt.Errorf("add: %w", err)
+	}
+	return roots, err
+}
+
+// meter returns a function that counts uploaded bytes and shows the progress.
+func meter(bar *Progress, total uint64) func(n int) {
+	began := time.Now()
+	sent := uint64(0)
+	return func(n int) {
+		sent += uint64(n)
+		done := sent
+		text := human.Size(sent)
+		if total > 0 {
+			done = min(sent, total) // sent includes the multipart headers
+			text = human.Size(done) + " of " + human.Size(total)
+		}
+		if elapsed := time.Since(began); elapsed > time.Second {
+			text += ", " + human.Size(uint64(float64(done)/elapsed.Seconds())) + "/s"
+		}
+		bar.Show("adding", done, total, text)
+	}
+}

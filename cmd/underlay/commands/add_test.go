@@ -1,0 +1,38 @@
+package commands
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
+)
+
+// A peer reports each file at once, and a refusal of the pin afterwards.
+func TestAddPrintsOnlyWhatIsAcknowledged(t *testing.T) {
+	const root = "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
+	file := filepath.Join(testkit.TempTree(t, map[string]string{"a": "a"}), "a")
+	for _, refusal := range []string{"", "no peer has room"} {
+		peer := func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body) // the command reports a failure
+			if r.URL.Path != "/add" {
+				w.WriteHeader(http.StatusNotFound)
+				return
+			}
+			w.Header().Set("Trailer", "X-Stream-Error")
+			fmt.Fprintf(w, `{"name":"a","cid":%q}`+"\n", root)
+			w.Header().Set("X-Stream-Error", refusal)
+		}
+		for _, form := range []string{"--recursive", "--quiet", "--json", "--format=car"} {
+			stdout, stderr, code := command(t, peer, "add", form, file)
+			accepted := refusal == ""
+			if (code == 0) != accepted || strings.Contains(stdout, root) != accepted ||
+				!strings.Contains(stderr, refusal) {
+				t.Errorf("%s, refusal %q: exit code %d, %q, %q", form, refusal, code, stdout, stderr)
+			}
+		}
+	}
+}

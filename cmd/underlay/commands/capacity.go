@@ -1,0 +1,78 @@
+package commands
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// printCapacity prints how many peers may be lost, the room, and the transfers between members.
+// Releases before 0.4 report none of them.
+func printCapacity(s *cli.Session, o wire.Overview) {
+	if o.Room == nil {
+		return
+	}
+	s.Printf("Margin  %s", human.MayLose(o.MayLose))
+	s.Printf("Room    %s", human.Room(*o.Room))
+	label := "Fill"
+	for _, line := range fillByZone(o) {
+		s.Printf("%-8s%s", label, cli.Printable(line))
+		label = ""
+	}
+	if text := human.Transfers(o.Transfers); text != "" {
+		s.Printf("Work    %s", text)
+	}
+	for _, p := range o.Peers {
+		if p.Draining {
+			s.Printf("Drain   %s", describeDrain(o, p))
+		}
+	}
+}
+
+// fillByZone returns a line for each zone, with the fill of the members that hold pins.
+func fillByZone(o wire.Overview) (lines []string) {
+	zones := make(map[string][]string)
+	for _, p := range o.Peers {
+		if zone := p.Tags["zone"]; !p.Edge {
+			zones[zone] = append(zones[zone], p.Label()+" "+fillOf(p))
+		}
+	}
+	for _, zone := range slices.Sorted(maps.Keys(zones)) {
+		line := strings.Join(zones[zone], ", ")
+		if zone != "" {
+			line = "zone " + zone + ": " + line
+		} else if len(zones) > 1 {
+			line = "no zone: " + line
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+func fillOf(p wire.PeerOverview) string {
+	if !p.Answers() {
+		return "-"
+	}
+	return human.Fill(p.Disk)
+}
+
+// describeDrain returns a sentence about a draining member.
+func describeDrain(o wire.Overview, p wire.PeerOverview) string {
+	drain, _ := o.Drain(p.ID) // the leader may not have counted its pins yet
+	return cli.Printable(p.Label()) + " is " + human.Drain(drain)
+}
+
+// lastingRole returns the role of a member that has no vote by design, or "".
+func lastingRole(p wire.PeerOverview) string {
+	switch {
+	case p.Edge:
+		return "edge"
+	case p.Consensus.Spare:
+		return "spare"
+	}
+	return ""
+}

@@ -1,0 +1,146 @@
+package commands
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// copiesResult is the output of the copies command.
+type copiesResult struct {
+	wire.CopyRange
+	// Default marks a bucket or a name that follows the cluster's number.
+	Default bool `json:"default,omitempty"`
+}
+
+func copiesCommand(g *cli.Globals) *cobra.Command {
+	var bucket, name string
+	var changes bool
+	cmd := &cobra.Command{
+		Use:   "copies [N|MIN-MAX|all|default]",
+		Short: "Show or change the number of copies",
+		Long: "Show or change the number of peers that hold each pin, object and published name, " +
+			"unless it has its own. --bucket and --name give one its own number, and \"default\" takes " +
+			"that away. Existing content follows in the background, and a copy is removed only when " +
+			"enough others are confirmed. \"underlay status\" has the progress.",
+		Example: "  underlay copies\n  underlay copies 2\n  underlay copies 3 --bucket photos\n" +
+			"  underlay copies default --name my-site",
+		PreRun: func(_ *cobra.Command, args []string) { changes = len(args) > 0 },
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&bucket, "bucket", "", "only for the bucket with this `name`, and its website")
+	flags.StringVar(&name, "name", "", "only for all versions of this published `name`")
+	return g.WithSession(cmd, &changes,
+		func(ctx context.Context, s *cli.Session, args []string) error {
+			wanted, err := parseCopiesArgument(args)
+			switch {
+			case err != nil:
+				return err
+			case flags.Changed("bucket") && flags.Changed("name"):
+				return cli.Usagef("--bucket and --name exclude each other")
+			case bucket != "":
+				return bucketCopies(ctx, s, cli.BucketName(bucket), wanted)
+			case name != "":
+				return nameCopies(ctx, s, name, wanted)
+			case flags.Changed("bucket") || flags.Changed("name"): // it must not change the whole cluster
+				return cli.Usagef("the name after --bucket or --name is empty")
+			case slices.Contains(args, cli.FollowDefault):
+				return cli.Usagef("%q needs --bucket or --name", cli.FollowDefault)
+			}
+			return clusterCopies(ctx, s, wanted)
+		})
+}
+
+// clusterCopies shows or changes the default. It warns if the content is unlikely to fit then.
+func clusterCopies(ctx context.Context, s *cli.Session, wanted *wire.CopyRange) error {
+	var before *wire.Room
+	if wanted != nil {
+		before = roomOf(ctx, s)
+	}
+	r, err := changeReplication(ctx, s, wire.ReplicationChange{Copies: wanted})
+	if err != nil {
+		return err
+	}
+	if before != nil {
+		content := before.Size - min(before.Size, before.Free)
+		if after := roomOf(ctx, s); after != nil && after.Size < content {
+			s.Note("about %s are stored, but only %s fit with these copies; add room, or go back",
+				human.Size(content), human.Size(after.Size))
+		}
+	}
+	return showCopies(ctx, s, &r.Copies, wanted)
+}
+
+// roomOf returns the room of the cluster, or nil if it is not known.
+func roomOf(ctx context.Context, s *cli.Session) *wire.Room {
+	o, err := s.API.Overview(ctx)
+	if err != nil {
+		return nil
+	}
+	return o.Room
+}
+
+// parseCopiesArgument returns nil without an argument, and the zero value for the default.
+func parseCopiesArgument(args []string) (*wire.CopyRange, error) {
+	if len(args) == 0 {
+		return nil, nil
+	}
+	if args[0] == cli.FollowDefault {
+		return &wire.CopyRange{}, nil
+	}
+	low, high, err := human.ParseCopies(args[0])
+	if err != nil {
+		return nil, cli.Usagef("%w", err)
+	}
+	return &wire.CopyRange{Min: low, Max: high}, nil
+}
+
+func bucketCopies(ctx context.Context, s *cli.Session, name string, wanted *wire.CopyRange) error {
+	var b wire.Bucket
+	var err error
+	if wanted == nil {
+		b, err = s.API.Bucket(ctx, name)
+	} else {
+		b, err = s.API.SetBucketCopies(ctx, name, *wanted)
+	}
+	if err != nil {
+		return err
+	}
+	return showCopies(ctx, s, b.Copies, wanted)
+}
+
+func nameCopies(ctx context.Context, s *cli.Session, name string, wanted *wire.CopyRange) error {
+	var n wire.Name
+	var err error
+	if wanted == nil {
+		n, err = s.API.Name(ctx, name)
+	} else {
+		n, err = s.API.ChangeName(ctx, name, wire.NameRequest{Copies: wanted})
+	}
+	if err != nil {
+		return cli.About(name, err)
+	}
+	return showCopies(ctx, s, n.Copies, wanted)
+}
+
+// showCopies prints a number of copies, or the cluster's if it is nil.
+func showCopies(ctx context.Context, s *cli.Session, copies, wanted *wire.CopyRange) error {
+	if copies == nil {
+		r, err := s.API.Replication(ctx)
+		if err != nil {
+			return err
+		}
+		text := cli.OwnCopies(&r.Copies)
+		return s.Result(copiesResult{r.Copies, true}, text, "Copies  "+text+", the cluster's default")
+	}
+	if wanted != nil && wanted.Min == 1 {
+		s.Note("with one copy, content is lost with the disk that holds it")
+	}
+	text := cli.OwnCopies(copies)
+	return s.Result(copiesResult{CopyRange: *copies}, text, "Copies  "+text)
+}

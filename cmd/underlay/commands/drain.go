@@ -1,0 +1,160 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// drainPatience is how long a drain may lack room before the command stops waiting. Members need a
+// moment to report the room that they have freed.
+const drainPatience = 15 * time.Second
+
+// errTooFewOthers reports a drain that has done all it can.
+var errTooFewOthers = errors.New("too few other peers")
+
+func peersDrainCommand(g *cli.Globals) *cobra.Command {
+	var cancel, wait bool
+	cmd := &cobra.Command{
+		Use:   "drain NAME|ID...",
+		Short: "Give the pins of members to the others",
+		Long: "Give the pins of members to the others, and no new ones to them. They stay members and " +
+			"answer requests. They keep the pins that are on every peer. Name all that will leave, so " +
+			"that no pin moves twice. The drain goes on if this command is interrupted.",
+		ValidArgsFunction: g.Completing(offerPeers),
+	}
+	cmd.Flags().BoolVar(&cancel, "cancel", false, "end the drain, so that the members hold pins again")
+	cmd.Flags().BoolVar(&wait, "wait", true, "wait until the others hold their pins")
+	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, names []string) error {
+		ids := make([]string, len(names))
+		for i, name := range names {
+			var err error
+			ids[i], err = findPeer(ctx, s, name)
+			if err != nil {
+				return err
+			}
+		}
+		change, outcome := s.API.Drain, "is draining; see \"underlay status\""
+		if cancel {
+			change, outcome = s.API.CancelDrain, "is not draining"
+		}
+		for i, id := range ids {
+			if err := change(ctx, id); err != nil {
+				return fmt.Errorf("%s: %w", names[i], err)
+			}
+		}
+		if wait && !cancel {
+			return awaitDrains(ctx, s, names, ids)
+		}
+		for i, id := range ids {
+			if err := s.Result(wire.Drain{Peer: id}, "", names[i]+" "+outcome); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func awaitDrains(ctx context.Context, s *cli.Session, names, ids []string) error {
+	for i, id := range ids {
+		drain, err := awaitDrain(ctx, s, id)
+		if err != nil {
+			noteDrains(s, names[i:])
+			return fmt.Errorf("%s is not drained yet: %w", names[i], err)
+		}
+		if err := s.Result(drain, "", names[i]+" is drained"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noteDrains says how to end the drains that outlast the command.
+func noteDrains(s *cli.Session, names []string) {
+	s.Note("the drain goes on until \"underlay peers drain --cancel %s\"", strings.Join(names, " "))
+}
+
+// awaitDrain waits until a drain is done or cannot go on.
+func awaitDrain(ctx context.Context, s *cli.Session, id string) (drain wire.Drain, err error) {
+	defer s.Progress.Hide()
+	var most uint64
+	moving := time.Now()
+	err = cli.Follow(ctx, cli.Often, func() (bool, error) {
+		o, err := s.API.Overview(ctx)
+		if err != nil {
+			return false, err
+		}
+		var found bool
+		drain, found = o.Drain(id)
+		switch _, member := o.Peer(id); {
+		case drain.Done:
+			return true, nil
+		case !member:
+			return false, errors.New("it is no longer a member")
+		case !found && o.Transfers != nil && time.Since(moving) > drainPatience:
+			return false, errors.New("somebody has cancelled the drain")
+		case !found && o.Transfers != nil:
+		case drain.Pins == 0 || drain.Pins > drain.NoRoom+drain.NoPeer:
+			moving = time.Now()
+		case drain.NoRoom == 0:
+			return false, fmt.Errorf("%w for the copies of %s; add a peer, or lower their copies",
+				errTooFewOthers, human.Plural(drain.NoPeer, "pin"))
+		case time.Since(moving) > drainPatience:
+			return false, fmt.Errorf("no other peer that answers has room for %s; add a peer or make "+
+				"room, and the drain goes on by itself", human.Plural(drain.NoRoom, "pin"))
+		}
+		most = max(most, drain.Bytes)
+		s.Progress.Show("draining", most-drain.Bytes, most, human.Transfers(o.Transfers))
+		return false, nil
+	})
+	return drain, err
+}
+
+// removeDrained drains a member as far as that is possible, and removes it. A member that is down
+// is removed at once, and so is one that cannot be drained. The removal guards the last copies.
+func removeDrained(ctx context.Context, s *cli.Session, id string) error {
+	o, err := s.API.Overview(ctx)
+	if err != nil {
+		return err
+	}
+	p, member := o.Peer(id)
+	if !member || !p.Answers() {
+		return s.API.RemovePeer(ctx, id)
+	}
+	_, wasDraining := o.Drain(id)
+	err = s.API.Drain(ctx, id)
+	if refusal, ok := errors.AsType[*client.Error](err); ok &&
+		(refusal.Status == http.StatusNotFound || refusal.Status == http.StatusConflict) {
+		return s.API.RemovePeer(ctx, id)
+	}
+	if err != nil {
+		return err
+	}
+	drain, err := awaitDrain(ctx, s, id)
+	if err != nil && !errors.Is(err, errTooFewOthers) {
+		noteDrains(s, []string{p.Label()})
+		return fmt.Errorf("it is not drained yet: %w; --force removes it anyway", err)
+	}
+	if err := s.API.RemovePeer(ctx, id); err != nil {
+		if !wasDraining {
+			return errors.Join(err, s.API.CancelDrain(ctx, id))
+		}
+		return err
+	}
+	if drain.NoPeer > 0 {
+		s.Note("too few peers are left for the copies of %s, and new pins with as many are refused; "+
+			"add a peer, or lower the number with \"underlay copies\"",
+			human.Plural(drain.NoPeer, "pin"))
+	}
+	return nil
+}

@@ -1,0 +1,117 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// reconnectPause is the delay before reconnecting after a broken connection.
+const reconnectPause = time.Second
+
+func eventsCommand(g *cli.Globals) *cobra.Command {
+	var f follower
+	cmd := &cobra.Command{
+		Use:   "events",
+		Short: "Follow changes in the cluster",
+		Long: "Print new and removed pins, their progress on each peer, and changes of the membership, " +
+			"until interrupted or until --timeout. After a broken connection the command resumes where it " +
+			"was, with any reachable peer.",
+		Example: "  underlay events --type=pinned --json | jq -r .cid\n" +
+			"  underlay events --since=4711 --count=1",
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&f.Since, "since", "", "start after the event with this `index` or ID (default: "+
+		"now)")
+	flags.StringSliceVar(&f.Types, "type", nil, "only events of these `types`: pinned, unpinned, "+
+		"status, membership")
+	flags.IntVar(&f.left, "count", 0, "stop after this `number` of events (default: never)")
+	cli.CompleteFlag(cmd, "type", cli.OneOf("pinned", "unpinned", "status", "membership"))
+	return g.Reading(cmd, func(ctx context.Context, s *cli.Session, _ []string) error {
+		f.s = s
+		f.names = make(map[string]string)
+		if s.ForPeople() {
+			f.accounts = s.AccountNames(ctx)
+			ids, _ := members(ctx, s) // on failure IDs are printed instead of names
+			for _, id := range ids {
+				f.names[id.ID.String()] = id.Peername
+			}
+		}
+		return f.run(ctx)
+	})
+}
+
+// follower prints events, and reconnects when the connection breaks.
+type follower struct {
+	client.EventOptions // for the next connection
+	s                   *cli.Session
+	left                int // events still to print; 0 or less: no limit
+	started             bool
+	names               map[string]string // peer names by ID
+	accounts            wire.AccountNames
+}
+
+func (f *follower) run(ctx context.Context) error {
+	for connected := false; ; {
+		err := f.s.API.Events(ctx, f.EventOptions, f.print)
+		cut := errors.Is(err, client.ErrCutOff)
+		connected = connected || cut
+		switch {
+		case errors.Is(err, cli.ErrEnough), connected && ctx.Err() != nil:
+			return nil
+		case !connected, !errors.Is(err, client.ErrUnreachable):
+			return err
+		case cut:
+			f.s.Note("%v; trying again", err)
+		}
+		if !syncs.Sleep(ctx, reconnectPause) {
+			return nil
+		}
+	}
+}
+
+func (f *follower) print(e client.Event, raw []byte) error {
+	again := e.Type == client.TypeStart && f.started
+	f.started = true
+	if e.ID != "" {
+		f.Since = e.ID
+	}
+	if again {
+		return nil // each connection begins with a start event
+	}
+	if err := f.line(e, raw); err != nil || e.Type == client.TypeStart {
+		return err
+	}
+	f.left--
+	if f.left == 0 {
+		return cli.ErrEnough
+	}
+	return nil
+}
+
+func (f *follower) line(e client.Event, raw []byte) error {
+	if e.Type == client.TypeStart {
+		return f.s.Result(json.RawMessage(raw), "", "")
+	}
+	peer := cmp.Or(f.names[e.Peer], e.Peer)
+	by := ""
+	if peer == e.Name { // membership events have the name already
+		peer = ""
+	}
+	if e.By != "" && f.s.ForPeople() {
+		by = "by " + cli.AccountCell(f.accounts, e.By)
+	}
+	return f.s.Result(json.RawMessage(raw), cmp.Or(e.Cid, e.Peer),
+		fmt.Sprintf("%s  %-10s  %s", e.At.Local().Format(time.DateTime), e.Type,
+			cli.Printable(cli.JoinWords(e.Cid, e.Name, peer, e.Status, e.Error, by))))
+}

@@ -1,0 +1,60 @@
+// Package commands has the core's commands that use a peer's API, and the list of the features that
+// add theirs. Package cli is their toolkit.
+//
+// Related commands share a file. Start reading at features.go.
+package commands
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/feature/accounts/accountscli"
+	"github.com/underlay/underlay/feature/backups/backupscli"
+	"github.com/underlay/underlay/feature/moves/movescli"
+	"github.com/underlay/underlay/feature/s3/s3cli"
+	"github.com/underlay/underlay/feature/sites/sitescli"
+)
+
+// features is the only list of the features that have commands.
+func features() []cli.Feature {
+	return []cli.Feature{
+		accountscli.Feature(),
+		sitescli.Feature(),
+		s3cli.Feature(),
+		movescli.Feature(),
+		backupscli.Feature(),
+	}
+}
+
+// All returns the commands of the core and of all features, for [cli.Complete].
+func All() []cli.Feature { return append(features(), cli.Feature{AddCommands: addCoreCommands}) }
+
+func addCoreCommands(root *cobra.Command, g *cli.Globals) {
+	cli.AddToGroup(root, cli.GroupUse, statusCommand(g), addCommand(g), lsCommand(g), getCommand(g),
+		catCommand(g), pinCommand(g), peersCommand(g), copiesCommand(g), balanceCommand(g),
+		idCommand(g), healthCommand(g), gcCommand(g), eventsCommand(g), auditCommand(g),
+		cdnCommand(g), secretCommand(g), upgradeCommand(g))
+	cli.AddToGroup(root, cli.GroupRepair, checkCommand(g), verifyCommand(g), diagCommand(g))
+}
+
+// featureStatuses returns the features' parts of "underlay status".
+func featureStatuses(ctx context.Context, s *cli.Session, o wire.Overview) (all []cli.Status) {
+	for _, f := range features() {
+		if f.Status != nil {
+			all = append(all, f.Status(ctx, s, o))
+		}
+	}
+	return all
+}
+
+// tellOfNewSecret lets the features react to a rotation of the cluster's secret.
+func tellOfNewSecret(ctx context.Context, s *cli.Session) {
+	for _, f := range features() {
+		if f.AfterNewSecret != nil {
+			f.AfterNewSecret(ctx, s)
+		}
+	}
+}

@@ -1,0 +1,73 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/spf13/cobra"
+
+	"github.com/underlay/underlay/cli"
+)
+
+func idCommand(g *cli.Globals) *cobra.Command {
+	return g.Reading(&cobra.Command{
+		Use:   "id",
+		Short: "Show the name, versions and addresses of a peer",
+	}, showID)
+}
+
+func showID(ctx context.Context, s *cli.Session, _ []string) error {
+	id, err := s.API.ID(ctx)
+	if err != nil {
+		return err
+	}
+	own := versions(ctx, s)[id.ID.String()]
+	if !s.ForPeople() {
+		return s.Result(struct {
+			api.ID
+			Underlay string `json:"underlay_version,omitempty"`
+		}{id, own}, id.ID.String(), "")
+	}
+	for _, line := range []struct{ name, value string }{
+		{"Peer", id.Peername},
+		{"ID", id.ID.String()},
+		{"Version", own},
+		{"Compatible", "with IPFS Cluster " + id.Version},
+		{"API", s.API.URL()},
+		{"IPFS node", id.IPFS.ID.String()},
+		{"Error", id.Error + id.IPFS.Error},
+	} {
+		if line.value != "" {
+			s.Printf("%-10s %s", line.name, cli.Printable(line.value))
+		}
+	}
+	showAddresses := func(title string, addresses []string) {
+		s.Printf("\n%s:", title)
+		for _, address := range addresses {
+			s.Printf("  %s", address)
+		}
+	}
+	showAddresses("Addresses in the cluster", texts(id.Addresses))
+	showAddresses("Addresses of the IPFS node", texts(id.IPFS.Addresses))
+	return nil
+}
+
+// versions returns this program's version on each reachable peer, by peer ID. [api.ID] reports the
+// IPFS Cluster version instead.
+func versions(ctx context.Context, s *cli.Session) map[string]string {
+	known := make(map[string]string)
+	seen, _ := s.API.Overview(ctx) // empty on failure
+	for _, p := range seen.Peers {
+		known[p.ID] = p.Version
+	}
+	return known
+}
+
+// texts returns the String of each item.
+func texts[T fmt.Stringer](items []T) (all []string) {
+	for _, item := range items {
+		all = append(all, item.String())
+	}
+	return all
+}

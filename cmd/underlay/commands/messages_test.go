@@ -1,0 +1,108 @@
+package commands
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/underlay/underlay/cli"
+)
+
+// Messages show the name of an account, or its ID if the caller may not list accounts.
+func TestAccountsAreShownByName(t *testing.T) {
+	for _, args := range []string{"s3 key create", "names give site shop"} {
+		for status, want := range map[int]string{200: "shop", 403: "token 5f0c"} {
+			stdout, stderr, code := command(t, func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/access/accounts" {
+					w.WriteHeader(status)
+					fmt.Fprint(w, `[{"id":"token 5f0c","name":"shop"}]`)
+					return
+				}
+				fmt.Fprint(w, `{"id":"KEY","label":"site","account":"token 5f0c"}`)
+			}, strings.Fields(args)...)
+			if code != 0 || !strings.Contains(stdout+stderr, want) {
+				t.Errorf("%s, status %d: exit code %d, %q, %q, want %q", args, status, code, stdout,
+					stderr, want)
+			}
+		}
+	}
+}
+
+// pin rm says so when it removes the pin of the CID's other version.
+func TestUnpinOfOtherVersion(t *testing.T) {
+	const (
+		v0 = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn"
+		v1 = "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
+	)
+	for given, wantNote := range map[string]bool{v0: true, v1: false} {
+		stdout, stderr, code := command(t, func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodDelete && r.URL.Path != "/pins/"+v1 {
+				w.WriteHeader(http.StatusNotFound)
+			}
+			fmt.Fprintf(w, `{"cid":%q}`, v1)
+		}, "pin", "rm", given)
+		noted := strings.Contains(stderr, v0) && strings.Contains(stderr, v1)
+		if code != 0 || stdout != "unpinned "+v1+"\n" || noted != wantNote {
+			t.Errorf("%s: exit code %d, %q, %q", given, code, stdout, stderr)
+		}
+	}
+}
+
+// An unset variable of a shell must not stand for the current directory, nor a pasted flag for a
+// name.
+func TestSlipsInArguments(t *testing.T) {
+	for _, c := range []struct {
+		args []string
+		want string
+	}{
+		{[]string{"add", ""}, "argument 1 is empty"},
+		{[]string{"adopt", ""}, "argument 1 is empty"},
+		{[]string{"add", "doc.go", ""}, "argument 2 is empty"},
+		{[]string{"ls", ""}, "argument 1 is empty"},
+		{[]string{"verify", ""}, "argument 1 is empty"},
+		{[]string{"pin", "ls", "—json"}, "type --json"},
+		{[]string{"pin", "recover", "—all"}, "type --all"},
+		{[]string{"backup", ""}, "BACKUP_TO"},
+		{[]string{"status", "—json"}, "type --json"},
+		{[]string{"pin", "add", "–name=x", "bafkqaaa"}, "type --name"},
+		{[]string{"pin", "add", "--expire-in", "6M", "bafkqaaa"}, "months"},
+	} {
+		_, stderr, code := command(t, func(_ http.ResponseWriter, r *http.Request) {
+			t.Errorf("%q: unexpected %s %s", c.args, r.Method, r.URL.Path)
+		}, c.args...)
+		if code != cli.ExitUsage || !strings.Contains(stderr, c.want) {
+			t.Errorf("%q: exit code %d, %q, want %q", c.args, code, stderr, c.want)
+		}
+	}
+}
+
+// Warnings about a new credential are printed even with --quiet, which most scripts use.
+func TestWarningsOfNewCredentials(t *testing.T) {
+	answers := map[string]string{
+		"/buckets":         `[{"name":"photos","account":"user ann"}]`,
+		"/access/accounts": `[{"id":"user kim","name":"kim"}]`,
+		"/access/s3keys": `{"account":"user kim","scopes":["add","pin"],"endpoint":"http://s3",
+			"default_kind":"private"}`,
+		"/access/users": `{"name":"kim","account":"user kim"}`,
+	}
+	password := filepath.Join(t.TempDir(), "password")
+	if err := os.WriteFile(password, []byte("correct horse"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for args, want := range map[string]string{
+		"s3 key create --bucket later":                         "later does not exist",
+		"s3 key create --bucket photos --for kim":              "only if a policy",
+		"s3 key create --bucket later --for kim":               "",
+		"user add kim --scope=pin --password-file=" + password: "of an earlier user",
+	} {
+		_, stderr, code := command(t, func(w http.ResponseWriter, r *http.Request) {
+			fmt.Fprint(w, answers[r.URL.Path])
+		}, append(strings.Fields(args), "-q")...)
+		if code != 0 || !strings.Contains(stderr, want) || want == "" && stderr != "" {
+			t.Errorf("%s: exit code %d, %q, want %q", args, code, stderr, want)
+		}
+	}
+}

@@ -1,0 +1,305 @@
+package commands
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+)
+
+// quickCount is the number of pins up to which status counts them itself, rather than show a count
+// that is not current.
+const quickCount = 10_000
+
+// overview is the output of status without arguments.
+type overview struct {
+	clusterFields
+	healthFields
+	features []cli.Status
+	seen     wire.Overview
+}
+
+// clusterFields are the first fields of an overview in JSON.
+type clusterFields struct {
+	API    string         `json:"api"`
+	Asked  string         `json:"asked"`  // ID of the responding peer
+	Leader string         `json:"leader"` // ID; empty without a leader
+	Term   uint64         `json:"term"`
+	Pins   wire.PinCounts `json:"pins"`
+	Peers  []peerOverview `json:"peers"`
+}
+
+// healthFields follow the fields of the features' content in JSON.
+type healthFields struct {
+	// Alerts are sorted by severity.
+	Alerts []client.Alert `json:"alerts"`
+	// MayLose is null while it is unknown.
+	MayLose   *wire.Margin    `json:"may_lose"`
+	Room      *wire.Room      `json:"room,omitempty"`
+	Transfers *wire.Transfers `json:"transfers,omitempty"`
+	Upgrade   *wire.Upgrade   `json:"upgrade,omitempty"`
+}
+
+// MarshalJSON returns one object with the fields of the core and of all features.
+func (o overview) MarshalJSON() ([]byte, error) {
+	first, last := []any{o.clusterFields}, []any{o.healthFields}
+	for _, f := range o.features {
+		first = append(first, f.Content.Fields)
+		last = append(last, f.Protection.Fields)
+	}
+	var fields [][]byte
+	for _, part := range slices.Concat(first, last) {
+		object, err := json.Marshal(part)
+		if err != nil {
+			return nil, err
+		}
+		if part != nil && string(object) != "{}" {
+			fields = append(fields, object[1:len(object)-1]) // without its braces
+		}
+	}
+	return fmt.Appendf(nil, "{%s}", bytes.Join(fields, []byte(","))), nil
+}
+
+// peerOverview is one peer. Fields that it did not report are absent.
+type peerOverview struct {
+	ID      string  `json:"id"`
+	Name    string  `json:"name"`
+	Version string  `json:"version,omitempty"`
+	Leader  bool    `json:"leader"`
+	Error   string  `json:"error,omitempty"`
+	Voter   *bool   `json:"voter,omitempty"`
+	Applied *uint64 `json:"applied,omitempty"`
+	// Behind is the number of log entries that another peer has applied and this one has not.
+	Behind *uint64 `json:"behind,omitempty"`
+	// Waiting says why an up-to-date peer has no vote yet.
+	Waiting    string         `json:"waiting,omitempty"`
+	Pins       map[string]int `json:"pins"` // by status
+	RepoSize   *uint64        `json:"repo_size,omitempty"`
+	StorageMax *uint64        `json:"storage_max,omitempty"`
+	// Repaired is the number of damaged blocks that the peer has replaced since its start.
+	Repaired uint64 `json:"repaired,omitempty"`
+	Zone     string `json:"zone,omitempty"`
+	// Role is "edge" or "spare" for a member that has no vote by design.
+	Role     string `json:"role,omitempty"`
+	Draining bool   `json:"draining,omitempty"`
+	// Public is absent if the peer does not join the public IPFS network.
+	Public *wire.PublicVitals `json:"public,omitempty"`
+}
+
+func showOverview(ctx context.Context, s *cli.Session) error {
+	o, err := readOverview(ctx, s)
+	if err != nil {
+		return err
+	}
+	if !s.ForPeople() {
+		return s.Result(o, fmt.Sprintf("%d/%d", o.Pins.Held, o.Pins.Total), "")
+	}
+	o.print(s)
+	return nil
+}
+
+// readOverview fetches the state of all peers and pins.
+func readOverview(ctx context.Context, s *cli.Session) (overview, error) {
+	seen, err := s.API.Overview(ctx)
+	if err != nil {
+		return overview{}, err
+	}
+	if c := seen.Counts; c == nil || !c.AsOf.IsZero() && c.Total <= quickCount {
+		seen, err = withOwnCount(ctx, s, seen)
+		if err != nil {
+			return overview{}, err
+		}
+	}
+	o := overview{
+		clusterFields: clusterFields{API: s.API.URL(), Asked: seen.Asked, Leader: seen.Leader,
+			Term: seen.Term, Pins: *seen.Counts},
+		healthFields: healthFields{Alerts: seen.Alerts, MayLose: seen.MayLose, Room: seen.Room,
+			Transfers: seen.Transfers, Upgrade: seen.Upgrade},
+		features: featureStatuses(ctx, s, seen),
+		seen:     seen,
+	}
+	for _, p := range seen.Peers {
+		o.Peers = append(o.Peers, newPeerOverview(p, p.ID == seen.Leader))
+	}
+	return o, nil
+}
+
+// withOwnCount returns an overview with counts from the status of every pin.
+func withOwnCount(ctx context.Context, s *cli.Session, seen wire.Overview) (wire.Overview, error) {
+	var tally pinstatus.Tally
+	byPeer := make(map[string]map[string]int)
+	err := s.API.StatusAll(ctx, client.StatusOptions{Stale: true}, func(info client.PinStatus) error {
+		tally.Add(summarize(info), 1)
+		for id, p := range info.Peers {
+			if byPeer[id] == nil {
+				byPeer[id] = make(map[string]int)
+			}
+			byPeer[id][string(p.Status)]++
+		}
+		s.Progress.Show("counting pins", uint64(tally.Pins.Total), 0, strconv.Itoa(tally.Pins.Total))
+		return nil
+	})
+	if err != nil {
+		return wire.Overview{}, err
+	}
+	if seen.Copies == nil { // the peer was still counting too, so the alert about copies was missing
+		seen, err = s.API.Overview(ctx)
+		if err != nil {
+			return wire.Overview{}, err
+		}
+	}
+	seen.Counts = &tally.Pins
+	seen.Copies = &tally.Copies
+	for i, p := range seen.Peers {
+		seen.Peers[i].Counts = &wire.PeerCounts{ByStatus: byPeer[p.ID]}
+	}
+	return seen, nil
+}
+
+func newPeerOverview(p client.PeerOverview, leads bool) peerOverview {
+	o := peerOverview{ID: p.ID, Name: p.Name, Version: p.Version, Leader: leads, Error: p.Error,
+		Waiting: p.Waiting, Repaired: p.Disk.Repaired, Pins: make(map[string]int),
+		Zone: p.Tags["zone"], Role: lastingRole(p), Draining: p.Draining, Public: p.Public}
+	if p.Counts != nil {
+		maps.Copy(o.Pins, p.Counts.ByStatus)
+	}
+	if p.Error == "" {
+		most := p.Disk.Used + p.Disk.Free
+		o.Voter = &p.Consensus.Voter
+		o.Applied = &p.Consensus.Applied
+		o.Behind = &p.Behind
+		o.RepoSize = &p.Disk.Used
+		o.StorageMax = &most
+	}
+	return o
+}
+
+// availability says whether all content is available, in the console's wording.
+func (o overview) availability() string {
+	var down []string
+	for _, p := range o.Peers {
+		if p.Error != "" {
+			down = append(down, cli.Printable(cmp.Or(p.Name, p.ID)))
+		}
+	}
+	text := pinstatus.Availability(down, uint64(o.Pins.Total), o.seen.Copies)
+	if o.Pins.Fewer > 0 {
+		text += " Some copies of " + human.Plural(o.Pins.Fewer, "pin") + " are unreachable."
+	}
+	return text
+}
+
+func (o overview) print(s *cli.Session) {
+	leader := "none (no quorum)"
+	asked := o.Asked
+	for _, p := range o.Peers {
+		if p.Leader {
+			leader = cli.Printable(p.Name)
+		}
+		if p.ID == o.Asked {
+			asked = cli.Printable(p.Name)
+		}
+	}
+	s.Printf("Peer    %s at %s", asked, o.API)
+	s.Printf("Leader  %s", leader)
+	o.printFeatures(s, "", func(f cli.Status) []string { return f.Content.Lines })
+	counts := fmt.Sprintf("%d held, %d in progress, %d failing", o.Pins.Held, o.Pins.InProgress,
+		o.Pins.Failing)
+	if o.Pins.Unreachable > 0 {
+		counts += fmt.Sprintf(", %d unreachable", o.Pins.Unreachable)
+	}
+	s.Printf("Pins    %d: %s", o.Pins.Total, counts)
+	s.Printf("        %s", o.availability())
+	o.printFeatures(s, "        ", func(f cli.Status) []string { return f.Availability })
+	if !o.Pins.AsOf.IsZero() {
+		s.Printf("        Counted %s.", human.Ago(o.Pins.AsOf, o.seen.At))
+	}
+	printCapacity(s, o.seen)
+	o.printFeatures(s, "", func(f cli.Status) []string { return f.Protection.Lines })
+	if text := human.Public(o.seen); text != "" {
+		s.Printf("Public  %s", text)
+	}
+	if text := describeUpgrade(o.Upgrade); text != "" {
+		s.Printf("Upgrade %s", cli.Printable(text))
+	}
+	s.Printf("")
+	o.printPeers(s)
+}
+
+// printFeatures prints the lines that pick selects from the status of each feature.
+func (o overview) printFeatures(s *cli.Session, indent string, pick func(cli.Status) []string) {
+	for _, f := range o.features {
+		for _, line := range pick(f) {
+			s.Printf("%s%s", indent, line)
+		}
+	}
+}
+
+// printPeers prints the table of peers, and the alerts.
+func (o overview) printPeers(s *cli.Session) {
+	s.BeginTable("PEER", "ROLE", "BEHIND", "PINNED", "WAITING", "FAILING", "DISK", "STATE")
+	for _, p := range o.Peers {
+		s.Row(nil, "", p.cells()...)
+	}
+	if len(o.Alerts) > 0 {
+		s.Printf("")
+	}
+	for _, a := range o.Alerts {
+		s.Printf("! %s", cli.Printable(a.Text))
+		if a.Repair != "" {
+			s.Printf("  %s", cli.Printable(a.Repair))
+		}
+	}
+}
+
+// cells returns the peer's row in the table.
+func (p peerOverview) cells() []string {
+	name := cmp.Or(p.Name, p.ID)
+	role := "-"
+	state := "up"
+	switch {
+	case p.Leader:
+		role = "leader"
+	case p.Voter != nil && *p.Voter:
+		role = "follower"
+	case p.Role != "":
+		role = p.Role
+	case p.Voter != nil:
+		role = "learner"
+	}
+	if p.Error != "" {
+		return []string{name, role, "-", "-", "-", "-", "-", "down"}
+	}
+	if p.Waiting != "" {
+		state = "up; no vote: " + p.Waiting
+	}
+	if p.Draining {
+		state += "; draining"
+	}
+	if p.Repaired > 0 {
+		state += "; has repaired " + human.Plural(int(p.Repaired), "damaged block")
+	}
+	var pinned, waiting, failing int
+	for status, n := range p.Pins {
+		switch status := client.Status(status); {
+		case status == client.Pinned:
+			pinned += n
+		case status.Failed():
+			failing += n
+		case status != client.Remote && status != client.Sharded:
+			waiting += n
+		}
+	}
+	return []string{name, role, fmt.Sprint(*p.Behind), strconv.Itoa(pinned), strconv.Itoa(waiting),
+		strconv.Itoa(failing), human.Size(*p.RepoSize) + " of " + human.Size(*p.StorageMax), state}
+}

@@ -1,0 +1,29 @@
+package commands
+
+import (
+	"fmt"
+	"net/http"
+	"regexp"
+	"testing"
+)
+
+// The features' fields and lines have fixed places among those of the core.
+func TestStatusWithFeatures(t *testing.T) {
+	peer := func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, map[string]string{
+			"/buckets":  `[{"name":"a","kind":"private"},{"name":"b"}]`,
+			"/overview": `{"leader":"1","counts":{},"backup":{"filling":true}}`,
+		}[r.URL.Path])
+	}
+	for flag, pattern := range map[string]string{
+		"--json": `^\{"api":.*"peers":null,"buckets":\["a","b"\],"unchosen_buckets":\["b"\],` +
+			`"alerts":null,"may_lose":null,"backup":\{.*"age":null\}\}\n$`,
+		"--json=false": `\nLeader .*\nBuckets 2: a, b\n {8}Everybody can read .*\nPins .*\n` +
+			` {8}\S.*\n {8}\S.*\nBackup  \S`,
+	} {
+		stdout, stderr, _ := command(t, peer, "status", flag)
+		if !regexp.MustCompile(pattern).MatchString(stdout) {
+			t.Errorf("%s: %s%s", flag, stdout, stderr)
+		}
+	}
+}

@@ -1,0 +1,178 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/spf13/cobra"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/human"
+)
+
+func peersCommand(g *cli.Globals) *cobra.Command {
+	return cli.CommandGroup(&cobra.Command{
+		Use:   "peers",
+		Short: "List, add, drain and remove members of the cluster",
+	}, g.Reading(&cobra.Command{
+		Use:   "ls",
+		Short: "List the members",
+	}, listPeers), peersAddCommand(g), peersDrainCommand(g), peersRemoveCommand(g),
+		peersBootstrapCommand(g))
+}
+
+func listPeers(ctx context.Context, s *cli.Session, _ []string) error {
+	ids, err := members(ctx, s)
+	if err != nil {
+		return err
+	}
+	var leader string
+	var seen wire.Overview
+	s.BeginTable("NAME", "ROLE", "STATE", "VERSION", "ID", "ADDRESS", "ZONE", "FILL")
+	if s.ForPeople() {
+		consensus, _ := s.API.Consensus(ctx) // on failure the table shows no leader
+		leader = consensus.Leader
+		seen, _ = s.API.Overview(ctx) // on failure it shows no versions, zones and fill
+	}
+	for _, id := range ids {
+		p, _ := seen.Peer(id.ID.String())
+		role := cmp.Or(lastingRole(p), "member")
+		state := "up"
+		address := "-"
+		if id.ID.String() == leader {
+			role = "leader"
+		}
+		if id.Error != "" {
+			state = "down"
+		}
+		if len(id.Addresses) > 0 {
+			address = id.Addresses[0].String()
+		}
+		s.Row(id, id.ID.String(), nameOf(id), role, state,
+			cmp.Or(p.Version, "-"), id.ID.String(), address, cmp.Or(p.Tags["zone"], "-"), fillOf(p))
+	}
+	for _, p := range seen.Peers {
+		if p.Draining {
+			s.Printf("\n%s", describeDrain(seen, p))
+		}
+	}
+	for _, id := range ids {
+		if id.Error != "" && s.ForPeople() {
+			s.Printf("\n%s is down: %s", cli.Printable(cmp.Or(id.Peername, id.ID.String())),
+				cli.Printable(cli.ShortenDialError(id.Error)))
+		}
+	}
+	return nil
+}
+
+// members returns the members, sorted by name.
+func members(ctx context.Context, s *cli.Session) ([]api.ID, error) {
+	var ids []api.ID
+	err := s.API.Peers(ctx, func(id api.ID) error {
+		ids = append(ids, id)
+		return nil
+	})
+	slices.SortFunc(ids, func(a, b api.ID) int {
+		return cmp.Or(cmp.Compare(a.Peername, b.Peername), cmp.Compare(a.ID, b.ID))
+	})
+	return ids, err
+}
+
+func nameOf(id api.ID) string { return cmp.Or(id.Peername, "?") }
+
+// named returns the members with a name or ID.
+func named(all []api.ID, name string) []api.ID {
+	return slices.DeleteFunc(slices.Clone(all),
+		func(id api.ID) bool { return id.Peername != name && id.ID.String() != name })
+}
+
+// findPeer returns the ID of the member with this name or ID.
+func findPeer(ctx context.Context, s *cli.Session, name string) (string, error) {
+	if id, err := peer.Decode(name); err == nil {
+		return id.String(), nil
+	}
+	ids, err := members(ctx, s)
+	if err != nil {
+		return "", err
+	}
+	switch found := named(ids, name); len(found) {
+	case 0:
+		return "", fmt.Errorf("peer %q: %w: no member has this name or ID", name, cli.ErrNotFound)
+	case 1:
+		return found[0].ID.String(), nil
+	}
+	return "", cli.Usagef("several peers have the name %q; use an ID instead", name)
+}
+
+func peersAddCommand(g *cli.Globals) *cobra.Command {
+	return g.Changing(&cobra.Command{
+		Use:   "add ID",
+		Short: "Readmit a removed peer",
+		Long: "Readmit a removed peer. New peers need no permission: they join by themselves when they " +
+			"have the cluster's secret and the address of a member.",
+	}, func(ctx context.Context, s *cli.Session, args []string) error {
+		if _, err := peer.Decode(args[0]); err != nil {
+			return cli.Usagef("%q is not a peer ID", args[0])
+		}
+		added, err := readmit(ctx, s, args[0])
+		if err != nil {
+			return err
+		}
+		return s.Result(added, "", args[0]+" may join")
+	})
+}
+
+// readmit makes a peer a member. The API reports an error if the peer is not running, although it
+// has become a member.
+func readmit(ctx context.Context, s *cli.Session, id string) (api.ID, error) {
+	added, fault := s.API.AddPeer(ctx, id)
+	if fault == nil {
+		return added, nil
+	}
+	ids, _ := members(ctx, s) // on failure the first error is reported
+	if found := named(ids, id); len(found) > 0 {
+		return found[0], nil
+	}
+	return added, fault
+}
+
+func peersRemoveCommand(g *cli.Globals) *cobra.Command {
+	var force bool
+	cmd := &cobra.Command{
+		Use:   "rm NAME|ID",
+		Short: "Remove a member from the cluster",
+		Long: "Remove a member from the cluster. A running member is drained first, so that no pin " +
+			"lacks a copy at any time. It then fails its health checks for its drain_delay. After " +
+			"its removal it serves nothing, and waits until you stop it or " +
+			"\"underlay peers add\" readmits it. The pins of a member that is down get new holders " +
+			"afterwards.",
+		ValidArgsFunction: cli.OnlyFirst(g.Completing(offerPeers)),
+	}
+	cmd.Flags().BoolVar(&force, "force", false, "remove it at once, even if content is lost with it")
+	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		id, err := findPeer(ctx, s, args[0])
+		if err != nil {
+			return err
+		}
+		self, _ := s.API.ID(ctx) // first, because this peer may be the removed one
+		if force {
+			err = s.API.ForceRemovePeer(ctx, id)
+		} else {
+			err = removeDrained(ctx, s, id)
+		}
+		if err != nil {
+			return err
+		}
+		left := slices.DeleteFunc(self.ClusterPeers, func(p peer.ID) bool { return p.String() == id })
+		if n := len(left); n == 1 || n == 2 {
+			s.Note("the cluster has %s left, so any failure stops all changes; add a peer",
+				human.Plural(n, "member"))
+		}
+		return s.Result(cli.Removal{ID: id, Removed: true}, "", "removed "+id)
+	})
+}

@@ -1,0 +1,229 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/spf13/cobra"
+
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/client"
+)
+
+func pinCommand(g *cli.Globals) *cobra.Command {
+	return cli.CommandGroup(&cobra.Command{
+		Use:   "pin",
+		Short: "Pin, unpin and list content",
+	}, pinAddCommand(g), pinRemoveCommand(g), pinListCommand(g), pinUpdateCommand(g),
+		pinRecoverCommand(g))
+}
+
+const waitHelp = "wait until all holders have the content; --timeout limits this"
+
+func pinAddCommand(g *cli.Globals) *cobra.Command {
+	var wait, direct bool
+	cmd := &cobra.Command{
+		Use:   "add NAME|CID|PATH...",
+		Short: "Pin content by CID or path",
+		Long: "Pin content by CID, or by a path such as /ipfs/CID/directory/file. The command returns " +
+			"when the pin is committed; the peers then fetch the blocks. With - it reads CIDs from " +
+			"standard input, one per line, and pins them in batches.",
+		Example: "  underlay pin add --name=website --replication=2 bafybei...\n" +
+			"  underlay pin add --wait --timeout=5m /ipfs/bafybei.../docs\n" +
+			"  underlay pin ls -q --prefix=old- | underlay pin add --name=kept -",
+	}
+	o := pinFlags(g, cmd)
+	cmd.Flags().BoolVar(&direct, "direct", false, "pin only this block, without the blocks that it "+
+		"links to")
+	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)
+	cli.ShowFirst(cmd, "", "name", "wait", "replication", "expire-in")
+	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		query, err := o.query(ctx, s)
+		if err != nil {
+			return err
+		}
+		if direct {
+			query.Set("mode", "direct")
+		}
+		if fromInput(args) {
+			return changeMany(ctx, s, "pin", query, wait)
+		}
+		given := slices.Clone(args)
+		cids, err := changeEach(ctx, s, "pinned", args, func(target string) (api.Pin, error) {
+			options := maps.Clone(query)
+			if o.name == "" && !slices.Contains(given, target) { // a pin that was given by name keeps it
+				old, err := s.API.Allocation(ctx, target)
+				if err == nil && slices.Contains(given, old.Name) {
+					options.Set("name", old.Name)
+				}
+			}
+			return s.API.Pin(ctx, target, options)
+		})
+		if err != nil || !wait {
+			return err
+		}
+		return awaitHolders(ctx, s, cids)
+	})
+}
+
+// changeEach changes the pin of each argument, prints it, and returns the CIDs.
+func changeEach(ctx context.Context, s *cli.Session, did string, args []string,
+	change func(target string) (api.Pin, error)) (cids []string, err error) {
+	if err := s.ResolveTargets(ctx, args); err != nil {
+		return nil, err
+	}
+	for _, target := range args {
+		pin, err := change(target)
+		if err != nil {
+			return nil, cli.About(target, err)
+		}
+		cid := pin.Cid.String()
+		if err := s.Result(pin, cid, cli.JoinWords(did, cid, cli.Printable(pin.Name))); err != nil {
+			return nil, err
+		}
+		cids = append(cids, cid)
+	}
+	return cids, nil
+}
+
+// unpinEach removes the pin of each argument, in either CID version, and returns the CIDs.
+func unpinEach(ctx context.Context, s *cli.Session, args []string) ([]string, error) {
+	return changeEach(ctx, s, "unpinned", args, func(target string) (api.Pin, error) {
+		pin, err := s.API.Unpin(ctx, target)
+		if cli.IsStatus(err, http.StatusNotFound) {
+			if other, absent := s.API.Allocation(ctx, target); absent == nil {
+				s.Note("%s is not pinned; removing the pin of its other CID version, %s", target, other.Cid)
+				return s.API.Unpin(ctx, other.Cid.String())
+			}
+		}
+		return pin, err
+	})
+}
+
+func pinRemoveCommand(g *cli.Globals) *cobra.Command {
+	var wait bool
+	cmd := &cobra.Command{
+		Use:        "rm NAME|CID|PATH...",
+		SuggestFor: []string{"remove", "delete", "unpin", "rm"},
+		Short:      "Remove pins",
+		Long: "Remove pins. The blocks stay until the next garbage collection. With - the command " +
+			"reads CIDs from standard input, one per line, and unpins them in batches.",
+		Example: "  underlay pin rm bafybei... old-website\n" +
+			"  underlay pin ls -q --prefix=old- | underlay pin rm -",
+		ValidArgsFunction: g.Completing(offerPins),
+	}
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until no peer protects the content; --timeout "+
+		"limits this")
+	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		if fromInput(args) {
+			return changeMany(ctx, s, "unpin", nil, wait)
+		}
+		cids, err := unpinEach(ctx, s, args)
+		if err != nil || !wait {
+			return err
+		}
+		return awaitGone(ctx, s, cids)
+	})
+}
+
+func pinUpdateCommand(g *cli.Globals) *cobra.Command {
+	var wait, unpin bool
+	var name string
+	cmd := &cobra.Command{
+		Use:   "update OLD NEW",
+		Short: "Pin NEW with the options and holders of OLD",
+		Long: "Pin NEW with the options and holders of OLD. Blocks that both have in common are not " +
+			"fetched again. OLD stays pinned unless --unpin is set.",
+		ValidArgsFunction: g.Completing(offerPins),
+	}
+	cmd.Flags().StringVarP(&name, "name", "n", "", "`name` of the new pin (default: OLD's)")
+	cmd.Flags().BoolVar(&unpin, "unpin", false, "then unpin OLD; with --wait, after all holders "+
+		"have NEW")
+	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)
+	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		if err := s.ResolveCIDs(ctx, args[:1]); err != nil {
+			return err
+		}
+		if old, err := s.API.Allocation(ctx, args[0]); err == nil { // otherwise Pin reports the error
+			args[0] = old.Cid.String()
+		}
+		query := url.Values{"pin-update": {args[0]}}
+		if name != "" {
+			query.Set("name", name)
+		}
+		cids, err := changeEach(ctx, s, "pinned", args[1:], func(target string) (api.Pin, error) {
+			pin, err := s.API.Pin(ctx, target, query)
+			if cli.IsStatus(err, http.StatusNotFound) {
+				err = fmt.Errorf("update the pin of %s: %w", args[0], err)
+			}
+			return pin, err
+		})
+		if err == nil && wait {
+			err = awaitHolders(ctx, s, cids)
+		}
+		if err == nil && unpin && cids[0] != args[0] {
+			_, err = unpinEach(ctx, s, args[:1])
+		}
+		return err
+	})
+}
+
+// fromInput reports whether the CIDs come from standard input.
+func fromInput(args []string) bool { return len(args) == 1 && args[0] == "-" }
+
+func pinRecoverCommand(g *cli.Globals) *cobra.Command {
+	var wait, all bool
+	cmd := &cobra.Command{
+		Use:   "recover NAME|CID...|--all",
+		Short: "Retry failed pins now",
+		Long: "Retry failed pins now, not after the next pause. To repair a cluster that has lost most " +
+			"of its peers, see \"underlay recover-majority\".",
+		Args:              cobra.ArbitraryArgs,
+		ValidArgsFunction: g.Completing(offerPins),
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "retry all failed pins")
+	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)
+	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		if all == (len(args) > 0) {
+			return cli.Usagef("name pins or use --all")
+		}
+		if err := s.ResolveCIDs(ctx, args); err != nil {
+			return err
+		}
+		var cids []string
+		show := func(info client.PinStatus) error {
+			cids = append(cids, info.Cid)
+			peers, _ := peerCounts(info)
+			return s.Result(info, info.Cid, info.Cid+" "+peers)
+		}
+		if all {
+			if err := s.API.RecoverAll(ctx, show); err != nil {
+				return err
+			}
+		}
+		for _, name := range args {
+			info, err := s.API.Recover(ctx, name)
+			if err == nil && isGone(info) {
+				err = errNotPinned
+			}
+			if err == nil {
+				err = show(info)
+			}
+			if err != nil {
+				return cli.About(name, err)
+			}
+		}
+		switch {
+		case !wait:
+			return nil
+		case all: // includes pins that fail meanwhile
+			return awaitNoneFailed(ctx, s)
+		}
+		return awaitHolders(ctx, s, cids)
+	})
+}

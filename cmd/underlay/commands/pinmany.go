@@ -1,0 +1,149 @@
+package commands
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/internal/weburl"
+)
+
+// change is a line of a bulk request.
+type change struct {
+	Op  string `json:"op"`
+	Cid string `json:"cid"`
+	api.PinOptions
+}
+
+// changeMany pins or unpins the CIDs from standard input. After a failed line it continues, and
+// returns an error at the end.
+func changeMany(ctx context.Context, s *cli.Session, op string, query url.Values, wait bool) error {
+	if wait {
+		return cli.Usagef("--wait cannot be used with -; \"underlay pin ls --status\" shows the progress")
+	}
+	template := change{Op: op}
+	if err := template.FromQuery(query); err != nil {
+		return cli.UsageError{Err: err}
+	}
+	list, err := checkDocument(s.Stdin)
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %s", cli.Printable(err.Error()))
+	}
+	body, writer := io.Pipe()
+	var found findings
+	read := make(chan error, 1)
+	go func() { // ends when body is closed
+		defer writer.Close()
+		var err error
+		found, err = writeChanges(writer, list, template)
+		read <- err
+	}()
+	defer body.Close()
+	done, failed := 0, 0
+	show := func(result client.BulkResult) error {
+		done++
+		s.Progress.Show(op+"ning", uint64(done), 0, human.Plural(done, "CID"))
+		if result.Error != "" {
+			failed++
+			s.Progress.Hide()
+			fmt.Fprintln(s.Stderr, "underlay:",
+				cli.JoinWords(fmt.Sprintf("line %d:", result.Line), result.Cid,
+					cli.Printable(result.Error)))
+		}
+		switch {
+		case s.JSON:
+			return s.PrintJSON(result)
+		case result.Error == "":
+			s.Printf("%s", result.Cid)
+		}
+		return nil
+	}
+	if err := s.API.Bulk(ctx, body, show); err != nil {
+		return err
+	}
+	_ = body.Close() // never fails
+	err = <-read
+	for _, fault := range found.faults {
+		err = errors.Join(err, show(fault))
+	}
+	s.Progress.Hide()
+	for _, note := range found.notes {
+		s.Note("%s", cli.Printable(note))
+	}
+	if err == nil && failed > 0 {
+		err = fmt.Errorf("%d of %s failed", failed, human.Plural(done, "line"))
+	}
+	return err
+}
+
+// checkDocument reads a JSON array or a saved response to its end, to find faults such as a missing
+// page. Of other lists it reads only the first entry, because they may never end. It returns the
+// list from its start.
+func checkDocument(in io.Reader) (io.Reader, error) {
+	var read bytes.Buffer
+	isDocument, errLines := false, errors.New("the list is not a document")
+	err := pinlist.Read(io.TeeReader(in, &read), api.PinOptions{}, func(e pinlist.Entry) error {
+		if isDocument = isDocument || e.InArray; !isDocument {
+			return errLines
+		}
+		return nil
+	})
+	if errors.Is(err, errLines) {
+		return io.MultiReader(&read, in), nil
+	}
+	return &read, err
+}
+
+// findings are the invalid entries of a list, and its notes.
+type findings struct {
+	faults []client.BulkResult
+	notes  []string
+}
+
+// writeChanges writes a change for each valid entry of a list, on the line with the entry's number.
+func writeChanges(w io.Writer, in io.Reader, template change) (found findings, err error) {
+	buffered := bufio.NewWriter(w)
+	written, guessed := 0, false
+	out := json.NewEncoder(buffered)
+	found.notes, err = pinlist.ReadWithNotes(in, template.PinOptions, func(e pinlist.Entry) error {
+		if errors.Is(e.Err, pinlist.ErrColumns) { // scripts rely on such lines
+			e.Err, guessed = nil, template.Op == "pin"
+		}
+		if template.Op == "unpin" && pinlist.InOption(e.Err) {
+			e.Err, e.PinOptions = nil, template.PinOptions
+		}
+		if e.Cid == "" && e.Err == nil {
+			e.Err = fmt.Errorf("%s is a CAR file; use \"underlay adopt\"", weburl.URL(e.CAR))
+		}
+		if e.Err != nil {
+			found.faults = append(found.faults,
+				client.BulkResult{Line: e.Number, Status: http.StatusBadRequest, Error: e.Err.Error()})
+			return nil
+		}
+		if c, err := parse.CID(e.Cid); err == nil { // otherwise the peer reports the error
+			e.Cid = c.String()
+		}
+		for written++; written < e.Number; written++ {
+			_ = buffered.WriteByte('\n') // the next write returns the error
+		}
+		return out.Encode(change{template.Op, e.Cid, e.PinOptions})
+	})
+	if guessed {
+		found.notes = append(found.notes, "the list has no header, so the second column is taken as "+
+			"the name, and the following ones are dropped")
+	}
+	return found, errors.Join(err, buffered.Flush())
+}

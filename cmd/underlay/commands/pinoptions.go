@@ -1,0 +1,83 @@
+package commands
+
+import (
+	"context"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// pinOptions are the flags that add and pin add share.
+type pinOptions struct {
+	flags    *pflag.FlagSet
+	name     string
+	on, meta []string
+	expireIn time.Duration
+}
+
+func pinFlags(g *cli.Globals, cmd *cobra.Command) *pinOptions {
+	flags := cmd.Flags()
+	o := &pinOptions{flags: flags}
+	flags.StringVarP(&o.name, "name", "n", "", "`name` of the pin")
+	flags.Int("replication", 0, "make this `number` of copies; -1: one on each "+
+		"peer (default: the cluster's setting)")
+	flags.Int("replication-min", 0, "minimum `number` of copies, if it differs")
+	flags.Int("replication-max", 0, "maximum `number` of copies, if it differs")
+	flags.StringSliceVar(&o.on, "on", nil, "`peers` that hold the copies, by name or ID; repeatable")
+	flags.Func("expire-in", "unpin after this `time`, such as 72h or 30d",
+		func(s string) (err error) {
+			o.expireIn, err = human.ParseLifetime(s)
+			return err
+		})
+	flags.StringArrayVar(&o.meta, "meta", nil, "metadata as `key=value`; repeatable")
+	cli.CompleteFlag(cmd, "on", g.Completing(offerPeers))
+	return o
+}
+
+// forward copies flags to query parameters of the same name, unless they have their default.
+func forward(query url.Values, flags *pflag.FlagSet, names ...string) {
+	for _, name := range names {
+		if f := flags.Lookup(name); f.Value.String() != f.DefValue {
+			query.Set(name, f.Value.String())
+		}
+	}
+}
+
+// query returns the options as parameters of the API.
+func (o *pinOptions) query(ctx context.Context, s *cli.Session) (url.Values, error) {
+	q := url.Values{}
+	forward(q, o.flags, "name", "replication", "replication-min", "replication-max")
+	if o.expireIn != 0 {
+		q.Set("expire-in", o.expireIn.String())
+	}
+	for _, pair := range o.meta {
+		key, value, ok := strings.Cut(pair, "=")
+		if !ok || key == "" {
+			return nil, cli.Usagef("--meta must have the form key=value, not %q", pair)
+		}
+		q.Set("meta-"+key, value)
+	}
+	var ids []string
+	for _, name := range o.on {
+		id, err := findPeer(ctx, s, name)
+		if err != nil {
+			return nil, err
+		}
+		ids = append(ids, id)
+	}
+	if len(ids) > 0 {
+		q.Set("user-allocations", strings.Join(ids, ","))
+		// The default may be all peers.
+		if !q.Has("replication") && !q.Has("replication-min") && !q.Has("replication-max") {
+			q.Set("replication", strconv.Itoa(len(ids)))
+		}
+	}
+	return q, nil
+}

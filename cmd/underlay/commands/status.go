@@ -1,0 +1,124 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/spf13/cobra"
+
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/parse"
+)
+
+var errNotPinned = fmt.Errorf("%w: it is not pinned", cli.ErrNotFound)
+
+func statusCommand(g *cli.Globals) *cobra.Command {
+	return g.Reading(&cobra.Command{
+		Use:   "status [NAME|CID...]",
+		Short: "Show the state of the cluster, or of pins",
+		Long: "Show the state of the cluster: its peers, leader, pins, disks and transfers, the log " +
+			"entries that each peer has still to apply, and how many peers may be lost right now. With " +
+			"names or CIDs, show these pins on every peer.",
+		ValidArgsFunction: g.Completing(offerPins),
+	}, func(ctx context.Context, s *cli.Session, args []string) error {
+		if len(args) == 0 {
+			return showOverview(ctx, s)
+		}
+		if err := s.ResolveCIDs(ctx, args); err != nil {
+			return err
+		}
+		for i, cid := range args {
+			if i > 0 && s.ForPeople() {
+				s.Printf("")
+			}
+			if err := showStatus(ctx, s, cid); err != nil {
+				return cli.About(cid, err)
+			}
+		}
+		return nil
+	})
+}
+
+func showStatus(ctx context.Context, s *cli.Session, cid string) error {
+	info, err := s.API.Status(ctx, cid)
+	if err != nil {
+		return err
+	}
+	if isGone(info) {
+		return explainUnpinned(ctx, s, cid)
+	}
+	sum := summarize(info)
+	if !s.ForPeople() {
+		return s.Result(info, fmt.Sprintf("%s %d/%d", info.Cid, sum.Held(), sum.Wanted()), "")
+	}
+	s.Printf("%s %s", info.Cid, cmp.Or(cli.Printable(info.Name), "(no name)"))
+	s.Printf("%s", sum)
+	s.BeginTable("PEER", "STATUS", "SINCE", "TRIES", "ERROR")
+	byName := func(a, b string) int {
+		return cmp.Or(cmp.Compare(info.Peers[a].Name, info.Peers[b].Name), cmp.Compare(a, b))
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(info.Peers), byName) {
+		p := info.Peers[id]
+		s.Row(nil, "", peerLabel(id, p), string(p.Status), human.Ago(p.Since, time.Now()),
+			strconv.Itoa(p.Tries), cli.ShortenDialError(p.Error))
+	}
+	s.EndTable() // before the next request
+	showAnnouncements(ctx, s, info.Cid)
+	return nil
+}
+
+func showAnnouncements(ctx context.Context, s *cli.Session, cid string) {
+	// Private clusters and releases before 0.3 have no announcements.
+	announced, _ := s.API.Announcements(ctx, cid)
+	for _, line := range human.Announcements(announced, time.Now()) {
+		s.Printf("%s", cli.Printable(line))
+	}
+}
+
+// searchLimit bounds the search for the pin that contains a CID.
+const searchLimit = 10 * time.Second
+
+// explainUnpinned shows the pin that contains a CID. It always fails, because the CID has no pin of
+// its own, and scripts rely on that.
+func explainUnpinned(ctx context.Context, s *cli.Session, cid string) error {
+	root, err := pinAbove(ctx, s, cid)
+	if err != nil {
+		return fmt.Errorf("%w itself; whether another pin contains it is unknown: %v", errNotPinned, err)
+	}
+	if s.ForPeople() {
+		defer showAnnouncements(ctx, s, cid) // the files and unpinned uploads have some too
+	}
+	if root == "" {
+		all, _ := members(ctx, s) // after an error no member is known to be down
+		if i := slices.IndexFunc(all, func(id api.ID) bool { return id.Error != "" }); i >= 0 {
+			return fmt.Errorf("%w itself; a pin on %s, which is down, may contain it", errNotPinned,
+				cli.Printable(nameOf(all[i])))
+		}
+		return errNotPinned
+	}
+	if info, err := s.API.Status(ctx, root); err == nil && s.ForPeople() {
+		s.Printf("%s is inside the pin %s %s", cid, root, cmp.Or(cli.Printable(info.Name), "(no name)"))
+		s.Printf("%s", summarize(info))
+	}
+	return fmt.Errorf("%w itself, but is kept as long as the pin %s", errNotPinned, root)
+}
+
+// pinAbove returns a pin that contains a block under either CID version, or "".
+func pinAbove(ctx context.Context, s *cli.Session, text string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, searchLimit)
+	defer cancel()
+	root, err := s.API.PinAbove(ctx, text)
+	if c, invalid := api.DecodeCid(text); root == "" && err == nil && invalid == nil {
+		if other, ok := parse.OtherCIDVersion(c.Cid); ok {
+			return s.API.PinAbove(ctx, other.String())
+		}
+	}
+	return root, err
+}

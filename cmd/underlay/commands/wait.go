@@ -1,0 +1,201 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+)
+
+// summarize combines the statuses of a pin on all peers.
+func summarize(info client.PinStatus) pinstatus.Summary {
+	members := make([]pinstatus.Holder, 0, len(info.Peers))
+	for id, p := range info.Peers {
+		members = append(members,
+			pinstatus.Holder{ID: id, Status: api.TrackerStatusFromString(string(p.Status))})
+	}
+	return pinstatus.Summarize(info.Holders, info.Minimum, members)
+}
+
+// isGone reports whether no reachable peer knows the pin.
+func isGone(info client.PinStatus) bool {
+	for _, p := range info.Peers {
+		if p.Status != client.Unpinned && p.Status != client.ClusterError {
+			return false
+		}
+	}
+	return true
+}
+
+// awaitHolders returns when the pins have all their holders. Errors do not end the wait, because
+// the peers retry forever.
+func awaitHolders(ctx context.Context, s *cli.Session, cids []string) error {
+	return await(ctx, s, "pinning", cids, func(info client.PinStatus) (have, want int, err error) {
+		if isGone(info) {
+			return 0, 0, fmt.Errorf("%s: %w: the pin has been removed", info.Cid, cli.ErrNotFound)
+		}
+		sum := summarize(info)
+		return sum.Held(), sum.Wanted(), nil
+	})
+}
+
+// awaitGone returns when no peer protects the content.
+func awaitGone(ctx context.Context, s *cli.Session, cids []string) error {
+	removed := make(map[string]bool)
+	for _, c := range cids {
+		removed[c] = true
+	}
+	return await(ctx, s, "unpinning", cids, func(info client.PinStatus) (have, want int, err error) {
+		if !removed[info.Cid] { // the CID's other version has a pin too
+			return 0, 0, nil
+		}
+		for _, p := range info.Peers {
+			want++
+			if p.Status == client.Unpinned || p.Status == client.Remote {
+				have++
+			}
+		}
+		return have, want, nil
+	})
+}
+
+// await polls the status of pins until measure returns have == want for each.
+func await(ctx context.Context, s *cli.Session, what string, cids []string,
+	measure func(client.PinStatus) (have, want int, err error)) error {
+	slices.Sort(cids)
+	left := slices.Compact(cids)
+	total := len(left)
+	return poll(ctx, func(r *round) error {
+		have, want := 0, 0
+		err := s.API.Statuses(ctx, left, func(info client.PinStatus) error {
+			h, w, err := measure(info)
+			if err != nil {
+				return err
+			}
+			have += h
+			want += w
+			switch {
+			case h < w:
+				r.add(info)
+			case s.JSON:
+				return s.PrintJSON(info)
+			}
+			return nil
+		})
+		unit := "peer"
+		left = r.unfinished
+		if total > 1 {
+			have = total - len(left)
+			want = total
+			unit = "pin"
+		}
+		if len(left) > 0 {
+			s.Progress.Show(what, uint64(have), uint64(want),
+				fmt.Sprintf("%d of %s%s", have, human.Plural(want, unit), r.fetched()))
+		}
+		return err
+	})
+}
+
+// awaitNoneFailed returns when all peers have finished their pins and unpins without an error.
+func awaitNoneFailed(ctx context.Context, s *cli.Session) error {
+	unfinished := client.StatusOptions{AllPeers: true,
+		Filter: "error,queued,pinning,unpinning,unexpectedly_unpinned"}
+	most := 0
+	return poll(ctx, func(r *round) error {
+		err := s.API.StatusAll(ctx, unfinished, func(info client.PinStatus) error {
+			r.add(info)
+			return nil
+		})
+		if left := len(r.unfinished); left > 0 {
+			most = max(most, left)
+			s.Progress.Show("recovering", uint64(most-left), uint64(most),
+				human.Plural(left, "pin")+" left"+r.fetched())
+		}
+		return err
+	})
+}
+
+// round holds the unfinished pins found by one poll.
+type round struct {
+	unfinished    []string
+	last          client.PinStatus
+	wire.Progress // summed over all peers
+}
+
+func (r *round) add(info client.PinStatus) {
+	r.unfinished = append(r.unfinished, info.Cid)
+	r.last = info
+	for _, p := range info.Peers {
+		r.Nodes += p.Progress.Nodes
+		r.Bytes += p.Progress.Bytes
+	}
+}
+
+// poll calls ask with growing pauses, until it finds no unfinished pin.
+func poll(ctx context.Context, ask func(*round) error) error {
+	var known round // the last complete one
+	err := cli.Follow(ctx, cli.Seldom, func() (bool, error) {
+		var r round
+		err := ask(&r)
+		if err == nil {
+			known = r
+		}
+		return len(r.unfinished) == 0, err
+	})
+	if err != nil && ctx.Err() != nil {
+		return cli.GaveUp(context.Cause(ctx), known.String())
+	}
+	return err
+}
+
+// fetched returns the suffix of a progress line. It is empty before the first block.
+func (r *round) fetched() string {
+	if r.Nodes == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", fetched %s, %s", human.Size(r.Bytes), human.Plural(r.Nodes, "node"))
+}
+
+// String describes one of the unfinished pins, and counts the others.
+func (r *round) String() string {
+	info := r.last
+	if info.Cid == "" {
+		return "the progress is unknown"
+	}
+	text := fmt.Sprintf("%s: %s", info.Cid, summarize(info))
+	var missing []string
+	for id, p := range info.Peers {
+		if p.Status != client.Pinned && p.Status != client.Remote {
+			missing = append(missing, peerLabel(id, p)+" "+reason(p))
+		}
+	}
+	slices.Sort(missing)
+	if len(missing) > 0 {
+		text += " (" + strings.Join(missing, ", ") + ")"
+	}
+	if others := len(r.unfinished) - 1; others > 0 {
+		text += fmt.Sprintf(", and %s more", human.Plural(others, "pin"))
+	}
+	return text
+}
+
+// peerLabel returns a peer's name, or its ID if it has none.
+func peerLabel(id string, p client.PeerStatus) string { return cli.Printable(cmp.Or(p.Name, id)) }
+
+// reason returns the status of a pin on a peer, with its error.
+func reason(p client.PeerStatus) string {
+	if p.Error != "" {
+		return string(p.Status) + ": " + cli.Printable(cli.ShortenDialError(p.Error))
+	}
+	return string(p.Status)
+}

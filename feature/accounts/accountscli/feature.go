@@ -1,0 +1,20 @@
+// Package accountscli has the commands token, user and account.
+//
+// A credential, or grant, is a token, a user or an S3 key. [Credentials] has the commands that all
+// three kinds share.
+package accountscli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/underlay/underlay/cli"
+)
+
+// Feature returns the commands for tokens, users and accounts.
+func Feature() cli.Feature {
+	return cli.Feature{
+		AddCommands: func(root *cobra.Command, g *cli.Globals) {
+			cli.AddToGroup(root, cli.GroupUse, tokenCommand(g), userCommand(g), accountCommand(g))
+		},
+	}
+}

@@ -1,0 +1,148 @@
+package accountscli
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// CredentialFlags are the scopes, account, expiry and quota of a credential.
+type CredentialFlags struct {
+	account           string
+	Scopes            []string
+	expireIn          time.Duration
+	maxPins, maxBytes string
+	forever           bool // only when updating a credential
+}
+
+func scopes() []string { return []string{"read", "pin", "add", "admin"} }
+
+// AddCredentialFlags adds the flags to cmd, which creates or changes a credential.
+func AddCredentialFlags(cmd *cobra.Command, change bool) *CredentialFlags {
+	o := &CredentialFlags{}
+	none := ""
+	flags := cmd.Flags()
+	flags.StringSliceVar(&o.Scopes, "scope", nil, "allow these `scopes`: read, pin, add, admin; "+
+		"repeatable. publish:NAME limits a token or user to publishing that name")
+	flags.StringVar(&o.account, "for", "", "act for the `account` with this name or ID; a new name "+
+		"creates an account")
+	if change {
+		none = "; none removes the limit"
+		cli.DurationVar(flags, &o.expireIn, "expire-in", "expire after this `time` from now, such as 30d")
+		flags.BoolVar(&o.forever, "no-expiry", false, "never expire")
+	} else {
+		cli.DurationVar(flags, &o.expireIn, "expire-in", "expire after this `time`, such as 30d "+
+			"(default: never)")
+	}
+	flags.StringVar(&o.maxPins, "max-pins", "", "maximum `number` of pins at a time"+none)
+	flags.StringVar(&o.maxBytes, "max-bytes", "", "maximum total `size` of the pinned content, such "+
+		"as 500MiB or 2TB"+none)
+	cli.CompleteFlag(cmd, "scope", cli.OneOf(scopes()...))
+	return o
+}
+
+// Request returns the request for a new credential.
+func (o *CredentialFlags) Request(name string) (r client.GrantRequest, err error) {
+	if len(o.Scopes) == 0 {
+		return r, cli.Usagef("--scope is missing; choose from %s", strings.Join(scopes(), ", "))
+	}
+	r, err = o.fields()
+	if err != nil {
+		return r, err
+	}
+	r.Name = name
+	return r, nil
+}
+
+// fields returns a request with the fields that the flags set.
+func (o *CredentialFlags) fields() (r client.GrantRequest, err error) {
+	for _, scope := range o.Scopes {
+		if !slices.Contains(scopes(), scope) && !strings.HasPrefix(scope, "publish:") {
+			return r, cli.Usagef("--scope: unknown scope %q; choose from %s", scope,
+				strings.Join(scopes(), ", "))
+		}
+	}
+	r.Scopes = o.Scopes
+	r.For = o.account
+	if o.expireIn != 0 {
+		r.ExpireIn = new(o.expireIn.String())
+	}
+	if o.forever {
+		r.Expires = json.RawMessage("null")
+	}
+	r.MaxPins, err = limit(o.maxPins, parsePins)
+	if err == nil {
+		r.MaxBytes, err = limit(o.maxBytes, parseBytes)
+	}
+	return r, err
+}
+
+// limit converts the value of a quota flag for a request. "none" removes the quota.
+func limit(value string, parse func(string) (uint64, error)) (json.RawMessage, error) {
+	switch value {
+	case "":
+		return nil, nil
+	case "none":
+		return wire.Limit(0), nil
+	}
+	n, err := parse(value)
+	if err != nil {
+		return nil, err
+	}
+	return wire.Limit(n), nil
+}
+
+// Change returns the fields that the flags change. others says that further flags change something.
+func (o *CredentialFlags) Change(others bool) (r client.GrantRequest, err error) {
+	if o.forever && o.expireIn != 0 {
+		return r, cli.Usagef("--expire-in and --no-expiry exclude each other")
+	}
+	if len(o.Scopes) == 0 && o.expireIn == 0 && !o.forever && o.maxPins == "" && o.maxBytes == "" &&
+		o.account == "" && !others {
+		return r, cli.Usagef("nothing to change; use --scope, --for, --expire-in, --no-expiry, " +
+			"--max-pins or --max-bytes")
+	}
+	return o.fields()
+}
+
+func parsePins(s string) (uint64, error) {
+	n, err := strconv.ParseUint(s, 10, 64)
+	if err != nil || n == 0 {
+		return 0, cli.Usagef("--max-pins must be a number above 0, not %q", s)
+	}
+	return n, nil
+}
+
+func parseBytes(s string) (uint64, error) {
+	n, err := human.ParseSize(s)
+	if err != nil || n == 0 {
+		return 0, cli.Usagef("--max-bytes must be a size such as 1000000, 500MiB or 2TB, not %q", s)
+	}
+	return n, nil
+}
+
+// quotaCells describes the usage of a credential, and its limits.
+func quotaCells(q client.Quota) (pins, bytes string) {
+	if q.Used == nil {
+		return "-", "-"
+	}
+	pins = strconv.FormatUint(q.Used.Pins, 10)
+	bytes = human.Size(q.Used.Bytes)
+	if q.MaxPins > 0 {
+		pins = fmt.Sprintf("%s of %d", pins, q.MaxPins)
+	}
+	if q.MaxBytes > 0 {
+		bytes = fmt.Sprintf("%s of %s", bytes, human.Size(q.MaxBytes))
+	}
+	return pins, bytes
+}

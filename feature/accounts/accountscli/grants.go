@@ -1,0 +1,197 @@
+package accountscli
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// Credentials has the commands that tokens, users and S3 keys share.
+type Credentials struct {
+	*cli.Globals
+	Kind client.Credentials
+	Noun string // singular
+	// Heads are the headings of the list's first columns, and Cells returns their contents. The first
+	// column identifies the credential in commands.
+	Heads []string
+	Cells func(client.Grant) []string
+}
+
+// Column is a further column at the end of a list.
+type Column struct {
+	Head string
+	Cell func(client.Grant) string
+}
+
+// ListCommand returns the command ls, whose table ends with the given columns.
+func (k Credentials) ListCommand(last ...Column) *cobra.Command {
+	return k.Reading(&cobra.Command{
+		Use:   "ls",
+		Short: "List " + k.Noun + "s with their scopes, expiry and usage",
+	}, func(ctx context.Context, s *cli.Session, _ []string) error {
+		all, err := s.API.Grants(ctx, k.Kind)
+		if err != nil {
+			return err
+		}
+		heads := append(k.Heads, "SCOPES", "CREATED", "BY", "EXPIRES", "PINS", "BYTES")
+		for _, c := range last {
+			heads = append(heads, c.Head)
+		}
+		s.BeginTable(heads...)
+		for _, grant := range all {
+			pins, bytes := quotaCells(grant.Quota)
+			row := append(k.Cells(grant), strings.Join(grant.Scopes, ","),
+				human.Ago(grant.Created, time.Now()), cmp.Or(grant.Parent, grant.CreatedBy),
+				human.Within(grant.Expires, time.Now()), pins, bytes)
+			for _, c := range last {
+				row = append(row, c.Cell(grant))
+			}
+			s.Row(grant, row[0], row...)
+		}
+		return nil
+	})
+}
+
+// RemoveCommand returns the command rm, which revokes credentials.
+func (k Credentials) RemoveCommand() *cobra.Command {
+	var force bool
+	cmd := &cobra.Command{
+		Use:               "rm " + k.Heads[0] + "...",
+		Short:             "Revoke " + k.Noun + "s on all peers; their accounts keep their content",
+		ValidArgsFunction: k.Completing(k.Offer),
+	}
+	cmd.Flags().BoolVar(&force, "force", false, "also revoke the last credential with the scope admin")
+	return k.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		warnOfRemaining := k.lookUpRemaining(ctx, s, args)
+		var revoked []string
+		defer func() { warnOfRemaining(revoked) }()
+		for _, id := range args {
+			if err := s.API.Revoke(ctx, k.Kind, id, force); err != nil {
+				return err // it names the credential
+			}
+			revoked = append(revoked, id)
+			gone := cli.Removal{ID: id, Revoked: true}
+			if k.Kind == client.Users {
+				gone.ID = ""
+				gone.Name = id
+			}
+			if err := s.Result(gone, "", "revoked "+id); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (k Credentials) updateCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:               "update " + k.Heads[0],
+		Short:             "Change the scopes, expiry or quota of a " + k.Noun,
+		ValidArgsFunction: k.Completing(k.Offer),
+	}
+	flags := AddCredentialFlags(cmd, true)
+	return k.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		change, err := flags.Change(false)
+		if err != nil {
+			return err
+		}
+		return k.Put(ctx, s, args[0], change)
+	})
+}
+
+// Put changes a credential, and prints the result.
+func (k Credentials) Put(ctx context.Context, s *cli.Session, id string,
+	change client.GrantRequest) error {
+	changed, err := s.API.Change(ctx, k.Kind, id, change)
+	if err != nil {
+		return err // it names the credential
+	}
+	return s.Result(changed, "", "changed "+id)
+}
+
+// Offer offers the IDs of tokens and keys, or the names of users.
+func (k Credentials) Offer(ctx context.Context, s *cli.Session,
+	_ string) (offers []cobra.Completion) {
+	all, _ := s.API.Grants(ctx, k.Kind)
+	for _, grant := range all {
+		offers = append(offers, cobra.CompletionWithDesc(k.Cells(grant)[0], cli.Printable(grant.Name)))
+	}
+	return offers
+}
+
+func tokenCommand(g *cli.Globals) *cobra.Command {
+	k := Credentials{Globals: g, Kind: client.Tokens, Noun: "token", Heads: []string{"ID", "NAME"},
+		Cells: func(c client.Grant) []string { return []string{c.ID, c.Name} }}
+	return cli.CommandGroup(&cobra.Command{
+		Use:   "token",
+		Short: "Create, list, change and revoke access tokens",
+		Long: "Create, list, change and revoke access tokens. As soon as a token or user exists, every " +
+			"request needs a credential. The first one must therefore have the scope admin, unless " +
+			"the settings have an admin token. The scopes are read, pin, add and admin.",
+	}, tokenCreateCommand(g), k.ListCommand(), k.updateCommand(), k.RemoveCommand(),
+		tokenSelfCommand(g))
+}
+
+func tokenCreateCommand(g *cli.Globals) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "create NAME",
+		Short: "Create a token and print it",
+		Long: "Create a token and print it. It cannot be shown again, because the cluster keeps only " +
+			"its hash. NAME is a label for people. A token with the name of a revoked one replaces " +
+			"it and owns the same pins and names; --for chooses the account. --quiet prints only the token.",
+		Example: "  underlay token create --scope=admin me\n" +
+			"  export UNDERLAY_TOKEN=$(underlay token create -q --scope=add,pin ci)\n" +
+			"  underlay token create --scope=add,pin --for ci-website runner\n" +
+			"  underlay token create --scope=add --max-pins=1000 --max-bytes=50GB uploads",
+	}
+	flags := AddCredentialFlags(cmd, false)
+	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		wanted, err := flags.Request(args[0])
+		if err != nil {
+			return err
+		}
+		accounts, _ := s.API.Accounts(ctx) // only for a hint
+		made, err := s.API.Grant(ctx, client.Tokens, wanted)
+		if err != nil {
+			return err
+		}
+		if text := human.AccountOfToken(made, accounts); text != "" && wanted.For == "" {
+			s.Warn("%s", cli.Printable(text))
+		}
+		if s.JSON {
+			return s.PrintJSON(made)
+		}
+		s.Printf("%s", made.Token)
+		s.Note("this token has the ID %s and is not shown again", made.ID)
+		return nil
+	})
+}
+
+func tokenSelfCommand(g *cli.Globals) *cobra.Command {
+	return g.Reading(&cobra.Command{
+		Use:   "self",
+		Short: "Show your own identity, scopes and usage",
+	}, func(ctx context.Context, s *cli.Session, _ []string) error {
+		self, err := s.API.Self(ctx)
+		switch {
+		case err != nil:
+			return err
+		case s.JSON:
+			return s.PrintJSON(self)
+		}
+		s.Printf("%s: %s, expires %s", cli.Printable(cli.JoinWords(self.Kind, self.ID, self.Name)),
+			strings.Join(self.Scopes, ","), human.Within(self.Expires, time.Now()))
+		if self.Used != nil {
+			pins, bytes := quotaCells(self.Quota)
+			s.Printf("pins: %s, size: %s", pins, bytes)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,76 @@
+package accountscli
+
+import (
+	"context"
+	"slices"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// This file tells users which access an account keeps when a credential is revoked.
+
+// credential returns the name of a token or user in the list of an account's credentials.
+func (k Credentials) credential(id string) string { return k.Noun + " " + id }
+
+// accountsOf returns the accounts of tokens or users, by their IDs.
+func (k Credentials) accountsOf(ctx context.Context, s *cli.Session,
+	ids []string) (map[string]wire.Account, error) {
+	accounts, err := s.API.Accounts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	found := make(map[string]wire.Account)
+	for _, id := range ids {
+		i := slices.IndexFunc(accounts, func(a wire.Account) bool {
+			return slices.Contains(a.Credentials, k.credential(id))
+		})
+		if i >= 0 {
+			found[id] = accounts[i]
+		}
+	}
+	if len(found) == len(ids) {
+		return found, nil
+	}
+	all, err := s.API.Grants(ctx, k.Kind) // accounts do not list expired credentials
+	if err != nil {
+		return nil, err
+	}
+	for _, grant := range all {
+		i := slices.IndexFunc(accounts, func(a wire.Account) bool { return a.ID == grant.Account })
+		if id := k.Cells(grant)[0]; i >= 0 && slices.Contains(ids, id) {
+			found[id] = accounts[i]
+		}
+	}
+	return found, nil
+}
+
+// lookUpRemaining returns a function that warns of the credentials that outlast revoked ones. It
+// must be called before the revocation, which may end the caller's own access.
+func (k Credentials) lookUpRemaining(ctx context.Context, s *cli.Session,
+	ids []string) (warn func(revoked []string)) {
+	if k.Kind == client.S3Keys {
+		return func([]string) {}
+	}
+	accounts, err := k.accountsOf(ctx, s, ids)
+	return func(revoked []string) {
+		if err != nil && len(revoked) > 0 {
+			s.Warn("the S3 keys and other credentials of the account still work, but could not be "+
+				"listed: %v; see \"underlay account ls\"", err)
+		}
+		var gone []string
+		for _, id := range revoked {
+			gone = append(gone, k.credential(id))
+		}
+		warned := make(map[string]bool)
+		for _, id := range revoked {
+			account := accounts[id]
+			if text := human.RemainingAccess(account, gone...); text != "" && !warned[account.ID] {
+				warned[account.ID] = true
+				s.Warn("%s", cli.Printable(text))
+			}
+		}
+	}
+}

@@ -1,0 +1,216 @@
+package backupscli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/aws"
+	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins/backup"
+)
+
+func backupCommand(g *cli.Globals) *cobra.Command {
+	var keep int
+	whole := wire.BackupRequest{Kind: wire.JobBackup}
+	cmd := &cobra.Command{
+		Use:   "backup [FILE|DIRECTORY|s3://BUCKET/PREFIX]",
+		Short: "Back up the cluster with its content; with an argument, save no content",
+		Long: "Without an argument, back up the state and all content to the destination of the " +
+			"setting backup.to. Only new blocks are written.\n\nWith an argument, save NO content: " +
+			"only the pins, keys, names and settings go to a file, or to standard output with -. That " +
+			"file cannot bring back content that the peers have lost. In a directory or bucket, its " +
+			"name has the time and this host's name. A name that ends with .zst is compressed. An " +
+			"existing file is replaced only if it is a backup.\n\n" +
+			"Both have all changes that any peer has acknowledged so far. Their secrets are sealed " +
+			"with the cluster's secret.",
+		Example: "  underlay backup\n" +
+			"  underlay backup pins.backup                        # no content\n" +
+			"  underlay backup --keep=168 /var/backups/underlay   # no content",
+	}
+	cmd.Flags().IntVar(&keep, "keep", 0, "`number` of this host's files to keep in the directory "+
+		"(default: all); in a bucket, use lifecycle rules")
+	cmd.Flags().BoolVar(&whole.TakeOver, "take-over", false,
+		"continue in a destination whose snapshots are from another cluster")
+	cmd.Flags().BoolVar(&whole.Purge, "purge", false, "write all packs with removed content again, "+
+		"so that it leaves the destination with the earlier snapshots")
+	cmd.Args = cobra.MatchAll(cobra.MaximumNArgs(1), func(_ *cobra.Command, args []string) error {
+		switch {
+		case keep < 0:
+			return cli.Usagef("--keep must not be negative")
+		case len(args) == 0 && cmd.Flag("keep").Changed:
+			return cli.Usagef("--keep needs a directory; for snapshots, set backup.keep_last")
+		case len(args) == 0:
+			return nil
+		case args[0] == "":
+			return cli.Usagef("the backup has no destination; in the packaged service, set BACKUP_TO")
+		case whole.TakeOver || whole.Purge:
+			return cli.Usagef("--take-over and --purge apply to the destination of backup.to; leave the " +
+				"argument out")
+		}
+		return nil
+	})
+	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		if len(args) == 0 {
+			return showJob(ctx, s, whole)
+		}
+		return saveState(ctx, s, args[0], keep)
+	})
+}
+
+// saved is the JSON output of backup.
+type saved struct {
+	File string `json:"file"`
+	Pins int    `json:"pins"`
+}
+
+const (
+	backupSuffix = ".backup"
+	backupTime   = "2006-01-02T150405Z" // sorts by time
+	latestBackup = "latest" + backupSuffix
+
+	compressedSuffix = ".zst"
+)
+
+func saveState(ctx context.Context, s *cli.Session, to string, keep int) error {
+	host, err := os.Hostname()
+	if err != nil {
+		return fmt.Errorf("name the backup: %w", err)
+	}
+	name := time.Now().UTC().Format(backupTime) + "-" + host + backupSuffix
+	place := to
+	dir := ""
+	save := saveBackup
+	switch info, err := os.Stat(to); {
+	case to == "-":
+		if _, err = save(ctx, s, to); err == nil {
+			warnOfLimits(ctx, s)
+		}
+		return err
+	case strings.HasPrefix(to, "s3://"):
+		place = strings.TrimSuffix(to, "/") + "/" + name
+		save = backupToBucket
+	case strings.HasSuffix(to, string(filepath.Separator)), err == nil && info.IsDir():
+		place = filepath.Join(to, name)
+		dir = to
+	}
+	pins, err := save(ctx, s, place)
+	if err != nil {
+		return err
+	}
+	err = s.Result(saved{place, pins}, "",
+		fmt.Sprintf("saved %s to %s", human.Plural(pins, "pin"), place))
+	warnOfLimits(ctx, s)
+	if err != nil || dir == "" || keep == 0 {
+		return err
+	}
+	return removeOldBackups(dir, host, keep)
+}
+
+// saveBackup downloads a backup, and checks that it is complete.
+func saveBackup(ctx context.Context, s *cli.Session, path string) (pins int, err error) {
+	if err := cli.CheckReplaceable(path, "backup", backup.HasHeader); err != nil {
+		return 0, err
+	}
+	state, err := s.API.Backup(ctx)
+	if err != nil {
+		return 0, err
+	}
+	check := func(r io.Reader) error {
+		summary, err := backup.Read(r, backup.Visitor{})
+		pins = summary.Pins
+		if err != nil {
+			return fmt.Errorf("receive backup: %w", err)
+		}
+		return nil
+	}
+	if strings.HasSuffix(path, compressedSuffix) {
+		defer state.Close()
+		err = disk.CreateForUser(path, func(file io.Writer) error {
+			return backup.Compress(file, func(w io.Writer) error { return check(io.TeeReader(state, w)) })
+		})
+	} else {
+		err = s.Download(state, path, check)
+	}
+	return pins, err
+}
+
+// warnOfLimits says that a new file has no content, even with --quiet.
+func warnOfLimits(ctx context.Context, s *cli.Session) {
+	advice := `set backup.to on the peers, and run "underlay backup" without an argument`
+	if seen := warnOfSecret(ctx, s); seen.Backup != nil && seen.Backup.Destination {
+		advice = `run "underlay backup" without an argument; it writes to the cluster's backup.to`
+	}
+	s.Warn("note: this saved NO content, only the pins, keys, names and settings. For a whole "+
+		"backup, %s", advice)
+}
+
+// warnOfSecret warns if the secret in the settings could not decrypt a new backup. It returns the
+// overview that it has read, which is empty after a failure.
+func warnOfSecret(ctx context.Context, s *cli.Session) wire.Overview {
+	seen, _ := s.API.Overview(ctx) // the backup is valid even if this fails
+	for _, a := range seen.Alerts {
+		if a.Kind == wire.AlertSecret {
+			s.Note("warning: %s %s", cli.Printable(a.Text), cli.Printable(a.Repair))
+		}
+	}
+	return seen
+}
+
+// backupToBucket uploads the backup twice, so that the latest one also has a fixed name.
+func backupToBucket(ctx context.Context, s *cli.Session, url string) (pins int, err error) {
+	dir, err := os.MkdirTemp("", "underlay-backup-")
+	if err != nil {
+		return 0, fmt.Errorf("write backup: %w", err)
+	}
+	defer os.RemoveAll(dir)
+	file := filepath.Join(dir, latestBackup)
+	pins, err = saveBackup(ctx, s, file)
+	if err != nil {
+		return 0, err
+	}
+	cloud, err := aws.Open(ctx)
+	if err != nil {
+		return 0, err
+	}
+	waiting := func(why error) { s.Note("waiting: %s", cli.Printable(why.Error())) }
+	if err := folder.Upload(ctx, cloud, file, url, waiting); err != nil {
+		return 0, err
+	}
+	prefix := url[:strings.LastIndexByte(url, '/')+1]
+	return pins, folder.Upload(ctx, cloud, file, prefix+latestBackup, waiting)
+}
+
+// removeOldBackups keeps only the newest backups of a host in a directory.
+func removeOldBackups(dir, host string, keep int) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return fmt.Errorf("remove old backups: %w", err)
+	}
+	var own []string
+	for _, e := range entries {
+		at, ok := strings.CutSuffix(e.Name(), "-"+host+backupSuffix)
+		if _, err := time.Parse(backupTime, at); ok && err == nil {
+			own = append(own, e.Name())
+		}
+	}
+	var faults []error
+	for _, name := range own[:max(0, len(own)-keep)] { // ReadDir sorts them, oldest first
+		faults = append(faults, os.Remove(filepath.Join(dir, name)))
+	}
+	if err := errors.Join(faults...); err != nil {
+		return fmt.Errorf("remove old backups: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,24 @@
+// Package backupscli has the commands backup, backups, restore and import, and the lines about
+// backups in "underlay status".
+//
+// A snapshot is a backup with content in a destination, and a state file is one without content. A
+// job is a backup, a check, a prune or a restore that a peer runs.
+package backupscli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/underlay/underlay/cli"
+)
+
+// Feature returns the commands and the status lines for backups and restores.
+func Feature() cli.Feature {
+	return cli.Feature{
+		AddCommands: func(root *cobra.Command, g *cli.Globals) {
+			cli.AddToGroup(root, cli.GroupRepair, backupCommand(g), backupsCommand(g),
+				restoreCommand(g), importCommand(g))
+		},
+		Status:         backupStatus,
+		AfterNewSecret: backUpWithNewSecret,
+	}
+}

@@ -1,0 +1,245 @@
+package backupscli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// runJob runs a job of the backups with a line of progress, and prints its problems. It returns an
+// error unless the job is done. told has the warnings that need no repeating.
+func runJob(ctx context.Context, s *cli.Session, r wire.BackupRequest,
+	told map[string]bool) (wire.BackupJob, error) {
+	j, err := s.API.RunBackupJob(ctx, r, func(j wire.BackupJob) {
+		for line := range strings.SplitSeq(j.Warning, "\n") {
+			if line != "" && !told[line] {
+				told[line] = true
+				s.Warn("warning: %s", cli.Printable(line))
+			}
+		}
+		// Without a terminal there is no line of progress, and a wait needs a reason.
+		if f := j.Filling; f != nil && !f.Settled() && (!s.Progress.Visible() || f.Error != "") {
+			if text := fillingText(*f); !told[text] && f.Waiting != "" {
+				told[text] = true
+				s.Note("the state is back; waiting, because %s", text)
+			}
+		}
+		s.Progress.Show(j.Kind, 0, 0, jobProgress(j))
+	})
+	s.Progress.Hide()
+	switch {
+	case err != nil && j.Peer != "":
+		s.Note("the %s continues; \"underlay backups\" shows it, and \"underlay backups stop\" "+
+			"stops it", j.Kind)
+	case err != nil && ctx.Err() != nil && !r.DryRun:
+		s.Note("the %s has probably not begun; \"underlay backups\" shows it if it runs", r.Kind)
+	}
+	if err != nil {
+		return j, err
+	}
+	j.Problems = allProblems(ctx, s, j)
+	if !s.JSON {
+		for _, p := range j.Problems {
+			s.Warn("%s", problemText(p))
+		}
+	}
+	if more := j.ProblemCount - len(j.Problems); more > 0 {
+		s.Warn("and %d more; \"underlay backups check\" names all", more)
+	}
+	switch j.State {
+	case wire.JobFailed:
+		return j, &client.Error{Status: j.Status, Message: cli.Printable(j.Error)}
+	case wire.JobStopped:
+		return j, fmt.Errorf("the %s was stopped; repeating its command continues it", j.Kind)
+	}
+	return j, nil
+}
+
+// allProblems returns the problems of a job, or the first ones if the others are unavailable.
+func allProblems(ctx context.Context, s *cli.Session, j wire.BackupJob) []wire.BackupProblem {
+	if j.ProblemCount == len(j.Problems) {
+		return j.Problems
+	}
+	var all []wire.BackupProblem
+	err := s.API.BackupProblems(ctx, func(p wire.BackupProblem) error {
+		all = append(all, p)
+		return nil
+	})
+	if err != nil || len(all) != j.ProblemCount {
+		return j.Problems
+	}
+	return all
+}
+
+func problemText(p wire.BackupProblem) string {
+	what := cmp.Or(cli.JoinWords(p.Cid, p.Name), p.File, "a record")
+	text := what + ": " + p.Reason
+	if p.Cid != "" && p.File != "" {
+		text += ", " + p.File
+	}
+	return cli.Printable(text)
+}
+
+func jobProgress(j wire.BackupJob) string {
+	if j.Filling != nil {
+		return fillingText(*j.Filling)
+	}
+	if j.Read+j.Written == 0 {
+		return cli.Printable(j.Step)
+	}
+	return fmt.Sprintf("%s; %s read, %s written", cli.Printable(j.Step), human.Size(j.Read),
+		human.Size(j.Written))
+}
+
+func fillingText(f wire.Filling) string {
+	if f.Settled() {
+		return fmt.Sprintf("damage has cost blocks of %s; the peers serve the other blocks from there "+
+			"until \"underlay backups stop\"", human.Plural(f.Lost, "root"))
+	}
+	return cli.Printable(cmp.Or(f.Error, f.Waiting, "asking the members"))
+}
+
+// showJob runs a backup, a check or a prune, and prints its result.
+func showJob(ctx context.Context, s *cli.Session, r wire.BackupRequest) error {
+	j, err := runJob(ctx, s, r, make(map[string]bool))
+	if err != nil {
+		return err
+	}
+	var lines []string
+	short := ""
+	if made := j.Snapshot; made != nil {
+		short = made.ID
+		warnOfSecret(ctx, s)
+		lines = append(lines, fmt.Sprintf("saved snapshot %s to %s: %s, %s written, %s", made.ID,
+			cli.Printable(j.Place), human.Plural(made.Roots, "root"), human.Size(made.Written),
+			human.Snapshot(*made)))
+		if j.ProblemCount > 0 {
+			err = fmt.Errorf("the snapshot lacks %s; the rest is saved",
+				human.Plural(j.ProblemCount, "item"))
+		} else if !made.Complete {
+			err = errors.New("the snapshot is " + human.Snapshot(*made))
+		}
+	}
+	if p := j.Pruned; p != nil && (p.Bytes > 0 || r.Kind == wire.JobPrune) {
+		verb := "removed"
+		if r.DryRun {
+			verb = "would remove"
+		}
+		lines = append(lines, fmt.Sprintf("%s %s and %s, %s", verb, human.Plural(p.Snapshots, "snapshot"),
+			human.Plural(p.Packs, "pack"), human.Size(p.Bytes)))
+	}
+	if c := j.Check; c != nil {
+		lines = append(lines, checkText(*c, j.Read))
+		err = judgeCheck(s, *c)
+	}
+	return cmp.Or(s.Result(j, short, strings.Join(lines, "\n")), err)
+}
+
+// judgeCheck warns of the snapshots that a check cannot vouch for, and returns its failure.
+func judgeCheck(s *cli.Session, c wire.BackupCheck) error {
+	if c.Unauthenticated > 0 {
+		s.Warn("warning: %s not authenticated, so a change would not show; release 0.4 or another "+
+			"secret made them, or the authentication was stripped", snapshotsAre(c.Unauthenticated))
+	}
+	switch {
+	case c.Lost > 0:
+		return errors.New("the backups are damaged; \"underlay backup\" writes again what the " +
+			"cluster has")
+	case c.LatestIncomplete:
+		return errors.New("the latest snapshot is incomplete; \"underlay backup\" makes another, " +
+			"and names what it lacks")
+	}
+	return nil
+}
+
+func snapshotsAre(n int) string {
+	if n == 1 {
+		return "1 snapshot is"
+	}
+	return human.Plural(n, "snapshot") + " are"
+}
+
+func checkText(c wire.BackupCheck, bytes uint64) string {
+	text := fmt.Sprintf("read %s and %s, %s: ", human.Plural(c.Snapshots, "snapshot"),
+		human.Plural(c.Packs, "pack"), human.Size(bytes))
+	incomplete := ""
+	if c.Incomplete > 0 {
+		incomplete = "; " + snapshotsAre(c.Incomplete) + " incomplete"
+	}
+	switch {
+	case c.Damaged == 0 && c.Incomplete > 0:
+		return text + snapshotsAre(c.Incomplete) + " incomplete; \"underlay backups\" says why"
+	case c.Damaged == 0:
+		return text + "no damage"
+	case c.Lost == 0:
+		return text + human.Plural(c.Damaged, "damaged file") + incomplete +
+			". Other files replace the damaged ones, which expire with their snapshots."
+	}
+	return text + human.Plural(c.Damaged, "damaged file") + ", " +
+		human.Plural(c.Lost, "item") + " lost" + incomplete
+}
+
+// isDestination reports whether the argument of restore names a destination, and not a file. A
+// directory that is missing here, because it is on a peer's machine, needs a final slash.
+func isDestination(args []string) bool {
+	if len(args) == 0 {
+		return true
+	}
+	info, err := os.Stat(args[0])
+	return strings.HasPrefix(args[0], "s3://") || strings.HasSuffix(args[0], "/") ||
+		err == nil && info.IsDir()
+}
+
+// restoreSnapshot restores a snapshot, as r describes it.
+func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
+	r wire.BackupRequest) error {
+	var last wire.BackupJob
+	told := make(map[string]bool)
+	if r.Snapshot != "" || r.Unverified { // only an earlier one makes buckets public again
+		how.warned = func() bool { return last.Warning != "" }
+	}
+	err := restore(ctx, s, how, func(ctx context.Context,
+		o client.RestoreOptions) (_ wire.Restored, err error) {
+		r.Force, r.PinsOnly, r.DryRun, r.Only = o.Force, o.PinsOnly, o.DryRun, o.Only
+		if last, err = runJob(ctx, s, r, told); err != nil {
+			return wire.Restored{}, err
+		}
+		if last.Restored == nil || last.Snapshot == nil {
+			return wire.Restored{}, errors.New("the peer has sent no result of the restore")
+		}
+		if r.Snapshot != last.Snapshot.ID { // the restore uses the snapshot of its plan
+			r.Snapshot = last.Snapshot.ID
+			s.Note("snapshot %s of %s, taken %s", r.Snapshot, cli.Printable(last.Place),
+				human.Ago(last.Snapshot.Taken, time.Now()))
+		}
+		return *last.Restored, nil
+	})
+	if err != nil || how.DryRun {
+		return err
+	}
+	if how.PinsOnly {
+		s.Note("--pins-only restores no trees of \"ipfs files\", and no accounts, keys or settings")
+	}
+	if !r.Wait {
+		s.Note("the gateway serves now, and the holders fill up; keep the destination until " +
+			"\"underlay backups\" no longer says so")
+	}
+	if f := last.Filling; f != nil {
+		s.Note("%s", fillingText(*f))
+	}
+	lacking := func(p wire.BackupProblem) bool { return p.Cid != "" } // those come first
+	if last.Filling != nil || slices.ContainsFunc(last.Problems, lacking) {
+		return errors.New("the snapshot lacks some content; the rest is restored")
+	}
+	return nil
+}

@@ -1,0 +1,29 @@
+package backupscli
+
+import (
+	"context"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+)
+
+const keepOldSecret = "keep the old secret until there is a complete backup with the new one"
+
+// backUpWithNewSecret ends a rotation in a cluster with a destination. A failure only warns,
+// because a script that stopped here would lose the new secret.
+func backUpWithNewSecret(ctx context.Context, s *cli.Session) {
+	if seen, err := s.API.Overview(ctx); err == nil && seen.Backup != nil && !seen.Backup.Destination {
+		s.Note("keep the old secret for as long as you keep earlier backups")
+		return
+	}
+	s.Warn("%s; making one now", keepOldSecret)
+	j, err := runJob(ctx, s, wire.BackupRequest{Kind: wire.JobBackup}, make(map[string]bool))
+	switch {
+	case err != nil:
+		s.Warn("warning: the backup has failed: %v; %s", err, keepOldSecret)
+	case j.Snapshot == nil || !j.Snapshot.Complete:
+		s.Warn("warning: the backup is incomplete; %s", keepOldSecret)
+	default:
+		s.Warn("the new secret opens snapshot %s; the earlier ones need the old secret", j.Snapshot.ID)
+	}
+}

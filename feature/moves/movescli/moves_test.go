@@ -1,0 +1,78 @@
+package movescli
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/runfile"
+	"github.com/underlay/underlay/test/testkit"
+)
+
+func TestImportAdoptsOtherLists(t *testing.T) {
+	for text, want := range map[string]bool{
+		"cid,name\nbafkqaalb,x": true,
+		`{"cid":"bafkqaalb"}`:   true,
+		`{"underlay_backup":2}`: false,
+		"\x1f\x8b\x08":          false,
+		`{"cid":"bafkqaalb","type":"pin","max_depth":-1,"replication_factor_min":-1,` +
+			`"replication_factor_max":-1}`: false,
+	} {
+		dir := testkit.TempTree(t, map[string]string{"list": text})
+		if _, got := ReadAdoptableList(filepath.Join(dir, "list")); got != want {
+			t.Errorf("%q: got %t", text, got)
+		}
+	}
+}
+
+func TestEndpointForBuckets(t *testing.T) {
+	const own, all = "https://s3.example", "https://all.example"
+	s := cli.NewSession(cli.Environment{Lookup: os.LookupEnv}, nil)
+	for _, c := range []struct {
+		own, all, ignore, want string
+		refused                bool
+	}{
+		{},
+		{all: all, want: all},
+		{own: own, all: all, want: own},
+		{own: own, all: all, ignore: "false", want: own},
+		{own: own, all: all, ignore: "true"},
+		{own: "s3.example", refused: true},
+	} {
+		t.Setenv("AWS_ENDPOINT_URL_S3", c.own)
+		t.Setenv("AWS_ENDPOINT_URL", c.all)
+		t.Setenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", c.ignore)
+		if got, err := S3Access(t.Context(), s); got.Endpoint != c.want || (err != nil) != c.refused {
+			t.Errorf("%+v: got %q, %v", c, got.Endpoint, err)
+		}
+	}
+}
+
+// Stopping a move changes the cluster, so the command does not guess among several.
+func TestStopNeedsAChosenCluster(t *testing.T) {
+	home := t.TempDir()
+	lookup := func(name string) (string, bool) {
+		return map[string]string{"HOME": home}[name], name == "HOME"
+	}
+	for _, n := range []string{"1", "2"} {
+		entry, err := runfile.Announce(runfile.Dirs(lookup)[0],
+			runfile.Peer{Name: "peer" + n, DataDir: "/" + n, API: "http://127.0.0.1:" + n, Cluster: n})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer entry.Close()
+	}
+	root := &cobra.Command{Use: "underlay", SilenceErrors: true, SilenceUsage: true}
+	root.SetArgs([]string{"moves", "--stop", "a-move"})
+	cli.Complete(root, cli.Environment{Lookup: lookup, Stdout: io.Discard, Stderr: io.Discard},
+		Feature())
+	if err := root.ExecuteContext(t.Context()); cli.ExitCode(err) != cli.ExitUsage ||
+		!strings.Contains(err.Error(), "several clusters") {
+		t.Errorf("stopping a move without a chosen cluster: %v", err)
+	}
+}

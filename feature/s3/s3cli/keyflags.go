@@ -1,0 +1,160 @@
+package s3cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"golang.org/x/term"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/feature/accounts/accountscli"
+)
+
+// keyFlags are the flags that only S3 keys have.
+type keyFlags struct {
+	set                   *pflag.FlagSet
+	private, onIPFS       bool
+	objectsOnly, noDelete bool
+}
+
+func addKeyFlags(cmd *cobra.Command) *keyFlags {
+	f := &keyFlags{set: cmd.Flags()}
+	f.set.BoolVar(&f.private, "private", false, "make its new buckets private: encrypted, and "+
+		"without CIDs")
+	f.set.BoolVar(&f.onIPFS, "on-ipfs", false, "put its new buckets on IPFS: everybody who learns "+
+		"a CID can read the object")
+	f.set.BoolVar(&f.objectsOnly, "objects-only", false, "forbid creating, changing and deleting "+
+		"buckets, and lifting locks")
+	f.set.BoolVar(&f.noDelete, "no-delete", false, "like --objects-only, and forbid deleting objects")
+	return f
+}
+
+// apply sets the fields of a request whose flags were given.
+func (f *keyFlags) apply(r *client.GrantRequest) error {
+	switch {
+	case f.private && f.onIPFS:
+		return cli.Usagef("--private and --on-ipfs exclude each other")
+	case f.private:
+		r.Kind = wire.Private
+	case f.onIPFS:
+		r.Kind = wire.OnIPFS
+	case f.set.Changed("private") || f.set.Changed("on-ipfs"):
+		return cli.Usagef("choose --private or --on-ipfs, without =false")
+	}
+	if f.set.Changed("objects-only") {
+		r.ObjectsOnly = &f.objectsOnly
+	}
+	if f.set.Changed("no-delete") {
+		r.NoDelete = &f.noDelete
+	}
+	return nil
+}
+
+func (f *keyFlags) given() bool {
+	return slices.ContainsFunc([]string{"private", "on-ipfs", "objects-only", "no-delete"},
+		f.set.Changed)
+}
+
+// createsBuckets reports whether the key of these flags may create buckets.
+func (f *keyFlags) createsBuckets(scopes []string) bool {
+	return wire.Grant{Scopes: scopes, ObjectsOnly: f.objectsOnly || f.noDelete}.CreatesBuckets()
+}
+
+func keyUpdateCommand(k accountscli.Credentials) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "update ID",
+		Short: "Change the scopes, limits, expiry or quota of a key, or the kind of its new buckets",
+		Example: "  underlay s3 key update ID --private\n" +
+			"  underlay s3 key update ID --no-delete=false --objects-only=false",
+		ValidArgsFunction: k.Completing(k.Offer),
+	}
+	flags, own := accountscli.AddCredentialFlags(cmd, true), addKeyFlags(cmd)
+	return k.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		change, err := flags.Change(own.given())
+		if err != nil {
+			return err
+		}
+		if err := own.apply(&change); err != nil {
+			return err
+		}
+		return k.Put(ctx, s, args[0], change)
+	})
+}
+
+// kindOfKey returns the kind of a key's new buckets, for a table.
+func kindOfKey(key client.Grant) string {
+	if !key.CreatesBuckets() {
+		return "-"
+	}
+	return cmp.Or(key.Kind, "default")
+}
+
+// limitOfKey returns the flag that limits a key, for a table.
+func limitOfKey(key client.Grant) string {
+	switch {
+	case key.NoDelete:
+		return "no-delete"
+	case key.ObjectsOnly:
+		return "objects-only"
+	}
+	return "-"
+}
+
+// askKind asks for the kind of a key's new buckets. Without a terminal it returns none.
+func askKind(s *cli.Session) (kind string, err error) {
+	in, ok := s.Terminal()
+	if !ok {
+		return "", nil
+	}
+	before, err := term.MakeRaw(int(in.Fd())) // so that Ctrl-C ends the input
+	if err != nil {
+		return "", fmt.Errorf("prepare the terminal: %w; use --private or --on-ipfs", err)
+	}
+	defer func() { err = errors.Join(err, term.Restore(int(in.Fd()), before)) }()
+	return readKind(struct {
+		io.Reader
+		io.Writer
+	}{in, s.Stderr})
+}
+
+// readKind asks until it gets an answer.
+func readKind(raw io.ReadWriter) (string, error) {
+	t := term.NewTerminal(raw, "Should the new buckets of this key be private? [Y/n] ")
+	fmt.Fprint(t, "A private bucket is encrypted. Reading it needs a key or a link.\n"+
+		"A bucket on IPFS can be a website. Everybody who learns a CID can read it.\n")
+	for {
+		answer, err := t.ReadLine()
+		if err != nil {
+			fmt.Fprint(raw, "\r\n")
+			return "", cli.Usagef("no key was created; answer the question, or use --private or --on-ipfs")
+		}
+		switch strings.ToLower(strings.TrimSpace(answer)) {
+		case "", "y", "yes":
+			return wire.Private, nil
+		case "n", "no":
+			return wire.OnIPFS, nil
+		}
+	}
+}
+
+// noteKind warns if the objects of a new key may be on IPFS against its holder's expectation.
+// existing is the only bucket of the key, if there is one.
+func noteKind(s *cli.Session, key wire.S3Key, existing wire.Bucket) {
+	switch {
+	case existing.Name != "" && key.Kind != "" && key.Kind != existing.Kind:
+		s.Warn("the bucket %s exists, and keeps its kind; \"underlay s3 %s %[1]s\" changes it",
+			existing.Name, key.Kind)
+	case existing.Name == "" && key.CreatesBuckets() && key.Kind+key.DefaultKind == "":
+		s.Warn("the new buckets of this key are on IPFS, where everybody who learns a CID can read "+
+			"the object. Choose with \"underlay s3 key update %s --private\" or --on-ipfs", key.ID)
+	}
+}

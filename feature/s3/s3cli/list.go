@@ -1,0 +1,87 @@
+package s3cli
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/human"
+)
+
+func bucketsCommand(g *cli.Globals) *cobra.Command {
+	return g.Reading(&cobra.Command{
+		Use:   "ls",
+		Short: "List buckets with their owners, sizes, websites, kinds and readers",
+	}, listBuckets)
+}
+
+func listBuckets(ctx context.Context, s *cli.Session, _ []string) error {
+	all, err := s.API.Buckets(ctx)
+	if err != nil {
+		return err
+	}
+	copies := cli.CopiesColumn(slices.ContainsFunc(all,
+		func(b wire.Bucket) bool { return b.Copies != nil }))
+	s.BeginTable(append(copies.Cells("BUCKET", "ACCOUNT", "OBJECTS", "SIZE", "VERSIONING", "COPIES",
+		"WEBSITE"), "KIND", "READERS")...)
+	accounts := s.AccountNames(ctx)
+	for _, listed := range all {
+		objects, size := "-", "-" // if the policy denies a listing
+		b, err := s.API.Bucket(ctx, listed.Name)
+		switch {
+		case cli.IsStatus(err, http.StatusForbidden):
+			b = listed
+		case err != nil:
+			return err
+		default:
+			objects = strconv.FormatUint(*b.Objects, 10)
+			size = human.Size(*b.Bytes)
+		}
+		warnOfBucket(s, b)
+		cells := copies.Cells(b.Name, cli.AccountCell(accounts, b.Account), objects, size,
+			cmp.Or(strings.ToLower(b.Versioning), "off"), cli.OwnCopies(b.Copies), websiteCell(ctx, s, b))
+		s.Row(b, b.Name, append(cells, kindCell(b), readersCell(b))...)
+	}
+	s.EndTable()
+	for _, advice := range exposedAmong(all).advice() {
+		if s.ForPeople() {
+			s.Note("%s", advice)
+		}
+	}
+	return nil
+}
+
+func readersCell(b wire.Bucket) string {
+	if len(b.Readers) == 0 { // the peer is of a release that does not say
+		return "unknown"
+	}
+	return cmp.Or(strings.Join(human.OtherReaders(b), "; "), "only the owner")
+}
+
+func warnOfBucket(s *cli.Session, b wire.Bucket) {
+	for _, fault := range b.Faults {
+		s.Warn("bucket %s: %s", b.Name, cli.Printable(fault))
+	}
+	if c := b.Changing; c != nil && c.Problem != "" {
+		s.Warn("bucket %s: cannot rewrite %s", b.Name, cli.Printable(c.Problem))
+	}
+}
+
+func websiteCell(ctx context.Context, s *cli.Session, b wire.Bucket) string {
+	if b.Problem != "" {
+		return "outdated: " + b.Problem
+	}
+	if b.Website != "" {
+		if n, err := s.API.Name(ctx, b.Website); err == nil {
+			return s.AddressOf(n)
+		}
+	}
+	return "-"
+}

@@ -1,0 +1,226 @@
+package sitescli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/human"
+)
+
+func denyCommand(g *cli.Globals) *cobra.Command {
+	return cli.CommandGroup(&cobra.Command{
+		Use:   "deny",
+		Short: "Deny content on all gateways",
+		Long: "Deny content on the gateways of all peers. A RULE is a CID, the name of a pin, a " +
+			"path that begins with /ipfs/ or /ipns/, an address of a published name, or a hash in the " +
+			"form //HASH, as in denylists. A path includes everything below it. A CID is denied " +
+			"wherever it appears. The private APIs still serve denied content.",
+	}, denyAddCommand(g), denyRemoveCommand(g), denyListCommand(g))
+}
+
+func denyAddCommand(g *cli.Globals) *cobra.Command {
+	var reason string
+	var legal, content bool
+	cmd := &cobra.Command{
+		Use:   "add RULE...",
+		Short: "Deny content",
+		Long: "Deny content. The new rule replaces an earlier one for the same content. The peers also " +
+			"purge the content from the CDN, if gateway.cloudflare_zone or gateway.purge_url is set.",
+		Example: "  underlay deny add --reason='ticket 17' bafybei...\n" +
+			"  underlay deny add --legal /ipns/example.org/page.html\n" +
+			"  underlay deny add --content 'hxxps://gw[.]example/ipfs/bafybei.../login.html'",
+	}
+	cmd.Flags().StringVar(&reason, "reason", "", "`reason` for operators; the public does not see it")
+	cmd.Flags().BoolVar(&legal, "legal", false, "return 451, Unavailable For Legal Reasons (default: "+
+		"gateway.denied_status)")
+	cmd.Flags().BoolVar(&content, "content", false, "also deny the CID that each path leads to now, "+
+		"and that of its index.html")
+	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		if err := s.ReplaceNames(ctx, args); err != nil {
+			return err
+		}
+		status := 0
+		if legal {
+			status = http.StatusUnavailableForLegalReasons
+		}
+		var denied []string
+		deny := func(rules []string) error {
+			for _, rule := range rules {
+				made, err := s.API.Deny(ctx, rule, status, reason)
+				if err != nil {
+					return cli.About(rule, err)
+				}
+				denied = append(denied, made.Rule)
+				name := cli.Printable(made.Rule)
+				if err := s.Result(made, name, "denied "+name); err != nil {
+					return err
+				}
+			}
+			return nil
+		}
+		if err := deny(args); err != nil {
+			return err
+		}
+		if content { // after the paths, because the lookups may take long or fail
+			cids, err := contentOf(ctx, s, denied)
+			return errors.Join(deny(cids), err)
+		}
+		if slices.ContainsFunc(warnMissing(ctx, s, denied), func(rule string) bool {
+			return strings.Count(rule, "/") > 2 || strings.HasPrefix(rule, "/ipns/")
+		}) {
+			s.Note("The content stays available under its own CID. Add --content to deny that too.")
+		}
+		return nil
+	})
+}
+
+// contentOf returns additional rules for the CIDs of the pages at denied paths.
+func contentOf(ctx context.Context, s *cli.Session, denied []string) (rules []string,
+	failed error) {
+	for _, rule := range denied {
+		if strings.HasPrefix(rule, "//") {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+		for _, below := range []string{"", "/index.html"} {
+			found, err := s.API.Resolve(ctx, rule+below)
+			if err != nil && (below == "" || ctx.Err() != nil) { // most content has no index
+				failed = errors.Join(failed,
+					fmt.Errorf("find the CID of %s: %w", cli.Printable(rule+below), err))
+				break
+			}
+			if err == nil && found != rule && strings.Count(found, "/") == 2 {
+				rules = append(rules, found)
+			}
+		}
+		cancel()
+	}
+	return rules, failed
+}
+
+func denyRemoveCommand(g *cli.Globals) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "rm RULE...",
+		Short: "Stop denying content",
+		Long: "Remove rules. The command warns if another rule of the cluster still denies the same " +
+			"address. It does not look at hashes and denylists.",
+		ValidArgsFunction: g.Completing(offerRules),
+	}
+	content := cmd.Flags().Bool("content", false, "also remove the rules for the CID that each path "+
+		"leads to now, and for that of its index.html")
+	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		if err := s.ReplaceNames(ctx, args); err != nil {
+			return err
+		}
+		var paths []string
+		defer func() { warnDenied(ctx, s, paths...) }() // also if an address has no rule of its own
+		for _, text := range args {
+			rule, err := s.API.DenyRuleFor(ctx, text)
+			if err == nil { // a peer of a release before 0.4 cannot tell
+				paths = append(paths, rule)
+			}
+			switch {
+			case !*content:
+				err = allow(ctx, s, text)
+			case err == nil:
+				err = allowWithContent(ctx, s, text, rule)
+			}
+			if err != nil {
+				return cli.About(text, err)
+			}
+		}
+		return nil
+	})
+}
+
+// allow removes one rule, and prints that.
+func allow(ctx context.Context, s *cli.Session, rule string) error {
+	if err := s.API.Allow(ctx, rule); err != nil {
+		return err
+	}
+	return s.Result(cli.Removal{Rule: rule, Removed: true}, "",
+		"no longer denied: "+cli.Printable(rule))
+}
+
+// allowWithContent removes the rules that "deny add --content" makes for a text, whose canonical
+// form is rule. At least one of them must exist.
+func allowWithContent(ctx context.Context, s *cli.Session, text, rule string) error {
+	absent := allow(ctx, s, text)
+	if absent != nil && !cli.IsStatus(absent, http.StatusNotFound) {
+		return absent
+	}
+	cids, failed := contentOf(ctx, s, []string{rule})
+	for _, c := range cids {
+		if err := allow(ctx, s, c); err == nil {
+			absent = nil
+		} else if !cli.IsStatus(err, http.StatusNotFound) {
+			return err
+		}
+	}
+	return errors.Join(absent, failed)
+}
+
+func denyListCommand(g *cli.Globals) *cobra.Command {
+	return g.Reading(&cobra.Command{
+		Use:   "ls",
+		Short: "List the cluster's rules, without those of denylists",
+	}, func(ctx context.Context, s *cli.Session, _ []string) error {
+		all, err := s.API.Denied(ctx)
+		if err != nil {
+			return err
+		}
+		accounts, labels := s.AccountNames(ctx), labelsOf(ctx, s, all)
+		header := []string{"RULE", "STATUS", "CREATED", "BY", "REASON"}
+		if len(labels) > 0 {
+			header = append(header, "NAME")
+		}
+		s.BeginTable(header...)
+		for _, r := range all {
+			status := "default"
+			if r.Status != 0 {
+				status = strconv.Itoa(r.Status)
+			}
+			cells := []string{r.Rule, status, human.Ago(r.At, time.Now()), cli.AccountCell(accounts, r.By),
+				r.Reason, labels[r.Rule]}
+			s.Row(r, cli.Printable(r.Rule), cells[:len(header)]...)
+		}
+		return nil
+	})
+}
+
+// labelsOf returns the label for each rule of a published name that the caller may list.
+func labelsOf(ctx context.Context, s *cli.Session, rules []wire.DenyRule) map[string]string {
+	if !s.ForPeople() || len(rules) == 0 {
+		return nil
+	}
+	names, _ := s.API.Names(ctx)
+	byRoot, byRule := make(map[string]string), make(map[string]string)
+	for _, n := range names {
+		byRoot["/ipns/"+n.IPNS] = n.Label
+	}
+	for _, r := range rules {
+		if root, _ := splitRule(r.Rule); byRoot[root] != "" {
+			byRule[r.Rule] = byRoot[root]
+		}
+	}
+	return byRule
+}
+
+// offerRules offers the deny rules, with their reasons.
+func offerRules(ctx context.Context, s *cli.Session, _ string) (offers []cobra.Completion) {
+	all, _ := s.API.Denied(ctx)
+	for _, r := range all {
+		offers = append(offers, cobra.CompletionWithDesc(cli.Printable(r.Rule), cli.Printable(r.Reason)))
+	}
+	return offers
+}

@@ -1,0 +1,113 @@
+package sitescli
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ipfs/go-cid"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+)
+
+// trailWait bounds the lookups that a command makes only to print warnings.
+const trailWait = 5 * time.Second
+
+// trail is the result of resolving a rule's path in the cluster, without searching the network.
+type trail struct {
+	// forms are the paths to the same page: the rule, and one from each CID on the way.
+	forms []string
+	// missing means that the path certainly leads nowhere. It is false if that is unknown.
+	missing bool
+}
+
+// followRule returns the trail of a canonical rule. It takes one step at a time, because a longer
+// lookup can mistake an absent block for an absent entry.
+func followRule(ctx context.Context, s *cli.Session, rule string) trail {
+	t := trail{forms: []string{rule}}
+	at, steps := splitRule(rule)
+	if key, isName := strings.CutPrefix(at, "/ipns/"); isName {
+		n, err := s.API.Name(ctx, key)
+		if err != nil {
+			return t
+		}
+		var first []string
+		at, first = splitRule(n.Current().Target())
+		steps = append(first, steps...)
+	}
+	if !strings.HasPrefix(at, "/ipfs/") {
+		return t
+	}
+	for i, step := range append(slices.Clip(steps), "index.html") {
+		t.forms = append(t.forms, strings.Join(append([]string{at}, steps[i:]...), "/"))
+		var err error
+		if at, err = s.API.ResolveOffline(ctx, at+"/"+step); err != nil {
+			// Foreign text of kubo: the RPC API has no codes.
+			t.missing = i < len(steps) && strings.Contains(err.Error(), "no link named")
+			return t
+		}
+	}
+	t.forms = append(t.forms, at)
+	return t
+}
+
+// splitRule returns the root of a path, such as /ipfs/CID, and the names below it.
+func splitRule(rule string) (root string, below []string) {
+	parts := strings.Split(rule, "/")
+	end := min(len(parts), 3)
+	return strings.Join(parts[:end], "/"), parts[end:]
+}
+
+// isDeniedBy reports whether a rule covers the trail. It does not recognize hashes.
+func (t trail) isDeniedBy(r wire.DenyRule) bool {
+	rule := withoutCodec(r.Rule)
+	return slices.ContainsFunc(t.forms, func(form string) bool {
+		return strings.HasPrefix(withoutCodec(form)+"/", rule+"/")
+	})
+}
+
+// withoutCodec returns the same text for all forms of the CID in a path.
+func withoutCodec(path string) string {
+	root, below := splitRule(path)
+	text, isContent := strings.CutPrefix(root, "/ipfs/")
+	c, err := cid.Decode(text)
+	if !isContent || err != nil {
+		return path
+	}
+	return strings.Join(append([]string{"/ipfs", c.Hash().HexString()}, below...), "/")
+}
+
+// warnMissing warns about the rules whose paths lead nowhere, and returns the others.
+func warnMissing(ctx context.Context, s *cli.Session, rules []string) []string {
+	ctx, cancel := context.WithTimeout(ctx, trailWait)
+	defer cancel()
+	return slices.DeleteFunc(slices.Clone(rules), func(rule string) bool {
+		if _, below := splitRule(rule); len(below) == 0 || !followRule(ctx, s, rule).missing {
+			return false
+		}
+		s.Warn("warning: there is no file or folder at %s now; check the spelling. The rule stays.",
+			cli.Printable(rule))
+		return true
+	})
+}
+
+// warnDenied names the cluster's rules that deny some paths. Failed lookups make it say less.
+func warnDenied(ctx context.Context, s *cli.Session, paths ...string) {
+	ctx, cancel := context.WithTimeout(ctx, trailWait)
+	defer cancel()
+	all, _ := s.API.Denied(ctx)
+	if len(all) == 0 {
+		return
+	}
+	for _, path := range paths {
+		t := followRule(ctx, s, path)
+		for _, r := range all {
+			if t.isDeniedBy(r) {
+				s.Warn("warning: the rule %s still denies %s; \"underlay deny rm\" removes a rule",
+					cli.Printable(r.Rule), cli.Printable(path))
+			}
+		}
+	}
+}

@@ -1,0 +1,21 @@
+// Package sitescli has the commands publish, names, deny and certs.
+//
+// A site is the file or folder that publish uploads as a version of a name. Its changes are the
+// blocks that the name's current version lacks. Start reading at publish.go.
+package sitescli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/underlay/underlay/cli"
+)
+
+// Feature returns the commands for published names, the denylist and certificates.
+func Feature() cli.Feature {
+	return cli.Feature{
+		AddCommands: func(root *cobra.Command, g *cli.Globals) {
+			cli.AddToGroup(root, cli.GroupUse, publishCommand(g), namesCommand(g), denyCommand(g),
+				certsCommand(g))
+		},
+	}
+}

@@ -1,0 +1,390 @@
+package sitescli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/human"
+)
+
+func namesCommand(g *cli.Globals) *cobra.Command {
+	cmd := cli.CommandGroup(&cobra.Command{
+		Use:   "names",
+		Short: "Manage the names of published content",
+		Long: "Manage the names of published content. \"underlay publish\" creates them. A NAME may " +
+			"also be one of its host names, or its IPNS name.",
+	}, namesLogCommand(g), namesRollbackCommand(g), namesRenameCommand(g), namesSetCommand(g),
+		namesCheckCommand(g), namesShareCommand(g), namesUnshareCommand(g), namesGiveCommand(g),
+		namesHistoryCommand(g), namesDownCommand(g), namesUpCommand(g), namesRemoveCommand(g),
+		namesExportCommand(g))
+	for _, takesName := range cmd.Commands() {
+		takesName.ValidArgsFunction = g.Completing(offerNames)
+	}
+	cmd.AddCommand(namesListCommand(g))
+	return cmd
+}
+
+func namesListCommand(g *cli.Globals) *cobra.Command {
+	return g.Reading(&cobra.Command{
+		Use:   "ls",
+		Short: "List the names",
+	}, func(ctx context.Context, s *cli.Session, _ []string) error {
+		all, err := s.API.Names(ctx)
+		if err != nil {
+			return err
+		}
+		copies := cli.CopiesColumn(slices.ContainsFunc(all,
+			func(n wire.Name) bool { return n.Copies != nil }))
+		accounts := s.AccountNames(ctx)
+		header := copies.Cells("NAME", "CHANGED", "BY", "VERSIONS", "COPIES", "ADDRESS")
+		hasNotes := slices.ContainsFunc(all, func(n wire.Name) bool { return notesOn(n, accounts) != "" })
+		if hasNotes {
+			header = append(header, "NOTES")
+		}
+		s.BeginTable(header...)
+		for _, n := range all {
+			changed := n.Current().Latest()
+			address := s.AddressOf(n)
+			if n.Gone != nil {
+				address = "taken down"
+			}
+			cells := copies.Cells(n.Label, human.Ago(changed.At, time.Now()),
+				cli.AccountCell(accounts, changed.By), strconv.Itoa(len(n.Versions)),
+				cli.OwnCopies(n.Copies), address)
+			if hasNotes {
+				cells = append(cells, notesOn(n, accounts))
+			}
+			s.Row(n, n.Label, cells...)
+		}
+		return nil
+	})
+}
+
+// notesOn describes the settings that few names have, and the person behind the last change.
+func notesOn(n wire.Name, accounts wire.AccountNames) string {
+	var notes []string
+	if n.SPA {
+		notes = append(notes, "single-page app")
+	}
+	if len(n.Editors) > 0 {
+		notes = append(notes, sharedWith(n, accounts))
+	}
+	if person := n.Current().Latest().Person; person != "" {
+		notes = append(notes, "changed by "+person)
+	}
+	return strings.Join(notes, "; ")
+}
+
+func namesLogCommand(g *cli.Globals) *cobra.Command {
+	return g.Reading(&cobra.Command{
+		Use:   "log NAME",
+		Short: "List the versions of a name, latest first",
+	}, func(ctx context.Context, s *cli.Session, args []string) error {
+		n, err := s.API.Name(ctx, args[0])
+		if err != nil {
+			return cli.About(args[0], err)
+		}
+		accounts := s.AccountNames(ctx)
+		header := []string{"CID", "PUBLISHED", "BY", "STATE"}
+		hasNotes := func(v wire.Version) bool { return notesOnVersion(v, accounts) != "" }
+		if slices.ContainsFunc(n.Versions, hasNotes) {
+			header = append(header, "NOTES")
+		}
+		s.BeginTable(header...)
+		for _, v := range n.Versions {
+			state := ""
+			switch {
+			case v.Denied:
+				state = "denied"
+			case v.Preview:
+				state = "preview at " + s.AddressOfVersion(n, v)
+			case v == n.Current() && n.Gone == nil:
+				state = "current"
+			}
+			cells := []string{cmp.Or(v.Path, v.Cid), human.Ago(v.At, time.Now()),
+				cli.AccountCell(accounts, v.By), state, notesOnVersion(v, accounts)}
+			s.Row(v, v.Cid, cells[:len(header)]...)
+		}
+		return nil
+	})
+}
+
+// notesOnVersion names the person who has published a version, and who has made it current later.
+func notesOnVersion(v wire.Version, accounts wire.AccountNames) string {
+	var notes []string
+	if v.Person != "" {
+		notes = append(notes, "published by "+v.Person)
+	}
+	if made := v.MadeCurrent; !made.At.IsZero() {
+		notes = append(notes, fmt.Sprintf("put live by %s %s", accounts.Author(made.By, made.Person),
+			human.Ago(made.At, time.Now())))
+	}
+	return strings.Join(notes, "; ")
+}
+
+func namesHistoryCommand(g *cli.Globals) *cobra.Command {
+	return g.Reading(&cobra.Command{
+		Use:   "history [NAME]",
+		Short: "List who changed what, latest first",
+	}, func(ctx context.Context, s *cli.Session, args []string) error {
+		changes, err := s.API.NameHistory(ctx, append(args, "")[0])
+		if err != nil {
+			return err
+		}
+		s.BeginTable("WHEN", "WHO", "WHAT", "CID")
+		accounts := s.AccountNames(ctx)
+		for _, c := range changes {
+			what := cli.Printable(c.Action(accounts) + " " + c.Title)
+			s.Row(c, c.Did+" "+cli.Printable(c.Title), human.Ago(c.At, time.Now()),
+				cli.AccountCell(accounts, c.By), cli.WithPerson(what, c.Author(accounts), accounts.Of(c.By)),
+				c.Cid)
+		}
+		return nil
+	})
+}
+
+func namesCheckCommand(g *cli.Globals) *cobra.Command {
+	return g.Changing(&cobra.Command{
+		Use:   "check NAME",
+		Short: "Show and check the DNS records for the custom domains of a name",
+	}, func(ctx context.Context, s *cli.Session, args []string) (failed error) {
+		domains, err := s.API.CheckDomains(ctx, args[0])
+		if err != nil {
+			return cli.About(args[0], err)
+		}
+		if len(domains) == 0 {
+			s.Note("%s has no custom domain; \"underlay names set --host\" adds one", args[0])
+		}
+		for _, d := range domains {
+			text := "✓ " + d.URL
+			if d.State != wire.DomainWorks {
+				text = "✗ " + cli.Printable(d.Text)
+				failed = fmt.Errorf("%s does not work yet", d.Host)
+				for _, r := range d.Records {
+					text += fmt.Sprintf("\n    %s.  %s  %s", r.Name, r.Type, r.Value)
+				}
+			}
+			if err := s.Result(d, d.State, text); err != nil {
+				return err
+			}
+		}
+		warnTakenDown(ctx, s, args[0])
+		return failed
+	})
+}
+
+// warnTakenDown warns if visitors do not get a name's content, however right its domains are.
+func warnTakenDown(ctx context.Context, s *cli.Session, name string) {
+	switch n, err := s.API.Name(ctx, name); {
+	case err != nil: // only for warnings
+	case n.Gone != nil:
+		s.Warn("warning: %s is taken down, so visitors get an error page; \"underlay names up %s\" "+
+			"brings it back", n.Label, n.Label)
+	default:
+		warnDenied(ctx, s, "/ipns/"+n.IPNS)
+	}
+}
+
+func namesGiveCommand(g *cli.Globals) *cobra.Command {
+	return g.Changing(&cobra.Command{
+		Use:   "give NAME ACCOUNT",
+		Short: "Transfer a name to another account, with its versions and its key",
+	}, func(ctx context.Context, s *cli.Session, args []string) error {
+		return changeName(ctx, s, args[0], wire.NameRequest{Account: args[1]}, func(n wire.Name) string {
+			owner := cmp.Or(n.Account, wire.OperatorID)
+			for _, b := range bucketsOf(ctx, s, n) {
+				if b.Account != owner {
+					s.Note("warning: bucket %s may no longer update it; see \"underlay s3 give\"", b.Name)
+				}
+			}
+			return n.Label + " belongs to " + cli.Printable(s.AccountNames(ctx)(owner))
+		})
+	})
+}
+
+// bucketsOf returns the buckets that a name follows, as far as the caller may list them.
+func bucketsOf(ctx context.Context, s *cli.Session, n wire.Name) []wire.Bucket {
+	all, _ := s.API.Buckets(ctx) // only for warnings
+	return slices.DeleteFunc(all, func(b wire.Bucket) bool { return b.Website != n.IPNS })
+}
+
+// changeName makes one change to a name, and prints the text that done returns.
+func changeName(ctx context.Context, s *cli.Session, name string, change wire.NameRequest,
+	done func(wire.Name) string) error {
+	n, err := s.API.ChangeName(ctx, name, change)
+	if err != nil {
+		return cli.About(name, err)
+	}
+	return s.Result(n, n.Label, done(n))
+}
+
+func leadsNow(n wire.Name) string {
+	return n.Label + " now leads to " + cmp.Or(n.Current().Cid, n.Current().Path)
+}
+
+func namesRollbackCommand(g *cli.Globals) *cobra.Command {
+	return g.Changing(&cobra.Command{
+		Use:   "rollback NAME [CID]",
+		Short: "Go back to an earlier version",
+		Long: "Make an earlier version current again, by default the one before the current. " +
+			"\"underlay names log\" lists them.",
+	}, func(ctx context.Context, s *cli.Session, args []string) error {
+		done := func(n wire.Name) string {
+			for _, b := range bucketsOf(ctx, s, n) {
+				s.Note("warning: %s follows the bucket %s, whose next change replaces this version",
+					n.Label, b.Name)
+			}
+			return leadsNow(n)
+		}
+		if len(args) == 1 || args[1] == wire.ReturnPrevious {
+			return changeName(ctx, s, args[0], wire.NameRequest{Return: wire.ReturnPrevious}, done)
+		}
+		if err := s.ReplaceNames(ctx, args[1:]); err != nil {
+			return err
+		}
+		return changeName(ctx, s, args[0], wire.NameRequest{Return: args[1]}, done)
+	})
+}
+
+func namesRenameCommand(g *cli.Globals) *cobra.Command {
+	return g.Changing(&cobra.Command{
+		Use:   "rename NAME NEW",
+		Short: "Rename a name; its earlier address still works",
+	}, func(ctx context.Context, s *cli.Session, args []string) error {
+		return changeName(ctx, s, args[0], wire.NameRequest{Label: args[1]},
+			func(n wire.Name) string { return "renamed to " + n.Label })
+	})
+}
+
+func namesSetCommand(g *cli.Globals) *cobra.Command {
+	var r wire.NameRequest
+	var hosts, keepFor string
+	var keep int
+	var spa bool
+	cmd := &cobra.Command{
+		Use:     "set NAME",
+		Short:   "Set the title, custom domains, kept versions and other settings of a name",
+		Example: "  underlay names set --host=www.example.org --keep=30 my-site",
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&hosts, "host", "", "all `names` of hosts that lead here, separated by commas; "+
+		"replaces the current list, and empty removes it")
+	flags.StringVar(&r.Title, "title", "", "display `text` of the name")
+	flags.IntVar(&keep, "keep", 0, "keep this `number` of versions; 0 is the default, 10")
+	flags.StringVar(&keepFor, "keep-for", "",
+		"keep versions for this `time`, such as 90d; 0: forever")
+	flags.BoolVar(&spa, "spa", false, "serve index.html for pages that have no file, as a "+
+		"single-page app needs; --spa=false ends that")
+	done := func(n wire.Name) string {
+		text := "changed " + n.Label
+		if n.SPA {
+			text += ", a single-page app"
+		}
+		if hosts != "" {
+			text += fmt.Sprintf("; \"underlay names check %s\" shows the DNS records", n.Label)
+		}
+		return text
+	}
+	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		if flags.Changed("host") {
+			r.Hosts = new(strings.FieldsFunc(hosts, func(c rune) bool { return c == ',' || c == ' ' }))
+		}
+		if flags.Changed("keep") {
+			r.Keep = &keep
+		}
+		if flags.Changed("keep-for") {
+			r.KeepFor = &keepFor
+		}
+		if flags.Changed("spa") {
+			r.SPA = &spa
+		}
+		if r == (wire.NameRequest{}) {
+			return cli.Usagef("nothing to set: use --title, --host, --keep, --keep-for or --spa")
+		}
+		if r.Hosts != nil {
+			return replaceHosts(ctx, s, args[0], r, done)
+		}
+		return changeName(ctx, s, args[0], r, done)
+	})
+}
+
+// replaceHosts is changeName for a new list of hosts. It warns about the hosts that it removes.
+func replaceHosts(ctx context.Context, s *cli.Session, name string, change wire.NameRequest,
+	done func(wire.Name) string) error {
+	before, unknown := s.API.Name(ctx, name)
+	return changeName(ctx, s, name, change, func(n wire.Name) string {
+		removed := slices.DeleteFunc(before.Hosts,
+			func(host string) bool { return slices.Contains(n.Hosts, host) })
+		switch {
+		case unknown != nil:
+			s.Warn("warning: --host has replaced the earlier hosts, which are unknown: %s", unknown)
+		case len(removed) > 0:
+			s.Warn("warning: removed %s, because --host replaces the list. To keep all hosts, run\n"+
+				"  underlay names set --host=%s %s", strings.Join(removed, ", "),
+				strings.Join(slices.Concat(removed, n.Hosts), ","), n.Label)
+		}
+		return done(n)
+	})
+}
+
+func namesDownCommand(g *cli.Globals) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "down NAME",
+		Short: "Take a name down on all gateways at once",
+		Long: "Take a name down on all gateways at once. Its addresses then report that it is gone; " +
+			"\"underlay names up\" brings it back. Copies made by others are not affected.",
+	}
+	content := cmd.Flags().Bool("content", false, "also deny the CIDs of all versions; needs the "+
+		"scope admin")
+	done := func(n wire.Name) string {
+		return n.Label + " is down; copies made by others are not affected"
+	}
+	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		return changeName(ctx, s, args[0], wire.NameRequest{Gone: new(true), Content: *content}, done)
+	})
+}
+
+func namesUpCommand(g *cli.Globals) *cobra.Command {
+	return g.Changing(&cobra.Command{
+		Use:   "up NAME",
+		Short: "Bring back a name that was taken down",
+	}, func(ctx context.Context, s *cli.Session, args []string) error {
+		return changeName(ctx, s, args[0], wire.NameRequest{Gone: new(false)}, leadsNow)
+	})
+}
+
+func namesRemoveCommand(g *cli.Globals) *cobra.Command {
+	return g.Changing(&cobra.Command{
+		Use:   "rm NAME...",
+		Short: "Remove names with all their versions",
+	}, func(ctx context.Context, s *cli.Session, args []string) error {
+		for _, name := range args {
+			if err := s.API.RemoveName(ctx, name); err != nil {
+				return cli.About(name, err)
+			}
+			if err := s.Result(cli.Removal{Name: name, Removed: true}, name,
+				"removed "+cli.Printable(name)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// offerNames offers the published names.
+func offerNames(ctx context.Context, s *cli.Session, _ string) (offers []cobra.Completion) {
+	all, _ := s.API.Names(ctx)
+	for _, n := range all {
+		offers = append(offers, n.Label)
+	}
+	return offers
+}

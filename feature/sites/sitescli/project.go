@@ -1,0 +1,67 @@
+package sitescli
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/underlay/underlay/cli"
+)
+
+// projectOf names the project that has built a folder, or returns "". Checkouts of one project in
+// different places get the same name. The last resort is the folder above one such as dist, but
+// only if unnamed says that the label comes from the folder too.
+func projectOf(ctx context.Context, folder string, unnamed bool) string {
+	folder, err := filepath.Abs(folder)
+	if err != nil {
+		return ""
+	}
+	name := packageName(folder)
+	if name == "" {
+		name = repositoryPath(ctx, folder)
+	}
+	outputs := []string{"dist", "build", "public", "out", "output", "site", "_site", "html", "www"}
+	if name == "" && unnamed && slices.Contains(outputs, filepath.Base(folder)) {
+		name = filepath.Base(filepath.Dir(folder))
+	}
+	return fmt.Sprintf("%.60s", cli.Printable(name))
+}
+
+// packageName returns the name in the nearest package.json, up to three folders above a folder.
+func packageName(folder string) string {
+	for range 4 {
+		var manifest struct{ Name string }
+		text, err := os.ReadFile(filepath.Join(folder, "package.json"))
+		if err == nil && json.Unmarshal(text, &manifest) == nil && manifest.Name != "" {
+			return manifest.Name
+		}
+		if _, err := os.Stat(filepath.Join(folder, ".git")); err == nil {
+			break
+		}
+		folder = filepath.Dir(folder)
+	}
+	return ""
+}
+
+// repositoryPath returns the name of a folder's Git repository with the folder's path in it. The
+// rest of the remote's URL differs between checkouts, and may have a password.
+func repositoryPath(ctx context.Context, folder string) string {
+	git := func(args ...string) string {
+		command := exec.CommandContext(ctx, "git", args...)
+		command.Dir = folder
+		out, _ := command.Output() // empty without Git or a repository
+		return strings.TrimRight(string(out), "/\r\n")
+	}
+	remote, _, _ := strings.Cut(git("config", "--get", "remote.origin.url"), "?")
+	if remote == "" {
+		return ""
+	}
+	name := remote[strings.LastIndexAny(remote, `/\:@`)+1:]
+	return path.Join(strings.TrimSuffix(name, ".git"), git("rev-parse", "--show-prefix"))
+}

@@ -1,0 +1,181 @@
+package sitescli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/parse"
+)
+
+// publishOptions are the flags of publish.
+type publishOptions struct {
+	flags                              *pflag.FlagSet
+	name, title                        string
+	preview, replace, hidden, spa, yes bool
+}
+
+func publishCommand(g *cli.Globals) *cobra.Command {
+	var o publishOptions
+	cmd := &cobra.Command{
+		Use:   "publish PATH",
+		Short: "Publish a file or folder under a name",
+		Long: "Publish a file, a folder or a CID under a name. The address stays the same for all " +
+			"later versions, and \"underlay names\" goes back to an earlier one. The content is pinned " +
+			"as long as the name keeps the version. Only changes are sent, and the peer checks a website " +
+			"before it goes live.",
+		Example: "  underlay publish --name=price-list prices.pdf\n" +
+			"  underlay publish --name=my-site public/\n" +
+			"  underlay publish --name=my-app --spa dist/\n" +
+			"  underlay publish --name=my-site --preview public/",
+	}
+	flags := cmd.Flags()
+	o.flags = flags
+	flags.StringVar(&o.name, "name", "", "`name` of the address (default: derived from the file name)")
+	flags.StringVar(&o.title, "title", "", "display `text`, such as \"Price list\"")
+	flags.BoolVar(&o.preview, "preview", false, "keep this version and print its own address; "+
+		"visitors of the name see the current one")
+	flags.BoolVar(&o.replace, "force", false, "replace the current version even if somebody else "+
+		"publishes meanwhile")
+	flags.BoolVarP(&o.hidden, "hidden", "H", false, "include all hidden files, even .env and .git; "+
+		".well-known is always included")
+	flags.BoolVar(&o.spa, "spa", false, "serve index.html for pages that have no file, as a "+
+		"single-page app needs; lasts until --spa=false")
+	flags.BoolVarP(&o.yes, "yes", "y", false, "do not ask before a version that may break the website")
+	cli.ShowFirst(cmd, "", "name", "spa", "preview")
+	return g.Changing(cmd, o.publish)
+}
+
+func (o *publishOptions) publish(ctx context.Context, s *cli.Session, args []string) error {
+	what := args[0]
+	change := wire.NameRequest{Preview: o.preview, Title: o.title}
+	info, missing := os.Stat(what)
+	name := o.name
+	switch c, noCID := parse.CID(what); {
+	case missing != nil && noCID != nil:
+		return cli.UsageError{Err: missing}
+	case missing != nil:
+		change.Cid = c.String()
+	case info.IsDir():
+		abs, _ := filepath.Abs(what) // on failure --name is required
+		name = cmp.Or(name, parse.Label(filepath.Base(abs)))
+		change.Project = projectOf(ctx, what, o.name == "")
+	case o.spa:
+		return cli.Usagef("--spa needs a folder, but %s is a file", what)
+	default:
+		change.File = info.Name()
+		name = cmp.Or(name, parse.Label(strings.TrimSuffix(change.File, filepath.Ext(change.File))))
+	}
+	if parse.Label(name) == "" {
+		return cli.Usagef("choose a name with --name, such as --name=price-list")
+	}
+	return o.publishAs(ctx, s, what, name, change)
+}
+
+// publishAs makes a change to a name. It first uploads the file or folder at what, unless the
+// change has a CID.
+func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, what, name string,
+	change wire.NameRequest) error {
+	now, err := s.API.Name(ctx, name)
+	if cli.IsStatus(err, http.StatusNotFound) && name != parse.Label(name) { // it is a title
+		change.Title = cmp.Or(o.title, name)
+		name = parse.Label(name)
+		now, err = s.API.Name(ctx, name)
+	}
+	if err != nil && !cli.IsStatus(err, http.StatusNotFound) {
+		return cli.About(name, err)
+	}
+	if v := now.Current(); o.name == "" && v.Cid != "" && v.File != change.File {
+		return cli.Usagef("%s shows %s; replace that with --name=%[1]s, or choose another name", name,
+			cli.Printable(cmp.Or(v.File, "other content")))
+	}
+	if !o.replace && !o.preview {
+		change.Over = cmp.Or(now.Current().Cid, now.Current().Path, wire.OverNothing)
+	}
+	if o.flags.Changed("spa") && o.spa != now.SPA { // a setting may need more rights than a version
+		change.SPA = &o.spa
+	}
+	change.Uploaded = change.Cid == ""
+	if change.Uploaded {
+		change.Cid, err = o.upload(ctx, s, what, name, len(now.Versions) > 0)
+		if err != nil {
+			return err
+		}
+	}
+	n, err := o.goLive(ctx, s, name, change)
+	if err != nil {
+		dropUpload(ctx, s, name, change)
+		return err
+	}
+	address := s.AddressOf(n)
+	if o.preview {
+		address = s.AddressOfVersion(n, n.Versions[0])
+	} else if n.URL == "" && n.LocalURL == "" && len(n.Hosts) > 0 {
+		s.Note("its own address is %s", n.Hosts[0])
+	}
+	return s.Result(n, address, address)
+}
+
+// goLive checks a change and then makes it. If the peer cannot check, the warnings come afterwards.
+func (o *publishOptions) goLive(ctx context.Context, s *cli.Session, name string,
+	change wire.NameRequest) (wire.Name, error) {
+	warnings, unchecked := s.API.CheckName(ctx, name, change)
+	showWarnings(s, warnings)
+	if err := o.confirm(ctx, s, warnings); err != nil {
+		return wire.Name{}, err
+	}
+	n, err := s.API.ChangeName(ctx, name, change)
+	if refusesField(err, "project") { // it only serves later checks
+		change.Project = ""
+		n, err = s.API.ChangeName(ctx, name, change)
+	}
+	if refusesField(err, "spa") {
+		return n, errors.New("the peer runs a release before 0.4, without --spa; upgrade it, or add " +
+			"the line \"/* /index.html 200\" to the file _redirects")
+	}
+	if err != nil {
+		return n, cli.About(name, err)
+	}
+	if cli.IsStatus(unchecked, http.StatusNotFound) {
+		s.Note("the peer runs a release before 0.4, so it did not check this version first")
+	} else if unchecked != nil {
+		s.Note("this version was not checked first: %v", unchecked)
+	}
+	showWarnings(s, slices.DeleteFunc(slices.Clone(n.Warnings), func(w wire.Warning) bool {
+		return slices.ContainsFunc(warnings, func(shown wire.Warning) bool {
+			return shown.String() == w.String()
+		})
+	}))
+	return n, nil
+}
+
+// showWarnings prints warnings. --quiet hides all but the breaking ones.
+func showWarnings(s *cli.Session, warnings []wire.Warning) {
+	for _, w := range warnings {
+		if w.Breaks || !s.Quiet {
+			s.Warn("warning: %s", cli.Printable(w.String()))
+		}
+	}
+}
+
+// confirm asks on a terminal before a version breaks a website.
+func (o *publishOptions) confirm(ctx context.Context, s *cli.Session,
+	warnings []wire.Warning) error {
+	in, ok := s.Terminal()
+	if !ok || o.yes || !slices.ContainsFunc(warnings, func(w wire.Warning) bool { return w.Breaks }) {
+		return nil
+	}
+	fmt.Fprint(s.Stderr, "Publish anyway? [y/N] ")
+	return cli.ReadYes(ctx, in)
+}

@@ -1,0 +1,247 @@
+package sitescli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net/url"
+	"os"
+	"strconv"
+	"sync"
+
+	"github.com/ipfs-cluster/ipfs-cluster/adder"
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+	car "github.com/ipld/go-car/v2"
+	"github.com/ipld/go-car/v2/storage"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer/ipfs/dags"
+)
+
+// changeFile is a temporary CAR file with the new blocks of a version. Close removes it.
+type changeFile struct {
+	io.Reader
+	file *os.File
+	size uint64
+}
+
+// Close implements io.Closer. It may be called twice.
+func (f *changeFile) Close() error {
+	_ = f.file.Close() // nothing of it is kept
+	return os.RemoveAll(f.file.Name())
+}
+
+// askLinks returns the links at some positions in the current version.
+type askLinks func(positions []string) (wire.NameBlocks, error)
+
+// findChanges returns the blocks of a site that its current version lacks. top is the answer for
+// the root of that version. The error is errNoBase if either changes meanwhile.
+//
+// The peer's own adder builds the DAG, so it gets the CID of a full upload with these options. The
+// content of files is not kept, so the changed ones are read twice.
+func findChanges(ctx context.Context, site *siteFiles, options url.Values, top wire.NameBlocks,
+	ask askLinks) (*changeFile, error) {
+	params, err := api.AddParamsFromQuery(options)
+	if err != nil {
+		return nil, err
+	}
+	dag, err := outlineOf(ctx, site, params)
+	if err != nil {
+		return nil, err
+	}
+	if err := dag.compare(top, ask); err != nil {
+		return nil, err
+	}
+	file, err := os.CreateTemp("", "underlay-*.car")
+	if err != nil {
+		return nil, err
+	}
+	changes := &changeFile{Reader: file, file: file}
+	if err := dag.writeNew(ctx, file, site, params); err != nil {
+		return nil, errors.Join(err, changes.Close())
+	}
+	info, err := file.Stat()
+	if err == nil {
+		changes.size = uint64(info.Size())
+		_, err = file.Seek(0, io.SeekStart)
+	}
+	if err != nil {
+		return nil, errors.Join(err, changes.Close())
+	}
+	return changes, nil
+}
+
+// outline is the DAG of a new version, without the content of its leaves.
+type outline struct {
+	root  cid.Cid
+	nodes map[cid.Cid]blocks.Block // nil for a leaf
+	paths map[string]cid.Cid       // of the files and folders
+	known map[cid.Cid]bool         // the current version has these, with all blocks below them
+}
+
+func outlineOf(ctx context.Context, site *siteFiles, params api.AddParams) (*outline, error) {
+	o := &outline{nodes: make(map[cid.Cid]blocks.Block), paths: make(map[string]cid.Cid),
+		known: make(map[cid.Cid]bool)}
+	keep := blockSink{take: func(node ipld.Node) (err error) {
+		c := node.Cid()
+		if o.nodes[c] = nil; c.Type() != cid.Raw { // the adder may still change the node
+			o.nodes[c], err = blocks.NewBlockWithCid(node.RawData(), c)
+		}
+		return err
+	}}
+	added, ended := make(chan api.AddedOutput, 256), make(chan struct{})
+	var noting sync.WaitGroup
+	noting.Go(func() { o.notePaths(added, ended) })
+	root, err := adder.New(keep, params, added).FromFiles(ctx, site.content())
+	close(ended)
+	noting.Wait()
+	o.root = root.Cid
+	return o, err
+}
+
+// notePaths reads the output of an adder, which does not always close its channel.
+func (o *outline) notePaths(added <-chan api.AddedOutput, ended <-chan struct{}) {
+	for {
+		select {
+		case entry, open := <-added:
+			if !open {
+				return
+			}
+			o.paths[entry.Name] = entry.Cid.Cid
+		case <-ended:
+			if len(added) == 0 {
+				return
+			}
+		}
+	}
+}
+
+// positionBytes bounds the positions in one request, because proxies refuse long URLs.
+const positionBytes = 4000
+
+// compare finds the known blocks. It reads the current version from the top, and descends only into
+// blocks that the new one lacks, so the peer's work grows with the change.
+func (o *outline) compare(answer wire.NameBlocks, ask askLinks) (err error) {
+	base, seen := answer.Base, make(map[string]bool)
+	for open := []string{wire.RootPosition}; len(answer.Links) > 0; {
+		if len(answer.Links) > len(open) {
+			return errNoBase
+		}
+		for i, links := range answer.Links {
+			for n, link := range links {
+				if o.meet(link) && !seen[link] {
+					seen[link] = true
+					open = append(open, open[i]+"."+strconv.Itoa(n))
+				}
+			}
+		}
+		if open = open[len(answer.Links):]; len(open) == 0 {
+			break
+		}
+		some := 0
+		for size := 0; some < len(open) && size < positionBytes; some++ {
+			size += len("&at=") + len(open[some])
+		}
+		if answer, err = ask(open[:some]); err != nil || answer.Base != base {
+			return errNoBase
+		}
+	}
+	for _, c := range append(answer.Blocks, base) { // release 0.4 lists all blocks instead
+		o.meet(c)
+	}
+	return nil
+}
+
+// meet notes a block of the current version, and reports whether its links must be compared too.
+func (o *outline) meet(text string) (descend bool) {
+	c, err := cid.Decode(text)
+	if err != nil {
+		return false
+	}
+	if _, shared := o.nodes[c]; !shared {
+		return c.Type() != cid.Raw
+	}
+	_ = o.walk(c, func(blocks.Block, cid.Cid) error { return nil }) // all nodes are the adder's own
+	return false
+}
+
+// walk visits the unknown blocks at and below a root, which are known afterwards. A leaf is nil.
+func (o *outline) walk(root cid.Cid, visit func(blocks.Block, cid.Cid) error) error {
+	unknown := func(c cid.Cid) bool { return !o.known[c] }
+	return dags.Walk(context.Background(), root, unknown, func(c cid.Cid) ([]cid.Cid, error) {
+		o.known[c] = true
+		if err := visit(o.nodes[c], c); err != nil || o.nodes[c] == nil {
+			return nil, err
+		}
+		return dags.DecodeLinks(o.nodes[c])
+	})
+}
+
+// writeNew writes the unknown blocks as a CAR file.
+func (o *outline) writeNew(ctx context.Context, w io.Writer, site *siteFiles,
+	params api.AddParams) error {
+	out, err := storage.NewWritable(w, []cid.Cid{o.root}, car.WriteAsCarV1(true),
+		car.UseWholeCIDs(true))
+	if err != nil {
+		return err
+	}
+	changed, _ := site.root.only("", func(path string) bool { return !o.known[o.paths[path]] })
+	leaves := cid.NewSet()
+	err = o.walk(o.root, func(node blocks.Block, c cid.Cid) error {
+		if node == nil {
+			leaves.Add(c)
+			return nil
+		}
+		return out.Put(ctx, c.KeyString(), node.RawData())
+	})
+	if err != nil || leaves.Len() == 0 {
+		return err
+	}
+	write := blockSink{take: func(node ipld.Node) error {
+		if !leaves.Has(node.Cid()) {
+			return nil
+		}
+		leaves.Remove(node.Cid())
+		return out.Put(ctx, node.Cid().KeyString(), node.RawData())
+	}}
+	_, err = adder.New(write, params, nil).FromFiles(ctx, (&siteFiles{root: changed}).content())
+	if err == nil && leaves.Len() > 0 { // a file has changed since it was read
+		return errNoBase
+	}
+	return err
+}
+
+// blockSink passes the blocks of an adder to a function.
+type blockSink struct {
+	adder.BaseDAGService
+	take func(ipld.Node) error
+}
+
+// Add implements ipld.DAGService.
+func (s blockSink) Add(ctx context.Context, node ipld.Node) error {
+	return cmp.Or(ctx.Err(), s.take(node))
+}
+
+// AddMany implements ipld.DAGService.
+func (s blockSink) AddMany(ctx context.Context, nodes []ipld.Node) error {
+	for _, node := range nodes {
+		if err := s.Add(ctx, node); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Finalize implements adder.ClusterDAGService.
+func (blockSink) Finalize(_ context.Context, root api.Cid) (api.Cid, error) { return root, nil }
+
+// Allocations implements adder.ClusterDAGService.
+func (blockSink) Allocations() []peer.ID { return nil }
+
+// Close implements adder.ClusterDAGService.
+func (blockSink) Close() error { return nil }

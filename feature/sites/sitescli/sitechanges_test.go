@@ -1,0 +1,110 @@
+package sitescli
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+	car "github.com/ipld/go-car/v2"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer/ipfs/dags"
+	"github.com/underlay/underlay/test/testkit"
+)
+
+// linksAt answers for a version as a peer does.
+func (o *outline) linksAt(positions []string) wire.NameBlocks {
+	answer := wire.NameBlocks{Base: o.root.String()}
+	for _, position := range positions {
+		links := []cid.Cid{o.root}
+		for step := range strings.SplitSeq(position, ".") {
+			i, _ := strconv.Atoi(step)
+			links, _ = dags.DecodeLinks(o.nodes[links[i]])
+		}
+		texts := []string{}
+		for _, c := range links {
+			texts = append(texts, c.String())
+		}
+		answer.Links = append(answer.Links, texts)
+	}
+	return answer
+}
+
+// The upload has all new blocks. It and the questions grow with the change, not with the folder.
+func TestChangesAreFoundFromTheTop(t *testing.T) {
+	large := func(i int) string { return fmt.Sprintf("many/%0240d", i) } // so the folder is sharded
+	files := map[string]string{"a/b/video": strings.Repeat("video", 100_000), "c/page": "page"}
+	for i := range 1000 {
+		files[large(i)] = fmt.Sprint(i)
+	}
+	dir, options := testkit.TempTree(t, files), uploadOptions("site")
+	read := func() (*siteFiles, *outline) {
+		site, err := scanSite(dir, false)
+		params, _ := api.AddParamsFromQuery(options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		dag, err := outlineOf(t.Context(), site, params)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return site, dag
+	}
+	_, old := read()
+	for _, c := range []struct {
+		change map[string]string
+		most   int // positions; each request has at least one
+	}{
+		{nil, 1},
+		{map[string]string{large(7): "changed"}, 5},
+		{map[string]string{"c/page": "changed", "c/copy": files["a/b/video"]}, 2},
+		{map[string]string{"a/b/video": files["a/b/video"] + "more"}, 4},
+	} {
+		testkit.WriteTree(t, dir, c.change)
+		site, next := read()
+		asked := 1
+		changes, err := findChanges(t.Context(), site, options, old.linksAt([]string{wire.RootPosition}),
+			func(positions []string) (wire.NameBlocks, error) {
+				asked += len(positions)
+				return old.linksAt(positions), nil
+			})
+		if err != nil {
+			t.Fatal(err)
+		}
+		sent := blocksOf(t, changes)
+		lacking := 0
+		_ = dags.Walk(t.Context(), next.root, cid.NewSet().Visit, func(c cid.Cid) ([]cid.Cid, error) {
+			if _, had := old.nodes[c]; !had && !sent[c] {
+				lacking++
+			}
+			if next.nodes[c] == nil {
+				return nil, nil
+			}
+			return dags.DecodeLinks(next.nodes[c])
+		})
+		if asked > c.most || lacking > 0 || len(sent) > 6 {
+			t.Errorf("%.20q: asked for %d positions, sent %d blocks, and left out %d",
+				slices.Collect(maps.Keys(c.change)), asked, len(sent), lacking)
+		}
+		old = next
+	}
+}
+
+func blocksOf(t *testing.T, file io.ReadCloser) map[cid.Cid]bool {
+	defer file.Close()
+	in, err := car.NewBlockReader(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := make(map[cid.Cid]bool)
+	for block, err := in.Next(); err == nil; block, err = in.Next() {
+		all[block.Cid()] = true
+	}
+	return all
+}

@@ -1,0 +1,143 @@
+package sitescli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/files"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/client"
+)
+
+const (
+	// uploadLifetime is how long the pin of an upload lasts.
+	uploadLifetime = time.Hour
+	// clockSlack allows for a difference between the clocks of this machine and the cluster.
+	clockSlack = 5 * time.Minute
+	// dropTimeout bounds the removal of an upload's pin, which also follows an interruption.
+	dropTimeout = 5 * time.Second
+)
+
+// errNoBase means that all files must be sent.
+var errNoBase = errors.New("the peer cannot build on an earlier version")
+
+// uploadOptions returns the options of POST /add for a version of a name. The upload's own pin
+// expires soon, because the name pins it.
+func uploadOptions(name string) url.Values {
+	return url.Values{"name": {name}, "expire-in": {uploadLifetime.String()},
+		"cid-version": {"1"}, "raw-leaves": {"true"}, "recursive": {"true"}}
+}
+
+// upload adds a file or folder for a name, and returns its CID. Of a name that exists, it sends
+// only the changes.
+func (o *publishOptions) upload(ctx context.Context, s *cli.Session, path, name string,
+	exists bool) (string, error) {
+	if self, err := s.API.Self(ctx); err == nil && slices.Contains(self.Scopes, "add") &&
+		!slices.Contains(self.Scopes, "pin") && !slices.Contains(self.Scopes, "admin") {
+		// The upload would succeed, but could not be removed once the name is refused.
+		return "", &client.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("nothing was "+
+			"uploaded: publishing needs the scopes add and pin, or publish:%s", name)}
+	}
+	if info, err := os.Stat(path); err == nil && !info.IsDir() && !info.Mode().IsRegular() {
+		pipe, err := openPipe(path) // it can be read only once
+		if err != nil {
+			return "", err
+		}
+		return sendVersion(ctx, s, pipe, 0, uploadOptions(name))
+	}
+	site, err := scanSite(path, o.hidden)
+	if err != nil {
+		return "", cli.Usagef("publish %s: %w", path, err)
+	}
+	site.report(s)
+	if exists {
+		if root, err := sendChanges(ctx, s, site, name); !errors.Is(err, errNoBase) {
+			return root, err
+		}
+	}
+	return sendVersion(ctx, s, site.content(), site.size, uploadOptions(name))
+}
+
+// openPipe opens a pipe or a device as the only file of an upload.
+func openPipe(path string) (files.Directory, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, cli.Usagef("add: %w", err)
+	}
+	entry := files.FileEntry(filepath.Base(path), files.NewReaderFile(file))
+	return files.NewSliceDirectory([]files.DirEntry{entry}), nil
+}
+
+// sendChanges uploads the blocks that the name's current version lacks.
+func sendChanges(ctx context.Context, s *cli.Session, site *siteFiles, name string) (string,
+	error) {
+	top, err := s.API.NameLinks(ctx, name, []string{wire.RootPosition})
+	if err != nil || top.Base == "" { // a lasting fault fails the full upload too
+		return "", errNoBase
+	}
+	s.Progress.Show("looking for changes", 0, 0, "")
+	options := uploadOptions(name)
+	changes, err := findChanges(ctx, site, options, top,
+		func(positions []string) (wire.NameBlocks, error) {
+			return s.API.NameLinks(ctx, name, positions)
+		})
+	if err != nil {
+		return "", fmt.Errorf("compare %s with the current version: %w", site.root.name, err)
+	}
+	defer changes.Close()
+	options.Set("format", wire.FormatChanges)
+	options.Set("base", top.Base)
+	car := files.FileEntry(site.root.name, files.NewReaderFile(changes))
+	root, err := sendVersion(ctx, s, files.NewSliceDirectory([]files.DirEntry{car}), changes.size,
+		options)
+	if needsAllFiles(err) {
+		s.Note("sending all files, because the changes were not enough: %v", err)
+		return "", errNoBase
+	}
+	return root, err
+}
+
+// needsAllFiles reports whether a full upload may succeed where one of changes has failed: the peer
+// runs a release before 0.4, the base is gone, or no peer has its blocks.
+func needsAllFiles(err error) bool {
+	answer, ok := errors.AsType[*client.Error](err)
+	return ok && slices.Contains([]int{http.StatusBadRequest, http.StatusConflict,
+		http.StatusInternalServerError, http.StatusBadGateway, http.StatusServiceUnavailable,
+		http.StatusGatewayTimeout}, answer.Status)
+}
+
+// sendVersion uploads one file or folder of about size bytes, and returns its CID.
+func sendVersion(ctx context.Context, s *cli.Session, content files.Directory, size uint64,
+	options url.Values) (string, error) {
+	roots, err := s.Upload(ctx, content, size, options,
+		func(api.AddedOutput, bool) error { return nil })
+	if err != nil {
+		return "", err
+	}
+	if len(roots) == 0 {
+		return "", errors.New("add: the peer has not reported the CID of the upload")
+	}
+	return roots[len(roots)-1].Cid.String(), nil
+}
+
+// dropUpload removes the temporary pin of an upload. It leaves a pin that lasts longer, because the
+// user has pinned the same content before.
+func dropUpload(ctx context.Context, s *cli.Session, name string, change wire.NameRequest) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dropTimeout)
+	defer cancel()
+	pin, err := s.API.Allocation(ctx, change.Cid)
+	if err == nil && change.Uploaded && pin.Name == name && !pin.ExpireAt.IsZero() &&
+		time.Until(pin.ExpireAt) <= uploadLifetime+clockSlack {
+		_, _ = s.API.Unpin(ctx, change.Cid) // otherwise it expires
+	}
+}
