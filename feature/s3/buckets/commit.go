@@ -26,7 +26,7 @@ type change struct {
 
 	notesKind bool // ops has the note that restarts the rewriting of objects
 	endsParts bool // uses may release the parts of an upload
-	unguarded bool // ops does not require the bucket's settings, see compat.go
+	unguarded bool // the commit needs a repair afterwards, see compat.go
 }
 
 func (c *change) add(op pinset.Op) { c.ops = append(c.ops, op) }
@@ -107,7 +107,7 @@ func (b *Bucket) commit(ctx context.Context, store pins.Store,
 		if err != nil {
 			return err
 		}
-		mayRequire := c.mayRequire(ctx)
+		mayRequire := consensus.MayRequire(ctx, b.s.o.State)
 		if err := decide(ctx, c); err != nil || len(c.ops) == 0 {
 			return err
 		}
@@ -117,7 +117,8 @@ func (b *Bucket) commit(ctx context.Context, store pins.Store,
 		if mayRequire {
 			c.add(b.s.buckets.Require(c.record()))
 		}
-		c.unguarded = !mayRequire
+		// An announced removal learns of this write only through the repair.
+		c.unguarded = !mayRequire || c.Closing
 		return nil
 	})
 	if err != nil {

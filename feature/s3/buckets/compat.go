@@ -18,12 +18,6 @@ import (
 // and after the finish of the upgrade.
 const recheckFor = 3 * time.Hour
 
-// mayRequire reports whether a write may require the bucket's record. A write stays unguarded in a
-// closing bucket, because that removal learns of the write only through its repair.
-func (b *Bucket) mayRequire(ctx context.Context) bool {
-	return !b.Closing && consensus.MayRequire(ctx, b.s.o.State)
-}
-
 // repairIfUnguarded compares the settings with those that a committed change was decided on. It
 // cancels an announced removal, tells the leader of a new kind or a new website, and undoes the
 // write in a removed bucket.
