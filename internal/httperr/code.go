@@ -13,6 +13,7 @@ type Code = wire.ErrorCode
 
 // The codes for packages that must not import package api, such as consensus.
 const (
+	Invalid        = wire.CodeInvalid
 	NoLeader       = wire.CodeNoLeader
 	NoRoom         = wire.CodeNoRoom
 	OverQuota      = wire.CodeOverQuota

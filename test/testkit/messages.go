@@ -5,6 +5,8 @@ import (
 	"bytes"
 	"reflect"
 	"testing"
+
+	"github.com/underlay/underlay/internal/kept"
 )
 
 // ReadsAgain fails the test if a message changes when it is read, written and read again.
@@ -21,4 +23,14 @@ func ReadsAgain[T any](t testing.TB, what string, raw []byte, read func(*bufio.R
 	} else if !reflect.DeepEqual(m, again) {
 		t.Errorf("%s %+v became %+v", what, m, again)
 	}
+}
+
+// DecodesAgain is ReadsAgain for a message on a kept stream.
+func DecodesAgain[T any](t testing.TB, what string, raw []byte, codec kept.Codec[T]) {
+	t.Helper()
+	ReadsAgain(t, what, raw, func(in *bufio.Reader) (T, error) {
+		fields := kept.NewFields(in)
+		message := codec.Read(fields)
+		return message, fields.Err()
+	}, func(message T) []byte { return codec.Append(nil, message) })
 }

@@ -1,0 +1,211 @@
+package kept
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/network"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+const (
+	// trustAnswered is how long a stream takes new calls after a frame has arrived on it. It is no
+	// longer than the members need to notice a frozen peer.
+	trustAnswered = 3 * time.Second
+	// trustNew is how long a new stream takes calls before its first frame arrives.
+	trustNew = 250 * time.Millisecond
+	// cancelDelay is how long an abandoned call may still run before its handler is cancelled. Most
+	// finish sooner, which saves a message.
+	cancelDelay = 250 * time.Millisecond
+)
+
+var errRetired = errors.New("the stream is no longer used")
+
+// client is the calling end of a kept stream.
+type client struct {
+	out    *outbox
+	places chan struct{} // has a token for each open call
+
+	mu           sync.Mutex
+	trustedUntil time.Time
+	retired      bool // the stream takes no new calls, and ends after its last one
+	reserved     int  // calls that are open or wait for a place
+	last         uint64
+	open         map[uint64]*call // by number
+}
+
+// call is the caller's state of one call. The lock of its client guards the fields below changed.
+type call struct {
+	client  *client
+	number  uint64
+	batch   uint64        // of the outbox, with the request
+	changed chan struct{} // has a token after a frame has arrived
+
+	unread    []byte      // of a feed
+	final     frame       // the frame that ended the call; its kind is 0 until then
+	abandoned *time.Timer // cancels the handler
+}
+
+// newClient returns the client of a new stream, reserved for one call. The caller must call run.
+func newClient(ctx context.Context, stream network.Stream) *client {
+	return &client{out: newOutbox(ctx, stream), places: make(chan struct{}, maxCalls), reserved: 1,
+		trustedUntil: time.Now().Add(trustNew), open: make(map[uint64]*call)}
+}
+
+// run writes and reads the stream until it ends.
+func (c *client) run() {
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	writing.Go(func() { c.out.run(nil) })
+	for in := bufio.NewReader(c.out.stream); ; {
+		f, err := readFrame(in)
+		if err == nil {
+			err = c.receive(f)
+		}
+		if err != nil {
+			c.out.end(err)
+			return
+		}
+	}
+}
+
+// receive passes a frame to its call.
+func (c *client) receive(f frame) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.trustedUntil = time.Now().Add(trustAnswered)
+	to := c.open[f.call]
+	if to == nil { // cancelled
+		return nil
+	}
+	switch f.kind {
+	case kindPart:
+		if len(to.unread)+len(f.body) > feedWindow {
+			return errors.New("the peer sent more of a feed than was asked for")
+		}
+		to.unread = append(to.unread, f.body...)
+	case kindReply, kindFailure, kindRefusal:
+		to.final = f
+		c.remove(to)
+	}
+	syncs.Notify(to.changed)
+	return nil
+}
+
+// reserve reports whether the stream takes another call. If so, the caller must call begin. If not,
+// the stream is retired.
+func (c *client) reserve() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.out.ctx.Err() == nil && time.Now().Before(c.trustedUntil) {
+		c.reserved++
+		return true
+	}
+	c.retired = true
+	c.endIfUnused()
+	return false
+}
+
+func (c *client) endIfUnused() {
+	if c.retired && c.reserved == 0 {
+		c.out.end(errRetired)
+	}
+}
+
+// begin sends a call as soon as the stream has a place for it. The caller must call abandon.
+func (c *client) begin(ctx context.Context, body []byte) (_ *call, err error) {
+	select {
+	case c.places <- struct{}{}:
+	case <-c.out.ctx.Done():
+		err = errors.New("its stream has ended")
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err != nil {
+		c.reserved--
+		c.endIfUnused()
+		return nil, notDelivered(err)
+	}
+	c.last++
+	sent := &call{client: c, number: c.last, changed: make(chan struct{}, 1)}
+	c.open[sent.number] = sent
+	sent.batch = c.out.post(frame{kindCall, sent.number, body})
+	return sent, nil
+}
+
+// remove frees the place of an open call. The caller holds the lock.
+func (c *client) remove(done *call) {
+	if done.abandoned != nil {
+		done.abandoned.Stop()
+	}
+	delete(c.open, done.number)
+	<-c.places
+	c.reserved--
+	c.endIfUnused()
+}
+
+// abandon cancels the call's handler soon, unless the call has ended.
+func (s *call) abandon() {
+	c := s.client
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s.final.kind != 0 || c.out.ctx.Err() != nil {
+		return
+	}
+	s.abandoned = time.AfterFunc(cancelDelay, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if s.final.kind == 0 {
+			c.out.post(frame{kind: kindCancel, call: s.number})
+			c.remove(s)
+		}
+	})
+}
+
+// next waits for unread bytes of a feed, or for the end of the call. At the end it returns the
+// reply and done, or an error.
+func (s *call) next(ctx context.Context) (data []byte, done bool, err error) {
+	c := s.client
+	for {
+		ended := c.out.ctx.Err() != nil // read first, so that no frame before the end is missed
+		c.mu.Lock()
+		unread, final := s.unread, s.final
+		s.unread = nil
+		c.mu.Unlock()
+		switch {
+		case len(unread) > 0:
+			return unread, false, nil
+		case final.kind == kindReply:
+			return final.body, true, nil
+		case final.kind == kindFailure:
+			return nil, false, readFailure(final.body)
+		case final.kind == kindRefusal:
+			return nil, false, notDelivered(errors.New(string(final.body)))
+		case ended:
+			return nil, false, s.lost()
+		}
+		select {
+		case <-s.changed:
+		case <-c.out.ctx.Done():
+		case <-ctx.Done():
+			return nil, false, ctx.Err()
+		}
+	}
+}
+
+// lost returns the error of a call whose stream has ended. It does not wrap the cause, because the
+// caller could mistake that for the end of a feed or of its own context.
+func (s *call) lost() error {
+	out := s.client.out
+	if out.mayHaveSent(s.batch) {
+		return fmt.Errorf("%w: %v", ErrLost, context.Cause(out.ctx))
+	}
+	return fmt.Errorf("%w: %v", ErrNotDelivered, context.Cause(out.ctx))
+}

@@ -1,0 +1,139 @@
+package kept
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+const (
+	// largeRequest is the size in bytes above which a request uses a second stream to its peer. The
+	// connection interleaves its streams, so small calls do not wait behind large ones.
+	largeRequest = 64 << 10
+	// flushTimeout is how long Close tries to send the last replies.
+	flushTimeout = time.Second
+)
+
+// Endpoint serves the methods and feeds of one protocol, and calls those of other peers. After
+// Listen, any goroutine may use it.
+type Endpoint struct {
+	host     host.Host
+	protocol protocol.ID
+	handlers map[string]handler // by name; constant after Listen
+
+	open     context.Context // of handlers and outgoing streams; Close ends it first
+	shut     context.CancelFunc
+	drained  context.Context // ends when Close has waited for the handlers
+	drain    context.CancelFunc
+	flushing context.Context // of incoming streams; Close ends it last
+	abort    context.CancelFunc
+
+	running syncs.Gate // the goroutines of handlers
+	streams syncs.Gate // the goroutines that read and write streams
+
+	mu      sync.Mutex
+	clients map[route]*client // the streams that take new calls
+}
+
+// route selects the kept stream of a call.
+type route struct {
+	to    peer.ID
+	large bool // see largeRequest
+}
+
+// NewEndpoint returns an endpoint whose handlers get the values of ctx. The caller adds its methods
+// and feeds, and then calls Listen and, in the end, Close.
+func NewEndpoint(ctx context.Context, h host.Host, id protocol.ID) *Endpoint {
+	e := &Endpoint{host: h, protocol: id, handlers: make(map[string]handler),
+		clients: make(map[route]*client)}
+	e.open, e.shut = context.WithCancel(context.WithoutCancel(ctx))
+	e.drained, e.drain = context.WithCancel(context.Background())
+	e.flushing, e.abort = context.WithCancel(context.Background())
+	return e
+}
+
+// Listen starts to serve other peers.
+func (e *Endpoint) Listen() { e.host.SetStreamHandler(e.protocol, e.serve) }
+
+// Close fails this peer's calls, and refuses new calls of others. It cancels the running handlers,
+// waits for them, and sends their replies. It may be called twice.
+func (e *Endpoint) Close() {
+	e.host.RemoveStreamHandler(e.protocol)
+	e.running.Shut()
+	e.shut()
+	e.running.Close()
+	e.drain()
+	late := time.AfterFunc(flushTimeout, e.abort)
+	defer late.Stop()
+	e.streams.Close()
+	e.abort()
+}
+
+// begin sends a call, whose body has the method's name and the request. If the peer chooses the
+// protocol old instead, begin sends nothing and returns the new stream. All errors wrap
+// ErrNotDelivered.
+func (e *Endpoint) begin(ctx context.Context, to peer.ID, body []byte,
+	old protocol.ID) (*call, network.Stream, error) {
+	switch {
+	case ctx.Err() != nil:
+		return nil, nil, notDelivered(ctx.Err())
+	case e.open.Err() != nil:
+		return nil, nil, notDelivered(errClosed)
+	case len(body) > MaxMessage:
+		return nil, nil, notDelivered(errTooLarge(len(body)))
+	}
+	r := route{to, len(body) > largeRequest}
+	c, _ := e.clientFor(r, nil)
+	if c == nil {
+		stream, err := e.host.NewStream(ctx, to, e.offer(old)...)
+		if err != nil {
+			return nil, nil, notDelivered(err)
+		}
+		if stream.Protocol() != e.protocol {
+			return nil, stream, nil
+		}
+		var used bool
+		if c, used = e.clientFor(r, stream); !used {
+			_ = stream.Reset()
+		}
+	}
+	if c == nil {
+		return nil, nil, notDelivered(errClosed)
+	}
+	sent, err := c.begin(ctx, body)
+	return sent, nil, err
+}
+
+// clientFor returns the kept stream of a route, reserved for one call. If the route has no usable
+// stream, it keeps the stream opened, and reports that as used. It returns nil if opened is nil
+// too, or the endpoint is closed.
+func (e *Endpoint) clientFor(r route, opened network.Stream) (_ *client, used bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if c := e.clients[r]; c != nil && c.reserve() {
+		return c, false
+	}
+	delete(e.clients, r)
+	if opened == nil || !e.streams.Enter() {
+		return nil, false
+	}
+	c := newClient(e.open, opened)
+	e.clients[r] = c
+	go func() {
+		defer e.streams.Leave()
+		c.run()
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		if e.clients[r] == c {
+			delete(e.clients, r)
+		}
+	}()
+	return c, true
+}

@@ -1,0 +1,128 @@
+package kept
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+// Feed sends a request Q to a peer, which replies with a stream of bytes. It is safe for concurrent
+// use.
+type Feed[Q any] struct {
+	endpoint *Endpoint
+	name     string
+	request  Codec[Q]
+	patience time.Duration
+	handle   func(context.Context, Q, io.Writer) error
+	old      fallback[Q, io.Reader]
+}
+
+// NewFeed is NewMethod for a feed. The writes of handle block while the caller does not read.
+// A read fails after patience without new bytes; 0 means no limit.
+func NewFeed[Q any](e *Endpoint, name string, request Codec[Q], patience time.Duration,
+	handle func(ctx context.Context, in Q, reply io.Writer) error) *Feed[Q] {
+	f := &Feed[Q]{endpoint: e, name: name, request: request, patience: patience, handle: handle}
+	e.handlers[name] = f.serve
+	return f
+}
+
+// Open returns the reply of another peer. The reader ends with io.EOF if the handler has succeeded,
+// and else with an error as in Method.Call. The caller must cancel ctx when it has finished.
+func (f *Feed[Q]) Open(ctx context.Context, to peer.ID, in Q) (io.Reader, error) {
+	sent, old, err := f.endpoint.begin(ctx, to, callBody(f.name, f.request, in), f.old.protocol)
+	if err != nil {
+		return nil, err
+	}
+	if old != nil {
+		return f.old.call(ctx, old, in)
+	}
+	context.AfterFunc(ctx, sent.abandon)
+	return &feedReader{ctx: ctx, call: sent, patience: f.patience}, nil
+}
+
+func (f *Feed[Q]) serve(c *servedCall, request []byte) (kind uint64, body []byte) {
+	in, err := f.request.Decode(request)
+	if err != nil {
+		return refusal(err)
+	}
+	c.credit.Add(feedWindow)
+	if err := f.handle(c.ctx, in, feedWriter{c}); err != nil {
+		return failure(err)
+	}
+	return kindReply, nil
+}
+
+// feedWriter sends the bytes of a feed as far as the caller has allowed them.
+type feedWriter struct{ call *servedCall }
+
+// Write implements io.Writer.
+func (w feedWriter) Write(p []byte) (written int, _ error) {
+	c := w.call
+	for written < len(p) {
+		if err := c.ctx.Err(); err != nil {
+			return written, err
+		}
+		n := min(len(p)-written, int(c.credit.Load()))
+		if n == 0 {
+			select {
+			case <-c.credited:
+			case <-c.ctx.Done():
+			}
+			continue
+		}
+		c.credit.Add(-int64(n))
+		c.server.out.post(frame{kindPart, c.number, p[written : written+n]})
+		written += n
+	}
+	return written, nil
+}
+
+// feedReader reads the bytes of a feed, and allows more as it goes.
+type feedReader struct {
+	ctx      context.Context
+	call     *call
+	patience time.Duration
+
+	buffered   []byte
+	uncredited int // bytes that were taken from the call since the last credit
+}
+
+// Read implements io.Reader.
+func (r *feedReader) Read(p []byte) (int, error) {
+	if len(r.buffered) == 0 {
+		if err := r.fill(); err != nil {
+			return 0, err
+		}
+	}
+	n := copy(p, r.buffered)
+	r.buffered = r.buffered[n:]
+	return n, nil
+}
+
+// fill waits for more bytes.
+func (r *feedReader) fill() error {
+	ctx := r.ctx
+	if r.patience > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, r.patience)
+		defer cancel()
+	}
+	data, done, err := r.call.next(ctx)
+	if err != nil && ctx.Err() != nil && r.ctx.Err() == nil {
+		return fmt.Errorf("the peer has sent nothing for %s: %w", r.patience, err)
+	}
+	if err != nil {
+		return err
+	}
+	if done {
+		return io.EOF
+	}
+	r.buffered = data
+	for r.uncredited += len(data); r.uncredited >= creditBytes; r.uncredited -= creditBytes {
+		r.call.client.out.post(frame{kind: kindCredit, call: r.call.number})
+	}
+	return nil
+}
