@@ -199,8 +199,8 @@ func (d *autopilotDelegate) RemoveFailedServer(s *autopilot.Server) {
 
 // remove removes a dead member. If it is gone for good, its record is deleted too.
 func (d *autopilotDelegate) remove(s *autopilot.Server) error {
-	if r := d.c.changeMemberAsLeader(memberRemove, string(s.ID)); r.Code != codeOK {
-		return fmt.Errorf("remove member %s: code %d %s", s.ID, r.Code, r.Message)
+	if err := d.c.changeMemberAsLeader(memberChange{ID: string(s.ID), Remove: true}); err != nil {
+		return fmt.Errorf("remove member %s: %w", s.ID, err)
 	}
 	if s.NodeStatus != autopilot.NodeLeft {
 		d.c.log.Warn("removed a member that was away for too long", "peer", s.ID, "grace",
@@ -220,12 +220,12 @@ func (d *autopilotDelegate) remove(s *autopilot.Server) error {
 	return nil
 }
 
-// statsReply is a member's log position.
-type statsReply = struct {
-	Code          int
-	LastContactMs int64
-	LastTerm      uint64
-	LastIndex     uint64
+// logPosition tells how far a member has followed the leader. Its JSON is a protocol between
+// releases.
+type logPosition struct {
+	LastContactMs int64  `json:"last_contact_ms"`
+	LastTerm      uint64 `json:"last_term"`
+	LastIndex     uint64 `json:"last_index"`
 }
 
 // statsOf asks a member for its log position. It returns nil if there is no response.
@@ -234,13 +234,8 @@ func (c *Consensus) statsOf(ctx context.Context, id raft.ServerID) *autopilot.Se
 	if err != nil {
 		return nil
 	}
-	var r statsReply
-	if member == c.id {
-		r = c.ownStats()
-	} else {
-		err = c.forward.client.CallContext(ctx, member, forwardService, "Stats", struct{}{}, &r)
-	}
-	if err != nil || r.Code != codeOK {
+	r, err := c.methods.position.Call(ctx, member, struct{}{})
+	if err != nil {
 		return nil
 	}
 	return &autopilot.ServerStats{
@@ -249,17 +244,17 @@ func (c *Consensus) statsOf(ctx context.Context, id raft.ServerID) *autopilot.Se
 	}
 }
 
-// ownStats returns this peer's log position.
-func (c *Consensus) ownStats() statsReply {
+// ownPosition returns this peer's log position.
+func (c *Consensus) ownPosition(context.Context, peer.ID, struct{}) (logPosition, error) {
 	if !c.gate.Enter() {
-		return statsReply{Code: codeClosed}
+		return logPosition{}, errStopping
 	}
 	defer c.gate.Leave()
-	return statsReply{
+	return logPosition{
 		LastContactMs: c.Status().LastContact.Milliseconds(),
 		LastTerm:      c.lastTerm(),
 		LastIndex:     c.raft.LastIndex(),
-	}
+	}, nil
 }
 
 // lastTerm returns the term of this peer's last entry, which may exist only in its snapshot.

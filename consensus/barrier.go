@@ -18,10 +18,17 @@ type rounds struct {
 	next    *round
 }
 
+// round is one request for a read index, which several barriers share.
 type round struct {
-	done  chan struct{}
-	reply indexReply
+	done  chan struct{} // closed when reply and err are set
+	reply readIndex
 	err   error
+}
+
+// readIndex is the log index that a peer must have applied before a linearizable read.
+type readIndex struct {
+	index uint64
+	term  uint64 // of the leader; 0 on the leader itself, whose log needs no check
 }
 
 // Barrier waits until this peer has applied every operation acknowledged before the call. A read of
@@ -52,12 +59,12 @@ func (c *Consensus) barrier(ctx context.Context) error {
 		return err
 	}
 	// Until this peer's log matches that leader's, its state may hold foreign entries.
-	for c.guard.agreedTerm.Load() < r.reply.Term && c.raft.State() != raft.Leader {
+	for c.guard.agreedTerm.Load() < r.reply.term && c.raft.State() != raft.Leader {
 		if err := c.pause(ctx, nil); err != nil {
 			return err
 		}
 	}
-	return c.machine.WaitApplied(ctx, r.reply.Index)
+	return c.machine.WaitApplied(ctx, r.reply.index)
 }
 
 // awaitRound waits for r, but at most CommitTimeout. The round before r may itself have waited that
@@ -111,34 +118,26 @@ func (c *Consensus) runRounds() {
 		}
 		c.rounds.mu.Unlock()
 		ctx, cancel := context.WithTimeout(c.ctx, c.opts.CommitTimeout)
-		r.reply, r.err = c.readIndex(ctx)
+		r.reply, r.err = askLeader(ctx, c, c.methods.readIndex, struct{}{})
 		cancel()
 		close(r.done)
 	}
-}
-
-// readIndex asks the current leader for the read index and retries until ctx ends.
-func (c *Consensus) readIndex(ctx context.Context) (indexReply, error) {
-	return askLeader(ctx, c, "ReadIndex", struct{}{}, func() indexReply {
-		r := c.readIndexAsLeader(c.id)
-		r.Term = 0 // a leader agrees with itself
-		return r
-	}, func(r indexReply) bool { return r.Code == codeOK })
 }
 
 // readIndexAsLeader returns the applied index if it covers every acknowledged operation. A leader
 // acknowledges an operation after applying it, so the index covers its own. raft's barrier, once
 // per term, covers those of earlier leaders. A majority that still follows proves that no later
 // leader has acknowledged others. The asking member may start a lease with the reply.
-func (c *Consensus) readIndexAsLeader(asking peer.ID) indexReply {
+func (c *Consensus) readIndexAsLeader(_ context.Context, asking peer.ID,
+	_ struct{}) (readIndex, error) {
 	if !c.gate.Enter() {
-		return indexReply{Code: codeClosed}
+		return readIndex{}, errStopping
 	}
 	defer c.gate.Leave()
 	term := c.raft.CurrentTerm()
 	if c.barrierTerm.Load() != term {
 		if err := c.raft.Barrier(enqueueTimeout).Error(); err != nil {
-			return indexReply{Code: codeNotLeader}
+			return readIndex{}, errNotLeader
 		}
 		c.barrierTerm.Store(term)
 		c.guard.announce()
@@ -148,17 +147,21 @@ func (c *Consensus) readIndexAsLeader(asking peer.ID) indexReply {
 	since := c.guard.acks.nextSeq()
 	for {
 		if err := c.raft.VerifyLeader().Error(); err != nil {
-			return indexReply{Code: codeNotLeader}
+			return readIndex{}, errNotLeader
 		}
 		// If this peer lost and regained the leadership meanwhile, another leader may have acknowledged
 		// operations in between.
 		if c.raft.CurrentTerm() != term {
-			return indexReply{Code: codeNotLeader}
+			return readIndex{}, errNotLeader
 		}
 		if c.guard.acks.majority(c.servers(), raft.ServerID(c.id.String()), term, since) {
-			return indexReply{Code: codeOK, Index: index, Term: term}
+			break
 		}
 	}
+	if asking == c.id {
+		return readIndex{index: index}, nil
+	}
+	return readIndex{index: index, term: term}, nil
 }
 
 type staleKey struct{}

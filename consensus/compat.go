@@ -1,16 +1,29 @@
-// This file can be deleted with support for release 0.4, whose members stop at a requirement (see
-// pinset.RequireOp). It decides from when on commits may have one. Until then, callers use the
-// fallbacks in their own compat.go.
+// This file can be deleted with support for release 0.4. It has two parts:
+//
+//   - Members of that release stop at a requirement (see pinset.RequireOp). The first part decides
+//     from when on commits may have one. Until then, callers use the fallbacks in their compat.go.
+//   - Those members make the calls of forward.go with gorpc, each on a stream of its own. The
+//     second part, from oldProtocol on, serves and calls them.
 
 package consensus
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
+
+	rpc "github.com/libp2p/go-libp2p-gorpc"
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/kept"
 )
 
 // FinishKey is the key of package capability's record of the finished upgrade. Release 0.5 added
@@ -52,4 +65,228 @@ func (c *Consensus) refuseEarlyRequirements(ctx context.Context, ops []pinset.Op
 	}
 	return fmt.Errorf("%w: members of release 0.4 cannot apply a requirement; finish the upgrade "+
 		"first", ErrInvalid)
+}
+
+const (
+	oldProtocol    = "/underlay/consensus/1"
+	oldServiceName = "Consensus"
+)
+
+// The result codes in the replies. gorpc carries errors only as text.
+const (
+	codeOK        = iota
+	codeNotLeader // nothing was changed: ask the leader
+	codeUnknown   // something may have been changed
+	codeForgotten // the entry's outcome is no longer known
+	codeInvalid   // the entry or request is invalid
+	codeClosed    // the peer is stopping, nothing was changed
+	codeDiskFull  // the leader has no space, nothing was changed
+)
+
+// gorpc requires its types to be exported or unnamed. These are unnamed, so they stay private.
+type (
+	oldForwarded = struct {
+		Entry []byte
+		For   []string
+	}
+	// oldReply has the fields of all replies with a code. Both sides ignore those they do not know.
+	oldReply = struct {
+		Code                int
+		Message             string // of codeInvalid
+		Index, Term         uint64
+		Packed              []byte
+		LastContactMs       int64
+		LastTerm, LastIndex uint64
+	}
+)
+
+// codeOf returns the result code for a handler's error.
+func codeOf(err error) int {
+	switch code := httperr.CodeOf(err); {
+	case err == nil:
+		return codeOK
+	case errors.Is(err, errStopping):
+		return codeClosed
+	case code == httperr.NoLeader:
+		return codeNotLeader
+	case code == httperr.Invalid:
+		return codeInvalid
+	case code == httperr.NoRoom:
+		return codeDiskFull
+	}
+	return codeUnknown
+}
+
+// errorOf is the inverse of codeOf.
+func errorOf(r oldReply) error {
+	switch r.Code {
+	case codeOK, codeForgotten:
+		return nil
+	case codeClosed:
+		return errStopping
+	case codeNotLeader:
+		return errNotLeader
+	case codeInvalid:
+		return invalid(errors.New(r.Message))
+	case codeDiskFull:
+		return ErrDiskFull
+	}
+	return ErrUnknownOutcome
+}
+
+// oldService serves members of 0.4. gorpc cannot wait for its calls, but the handlers that use raft
+// enter Consensus.gate.
+type oldService struct{ c *Consensus }
+
+func (c *Consensus) serveOldService() error {
+	err := rpc.NewServer(c.host, oldProtocol).RegisterName(oldServiceName, &oldService{c})
+	if err != nil {
+		c.stopOldService()
+		return fmt.Errorf("register consensus service: %w", err)
+	}
+	return nil
+}
+
+func (c *Consensus) stopOldService() { c.host.RemoveStreamHandler(oldProtocol) }
+
+// ProposeFor serves methods.propose.
+func (s *oldService) ProposeFor(ctx context.Context, in oldForwarded, out *oldReply) error {
+	from, _ := rpc.GetRequestSender(ctx) // every call over a stream has one
+	done, err := s.c.appendForwarded(ctx, from, in)
+	*out = oldReply{Code: codeOf(err), Index: done.index, Packed: done.packed}
+	if done.forgotten {
+		out.Code = codeForgotten
+	}
+	return nil
+}
+
+// ReadIndex serves methods.readIndex.
+func (s *oldService) ReadIndex(ctx context.Context, in struct{}, out *oldReply) error {
+	from, _ := rpc.GetRequestSender(ctx) // every call over a stream has one
+	r, err := s.c.readIndexAsLeader(ctx, from, in)
+	*out = oldReply{Code: codeOf(err), Index: r.index, Term: r.term}
+	return nil
+}
+
+// AddPeer serves methods.changeMember.
+func (s *oldService) AddPeer(_ context.Context, id string, out *oldReply) error {
+	*out = s.changeMember(memberChange{ID: id})
+	return nil
+}
+
+// RmPeer serves methods.changeMember.
+func (s *oldService) RmPeer(_ context.Context, id string, out *oldReply) error {
+	*out = s.changeMember(memberChange{ID: id, Remove: true})
+	return nil
+}
+
+func (s *oldService) changeMember(change memberChange) oldReply {
+	err := s.c.changeMemberAsLeader(change)
+	return oldReply{Code: codeOf(err), Message: httperr.Pack(err).Message}
+}
+
+// Leases serves methods.leases.
+func (s *oldService) Leases(ctx context.Context, ids []peer.ID, out *[]time.Duration) (err error) {
+	*out, err = s.c.leasesAsLeader(ctx, "", ids)
+	return err
+}
+
+// Stats serves methods.position.
+func (s *oldService) Stats(ctx context.Context, in struct{}, out *oldReply) error {
+	p, err := s.c.ownPosition(ctx, "", in)
+	*out = oldReply{Code: codeOf(err), LastContactMs: p.LastContactMs, LastTerm: p.LastTerm,
+		LastIndex: p.LastIndex}
+	return nil
+}
+
+// HasRoom serves methods.hasRoom.
+func (s *oldService) HasRoom(_ context.Context, _ struct{}, out *bool) error {
+	*out = s.c.disk.hasRoom()
+	return nil
+}
+
+// Confirm serves methods.confirm.
+func (s *oldService) Confirm(ctx context.Context, index uint64, _ *struct{}) error {
+	return s.c.confirmEntry(ctx, index)
+}
+
+// Expect serves methods.expect.
+func (s *oldService) Expect(context.Context, struct{}, *struct{}) error {
+	s.c.lease.Expect()
+	return nil
+}
+
+// fallBackToOldService lets c.methods call members of 0.4.
+func (c *Consensus) fallBackToOldService() {
+	m := c.methods
+	m.propose.FallBack(oldProtocol,
+		func(ctx context.Context, s network.Stream, in forwarded) (proposal, error) {
+			r, err := callCoded(ctx, s, "ProposeFor", oldForwarded(in))
+			return proposal{index: r.Index, packed: r.Packed, forgotten: r.Code == codeForgotten}, err
+		})
+	m.readIndex.FallBack(oldProtocol,
+		func(ctx context.Context, s network.Stream, in struct{}) (readIndex, error) {
+			r, err := callCoded(ctx, s, "ReadIndex", in)
+			return readIndex{index: r.Index, term: r.Term}, err
+		})
+	m.changeMember.FallBack(oldProtocol,
+		func(ctx context.Context, s network.Stream, change memberChange) (struct{}, error) {
+			name := "AddPeer"
+			if change.Remove {
+				name = "RmPeer"
+			}
+			_, err := callCoded(ctx, s, name, change.ID)
+			return struct{}{}, err
+		})
+	m.position.FallBack(oldProtocol,
+		func(ctx context.Context, s network.Stream, in struct{}) (logPosition, error) {
+			r, err := callCoded(ctx, s, "Stats", in)
+			return logPosition{r.LastContactMs, r.LastTerm, r.LastIndex}, err
+		})
+	fallBackTo(m.leases, "Leases")
+	fallBackTo(m.hasRoom, "HasRoom")
+	fallBackTo(m.confirm, "Confirm")
+	fallBackTo(m.expect, "Expect")
+}
+
+// fallBackTo is FallBack for a method whose request and reply have the same types in 0.4.
+func fallBackTo[Q, A any](m *kept.Method[Q, A], name string) {
+	m.FallBack(oldProtocol, func(ctx context.Context, s network.Stream, in Q) (A, error) {
+		return callOld[A](ctx, s, name, in)
+	})
+}
+
+// callCoded is callOld for a reply with a result code, which becomes the error.
+func callCoded(ctx context.Context, s network.Stream, name string, in any) (oldReply, error) {
+	r, err := callOld[oldReply](ctx, s, name, in)
+	if err != nil {
+		return oldReply{}, err
+	}
+	return r, errorOf(r)
+}
+
+// callOld makes one call on a new stream, and closes that.
+func callOld[A any](ctx context.Context, s network.Stream, name string, in any) (none A, _ error) {
+	out := new(A) // gorpc may still write to it after an error
+	err := rpc.NewClient(streamHost{stream: s}, oldProtocol).CallContext(ctx, s.Conn().RemotePeer(),
+		oldServiceName, name, in, out)
+	if err != nil {
+		return none, err
+	}
+	return *out, nil
+}
+
+// streamHost gives gorpc's client a stream that is already open. That client uses only these two
+// methods.
+type streamHost struct {
+	host.Host // nil
+	stream    network.Stream
+}
+
+// ID implements host.Host.
+func (h streamHost) ID() peer.ID { return h.stream.Conn().LocalPeer() }
+
+// NewStream implements host.Host.
+func (h streamHost) NewStream(context.Context, peer.ID, ...protocol.ID) (network.Stream, error) {
+	return h.stream, nil
 }

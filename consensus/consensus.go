@@ -48,7 +48,7 @@ type Consensus struct {
 	raft     *raft.Raft
 	guard    *guard // between the network and raft
 	leaders  *leaderWatch
-	forward  *forwarder
+	methods  methods
 	batcher  *batcher
 	electNow chan struct{} // wakes speedUpElections when connections or members change
 	disk     *diskWatch
@@ -109,8 +109,7 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 		c.cancel()
 		return nil, fmt.Errorf("open consensus: %w", errors.Join(err, c.stores.close()))
 	}
-	c.forward, err = newForwarder(c)
-	if err != nil {
+	if err := c.serveMembers(); err != nil {
 		return nil, fmt.Errorf("open consensus: %w", errors.Join(err, c.stopRaft(), c.stores.close()))
 	}
 	c.batcher = &batcher{
@@ -238,15 +237,22 @@ func (c *Consensus) close() error {
 	drain, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
 	c.batcher.close(drain)
-	c.forward.close()
 	step, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()
 	// raft is still running here, so every call waiting for it returns.
 	return errors.Join(
-		withAction("wait for calls of raft", within(step, c.gate.Close)),
+		withAction("wait for calls of raft", within(step, c.stopCalls)),
 		withAction("wait for background work", within(step, c.background.Close)),
 		c.stopRaft(),
 		c.stores.close())
+}
+
+// stopCalls refuses further calls, from this peer and from others, and waits for the running ones.
+func (c *Consensus) stopCalls() {
+	c.gate.Shut()
+	c.stopOldService()
+	c.methods.endpoint.Close()
+	c.gate.Close()
 }
 
 func (c *Consensus) isClosing() bool { return isClosed(c.closing) }

@@ -148,7 +148,6 @@ func (c *Consensus) handOverForSpace() {
 func (c *Consensus) hasRoomAt(id peer.ID) bool {
 	ctx, cancel := context.WithTimeout(c.ctx, diskInterval)
 	defer cancel()
-	room := false
-	_, err := c.forward.call(ctx, id, nil, "HasRoom", struct{}{}, &room)
+	room, err := c.methods.hasRoom.Call(ctx, id, struct{}{})
 	return err == nil && room
 }

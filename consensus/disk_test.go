@@ -97,9 +97,8 @@ func TestFullLeaderReportsItToFollowers(t *testing.T) {
 		}
 		few.Store(true)
 		leader.disk.check()
-		r := leader.appendAsLeader([]byte("anything"))
-		if r.Code != codeDiskFull {
-			t.Errorf("got %+v", r)
+		if _, err := leader.appendAsLeader([]byte("anything")); !errors.Is(err, ErrDiskFull) {
+			t.Errorf("got %v", err)
 		}
 		few.Store(false)
 		for _, m := range tc.peers {

@@ -2,155 +2,96 @@ package consensus
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
-	"fmt"
-	"log/slog"
+	"time"
 
-	rpc "github.com/libp2p/go-libp2p-gorpc"
-	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/core/protocol"
 
-	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/kept"
 )
 
-const (
-	forwardProtocol = protocol.ID("/underlay/consensus/1")
-	forwardService  = "Consensus"
+// This file lists the calls that members make to each other besides those of raft. They travel on
+// kept streams. The names and the messages are a protocol between releases.
+
+const forwardProtocol = "/underlay/consensus/2"
+
+// The refusals after which a caller asks the next leader. Nothing was changed. Callers on other
+// members recognize every refusal by its code.
+var (
+	errNotLeader = httperr.WithCode(httperr.NoLeader, errors.New("this peer does not lead"))
+	errStopping  = httperr.WithCode(httperr.NoLeader, ErrClosed)
 )
 
-// Result codes in the leader's replies. The RPC library carries errors as text, which callers
-// should not branch on.
-const (
-	codeOK        = iota
-	codeNotLeader // nothing was changed: ask the leader
-	codeUnknown   // something may have been changed
-	codeForgotten // the entry's outcome is no longer known
-	codeInvalid   // the entry or request is invalid
-	codeClosed    // the peer is stopping, nothing was changed
-	codeDiskFull  // the leader has no space, nothing was changed
-)
+// invalid marks the refusal of a request that no retry can make succeed.
+func invalid(err error) error { return httperr.WithCode(httperr.Invalid, err) }
 
-// codeError returns a code as an error for logs and traces, nil for codeOK. Do not branch on it.
-func codeError(code int) error {
-	switch code {
-	case codeOK:
-		return nil
-	case codeNotLeader:
-		return errors.New("this peer does not lead")
-	case codeForgotten:
-		return errors.New("its outcome is forgotten")
-	case codeClosed:
-		return ErrClosed
-	case codeDiskFull:
-		return ErrDiskFull
-	default:
-		return ErrUnknownOutcome
-	}
+// methods are the calls of one member to another.
+type methods struct {
+	endpoint *kept.Endpoint
+
+	// To the leader.
+	propose      *kept.Method[forwarded, proposal]
+	readIndex    *kept.Method[struct{}, readIndex]
+	changeMember *kept.Method[memberChange, struct{}]
+	leases       *kept.Method[[]peer.ID, []time.Duration]
+
+	// To any member.
+	position *kept.Method[struct{}, logPosition]
+	hasRoom  *kept.Method[struct{}, bool]     // whether it has enough free space to lead
+	confirm  *kept.Method[uint64, struct{}]   // see lease.Lease.Confirm
+	expect   *kept.Method[struct{}, struct{}] // see lease.Lease.Expect
 }
 
-// The RPC library requires wire types to be exported or unnamed. These are unnamed, so they stay
-// private.
-type (
-	forwarded = struct {
-		Entry []byte
-		For   []string // the requests behind the entry, if any: see request.Pack
+// serveMembers sets c.methods, and starts to serve the other members. stopCalls ends that.
+func (c *Consensus) serveMembers() error {
+	e, empty := kept.NewEndpoint(context.Background(), c.host, forwardProtocol), kept.Empty()
+	c.methods = methods{
+		endpoint:  e,
+		propose:   kept.NewMethod(e, "propose", forwardedCodec(), proposalCodec(), c.appendForwarded),
+		readIndex: kept.NewMethod(e, "read index", empty, readIndexCodec(), c.readIndexAsLeader),
+		changeMember: kept.NewMethod(e, "change member", kept.JSON[memberChange](), empty,
+			func(_ context.Context, _ peer.ID, change memberChange) (struct{}, error) {
+				return struct{}{}, c.changeMemberAsLeader(change)
+			}),
+		leases: kept.NewMethod(e, "leases", kept.JSON[[]peer.ID](), kept.JSON[[]time.Duration](),
+			c.leasesAsLeader),
+		position: kept.NewMethod(e, "position", empty, kept.JSON[logPosition](), c.ownPosition),
+		hasRoom: kept.NewMethod(e, "has room", empty, kept.JSON[bool](),
+			func(context.Context, peer.ID, struct{}) (bool, error) { return c.disk.hasRoom(), nil }),
+		confirm: kept.NewMethod(e, "confirm", kept.JSON[uint64](), empty,
+			func(ctx context.Context, _ peer.ID, index uint64) (struct{}, error) {
+				return struct{}{}, c.confirmEntry(ctx, index)
+			}),
+		expect: kept.NewMethod(e, "expect", empty, empty,
+			func(context.Context, peer.ID, struct{}) (struct{}, error) {
+				c.lease.Expect()
+				return struct{}{}, nil
+			}),
 	}
-	proposeReply = struct {
-		Code   int
-		Index  uint64
-		Packed []byte
+	c.fallBackToOldService()
+	e.Listen()
+	if err := c.serveOldService(); err != nil {
+		e.Close()
+		return err
 	}
-	indexReply = struct {
-		Code  int
-		Index uint64
-		Term  uint64 // of the leader; members running early releases omit it
-	}
-	memberReply = struct {
-		Code    int
-		Message string // for the caller's error, not to branch on
-	}
-)
-
-// service is the RPC service that a peer offers to the others.
-type service struct{ c *Consensus }
-
-// ProposeFor appends an entry to the log.
-func (s *service) ProposeFor(ctx context.Context, in forwarded, out *proposeReply) error {
-	from, _ := rpc.GetRequestSender(ctx) // there is none without a stream
-	w := receive(in.For, s.c.opts.Tracer, "replicate")
-	// A bad entry must not reach the log, because it would stop every peer.
-	if err := pinset.CheckEntry(in.Entry); err != nil {
-		w.end(err)
-		s.c.log.LogAttrs(ctx, slog.LevelWarn, "refused a forwarded entry",
-			append(w.of.logAttrs(), slog.String("proposer", from.String()), slog.Any("error", err))...)
-		out.Code = codeInvalid
-		return nil
-	}
-	*out = s.c.appendTraced(from, in.Entry, w)
 	return nil
 }
 
-// ReadIndex returns the index that a linearizable read waits for.
-func (s *service) ReadIndex(ctx context.Context, _ struct{}, out *indexReply) error {
-	from, _ := rpc.GetRequestSender(ctx) // there is none without a stream
-	*out = s.c.readIndexAsLeader(from)
-	return nil
-}
-
-// Stats returns this peer's log position.
-func (s *service) Stats(_ context.Context, _ struct{}, out *statsReply) error {
-	*out = s.c.ownStats()
-	return nil
-}
-
-// HasRoom reports whether this peer has enough free space to lead.
-func (s *service) HasRoom(_ context.Context, _ struct{}, out *bool) error {
-	*out = s.c.disk.hasRoom()
-	return nil
-}
-
-// AddPeer makes a peer a member.
-func (s *service) AddPeer(_ context.Context, id string, out *memberReply) error {
-	*out = s.c.changeMemberAsLeader(memberAdd, id)
-	return nil
-}
-
-// RmPeer removes a member.
-func (s *service) RmPeer(_ context.Context, id string, out *memberReply) error {
-	*out = s.c.changeMemberAsLeader(memberRemove, id)
-	return nil
-}
-
-// forwarder calls the leader's service.
-type forwarder struct {
-	host   host.Host
-	client *rpc.Client
-}
-
-// newForwarder registers the service on the host. Its methods enter c.gate, because the RPC library
-// cannot wait for running calls.
-func newForwarder(c *Consensus) (*forwarder, error) {
-	server := rpc.NewServer(c.host, forwardProtocol)
-	if err := server.RegisterName(forwardService, &service{c: c}); err != nil {
-		c.host.RemoveStreamHandler(forwardProtocol)
-		return nil, fmt.Errorf("register consensus service: %w", err)
+// callMember calls a method on a member, which may be this peer. It gives up a call to another
+// member when stop closes, such as at a change of the leader.
+func callMember[Q, A any](ctx context.Context, c *Consensus, method *kept.Method[Q, A],
+	member peer.ID, stop <-chan struct{}, in Q) (A, error) {
+	if member == c.id {
+		return method.Call(ctx, member, in)
 	}
-	return &forwarder{host: c.host, client: rpc.NewClient(c.host, forwardProtocol)}, nil
-}
-
-func (f *forwarder) close() { f.host.RemoveStreamHandler(forwardProtocol) }
-
-// call invokes a method on a member, usually the leader, until changed closes. reached reports
-// whether the member may have received it. The reply must not be used after an error.
-func (f *forwarder) call(ctx context.Context, leader peer.ID, changed <-chan struct{},
-	method string, args, out any) (reached bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	watching := make(chan struct{})
 	go func() {
 		defer close(watching)
 		select {
-		case <-changed:
+		case <-stop:
 			cancel()
 		case <-ctx.Done():
 		}
@@ -159,26 +100,57 @@ func (f *forwarder) call(ctx context.Context, leader peer.ID, changed <-chan str
 		cancel()
 		<-watching
 	}()
-	if err := f.host.Connect(ctx, peer.AddrInfo{ID: leader}); err != nil {
-		return false, fmt.Errorf("connect to leader %s: %w", leader, err)
-	}
-	if err := f.client.CallContext(ctx, leader, forwardService, method, args, out); err != nil {
-		return true, fmt.Errorf("call %s on leader %s: %w", method, leader, err)
-	}
-	return true, nil
+	return method.Call(ctx, member, in)
 }
 
-// sendEntry forwards an entry and its requests to the leader.
-func (f *forwarder) sendEntry(ctx context.Context, leader peer.ID, changed <-chan struct{},
-	entry []byte, of requests) proposeReply {
-	out := new(proposeReply)
-	reached, err := f.call(ctx, leader, changed, "ProposeFor", forwarded{entry, of.pack()}, out)
-	switch {
-	case err == nil:
-		return *out
-	case reached:
-		return proposeReply{Code: codeUnknown}
-	default:
-		return proposeReply{Code: codeNotLeader}
+// forwarded is an entry on its way to the leader.
+type forwarded struct {
+	Entry []byte
+	For   []string // the requests behind the entry, if any: see request.Pack
+}
+
+func forwardedCodec() kept.Codec[forwarded] {
+	return kept.Codec[forwarded]{
+		Append: func(to []byte, in forwarded) []byte {
+			to = binary.AppendUvarint(kept.AppendBytes(to, in.Entry), uint64(len(in.For)))
+			for _, packed := range in.For {
+				to = kept.AppendBytes(to, packed)
+			}
+			return to
+		},
+		Read: func(f *kept.Fields) forwarded {
+			in := forwarded{Entry: f.Bytes("entry", kept.MaxMessage)}
+			for n := f.Number("number of requests"); n > 0 && f.Err() == nil; n-- {
+				in.For = append(in.For, f.Text("request", kept.MaxMessage))
+			}
+			return in
+		},
+	}
+}
+
+func proposalCodec() kept.Codec[proposal] {
+	return kept.Codec[proposal]{
+		Append: func(to []byte, p proposal) []byte {
+			to = kept.AppendBytes(binary.AppendUvarint(to, p.index), p.packed)
+			if p.forgotten {
+				return append(to, 1)
+			}
+			return append(to, 0)
+		},
+		Read: func(f *kept.Fields) proposal {
+			return proposal{index: f.Number("log index"), packed: f.Bytes("results", kept.MaxMessage),
+				forgotten: f.Number("forgotten") != 0}
+		},
+	}
+}
+
+func readIndexCodec() kept.Codec[readIndex] {
+	return kept.Codec[readIndex]{
+		Append: func(to []byte, r readIndex) []byte {
+			return binary.AppendUvarint(binary.AppendUvarint(to, r.index), r.term)
+		},
+		Read: func(f *kept.Fields) readIndex {
+			return readIndex{index: f.Number("log index"), term: f.Number("term")}
+		},
 	}
 }

@@ -73,7 +73,7 @@ func TestFailedHandoversLeaveNoTrace(t *testing.T) {
 		"for space":     func(_ context.Context, l *life) { l.handOverForSpace() },
 		"for its vote":  func(_ context.Context, l *life) { l.handOverVote(l.Voters()) },
 		"before removal": func(_ context.Context, l *life) {
-			l.changeMemberAsLeader(memberRemove, l.id.String())
+			_ = l.changeMemberAsLeader(memberChange{ID: l.id.String(), Remove: true})
 		},
 	} {
 		for _, peers := range []int{3, 5} {

@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/kept"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -136,23 +138,21 @@ func (w *leaderWatch) wait(ctx context.Context, closing <-chan struct{},
 	}
 }
 
-// askLeader calls an idempotent method on the current leader, or the function here if this peer
-// leads. It retries until a reply is final or ctx ends.
-func askLeader[R any](ctx context.Context, c *Consensus, method string, args any, here func() R,
-	final func(R) bool) (none R, _ error) {
+// askLeader calls an idempotent method on the current leader, which may be this peer. It retries
+// until the call succeeds, the leader refuses it with ErrInvalid, or ctx ends.
+func askLeader[Q, A any](ctx context.Context, c *Consensus, method *kept.Method[Q, A],
+	in Q) (none A, _ error) {
 	for {
 		leader, changed, err := c.leaders.wait(ctx, c.closing, c.opts.ExpectsNoLeader)
 		if err != nil {
 			return none, c.noLeader(err)
 		}
-		reply := new(R) // the client may still write to it after an error
-		if leader == c.id {
-			*reply = here()
-		} else {
-			_, err = c.forward.call(ctx, leader, changed, method, args, reply)
+		reply, err := callMember(ctx, c, method, leader, changed, in)
+		if err == nil {
+			return reply, nil
 		}
-		if err == nil && final(*reply) {
-			return *reply, nil
+		if httperr.CodeOf(err) == httperr.Invalid {
+			return none, fmt.Errorf("%w: %s", ErrInvalid, err)
 		}
 		if err := c.pause(ctx, changed); err != nil {
 			return none, c.noLeader(err)

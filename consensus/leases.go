@@ -38,29 +38,23 @@ func (c *Consensus) leadingTerm() (term uint64, leads bool) {
 	return term, c.raft.State() == raft.Leader && c.raft.CurrentTerm() == term
 }
 
-// Leases returns how long the lease of each member may still last. Only the leader knows.
-func (s *service) Leases(_ context.Context, members []peer.ID, out *[]time.Duration) error {
-	term, leads := s.c.leadingTerm()
+// leasesAsLeader returns how long the lease of each member may still last. Only the leader knows.
+func (c *Consensus) leasesAsLeader(_ context.Context, _ peer.ID,
+	members []peer.ID) ([]time.Duration, error) {
+	term, leads := c.leadingTerm()
 	if !leads {
-		return codeError(codeNotLeader)
+		return nil, errNotLeader
 	}
-	*out = s.c.grants.Remaining(term, members)
-	return nil
+	return c.grants.Remaining(term, members), nil
 }
 
-// Confirm returns when a log entry is in force on this peer.
-func (s *service) Confirm(ctx context.Context, index uint64, _ *struct{}) error {
-	if !s.c.gate.Enter() {
-		return ErrClosed
+// confirmEntry returns when the log entry at an index is in force on this peer.
+func (c *Consensus) confirmEntry(ctx context.Context, index uint64) error {
+	if !c.gate.Enter() {
+		return errStopping
 	}
-	defer s.c.gate.Leave()
-	return s.c.lease.Confirm(ctx, index)
-}
-
-// Expect prepares this peer for the change of a name.
-func (s *service) Expect(context.Context, struct{}, *struct{}) error {
-	s.c.lease.Expect()
-	return nil
+	defer c.gate.Leave()
+	return c.lease.Confirm(ctx, index)
 }
 
 // leasing implements lease.Cluster.
@@ -86,27 +80,19 @@ func (c leasing) Connected(member peer.ID) bool {
 }
 
 func (c leasing) Remaining(ctx context.Context, members []peer.ID) ([]time.Duration, error) {
-	times := new([]time.Duration)
-	var err error
-	switch leader, changed := c.leaders.refresh(); leader {
-	case "":
-		err = errors.New("no leader is known")
-	case c.id:
-		err = (&service{c.Consensus}).Leases(ctx, members, times)
-	default:
-		_, err = c.forward.call(ctx, leader, changed, "Leases", members, times)
+	leader, changed := c.leaders.refresh()
+	if leader == "" {
+		return nil, errors.New("no leader is known")
 	}
-	if err != nil {
-		return nil, err
-	}
-	return *times, nil
+	return callMember(ctx, c.Consensus, c.methods.leases, leader, changed, members)
 }
 
 func (c leasing) Confirm(ctx context.Context, member peer.ID, index uint64) error {
-	_, err := c.forward.call(ctx, member, c.closing, "Confirm", index, new(struct{}))
+	_, err := callMember(ctx, c.Consensus, c.methods.confirm, member, c.closing, index)
 	return err
 }
 
+// Expect ignores failures, because the call only speeds up the member's next reads.
 func (c leasing) Expect(ctx context.Context, member peer.ID) {
-	_, _ = c.forward.call(ctx, member, c.closing, "Expect", struct{}{}, new(struct{})) // best effort
+	_, _ = callMember(ctx, c.Consensus, c.methods.expect, member, c.closing, struct{}{})
 }

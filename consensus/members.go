@@ -14,13 +14,11 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// memberChange is a kind of membership change. Its value is the name of the RPC method.
-type memberChange string
-
-const (
-	memberAdd    memberChange = "AddPeer"
-	memberRemove memberChange = "RmPeer"
-)
+// memberChange asks the leader to add or remove a member. Its JSON is a protocol between releases.
+type memberChange struct {
+	ID     string `json:"id"`
+	Remove bool   `json:"remove,omitempty"`
+}
 
 // servers returns raft's latest configuration, which may not be committed yet.
 func (c *Consensus) servers() []raft.Server {
@@ -111,7 +109,7 @@ func (c *Consensus) checkInCluster() error {
 // Stabilization. Adding a member again does nothing. AddPeer retries until ctx ends or
 // CommitTimeout expires.
 func (c *Consensus) AddPeer(ctx context.Context, id peer.ID) error {
-	if err := c.changeMember(ctx, memberAdd, id); err != nil {
+	if err := c.changeMember(ctx, memberChange{ID: id.String()}); err != nil {
 		return fmt.Errorf("add peer %s: %w", id, err)
 	}
 	return nil
@@ -120,7 +118,7 @@ func (c *Consensus) AddPeer(ctx context.Context, id peer.ID) error {
 // RmPeer removes a member, which may be this peer or the leader. Removing a peer that is not a
 // member does nothing. RmPeer retries until ctx ends or CommitTimeout expires.
 func (c *Consensus) RmPeer(ctx context.Context, id peer.ID) error {
-	if err := c.changeMember(ctx, memberRemove, id); err != nil {
+	if err := c.changeMember(ctx, memberChange{ID: id.String(), Remove: true}); err != nil {
 		return fmt.Errorf("remove peer %s: %w", id, err)
 	}
 	return nil
@@ -128,7 +126,7 @@ func (c *Consensus) RmPeer(ctx context.Context, id peer.ID) error {
 
 // changeMember sends the change to the current leader and retries until ctx ends. Both changes are
 // idempotent.
-func (c *Consensus) changeMember(ctx context.Context, change memberChange, id peer.ID) error {
+func (c *Consensus) changeMember(ctx context.Context, change memberChange) error {
 	if err := CheckOwner(ctx); err != nil {
 		return err
 	}
@@ -137,63 +135,59 @@ func (c *Consensus) changeMember(ctx context.Context, change memberChange, id pe
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.opts.CommitTimeout)
 	defer cancel()
-	r, err := askLeader(ctx, c, string(change), id.String(),
-		func() memberReply { return c.changeMemberAsLeader(change, id.String()) },
-		func(r memberReply) bool { return r.Code == codeOK || r.Code == codeInvalid })
-	if r.Code == codeInvalid {
-		return fmt.Errorf("%w: %s", ErrInvalid, r.Message)
-	}
+	_, err := askLeader(ctx, c, c.methods.changeMember, change)
 	return err
 }
 
 // changeMemberAsLeader changes the configuration if this peer leads. A new member votes only when
 // it has caught up: see superviseMembers.
-func (c *Consensus) changeMemberAsLeader(change memberChange, id string) memberReply {
+func (c *Consensus) changeMemberAsLeader(change memberChange) error {
 	if !c.gate.Enter() {
-		return memberReply{Code: codeClosed}
+		return errStopping
 	}
 	defer c.gate.Leave()
+	id := change.ID
 	if _, err := peer.Decode(id); err != nil {
-		return memberReply{Code: codeInvalid, Message: fmt.Sprintf("peer ID %q: %v", id, err)}
+		return invalid(fmt.Errorf("peer ID %q: %w", id, err))
 	}
 	servers := c.servers()
 	i := slices.IndexFunc(servers, func(s raft.Server) bool { return string(s.ID) == id })
 	var err error
 	switch {
 	case c.raft.State() != raft.Leader:
-		return memberReply{Code: codeNotLeader}
-	case change == memberAdd && i >= 0, change == memberRemove && i < 0:
+		return errNotLeader
+	case !change.Remove && i >= 0, change.Remove && i < 0:
 		return c.confirmAsLeader()
-	case change == memberAdd:
+	case !change.Remove:
 		err = c.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress(id), 0, enqueueTimeout).Error()
 	case len(servers) == 1:
-		return memberReply{Code: codeInvalid, Message: "the only member cannot be removed"}
+		return invalid(errors.New("the only member cannot be removed"))
 	case id == c.id.String():
 		// The next leader removes this peer, because the caller retries.
 		if err := c.transfer(anyVoter); voterFailed(err) {
 			c.log.Warn("handover before removal failed", "error", err)
 		}
-		return memberReply{Code: codeNotLeader}
+		return errNotLeader
 	default:
 		err = c.raft.RemoveServer(raft.ServerID(id), 0, enqueueTimeout).Error()
 	}
 	switch {
 	case err == nil:
-		return memberReply{Code: codeOK}
-	case errors.Is(err, raft.ErrLeadershipLost), raftCode(err) == codeNotLeader:
-		return memberReply{Code: codeUnknown}
+		return nil
+	case errors.Is(err, raft.ErrLeadershipLost), leftLogUnchanged(err):
+		return ErrUnknownOutcome
 	default:
-		return memberReply{Code: codeInvalid, Message: err.Error()}
+		return invalid(err)
 	}
 }
 
 // confirmAsLeader confirms a change that the latest configuration already holds, after making sure
 // that the configuration is committed.
-func (c *Consensus) confirmAsLeader() memberReply {
+func (c *Consensus) confirmAsLeader() error {
 	if err := c.raft.Barrier(enqueueTimeout).Error(); err != nil {
-		return memberReply{Code: codeUnknown}
+		return ErrUnknownOutcome
 	}
-	return memberReply{Code: codeOK}
+	return nil
 }
 
 // Status is a snapshot of one peer's consensus state.

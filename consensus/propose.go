@@ -12,6 +12,8 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/kept"
 )
 
 const (
@@ -23,10 +25,15 @@ const (
 	slowEntry = 2 * time.Second
 )
 
-// proposal is the outcome of an entry.
+// errForgotten is the error in logs and traces for a proposal that is forgotten.
+var errForgotten = errors.New("its outcome is forgotten")
+
+// proposal is the outcome of an entry that the leader has appended and applied.
 type proposal struct {
 	index  uint64 // of the entry in the log
 	packed []byte // results of its operations
+	// forgotten means that the entry is too old to tell whether an earlier attempt was applied.
+	forgotten bool
 }
 
 // sendToLeader sends an entry to the current leader and retries until ctx ends. The log may thus
@@ -44,26 +51,27 @@ func (c *Consensus) sendToLeader(ctx context.Context, entry []byte, of requests)
 		if err != nil {
 			return giveUp(err)
 		}
-		var r proposeReply
+		var done proposal
 		if leader == c.id {
-			r = c.appendTraced(c.id, entry, of.begin("replicate"))
+			done, err = c.appendTraced(c.id, entry, of.begin("replicate"))
 		} else {
-			r = c.forward.sendEntry(ctx, leader, changed, entry, of)
+			done, err = callMember(ctx, c, c.methods.propose, leader, changed,
+				forwarded{entry, of.pack()})
 		}
-		switch r.Code {
-		case codeOK:
-			return proposal{index: r.Index, packed: r.Packed}, nil
-		case codeForgotten:
+		switch code := httperr.CodeOf(err); {
+		case err == nil && done.forgotten:
 			return proposal{}, ErrUnknownOutcome
-		case codeInvalid:
+		case err == nil:
+			return done, nil
+		case code == httperr.Invalid:
 			return proposal{}, fmt.Errorf("%w: refused by the leader %s", ErrInvalid, leader)
-		case codeDiskFull:
+		case code == httperr.NoRoom:
 			err := fmt.Errorf("%w on the leader %s; %s", ErrDiskFull, leader, freeDisk)
 			if sent {
 				err = fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 			}
 			return proposal{}, err
-		case codeUnknown:
+		case code != httperr.NoLeader && !errors.Is(err, kept.ErrNotDelivered):
 			sent = true
 		}
 		if err := c.pause(ctx, changed); err != nil {
@@ -87,19 +95,36 @@ func (c *Consensus) pause(ctx context.Context, changed <-chan struct{}) error {
 	return nil
 }
 
+// appendForwarded appends the entry of another member, if it is valid.
+func (c *Consensus) appendForwarded(ctx context.Context, from peer.ID,
+	in forwarded) (proposal, error) {
+	step := receive(in.For, c.opts.Tracer, "replicate")
+	// A bad entry must not reach the log, because it would stop every peer.
+	if err := pinset.CheckEntry(in.Entry); err != nil {
+		step.end(err)
+		c.log.LogAttrs(ctx, slog.LevelWarn, "refused a forwarded entry", append(step.of.logAttrs(),
+			slog.String("proposer", from.String()), slog.Any("error", err))...)
+		return proposal{}, invalid(err)
+	}
+	return c.appendTraced(from, in.Entry, step)
+}
+
 // appendTraced is appendAsLeader with spans and a log line for the requests behind the entry.
-func (c *Consensus) appendTraced(from peer.ID, entry []byte, w tracedStep) proposeReply {
+func (c *Consensus) appendTraced(from peer.ID, entry []byte, step tracedStep) (proposal, error) {
 	began := time.Now()
-	r := c.appendAsLeader(entry)
+	done, refusal := c.appendAsLeader(entry)
 	took := time.Since(began)
-	err := codeError(r.Code)
-	if len(w.spans) > 0 {
-		w.end(err, attribute.Int64("raft.index", int64(r.Index))) // far below the maximum
+	err := refusal
+	if done.forgotten {
+		err = errForgotten
+	}
+	if len(step.spans) > 0 {
+		step.end(err, attribute.Int64("raft.index", int64(done.index))) // far below the maximum
 	}
 	level := slog.LevelDebug
 	message := "entry applied"
 	switch {
-	case r.Code == codeUnknown || r.Code == codeForgotten:
+	case done.forgotten || errors.Is(err, ErrUnknownOutcome):
 		level = slog.LevelWarn
 		message = "lost an entry"
 	case err != nil:
@@ -109,58 +134,49 @@ func (c *Consensus) appendTraced(from peer.ID, entry []byte, w tracedStep) propo
 		message = "entry applied late"
 	}
 	if ctx := context.Background(); c.log.Enabled(ctx, level) {
-		attrs := append(w.of.logAttrs(), slog.String("proposer", from.String()),
+		attrs := append(step.of.logAttrs(), slog.String("proposer", from.String()),
 			slog.Int("bytes", len(entry)),
 			slog.Duration("took", took))
 		if err != nil {
 			attrs = append(attrs, slog.Any("error", err))
 		} else {
-			attrs = append(attrs, slog.Uint64("index", r.Index))
+			attrs = append(attrs, slog.Uint64("index", done.index))
 		}
 		c.log.LogAttrs(ctx, level, message, attrs...)
 	}
-	return r
+	return done, refusal
 }
 
 // appendAsLeader appends an entry to the log if this peer leads, and waits until it is applied or
 // lost. It needs no context, because raft returns within its lease even without a majority.
-func (c *Consensus) appendAsLeader(entry []byte) proposeReply {
+func (c *Consensus) appendAsLeader(entry []byte) (proposal, error) {
 	if !c.gate.Enter() {
-		return proposeReply{Code: codeClosed}
+		return proposal{}, errStopping
 	}
 	defer c.gate.Leave()
 	if !c.disk.hasRoom() && !pinset.Urgent(entry) {
-		return proposeReply{Code: codeDiskFull}
+		return proposal{}, ErrDiskFull
 	}
 	c.guard.notices.proposing.Add(1)
 	f := c.raft.Apply(entry, enqueueTimeout)
 	err := f.Error()
 	c.guard.notices.proposing.Add(-1)
 	c.guard.announce()
+	if leftLogUnchanged(err) {
+		return proposal{}, errNotLeader
+	}
 	if err != nil {
-		return proposeReply{Code: raftCode(err)}
+		return proposal{}, ErrUnknownOutcome
 	}
 	r, ok := f.Response().(pinset.Reply)
-	switch {
-	case !ok || r.Err != nil:
-		return proposeReply{Code: codeUnknown}
-	case r.Forgotten:
-		return proposeReply{Code: codeForgotten}
-	default:
-		return proposeReply{Code: codeOK, Index: r.Index, Packed: r.Packed}
+	if !ok || r.Err != nil {
+		return proposal{}, ErrUnknownOutcome
 	}
+	return proposal{index: r.Index, packed: r.Packed, forgotten: r.Forgotten}, nil
 }
 
-// raftCode returns codeNotLeader for errors that certainly left the log unchanged, and codeUnknown
-// for others.
-func raftCode(err error) int {
-	for _, certain := range []error{
-		raft.ErrNotLeader, raft.ErrLeadershipTransferInProgress, raft.ErrEnqueueTimeout,
-		raft.ErrRaftShutdown,
-	} {
-		if errors.Is(err, certain) {
-			return codeNotLeader
-		}
-	}
-	return codeUnknown
+// leftLogUnchanged reports whether raft has certainly appended nothing when it returns err.
+func leftLogUnchanged(err error) bool {
+	return errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrEnqueueTimeout) ||
+		errors.Is(err, raft.ErrLeadershipTransferInProgress) || errors.Is(err, raft.ErrRaftShutdown)
 }

@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	rpc "github.com/libp2p/go-libp2p-gorpc"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/request"
 )
 
@@ -222,36 +222,34 @@ func TestLateAndLostEntries(t *testing.T) {
 
 // The leader checks a forwarded entry, which need not come with requests.
 func TestForwardedEntryWithoutRequests(t *testing.T) {
+	onBothWires(t, testForwardedEntryWithoutRequests)
+}
+
+func testForwardedEntryWithoutRequests(t *testing.T, over wire) {
 	w := newWitness()
-	tc := startCluster(t, 3, w.watch)
+	tc := over.startCluster(t, w.watch)
 	leader, followers := tc.leader()
-	client := rpc.NewClient(followers[0].opts.Host, forwardProtocol)
-	propose := func(entry []byte) (out proposeReply) {
-		t.Helper()
-		if err := client.CallContext(limit(t), leader.id, forwardService, "ProposeFor",
-			forwarded{Entry: entry}, &out); err != nil {
-			t.Fatal(err)
-		}
-		return out
+	propose := func(entry []byte) (proposal, error) {
+		return followers[0].methods.propose.Call(limit(t), leader.id, forwarded{Entry: entry})
 	}
-	out := propose(pinset.EncodeEntry(pinset.ClientID{1}, 1, encodeCall(t, pinset.PinOp(plainPin(1)))))
-	if out.Code != codeOK {
-		t.Fatalf("code %d", out.Code)
+	out, err := propose(pinset.EncodeEntry(pinset.ClientID{1}, 1,
+		encodeCall(t, pinset.PinOp(plainPin(1)))))
+	if err != nil {
+		t.Fatal(err)
 	}
-	if told := w.containing("entry applied", fmt.Sprint("index=", out.Index)); len(told) != 1 ||
+	if told := w.containing("entry applied", fmt.Sprint("index=", out.index)); len(told) != 1 ||
 		strings.Contains(told[0], "request=") {
 		t.Errorf("the leader says %q", told)
 	}
-	if out := propose([]byte("nonsense")); out.Code != codeInvalid {
-		t.Errorf("nonsense has code %d", out.Code)
+	if _, err := propose([]byte("nonsense")); httperr.CodeOf(err) != httperr.Invalid {
+		t.Errorf("nonsense gets %+v", httperr.Pack(err))
 	}
 	if told := w.containing("level=WARN", "refused a forwarded entry",
 		"proposer="+followers[0].id.String()); len(told) != 1 {
 		t.Errorf("the leader says %q", told)
 	}
-	var stats statsReply
-	if err := client.CallContext(limit(t), leader.id, forwardService, "Stats", struct{}{},
-		&stats); err != nil || stats.LastIndex < out.Index {
+	stats, err := followers[0].methods.position.Call(limit(t), leader.id, struct{}{})
+	if err != nil || stats.LastIndex < out.index {
 		t.Errorf("%+v, %v", stats, err)
 	}
 }
@@ -261,18 +259,16 @@ func TestInvalidRequestsAreIgnored(t *testing.T) {
 	w := newWitness()
 	tc := startCluster(t, 3, w.watch)
 	leader, followers := tc.leader()
-	client := rpc.NewClient(followers[0].opts.Host, forwardProtocol)
 	in := forwarded{
 		Entry: pinset.EncodeEntry(pinset.ClientID{1}, 1, encodeCall(t, pinset.PinOp(plainPin(1)))),
 		For: []string{"", " ", "a\nb", "ok 00-0-0-0", strings.Repeat("x", 1<<16), "more",
 			"than", "calls"},
 	}
-	var out proposeReply
-	if err := client.CallContext(limit(t), leader.id, forwardService, "ProposeFor", in,
-		&out); err != nil || out.Code != codeOK {
+	out, err := followers[0].methods.propose.Call(limit(t), leader.id, in)
+	if err != nil {
 		t.Fatalf("%+v, %v", out, err)
 	}
-	if told := w.containing(`request="ok more than calls"`, fmt.Sprint("index=", out.Index)); len(
+	if told := w.containing(`request="ok more than calls"`, fmt.Sprint("index=", out.index)); len(
 		told) != 1 {
 		t.Errorf("the leader says %q", told)
 	}
