@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,21 +14,29 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/internal/kept"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
+// awaiting is a peer that serves awaits with a function.
+type awaiting struct {
+	settled
+	answer func(context.Context, reconcile.AwaitRequest) (reconcile.AwaitReply, error)
+}
+
+func (a awaiting) Await(ctx context.Context,
+	r reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
+	return a.answer(ctx, r)
+}
+
 // awaitPair connects a client with a server that answers as answer does.
-func awaitPair(t *testing.T, answer await) (*awaitClient, *link.Gate, peer.ID) {
+func awaitPair(t *testing.T, w wire, answer func(context.Context, reconcile.AwaitRequest) (
+	reconcile.AwaitReply, error)) (client, server *Holdings, id peer.ID) {
 	t.Helper()
-	caller, called := connectedHosts(t)
-	client, gate := newAwaitClient(caller), link.NewGate()
-	called.SetStreamHandler(awaitProtocol, behind(gate, answer.serve))
-	t.Cleanup(client.close)
-	t.Cleanup(gate.Close)
-	return client, gate, called.ID()
+	client, server = w.connect(t, awaiting{answer: answer}, slog.DiscardHandler)
+	return client, server, server.o.Host.ID()
 }
 
 func someCID(t testing.TB) api.Cid {
@@ -37,8 +46,12 @@ func someCID(t testing.TB) api.Cid {
 }
 
 func TestAwaitsAreAnsweredAsTheyAreKnown(t *testing.T) {
+	onBothWires(t, testAwaitsAreAnsweredAsTheyAreKnown)
+}
+
+func testAwaitsAreAnsweredAsTheyAreKnown(t *testing.T, w wire) {
 	release := make(chan struct{})
-	client, _, id := awaitPair(t, func(_ context.Context, r reconcile.AwaitRequest) (
+	client, _, id := awaitPair(t, w, func(_ context.Context, r reconcile.AwaitRequest) (
 		reconcile.AwaitReply, error) {
 		if r.Index == 0 { // the first one is answered last
 			<-release
@@ -49,7 +62,8 @@ func TestAwaitsAreAnsweredAsTheyAreKnown(t *testing.T) {
 	c := someCID(t)
 	var g errgroup.Group
 	g.Go(func() error {
-		reply, err := client.ask(t.Context(), id, reconcile.AwaitRequest{Cid: c, Timeout: time.Second})
+		reply, err := client.Await(t.Context(), id,
+			reconcile.AwaitRequest{Cid: c, Timeout: time.Second})
 		if want := (reconcile.AwaitReply{Blocks: 7, Error: "a failure"}); reply != want {
 			t.Errorf("the reply is %+v, %v", reply, err)
 		}
@@ -58,7 +72,7 @@ func TestAwaitsAreAnsweredAsTheyAreKnown(t *testing.T) {
 	var quick errgroup.Group
 	for i := 1; i <= 500; i++ {
 		quick.Go(func() error {
-			reply, err := client.ask(t.Context(), id, reconcile.AwaitRequest{Cid: c, Index: uint64(i),
+			reply, err := client.Await(t.Context(), id, reconcile.AwaitRequest{Cid: c, Index: uint64(i),
 				Timeout: time.Second})
 			if reply.Held != (i%2 == 0) || reply.Gone == reply.Held {
 				t.Errorf("reply %d is %+v", i, reply)
@@ -76,8 +90,12 @@ func TestAwaitsAreAnsweredAsTheyAreKnown(t *testing.T) {
 }
 
 func TestAwaitsEndWithTheStreamAndGoOnWithTheNext(t *testing.T) {
+	onBothWires(t, testAwaitsEndWithTheStreamAndGoOnWithTheNext)
+}
+
+func testAwaitsEndWithTheStreamAndGoOnWithTheNext(t *testing.T, w wire) {
 	waits := make(chan struct{}, 8)
-	client, gate, id := awaitPair(t, func(ctx context.Context, r reconcile.AwaitRequest) (
+	client, server, id := awaitPair(t, w, func(ctx context.Context, r reconcile.AwaitRequest) (
 		reconcile.AwaitReply, error) {
 		if r.Index == 1 {
 			return reconcile.AwaitReply{Held: true}, nil
@@ -87,24 +105,25 @@ func TestAwaitsEndWithTheStreamAndGoOnWithTheNext(t *testing.T) {
 		return reconcile.AwaitReply{}, ctx.Err()
 	})
 	ask := func(index uint64) error {
-		_, err := client.ask(t.Context(), id, reconcile.AwaitRequest{Cid: someCID(t), Index: index,
+		_, err := client.Await(t.Context(), id, reconcile.AwaitRequest{Cid: someCID(t), Index: index,
 			Timeout: 5 * time.Second})
 		return err
 	}
 	result := make(chan error, 1)
 	go func() { result <- ask(0) }()
 	<-waits
-	client.mu.Lock()
-	client.streams[id].out.end() // as when the connection is lost
-	client.mu.Unlock()
-	if err := <-result; !errors.Is(err, errStreamEnded) {
+	for _, stream := range client.o.Host.Network().ConnsToPeer(id)[0].GetStreams() {
+		_ = stream.Reset() // as when the connection is lost
+	}
+	if err := <-result; err == nil || w == keptWire && !errors.Is(err, kept.ErrLost) {
 		t.Errorf("a wait on a lost stream ended with %v", err)
 	}
 	eventually(t, "a new stream answers", func() bool { return ask(1) == nil })
 
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
-		_, err := client.ask(ctx, id, reconcile.AwaitRequest{Cid: someCID(t), Timeout: 5 * time.Second})
+		_, err := client.Await(ctx, id,
+			reconcile.AwaitRequest{Cid: someCID(t), Timeout: 5 * time.Second})
 		result <- err
 	}()
 	<-waits
@@ -114,11 +133,11 @@ func TestAwaitsEndWithTheStreamAndGoOnWithTheNext(t *testing.T) {
 	}
 	go func() { result <- ask(0) }()
 	<-waits
-	gate.Close()
+	_ = server.Close() // it returns nil
 	if err := <-result; err == nil {
 		t.Error("a wait at a server that closes has no error")
 	}
-	client.close()
+	_ = client.Close()
 	if err := ask(1); err == nil {
 		t.Error("a closed client answers")
 	}
@@ -129,13 +148,13 @@ func TestAwaitAtASilentPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := sim.NewTestNetwork(t)
 		caller, called := net.TestHost(t), net.TestHost(t)
-		called.SetStreamHandler(awaitProtocol, func(s network.Stream) { _, _ = io.Copy(io.Discard, s) })
-		client := newAwaitClient(caller)
-		defer client.close()
+		called.SetStreamHandler(holdingsProtocol,
+			func(s network.Stream) { _, _ = io.Copy(io.Discard, s) })
+		client := open(t, caller, settled{}, slog.DiscardHandler)
 		began := time.Now()
-		_, err := client.ask(t.Context(), called.ID(), reconcile.AwaitRequest{Cid: someCID(t),
+		_, err := client.Await(t.Context(), called.ID(), reconcile.AwaitRequest{Cid: someCID(t),
 			Timeout: time.Millisecond})
-		if took := time.Since(began); !errors.Is(err, errNoAnswer) || took > 3*answerGrace {
+		if took := time.Since(began); !errors.Is(err, errNoAnswer) || took > 3*replyGrace {
 			t.Errorf("after %s: %v", took, err)
 		}
 	})

@@ -1,25 +1,16 @@
 package holdings
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
-	"sync"
-	"time"
 
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
-
-// changesProtocol streams a peer's status changes, one JSON object per line. The other side first
-// sends one line with the origin of its request, see request.Pack.
-const changesProtocol protocol.ID = "/underlay/changes/1"
 
 // Follow calls f with the status changes of a member, which may be this peer, from now on. It
 // returns when f fails, ctx ends or the member is lost.
@@ -29,45 +20,27 @@ func (h *Holdings) Follow(ctx context.Context, id peer.ID, f func(reconcile.Chan
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := h.open(ctx, id, changesProtocol, []byte(request.Pack(ctx)+"\n"))
+	feed, err := h.changes.Open(withoutDial(ctx), id, request.Pack(ctx))
 	if err != nil {
 		return fmt.Errorf("follow peer %s: %w", id, err)
 	}
-	for lines := json.NewDecoder(stream); err == nil; {
+	for lines := json.NewDecoder(feed); ; {
 		var change reconcile.Change
-		if err = lines.Decode(&change); err == nil {
-			if err := f(change); err != nil {
-				return err
-			}
+		if err := lines.Decode(&change); err != nil {
+			return fmt.Errorf("follow peer %s: %w", id, err)
+		}
+		if err := f(change); err != nil {
+			return err
 		}
 	}
-	return fmt.Errorf("follow peer %s: %w", id, err)
 }
 
-// sendChanges sends this peer's status changes until the other side ends the stream.
-func (h *Holdings) sendChanges(ctx context.Context, stream network.Stream) {
-	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer stream.Reset()
-	running.Go(func() {
-		defer cancel()
-		in := bufio.NewReaderSize(stream, maxOrigin)
-		origin, _, _ := in.ReadLine() // any error recurs below
-		asked, span := request.Receive(ctx, string(origin), h.o.Tracer, "tell changes")
-		h.o.Logger.DebugContext(asked, "asked for changes of pin status")
-		_, err := io.Copy(io.Discard, in) // returns when the stream ends
-		span.Done(err)
-	})
-	// Every error here means that the stream has ended, so there is no one to report it to.
-	_ = h.o.Local.Follow(ctx, func(c reconcile.Change) error {
-		line, err := json.Marshal(c)
-		if err == nil {
-			err = stream.SetWriteDeadline(time.Now().Add(sendLimit))
-		}
-		if err == nil {
-			_, err = stream.Write(append(line, '\n'))
-		}
-		return err
-	})
+// serveChanges writes this peer's status changes until ctx ends, one JSON object per line.
+func (h *Holdings) serveChanges(ctx context.Context, origin string, to io.Writer) error {
+	ctx, span := request.Receive(ctx, origin, h.o.Tracer, "tell changes")
+	h.o.Logger.DebugContext(ctx, "asked for changes of pin status")
+	lines := json.NewEncoder(to)
+	err := h.o.Local.Follow(ctx, func(c reconcile.Change) error { return lines.Encode(c) })
+	span.Done(err)
+	return err
 }

@@ -11,12 +11,12 @@ import (
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// confirmRound is how long a holder may take to complete its copy before it confirms it.
+// confirmRound is how long Confirmed waits for a holder to complete its copy.
 const confirmRound = time.Second
 
 // Confirmed reports whether other holders have the minimum number of copies of a pin, as of a log
-// index. This peer may then give up its own copy. A holder that fails or is slow has no copy. For
-// a pin on every peer, which only an edge gives up, the copies of an acknowledgement suffice.
+// index. This peer may then remove its own copy. A failing or slow holder does not count. Only an
+// edge removes its copy of a pin on every peer; such a pin needs AckReplicas copies.
 func (h *Holdings) Confirmed(ctx context.Context, pin api.Pin, index uint64) bool {
 	holders, err := h.Holders(ctx, pin)
 	if err != nil {
@@ -55,5 +55,5 @@ func (h *Holdings) Lacks(ctx context.Context, id peer.ID, c api.Cid) bool {
 	return err == nil && !reply.Held && !reply.Surplus && !reply.Unchecked
 }
 
-// lookUpRound is the time-out of a question that does not wait for a fetch.
+// lookUpRound is the timeout of an await that only looks a pin up, and waits for no fetch.
 const lookUpRound = 100 * time.Millisecond

@@ -1,14 +1,19 @@
-// Package holdings asks the members for the status of pins: whether a member holds a pin yet, the
-// status of all pins on all members, and each change of that status.
+// Package holdings asks the members for the status of pins. Its nouns:
+//
+//   - An *await* asks one member whether it holds a pin, and waits for that up to a timeout.
+//   - A *survey* asks one member for the status of many pins. The member's reply is its *report*.
+//   - A *change* is the status of a pin on a member after an attempt to fetch it.
+//   - The *origin* of these three identifies the client's request in logs and traces.
+//   - A *substitute* is a further holder that a pin gets because one of its holders is failing.
 //
 // Promise: a member that fails, is slow or has left never blocks an answer about the others; its
 // part of the answer is an error. Memory does not grow with the number of pins.
 //
 // Not promised: decisions about holders. Package placement makes them.
 //
-// Start reading at [Holdings]; survey.go merges the members' answers. awaitwire.go and
-// surveywire.go define the messages, which members of earlier versions must keep understanding.
-// They have streams of their own, because they are too frequent for link.Question.
+// Start reading at [Open]; wait.go waits for the copies of a write, and survey.go merges the
+// reports. The messages in await.go, surveywire.go and changes.go travel on kept streams, and are a
+// protocol between releases.
 package holdings
 
 import (
@@ -20,15 +25,15 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/core/protocol"
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/request"
-	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/internal/kept"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
+
+const holdingsProtocol = "/underlay/holdings/1"
 
 // Local provides the status of pins on this peer, see [reconcile.Reconciler].
 type Local interface {
@@ -44,78 +49,54 @@ type Options struct {
 	Host   host.Host // of the private network
 	Pinset *consensus.Consensus
 	Local  Local
-	// LastKnown describes an unresponsive member.
+	// LastKnown describes a member without asking it.
 	LastKnown func(context.Context, peer.ID) api.PinInfoShort
 	// Alive reports whether a member answers.
 	Alive func(peer.ID) bool
-	// WithoutEdges returns those of some peers that are not edges; nil: there are no edges.
+	// WithoutEdges removes the edges from a list of peers. If it is nil, there are no edges.
 	WithoutEdges func(context.Context, []peer.ID) ([]peer.ID, error)
-	// AckReplicas is the number of holders of an acknowledged pin.
+	// AckReplicas is the number of copies that a write waits for.
 	AckReplicas func() int
 	// Stalled is how long a holder may make no progress before a wait for it fails.
 	Stalled func() time.Duration
-	Logger  *slog.Logger // logs the questions of other members
+	Logger  *slog.Logger // logs the requests of other members
 	Tracer  trace.Tracer // nil: no traces
 }
 
-// Holdings asks the members about pins, and answers their questions. Its methods may be called from
+// Holdings asks the members about pins, and serves their requests. Its methods may be called from
 // any goroutine.
 type Holdings struct {
-	o      Options
-	awaits *awaitClient
-	gate   *link.Gate // for the questions of other members
+	o        Options
+	endpoint *kept.Endpoint
+	await    *kept.Method[reconcile.AwaitRequest, reconcile.AwaitReply]
+	survey   *kept.Feed[surveyRequest]
+	changes  *kept.Feed[string] // its request is the origin
+	stopOld  func()             // see compat.go
 }
 
-// Open starts to answer the other members. Close must be called, before the host closes.
+// Open starts to serve the other members. Close must be called, before the host closes.
 func Open(o Options) *Holdings {
-	h := &Holdings{o: o, awaits: newAwaitClient(o.Host), gate: link.NewGate()}
-	o.Host.SetStreamHandler(awaitProtocol, behind(h.gate, await(h.answerAwait).serve))
-	o.Host.SetStreamHandler(surveyProtocol, behind(h.gate, h.answerSurvey))
-	o.Host.SetStreamHandler(changesProtocol, behind(h.gate, h.sendChanges))
+	// Members act as the operator, because they know the cluster secret.
+	e := kept.NewEndpoint(consensus.AsOperator(context.Background()), o.Host, holdingsProtocol)
+	h := &Holdings{o: o, endpoint: e}
+	h.await = kept.NewMethod(e, "await", awaitRequestCodec(), awaitReplyCodec(), h.serveAwait)
+	h.survey = kept.NewFeed(e, "survey", surveyCodec(), surveyTimeout, h.serveSurvey)
+	h.changes = kept.NewFeed(e, "changes", kept.JSON[string](), 0, h.serveChanges)
+	h.fallBackToOldProtocols()
+	e.Listen()
+	h.stopOld = h.serveOldProtocols()
 	return h
 }
 
-// Close cancels all questions and answers, and waits for their goroutines.
+// Close cancels the requests to and from other members, and waits for their goroutines.
 func (h *Holdings) Close() error {
-	for _, id := range []protocol.ID{awaitProtocol, surveyProtocol, changesProtocol} {
-		h.o.Host.RemoveStreamHandler(id)
-	}
-	h.gate.Close()
-	h.awaits.close()
+	h.stopOld()
+	h.endpoint.Close()
 	return nil
 }
 
-// behind returns the handler that serves streams until the gate closes. Only peers with the cluster
-// secret reach it. serve returns when the stream or its context ends.
-func behind(gate *link.Gate, serve func(context.Context, network.Stream)) network.StreamHandler {
-	return func(stream network.Stream) {
-		err := gate.Run(context.Background(), func(ctx context.Context) error {
-			defer context.AfterFunc(ctx, func() { _ = stream.Reset() })()
-			serve(ctx, stream)
-			return nil
-		})
-		if err != nil {
-			_ = stream.Reset()
-		}
-	}
-}
-
-// Await asks a member, which may be this peer, once whether it holds a pin. The answer comes when
-// it does, or when the request times out.
-func (h *Holdings) Await(ctx context.Context, id peer.ID,
-	r reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
-	r.Origin = request.Pack(ctx)
-	if id == h.o.Host.ID() {
-		return h.answerAwait(ctx, r)
-	}
-	return h.awaits.ask(ctx, id, r)
-}
-
-func (h *Holdings) answerAwait(ctx context.Context,
-	r reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
-	ctx, span := request.Receive(ctx, r.Origin, h.o.Tracer, "hold")
-	h.o.Logger.DebugContext(ctx, "asked to hold a pin", "cid", r.Cid)
-	reply, err := h.o.Local.Await(ctx, r)
-	span.Done(err)
-	return reply, err
+// withoutDial makes a request fail at once if its member is not connected. Members stay connected,
+// so that member is down.
+func withoutDial(ctx context.Context) context.Context {
+	return network.WithNoDial(ctx, "members stay connected")
 }

@@ -45,7 +45,7 @@ func (h *Holdings) LastCopies(ctx context.Context, id peer.ID,
 	return found, err
 }
 
-// mayHave reports whether a member has a copy of a pin, or has failed to say.
+// mayHave reports whether a member has a copy of a pin. If that is unknown, it reports true.
 func (h *Holdings) mayHave(ctx context.Context, id peer.ID, s pinstatus.Status) (bool, error) {
 	switch s.PeerMap[id.String()].Status {
 	case api.TrackerStatusPinned, api.TrackerStatusClusterError:

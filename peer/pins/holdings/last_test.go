@@ -27,7 +27,7 @@ func TestUnfinishedHolderMayHaveACopy(t *testing.T) {
 			log := slog.New(slog.DiscardHandler)
 			holder := Open(Options{Host: there, Local: answering{reply: c.says}, Logger: log})
 			defer holder.Close()
-			h := open(t, here, slog.DiscardHandler)
+			h := open(t, here, settled{}, slog.DiscardHandler)
 			for _, shown := range []api.TrackerStatus{api.TrackerStatusPinQueued,
 				api.TrackerStatusPinning, api.TrackerStatusUnexpectedlyUnpinned} {
 				var s pinstatus.Status

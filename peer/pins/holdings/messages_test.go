@@ -14,10 +14,11 @@ import (
 
 // FuzzQuestions checks that a message is refused, or reads the same after it is written again.
 func FuzzQuestions(f *testing.F) {
-	f.Add(awaitQuestion{7, reconcile.AwaitRequest{Cid: someCID(f), Index: 300, Timeout: time.Second,
-		Origin: "id"}}.append(nil))
-	f.Add(awaitAnswer{9, reconcile.AwaitReply{Held: true, Blocks: 3, Error: "why"}}.append(nil))
-	f.Add(appendSurvey(nil, reconcile.Survey{Index: 300, Cids: []api.Cid{someCID(f), someCID(f)}}))
+	f.Add(awaitRequestCodec().Append(nil, reconcile.AwaitRequest{Cid: someCID(f), Index: 300,
+		Timeout: time.Second, Origin: "id"}))
+	f.Add(awaitReplyCodec().Append(nil, reconcile.AwaitReply{Held: true, Blocks: 3, Error: "why"}))
+	f.Add(surveyCodec().Append(nil, surveyRequest{reconcile.Survey{Index: 300,
+		Cids: []api.Cid{someCID(f), someCID(f)}}, "id"}))
 	f.Add(surveyRecord{surveyDiffers, "key", api.PinInfoShort{Status: api.TrackerStatusPinning,
 		TS: time.Unix(1, 2), Error: "text"}, pinstatus.Progress{Nodes: 1, Bytes: 2}}.append(nil))
 	f.Add(surveyRecord{kind: surveyPassed, key: "key"}.append(nil))
@@ -26,11 +27,9 @@ func FuzzQuestions(f *testing.F) {
 	f.Add([]byte(strings.Repeat("\xff", 40)))
 	f.Add([]byte("\x02{}"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		testkit.ReadsAgain(t, "question", raw, readQuestion,
-			func(q awaitQuestion) []byte { return q.append(nil) })
-		testkit.ReadsAgain(t, "answer", raw, readAnswer, func(a awaitAnswer) []byte { return a.append(nil) })
-		testkit.ReadsAgain(t, "survey", raw, readSurvey,
-			func(s reconcile.Survey) []byte { return appendSurvey(nil, s) })
+		testkit.DecodesAgain(t, "await", raw, awaitRequestCodec())
+		testkit.DecodesAgain(t, "reply", raw, awaitReplyCodec())
+		testkit.DecodesAgain(t, "survey", raw, surveyCodec())
 		testkit.ReadsAgain(t, "record", raw, readSurveyRecord,
 			func(s surveyRecord) []byte { return s.append(nil) })
 		testkit.ReadsAgain(t, "self", raw, readSelf, func(self api.PinInfoShort) []byte {

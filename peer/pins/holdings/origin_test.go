@@ -9,6 +9,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
@@ -55,9 +56,10 @@ func (settled) Unsettled(context.Context, reconcile.Survey,
 	return nil
 }
 
-func open(t testing.TB, h host.Host, log slog.Handler) *Holdings {
+func open(t testing.TB, h host.Host, local Local, log slog.Handler) *Holdings {
 	t.Helper()
-	opened := Open(Options{Host: h, Local: settled{}, Logger: slog.New(log)})
+	opened := Open(Options{Host: h, Local: local, Logger: slog.New(log),
+		LastKnown: func(context.Context, peer.ID) api.PinInfoShort { return api.PinInfoShort{} }})
 	t.Cleanup(func() {
 		if err := opened.Close(); err != nil {
 			t.Error(err)
@@ -78,11 +80,12 @@ func survey(t testing.TB, from *Holdings, to host.Host, id string) {
 }
 
 // Every question carries the ID of the request that caused it.
-func TestQuestionsCarryTheRequest(t *testing.T) {
-	here, there := connectedHosts(t)
+func TestQuestionsCarryTheRequest(t *testing.T) { onBothWires(t, testQuestionsCarryTheRequest) }
+
+func testQuestionsCarryTheRequest(t *testing.T, w wire) {
 	seen := &origins{seen: make(map[string]string)}
-	a := open(t, here, slog.DiscardHandler)
-	open(t, there, seen)
+	a, b := w.connect(t, settled{}, seen)
+	there := b.o.Host
 	survey(t, a, there, "status")
 	if got := seen.of("status"); got != "asked for the status of pins" {
 		t.Errorf("a survey: %q", got)

@@ -1,7 +1,6 @@
 package holdings
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +25,7 @@ const (
 	surveyPage = 1024
 	// summaryPage is the number of CIDs in one survey for summaries.
 	summaryPage = 4096
-	// summaryTimeout is how long a member may take for such a survey. A slower one counts as away.
+	// summaryTimeout bounds a member's report for summaries. A slower member counts as away.
 	summaryTimeout = 2 * time.Second
 )
 
@@ -34,7 +33,7 @@ const (
 // It omits a pin if no member's status matches the filter. A member that fails has the status
 // cluster_error, and is listed only if another member matches.
 //
-// The members' answers have the same order and are merged, so only one page of pins is in memory.
+// The members' reports have the same order and are merged, so only one page of pins is in memory.
 func (h *Holdings) StatusAll(ctx context.Context, filter api.TrackerStatus,
 	f func(pinstatus.Status) error) error {
 	pins, err := h.o.Pinset.VisiblePins(ctx)
@@ -173,8 +172,8 @@ func (h *Holdings) surveyOf(ctx context.Context, pins []api.Pin,
 	return nil
 }
 
-// openReports returns a report for every member. about says whether to ask a member, and about
-// which CIDs; none: about all pins. An edge is never asked. end closes the reports.
+// openReports returns a report for every member. about returns whether to survey a member, and for
+// which CIDs; an empty list means all pins. An edge is never surveyed. end closes the reports.
 func (h *Holdings) openReports(ctx context.Context,
 	about func(peer.ID) (cids []api.Cid, ask bool)) (reports []*report, end func(), err error) {
 	members, err := h.o.Pinset.Peers(ctx)
@@ -207,70 +206,21 @@ func merge(pin api.Pin, reports []*report, filter api.TrackerStatus) (pinstatus.
 			len(reports)),
 	}, Minimum: pin.ReplicationFactorMin}
 	matches := false
-	for _, a := range reports {
-		status, fetched := a.of(pin)
+	for _, r := range reports {
+		status, fetched := r.of(pin)
 		failed := status.Status == api.TrackerStatusClusterError
 		if status.Status.Match(filter) {
 			matches = true
 		} else if !failed {
 			continue
 		}
-		info.PeerMap[a.name] = status
+		info.PeerMap[r.name] = status
 		if fetched != (pinstatus.Progress{}) {
 			if info.Progress == nil {
 				info.Progress = make(map[string]pinstatus.Progress)
 			}
-			info.Progress[a.name] = fetched
+			info.Progress[r.name] = fetched
 		}
 	}
 	return info, matches
-}
-
-// report is one member's answer to a survey. It is read in the order of the CIDs' bytes.
-type report struct {
-	id   peer.ID
-	name string // the ID as text
-	self api.PinInfoShort
-	edge bool
-	in   *bufio.Reader
-
-	ahead surveyRecord // the latest record that was read
-	whole bool         // the final record was read
-	err   error        // why the report ended early
-}
-
-// of returns the member's status of a pin. Pins must be asked for in order.
-func (r *report) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Progress) {
-	key := pin.Cid.KeyString()
-	for r.err == nil && !r.whole && r.ahead.key < key {
-		r.ahead, r.err = readSurveyRecord(r.in)
-		if r.err == nil && r.ahead.kind == surveyFailed {
-			r.err = errors.New(r.ahead.Error)
-		}
-		r.whole = r.ahead.kind == surveyEnd
-	}
-	status = r.self
-	calm := reconcile.IdleStatus(pin, r.id)
-	if r.edge && calm == api.TrackerStatusPinned {
-		calm = api.TrackerStatusRemote
-	}
-	switch {
-	case r.err != nil && calm != api.TrackerStatusRemote: // remote follows from the pinset alone
-		status.Status = api.TrackerStatusClusterError
-		status.TS = time.Now()
-		status.Error = r.err.Error()
-	case r.err == nil && r.ahead.key == key && r.ahead.kind == surveyDiffers:
-		status.Status = r.ahead.Status
-		status.TS = r.ahead.TS
-		status.AttemptCount = r.ahead.AttemptCount
-		status.Error = r.ahead.Error
-		fetched = r.ahead.fetched
-	default:
-		status.Status = calm
-		status.TS = pin.Timestamp
-		if status.TS.IsZero() {
-			status.TS = time.Now()
-		}
-	}
-	return status, fetched
 }

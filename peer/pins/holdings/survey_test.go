@@ -3,7 +3,6 @@ package holdings
 import (
 	"bufio"
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"io"
 	"reflect"
@@ -144,13 +143,14 @@ func TestSurveyQuestion(t *testing.T) {
 	for _, want := range []reconcile.Survey{{}, {Index: 7},
 		{Index: 1 << 40, Cids: []api.Cid{surveyedPins(t, 1)[0].Cid,
 			api.NewCid(cid.MustParse("bafkqablqnfxcama"))}}} {
-		got, err := readSurvey(bufio.NewReader(bytes.NewReader(appendSurvey(nil, want))))
-		if err != nil || !reflect.DeepEqual(got, want) {
+		got, err := surveyCodec().Decode(surveyCodec().Append(nil, surveyRequest{Survey: want}))
+		if err != nil || !reflect.DeepEqual(got.Survey, want) {
 			t.Errorf("got %+v, %v, want %+v", got, err, want)
 		}
 	}
-	lying := binary.AppendUvarint([]byte{1}, maxSurveyed+1)
-	if _, err := readSurvey(bufio.NewReader(bytes.NewReader(lying))); err == nil {
+	many := reconcile.Survey{Cids: slices.Repeat([]api.Cid{someCID(t)}, maxSurveyed+1)}
+	raw := surveyCodec().Append(nil, surveyRequest{Survey: many})
+	if _, err := surveyCodec().Decode(raw); err == nil {
 		t.Error("a question with too many CIDs is taken")
 	}
 }

@@ -8,17 +8,17 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/libp2p/go-libp2p/core/protocol"
 
+	"github.com/underlay/underlay/internal/kept"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// surveyProtocol carries one survey: the status of pins on a peer, in the order of the CIDs' bytes.
-// The answer omits the pins whose status matches the pinset, which most do.
+// A report lists the status of pins on one peer, in the order of the CIDs' bytes. It omits the pins
+// whose status matches the pinset, which most do.
 //
-//	question: least log index of the state, number of CIDs (0: all pins), CIDs, origin
-//	answer:   description of the peer (JSON), records
+//	survey:   least log index of the state, number of CIDs (0: all pins), CIDs, origin
+//	report:   description of the peer (JSON), records
 //	record:   kind (1 byte), then for each kind
 //	  1 differs: CID, status, time in Unix nanoseconds, attempts, nodes and bytes fetched, error
 //	  2 passed:  CID; all pins up to it are done
@@ -27,8 +27,8 @@ import (
 //
 // Numbers are uvarints. CIDs, the description, errors and the origin (request.Pack) are prefixed
 // with their length.
-const surveyProtocol protocol.ID = "/underlay/survey/2"
 
+// The kinds of records.
 const (
 	surveyDiffers = 1
 	surveyPassed  = 2
@@ -36,10 +36,10 @@ const (
 	surveyFailed  = 4
 )
 
-// maxSurveyed bounds the CIDs of one question.
+// maxSurveyed bounds the CIDs of one survey.
 const maxSurveyed = 1 << 14
 
-// surveyRecord is one record of an answer.
+// surveyRecord is one record of a report.
 type surveyRecord struct {
 	kind byte
 	key  string // the bytes of the CID
@@ -47,27 +47,30 @@ type surveyRecord struct {
 	fetched pinstatus.Progress
 }
 
-// appendSurvey encodes a question without its origin.
-func appendSurvey(to []byte, s reconcile.Survey) []byte {
-	to = binary.AppendUvarint(to, s.Index)
-	to = binary.AppendUvarint(to, uint64(len(s.Cids)))
-	for _, c := range s.Cids {
-		to = appendText(to, c.KeyString())
-	}
-	return to
+// surveyRequest is a survey on its way to another member.
+type surveyRequest struct {
+	reconcile.Survey
+	origin string
 }
 
-func readSurvey(r *bufio.Reader) (s reconcile.Survey, err error) {
-	f := fields{in: r}
-	s.Index = f.number("log index")
-	n := f.number("number of CIDs")
-	if n > maxSurveyed {
-		return s, fmt.Errorf("survey of %d CIDs, more than %d", n, maxSurveyed)
+func surveyCodec() kept.Codec[surveyRequest] {
+	return kept.Codec[surveyRequest]{
+		Append: func(to []byte, r surveyRequest) []byte {
+			to = binary.AppendUvarint(binary.AppendUvarint(to, r.Index), uint64(len(r.Cids)))
+			for _, c := range r.Cids {
+				to = kept.AppendBytes(to, c.KeyString())
+			}
+			return kept.AppendBytes(to, r.origin)
+		},
+		Read: func(f *kept.Fields) (r surveyRequest) {
+			r.Index = f.Number("log index")
+			for n := f.Count("list of CIDs", maxSurveyed); n > 0 && f.Err() == nil; n-- {
+				r.Cids = append(r.Cids, readCid(f))
+			}
+			r.origin = f.Text("origin", maxOrigin)
+			return r
+		},
 	}
-	for ; n > 0 && f.err == nil; n-- {
-		s.Cids = append(s.Cids, f.cid())
-	}
-	return s, f.err
 }
 
 func appendSelf(to []byte, self api.PinInfoShort) ([]byte, error) {
@@ -75,29 +78,29 @@ func appendSelf(to []byte, self api.PinInfoShort) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("describe this peer: %w", err)
 	}
-	return appendText(to, string(text)), nil
+	return kept.AppendBytes(to, text), nil
 }
 
 func readSelf(r *bufio.Reader) (self api.PinInfoShort, err error) {
 	const what = "description of the peer"
-	f := fields{in: r}
-	text := f.bytes(what, maxSelf)
-	f.fail(what, json.Unmarshal(text, &self))
-	return self, f.err
+	f := kept.NewFields(r)
+	text := f.Bytes(what, maxSelf)
+	f.Fail(what, json.Unmarshal(text, &self))
+	return self, f.Err()
 }
 
 func (s surveyRecord) append(to []byte) []byte {
 	to = append(to, s.kind)
 	switch s.kind {
 	case surveyDiffers:
-		to = appendText(to, s.key)
+		to = kept.AppendBytes(to, s.key)
 		for _, n := range []uint64{uint64(s.Status), uint64(s.TS.UnixNano()), uint64(s.AttemptCount),
 			uint64(s.fetched.Nodes), s.fetched.Bytes} {
 			to = binary.AppendUvarint(to, n)
 		}
 		return appendError(to, s.Error)
 	case surveyPassed:
-		return appendText(to, s.key)
+		return kept.AppendBytes(to, s.key)
 	case surveyFailed:
 		return appendError(to, s.Error)
 	}
@@ -109,22 +112,22 @@ func readSurveyRecord(r *bufio.Reader) (s surveyRecord, err error) {
 	if err != nil {
 		return s, err
 	}
-	f := fields{in: r}
+	f := kept.NewFields(r)
 	switch s.kind {
 	case surveyDiffers:
-		s.key = string(f.bytes("CID", maxCID))
-		s.Status = api.TrackerStatus(f.number("status"))
-		s.TS = time.Unix(0, int64(f.number("status")))
-		s.AttemptCount = int(f.number("status"))
-		s.fetched = pinstatus.Progress{Nodes: int(f.number("status")), Bytes: f.number("status")}
-		s.Error = f.errorText()
+		s.key = f.Text("CID", maxCID)
+		s.Status = api.TrackerStatus(f.Number("status"))
+		s.TS = time.Unix(0, int64(f.Number("time")))
+		s.AttemptCount = int(f.Number("attempts"))
+		s.fetched = pinstatus.Progress{Nodes: int(f.Number("nodes")), Bytes: f.Number("bytes")}
+		s.Error = readError(f)
 	case surveyPassed:
-		s.key = string(f.bytes("CID", maxCID))
+		s.key = f.Text("CID", maxCID)
 	case surveyFailed:
-		s.Error = f.errorText()
+		s.Error = readError(f)
 	case surveyEnd:
 	default:
 		return s, fmt.Errorf("record of unknown kind %d", s.kind)
 	}
-	return s, f.err
+	return s, f.Err()
 }

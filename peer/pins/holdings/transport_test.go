@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/metrics"
@@ -26,17 +25,15 @@ import (
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// BenchmarkQuestion compares the ways in which a member could ask another one: a message on a long
-// stream, as awaits are, a stream of its own, as surveys have, a call of the RPC library, as
-// greetings and forwarded entries are, HTTP/1 on a stream of its own, as link.Calls does, and
-// HTTP/2 on a long stream. cpu-µs/op is the processor time of both members.
+// BenchmarkQuestion compares the ways in which a member could ask another one: a method and a feed
+// on a kept stream, HTTP/1 on a stream of its own, as link.Calls does, and HTTP/2 on a long stream.
+// cpu-µs/op is the processor time of both members.
 func BenchmarkQuestion(b *testing.B) {
 	for _, way := range []struct {
 		name string
 		open func(testing.TB) func(context.Context) error
 	}{
-		{"stream", overStream}, {"survey", overSurvey}, {"rpc", overRPC},
-		{"http1", overHTTP1}, {"http2", overHTTP2},
+		{"method", overMethod}, {"feed", overFeed}, {"http1", overHTTP1}, {"http2", overHTTP2},
 	} {
 		ask := way.open(b)
 		b.Run(way.name+"/one", func(b *testing.B) {
@@ -82,21 +79,20 @@ func question(t testing.TB) reconcile.AwaitRequest {
 	return reconcile.AwaitRequest{Cid: someCID(t), Index: 1000, Timeout: time.Second}
 }
 
-func overStream(t testing.TB) func(context.Context) error {
+func overMethod(t testing.TB) func(context.Context) error {
 	here, there := membersOn(t)
-	there.SetStreamHandler(awaitProtocol, behind(link.NewGate(), await(hold).serve))
-	client, q := newAwaitClient(here), question(t)
-	t.Cleanup(client.close)
+	from, q := open(t, here, settled{}, slog.DiscardHandler), question(t)
+	open(t, there, settled{}, slog.DiscardHandler)
 	return func(ctx context.Context) error {
-		_, err := client.ask(ctx, there.ID(), q)
+		_, err := from.Await(ctx, there.ID(), q)
 		return err
 	}
 }
 
-func overSurvey(t testing.TB) func(context.Context) error {
+func overFeed(t testing.TB) func(context.Context) error {
 	here, there := membersOn(t)
-	from, pin := open(t, here, slog.DiscardHandler), api.PinCid(someCID(t))
-	open(t, there, slog.DiscardHandler)
+	from, pin := open(t, here, settled{}, slog.DiscardHandler), api.PinCid(someCID(t))
+	open(t, there, settled{}, slog.DiscardHandler)
 	return func(ctx context.Context) error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
@@ -106,35 +102,12 @@ func overSurvey(t testing.TB) func(context.Context) error {
 	}
 }
 
-type rpcService struct{}
-
-func (rpcService) Hold(_ context.Context, _ []byte, out *reconcile.AwaitReply) error {
-	out.Held = true
-	return nil
-}
-
-func overRPC(t testing.TB) func(context.Context) error {
-	here, there := membersOn(t)
-	const protocol = "/test/rpc/1"
-	if err := rpc.NewServer(there, protocol).RegisterName("Test", rpcService{}); err != nil {
-		t.Fatal(err)
-	}
-	client, q := rpc.NewClient(here, protocol), awaitQuestion{1, question(t)}.append(nil)
-	return func(ctx context.Context) error {
-		return client.CallContext(ctx, there.ID(), "Test", "Hold", q, new(reconcile.AwaitReply))
-	}
-}
-
 func overHTTP1(t testing.TB) func(context.Context) error { return askOverHTTP(t, 1) }
 func overHTTP2(t testing.TB) func(context.Context) error { return askOverHTTP(t, 2) }
 
 func askOverHTTP(t testing.TB, version int) func(context.Context) error {
-	post, q := overHTTP(t, version), awaitQuestion{1, question(t)}.append(nil)
+	post, q := overHTTP(t, version), awaitRequestCodec().Append(nil, question(t))
 	return func(ctx context.Context) error { return post(ctx, q) }
-}
-
-func hold(context.Context, reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
-	return reconcile.AwaitReply{Held: true}, nil
 }
 
 // membersOn returns two connected hosts of a private network.
@@ -173,7 +146,7 @@ func overHTTP(t testing.TB, version int) func(context.Context, []byte) error {
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {
 			t.Error(err)
 		}
-		_, _ = w.Write(awaitAnswer{1, reconcile.AwaitReply{Held: true}}.append(nil))
+		_, _ = w.Write(awaitReplyCodec().Append(nil, reconcile.AwaitReply{Held: true}))
 	})}
 	transport := from.Transport()
 	if version == 2 {

@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	// awaitRound is the time-out of one question to a holder. Then the holder reports its progress.
+	// awaitRound is the timeout of one await. The holder then reports its progress.
 	awaitRound = 2 * time.Second
-	// retryInterval is the least time between two questions, because a failure may come at once.
+	// retryInterval is the least time between two awaits, because an await may fail at once.
 	retryInterval = 500 * time.Millisecond
-	// failingAfter is how long a holder that answers may fail before it gets a substitute.
+	// failingAfter is how long a live holder may report errors before the pin gets a substitute.
 	failingAfter = 5 * time.Second
 )
 
@@ -61,13 +61,13 @@ func (h *Holdings) WaitForCopies(ctx context.Context, r Receipt, need int) (err 
 		case !next.Pin.Defined():
 			return nil // nobody needs the pin any more
 		case next.Index == r.Index && slices.Equal(next.Pin.Allocations, r.Pin.Allocations):
-			return err // the holder is wrong
+			return err // the holder claims to be off the pin, but the pinset disagrees
 		}
 		r = next
 	}
 }
 
-// errChanged reports a holder that has been taken off a pin, or has got a substitute.
+// errChanged reports that a pin's holders have changed: one was removed, or has a substitute.
 var errChanged = errors.New("it is no longer a holder")
 
 // substitutes lists the holders that have failed during one wait.
@@ -76,7 +76,7 @@ type substitutes struct {
 	failing []peer.ID
 }
 
-// find reports whether the pin has got other holders because one is failing.
+// find looks for a substitute for a failing holder, once per holder, and reports success.
 func (s *substitutes) find(ctx context.Context, r Receipt, id peer.ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

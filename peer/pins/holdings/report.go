@@ -1,0 +1,147 @@
+package holdings
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/peer/pins/reconcile"
+)
+
+// surveyTimeout bounds the wait for a member's next record. A member checks a thousand pins in a
+// few milliseconds.
+const surveyTimeout = 10 * time.Second
+
+// report is one member's reply to a survey. It is read in the order of the CIDs' bytes.
+type report struct {
+	id   peer.ID
+	name string           // the ID as text
+	self api.PinInfoShort // the member's description of itself
+	edge bool
+	in   *bufio.Reader // of the records
+
+	latest surveyRecord // the latest record that was read
+	whole  bool         // the final record was read
+	err    error        // why the report ended early
+}
+
+// of returns the member's status of a pin. The caller must pass pins in the order of their CIDs.
+func (r *report) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Progress) {
+	key := pin.Cid.KeyString()
+	for r.err == nil && !r.whole && r.latest.key < key {
+		r.latest, r.err = readSurveyRecord(r.in)
+		if r.err == nil && r.latest.kind == surveyFailed {
+			r.err = errors.New(r.latest.Error)
+		}
+		r.whole = r.latest.kind == surveyEnd
+	}
+	status = r.self
+	idle := reconcile.IdleStatus(pin, r.id)
+	if r.edge && idle == api.TrackerStatusPinned {
+		idle = api.TrackerStatusRemote
+	}
+	switch {
+	case r.err != nil && idle != api.TrackerStatusRemote: // remote follows from the pinset alone
+		status.Status = api.TrackerStatusClusterError
+		status.TS = time.Now()
+		status.Error = r.err.Error()
+	case r.err == nil && r.latest.key == key && r.latest.kind == surveyDiffers:
+		status.Status = r.latest.Status
+		status.TS = r.latest.TS
+		status.AttemptCount = r.latest.AttemptCount
+		status.Error = r.latest.Error
+		fetched = r.latest.fetched
+	default:
+		status.Status = idle
+		status.TS = pin.Timestamp
+		if status.TS.IsZero() {
+			status.TS = time.Now()
+		}
+	}
+	return status, fetched
+}
+
+// askSurvey returns the report of a member, which may be this peer. The caller must cancel ctx, and
+// then wait for running.
+func (h *Holdings) askSurvey(ctx context.Context, id peer.ID, s reconcile.Survey,
+	running *sync.WaitGroup) *report {
+	r := &report{id: id, name: id.String()}
+	feed, err := h.openSurvey(ctx, id, s, running)
+	if err == nil {
+		r.in = bufio.NewReader(feed)
+		r.self, err = readSelf(r.in)
+	}
+	if err != nil {
+		r.self = h.o.LastKnown(ctx, id)
+		r.err = fmt.Errorf("peer %s: %w", id, err)
+	}
+	return r
+}
+
+// openSurvey returns the bytes of a member's report, as askSurvey needs them.
+func (h *Holdings) openSurvey(ctx context.Context, id peer.ID, s reconcile.Survey,
+	running *sync.WaitGroup) (io.Reader, error) {
+	if id == h.o.Host.ID() {
+		here, there := io.Pipe()
+		context.AfterFunc(ctx, func() { here.CloseWithError(ctx.Err()) })
+		running.Go(func() { there.CloseWithError(writeReport(ctx, there, h.o.Local, s)) })
+		return here, nil
+	}
+	feed, err := h.survey.Open(withoutDial(ctx), id, surveyRequest{s, request.Pack(ctx)})
+	if err != nil {
+		return nil, fmt.Errorf("open survey: %w", err)
+	}
+	return feed, nil
+}
+
+// serveSurvey writes this peer's report for another member.
+func (h *Holdings) serveSurvey(ctx context.Context, r surveyRequest, to io.Writer) error {
+	ctx, span := request.Receive(ctx, r.origin, h.o.Tracer, "survey")
+	h.o.Logger.DebugContext(ctx, "asked for the status of pins", "pins", len(r.Cids))
+	err := writeReport(ctx, to, h.o.Local, r.Survey)
+	span.Done(err)
+	return err
+}
+
+// writeReport writes this peer's whole report. It blocks while the receiver does not read.
+func writeReport(ctx context.Context, to io.Writer, local Local, s reconcile.Survey) error {
+	out := bufio.NewWriter(to)
+	self, err := appendSelf(nil, local.Self())
+	if err != nil {
+		return err
+	}
+	if _, err := out.Write(self); err != nil {
+		return err
+	}
+	var record []byte
+	write := func(next surveyRecord) error {
+		record = next.append(record[:0])
+		_, err := out.Write(record)
+		return err
+	}
+	err = local.Unsettled(ctx, s, func(info api.PinInfo, fetched pinstatus.Progress) error {
+		return write(surveyRecord{surveyDiffers, info.Cid.KeyString(), info.PinInfoShort, fetched})
+	}, func(c api.Cid) error {
+		if err := write(surveyRecord{kind: surveyPassed, key: c.KeyString()}); err != nil {
+			return err
+		}
+		return out.Flush()
+	})
+	last := surveyRecord{kind: surveyEnd}
+	if err != nil {
+		last = surveyRecord{kind: surveyFailed, PinInfoShort: api.PinInfoShort{Error: err.Error()}}
+	}
+	if err := write(last); err != nil {
+		return err
+	}
+	return out.Flush()
+}
