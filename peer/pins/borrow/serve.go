@@ -2,9 +2,7 @@ package borrow
 
 import (
 	"context"
-	"encoding/gob"
 	"fmt"
-	"io"
 	"net/http"
 	"sync"
 	"time"
@@ -31,7 +29,7 @@ type Space interface {
 	End(ctx context.Context, settled bool)
 }
 
-// Handler serves the loans of other members at Path. lend begins one.
+// Handler serves the loans of other members at Path. It calls lend at the start of each loan.
 func Handler(lend func() Space) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn := http.NewResponseController(w)
@@ -44,43 +42,44 @@ func Handler(lend func() Space) http.Handler {
 		defer func() { _ = conn.SetReadDeadline(time.Now()) }() // ends the reading
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
-		orders := make(chan order)
+		w.Header().Set("Content-Type", r.Header.Get("Content-Type")) // replies have the orders' form
+		borrower, orders := messagesFor(r.Header, r.Body, w), make(chan order)
 		reading.Go(func() {
 			defer cancel() // a fetch ends when its borrower is gone
 			defer close(orders)
-			readOrders(ctx, r.Body, orders)
+			readOrders(ctx, borrower, orders)
 		})
-		serve(ctx, lend(), orders, w)
+		// A failed write means that the borrower is gone, which closes orders.
+		_ = conn.Flush()
+		serve(ctx, lend(), orders, func(r reply) {
+			_ = borrower.writeReply(r)
+			_ = conn.Flush()
+		})
 	})
 }
 
-func readOrders(ctx context.Context, body io.Reader, to chan<- order) {
-	for in := gob.NewDecoder(body); ; {
-		var o order
-		if in.Decode(&o) != nil || syncs.Send(ctx, to, o) != nil {
+func readOrders(ctx context.Context, from messages, to chan<- order) {
+	for {
+		o, err := from.readOrder()
+		if err != nil || syncs.Send(ctx, to, o) != nil {
 			return
 		}
 	}
 }
 
 // serve carries out the orders of one borrower, and ends its loan.
-func serve(ctx context.Context, space Space, orders <-chan order, w http.ResponseWriter) {
-	// A failed write means that the borrower is gone, which closes orders.
-	conn, replies := http.NewResponseController(w), gob.NewEncoder(w)
-	_ = conn.Flush()
+func serve(ctx context.Context, space Space, orders <-chan order, send func(reply)) {
 	for o := range orders {
 		if o.Verb == verbEnd {
 			space.End(ctx, true)
-			_ = replies.Encode(reply{})
-			_ = conn.Flush()
+			send(reply{})
 			return
 		}
 		r, err := carryOut(ctx, space, o)
 		if err != nil {
 			r = replyTo(err)
 		}
-		_ = replies.Encode(r)
-		_ = conn.Flush()
+		send(r)
 	}
 	space.End(context.WithoutCancel(ctx), false)
 }

@@ -2,7 +2,6 @@ package borrow
 
 import (
 	"context"
-	"encoding/gob"
 	"errors"
 	"fmt"
 	"io"
@@ -25,10 +24,9 @@ var ErrLost = httperr.With(http.StatusServiceUnavailable,
 
 // session is the connection to one lender. It carries one order at a time.
 type session struct {
-	lender  peer.ID
-	orders  *gob.Encoder
-	replies *gob.Decoder
-	close   func()
+	lender   peer.ID
+	messages messages
+	close    func()
 }
 
 // dial opens a session, which ends with ctx at the latest. The caller calls its close.
@@ -42,27 +40,28 @@ func dial(ctx context.Context, o Options, lender peer.ID) (*session, error) {
 		cancel()
 		_ = body.CloseWithError(ctx.Err()) // never fails
 	})
-	s := &session{lender: lender, orders: gob.NewEncoder(orders), close: func() {
+	s := &session{lender: lender, close: func() {
 		cancel()
 		watching.Wait()
 	}}
-	replies, err := s.request(ctx, o.Transport, body)
+	resp, err := s.request(ctx, o.Transport, body)
 	if err != nil {
 		s.close()
 		return nil, s.lost(err)
 	}
-	s.replies = gob.NewDecoder(replies)
+	s.messages = messagesFor(resp.Header, resp.Body, orders)
 	return s, nil
 }
 
-// request returns the body of the lender's response. The end of ctx closes it.
+// request returns the lender's response. The end of ctx closes its body.
 func (s *session) request(ctx context.Context, t http.RoundTripper,
-	body io.Reader) (io.Reader, error) {
+	body io.Reader) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.lender.String()+Path,
 		body)
 	if err != nil {
 		return nil, err
 	}
+	req.Header.Set("Content-Type", mediaType)
 	resp, err := t.RoundTrip(req)
 	if err != nil {
 		return nil, err
@@ -70,28 +69,29 @@ func (s *session) request(ctx context.Context, t http.RoundTripper,
 	if resp.StatusCode != http.StatusOK {
 		return nil, errors.New(resp.Status)
 	}
-	return resp.Body, nil
+	return resp, nil
 }
 
 // ask sends an order and waits for its reply. The end of ctx ends the whole session.
 func (s *session) ask(ctx context.Context, o order) (r reply, err error) {
 	defer context.AfterFunc(ctx, s.close)()
-	err = s.orders.Encode(o)
+	err = s.messages.writeOrder(o)
 	if err == nil {
-		err = s.replies.Decode(&r)
+		r, err = s.messages.readReply()
 	}
 	switch {
 	case ctx.Err() != nil:
 		return reply{}, ctx.Err()
 	case err != nil:
 		return reply{}, s.lost(err)
-	case r.err() != nil:
-		return r, fmt.Errorf("on peer %s: %w", s.lender, r.err())
+	case r.Error.Unpack() != nil:
+		return r, fmt.Errorf("on peer %s: %w", s.lender, r.Error.Unpack())
 	}
 	return r, nil
 }
 
-// lost does not wrap the cause, because a reader of an upload could mistake it for its own end.
+// lost returns ErrLost with the text of its cause. It does not wrap the cause, because the reader
+// of an upload could mistake an io.EOF for the end of the upload.
 func (s *session) lost(cause error) error {
 	return fmt.Errorf("%w (peer %s: %v)", ErrLost, s.lender, cause)
 }

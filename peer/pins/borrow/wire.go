@@ -1,7 +1,11 @@
 package borrow
 
 import (
+	"bufio"
+	"encoding/binary"
+	"encoding/json"
 	"errors"
+	"io"
 	"syscall"
 	"time"
 
@@ -9,14 +13,26 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/kept"
 )
 
-// A loan is one HTTP request, whose body is a stream of orders in gob. The response has one reply
-// to each. This is a protocol between releases: add fields, but change none.
+// A loan is a question to the lender that streams in both directions. The body of the request is a
+// sequence of orders, and the response has one reply to each. It uses no kept stream, because it
+// carries bulk data, and the lender must notice the end of this one request.
+//
+// A message is its JSON, the number of its blocks as a uvarint, and the blocks. The JSON and each
+// block follow their length. This is a protocol between releases: add fields, but change none.
 
-// Path is where members ask for a loan.
-const Path = "/node/loan"
+const (
+	// Path is where members ask for a loan.
+	Path = "/node/loan"
+	// mediaType is the Content-Type of the orders and of the replies.
+	mediaType = "application/vnd.underlay.loan"
+	// maxBlock is the size in bytes of the largest block that a peer can store.
+	maxBlock = 1 << 30
+)
 
+// verb is the kind of an order.
 type verb string
 
 const (
@@ -27,59 +43,105 @@ const (
 	verbEnd  verb = "end"  // the borrower knows the outcome of all its commits
 )
 
+// order is one request of a borrower to its lender.
 type order struct {
-	Verb   verb
-	Cids   []cid.Cid
-	Data   [][]byte
-	Direct bool // hold one block only
-	// Previous is the earlier version of held content, as bytes; empty: none.
-	Previous []byte
-	// Account pays for held content, and may have MaxBytes in all; 0: no limit.
-	Account  string
-	MaxBytes uint64
-	Patience time.Duration // see Space.Hold
+	Verb   verb      `json:"verb"`
+	Cids   []cid.Cid `json:"cids,omitempty"`
+	Data   [][]byte  `json:"-"`                // the blocks of verbPut
+	Direct bool      `json:"direct,omitempty"` // hold one block only
+	// Previous is the CID of an earlier version of the held content, as bytes, if there is one.
+	Previous []byte `json:"previous,omitempty"`
+	// Account pays for the held content. MaxBytes is its quota, or 0 if it has none.
+	Account  string        `json:"account,omitempty"`
+	MaxBytes uint64        `json:"max_bytes,omitempty"`
+	Patience time.Duration `json:"patience,omitempty"` // see Space.Hold
 }
 
+// reply is the lender's result of one order.
 type reply struct {
-	Data      []byte
-	Missing   bool   // the lender lacks a block
-	Bytes     uint64 // of held content
-	Estimated bool   // see Size
+	Data      []byte `json:"-"`                   // the block of verbGet
+	Missing   bool   `json:"missing,omitempty"`   // the lender lacks a block
+	Bytes     uint64 `json:"bytes,omitempty"`     // the size of the held content
+	Estimated bool   `json:"estimated,omitempty"` // see Size
 
-	Error  string
-	Status int  // of the error; 0: none in particular
-	Full   bool // the error is a lack of room
-	// OverBytes is the size at which the content has exceeded the quota; 0: it has not.
-	OverBytes uint64
+	Error httperr.Packed `json:"error,omitzero"`
+	// OverBytes is the size at which the content has exceeded the quota, or 0.
+	OverBytes uint64 `json:"over_bytes,omitempty"`
 }
 
 // replyTo returns the reply that reports an error.
 func replyTo(err error) reply {
-	r := reply{Error: err.Error(), Status: httperr.Status(err), Full: IsFull(err)}
+	r := reply{Error: httperr.Pack(err)}
 	if quota, over := errors.AsType[*consensus.QuotaError](err); over {
 		r.OverBytes = quota.Bytes
 	}
 	return r
 }
 
-// err is the inverse of replyTo.
-func (r reply) err() error {
-	switch {
-	case r.Error == "":
-		return nil
-	case r.Full:
-		return noRoom(r.Error)
-	case r.Status != 0:
-		return httperr.With(r.Status, errors.New(r.Error))
-	}
-	return errors.New(r.Error)
-}
-
-// noRoom is the message of a full lender.
-type noRoom string
-
-func (e noRoom) Error() string      { return string(e) }
-func (noRoom) Is(target error) bool { return target == syscall.ENOSPC }
-
 // IsFull reports whether an error is a lack of room, on this peer or on a lender.
 func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) }
+
+// messages is one peer's end of a loan. One goroutine may read while another writes. Its second
+// implementation is in compat.go.
+type messages interface {
+	writeOrder(order) error
+	readOrder() (order, error)
+	writeReply(reply) error
+	readReply() (reply, error)
+}
+
+// jsonMessages implements messages as mediaType.
+type jsonMessages struct {
+	in  *kept.Fields
+	out io.Writer
+}
+
+func newJSONMessages(in io.Reader, out io.Writer) jsonMessages {
+	return jsonMessages{kept.NewFields(bufio.NewReader(in)), out}
+}
+
+func (m jsonMessages) writeOrder(o order) error { return m.write(o, o.Data...) }
+
+func (m jsonMessages) readOrder() (order, error) {
+	var o order
+	blocks := m.read(&o)
+	o.Data = blocks
+	return o, m.in.Err()
+}
+
+func (m jsonMessages) writeReply(r reply) error { return m.write(r, r.Data) }
+
+func (m jsonMessages) readReply() (reply, error) {
+	var r reply
+	if blocks := m.read(&r); len(blocks) > 0 {
+		r.Data = blocks[0]
+	}
+	return r, m.in.Err()
+}
+
+// write sends a message in one write.
+func (m jsonMessages) write(message any, blocks ...[]byte) error {
+	text, err := json.Marshal(message)
+	if err != nil {
+		return err
+	}
+	size := len(text) + 2*binary.MaxVarintLen64
+	for _, block := range blocks {
+		size += len(block) + binary.MaxVarintLen64
+	}
+	raw := binary.AppendUvarint(kept.AppendBytes(make([]byte, 0, size), text), uint64(len(blocks)))
+	for _, block := range blocks {
+		raw = kept.AppendBytes(raw, block)
+	}
+	_, err = m.out.Write(raw)
+	return err
+}
+
+// read decodes the JSON of a message, and returns its blocks. It leaves an error in m.in.
+func (m jsonMessages) read(message any) (blocks [][]byte) {
+	m.in.Fail("message", json.Unmarshal(m.in.Bytes("message", kept.MaxMessage), message))
+	for n := m.in.Number("number of blocks"); n > 0 && m.in.Err() == nil; n-- {
+		blocks = append(blocks, m.in.Bytes("block", maxBlock))
+	}
+	return blocks
+}
