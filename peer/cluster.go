@@ -27,14 +27,15 @@ type questions struct {
 }
 
 func (p *Peer) openQuestions(context.Context) error {
-	a := p.API()
+	const path = "/node/cluster/"
+	a, rpc := p.API(), p.calls.ForClusterRPC(p)
 	p.questions = questions{
-		link.NewQuestion(p, link.ClusterPath+"id", memberTimeout,
+		link.NewQuestion(rpc, path+"id", memberTimeout,
 			func(ctx context.Context, _ struct{}) (api.ID, error) { return a.ID(ctx), nil }),
-		link.NewQuestion(p, link.ClusterPath+"gc", 0,
+		link.NewQuestion(rpc, path+"gc", 0,
 			func(ctx context.Context, _ struct{}) (api.RepoGC, error) { return a.RepoGCLocal(ctx) }),
-		link.NewQuestion(p, link.ClusterPath+"recover", memberTimeout, a.RecoverLocal),
-		link.NewQuestion(p, link.ClusterPath+"recover/all", 0,
+		link.NewQuestion(rpc, path+"recover", memberTimeout, a.RecoverLocal),
+		link.NewQuestion(rpc, path+"recover/all", 0,
 			func(ctx context.Context, _ struct{}) (all []api.PinInfo, err error) {
 				err = a.RecoverAllLocal(ctx, func(info api.PinInfo) error {
 					all = append(all, info)

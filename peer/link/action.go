@@ -14,7 +14,7 @@ func encodeAction(ctx context.Context, a *consensus.Action) string {
 		"frequent": {strconv.FormatBool(a.Frequent)}, "actor": {consensus.ActorOf(ctx)}}.Encode()
 }
 
-// withAction is the inverse of encodeAction.
+// withAction returns a context with the action and the actor in a value of actionHeader.
 func withAction(ctx context.Context, sent url.Values) context.Context {
 	ctx = consensus.WithAction(ctx, &consensus.Action{What: sent.Get("what"),
 		Source: consensus.DecodeSource(sent.Get("source")), Frequent: sent.Get("frequent") == "true"})

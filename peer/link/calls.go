@@ -35,9 +35,9 @@ type Calls struct {
 
 	incoming  chan net.Conn
 	transport *http.Transport
-	cluster   *metrics.BandwidthCounter // see MoveClusterTraffic
+	cluster   *metrics.BandwidthCounter // of the questions of ForClusterRPC
 
-	gate *Gate // for incoming streams before Accept; it closes with the listener
+	gate *Gate // holds incoming streams until Accept; Close closes it
 }
 
 var _ net.Listener = (*Calls)(nil)
@@ -63,7 +63,7 @@ func (c *Calls) handle(s network.Stream) {
 		if err != nil || !slices.Contains(members, s.Conn().RemotePeer()) {
 			return consensus.ErrNotMember
 		}
-		return c.deliver(ctx, c.conn(s, s.Close))
+		return c.deliver(ctx, &callConn{s, s.Close})
 	}) != nil {
 		_ = s.Reset()
 	}
@@ -108,7 +108,7 @@ func (c *Calls) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 		return nil, fmt.Errorf("call peer %s: %w", id, err)
 	}
 	// Reset cancels the handler on the other peer, even when the client gives up early.
-	return c.conn(s, s.Reset), nil
+	return &callConn{s, s.Reset}, nil
 }
 
 // Accept implements net.Listener.
@@ -138,15 +138,11 @@ func (c *Calls) Transport() http.RoundTripper {
 // Addr implements net.Listener.
 func (c *Calls) Addr() net.Addr { return callAddr(c.host.ID()) }
 
-// callConn makes a stream a net.Conn. Its pointers are comparable, which http.Server needs.
+// callConn makes a stream a net.Conn. It is used as a pointer, because http.Server compares
+// connections.
 type callConn struct {
 	network.Stream
 	close func() error
-	meter clusterMeter
-}
-
-func (c *Calls) conn(s network.Stream, close func() error) *callConn {
-	return &callConn{Stream: s, close: close, meter: clusterMeter{counter: c.cluster}}
 }
 
 // Close implements net.Conn.

@@ -1,6 +1,14 @@
 // Package link connects the members over the private network: a libp2p host that only peers with
 // the cluster secret can reach, and HTTP requests between members.
 //
+// Its nouns:
+//
+//   - A *call* is an HTTP request to a member, on a libp2p stream of its own.
+//   - A *question* is a call with a typed request and a typed *answer*. Members use questions for
+//     all rare messages; the frequent ones use the streams of package kept.
+//   - A *survey* is a question to all members whose answers are cached.
+//   - A connection is *admitted* once the process behind it may act as its peer.
+//
 // Promise: requests and responses stream in both directions, and end on both peers when the client
 // gives up. Only members are served. Requests carry their account, their trace and their identity.
 //

@@ -7,7 +7,7 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// Gate runs the calls of other peers until it closes.
+// Gate runs the handlers for requests of other peers, so that Close can cancel and await them.
 type Gate struct {
 	ending  context.Context // ends at Close, and cancels running calls
 	end     context.CancelFunc

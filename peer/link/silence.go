@@ -13,12 +13,13 @@ import (
 
 const (
 	// maxSilence is how long a request waits for a member that does not answer.
-	maxSilence   = 15 * time.Second
+	maxSilence = 15 * time.Second
+	// silenceRound is the interval between two checks of the member.
 	silenceRound = time.Second
 )
 
-// UntilSilent replaces a timeout for a request whose work grows with the content. The returned
-// context ends when alive has reported false for some time, and its cause says so. The caller calls
+// UntilSilent returns a context that ends when alive has reported false for 15 seconds; its cause
+// says so. It replaces the timeout of a request whose work grows with the content. The caller calls
 // stop after the request.
 func UntilSilent(ctx context.Context, id peer.ID,
 	alive func(peer.ID) bool) (_ context.Context, stop func()) {

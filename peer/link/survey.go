@@ -2,9 +2,12 @@ package link
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 )
 
 // surveyTimeout is the time limit for an answer. Members answer from memory.
@@ -36,13 +39,18 @@ func NewSurvey[T any](peers Members, path string, maxAge time.Duration,
 
 // Ask returns the answers of all members. It fails only if this peer cannot list the members.
 func (s *Survey[T]) Ask(ctx context.Context) (Answers[T], error) {
+	// Concurrent calls share the answers, so those do not depend on the first caller's context.
+	ctx = context.WithoutCancel(ctx)
+	names, err := s.question.members.MemberNames(ctx)
+	if err != nil {
+		return Answers[T]{}, fmt.Errorf("list the members: %w", err)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if age := time.Since(s.last.At); age >= 0 && age < s.maxAge && s.sameMembers(ctx) {
+	if age := time.Since(s.last.At); age >= 0 && age < s.maxAge && s.last.areFrom(names) {
 		return s.last, nil
 	}
-	// Concurrent calls wait for these answers, so they do not depend on the first caller's context.
-	all, err := s.question.All(context.WithoutCancel(ctx), struct{}{})
+	all, err := s.question.All(ctx, struct{}{})
 	if err != nil {
 		return Answers[T]{}, err
 	}
@@ -50,12 +58,10 @@ func (s *Survey[T]) Ask(ctx context.Context) (Answers[T], error) {
 	return s.last, nil
 }
 
-// sameMembers reports whether the cached answers are those of the current members.
-func (s *Survey[T]) sameMembers(ctx context.Context) bool {
-	names, err := s.question.members.MemberNames(context.WithoutCancel(ctx))
-	return err == nil && len(names) == len(s.last.All) &&
-		!slices.ContainsFunc(s.last.All, func(a Answer[T]) bool {
-			_, member := names[a.ID]
-			return !member
-		})
+// areFrom reports whether the answers are those of exactly the given members.
+func (a Answers[T]) areFrom(members map[peer.ID]string) bool {
+	return len(members) == len(a.All) && !slices.ContainsFunc(a.All, func(one Answer[T]) bool {
+		_, isMember := members[one.ID]
+		return !isMember
+	})
 }

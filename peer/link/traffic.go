@@ -1,19 +1,15 @@
 package link
 
 import (
-	"bytes"
+	"io"
 	"net/http"
-	"sync"
 
 	"github.com/libp2p/go-libp2p/core/metrics"
 	"github.com/libp2p/go-libp2p/core/protocol"
 )
 
-// ClusterPath precedes the paths of the questions that replace the RPC calls of IPFS Cluster.
-const ClusterPath = "/node/cluster/"
-
-// MoveClusterTraffic changes a host's traffic by protocol. It moves the share of the questions
-// below [ClusterPath] to the given protocol, which is listed even without traffic.
+// MoveClusterTraffic changes a host's traffic by protocol. It moves the share of the questions of
+// ForClusterRPC to the given protocol, which is listed even without traffic.
 func (c *Calls) MoveClusterTraffic(all map[protocol.ID]metrics.Stats, to protocol.ID) {
 	share := c.cluster.GetBandwidthTotals()
 	sum := all[to]
@@ -27,37 +23,64 @@ func (c *Calls) MoveClusterTraffic(all map[protocol.ID]metrics.Stats, to protoco
 	}
 }
 
-// clusterMeter counts the bytes of one stream, if it carries a question below ClusterPath.
-type clusterMeter struct {
+// ForClusterRPC returns m for the questions that replace the RPC calls of IPFS Cluster. The bytes
+// of their URLs and bodies are counted for MoveClusterTraffic, on both members.
+func (c *Calls) ForClusterRPC(m Members) Members { return countedMembers{m, c.cluster} }
+
+// countedMembers counts the bytes of the questions that it sends and serves.
+type countedMembers struct {
+	Members
 	counter *metrics.BandwidthCounter
-	first   sync.Once
-	counts  bool
 }
 
-// applies reports whether the stream is counted. Its first bytes are always the request line.
-func (m *clusterMeter) applies(data []byte) bool {
-	if len(data) == 0 {
-		return false
+// Transport implements Members.
+func (m countedMembers) Transport() http.RoundTripper { return m }
+
+// RoundTrip implements http.RoundTripper.
+func (m countedMembers) RoundTrip(req *http.Request) (*http.Response, error) {
+	resp, err := m.Members.Transport().RoundTrip(req)
+	if err != nil {
+		return nil, err
 	}
-	m.first.Do(func() { m.counts = bytes.HasPrefix(data, []byte(http.MethodPost+" "+ClusterPath)) })
-	return m.counts
+	m.counter.LogSentMessage(questionBytes(req))
+	resp.Body = countedBody{resp.Body, m.counter}
+	return resp, nil
 }
 
-// Read implements net.Conn.
-func (c *callConn) Read(p []byte) (int, error) {
-	n, err := c.Stream.Read(p)
-	if c.meter.applies(p[:n]) {
-		c.meter.counter.LogRecvMessage(int64(n))
-	}
+// Handle implements Members.
+func (m countedMembers) Handle(pattern string, h http.Handler) {
+	m.Members.Handle(pattern, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		m.counter.LogRecvMessage(questionBytes(r))
+		h.ServeHTTP(countedWriter{w, m.counter}, r)
+	}))
+}
+
+func questionBytes(r *http.Request) int64 {
+	return int64(len(r.URL.RequestURI())) + max(r.ContentLength, 0)
+}
+
+// countedBody counts the bytes of an answer on the member that has asked.
+type countedBody struct {
+	io.ReadCloser
+	counter *metrics.BandwidthCounter
+}
+
+// Read implements io.Reader.
+func (b countedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	b.counter.LogRecvMessage(int64(n))
 	return n, err
 }
 
-// Write implements net.Conn.
-func (c *callConn) Write(p []byte) (int, error) {
-	counts := c.meter.applies(p) // before the response can arrive
-	n, err := c.Stream.Write(p)
-	if counts {
-		c.meter.counter.LogSentMessage(int64(n))
-	}
+// countedWriter counts the bytes of an answer on the member that answers.
+type countedWriter struct {
+	http.ResponseWriter
+	counter *metrics.BandwidthCounter
+}
+
+// Write implements io.Writer.
+func (w countedWriter) Write(p []byte) (int, error) {
+	n, err := w.ResponseWriter.Write(p)
+	w.counter.LogSentMessage(int64(n))
 	return n, err
 }

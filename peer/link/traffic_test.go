@@ -1,20 +1,38 @@
 package link
 
 import (
+	"context"
 	"net/http"
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/metrics"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 )
+
+// rigMember implements Members for questions to one member.
+type rigMember struct {
+	*Calls
+	*http.ServeMux
+}
+
+func (m rigMember) ID() peer.ID { return m.host.ID() }
+
+func (rigMember) MemberNames(context.Context) (map[peer.ID]string, error) { return nil, nil }
 
 // Both members list the questions of IPFS Cluster's API apart, and no byte counts twice.
 func TestClusterTrafficIsListedApart(t *testing.T) {
 	t.Parallel() // the counters are updated once a second
 	const size, total, cluster = 10_000, 1_000_000, "/cluster"
-	r := newCallRig(t, true, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = w.Write(make([]byte, size))
-	}))
+	routes := http.NewServeMux()
+	r := newCallRig(t, true, routes)
+	question := func(m Members, path string) *Question[struct{}, []byte] {
+		return NewQuestion(m, path, 0,
+			func(context.Context, struct{}) ([]byte, error) { return make([]byte, size), nil })
+	}
+	here, there := rigMember{r.from, http.NewServeMux()}, rigMember{r.to, routes}
+	question(there, "/other")
+	question(r.to.ForClusterRPC(there), "/id")
 	traffic := func(c *Calls) map[protocol.ID]metrics.Stats {
 		all := map[protocol.ID]metrics.Stats{callProtocol: {TotalIn: total, TotalOut: total}}
 		c.MoveClusterTraffic(all, cluster)
@@ -23,13 +41,15 @@ func TestClusterTrafficIsListedApart(t *testing.T) {
 	if _, listed := traffic(r.from)[cluster]; !listed {
 		t.Error("the protocol is not listed before its first call")
 	}
-	for _, path := range []string{"/node/other", ClusterPath + "id"} {
-		if _, err := Post(t.Context(), r.from.Transport(), r.to.host.ID(), path, nil); err != nil {
+	for _, q := range []*Question[struct{}, []byte]{question(here, "/other"),
+		question(r.from.ForClusterRPC(here), "/id")} {
+		if _, err := q.Ask(t.Context(), there.ID(), struct{}{}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	eventually(t, "both members count the answer", func() bool {
-		return traffic(r.from)[cluster].TotalIn > size && traffic(r.to)[cluster].TotalOut > size
+		return traffic(r.from)[cluster].TotalIn >= size && traffic(r.to)[cluster].TotalOut >= size &&
+			traffic(r.from)[cluster].TotalOut > 0 && traffic(r.to)[cluster].TotalIn > 0
 	})
 	for _, c := range []*Calls{r.from, r.to} {
 		all := traffic(c)
