@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// accountKeys is followed by the ID of an account. Members of a release before 0.3 read the values
-// as unusable credentials.
+// accountKeys is the key prefix of account records, which an account's ID follows. Members of a
+// release before 0.3 read these records as unusable credentials.
 const accountKeys = prefix + "account/"
 
 // newAccount is the ID prefix of accounts created with their own name. Other accounts have the ID
@@ -31,8 +31,8 @@ type account struct {
 	Issuer string `json:"issuer,omitempty"`
 	Tenure string `json:"tenure,omitempty"` // see TenureOf
 	limits
-	id       string // as in claims; [consensus.ByCluster] is the operator's
-	revision uint64 // of the limits
+	id       string // the owner ID in claims; the operator's is [consensus.ByCluster]
+	revision uint64 // the revision at which the limits were stored
 	stored   bool   // has a record; otherwise a credential implies it
 }
 
@@ -85,7 +85,7 @@ func (b *snapshot) knownAccount(name string) (*account, error) {
 	found := b.accountsWhere(func(a *account) bool { return a.Name == name })
 	switch len(found) {
 	case 0:
-		if name == wire.OperatorName { // lists show it where other accounts have their names
+		if name == wire.OperatorName { // lists show this name for the operator's account
 			return nil, invalid("name the operator's account by its ID, %q", wire.OperatorID)
 		}
 		return nil, nil
@@ -137,7 +137,7 @@ func (e *edit) store(c *credential, w wire.GrantRequest, now time.Time) error {
 // storeAccount stores an account. It copies a new quota to the records of its credentials, where
 // members of a release before 0.3 look for it.
 func (e *edit) storeAccount(old, next *account) {
-	if next.id != consensus.ByCluster { // which has no record
+	if next.id != consensus.ByCluster { // the operator's account has no record
 		e.put(accountKeys+next.id, next)
 	}
 	if next.limits == old.limits {
@@ -164,13 +164,14 @@ func (e *edit) remove(c *credential) {
 // resources are kept.
 const maxAccounts = 20_000
 
-// sweep removes the oldest surplus records of accounts without a credential, and long expired
-// credentials. It must come first in an edit.
+// sweep removes long-expired credentials. Above maxAccounts it also removes the oldest accounts
+// that have no credential. It must be the first step of an edit.
 func (e *edit) sweep(now time.Time) {
 	if excess := len(e.accounts) - maxAccounts; excess > 0 {
 		inUse := e.inUse(time.Time{}, anyCredential)
 		left := e.accountsWhere(func(a *account) bool {
-			return a.revision > 0 && !inUse[a.id] && a.Issuer == "" // or another issuer could reuse its ID
+			// A person's account stays, because another issuer could otherwise reuse its ID.
+			return a.revision > 0 && !inUse[a.id] && a.Issuer == ""
 		})
 		slices.SortFunc(left, func(x, y *account) int { return cmp.Compare(x.revision, y.revision) })
 		for _, a := range left[:min(len(left), excess, sweptAtOnce)] {
@@ -178,7 +179,7 @@ func (e *edit) sweep(now time.Time) {
 		}
 	}
 	for _, c := range e.byKey {
-		if len(e.ops) < sweptAtOnce && c.expired(now.Add(-keptFor)) {
+		if len(e.ops) < sweptAtOnce && c.expired(now.Add(-expiredRetention)) {
 			e.remove(c)
 		}
 	}
@@ -236,7 +237,7 @@ func setLimit(limit *uint64, name string, given json.RawMessage) error {
 	if given == nil {
 		return nil
 	}
-	*limit = 0 // for null
+	*limit = 0 // JSON null removes the limit
 	if json.Unmarshal(given, limit) != nil || *limit == 0 && string(given) != "null" {
 		return invalid("%s: must be a whole number above 0, or null for no limit", name)
 	}

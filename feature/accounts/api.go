@@ -49,7 +49,7 @@ func (g *Guard) routes() []access.Route {
 // collection serves the credentials of one kind.
 type collection struct {
 	*Guard
-	prefix string // of their keys
+	prefix string // the key prefix of their records
 	create fault.Call
 }
 

@@ -193,7 +193,7 @@ func TestIssuedTokensAreBounded(t *testing.T) {
 		w.Header().Get("Retry-After") == "" {
 		t.Errorf("one more: %d %s", w.Code, w.Body)
 	}
-	r.ahead.Store(int64(issuedFor + keptFor + time.Minute))
+	r.ahead.Store(int64(issuedLifetime + expiredRetention + time.Minute))
 	r.want(http.StatusOK, "POST", "/token", parent, "")
 	var left []wire.Grant
 	if err := json.Unmarshal([]byte(r.want(http.StatusOK, "GET", "/access/tokens", adminToken, "")),

@@ -28,8 +28,8 @@ type attempts struct {
 	others  time.Time
 }
 
-// client is an address, a credential kind and a group of user names, so that a program with an
-// outdated credential does not lock out others behind the same load balancer.
+// client is the key for rate limiting: an address, a credential kind and a group of user names. A
+// program with an outdated credential thus does not lock out others behind the same load balancer.
 type client struct {
 	addr netip.Addr
 	kind string // token or password

@@ -57,7 +57,7 @@ func describe(r *http.Request) string {
 func shownArguments(command string, r *http.Request) []string {
 	query := r.URL.Query()
 	switch {
-	case strings.HasPrefix(command, "config/"): // there, arg is the value of the key in the path
+	case strings.HasPrefix(command, "config/"): // config/KEY has the setting's value in arg
 		return nil
 	case command == "files/cp", command == "files/mv", command == "key/rename":
 		return query["arg"]

@@ -42,8 +42,9 @@ func lookUp(object map[string]any, path string) any {
 	return nil
 }
 
-// needsUserInfo reports whether the ID token alone cannot decide about the groups in a claim.
-// Okta's tokens lack the groups, and have an address without email_verified.
+// needsUserInfo reports whether the UserInfo endpoint must be queried, because the ID token lacks
+// the named groups claim or its verification. Okta's tokens lack the groups, and have an e-mail
+// address without email_verified.
 func (c claims) needsUserInfo(name string) bool {
 	if c.get(name) == nil {
 		return c.withheld(name) == ""
@@ -51,8 +52,8 @@ func (c claims) needsUserInfo(name string) bool {
 	return name == "email" && c.get("email_verified") == nil
 }
 
-// withheld returns the marker with which the provider says that a missing claim has a value, or "".
-// Entra sends one instead of more than 200 groups.
+// withheld returns the name of the marker that the provider has sent in place of a claim, or "".
+// Entra sends a marker in place of the groups if there are more than 200.
 func (c claims) withheld(name string) (marker string) {
 	if c.get(name) != nil {
 		return ""

@@ -48,14 +48,14 @@ func cookies(r *http.Request, name string) []*http.Cookie {
 // RemovePlanted makes the browser forget the session cookies that it would send to the request's
 // URL, except the one that a sign-in sets.
 func RemovePlanted(w http.ResponseWriter, r *http.Request) {
-	if access.Scheme(r) == "https" { // the prefix allows no other place
+	if access.Scheme(r) == "https" { // with HTTPS, the name's prefix prevents planting
 		return
 	}
 	host := (&url.URL{Host: r.Host}).Hostname()
 	for _, domain := range cookieDomains(host) {
 		for _, path := range cookiePaths(r.URL.EscapedPath()) {
-			// Some browsers do not tell the host alone from the domain of the same name. The cookie of
-			// that domain is therefore removed only in a second attempt.
+			// Some browsers treat a host-only cookie and a cookie with Domain=host as the same. The latter
+			// is therefore removed only in a second attempt.
 			genuine := domain == "" || domain == host && !r.URL.Query().Has(clearedParameter)
 			if !genuine || path != "/" {
 				http.SetCookie(w, &http.Cookie{Name: sessionCookie, Domain: domain, Path: path, MaxAge: -1})
@@ -67,7 +67,8 @@ func RemovePlanted(w http.ResponseWriter, r *http.Request) {
 // These limits bound the size of the header that RemovePlanted writes.
 const maxCookieDomains, maxCookiePaths, maxCookiePath = 5, 8, 256
 
-// cookieDomains returns the domains whose cookies a host gets. "" is the host alone.
+// cookieDomains returns the Domain attributes of the cookies that a host receives. "" stands for
+// host-only cookies.
 func cookieDomains(host string) []string {
 	domains := []string{""}
 	if _, err := netip.ParseAddr(host); err == nil || len(host) > 253 {
@@ -80,7 +81,8 @@ func cookieDomains(host string) []string {
 	return domains
 }
 
-// cookiePaths returns the paths whose cookies a path gets: /, /ui, /ui/ and /ui/pins.
+// cookiePaths returns the Path attributes of the cookies that a path receives. For /ui/pins these
+// are /, /ui, /ui/ and /ui/pins.
 func cookiePaths(path string) (paths []string) {
 	for end := 1; end <= min(len(path), maxCookiePath) && len(paths) < maxCookiePaths; end++ {
 		if end == len(path) || path[end] == '/' || path[end-1] == '/' {

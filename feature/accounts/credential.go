@@ -80,11 +80,11 @@ func (c *credential) expired(now time.Time) bool {
 type snapshot struct {
 	byKey      map[string]*credential
 	accounts   map[string]*account // by ID
-	exists     bool                // there is a credential, readable or not
+	exists     bool                // there is a credential besides S3 keys, readable or not
 	tenancy    tenancy
 	unreadable map[string]bool // the keys of the records that this build cannot read
 
-	unchanged      pinset.Op // requires that no record has been added, changed or deleted since
+	unchanged      pinset.Op // fails a commit if any record has changed since this snapshot
 	changeRevision uint64    // of changeKey, see compat.go
 }
 
@@ -171,9 +171,8 @@ func (c *credential) administers(now time.Time) bool {
 	return c.Parent == "" && !c.isS3() && c.Scopes.Allows(access.Admin) && !c.expired(now)
 }
 
-// succeeds reports whether a credential is an administrator's, and stays valid at least as long as
-// another one.
-func (c *credential) succeeds(other *credential, now time.Time) bool {
+// canReplaceAdmin reports whether c is a valid admin credential that expires no earlier than other.
+func (c *credential) canReplaceAdmin(other *credential, now time.Time) bool {
 	return c.administers(now) &&
 		(c.Expires.IsZero() || !other.Expires.IsZero() && !c.Expires.Before(other.Expires))
 }

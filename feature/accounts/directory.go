@@ -48,9 +48,9 @@ func (b *snapshot) personFor(who Identity) string {
 	return c.Name
 }
 
-// TenureOf returns the tenure of the account with an ID, from this peer's applied state. It changes
-// when a new user takes over the account only because of its name. Rights that others have granted
-// to the account must end then, because the user may be another person.
+// TenureOf returns an account's tenure from this peer's applied state. The tenure is a random ID
+// that changes when a new user takes over the account only because the names match. Rights that
+// others have granted to the account must end then, because the user may be another person.
 func TenureOf(ctx context.Context, s records.State, id string) (string, error) {
 	table := records.Table[account]{State: s, Prefix: accountKeys,
 		Codec: records.JSON[account](version)}

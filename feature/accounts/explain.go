@@ -99,7 +99,7 @@ func explainError(code, description string, l login) string {
 	case invalidScope:
 		return fmt.Sprintf("%s. The cluster requested the scopes %s; an administrator must allow them "+
 			"at the provider, or set access.oidc.request_scopes", text, listSome(l.Scopes))
-	case invalidClient, "unauthorized_client": // Entra uses the first for unknown scopes too
+	case invalidClient, "unauthorized_client": // Entra sends invalid_client for unknown scopes too
 		return text + "; an administrator must compare client_id, client_secret_file and " +
 			"request_scopes in access.oidc with the client at the provider"
 	case "access_denied":

@@ -166,7 +166,7 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 			return
 		}
 		who, fault := g.admit(r, need)
-		if fault == nil && row.Shared && g.registry.tenants() { // admit has refreshed the registry
+		if fault == nil && row.Shared && g.registry.tenants() { // tenants is current after admit
 			need = access.Admin
 			if !who.May(r.URL.Path, need) {
 				if opensPage(r) && r.URL.Path == consolePath {
@@ -189,7 +189,7 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 		case r.URL.Path == "/token" || strings.HasPrefix(r.URL.Path, "/access/"):
 			g.api.ServeHTTP(w, r)
 		case strings.HasPrefix(r.URL.Path, AccountPath):
-			next.ServeHTTP(w, r) // ending a session must not abort that request's response
+			next.ServeHTTP(w, r) // signing out must not abort its own response
 		case who.credential != nil:
 			g.serve(next, w, r, who.credential, need)
 		case who.Kind == KindAnybody, who.Kind == KindCertificate:
@@ -200,8 +200,8 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 	})
 }
 
-// refuse sends a refusal, or redirects a browser to where it gets in. As in every response to a
-// command of kubo, it names this peer.
+// refuse sends a refusal, or redirects a browser so that it can sign in. A refused kubo command
+// gets the header with this peer's ID, like every response to a command.
 func (g *Guard) refuse(dialect Dialect, w http.ResponseWriter, r *http.Request, f *refusal) {
 	if f.planted {
 		RemovePlanted(w, r)

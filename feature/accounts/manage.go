@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// issuedFor is the lifetime of a token of POST /token.
-	issuedFor = time.Hour
+	// issuedLifetime is the lifetime of a token of POST /token.
+	issuedLifetime = time.Hour
 	// maxIssued is the largest number of such tokens per credential.
 	maxIssued = 100
 	// maxCredentials is the largest number of credentials.
 	maxCredentials = 10_000
-	// keptFor is how long expired credentials stay listed. It allows for clock skew.
-	keptFor = 24 * time.Hour
+	// expiredRetention is how long expired credentials stay listed. It allows for clock skew.
+	expiredRetention = 24 * time.Hour
 	// sweptAtOnce limits how many records one change removes as cleanup.
 	sweptAtOnce = 100
 )
@@ -90,7 +90,7 @@ func (g *Guard) add(ctx context.Context, c *credential, w wire.GrantRequest) (wi
 	return g.show(ctx, c)
 }
 
-// issue creates a token like IPFS Cluster does.
+// issue serves IPFS Cluster's POST /token: it creates a short-lived token for the caller.
 func (g *Guard) issue(r *http.Request) (any, error) {
 	who := IdentityOf(r.Context())
 	if who.credential == nil {
@@ -98,7 +98,7 @@ func (g *Guard) issue(r *http.Request) (any, error) {
 			"a token; this is %s", who)
 	}
 	consensus.Describe(r.Context(), "issue a short-lived token")
-	secret, err := g.derive(r, who.credential, issuedFor)
+	secret, err := g.derive(r, who.credential, issuedLifetime)
 	return map[string]string{"token": secret}, err
 }
 
@@ -124,7 +124,7 @@ func (g *Guard) derive(r *http.Request, parent *credential,
 		}
 		if living >= maxIssued {
 			f := refuse(http.StatusTooManyRequests, "%s already has %d tokens of this kind", parent, living)
-			f.wait = issuedFor / maxIssued
+			f.wait = issuedLifetime / maxIssued
 			return f
 		}
 		e.sweep(g.now())
@@ -172,7 +172,7 @@ func (g *Guard) update(r *http.Request, key string,
 		changed = &next
 		consensus.Describe(r.Context(), "change %s %q: %s%s, for %s, new password: %t", old, old.Name,
 			next.Scopes, next.s3Terms, cmp.Or(w.For, old.Account), w.Password != "")
-		if !next.succeeds(old, g.now()) {
+		if !next.canReplaceAdmin(old, g.now()) {
 			if err := g.checkLastAdmin(e.snapshot, old, r); err != nil {
 				return err
 			}
@@ -232,8 +232,8 @@ func (k collection) refuseName(b *snapshot, name string) error {
 		strings.Join(ids, " or "))
 }
 
-// checkLastAdmin refuses to end an administrator's credential early, unless another one lasts as
-// long or the request has force.
+// checkLastAdmin refuses to revoke or weaken the last admin credential. It allows that if another
+// one lasts as long, if an admin token is configured, or if the request has force=true.
 func (g *Guard) checkLastAdmin(b *snapshot, c *credential, r *http.Request) error {
 	force, _ := strconv.ParseBool(r.URL.Query().Get("force")) // false if it is invalid
 	now := g.now()
@@ -244,7 +244,7 @@ func (g *Guard) checkLastAdmin(b *snapshot, c *credential, r *http.Request) erro
 	for _, other := range b.byKey {
 		switch {
 		case other.key == c.key:
-		case other.succeeds(c, now):
+		case other.canReplaceAdmin(c, now):
 			return nil
 		case other.administers(now):
 			advice = "the others expire before it, so create one that lasts as long first"

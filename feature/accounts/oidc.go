@@ -125,7 +125,8 @@ func (g *Guard) FinishLogin(r *http.Request) (next string, set *http.Cookie, err
 	if err != nil {
 		return "", nil, err
 	}
-	// The person has no account yet. The operator has entrusted that decision to the provider.
+	// The caller is not authenticated yet, so the change runs as the operator, who has delegated
+	// admission to the provider.
 	ctx := consensus.AsOperator(r.Context())
 	if who.scopes == 0 {
 		return "", nil, g.refusePerson(ctx, who, g.provider.noGroup(who, sent, l))
@@ -138,8 +139,8 @@ func (g *Guard) FinishLogin(r *http.Request) (next string, set *http.Cookie, err
 	return l.Next, set, err
 }
 
-// logRefusal logs the error of a sign-in, if there is one. Anybody can cause errors, so each client
-// gets only as many lines as it may send wrong credentials.
+// logRefusal logs the error of a sign-in, if there is one. Anybody can cause errors, so the log
+// lines are rate-limited per client, like wrong credentials.
 func (g *Guard) logRefusal(r *http.Request, err error) {
 	if err == nil {
 		return

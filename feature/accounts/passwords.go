@@ -53,7 +53,7 @@ type passwords struct {
 	key     []byte
 	checks  singleflight.Group
 	slots   chan struct{}                 // limits the number of busy CPUs
-	good    *lru.Cache[string, time.Time] // by mark
+	good    *lru.Cache[string, time.Time] // correct passwords, by the result of mark
 }
 
 func newPasswords(cost int) *passwords {

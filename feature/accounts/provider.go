@@ -35,7 +35,7 @@ type provider struct {
 	client *http.Client
 
 	mu    sync.Mutex
-	found *oidc.Provider // nil before the first sign-in
+	found *oidc.Provider // the cached discovery; nil before the first sign-in
 }
 
 // newProvider returns nil if none is configured.
@@ -45,7 +45,7 @@ func newProvider(o OIDC) *provider {
 	}
 	// Only the peers and the provider know the client's secret.
 	key := hashSecret("underlay sign-in " + o.ClientSecret)
-	sealer, _ := seal.New(key) // refuses only shorter keys
+	sealer, _ := seal.New(key) // fails only for a key that is too short
 	return &provider{OIDC: o, sealer: sealer, client: &http.Client{Timeout: providerTimeout}}
 }
 

@@ -43,15 +43,15 @@ type Registry struct {
 	peers  Peers
 	logger *slog.Logger
 
-	mu    sync.Mutex // held while known is replaced
-	seen  uint64     // log index of known
+	mu    sync.Mutex // held while the snapshot in known is replaced
+	seen  uint64     // the log index of that snapshot
 	known atomic.Pointer[snapshot]
 
 	running running
 
 	issuer  atomic.Pointer[string] // of this peer's OpenID Connect provider
 	asks    atomic.Bool            // this peer's settings ask for tenants
-	compare chan struct{}          // signals Serve to compare both with the cluster's records
+	compare chan struct{}          // wakes Serve to sync issuer and asks to the cluster's records
 }
 
 // OpenRegistry reads the credentials that this peer has applied.
@@ -99,17 +99,18 @@ func (r *Registry) exist() bool {
 
 // current returns credentials with all revocations that were acknowledged before the call.
 func (r *Registry) current(ctx context.Context) (*snapshot, error) {
-	return r.after(ctx, r.values.Lease().Ensure)
+	return r.readAfter(ctx, r.values.Lease().Ensure)
 }
 
-// refresh is current with a query to the leader, so that later stale reads of other values are
-// current too.
+// refresh is like current, but always queries the leader. Later stale reads of other values are
+// then up to date too.
 func (r *Registry) refresh(ctx context.Context) (*snapshot, error) {
-	return r.after(ctx, r.values.Lease().Renew)
+	return r.readAfter(ctx, r.values.Lease().Renew)
 }
 
-// after returns the credentials once catchUp has succeeded. A stale context needs no catchUp.
-func (r *Registry) after(ctx context.Context,
+// readAfter calls catchUp, and then returns the credentials. It skips catchUp if ctx allows stale
+// reads.
+func (r *Registry) readAfter(ctx context.Context,
 	catchUp func(context.Context) error) (*snapshot, error) {
 	if consensus.IsStale(ctx) {
 		return r.read(ctx)

@@ -59,7 +59,8 @@ func (c *credential) hasRival(other *credential) bool {
 
 func anyCredential(*credential) bool { return true }
 
-// inUse returns the IDs of all accounts with a valid credential that counts.
+// inUse returns the IDs of the accounts that have an unexpired credential for which counts is true.
+// Issued tokens are ignored.
 func (b *snapshot) inUse(now time.Time, counts func(*credential) bool) map[string]bool {
 	used := make(map[string]bool)
 	for _, c := range b.byKey {

@@ -33,13 +33,13 @@ func (g *Guard) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 		}}, nil
 }
 
-// restoreRule returns the rule for a cluster with the values here. It leaves out the credentials
-// that may have been revoked since the backup: those of accounts that the cluster has, and with
-// force all of them, unless the cluster has none.
+// restoreRule returns the restore rule for a cluster whose current values are in here. The rule
+// skips saved credentials that may have been revoked since the backup: those of accounts that the
+// cluster still has. With force it skips all saved credentials, unless the cluster has none.
 func restoreRule(here []pinset.Value, force bool) func(context.Context, *restore.Change) error {
 	closed := force &&
 		slices.ContainsFunc(here, func(v pinset.Value) bool { return isCredential(v.Key) })
-	known := make(map[string]bool) // accounts that no other cluster can have created too
+	known := make(map[string]bool) // existing accounts with a random, unique ID
 	for _, v := range here {
 		id, isAccount := strings.CutPrefix(v.Key, accountKeys)
 		if isAccount && (strings.HasPrefix(id, newAccount) || strings.HasPrefix(id, KindToken+" ")) {

@@ -34,7 +34,8 @@ type inFlight struct {
 	cut     context.CancelCauseFunc
 }
 
-// mayContinue reports whether the request may continue. Expiry and tenancy stop only endless ones.
+// mayContinue reports whether the request is still authorized. An expired credential or newly
+// enabled tenancy stops only endless requests, such as streams.
 func (q *inFlight) mayContinue(b *snapshot, now time.Time) bool {
 	if q.anybody {
 		return !b.exists
@@ -45,7 +46,7 @@ func (q *inFlight) mayContinue(b *snapshot, now time.Time) bool {
 }
 
 // begin returns a request context that is cancelled if the credential is revoked. The caller must
-// call end after the request; end reports whether that happened.
+// call end after the request; end reports whether the request was cancelled for that reason.
 func (r *Registry) begin(ctx context.Context, c *credential, need access.Scopes,
 	endless bool) (_ context.Context, end func() (cut bool)) {
 	return r.track(ctx, &inFlight{key: c.key, hash: c.Hash, need: need, endless: endless,

@@ -13,7 +13,8 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// KindS3 is a key of the S3 API. It is valid for no other API, so those stay open if they were.
+// KindS3 is the kind of an S3 key. No other API accepts such a key, so creating one does not make
+// the other APIs require credentials.
 const KindS3 = "s3"
 
 // s3Keys is followed by an access key.

@@ -70,7 +70,7 @@ func (c *credential) applyS3Terms(w wire.GrantRequest) error {
 	if w.NoDelete != nil {
 		c.NoDelete = *w.NoDelete
 	}
-	c.ObjectsOnly = c.ObjectsOnly || c.NoDelete // or it could delete through a lifecycle rule
+	c.ObjectsOnly = c.ObjectsOnly || c.NoDelete // a lifecycle rule could delete objects
 	if w.ObjectsOnly != nil {
 		c.ObjectsOnly = *w.ObjectsOnly
 	}

@@ -200,7 +200,7 @@ func fromScript(r *http.Request) bool {
 // signInFor returns the URL at which a browser signs in to open a page, or "". Without a leader no
 // session can start, so the browser prompts for the password itself.
 func (g *Guard) signInFor(r *http.Request, f *refusal) string {
-	if f.planted { // the browser's own session is enough
+	if f.planted { // retry without the planted cookie; no sign-in is needed
 		return againWithoutPlanted(r)
 	}
 	if f.status != http.StatusUnauthorized || r.Header.Get("Authorization") != "" || !opensPage(r) {

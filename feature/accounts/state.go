@@ -30,8 +30,8 @@ func (g *Guard) checkState(r *http.Request, row access.Row) *refusal {
 	return g.confirmOpen(r, row, need)
 }
 
-// knowledgeFor returns the least that this peer must know to pass a request on. Handlers that need
-// a leader learn from the consensus whether there is one.
+// knowledgeFor returns the minimum that this peer must know to pass a request to its handler. A
+// handler that needs a leader gets its own error from the consensus if there is none.
 func (g *Guard) knowledgeFor(r *http.Request, row access.Row) peerstate.Need {
 	var self bool
 	switch {
@@ -50,8 +50,8 @@ func (g *Guard) knowledgeFor(r *http.Request, row access.Row) peerstate.Need {
 }
 
 // confirmOpen has the leader confirm that the cluster still has no credential, because this peer
-// may have missed the first one. That uses the lease of all credentials. Without the confirmation,
-// a request may read and diagnose, but not change the cluster.
+// may have missed the first one. A valid lease counts as confirmation. Without a confirmation, a
+// request may read and diagnose, but not change the cluster.
 func (g *Guard) confirmOpen(r *http.Request, row access.Row, need peerstate.Need) *refusal {
 	s := g.state.Now()
 	hasRules := !s.Refuses(peerstate.Rules)
@@ -78,8 +78,8 @@ func (g *Guard) confirmOpen(r *http.Request, row access.Row, need peerstate.Need
 	}
 }
 
-// causeOf returns the error of a query for the credentials, without the name of that step. The
-// sender of a request without a credential would not expect it.
+// causeOf strips the prefix "query the credentials" from an error. That prefix would confuse a
+// client that has sent no credential.
 func causeOf(err error) error {
 	if cause := errors.Unwrap(err); cause != nil {
 		return cause
@@ -114,7 +114,7 @@ func (g *Guard) serveAnybody(next http.Handler, w http.ResponseWriter, r *http.R
 	}
 	ctx, end := g.registry.track(r.Context(), &inFlight{anybody: true})
 	defer func() {
-		g.registry.exist() // cuts the request now, if its handler has seen the first credential
+		g.registry.exist() // cancels this request now if a first credential has been applied
 		if end() {
 			panic(http.ErrAbortHandler)
 		}

@@ -19,9 +19,9 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// tenancyKey is the key of the record of tenancy. It is in the credentials' space, so peers learn
-// of both the same way. It lacks their prefix, because releases before 0.3 treat every value under
-// it as a credential.
+// tenancyKey is the key of the tenancy record. It is in the same key space as the credentials, so
+// the registry loads both together. It lacks the credentials' prefix, because releases before 0.3
+// treat every value under that prefix as a credential.
 const tenancyKey = space.Access
 
 // tenancy records who has asked the cluster to isolate its accounts.
@@ -102,7 +102,7 @@ func (r *Registry) changeTenancy(ctx context.Context, decide func(*tenancy) erro
 			e.ops = append(e.ops, pinset.SetValueOp(tenancyKey, data))
 			return err
 		}
-		if e.tenancy.on() { // a restore only adds missing values
+		if e.tenancy.on() { // delete it, so that a restore can add a saved record
 			e.delete(tenancyKey)
 		}
 		return nil
