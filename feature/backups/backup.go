@@ -174,8 +174,8 @@ func (b *Backups) blockReader() func(context.Context, cid.Cid) ([]byte, error) {
 	}
 }
 
-// pruneOwn prunes on request. Packs without any snapshot may be a destination that is being copied,
-// so they stay unless this cluster may have written them.
+// pruneOwn runs a requested prune. It deletes nothing if the destination has no snapshot and this
+// cluster has never made one, because the packs there may be a copy in progress.
 func (r *run) pruneOwn(ctx context.Context, v *vault.Vault) error {
 	all, err := v.Snapshots(ctx)
 	if err != nil {
@@ -241,7 +241,7 @@ func (r *run) check(ctx context.Context, v *vault.Vault, how vault.Check) error 
 	}
 	return r.save(ctx, func(now *stored) {
 		now.Check, now.Checked = &result, last
-		now.Unnoted = slices.DeleteFunc(now.Unnoted, // a restore may have added others meanwhile
+		now.Unnoted = slices.DeleteFunc(now.Unnoted, // keep names added since the check began
 			func(name string) bool { return slices.Contains(r.before.Unnoted, name) })
 		now.addUnnoted(v.Unnoted())
 	})

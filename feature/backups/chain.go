@@ -16,7 +16,7 @@ import (
 // the latest snapshot. A new cluster would otherwise bury the snapshots that it is meant to be
 // restored from, and a cluster from copied disks would mix its own with the original's.
 
-// maxUnnoted bounds the names in ledger.Unnoted.
+// maxUnnoted bounds ledger.Unnoted, the damaged files that could not be marked in the destination.
 const maxUnnoted = 1000
 
 // errForeign reports a destination that this cluster must not change.
@@ -25,7 +25,8 @@ var errForeign = httperr.With(http.StatusConflict, errors.New("its latest snapsh
 	"restore\", choose another backup.to, or continue there with \"underlay backup --take-over\", "+
 	"which lets the earlier snapshots expire"))
 
-// knows reports whether the cluster has made or restored a snapshot, or one that follows it.
+// knows reports whether this cluster has made or restored the snapshot s, or a later one in its
+// chain.
 func (l *ledger) knows(place string, s vault.Snapshot) bool {
 	switch {
 	case s.ID == l.Continues, l.Latest != nil && s.ID == l.Latest.ID:
@@ -76,7 +77,7 @@ func (l *ledger) announce(place, rank string) {
 	}
 }
 
-// proven describes the snapshots that the cluster has authenticated.
+// proven returns the range of ranks in which this cluster has authenticated its own snapshots.
 func (l *ledger) proven() vault.Proven {
 	p := vault.Proven{Cluster: l.Cluster, From: l.Proven}
 	for _, rank := range l.Heads {

@@ -8,8 +8,11 @@
 //   - A job is a backup, check, prune or restore, see package jobs. A run is one attempt at it.
 //   - The ledger is the replicated record with the latest jobs and their results.
 //   - A source is a snapshot from which the members read blocks after a restore. The reserve serves
-//     those blocks, and the holders are filling until they have them all.
-//   - A witness is a member that has reported whether it can reach a destination.
+//     those blocks, through one supply (a reader) for each source. The holders are filling until
+//     they have them all.
+//   - A snapshot's rank is a string that sorts it after the earlier snapshots of its destination.
+//   - A witness is a member that has reported whether it can reach a destination. Its report is a
+//     sighting.
 //
 // Promise: the cluster runs one job at a time. The job is a replicated record, so it resumes after
 // a restart, or on another member. A cluster writes snapshots only after one that its own state
@@ -92,8 +95,8 @@ type Backups struct {
 	// The clients for buckets. The second one serves callers that may not reach every address.
 	web, restricted *http.Client
 
-	looks     atomic.Int32 // running ones, see sight
-	sightings *link.Question[*lookout, sighting]
+	looks     atomic.Int32 // the number of running listings, see sight
+	sightings *link.Question[*snapshotQuery, sighting]
 	listings  *link.Question[*fileRequest, fileListing]
 	pieces    *link.Question[*fileRequest, []byte]
 	needs     *link.Question[*string, need]

@@ -100,7 +100,7 @@ func (b *Backups) recordDamage(ctx context.Context, answers []link.Answer[need])
 		return nil
 	})
 	if err == nil {
-		_, _ = b.snapshots(ctx, location{}) // if that fails, the next job judges them
+		_, _ = b.snapshots(ctx, location{}) // updates the ledger; else the next job does
 	}
 	return err
 }
@@ -173,7 +173,7 @@ func (b *Backups) lacks(ctx context.Context, seen supplyView, partial bool) (str
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	if whole, _ := b.peer.Files().Whole(ctx); !whole { // an error means that it is not known yet
+	if whole, _ := b.peer.Files().Whole(ctx); !whole { // after an error, assume it is incomplete
 		return "is fetching files", nil
 	}
 	return "", nil

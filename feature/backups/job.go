@@ -26,7 +26,7 @@ type job struct {
 	PeerName string `json:"peer_name"`
 	// Attempt grows whenever a member takes the job up. Only the latest attempt changes the record.
 	Attempt int `json:"attempt"`
-	// Began is set when a restore has passed its checks. It keeps its Snapshot from then on.
+	// Began is set when a restore has passed its checks. Later attempts restore the same Snapshot.
 	Began bool `json:"began,omitempty"`
 	Older bool `json:"older,omitempty"` // the restored Snapshot is not the latest
 
@@ -48,8 +48,8 @@ type job struct {
 	ProblemCount int             `json:"problem_count,omitempty"`
 }
 
-// advance takes over the progress of a run. Restored stays: it is set in one commit with the other
-// effects of a restore, and the run cannot know whether a failed commit has been applied.
+// advance copies the progress of a run into the job. It keeps Restored, which is committed with the
+// other effects of a restore: the run cannot know whether a failed commit has been applied.
 func (j *job) advance(progress job, now time.Time) {
 	progress.Restored, progress.Updated = j.Restored, now.UTC()
 	*j = progress
@@ -107,7 +107,7 @@ func (j *job) warn(line string) {
 	}
 }
 
-// finish ends the job, and forgets its key.
+// finish ends the job, and removes the destination's access key from its record.
 func (j *job) finish(state string, now time.Time) {
 	j.State, j.Step, j.Updated = state, "", now.UTC()
 	j.Where.S3 = folder.Access{}

@@ -84,7 +84,7 @@ func (b *Backups) vaultOf(f folder.Folder, place, dir string, l ledger) *vault.V
 
 // reach opens a folder that has the requested snapshot. It reads through other members if this peer
 // lacks the snapshot.
-func (b *Backups) reach(ctx context.Context, q lookout) (folder.Folder, sighting, error) {
+func (b *Backups) reach(ctx context.Context, q snapshotQuery) (folder.Folder, sighting, error) {
 	readers, err := b.readers(ctx, q)
 	if err != nil {
 		return nil, sighting{}, err
@@ -103,7 +103,7 @@ func (b *Backups) reach(ctx context.Context, q lookout) (folder.Folder, sighting
 // snapshots lists the snapshots at a place. If the place is the cluster's own destination, it also
 // updates the ledger.
 func (b *Backups) snapshots(ctx context.Context, at location) (wire.Snapshots, error) {
-	able, silent, err := b.witnesses(ctx, lookout{Where: at})
+	able, silent, err := b.witnesses(ctx, snapshotQuery{Where: at})
 	if err != nil {
 		return wire.Snapshots{}, err
 	}
@@ -134,8 +134,8 @@ func (b *Backups) snapshots(ctx context.Context, at location) (wire.Snapshots, e
 	return found, nil
 }
 
-// learn commits the state of the listed snapshots if the ledger differs, unless a job has run
-// during the listing.
+// learn updates the ledger's snapshot summaries from a listing. It commits nothing if they are
+// unchanged, or if a job has run during the listing.
 func (b *Backups) learn(ctx context.Context, before ledger, place string, all []vault.Snapshot) {
 	after := before
 	after.learn(place, all)

@@ -23,7 +23,8 @@ const (
 
 // ledger is the cluster's record of its backups. No backup contains it.
 type ledger struct {
-	// Cluster marks the snapshots of this cluster. It may also continue after the snapshot Continues.
+	// Cluster is the ID in this cluster's snapshots. Continues is the ID of another cluster's snapshot
+	// after which this cluster may also add its own.
 	Cluster   string `json:"cluster,omitempty"`
 	Continues string `json:"continues,omitempty"`
 	// Heads has, for each destination, the rank of the last snapshot that this cluster has begun to
@@ -52,7 +53,8 @@ type ledger struct {
 	// Job is the latest job. Previous stays for a client that has not seen it end yet.
 	Job      *job `json:"job,omitempty"`
 	Previous *job `json:"previous,omitempty"`
-	// Restore is the latest restore before Previous. Its holders may find damage many jobs later.
+	// Restore is the latest restore before Previous. It is kept because holders may find damage in its
+	// snapshot many jobs later.
 	Restore *job `json:"restore,omitempty"`
 }
 
@@ -64,7 +66,8 @@ type source struct {
 	Snapshot string    `json:"snapshot"`
 	Since    time.Time `json:"since"`
 	Peer     string    `json:"peer"` // the ID of the member that began the restore
-	// Partial sources serve only pinned content, once their restore is Committed.
+	// Partial marks the restore of only a part of the snapshot. Such a source serves only pinned
+	// content, and only once the restore is Committed.
 	Partial   bool   `json:"partial,omitempty"`
 	Committed bool   `json:"committed,omitempty"`
 	After     uint64 `json:"after,omitempty"` // the last log entry before the restore
@@ -119,7 +122,7 @@ func (b *Backups) read(ctx context.Context) (stored, error) {
 	l, err := b.ledger.Get(ctx, ledgerID)
 	for ctx = consensus.WithStale(ctx); err == nil; {
 		s, failure := b.sources.Get(ctx, sourcesID)
-		before := l.Revision // if it is still the same, the ledger was current when s was read
+		before := l.Revision // if the ledger keeps this revision, l and s are consistent
 		if l, err = b.ledger.Get(ctx, ledgerID); failure != nil || err == nil && l.Revision == before {
 			return stored{l.Value, s.Value.All}, failure
 		}
@@ -199,7 +202,8 @@ func (b *Backups) Status(ctx context.Context) (wire.Backups, error) {
 	return status, err
 }
 
-// shownSnapshot judges a stored summary again, because a member of release 0.4 is less strict.
+// shownSnapshot converts a stored summary for the API. It recomputes the verdict, because a member
+// of release 0.4 may have stored a less strict one.
 func shownSnapshot(s *vault.Summary) *wire.Snapshot {
 	if s == nil {
 		return nil

@@ -10,7 +10,7 @@ import (
 
 // renewable is a folder.Folder whose underlying folder can be replaced while it is in use, for
 // example after a change of the key.
-type renewable struct{ now atomic.Pointer[folder.Folder] }
+type renewable struct{ underlying atomic.Pointer[folder.Folder] }
 
 func newRenewable(f folder.Folder) *renewable {
 	r := new(renewable)
@@ -18,9 +18,9 @@ func newRenewable(f folder.Folder) *renewable {
 	return r
 }
 
-func (r *renewable) use(f folder.Folder) { r.now.Store(&f) }
+func (r *renewable) use(f folder.Folder) { r.underlying.Store(&f) }
 
-func (r *renewable) current() folder.Folder { return *r.now.Load() }
+func (r *renewable) current() folder.Folder { return *r.underlying.Load() }
 
 // List implements folder.Folder.
 func (r *renewable) List(ctx context.Context, dir string) (map[string]folder.File, error) {

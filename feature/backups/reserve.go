@@ -25,13 +25,13 @@ const sourcePrefix = "restore-"
 // reserve has a supply for each source in the applied state. It implements exchange.Reserve.
 type reserve struct {
 	b      *Backups
-	ctx    context.Context // of the supplies
+	ctx    context.Context // the parent of the supplies' contexts
 	cancel context.CancelFunc
 	gate   syncs.Gate
 
 	mu       sync.Mutex
-	revision uint64    // of the sources
-	supplies []*supply // replaced, and never changed
+	revision uint64    // the revision of the source list
+	supplies []*supply // copy-on-write
 }
 
 func newReserve(b *Backups) *reserve {

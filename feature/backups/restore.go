@@ -16,8 +16,8 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// resumeWithin bounds the pause in an interrupted restore. Later the cluster may be in use again,
-// and the operator must decide.
+// resumeWithin is the longest interruption after which a restore resumes by itself. After a longer
+// one the cluster may be in use again, and the operator must decide.
 const resumeWithin = time.Hour
 
 var errAbandoned = errors.New("the restore was interrupted for too long to go on by itself; " +
@@ -26,7 +26,7 @@ var errAbandoned = errors.New("the restore was interrupted for too long to go on
 // restore brings the state of a snapshot back, and makes the snapshot a source of blocks.
 func (r *run) restore(ctx context.Context, v *vault.Vault) error {
 	j := r.before.Job
-	if j.Restored == nil { // otherwise clients may have changed that state since
+	if j.Restored == nil { // never restore twice: clients may have made changes since
 		if j.abandoned(r.peer.Now()) {
 			return errAbandoned
 		}
@@ -164,7 +164,7 @@ func (b *Backups) plan(ctx context.Context, j *job) (wire.BackupJob, error) {
 		planned.Restored = &wire.Restored{Plan: new(wire.RestorePlan)}
 		return planned, nil
 	}
-	f, seen, err := b.reach(ctx, lookout{j.Where, j.Wanted})
+	f, seen, err := b.reach(ctx, snapshotQuery{j.Where, j.Wanted})
 	if err != nil {
 		return wire.BackupJob{}, err
 	}

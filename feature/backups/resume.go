@@ -30,7 +30,7 @@ func (r *stored) resumedBy(j *job) *job {
 
 // resume lets the members go on reading the content of a restore, with the access in at.
 func (b *Backups) resume(ctx context.Context, earlier *job, at location) error {
-	f, seen, err := b.reach(ctx, lookout{at, earlier.Snapshot.ID})
+	f, seen, err := b.reach(ctx, snapshotQuery{at, earlier.Snapshot.ID})
 	if err != nil {
 		return err
 	}

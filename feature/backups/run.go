@@ -98,7 +98,7 @@ func (r *run) Work(ctx context.Context, problems *jobs.Problems) error {
 	default:
 		return fmt.Errorf("this release knows no job of the kind %q", r.job.Kind)
 	}
-	if err != nil && r.slowedLately() { // a review would wait as long again
+	if err != nil && r.slowedLately() { // skip review, which would be throttled too
 		return err
 	}
 	if failure := r.review(ctx, v); failure != nil && err == nil && ctx.Err() == nil {

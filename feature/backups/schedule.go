@@ -155,7 +155,7 @@ func (b *Backups) reassign(ctx context.Context, l ledger) error {
 	})
 }
 
-// end ends the job, with an error or without.
+// end finishes the current job, as failed if err is not nil.
 func (r *stored) end(err error, now time.Time) {
 	j := r.Job
 	j.finish(wire.JobDone, now)

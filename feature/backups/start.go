@@ -67,7 +67,7 @@ func (b *Backups) assign(ctx context.Context, l ledger, j *job) (err error) {
 		w, err = b.writer(ctx, l, j.TakeOver)
 	} else {
 		var all []witness
-		if all, err = b.readers(ctx, lookout{j.Where, j.snapshotPrefix()}); err == nil {
+		if all, err = b.readers(ctx, snapshotQuery{j.Where, j.snapshotPrefix()}); err == nil {
 			w = all[0]
 		}
 	}
@@ -82,8 +82,8 @@ func (j *job) snapshotPrefix() string {
 	return j.Wanted
 }
 
-// start makes j the cluster's job, unless another one runs. A restore stops a scheduled backup.
-// An error from may, which is called with the latest ledger unless it is nil, refuses the job.
+// start makes j the cluster's job, unless another one runs. A restore stops a scheduled backup. If
+// may is not nil, it is called with the latest ledger, and its error refuses the job.
 func (b *Backups) start(ctx context.Context, l ledger, j *job, may func(ledger) error) error {
 	if err := b.assign(ctx, l, j); err != nil {
 		if errors.Is(err, errVanished) {
@@ -113,8 +113,9 @@ func (b *Backups) start(ctx context.Context, l ledger, j *job, may func(ledger) 
 
 func (j *job) displaces(other *job) bool { return j.Kind == wire.JobRestore && other.Scheduled }
 
-// startWhenFree starts a job after the running one, whose progress it emits meanwhile. If that is
-// the same restore or check, or j resumes a restore, it returns that ID instead.
+// startWhenFree waits for the running job, emitting its progress, and then starts j and returns its
+// ID. If j repeats the running restore or check, or resumes an earlier restore, it returns the ID
+// of that job instead.
 func (b *Backups) startWhenFree(ctx context.Context, j *job,
 	emit func(wire.BackupJob) error) (id string, err error) {
 	waitFor := func(what string) error {
@@ -180,7 +181,8 @@ func (b *Backups) watch(ctx context.Context, f func(stored) (done bool, err erro
 	}
 }
 
-// follow emits the progress of a job until it ends. With fill it also waits for its source to end.
+// follow emits the progress of a job until it ends. If fill is set, it also waits until the holders
+// have fetched the content of a restore, or cannot fetch more.
 func (b *Backups) follow(ctx context.Context, id string, fill bool,
 	emit func(wire.BackupJob) error) error {
 	var last wire.BackupJob

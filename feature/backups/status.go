@@ -90,7 +90,7 @@ func alertsOf(o *wire.Overview) (found []wire.Alert) {
 	case b.Failing:
 		add("Backups are failing. "+last, "Run \"underlay backup\", which tries again and names the "+
 			"cause.")
-	case b.Incomplete && (b.Every == 0 || overdue(*b, o.At)): // else the next one may mend it
+	case b.Incomplete && (b.Every == 0 || overdue(*b, o.At)): // otherwise wait for the next one
 		add("The latest backup is incomplete. "+last, "\"underlay backups\" says why. Start the "+
 			"peers that are down, and run \"underlay backup\", which names any missing content.")
 	case overdue(*b, o.At):

@@ -38,20 +38,20 @@ type supply struct {
 	committed chan struct{}
 	commit    func()        // closes committed
 	tried     chan struct{} // closed after the first attempt to open it
-	moved     chan struct{} // receives a value after at has changed
+	moved     chan struct{} // is signalled when the field at changes
 	reads     syncs.Gate    // the users of the reader
 
 	mu   sync.Mutex
 	seen supplyView
-	at   location // with the latest key, unlike Where
+	at   location // source.Where, but with the latest access key
 }
 
 // supplyView is the state of a supply.
 type supplyView struct {
 	reader   *vault.Reader // nil: it is not open
-	failure  error         // of opening the source, or of reading the block stuck
+	failure  error         // the error of opening the source, or of reading the block in stuck
 	stuck    cid.Cid
-	lost     int   // roots
+	lost     int   // the number of roots with damage
 	harms    int64 // the reader's count of damage when lost was set
 	problems []vault.Problem
 }
@@ -82,7 +82,7 @@ func (s *supply) move(at location) {
 	defer s.mu.Unlock()
 	if s.at != at {
 		s.at = at
-		if s.seen.stuck.Defined() { // that read failed with the old key
+		if s.seen.stuck.Defined() { // forget a read that failed with the old key
 			s.seen.failure = nil
 		}
 		syncs.Notify(s.moved)
@@ -94,7 +94,7 @@ func (s *supply) connect() (folder.Folder, error) {
 	s.mu.Lock()
 	at := s.at
 	s.mu.Unlock()
-	f, _, err := s.b.reach(s.ctx, lookout{at, s.Snapshot})
+	f, _, err := s.b.reach(s.ctx, snapshotQuery{at, s.Snapshot})
 	return f, err
 }
 
@@ -120,7 +120,7 @@ func (s *supply) serve() {
 	}
 }
 
-// open reads the lists, calls ready, and returns when the supply is cancelled.
+// open reads the snapshot's block lists, calls ready, and serves until the supply is cancelled.
 func (s *supply) open(ready func()) (err error) {
 	first, err := s.connect()
 	if err != nil {
@@ -146,7 +146,7 @@ func (s *supply) open(ready func()) (err error) {
 	for s.ctx.Err() == nil {
 		s.retryPins()
 		s.awaitChange(reader, f)
-		for syncs.Sleep(s.ctx, reopenAfter) && s.admit(reader) != nil { // the pause batches damage
+		for syncs.Sleep(s.ctx, reopenAfter) && s.admit(reader) != nil { // batches damage reports
 			s.fail(errors.New("cannot find the content of a damaged pack"), cid.Undef)
 		}
 	}
@@ -226,8 +226,8 @@ func (s *supply) admit(reader *vault.Reader) error {
 	return err
 }
 
-// restored reports whether a root may belong to a partial restore: its pin has changed since that
-// began, or this peer should hold it and does not.
+// restored reports whether a root may belong to this partial restore. That is the case if its pin
+// has changed since the restore began, or if this peer should hold the pin and does not.
 func (s *supply) restored(r vault.Root) (bool, error) {
 	self := s.b.peer.API()
 	entry, err := self.AppliedEntry(s.ctx, api.NewCid(r.Cid))
@@ -264,7 +264,7 @@ func (s *supply) use(ctx context.Context, f func(context.Context, supplyView) er
 
 func (s *supply) get(ctx context.Context, c cid.Cid) (data []byte, err error) {
 	if s.Partial && s.view().reader == nil {
-		return nil, nil // the cluster is in use, so other fetches must not wait. Pins ask again.
+		return nil, nil // do not delay the fetches of a live cluster; pins retry
 	}
 	err = s.use(ctx, func(ctx context.Context, seen supplyView) (err error) {
 		data, err = seen.reader.Get(ctx, c)

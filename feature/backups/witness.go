@@ -36,13 +36,13 @@ var (
 	errVanished = errors.New("no peer sees them any more")
 )
 
-// lookout asks a member for the latest snapshot at a location.
-type lookout struct {
+// snapshotQuery asks a member for the latest snapshot at a location.
+type snapshotQuery struct {
 	Where    location `json:"where"`
 	Snapshot string   `json:"snapshot,omitempty"` // the start of an ID
 }
 
-// sighting is a member's report on a destination, in reply to a lookout.
+// sighting is a member's report on a destination, in reply to a snapshotQuery.
 type sighting struct {
 	Place  string `json:"place,omitempty"`  // empty: the member has no destination
 	Latest string `json:"latest,omitempty"` // the greatest ID that matches
@@ -55,7 +55,7 @@ type sighting struct {
 
 // sight lists a destination for another member. A call to a hanging mount ignores its context, so
 // sight returns without waiting for it.
-func (b *Backups) sight(ctx context.Context, q *lookout) (sighting, error) {
+func (b *Backups) sight(ctx context.Context, q *snapshotQuery) (sighting, error) {
 	if b.looks.Add(1) > maxLooks {
 		b.looks.Add(-1)
 		return b.hanging(q), nil
@@ -79,11 +79,11 @@ func (b *Backups) sight(ctx context.Context, q *lookout) (sighting, error) {
 	return s, nil
 }
 
-func (b *Backups) hanging(q *lookout) sighting {
+func (b *Backups) hanging(q *snapshotQuery) sighting {
 	return sighting{Place: cmp.Or(q.Where.From, b.o.Settings().To), Error: "it does not answer"}
 }
 
-func (b *Backups) look(ctx context.Context, q *lookout, waiting func(error)) (s sighting) {
+func (b *Backups) look(ctx context.Context, q *snapshotQuery, waiting func(error)) (s sighting) {
 	f, place, err := b.open(ctx, q.Where, waiting)
 	var ids []string
 	if err == nil {
@@ -128,7 +128,8 @@ type witness = link.Answer[sighting]
 // witnesses returns the members that can read a location, the one with the latest matching snapshot
 // first. This peer comes first among members that see the same snapshot. silent lists the members
 // that did not respond.
-func (b *Backups) witnesses(ctx context.Context, q lookout) (able, silent []witness, err error) {
+func (b *Backups) witnesses(ctx context.Context,
+	q snapshotQuery) (able, silent []witness, err error) {
 	all, err := b.sightings.All(ctx, &q)
 	if err != nil {
 		return nil, nil, err
@@ -166,7 +167,7 @@ func (b *Backups) witnesses(ctx context.Context, q lookout) (able, silent []witn
 	return able, silent, nil
 }
 
-// absence sorts the members that have a directory before the others.
+// absence is a sort key: 1 if the member lacks the directory, and otherwise 0.
 func (s sighting) absence() int {
 	if s.Missing {
 		return 1
@@ -181,7 +182,7 @@ func silenceError(has string, silent []witness) error {
 }
 
 // readers returns the members that see the latest snapshot whose ID begins with a prefix.
-func (b *Backups) readers(ctx context.Context, q lookout) ([]witness, error) {
+func (b *Backups) readers(ctx context.Context, q snapshotQuery) ([]witness, error) {
 	able, silent, err := b.witnesses(ctx, q)
 	if err != nil {
 		return nil, err
@@ -206,7 +207,7 @@ func (b *Backups) readers(ctx context.Context, q lookout) ([]witness, error) {
 // the last one, because that member has the catalog. It refuses a destination that has lost its
 // snapshots.
 func (b *Backups) writer(ctx context.Context, l ledger, takeOver bool) (witness, error) {
-	able, silent, err := b.witnesses(ctx, lookout{})
+	able, silent, err := b.witnesses(ctx, snapshotQuery{})
 	if err != nil {
 		return witness{}, err
 	}
