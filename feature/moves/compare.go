@@ -42,8 +42,8 @@ func (r *run) compare(ctx context.Context) ([]problem, error) {
 	return slices.Concat(pins, keys, files), nil
 }
 
-// findPin reports whether the cluster pins a CID, recursively unless direct is enough. It adds any
-// pin of the CID to r.seen.
+// findPin reports whether the cluster pins a CID. A direct pin counts only if direct is set. It
+// adds any pin of the CID to r.seen.
 func (r *run) findPin(ctx context.Context, c cid.Cid, direct bool) bool {
 	pin, err := r.o.State.Local().Get(ctx, api.NewCid(c))
 	if err != nil {

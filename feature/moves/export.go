@@ -177,7 +177,7 @@ func listedWhole(ctx context.Context, in folder.Folder,
 		if !isList(name) || path.Dir(name) != "." {
 			continue
 		}
-		_ = readExport(ctx, in, name, func(e pinlist.Entry) error { // on error, files are measured
+		_ = readExport(ctx, in, name, func(e pinlist.Entry) error { // on error, sizes are recomputed
 			if e.CARBytes > 0 && e.CARBytes == files[e.CAR].Size {
 				whole[e.CAR] = true
 			}

@@ -115,8 +115,9 @@ func (r *run) completeFile(ctx context.Context, to folder.Folder, file *exported
 	return createFile(ctx, to, file.name, huge, measure, write)
 }
 
-// createFile writes a file that may be too large for a bucket's usual parts. Measuring its size
-// reads all blocks, so that is done only for a huge file, or after the bucket has refused the file.
+// createFile writes a file that may be too large for a multipart upload with the default part size.
+// Measuring the file reads all blocks, so it is measured only if huge is set, or after the bucket
+// has refused it.
 func createFile(ctx context.Context, to folder.Folder, name string, huge bool,
 	measure func() (int64, error), write func(io.Writer) error) error {
 	if !huge {
@@ -139,7 +140,7 @@ func createFile(ctx context.Context, to folder.Folder, name string, huge bool,
 // hugeBytes is the size from which a pin is measured before its upload.
 const hugeBytes = 64 << 30
 
-// claimsToBeHuge reports whether a local root of dag-pb states a size above hugeBytes.
+// claimsToBeHuge reports whether root is a local dag-pb block that declares a size above hugeBytes.
 func (r *run) claimsToBeHuge(ctx context.Context, root cid.Cid) bool {
 	if root.Type() != cid.DagProtobuf {
 		return false

@@ -24,8 +24,8 @@ import (
 // treesKind is the kind of resource for the trees of `ipfs files`, and begins their entries' names.
 const treesKind = "files"
 
-// leaveToOwner reports whether the cluster keeps the content of an entry as the exporting one did.
-// If so, it counts the entry in field, and the move waits for the content's holders.
+// leaveToOwner reports whether an entry's content still has the owner that it had in the exporting
+// cluster. If so, it increments the counter field, and the move waits for the content's holders.
 func (r *run) leaveToOwner(ctx context.Context, c cid.Cid, e pinlist.Entry,
 	field *int) (bool, error) {
 	claimed, err := r.isClaimed(ctx, c, e)
@@ -71,12 +71,13 @@ func (r *run) isClaimed(ctx context.Context, c cid.Cid, e pinlist.Entry) (bool, 
 		pin := claim.Pin
 		expired := !pin.ExpireAt.IsZero() && pin.ExpireAt.Before(r.o.Now())
 		covers := e.Mode == api.PinModeDirect || pin.MaxDepth != 0 || pin.Type == api.MetaType
-		return claim.Owner != consensus.OwnerOf(ctx).Name && !expired && covers && isBehind(claim, e)
+		return claim.Owner != consensus.OwnerOf(ctx).Name && !expired && covers &&
+			isExportedFrom(claim, e)
 	}), nil
 }
 
-// isBehind reports whether an entry of an export was made from the given claim.
-func isBehind(claim pinset.Claim, e pinlist.Entry) bool {
+// isExportedFrom reports whether an entry of an export was made from the given claim.
+func isExportedFrom(claim pinset.Claim, e pinlist.Entry) bool {
 	if e.KeptBy == nil { // the exports of release 0.3 name no owners
 		return claim.Pin.Name == e.Name && claim.Pin.Timestamp.Unix() == e.Timestamp.Unix()
 	}
@@ -138,8 +139,8 @@ func (r *run) spread(ctx context.Context, c cid.Cid) error {
 	return errors.Join(err, r.checkComplete(ctx, api.PinCid(api.NewCid(c))))
 }
 
-// needsRecord reports whether an entry is an earlier version or a part of a private object. Its key
-// is only in the bucket's record.
+// needsRecord reports whether an entry is an earlier version or a part of a private object. Only
+// the bucket's record has the key that decrypts such content.
 func needsRecord(e pinlist.Entry) bool {
 	return e.KeptBy != nil && strings.HasPrefix(e.KeptBy.Claim, consensus.ForBucket) &&
 		strings.HasPrefix(e.Name, consensus.PrivatePin) && !s3.IsConcealed(e.PinOptions)

@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
-// adoptRepo serves the blocks of a kubo repository in place, and takes over its state. A release
-// imports no state, because that would restore pins that were removed since.
+// adoptRepo serves the blocks of a kubo repository in place, and imports its state. A release
+// imports no state, because that would bring back pins that were removed since the adoption.
 func (r *run) adoptRepo(ctx context.Context) (err error) {
 	tier, dir := r.o.Local.Adopted(), r.request.From
 	if tier == nil {
@@ -79,8 +79,8 @@ func (r *run) serveRepo() error {
 	return r.o.Local.Adopted().Add(r.repo)
 }
 
-// readRepo takes over the state of a kubo repository. It imports the settings last, because a
-// policy among them may back up the files.
+// readRepo imports the pins, keys, files and settings of a kubo repository. The settings come last,
+// because they may include a policy that backs up the files.
 func (r *run) readRepo(ctx context.Context) error {
 	state, err := r.repo.State()
 	if err != nil {

@@ -5,6 +5,12 @@
 // package jobs, and a run is one attempt at it. A problem is an item that the move has skipped. The
 // patience of a move is how long it waits for a failing source or for missing blocks.
 //
+// To take an item is to adopt it. An entry is one item of a list of pins. A release copies the
+// blocks out of an adopted kubo repository, so that it can be deleted. A pin is unsafe while too
+// few peers hold it. A lender is a member that stores blocks for this peer when it lacks space. A
+// deferred step runs after the whole source is read. A note is a remark for the user in the move's
+// record.
+//
 // Promise: every step is idempotent. A move therefore keeps no position: after a stop or a crash it
 // starts over and skips finished items. Its record is replicated, so any peer can show and stop it.
 // It waits for missing content only while blocks arrive.
@@ -108,7 +114,8 @@ func newMoves(o parts) *Moves {
 }
 
 // Start begins a move on this peer, for the owner of ctx. If the same request is still running,
-// Start returns that move. With anywhere it may connect to addresses that Options.Dials forbids.
+// Start returns that move. If anywhere is set, the move may connect to addresses that are otherwise
+// forbidden.
 func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
 	anywhere bool) (wire.MoveStatus, error) {
 	if err := consensus.CheckOwner(ctx); err != nil {

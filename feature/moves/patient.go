@@ -22,8 +22,8 @@ type server struct {
 	// isGateway limits the retries, except after 429 and 503. A gateway returns the other errors also
 	// for content that it cannot find, and the next gateway may have it.
 	isGateway bool
-	reached   bool // so a refused connection means a restart, and not a wrong address
-	failures  int  // of a gateway, without 429 and 503
+	reached   bool // it has responded before, so a refused connection means a restart
+	failures  int  // a gateway's failures, not counting 429 and 503
 }
 
 // extraTries is how often a gateway is asked again, and how often a download is resumed.
@@ -44,7 +44,7 @@ func (s *server) retry(ctx context.Context, f func() error) error {
 			return err
 		case refused.Wait > s.run.patience:
 			return fmt.Errorf("%s, and asks to wait %s; repeat the move then, or raise its patience",
-				err.Error(), human.Span(refused.Wait)) // without the status, which would be retried
+				err.Error(), human.Span(refused.Wait)) // not wrapped: its status would cause a retry
 		}
 		notBefore = time.Now().Add(refused.Wait)
 		return httperr.With(http.StatusServiceUnavailable, err)

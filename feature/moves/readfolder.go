@@ -47,7 +47,7 @@ func (r *run) readFolder(ctx context.Context) error {
 			e := pinlist.Entry{CAR: name}
 			if isExported(name) {
 				unlisted = append(unlisted, name)
-				if len(taken) > 0 { // an earlier export has left it, and a restore may have its owner
+				if len(taken) > 0 { // left by an earlier export; any restored claim may own it
 					e.KeptBy = &pinlist.Keeper{Claim: consensus.Anybody}
 				}
 			}

@@ -83,8 +83,8 @@ func (r *run) copyBlocks(ctx context.Context) error {
 	return r.o.Local.FindDamaged(ctx, func(c cid.Cid) { r.seen[api.NewCid(c)] = true })
 }
 
-// reportAbsent lists the result of compare as problems. After a complete adoption they are only a
-// note, because the user has changed them since.
+// reportAbsent reports the items that the cluster lacks as problems. After a complete adoption it
+// only adds a note, because the user must have changed those items since.
 func (r *run) reportAbsent(ctx context.Context, absent []problem) error {
 	if len(absent) == 0 {
 		return nil

@@ -33,7 +33,7 @@ func (m *Moves) complete(r *wire.MoveRequest) error {
 		return err
 	}
 	if hasUser(r.From) {
-		r.Token = "" // it would replace the password
+		r.Token = "" // a token would override the password in the URL
 	}
 	kinds, err := m.kindsOf(r)
 	if err != nil {

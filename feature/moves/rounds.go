@@ -17,13 +17,12 @@ import (
 )
 
 // An adoption stores blocks before it commits their pins, so it must protect them from garbage
-// collection. That protection also keeps the copies that other members have taken over. An adoption
-// therefore works in rounds. After each one it commits its pins, waits for their holders, and goes
-// on protecting only the content that still lacks a pin or its holders.
+// collection. That protection also keeps local copies on disk after other members have become their
+// holders. An adoption therefore works in rounds. After each one it commits its pins, waits for
+// their holders, and keeps protecting only the content that still lacks a pin or its holders.
 
 const (
-	// roundShare is the divisor for a round's budget in bytes, which is a share of the emptiest
-	// member's free space.
+	// A round's budget in bytes is the free space of the emptiest member, divided by roundShare.
 	roundShare = 4
 	// roundPatience bounds the wait for holders without progress, between two rounds.
 	roundPatience = 15 * time.Second
@@ -34,13 +33,13 @@ const (
 
 // rounds are the rounds of one adoption.
 type rounds struct {
-	life context.Context // of the adoption
+	life context.Context // ends with the adoption
 
 	beginning sync.Mutex     // held while an item joins a round, or one round follows another
 	running   sync.WaitGroup // the items of the current round
 	current   *round         // nil before the first item
 	items     uint64         // so far, in all rounds
-	waiting   []protection   // of pins of earlier rounds that lack holders
+	waiting   []protection   // for earlier rounds' pins that still lack holders
 	deferred  []func()       // each ends the protection of a deferred step's root
 }
 
@@ -50,7 +49,7 @@ type round struct {
 	write        pins.Write      // only borrows, because a loan may outlast the protection
 	unprotect    func()
 	budget       uint64      // bytes
-	bytes, items uint64      // of the adoption, when the budget began
+	bytes, items uint64      // the adoption's totals when the budget was set
 	starved      atomic.Bool // an item has found no room since then
 
 	mu       sync.Mutex
@@ -184,8 +183,8 @@ func (r *run) nextRound(ctx context.Context) error {
 	})
 }
 
-// canEnd reports whether all blocks for the deferred steps are on this peer, below their roots.
-// Otherwise only the round protects them, as when the files of a split DAG have not all come.
+// canEnd reports whether the round's protection can end: each root that a deferred step needs must
+// be complete on this peer. That is not so while some CAR files of a split DAG are still missing.
 func (r *run) canEnd(d *round) bool {
 	if d.rootless || len(d.deferred) > 0 && d.write.Lender() != "" {
 		return false

@@ -34,7 +34,7 @@ type run struct {
 	patience time.Duration
 	web      *http.Client
 	work     *errgroup.Group // during withWorkers
-	repo     *kuborepo.Repo  // the source, if it is one
+	repo     *kuborepo.Repo  // nil unless the source is a kubo repository
 	rounds   *rounds         // nil if the move stores no blocks
 
 	oversized bool     // the repository has a block that is too large
@@ -148,10 +148,10 @@ func (r *run) readSource(ctx context.Context, source func(context.Context) error
 	if err := r.withWorkers(ctx, source); err != nil {
 		return err
 	}
-	if len(r.deferred) == 0 && r.rounds != nil && r.rounds.current == nil { // it has read no file
+	if len(r.deferred) == 0 && r.rounds != nil && r.rounds.current == nil { // no file was read
 		return nil
 	}
-	return r.inRound(ctx, func(ctx context.Context) error { // its lender may have their blocks
+	return r.inRound(ctx, func(ctx context.Context) error { // the lender may have the blocks
 		for _, step := range r.deferred {
 			if err := step(ctx); err != nil {
 				return err

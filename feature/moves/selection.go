@@ -178,7 +178,7 @@ func (s *selection) addClaims(saved backup.Pin) error {
 			Name: pin.Name, Mode: pin.Mode, Metadata: pin.Metadata, ExpireAt: pin.ExpireAt},
 			KeptBy: &pinlist.Keeper{Kind: kind.Name, Claim: cmp.Or(claim.Owner, consensus.ByCluster)}}
 		if kind.Counted {
-			e.Metadata = nil // the count of uses
+			e.Metadata = nil // it has only the reference count
 		}
 		if saved.Type == api.MetaType {
 			e.Mode = api.PinModeRecursive

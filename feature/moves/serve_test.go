@@ -77,7 +77,7 @@ func TestTidy(t *testing.T) {
 	t.Parallel()
 	r := newIdleRig(t)
 	waiting := r.start(t, wire.MoveRequest{List: "waiting"})
-	for i := range kept + 1 {
+	for i := range maxKeptMoves + 1 {
 		id := fmt.Sprint("ended", i)
 		_, err := r.change(operator(t), id, func(m *move) error {
 			*m = move{ID: id, State: wire.MoveDone, Started: time.Now().Add(time.Duration(i+1) * time.Hour)}
@@ -92,8 +92,9 @@ func TestTidy(t *testing.T) {
 
 	all, err := r.List(operator(t))
 	must(t, err)
-	if len(all) != kept+1 || all[kept-1].ID != "ended1" || all[kept].ID != waiting {
-		t.Errorf("left are %d moves, want the latest %d and the waiting one", len(all), kept)
+	if len(all) != maxKeptMoves+1 || all[maxKeptMoves-1].ID != "ended1" ||
+		all[maxKeptMoves].ID != waiting {
+		t.Errorf("left are %d moves, want the latest %d and the waiting one", len(all), maxKeptMoves)
 	}
 	entries, err := os.ReadDir(r.o.Dir)
 	must(t, err)

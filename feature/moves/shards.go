@@ -24,11 +24,11 @@ type shards struct {
 	strays carfile.Strays
 
 	listing sync.Once
-	unheld  []cid.Cid // the pins that lacked blocks before the first file without a root
+	unheld  []cid.Cid // the pins that were incomplete when the first rootless file was read
 	listErr error
 
 	mu    sync.Mutex
-	roots map[carRoot]bool // all that the files have named
+	roots map[carRoot]bool // all roots that the files have named
 
 	verdicts map[carRoot]error // of checkLateRoot; only the deferred steps use it
 }
@@ -60,8 +60,8 @@ func (s *shards) add(pin api.Pin) bool {
 	return !known
 }
 
-// takeWhenComplete takes a root now if its first file has completed it, and otherwise after all
-// files. A walk for every shard would take quadratic time.
+// takeWhenComplete adopts a root now if the first file that names it has all its blocks, and
+// otherwise after all files are read. Walking the DAG after every shard would take quadratic time.
 func (r *run) takeWhenComplete(ctx context.Context, c cid.Cid, e pinlist.Entry) error {
 	pin := pinOf(c, e)
 	if r.shards.add(pin) && r.checkComplete(ctx, pin) == nil {
@@ -168,12 +168,14 @@ func (r *run) completeEarlierPins(ctx context.Context) error {
 	return nil
 }
 
-// supply gives an existing pin its blocks from files without a root, and reports if there are any.
+// supply gives an existing pin the blocks that it needs from rootless CAR files, and reports
+// whether it needs any.
 func (r *run) supply(ctx context.Context, root cid.Cid) (bool, error) {
 	if r.dry {
 		return r.shards.strays.Reach(ctx, root, r.linksInCluster)
 	}
-	// The blocks stay here while the move waits for the holders, and it reports those that fail.
+	// The error can be ignored: the blocks stay here while the move waits for the holders, and the
+	// move reports holders that fail.
 	needs, _ := r.o.Pinset.Supply(ctx, root, &r.shards.strays)
 	return needs, ctx.Err()
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/underlay/underlay/internal/disk"
 )
 
-// kept is the number of moves to keep. Older finished ones are deleted.
-const kept = 50
+// maxKeptMoves is the number of moves to keep. Older finished ones are deleted.
+const maxKeptMoves = 50
 
 // file returns the path of a move's "list" or "problems" on this peer.
 func (m *Moves) file(id, kind string) string { return filepath.Join(m.o.Dir, id+"."+kind) }
@@ -58,7 +58,7 @@ func (m *Moves) all(ctx context.Context) ([]records.Record[move], error) {
 	return all, err
 }
 
-// stored is all, and also returns the IDs of the unreadable moves.
+// stored returns the readable moves, latest first, and the IDs of the unreadable ones.
 func (m *Moves) stored(ctx context.Context) (
 	all []records.Record[move], unreadable []string, err error) {
 	var faults error
@@ -87,7 +87,7 @@ func (m *Moves) tidy(ctx context.Context) error {
 		return err
 	}
 	var faults []error
-	for _, r := range all[min(kept, len(all)):] {
+	for _, r := range all[min(maxKeptMoves, len(all)):] {
 		if r.Value.ended() {
 			faults = append(faults, records.Commit(ctx, m.o.State, m.table.Delete(r)))
 		}
