@@ -22,7 +22,7 @@ type change struct {
 	*Bucket
 	uses []records.Use
 	ops  []pinset.Op
-	err  error // of a record with a damaged CID
+	err  error // set if a record has a damaged CID
 
 	notesKind bool // ops has the note that restarts the rewriting of objects
 	endsParts bool // uses may release the parts of an upload
@@ -96,8 +96,8 @@ func (b *Bucket) awaitHolders(ctx context.Context, content Content) error {
 	return b.transact(ctx, claimed, func(context.Context, *change) error { return nil })
 }
 
-// commit is like transact, but decide sees the bucket's latest settings, and the change takes effect
-// only while the bucket exists with those settings.
+// commit is like transact, but decide sees the bucket's latest settings, and the change takes
+// effect only while the bucket exists with those settings.
 func (b *Bucket) commit(ctx context.Context, store pins.Store,
 	decide func(context.Context, *change) error) error {
 	var decided *change

@@ -57,7 +57,7 @@ type askedBucket struct {
 // all its objects are encrypted.
 func (s *Store) EachConcealed(ctx context.Context,
 	f func(id string, since time.Time, done bool)) error {
-	all, err := s.buckets.Readable(ctx, func(records.Unreadable) {}) // a backup reports those
+	all, err := s.buckets.Readable(ctx, func(records.Unreadable) {}) // a backup reports them
 	for _, record := range all {
 		if b := record.Value; b.IsPrivate() && !b.Turned.IsZero() {
 			_, err := s.o.State.Value(ctx, kindNotes+record.ID)
@@ -70,8 +70,9 @@ func (s *Store) EachConcealed(ctx context.Context,
 	return err
 }
 
-// EachSaved returns a visitor that calls f with the ID and the name of the buckets in a backup,
-// several times. It needs no secret. It misses only empty buckets that once had private objects.
+// EachSaved returns a visitor that calls f with the ID and name of each bucket in a backup,
+// possibly several times per bucket. It works without the cluster's secret, but then misses empty
+// buckets that once had private objects.
 func (s *Store) EachSaved(f func(id, name string)) backup.Visitor {
 	return backup.Visitor{Again: true,
 		Value: func(v backup.Value) error {

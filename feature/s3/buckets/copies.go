@@ -37,7 +37,7 @@ func (b *Bucket) SetCopies(ctx context.Context, copies replication.Copies) error
 		if err != nil {
 			return nil, err
 		}
-		// The new revision makes a concurrent removal decide again, so that it deletes the number too.
+		// Rewriting the record makes a concurrent Remove retry, and so delete the copies setting too.
 		return append(ops, b.s.buckets.Set(now.record())), nil
 	})
 	if err != nil {
@@ -60,8 +60,8 @@ func (b *Bucket) shareOwnCopies(ctx context.Context) error {
 	return b.setWebsiteCopies(ctx, copies)
 }
 
-// setWebsiteCopies changes the name that keeps versions of the bucket, and with them its objects.
-// It leaves a name alone that has been given away, or that shows other content by now.
+// setWebsiteCopies sets the number of copies of the bucket's published name, whose versions also
+// pin the objects. It skips a name that has been given away, or that shows other content by now.
 func (b *Bucket) setWebsiteCopies(ctx context.Context, copies replication.Copies) error {
 	if b.Site.IPNS == "" {
 		return nil

@@ -7,6 +7,8 @@
 //   - A bucket's kind is private or on IPFS. A pass is one round of the leader over all keys, which
 //     rewrites the versions of the other kind. A replacement is their rewritten content.
 //   - A note is an empty record that tells the leader of pending work for a bucket.
+//     A kind note asks for a pass.
+//   - A use is one reference from a record to content. The bucket's claim counts the uses.
 //   - A link is a record that leads to the rest of a long key. A stem is the part before it.
 //   - A draft is the folder that the leader last built for a bucket's website.
 //   - A document is a setting that only package s3 interprets, such as the policy.

@@ -28,7 +28,7 @@ type Documents interface {
 	Permission(r *http.Request, b *Bucket) (Permission, error)
 	// Readers returns who besides the owner may read objects under the policy and the ACL.
 	Readers(b *Bucket) ([]wire.Readers, error)
-	// KeepBlock gives the settings of a backup the restrictions of the current public access block.
+	// KeepBlock applies the bucket's current public access block to the settings from a backup.
 	KeepBlock(saved *Settings, now Settings)
 }
 

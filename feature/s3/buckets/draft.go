@@ -70,7 +70,7 @@ func (d *draft) discard() {
 }
 
 // update returns the step that brings a draft up to date. shown is the CID that the website shows.
-// Only that folder is certain to be stored, so a draft of another one is built again.
+// Only that folder is certain to be stored, so a draft with another root is rebuilt from scratch.
 func (b *Bucket) update(d *draft, shown, errorKey string) pins.Store {
 	return func(ctx context.Context, w pins.Write, to ipld.DAGService) ([]api.Cid, error) {
 		keys, known := b.changedKeys(d)
@@ -80,7 +80,7 @@ func (b *Bucket) update(d *draft, shown, errorKey string) pins.Store {
 			d.errorKey = errorKey
 			return b.asFolder(&d.root, nil, errorKey)(ctx, w, to)
 		}
-		node, err := revision{b, linkingDAG{to}, errorKey}.root(ctx, d.root.Cid, keys)
+		node, err := folderUpdate{b, linkingDAG{to}, errorKey}.root(ctx, d.root.Cid, keys)
 		if err != nil {
 			return nil, fmt.Errorf("change the folder of bucket %s: %w", b.Name, err)
 		}
@@ -98,7 +98,7 @@ func (b *Bucket) changedKeys(d *draft) (keys []string, known bool) {
 	if !complete {
 		return nil, false
 	}
-	long := 0 // records of long keys that were not reached
+	long := 0 // changed records of long keys that follow has not visited
 	for _, at := range changed {
 		if strings.HasPrefix(at, b.keyPrefix("l/")) {
 			long++

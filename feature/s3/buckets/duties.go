@@ -98,7 +98,7 @@ func (w *noteWorker) round(ctx context.Context) (more bool, err error) {
 		began := time.Now()
 		switch err := w.finish(ctx, note); {
 		case errors.Is(err, errMore):
-			waiting[note.Key] = sighting{revision: note.Revision} // due, even if writes never pause
+			waiting[note.Key] = sighting{revision: note.Revision} // due again at once
 		case errors.Is(err, errNoRoom):
 			backoff := minBackoff + backoffFactor*time.Since(began)
 			waiting[note.Key] = sighting{note.Revision, began, began.Add(backoff)}

@@ -89,7 +89,7 @@ func (f *folders) put(ctx context.Context, o Object) error {
 }
 
 func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission, errorKey string) error {
-	if errorKey != "" { // it comes first, so that a folder with its name replaces it
+	if errorKey != "" { // added first, so that a folder named like errorFile replaces it
 		page, err := b.shownAt(ctx, errorFile, errorKey)
 		if err != nil {
 			return err

@@ -85,7 +85,7 @@ func (c *change) deleteHead(ctx context.Context, o Object) error {
 	at, links := c.recordKey(o.Key)
 	c.add(pinset.DelValueOp(at).IfRevision(o.revision))
 	for i := len(links) - 1; i >= 0; i-- {
-		link, err := c.objects().Get(ctx, links[i]) // read first: any new key behind it changes it
+		link, err := c.objects().Get(ctx, links[i]) // first: a new long key rewrites the link
 		if err != nil {
 			return err
 		}
@@ -138,7 +138,8 @@ func (b *Bucket) heads(ctx context.Context, from string) iter.Seq2[Object, error
 	return func(yield func(Object, error) bool) { b.walk(ctx, b.keyPrefix("o/"), "", from, yield) }
 }
 
-// walk is heads for one range, whose keys begin with stems. from is relative to them.
+// walk yields the heads in the record range prefix, and follows its links. All object keys in the
+// range begin with stems, and from is given without that beginning.
 func (b *Bucket) walk(ctx context.Context, prefix, stems, from string,
 	yield func(Object, error) bool) (more bool) {
 	for o, err := range b.between(ctx, prefix+from[:min(len(from), stemBytes)], prefix+endOfPrefix) {

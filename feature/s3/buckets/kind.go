@@ -136,15 +136,15 @@ func (b *Bucket) isBlank(ctx context.Context) (bool, error) {
 	return len(some) == 0, err
 }
 
-// endIfEmpty deletes the note with a revision if the bucket has nothing to rewrite. Otherwise its
-// first objects would make it look unfinished.
+// endIfEmpty deletes the bucket's kind note, at the revision note, if the bucket has nothing to
+// rewrite. Otherwise the first objects would make the change of kind look unfinished.
 func (b *Bucket) endIfEmpty(ctx context.Context, note uint64) error {
 	if empty, err := b.isBlank(ctx); !empty || err != nil {
 		return err
 	}
 	end := pinset.DelValueOp(kindNotes + b.Name).IfRevision(note)
 	err := b.s.commitOne(consensus.AsSideEffect(ctx), end)
-	if errors.Is(err, consensus.ErrConflict) { // a writer has renewed it
+	if errors.Is(err, consensus.ErrConflict) { // a writer has renewed the note
 		return nil
 	}
 	return err
@@ -191,8 +191,8 @@ func (c *change) checkNotExposed(content Content) error {
 	return nil
 }
 
-// noteIfOtherKind tells the leader about a version that needs rewriting, and that this change adds
-// or moves. The leader may have passed its new place already.
+// noteIfOtherKind renews the bucket's kind note if this change adds or moves a version that needs
+// rewriting. The leader's pass may already be past the version's new record.
 func (c *change) noteIfOtherKind(o Object) {
 	if c.isOtherKind(o) && !c.notesKind {
 		c.notesKind = true

@@ -32,10 +32,10 @@ type reader struct {
 	end        context.CancelFunc
 	dag        ipld.NodeGetter
 	todo       []piece // a stack: the next one is last
-	skip, left int64   // bytes of todo before the range, and in it
+	skip, left int64   // bytes to skip before the range; bytes left in the range
 	key        contentKey
 	ready      []portion
-	buffer     []byte // from the pool; has the ready leaf if that is stored here
+	buffer     []byte // pooled; holds the ready leaf if it was read locally
 	remote     bool   // some leaf had to be fetched
 }
 

@@ -51,7 +51,7 @@ func (b *Bucket) requireEmpty(ctx context.Context) ([]pinset.Op, error) {
 		return nil, err
 	}
 	b.Settings, b.revision = now.Settings, now.revision
-	if err := b.checkEmpty(ctx); err != nil { // so that the next read is short
+	if err := b.checkEmpty(ctx); err != nil { // fails early, so that the next read is small
 		return nil, err
 	}
 	// Links of deleted long keys may be left. A new key behind a link writes that link again.
@@ -59,7 +59,7 @@ func (b *Bucket) requireEmpty(ctx context.Context) ([]pinset.Op, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := b.checkEmpty(ctx); err != nil { // links may include an object that has just come
+	if err := b.checkEmpty(ctx); err != nil { // an object may have been added meanwhile
 		return nil, err
 	}
 	return []pinset.Op{pinset.RequirePrefixOp(b.keyPrefix("o/"), links)}, nil

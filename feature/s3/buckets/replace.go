@@ -14,7 +14,7 @@ import (
 )
 
 // Content is rewritten in two commits. The first claims the replacement, in a record of its own.
-// Only when enough peers hold that does the second release the original. Versions that share the
+// The second releases the original, once enough peers hold the replacement. Versions that share the
 // original share its replacement too, so a bucket does not grow.
 
 // replacements returns the table of rewritten content, by replacementID.
@@ -44,7 +44,7 @@ func (b *Bucket) prepare(ctx context.Context, of original, key contentKey) error
 			return nil, b.awaitHolders(ctx, known.Value)
 		}
 		err = b.storeReplacement(ctx, of, key)
-		if errors.Is(err, ErrBadCAR) { // it needed blocks that are gone, so it stays a plain file
+		if errors.Is(err, ErrBadCAR) { // the CAR file can no longer be imported; store it as a plain file
 			of.imports = false
 			err = b.storeReplacement(ctx, of, key)
 		}
@@ -53,7 +53,7 @@ func (b *Bucket) prepare(ctx context.Context, of original, key contentKey) error
 	return err
 }
 
-// quotaAttempts bounds the attempts at a commit for which other workers have taken the room.
+// quotaAttempts bounds the retries of a commit whose quota other workers have used up meanwhile.
 const quotaAttempts = 4 * rewriters
 
 // storeReplacement stores and claims the replacement of some content. It raises the account's
@@ -110,8 +110,8 @@ func (b *Bucket) withRoomFor(ctx context.Context, of original) (*consensus.Owner
 	return &owner, nil
 }
 
-// replace moves the use of a record from its content to the prepared replacement, and returns that.
-// The record of the replacement goes with the last use of the original.
+// replace switches one record's claim from the original content to the prepared replacement, which
+// it returns. With the last use of the original it also deletes the replacement's record.
 func (c *change) replace(ctx context.Context, of original) (Content, error) {
 	old := of.Content
 	prepared, err := c.replacements().Get(ctx, of.id)
@@ -183,7 +183,7 @@ func (b *Bucket) rewriteVersions(ctx context.Context, all []Object) error {
 // rewriteVersion replaces the content of a version, unless the version is gone or the bucket has
 // changed its kind again. Its ID, time, ETag and lock stay.
 func (b *Bucket) rewriteVersion(ctx context.Context, was Object) (err error) {
-	if b, err = b.reload(ctx); err != nil { // the pass may have read both long ago
+	if b, err = b.reload(ctx); err != nil { // the pass may have an outdated bucket and version
 		return err
 	}
 	if _, _, due, err := b.findDue(ctx, was); !due {
@@ -214,7 +214,8 @@ func (b *Bucket) rewriteVersion(ctx context.Context, was Object) (err error) {
 	})
 }
 
-// findDue is find for a version that the pass has read. due says that it still needs rewriting.
+// findDue rereads a version that the pass has read earlier. due reports whether it still needs
+// rewriting.
 func (b *Bucket) findDue(ctx context.Context, was Object) (head, o Object, due bool, err error) {
 	head, o, err = b.find(ctx, was.Key, was.Version())
 	if errors.Is(err, ErrNoKey) || errors.Is(err, ErrNoVersion) {

@@ -118,9 +118,9 @@ func TestRestoreOfAnotherKind(t *testing.T) {
 	restores := func(values []pinset.Value) bool {
 		turned := make(map[string]Kind)
 		for _, v := range values {
-			check(t, s.findTurned(ctx, v.Key, v.Data, turned))
+			check(t, s.findKindChange(ctx, v.Key, v.Data, turned))
 		}
-		return refuseTurned(turned) == nil
+		return refuseKindChanges(turned) == nil
 	}
 	for _, kind := range []Kind{Private, OnIPFS} {
 		before := saved()

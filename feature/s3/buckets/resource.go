@@ -63,8 +63,8 @@ func (b *Bucket) unreadable(err error) error {
 	return fmt.Errorf("bucket %s: %w", b.Name, err)
 }
 
-// movingRoots is roots for a bucket in use, and may list content twice. A version may move to a
-// record that was already read, so it reads the changed records again.
+// movingRoots lists the content of a bucket that is being written to, possibly twice. A version may
+// move to a record that was already read, so it reads the changed records again.
 func (b *Bucket) movingRoots(ctx context.Context, f func(pins.Root) error) error {
 	watch := b.s.o.State.WatchValues(b.keyPrefix(""))
 	defer watch.Close()

@@ -34,8 +34,8 @@ type restoring struct {
 	locks   map[string]*lockScan // of those with object lock, by ID
 	skipped map[string]bool      // the IDs of the buckets whose records stay as they are
 	gone    map[string]bool      // the IDs of the buckets that the restore removes or replaces
-	// undone has the revisions of the heads that were written during the restore and then turned
-	// back, by the prefix of their earlier versions.
+	// undone has the revisions of the heads that clients wrote during the restore, and that the
+	// restore then reverted. Its keys are the key prefixes of their earlier versions.
 	undone map[string]uint64
 	report func(error)
 }
@@ -50,7 +50,8 @@ func (s *Store) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 		gone: make(map[string]bool), undone: make(map[string]uint64), report: from.Report}
 	rules := restore.Rules{Spaces: []string{space.Bucket, space.Object}, Decide: r.decide,
 		Finish: r.finish}
-	all, err := s.buckets.Readable(ctx, func(records.Unreadable) {}) // a restore repairs those
+	// The restore repairs unreadable buckets.
+	all, err := s.buckets.Readable(ctx, func(records.Unreadable) {})
 	if err != nil {
 		return rules, fmt.Errorf("list the buckets: %w", err)
 	}
@@ -81,9 +82,9 @@ func (s *Store) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 		if !r.selects(key[strings.LastIndex(key, "/")+1:]) {
 			return nil
 		}
-		return s.findTurned(ctx, key, data, turned)
+		return s.findKindChange(ctx, key, data, turned)
 	})
-	return rules, cmp.Or(err, refuseTurned(turned))
+	return rules, cmp.Or(err, refuseKindChanges(turned))
 }
 
 // Selection implements restore.PartKeeper.
@@ -134,9 +135,9 @@ func (r *restoring) part(ctx context.Context, data []byte) (*restore.Part, error
 		Claims:   consensus.ForBucket + r.only + "~"}, nil
 }
 
-// findTurned adds a bucket's current kind to turned, if a saved value is from before or during the
-// last change of that kind.
-func (s *Store) findTurned(ctx context.Context, key string, data []byte,
+// findKindChange adds a bucket's current kind to turned if a saved value predates the end of the
+// bucket's last change of kind.
+func (s *Store) findKindChange(ctx context.Context, key string, data []byte,
 	turned map[string]Kind) error {
 	name, isNote := strings.CutPrefix(key, kindNotes)
 	name, isRecord := strings.CutPrefix(name, s.buckets.Prefix)
@@ -151,7 +152,7 @@ func (s *Store) findTurned(ctx context.Context, key string, data []byte,
 		return err
 	}
 	now, damaged := s.buckets.Codec.Decode(stored.Data)
-	if damaged != nil { // a restore is the repair for that
+	if damaged != nil { // the restore will repair the record
 		return nil
 	}
 	if isNote {
@@ -165,9 +166,9 @@ func (s *Store) findTurned(ctx context.Context, key string, data []byte,
 	return nil
 }
 
-// refuseTurned refuses a backup with such buckets. It may make objects public again, and it names
-// replaced blocks.
-func refuseTurned(turned map[string]Kind) error {
+// refuseKindChanges refuses a backup from before these buckets changed their kind. Restoring it
+// could make private objects public again, and its records refer to blocks that were replaced.
+func refuseKindChanges(turned map[string]Kind) error {
 	var changes []string
 	for _, name := range slices.Sorted(maps.Keys(turned)) {
 		changes = append(changes, fmt.Sprintf("the bucket %s became %s", name, turned[name]))
@@ -188,7 +189,7 @@ func (r *restoring) decide(ctx context.Context, c *restore.Change) error {
 	}
 	rest, isObject := strings.CutPrefix(c.Key, space.Object+"/")
 	if !isObject {
-		return nil // a note; finish renews those that kept records need
+		return nil // a note; finish recreates the notes that are still needed
 	}
 	id, rest, _ := strings.Cut(rest, "/")
 	if r.skipped[id] {
@@ -209,7 +210,7 @@ func (r *restoring) decide(ctx context.Context, c *restore.Change) error {
 		r.undone[b.keyPrefix("v/"+digest(key)+"/")] = c.Written
 	}
 	if c.Saved.Exists && c.Current.Exists && bytes.Equal(c.Saved.Data, c.Current.Data) {
-		c.Stay() // saves the write
+		c.Stay() // unchanged, so no write is needed
 	}
 	b.describeRecord(rest, c)
 	if scan := r.locks[id]; scan != nil {
@@ -219,7 +220,7 @@ func (r *restoring) decide(ctx context.Context, c *restore.Change) error {
 }
 
 // isUndone reports whether a record is an earlier version that a client wrote during the restore,
-// together with a head that the restore has turned back.
+// together with a head that the restore has reverted.
 func (r *restoring) isUndone(c *restore.Change) bool {
 	return c.Written <= r.undone[c.Key[:strings.LastIndex(c.Key, "/")+1]]
 }
@@ -227,7 +228,7 @@ func (r *restoring) isUndone(c *restore.Change) bool {
 // follow records the outcome for a bucket, which may have changed since the restore began.
 func (r *restoring) follow(name string, c *restore.Change) {
 	now, absent := r.s.buckets.Codec.Decode(c.Current.Data)
-	if absent != nil { // or damaged
+	if absent != nil { // the record is missing or damaged
 		return
 	}
 	after, _ := r.s.buckets.Codec.Decode(c.Result.Data)
@@ -245,7 +246,7 @@ func (r *restoring) decideBucket(name string, c *restore.Change) error {
 	c.Describe("buckets", name)
 	codec := r.s.buckets.Codec
 	now, absent := codec.Decode(c.Current.Data)
-	if absent != nil { // or damaged
+	if absent != nil { // the record is missing or damaged
 		return nil
 	}
 	saved, lacking := codec.Decode(c.Saved.Data)
@@ -313,9 +314,10 @@ func (b *Bucket) nameInPlan(key string) string {
 	return b.Name + "/" + key
 }
 
-// finish restarts the leader's work, which may have taken a half-restored bucket for done.
+// finish restarts the leader's background work, which may have treated a half-restored bucket as
+// finished.
 func (r *restoring) finish(ctx context.Context) error {
-	all, _, err := r.s.Readable(ctx) // the repair has reported the others
+	all, _, err := r.s.Readable(ctx) // the restore has already reported unreadable buckets
 	if err != nil {
 		return err
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/peer/restore"
 )
 
-// After a restore, a key has its saved versions and its locked ones, in the order of their writing.
-// A version that is both has the stronger lock.
+// After a restore, a key has the versions from the backup and its currently locked versions, in the
+// order in which they were written. A version in both sets gets the stronger lock.
 
 const (
 	keptVersions = "locked versions of objects"
@@ -204,7 +204,7 @@ func (s *lockScan) decideHead(ctx context.Context, key string, c *restore.Change
 	if err != nil || len(locked) == 0 {
 		return err
 	}
-	saved, _ := s.objects().Codec.Decode(c.Saved.Data) // without a readable one, the stamp is 0
+	saved, _ := s.objects().Codec.Decode(c.Saved.Data) // Stamp is 0 if none is readable
 	null := saved.stampOf(Null)
 	for _, o := range locked {
 		if o.Stamp == saved.Stamp {

@@ -14,16 +14,16 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 )
 
-// revision changes the folder of a bucket for some keys. It reads and stores only the folders on
-// their paths, and the result equals the folder that is built from all objects.
-type revision struct {
+// folderUpdate changes the folder of a bucket for some keys. It reads and stores only the folders
+// on their paths, and the result equals the folder that is built from all objects.
+type folderUpdate struct {
 	*Bucket
 	dag      linkingDAG
 	errorKey string // of the error document; may be empty
 }
 
 // root returns the new root folder.
-func (r revision) root(ctx context.Context, old cid.Cid, keys []string) (ipld.Node, error) {
+func (r folderUpdate) root(ctx context.Context, old cid.Cid, keys []string) (ipld.Node, error) {
 	node, err := r.dag.Get(ctx, old)
 	if err != nil {
 		return nil, err
@@ -37,7 +37,7 @@ func (r revision) root(ctx context.Context, old cid.Cid, keys []string) (ipld.No
 
 // folder returns the folder for a prefix, after the keys with the given remainders have changed.
 // old is nil for a new folder.
-func (r revision) folder(ctx context.Context, old ipld.Node, prefix string,
+func (r folderUpdate) folder(ctx context.Context, old ipld.Node, prefix string,
 	changed []string) (ipld.Node, error) {
 	dir, err := r.open(old)
 	if err != nil {
@@ -87,7 +87,7 @@ func groupByName(paths []string) map[string][]string {
 		name, rest, isFolder := strings.Cut(path, "/")
 		if isFolder {
 			groups[name] = append(groups[name], rest)
-		} else if name != "" && groups[name] == nil { // an empty one is the key of the folder itself
+		} else if name != "" && groups[name] == nil { // "" is the key of the folder itself
 			groups[name] = []string{}
 		}
 	}
@@ -96,7 +96,7 @@ func groupByName(paths []string) map[string][]string {
 
 // open returns a folder for changes. A sharded one stays sharded: boxo would unshard it depending
 // on the order of the changes, and by another threshold than it shards with.
-func (r revision) open(node ipld.Node) (ufsio.Directory, error) {
+func (r folderUpdate) open(node ipld.Node) (ufsio.Directory, error) {
 	if node == nil {
 		return r.dag.newFolder()
 	}
@@ -115,7 +115,7 @@ func (r revision) open(node ipld.Node) (ufsio.Directory, error) {
 
 // entry returns the folder or the file for a key, or nil. A folder hides a file of the same name.
 // changed has the remainders of the changed keys in that folder.
-func (r revision) entry(ctx context.Context, old ipld.Node, key string,
+func (r folderUpdate) entry(ctx context.Context, old ipld.Node, key string,
 	changed []string) (ipld.Node, error) {
 	if !isFolder(old) {
 		old = nil
@@ -152,7 +152,7 @@ func (r revision) entry(ctx context.Context, old ipld.Node, key string,
 var errLarge = errors.New("the folder needs shards")
 
 // unshardIfSmall builds a sharded folder again from its entries, unless it certainly needs shards.
-func (r revision) unshardIfSmall(ctx context.Context, node ipld.Node) (ipld.Node, error) {
+func (r folderUpdate) unshardIfSmall(ctx context.Context, node ipld.Node) (ipld.Node, error) {
 	sharded, err := r.open(node)
 	if err != nil {
 		return nil, err

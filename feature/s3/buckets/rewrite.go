@@ -29,7 +29,7 @@ const (
 	firstRetry, lastRetry = 10 * time.Second, time.Hour
 )
 
-// pass is the record of the leader's progress, from which the next one resumes.
+// pass is the record of the leader's progress in rewriting a bucket. A new leader resumes from it.
 type pass struct {
 	Private bool   `json:"to_private,omitempty"`
 	Note    uint64 `json:"note"`            // the revision of the bucket's note when the pass began
@@ -41,7 +41,7 @@ type pass struct {
 	// Problem is a failure in this pass.
 	Problem string    `json:"problem,omitempty"`
 	Began   time.Time `json:"began"`
-	// Retry is set at the end of a pass with a Problem. A renewed note starts the next one earlier.
+	// Retry is when the next pass starts after one with a Problem. A renewed note starts it earlier.
 	Retry time.Time `json:"retry,omitzero"`
 }
 
@@ -52,8 +52,8 @@ func (b *Bucket) passes() records.Table[pass] {
 	return records.NewTable[pass](b.s.o.State, b.keyPrefix("k/"))
 }
 
-// currentPass returns the progress toward the bucket's kind, and the revision of its note. That is
-// 0 if there is nothing to do.
+// currentPass returns the progress of rewriting the bucket, and the revision of its kind note. The
+// revision is 0 if there is nothing to rewrite.
 func (b *Bucket) currentPass(ctx context.Context) (_ records.Record[pass], note uint64, _ error) {
 	ctx = consensus.WithStale(ctx)
 	noted, err := b.s.o.State.Value(ctx, kindNotes+b.Name)
@@ -158,7 +158,7 @@ func (b *Bucket) continuePass(ctx context.Context, p *pass) (ended bool, err err
 	var workers errgroup.Group
 	var failure sync.Once
 	workers.SetLimit(rewriters)
-	defer func() { _ = workers.Wait() }() // they report to p
+	defer func() { _ = workers.Wait() }() // the workers write to p
 	run := func(work func() error) {
 		workers.Go(func() error {
 			if err := work(); err != nil {

@@ -114,7 +114,7 @@ func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 }
 
 // publish makes a name show the objects. It refuses a name that is not the bucket's and shows other
-// content. One that shows the same may be left from a request whose outcome was unknown.
+// content. It accepts one with the same content, which an interrupted request may have created.
 //
 // Building the folder takes time. If the name was up and is taken down meanwhile, it stays down.
 func (b *Bucket) publish(ctx context.Context, as wire.Name, errorKey string) (wire.Name, error) {
@@ -183,7 +183,7 @@ func (b *Bucket) republish(ctx context.Context) error {
 	if !b.Site.On {
 		return nil
 	}
-	ctx = consensus.WithActor(ctx, consensus.ByCluster) // one version has the writes of many
+	ctx = consensus.WithActor(ctx, consensus.ByCluster) // a version combines many clients' writes
 	refused, err := b.updateName(ctx)
 	if err != nil {
 		return err

@@ -56,7 +56,7 @@ func (b *Bucket) storeStep(from Source, key contentKey, c *Content, isCAR bool) 
 		if err != nil {
 			return nil, err
 		}
-		c.Imported = "" // the source of a copy may have one
+		c.Imported = "" // a copied Content may have it set
 		file, err := api.DecodeCid(c.Cid)
 		if err != nil {
 			return nil, err

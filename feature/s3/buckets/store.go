@@ -51,7 +51,7 @@ type Store struct {
 	// rewriteSlice is the time after which a rewriting saves its progress, and yields to others.
 	rewriteSlice time.Duration
 	extraPins    uint64             // see maxExtraPins
-	preparing    singleflight.Group // replacements of content, by the keys of their records
+	preparing    singleflight.Group // deduplicates prepare, by the replacement's record key
 	lastAsked    atomic.Pointer[askedBucket]
 }
 

@@ -175,8 +175,8 @@ func (b *Bucket) PutPart(ctx context.Context, u Upload, number int32, from Sourc
 	return p, err
 }
 
-// keyOfUpload returns the key for the parts of an upload. One that began before the bucket became
-// private gets it now.
+// keyOfUpload returns the encryption key for the parts of an upload. If the upload began before the
+// bucket became private, it creates the key now.
 func (b *Bucket) keyOfUpload(ctx context.Context, u Upload) (contentKey, error) {
 	if u.Object.IsPrivate() || !b.IsPrivate() {
 		return b.s.keyOf(u.Object.Content)
@@ -277,7 +277,8 @@ func (b *Bucket) Complete(ctx context.Context, u Upload, parts []Part,
 		for i := 0; i < len(extents); i += batch {
 			c.add(b.layouts(u.ID).Put(numbered(int32(i)), layout{extents[i:min(i+batch, len(extents))]}))
 		}
-		// An object of one part takes over its pin, which the quota must see.
+		// An object with a single part shares that part's pin. Relabel makes the quota count the pin as
+		// an object's.
 		c.use(whole, records.Use{Relabel: true})
 		return c.endUpload(ctx, u)
 	})

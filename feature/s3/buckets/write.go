@@ -71,7 +71,7 @@ func withoutEcho(o, replaced Object) Object {
 	return o
 }
 
-// Fits returns an error if the bucket's account has no way to store content of the given size.
+// Fits returns an error if content of this size can never fit the quota of the bucket's account.
 func (b *Bucket) Fits(bytes int64) error {
 	return b.s.o.State.CheckSize(b.s.o.Owner(b.Account), uint64(max(bytes, 0)))
 }
