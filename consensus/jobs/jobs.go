@@ -50,7 +50,7 @@ type Attempt interface {
 // Runner runs one feature's jobs on this peer.
 type Runner struct {
 	State  *consensus.Consensus
-	Space  string // of the jobs' records
+	Space  string // the key space of the jobs' records
 	Logger *slog.Logger
 	// Begin records a new attempt at this peer's next job. It returns nil or ErrStopped if there is
 	// no such job. It is called after each change in Space, and again after an error.
@@ -105,7 +105,7 @@ func supervise(ctx context.Context, a Attempt) error {
 	var saver sync.WaitGroup
 	saver.Go(func() {
 		for syncs.Sleep(running, SaveEvery) {
-			if err := a.Save(running); errors.Is(err, ErrStopped) { // others only delay the progress
+			if err := a.Save(running); errors.Is(err, ErrStopped) { // the next save retries other errors
 				stop(err)
 			}
 		}
