@@ -35,7 +35,7 @@ type State interface {
 		consensus.Commit, error)
 }
 
-// Leased is a State for readers of leased values.
+// Leased is a State with a lease, during which a peer may trust its local copy of some values.
 type Leased interface {
 	State
 	Lease() *lease.Lease
@@ -188,8 +188,8 @@ func Commit(ctx context.Context, s State, ops ...pinset.Op) error {
 	return done.Err()
 }
 
-// LastChange returns the last applied entry that may have changed a space, or seen if there is no
-// later one. It does not wait.
+// LastChange returns the index of the last applied log entry that may have changed a key space. It
+// returns seen if there is no entry after that index. It does not wait.
 func LastChange(s State, space string, seen uint64) (uint64, error) {
 	past, cancel := context.WithCancel(context.Background())
 	cancel()

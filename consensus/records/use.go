@@ -16,11 +16,11 @@ type Use struct {
 	// Uploaded removes the caller's claim on the content if it expires within an hour anyway: it only
 	// protected an upload.
 	Uploaded bool
-	// Previous, if defined, is the version before this content. They share most of their blocks, so
-	// they stay with the same holders.
+	// Previous, if defined, is the preceding version of this content. The two share most of their
+	// blocks, so they stay with the same holders.
 	Previous api.Cid
-	// CopiesOf, if set, is the owner of a resource's claims. If that has its own number of copies, a
-	// new claim gets the same as its own.
+	// CopiesOf, if set, names the owner of a resource's claims. If that owner has its own number of
+	// copies, a new claim gets that number too.
 	CopiesOf string
 }
 
