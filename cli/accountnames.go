@@ -9,8 +9,8 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-// AccountNames returns a lookup from account IDs to names. It returns the ID of an account that the
-// caller may not know.
+// AccountNames returns a function that maps account IDs to names. That function returns the ID
+// itself if the caller is not allowed to see the account's name.
 func (s *Session) AccountNames(ctx context.Context) wire.AccountNames {
 	names := make(map[string]string)
 	all, err := s.API.Directory(ctx)
@@ -23,7 +23,7 @@ func (s *Session) AccountNames(ctx context.Context) wire.AccountNames {
 			names[a.ID] = a.Name
 		}
 	}
-	if IsStatus(err, http.StatusForbidden) { // a token that may only publish knows its own name
+	if IsStatus(err, http.StatusForbidden) { // a publish-only token can still look itself up
 		if self, err := s.API.Self(ctx); err == nil && self.Account == self.Kind+" "+self.ID {
 			names[self.Account] = self.Name
 		}
@@ -31,8 +31,8 @@ func (s *Session) AccountNames(ctx context.Context) wire.AccountNames {
 	return wire.AccountNames(func(id string) string { return cmp.Or(names[id], id) }).Of
 }
 
-// AccountCell names an account in a table. Scripts split rows at spaces, so the operator's account
-// has its ID there.
+// AccountCell returns an account's name for a table. For the operator it returns the ID, because
+// the display name has spaces and scripts split rows at spaces.
 func AccountCell(accounts wire.AccountNames, id string) string {
 	if id == "" || id == wire.OperatorID {
 		return wire.OperatorID
@@ -40,7 +40,8 @@ func AccountCell(accounts wire.AccountNames, id string) string {
 	return accounts(id)
 }
 
-// WithPerson adds the person to the description of a change, if its author is "PERSON (ACCOUNT)".
+// WithPerson appends "(by PERSON)" to the description of a change, if author has the form "PERSON
+// (ACCOUNT)".
 func WithPerson(change, author, account string) string {
 	if person, named := strings.CutSuffix(author, " ("+account+")"); named {
 		return change + " (by " + person + ")"

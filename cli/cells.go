@@ -13,11 +13,11 @@ import (
 // FollowDefault is the number of copies of a bucket or name that has none of its own.
 const FollowDefault = "default"
 
-// CopiesColumn says whether a table of buckets or names shows their copies, as its last column but
-// one. It does if one of them has its own number.
+// CopiesColumn says whether a table of buckets or names includes its second-to-last column, the
+// number of copies. The column is shown if any row overrides the cluster's default.
 type CopiesColumn bool
 
-// Cells returns the cells of a row that the table shows.
+// Cells returns the cells of a row, without the number of copies if that column is hidden.
 func (shown CopiesColumn) Cells(all ...string) []string {
 	if shown {
 		return all

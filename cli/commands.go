@@ -16,7 +16,7 @@ type Environment struct {
 	Stdin  io.Reader
 	Stdout io.Writer
 	Stderr io.Writer
-	// Program is the result of [Program].
+	// Program is the shell command that runs this program; see the function [Program].
 	Program string
 }
 
@@ -85,7 +85,8 @@ func AddToGroup(root *cobra.Command, group string, commands ...*cobra.Command) {
 // Action implements a command that talks to a peer.
 type Action func(ctx context.Context, s *Session, args []string) error
 
-// Changing makes cmd a command that changes the cluster. It refuses to guess between clusters.
+// Changing makes cmd a command that changes the cluster. If several clusters run on this machine,
+// the command fails unless the user has chosen one.
 func (g *Globals) Changing(cmd *cobra.Command, run Action) *cobra.Command {
 	return g.WithSession(cmd, new(true), run)
 }
@@ -95,7 +96,8 @@ func (g *Globals) Reading(cmd *cobra.Command, run Action) *cobra.Command {
 	return g.WithSession(cmd, new(false), run)
 }
 
-// WithSession makes cmd a command that calls a peer. changes may point to the value of a flag.
+// WithSession makes cmd call run with a new [Session]. *changes says whether the command changes
+// the cluster; it is read when the command runs, so it can be the value of a flag.
 func (g *Globals) WithSession(cmd *cobra.Command, changes *bool, run Action) *cobra.Command {
 	annotate(cmd, usesPeer, "yes")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -8,8 +8,8 @@ import (
 	"github.com/underlay/underlay/internal/disk"
 )
 
-// CheckReplaceable refuses a destination that exists, unless it is an empty file or an earlier
-// download of this kind.
+// CheckReplaceable returns an error if a download must not overwrite path. Only an empty file or a
+// file that isKind recognizes may be overwritten. kind names the file type in the error.
 func CheckReplaceable(path, kind string, isKind func(io.Reader) bool) error {
 	info, err := os.Lstat(path)
 	if path == "-" || err != nil || info.Mode().IsRegular() && info.Size() == 0 {

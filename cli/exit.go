@@ -50,7 +50,7 @@ func (i Interruption) Error() string { return string(i) }
 var (
 	// ErrNotFound maps to exit code 3.
 	ErrNotFound = errors.New("not found")
-	// ErrUnreachable maps to exit code 4. It marks a server other than the peer's API.
+	// ErrUnreachable maps to exit code 4. It is for servers other than the peer, such as a CDN.
 	ErrUnreachable = errors.New("unreachable")
 )
 
@@ -59,7 +59,7 @@ func ExitCode(err error) int {
 	if err == nil {
 		return ExitOK
 	}
-	if client.CodeOf(err) == wire.CodeRenewalLimit { // its status would mean "unreachable"
+	if client.CodeOf(err) == wire.CodeRenewalLimit { // its HTTP status would map to "unreachable"
 		return ExitFailed
 	}
 	if answer, ok := errors.AsType[*client.Error](err); ok {
@@ -105,7 +105,7 @@ func checkUsage(cmd *cobra.Command) {
 		if errors.As(err, new(UsageError)) {
 			return err
 		}
-		if slip := checkSlips(cmd, args); slip != nil || err == nil {
+		if slip := checkTypos(cmd, args); slip != nil || err == nil {
 			return slip
 		}
 		return Usagef("wrong number of arguments; the usage is: %s\nSee \"%s --help\"", cmd.UseLine(),
@@ -126,9 +126,9 @@ func argumentsOf(use string) cobra.PositionalArgs {
 	return cobra.RangeArgs(named-optional, named)
 }
 
-// checkSlips refuses empty arguments, which would name the current directory, and flags whose
-// dashes a word processor has replaced.
-func checkSlips(cmd *cobra.Command, args []string) error {
+// checkTypos refuses two common mistakes: an empty argument, which would mean the current
+// directory, and a flag that begins with a typographic dash.
+func checkTypos(cmd *cobra.Command, args []string) error {
 	for i, arg := range args {
 		name, _, _ := strings.Cut(strings.TrimLeft(arg, "–—−-"), "=")
 		switch {
@@ -199,7 +199,7 @@ func nearCommand(cmd *cobra.Command, name string) *cobra.Command {
 		}
 	}
 	if near := human.Closest(name, names); near != "" {
-		sub, _, _ := cmd.Find([]string{near}) // it exists
+		sub, _, _ := cmd.Find([]string{near}) // near is the name of a subcommand
 		return sub
 	}
 	return nil

@@ -23,7 +23,7 @@ type Feature struct {
 type Status struct {
 	// Content describes the feature's content. It precedes the line about the pins.
 	Content StatusSection
-	// Availability has sentences that follow the one about the availability of the pins.
+	// Availability has sentences to print after the sentence on whether all pins are available.
 	Availability []string
 	// Protection describes how the feature guards against loss. It follows the lines about room.
 	Protection StatusSection

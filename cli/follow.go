@@ -36,7 +36,8 @@ func Follow(ctx context.Context, pace Pace, look func() (done bool, err error)) 
 	}
 }
 
-// GaveUp returns the error for an aborted wait. Its message shows only the progress.
+// GaveUp returns the error for a wait that was interrupted or timed out. The message contains the
+// progress text, but not the text of cause.
 func GaveUp(cause error, progress string) error {
 	if errors.Is(cause, context.Canceled) {
 		return Interruption("interrupted while waiting; the peers continue: " + progress)

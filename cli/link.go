@@ -17,7 +17,7 @@ import (
 
 const (
 	linkTimeout = 2 * time.Second        // for looking up the gateway's address after an add
-	dialTimeout = 100 * time.Millisecond // within this machine
+	dialTimeout = 100 * time.Millisecond // for probing a port on this machine
 )
 
 // ShowLink prints a link to added content on standard error.
@@ -65,8 +65,8 @@ func (s *Session) AddressOfVersion(n wire.Name, v wire.Version) string {
 	return cmp.Or(s.forBrowser(n, v.LocalURL), v.Address(s.gatewayOf(n)))
 }
 
-// forBrowser returns a URL below localhost if a person on the peer's machine reads it, or else "".
-// Scripts get the gateway's path, which sends browsers on to that host.
+// forBrowser returns local, a name's URL on a subdomain of localhost, if a person reads the output
+// and can use the gateway URL that the peer reports. Otherwise it returns "".
 func (s *Session) forBrowser(n wire.Name, local string) string {
 	if !IsTerminal(s.Stdout) || !s.ForPeople() || s.gatewayOf(n) != n.Gateway {
 		return ""

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// manCommand prints the manual page for the packages.
+// manCommand returns the hidden command that prints the manual page, for building OS packages.
 func manCommand(g *Globals) *cobra.Command {
 	return &cobra.Command{
 		Use: "man", Hidden: true,

@@ -13,8 +13,8 @@ import (
 
 // This file finds the content of published names, for read-only commands.
 
-// published returns the name with a label, a custom domain or an IPNS name. It returns the zero
-// name if the caller sees none, and for commands that change the cluster.
+// published looks up a published name by its label, custom domain or IPNS name. It returns the zero
+// Name if the caller sees no such name, or if the command changes the cluster.
 func (s *Session) published(ctx context.Context, address string) (wire.Name, error) {
 	_, isHost := parse.Host(address)
 	if s.changes || address == "" || !isHost && address != parse.Label(address) {
@@ -30,8 +30,9 @@ func (s *Session) published(ctx context.Context, address string) (wire.Name, err
 	return n, nil
 }
 
-// pathIn returns a content path in the version that a label shows, or "" for the zero name. As in
-// the gateway, a single file is also found under its own name.
+// pathIn returns the content path of below within a version of n: the preview with this label, or
+// else the current version. It returns "" for the zero Name. If the version is a single file, below
+// may be that file's name, as on the gateway.
 func pathIn(n wire.Name, label, below string) string {
 	shown := n.Current()
 	for _, v := range n.Versions {
@@ -46,7 +47,8 @@ func pathIn(n wire.Name, label, below string) string {
 	return shown.Target() + "/" + below
 }
 
-// pathAt returns the content path for an address of a published name, or "" if arg is none.
+// pathAt returns the content path for the URL or /ipns/ path of a published name, or "" if arg is
+// not such an address.
 func (s *Session) pathAt(ctx context.Context, arg string) (string, error) {
 	address, below := splitAddress(arg)
 	n, err := s.published(ctx, address)
@@ -59,7 +61,7 @@ func (s *Session) pathAt(ctx context.Context, arg string) (string, error) {
 		if err != nil || own == nil || own.Hostname() != n.Label+"."+domain {
 			return "", err
 		}
-		address = label // it is in the sites' domain
+		address = label // the host is LABEL.DOMAIN, the name's own subdomain
 	}
 	if n.Gone != nil {
 		return "", fmt.Errorf("%w: %s was taken down", ErrNotFound, n.Label)

@@ -230,7 +230,7 @@ func readSettings(lookup func(string) (string, bool)) (settingsFile, error) {
 		err = nil
 	}
 	if mistakes := textfile.YAMLMistakes(raw, err != nil); mistakes != nil {
-		err = mistakes // they say more than the decoder
+		err = mistakes // more specific than the decoder's error
 	}
 	if err != nil {
 		return file, Usagef("%s: %w", path, err)

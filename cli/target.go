@@ -44,9 +44,9 @@ func (s *Session) ContentPath(ctx context.Context, arg string) (string, error) {
 		ErrNotFound, arg)
 }
 
-// pathNamed returns a path below a published name or a pin, or "" if there is neither. The label of
-// a name comes first, because a pin with that name may be an earlier version. A pin comes before
-// the name's other addresses, and before a plain name.
+// pathNamed returns a path below the published name or the pin called name, or "" if neither
+// exists. A match with a label wins over a pin, which may be an earlier version of that name. A pin
+// wins over other matches: custom domains, IPNS names, and names from `ipfs name publish`.
 func (s *Session) pathNamed(ctx context.Context, name, below string) (string, error) {
 	n, err := s.published(ctx, name)
 	if err != nil {
@@ -66,15 +66,15 @@ func (s *Session) pathNamed(ctx context.Context, name, below string) (string, er
 	return inName, err
 }
 
-// checkNotName refuses a change if an argument such as "before CID" is both a pasted line that
-// contains a path and the name of another pin.
+// checkNotName refuses an ambiguous argument of a command that changes the cluster. An argument of
+// several words is ambiguous if it contains a CID or path, and is also the name of another pin.
 func (s *Session) checkNotName(ctx context.Context, arg, path string) error {
 	if !s.changes || len(strings.Fields(arg)) < 2 {
 		return nil
 	}
 	named, err := s.pinNamed(ctx, arg)
 	switch {
-	case IsStatus(err, http.StatusForbidden): // this caller cannot use names
+	case IsStatus(err, http.StatusForbidden): // the caller may not look up pins by name
 		return nil
 	case named != "" && "/ipfs/"+named != path:
 		return Usagef("%q is the name of the pin of %s, and also refers to %s; use one of these",

@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/internal/runfile"
 )
 
-// chosen is the cluster that "underlay use" has saved. The zero value is none.
-type chosen struct {
+// savedChoice is the cluster that "underlay use" has saved. The zero value is none.
+type savedChoice struct {
 	Cluster string `json:"cluster"` // as in runfile.Peer
 	Name    string `json:"name"`    // of a peer, for messages
 }
@@ -108,23 +108,23 @@ func (all clusters) named(name string) (cluster, error) {
 		return nil, errNoPeer
 	case len(found) == 0:
 		return nil, fmt.Errorf("%w: no cluster on this machine has a peer %q:\n%s", ErrNotFound, name,
-			strings.TrimSpace(all.list(chosen{})))
+			strings.TrimSpace(all.list(savedChoice{})))
 	case len(found) > 1:
 		return nil, Usagef("several clusters have a peer %q; use an address instead:\n%s", name,
-			strings.TrimSpace(found.list(chosen{})))
+			strings.TrimSpace(found.list(savedChoice{})))
 	}
 	return found[0], nil
 }
 
-// list returns a line for each cluster, with the command that chooses it and its peers.
-func (all clusters) list(now chosen) string {
+// list returns a line for each cluster, with its "underlay use" command and the names of its peers.
+func (all clusters) list(choice savedChoice) string {
 	if len(all) == 0 {
 		return "You have no running peer on this machine.\n"
 	}
 	var text strings.Builder
 	for _, c := range all {
 		mark := ""
-		if c[0].Cluster == now.Cluster {
+		if c[0].Cluster == choice.Cluster {
 			mark = "  (in use)"
 		}
 		fmt.Fprintf(&text, "  underlay use %s  # %s%s\n", c[0].API, c.names(), mark)
@@ -133,25 +133,26 @@ func (all clusters) list(now chosen) string {
 }
 
 // pick returns a peer of the chosen cluster. If changes is set, it refuses to guess a cluster.
-func (all clusters) pick(now chosen, changes bool) (p runfile.Peer, note string, err error) {
+func (all clusters) pick(choice savedChoice, changes bool) (p runfile.Peer, note string,
+	err error) {
 	if len(all) == 0 {
 		return p, "", errNoPeer
 	}
 	for _, c := range all {
-		if c[0].Cluster == now.Cluster {
+		if c[0].Cluster == choice.Cluster {
 			return c[0], "", nil
 		}
 	}
 	const hint = "or set --api URL"
 	switch {
-	case now.Cluster != "" && changes:
+	case choice.Cluster != "" && changes:
 		return p, "", Usagef("the chosen cluster of %s is not running; choose another one, %s:\n%s  "+
-			"underlay use --none", Printable(now.Name), hint, all.list(now))
+			"underlay use --none", Printable(choice.Name), hint, all.list(choice))
 	case len(all) > 1 && changes:
 		return p, "", Usagef("several clusters run on this machine; choose one, %s:\n%s", hint,
-			strings.TrimRight(all.list(now), "\n"))
-	case now.Cluster != "":
-		note = fmt.Sprintf("the chosen cluster of %s is not running; using %s", Printable(now.Name),
+			strings.TrimRight(all.list(choice), "\n"))
+	case choice.Cluster != "":
+		note = fmt.Sprintf("the chosen cluster of %s is not running; using %s", Printable(choice.Name),
 			all[0].describe())
 	case len(all) > 1:
 		note = fmt.Sprintf("several clusters run on this machine; using %s. \"underlay use\" lists the "+
@@ -160,8 +161,8 @@ func (all clusters) pick(now chosen, changes bool) (p runfile.Peer, note string,
 	return all[0][0], note, nil
 }
 
-// Choice returns the command that chooses the cluster of the peer at api, or "" if other commands
-// use it anyway.
+// Choice returns the "underlay use" command that selects the cluster of the peer at api. It returns
+// "" if commands already use that cluster, or if no such peer runs on this machine.
 func Choice(lookup func(string) (string, bool), api string) string {
 	all := clustersOf(runfile.Find(runfile.Dirs(lookup)))
 	picked, _, _ := all.pick(readChosen(lookup), true)
@@ -181,10 +182,10 @@ func chosenFile(lookup func(string) (string, bool)) string {
 }
 
 // readChosen returns the saved choice. It ignores an invalid file.
-func readChosen(lookup func(string) (string, bool)) (c chosen) {
+func readChosen(lookup func(string) (string, bool)) (c savedChoice) {
 	raw, err := os.ReadFile(chosenFile(lookup))
 	if err != nil || json.Unmarshal(raw, &c) != nil {
-		return chosen{}
+		return savedChoice{}
 	}
 	return c
 }
@@ -193,7 +194,7 @@ func writeChosen(file string, c cluster) error {
 	if file == "" {
 		return errors.New("HOME is not set")
 	}
-	raw, err := json.Marshal(chosen{Cluster: c[0].Cluster, Name: c[0].Name})
+	raw, err := json.Marshal(savedChoice{Cluster: c[0].Cluster, Name: c[0].Name})
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(file), 0o700)
 	}

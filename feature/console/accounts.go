@@ -32,8 +32,8 @@ func (c *call) Names() wire.AccountNames { return c.accountName }
 // Who returns the display name of an account.
 func (c *call) Who(account string) string { return c.Names().Of(account) }
 
-// AccountChoices returns the accounts that the user may know, for a list in a form. Accounts with
-// the same name also show their IDs.
+// AccountChoices returns the accounts visible to the user, for a list in a form. Accounts with the
+// same name also show their IDs.
 func (c *call) AccountChoices() (choices []option, err error) {
 	var all []wire.AccountName
 	if err := c.callAPI(http.MethodGet, directoryRoute, nil, &all); err != nil {

@@ -52,9 +52,9 @@ func (pg *addPages) routes() []route {
 
 // addData is the input of the template for uploads.
 type addData struct {
-	Audiences    []audience // those that the form shows directly
-	Expert       *audience  // the one under the advanced options, if any
-	Who, Project string     // the user's choice, or the default
+	Audiences    []audience // the choices that the form shows directly
+	Expert       *audience  // the choice under the advanced options, if any
+	Who, Project string     // the selected audience and project, or the defaults
 	Action       string
 	Lifetimes    []option
 	Link         *sharedUpload // the new share link, if the upload has one
@@ -103,7 +103,7 @@ func (pg *addPages) add(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.ctx = consensus.WithAdd(c.ctx) // the guard marks only routes that need no other scope
+	c.ctx = consensus.WithAdd(c.ctx) // the guard does this for addRoot, but not for uploadRoot
 	var d addData
 	c.failed = pg.uploader.feedAdder(c, options, func(o api.AddedOutput) { d.addStored(c, o) })
 	if c.failed != nil { // the roots before the failure may be pinned
@@ -146,7 +146,7 @@ func addOptions(c *call) (url.Values, error) {
 	return q, nil
 }
 
-// nameAndProject returns these fields of the form as options of a pin.
+// nameAndProject returns the form fields "name" and "project" as options of a pin.
 func nameAndProject(c *call) url.Values {
 	q := url.Values{"name": {c.form.Get("name")}}
 	if project := c.field("project"); project != "" {

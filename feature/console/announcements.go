@@ -16,8 +16,8 @@ type foundData struct {
 	Check     *wire.Check
 }
 
-// announcementsPage shows the announcements of a pin, and on request looks for it as an outside
-// node would.
+// announcementsPage shows the announcements of a pin to the public IPFS network. With ?check, it
+// also tests whether an outside node can find the pin.
 func announcementsPage(c *call) error {
 	d := foundData{CID: c.r.PathValue("cid")}
 	var all []wire.Announcement

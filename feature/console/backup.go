@@ -38,7 +38,7 @@ func (pg *adminPages) readBackups(c *call) backupData {
 		d.Warnings = append(d.Warnings, j.Warning)
 	}
 	for _, a := range c.cluster.Alerts {
-		if a.Kind == wire.AlertSecret { // a restore would fail with the secret of the settings
+		if a.Kind == wire.AlertSecret { // the configured secret could not decrypt a backup
 			d.Warnings = append(d.Warnings, a.Text+" "+a.Repair)
 		}
 	}

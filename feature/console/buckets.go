@@ -48,11 +48,11 @@ type bucketsData struct {
 	Rows                   []objectRow
 
 	Bucket        *buckets.Bucket // nil in the list
-	Copies        *wire.CopyRange // the bucket's own number
+	Copies        *wire.CopyRange // nil unless it overrides the cluster's default
 	Prefix        string
 	Above         []anchor
 	Website, Next string
-	TakenDown     string // page of the website's name, if that is taken down
+	TakenDown     string // page of the bucket's website, if that is taken down
 
 	State     wire.Bucket   // its kind and its readers
 	Links     []shares.Link // only at the top of the bucket
@@ -64,7 +64,7 @@ func bucketPath(name, prefix string) string {
 	return withQuery(bucketsRoot+"/"+name, url.Values{"prefix": {prefix}})
 }
 
-// ForUploads reports whether the page shows private files, which are never meant for IPFS.
+// ForUploads reports whether the page shows a bucket that the console created for private uploads.
 func (d bucketsData) ForUploads() bool { return d.Bucket != nil && isPrivateUploadBucket(d.Bucket) }
 
 func (pg *bucketPages) bucketList(c *call) error {

@@ -53,7 +53,7 @@ type call struct {
 	form          url.Values               // set by withForm and withUpload
 	upload        *upload                  // set by withUpload
 	failed        error                    // the error that the page shows
-	logged        bool                     // the guard logs the errors, so show does not
+	logged        bool                     // the guard has logged the error; show must not
 	censusResults map[*census]censusResult // cached for this request
 	section       string                   // the active menu entry; empty: by the path
 	status        int                      // HTTP status, unless failed is set
@@ -93,7 +93,7 @@ func errorPage(c *call) error {
 	return c.show("error", title, advice)
 }
 
-// errorText returns the text of an error. For a quota it omits the steps that led to it.
+// errorText returns the text of an error. For a quota error it omits the text of wrapping errors.
 func errorText(err error) string {
 	if quota, ok := errors.AsType[*consensus.QuotaError](err); ok {
 		return quota.Error()

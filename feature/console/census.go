@@ -18,7 +18,7 @@ const (
 	censusTimePerRequest = 400 * time.Millisecond
 	// censusCacheFactor is how long a census stays cached, as a multiple of the time that it took.
 	censusCacheFactor = 20
-	// minObjectRun is the number of consecutive objects from which a census records them as a run.
+	// minObjectRun is the minimum number of consecutive objects that a census records as a run.
 	minObjectRun = 64
 )
 
@@ -31,7 +31,7 @@ const (
 type census struct {
 	mu    sync.Mutex   // held while a request advances it
 	last  censusResult // of the last complete census
-	until time.Time    // when last expires
+	until time.Time    // when the cached result in last expires
 
 	next  censusResult // in progress
 	after string

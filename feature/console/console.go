@@ -127,7 +127,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// With no-referrer, browsers would send forms without the Origin that access.CheckOrigin needs.
 	h.Set("Referrer-Policy", "same-origin")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
-	h.Set("Cross-Origin-Resource-Policy", "same-origin") // caches keep pictures for all clients
+	h.Set("Cross-Origin-Resource-Policy", "same-origin") // no cached pictures for other sites
 	err := access.CheckOrigin(r)
 	if err == nil {
 		err = access.CheckHost(r)

@@ -35,7 +35,7 @@ func quotasOf(c wire.Quota) (all []quotaData) {
 	return all
 }
 
-// rights lists the choices of permissions. Each value has scopes, separated by commas.
+// rights lists the permissions that a form offers. Each value is a comma-separated list of scopes.
 func rights() []option {
 	return []option{
 		{"add", "add content"},

@@ -25,7 +25,7 @@ func (s nodeBlocks) Describe(ctx context.Context,
 	case cid.DagProtobuf:
 		return describeUnixFS(block)
 	}
-	return 0, "data", true // its links contain no sizes
+	return 0, "data", true // the links of other codecs record no sizes
 }
 
 func describeUnixFS(block blocks.Block) (bytes uint64, kind string, known bool) {

@@ -32,8 +32,8 @@ func helpfulLinks(status int) []anchor {
 	return []anchor{{Path: Root, Title: "Overview"}}
 }
 
-// Dialect returns a writer of refusals for the guard. It sends an HTML page for the console's
-// paths, and leaves all other paths to others.
+// Dialect returns the function with which the guard writes its error responses. For the console's
+// paths it sends an HTML page; for all other paths it calls others.
 func Dialect(others accounts.Dialect) accounts.Dialect {
 	page := template.Must(template.New("refused").Parse(refusedPage))
 	return func(w http.ResponseWriter, r *http.Request, status int, err error) {

@@ -11,6 +11,7 @@
 //
 //   - An area is a group of pages with its own routes and dependencies, such as adminPages.
 //   - The frame is the part that all areas share. It renders pages and calls this peer's APIs.
+//   - The guard is [accounts.Guard], which authorizes each request before the console gets it.
 //   - A call is one request. A page handler renders a template; an action handler changes
 //     something, and usually redirects to a page with a notice of the result.
 //   - A prompt asks the user to confirm or choose before an action continues.
@@ -20,6 +21,7 @@
 //     private object or a pin.
 //   - A census records the runs of consecutive objects in an index of the pinset, so that the
 //     content list can skip them.
+//   - The content list is the page that lists and searches names and pins.
 //
 // Start reading at routes.go, which builds the areas. A page has a template, and usually a Go file
 // of the same name. Templates format their data with the functions in text.go.

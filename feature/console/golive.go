@@ -33,7 +33,7 @@ func (pub *publisher) blockingWarnings(c *call, address string,
 }
 
 // publishChecked publishes content at an address. It returns a prompt instead if the website would
-// be broken, unless the user has confirmed that. do is the answer that repeats this request.
+// be broken, unless the user has confirmed that. do is the value of the prompt's confirm button.
 func (pub *publisher) publishChecked(c *call, address string, req wire.NameRequest,
 	do string) (wire.Name, error) {
 	if c.form.Get("checked") != do {
@@ -51,8 +51,8 @@ func (pub *publisher) publishChecked(c *call, address string, req wire.NameReque
 	return pub.sites.Change(c.ctx, address, req)
 }
 
-// questionFor returns a prompt whose form carries a request to publish. checked is the answer for
-// which the prompt shows the warnings, so that this answer skips the check.
+// questionFor returns a prompt whose hidden fields carry a request to publish. checked is the value
+// of the button whose warnings the prompt shows; pressing it does not prompt for them again.
 func (pub *publisher) questionFor(c *call, address string, req wire.NameRequest,
 	checked string) *prompt {
 	fields := url.Values{"name": {address}, "cid": {req.Cid}, "file": {req.File},
@@ -67,8 +67,8 @@ func (pub *publisher) questionFor(c *call, address string, req wire.NameRequest,
 	return &prompt{Action: publishRoot, Fields: fields}
 }
 
-// similarName returns the name that an upload seems to be a new version of, if the user may change
-// it. The user's own names come first, and then the one with the label of the upload.
+// similarName finds a name with the upload's label, title or file name, which the user may replace.
+// It prefers the user's own names, and then a matching label.
 func (pub *publisher) similarName(c *call,
 	req wire.NameRequest) (_ wire.Name, found bool, _ error) {
 	all, err := pub.sites.List(c.ctx)

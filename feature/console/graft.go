@@ -59,7 +59,7 @@ func graft(ctx context.Context, dag ipld.DAGService, folder ipld.Node, path stri
 	if err != nil {
 		return nil, err
 	}
-	if folder.Cid().Prefix().MhType == multihash.IDENTITY { // such a CID has room for few entries
+	if folder.Cid().Prefix().MhType == multihash.IDENTITY { // an inline CID cannot hold many entries
 		dir.SetCidBuilder(cid.V1Builder{Codec: cid.DagProtobuf, MhType: multihash.SHA2_256})
 	}
 	var entry ipld.Node

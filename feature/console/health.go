@@ -97,7 +97,7 @@ type line struct {
 	Hue, Dash     int        `json:"-"` // CSS classes
 }
 
-// styles is the number of line colours, and of dash patterns. Neighbours differ in both.
+// styles is the number of line colours, and of dash patterns. Consecutive lines differ in both.
 const styles = 5
 
 // hour has the charts of the last hour.

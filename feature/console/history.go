@@ -117,8 +117,8 @@ func periods(now time.Time) []period {
 
 func periodPath(name string) string { return historyRoot + "?period=" + name }
 
-// zoneOf returns the time zone of the browser, or UTC if it is unknown. console.js sets the cookie,
-// but other pages may have set more of them.
+// zoneOf returns the browser's time zone, from a cookie that console.js sets. It returns UTC if the
+// cookie is missing or invalid, or if other pages have set conflicting cookies of that name.
 func zoneOf(r *http.Request) *time.Location {
 	all := r.CookiesNamed(accounts.ZoneCookie)
 	differs := func(c *http.Cookie) bool { return c.Value != all[0].Value }

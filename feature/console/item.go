@@ -146,7 +146,7 @@ func (cr *contentReader) previewOf(c *call, at placedEntry, shown row,
 		below := make([]placedEntry, len(entries))
 		for i, e := range entries {
 			below[i] = placedEntry{entry: e}
-			if checkName(e.Name) == nil { // other names cannot appear in a path
+			if checkName(e.Name) == nil { // an entry with an invalid name gets no path
 				below[i] = placedEntry{e, at.place, path.Join(at.path, e.Name)}
 			}
 		}

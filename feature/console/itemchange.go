@@ -32,7 +32,7 @@ func (pf *placeFinder) changeItem(do change) handler {
 		if err != nil {
 			return err
 		}
-		if pl.name == nil { // a name describes its own changes
+		if pl.name == nil { // changes of names write their own audit text
 			consensus.Describe(c.ctx, "files: %s %s", path.Base(c.r.URL.Path),
 				path.Join(p, c.form.Get("name")))
 		}

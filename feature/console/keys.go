@@ -37,7 +37,7 @@ type keysData struct {
 	Keys    []keyRow
 	Rights  []option
 	New     *wire.S3Key // the page shows it only once
-	Snippet string      // the variables for New
+	Snippet string      // environment variables for using the new key
 }
 
 type keyRow struct {
@@ -57,7 +57,7 @@ func keyRights() []option {
 
 // keyRightsText describes the permissions of an S3 key in words.
 func keyRightsText(key wire.Grant) string {
-	scopes, _ := access.ParseScopes(key.Scopes) // the peer has written them
+	scopes, _ := access.ParseScopes(key.Scopes) // stored scopes are always valid
 	switch {
 	case !scopes.Allows(access.Pin):
 		return "only read"

@@ -39,8 +39,8 @@ func (u *upload) excludeHiddenFiles() (err error) {
 	return nil
 }
 
-// leavesOut reports whether a file is left out, and records the hidden part of its path. The name
-// of a folder that becomes the root does not count.
+// leavesOut reports whether the upload omits a file as hidden, and records the hidden path element.
+// If the upload is one folder that becomes the root, that folder's own name may be hidden.
 func (u *upload) leavesOut(path string) bool {
 	parts := strings.Split(path, "/")
 	if len(parts) > 1 && !u.several && !u.inside {
@@ -85,8 +85,8 @@ func (v view) LeftOut() *omission { return omissionOf(v.Query[leftOutField]) }
 // LeftOutNow returns the notice about the hidden files in this request's upload, or nil.
 func (v view) LeftOutNow() *omission { return omissionOf(leftOut(v.call)) }
 
-// omissionOf returns the notice for some names, or nil. Anybody can craft a link, so it has only
-// short names of hidden files, which cannot form a sentence.
+// omissionOf returns the notice for omitted files, or nil if there are none. The names come from a
+// URL that anybody can craft, so the notice shows only short dot-file names, never free text.
 func omissionOf(all []string) *omission {
 	if len(all) == 0 {
 		return nil

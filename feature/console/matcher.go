@@ -27,7 +27,7 @@ func (m matcher) matches(texts ...string) bool {
 // fold returns a text without case and accents, the same for its composed and decomposed forms.
 func fold(text string) string {
 	if !strings.ContainsFunc(text, func(r rune) bool { return r >= utf8.RuneSelf }) {
-		return strings.ToLower(text) // a search folds up to maxScannable names
+		return strings.ToLower(text) // fast path for ASCII: a search folds many names
 	}
 	var b strings.Builder
 	for _, r := range cases.Fold().String(norm.NFKD.String(text)) {
@@ -37,11 +37,11 @@ func fold(text string) string {
 			b.WriteRune(r)
 		}
 	}
-	return norm.NFC.String(b.String()) // or a Korean syllable would match its longer siblings
+	return norm.NFC.String(b.String()) // recompose, so Korean syllables match only as a whole
 }
 
-// isAccent reports whether people omit a mark when they type: those of Latin, Greek and Cyrillic,
-// and the vowels of Hebrew and Arabic. The marks of other scripts make another letter.
+// isAccent reports whether searches ignore a combining mark. They ignore Latin, Greek and Cyrillic
+// accents, and Hebrew and Arabic vowels. In other scripts a mark changes the letter.
 func isAccent(r rune) bool { return r < 0x700 && unicode.Is(unicode.Mn, r) }
 
 // plainSpelling returns the plain spelling of a small letter that has no decomposed form, or "".

@@ -14,7 +14,7 @@ import (
 func removeMember(c *call) error {
 	p, member := c.cluster.Peer(c.form.Get("id"))
 	switch {
-	case !member: // the REST API reports that
+	case !member: // the REST API reports the unknown peer
 	case p.Counts == nil:
 		return fault.Errorf(http.StatusConflict, "the copies of the pins are not counted yet, so %s "+
 			"may have the last one; try again later", p.Label())

@@ -61,7 +61,7 @@ func readMove(c *call) (m wire.MoveRequest, err error) {
 			Secret: field("secret")}}
 	if file, _, err := c.r.FormFile("list"); err == nil {
 		defer file.Close()
-		raw, _ := io.ReadAll(file) // it is in memory
+		raw, _ := io.ReadAll(file) // never fails: the file is in memory
 		raw, err = textfile.Decode(raw)
 		if err != nil {
 			return m, badRequest("the file is not a list: %w", err)

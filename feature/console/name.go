@@ -168,7 +168,8 @@ func (pg *placePages) changeName(c *call, pl place) error {
 func (pg *placePages) checkLatest(c *call, pl place, undo string) error {
 	changes, err := pg.sites.History(c.ctx, pl.name.IPNS, 1)
 	if err == nil && (len(changes) == 0 || pg.history.changeLines(c, changes)[0].Undo != undo) &&
-		(mayManage(c, pl.name.Account) || mayEdit(c, *pl.name)) { // others get a clearer error
+		// Users without these rights get a permission error later instead.
+		(mayManage(c, pl.name.Account) || mayEdit(c, *pl.name)) {
 		return staleForm(pl.Title)
 	}
 	return err

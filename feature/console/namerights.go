@@ -42,7 +42,8 @@ func (nh nameHistory) mayUndo(c *call, did wire.NameChange) bool {
 	case did.Undo.NeedsOwner():
 		return false
 	}
-	n, err := nh.sites.Get(consensus.WithStale(c.ctx), did.IPNS) // the history was just read
+	// A stale read is enough: reading the history has just brought this peer up to date.
+	n, err := nh.sites.Get(consensus.WithStale(c.ctx), did.IPNS)
 	return err == nil && mayEdit(c, n)
 }
 
@@ -77,7 +78,8 @@ func explainLimits(c *call, pl place, p string) string {
 
 func mayChangeFiles(c *call) bool { return c.can(filesRoot+"/folder", access.Add|access.Pin) }
 
-// contactFor names the people to ask about the resources of an account, which may be a program's.
+// contactFor says whom to ask about an account's resources. It always includes an administrator,
+// because the account may belong to a program.
 func contactFor(c *call, account string) string {
 	if account == "" {
 		return "an administrator"

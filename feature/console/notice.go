@@ -13,7 +13,7 @@ import (
 
 // userText describes the user and their permissions in the footer.
 func userText(user accounts.Identity) string {
-	scopes := cmp.Or(user.Scopes&access.Admin, user.Scopes) // admin includes the others
+	scopes := cmp.Or(user.Scopes&access.Admin, user.Scopes) // admin implies all other scopes
 	switch user.Kind {
 	case accounts.KindAnybody, accounts.KindCertificate, "":
 		return "No sign-in required: you can do everything"

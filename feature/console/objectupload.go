@@ -77,14 +77,14 @@ func (f objectFolder) put(name, contentType string, content io.Reader) error {
 	}
 	o := buckets.Object{Key: key, Type: cmp.Or(mime.TypeByExtension(path.Ext(name)), contentType),
 		StaysPrivate: isPrivateUploadBucket(b) || old.StaysPrivate}
-	_, err = b.Put(f.c.ctx, o, buckets.FromReader(content), func(now buckets.Object) error {
-		if now.Exists() && !userAgreesToReplace(f.c) && b.Versioning != buckets.Enabled {
+	_, err = b.Put(f.c.ctx, o, buckets.FromReader(content), func(current buckets.Object) error {
+		if current.Exists() && !userAgreesToReplace(f.c) && b.Versioning != buckets.Enabled {
 			return fault.Errorf(http.StatusConflict, "%q already exists; delete it first", key)
 		}
-		if now.Exists() && userAgreesToReplace(f.c) && now.Stamp != f.stamps[key] {
+		if current.Exists() && userAgreesToReplace(f.c) && current.Stamp != f.stamps[key] {
 			return changedMeanwhile(key)
 		}
-		if now.StaysPrivate && !o.StaysPrivate {
+		if current.StaysPrivate && !o.StaysPrivate {
 			return staleForm(key)
 		}
 		return nil
@@ -101,8 +101,9 @@ func (f objectFolder) latest(key string) (buckets.Object, error) {
 	return o, err
 }
 
-// stateOf is the stateLookup of a bucket's folder. The state covers the object with a name and all
-// objects below that name, if the user may list them. It records their stamps for put.
+// stateOf is the stateLookup of a bucket's folder. It hashes the keys and version stamps of the
+// object called name and of the objects below it, and saves the stamps in f.stamps for put. The
+// state is empty if the user may not list these objects.
 func (f objectFolder) stateOf(name string) (string, error) {
 	q := buckets.Query{Prefix: f.prefix + name + "/", Limit: maxListed}
 	if f.may(buckets.Act{Action: buckets.ListBucket, List: q}) != nil {

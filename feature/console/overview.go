@@ -32,7 +32,7 @@ func (pg *overviewPages) routes() []route {
 // overviewData is the input of the template for the overview.
 type overviewData struct {
 	Used, Free uint64              // disk space on all peers but the edges
-	Actions    map[string][]action // by the kind of alert that they repair
+	Actions    map[string][]action // the buttons for each kind of alert
 	Moved      bar                 // the progress of the transfers between members
 	Fetching   []fetchedPin        // some of the copies in progress
 }
@@ -82,7 +82,7 @@ func (pg *overviewPages) overviewPage(c *call) error {
 		}
 	}
 	if t := c.cluster.Transfers; t != nil {
-		d.Moved = bar{Percent: barOf(t.Copied, t.Copied+t.Bytes).Percent} // a full bar is no warning
+		d.Moved = bar{Percent: barOf(t.Copied, t.Copied+t.Bytes).Percent} // without a warning colour
 	}
 	for _, a := range actions() {
 		for _, kind := range a.alerts {

@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// smallSide and largeSide are the longer sides of the pictures in the list and on a pin's page.
+	// smallSide and largeSide are the pixels on the longer side of a picture: in the list, and on a
+	// pin's page.
 	smallSide, largeSide = 96, 720
 	// maxThumbnails is how many small pictures are cached. Each has a few kilobytes.
 	maxThumbnails = 500

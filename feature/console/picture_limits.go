@@ -70,7 +70,7 @@ func jpegBytesPerPixel(file []byte, model color.Model) float64 {
 // jpegSamples returns the samples per pixel. It assumes the worst if it finds no frame header.
 func jpegSamples(file []byte) (samples float64, progressive bool) {
 	const baseline, progressiveFrame, firstWithoutLength, lastWithoutLength = 0xc0, 0xc2, 0xd0, 0xd9
-	const componentsAt = 10 // from the marker; each has an ID, its sampling factors and a table
+	const componentsAt = 10 // offset of the components in a frame header; each has three bytes
 	for rest := file[2:]; len(rest) > 4 && rest[0] == 0xff; {
 		marker, end := rest[1], 2+int(binary.BigEndian.Uint16(rest[2:]))
 		if end > len(rest) || marker < baseline || marker == 0xff ||

@@ -77,7 +77,7 @@ type pinData struct {
 	State      pinState
 	Owner      string
 	Preview    preview
-	Names      []place // names that have it as a version
+	Names      []place // published names that have this pin as a version
 	Holders    []string
 	Peers      []pinPeer
 
@@ -127,7 +127,7 @@ func (pg *pinPages) pinPage(c *call, pin pinWithRevision) error {
 	d.CanPin = c.can(pin.Path(), access.Pin)
 	d.CanAdd = c.can(pin.Path()+"/replace", access.Add|access.Pin)
 	d.addStatus(*found[0], about.Bytes)
-	if c.r.Header.Get("HX-Request") == "" { // live updates need none of this
+	if c.r.Header.Get("HX-Request") == "" { // skip this for the page's periodic reloads
 		d.ReadOnly = pg.pins.checkEditable(c, pin.Cid)
 		d.Removable = pg.pins.mayRemove(c, pin.Cid)
 		d.Link, _ = c.links(pin.Cid.String(), pin.Name, isFolder(about.Kind))

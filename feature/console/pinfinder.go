@@ -85,7 +85,7 @@ func (pf *pinFinder) countListed(c *call, versions int) uint64 {
 func (pf *pinFinder) listScanner(c *call) pins.Scanner { return skippingScanner{pf, c} }
 
 // skippingScanner scans the pinset, but jumps over long runs of objects in the indexes by date and
-// by name. It may pass other objects on.
+// by name. Objects outside such runs still reach the callback.
 type skippingScanner struct {
 	*pinFinder
 	c *call
@@ -120,7 +120,7 @@ func (s skippingScanner) ScanPins(ctx context.Context, q pinset.Query,
 		}
 		q.After = resume
 		if q.Limit > 0 {
-			q.Limit -= passed // the scan has stopped before its limit, so some of it is left
+			q.Limit -= passed // stays positive: the scan stopped before its limit
 		}
 		ctx = consensus.WithStale(ctx) // the first scan has brought this peer up to date
 	}

@@ -108,7 +108,7 @@ func (pg *listPages) addResults(c *call, d *pinsData) error {
 		pg.addNames(c, d, names)
 	}
 	if d.Top {
-		if b, _ := pg.private.ownBucket(c); b != nil { // only for a link; Buckets reports the error
+		if b, _ := pg.private.ownBucket(c); b != nil { // the Buckets page reports any error
 			d.Private = bucketPath(b.Name, "")
 		}
 	}

@@ -24,7 +24,7 @@ type pinSearch struct {
 	// After and Before are cursors. The page has the pins after or before that position.
 	After, Before string
 
-	hides func(api.Pin) bool // for pins that are listed elsewhere; may be nil
+	hides func(api.Pin) bool // reports pins to omit, such as objects; may be nil
 }
 
 // projectKey is the metadata key that groups pins into projects.
@@ -40,7 +40,7 @@ func pinSorts() []option {
 // pinFilter selects pins by their state.
 type pinFilter struct {
 	Value, Title string
-	unfinished   api.TrackerStatus // of any peer; 0: the filter is not about unfinished pins
+	unfinished   api.TrackerStatus // the status to find on any peer; 0 for other filters
 }
 
 const storedFilter = "held" // also appears in links from release 0.1

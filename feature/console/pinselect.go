@@ -206,8 +206,8 @@ func setLabel(key, value string) func(*api.PinOptions) {
 	}
 }
 
-// undo restores the pins of a removal. A replacement pin is kept too, because garbage collection
-// may have removed the old blocks.
+// undo restores the pins of a removal. If an upload had replaced the pin, the new pin stays too,
+// because garbage collection may have removed the old blocks.
 func (pg *listPages) undo(c *call) error {
 	r, err := pg.pins.UndoRemoval(c.ctx, c.form.Get("id"))
 	if errors.Is(err, clusterstate.ErrNotFound) {

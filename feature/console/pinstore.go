@@ -94,8 +94,7 @@ func (ps pinStore) withPinForm(handle func(*call, pinWithRevision) error) handle
 }
 
 // withRequestedCopies returns a pin with the number of copies that its user requested, where 0
-// means the default. A pin that follows the default then still does after a change of another
-// option.
+// means the default. Saving that pin keeps it following the default.
 func (ps pinStore) withRequestedCopies(c *call, pin api.Pin) (api.Pin, error) {
 	low, high, err := ps.AskedCopies(c.ctx, pin.Cid)
 	if err != nil {

@@ -36,8 +36,8 @@ type privateStore struct {
 	shares  *shares.Store
 }
 
-// isPrivateUploadBucket reports whether a bucket is for private uploads. One with a policy or
-// another document is not, because others may be allowed to read it.
+// isPrivateUploadBucket reports whether a bucket is for private uploads. A bucket with a policy or
+// any other S3 configuration document does not count, because others may be allowed to read it.
 func isPrivateUploadBucket(b *buckets.Bucket) bool {
 	for _, document := range b.Documents {
 		if document != "" {

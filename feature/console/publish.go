@@ -27,8 +27,8 @@ func sameContent() error {
 	return fault.Errorf(http.StatusConflict, "the new version has the same content")
 }
 
-// takenDown is the error for a new version of a name that is taken down. The version would bring
-// the name back.
+// takenDown returns the error that refuses a new version of a taken-down name. Publishing that
+// version would put the name back online.
 func takenDown() error {
 	return fault.Errorf(http.StatusConflict, "it is taken down; bring it back first")
 }

@@ -89,7 +89,7 @@ type view struct {
 	Form    form
 	Version string
 
-	// The sign-in page has none of these.
+	// The following fields are empty on the sign-in page.
 	Path   string // of the current entry in Nav
 	Nav    []anchor
 	CanAdd bool
@@ -146,7 +146,7 @@ func (c *call) show(name, title string, data any) error {
 		Form:    form{Values: c.form, What: cmp.Or(c.form.Get("do"), path.Base(c.r.URL.Path))},
 		Version: c.version}
 	if name != "signin" {
-		tenant := c.isTenant() // the other pages show all accounts' resources
+		tenant := c.isTenant() // the menu omits pages that show all accounts' resources
 		v.Path = cmp.Or(c.section, section(c.r.URL.Path))
 		v.CanAdd = len(audiences(c)) > 0
 		v.User = accounts.IdentityOf(c.ctx)
@@ -165,7 +165,7 @@ func (c *call) show(name, title string, data any) error {
 			c.w.Header().Set("Retry-After", fault.RetryAfter)
 		}
 		if c.upload != nil {
-			c.w.Header().Set("Connection", "close") // instead of reading the rest
+			c.w.Header().Set("Connection", "close") // do not read the rest of the upload
 		}
 	}
 	var html bytes.Buffer

@@ -84,7 +84,7 @@ func (cr *contentReader) rows(c *call, all ...placedEntry) []row {
 // Gateway is the target of links to content.
 type Gateway struct {
 	URL  string // of the cluster's public gateway; empty: use this peer's own
-	Port string // of this peer's own gateway, on the host name of the console
+	Port string // of this peer's gateway; used with the console's host name
 }
 
 // links returns the links that open and download a CID. The browser saves it under name.

@@ -53,7 +53,7 @@ func accessRows() []access.Route {
 			"POST /ui/buckets",
 			"POST /ui/buckets/{rest...}",
 		),
-		// Its handler keeps tenants to their buckets.
+		// The handler of this route restricts tenants to their own buckets.
 		access.Row{Needs: access.Add | access.Pin, On: "one's own buckets, names and pins",
 			Audited: true}.For("POST /ui/upload"),
 		access.Row{Needs: access.Admin, On: "the cluster"}.For(

@@ -71,7 +71,7 @@ func (pg *signInPages) toProvider(c *call) error {
 func (pg *signInPages) fromProvider(c *call) error {
 	c.logged = true
 	next, cookie, err := pg.sessions.FinishLogin(c.r)
-	if err != nil { // a planted session would block the next attempt too
+	if err != nil { // session cookies set by other pages would block the next attempt too
 		accounts.RemovePlanted(c.w, c.r)
 		return err
 	}

@@ -27,7 +27,7 @@ type historyLine struct {
 	More        int // further pins
 	What        string
 	Who         string
-	Was, Undo   string // of a name: its earlier title, and the request that undoes the change
+	Was, Undo   string // for name changes: the earlier title, and the request that undoes it
 	from, to    time.Time
 	cids        map[string]bool
 }
@@ -154,7 +154,7 @@ func (s *historyBuilder) forget(e wire.Event) {
 		} else {
 			line.More--
 		}
-		delete(line.cids, e.Cid) // it may have several pin events
+		delete(line.cids, e.Cid) // so that another pin event of the CID is not subtracted again
 	}
 }
 

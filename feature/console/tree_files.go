@@ -78,7 +78,7 @@ func (t filesTree) replaceIn(folder string) error {
 	if err := t.store(temporary); err != nil {
 		return errors.Join(err, t.discard(temporary))
 	}
-	for name := range t.c.upload.tops { // they may have changed during the upload
+	for name := range t.c.upload.tops { // the existing entries may have changed during the upload
 		if err := checkFingerprint(t.c, name, filesPlace(t.c).lookupIn(folder)); err != nil {
 			return errors.Join(err, t.discard(temporary))
 		}

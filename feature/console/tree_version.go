@@ -94,7 +94,7 @@ func (v versionTree) upload(to func(top string) string) error {
 	options.Set("name", uploadPin)
 	options.Set("wrap-with-directory", "true")
 	if err := v.places.uploader.feedAdder(v.c, options, func(o api.AddedOutput) {
-		root = o.Cid // it comes last
+		root = o.Cid // the root is reported last
 		if top, ok := strings.CutPrefix(o.Name, v.c.upload.folder); ok && !strings.Contains(top, "/") {
 			edits[to(top)] = o.Cid.String()
 		}

@@ -36,7 +36,7 @@ type upload struct {
 	// folder is prepended to the path of each file. It is empty, or ends with a slash.
 	folder  string
 	public  bool            // hidden files are left out
-	inside  bool            // the target is a folder, so top-level names are part of the paths
+	inside  bool            // the upload goes into a folder, so top-level names are kept
 	begun   bool            // some files may be stored
 	omitted []string        // the names of the first hidden files
 	tops    map[string]bool // the names of the top-level files and folders so far
@@ -63,7 +63,7 @@ func onlyOne() func(string) error {
 // withUpload parses a form up to its first file before it calls handle.
 func withUpload(handle handler) handler {
 	return func(c *call) error {
-		_ = http.NewResponseController(c.w).EnableFullDuplex() // HTTP/2 always has it
+		_ = http.NewResponseController(c.w).EnableFullDuplex() // HTTP/2 is always full duplex
 		c.r.Body = uploads.Guard(c.w, c.r.Body, uploads.Stall)
 		c.form = make(url.Values)
 		c.upload = &upload{onTopLevel: func(string) error { return nil }, tops: make(map[string]bool)}

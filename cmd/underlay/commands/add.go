@@ -83,8 +83,8 @@ func (o *addOptions) add(ctx context.Context, s *cli.Session, args []string) err
 	switch {
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:
 		return stoppedAdd(ctx, s, roots)
-	case err != nil && len(roots) > 1: // they are pinned one after the other
-		if pinned, _ := pinnedAmong(ctx, s, roots); pinned != "" { // err says more than a failed check
+	case err != nil && len(roots) > 1: // earlier roots may already be pinned
+		if pinned, _ := pinnedAmong(ctx, s, roots); pinned != "" { // err matters more than this error
 			s.Warn("pinned, but perhaps on too few peers: %s", pinned)
 		}
 		return err

@@ -33,7 +33,7 @@ func printCapacity(s *cli.Session, o wire.Overview) {
 	}
 }
 
-// fillByZone returns a line for each zone, with the fill of the members that hold pins.
+// fillByZone returns a line for each zone that says how full its members are. It omits edges.
 func fillByZone(o wire.Overview) (lines []string) {
 	zones := make(map[string][]string)
 	for _, p := range o.Peers {
@@ -66,8 +66,8 @@ func describeDrain(o wire.Overview, p wire.PeerOverview) string {
 	return cli.Printable(p.Label()) + " is " + human.Drain(drain)
 }
 
-// lastingRole returns the role of a member that has no vote by design, or "".
-func lastingRole(p wire.PeerOverview) string {
+// nonVotingRole returns "edge" or "spare" for a member that has no vote by design, or else "".
+func nonVotingRole(p wire.PeerOverview) string {
 	switch {
 	case p.Edge:
 		return "edge"

@@ -86,7 +86,7 @@ func liveNames(ctx context.Context, s *cli.Session) (labels []string, err error)
 	return labels, nil
 }
 
-// checkCDN prints the findings of a check, and returns an error if any is a mistake.
+// checkCDN checks a CDN's configuration and prints the findings. It fails if any check has failed.
 func checkCDN(ctx context.Context, s *cli.Session, o cdncheck.Options) error {
 	mistakes := 0
 	o.Found = func(f cdncheck.Finding) {

@@ -47,7 +47,8 @@ func copiesCommand(g *cli.Globals) *cobra.Command {
 				return bucketCopies(ctx, s, cli.BucketName(bucket), wanted)
 			case name != "":
 				return nameCopies(ctx, s, name, wanted)
-			case flags.Changed("bucket") || flags.Changed("name"): // it must not change the whole cluster
+			// An empty flag value must not change the default of the whole cluster.
+			case flags.Changed("bucket") || flags.Changed("name"):
 				return cli.Usagef("the name after --bucket or --name is empty")
 			case slices.Contains(args, cli.FollowDefault):
 				return cli.Usagef("%q needs --bucket or --name", cli.FollowDefault)
@@ -128,7 +129,8 @@ func nameCopies(ctx context.Context, s *cli.Session, name string, wanted *wire.C
 	return showCopies(ctx, s, n.Copies, wanted)
 }
 
-// showCopies prints a number of copies, or the cluster's if it is nil.
+// showCopies prints copies, or the cluster's default if copies is nil. wanted is the number that
+// the user has just requested, if any.
 func showCopies(ctx context.Context, s *cli.Session, copies, wanted *wire.CopyRange) error {
 	if copies == nil {
 		r, err := s.API.Replication(ctx)

@@ -37,7 +37,7 @@ func diagCommand(g *cli.Globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		done := reported{File: file}
+		done := diagResult{File: file}
 		err = s.Download(report, file, func(r io.Reader) (err error) {
 			done.Files, err = diag.Check(r)
 			return err
@@ -49,8 +49,8 @@ func diagCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// reported is the JSON output of diag.
-type reported struct {
+// diagResult is the JSON output of diag.
+type diagResult struct {
 	File  string `json:"file"`
 	Files int    `json:"files"`
 }

@@ -20,7 +20,7 @@ import (
 // moment to report the room that they have freed.
 const drainPatience = 15 * time.Second
 
-// errTooFewOthers reports a drain that has done all it can.
+// errTooFewOthers means that a drain cannot finish, because too few peers remain to hold the pins.
 var errTooFewOthers = errors.New("too few other peers")
 
 func peersDrainCommand(g *cli.Globals) *cobra.Command {
@@ -120,8 +120,9 @@ func awaitDrain(ctx context.Context, s *cli.Session, id string) (drain wire.Drai
 	return drain, err
 }
 
-// removeDrained drains a member as far as that is possible, and removes it. A member that is down
-// is removed at once, and so is one that cannot be drained. The removal guards the last copies.
+// removeDrained drains a member as far as possible, and removes it. A member that is down or cannot
+// be drained is removed at once. The API refuses to remove a reachable member that has the last
+// copy of a pin.
 func removeDrained(ctx context.Context, s *cli.Session, id string) error {
 	o, err := s.API.Overview(ctx)
 	if err != nil {

@@ -50,8 +50,8 @@ func featureStatuses(ctx context.Context, s *cli.Session, o wire.Overview) (all 
 	return all
 }
 
-// tellOfNewSecret lets the features react to a rotation of the cluster's secret.
-func tellOfNewSecret(ctx context.Context, s *cli.Session) {
+// runNewSecretHooks lets the features react to a rotation of the cluster's secret.
+func runNewSecretHooks(ctx context.Context, s *cli.Session) {
 	for _, f := range features() {
 		if f.AfterNewSecret != nil {
 			f.AfterNewSecret(ctx, s)

@@ -17,9 +17,9 @@ import (
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
-// quickCount is the number of pins up to which status counts them itself, rather than show a count
-// that is not current.
-const quickCount = 10_000
+// maxRecountedPins is the largest pinset that the status command counts itself when the peer's
+// counts are out of date.
+const maxRecountedPins = 10_000
 
 // overview is the output of status without arguments.
 type overview struct {
@@ -114,7 +114,7 @@ func readOverview(ctx context.Context, s *cli.Session) (overview, error) {
 	if err != nil {
 		return overview{}, err
 	}
-	if c := seen.Counts; c == nil || !c.AsOf.IsZero() && c.Total <= quickCount {
+	if c := seen.Counts; c == nil || !c.AsOf.IsZero() && c.Total <= maxRecountedPins {
 		seen, err = withOwnCount(ctx, s, seen)
 		if err != nil {
 			return overview{}, err
@@ -134,7 +134,8 @@ func readOverview(ctx context.Context, s *cli.Session) (overview, error) {
 	return o, nil
 }
 
-// withOwnCount returns an overview with counts from the status of every pin.
+// withOwnCount fetches the status of every pin, and returns the overview with counts made from
+// that.
 func withOwnCount(ctx context.Context, s *cli.Session, seen wire.Overview) (wire.Overview, error) {
 	var tally pinstatus.Tally
 	byPeer := make(map[string]map[string]int)
@@ -152,7 +153,7 @@ func withOwnCount(ctx context.Context, s *cli.Session, seen wire.Overview) (wire
 	if err != nil {
 		return wire.Overview{}, err
 	}
-	if seen.Copies == nil { // the peer was still counting too, so the alert about copies was missing
+	if seen.Copies == nil { // the peer had no counts yet, so fetch again for its alert about copies
 		seen, err = s.API.Overview(ctx)
 		if err != nil {
 			return wire.Overview{}, err
@@ -169,7 +170,7 @@ func withOwnCount(ctx context.Context, s *cli.Session, seen wire.Overview) (wire
 func newPeerOverview(p client.PeerOverview, leads bool) peerOverview {
 	o := peerOverview{ID: p.ID, Name: p.Name, Version: p.Version, Leader: leads, Error: p.Error,
 		Waiting: p.Waiting, Repaired: p.Disk.Repaired, Pins: make(map[string]int),
-		Zone: p.Tags["zone"], Role: lastingRole(p), Draining: p.Draining, Public: p.Public}
+		Zone: p.Tags["zone"], Role: nonVotingRole(p), Draining: p.Draining, Public: p.Public}
 	if p.Counts != nil {
 		maps.Copy(o.Pins, p.Counts.ByStatus)
 	}

@@ -41,7 +41,7 @@ func listPeers(ctx context.Context, s *cli.Session, _ []string) error {
 	}
 	for _, id := range ids {
 		p, _ := seen.Peer(id.ID.String())
-		role := cmp.Or(lastingRole(p), "member")
+		role := cmp.Or(nonVotingRole(p), "member")
 		state := "up"
 		address := "-"
 		if id.ID.String() == leader {

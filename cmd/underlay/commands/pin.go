@@ -56,7 +56,7 @@ func pinAddCommand(g *cli.Globals) *cobra.Command {
 		given := slices.Clone(args)
 		cids, err := changeEach(ctx, s, "pinned", args, func(target string) (api.Pin, error) {
 			options := maps.Clone(query)
-			if o.name == "" && !slices.Contains(given, target) { // a pin that was given by name keeps it
+			if o.name == "" && !slices.Contains(given, target) { // keep the name that identified the pin
 				old, err := s.API.Allocation(ctx, target)
 				if err == nil && slices.Contains(given, old.Name) {
 					options.Set("name", old.Name)
@@ -221,7 +221,7 @@ func pinRecoverCommand(g *cli.Globals) *cobra.Command {
 		switch {
 		case !wait:
 			return nil
-		case all: // includes pins that fail meanwhile
+		case all: // also waits for pins that fail during the wait
 			return awaitNoneFailed(ctx, s)
 		}
 		return awaitHolders(ctx, s, cids)

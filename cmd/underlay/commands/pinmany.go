@@ -89,9 +89,9 @@ func changeMany(ctx context.Context, s *cli.Session, op string, query url.Values
 	return err
 }
 
-// checkDocument reads a JSON array or a saved response to its end, to find faults such as a missing
-// page. Of other lists it reads only the first entry, because they may never end. It returns the
-// list from its start.
+// checkDocument validates a list that is one JSON document, such as a saved API response that may
+// lack a page. A line-based list may be endless, so only its first entry is read. The returned
+// reader yields the whole list.
 func checkDocument(in io.Reader) (io.Reader, error) {
 	var read bytes.Buffer
 	isDocument, errLines := false, errors.New("the list is not a document")
@@ -107,19 +107,20 @@ func checkDocument(in io.Reader) (io.Reader, error) {
 	return &read, err
 }
 
-// findings are the invalid entries of a list, and its notes.
+// findings has the errors of a list's invalid entries, and the notes from parsing the list.
 type findings struct {
 	faults []client.BulkResult
 	notes  []string
 }
 
-// writeChanges writes a change for each valid entry of a list, on the line with the entry's number.
+// writeChanges writes a JSON line for each valid entry of a list. It pads with blank lines, so that
+// the line numbers in the peer's results match the numbers of the entries.
 func writeChanges(w io.Writer, in io.Reader, template change) (found findings, err error) {
 	buffered := bufio.NewWriter(w)
 	written, guessed := 0, false
 	out := json.NewEncoder(buffered)
 	found.notes, err = pinlist.ReadWithNotes(in, template.PinOptions, func(e pinlist.Entry) error {
-		if errors.Is(e.Err, pinlist.ErrColumns) { // scripts rely on such lines
+		if errors.Is(e.Err, pinlist.ErrColumns) { // accept extra columns, as scripts expect
 			e.Err, guessed = nil, template.Op == "pin"
 		}
 		if template.Op == "unpin" && pinlist.InOption(e.Err) {

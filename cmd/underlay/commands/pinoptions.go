@@ -74,7 +74,7 @@ func (o *pinOptions) query(ctx context.Context, s *cli.Session) (url.Values, err
 	}
 	if len(ids) > 0 {
 		q.Set("user-allocations", strings.Join(ids, ","))
-		// The default may be all peers.
+		// Ask for one copy per listed peer, because the cluster's default may be all peers.
 		if !q.Has("replication") && !q.Has("replication-min") && !q.Has("replication-max") {
 			q.Set("replication", strconv.Itoa(len(ids)))
 		}

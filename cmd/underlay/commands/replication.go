@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// changeReplication makes a change unless it is empty, and returns the result.
+// changeReplication returns the replication settings, after applying the change unless it is empty.
 func changeReplication(ctx context.Context, s *cli.Session,
 	change wire.ReplicationChange) (wire.Replication, error) {
 	if change == (wire.ReplicationChange{}) {

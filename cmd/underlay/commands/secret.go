@@ -50,7 +50,7 @@ func secretRotateCommand(g *cli.Globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		defer tellOfNewSecret(ctx, s)
+		defer runNewSecretHooks(ctx, s)
 		if s.JSON {
 			return s.PrintJSON(made)
 		}

@@ -69,7 +69,7 @@ func showStatus(ctx context.Context, s *cli.Session, cid string) error {
 		s.Row(nil, "", peerLabel(id, p), string(p.Status), human.Ago(p.Since, time.Now()),
 			strconv.Itoa(p.Tries), cli.ShortenDialError(p.Error))
 	}
-	s.EndTable() // before the next request
+	s.EndTable() // print the table now, because the next request may be slow
 	showAnnouncements(ctx, s, info.Cid)
 	return nil
 }
@@ -93,7 +93,7 @@ func explainUnpinned(ctx context.Context, s *cli.Session, cid string) error {
 		return fmt.Errorf("%w itself; whether another pin contains it is unknown: %v", errNotPinned, err)
 	}
 	if s.ForPeople() {
-		defer showAnnouncements(ctx, s, cid) // the files and unpinned uploads have some too
+		defer showAnnouncements(ctx, s, cid) // unpinned content can be announced too
 	}
 	if root == "" {
 		all, _ := members(ctx, s) // after an error no member is known to be down

@@ -68,13 +68,14 @@ func awaitGone(ctx context.Context, s *cli.Session, cids []string) error {
 	})
 }
 
-// await polls the status of pins until measure returns have == want for each.
+// await polls the status of the pins until each has reached its goal. measure returns a pin's
+// current and wanted counts, which are equal at the goal.
 func await(ctx context.Context, s *cli.Session, what string, cids []string,
 	measure func(client.PinStatus) (have, want int, err error)) error {
 	slices.Sort(cids)
 	left := slices.Compact(cids)
 	total := len(left)
-	return poll(ctx, func(r *round) error {
+	return poll(ctx, func(r *pollResult) error {
 		have, want := 0, 0
 		err := s.API.Statuses(ctx, left, func(info client.PinStatus) error {
 			h, w, err := measure(info)
@@ -111,7 +112,7 @@ func awaitNoneFailed(ctx context.Context, s *cli.Session) error {
 	unfinished := client.StatusOptions{AllPeers: true,
 		Filter: "error,queued,pinning,unpinning,unexpectedly_unpinned"}
 	most := 0
-	return poll(ctx, func(r *round) error {
+	return poll(ctx, func(r *pollResult) error {
 		err := s.API.StatusAll(ctx, unfinished, func(info client.PinStatus) error {
 			r.add(info)
 			return nil
@@ -125,14 +126,14 @@ func awaitNoneFailed(ctx context.Context, s *cli.Session) error {
 	})
 }
 
-// round holds the unfinished pins found by one poll.
-type round struct {
+// pollResult holds the unfinished pins found by one poll.
+type pollResult struct {
 	unfinished    []string
 	last          client.PinStatus
 	wire.Progress // summed over all peers
 }
 
-func (r *round) add(info client.PinStatus) {
+func (r *pollResult) add(info client.PinStatus) {
 	r.unfinished = append(r.unfinished, info.Cid)
 	r.last = info
 	for _, p := range info.Peers {
@@ -142,24 +143,24 @@ func (r *round) add(info client.PinStatus) {
 }
 
 // poll calls ask with growing pauses, until it finds no unfinished pin.
-func poll(ctx context.Context, ask func(*round) error) error {
-	var known round // the last complete one
+func poll(ctx context.Context, ask func(*pollResult) error) error {
+	var lastResult pollResult // the result of the last successful poll
 	err := cli.Follow(ctx, cli.Seldom, func() (bool, error) {
-		var r round
+		var r pollResult
 		err := ask(&r)
 		if err == nil {
-			known = r
+			lastResult = r
 		}
 		return len(r.unfinished) == 0, err
 	})
 	if err != nil && ctx.Err() != nil {
-		return cli.GaveUp(context.Cause(ctx), known.String())
+		return cli.GaveUp(context.Cause(ctx), lastResult.String())
 	}
 	return err
 }
 
 // fetched returns the suffix of a progress line. It is empty before the first block.
-func (r *round) fetched() string {
+func (r *pollResult) fetched() string {
 	if r.Nodes == 0 {
 		return ""
 	}
@@ -167,7 +168,7 @@ func (r *round) fetched() string {
 }
 
 // String describes one of the unfinished pins, and counts the others.
-func (r *round) String() string {
+func (r *pollResult) String() string {
 	info := r.last
 	if info.Cid == "" {
 		return "the progress is unknown"

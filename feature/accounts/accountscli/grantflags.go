@@ -102,7 +102,8 @@ func limit(value string, parse func(string) (uint64, error)) (json.RawMessage, e
 	return wire.Limit(n), nil
 }
 
-// Change returns the fields that the flags change. others says that further flags change something.
+// Change returns the request that updates a credential. It fails if no flag is set; others reports
+// that the caller has set flags of its own.
 func (o *CredentialFlags) Change(others bool) (r client.GrantRequest, err error) {
 	if o.forever && o.expireIn != 0 {
 		return r, cli.Usagef("--expire-in and --no-expiry exclude each other")

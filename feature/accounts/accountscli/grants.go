@@ -74,7 +74,7 @@ func (k Credentials) RemoveCommand() *cobra.Command {
 		defer func() { warnOfRemaining(revoked) }()
 		for _, id := range args {
 			if err := s.API.Revoke(ctx, k.Kind, id, force); err != nil {
-				return err // it names the credential
+				return err // the error already names the credential
 			}
 			revoked = append(revoked, id)
 			gone := cli.Removal{ID: id, Revoked: true}
@@ -111,7 +111,7 @@ func (k Credentials) Put(ctx context.Context, s *cli.Session, id string,
 	change client.GrantRequest) error {
 	changed, err := s.API.Change(ctx, k.Kind, id, change)
 	if err != nil {
-		return err // it names the credential
+		return err // the error already names the credential
 	}
 	return s.Result(changed, "", "changed "+id)
 }
@@ -157,7 +157,7 @@ func tokenCreateCommand(g *cli.Globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		accounts, _ := s.API.Accounts(ctx) // only for a hint
+		accounts, _ := s.API.Accounts(ctx) // on failure only a warning is affected
 		made, err := s.API.Grant(ctx, client.Tokens, wanted)
 		if err != nil {
 			return err

@@ -12,7 +12,7 @@ import (
 
 // This file tells users which access an account keeps when a credential is revoked.
 
-// credential returns the name of a token or user in the list of an account's credentials.
+// credential returns "token ID" or "user NAME", as an account lists its credentials.
 func (k Credentials) credential(id string) string { return k.Noun + " " + id }
 
 // accountsOf returns the accounts of tokens or users, by their IDs.
@@ -47,8 +47,8 @@ func (k Credentials) accountsOf(ctx context.Context, s *cli.Session,
 	return found, nil
 }
 
-// lookUpRemaining returns a function that warns of the credentials that outlast revoked ones. It
-// must be called before the revocation, which may end the caller's own access.
+// lookUpRemaining returns a function that warns if the accounts of revoked credentials still have
+// other credentials. Call it before the revocation, which may end the caller's own access.
 func (k Credentials) lookUpRemaining(ctx context.Context, s *cli.Session,
 	ids []string) (warn func(revoked []string)) {
 	if k.Kind == client.S3Keys {

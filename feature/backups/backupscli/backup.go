@@ -69,8 +69,8 @@ func backupCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// saved is the JSON output of backup.
-type saved struct {
+// backupResult is the JSON output of backup.
+type backupResult struct {
 	File string `json:"file"`
 	Pins int    `json:"pins"`
 }
@@ -109,7 +109,7 @@ func saveState(ctx context.Context, s *cli.Session, to string, keep int) error {
 	if err != nil {
 		return err
 	}
-	err = s.Result(saved{place, pins}, "",
+	err = s.Result(backupResult{place, pins}, "",
 		fmt.Sprintf("saved %s to %s", human.Plural(pins, "pin"), place))
 	warnOfLimits(ctx, s)
 	if err != nil || dir == "" || keep == 0 {
@@ -168,7 +168,7 @@ func warnOfSecret(ctx context.Context, s *cli.Session) wire.Overview {
 	return seen
 }
 
-// backupToBucket uploads the backup twice, so that the latest one also has a fixed name.
+// backupToBucket uploads a state file to url, and a second copy under the fixed name latestBackup.
 func backupToBucket(ctx context.Context, s *cli.Session, url string) (pins int, err error) {
 	dir, err := os.MkdirTemp("", "underlay-backup-")
 	if err != nil {

@@ -72,7 +72,8 @@ func stopJobCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// backupPlace returns the place in the optional argument of a command.
+// backupPlace returns the backup destination in a command's optional argument. For an S3 URL it
+// adds the credentials from the environment.
 func backupPlace(ctx context.Context, s *cli.Session, args []string) (at wire.BackupPlace,
 	err error) {
 	if len(args) > 0 {
@@ -112,7 +113,7 @@ func listSnapshots(ctx context.Context, s *cli.Session, args []string) error {
 	return cmp.Or(err, statusErr)
 }
 
-// noteLatest says where the cluster's latest snapshot is, if its destination does not list it.
+// noteLatest says where the cluster's latest snapshot is, if it is not among the found snapshots.
 func noteLatest(s *cli.Session, latest wire.Snapshot, place string, found wire.Snapshots) {
 	switch {
 	case slices.ContainsFunc(found.All, func(one wire.Snapshot) bool { return one.ID == latest.ID }):

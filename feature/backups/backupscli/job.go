@@ -16,21 +16,21 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// runJob runs a job of the backups with a line of progress, and prints its problems. It returns an
-// error unless the job is done. told has the warnings that need no repeating.
+// runJob runs a job, shows its progress, and prints its problems. It returns an error unless the
+// job is done. printed has the warnings that were already shown; runJob adds to it.
 func runJob(ctx context.Context, s *cli.Session, r wire.BackupRequest,
-	told map[string]bool) (wire.BackupJob, error) {
+	printed map[string]bool) (wire.BackupJob, error) {
 	j, err := s.API.RunBackupJob(ctx, r, func(j wire.BackupJob) {
 		for line := range strings.SplitSeq(j.Warning, "\n") {
-			if line != "" && !told[line] {
-				told[line] = true
+			if line != "" && !printed[line] {
+				printed[line] = true
 				s.Warn("warning: %s", cli.Printable(line))
 			}
 		}
-		// Without a terminal there is no line of progress, and a wait needs a reason.
+		// Say why the restore is waiting, if there is no progress line or there is an error.
 		if f := j.Filling; f != nil && !f.Settled() && (!s.Progress.Visible() || f.Error != "") {
-			if text := fillingText(*f); !told[text] && f.Waiting != "" {
-				told[text] = true
+			if text := fillingText(*f); !printed[text] && f.Waiting != "" {
+				printed[text] = true
 				s.Note("the state is back; waiting, because %s", text)
 			}
 		}
@@ -145,7 +145,8 @@ func showJob(ctx context.Context, s *cli.Session, r wire.BackupRequest) error {
 	return cmp.Or(s.Result(j, short, strings.Join(lines, "\n")), err)
 }
 
-// judgeCheck warns of the snapshots that a check cannot vouch for, and returns its failure.
+// judgeCheck returns an error if a check has found damage or an incomplete latest snapshot. It
+// warns about unauthenticated snapshots.
 func judgeCheck(s *cli.Session, c wire.BackupCheck) error {
 	if c.Unauthenticated > 0 {
 		s.Warn("warning: %s not authenticated, so a change would not show; release 0.4 or another "+
@@ -204,14 +205,14 @@ func isDestination(args []string) bool {
 func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 	r wire.BackupRequest) error {
 	var last wire.BackupJob
-	told := make(map[string]bool)
-	if r.Snapshot != "" || r.Unverified { // only an earlier one makes buckets public again
+	printed := make(map[string]bool)
+	if r.Snapshot != "" || r.Unverified { // an older snapshot may make buckets public again
 		how.warned = func() bool { return last.Warning != "" }
 	}
 	err := restore(ctx, s, how, func(ctx context.Context,
 		o client.RestoreOptions) (_ wire.Restored, err error) {
 		r.Force, r.PinsOnly, r.DryRun, r.Only = o.Force, o.PinsOnly, o.DryRun, o.Only
-		if last, err = runJob(ctx, s, r, told); err != nil {
+		if last, err = runJob(ctx, s, r, printed); err != nil {
 			return wire.Restored{}, err
 		}
 		if last.Restored == nil || last.Snapshot == nil {
@@ -237,7 +238,8 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 	if f := last.Filling; f != nil {
 		s.Note("%s", fillingText(*f))
 	}
-	lacking := func(p wire.BackupProblem) bool { return p.Cid != "" } // those come first
+	// Problems with a CID sort first, so the shortened list in last.Problems is enough.
+	lacking := func(p wire.BackupProblem) bool { return p.Cid != "" }
 	if last.Filling != nil || slices.ContainsFunc(last.Problems, lacking) {
 		return errors.New("the snapshot lacks some content; the rest is restored")
 	}

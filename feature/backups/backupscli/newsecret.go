@@ -9,8 +9,8 @@ import (
 
 const keepOldSecret = "keep the old secret until there is a complete backup with the new one"
 
-// backUpWithNewSecret ends a rotation in a cluster with a destination. A failure only warns,
-// because a script that stopped here would lose the new secret.
+// backUpWithNewSecret makes a backup after a rotation of the secret, if the cluster has a backup
+// destination. A failure only warns, because a script that stopped here would lose the new secret.
 func backUpWithNewSecret(ctx context.Context, s *cli.Session) {
 	if seen, err := s.API.Overview(ctx); err == nil && seen.Backup != nil && !seen.Backup.Destination {
 		s.Note("keep the old secret for as long as you keep earlier backups")

@@ -24,7 +24,8 @@ type restorer func(context.Context, client.RestoreOptions) (wire.Restored, error
 type restoreFlags struct {
 	client.RestoreOptions
 	yes bool
-	// warned, unless it is nil, asks for a dry run first, and reports whether that has warned.
+	// warned reports whether the dry run has printed a warning. If warned is not nil, a dry run
+	// precedes the restore even without --force.
 	warned func() bool
 }
 

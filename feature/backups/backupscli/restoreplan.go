@@ -62,7 +62,7 @@ func confirmRestore(ctx context.Context, s *cli.Session, how restoreFlags, send 
 	return cli.ReadYes(ctx, in)
 }
 
-// planText describes a plan, with a line for each kind.
+// planText lists the items that a restore would remove, replace or keep, with a line for each kind.
 func planText(plan *wire.RestorePlan) string {
 	if plan == nil {
 		plan = &wire.RestorePlan{}

@@ -17,7 +17,7 @@ import (
 // followMove shows the progress of a move until it ends.
 func followMove(ctx context.Context, s *cli.Session, id string) error {
 	var m wire.MoveStatus
-	shown := "" // the state and the progress of the previous look
+	shown := "" // the state and the progress at the previous poll
 	look := func() (done bool, err error) {
 		wasDown := m.PeerDown
 		m, err = s.API.Move(ctx, id)
@@ -37,7 +37,7 @@ func followMove(ctx context.Context, s *cli.Session, id string) error {
 	}
 	err := cli.Follow(ctx, cli.Often, look)
 	if errors.Is(err, context.DeadlineExceeded) {
-		_, err = look() // a timeout has the error and exit code of a request, even during a pause
+		_, err = look() // this request fails too, with the usual error and exit code of a timeout
 	}
 	if err == nil {
 		return showMove(ctx, s, m)

@@ -104,10 +104,10 @@ func setSource(r *wire.MoveRequest, in io.Reader, args []string) error {
 	}
 	r.From = args[0]
 	if err == nil || r.Release || strings.ContainsAny(r.From, "/.") {
-		r.From = AbsolutePlace(r.From) // otherwise it may be a service
+		r.From = AbsolutePlace(r.From) // other bare words may name a service
 	}
 	if err != nil {
-		return nil // the peer may have it
+		return nil // the path may exist on the peer's machine
 	}
 	defer file.Close()
 	if pinlist.IsCAR(r.From) {
@@ -192,7 +192,7 @@ func moving(g *cli.Globals, cmd *cobra.Command, r *wire.MoveRequest,
 	})
 }
 
-// S3Access returns the access to buckets in the usual AWS variables.
+// S3Access returns the S3 endpoint, region and credentials from the usual AWS variables.
 func S3Access(ctx context.Context, s *cli.Session) (wire.S3Access, error) {
 	endpoint, err := aws.S3EndpointOfEnvironment(ctx)
 	env := func(name string) string { return cli.Variable(s.Lookup, "AWS_"+name) }

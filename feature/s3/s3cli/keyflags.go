@@ -64,7 +64,7 @@ func (f *keyFlags) given() bool {
 		f.set.Changed)
 }
 
-// createsBuckets reports whether the key of these flags may create buckets.
+// createsBuckets reports whether a key with these flags and scopes may create buckets.
 func (f *keyFlags) createsBuckets(scopes []string) bool {
 	return wire.Grant{Scopes: scopes, ObjectsOnly: f.objectsOnly || f.noDelete}.CreatesBuckets()
 }
@@ -146,8 +146,8 @@ func readKind(raw io.ReadWriter) (string, error) {
 	}
 }
 
-// noteKind warns if the objects of a new key may be on IPFS against its holder's expectation.
-// existing is the only bucket of the key, if there is one.
+// noteKind warns if a new key's objects may get another kind than the user expects. existing is the
+// bucket that the key is limited to, or zero if there is no such bucket.
 func noteKind(s *cli.Session, key wire.S3Key, existing wire.Bucket) {
 	switch {
 	case existing.Name != "" && key.Kind != "" && key.Kind != existing.Kind:

@@ -39,7 +39,7 @@ func privateCommand(g *cli.Globals) *cobra.Command {
 		if b.OpenToEverybody() {
 			s.Warn(`warning: its policy or ACL still lets everybody read objects; see "underlay s3 ls"`)
 		}
-		if b.Changing == nil { // it is empty
+		if b.Changing == nil { // there are no objects to convert
 			s.Note(`the gateway serves objects that were deleted from it until "underlay gc"`)
 			return s.Result(b, "", b.Name+" is private")
 		}
@@ -92,8 +92,8 @@ func addRewriteWait(cmd *cobra.Command) *bool {
 	return cmd.Flags().Bool("wait", true, "wait until all objects are rewritten")
 }
 
-// listedBucket returns a bucket without counting it, which its policy may deny. It is zero if the
-// caller has no such bucket.
+// listedBucket finds a bucket in the caller's list of buckets, or returns the zero Bucket. It does
+// not ask for a count of the objects, which the bucket's policy may deny.
 func listedBucket(ctx context.Context, s *cli.Session, name string) (wire.Bucket, error) {
 	if name == "" {
 		return wire.Bucket{}, nil
@@ -123,16 +123,16 @@ func awaitKind(ctx context.Context, s *cli.Session, b wire.Bucket) (wire.Bucket,
 		return b, nil
 	}
 	err := cli.Follow(ctx, cli.Often, func() (bool, error) {
-		now, err := listedBucket(ctx, s, b.Name)
+		latest, err := listedBucket(ctx, s, b.Name)
 		switch {
-		case cli.IsStatus(err, http.StatusServiceUnavailable): // the next leader resumes
+		case cli.IsStatus(err, http.StatusServiceUnavailable): // the next leader resumes the conversion
 			return false, nil
 		case err != nil:
 			return false, err
-		case now.Kind != b.Kind:
+		case latest.Kind != b.Kind:
 			return false, fmt.Errorf("somebody has changed or removed the bucket %s meanwhile", b.Name)
 		}
-		b = now
+		b = latest
 		c := b.Changing
 		switch {
 		case c == nil:
@@ -151,7 +151,8 @@ func awaitKind(ctx context.Context, s *cli.Session, b wire.Bucket) (wire.Bucket,
 	return b, err
 }
 
-// removeOldBlocks collects garbage on all peers, or says that somebody has to.
+// removeOldBlocks collects garbage on all peers, to delete a bucket's unencrypted blocks. It only
+// warns if skip is set, or if the caller lacks the permission.
 func removeOldBlocks(ctx context.Context, s *cli.Session, skip bool) error {
 	const until = "all objects are encrypted, but " + untilCollected
 	if skip {
@@ -175,8 +176,8 @@ func removeOldBlocks(ctx context.Context, s *cli.Session, skip bool) error {
 	return nil
 }
 
-// isUnchosen reports whether a bucket is on IPFS although nobody has said so. Peers of releases
-// before 0.4 know no kinds.
+// isUnchosen reports whether a bucket is on IPFS only by default, because nobody chose its kind.
+// Peers before release 0.4 report no kind.
 func isUnchosen(b wire.Bucket) bool { return b.Unchosen || b.Kind == "" }
 
 // kindCell describes the kind of a bucket in a table.

@@ -59,7 +59,7 @@ func listBuckets(ctx context.Context, s *cli.Session, _ []string) error {
 }
 
 func readersCell(b wire.Bucket) string {
-	if len(b.Readers) == 0 { // the peer is of a release that does not say
+	if len(b.Readers) == 0 { // peers of older releases do not report the readers
 		return "unknown"
 	}
 	return cmp.Or(strings.Join(human.OtherReaders(b), "; "), "only the owner")

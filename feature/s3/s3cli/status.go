@@ -71,7 +71,7 @@ func (e exposedBuckets) advice() (all []string) {
 	return all
 }
 
-// someOf lists the first of some names.
+// someOf lists the first five names, and counts the rest.
 func someOf(names []string) string {
 	const shown = 5
 	list := strings.Join(names[:min(len(names), shown)], ", ")

@@ -16,7 +16,7 @@ import (
 	"github.com/underlay/underlay/internal/parse"
 )
 
-// renewalWait is longer than an order may take.
+// renewalWait bounds the wait for a certificate order. It exceeds the order's own timeout.
 const renewalWait = 4 * time.Minute
 
 func certsCommand(g *cli.Globals) *cobra.Command {

@@ -71,7 +71,7 @@ func denyAddCommand(g *cli.Globals) *cobra.Command {
 		if err := deny(args); err != nil {
 			return err
 		}
-		if content { // after the paths, because the lookups may take long or fail
+		if content { // deny the paths first, because the CID lookups may be slow or fail
 			cids, err := contentOf(ctx, s, denied)
 			return errors.Join(deny(cids), err)
 		}
@@ -94,7 +94,7 @@ func contentOf(ctx context.Context, s *cli.Session, denied []string) (rules []st
 		ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 		for _, below := range []string{"", "/index.html"} {
 			found, err := s.API.Resolve(ctx, rule+below)
-			if err != nil && (below == "" || ctx.Err() != nil) { // most content has no index
+			if err != nil && (below == "" || ctx.Err() != nil) { // a missing index.html is normal
 				failed = errors.Join(failed,
 					fmt.Errorf("find the CID of %s: %w", cli.Printable(rule+below), err))
 				break
@@ -123,7 +123,7 @@ func denyRemoveCommand(g *cli.Globals) *cobra.Command {
 			return err
 		}
 		var paths []string
-		defer func() { warnDenied(ctx, s, paths...) }() // also if an address has no rule of its own
+		defer func() { warnDenied(ctx, s, paths...) }() // other rules may still cover the paths
 		for _, text := range args {
 			rule, err := s.API.DenyRuleFor(ctx, text)
 			if err == nil { // a peer of a release before 0.4 cannot tell
@@ -152,8 +152,8 @@ func allow(ctx context.Context, s *cli.Session, rule string) error {
 		"no longer denied: "+cli.Printable(rule))
 }
 
-// allowWithContent removes the rules that "deny add --content" makes for a text, whose canonical
-// form is rule. At least one of them must exist.
+// allowWithContent undoes "deny add --content": it removes the rule for text, and the rules for its
+// content's CIDs. rule is the canonical form of text. It fails if none of these rules exists.
 func allowWithContent(ctx context.Context, s *cli.Session, text, rule string) error {
 	absent := allow(ctx, s, text)
 	if absent != nil && !cli.IsStatus(absent, http.StatusNotFound) {

@@ -17,7 +17,7 @@ const trailWait = 5 * time.Second
 
 // trail is the result of resolving a rule's path in the cluster, without searching the network.
 type trail struct {
-	// forms are the paths to the same page: the rule, and one from each CID on the way.
+	// forms are equivalent paths: the rule itself, and the remaining path from each resolved CID.
 	forms []string
 	// missing means that the path certainly leads nowhere. It is false if that is unknown.
 	missing bool
@@ -60,7 +60,7 @@ func splitRule(rule string) (root string, below []string) {
 	return strings.Join(parts[:end], "/"), parts[end:]
 }
 
-// isDeniedBy reports whether a rule covers the trail. It does not recognize hashes.
+// isDeniedBy reports whether a rule covers any form of the path. Hashed rules never match.
 func (t trail) isDeniedBy(r wire.DenyRule) bool {
 	rule := withoutCodec(r.Rule)
 	return slices.ContainsFunc(t.forms, func(form string) bool {
@@ -93,7 +93,7 @@ func warnMissing(ctx context.Context, s *cli.Session, rules []string) []string {
 	})
 }
 
-// warnDenied names the cluster's rules that deny some paths. Failed lookups make it say less.
+// warnDenied warns about each rule that still denies one of the paths. It ignores failed lookups.
 func warnDenied(ctx context.Context, s *cli.Session, paths ...string) {
 	ctx, cancel := context.WithTimeout(ctx, trailWait)
 	defer cancel()

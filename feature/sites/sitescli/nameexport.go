@@ -13,8 +13,8 @@ import (
 	"github.com/underlay/underlay/cli"
 )
 
-// sequenceLead is the distance between the cluster's sequence number and the one suggested for the
-// new node. Later changes on the cluster, such as the removal of the name, then do not win.
+// sequenceLead is added to a name's IPNS sequence number to suggest one for the node that takes
+// over the name. That node's records then outrank any that the cluster publishes later.
 const sequenceLead = 1_000_000
 
 func namesExportCommand(g *cli.Globals) *cobra.Command {

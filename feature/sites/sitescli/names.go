@@ -182,7 +182,7 @@ func namesCheckCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// warnTakenDown warns if visitors do not get a name's content, however right its domains are.
+// warnTakenDown warns if a name is taken down or denied, so that visitors cannot get its content.
 func warnTakenDown(ctx context.Context, s *cli.Session, name string) {
 	switch n, err := s.API.Name(ctx, name); {
 	case err != nil: // only for warnings
@@ -211,7 +211,7 @@ func namesGiveCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// bucketsOf returns the buckets that a name follows, as far as the caller may list them.
+// bucketsOf returns the buckets that are published as a name, among those the caller may list.
 func bucketsOf(ctx context.Context, s *cli.Session, n wire.Name) []wire.Bucket {
 	all, _ := s.API.Buckets(ctx) // only for warnings
 	return slices.DeleteFunc(all, func(b wire.Bucket) bool { return b.Website != n.IPNS })

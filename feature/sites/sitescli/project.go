@@ -14,9 +14,9 @@ import (
 	"github.com/underlay/underlay/cli"
 )
 
-// projectOf names the project that has built a folder, or returns "". Checkouts of one project in
-// different places get the same name. The last resort is the folder above one such as dist, but
-// only if unnamed says that the label comes from the folder too.
+// projectOf returns a name for the source project of a folder, or "". The name comes from
+// package.json or Git, so all checkouts agree. unnamed means that --name was not given; the parent
+// of a build folder such as dist then serves as a fallback.
 func projectOf(ctx context.Context, folder string, unnamed bool) string {
 	folder, err := filepath.Abs(folder)
 	if err != nil {

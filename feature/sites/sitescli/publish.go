@@ -58,21 +58,21 @@ func publishCommand(g *cli.Globals) *cobra.Command {
 }
 
 func (o *publishOptions) publish(ctx context.Context, s *cli.Session, args []string) error {
-	what := args[0]
+	source := args[0]
 	change := wire.NameRequest{Preview: o.preview, Title: o.title}
-	info, missing := os.Stat(what)
+	info, missing := os.Stat(source)
 	name := o.name
-	switch c, noCID := parse.CID(what); {
+	switch c, noCID := parse.CID(source); {
 	case missing != nil && noCID != nil:
 		return cli.UsageError{Err: missing}
 	case missing != nil:
 		change.Cid = c.String()
 	case info.IsDir():
-		abs, _ := filepath.Abs(what) // on failure --name is required
+		abs, _ := filepath.Abs(source) // on failure --name is required
 		name = cmp.Or(name, parse.Label(filepath.Base(abs)))
-		change.Project = projectOf(ctx, what, o.name == "")
+		change.Project = projectOf(ctx, source, o.name == "")
 	case o.spa:
-		return cli.Usagef("--spa needs a folder, but %s is a file", what)
+		return cli.Usagef("--spa needs a folder, but %s is a file", source)
 	default:
 		change.File = info.Name()
 		name = cmp.Or(name, parse.Label(strings.TrimSuffix(change.File, filepath.Ext(change.File))))
@@ -80,35 +80,35 @@ func (o *publishOptions) publish(ctx context.Context, s *cli.Session, args []str
 	if parse.Label(name) == "" {
 		return cli.Usagef("choose a name with --name, such as --name=price-list")
 	}
-	return o.publishAs(ctx, s, what, name, change)
+	return o.publishAs(ctx, s, source, name, change)
 }
 
-// publishAs makes a change to a name. It first uploads the file or folder at what, unless the
-// change has a CID.
-func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, what, name string,
+// publishAs applies a change to a name. Unless the change has a CID, it first uploads the file or
+// folder at source.
+func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, name string,
 	change wire.NameRequest) error {
-	now, err := s.API.Name(ctx, name)
-	if cli.IsStatus(err, http.StatusNotFound) && name != parse.Label(name) { // it is a title
+	existing, err := s.API.Name(ctx, name)
+	if cli.IsStatus(err, http.StatusNotFound) && name != parse.Label(name) { // use name as the title
 		change.Title = cmp.Or(o.title, name)
 		name = parse.Label(name)
-		now, err = s.API.Name(ctx, name)
+		existing, err = s.API.Name(ctx, name)
 	}
 	if err != nil && !cli.IsStatus(err, http.StatusNotFound) {
 		return cli.About(name, err)
 	}
-	if v := now.Current(); o.name == "" && v.Cid != "" && v.File != change.File {
+	if v := existing.Current(); o.name == "" && v.Cid != "" && v.File != change.File {
 		return cli.Usagef("%s shows %s; replace that with --name=%[1]s, or choose another name", name,
 			cli.Printable(cmp.Or(v.File, "other content")))
 	}
 	if !o.replace && !o.preview {
-		change.Over = cmp.Or(now.Current().Cid, now.Current().Path, wire.OverNothing)
+		change.Over = cmp.Or(existing.Current().Cid, existing.Current().Path, wire.OverNothing)
 	}
-	if o.flags.Changed("spa") && o.spa != now.SPA { // a setting may need more rights than a version
+	if o.flags.Changed("spa") && o.spa != existing.SPA { // only if changed: it may need more rights
 		change.SPA = &o.spa
 	}
 	change.Uploaded = change.Cid == ""
 	if change.Uploaded {
-		change.Cid, err = o.upload(ctx, s, what, name, len(now.Versions) > 0)
+		change.Cid, err = o.upload(ctx, s, source, name, len(existing.Versions) > 0)
 		if err != nil {
 			return err
 		}
@@ -136,7 +136,7 @@ func (o *publishOptions) goLive(ctx context.Context, s *cli.Session, name string
 		return wire.Name{}, err
 	}
 	n, err := s.API.ChangeName(ctx, name, change)
-	if refusesField(err, "project") { // it only serves later checks
+	if refusesField(err, "project") { // an older peer; the field is optional
 		change.Project = ""
 		n, err = s.API.ChangeName(ctx, name, change)
 	}

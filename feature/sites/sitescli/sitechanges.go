@@ -36,14 +36,15 @@ func (f *changeFile) Close() error {
 	return os.RemoveAll(f.file.Name())
 }
 
-// askLinks returns the links at some positions in the current version.
+// askLinks asks the peer for the links of blocks in the name's current version. A position
+// identifies a block by the indexes of the links that lead to it from the root.
 type askLinks func(positions []string) (wire.NameBlocks, error)
 
-// findChanges returns the blocks of a site that its current version lacks. top is the answer for
-// the root of that version. The error is errNoBase if either changes meanwhile.
+// findChanges returns the blocks of a site that the name's current version lacks. top has the links
+// of that version's root. The error is errNoBase if the site or the version changes meanwhile.
 //
-// The peer's own adder builds the DAG, so it gets the CID of a full upload with these options. The
-// content of files is not kept, so the changed ones are read twice.
+// It builds the DAG locally with the same code as the peer, so the CID equals that of a full upload
+// with these options. File content is not kept in memory, so changed files are read twice.
 func findChanges(ctx context.Context, site *siteFiles, options url.Values, top wire.NameBlocks,
 	ask askLinks) (*changeFile, error) {
 	params, err := api.AddParamsFromQuery(options)
@@ -124,8 +125,8 @@ func (o *outline) notePaths(added <-chan api.AddedOutput, ended <-chan struct{})
 // positionBytes bounds the positions in one request, because proxies refuse long URLs.
 const positionBytes = 4000
 
-// compare finds the known blocks. It reads the current version from the top, and descends only into
-// blocks that the new one lacks, so the peer's work grows with the change.
+// compare fills o.known with the blocks that both versions share. It reads the current version from
+// the root, and skips shared subtrees, so the peer's work is proportional to the change.
 func (o *outline) compare(answer wire.NameBlocks, ask askLinks) (err error) {
 	base, seen := answer.Base, make(map[string]bool)
 	for open := []string{wire.RootPosition}; len(answer.Links) > 0; {
@@ -134,7 +135,7 @@ func (o *outline) compare(answer wire.NameBlocks, ask askLinks) (err error) {
 		}
 		for i, links := range answer.Links {
 			for n, link := range links {
-				if o.meet(link) && !seen[link] {
+				if o.markIfShared(link) && !seen[link] {
 					seen[link] = true
 					open = append(open, open[i]+"."+strconv.Itoa(n))
 				}
@@ -152,13 +153,14 @@ func (o *outline) compare(answer wire.NameBlocks, ask askLinks) (err error) {
 		}
 	}
 	for _, c := range append(answer.Blocks, base) { // release 0.4 lists all blocks instead
-		o.meet(c)
+		o.markIfShared(c)
 	}
 	return nil
 }
 
-// meet notes a block of the current version, and reports whether its links must be compared too.
-func (o *outline) meet(text string) (descend bool) {
+// markIfShared takes the CID of a block of the current version. If the new version has that block
+// too, it marks the subtree as known. It reports whether the block's links must still be compared.
+func (o *outline) markIfShared(text string) (descend bool) {
 	c, err := cid.Decode(text)
 	if err != nil {
 		return false
@@ -166,11 +168,13 @@ func (o *outline) meet(text string) (descend bool) {
 	if _, shared := o.nodes[c]; !shared {
 		return c.Type() != cid.Raw
 	}
-	_ = o.walk(c, func(blocks.Block, cid.Cid) error { return nil }) // all nodes are the adder's own
+	// The walk cannot fail, because locally built nodes always decode.
+	_ = o.walk(c, func(blocks.Block, cid.Cid) error { return nil })
 	return false
 }
 
-// walk visits the unknown blocks at and below a root, which are known afterwards. A leaf is nil.
+// walk visits each block at or below root that is not in o.known, and adds it there. For a leaf,
+// visit gets a nil block.
 func (o *outline) walk(root cid.Cid, visit func(blocks.Block, cid.Cid) error) error {
 	unknown := func(c cid.Cid) bool { return !o.known[c] }
 	return dags.Walk(context.Background(), root, unknown, func(c cid.Cid) ([]cid.Cid, error) {
@@ -190,7 +194,7 @@ func (o *outline) writeNew(ctx context.Context, w io.Writer, site *siteFiles,
 	if err != nil {
 		return err
 	}
-	changed, _ := site.root.only("", func(path string) bool { return !o.known[o.paths[path]] })
+	changed, _ := site.root.filtered("", func(path string) bool { return !o.known[o.paths[path]] })
 	leaves := cid.NewSet()
 	err = o.walk(o.root, func(node blocks.Block, c cid.Cid) error {
 		if node == nil {

@@ -157,16 +157,16 @@ func (s *siteFiles) content() files.Directory {
 	return files.NewSliceDirectory([]files.DirEntry{s.root.open()})
 }
 
-// only returns an entry without the files that wanted refuses, and whether any are left. wanted
-// gets paths that begin with the name of the entry.
-func (e siteEntry) only(parent string, wanted func(path string) bool) (_ siteEntry, left bool) {
+// filtered returns the entry with only the wanted files, and reports whether any are left. The
+// paths passed to wanted begin with the name of the entry.
+func (e siteEntry) filtered(parent string, wanted func(path string) bool) (_ siteEntry, left bool) {
 	at, all := path.Join(parent, e.name), e.entries
 	if !e.folder {
 		return e, wanted(at)
 	}
 	e.entries = nil
 	for _, below := range all {
-		if below, left := below.only(at, wanted); left {
+		if below, left := below.filtered(at, wanted); left {
 			e.entries = append(e.entries, below)
 		}
 	}

@@ -38,8 +38,8 @@ func uploadOptions(name string) url.Values {
 		"cid-version": {"1"}, "raw-leaves": {"true"}, "recursive": {"true"}}
 }
 
-// upload adds a file or folder for a name, and returns its CID. Of a name that exists, it sends
-// only the changes.
+// upload adds a file or folder for a name, and returns its CID. If the name exists, it sends only
+// the changes.
 func (o *publishOptions) upload(ctx context.Context, s *cli.Session, path, name string,
 	exists bool) (string, error) {
 	if self, err := s.API.Self(ctx); err == nil && slices.Contains(self.Scopes, "add") &&
@@ -49,7 +49,7 @@ func (o *publishOptions) upload(ctx context.Context, s *cli.Session, path, name 
 			"uploaded: publishing needs the scopes add and pin, or publish:%s", name)}
 	}
 	if info, err := os.Stat(path); err == nil && !info.IsDir() && !info.Mode().IsRegular() {
-		pipe, err := openPipe(path) // it can be read only once
+		pipe, err := openPipe(path) // a pipe can be read only once, so skip the comparison
 		if err != nil {
 			return "", err
 		}
@@ -82,7 +82,7 @@ func openPipe(path string) (files.Directory, error) {
 func sendChanges(ctx context.Context, s *cli.Session, site *siteFiles, name string) (string,
 	error) {
 	top, err := s.API.NameLinks(ctx, name, []string{wire.RootPosition})
-	if err != nil || top.Base == "" { // a lasting fault fails the full upload too
+	if err != nil || top.Base == "" { // the full upload reports any persistent error
 		return "", errNoBase
 	}
 	s.Progress.Show("looking for changes", 0, 0, "")
