@@ -10,6 +10,8 @@ import (
 )
 
 // The checksum of an entry is at the end of its extensions, which raft does not use itself.
+// Upstream: raft-wal verifies its own checksums only for the last append, in recoverTail, and never
+// when it reads an entry.
 const sumLen = 4
 
 func seal(e *raft.Log) *raft.Log {

@@ -97,7 +97,7 @@ func (l *Log) open() (*wal.WAL, error) {
 	if err := l.meta.removeUnallocated(); err != nil {
 		return nil, fmt.Errorf("open raft log in %s: %w", l.opts.Dir, err)
 	}
-	if err := l.unsealTail(); err != nil && !isFull(err) { // then the first append retries it
+	if err := l.unsealTail(); err != nil && !isFull(err) { // the first append retries on a full disk
 		return nil, fmt.Errorf("open raft log in %s: %w", l.opts.Dir, err)
 	}
 	w, err := wal.Open(l.opts.Dir,
@@ -153,8 +153,9 @@ func (l *Log) LastIndex() (uint64, error) {
 	return l.wal.LastIndex()
 }
 
-// GetLog implements raft.LogStore. A damaged entry is fatal, because raft would abandon the
-// follower that needs it, or stop without naming the file.
+// GetLog implements raft.LogStore. A damaged entry is fatal. Upstream: raft's setNewLogs would fail
+// forever for the follower that needs the entry, and processLogs would panic without naming the
+// file.
 func (l *Log) GetLog(index uint64, out *raft.Log) error {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -257,7 +258,8 @@ func (l *Log) write(action string, f func(*wal.WAL) error) error {
 	case errors.Is(err, wal.ErrClosed):
 		return err
 	case isFull(err), errors.Is(err, wal.ErrSealed):
-		// Sealed: the next file could not be created. The repair determines why.
+		// Upstream: raft-wal's runRotate only logs its failure to create the next file. Later appends
+		// then fail with ErrSealed. The repair determines the cause.
 		l.stuck.Store(true)
 		return err
 	default:
@@ -266,7 +268,8 @@ func (l *Log) write(action string, f func(*wal.WAL) error) error {
 }
 
 // repair reopens the log after a write that failed half-way for lack of space, and drops the
-// remains of that write. Readers use the old log until then.
+// remains of that write. Readers use the old log until then. Upstream: raft-wal never retries a
+// failed rotation, and its Open may recover entries whose append has returned an error.
 func (l *Log) repair() error {
 	if !l.opts.Room() {
 		return fmt.Errorf("write raft log in %s: %w", l.opts.Dir, syscall.ENOSPC)

@@ -13,9 +13,9 @@ const (
 	markLen  = 12 // the entry (8 bytes, big endian) and the CRC-32C of these (4 bytes, big endian)
 )
 
-// mark is a file with the index of the log's last entry. raft-wal drops a damaged end of the log,
-// because a power cut may have torn an append that was never acknowledged. The mark distinguishes
-// that from the loss of acknowledged entries.
+// mark is a file with the index of the log's last entry. Upstream: raft-wal's recoverTail silently
+// drops a damaged end of the log, because a power cut may have torn an append that was never
+// acknowledged. The mark distinguishes that from the loss of acknowledged entries.
 //
 // It is written after each append without a sync. After a power cut it may be behind the log, but
 // never ahead.

@@ -60,7 +60,8 @@ func (m *meta) Load(string) (types.PersistentState, error) {
 	data, err := os.ReadFile(m.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		// raft-wal would delete these files, because an empty log does not list them.
+		// Upstream: raft-wal's Open deletes all files that the meta store does not list. A new meta file
+		// would list none.
 		files, err := list(m.dir, walSuffix)
 		if err != nil {
 			return types.PersistentState{}, fmt.Errorf("open raft log: %w", err)
@@ -145,7 +146,9 @@ func (m *meta) prepareSpare() error {
 }
 
 // removeUnallocated deletes the last file of the log if the disk had no space for it when it was
-// created. Such a file is too small and blank; others are created at full size.
+// created. Such a file is too small and blank; others are created at full size. Upstream:
+// raft-wal's FS.Create leaves the file behind when its preallocation fails, and Open then uses it
+// as it is.
 func (m *meta) removeUnallocated() error {
 	state, err := m.Load(m.dir)
 	if err != nil || len(state.Segments) == 0 {

@@ -18,9 +18,10 @@ const copySlack = 64 << 10
 
 // unsealTail replaces the last file of the log with a copy that takes appends, if it is sealed.
 //
-// raft-wal seals a full file, and then lists the next one. A crash or a full disk in between leaves
-// a sealed file at the end, and raft-wal refuses every later append. The seal itself may be
-// incomplete, so the file cannot be listed as sealed.
+// Upstream: raft-wal's Append seals a full file, and runRotate then adds the next one to the meta
+// store. A crash or a full disk in between leaves a sealed file at the end. Open does not finish
+// the rotation, so every later append fails with ErrSealed. The seal itself may be incomplete, so
+// the file cannot be listed as sealed.
 func (l *Log) unsealTail() error {
 	state, err := l.meta.Load(l.opts.Dir)
 	if err != nil || len(state.Segments) == 0 {
@@ -60,9 +61,10 @@ func (l *Log) unsealTail() error {
 	return l.meta.CommitState(state) // raft-wal deletes the old file, which is no longer listed
 }
 
-// deleteRange removes entries. If it cannot remove the last ones for lack of space, it lists the
-// files as they were. raft-wal has listed the shorter log by then, but raft still counts on the
-// longer one.
+// deleteRange removes entries. If removing the newest ones fails for lack of space, it restores the
+// list of files in the meta store. Upstream: raft-wal's mutateStateLocked commits the shorter list
+// before it creates the new last file, and does not roll back. raft sees the error, and still
+// relies on the longer log.
 func (l *Log) deleteRange(w *wal.WAL, first, last uint64) error {
 	oldest, err := w.FirstIndex()
 	if err != nil {
