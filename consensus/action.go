@@ -9,13 +9,13 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Action describes a request for the audit log. Pin events record its Source. If it has a What or a
-// description, its first commit also stores an audit entry, in the same call.
+// Action describes a request for the audit log. Pin events record its Source. If What is set or
+// Describe was called, the request's first commit also stores an audit entry, in the same call.
 type Action struct {
 	Source
 	What string // the command or route
-	// Frequent actions store an entry only if their first commit changes no pin. Their entries are
-	// kept apart, so that they displace no others.
+	// Frequent marks a high-volume action. It stores an audit entry only if its first commit changes
+	// no pin. Such entries are kept separately, so that they displace no others.
 	Frequent bool
 
 	detail atomic.Pointer[string]
@@ -24,7 +24,7 @@ type Action struct {
 
 // Source is the origin of a request.
 type Source struct {
-	Credential string  // the request's own
+	Credential string  // the credential that the request has presented
 	From       string  // address of the client
 	Via        peer.ID // the peer that received the request; empty: the one that commits
 }
@@ -52,9 +52,9 @@ func ActionOf(ctx context.Context) *Action {
 	return a
 }
 
-// AsSideEffect returns a context for a step that prepares or accompanies a request's change. Its
-// commits leave the request's audit entry to that change. The step gets an entry of its own only if
-// it is described.
+// AsSideEffect returns a context for a step that prepares or accompanies a request's main change.
+// The step's commits do not store the request's audit entry. The step gets an entry of its own only
+// if it calls Describe.
 func AsSideEffect(ctx context.Context) context.Context {
 	a := ActionOf(ctx)
 	if a == nil {
@@ -93,8 +93,8 @@ func (a *Action) Detail() string {
 
 type actorKey struct{}
 
-// WithActor returns a context whose changes are the deeds of an account. That stays so when the
-// work goes on with the rights or the quota of another one, such as the owner of a bucket.
+// WithActor returns a context whose changes are attributed to an account, even if the work
+// continues with the rights or the quota of another account, such as the owner of a bucket.
 func WithActor(ctx context.Context, account string) context.Context {
 	return context.WithValue(ctx, actorKey{}, account)
 }

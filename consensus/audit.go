@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// This file turns actions into the operations that log them.
+// This file builds the operations that write actions to the audit log.
 
 const (
 	// AuditPrefix is the key prefix of audit log entries. The entry's time follows it.
@@ -73,11 +73,11 @@ func shorten(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), maxAuditText)], "")
 }
 
-// auditTrail has the operations that surround those of a call, to log it.
+// auditTrail has the operations that are added before and after those of a call, for auditing.
 type auditTrail struct {
 	before []pinset.Op // name the author of the call's pin events
 	after  []pinset.Op // store the audit entry
-	logs   *Action     // is logged if the call succeeds; may be nil
+	logs   *Action     // marked as logged if the call succeeds; may be nil
 }
 
 // trailOf returns the operations that log a call.

@@ -88,7 +88,7 @@ func (d *autopilotDelegate) resetLastSeen() {
 // AutopilotConfig implements autopilot.ApplicationIntegration.
 func (d *autopilotDelegate) AutopilotConfig() *autopilot.Config {
 	return &autopilot.Config{
-		CleanupDeadServers:      true, // those that KnownServers or succession report as failed
+		CleanupDeadServers:      true, // removes members that KnownServers or succession report as failed
 		LastContactThreshold:    2 * d.c.opts.Heartbeat,
 		MaxTrailingLogs:         trailingEntries,
 		MinQuorum:               minVoters,
@@ -104,7 +104,7 @@ func (d *autopilotDelegate) NotifyState(*autopilot.State) {}
 // period is reported as failed.
 func (d *autopilotDelegate) KnownServers() map[raft.ServerID]*autopilot.Server {
 	edges, err := d.c.edges(d.c.ctx)
-	countable := err == nil // otherwise no member is reported as failed
+	countable := err == nil // without the list of edges, no member is reported as failed
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	known := make(map[raft.ServerID]*autopilot.Server)
@@ -166,7 +166,7 @@ func (d *autopilotDelegate) FetchServerStats(ctx context.Context,
 		if answers[i] == nil {
 			continue
 		}
-		if before.Sub(d.lastSeen[id]) > d.c.opts.Stabilization/2 { // a few late answers are no absence
+		if before.Sub(d.lastSeen[id]) > d.c.opts.Stabilization/2 { // a short gap is no absence
 			d.returned[id] = d.asked
 		}
 		stats[id] = answers[i]

@@ -58,7 +58,8 @@ func (c *Consensus) barrier(ctx context.Context) error {
 	if err := c.awaitRound(ctx, r); err != nil {
 		return err
 	}
-	// Until this peer's log matches that leader's, its state may hold foreign entries.
+	// Wait until this peer's log matches the replying leader's. Until then its state may hold foreign
+	// entries.
 	for c.guard.agreedTerm.Load() < r.reply.term && c.raft.State() != raft.Leader {
 		if err := c.pause(ctx, nil); err != nil {
 			return err
@@ -125,9 +126,9 @@ func (c *Consensus) runRounds() {
 }
 
 // readIndexAsLeader returns the applied index if it covers every acknowledged operation. A leader
-// acknowledges an operation after applying it, so the index covers its own. raft's barrier, once
-// per term, covers those of earlier leaders. A majority that still follows proves that no later
-// leader has acknowledged others. The asking member may start a lease with the reply.
+// acknowledges an operation after applying it, so the index covers this leader's operations. raft's
+// barrier, once per term, covers those of earlier leaders. An acknowledgement by a majority proves
+// that there is no later leader. The asking member may start a lease with the reply.
 func (c *Consensus) readIndexAsLeader(_ context.Context, asking peer.ID,
 	_ struct{}) (readIndex, error) {
 	if !c.gate.Enter() {

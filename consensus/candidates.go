@@ -13,7 +13,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Profile is the part of a member's record that decides about its vote.
+// Profile is the part of a member's record that determines whether it may vote.
 type Profile struct {
 	// Slot is its place in the cluster, or empty. One member of each slot votes, see succession.
 	Slot string
@@ -21,8 +21,8 @@ type Profile struct {
 	Edge bool // it never votes
 	// Removed marks a member that is about to be removed. Its other fields are unknown.
 	Removed bool
-	// MaxVoters is the limit in its settings; 0: none, as in releases before 0.4. The highest limit
-	// among the members applies, so every leader decides alike.
+	// MaxVoters is the member's configured limit of voters; 0: none, as in releases before 0.4. The
+	// highest limit among the members applies, so every leader decides alike.
 	MaxVoters int
 }
 
@@ -31,7 +31,7 @@ type candidate struct {
 	Profile
 	id      peer.ID
 	server  *autopilot.ServerState
-	record  pinset.MemberRecord // empty until a first member has announced itself
+	record  pinset.MemberRecord // empty if the state has no record of the member
 	voter   bool
 	spare   bool
 	silence time.Duration

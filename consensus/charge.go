@@ -10,21 +10,21 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// bill is a call with its charges, and with the operations that keep the accounts right.
+// bill is a call with its quota charges, and with the extra operations that those charges need.
 type bill struct {
-	ops   []pinset.Op // the caller's
-	extra []pinset.Op // these come first in the call
-	of    []int       // for each extra operation, the index of the one that needs it
+	ops      []pinset.Op // the caller's operations
+	extra    []pinset.Op // added operations, which precede ops in the call
+	neededBy []int       // for each extra operation, the index in ops that needs it
 
-	changes     map[int]pinChange // of the operations that get a charge, by their index
-	frees       bool              // the call also gives up content
-	interimPins int               // the number of interim pins that its limit allows for
+	changes     map[int]pinChange // the operations that get a charge, by index in ops
+	frees       bool              // the call also frees some of the quota
+	interimPins int               // interim pins of the payer when the bill was made
 }
 
 // precede adds an operation that the caller's operation i needs.
 func (b *bill) precede(i int, op pinset.Op) {
 	b.extra = append(b.extra, op)
-	b.of = append(b.of, i)
+	b.neededBy = append(b.neededBy, i)
 }
 
 // results returns the results of the caller's operations, from those of the whole call.
@@ -35,7 +35,7 @@ func (b *bill) results(errs []error) []error {
 			err = errStaleLimit
 		}
 		if err != nil && !errors.Is(err, ErrNotApplied) {
-			own[b.of[i]] = err
+			own[b.neededBy[i]] = err
 		}
 	}
 	return own
@@ -77,7 +77,7 @@ func (c *Consensus) charge(ctx context.Context, atomic bool, ops []pinset.Op) (*
 	return b, nil
 }
 
-// limitsFor returns the payer with the limits for the charges of an atomic call.
+// limitsFor returns the payer with the quota limits that apply to an atomic call.
 func (c *Consensus) limitsFor(ctx context.Context, b *bill, payer Owner) (Owner, error) {
 	all, err := c.machine.Account(payer.Name)
 	if err != nil {
@@ -94,8 +94,8 @@ func (c *Consensus) limitsFor(ctx context.Context, b *bill, payer Owner) (Owner,
 	return payer, nil
 }
 
-// atLeast raises the limits of an account that exceeds them to its usage. It can then replace
-// content with less, but not with more.
+// atLeast returns the owner with each exceeded limit raised to the current usage. An account over
+// its quota can then replace content with less, but not with more.
 func (o Owner) atLeast(usage pinset.Account) Owner {
 	if o.MaxPins > 0 {
 		o.MaxPins = max(o.MaxPins, usage.Pins)
@@ -106,7 +106,8 @@ func (o Owner) atLeast(usage pinset.Account) Owner {
 	return o
 }
 
-// noteUnsettled makes the charges provisional that a recount settles without a size.
+// noteUnsettled marks the pin's charges of unknown size as provisional, if operation i would settle
+// them at 0 bytes.
 func (c *Consensus) noteUnsettled(b *bill, i int, change pinChange) error {
 	if !change.op.Recounts() {
 		return nil
@@ -160,7 +161,7 @@ type pinChange struct {
 	old         pinset.Entry
 	counted     []pinset.Counted
 	own         pinset.Counted // the account's charge; zero if there is none
-	provisional bool           // own lacks the size, although it is settled
+	provisional bool           // own is settled, but may lack the pin's size
 	endsInterim bool           // the pin was interim, and now counts toward MaxPins
 }
 
@@ -203,7 +204,7 @@ func (c pinChange) depth(claims []pinset.Claim) (depth int) {
 }
 
 // releases reports whether the account only gives up claims, or claims content that it has had
-// since before its quota. No quota may refuse that, so it gets no charge.
+// since before its quota. No quota may refuse such an operation, so it gets no charge.
 func (c pinChange) releases() bool {
 	return c.op.Recounts() && !c.gains() &&
 		(c.own.Account == "" || len(c.op.Claims()) < len(c.old.Claims))

@@ -14,10 +14,10 @@ import (
 
 // A state starts empty on a new disk, and after it was lost or damaged. Until its peer has caught
 // up, it lacks the cluster's credentials and denials, and looks like the state of a cluster without
-// any. A file marks such a state, because the peer may restart before it has caught up. The file
-// marks the incomplete states, so that the states of releases before 0.4 count as complete.
+// any. A file marks such a state, because the peer may restart before it has caught up. A state
+// without the file is complete, like every state of a release before 0.4.
 
-// incompleteFile is the name of that file in Options.Dir.
+// incompleteFile is the file in Options.Dir that marks the state as incomplete.
 const incompleteFile = "incomplete"
 
 // renewState swaps a damaged state for an empty one, and marks an empty one as incomplete.

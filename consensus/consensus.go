@@ -54,7 +54,7 @@ type Consensus struct {
 	disk     *diskWatch
 	rounds   rounds
 	lease    *lease.Lease
-	grants   lease.Grants // while this peer leads
+	grants   lease.Grants // the leases that this peer has granted as the leader
 	counters counters
 	peerIDs  sync.Map // peer.ID by raft.ServerID
 
@@ -141,7 +141,7 @@ func (c *Consensus) startRaft() error {
 	transport.hangs, transport.abstains = c.disk.hangs, c.disk.abstains
 	conf := raft.DefaultConfig()
 	conf.LocalID = raft.ServerID(c.id.String())
-	if c.opts.Frozen { // raft never campaigns under an ID that is not a voter's
+	if c.opts.Frozen { // raft never campaigns under an ID that is no voter's
 		conf.LocalID += " (frozen)"
 	}
 	conf.Logger = logger
@@ -169,7 +169,8 @@ func (c *Consensus) startRaft() error {
 	c.raft, c.guard = r, transport
 	transport.serve(r)
 	if len(c.servers()) > 1 && slices.Equal(c.Voters(), []peer.ID{c.id}) {
-		// The only voter asks nobody for a vote, so no request would reveal that it is below its floor.
+		// A sole voter sends no vote requests, so the guard would never notice that its term is below its
+		// floor.
 		transport.exclusively(transport.raiseTerm)
 	}
 	c.leaders = watchLeader(r, c.disk.hangs, c.log)

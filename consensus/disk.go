@@ -25,23 +25,24 @@ const (
 // freeDisk is the remedy for ErrDiskFull.
 const freeDisk = "enlarge that disk, delete other files on it, or remove pins"
 
-// diskWatch tracks the responsiveness and free space of the data directory's disk. Below min this
-// peer accepts only urgent calls. They need no space, because the log's file is preallocated.
+// diskWatch tracks the responsiveness and free space of the data directory's disk. With less than
+// min bytes free, this peer accepts only urgent calls. They need no space, because the log's file
+// is preallocated.
 type diskWatch struct {
 	dir  string
 	min  int64
 	free func(string) (int64, error)
 	log  *slog.Logger
 
-	now atomic.Int64 // bytes free
+	bytesFree atomic.Int64 // at the last check
 
 	hangsAfter time.Duration // a slower log write counts as hung
 	opened     time.Time
 	writing    atomic.Int64 // time from opened to the start of the running write; 0: no write
-	hung       bool         // at the last check
+	hung       bool         // whether the disk was hung at the last check
 
 	abstainsFor   time.Duration
-	abstainsUntil atomic.Int64 // time from opened
+	abstainsUntil atomic.Int64 // when abstaining ends, as a duration since opened
 }
 
 // newDiskWatch returns a watch that assumes enough space until its first check.
@@ -49,11 +50,11 @@ func newDiskWatch(o Options) *diskWatch {
 	w := &diskWatch{dir: o.Dir, min: o.MinFree, free: o.freeBytes, log: o.Logger,
 		hangsAfter: hangBeats * o.Heartbeat, abstainsFor: abstainBeats * o.Heartbeat,
 		opened: time.Now()}
-	w.now.Store(o.MinFree)
+	w.bytesFree.Store(o.MinFree)
 	return w
 }
 
-func (w *diskWatch) hasRoom() bool { return w.now.Load() >= w.min }
+func (w *diskWatch) hasRoom() bool { return w.bytesFree.Load() >= w.min }
 
 // write records the start of a log write. The caller must call end with its result. Writes never
 // overlap.
@@ -96,7 +97,7 @@ func (w *diskWatch) check() {
 		return
 	}
 	had := w.hasRoom()
-	w.now.Store(free)
+	w.bytesFree.Store(free)
 	switch {
 	case had && free < w.min:
 		w.log.Error("disk is full, operations are refused", "directory", w.dir, "free", free,

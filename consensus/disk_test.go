@@ -28,7 +28,7 @@ func TestFullDisk(t *testing.T) {
 		set := func(m *member, n int64) {
 			t.Helper()
 			free[m.opts.Dir].Store(n)
-			eventually(t, func() bool { return m.disk.now.Load() == n })
+			eventually(t, func() bool { return m.disk.bytesFree.Load() == n })
 		}
 
 		// A full follower refuses. The others still accept.
@@ -93,7 +93,7 @@ func TestFullLeaderReportsItToFollowers(t *testing.T) {
 		host.Store(leader.opts.Dir)
 		// The followers claim to have no room either.
 		for _, m := range followers {
-			m.disk.now.Store(0)
+			m.disk.bytesFree.Store(0)
 		}
 		few.Store(true)
 		leader.disk.check()

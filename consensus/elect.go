@@ -49,7 +49,7 @@ func (c *Consensus) speedUpElections() {
 		leader, changed := c.leaders.refresh()
 		settled := leader != "" && c.isReachable(leader)
 		if eager {
-			eager = false // the follower has checked its timer by now
+			eager = false // raft has acted on the shortened timeout by now
 			c.setEager(false)
 		}
 		var tick <-chan time.Time
@@ -76,8 +76,8 @@ func (c *Consensus) speedUpElections() {
 // campaign tracks this peer's turn to start an election.
 type campaign struct {
 	since   time.Time // when a majority became connected; zero: none is
-	lastRun time.Time // last candidacy
-	term    uint64    // at that time
+	lastRun time.Time // when this peer last campaigned
+	term    uint64    // its term at lastRun
 }
 
 // due reports whether it is this peer's turn to campaign, for the first time or again after a
@@ -100,7 +100,7 @@ func (g *campaign) due(c *Consensus, leader peer.ID) bool {
 	if silence := c.raft.LastContact().Add(lease); start.Before(silence) {
 		start = silence
 	}
-	// A candidate that was below a voter's floor has a new term, and need not wait.
+	// A recent campaign delays the next one, unless a voter's floor has made the term jump since.
 	failed := now.Sub(g.lastRun) < c.opts.Heartbeat && c.raft.CurrentTerm() < g.term+termStep/2
 	if failed || c.raft.State() != raft.Follower ||
 		now.Before(start.Add(time.Duration(rank)*electionStep)) {

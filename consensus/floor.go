@@ -41,7 +41,7 @@ var (
 // Terms never decrease, so after one wrong clock they would stay ahead of all floors, perhaps for
 // years. A term from the future therefore begins a new era, in which the time is right again.
 func termOf(now time.Time, known uint64) uint64 {
-	term := uint64(max(0, now.UnixMilli())/termStep+1) * termStep % termEra // not negative
+	term := uint64(max(0, now.UnixMilli())/termStep+1) * termStep % termEra // never negative
 	term += known - known%termEra
 	if known > term+termSkew {
 		term += termEra
@@ -65,8 +65,8 @@ func (g *guard) noteTerm(term uint64) {
 }
 
 // raiseTerm raises this peer's term to its floor and to the term that has deposed it, unless it
-// knows a leader. The request names no candidate and an empty log, so raft adopts its term and
-// refuses the vote.
+// knows a leader. It passes raft a vote request with no candidate and an empty log, so raft adopts
+// the request's term and refuses the vote.
 func (g *guard) raiseTerm() {
 	now, term := g.raft.CurrentTerm(), g.deposedBy.Load()
 	if now < g.floor {
@@ -81,16 +81,16 @@ func (g *guard) raiseTerm() {
 	}})
 }
 
-// RequestVote implements raft.Transport. Like a voter, a candidate respects its floor. The guard's
-// goroutine raises its term, because raft does not stop before this call returns.
+// RequestVote implements raft.Transport. Like a voter, a candidate respects its floor. The term is
+// raised in the guard's goroutine, because raft cannot stop while this call blocks.
 func (g *guard) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if g.belowFloor(req) {
-		syncs.Notify(g.low)
+		syncs.Notify(g.termTooLow)
 		return errBelowFloor
 	}
 	if req.Term < g.deposedBy.Load() && !req.LeadershipTransfer {
-		syncs.Notify(g.low)
+		syncs.Notify(g.termTooLow)
 		return errLaterTerm
 	}
 	return g.NetworkTransport.RequestVote(id, target, req, resp)

@@ -35,14 +35,14 @@ type guard struct {
 	notices    notices
 	log        raft.LogStore
 	snapshots  raft.SnapshotStore
-	applied    func() uint64 // index of the state
+	applied    func() uint64 // the state machine's applied index
 	logger     *slog.Logger
 	fatal      func(error)
 	raft       progress              // set by serve
 	floor      uint64                // see floor.go
 	deposedBy  atomic.Uint64         // see noteTerm
-	low        chan struct{}         // signalled when this peer campaigns below its floor or deposedBy
-	agreedTerm atomic.Uint64         // its leader has all entries that are committed here
+	termTooLow chan struct{}         // signalled at a campaign below floor or deposedBy
+	agreedTerm atomic.Uint64         // latest term whose leader has all entries committed here
 	halted     atomic.Pointer[error] // why this peer has left its cluster
 	rpcs       chan raft.RPC
 	passing    chan struct{} // a lock, held while a call is passed to raft
@@ -69,8 +69,9 @@ func newGuard(t *raft.NetworkTransport, s *stores, o Options) *guard {
 	return &guard{
 		NetworkTransport: t, terms: s.terms, acks: newLeaderAcks(), log: s.log, snapshots: s.snapshots,
 		applied: s.machine.Applied, logger: o.Logger, fatal: o.Fatal,
-		floor: termOf(time.Now(), s.terms.current.Load()),
-		low:   make(chan struct{}, 1), rpcs: make(chan raft.RPC), passing: make(chan struct{}, 1),
+		floor:      termOf(time.Now(), s.terms.current.Load()),
+		termTooLow: make(chan struct{}, 1),
+		rpcs:       make(chan raft.RPC), passing: make(chan struct{}, 1),
 		notices: notices{followers: make(map[raft.ServerID]*follower)},
 		stop:    make(chan struct{}), hangs: func() bool { return false },
 		abstains: func() bool { return false },
@@ -96,7 +97,7 @@ func (g *guard) serve(r progress) {
 			var rpc raft.RPC
 			select {
 			case rpc = <-g.NetworkTransport.Consumer():
-			case <-g.low:
+			case <-g.termTooLow:
 				g.exclusively(g.raiseTerm)
 				continue
 			case <-g.stop:
@@ -271,7 +272,7 @@ func (g *guard) follow(rpc raft.RPC, req *raft.AppendEntriesRequest) {
 // entries and ours are equal up to the snapshot.
 func (g *guard) trim(req *raft.AppendEntriesRequest) {
 	if last, err := g.log.LastIndex(); err != nil || req.PrevLogEntry >= last || isHeartbeat(req) {
-		return // it continues our log, or raft refuses it correctly
+		return // the request continues our log, or raft refuses it correctly
 	}
 	snapshot := g.snapshot().index
 	confirmed := max(snapshot, req.PrevLogEntry+uint64(len(req.Entries)))

@@ -21,8 +21,8 @@ import (
 // therefore raises the limit in its charges by the number of interim pins, and Usage subtracts
 // them.
 
-// interimKeys is followed by an account. The value is empty. Its revision changes whenever the
-// account loses interim pins, so a limit that was raised for them does not outlast them.
+// interimKeys and an account form the key of an empty value. Its revision changes whenever the
+// account loses interim pins. That fails the calls whose pin limit was raised for those pins.
 const interimKeys = space.Quota + "/interim/"
 
 // errStaleLimit is the result of an atomic call whose limit allowed for an outdated number of
@@ -81,7 +81,7 @@ func (c *Consensus) usageOf(ctx context.Context, account string,
 	if err != nil {
 		return usage, err
 	}
-	if now != usage.revision { // Pins may include interim ones that the finder no longer saw
+	if now != usage.revision { // usage.Pins may count interim pins that the finder has missed
 		return c.usageOf(ctx, account, ops)
 	}
 	usage.Pins -= min(usage.Pins, uint64(len(usage.interim.Before)))
@@ -104,8 +104,9 @@ func (o Owner) withMorePins(more uint64) Owner {
 	return o
 }
 
-// dependsOnInterim reports whether interim pins can affect a bill. That needs a limit that all pins
-// together reach, or a change to a pin that may be interim. It spares most calls the search.
+// dependsOnInterim reports whether interim pins can affect a bill: the account would exceed MaxPins
+// if they counted, or the bill changes a pin that may be interim. Most calls thus skip the search
+// for interim pins.
 func (b *bill) dependsOnInterim(payer Owner, all pinset.Account) bool {
 	if payer.MaxPins == 0 {
 		return false
@@ -127,8 +128,8 @@ func (b *bill) mayFitNow(payer Owner, usage accountUsage) bool {
 		usage.Pins+uint64(len(b.changes)) <= payer.MaxPins
 }
 
-// limitsBesideInterim returns the payer with limits that leave its interim pins out. It marks the
-// changes that give an interim pin a lasting use.
+// limitsBesideInterim returns the payer with MaxPins raised by the number of its interim pins. It
+// marks the changes that turn an interim pin into an ordinary one.
 func (c *Consensus) limitsBesideInterim(ctx context.Context, b *bill, payer Owner) (Owner, error) {
 	usage, err := c.usageOf(ctx, payer.Name, b.ops)
 	if err != nil {

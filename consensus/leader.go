@@ -171,7 +171,7 @@ func (c *Consensus) noLeader(err error) error {
 	if errors.Is(err, ErrNoLeader) {
 		return err
 	}
-	if errors.Is(err, context.DeadlineExceeded) { // %.0w wraps it without its text
+	if errors.Is(err, context.DeadlineExceeded) { // %.0w wraps err without printing its text
 		return fmt.Errorf("%w%.0w", errNoMajority, err)
 	}
 	return fmt.Errorf("%w: %w", ErrNoLeader, err)

@@ -21,7 +21,7 @@ import (
 // members.
 func (c *Consensus) Lease() *lease.Lease { return c.lease }
 
-// settle waits until a commit is in force under every lease.
+// settle waits until no member can read, under its lease, a value that the commit has replaced.
 func (c *Consensus) settle(ctx context.Context, done Commit, ops []pinset.Op) error {
 	if !slices.Contains(done.Errs, nil) { // nothing has changed
 		return nil
@@ -48,7 +48,7 @@ func (c *Consensus) leasesAsLeader(_ context.Context, _ peer.ID,
 	return c.grants.Remaining(term, members), nil
 }
 
-// confirmEntry returns when the log entry at an index is in force on this peer.
+// confirmEntry returns when this peer's leased reads reflect the log entry at an index.
 func (c *Consensus) confirmEntry(ctx context.Context, index uint64) error {
 	if !c.gate.Enter() {
 		return errStopping
@@ -60,7 +60,8 @@ func (c *Consensus) confirmEntry(ctx context.Context, index uint64) error {
 // leasing implements lease.Cluster.
 type leasing struct{ *Consensus }
 
-// Barrier asks the leader whatever the context allows, because a lease must not start otherwise.
+// Barrier asks the leader even if ctx allows stale reads, because only the leader can grant a
+// lease.
 func (c leasing) Barrier(ctx context.Context) error { return c.barrier(ctx) }
 
 func (c leasing) LastLeased() uint64 { return c.machine.LastLeased() }

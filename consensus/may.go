@@ -19,7 +19,8 @@ const (
 // Thing is a kind of resource that accounts own.
 type Thing int
 
-// The kinds of resources. Any other that only its account may see and change counts as AClaim.
+// The kinds of resources. Use AClaim for any other resource that only its account may see and
+// change.
 const (
 	APin    Thing = iota // a pinned CID
 	AClaim               // an account's options for a CID that it has pinned or requested
@@ -28,8 +29,8 @@ const (
 	AnEvent              // a change of a pin
 )
 
-// Anybody owns the shared file tree, and pinning service requests that a release before 0.3 stored
-// without an account. They remain as accessible as they were.
+// Anybody is the pseudo-account that owns the shared file tree, and the pinning service requests
+// that a release before 0.3 stored without an account. Every account keeps its access to them.
 const Anybody = "anybody"
 
 // May is the single authorization rule, used by all APIs. owner names the account that the resource
@@ -37,7 +38,7 @@ const Anybody = "anybody"
 //
 // Accounts may see and change their own resources. Owners that are not Confined also act for the
 // operator, and may see and change everything. Others see everybody's pins, keys and events, unless
-// they are kept Apart. Nobody, the owner of a context that has none, may do nothing.
+// they are kept Apart. A context without an owner has no rights.
 func (o Owner) May(do Act, what Thing, owner string) bool {
 	switch {
 	case o.Name == nobody:
@@ -132,8 +133,8 @@ func IsResource(owner string) bool {
 		strings.HasPrefix(owner, ForBucket) || strings.HasPrefix(owner, forOther)
 }
 
-// PrivatePin begins the name of a claim on encrypted content. The name outlasts the record of an
-// object, if a restore brings back only its pin.
+// PrivatePin is the prefix of the name of a claim on encrypted content. It identifies such content
+// even if a restore brings back the pin without the record of its object.
 const PrivatePin = "private content of "
 
 // IsPrivate reports whether a claim is on encrypted content, which nobody needs to find.

@@ -181,8 +181,8 @@ func (c *Consensus) changeMemberAsLeader(change memberChange) error {
 	}
 }
 
-// confirmAsLeader confirms a change that the latest configuration already holds, after making sure
-// that the configuration is committed.
+// confirmAsLeader waits until the latest configuration is committed. It serves a membership change
+// that this configuration already includes.
 func (c *Consensus) confirmAsLeader() error {
 	if err := c.raft.Barrier(enqueueTimeout).Error(); err != nil {
 		return ErrUnknownOutcome

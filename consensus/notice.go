@@ -25,7 +25,8 @@ type notices struct {
 // follower is the last successful append to a member.
 type follower struct {
 	target raft.ServerAddress
-	// notice follows the last entry of that append, and has the commit index that the member knows.
+	// notice is an empty append after the member's last acknowledged entry. It has the commit index
+	// that the member knows.
 	notice raft.AppendEntriesRequest
 	lost   bool // the last call failed
 }
@@ -61,8 +62,8 @@ func (n *notices) acknowledged(id raft.ServerID, target raft.ServerAddress,
 	n.followers[id] = &follower{target: target, notice: req}
 }
 
-// reach returns the last entry that a member has acknowledged in a term, or 0.
-func (n *notices) reach(id raft.ServerID, term uint64) uint64 {
+// lastAcknowledged returns the last entry that a member has acknowledged in a term, or 0.
+func (n *notices) lastAcknowledged(id raft.ServerID, term uint64) uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if f := n.followers[id]; f != nil && f.notice.Term == term {

@@ -34,8 +34,8 @@ func WithOwner(ctx context.Context, o Owner) context.Context {
 // AsOperator returns a context with the operator's unrestricted authority.
 func AsOperator(ctx context.Context) context.Context { return WithOwner(ctx, Owner{}) }
 
-// nobody is the name of the owner of a context that has none. No account has this ID. Because it is
-// a name, it survives in owners that are derived from it, and in requests to other members.
+// nobody is the Owner.Name for a context without an owner. No account has this ID. As a name, it is
+// preserved in derived owners, and in requests to other members.
 const nobody = "nobody"
 
 // ErrNoOwner refuses work whose context has no owner. It is a bug, and never the fault of a client.
@@ -51,7 +51,7 @@ func OwnerOf(ctx context.Context) Owner {
 }
 
 // CheckOwner returns ErrNoOwner if ctx has no owner. Every commit checks this. Functions that read
-// for an owner call it first, so that nobody gets an error instead of an empty result.
+// for an owner call it first, so that a missing owner causes an error instead of an empty result.
 func CheckOwner(ctx context.Context) error {
 	if OwnerOf(ctx).Name == nobody {
 		return ErrNoOwner

@@ -15,7 +15,7 @@ import (
 // PinReader reads the pinset.
 type PinReader interface {
 	state.ReadOnly
-	// Entry returns a pin with its claims; without a pin there are none.
+	// Entry returns a pin with its claims. If the CID is not pinned, the entry has no claims.
 	Entry(context.Context, api.Cid) (pinset.Entry, error)
 	// Scan calls a function with each pin that matches a query.
 	Scan(context.Context, pinset.Query, func(api.Pin) error) (next string, err error)

@@ -46,7 +46,7 @@ func (s *succession) CalculatePromotionsAndDemotions(conf *autopilot.Config,
 // handOverVote passes the lead to one of the successors, because this peer must lose its vote.
 // Autopilot could do that, but it would call raft without the precautions in transfer.go.
 func (c *Consensus) handOverVote(successors []peer.ID) {
-	err := c.transfer(func(id peer.ID) bool { // one without room would hand the lead back
+	err := c.transfer(func(id peer.ID) bool { // a full voter would hand the lead back
 		return slices.Contains(successors, id) && c.hasRoomAt(id)
 	})
 	if voterFailed(err) {
@@ -67,16 +67,16 @@ func (s *succession) nextStep(ctx context.Context, conf *autopilot.Config,
 		return voters.Step{}, fmt.Errorf("read which members are draining: %w", err)
 	}
 	var members []voters.Member
-	slots := make(map[string]bool) // that have a stable member without a vote
+	slots := make(map[string]bool) // slots with a stable member that has no vote
 	for _, m := range all {
 		member := voters.Member{ID: m.id, Zone: m.Zone, Voter: m.voter, Leader: m.id == c.id,
 			Draining: slices.Contains(draining, m.id), Barred: m.Edge || m.Removed || s.waits(all, m),
 			Health: s.health(m, conf.ServerStabilizationTime)}
-		if !m.voter { // a new leader has no history, and fills vacancies without it
+		if !m.voter { // a new leader fills vacancies without waiting for stabilization
 			member.Health = s.health(m, state.ServerStabilizationTime(conf))
 		}
 		if m.Slot != "" && !m.voter && !member.Barred && member.Health == voters.Stable {
-			member.Barred = slots[m.Slot] // only one of them may get the vote
+			member.Barred = slots[m.Slot] // only one member of a slot may get a vote
 			slots[m.Slot] = true
 		}
 		members = append(members, member)
@@ -85,8 +85,8 @@ func (s *succession) nextStep(ctx context.Context, conf *autopilot.Config,
 	return step, c.markSpares(ctx, s.newSpares(all, step))
 }
 
-// newSpares returns the unmarked members that lose their vote in a step, or that are stable and
-// neither get one nor wait for one.
+// newSpares returns the members that become spares in a step: those that lose their vote, and
+// stable new ones that neither get a vote nor wait for one.
 func (s *succession) newSpares(all []candidate, step voters.Step) (ids []peer.ID) {
 	for _, m := range all {
 		passedOver := m.isNew() && !slices.Contains(step.Promote, m.id) && !s.waits(all, m) &&
@@ -98,8 +98,8 @@ func (s *succession) newSpares(all []candidate, step voters.Step) (ids []peer.ID
 	return ids
 }
 
-// health returns the condition of a member that is stable after the given time. Autopilot's opinion
-// is not enough: it keeps a silent member healthy until the log has grown.
+// health returns a member's condition. A member is stable once it has been healthy for stableAfter.
+// Autopilot's own verdict is not enough: it keeps a silent member healthy until the log has grown.
 func (s *succession) health(m candidate, stableAfter time.Duration) voters.Health {
 	switch {
 	case m.silence > lostAfter*s.d.c.opts.Stabilization:

@@ -25,7 +25,7 @@ const (
 	slowEntry = 2 * time.Second
 )
 
-// errForgotten is the error in logs and traces for a proposal that is forgotten.
+// errForgotten is the error in logs and traces when proposal.forgotten is set.
 var errForgotten = errors.New("its outcome is forgotten")
 
 // proposal is the outcome of an entry that the leader has appended and applied.
@@ -119,7 +119,7 @@ func (c *Consensus) appendTraced(from peer.ID, entry []byte, step tracedStep) (p
 		err = errForgotten
 	}
 	if len(step.spans) > 0 {
-		step.end(err, attribute.Int64("raft.index", int64(done.index))) // far below the maximum
+		step.end(err, attribute.Int64("raft.index", int64(done.index))) // an index fits int64
 	}
 	level := slog.LevelDebug
 	message := "entry applied"

@@ -20,10 +20,11 @@ import (
 // the charge.
 
 const (
-	// provisionalKeys is followed by a hash of the value, which is a CID, a space and an account.
+	// provisionalKeys is the key prefix of provisional charges. The value is "CID ACCOUNT", and its
+	// hash completes the key.
 	provisionalKeys = space.Quota + "/provisional/"
-	// RefusedKeys is followed by the owner of a request's claim that a quota has removed. The value
-	// is empty.
+	// RefusedKeys is the key prefix of empty values that mark the resources, such as pinning requests,
+	// whose claim a quota has removed. The claim's Owner completes the key.
 	RefusedKeys = space.Quota + "/refused/"
 )
 

@@ -20,7 +20,7 @@ type QuotaError struct {
 	Account Owner
 	Usage   pinset.Account
 	Bytes   uint64 // size of the pin, or a lower bound; 0: unknown
-	name    string // of the account, for people
+	name    string // the account's display name
 	err     error
 }
 
@@ -93,7 +93,7 @@ func (c *Consensus) accountLabel(id string) string {
 // Usage returns the usage that counts toward an account's quota, linearizably unless ctx is stale.
 // Interim pins count only with their bytes.
 func (c *Consensus) Usage(ctx context.Context, account string) (pinset.Account, error) {
-	if _, err := c.UsageWithInterim(ctx, account); err != nil { // checks the caller, and catches up
+	if _, err := c.UsageWithInterim(ctx, account); err != nil { // for its checks and Barrier
 		return pinset.Account{}, err
 	}
 	usage, err := c.usageOf(ctx, account, nil)
@@ -118,15 +118,15 @@ type maintenanceKey struct{}
 const ByCluster = "cluster"
 
 // WithMaintenance returns a context for changes that the cluster makes on its own, such as
-// assigning new holders. They do not call protect.
+// assigning new holders. Their commits skip the step protect, so they settle no charges.
 func WithMaintenance(ctx context.Context) context.Context {
 	return context.WithValue(ctx, maintenanceKey{}, true)
 }
 
-// protect prevents the quotas of accounts other than ctx's from removing pins. Callers that rely on
-// an existing pin need it; operations that pin call it themselves. A quota removes a pin only while
-// its size is unknown, so protect settles these pins with 0 bytes, provisionally. A pin that Local
-// has after protect is safe.
+// protect keeps the quotas of other accounts from removing pins that ctx's account relies on.
+// Commits call it for their pin operations. A quota removes a pin only while its size is unknown,
+// so protect settles such pins at 0 bytes, provisionally. No quota removes a pin that is still in
+// Local afterwards.
 func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
 	account := OwnerOf(ctx)
 	var ops []pinset.Op
@@ -170,7 +170,7 @@ func (c *Consensus) protectPinned(ctx context.Context, ops []pinset.Op) error {
 }
 
 // explainQuotaErrors replaces the quota errors among the results with a detailed QuotaError. An
-// atomic call gets errStaleLimit instead if interim pins may have taken its room.
+// atomic call gets errStaleLimit instead if interim pins may have caused the refusal.
 func (c *Consensus) explainQuotaErrors(ctx context.Context, account Owner, b *bill, atomic bool,
 	done Commit) {
 	for i, err := range done.Errs {
@@ -184,7 +184,7 @@ func (c *Consensus) explainQuotaErrors(ctx context.Context, account Owner, b *bi
 		if !errors.Is(err, ErrOverPins) {
 			continue
 		}
-		if usage, err := c.usageOf(ctx, account.Name, nil); err == nil { // else the refusal stands
+		if usage, err := c.usageOf(ctx, account.Name, nil); err == nil { // else keep the quota error
 			full.Usage = usage.Account
 			if atomic && ctx.Value(interimKey{}) == nil && b.mayFitNow(account, usage) {
 				done.Errs[i] = errStaleLimit

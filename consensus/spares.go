@@ -13,8 +13,8 @@ import (
 )
 
 // sparePrefix and a member's ID form the key of an empty value. The leader sets it when it passes
-// over a stable member, or takes a member's vote. Raft's configuration does not tell such a member
-// from a new one. The value means nothing while the member votes.
+// over a stable member, or takes a member's vote. Raft's configuration does not distinguish such a
+// spare from a new member. The value means nothing while the member votes.
 const sparePrefix = space.Member + "/spare/"
 
 // Spares returns the members that lack a vote by design: the edges, and those beyond the limit of

@@ -53,7 +53,7 @@ type counters struct {
 
 // end counts the outcome of a call's operations.
 func (n *counters) end(operations int, done Commit, err error) {
-	ops := uint64(operations) // a length
+	ops := uint64(operations) // never negative
 	n.proposed.Add(ops)
 	if err != nil {
 		n.failed.Add(ops)
@@ -86,6 +86,6 @@ func (c *Consensus) Stats() Stats {
 			s.NonVoters++
 		}
 	}
-	s.Pins, _ = c.machine.Len(context.Background()) // none when closed
+	s.Pins, _ = c.machine.Len(context.Background()) // 0 after Close
 	return s
 }

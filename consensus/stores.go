@@ -19,10 +19,10 @@ import (
 type stores struct {
 	machine   *pinset.Machine
 	log       logStore
-	terms     *terms // in log
+	terms     *terms // the term and the vote, stored in log
 	snapshots raft.SnapshotStore
 
-	incomplete bool // when it was opened; see complete.go
+	incomplete bool // the state was marked incomplete when opened; see complete.go
 }
 
 // logStore holds raft's entries, its term and its vote.
@@ -94,7 +94,7 @@ func openStores(o Options, on storage, closing <-chan struct{},
 		return s, err
 	}
 	err = s.machine.RestoreIfBehind(s.snapshots)
-	if errors.Is(err, ErrCorrupt) { // although the checksum is valid
+	if errors.Is(err, ErrCorrupt) { // the checksum is valid, so the format must be unknown
 		err = fmt.Errorf("%w: %v", disk.ErrVersion, err)
 	}
 	if err != nil {

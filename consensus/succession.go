@@ -54,8 +54,8 @@ type goneAnswer struct {
 
 var _ autopilot.Promoter = (*succession)(nil)
 
-// replaced reports whether a member came back under a new ID, without its data. Only a new member
-// counts, because two old ones may be alike.
+// replaced reports whether a member came back under a new ID, without its data. fresh must be a new
+// member, because two established members may have similar records.
 func (s *succession) replaced(all []candidate, old, fresh candidate) bool {
 	if old.silence == 0 || fresh.silence > 0 || !fresh.isNew() {
 		return false
@@ -69,7 +69,7 @@ func (s *succession) replaced(all []candidate, old, fresh candidate) bool {
 	return s.d.c.opts.Replaced(old.record, fresh.record, others)
 }
 
-// inherits reports whether a member waits for the vote of another one.
+// inherits reports whether fresh is the heir of old: it has the same slot, or has replaced old.
 func (s *succession) inherits(all []candidate, old, fresh candidate) bool {
 	return old.id != fresh.id &&
 		(old.Slot != "" && old.Slot == fresh.Slot || s.replaced(all, old, fresh))
@@ -80,9 +80,10 @@ func (s *succession) hasReplaced(all []candidate, fresh candidate) bool {
 	return slices.ContainsFunc(all, func(old candidate) bool { return s.replaced(all, old, fresh) })
 }
 
-// waits reports whether a member must not get a vote yet, because a voter occupies its place. A
-// member that has replaced a spare waits for its removal too, since a voter is no longer new. With
-// too few voters, that removal might never come.
+// waits reports whether a member must not get a vote yet, because it is the heir of a voter. A
+// member that has replaced a spare also waits until that spare is removed, because a replacement is
+// recognized only while it has no vote. With fewer than minVoters voters it does not wait, since
+// that removal might never come.
 func (s *succession) waits(all []candidate, fresh candidate) bool {
 	if fresh.voter {
 		return false

@@ -57,8 +57,9 @@ type failedTransfers struct {
 
 func anyVoter(peer.ID) bool { return true }
 
-// transfer makes one attempt to pass the lead to a voter that suits. raft's election timeout bounds
-// it. Success means only that this peer has stepped down. It can still win the next election.
+// transfer makes one attempt to pass the lead to a voter for which suits returns true. raft's
+// election timeout bounds it. Success means only that this peer has stepped down. It can still win
+// the next election.
 //
 // suits may ask the voter over the network. Other attempts can run meanwhile.
 func (c *Consensus) transfer(suits func(peer.ID) bool) error {
@@ -80,7 +81,7 @@ func (c *Consensus) transferTo(id peer.ID) error {
 	}
 	defer c.transfers.running.Unlock()
 	term := c.raft.CurrentTerm()
-	if !slices.Contains(c.successors(term), id) { // another attempt has just asked it in vain
+	if !slices.Contains(c.successors(term), id) { // a transfer to this voter has just failed
 		return errNoSuccessor
 	}
 	to := id.String()
@@ -92,8 +93,8 @@ func (c *Consensus) transferTo(id peer.ID) error {
 	return nil
 }
 
-// voterFailed reports whether transfer has asked a voter in vain. Its other errors come at once, so
-// a warning about them would repeat at every retry.
+// voterFailed reports whether an error of transfer means that a voter was asked and did not take
+// the lead. The other errors come at once, so a warning about them would repeat at every retry.
 func voterFailed(err error) bool {
 	return err != nil && !errors.Is(err, errNoSuccessor) && !errors.Is(err, ErrClosed) &&
 		!errors.Is(err, raft.ErrLeadershipTransferInProgress)
@@ -106,7 +107,7 @@ func (c *Consensus) successors(term uint64) []peer.ID {
 	reach := make(map[peer.ID]uint64)
 	var ids []peer.ID
 	for _, id := range c.Voters() {
-		reach[id] = c.guard.notices.reach(raft.ServerID(id.String()), term)
+		reach[id] = c.guard.notices.lastAcknowledged(raft.ServerID(id.String()), term)
 		if id != c.id && c.isReachable(id) && reach[id] >= failed[id].lastIndex {
 			ids = append(ids, id)
 		}

@@ -61,24 +61,24 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	return replies
 }
 
-// application is one ApplyBatch in progress. Operations change slots only; commit writes the
-// changed slots.
+// application is one ApplyBatch in progress. Operations change only slots, the in-memory copies of
+// keys; commit writes the changed slots.
 type application struct {
 	*Machine
 	batch database.Batch
 	index uint64           // last entry applied
-	term  uint64           // of that entry
+	term  uint64           // term of the entry at index
 	slots map[string]*slot // by key
 	undo  []undo           // changes of the current call
 
-	difference groups // that commit makes to the totals
+	difference groups // the batch's changes to the Totals
 
 	events []Event
-	first  int       // first event of the current entry
-	time   time.Time // of the current entry
-	by     string    // account behind the current call
-	source string    // and its request
-	detail string    // and its purpose
+	first  int       // position in events of the current entry's first event
+	time   time.Time // when the leader appended the current entry
+	by     string    // account that made the current call
+	source string    // Event.Source of the current call
+	detail string    // Event.Detail of the current call
 }
 
 func (a *application) apply(l *raft.Log) (Reply, error) {
@@ -207,7 +207,7 @@ func (a *application) addEvent(op *Op, stored []byte) error {
 	if err != nil {
 		return err
 	}
-	at := Position{a.index, uint64(len(a.events)-a.first) + 1} // a length
+	at := Position{a.index, uint64(len(a.events)-a.first) + 1} // never negative
 	a.events = append(a.events, Event{At: at, Kind: op.Kind, Cid: op.Pin.Cid, Name: op.Pin.Name,
 		Time: a.time, By: a.by, Source: a.source, Detail: a.detail, Shares: shares})
 	return nil

@@ -31,7 +31,7 @@ type dirtySet struct {
 	mu    sync.Mutex
 	all   bool
 	set   map[api.Cid]struct{}
-	taken Changes // the consumer may still be handling them
+	taken Changes // last result of take; the consumer may still be handling it
 }
 
 func newDirtySet() *dirtySet {

@@ -39,8 +39,8 @@ func (a *application) charge(op *Op, s *slot) (byte, error) {
 }
 
 // recount charges a pin to exactly the accounts of its claims. If the operation's account is newly
-// charged, it must have room. Sizes that are still unknown count as settled with 0 bytes, so that a
-// pin with several owners is not removed because of one of them.
+// charged, the pin must fit its quota. Sizes that are still unknown count as settled with 0 bytes,
+// so that a pin with several owners is not removed because of one owner's quota.
 func (a *application) recount(op *Op) (byte, error) {
 	claimed := func(account string) bool {
 		return slices.ContainsFunc(op.claims, func(c Claim) bool { return c.Account == account })
@@ -66,8 +66,8 @@ func (a *application) recount(op *Op) (byte, error) {
 	return resultOK, a.countFor(op.Pin.Cid, append(held, want.counted(true))...)
 }
 
-// admit stores the limits of a charge if the account has room for it. before is the pin's current
-// charge, which it replaces.
+// admit stores the limits of a charge if it fits the account's quota. before is the pin's current
+// charge, which want replaces.
 func (a *application) admit(want *Charge, before Counted, known bool) (byte, error) {
 	account, err := a.account(want.Account)
 	if err != nil {

@@ -23,18 +23,18 @@ type Claim struct {
 	Copies Copies
 }
 
-// Entry is a pin with its claims. Its methods return changed copies. Op stores an entry if the
-// stored one still has its Revision.
+// Entry is a pin with its claims. Its methods return changed copies. [Entry.Op] stores it with a
+// compare-and-swap on Revision.
 type Entry struct {
 	Cid api.Cid
 	// Pin is the pin that results from the claims. It is undefined if there are none.
 	Pin      api.Pin
-	Claims   []Claim // the cluster's first, then in order of creation
+	Claims   []Claim // the cluster's claim first, then the others in order of creation
 	Revision uint64  // 0: nothing is stored
 	Layout
 
-	recount bool   // storing it must recount the accounts of its claims
-	implied Copies // of the cluster's claim, while Claims lacks it; see withImpliedClaim
+	recount bool   // storing the entry charges the pin to exactly the accounts of its claims
+	implied Copies // Copies of the cluster's claim while Claims lacks it; see withImpliedClaim
 }
 
 // maxOrigins bounds the origins that all claims of a pin have together.
@@ -68,8 +68,8 @@ func (e Entry) As(owner string, now time.Time) api.Pin {
 	return own
 }
 
-// With returns the entry with a claim added. It replaces the same owner's earlier claim, and keeps
-// its Copies unless the new one has any.
+// With returns the entry with a claim added. It replaces the same owner's earlier claim, whose
+// Copies it inherits if its own are UnknownCopies.
 func (e Entry) With(c Claim) Entry {
 	claims := slices.Clone(e.Claims)
 	switch i := slices.IndexFunc(claims, func(old Claim) bool { return old.Owner == c.Owner }); {
@@ -143,15 +143,16 @@ func (e Entry) Counting(counted []Counted) []Op {
 	return ops
 }
 
-// Recharging splits an OpPin, so that a charge replaces the one that an account has for the pin.
-// drop has the condition of o, and ends the old charge. add stores the pin, and takes the new
-// charge. They belong in one atomic call, in this order.
+// Recharging splits an OpPin into two operations that replace an account's charge for the pin. drop
+// has the condition of o, and removes the old charge. add stores the pin, and the caller attaches
+// the new charge to it. They belong in one atomic call, in this order.
 func (o Op) Recharging(account string) (drop, add Op) {
 	o.recount = true
 	drop = o
 	add = o
 	add.hasCondition = false // drop changes the revision
-	// The account keeps an uncharged claim in between. Otherwise it would see an event that unpins.
+	// The account keeps an uncharged claim between drop and add. Otherwise it would see an unpin
+	// event.
 	kept := Claim{Owner: account}
 	drop.charge = nil
 	drop.claims = nil
@@ -217,8 +218,8 @@ func union[T any](a, b []T, equal func(T, T) bool) []T {
 	return all
 }
 
-// Claims are in a field of a pin's protobuf form that release 0.1 does not know. It keeps the field
-// unchanged and reads only the resulting pin. Each claim is
+// Claims are in a field of a pin's protobuf form that release 0.1 does not know. That release keeps
+// the field unchanged and reads only the resulting pin. Each claim is
 //
 //	uvarint length, owner
 //	uvarint length, account
@@ -279,7 +280,7 @@ func eachField(proto []byte, f func(protowire.Number, []byte) error) error {
 			return fmt.Errorf("%w: claims: %w", ErrCorrupt, protowire.ParseError(m))
 		}
 		if kind == protowire.BytesType {
-			field, _ := protowire.ConsumeBytes(proto[n:]) // its length is checked
+			field, _ := protowire.ConsumeBytes(proto[n:]) // the field's length was checked above
 			if err := f(number, field); err != nil {
 				return err
 			}

@@ -79,7 +79,7 @@ func (t *clientTable) add(id ClientID, seq uint64, o outcome) *client {
 	return c
 }
 
-// load is add for a stored key and value.
+// load decodes a stored outcome and adds it to the table.
 func (t *clientTable) load(key, value []byte) error {
 	id, seq, err := decodeOutcomeKey(key)
 	if err != nil {
@@ -162,7 +162,7 @@ func (t *clientTable) has(id ClientID, seq, index uint64) bool {
 	case t.clients[id] != nil || len(t.clients) < maxClients:
 		return false
 	}
-	for _, c := range t.clients { // the client was evicted if all others are newer
+	for _, c := range t.clients { // the client was evicted if all other clients have newer entries
 		if c.last < index {
 			return false
 		}

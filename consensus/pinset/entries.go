@@ -8,7 +8,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// Entry returns a pin with its claims; without a pin there are none.
+// Entry returns a pin with its claims. If c is not pinned, the entry has no claims.
 func (s *Store) Entry(ctx context.Context, c api.Cid) (Entry, error) {
 	stored, err := s.lookUp(s.at(ctx), pinKey(c))
 	if err != nil || stored == nil {
@@ -67,7 +67,7 @@ func (s *Store) countedOf(ctx context.Context, page []Entry) ([][]Counted, error
 	i := 0
 	err := s.walkIn(s.at(ctx), bounds, func(it *pebble.Iterator) (more bool, err error) {
 		raw := it.Key()[1:]
-		for page[i].Cid.KeyString() < string(raw) { // the bounds end this at the last entry
+		for page[i].Cid.KeyString() < string(raw) { // the bounds keep i within the page
 			i++
 		}
 		if page[i].Cid.KeyString() == string(raw) {
@@ -78,8 +78,9 @@ func (s *Store) countedOf(ctx context.Context, page []Entry) ([][]Counted, error
 	return counted, err
 }
 
-// withImpliedClaim gives a pin that is stored without claims one. Its owner is the account that the
-// pin is charged to, or otherwise the cluster. Builds that predate claims stored all pins this way.
+// withImpliedClaim adds a claim to a pin that is stored without any. The claim's owner is the
+// account that the pin is charged to, or otherwise the cluster. Builds that predate claims stored
+// all pins this way.
 func (e Entry) withImpliedClaim(counted []Counted) Entry {
 	if len(e.Claims) > 0 {
 		return e

@@ -28,13 +28,13 @@ const (
 	maxEventName = 255
 )
 
-// ByKey is the key of a value that names the account behind a call. It is the call's first
-// operation and has no effect afterwards. A second one with the same key is the source of the call,
-// and a third one is its detail.
+// ByKey is a reserved key that attributes a call's events. The call's first operation sets it to
+// the acting account (Event.By), an optional second one to Event.Source, and a third one to
+// Event.Detail. The stored value has no effect afterwards.
 const ByKey = "by"
 
-// detailMark ends the detail of a stored event. The detail has the form of a share, so that
-// releases before 0.4 still decode the event; no account is called ByKey.
+// detailMark is the last byte of a stored Event.Detail. The detail is encoded like a Share of the
+// account ByKey, which never exists, so that releases before 0.4 still decode the event.
 const detailMark = 2
 
 func eventKey(p Position) []byte {
@@ -64,7 +64,7 @@ func (e Event) encode() []byte {
 func decodeEvent(key, value []byte) (e Event, err error) {
 	r := reader{buf: append([]byte(nil), value...)}
 	kind := r.take(1)
-	e.Time = time.UnixMicro(int64(min(r.uvarint(), math.MaxInt64))).UTC() // bounded
+	e.Time = time.UnixMicro(int64(min(r.uvarint(), math.MaxInt64))).UTC() // fits int64
 	raw := r.bytes()
 	e.Name = string(r.bytes())
 	e.By = string(r.bytes())
@@ -103,15 +103,15 @@ func (a *application) storeEvents(events []Event) error {
 			return err
 		}
 	}
-	a.kept += uint64(len(events))
-	if a.kept <= minEvents+eventSlack {
+	a.storedEvents += uint64(len(events))
+	if a.storedEvents <= minEvents+eventSlack {
 		return nil
 	}
 	var last []byte
 	if err := a.walk(keysOf(keyEvent), func(it *pebble.Iterator) (bool, error) {
 		last = append(last[:0], it.Key()...)
-		a.kept--
-		return a.kept > minEvents, nil
+		a.storedEvents--
+		return a.storedEvents > minEvents, nil
 	}); err != nil || last == nil {
 		return err
 	}

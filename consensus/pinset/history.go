@@ -32,9 +32,10 @@ type Event struct {
 	Name string    // of the pin; empty for OpUnpin
 	Time time.Time // on the leader's clock
 	By   string    // account behind the change; empty: the cluster, or unknown
-	// Source describes the request behind the change, see ByKey; empty: unknown.
+	// Source identifies the origin of the request that made the change, see ByKey; empty: unknown.
 	Source string
-	// Detail describes the change that the pin change is part of, see ByKey; it may be empty.
+	// Detail describes the request's action, such as the write of an object, see ByKey. It may be
+	// empty.
 	Detail string
 	// Shares lists the accounts whose claims changed. It is empty if only the cluster has a claim.
 	Shares []Share
@@ -62,7 +63,7 @@ func (m *Machine) Recent(limit int) (found []Event) {
 // ErrForgotten, ErrClosed or ctx's error.
 func (m *Machine) Events(ctx context.Context, after Position, limit int) ([]Event, error) {
 	for {
-		applied := m.Applied() // read first: the events of this entry are stored
+		applied := m.Applied() // read before the events, so that no later entry is missed
 		events, err := m.EventsAfter(ctx, after, limit)
 		if err != nil || len(events) > 0 {
 			return events, err
@@ -77,7 +78,7 @@ func (m *Machine) Events(ctx context.Context, after Position, limit int) ([]Even
 // call. Some of them may be pinned again. ok is false if the changes since seen are too many or
 // no longer kept.
 func (m *Machine) Removed(seen uint64) (cids []api.Cid, now uint64, ok bool) {
-	now = m.Applied() // read first: a CID may be listed twice, but none is missed
+	now = m.Applied() // read before the events: a CID may be listed twice, but none is missed
 	events, err := m.EventsAfter(context.Background(), EndOf(seen), maxRemoved)
 	if err != nil || len(events) == maxRemoved {
 		return nil, now, false

@@ -9,7 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// The indexes have keys only:
+// The keys of the indexes have no values:
 //
 //	'i', name, CID                  for pins with a name
 //	'k', metadata key, value, CID   for each metadata item with a key

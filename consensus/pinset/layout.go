@@ -26,9 +26,10 @@ type Copies byte
 const (
 	// UnknownCopies marks the claims that releases before 0.4 have stored.
 	UnknownCopies Copies = 0
-	// DefaultCopies follow the default. The claim has its value at the last change of the pin.
+	// DefaultCopies marks a claim that follows the cluster's default number of copies. The claim
+	// stores the default as of the pin's last change.
 	DefaultCopies Copies = 1
-	// OwnCopies are those that the owner has asked for.
+	// OwnCopies marks a claim whose owner has chosen the number of copies.
 	OwnCopies Copies = 2
 )
 

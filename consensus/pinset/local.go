@@ -14,7 +14,7 @@ import (
 )
 
 // Each peer builds its own local indexes. They are not in snapshots, because release 0.1 does not
-// know them. They have keys only:
+// know them. Their keys have no values:
 //
 //	'd', time of the last change, CID    for each pin
 //	'e', first expiry, CID               for each pin with a claim that expires
@@ -25,7 +25,7 @@ import (
 const timeBytes = 8
 
 func timeKey(space byte, t time.Time) []byte {
-	return binary.BigEndian.AppendUint64([]byte{space}, uint64(max(0, t.Unix()))) // not negative
+	return binary.BigEndian.AppendUint64([]byte{space}, uint64(max(0, t.Unix()))) // never negative
 }
 
 // allKeys returns the sorted keys of a pin in all indexes.
@@ -64,7 +64,7 @@ func endKey(p api.Pin, claims []Claim) []byte {
 
 func claimKeys(claims []Claim) (keys [][]byte) {
 	if len(claims) < 2 {
-		return nil // the pin has the same name and metadata
+		return nil // the pin's own index keys cover a single claim
 	}
 	for _, c := range claims {
 		for _, key := range append(indexKeys(c.Pin), dateKey(c.Pin)) {
@@ -90,8 +90,9 @@ func isLocal(key []byte) bool {
 		string(key) == metaLocal || string(key) == metaFloor
 }
 
-// longEvents is a flag in metaLocal. Releases before 0.3 cannot read events with a source. They
-// find a mismatch instead, and restart their event history.
+// longEvents is a flag in the index that metaLocal stores. Releases before 0.3 cannot read events
+// with a Source. The flag makes them see metaLocal as outdated, so they restart their event
+// history.
 const longEvents = 1 << 63
 
 // indexBatch is how many bytes of the indexes are written per batch.

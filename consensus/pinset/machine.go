@@ -48,20 +48,20 @@ type Machine struct {
 	done    <-chan struct{}
 
 	applied  atomic.Uint64   // see Applied
-	advanced syncs.Broadcast // when applied changes
+	advanced syncs.Broadcast // signalled when applied changes
 	dirty    *dirtySet
 	spaces   *spaces
 	totals   runningTotals
 	watches  watches
 
 	// Only raft's goroutine uses these.
-	clients *clientTable
-	count   uint64 // pins
-	kept    uint64 // events on disk
-	broken  error  // why this machine stopped applying
+	clients      *clientTable
+	count        uint64 // number of pins
+	storedEvents uint64 // number of events on disk
+	broken       error  // why this machine stopped applying
 
-	replaying bool // Replay is running
-	recorded  bool // this process has made the file of replay.go durable
+	replaying       bool // Replay is running
+	committedSynced bool // this process has synced the directory entry of committedName
 }
 
 var _ raft.BatchingFSM = (*Machine)(nil)
@@ -108,14 +108,14 @@ func (m *Machine) load() error {
 		return err
 	}
 	m.clients = newClientTable()
-	m.kept = 0
+	m.storedEvents = 0
 	if err := m.walk(keysOf(keyOutcome), func(it *pebble.Iterator) (bool, error) {
 		return true, m.clients.load(it.Key(), it.Value())
 	}); err != nil {
 		return err
 	}
 	if err := m.walk(keysOf(keyEvent), func(*pebble.Iterator) (bool, error) {
-		m.kept++
+		m.storedEvents++
 		return true, nil
 	}); err != nil {
 		return err

@@ -31,15 +31,15 @@ type moment struct {
 
 type momentKey struct{}
 
-// Freeze returns a context under which all reads of this store see its state of now, until release
-// is called. It blocks nothing. When a snapshot replaces the state, those reads fail with
+// Freeze returns a context under which all reads of this store see the state as of this call, until
+// release is called. It blocks nothing. When a snapshot replaces the state, those reads fail with
 // ErrMomentEnded. Methods without a context always read the current state.
 func (s *Store) Freeze(ctx context.Context) (_ context.Context, release func(), err error) {
 	if err := s.enter(); err != nil {
 		return nil, nil, err
 	}
 	defer s.mu.RUnlock()
-	s.summing.RLock() // a running restore would change the moment
+	s.summing.RLock() // wait for a running restore, which replaces the state
 	defer s.summing.RUnlock()
 	m := &moment{store: s, snapshot: s.db.NewSnapshot()}
 	s.moments.Store(m, nil)

@@ -30,8 +30,9 @@ const (
 	// size exceeds the quota, the pin is removed and the result is ErrOverBytes. If the size is
 	// already known, the result is state.ErrNotFound.
 	OpSettle OpKind = 7
-	// OpRequire changes nothing. Its result is ErrConflict unless a value, or the set of values with
-	// a prefix, is as its proposer has read it. See require.go. Release 0.4 stops when it reaches it.
+	// OpRequire changes nothing. Its result is ErrConflict unless a value, or the set of values with a
+	// prefix, is as its proposer has read it. See require.go. A peer of release 0.4 halts at a log
+	// entry with this operation.
 	OpRequire OpKind = 8
 )
 
@@ -40,8 +41,8 @@ const (
 	conditional = 0x80
 	// charged is the flag of a pin charged to an account.
 	charged = 0x40
-	// recounted is the flag of a pin that must be charged to exactly the accounts of its claims.
-	// Release 0.1 stops when it reaches it.
+	// recounted is the flag of a pin that must be charged to exactly the accounts of its claims. A
+	// peer of release 0.1 halts at a log entry with this flag.
 	recounted = 0x20
 )
 
@@ -67,15 +68,15 @@ type Op struct {
 	hasCondition bool
 	revision     uint64
 	isPrefix     bool   // the key of this OpRequire is a prefix
-	count        uint64 // of the values with that prefix
+	count        uint64 // expected number of values with that prefix
 	charge       *Charge
 	knownSize    *uint64 // see WithKnownSize
 	claims       []Claim
 	layout       Layout
-	implied      Copies // of the cluster's claim, if that is the only one
+	implied      Copies // Copies of the cluster's claim, if it is the only claim
 	recount      bool
 	failure      error  // see FailedOp
-	encoded      []byte // of Pin with its claims, in a decoded operation
+	encoded      []byte // Pin and its claims in log entry form; set by decoding
 }
 
 // PinOp returns the operation that pins p.
@@ -139,8 +140,9 @@ func (o Op) Removes() bool {
 	return o.Kind == OpUnpin || o.Kind == OpDelMember || o.Kind == OpDelValue
 }
 
-// Urgent reports whether the operation removes something, or names a value of an urgent space. A
-// call with such an operation is accepted on a full disk, because it is the remedy or cannot wait.
+// Urgent reports whether the operation removes something, or names a value whose space is marked
+// urgent in package space. A call with such an operation is accepted on a full disk, because it
+// frees space or cannot wait.
 func (o Op) Urgent() bool {
 	return o.Removes() || o.Value.Key != "" && space.Of(o.Value.Key).Urgent
 }

@@ -57,7 +57,8 @@ func (s OwnerView) of(e Entry) api.Pin {
 	return e.As(s.Owner, s.Now)
 }
 
-// hasOwn reports whether the owner finds a pin through its own claim's index keys, not the pin's.
+// hasOwn reports whether a scan finds the pin under the index keys of the owner's claim, instead of
+// the pin's own index keys.
 func (s OwnerView) hasOwn(e Entry) bool {
 	own := e.Of(s.Owner)
 	return len(e.Claims) > 1 && own.Defined() && !own.ExpiredAt(s.Now)

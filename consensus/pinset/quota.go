@@ -159,7 +159,7 @@ func decodeCounted(b []byte) (all []Counted, err error) {
 // countedSum compares the accounts of a snapshot with the sum of its charges while both are
 // streamed.
 type countedSum struct {
-	accounts, charges Account // sums
+	accounts, charges Account // totals of the account records, and of the pins' charges
 	open, unsettled   uint64
 }
 

@@ -70,7 +70,7 @@ func (s *Store) Len(ctx context.Context) (uint64, error) { return s.counter(s.at
 
 // Members returns all member records, ordered by the bytes of their IDs.
 func (s *Store) Members(ctx context.Context) ([]MemberRecord, error) {
-	return collect(context.WithoutCancel(ctx), s, keysOf(keyMember), math.MaxInt, // they are few
+	return collect(context.WithoutCancel(ctx), s, keysOf(keyMember), math.MaxInt, // too few to cancel
 		func(key, value []byte) (MemberRecord, error) {
 			id, err := peer.IDFromBytes(key[1:])
 			if err != nil {
@@ -80,7 +80,7 @@ func (s *Store) Members(ctx context.Context) ([]MemberRecord, error) {
 		})
 }
 
-// lookUp is value for readers outside the state machine.
+// lookUp reads a key for callers outside the state machine. It fails once the store is closed.
 func (s *Store) lookUp(from source, key []byte) ([]byte, error) {
 	if err := s.enter(); err != nil {
 		return nil, err
@@ -89,7 +89,7 @@ func (s *Store) lookUp(from source, key []byte) ([]byte, error) {
 	return s.valueIn(from, key)
 }
 
-// counter is number for readers outside the state machine.
+// counter reads a counter for callers outside the state machine. It fails once the store is closed.
 func (s *Store) counter(from source, key string) (uint64, error) {
 	if err := s.enter(); err != nil {
 		return 0, err

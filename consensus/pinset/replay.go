@@ -18,9 +18,9 @@ import (
 // entry and all earlier ones are committed.
 
 const (
-	// committedName is the file with that entry, in the directory of the state. Pebble and releases
-	// before 0.5 ignore it. It has the index and the term (8 bytes each), and their CRC-32C (4 bytes),
-	// all big endian. It is overwritten in place, which needs no free space.
+	// committedName is the file that names the last entry to replay, in the directory of the state.
+	// Pebble and releases before 0.5 ignore it. It has the index and the term (8 bytes each), and
+	// their CRC-32C (4 bytes), all big endian. It is overwritten in place, which needs no free space.
 	committedName = "committed"
 	committedLen  = 20
 	// replayEntries is how many entries Replay applies at once.
@@ -64,7 +64,7 @@ func (m *Machine) writeCommitted(e entryID) error {
 		m.work.CountSync()
 		err = f.SyncData()
 	}
-	if err = errors.Join(err, f.Close()); err != nil || m.recorded {
+	if err = errors.Join(err, f.Close()); err != nil || m.committedSynced {
 		return err
 	}
 	dir, err := m.fs.OpenDir(m.dir) // the file may be new
@@ -73,13 +73,14 @@ func (m *Machine) writeCommitted(e entryID) error {
 	}
 	m.work.CountSync()
 	err = errors.Join(dir.Sync(), dir.Close())
-	m.recorded = err == nil
+	m.committedSynced = err == nil
 	return err
 }
 
-// secure makes the state up to an applied entry survive a crash, even without a leader.
-func (m *Machine) secure(e entryID) error {
-	// A replay must not record an earlier entry, because a second crash may follow.
+// makeDurable makes the state up to an applied entry survive a crash, even without a leader.
+func (m *Machine) makeDurable(e entryID) error {
+	// Replay must not overwrite the recorded entry with an earlier one, because a second crash may
+	// follow.
 	if m.replaying || m.writeCommitted(e) == nil {
 		return nil
 	}

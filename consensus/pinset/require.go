@@ -100,7 +100,7 @@ func (a *application) prefixIsUnchanged(op *Op) (bool, error) {
 			newest = max(newest, s.revision)
 		}
 	}
-	bounds := between(prefix, valueKey(op.Value.Key+"\xff")) // keys are UTF-8
+	bounds := between(prefix, valueKey(op.Value.Key+"\xff")) // no UTF-8 key has the byte 0xff
 	err := a.walk(bounds, func(it *pebble.Iterator) (more bool, err error) {
 		if a.slots[string(it.Key())] != nil {
 			return true, nil

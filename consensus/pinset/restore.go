@@ -46,7 +46,7 @@ func (m *Machine) restore(source io.Reader) (changed bool, err error) {
 	}
 	m.summing.Lock()
 	defer m.summing.Unlock()
-	m.endMoments(ErrMomentEnded) // Pebble's snapshots do not survive an excise
+	m.endMoments(ErrMomentEnded) // Pebble's snapshots do not survive IngestAndExcise
 	// This span covers every key space, so nothing of the old state remains.
 	span := pebble.KeyRange{Start: []byte{0}, End: []byte{0xff}}
 	if _, err := m.db.IngestAndExcise(context.Background(), files, nil, nil, span); err != nil {

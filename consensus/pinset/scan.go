@@ -149,7 +149,7 @@ type cursor struct {
 	pins   *pebble.Iterator // nil when scanning the pins themselves
 }
 
-// keyRange is a range of an index. All its keys have a prefix of some length that the scan ignores.
+// keyRange iterates over a range of an index. The scan ignores the first prefix bytes of its keys.
 type keyRange struct {
 	*pebble.Iterator
 	prefix int
@@ -249,8 +249,8 @@ func (s *Store) interrupted(ctx context.Context) error {
 	}
 }
 
-// pin reads the pin of the current key of a range. It is not found if the viewer does not see it,
-// or finds it in the other range.
+// pin reads the pin at the current key of a range. found is false if the viewer may not see the
+// pin, or if the scan lists it from the other range.
 func (c *cursor) pin(r *keyRange) (p api.Pin, found bool, err error) {
 	stored := r.Iterator
 	if c.pins != nil {
@@ -277,7 +277,7 @@ func (c *cursor) pin(r *keyRange) (p api.Pin, found bool, err error) {
 	}
 	p = c.as.of(e)
 	if by := r.key()[0]; len(e.Claims) > 1 && (by == keyName || by == keyMetadata) {
-		// The key may contain masked text, which the cursor would reveal.
+		// Skip a key with a name or metadata hidden from the viewer, because the cursor would reveal it.
 		_, found = slices.BinarySearchFunc(indexKeys(p), r.key(), bytes.Compare)
 		return p, found, nil
 	}

@@ -31,7 +31,7 @@ func sharesOf(stored []byte, op *Op, by string) (shares []Share, err error) {
 	switch {
 	case len(before) == 0 && len(op.claims) == 0:
 		return nil, nil
-	case len(before) == 0 && len(op.claims) == 1: // most pins
+	case len(before) == 0 && len(op.claims) == 1: // the common case
 		return []Share{{Account: op.claims[0].payer(), Name: op.claims[0].Pin.Name}}, nil
 	}
 	was, now := byPayer(before), byPayer(op.claims)

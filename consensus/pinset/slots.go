@@ -23,7 +23,7 @@ type version struct {
 	value    []byte // nil if there is none
 	revision uint64 // of a pin or value
 	index    [][]byte
-	pin      *api.Pin // that an operation of the batch has stored
+	pin      *api.Pin // the decoded pin, if an operation of the batch has stored it
 	touched  bool     // an operation of the batch has changed it
 }
 
@@ -108,7 +108,7 @@ func (a *application) commit() error {
 		return err
 	}
 	if slices.ContainsFunc(values, func(key string) bool { return space.Of(key).Replayed }) {
-		if err := a.secure(entryID{a.index, a.term}); err != nil {
+		if err := a.makeDurable(entryID{a.index, a.term}); err != nil {
 			return err
 		}
 	}

@@ -58,7 +58,7 @@ type Store struct {
 
 	mu     sync.RWMutex // held by readers, so that close can wait for them
 	closed bool
-	// summing is locked by a restore, because a snapshot has no sums.
+	// summing is held by a restore until it has rebuilt the sums (sums.go), which snapshots lack.
 	summing sync.RWMutex
 	moments sync.Map // its keys are the open moments
 }
@@ -227,7 +227,7 @@ func (s *Store) walkIn(from source, bounds *pebble.IterOptions,
 			return errors.Join(err, it.Close())
 		}
 	}
-	if err := it.Close(); err != nil { // it returns the error that ended the loop
+	if err := it.Close(); err != nil { // Close returns the iterator's error
 		return fmt.Errorf("read state in %s: %w", s.dir, err)
 	}
 	return nil

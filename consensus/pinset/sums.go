@@ -11,8 +11,8 @@ import (
 	"github.com/underlay/underlay/internal/database"
 )
 
-// Each peer derives running sums from the values that it applies. They need nothing in the log,
-// so they include the writes of members that keep none, and writers never conflict on them.
+// Each peer derives running sums from the values that it applies. They need nothing in the log, so
+// they include the writes of members whose release has no sums, and writers never conflict on them.
 //
 // The keys of the sums have the prefix of the local index of claims, with a name that no owner has.
 // Releases before 0.4 therefore leave them out of snapshots.

@@ -25,7 +25,7 @@ type Totals struct {
 
 // Group is the number of pins with the same type, holders and number of copies.
 type Group struct {
-	Like api.Pin // has only those fields; it must not be changed
+	Like api.Pin // has only the type, holders and copies; read-only
 	Pins int
 }
 
@@ -148,7 +148,7 @@ func (m *Machine) countTotals(ctx context.Context) error {
 		}
 		found.add(pin, 1)
 	}
-	if err := it.Close(); err != nil { // it returns the error that ended the loop
+	if err := it.Close(); err != nil { // Close returns the iterator's error
 		return err
 	}
 	m.totals.endCount(found, resets)

@@ -60,7 +60,7 @@ func (s *Store) Value(ctx context.Context, key string) (Value, error) {
 
 // Values returns the values whose key begins with prefix, ordered by key, from a consistent view.
 func (s *Store) Values(ctx context.Context, prefix string) ([]Value, error) {
-	return s.ValuesBetween(ctx, prefix, prefix+"\xff", math.MaxInt) // keys are UTF-8
+	return s.ValuesBetween(ctx, prefix, prefix+"\xff", math.MaxInt) // no UTF-8 key has the byte 0xff
 }
 
 // ValuesBetween returns the first limit values with from <= key < to, ordered by key, from a

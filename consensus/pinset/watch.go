@@ -15,14 +15,14 @@ const maxWatched = 1 << 16
 type Watch struct {
 	of     *watches
 	prefix string
-	keys   map[string]struct{} // nil once it has ended; of.mu guards it
+	keys   map[string]struct{} // nil once the watch has ended; guarded by of.mu
 }
 
 // watches are the running watches of a machine.
 type watches struct {
 	mu       sync.Mutex
 	byPrefix map[string][]*Watch
-	keys     int // in all of them
+	keys     int // number of keys in all watches
 }
 
 // WatchValues begins to collect the changes of values. prefix ends with a slash. Read the values

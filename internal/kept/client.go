@@ -29,24 +29,25 @@ var errRetired = errors.New("the stream is no longer used")
 // client is the calling end of a kept stream.
 type client struct {
 	out    *outbox
-	places chan struct{} // has a token for each open call
+	places chan struct{} // semaphore: one token for each open call
 
 	mu           sync.Mutex
 	trustedUntil time.Time
 	retired      bool // the stream takes no new calls, and ends after its last one
-	reserved     int  // calls that are open or wait for a place
+	reserved     int  // calls that are open or wait for a token of places
 	last         uint64
 	open         map[uint64]*call // by number
 }
 
-// call is the caller's state of one call. The lock of its client guards the fields below changed.
+// call is the caller's state of one call. The lock of its client guards unread, final and
+// abandoned.
 type call struct {
 	client  *client
 	number  uint64
-	batch   uint64        // of the outbox, with the request
+	batch   uint64        // number of the outbox batch that has the request
 	changed chan struct{} // has a token after a frame has arrived
 
-	unread    []byte      // of a feed
+	unread    []byte      // bytes of a feed that the caller has not read
 	final     frame       // the frame that ended the call; its kind is 0 until then
 	abandoned *time.Timer // cancels the handler
 }
@@ -80,7 +81,7 @@ func (c *client) receive(f frame) error {
 	defer c.mu.Unlock()
 	c.trustedUntil = time.Now().Add(trustAnswered)
 	to := c.open[f.call]
-	if to == nil { // cancelled
+	if to == nil { // the call was cancelled
 		return nil
 	}
 	switch f.kind {
@@ -117,7 +118,8 @@ func (c *client) endIfUnused() {
 	}
 }
 
-// begin sends a call as soon as the stream has a place for it. The caller must call abandon.
+// begin sends a call as soon as the stream has fewer than maxCalls open calls. The caller must call
+// abandon.
 func (c *client) begin(ctx context.Context, body []byte) (_ *call, err error) {
 	select {
 	case c.places <- struct{}{}:
@@ -140,7 +142,7 @@ func (c *client) begin(ctx context.Context, body []byte) (_ *call, err error) {
 	return sent, nil
 }
 
-// remove frees the place of an open call. The caller holds the lock.
+// remove unregisters an open call, and frees its token of places. The caller holds the lock.
 func (c *client) remove(done *call) {
 	if done.abandoned != nil {
 		done.abandoned.Stop()

@@ -28,11 +28,11 @@ type Endpoint struct {
 	protocol protocol.ID
 	handlers map[string]handler // by name; constant after Listen
 
-	open     context.Context // of handlers and outgoing streams; Close ends it first
+	open     context.Context // for handlers and outgoing streams; Close cancels it first
 	shut     context.CancelFunc
 	drained  context.Context // ends when Close has waited for the handlers
 	drain    context.CancelFunc
-	flushing context.Context // of incoming streams; Close ends it last
+	flushing context.Context // for incoming streams; Close cancels it last
 	abort    context.CancelFunc
 
 	running syncs.Gate // the goroutines of handlers
@@ -111,8 +111,8 @@ func (e *Endpoint) begin(ctx context.Context, to peer.ID, body []byte,
 	return sent, nil, err
 }
 
-// clientFor returns the kept stream of a route, reserved for one call. If the route has no usable
-// stream, it keeps the stream opened, and reports that as used. It returns nil if opened is nil
+// clientFor returns the client of a route's kept stream, reserved for one call. If the route has no
+// usable stream, it adopts the parameter opened, and sets used. It returns nil if opened is nil
 // too, or the endpoint is closed.
 func (e *Endpoint) clientFor(r route, opened network.Stream) (_ *client, used bool) {
 	e.mu.Lock()

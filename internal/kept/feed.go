@@ -55,7 +55,7 @@ func (f *Feed[Q]) serve(c *servedCall, request []byte) (kind uint64, body []byte
 	return kindReply, nil
 }
 
-// feedWriter sends the bytes of a feed as far as the caller has allowed them.
+// feedWriter sends the bytes of a feed, and blocks while the caller's credit is used up.
 type feedWriter struct{ call *servedCall }
 
 // Write implements io.Writer.
@@ -80,7 +80,7 @@ func (w feedWriter) Write(p []byte) (written int, _ error) {
 	return written, nil
 }
 
-// feedReader reads the bytes of a feed, and allows more as it goes.
+// feedReader reads the bytes of a feed, and sends the handler credit for more.
 type feedReader struct {
 	ctx      context.Context
 	call     *call

@@ -95,8 +95,8 @@ func (o *outbox) run(finish <-chan struct{}) {
 	o.end(errFlushed)
 }
 
-// take returns the next batch, and queues further frames in spare. After the end of the stream it
-// returns nothing.
+// take returns the next batch. The buffer spare then collects further frames. After the end of the
+// stream take returns nothing.
 func (o *outbox) take(spare []byte) (batch []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

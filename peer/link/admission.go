@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// admissionWait bounds the wait for SetCheck, and for a stream on another connection.
+// admissionWait bounds the wait for SetCheck, and the opening of a stream on a second connection.
 const admissionWait = 5 * time.Second
 
 var errNotAdmitted = errors.New("another process may have its identity")
@@ -25,10 +25,10 @@ var errNotAdmitted = errors.New("another process may have its identity")
 type Check func(conn network.Conn, known bool) bool
 
 // Admission is a host whose streams, incoming and outgoing, use only connections that have passed a
-// check. A copy of a peer has the same identity, so only its connection tells it apart. A
-// connection that has failed is checked again for its next stream.
+// check. A copy of a peer, such as one on a cloned disk, has the same identity, so only its
+// connection distinguishes it. A connection that has failed is checked again for its next stream.
 type Admission struct {
-	host.Host // without the check
+	host.Host // the wrapped host, which checks nothing
 
 	check   Check
 	ready   chan struct{}      // closed when check is set
@@ -68,7 +68,8 @@ func (a *Admission) NewStream(ctx context.Context, id peer.ID,
 		return s, err
 	}
 	_ = s.Reset()
-	// libp2p would choose that connection again, and a copy must not cut off its original.
+	// libp2p would choose the refused connection again. Try the peer's other connections, so that a
+	// copy of a peer cannot make the original unreachable.
 	conns := a.Network().ConnsToPeer(id)
 	i := slices.IndexFunc(conns, func(c network.Conn) bool { return c != s.Conn() && a.admits(c) })
 	if i < 0 {

@@ -35,7 +35,7 @@ type Calls struct {
 
 	incoming  chan net.Conn
 	transport *http.Transport
-	cluster   *metrics.BandwidthCounter // of the questions of ForClusterRPC
+	cluster   *metrics.BandwidthCounter // traffic of the questions of ForClusterRPC
 
 	gate *Gate // holds incoming streams until Accept; Close closes it
 }
@@ -48,7 +48,7 @@ func NewCalls(h host.Host, members func(context.Context) ([]peer.ID, error)) *Ca
 		cluster: metrics.NewBandwidthCounter()}
 	c.transport = &http.Transport{
 		DialContext: c.dial,
-		// A new stream is cheap, and never leads to an earlier process of the peer.
+		// A new stream is cheap, and unlike an idle one it cannot belong to a peer that has restarted.
 		DisableKeepAlives:  true,
 		DisableCompression: true,
 	}

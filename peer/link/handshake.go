@@ -98,7 +98,7 @@ func selectNoise(conn net.Conn) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(greeted.err, ErrSecretDiffers): // even if the write has failed too
+	case errors.Is(greeted.err, ErrSecretDiffers): // takes precedence over a write error
 		return greeted.err
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.As(err, &netErr):
 		return err

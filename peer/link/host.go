@@ -59,7 +59,8 @@ func OpenHost(o HostOptions) (host.Host, error) {
 		return nil, fmt.Errorf("listen for cluster peers on %s: %w", o.Listen, err)
 	}
 	for _, addr := range addrs[1:] {
-		// Listen would accept a port that is free in one family only.
+		// Add each address separately, because Listen succeeds even if the port is taken in IPv4 or IPv6
+		// alone.
 		err := h.Network().(*swarm.Swarm).AddListenAddr(addr)
 		if err != nil && !errors.Is(err, syscall.EAFNOSUPPORT) {
 			return nil, errors.Join(fmt.Errorf("listen for cluster peers on %s: %w", o.Listen, err), h.Close())

@@ -11,8 +11,8 @@ import (
 	"github.com/multiformats/go-multistream"
 )
 
-// OverConn returns a host whose streams all use one connection. Two processes with one identity
-// have connections of their own.
+// OverConn returns a host whose streams all use one connection. It thus reaches one particular
+// process, even if two have the same identity.
 func OverConn(h host.Host, conn network.Conn) host.Host { return over{h, conn} }
 
 type over struct {

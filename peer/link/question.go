@@ -192,7 +192,7 @@ func withParameters(path string, object []byte) (string, error) {
 	var fields map[string]string
 	err := json.Unmarshal(object, &fields)
 	path, fixed, _ := strings.Cut(path, "?")
-	query, _ := url.ParseQuery(fixed) // a constant
+	query, _ := url.ParseQuery(fixed) // the path is a constant, so this never fails
 	for name, value := range fields {
 		query.Set(name, value)
 	}

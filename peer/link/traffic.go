@@ -8,23 +8,23 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 )
 
-// MoveClusterTraffic changes a host's traffic by protocol. It moves the share of the questions of
-// ForClusterRPC to the given protocol, which is listed even without traffic.
+// MoveClusterTraffic edits all, a host's traffic by protocol. It moves the bytes of the questions
+// of ForClusterRPC from callProtocol to the protocol to, which is listed even without traffic.
 func (c *Calls) MoveClusterTraffic(all map[protocol.ID]metrics.Stats, to protocol.ID) {
 	share := c.cluster.GetBandwidthTotals()
 	sum := all[to]
 	all[to] = metrics.Stats{TotalIn: sum.TotalIn + share.TotalIn,
 		TotalOut: sum.TotalOut + share.TotalOut, RateIn: sum.RateIn + share.RateIn,
 		RateOut: sum.RateOut + share.RateOut}
-	if rest, ok := all[callProtocol]; ok { // it was read earlier, and may lack the latest bytes
+	if rest, ok := all[callProtocol]; ok { // all is older than share, hence the max
 		all[callProtocol] = metrics.Stats{TotalIn: max(0, rest.TotalIn-share.TotalIn),
 			TotalOut: max(0, rest.TotalOut-share.TotalOut), RateIn: max(0, rest.RateIn-share.RateIn),
 			RateOut: max(0, rest.RateOut-share.RateOut)}
 	}
 }
 
-// ForClusterRPC returns m for the questions that replace the RPC calls of IPFS Cluster. The bytes
-// of their URLs and bodies are counted for MoveClusterTraffic, on both members.
+// ForClusterRPC wraps m for the questions that replace the RPC calls of IPFS Cluster. The bytes of
+// their URLs and bodies are counted for MoveClusterTraffic, on both members.
 func (c *Calls) ForClusterRPC(m Members) Members { return countedMembers{m, c.cluster} }
 
 // countedMembers counts the bytes of the questions that it sends and serves.

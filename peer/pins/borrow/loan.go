@@ -37,7 +37,7 @@ type Options struct {
 // methods may be called from any goroutine.
 type Loan struct {
 	o       Options
-	request context.Context // ends all sessions
+	request context.Context // all sessions end with this context
 
 	mu       sync.Mutex // held while a lender is asked
 	sessions map[peer.ID]*session
@@ -143,7 +143,7 @@ func (l *Loan) Hold(ctx context.Context, id peer.ID, pin api.Pin) (Size, error) 
 const shortPatience = 5 * time.Second
 
 // TryHold is Hold for a peer that may have room itself. The member soon gives up on a block that it
-// cannot find. TryHold fails if this peer must hold the content.
+// cannot find. TryHold fails if Options.MayBorrow forbids borrowing.
 func (l *Loan) TryHold(ctx context.Context, id peer.ID, pin api.Pin) (Size, error) {
 	allowed, err := l.o.MayBorrow(ctx)
 	if err != nil {
@@ -210,7 +210,7 @@ func (l *Loan) End() {
 	defer l.mu.Unlock()
 	for _, s := range l.sessions {
 		if !l.inDoubt {
-			_, _ = s.ask(l.request, order{Verb: verbEnd}) // without it, the lender waits for the outcome
+			_, _ = s.ask(l.request, order{Verb: verbEnd}) // else the lender awaits the outcome
 		}
 		s.close()
 	}

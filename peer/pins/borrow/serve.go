@@ -25,7 +25,7 @@ type Space interface {
 	// Hold fetches the missing blocks of a pin, syncs all of them, and returns their size. The
 	// owner of the context pays for them. patience, unless 0, shortens the wait for a block.
 	Hold(ctx context.Context, pin api.Pin, patience time.Duration) (Size, error)
-	// End ends the loan. Unless it is settled, the borrower may still commit a pin of held content.
+	// End ends the loan. If settled is false, the borrower may still commit a pin of held content.
 	End(ctx context.Context, settled bool)
 }
 
@@ -39,10 +39,10 @@ func Handler(lend func() Space) http.Handler {
 		}
 		var reading sync.WaitGroup
 		defer reading.Wait()
-		defer func() { _ = conn.SetReadDeadline(time.Now()) }() // ends the reading
+		defer func() { _ = conn.SetReadDeadline(time.Now()) }() // unblocks the reader
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
-		w.Header().Set("Content-Type", r.Header.Get("Content-Type")) // replies have the orders' form
+		w.Header().Set("Content-Type", r.Header.Get("Content-Type")) // same encoding as the orders
 		borrower, orders := messagesFor(r.Header, r.Body, w), make(chan order)
 		reading.Go(func() {
 			defer cancel() // a fetch ends when its borrower is gone

@@ -26,7 +26,7 @@ const (
 // upload is the blocks that a request has stored. They are all in one place, because a full member
 // soon removes the unreferenced blocks that it has.
 type upload struct {
-	lender    *session // nil: they are on this peer
+	lender    *session // nil: the blocks are on this peer
 	cids      map[cid.Cid]struct{}
 	bytes     uint64    // of the blocks in cids
 	immovable bool      // it has exceeded maxMovableBlocks, and cids is nil
@@ -116,7 +116,7 @@ func (l *Loan) move(ctx context.Context, more []block.Block, full error) error {
 	u := &l.upload
 	asked := chooseLenders(cluster, u.bytes+sizeOf(more), append(slices.Clip(u.tried), l.o.ID))
 	if u.lender != nil {
-		slices.Reverse(asked) // it has filled a lender, so try the most room first
+		slices.Reverse(asked) // the upload has filled a lender, so try the one with most room first
 	}
 	err = full
 	for _, id := range asked {

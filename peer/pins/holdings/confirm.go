@@ -15,8 +15,9 @@ import (
 const confirmRound = time.Second
 
 // Confirmed reports whether other holders have the minimum number of copies of a pin, as of a log
-// index. This peer may then remove its own copy. A failing or slow holder does not count. Only an
-// edge removes its copy of a pin on every peer; such a pin needs AckReplicas copies.
+// index. This peer may then remove its own copy. A failing or slow holder does not count. A pin
+// that is replicated to every peer needs AckReplicas copies; only an edge removes its copy of such
+// a pin.
 func (h *Holdings) Confirmed(ctx context.Context, pin api.Pin, index uint64) bool {
 	holders, err := h.Holders(ctx, pin)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 
 // Limits of the fields of messages, in bytes.
 const (
-	maxCID    = 1 << 17 // a CID may contain its content
+	maxCID    = 1 << 17 // an identity CID embeds its content
 	maxError  = 1 << 12
 	maxOrigin = 1 << 10
 	maxSelf   = 1 << 16 // of a peer's description of itself

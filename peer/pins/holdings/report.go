@@ -27,7 +27,7 @@ type report struct {
 	name string           // the ID as text
 	self api.PinInfoShort // the member's description of itself
 	edge bool
-	in   *bufio.Reader // of the records
+	in   *bufio.Reader // the encoded records
 
 	latest surveyRecord // the latest record that was read
 	whole  bool         // the final record was read
@@ -50,7 +50,7 @@ func (r *report) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Pro
 		idle = api.TrackerStatusRemote
 	}
 	switch {
-	case r.err != nil && idle != api.TrackerStatusRemote: // remote follows from the pinset alone
+	case r.err != nil && idle != api.TrackerStatusRemote: // the status remote needs no report
 		status.Status = api.TrackerStatusClusterError
 		status.TS = time.Now()
 		status.Error = r.err.Error()

@@ -97,7 +97,7 @@ func (h *Holdings) Summarize(ctx context.Context, cids []api.Cid,
 func (h *Holdings) summarizePage(ctx context.Context, cids []api.Cid, need int,
 	into []pinstatus.Summary) error {
 	var pins []api.Pin
-	var places []int // in cids
+	var places []int // for each pin, its index in cids
 	for i, c := range cids {
 		pin, err := h.o.Pinset.Local().Get(ctx, c)
 		if errors.Is(err, state.ErrNotFound) {

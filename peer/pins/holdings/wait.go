@@ -35,7 +35,7 @@ var ErrTooFewHolders = httperr.With(http.StatusGatewayTimeout,
 type Receipt struct {
 	Pin   api.Pin
 	Index uint64 // log index of the commit, or a later one
-	Here  bool   // the pin names this peer, or every peer, and the blocks are here
+	Here  bool   // this peer is a holder, and already has the blocks
 	// Substitute, unless nil, gives the pin more holders, because some cannot get it. It reports
 	// whether it has found any.
 	Substitute func(ctx context.Context, failing []peer.ID) bool
@@ -61,7 +61,7 @@ func (h *Holdings) WaitForCopies(ctx context.Context, r Receipt, need int) (err 
 		case !next.Pin.Defined():
 			return nil // nobody needs the pin any more
 		case next.Index == r.Index && slices.Equal(next.Pin.Allocations, r.Pin.Allocations):
-			return err // the holder claims to be off the pin, but the pinset disagrees
+			return err // the member denies being a holder, but the pinset still lists it
 		}
 		r = next
 	}
