@@ -15,10 +15,8 @@ import (
 	"time"
 
 	rpc "github.com/libp2p/go-libp2p-gorpc"
-	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
@@ -243,50 +241,17 @@ func (c *Consensus) fallBackToOldService() {
 			r, err := callCoded(ctx, s, "Stats", in)
 			return logPosition{r.LastContactMs, r.LastTerm, r.LastIndex}, err
 		})
-	fallBackTo(m.leases, "Leases")
-	fallBackTo(m.hasRoom, "HasRoom")
-	fallBackTo(m.confirm, "Confirm")
-	fallBackTo(m.expect, "Expect")
+	m.leases.FallBackToGorpc(oldProtocol, oldServiceName, "Leases")
+	m.hasRoom.FallBackToGorpc(oldProtocol, oldServiceName, "HasRoom")
+	m.confirm.FallBackToGorpc(oldProtocol, oldServiceName, "Confirm")
+	m.expect.FallBackToGorpc(oldProtocol, oldServiceName, "Expect")
 }
 
-// fallBackTo is FallBack for a method whose request and reply have the same types in 0.4.
-func fallBackTo[Q, A any](m *kept.Method[Q, A], name string) {
-	m.FallBack(oldProtocol, func(ctx context.Context, s network.Stream, in Q) (A, error) {
-		return callOld[A](ctx, s, name, in)
-	})
-}
-
-// callCoded is callOld for a reply with a result code, which becomes the error.
+// callCoded makes a gorpc call whose reply has a result code, and returns that code as an error.
 func callCoded(ctx context.Context, s network.Stream, name string, in any) (oldReply, error) {
-	r, err := callOld[oldReply](ctx, s, name, in)
+	r, err := kept.CallGorpc[oldReply](ctx, s, oldServiceName, name, in)
 	if err != nil {
 		return oldReply{}, err
 	}
 	return r, errorOf(r)
-}
-
-// callOld makes one call on a new stream, and closes that.
-func callOld[A any](ctx context.Context, s network.Stream, name string, in any) (none A, _ error) {
-	out := new(A) // gorpc may still write to it after an error
-	err := rpc.NewClient(streamHost{stream: s}, oldProtocol).CallContext(ctx, s.Conn().RemotePeer(),
-		oldServiceName, name, in, out)
-	if err != nil {
-		return none, err
-	}
-	return *out, nil
-}
-
-// streamHost gives gorpc's client a stream that is already open. That client uses only these two
-// methods.
-type streamHost struct {
-	host.Host // nil
-	stream    network.Stream
-}
-
-// ID implements host.Host.
-func (h streamHost) ID() peer.ID { return h.stream.Conn().LocalPeer() }
-
-// NewStream implements host.Host.
-func (h streamHost) NewStream(context.Context, peer.ID, ...protocol.ID) (network.Stream, error) {
-	return h.stream, nil
 }

@@ -95,6 +95,11 @@ func TestCloneEndsAtALateRefusal(t *testing.T) {
 	member.awaitReady()
 	clone.awaitReady()
 	awaitAlive(t, clone, member)
+	// The member's own service stops, as at its Close. The stand-in speaks like release 0.4.
+	service := slices.IndexFunc(member.closers, func(c closer) bool { return c.name == "peer service" })
+	if err := member.closers[service].close(); err != nil {
+		t.Fatal(err)
+	}
 	server := rpc.NewServer(member.host, "/underlay/peer/1")
 	if err := server.RegisterName("Peer", new(onceRefusing)); err != nil {
 		t.Fatal(err)

@@ -9,7 +9,10 @@ import (
 	"context"
 	"io"
 
+	rpc "github.com/libp2p/go-libp2p-gorpc"
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 )
 
@@ -38,4 +41,38 @@ func (m *Method[Q, A]) FallBack(old protocol.ID,
 func (f *Feed[Q]) FallBack(old protocol.ID,
 	open func(context.Context, network.Stream, Q) (io.Reader, error)) {
 	f.old = fallback[Q, io.Reader]{old, open}
+}
+
+// FallBackToGorpc lets the method call an older peer through a gorpc method that has the same
+// request and reply.
+func (m *Method[Q, A]) FallBackToGorpc(old protocol.ID, service, name string) {
+	m.FallBack(old, func(ctx context.Context, s network.Stream, in Q) (A, error) {
+		return CallGorpc[A](ctx, s, service, name, in)
+	})
+}
+
+// CallGorpc makes one gorpc call on a new stream, and closes the stream.
+func CallGorpc[A any](ctx context.Context, s network.Stream, service, name string,
+	in any) (none A, _ error) {
+	out := new(A) // gorpc may still write to it after an error
+	client := rpc.NewClient(streamHost{stream: s}, s.Protocol())
+	if err := client.CallContext(ctx, s.Conn().RemotePeer(), service, name, in, out); err != nil {
+		return none, err
+	}
+	return *out, nil
+}
+
+// streamHost gives gorpc's client a stream that is already open. That client uses only these two
+// methods.
+type streamHost struct {
+	host.Host // nil
+	stream    network.Stream
+}
+
+// ID implements host.Host.
+func (h streamHost) ID() peer.ID { return h.stream.Conn().LocalPeer() }
+
+// NewStream implements host.Host.
+func (h streamHost) NewStream(context.Context, peer.ID, ...protocol.ID) (network.Stream, error) {
+	return h.stream, nil
 }

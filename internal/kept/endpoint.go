@@ -24,9 +24,10 @@ const (
 // Endpoint serves the methods and feeds of one protocol, and calls those of other peers. After
 // Listen, any goroutine may use it.
 type Endpoint struct {
-	host     host.Host
-	protocol protocol.ID
-	handlers map[string]handler // by name; constant after Listen
+	host      host.Host
+	protocol  protocol.ID
+	handlers  map[string]handler // by name; constant after Listen
+	listening bool
 
 	open     context.Context // for handlers and outgoing streams; Close cancels it first
 	shut     context.CancelFunc
@@ -59,13 +60,19 @@ func NewEndpoint(ctx context.Context, h host.Host, id protocol.ID) *Endpoint {
 	return e
 }
 
-// Listen starts to serve other peers.
-func (e *Endpoint) Listen() { e.host.SetStreamHandler(e.protocol, e.serve) }
+// Listen starts to serve other peers. An endpoint that only makes calls needs no Listen, and may
+// share its host and its protocol with one that listens.
+func (e *Endpoint) Listen() {
+	e.listening = true
+	e.host.SetStreamHandler(e.protocol, e.serve)
+}
 
 // Close fails this peer's calls, and refuses new calls of others. It cancels the running handlers,
 // waits for them, and sends their replies. It may be called twice.
 func (e *Endpoint) Close() {
-	e.host.RemoveStreamHandler(e.protocol)
+	if e.listening {
+		e.host.RemoveStreamHandler(e.protocol)
+	}
 	e.running.Shut()
 	e.shut()
 	e.running.Close()

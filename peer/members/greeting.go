@@ -56,7 +56,7 @@ func (p *Membership) greet(ctx context.Context, id peer.ID) error {
 	if c.rejection.reason != nil {
 		own.Capacity.Room = 0 // so that the rejected peer assigns no pins to this one
 	}
-	reply, err := call[Hello](ctx, p.o.Host, id, "Hello", own)
+	reply, err := p.service.hello.Call(ctx, id, own)
 	if err == nil {
 		err = p.checkReplyForTwins(ctx, id, reply)
 	}

@@ -171,7 +171,7 @@ func (p *Membership) askToJoin(ctx context.Context, via peer.ID) error {
 	for _, a := range self.Addrs {
 		request.Addrs = append(request.Addrs, api.NewMultiaddrWithValue(a))
 	}
-	reply, err := call[JoinReply](ctx, p.o.Host, via, "Join", request)
+	reply, err := p.service.join.Call(ctx, via, request)
 	if err != nil {
 		return fmt.Errorf("%w: ask %s to let this peer in: %w", errWaiting, via, err)
 	}

@@ -91,17 +91,17 @@ func New(o Options) (*Membership, error) {
 	logging.NameMember(o.Logger, o.Host.ID().String(), o.Name)
 	p.split.Store(&split{})
 	p.leftOut.Store(new(error))
-	p.service = &service{link.NewGate(), p.life, p.onHello, p.onJoin, p.onRetire}
+	p.service = newService(o.Host, handlers{p.onHello, p.life.report, p.onJoin, p.onRetire})
 	return p, nil
 }
 
 // Listen starts serving the other peers' calls. end stops serving, and waits for running calls.
 func (p *Membership) Listen() (end func() error, err error) {
+	stop, err := p.service.listen()
 	return func() error {
-		p.o.Host.RemoveStreamHandler(serviceProtocol)
-		p.service.gate.Close()
+		stop()
 		return nil
-	}, p.service.register(p.o.Host)
+	}, err
 }
 
 // Serve finds the other peers and founds or rejoins the cluster. It stays connected to all members

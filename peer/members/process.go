@@ -30,14 +30,14 @@ type liveProcess struct {
 	conn    network.Conn
 }
 
-// askLife asks the process behind one connection of h to identify itself.
-func askLife(ctx context.Context, h host.Host, conn network.Conn) (Life, error) {
-	return call[Life](ctx, link.OverConn(h, conn), conn.RemotePeer(), "Life", struct{}{})
+// lifeBehind asks the process behind one connection of h to identify itself.
+func lifeBehind(ctx context.Context, h host.Host, conn network.Conn) (Life, error) {
+	return askLife(ctx, link.OverConn(h, conn), conn.RemotePeer())
 }
 
 // processBehind returns the process behind one connection of h.
 func processBehind(ctx context.Context, h host.Host, conn network.Conn) (liveProcess, error) {
-	life, err := askLife(ctx, h, conn)
+	life, err := lifeBehind(ctx, h, conn)
 	if err != nil {
 		return liveProcess{}, err
 	}

@@ -67,7 +67,7 @@ func (p *Membership) admitsRelease(conn network.Conn) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), lifeTimeout)
 	defer cancel()
 	for {
-		if life, err := askLife(ctx, p.o.Host, conn); err == nil {
+		if life, err := lifeBehind(ctx, p.o.Host, conn); err == nil {
 			c := p.contacts.get(conn.RemotePeer())
 			if n, known := c.capabilityOf(life); known {
 				return p.checkRelease(ctx, c.Name, n) == nil

@@ -122,7 +122,9 @@ func retireVia(ctx context.Context, h host.Host, member peer.AddrInfo, successor
 	if err := h.Connect(ctx, member); err != nil {
 		return fmt.Errorf("connect to the peer at %v: %w", member.Addrs, err)
 	}
-	reply, err := call[Refusal](ctx, h, member.ID, "Retire", RetireRequest{successor})
+	s := newService(h, handlers{})
+	defer s.endpoint.Close()
+	reply, err := s.retire.Call(ctx, member.ID, RetireRequest{successor})
 	if err != nil {
 		return fmt.Errorf("ask the peer at %v: %w", member.Addrs, err)
 	}

@@ -2,38 +2,39 @@ package members
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
-	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/internal/kept"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// serviceProtocol carries greetings, and the requests to join and to be removed.
-const serviceProtocol = "/underlay/peer/1"
+// This file defines the calls between peers. They are a protocol between releases: add fields, but
+// change none. Even the rare calls use kept streams, because only members may ask questions.
+
+const serviceProtocol = "/underlay/peer/2"
 
 // Hello is a greeting. Peers exchange it when they connect, and every two seconds.
 type Hello struct {
 	Name      string
 	Version   string
-	Process   string          // differs from start to start
-	Node      peer.ID         // identity of the embedded node
+	Process   string          // a random name for this run of the peer
+	Node      peer.ID         // the ID of the sender's node
 	NodeAddrs []api.Multiaddr // where that node listens
-	HasState  bool            // it has the data of a cluster
-	HasLeader bool            // it knows that cluster's leader
-	Members   []peer.ID       // of that cluster
-	Genesis   []peer.ID       // its vote for the first members, see package genesis
+	HasState  bool            // the sender has the data of a cluster
+	HasLeader bool            // the sender knows a leader
+	Members   []peer.ID       // the members of the sender's cluster
+	Genesis   []peer.ID       // the sender's vote for the first members, see package genesis
 
 	Capacity Capacity  `codec:"Standing"`
 	Time     time.Time // by the sender's clock
-	Pins     uint64    // number of pins in that cluster
-	Vacant   bool      // that cluster is empty, and has no other member
+	Pins     uint64    // the number of pins in the sender's cluster
+	Vacant   bool      // the sender's cluster is empty, and has no other member
 	// Addrs are the addresses of the sender, and of the peers that it knows, on the private network.
 	Addrs []api.Multiaddr
 	Twin  *Twin // a twin of the receiver, if one is known
@@ -45,16 +46,22 @@ type Hello struct {
 	Privacy bool
 }
 
-// Life identifies a process among those with the same identity.
+// Life identifies one process of a peer, and so tells twins apart.
 type Life struct {
-	Process string
-	Started time.Time // by its own clock
-	Age     time.Duration
-	// Capability is as in the greeting, but belongs to one connection.
+	Process string        // a random name for this run of the peer
+	Started time.Time     // by the process's own clock
+	Age     time.Duration // how long the process had run when it answered
+	// Capability identifies the release of the process.
 	Capability capability.Number
 }
 
-// startTime returns the start time on this machine's clock, if possible.
+// report answers the call that asks which process this is.
+func (l Life) report(context.Context, peer.ID, struct{}) (Life, error) {
+	l.Age = time.Since(l.Started)
+	return l, nil
+}
+
+// startTime returns when the process started, by this machine's clock if the Life has an Age.
 func (l Life) startTime() time.Time {
 	if l.Age == 0 {
 		return l.Started
@@ -66,14 +73,14 @@ func (l Life) startTime() time.Time {
 type JoinRequest struct {
 	Name    string
 	Version string
-	Addrs   []api.Multiaddr // for the other peers
-	Slot    string          // see member
+	Addrs   []api.Multiaddr // where the other peers can reach the caller
+	// The other fields go into the caller's record, see member.
+	Slot    string
 	Machine string
-	// These decide about its vote.
-	Tags   map[string]string
-	Edge   bool
-	Voters int
-	Copies *replication.Copies // see member
+	Tags    map[string]string
+	Edge    bool
+	Voters  int
+	Copies  *replication.Copies
 }
 
 // Refusal says why a member refuses a request. The zero value means that it does not.
@@ -94,71 +101,55 @@ type RetireRequest struct {
 	Successor peer.ID // the caller's next identity, which gets its pins
 }
 
-// service answers the calls of other peers.
+// handlers serve the calls of other peers. Each gets the ID of the calling peer.
+type handlers struct {
+	hello  func(context.Context, peer.ID, Hello) (Hello, error)
+	life   func(context.Context, peer.ID, struct{}) (Life, error)
+	join   func(context.Context, peer.ID, JoinRequest) (JoinReply, error)
+	retire func(context.Context, peer.ID, RetireRequest) (Refusal, error)
+}
+
+// service makes calls to other peers through one host. After listen it serves their calls too.
 type service struct {
-	gate  *link.Gate
-	life  Life
-	hello func(context.Context, peer.ID, Hello) (Hello, error)
-	join  func(context.Context, peer.ID, JoinRequest) (JoinReply, error)
-	leave func(context.Context, peer.ID, RetireRequest) (Refusal, error)
+	host     host.Host
+	handlers handlers
+	endpoint *kept.Endpoint
+
+	hello  *kept.Method[Hello, Hello]
+	life   *kept.Method[struct{}, Life]
+	join   *kept.Method[JoinRequest, JoinReply]
+	retire *kept.Method[RetireRequest, Refusal]
 }
 
-// Hello answers a greeting with this peer's own.
-func (s *service) Hello(ctx context.Context, in Hello, out *Hello) error {
-	return s.gate.Run(ctx, func(ctx context.Context) (err error) {
-		caller, _ := rpc.GetRequestSender(ctx) // empty for this process itself
-		*out, err = s.hello(ctx, caller, in)
-		return err
-	})
-}
-
-// Life identifies this process.
-func (s *service) Life(ctx context.Context, _ struct{}, out *Life) error {
-	return s.gate.Run(ctx, func(context.Context) error {
-		*out = s.life
-		out.Age = time.Since(s.life.Started)
-		return nil
-	})
-}
-
-// Join makes the caller a member of this peer's cluster.
-func (s *service) Join(ctx context.Context, in JoinRequest, out *JoinReply) error {
-	return forCaller(ctx, s.gate, s.join, in, out)
-}
-
-// Retire removes the caller from this peer's cluster.
-func (s *service) Retire(ctx context.Context, in RetireRequest, out *Refusal) error {
-	return forCaller(ctx, s.gate, s.leave, in, out)
-}
-
-// forCaller handles a request that concerns the peer at the other end of the connection.
-func forCaller[Q, A any](ctx context.Context, gate *link.Gate,
-	handle func(context.Context, peer.ID, Q) (A, error), in Q, out *A) error {
-	return gate.Run(ctx, func(ctx context.Context) error {
-		caller, err := rpc.GetRequestSender(ctx)
-		if err != nil {
-			return fmt.Errorf("identify the calling peer: %w", err)
-		}
-		*out, err = handle(ctx, caller, in)
-		return err
-	})
-}
-
-// call calls a method of another peer's service.
-func call[A any](ctx context.Context, h host.Host, id peer.ID, method string,
-	in any) (none A, err error) {
-	out := new(A) // the client may still write to it after an error
-	if err := rpc.NewClient(h, serviceProtocol).CallContext(ctx, id, "Peer", method, in,
-		out); err != nil {
-		return none, err
+// newService returns a service whose handlers act for the operator, because every caller knows the
+// cluster's secret. The caller must close the endpoint, or call the result of listen.
+func newService(h host.Host, on handlers) *service {
+	e := kept.NewEndpoint(consensus.AsOperator(context.Background()), h, serviceProtocol)
+	s := &service{
+		host: h, handlers: on, endpoint: e,
+		hello:  kept.NewMethod(e, "hello", kept.JSON[Hello](), kept.JSON[Hello](), on.hello),
+		life:   kept.NewMethod(e, "life", kept.Empty(), kept.JSON[Life](), on.life),
+		join:   kept.NewMethod(e, "join", kept.JSON[JoinRequest](), kept.JSON[JoinReply](), on.join),
+		retire: kept.NewMethod(e, "retire", kept.JSON[RetireRequest](), kept.JSON[Refusal](), on.retire),
 	}
-	return *out, nil
+	s.fallBackToGorpc()
+	return s
 }
 
-// register registers the RPC service on h.
-func (s *service) register(h host.Host) error {
-	if err := rpc.NewServer(h, serviceProtocol).RegisterName("Peer", s); err != nil {
-		return fmt.Errorf("register peer service: %w", err)
-	}
-	return nil
+// listen starts serving. stop cancels the running calls and waits for them; it must be called even
+// after an error.
+func (s *service) listen() (stop func(), err error) {
+	s.endpoint.Listen()
+	stopGorpc, err := s.serveGorpc()
+	return func() {
+		stopGorpc()
+		s.endpoint.Close()
+	}, err
+}
+
+// askLife asks a peer which process it is, on a new stream of h.
+func askLife(ctx context.Context, h host.Host, id peer.ID) (Life, error) {
+	s := newService(h, handlers{})
+	defer s.endpoint.Close()
+	return s.life.Call(ctx, id, struct{}{})
 }

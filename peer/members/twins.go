@@ -167,7 +167,7 @@ func (p *Membership) checkReplyForTwins(ctx context.Context, id peer.ID, reply H
 	if reply.Twin == nil || !reply.Twin.First {
 		return nil
 	}
-	admitted, err := call[Life](ctx, p.o.Admitted, id, "Life", struct{}{})
+	admitted, err := askLife(ctx, p.o.Admitted, id)
 	if err == nil && admitted.Process != reply.Process || ctx.Err() != nil {
 		return cmp.Or(err, errLaterTwin)
 	}

@@ -10,8 +10,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
-
-	"github.com/underlay/underlay/peer/link"
 )
 
 // A busy machine or a long link makes a process slow. The later process must be refused at its
@@ -70,10 +68,8 @@ type process struct {
 
 func startProcess(t *testing.T, key crypto.PrivKey, name string, age, delay time.Duration) process {
 	p := process{hostWithKey(t, key), name, delay, t.Context().Done()}
-	s := service{gate: link.NewGate(), life: Life{Process: name, Started: time.Now().Add(-age)}}
-	if err := s.register(p); err != nil {
-		t.Fatal(err)
-	}
+	life := Life{Process: name, Started: time.Now().Add(-age)}
+	listen(t, newService(p, handlers{life: life.report}))
 	return p
 }
 
