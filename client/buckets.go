@@ -27,8 +27,8 @@ func (c *Client) GiveBucket(ctx context.Context, name, account string) (wire.Buc
 		route("POST /buckets/{}/give", name).with(wire.BucketRequest{Account: account}))
 }
 
-// SetBucketKind makes a bucket api.Private or api.OnIPFS. The cluster then rewrites its objects,
-// which is done when Bucket returns no Changing.
+// SetBucketKind makes a bucket api.Private or api.OnIPFS. The cluster then rewrites its objects in
+// the background. The field Changing in the result of Bucket is set until that is done.
 func (c *Client) SetBucketKind(ctx context.Context, name, kind string) (wire.Bucket, error) {
 	return call[wire.Bucket](ctx, c,
 		route("POST /buckets/{}/kind", name).with(wire.KindRequest{Kind: kind}))

@@ -157,7 +157,7 @@ func (c *Client) send(ctx context.Context, r *request) (*http.Response, error) {
 	resp, err := c.http.Do(req)
 	if err != nil {
 		err = cmp.Or(context.Cause(ctx), err)
-		if wrapped, ok := errors.AsType[*url.Error](err); ok { // it repeats method and URL
+		if wrapped, ok := errors.AsType[*url.Error](err); ok { // its text would repeat method and URL
 			err = wrapped.Err
 		}
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) { // the peer may only be busy

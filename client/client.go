@@ -30,7 +30,7 @@ type Options struct {
 
 // Client sends requests to one peer or load balancer. It is safe for concurrent use.
 type Client struct {
-	base string // URL
+	base string // URL of the API
 	o    Options
 	http *http.Client
 }

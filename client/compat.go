@@ -1,4 +1,5 @@
-// This file can be deleted with support for release 0.4, whose errors have no code.
+// Only peers of release 0.4, whose errors have no code, need this file. Delete it with that
+// support.
 
 package client
 

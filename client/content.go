@@ -97,7 +97,7 @@ func (c *Client) copy(ctx context.Context, command, path string, f func(io.Reade
 	if err := f(body); err != nil {
 		return errors.Join(err, context.Cause(ctx))
 	}
-	_, err = io.Copy(io.Discard, body) // a late error comes last
+	_, err = io.Copy(io.Discard, body) // an error in the trailer appears only at the end
 	return err
 }
 

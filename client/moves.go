@@ -6,8 +6,8 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-// StartMove begins an adoption or an export on the peer, and does not wait for it to finish. If the
-// same request is still running, it returns that move.
+// StartMove begins a move: an adoption of content from another system, or an export. It does not
+// wait for the move to finish. If the same request is still running, it returns that move.
 func (c *Client) StartMove(ctx context.Context, r wire.MoveRequest) (wire.MoveStatus, error) {
 	return call[wire.MoveStatus](ctx, c, route("POST /moves").with(r))
 }

@@ -24,8 +24,8 @@ func (c *Client) ChangeName(ctx context.Context, address string,
 	return call[wire.Name](ctx, c, route("POST /names/{}", address).with(change))
 }
 
-// CheckName returns the warnings for a request with a CID, and changes nothing. The name need not
-// exist.
+// CheckName returns the warnings that ChangeName would give for a request with a CID, and changes
+// nothing. The name need not exist.
 func (c *Client) CheckName(ctx context.Context, address string,
 	change wire.NameRequest) ([]wire.Warning, error) {
 	return call[[]wire.Warning](ctx, c, route("POST /names/{}/check", address).with(change))

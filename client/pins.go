@@ -101,7 +101,7 @@ type PinStatus struct {
 	Peers map[string]PeerStatus `json:"peer_map"` // by ID
 	// Holders has the IDs of the peers that the pin is assigned to; empty: all.
 	Holders []string `json:"allocations"`
-	// Minimum is the pin's least number of copies if it has fewer holders, and otherwise 0.
+	// Minimum is the pin's minimum number of copies. It is 0 unless the pin has too few holders.
 	Minimum int `json:"minimum"`
 
 	raw []byte

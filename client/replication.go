@@ -11,8 +11,8 @@ func (c *Client) Replication(ctx context.Context) (wire.Replication, error) {
 	return call[wire.Replication](ctx, c, route("GET /replication"))
 }
 
-// ChangeReplication changes them, and returns the result. Existing content follows in the
-// background; Overview has the progress.
+// ChangeReplication changes the default number of copies or the pace of transfers, and returns the
+// result. Existing content follows in the background; Overview has the progress.
 func (c *Client) ChangeReplication(ctx context.Context,
 	change wire.ReplicationChange) (wire.Replication, error) {
 	return call[wire.Replication](ctx, c, route("POST /replication").with(change))
@@ -28,7 +28,7 @@ func (c *Client) CancelDrain(ctx context.Context, id string) error {
 	return c.do(ctx, route("DELETE /peers/{}/drain", id))
 }
 
-// Rebalance levels the disks of the members now, and calls f with each transfer. With dry it only
+// Rebalance evens out the members' disk usage now, and calls f with each transfer. With dry it only
 // lists them.
 func (c *Client) Rebalance(ctx context.Context, dry bool, f func(wire.Move) error) error {
 	return stream(ctx, c, route("POST /pins/rebalance").flag("dry-run", dry), f)

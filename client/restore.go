@@ -12,7 +12,7 @@ type RestoreOptions struct {
 	Force    bool             // replace existing pins
 	PinsOnly bool             // keep the cluster's keys, names and settings
 	DryRun   bool             // change nothing, and return the plan
-	Only     wire.RestorePart // restore this thing alone
+	Only     wire.RestorePart // restore only the selected item
 }
 
 // Restore restores a file of Backup, which holds no content, or imports a state export of IPFS

@@ -104,8 +104,9 @@ func (a API) ID(ctx context.Context) api.ID {
 // Version returns the version of IPFS Cluster whose clients this peer supports.
 func (a API) Version() string { return version.Version.String() }
 
-// BandwidthByProtocol returns the traffic of each protocol on the private network. The calls that
-// IPFS Cluster makes over its RPC protocol count for that one, although HTTP carries them.
+// BandwidthByProtocol returns the traffic of each protocol on the private network. Calls that IPFS
+// Cluster would make over its RPC protocol are reported under that protocol, although they use
+// HTTP.
 func (a API) BandwidthByProtocol() api.BandwidthByProtocol {
 	all := make(api.BandwidthByProtocol)
 	traffic := a.peer.bandwidth.GetBandwidthByProtocol()

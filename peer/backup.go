@@ -18,9 +18,9 @@ func (p *Peer) AtOneMoment(ctx context.Context, f func(ctx context.Context) erro
 	return p.consensus.AtOneMoment(ctx, f)
 }
 
-// Backup returns a function that writes the pinset and the shared values to a file. They are of one
-// moment: that of ctx, or otherwise the start of write. Backup fails at once if this peer cannot
-// read them now.
+// Backup returns a function that writes the pinset and the shared values to a file. The file shows
+// one point in time: that of ctx if it is from AtOneMoment, or else the start of write. Backup
+// fails at once if this peer cannot read the state now.
 func (p *Peer) Backup(ctx context.Context) (write func(io.Writer) error, err error) {
 	if _, err := p.consensus.Pins(ctx); err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func (p *Peer) savedState(ctx context.Context, proof []byte) backup.Source {
 	return backup.Source{
 		Taken: time.Now(), Seal: proof,
 		Values: func(f func(backup.Value) error) error {
-			save := p.savedSealer(ctx)
+			save := p.backupSealer(ctx)
 			return p.pinset.EachValue(ctx, func(key string, data []byte) error {
 				v, err := save(backup.Value{Key: key, Data: data})
 				if err != nil {
@@ -54,15 +54,16 @@ func (p *Peer) savedState(ctx context.Context, proof []byte) backup.Source {
 	}
 }
 
-// The places for which a backup seals its confidential values, and its own key for them.
+// These places, see seal.Sealer.Seal, bind sealed data to its purpose: a backup's confidential
+// values, and the key that encrypts them.
 const (
 	savedPlace    = "backup value"
 	savedKeyPlace = "backup key"
 )
 
-// savedSealer returns the function that gives values their form for one backup. Each backup has a
-// key of its own, because a data key may seal only some billions of values.
-func (p *Peer) savedSealer(ctx context.Context) func(backup.Value) (backup.Value, error) {
+// backupSealer returns a function that encrypts the confidential values of one backup. Each backup
+// has its own key, because one key may safely seal only a few billion values.
+func (p *Peer) backupSealer(ctx context.Context) func(backup.Value) (backup.Value, error) {
 	var own *seal.Sealer
 	return func(v backup.Value) (saved backup.Value, err error) {
 		confidential, err := p.pinset.IsConfidential(ctx, v.Key)
@@ -83,8 +84,8 @@ func (p *Peer) savedSealer(ctx context.Context) func(backup.Value) (backup.Value
 	}
 }
 
-// savedOpener returns the inverse of savedSealer's function, for one reading of a file.
-func savedOpener(unseal restore.Unseal) func(backup.Value) (backup.Value, error) {
+// backupOpener returns a function that decrypts confidential values, for one pass over a backup.
+func backupOpener(unseal restore.Unseal) func(backup.Value) (backup.Value, error) {
 	var own *seal.Sealer
 	return func(saved backup.Value) (v backup.Value, err error) {
 		if saved.Sealed == nil {

@@ -10,12 +10,12 @@ import (
 func (p *Peer) capacity(ctx context.Context) members.Capacity {
 	s := members.Capacity{Queue: p.reconciler.Queued(), Stuck: p.reconciler.AnyStuck(),
 		Fetching: p.isFetching(p.ID()), Tags: p.tags(), Edge: p.opts.Edge}
-	// A surplus copy becomes a released one, and that garbage, so they are read in this order.
+	// Blocks go from surplus to unpinned to garbage. Reading in that order misses none.
 	s.Unmeasured = max(p.reconciler.SurplusFor(), p.keeper.Unmeasured())
 	garbage := p.keeper.Garbage()
 	repo, err := p.connector.RepoStat(ctx)
 	if err != nil {
-		return s // without room
+		return s // reports no room
 	}
 	s.Size = max(1, repo.StorageMax)
 	s.Used = repo.RepoSize - min(repo.RepoSize, garbage)
@@ -30,7 +30,7 @@ func (p *Peer) tags() map[string]string {
 	return p.opts.Tags
 }
 
-// sharesStorage reports whether pins are on some members only, unless they ask for more.
+// sharesStorage reports whether the default is a fixed number of copies, and not one on every peer.
 func (p *Peer) sharesStorage(ctx context.Context) bool {
 	copies, err := p.DefaultCopies(ctx)
 	return err == nil && copies > 0

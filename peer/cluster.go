@@ -73,7 +73,7 @@ func (a API) Peers(ctx context.Context, f func(api.ID) error) error {
 
 // RepoGC collects garbage on the nodes of all members.
 func (a API) RepoGC(ctx context.Context) (api.GlobalRepoGC, error) {
-	done, untold := a.peer.pinset.Collecting(ctx) // an unreadable record must not stop a collection
+	done, recordErr := a.peer.pinset.Collecting(ctx) // an unreadable record must not stop a collection
 	answers, err := askAll(ctx, a.peer, a.peer.questions.collect, struct{}{})
 	complete := err == nil
 	all := api.GlobalRepoGC{PeerMap: make(map[string]api.RepoGC, len(answers))}
@@ -86,11 +86,11 @@ func (a API) RepoGC(ctx context.Context) (api.GlobalRepoGC, error) {
 		complete = complete && answer.Value.Error == "" && !slices.ContainsFunc(answer.Value.Keys,
 			func(key api.IPFSRepoGC) bool { return key.Error != "" })
 	}
-	if complete && untold == nil {
-		untold = done()
+	if complete && recordErr == nil {
+		recordErr = done()
 	}
-	if untold != nil {
-		a.peer.logger.Warn("cannot record the collection for private content", "error", untold)
+	if recordErr != nil {
+		a.peer.logger.Warn("cannot record the collection for private content", "error", recordErr)
 	}
 	return all, err
 }
@@ -147,7 +147,7 @@ func (a API) RepoGCLocal(ctx context.Context) (api.RepoGC, error) {
 		found.Keys = append(found.Keys, api.IPFSRepoGC{Key: api.NewCid(c)})
 		return nil
 	})
-	if err != nil { // IPFS Cluster lists the errors of its node among the keys
+	if err != nil { // IPFS Cluster reports such an error as an item of Keys
 		found.Keys = append(found.Keys, api.IPFSRepoGC{Error: err.Error()})
 	}
 	return found, ctx.Err()

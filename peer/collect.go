@@ -37,8 +37,8 @@ type collections struct {
 	nanoseconds atomic.Int64
 }
 
-// Collect removes the blocks of this peer's node that nothing needs, and calls removed for each.
-// The caller has called DropUnwanted.
+// Collect removes the unreferenced blocks of this peer's node, and calls removed for each. The
+// caller must call DropUnwanted first.
 func (p *Peer) Collect(ctx context.Context, removed func(cid.Cid) error) error {
 	began := time.Now()
 	defer func() {

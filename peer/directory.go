@@ -18,24 +18,26 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
-// AnnounceGateway makes a public node announce the gateway's address too; nil: none.
+// AnnounceGateway makes a public node announce the gateway's address too. addr may be nil.
 func (p *Peer) AnnounceGateway(addr ma.Multiaddr) { ipfs.AnnounceGateway(p.node, addr) }
 
-// Directory tells strangers where the cluster's content is. It never asks the public network, and
-// needs no leader.
+// Directory answers routing queries from outside the cluster: which nodes have a block, and where
+// they are. It never asks the public network, and needs no leader.
 type Directory struct{ p *Peer }
 
 // Directory returns the cluster's directory. It belongs to the peer.
 func (p *Peer) Directory() Directory { return Directory{p} }
 
-// Holders returns the nodes of the living members that have a block. A private object has none.
-// Its inner blocks cannot be told from public ones, but only its root reveals their CIDs.
+// Holders returns the nodes of the live members that have a block, or none for the root of a
+// private object. The object's inner blocks look like public ones, but only the root reveals their
+// CIDs.
 func (d Directory) Holders(ctx context.Context, c cid.Cid) ([]peer.ID, error) {
 	members, err := ipfs.Members(d.p.node)
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := members.Holders(ctx, c) // first, so that private takes as long as unknown
+	// Always ask, so that timing does not distinguish a private block from an unknown one.
+	nodes, err := members.Holders(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -59,8 +61,8 @@ func (d Directory) isPrivate(ctx context.Context, c cid.Cid) (bool, error) {
 	return len(claims) > 0 && !slices.ContainsFunc(claims, isPublic), nil
 }
 
-// Addrs returns the public addresses of a living member's node. Other nodes have none, and so have
-// all nodes of a cluster outside the public network.
+// Addrs returns the public addresses of a live member's node. It returns none for other nodes, or
+// if this peer is not in the public network.
 func (d Directory) Addrs(ctx context.Context, node peer.ID) (addrs []ma.Multiaddr) {
 	p := d.p
 	if !p.opts.Public {

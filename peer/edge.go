@@ -21,7 +21,7 @@ func (p *Peer) KnownStores(ctx context.Context) ([]peer.ID, error) {
 }
 
 // filesHeldElsewhere reports whether enough storing members have the cluster's files for an edge to
-// give up its own copy. That is the number that acknowledges a change of them.
+// drop its own copy. It requires as many as a quorum of the voters, or all if there are fewer.
 func (p *Peer) filesHeldElsewhere(ctx context.Context) bool {
 	stores, err := p.Stores(ctx)
 	if err != nil {

@@ -142,7 +142,7 @@ func (p *Peer) Caution(ctx context.Context) string {
 		votes := slices.Contains(voters, id)
 		switch {
 		case votes && len(voters) > 3 && len(voters)%2 == 0 && !p.members.Alive(id):
-			why = append(why, name+" does not answer") // perhaps its successor was not recognised
+			why = append(why, name+" does not answer") // perhaps it was replaced, and that went undetected
 		case !votes && !slices.Contains(spares, id):
 			why = append(why, name+" has no vote yet")
 		case p.isFetching(id):
@@ -191,7 +191,7 @@ type Stats struct {
 	Pins        reconcile.Stats
 	Members     members.Count
 	Blocks      uint64 // size of the node's repository on the disk
-	MaxBlocks   uint64 // its greatest size
+	MaxBlocks   uint64 // limit for the size of the repository
 	Space       ipfs.Space
 	Disk        disk.Space         // of the data directory
 	Public      *wire.PublicVitals // nil: it does not join the public network
@@ -204,7 +204,7 @@ type Stats struct {
 
 // CollectionCount counts the finished garbage collections on this peer's node.
 type CollectionCount struct {
-	Runs, Freed uint64 // Freed is in bytes
+	Runs, Freed uint64 // number of collections, and bytes freed
 	Took        time.Duration
 }
 

@@ -63,7 +63,7 @@ func replaceIdentity(ctx context.Context, o Options, damage error) (err error) {
 		"with a new one", "error", damage)
 	waiting := func(why error) { o.State.Set(peerstate.State{Phase: peerstate.Starting, Why: why}) }
 	if err := retire(ctx, o, dir, old, known, waiting); err != nil {
-		return errors.Join(damage, err) // the advice comes last
+		return errors.Join(damage, err) // err is last, because its text ends with advice
 	}
 	return succeed(dir, o.Logger)
 }
@@ -125,7 +125,7 @@ func (p *Peer) endConsensus(err error) {
 	case errors.Is(err, consensus.ErrForeign):
 		select {
 		case p.foreign <- err:
-		default: // known already
+		default: // an earlier ErrForeign is still pending
 		}
 	case p.opts.Fatal != nil:
 		p.opts.Fatal(err)

@@ -78,8 +78,8 @@ func (p *Peer) MemberNames(ctx context.Context) (map[peer.ID]string, error) {
 // Now returns the cluster's time, by which pins, credentials and names expire.
 func (p *Peer) Now() time.Time { return p.members.Now() }
 
-// Leadership returns the state for the leader's duties. Several of them remove expired things, so a
-// new leader waits until it can compare its clock with others.
+// Leadership returns the state that decides when the leader's duties run. Some duties remove
+// expired records, so a new leader waits until it knows the clocks of a majority.
 func (p *Peer) Leadership() duty.State { return leadership{p.consensus, p.members} }
 
 type leadership struct {

@@ -18,7 +18,7 @@ import (
 // rebalancePath is where the leader serves rebalances: a POST that streams rebalanceLines.
 const rebalancePath = "/node/rebalance"
 
-// rebalanceLine is a transfer, or the end of a rebalance.
+// rebalanceLine is one JSON line in the response to a rebalance: a transfer, or the final result.
 type rebalanceLine struct {
 	Transfer *wire.Move `json:"transfer,omitempty"`
 	Error    string     `json:"error,omitempty"`
@@ -35,7 +35,7 @@ func (p *Peer) openMover(context.Context) error {
 	return nil
 }
 
-// transfers returns the mover's progress if this peer leads, and otherwise nil.
+// transfers returns the progress of the transfers of pins if this peer leads, and otherwise nil.
 func (p *Peer) transfers() *wire.Transfers {
 	if !p.consensus.Leads() {
 		return nil
@@ -46,7 +46,7 @@ func (p *Peer) transfers() *wire.Transfers {
 // Moved counts the changes of holders that this peer has made as the leader.
 func (p *Peer) Moved() mover.Totals { return p.mover.Totals() }
 
-// Rebalance has the leader level the disks now, see [mover.Mover.Rebalance].
+// Rebalance asks the leader to even out the members' disk usage now, see [mover.Mover.Rebalance].
 func (a API) Rebalance(ctx context.Context, dry bool, each func(wire.Move) error) error {
 	p := a.peer
 	if err := p.consensus.Barrier(ctx); err != nil { // it waits for a leader

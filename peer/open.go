@@ -77,7 +77,7 @@ func open(ctx context.Context, o Options, restored bool) (_ *Peer, err error) {
 		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openIPNS,
 		p.openSettings, p.openReconciler, p.openMembers, p.openCalls, p.openPrefetcher, p.openPins,
 		p.openMover, p.listenToMembers, p.openFiles, p.openPublic, p.openQuestions,
-		p.openRemovals, p.registerResources, p.openLeaving, p.openOutages,
+		p.openRemovals, p.registerResources, p.registerYield, p.openOutages,
 	} {
 		if err := open(ctx); err != nil {
 			return nil, err
@@ -298,8 +298,8 @@ func (p *Peer) openFiles(context.Context) (err error) {
 	return nil
 }
 
-// openLeaving arranges to hand over leadership at Close, so that the others need no election.
-func (p *Peer) openLeaving(context.Context) error {
+// registerYield makes Close hand over leadership, so that the other members need no election.
+func (p *Peer) registerYield(context.Context) error {
 	p.onClose("leadership", func() error {
 		if err := p.Yield(context.Background()); err != nil {
 			p.logger.Warn("could not hand over leadership; the others will elect a leader", "error", err)

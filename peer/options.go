@@ -33,7 +33,7 @@ type Options struct {
 	Expect int
 	Record *genesis.Record // decides the first members; if nil, they vote
 
-	Tuning // the initial one, see Peer.Tune
+	Tuning // the initial values, see Peer.Tune
 
 	ReplicationMin int               // minimum number of holders of a pin; -1: every peer
 	ReplicationMax int               // maximum number of holders of a pin; -1: every peer
@@ -47,7 +47,7 @@ type Options struct {
 	Slot     string
 	Machines members.Machines // facts about the peers' machines; may be nil
 
-	// State receives this peer's state, see Peer.FollowState; nil: nobody asks for it.
+	// State receives this peer's state, see Peer.FollowState. It may be nil.
 	State *peerstate.Tracker
 
 	// Stays keeps this peer in an empty cluster, see members.ErrJoinsOther.
@@ -55,10 +55,11 @@ type Options struct {
 
 	SitesDomain string     // its subdomains are labels of published names; may be empty
 	Public      bool       // the node joins the public IPFS network
-	Dials       reach.Rule // which origins of pins the node connects to
+	Dials       reach.Rule // limits the origins of pins that the node may dial
 	// ConfigureIPFS is applied to the node's default configuration at every start.
 	ConfigureIPFS func(*kuboconfig.Config) error
-	// CheckIPFS lists the values that changes through the API must not add; may be nil.
+	// CheckIPFS returns the faults in a node configuration. A change through the API must not add any.
+	// It may be nil.
 	CheckIPFS    func(*kuboconfig.Config) []error
 	CloseTimeout time.Duration // bound on closing the embedded node
 	Version      string        // of this program

@@ -68,7 +68,7 @@ func (p *Peer) IPNS() *ipns.Service { return p.ipns }
 // the cluster. It belongs to the peer.
 func (p *Peer) Node() *core.IpfsNode { return p.ipns.Node() }
 
-// Keys returns the keystore of the cluster and the key called self, for the request of ctx. They
+// Keys returns the cluster's keystore and the key called self, as the owner of ctx sees them. They
 // include every change acknowledged before the call. If renames is set, the keystore renames a key
 // atomically.
 func (p *Peer) Keys(ctx context.Context, renames bool) (keystore.Keystore, crypto.PrivKey, error) {

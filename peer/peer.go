@@ -80,7 +80,7 @@ type Peer struct {
 
 	restored     bool       // runs on a copied disk, apart from the cluster; see identity.go
 	startedEmpty bool       // started without cluster data
-	foreign      chan error // gets a consensus.ErrForeign
+	foreign      chan error // passes a consensus.ErrForeign to awaitForeign
 
 	waiting atomic.Pointer[error] // why this peer is in no cluster yet
 
@@ -155,7 +155,7 @@ func (p *Peer) ID() peer.ID { return p.host.ID() }
 // Consensus returns the status of this peer in the consensus.
 func (p *Peer) Consensus() consensus.Status { return p.consensus.Status() }
 
-// readyLag is the longest time since the leader's last message for which this peer is still ready.
+// readyLag is how long this peer stays ready without a message from the leader.
 func (p *Peer) readyLag() time.Duration { return 3 * p.opts.Heartbeat }
 
 // Ready returns nil when this peer is a recorded, caught-up member of a cluster with a leader, and

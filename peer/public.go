@@ -50,8 +50,8 @@ func (p *Peer) servePublic(ctx context.Context) error {
 	return g.Wait()
 }
 
-// selectAnnounced sets the content of kubo's daily round, as soon as this peer knows the members,
-// the pins and the files.
+// selectAnnounced sets the content that kubo announces daily. It first waits until this peer knows
+// the members, the pins and the files.
 func (p *Peer) selectAnnounced(ctx context.Context) error {
 	select {
 	case <-p.consensus.Ready(ctx):

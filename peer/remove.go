@@ -16,9 +16,9 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// removals lists the members whose removal this peer is deciding. A peer announces its own removal
-// before it asks for the others. Of two concurrent removals, one thus knows of the other, and they
-// never rely on each other's copies.
+// removals lists the members whose removal this peer is checking. A peer adds to its own list
+// before it reads the lists of the other peers. Of two concurrent removals, at least one thus sees
+// the other, so they never rely on each other's copies.
 type removals struct {
 	running   *link.Question[struct{}, []peer.ID]
 	withFiles *link.Question[struct{}, bool]
@@ -37,8 +37,8 @@ func (p *Peer) openRemovals(context.Context) error {
 	return nil
 }
 
-// removalTime is how long a removal may take after the load balancers have switched. If it has not
-// happened by then, the peer is ready again.
+// removalTime is how long a withdrawn peer waits for its removal, after the drain delay. If it is
+// still a member then, its health checks pass again.
 const removalTime = 30 * time.Second
 
 // withdraw fails this peer's health checks, and returns how long load balancers need to notice.
@@ -50,8 +50,8 @@ func (p *Peer) withdraw(context.Context, struct{}) (time.Duration, error) {
 	return delay, nil
 }
 
-// awaitWithdrawal gives load balancers time to leave a drained member. Once it is removed, it can
-// answer no request.
+// awaitWithdrawal gives load balancers time to stop using a drained member, which can serve no
+// requests after its removal.
 func (p *Peer) awaitWithdrawal(ctx context.Context, id peer.ID) error {
 	cluster, err := p.members.Cluster(ctx)
 	if err != nil {
@@ -60,7 +60,7 @@ func (p *Peer) awaitWithdrawal(ctx context.Context, id peer.ID) error {
 	if m, _ := cluster.Member(id); !m.Draining || m.Presence != placement.Alive {
 		return nil
 	}
-	// A removal that is refused anyway must not cost the load balancers a peer.
+	// Check first, so that a refused removal does not take the peer out of the load balancers.
 	if err := p.members.AwaitOtherVoters(ctx, id); err != nil {
 		return fmt.Errorf("remove peer %s: %w", id, err)
 	}
@@ -118,7 +118,7 @@ func (p *Peer) checkDispensable(ctx context.Context, id peer.ID) error {
 	}
 	name := id.String()
 	var leaving []peer.ID
-	for _, answer := range answers { // one that does not answer cannot finish a removal either
+	for _, answer := range answers { // an unreachable peer cannot finish a removal anyway
 		leaving = append(leaving, answer.Value...)
 		if answer.ID == id {
 			name = answer.Label()
@@ -157,7 +157,7 @@ func (p *Peer) checkFilesElsewhere(ctx context.Context, name string, leaving []p
 // ForceAdvice ends the message of each refused removal that force=true overrides.
 const ForceAdvice = ", or use force=true to remove it anyway"
 
-// keepMember refuses a removal.
+// keepMember returns the error for a refused removal.
 func keepMember(format string, args ...any) error {
 	return httperr.NeedsForce(fmt.Errorf(format+ForceAdvice, args...))
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// Replication returns the cluster's decisions about the holders of pins.
+// Replication returns the cluster's default number of copies, and the pace of its transfers.
 func (p *Peer) Replication(ctx context.Context) (wire.Replication, error) {
 	rules, err := p.pinset.Policy().For(ctx, "")
 	if err != nil {
@@ -31,7 +31,7 @@ func (p *Peer) Replication(ctx context.Context) (wire.Replication, error) {
 		BalanceRate: pace.BalanceRate, DrainRate: pace.DrainRate}, nil
 }
 
-// ChangeReplication changes those decisions, all or none.
+// ChangeReplication atomically changes the default number of copies and the pace of transfers.
 func (p *Peer) ChangeReplication(ctx context.Context, change wire.ReplicationChange) error {
 	var copies replication.Copies
 	if change.Copies != nil {
@@ -71,7 +71,8 @@ func describeChange(c wire.ReplicationChange) string {
 	return strings.Join(parts, ", ")
 }
 
-// CheckCopies returns an error unless the cluster can give existing content these copies.
+// CheckCopies returns an error if c is invalid, or its minimum exceeds the number of storing
+// members.
 func (p *Peer) CheckCopies(ctx context.Context, c replication.Copies) error {
 	if err := c.Check(); err != nil {
 		return err
@@ -93,18 +94,19 @@ func (p *Peer) CheckCopies(ctx context.Context, c replication.Copies) error {
 	return nil
 }
 
-// SetDraining makes a member give its pins to the others, or ends that.
+// SetDraining starts or cancels a drain, which transfers a member's pins to the other members.
 func (p *Peer) SetDraining(ctx context.Context, id peer.ID, draining bool) error {
 	return p.members.SetDraining(ctx, id, draining)
 }
 
-// DefaultCopies returns the greatest number of holders of a pin that names none; -1: every peer.
+// DefaultCopies returns the default maximum number of holders of a pin; -1 means every peer.
 func (p *Peer) DefaultCopies(ctx context.Context) (int, error) {
 	rules, err := p.pinset.Policy().For(consensus.WithStale(ctx), "")
 	return rules.Default.Max, err
 }
 
-// adoptingCopies returns the duty that connects the default with the members' settings.
+// adoptingCopies returns the duty that updates the default number of copies from the members'
+// settings.
 func (p *Peer) adoptingCopies() duty.Duty {
 	return duty.Duty{Name: "adopt the members' number of copies", Every: time.Second,
 		Do: func(ctx context.Context) (more bool, err error) { return false, p.adoptCopies(ctx) }}

@@ -17,7 +17,7 @@ import (
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
-// registerResources registers the kinds of resources that the core has, besides the pins.
+// registerResources registers the built-in resources besides the pins: file trees and IPNS keys.
 func (p *Peer) registerResources(context.Context) error {
 	if err := p.pinset.Register(fileTrees{p.files}); err != nil {
 		return err

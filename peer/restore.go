@@ -19,5 +19,5 @@ type Accounts = restore.Accounts
 func (p *Peer) Restore(ctx context.Context, r RestoreRequest) (wire.Restored, error) {
 	return restore.Run(ctx, restore.Cluster{State: p.consensus, Pins: p.pinset, Secrets: p.secrets,
 		Keepers:  []restore.Keeper{denylist.Keeper{}, p.ipns, p.settings},
-		Revealer: savedOpener, Now: p.Now}, r)
+		Revealer: backupOpener, Now: p.Now}, r)
 }

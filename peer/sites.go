@@ -12,9 +12,9 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// Sites are the names with labels and versions that a feature keeps on top of IPNS.
+// Sites is the feature for published names, which adds labels and versions to IPNS names.
 type Sites interface {
-	// Get returns the name with a label, a host name or a key.
+	// Get looks up a name by its label, host name or key.
 	Get(ctx context.Context, address string) (wire.Name, error)
 	// Follow commits the operations that store a new IPNS record, together with the version that the
 	// record adds to its name.

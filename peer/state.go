@@ -19,18 +19,18 @@ const (
 // leaderPatience is how long a peer waits for a leader before it assumes that there is no majority.
 func leaderPatience(o Options) time.Duration { return max(leastPatience, 5*o.Heartbeat) }
 
-// facts decide the phase of an open peer.
-type facts struct {
+// phaseFacts are the observations that determine the phase of an open peer.
+type phaseFacts struct {
 	removed    bool // an operator has removed it, so its rules stay outdated
 	restored   bool // runs on a copied disk
 	complete   bool // has caught up on this disk, perhaps in an earlier run
 	caughtUp   bool // has caught up in this run
 	leader     bool // knows a leader
-	leaderless bool // has known none for longer than its patience
+	leaderless bool // has known no leader for longer than leaderPatience
 }
 
-// after returns the phase that follows another one.
-func (f facts) after(before peerstate.Phase) peerstate.Phase {
+// nextPhase returns the peer's phase, given its previous one.
+func (f phaseFacts) nextPhase(before peerstate.Phase) peerstate.Phase {
 	switch {
 	case f.removed, !f.complete && !f.leader:
 		return peerstate.Joining
@@ -40,7 +40,8 @@ func (f facts) after(before peerstate.Phase) peerstate.Phase {
 		return peerstate.Restored
 	case f.caughtUp && f.leader:
 		return peerstate.Ready
-	case f.leaderless, before == peerstate.NoMajority: // the return of a leader must not stop content
+	// Stay in NoMajority while catching up, because CatchingUp would stop serving content.
+	case f.leaderless, before == peerstate.NoMajority:
 		return peerstate.NoMajority
 	case f.caughtUp:
 		return peerstate.Electing
@@ -59,9 +60,9 @@ func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) er
 	tick := time.NewTicker(stateInterval)
 	defer tick.Stop()
 	catchesUp := p.consensus.Ready(ctx)
-	// Rounds are counted instead of time, so that a suspended process is still patient afterwards.
+	// Count ticks and not elapsed time, so that a suspension of the process does not count as waiting.
 	for waited := time.Duration(0); ; {
-		f := facts{removed: p.whyRemoved() != nil, restored: p.restored,
+		f := phaseFacts{removed: p.whyRemoved() != nil, restored: p.restored,
 			complete: p.consensus.Complete(), caughtUp: p.consensus.CaughtUp(),
 			leader: p.consensus.Status().Leader != ""}
 		if f.leader {
@@ -86,9 +87,9 @@ func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) er
 }
 
 // setState publishes the state that follows from the facts.
-func (p *Peer) setState(f facts) {
+func (p *Peer) setState(f phaseFacts) {
 	before := p.opts.State.Now().Phase
-	now := peerstate.State{Phase: f.after(before)}
+	now := peerstate.State{Phase: f.nextPhase(before)}
 	if now.Phase == peerstate.Joining || now.Phase == peerstate.Restored {
 		now.Why = p.whyOutside()
 	}

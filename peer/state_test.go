@@ -9,22 +9,23 @@ import (
 // These are the changes of phase that a cluster test cannot hold still.
 func TestPhaseAfter(t *testing.T) {
 	for name, c := range map[string]struct {
-		facts        facts
+		facts        phaseFacts
 		before, want peerstate.Phase
 	}{
-		"a new disk gets the log": {facts{leader: true}, peerstate.Joining, peerstate.CatchingUp},
-		"it loses the leader":     {facts{leaderless: true}, peerstate.CatchingUp, peerstate.Joining},
-		"a copy of such a disk":   {facts{restored: true}, peerstate.Starting, peerstate.Joining},
-		"an old disk gets the log": {facts{complete: true, leader: true},
+		"a new disk gets the log": {phaseFacts{leader: true}, peerstate.Joining, peerstate.CatchingUp},
+		"it loses the leader": {phaseFacts{leaderless: true},
+			peerstate.CatchingUp, peerstate.Joining},
+		"a copy of such a disk": {phaseFacts{restored: true}, peerstate.Starting, peerstate.Joining},
+		"an old disk gets the log": {phaseFacts{complete: true, leader: true},
 			peerstate.CatchingUp, peerstate.CatchingUp},
-		"it has served without a majority": {facts{complete: true, leader: true},
+		"it has served without a majority": {phaseFacts{complete: true, leader: true},
 			peerstate.NoMajority, peerstate.NoMajority},
-		"it is removed": {facts{removed: true, complete: true, caughtUp: true, leaderless: true},
+		"it is removed": {phaseFacts{removed: true, complete: true, caughtUp: true, leaderless: true},
 			peerstate.NoMajority, peerstate.Joining},
-		"an election begins": {facts{complete: true, caughtUp: true},
+		"an election begins": {phaseFacts{complete: true, caughtUp: true},
 			peerstate.Ready, peerstate.Electing},
 	} {
-		if got := c.facts.after(c.before); got != c.want {
+		if got := c.facts.nextPhase(c.before); got != c.want {
 			t.Errorf("%s: phase %d, want %d", name, got, c.want)
 		}
 	}

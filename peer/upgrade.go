@@ -31,7 +31,8 @@ func (p *Peer) upgrade(ctx context.Context) *wire.Upgrade {
 	return &u
 }
 
-// finishingUpgrade returns the duty that finishes an upgrade a week after the last member's.
+// finishingUpgrade returns the duty that finishes an upgrade a week after all members were
+// upgraded.
 func (p *Peer) finishingUpgrade() duty.Duty {
 	return duty.Duty{Name: "finish the upgrade", First: time.Minute, Every: time.Minute,
 		Do: func(ctx context.Context) (more bool, err error) {

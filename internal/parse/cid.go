@@ -80,7 +80,8 @@ func OtherCIDVersion(c cid.Cid) (other cid.Cid, ok bool) {
 	return cid.Undef, false
 }
 
-// parseForm parses one form of a path.
+// parseForm parses a trimmed text as a CID, a content path, an ipfs:// or ipns:// URL, or a gateway
+// URL.
 func parseForm(text string) (path.Path, bool) {
 	if root, ok := rootOf(path.IPFSNamespace, strings.TrimSuffix(text, "/")); ok {
 		return newPath(path.IPFSNamespace, root, "")
@@ -131,8 +132,8 @@ func newPath(namespace, root, below string) (path.Path, bool) {
 	return p, err == nil
 }
 
-// rootOf corrects the case of a root, because keyboards may capitalize the first letter, and host
-// names are lower case.
+// rootOf validates the root of a path, and returns it in a usable form. It tries a CID in lower
+// case too, because keyboards may capitalize the first letter. It decodes IPNS labels with Domain.
 func rootOf(namespace, root string) (string, bool) {
 	if IDLength(root) != nil {
 		return "", false

@@ -11,7 +11,7 @@ const (
 	MaxID = 2 << 10
 	// MaxDepth is how deep lists and objects may be nested in settings and in lists of pins.
 	MaxDepth = 64
-	// MaxSettingName is the longest name of a setting together with those of its sections, in bytes.
+	// MaxSettingName is the maximum length of a setting's full name, including its sections, in bytes.
 	// It leaves room for a prefix in the key of a replicated value.
 	MaxSettingName = 500
 )

@@ -24,7 +24,7 @@ var ErrJoinsOther = errors.New("this peer leaves its empty cluster and joins ano
 
 // split describes the configured peers that are in another cluster.
 type split struct {
-	texts        []string  // one message for the operator about each of them
+	texts        []string  // one message for the operator about each such peer
 	misplaced    bool      // this peer is alone, and should join another cluster
 	refusedSince time.Time // since when the secret has been refused; zero if it is not
 }
@@ -33,7 +33,7 @@ type split struct {
 // longer than a start or stop.
 const refusalGrace = 5 * time.Second
 
-// clusterSize has the facts that decide which of two clusters is given up for the other.
+// clusterSize ranks two separate clusters, to decide whose peers should join the other one.
 type clusterSize struct {
 	members int
 	vacant  bool
@@ -49,9 +49,9 @@ func sizeOf(h Hello) clusterSize {
 	return s
 }
 
-// yields reports whether this cluster should be given up for the other. Both clusters reach the
-// same decision if they know each other's current size.
-func (s clusterSize) yields(other clusterSize) bool {
+// shouldJoin reports whether the peers of this cluster should join the other one. Both clusters
+// reach the same decision if they know each other's current size.
+func (s clusterSize) shouldJoin(other clusterSize) bool {
 	if s.vacant != other.vacant && s.members == other.members {
 		return s.vacant
 	}
@@ -93,14 +93,14 @@ func (p *Membership) checkSplit(ctx context.Context, members []peer.ID) error {
 	pins, vacant := p.contents(ctx)
 	own := clusterSize{len(members), vacant, pins, slices.Min(members)}
 	for _, other := range others {
-		yields := own.yields(sizeOf(other.hello))
-		if yields && vacant && other.hello.HasLeader && !p.o.Stays {
+		shouldJoin := own.shouldJoin(sizeOf(other.hello))
+		if shouldJoin && vacant && other.hello.HasLeader && !p.o.Stays {
 			p.o.Logger.Info("this cluster is empty; joining another peer's cluster instead", "peer",
 				other.hello.Name, "addr", other.addr)
 			return ErrJoinsOther
 		}
-		now.misplaced = now.misplaced || yields && len(members) == 1
-		now.texts = append(now.texts, p.explainSplit(other, yields))
+		now.misplaced = now.misplaced || shouldJoin && len(members) == 1
+		now.texts = append(now.texts, p.explainSplit(other, shouldJoin))
 	}
 	switch {
 	case len(refusing) == 0:
@@ -121,10 +121,10 @@ func (p *Membership) checkSplit(ctx context.Context, members []peer.ID) error {
 }
 
 // explainSplit describes how an operator can merge the two clusters.
-func (p *Membership) explainSplit(other neighbour, yields bool) string {
+func (p *Membership) explainSplit(other neighbour, shouldJoin bool) string {
 	text := fmt.Sprintf("%s at %s is in another cluster with the same secret.",
 		cmp.Or(other.hello.Name, other.id.String()), other.addr)
-	if !yields {
+	if !shouldJoin {
 		return text + " Its own status says how it joins this one."
 	}
 	return text + fmt.Sprintf(" To join that one, copy the pins (underlay pin ls --json | underlay "+

@@ -12,7 +12,7 @@ func TestWhichClusterYields(t *testing.T) {
 	}
 	for i, a := range sizes {
 		for j, b := range sizes {
-			if got := a.yields(b); got != (i < j) {
+			if got := a.shouldJoin(b); got != (i < j) {
 				t.Errorf("%+v yields to %+v: %v", a, b, got)
 			}
 		}

@@ -44,13 +44,14 @@ type member struct {
 	Copies *replication.Copies `json:"copies,omitempty"`
 	// Edge marks a member that neither votes nor holds pins.
 	Edge bool `json:"edge,omitempty"`
-	// Voters is the limit of voters in the peer's settings. Releases before 0.4 omit it, and have
-	// none.
+	// Voters is the maximum number of voters in the peer's settings. Releases before 0.4 have no such
+	// limit.
 	Voters int `json:"voters,omitempty"`
 	// Capability identifies the peer's release, and Upgraded is when it first ran that release.
 	Capability capability.Number `json:"capability,omitempty"`
 	Upgraded   time.Time         `json:"upgraded,omitzero"`
-	// Privacy is true since release 0.4, which recognizes upgraded members by it and by Copies.
+	// Privacy is always true. Peers of release 0.4 need it and Copies to recognize a member of 0.4 or
+	// later.
 	Privacy bool `json:"privacy,omitempty"`
 	// Node is the ID of the peer's IPFS node. Releases before 0.5 omit it.
 	Node peer.ID `json:"node,omitempty"`
@@ -151,7 +152,7 @@ func (p *Membership) announce(ctx context.Context) error {
 		return nil
 	}
 	for {
-		// In this order, no member of a new cluster reports a period for a rollback.
+		// The upgrade is finished first, so that a new cluster never reports a rollback period.
 		err := errors.Join(p.finishNewCluster(ctx), p.Announce(ctx))
 		pause := announceInterval
 		if err != nil && ctx.Err() == nil {

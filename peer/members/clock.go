@@ -12,8 +12,8 @@ import (
 // clocks, or the earlier of two. One wrong clock therefore expires nothing early.
 //
 // A member's clock is the time in its latest greeting plus the time that has passed here since.
-// Setting this machine's clock does not change it, so a greeting is used as long as its sender is a
-// member. A peer that is alone, or has not been greeted since its start, has only its own clock.
+// That interval is measured on the monotonic clock, so a greeting is used as long as its sender is
+// a member. A peer that is alone, or has not been greeted since its start, has only its own clock.
 func (p *Membership) Now() time.Time {
 	now := time.Now()
 	clocks := []time.Time{now}

@@ -14,7 +14,7 @@ import (
 // contact is everything that this peer knows about another one, apart from its record. The zero
 // value describes an unknown peer.
 type contact struct {
-	greeting // the latest accepted one, whichever peer began the exchange
+	greeting // the latest accepted greeting, whichever peer began the exchange
 
 	awaitedSince time.Time // when this peer began to wait for the next greeting; zero if it does not
 	attempted    time.Time // when this peer's latest own attempt to greet ended

@@ -21,8 +21,7 @@ import (
 
 // This file finds out which peer is at each address. The loops of follow.go then greet these peers.
 
-// Discovery runs at the first interval while this peer looks for its cluster, and otherwise at the
-// second one.
+// Discovery runs often while this peer looks for its cluster, and less often otherwise.
 const (
 	discoverInterval        = time.Second
 	discoverIntervalSettled = 30 * time.Second
@@ -38,7 +37,7 @@ type Discovery interface {
 
 // handshake is the result of the latest attempt to identify the peer at an address.
 type handshake struct {
-	id  peer.ID // from the latest success; empty before the first one
+	id  peer.ID // from the latest successful attempt; empty before the first one
 	err error
 }
 
@@ -171,14 +170,14 @@ func addrInfo(id peer.ID, addr string) (peer.AddrInfo, error) {
 }
 
 // logHandshake logs the first of consecutive failures at an address, and the success after them.
-func (p *Membership) logHandshake(addr string, before, now error) {
+func (p *Membership) logHandshake(addr string, previous, latest error) {
 	switch {
-	case now == nil && before != nil:
+	case latest == nil && previous != nil:
 		p.o.Logger.Info("reached peer", "addr", addr)
-	case errors.Is(now, link.ErrSecretDiffers) && !errors.Is(before, link.ErrSecretDiffers):
-		p.o.Logger.Error("cannot join peer", "addr", addr, "error", now)
-	case now != nil && before == nil:
-		p.o.Logger.Info("cannot reach peer yet", "addr", addr, "error", now)
+	case errors.Is(latest, link.ErrSecretDiffers) && !errors.Is(previous, link.ErrSecretDiffers):
+		p.o.Logger.Error("cannot join peer", "addr", addr, "error", latest)
+	case latest != nil && previous == nil:
+		p.o.Logger.Info("cannot reach peer yet", "addr", addr, "error", latest)
 	}
 }
 

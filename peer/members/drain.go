@@ -20,7 +20,7 @@ import (
 // record, because the member overwrites its own record.
 type departure struct {
 	Since time.Time `json:"since"`
-	// Heir has the member's disk under a new identity. Without an heir, the member is draining.
+	// Heir is the new ID under which the member's disk has rejoined. It is empty for a drain.
 	Heir peer.ID `json:"heir,omitempty"`
 }
 
@@ -51,7 +51,8 @@ func (p *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool)
 			return nil, err
 		case draining && r.Revision == 0:
 			r.Value.Since = p.Now()
-		case !draining && r.Revision == 0: // this conflicts if the state is outdated
+		// The no-op write causes a conflict if this peer's state is outdated.
+		case !draining && r.Revision == 0:
 			return []pinset.Op{table.Set(r), pinset.DelValueOp(table.Prefix + r.ID)}, nil
 		case !draining:
 			return []pinset.Op{table.Delete(r)}, nil
@@ -64,8 +65,8 @@ func (p *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool)
 	return nil
 }
 
-// bequeath records that a member's pins belong to its heir.
-func (p *Membership) bequeath(ctx context.Context, id, heir peer.ID) error {
+// recordHeir records that a member's pins belong to heir, the new ID of the same disk.
+func (p *Membership) recordHeir(ctx context.Context, id, heir peer.ID) error {
 	op := p.departures().Put(id.String(), departure{Since: p.Now(), Heir: heir})
 	if err := records.Commit(ctx, p.o.Consensus, op); err != nil {
 		return fmt.Errorf("record the heir of %s: %w", id, err)
@@ -74,7 +75,7 @@ func (p *Membership) bequeath(ctx context.Context, id, heir peer.ID) error {
 }
 
 // ForgetDeparted deletes the departures of former members, so that a peer is not draining when it
-// is added again. It keeps the heirs of the listed peers, because pins still name those as holders.
+// is added again. listed are the peers that pins still name as holders; their heirs stay recorded.
 func (p *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error {
 	table := p.departures()
 	all, err := table.All(consensus.WithStale(ctx))

@@ -6,12 +6,12 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// WithoutEdges returns those of some peers that are not edges.
+// WithoutEdges returns ids without the edges.
 func (p *Membership) WithoutEdges(ctx context.Context, ids []peer.ID) ([]peer.ID, error) {
-	lastHeard := p.lastHeard(ctx)
+	greetingLookup := p.greetingLookup(ctx)
 	others := make([]peer.ID, 0, len(ids))
 	for _, id := range ids {
-		s, err := lastHeard(id)
+		s, err := greetingLookup(id)
 		if err != nil {
 			return nil, err
 		}
@@ -31,8 +31,8 @@ func (p *Membership) Stores(ctx context.Context) ([]peer.ID, error) {
 	return p.WithoutEdges(ctx, ids)
 }
 
-// offered returns the capacity for this peer's greeting. An edge offers no room.
-func (p *Membership) offered(ctx context.Context) Capacity {
+// offeredCapacity returns the capacity for this peer's greeting. An edge offers no room.
+func (p *Membership) offeredCapacity(ctx context.Context) Capacity {
 	c := p.o.Capacity(ctx)
 	if c.Edge {
 		c.Room = 0

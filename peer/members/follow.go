@@ -23,8 +23,9 @@ const (
 	// delay of up to greetJitter keeps two peers from greeting each other at the same moment.
 	greetInterval = 1500 * time.Millisecond
 	greetJitter   = 500 * time.Millisecond
-	// refreshInterval is the longest time between this peer's own greetings, because a twin learns of
-	// its refusal only from a reply. It also paces the dials to a connected or unreachable node.
+	// refreshInterval is the longest time for which this peer only replies to greetings. It must send
+	// its own too, because a twin learns of its refusal only from a reply. The interval also paces the
+	// dials to a connected or unreachable node.
 	refreshInterval = 15 * time.Second
 	// retryInterval is the pause after a failed dial, handshake or greeting.
 	retryInterval = 500 * time.Millisecond

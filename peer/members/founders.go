@@ -24,7 +24,8 @@ func (o Options) founders(all []neighbour) ([]peer.ID, error) {
 	edges := map[peer.ID]bool{self: o.Edge}
 	var silent []string
 	var refused error
-	countIsCertain := o.Expect > 0 // or if one of the addresses turns out to be this peer's own
+	// The number of peers is certain if it is configured, or once this peer finds its own address.
+	countIsCertain := o.Expect > 0
 	for _, n := range all {
 		switch {
 		case n.id == self:
@@ -71,8 +72,8 @@ func (o Options) founders(all []neighbour) ([]peer.ID, error) {
 	return nil, err
 }
 
-// firstMembers chooses n of the sorted peers, and as few edges as possible. An edge among them has
-// a vote until the first leader takes it.
+// firstMembers chooses n of the sorted peers, with as few edges as possible. A chosen edge is a
+// voter until the first leader demotes it.
 func firstMembers(ids []peer.ID, edges map[peer.ID]bool, n int) ([]peer.ID, error) {
 	chosen := slices.DeleteFunc(slices.Clone(ids), func(id peer.ID) bool { return edges[id] })
 	if len(chosen) == 0 {

@@ -21,7 +21,7 @@ const greetingTTL = 35 * time.Second
 type greeting struct {
 	Hello
 	received time.Time
-	promised uint64 // bytes of the pins that this peer has assigned to the sender since
+	promised uint64 // bytes of the pins assigned to the sender since this greeting
 }
 
 // known reports whether there has been a greeting.
@@ -38,7 +38,7 @@ func (p *Membership) ownHello(ctx context.Context) Hello {
 		Name: p.o.Name, Version: p.o.Version, Process: p.life.Process, Node: p.o.Node.Identity,
 		NodeAddrs: ipfs.Addrs(p.o.Node),
 		HasState:  p.o.Consensus.HasState(), HasLeader: p.hasLeader(),
-		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offered(ctx), Time: time.Now(),
+		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offeredCapacity(ctx), Time: time.Now(),
 		Pins: pins, Vacant: vacant, Addrs: p.contacts.knownAddrs(p.o.Host),
 		OnlyJoins: p.o.Expect == NeverFound, Capability: capability.Current, Privacy: true,
 	}
@@ -90,7 +90,7 @@ func (p *Membership) acceptGreeting(ctx context.Context, from peer.ID, hello Hel
 	p.links.noteProcess(from, hello)
 	storeAddrs(p.o.Host, hello)
 	if p.contacts.storeGreeting(from, hello) {
-		p.contacts.wake(from) // its loop connects the nodes
+		p.contacts.wake(from) // the sender's loop then connects the two nodes
 	}
 	if p.o.Consensus.HasState() {
 		return nil

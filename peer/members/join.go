@@ -53,7 +53,7 @@ func (p *Membership) stayMember(ctx context.Context) error {
 	var joined time.Time
 	p.recallRemoval(ctx)
 	for {
-		known, _ := p.o.Consensus.Peers(ctx) // with no known members, any cluster will do
+		known, _ := p.o.Consensus.Peers(ctx) // if there are none, this peer may join any cluster
 		if err := p.checkSplit(ctx, known); err != nil {
 			return err
 		}
@@ -72,43 +72,44 @@ func (p *Membership) stayMember(ctx context.Context) error {
 		case errors.Is(why, ErrTwin):
 			return why
 		case p.isRemoved():
-			// The barrier replaces the removal in this peer's own state, before the next start reads it.
+			// The barrier applies the readmission here, so that the next start does not find the removal.
 			if admitted && p.o.Consensus.Barrier(ctx) == nil {
 				return ErrReadmitted
 			}
-			why = *p.leftOut.Load()
+			why = *p.exclusion.Load()
 		case admitted:
 			joined = time.Now()
 			p.o.Logger.Info("joined the cluster", "via", via)
 		case via != "" && !errors.Is(why, ErrRemoved):
 			p.o.Logger.Info("not a member yet; will ask again", "via", via, "error", why)
 		}
-		p.setLeftOut(why)
+		p.setExclusion(why)
 		if !syncs.Sleep(ctx, joinInterval) {
 			return nil
 		}
 	}
 }
 
-// recallRemoval reports a removal that this peer has stored before its start, because no member may
-// be there to report it again.
+// recallRemoval reports this peer's removal if its stored address book has it. After a restart, no
+// member may be reachable to report the removal again.
 func (p *Membership) recallRemoval(ctx context.Context) {
 	self := p.o.Host.ID()
 	book, _ := p.addressBook(ctx) // followAll reports a failure
 	if book[self].Removed && !p.o.Consensus.IsMember(self) {
-		p.setLeftOut(Refusal{Refused: "according to its own record"}.asError(self))
+		p.setExclusion(Refusal{Refused: "according to its own record"}.asError(self))
 	}
 }
 
-// isRemoved reports whether this peer has learned of its removal. That holds until Serve ends.
-func (p *Membership) isRemoved() bool { return errors.Is(*p.leftOut.Load(), ErrRemoved) }
+// isRemoved reports whether this peer has learned of its removal. It stays true until Serve ends.
+func (p *Membership) isRemoved() bool { return errors.Is(*p.exclusion.Load(), ErrRemoved) }
 
-// setLeftOut reports why a cluster does not let this peer in. nil clears the reason.
-func (p *Membership) setLeftOut(why error) {
+// setExclusion stores and reports why a cluster does not admit this peer. nil clears the reason.
+func (p *Membership) setExclusion(why error) {
 	if errors.Is(why, ErrRemoved) && !p.isRemoved() {
 		p.o.Logger.Error("waiting for an operator to add this peer again", "error", why)
 	}
-	p.leftOut.Store(&why) // before Waiting, or foundOrWait could replace the reason with its own
+	// Store first, or foundOrWait could overwrite the reported reason with its own.
+	p.exclusion.Store(&why)
 	if why != nil || p.o.Consensus.HasState() {
 		p.o.Waiting(why)
 	}
@@ -118,7 +119,7 @@ func (p *Membership) setLeftOut(why error) {
 // peer in, it reports that reason instead, because the operator must act on it.
 func (p *Membership) reportWaiting(why error) {
 	if why != nil {
-		why = cmp.Or(*p.leftOut.Load(), why)
+		why = cmp.Or(*p.exclusion.Load(), why)
 	}
 	p.o.Waiting(why)
 }
@@ -147,7 +148,7 @@ func (p *Membership) clusterToJoin(known []peer.ID, joined time.Time) peer.ID {
 func largestCluster(known []peer.ID, greetings map[peer.ID]Hello) (best peer.ID) {
 	for id, hello := range greetings {
 		if hello.HasLeader && sameCluster(known, hello.Members) &&
-			(best == "" || sizeOf(greetings[best]).yields(sizeOf(hello))) {
+			(best == "" || sizeOf(greetings[best]).shouldJoin(sizeOf(hello))) {
 			best = id
 		}
 	}
@@ -232,7 +233,7 @@ func (p *Membership) newMember(ctx context.Context, id peer.ID, in JoinRequest) 
 	for _, a := range in.Addrs {
 		m.Addrs = append(m.Addrs, a.Value())
 	}
-	// A member that joins an upgraded cluster does not prolong the period for a rollback.
+	// The new member inherits the last upgrade time, so it does not extend the rollback period.
 	_, last, err := p.upgradeProgress(ctx)
 	m.Upgraded = last
 	return m, err

@@ -21,12 +21,12 @@ func TestStranger(t *testing.T) {
 	failing := of(true, one, two)
 	failing.failure = net.ErrClosed
 	for _, r := range []struct {
-		name    string
-		id      peer.ID
-		contact contact
-		leftOut error
-		joined  time.Time
-		want    peer.ID
+		name      string
+		id        peer.ID
+		contact   contact
+		exclusion error
+		joined    time.Time
+		want      peer.ID
 	}{
 		{name: "nobody met", id: one},
 		{name: "a cluster without this peer", id: one, contact: of(true, one, two), want: one},
@@ -37,11 +37,11 @@ func TestStranger(t *testing.T) {
 		{name: "joined since the greeting", id: one, contact: of(true, one, two),
 			joined: time.Now().Add(time.Second)},
 		{name: "removed and added again", id: one, contact: of(true, one, self),
-			leftOut: fmt.Errorf("%w (by a test)", ErrRemoved), want: one},
+			exclusion: fmt.Errorf("%w (by a test)", ErrRemoved), want: one},
 	} {
 		t.Run(r.name, func(t *testing.T) {
 			m := &Membership{o: Options{Host: h}}
-			m.leftOut.Store(&r.leftOut)
+			m.exclusion.Store(&r.exclusion)
 			m.contacts.setFollowed([]peer.ID{r.id})
 			m.contacts.update(r.id, func(c *contact) { *c = r.contact })
 			if got := m.clusterToJoin(nil, r.joined); got != r.want {

@@ -37,13 +37,13 @@ type Options struct {
 	Expect    int       // the number of first members of a new cluster; 0 means one per address
 	Stays     bool      // this peer never leaves an empty cluster, see ErrJoinsOther
 
-	Host      host.Host // the private network, for greetings, which also reach twins
+	Host      host.Host // of the private network; only for greetings, as twins can use it
 	Admitted  host.Host // Host, limited by [Membership.Admits], for all other streams
 	Key       crypto.PrivKey
 	Secrets   *link.Secrets
 	Node      *core.IpfsNode
 	Consensus *consensus.Consensus
-	Dir       string // of the consensus data
+	Dir       string // the directory of the consensus data
 
 	Ballot  *genesis.Ballot          // this peer's vote for the first members
 	Record  *genesis.Record          // decides the first members; if nil, the votes do
@@ -70,8 +70,8 @@ type Membership struct {
 	addresses addresses
 	newPeers  chan struct{} // wakes followAll
 
-	split   atomic.Pointer[split]
-	leftOut atomic.Pointer[error] // why a cluster does not let this peer in; see stayMember
+	split     atomic.Pointer[split]
+	exclusion atomic.Pointer[error] // why a cluster does not admit this peer; see stayMember
 	// proposed is set while this peer may have founded a new cluster, see finishNewCluster.
 	proposed atomic.Bool
 	recorded atomic.Bool // caches the success of Recorded
@@ -90,7 +90,7 @@ func New(o Options) (*Membership, error) {
 	}
 	logging.NameMember(o.Logger, o.Host.ID().String(), o.Name)
 	p.split.Store(&split{})
-	p.leftOut.Store(new(error))
+	p.exclusion.Store(new(error))
 	p.service = newService(o.Host, handlers{p.onHello, p.life.report, p.onJoin, p.onRetire})
 	return p, nil
 }

@@ -17,10 +17,10 @@ import (
 // This file records when members were away, as seen by one peer.
 //
 // Promise: the log has a bounded size and survives restarts. After a start it also contains the
-// period in which this peer itself was down. Not promised: outages shorter than Grace.
+// period in which this peer itself was down. Not promised: outages shorter than OutageGrace.
 
 const (
-	// OutageGrace is the shortest outage.
+	// OutageGrace is how long an absence must last to count as an outage.
 	OutageGrace = 5 * time.Second
 	// maxOutages bounds the number of outages in the log.
 	maxOutages = 500
@@ -68,7 +68,7 @@ func OpenOutageLog(path, self string, now time.Time) (*OutageLog, error) {
 	last := info.ModTime()
 	for i := range l.all {
 		if l.all[i].To.IsZero() {
-			l.all[i].To = last // this peer did not watch after that
+			l.all[i].To = last // an open outage ends when this peer last ran
 		}
 	}
 	if now.Sub(last) >= OutageGrace {
@@ -96,7 +96,7 @@ func (l *OutageLog) Note(now time.Time, away []string) error {
 		}
 	}
 	for _, who := range away {
-		if l.lasts(who) {
+		if l.hasOpenOutage(who) {
 			continue
 		}
 		since, known := l.since[who]
@@ -119,8 +119,8 @@ func (l *OutageLog) Note(now time.Time, away []string) error {
 	return os.Chtimes(l.path, now, now)
 }
 
-// lasts reports whether who has an ongoing outage.
-func (l *OutageLog) lasts(who string) bool {
+// hasOpenOutage reports whether a member has an ongoing outage. The ID "" means the leader.
+func (l *OutageLog) hasOpenOutage(who string) bool {
 	return slices.ContainsFunc(l.all, func(o outage) bool {
 		return o.Peer == who && o.To.IsZero()
 	})

@@ -21,9 +21,9 @@ type Capacity struct {
 	Queue int    // number of pins that wait to be fetched
 	// Size is the member's space for blocks, and Used the part that its pins and the files need.
 	Size, Used uint64
-	Stuck      bool // some of its pins do not fit
-	// Unmeasured is the time since the member's last measurement, if it has released pins since. Used
-	// and Room do not reflect those releases yet.
+	Stuck      bool // some of its pins do not fit on its disk
+	// Unmeasured is the age of the member's last measurement of its space, if it has unpinned content
+	// since. Used and Room still count that content.
 	Unmeasured time.Duration
 	// Fetching is set while a new member fetches its pins.
 	Fetching bool
@@ -38,9 +38,9 @@ func (p *Membership) Fetching(id peer.ID) bool { return p.contacts.get(id).Capac
 // peer's applied state. Outside a cluster a peer knows only itself.
 func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
 	c := placement.Cluster{Band: placement.Band}
-	lastHeard := p.lastHeard(ctx)
+	greetingLookup := p.greetingLookup(ctx)
 	for _, id := range p.sortedMembers(ctx) {
-		s, err := lastHeard(id)
+		s, err := greetingLookup(id)
 		if err != nil {
 			return placement.Cluster{}, err
 		}
@@ -55,9 +55,9 @@ func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
 	return p.withDepartures(ctx, c)
 }
 
-// lastHeard returns a function that looks up the latest greeting of a peer. If there is none, the
-// result has the tags and Edge from the peer's record. For this peer itself it has only Edge.
-func (p *Membership) lastHeard(ctx context.Context) func(peer.ID) (greeting, error) {
+// greetingLookup returns a function that looks up the latest greeting of a peer. If there is none,
+// the result has the tags and Edge from the peer's record. For this peer itself it has only Edge.
+func (p *Membership) greetingLookup(ctx context.Context) func(peer.ID) (greeting, error) {
 	readBook := sync.OnceValues(func() (map[peer.ID]member, error) { return p.addressBook(ctx) })
 	return func(id peer.ID) (greeting, error) {
 		s := p.contacts.get(id).greeting

@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// silentAfter is the age of its latest greeting at which a connected member counts as silent. The
-	// connections to a machine that has frozen or lost power stay open much longer.
+	// silentAfter is how long a connected member may send no greeting before it counts as silent.
+	// Connections to a machine that has frozen or lost power stay open much longer.
 	silentAfter = 5 * time.Second
-	// alivePoll is the pause between two checks of refuseSilent.
+	// alivePoll is how often refuseSilent checks for a greeting while it waits.
 	alivePoll = 10 * time.Millisecond
 )
 

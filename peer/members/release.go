@@ -55,7 +55,8 @@ func (p *Membership) checkGreeting(ctx context.Context, id peer.ID, hello Hello)
 	if err != nil && p.contacts.storeRejection(id, hello.Process, err) {
 		p.o.Logger.Error("refused a peer", "peer", id, "error", err)
 		if p.contacts.get(id).Process == hello.Process {
-			_ = p.o.Host.Network().ClosePeer(id) // its connections were admitted before the finish
+			// Its connections were admitted before the upgrade was finished.
+			_ = p.o.Host.Network().ClosePeer(id)
 		}
 	}
 	return err

@@ -58,7 +58,7 @@ func (p *Membership) AwaitOtherVoters(ctx context.Context, id peer.ID) error {
 		if len(ids) == 1 {
 			return fmt.Errorf("%w: the only member cannot be removed", consensus.ErrInvalid)
 		}
-		var rest remainder
+		var rest remainingMembers
 		for _, other := range ids {
 			if other != id {
 				rest.add(book[other], slices.Contains(voters, other), p.presence(other))
@@ -74,14 +74,14 @@ func (p *Membership) AwaitOtherVoters(ctx context.Context, id peer.ID) error {
 	}
 }
 
-// remainder counts the members that stay after a removal.
-type remainder struct {
+// remainingMembers counts the members that stay after a removal.
+type remainingMembers struct {
 	voters, alive int  // alive counts voters only
 	lasting       bool // at least one voter is neither an edge nor about to be removed
 	mayImprove    bool // a connected member may yet get a vote, or answer again
 }
 
-func (r *remainder) add(m member, votes bool, presence placement.Presence) {
+func (r *remainingMembers) add(m member, votes bool, presence placement.Presence) {
 	alive := votes && presence == placement.Alive
 	eligible := !m.Edge && !m.Removed
 	if votes {
@@ -95,7 +95,7 @@ func (r *remainder) add(m member, votes bool, presence placement.Presence) {
 }
 
 // check returns nil if these members can elect a leader.
-func (r *remainder) check() error {
+func (r *remainingMembers) check() error {
 	if !r.lasting {
 		return errors.New("it is the last voter, and edges cannot vote; add a member that is not an " +
 			"edge, and wait until it has a vote")

@@ -35,7 +35,7 @@ func TestRemainder(t *testing.T) {
 		{"a spare", []other{spare}, "last voter", true},
 		{"a spare that is down", []other{{presence: placement.Away}}, "last voter", false},
 	} {
-		var rest remainder
+		var rest remainingMembers
 		for _, o := range c.others {
 			rest.add(o.record, o.votes, o.presence)
 		}

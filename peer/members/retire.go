@@ -46,7 +46,7 @@ func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 	if err := p.o.Consensus.AddPeer(ctx, in.Successor); err != nil {
 		return Refusal{}, err
 	}
-	if err := p.bequeath(ctx, caller, in.Successor); err != nil {
+	if err := p.recordHeir(ctx, caller, in.Successor); err != nil {
 		return Refusal{}, err
 	}
 	if err := p.o.Consensus.RmPeer(ctx, caller); err != nil {

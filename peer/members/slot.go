@@ -22,11 +22,11 @@ type Machines interface {
 	Gone(ctx context.Context, machine string) error
 }
 
-// errUnmonitored explains why a silent member keeps its place.
+// errUnmonitored explains why a silent member is not removed automatically.
 var errUnmonitored = errors.New("its machine is not monitored; remove the member if that is gone")
 
-// Gone returns the function that returns nil if the machine in a record is gone for good, and
-// otherwise why that is uncertain. machines may be nil.
+// Gone returns a check of the machine in a member's record. The check returns nil if that machine
+// will never run again, and otherwise why that is uncertain. machines may be nil.
 func Gone(machines Machines) func(context.Context, pinset.MemberRecord) error {
 	return func(ctx context.Context, r pinset.MemberRecord) error {
 		m, err := decodeMember(r)

@@ -15,7 +15,7 @@ import (
 
 // This file has all rules about twins. A twin has the ID of a running peer, and would vote in that
 // peer's name. Of several live processes with one ID, members accept only the one that started
-// first. That may be the copy, which is right, because the copy has voted since.
+// first. If that one runs on the copied directory, it still wins, because it has voted since.
 //
 // A process counts as live only if it answers on its own connection, so a restart is never taken
 // for a twin. A reply to its greeting tells the later process to stop.
@@ -137,10 +137,10 @@ func (p *Membership) earlierTwin(id peer.ID, name string) *Twin {
 	}
 	alive, silent := p.liveProcesses(id)
 	if !slices.ContainsFunc(alive, func(process liveProcess) bool { return process.name == name }) {
-		return nil // the next greeting decides
+		return nil // the check is repeated at the next greeting
 	}
 	for _, conn := range silent {
-		_ = conn.Close() // requests might otherwise use it
+		_ = conn.Close() // otherwise requests might use the dead connection
 	}
 	first := earliest(alive)
 	for _, process := range alive {

@@ -42,7 +42,7 @@ func (c *Collector) lastCopies(ctx context.Context) (risks []string) {
 	if len(cluster.Members) < 2 {
 		return nil
 	}
-	found := c.counter.count(ctx, seatsOf(cluster, func(m placement.Member) bool {
+	found := c.counter.count(ctx, statesOf(cluster, func(m placement.Member) bool {
 		return m.Presence == placement.Alive
 	}))
 	if found == nil {
@@ -58,9 +58,10 @@ func (c *Collector) lastCopies(ctx context.Context) (risks []string) {
 	return risks
 }
 
-func seatsOf(cluster placement.Cluster, answers func(placement.Member) bool) (seats []seat) {
+func statesOf(cluster placement.Cluster,
+	answers func(placement.Member) bool) (states []memberState) {
 	for _, m := range cluster.Members {
-		seats = append(seats, seat{id: m.ID, answers: answers(m), edge: m.Edge})
+		states = append(states, memberState{id: m.ID, answers: answers(m), edge: m.Edge})
 	}
-	return seats
+	return states
 }

@@ -7,7 +7,11 @@
 //
 // Vitals are one member's report on itself. An alert is one problem with its remedy, and the
 // verdict sums up the overview. The margin is how many more peers may fail. A caution is the reason
-// why no disk may be replaced now. A section is a feature's part in all of this.
+// why no disk may be replaced now. A section adds a feature's state and alerts.
+//
+// A count sums up the status of all pins. It is derived from the totals, which are the numbers of
+// pins by their holders, and from each member's backlog, which lists the pins that it lacks. A
+// recount is the slow fallback, which reads every pin on every member.
 //
 // Start reading at [Collector].
 package overview
@@ -73,7 +77,8 @@ func New(self Self, peers link.Members, pins Pins, logger *slog.Logger) *Collect
 	return c
 }
 
-// Serve reads all pins when an overview cannot do without that. It returns when ctx ends.
+// Serve runs the recounts, which read all pins when totals or backlogs are unknown. It returns when
+// ctx ends.
 func (c *Collector) Serve(ctx context.Context) error {
 	c.counter.recount.serve(ctx)
 	return nil
@@ -99,7 +104,7 @@ func (c *Collector) Overview(ctx context.Context) (wire.Overview, error) {
 	o.sections = c.sections
 	o.copies = replication.Copies
 	o.caution = c.self.Caution(ctx)
-	o.count = c.counter.count(ctx, seatsOf(cluster, func(m placement.Member) bool {
+	o.count = c.counter.count(ctx, statesOf(cluster, func(m placement.Member) bool {
 		p, asked := o.Peer(m.ID.String())
 		return p.Answers() && (asked || m.Presence == placement.Alive)
 	}))
@@ -113,7 +118,7 @@ func (c *Collector) combine(answers link.Answers[wire.Vitals]) draft {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o := draft{Overview: wire.Overview{At: answers.At, Asked: c.peers.ID().String()}}
-	seen := make(map[peer.ID]lastReport) // without former members
+	seen := make(map[peer.ID]lastReport) // rebuilt, so that former members are dropped
 	for _, a := range answers.All {
 		p := wire.PeerOverview{}
 		last := lastReport{a.Value, answers.At}
@@ -136,7 +141,7 @@ func (c *Collector) combine(answers link.Answers[wire.Vitals]) draft {
 type draft struct {
 	wire.Overview
 	caution string         // names the new members that still lack a vote or their pins
-	copies  wire.CopyRange // the default
+	copies  wire.CopyRange // the cluster's default number of copies
 	count   *count         // nil: unknown
 
 	sections []Section
@@ -184,7 +189,7 @@ func (o *draft) complete() {
 	}
 	leader, _ := o.Peer(o.Leader)
 	if leader.Answers() {
-		o.Transfers = o.ofMembers(leader.Transfers)
+		o.Transfers = o.withoutRemovedDrains(leader.Transfers)
 	}
 	asked, _ := o.Peer(o.Asked)
 	o.Upgrade = asked.Upgrade
@@ -202,8 +207,9 @@ func (o *draft) complete() {
 	o.explainSections()
 }
 
-// ofMembers leaves out the drains of removed peers, which the leader reports until its next pass.
-func (o *draft) ofMembers(reported *wire.Transfers) *wire.Transfers {
+// withoutRemovedDrains omits the drains of removed peers, which the leader may still report
+// briefly.
+func (o *draft) withoutRemovedDrains(reported *wire.Transfers) *wire.Transfers {
 	if reported == nil {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 type count struct {
 	pinstatus.Tally
 	peers    map[string]*wire.PeerCounts // by ID
-	byCopies map[int]int                 // pins that have been stored, by their reachable copies
+	byCopies map[int]int                 // number of stored pins, by their reachable copies
 	// scarce counts, for each member's ID, the pins that ask for several copies and have their only
 	// one on that member. New pins that other holders are fetching are left out, because under load
 	// there are always some.
@@ -62,7 +62,7 @@ func addTo[K comparable](numbers map[K]int, key K, more int) {
 	}
 }
 
-// of returns the counts of a member.
+// of returns the counts of the member with this ID.
 func (c *count) of(id string) *wire.PeerCounts {
 	if p := c.peers[id]; p != nil {
 		return p

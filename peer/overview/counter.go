@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// backlogCost extends the validity of a count for each pin in the members' backlogs. Counting long
-// backlogs thus takes a bounded share of the time.
+// backlogCost is how much longer a count is cached for each pin in the members' backlogs. Counting
+// long backlogs thus takes a bounded share of the time.
 const backlogCost = 500 * time.Microsecond
 
 // Pins reads the pins on this peer and their status on all peers.
@@ -27,14 +27,14 @@ type Pins interface {
 	Totals() (_ pinset.Totals, counted bool)
 	// AppliedEntry returns a pin of the applied state.
 	AppliedEntry(ctx context.Context, c api.Cid) (pinset.Entry, error)
-	// BacklogAt returns this peer's backlog, once it has applied a log entry.
+	// BacklogAt waits until this peer has applied the log entry index, and returns its backlog.
 	BacklogAt(ctx context.Context, index uint64) (reconcile.Backlog, error)
 	// StatusAll reads every pin on every member.
 	StatusAll(ctx context.Context, filter api.TrackerStatus, f func(pinstatus.Status) error) error
 }
 
-// seat describes a member for a count: whether it responds, and whether it is an edge.
-type seat struct {
+// memberState describes a member for a count: whether it responds, and whether it is an edge.
+type memberState struct {
 	id            peer.ID
 	answers, edge bool
 }
@@ -48,14 +48,14 @@ type counter struct {
 	logger   *slog.Logger
 
 	turn chan struct{} // has a token while a count runs; it guards last
-	last derived
+	last derivedCount
 }
 
-// derived is a count from totals and backlogs.
-type derived struct {
+// derivedCount is a count that is computed from the totals and the backlogs.
+type derivedCount struct {
 	*count
-	seats   []seat
-	index   uint64 // of the totals
+	states  []memberState
+	index   uint64 // the log entry that the totals reflect
 	began   time.Time
 	backlog int // pins that a member lacks
 }
@@ -67,8 +67,8 @@ func newCounter(pins Pins, peers link.Members, logger *slog.Logger) *counter {
 }
 
 // count returns the count for these members, sorted by ID, or nil if it is not known in time.
-func (c *counter) count(ctx context.Context, seats []seat) *count {
-	found, err := c.fromTotals(ctx, seats)
+func (c *counter) count(ctx context.Context, states []memberState) *count {
+	found, err := c.fromTotals(ctx, states)
 	if err != nil {
 		c.logger.Debug("cannot count the copies of the pins", "error", err)
 		return nil
@@ -76,11 +76,11 @@ func (c *counter) count(ctx context.Context, seats []seat) *count {
 	if found != nil {
 		return found
 	}
-	return c.recount.recent(ctx, seats)
+	return c.recount.recent(ctx, states)
 }
 
 // fromTotals returns nil if the totals or a backlog are unknown.
-func (c *counter) fromTotals(ctx context.Context, seats []seat) (*count, error) {
+func (c *counter) fromTotals(ctx context.Context, states []memberState) (*count, error) {
 	called := time.Now()
 	select {
 	case c.turn <- struct{}{}:
@@ -93,10 +93,10 @@ func (c *counter) fromTotals(ctx context.Context, seats []seat) (*count, error) 
 	if !counted {
 		return nil, nil
 	}
-	if c.last.valid(called, seats, totals.Index) {
+	if c.last.valid(called, states, totals.Index) {
 		return c.last.count, nil
 	}
-	next, err := c.derive(ctx, totals, seats)
+	next, err := c.derive(ctx, totals, states)
 	if err != nil || next.count == nil {
 		return nil, err
 	}
@@ -106,9 +106,9 @@ func (c *counter) fromTotals(ctx context.Context, seats []seat) (*count, error) 
 }
 
 // valid reports whether a cached count is recent enough. A caller must see its own writes.
-func (d derived) valid(called time.Time, seats []seat, index uint64) bool {
+func (d derivedCount) valid(called time.Time, states []memberState, index uint64) bool {
 	age := called.Sub(d.began)
-	if d.count == nil || !slices.Equal(d.seats, seats) {
+	if d.count == nil || !slices.Equal(d.states, states) {
 		return false
 	}
 	return age <= time.Duration(d.backlog)*backlogCost ||
@@ -116,13 +116,16 @@ func (d derived) valid(called time.Time, seats []seat, index uint64) bool {
 }
 
 // derive counts every pin as held by its holders, and then corrects the pins in their backlogs.
-func (c *counter) derive(ctx context.Context, totals pinset.Totals, seats []seat) (derived, error) {
-	reports := syncs.Parallel(seats, func(s seat) report { return c.ask(ctx, s, totals.Index) })
+func (c *counter) derive(ctx context.Context, totals pinset.Totals,
+	states []memberState) (derivedCount, error) {
+	reports := syncs.Parallel(states, func(s memberState) backlogReport {
+		return c.ask(ctx, s, totals.Index)
+	})
 	if ctx.Err() != nil {
-		return derived{}, ctx.Err()
+		return derivedCount{}, ctx.Err()
 	}
-	if slices.ContainsFunc(reports, func(r report) bool { return r.answers && !r.Known }) {
-		return derived{}, nil
+	if slices.ContainsFunc(reports, func(r backlogReport) bool { return r.answers && !r.Known }) {
+		return derivedCount{}, nil
 	}
 	found := newCount()
 	for _, group := range totals.Groups {
@@ -132,11 +135,11 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals, seats []seat
 	for key, statuses := range lacking {
 		cid, err := api.CastCid([]byte(key))
 		if err != nil {
-			return derived{}, fmt.Errorf("read a member's backlog: %w", err)
+			return derivedCount{}, fmt.Errorf("read a member's backlog: %w", err)
 		}
 		e, err := c.pins.AppliedEntry(ctx, cid)
 		if err != nil {
-			return derived{}, err
+			return derivedCount{}, err
 		}
 		if e.Revision == 0 || e.Revision > totals.Index {
 			continue // the totals lack this revision of the pin
@@ -150,20 +153,20 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals, seats []seat
 		}
 		found.add(status, 1)
 	}
-	return derived{count: found, seats: seats, index: totals.Index, backlog: len(lacking)}, nil
+	return derivedCount{count: found, states: states, index: totals.Index, backlog: len(lacking)}, nil
 }
 
-// report is a member's backlog.
-type report struct {
-	seat
+// backlogReport is a member's backlog.
+type backlogReport struct {
+	memberState
 	name string // its ID as text
 	reconcile.Backlog
 }
 
 // ask returns a member's backlog. A member that does not respond counts as unreachable, as in the
 // status of a pin.
-func (c *counter) ask(ctx context.Context, s seat, index uint64) report {
-	r := report{seat: s, name: s.id.String()}
+func (c *counter) ask(ctx context.Context, s memberState, index uint64) backlogReport {
+	r := backlogReport{memberState: s, name: s.id.String()}
 	if s.answers {
 		var err error
 		r.Backlog, err = c.backlogs.Ask(ctx, s.id, index)
@@ -173,7 +176,7 @@ func (c *counter) ask(ctx context.Context, s seat, index uint64) report {
 }
 
 // byPin returns the statuses in the backlogs, by the bytes of the CID and by member.
-func byPin(reports []report) map[string]map[string]api.TrackerStatus {
+func byPin(reports []backlogReport) map[string]map[string]api.TrackerStatus {
 	all := make(map[string]map[string]api.TrackerStatus)
 	for _, r := range reports {
 		for status, cids := range r.Pins {
@@ -189,7 +192,7 @@ func byPin(reports []report) map[string]map[string]api.TrackerStatus {
 }
 
 // idleStatus returns the status of a pin that is in no backlog.
-func idleStatus(pin api.Pin, reports []report) pinstatus.Status {
+func idleStatus(pin api.Pin, reports []backlogReport) pinstatus.Status {
 	s := pinstatus.Status{Minimum: pin.ReplicationFactorMin}
 	s.Allocations = pin.Allocations
 	s.Created = pin.Timestamp

@@ -23,7 +23,7 @@ import (
 
 // model is a cluster: its pins, and the status of each on each member.
 type model struct {
-	seats    []seat
+	states   []memberState
 	pins     []api.Pin
 	statuses map[api.Cid]map[peer.ID]api.TrackerStatus
 	scanning peer.ID
@@ -99,8 +99,8 @@ func (m *model) pin(letters string, minimum int, age time.Duration) {
 	m.statuses[p.Cid] = make(map[peer.ID]api.TrackerStatus)
 	for i, letter := range letters {
 		id := pintest.Peer(0)
-		if i < len(m.seats) {
-			id = m.seats[i].id
+		if i < len(m.states) {
+			id = m.states[i].id
 			m.statuses[p.Cid][id] = names[letter]
 		}
 		if letter == 's' {
@@ -123,22 +123,22 @@ func (m *model) clear() {
 	m.pins = nil
 	m.statuses = make(map[api.Cid]map[peer.ID]api.TrackerStatus)
 	m.index++
-	for i, s := range m.seats {
-		m.seats[i] = seat{id: s.id, answers: true}
+	for i, s := range m.states {
+		m.states[i] = memberState{id: s.id, answers: true}
 	}
 }
 
 // randomize replaces the pins and the states of the members. The first one answers.
 func (m *model) randomize(r *rand.Rand) {
 	m.clear()
-	for i := range m.seats[1:] {
-		m.seats[i+1].answers = r.IntN(4) > 0
-		m.seats[i+1].edge = r.IntN(6) == 0
+	for i := range m.states[1:] {
+		m.states[i+1].answers = r.IntN(4) > 0
+		m.states[i+1].edge = r.IntN(6) == 0
 	}
 	for range r.IntN(30) {
 		minimum, letters := r.IntN(3), ""
 		choice := []string{"h", "hhhhfqe", "hhhhfqe", "s"}[r.IntN(3+max(0, 1-minimum))]
-		for _, s := range m.seats {
+		for _, s := range m.states {
 			switch {
 			case choice != "s" && (s.edge || minimum > 0 && r.IntN(2) == 0):
 				letters += "r"
@@ -162,7 +162,7 @@ func newModel(t *testing.T, members int) (*model, *counter) {
 	var counters []*counter
 	for i := range members {
 		member := network.Join(t, fmt.Sprint("peer", i))
-		m.seats = append(m.seats, seat{id: member.ID()})
+		m.states = append(m.states, memberState{id: member.ID()})
 		counters = append(counters,
 			newCounter(modelPeer{m, member.ID()}, member, slog.New(slog.DiscardHandler)))
 		network.Reach(member, proxytest.Serve(t, proxytest.Listen(t), member, time.Second).Addr)
@@ -176,8 +176,8 @@ func TestTotalsEqualRecount(t *testing.T) {
 	m, c := newModel(t, 4)
 	for seed := range uint64(60) {
 		m.randomize(rand.New(rand.NewPCG(seed, 3))) // repeatable on purpose
-		c.last = derived{}
-		got, err := c.fromTotals(t.Context(), m.seats)
+		c.last = derivedCount{}
+		got, err := c.fromTotals(t.Context(), m.states)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -195,16 +195,16 @@ func TestTotalsEqualRecount(t *testing.T) {
 // Only copies on assigned and reachable peers count.
 func TestCopies(t *testing.T) {
 	m, c := newModel(t, 3)
-	m.seats[2].answers = false
+	m.states[2].answers = false
 	for _, letters := range []string{"hhd", "hfr", "hrr", "rrd", "frd", "ffr", "ssd"} {
 		m.pin(letters, 1, time.Hour)
 	}
-	got := c.count(t.Context(), m.seats)
+	got := c.count(t.Context(), m.states)
 	if want := (wire.Copies{Away: 2, Incomplete: 1, Single: 2, BelowMinimum: 3}); got.Copies != want {
 		t.Errorf("%+v, want %+v", got.Copies, want)
 	}
 	for i, last := range []int{2, 0, 2} {
-		if counts := got.of(m.seats[i].id.String()); counts.Last != last {
+		if counts := got.of(m.states[i].id.String()); counts.Last != last {
 			t.Errorf("peer %d: %+v, want %d last copies", i, counts, last)
 		}
 	}
@@ -214,8 +214,8 @@ func TestCopies(t *testing.T) {
 func TestUnknownBacklog(t *testing.T) {
 	m, c := newModel(t, 3)
 	m.pin("hhh", 0, time.Hour)
-	m.scanning = m.seats[1].id
-	if got, err := c.fromTotals(t.Context(), m.seats); got != nil || err != nil {
+	m.scanning = m.states[1].id
+	if got, err := c.fromTotals(t.Context(), m.states); got != nil || err != nil {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -223,15 +223,15 @@ func TestUnknownBacklog(t *testing.T) {
 // The first overview after a long time does not show the recount of that time.
 func TestRecountExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &model{seats: []seat{{id: pintest.Peer(1)}}}
+		m := &model{states: []memberState{{id: pintest.Peer(1)}}}
 		m.clear()
 		c := newRecounter(modelPeer{model: m}, slog.New(slog.DiscardHandler))
 		go c.serve(t.Context()) // synctest waits for it
-		c.recent(t.Context(), m.seats)
+		c.recent(t.Context(), m.states)
 		time.Sleep(time.Hour) // of the fake clock
 		synctest.Wait()
 		m.pin("f", 0, 0)
-		if got := c.recent(t.Context(), m.seats); got == nil || got.Copies.Incomplete != 1 {
+		if got := c.recent(t.Context(), m.states); got == nil || got.Copies.Incomplete != 1 {
 			t.Errorf("%+v", got)
 		}
 	})

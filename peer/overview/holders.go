@@ -42,7 +42,7 @@ func (o draft) transferAlerts() (found []wire.Alert) {
 
 // placesPins reports whether the choice of holders matters: not all pins are on every peer.
 func (o draft) placesPins() bool {
-	return o.shared() || slices.ContainsFunc(o.Peers, func(p wire.PeerOverview) bool {
+	return o.sharesStorage() || slices.ContainsFunc(o.Peers, func(p wire.PeerOverview) bool {
 		return p.Counts != nil && p.Counts.Assigned > 0
 	})
 }

@@ -34,10 +34,10 @@ type recounter struct {
 	done    syncs.Broadcast // signals a new count
 
 	mu      sync.Mutex
-	seats   []seat // the members
-	counted []seat // the members during the last count
+	states  []memberState // the members at the latest request
+	counted []memberState // the members during the last count
 	last    *count
-	expires time.Time // of last
+	expires time.Time // when last becomes invalid
 }
 
 func newRecounter(pins Pins, logger *slog.Logger) *recounter {
@@ -47,12 +47,12 @@ func newRecounter(pins Pins, logger *slog.Logger) *recounter {
 
 // recent returns a recent count for these members. If there is none, it waits briefly, and returns
 // nil if counting takes longer.
-func (c *recounter) recent(ctx context.Context, seats []seat) *count {
+func (c *recounter) recent(ctx context.Context, states []memberState) *count {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 	for {
 		done := c.done.Next()
-		if found := c.request(seats); found != nil {
+		if found := c.request(states); found != nil {
 			return found
 		}
 		select {
@@ -64,15 +64,15 @@ func (c *recounter) recent(ctx context.Context, seats []seat) *count {
 }
 
 // request asks for another count, and returns the last one for these members, or nil.
-func (c *recounter) request(seats []seat) *count {
+func (c *recounter) request(states []memberState) *count {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	syncs.Notify(c.wanted)
-	if !slices.Equal(c.seats, seats) {
-		c.seats = seats
+	if !slices.Equal(c.states, states) {
+		c.states = states
 		syncs.Notify(c.changed)
 	}
-	if !slices.Equal(c.counted, seats) || time.Now().After(c.expires) {
+	if !slices.Equal(c.counted, states) || time.Now().After(c.expires) {
 		return nil
 	}
 	return c.last
@@ -87,7 +87,7 @@ func (c *recounter) serve(ctx context.Context) {
 			return
 		}
 		c.mu.Lock()
-		seats := c.seats
+		states := c.states
 		c.mu.Unlock()
 		begin := time.Now()
 		found, err := c.count(ctx)
@@ -98,7 +98,7 @@ func (c *recounter) serve(ctx context.Context) {
 		if err != nil {
 			c.logger.Debug("cannot count the copies of the pins", "error", err)
 		} else {
-			c.save(seats, found, 2*wait)
+			c.save(states, found, 2*wait)
 		}
 		select {
 		case <-time.After(wait):
@@ -123,12 +123,12 @@ func (c *recounter) count(ctx context.Context) (*count, error) {
 	return found, nil
 }
 
-// save stores a count. It expires, because counting stops without requests.
-func (c *recounter) save(seats []seat, found *count, lifetime time.Duration) {
+// save stores a count. The count expires, because recounts run only on request.
+func (c *recounter) save(states []memberState, found *count, lifetime time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.last = found
-	c.counted = seats
+	c.counted = states
 	c.expires = time.Now().Add(lifetime)
 	c.done.Wake()
 }

@@ -22,20 +22,20 @@ const (
 func (o draft) room() *wire.Room {
 	var free, size []uint64
 	for _, p := range o.Peers {
-		if p.Answers() && !p.Edge && (!p.Draining || !o.shared()) {
+		if p.Answers() && !p.Edge && (!p.Draining || !o.sharesStorage()) {
 			free = append(free, p.Disk.Room())
 			size = append(size, p.Disk.Used+p.Disk.Free)
 		}
 	}
 	copies := len(free)
-	if o.shared() {
+	if o.sharesStorage() {
 		copies = max(o.copies.Min, min(o.copies.Max, len(free)))
 	}
 	return &wire.Room{Copies: o.copies, Free: usable(free, copies), Size: usable(size, copies)}
 }
 
-// shared reports whether new pins are on some members only.
-func (o draft) shared() bool { return o.copies.Max > 0 }
+// sharesStorage reports whether the default is a fixed number of copies, and not one on every peer.
+func (o draft) sharesStorage() bool { return o.copies.Max > 0 }
 
 // usable returns how much content fits on members with the given free space, if each copy is on a
 // different member. No member takes more than one copy of everything.
@@ -49,7 +49,7 @@ func usable(spaces []uint64, copies int) uint64 {
 		sum += space
 	}
 	for largest := len(spaces) - 1; spaces[largest] > sum/uint64(copies); largest-- {
-		sum -= spaces[largest] // it takes one copy of everything
+		sum -= spaces[largest] // the largest member holds one full copy, and no more
 		copies--
 	}
 	return sum / uint64(copies)
@@ -57,12 +57,13 @@ func usable(spaces []uint64, copies int) uint64 {
 
 // othersHaveRoom reports whether new content goes to other members if one is full.
 func (o draft) othersHaveRoom() bool {
-	return o.shared() && o.Room.Free >= noRoom && float64(o.Room.Free) >= lowDisk*float64(o.Room.Size)
+	return o.sharesStorage() && o.Room.Free >= noRoom &&
+		float64(o.Room.Free) >= lowDisk*float64(o.Room.Size)
 }
 
 // roomAlerts returns an alert if members that share their storage have little room together.
 func (o draft) roomAlerts() []wire.Alert {
-	if !o.shared() || o.Room.Size == 0 || o.othersHaveRoom() {
+	if !o.sharesStorage() || o.Room.Size == 0 || o.othersHaveRoom() {
 		return nil
 	}
 	return []wire.Alert{{Kind: wire.AlertRoom, Grave: o.Room.Free < noRoom,

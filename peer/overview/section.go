@@ -52,7 +52,7 @@ func (o *draft) explainSections() {
 	}
 }
 
-// mostNamed is the number of things that an alert names.
+// mostNamed is the maximum number of names that one alert lists.
 const mostNamed = 10
 
 // Names joins the names that the responding peers report, for an alert. It is empty if there are

@@ -9,7 +9,7 @@ import (
 
 // verdict sums up the overview.
 func (o draft) verdict() wire.Verdict {
-	v := wire.Verdict{Grade: wire.Good, Text: o.content(), Next: o.next()}
+	v := wire.Verdict{Grade: wire.Good, Text: o.availabilityText(), Next: o.nextFailureText()}
 	switch {
 	case o.Leader == "" || o.Copies != nil && o.Copies.Away > 0:
 		v.Grade = wire.Bad
@@ -19,8 +19,8 @@ func (o draft) verdict() wire.Verdict {
 	return v
 }
 
-// content says whether all content can be read.
-func (o draft) content() string {
+// availabilityText returns the sentence that says whether all content can be read.
+func (o draft) availabilityText() string {
 	down, damaged := o.down(), o.damaged()
 	held := o.Copies != nil && o.Copies.Away+o.Copies.Incomplete == 0
 	switch {
@@ -54,8 +54,8 @@ func (o draft) damaged() (names []string) {
 	return names
 }
 
-// soundCopies returns the fewest reachable copies of any pin. It leaves out the damaged peers,
-// because they do not know at once which pins their lost blocks belong to. The pins must have been
+// soundCopies returns the fewest reachable copies of any pin, minus one for each peer with damaged
+// blocks. Such a peer does not know at once which pins are affected. The pins must have been
 // counted.
 func (o draft) soundCopies() int {
 	stores := 0
@@ -95,8 +95,8 @@ func (o draft) margin() *wire.Margin {
 	return &m
 }
 
-// next describes the effect of another failure.
-func (o draft) next() string {
+// nextFailureText returns the sentence that describes the effect of another failure.
+func (o draft) nextFailureText() string {
 	voters, online := o.votes()
 	needed := voters/2 + 1
 	switch margin := online - needed; {
@@ -110,12 +110,12 @@ func (o draft) next() string {
 		return "The peers are electing a leader. Until then, nothing can be changed."
 	case len(o.Peers) == 1:
 		return "This is the only peer. If it fails, nothing can be read."
-	case margin <= 0 && o.singles() > 0:
-		return noMarginText + " " + have(o.singles()) + " only one reachable copy."
+	case margin <= 0 && o.singleCopyPins() > 0:
+		return noMarginText + " " + have(o.singleCopyPins()) + " only one reachable copy."
 	case margin <= 0:
 		return noMarginText
-	case o.singles() > 0:
-		return have(o.singles()) + " only one reachable copy."
+	case o.singleCopyPins() > 0:
+		return have(o.singleCopyPins()) + " only one reachable copy."
 	case o.MayLose == nil:
 		return "How many peers can fail is unknown until the copies are counted."
 	case o.MayLose.Peers == 0:
@@ -127,8 +127,8 @@ func (o draft) next() string {
 	}
 }
 
-// singles returns the number of pins with only one reachable copy, or 0 if it is unknown.
-func (o draft) singles() int {
+// singleCopyPins returns the number of pins with only one reachable copy, or 0 if it is unknown.
+func (o draft) singleCopyPins() int {
 	if o.Copies == nil {
 		return 0
 	}

@@ -69,9 +69,9 @@ func (p *Pinset) Adopt(ctx context.Context, w Write, pins []api.Pin,
 	return refused, err
 }
 
-// adoptedPin returns the claim that results from adopting a pin, and whether it differs from the
-// old one. current is old with its actual number of copies. known is nil if the pin is new, becomes
-// recursive or expires later. Otherwise it matches ErrPinned.
+// adoptedPin returns the claim that results from adopting pin, and whether it differs from old, the
+// existing claim as requested. current is old with the default number of copies filled in. known is
+// nil if the pin is new, becomes recursive or expires later. Otherwise it matches ErrPinned.
 func (p *Pinset) adoptedPin(old, pin, current api.Pin) (next api.Pin, changes bool, known error) {
 	if !old.Defined() {
 		return pin, true, nil

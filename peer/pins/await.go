@@ -58,8 +58,8 @@ func (p *Pinset) copiesToAck(pin, claim api.Pin, holders []peer.ID) int {
 
 var errNoSubstitute = errors.New("no other member can hold the pin")
 
-// substitute adds holders to a pin, until it has need holders besides the failing ones. Those stay
-// listed until the mover drops them. source is the member that has the blocks.
+// substitute adds holders to a pin until the number of working holders reaches need. The
+// failing holders stay listed until the mover drops them. source is the member that has the blocks.
 func (p *Pinset) substitute(ctx context.Context, c api.Cid, need int, source peer.ID,
 	failing []peer.ID) error {
 	ctx = consensus.WithMaintenance(consensus.AsOperator(consensus.AsSideEffect(ctx)))

@@ -19,14 +19,15 @@ import (
 func (p *Pinset) ChangePins(ctx context.Context, changes []pinset.Op) []error {
 	results := make([]error, len(changes))
 	ops := make([]pinset.Op, 0, len(changes))
-	places := make([]int, 0, len(changes)) // index of each operation's change
+	places := make([]int, 0, len(changes)) // for each of ops, its index in changes
 	var single []int                       // changes that are made one by one
 	seen := make(map[api.Cid]bool, len(changes))
 	for i, change := range changes {
 		again := seen[change.Pin.Cid]
 		seen[change.Pin.Cid] = true
 		op, err := p.prepareChange(ctx, change)
-		if err != nil || again { // the state may be old, or an earlier change has changed it
+		// Retry it alone: the state may be stale, or an earlier change concerns the same CID.
+		if err != nil || again {
 			single = append(single, i)
 			continue
 		}

@@ -13,9 +13,9 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// PinChanged is PinUploaded for an upload without the blocks of the pin base. It commits the pin
-// only when one member has the whole DAG, and prefers the holders of base. The error has the status
-// 409 unless the owner of ctx sees a pin of base.
+// PinChanged is PinUploaded for an upload that omits the blocks of an existing pin, base. It
+// commits the pin only when one member has the whole DAG, and prefers the holders of base. The
+// error has the status 409 unless the owner of ctx sees a pin of base.
 func (p *Pinset) PinChanged(ctx context.Context, w Write, c, base api.Cid,
 	o api.PinOptions) (await func(context.Context) error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
@@ -38,7 +38,7 @@ func (p *Pinset) PinChanged(ctx context.Context, w Write, c, base api.Cid,
 			pin.Allocations = earlier.Pin.Allocations
 		}
 		if !pin.PinUpdate.Defined() && !c.Equals(base) {
-			pin.PinUpdate = base // the other holders skip its blocks too
+			pin.PinUpdate = base // so that the other holders skip the blocks of base too
 		}
 		return pin, err
 	})

@@ -45,7 +45,7 @@ func (p *Pinset) claim(ctx context.Context, w Write, e pinset.Entry, made pinset
 	if err := checkMode(wanted, e.Of(made.Owner)); err != nil {
 		return e, err
 	}
-	if !wanted.PinUpdate.Defined() { // an update inherits its chosen holders unchecked
+	if !wanted.PinUpdate.Defined() { // an update inherits the preferred holders unchecked
 		if err := p.checkChosen(ctx, wanted.UserAllocations, e.Pin.UserAllocations); err != nil {
 			return e, err
 		}

@@ -36,7 +36,7 @@ func refusalOf(pin placement.Pin, c placement.Cluster, err error) error {
 	for _, m := range c.Members {
 		if m.Presence == placement.Alive && !m.Edge {
 			answering++
-		} else if !m.Edge && m.Room > 0 { // it may return
+		} else if !m.Edge && m.Room > 0 { // the member may come back
 			return tooFewPeers{err}
 		}
 	}

@@ -57,7 +57,7 @@ func deepenedPin(old, pin, current api.Pin) api.Pin {
 // those of old. The maximum never falls.
 func greaterCopies(old, pin, current api.Pin) (low, high int) {
 	switch wanted := pin.ReplicationFactorMin; {
-	case current.ReplicationFactorMin <= 0: // everywhere
+	case current.ReplicationFactorMin <= 0: // already pinned on every peer
 	case wanted < 0:
 		return wanted, pin.ReplicationFactorMax
 	case wanted > current.ReplicationFactorMin:

@@ -11,7 +11,8 @@ import (
 type Confidential interface {
 	// Confidential reports whether the value under a key is such a record. Backups encrypt those.
 	Confidential(ctx context.Context, key string) (bool, error)
-	// Collecting is called before all members collect garbage, and done only if they all succeed.
+	// Collecting is called before all members collect garbage. done is called only if they all
+	// succeed.
 	Collecting(ctx context.Context) (done func() error, err error)
 }
 

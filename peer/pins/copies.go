@@ -74,7 +74,7 @@ func (p *Pinset) AskedCopies(ctx context.Context, c api.Cid) (low, high int, err
 	return pin.ReplicationFactorMin, pin.ReplicationFactorMax, nil
 }
 
-// mergedClaim returns the claim into, extended so that it can replace the claim other. The result
+// mergedClaim merges the claim other into the claim into, keeping the stricter options. The result
 // follows the default copies only if both claims do. into has no Pin if it is new.
 func (p *Pinset) mergedClaim(ctx context.Context, into, other pinset.Claim) (pinset.Claim, error) {
 	origin := pinset.DefaultCopies

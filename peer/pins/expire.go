@@ -47,10 +47,11 @@ func (p *Pinset) removeExpired(ctx context.Context, now time.Time) (removed int,
 		if err != nil {
 			return removed, fmt.Errorf("remove expired pins: %w", err)
 		}
-		if len(ops) == 0 { // only sharded content, which is removed or has changed
+		if len(ops) == 0 { // the batch had only sharded content, which expiryOps handles itself
 			return removed, nil
 		}
-		done, err := p.o.Consensus.Commit(ctx, ops...) // and apply, so that they are not found again
+		// Commit also waits until they are applied, so the next batch does not find the same claims.
+		done, err := p.o.Consensus.Commit(ctx, ops...)
 		for _, failed := range done.Errs {
 			if failed == nil {
 				removed++

@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/borrow"
 )
 
-// CheckRoom returns an error if the members have no room for so many new bytes, in the default
-// number of copies. It assumes that the content can be spread over them in any way.
+// CheckRoom returns an error if the members have no room for new content of the given size, in the
+// default number of copies. It assumes that the content can be spread over them in any way.
 func (p *Pinset) CheckRoom(ctx context.Context, bytes uint64) error {
 	wanted, _, err := p.copiesFor(ctx, Write{}, "", api.PinOptions{})
 	if err != nil {

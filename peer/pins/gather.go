@@ -23,8 +23,8 @@ type gatheredPin struct {
 
 	lender peer.ID     // empty: this peer has the blocks
 	size   borrow.Size // as measured by the lender
-	// lentForBase says that the lender was chosen because it has the earlier version. Otherwise a
-	// lender means that this peer has no room.
+	// lentForBase is set if the lender was chosen because it has the earlier version. Otherwise it was
+	// chosen because this peer has no room.
 	lentForBase bool
 
 	passedTrial []peer.ID // further members that have fetched the content, and thus have room
@@ -123,7 +123,8 @@ func (p *Pinset) gatherAndCommit(ctx context.Context, w Write, pins []api.Pin, s
 			w.noteCommit(err)
 			return all, err
 		}
-		if trial.holder == p.o.ID { // it is needed as a holder, so it fetches the content after all
+		// This peer is needed as a holder, so it must fetch the content itself.
+		if trial.holder == p.o.ID {
 			trial.pin.PinUpdate = api.CidUndef
 			all[trial.pin.Cid], err = p.gather(ctx, w, trial.pin, stored)
 		} else {

@@ -34,8 +34,8 @@ func (p *Pinset) HandOver(ctx context.Context, from string,
 	return moved, err
 }
 
-// HandOverClaims is HandOver for the claims of one resource, which lists their content with roots.
-// It reads no other pins.
+// HandOverClaims is HandOver for the claims of one owner that is a resource. roots lists the
+// content of that owner, so no other pins are read.
 func (p *Pinset) HandOverClaims(ctx context.Context, owner string, to consensus.Owner,
 	roots func(context.Context, func(Root) error) error) error {
 	if _, err := p.o.Consensus.Pins(ctx); err != nil { // to see all acknowledged claims
@@ -82,13 +82,13 @@ func (p *Pinset) handOverSome(ctx context.Context, cids []api.Cid, from string,
 	return len(done.Errs), err
 }
 
-// givenBy selects the claims of an account, or of one resource.
+// givenBy returns a filter for the claims of from, which is an account or a resource.
 func givenBy(from string) func(pinset.Claim) bool {
 	return func(c pinset.Claim) bool { return consensus.AccountOf(c) == from || c.Owner == from }
 }
 
-// sizesToCharge returns the bytes that the receiver pays for those of the pins that are handed
-// over. Pins that no quota has counted so far are measured.
+// sizesToCharge returns the bytes to charge the receiver for each CID on which from has a claim. It
+// measures pins that no quota has counted so far.
 func (p *Pinset) sizesToCharge(ctx context.Context, cids []api.Cid, from string,
 	to consensus.Owner) (map[api.Cid]uint64, error) {
 	sizes := make(map[api.Cid]uint64)

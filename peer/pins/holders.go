@@ -19,9 +19,8 @@ type holderRequest struct {
 	failing []peer.ID // holders that cannot get the pin
 }
 
-// holderRequestFor returns a request for need holders that prefers the members with the blocks of
-// an entry. If this peer is among them, it has received an upload. A family stays with its holders
-// in any case.
+// holderRequestFor returns a request for need holders that prefers the members withBlocks. If this
+// peer is among them, it counts as the receiver of an upload, unless the entry has a family.
 func (p *Pinset) holderRequestFor(e pinset.Entry, need int, withBlocks []peer.ID) holderRequest {
 	request := holderRequest{Write: placement.Write{Need: need}}
 	for _, id := range withBlocks {
@@ -34,8 +33,8 @@ func (p *Pinset) holderRequestFor(e pinset.Entry, need int, withBlocks []peer.ID
 	return request
 }
 
-// withFamily makes a new entry the next version of the pin updated, and puts it into that family.
-// It leaves an existing entry unchanged.
+// withFamily records a new entry as the next version of the pin with the CID updated, and adds it
+// to that pin's family. It leaves an existing entry unchanged.
 func (p *Pinset) withFamily(ctx context.Context, e pinset.Entry,
 	updated api.Cid) (pinset.Entry, error) {
 	if e.Pin.Defined() || !updated.Defined() {
@@ -89,7 +88,8 @@ func (p *Pinset) withHolders(ctx context.Context, w Write, e pinset.Entry, befor
 		return e, err
 	}
 	p.o.Promise(slices.DeleteFunc(slices.Clone(step.Add), func(id peer.ID) bool {
-		return e.Family != "" && slices.Contains(request.Prefer, id) // it has the earlier version
+		// A holder of the earlier version has most blocks already.
+		return e.Family != "" && slices.Contains(request.Prefer, id)
 	}), e.Bytes)
 	e.Pin.Allocations = step.Done(pin.Holders)
 	return e, nil

@@ -35,9 +35,9 @@ type inDoubtPin struct {
 	release func()
 }
 
-// recheckLocalPin makes the reconciler compare a local pin with the pinset, after a commit with
-// the result err. If the outcome is unknown, the blocks stay protected. The caller must still
-// protect them with its own hold.
+// recheckLocalPin makes the reconciler compare a local pin with the pinset, after a commit with the
+// result err. If the outcome is unknown, it protects the blocks until that is resolved. The
+// caller's own hold must last until recheckLocalPin returns.
 func (p *Pinset) recheckLocalPin(pin api.Pin, err error) {
 	if errors.Is(err, consensus.ErrUnknownOutcome) {
 		p.inDoubt.add(inDoubtPin{pin, time.Now(), p.o.Node.Hold(pin.Cid.Cid)})
@@ -63,7 +63,7 @@ func (p *Pinset) resolveOlder(ctx context.Context, before time.Time) {
 	pins, err := p.o.Consensus.Pins(ctx) // without a leader the outcome stays unknown
 	for _, d := range due {
 		if err != nil || !p.releaseIfResolved(ctx, pins, d) {
-			d.since = time.Now() // start again
+			d.since = time.Now() // wait for another inDoubtTimeout
 			p.inDoubt.add(d)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// Store stores the blocks of a write with the given context, and returns their roots. Blocks below
-// the roots may be on other members.
+// Store is a callback that stores the blocks of a write, using the context that it gets, and
+// returns their roots. Blocks below the roots may be on other members.
 type Store = func(context.Context, Write, ipld.DAGService) ([]api.Cid, error)
 
 // Keep stores content with store, and commits a change with CommitUses. It returns when enough

@@ -15,9 +15,9 @@ type Kept struct {
 	Cid    api.Cid
 	Direct bool   // only the block itself is kept, and none below it
 	Name   string // for display; never the name of a private object
-	Pinned bool   // by a pin, and not by a resource without claims
-	// Err says that records of the kind Name are unreadable, so the list may lack their content. Cid
-	// is undefined then.
+	Pinned bool   // a pin keeps it, and not a resource without claims
+	// Err reports unreadable records of a resource, so the list may lack their content. Name is then
+	// the kind of that resource, and Cid is undefined.
 	Err error
 }
 

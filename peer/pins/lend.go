@@ -50,7 +50,7 @@ func (s *lentSpace) Whole(ctx context.Context, c api.Cid) (bool, error) {
 // Hold implements borrow.Space.
 func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
 	patience time.Duration) (size borrow.Size, err error) {
-	// The hold must precede the check of the base. It protects the shared blocks if the base goes.
+	// Hold before checking the base, to protect the shared blocks if the base is unpinned.
 	release := s.p.o.Node.Hold(pin.Cid.Cid)
 	defer func() {
 		if err != nil {
@@ -107,8 +107,8 @@ func (s *lentSpace) measure(ctx context.Context, pin api.Pin,
 }
 
 // End implements borrow.Space. The reconciler then treats the fetched content like a local upload.
-// It keeps the content if this peer is a holder, keeps it until the holders confirm their copies if
-// this peer is none, and removes it if no pin was committed.
+// A holder keeps it, and another peer keeps it until the holders confirm their copies. It is
+// removed if no pin was committed.
 func (s *lentSpace) End(ctx context.Context, settled bool) {
 	for _, release := range s.releases {
 		defer release()
@@ -122,7 +122,8 @@ func (s *lentSpace) End(ctx context.Context, settled bool) {
 	}
 	for _, g := range s.held {
 		if err := s.pinLocally(ctx, g.pin, g.base); err != nil {
-			outcome = consensus.ErrUnknownOutcome // protects the blocks without a local pin
+			// The blocks have no local pin, so protect them as an in-doubt pin.
+			outcome = consensus.ErrUnknownOutcome
 		}
 		s.p.recheckLocalPin(g.pin, outcome)
 	}

@@ -95,7 +95,8 @@ func (p *Pinset) pinContent(ctx context.Context, w Write, wanted api.Pin, stored
 func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin, base api.Cid,
 	checkIdle func(time.Duration) error) error {
 	whole, err := p.o.Node.Has(ctx, pin)
-	if !whole && err == nil && pin.Cid.Type() == cid.Raw { // one block needs no session
+	// A raw CID is a single block, which needs no fetch session.
+	if !whole && err == nil && pin.Cid.Type() == cid.Raw {
 		whole, err = p.o.Node.Whole(ctx, pin)
 	}
 	if whole || err != nil {
@@ -146,7 +147,7 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 		return nil, fmt.Errorf("read pin of %s: %w", to, err)
 	}
 	var ops []pinset.Op
-	if unpin { // first, so that its bytes are free in the account
+	if unpin { // first, so that the old pin no longer counts toward the quota
 		rest, err := p.unpinAndTrim(ctx, old)
 		if err != nil {
 			return nil, fmt.Errorf("unpin %s: %w", from, err)

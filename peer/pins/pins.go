@@ -16,6 +16,7 @@
 //   - A lender is another member that stores the blocks of a write, within the write's loan; see
 //     package borrow.
 //   - A trial lets a holder that seems too small fetch the content before the commit.
+//   - A hold protects the blocks below a CID from garbage collection, until it is released.
 //   - A base is the local pin of an earlier version, whose blocks a fetch may skip. The versions of
 //     some content are a family, and share their holders.
 //   - A use is one reference from a record of a [Resource] to content. A counted claim has the
@@ -63,7 +64,7 @@ type Options struct {
 	Node       *ipfs.LocalPins       // the local pins of this peer's node
 	DAG        ipld.DAGService       // of that node
 	Blocks     blockstore.Blockstore // of that node
-	Transport  http.RoundTripper     // to the member whose ID is the host of the URL
+	Transport  http.RoundTripper     // sends to the member whose ID is the URL's host
 	Prefetcher *prefetch.Prefetcher
 	Reconciler *reconcile.Reconciler
 	Holdings   *holdings.Holdings
@@ -80,7 +81,7 @@ type Options struct {
 	Alive   func(peer.ID) bool // reports whether a member answers
 	// Promise counts the bytes of a pin against the room of its new holders.
 	Promise func(holders []peer.ID, bytes uint64)
-	Now     func() time.Time // by the clocks of all members
+	Now     func() time.Time // the cluster's time, from all members' clocks
 
 	AckReplicas func() int // number of holders of an acknowledged pin
 	Logger      *slog.Logger
@@ -167,7 +168,8 @@ func (p *Pinset) Claims(ctx context.Context, c api.Cid) ([]pinset.Claim, error) 
 	return p.visibleClaims(ctx, c, consensus.AClaim)
 }
 
-// Owners is Claims without their options. It includes all accounts whose pins are visible.
+// Owners returns the claims on a CID without their options. It includes all accounts whose pins the
+// owner of ctx may see.
 func (p *Pinset) Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error) {
 	claims, err := p.visibleClaims(ctx, c, consensus.APin)
 	for i := range claims {

@@ -64,7 +64,7 @@ func (p *Pinset) correctCharge(ctx context.Context, open consensus.Provisional,
 		return nil
 	case bytes <= paid:
 		return records.Commit(ctx, p.o.Consensus, open.Done())
-	case tooLarge: // counted claims stay, and count beyond the limit
+	case tooLarge: // counted claims are never removed, so they may exceed the quota
 		usage.MaxBytes = usage.Bytes + bytes
 	}
 	drop, add := entry.Op().Recharging(open.Account)
@@ -85,7 +85,7 @@ func (p *Pinset) chargeOf(ctx context.Context, open consensus.Provisional) (
 		return entry, 0, false, err
 	}
 	i := slices.IndexFunc(counted, func(c pinset.Counted) bool { return c.Account == open.Account })
-	if i < 0 || !counted[i].Settled { // settleAll measures an unsettled one
+	if i < 0 || !counted[i].Settled { // settleAll handles unsettled charges
 		return entry, 0, false, nil
 	}
 	paid = counted[i].Bytes

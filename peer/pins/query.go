@@ -27,8 +27,9 @@ type Scanner interface {
 	ScanPins(ctx context.Context, q pinset.Query, f func(api.Pin) error) (next string, err error)
 }
 
-// Query selects the pins that meet all its conditions. The order is the first that applies: by the
-// value of the first metadata key, by name if there is a prefix, ByName or ByDate, by CID.
+// Query selects the pins that meet all its conditions. With Meta they are sorted by the value of
+// its lowest key, or else with NamePrefix by name. Otherwise ByName or ByDate decides, and the
+// default order is by CID.
 type Query struct {
 	NamePrefix     string
 	Meta           map[string]string  // an empty value matches any
@@ -116,7 +117,7 @@ func EachMatch[T any](ctx context.Context, from Scanner, q Query,
 			}
 			taken, last = taken+1, chunk[i]
 		}
-		// Only a bounded search looks beyond a full page, because the next match may be far away.
+		// After a full page, search on only if Stop limits the scan: the next match may be far away.
 		full := q.Limit > 0 && taken == q.Limit
 		if s.Next == "" || q.Stop == nil && full || q.Stop != nil && q.Stop(s.Scanned) {
 			return s, nil

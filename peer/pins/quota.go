@@ -63,7 +63,7 @@ func (p *Pinset) settleBatch(ctx context.Context, cids []api.Cid) error {
 		return err
 	}
 	var ops []pinset.Op
-	var claims [][]pinset.Claim // of each operation's pin
+	var claims [][]pinset.Claim // for each of ops, the claims of its pin
 	for _, c := range cids {
 		entry, err := p.o.Consensus.Local().Entry(ctx, c)
 		if err != nil {

@@ -43,7 +43,8 @@ type removedPin struct {
 // removalID returns the ID prefix of removals made at the given time.
 func removalID(at time.Time) string { return fmt.Sprintf("%012x", 1<<48-at.UnixMilli()) }
 
-// BeginRemoval starts a removal for Remove, and deletes old ones. It sets the ID and the time.
+// BeginRemoval records a new removal, and returns its ID for Remove. It sets the removal's time,
+// and deletes removals that can no longer be undone.
 func (p *Pinset) BeginRemoval(ctx context.Context, r Removal) (id string, err error) {
 	now := p.o.Now()
 	id, r.At = removalID(now)+strings.ToLower(rand.Text()[:6]), now.UTC()
@@ -100,7 +101,7 @@ func (p *Pinset) Remove(ctx context.Context, id string, c api.Cid, revision uint
 	}
 }
 
-// removedClaims lists the claims of an entry that rest lacks.
+// removedClaims lists the claims that entry has and rest lacks.
 func removedClaims(entry, rest pinset.Entry) (gone []pinset.Claim) {
 	for _, claim := range entry.Claims {
 		if !rest.Of(claim.Owner).Defined() {
@@ -121,7 +122,7 @@ func (p *Pinset) Removals(ctx context.Context, limit int) (latest []Removal, err
 			return latest, err
 		}
 		id, _, isPin := strings.Cut(strings.TrimPrefix(found[0].Key, removedSpace), "/")
-		from = removedSpace + id + "0" // "0" sorts after "/", so after all its pins
+		from = removedSpace + id + "0" // skips the removal's pins, as "0" sorts after "/"
 		if isPin {
 			continue // a removal without a title is being deleted
 		}

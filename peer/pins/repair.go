@@ -36,10 +36,10 @@ type claimID struct {
 
 // tally compares a counted claim with the records of its resource.
 type tally struct {
-	uses     int    // of the claim; 0: there is none
+	uses     int    // use count of the claim; 0: there is no claim
 	revision uint64 // of the pin, if there is a claim
-	roots    int    // in the records
-	root     Root   // one of them
+	roots    int    // number of references in the records
+	root     Root   // one of those references
 }
 
 // Repairs configure a Repair.
@@ -50,7 +50,8 @@ type Repairs struct {
 	Prefix string
 	// Drops selects the owners whose claims are removed if they have no record. It may be nil.
 	Drops func(owner string) bool
-	// Unreadable gets the errors of a RootsByOwner, maybe repeatedly. It may be nil.
+	// Unreadable is called with the error of each unreadable record of a RootsByOwner, maybe
+	// repeatedly. It may be nil.
 	Unreadable func(error)
 }
 
@@ -277,7 +278,8 @@ func (r repair) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tal
 	if !repaired {
 		return nil, nil
 	}
-	charges = slices.DeleteFunc(charges, func(charge pinset.Counted) bool { // of a dropped claim
+	// Drop the charges of accounts that have no claim left.
+	charges = slices.DeleteFunc(charges, func(charge pinset.Counted) bool {
 		return !slices.ContainsFunc(entry.Claims,
 			func(c pinset.Claim) bool { return consensus.AccountOf(c) == charge.Account })
 	})
@@ -289,7 +291,7 @@ func (r repair) asAccountPin(ctx context.Context, e pinset.Entry, owner string,
 	charges []pinset.Counted) (pinset.Entry, error) {
 	ofResource := func(c pinset.Claim) bool { return c.Owner == owner }
 	old := e.Claims[slices.IndexFunc(e.Claims, ofResource)]
-	old.Pin.Metadata = nil // the count of uses
+	old.Pin.Metadata = nil // it holds the use count, which an account's claim lacks
 	account := consensus.AccountOf(old)
 	claim := pinset.Claim{Owner: account, Pin: e.Of(account), Copies: e.ClaimOf(account).Copies}
 	claim, err := r.mergedClaim(ctx, claim, old)

@@ -39,8 +39,8 @@ type Resource interface {
 type Kind struct {
 	Name string // in the plural, such as "buckets"
 	One  string // for messages, such as "a bucket"
-	// ClaimPrefix is the prefix of its claims' owners, see consensus.ClaimPrefix. It is empty if
-	// the resource makes no claims. Only such a resource may keep content without one.
+	// ClaimPrefix is the prefix of its claims' owners, see consensus.ClaimPrefix. It is empty if the
+	// resource makes no claims. Only then may the resource keep content without a claim.
 	ClaimPrefix string
 	// Counted claims are made with CommitUses or Keep, and have one use for each of their roots. No
 	// quota removes them later, and a restore repairs them.

@@ -18,10 +18,10 @@ import (
 // count each other's pins against the members' room.
 type Restore struct {
 	p *Pinset
-	// members has each member's first report, with the bytes that the restore has given it as Coming.
-	// Later reports cannot replace the first, because they lack the blocks in transit.
+	// members has the capacity that each member first reported, with the bytes that the restore has
+	// assigned to it in Coming. Later reports are ignored, because they omit the blocks in transit.
 	members map[peer.ID]placement.Member
-	holders map[string][]peer.ID // of the first restored version, by the key of its family
+	holders map[string][]peer.ID // by family: the holders of its first restored version
 }
 
 // minVersionBytes is the size from which a restore remembers the holders of a pin without a family.
@@ -37,9 +37,9 @@ func (p *Pinset) BeginRestore() *Restore {
 type placer struct {
 	cluster placement.Cluster
 	stores  []peer.ID
-	given   map[peer.ID]uint64   // bytes, in this attempt
+	given   map[peer.ID]uint64   // bytes assigned to each member in this attempt
 	earlier map[string][]peer.ID // the holders of families, from the committed batches
-	holders map[string][]peer.ID // the same, from this attempt
+	holders map[string][]peer.ID // the holders of families, from this attempt
 }
 
 func (r *Restore) newPlacer(ctx context.Context) (*placer, error) {

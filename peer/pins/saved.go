@@ -34,7 +34,8 @@ func (p *Pinset) eachEntry(ctx context.Context, f func(pinset.Entry) error) erro
 // have changed since its page was read.
 func (p *Pinset) eachCounted(ctx context.Context,
 	f func(pinset.Entry, []pinset.Counted) error) error {
-	if _, err := p.o.Consensus.Pins(ctx); err != nil { // checks the owner, and catches up
+	// Pins checks that ctx has an owner, and waits for all acknowledged changes.
+	if _, err := p.o.Consensus.Pins(ctx); err != nil {
 		return err
 	}
 	for after := api.CidUndef; ; {
@@ -214,7 +215,7 @@ func (p *Pinset) holdersOf(ctx context.Context, pin backup.Pin, entry pinset.Ent
 		return p.TrimHolders(ctx, entry).Pin.Allocations, nil
 	}
 	entry.Pin.Allocations = pin.Allocations
-	if len(current.Allocations) > 0 { // they may have the content
+	if len(current.Allocations) > 0 { // the current holders may have the content
 		entry.Pin.Allocations = current.Allocations
 	}
 	if entry.Bytes == 0 {

@@ -18,9 +18,9 @@ import (
 // maxTrials is the number of members that may fail the trial for one pin. Each fills its disk.
 const maxTrials = 2
 
-// correctRoom returns the cluster with the room that the write has observed for a pin of so many
-// bytes, in place of the reported room. It also makes the request prefer the members that have the
-// blocks. g may be nil.
+// correctRoom returns c with the members' room corrected by the results of this write's fetches.
+// bytes is the size of the pin. It also makes the request prefer the members that have the blocks.
+// g may be nil.
 func (g *gatheredPin) correctRoom(c placement.Cluster, request *placement.Write, self peer.ID,
 	bytes uint64) placement.Cluster {
 	if g == nil {

@@ -52,7 +52,7 @@ func (p *Pinset) withoutUnpinnedClaims(ctx context.Context,
 	if e.Of(who.Name).Defined() {
 		return e.Without(func(c pinset.Claim) bool { return c.Owner == who.Name }), nil
 	}
-	var reason error // of the first needed claim that the owner may see
+	var reason error // why the first visible claim that is still needed must stay
 	rest := e.Without(func(c pinset.Claim) bool {
 		account := consensus.AccountOf(c)
 		if !who.May(consensus.See, consensus.APin, account) {

@@ -96,7 +96,7 @@ func (p *Pinset) awaitAll(ctx context.Context, owner string, gathered gatheredPi
 			waits = append(waits, p.awaitHolders(entry.Pin, entry.Of(owner), index, source))
 		}
 		if !entry.Pin.Defined() || !p.o.Reconciler.Wants(entry.Pin) {
-			p.o.Reconciler.Hint(c.Cid) // it removes the local pin
+			p.o.Reconciler.Hint(c.Cid) // the reconciler then removes the local pin
 		}
 	}
 	return func(ctx context.Context) error {
@@ -167,7 +167,7 @@ func (p *Pinset) claimUses(ctx context.Context, w Write, owner string,
 		if !next.Pin.Defined() && !entry.Pin.Defined() {
 			continue
 		}
-		ops = append(ops, next.Counting(nil)...) // for the accounts of its claims
+		ops = append(ops, next.Counting(nil)...) // keeps the charges in step with the claims
 	}
 	return ops, nil
 }
@@ -238,7 +238,7 @@ func (p *Pinset) claimUse(ctx context.Context, w Write, entry pinset.Entry, clai
 		}
 		if len(previous.Pin.Allocations) > 0 {
 			entry.Family = placement.PinOf(previous).Key
-			entry.Pin.Allocations = nil // they keep their copies until the new holders confirm
+			entry.Pin.Allocations = nil // the old holders keep copies until the new ones confirm
 			pin.Allocations = previous.Pin.Allocations
 		}
 	}

@@ -72,8 +72,8 @@ func (p *Pinset) askEarlierHolder(ctx context.Context, loan *borrow.Loan,
 	return false, ctx.Err()
 }
 
-// baseOf returns the base for the fetch of a pin, or the undefined CID. Until the pin is committed,
-// the pinset must have its base, because block rm spares only the blocks of committed pins.
+// baseOf returns the base for the fetch of a pin, or the undefined CID. The base must stay in the
+// pinset until the pin is committed, because `block rm` spares only the blocks of committed pins.
 func (p *Pinset) baseOf(ctx context.Context, pin api.Pin) (api.Cid, error) {
 	if !pin.PinUpdate.Defined() {
 		return api.CidUndef, nil

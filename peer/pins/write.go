@@ -21,8 +21,8 @@ type WriteOptions struct {
 	// them, as kubo's commands do with the node's pin lock.
 	Protect bool
 
-	// Borrow sends the blocks to another member if this peer has no room for them. That happens only
-	// if a claim of Owner with the options Pin does not need this peer as a holder.
+	// Borrow sends the blocks to another member if this peer has no room for them. Owner and Pin
+	// describe the intended claim; nothing is sent if that claim needs this peer as a holder.
 	Borrow bool
 	Owner  string
 	Pin    api.PinOptions

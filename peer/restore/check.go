@@ -33,7 +33,8 @@ func (j *job) check(ctx context.Context) error {
 	if err := j.checkRequest(); err != nil {
 		return err
 	}
-	if _, err := j.State.Pins(ctx); err != nil { // checks the owner, and catches up
+	// Pins checks that ctx has an owner, and waits for all acknowledged changes.
+	if _, err := j.State.Pins(ctx); err != nil {
 		return err
 	}
 	j.began = j.State.Applied()
@@ -90,7 +91,7 @@ func (j *job) checkNoValues(ctx context.Context) error {
 	})
 }
 
-// collectRules asks the accounts, the other keepers and all resources.
+// collectRules collects the rules of all keepers, including the accounts and the resources.
 func (j *job) collectRules(ctx context.Context) error {
 	keepers := append([]Keeper{j.Accounts}, j.Keepers...)
 	for _, r := range j.Pins.Resources() {

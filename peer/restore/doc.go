@@ -1,11 +1,12 @@
-// Package restore brings the state in a backup back into a cluster: all of it, or one thing.
+// Package restore brings the state in a backup back into a cluster, completely or in part.
 //
-// A keeper owns replicated values, and has the rules for restoring them; each feature is its own. A
-// part is one thing that is restored alone. A plan lists the effects of a restore for a dry run. A
-// mark is the record of a restore that has not ended. A late value is one that the backup lacks,
-// and that a client has written during the restore.
+// A space is a family of replicated values with a common key prefix. A keeper, usually a feature,
+// owns some spaces and has the rules for restoring them. A part is one item, such as a bucket, that
+// is restored alone. A plan lists the effects of a restore for a dry run. A mark is the record of a
+// restore that has not ended. A late value is one that the backup lacks, and that a client has
+// written during the restore.
 //
-// Promise: a restore makes all checks before its first change. It turns back no lock, denial,
+// Promise: a restore makes all checks before its first change. It reverts no lock, denial,
 // revocation or sequence number that the cluster knows. After an error it may be repeated. Its
 // memory does not grow with the number of pins or objects, because it merges sorted streams. It
 // grows by a key for each object whose locked versions it must move, or that a client overwrites

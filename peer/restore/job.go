@@ -31,7 +31,7 @@ type Request struct {
 
 	// DryRun makes all checks, changes nothing, and returns the plan.
 	DryRun bool
-	// Only selects one thing, which is restored into a cluster in use.
+	// Only selects a single part or pin, which may be restored into a cluster that is in use.
 	Only wire.RestorePart
 	// Checked is called once, after all checks and before the first change. It may be nil. A dry run
 	// does not call it.
@@ -62,10 +62,10 @@ type Cluster struct {
 	State   *consensus.Consensus
 	Pins    *pins.Pinset
 	Secrets Secrets
-	Now     func() time.Time // by the clocks of all members
+	Now     func() time.Time // the cluster's time, from all members' clocks
 	// Keepers own the values that belong to no resource.
 	Keepers []Keeper
-	// Revealer returns a function that decrypts the confidential values in one reading of a file.
+	// Revealer returns a function that decrypts the confidential values, for one pass over a file.
 	Revealer func(Unseal) func(backup.Value) (backup.Value, error)
 }
 
@@ -103,11 +103,11 @@ type job struct {
 	unseal  Unseal
 	rules   []Rules
 	held    map[string]bool // see Rules.Held
-	part    *Part           // for Only, unless that is a pin
+	part    *Part           // the part that Only selects; nil for a pin
 	pin     *backup.Pin     // for Only.Pin, with the claims of accounts
 
 	// These belong to the committing goroutine:
-	settled map[string]bool // the keys of Change.Also that are still to come
+	settled map[string]bool // keys that a Change.Also wrote, and the merge has yet to reach
 	inUse   map[string]bool // the owners whose claims stay because of writes during the restore
 	unread  []string        // the first errors of unreadable records
 	done    wire.Restored
@@ -124,7 +124,8 @@ func (j *job) keepsResources() bool {
 // apply makes all changes.
 func (j *job) apply(ctx context.Context) error {
 	onlyPins := j.Summary.Stock || j.pin != nil
-	if !onlyPins { // before Checked, so a resumed restore lacks its mark only if it has ended
+	// Mark before calling Checked, so that a resumed restore without a mark must have ended.
+	if !onlyPins {
 		if err := j.mark(ctx); err != nil {
 			return err
 		}
@@ -138,7 +139,7 @@ func (j *job) apply(ctx context.Context) error {
 		return j.copy(ctx)
 	}
 	if !j.keepsResources() {
-		if _, err := j.Secrets.Accept(ctx, j.Summary.Seal); err != nil { // imports its data keys
+		if _, err := j.Secrets.Accept(ctx, j.Summary.Seal); err != nil { // imports the backup's data keys
 			return err
 		}
 	}
@@ -151,8 +152,8 @@ func (j *job) apply(ctx context.Context) error {
 	return j.unmark(ctx)
 }
 
-// finish makes the claims match the records, and calls the keepers. Claims differ for held records,
-// and in backups of releases before 0.4, which read values and pins at different times.
+// finish makes the claims match the records, and calls each Rules.Finish. They can differ for
+// Rules.Held, and in backups of releases before 0.4, which read values and pins at different times.
 func (j *job) finish(ctx context.Context) error {
 	repairs := pins.Repairs{HasQuota: j.Accounts.HasQuota, Unreadable: j.report,
 		Drops: func(owner string) bool { return j.held[owner] || j.inUse[owner] }}
@@ -230,7 +231,7 @@ func (j *job) merge(ctx context.Context, queue func(commit) error) error {
 	return pins.end()
 }
 
-// revealing returns a visitor for one reading of the file, which passes decrypted values to f.
+// revealing returns a visitor for one pass over the file, which passes decrypted values to f.
 func (j *job) revealing(f func(backup.Value) error) func(backup.Value) error {
 	reveal := j.Revealer(j.unseal)
 	return func(saved backup.Value) error {
@@ -245,7 +246,7 @@ func (j *job) revealing(f func(backup.Value) error) func(backup.Value) error {
 // savedValues implements Source.Values.
 func (j *job) savedValues(spaces []string, f func(key string, data []byte) error) error {
 	end := slices.MaxFunc(spaces, compareSpaces) + "/" + endOfKeys
-	var refused error // without the number of the line
+	var refused error // the error of f, before backup.Read adds a line number
 	_, err := backup.Read(j.Open(), backup.Visitor{
 		Pin: func(backup.Pin) error { return errStopped },
 		Value: j.revealing(func(v backup.Value) error {

@@ -13,8 +13,8 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// A running restore leaves a mark in the cluster. After an interruption, the same request thus
-// needs no force to replace the things that it has restored itself.
+// A running restore leaves a mark in the cluster. After an interruption, the mark lets the same
+// request overwrite its own earlier changes without force.
 
 // markLifetime is how long an interrupted restore may be repeated without force. It is bounded
 // because clients may use a half-restored cluster.
@@ -67,7 +67,8 @@ func (j *job) markOp(reached string) pinset.Op {
 	return j.marks().Put(j.markID(), mark{Began: j.Now().UTC(), Reached: reached})
 }
 
-// markAtomic returns the operations that note the commit of a batch's values of Rules.Atomic.
+// markAtomic returns the operation that advances mark.Reached past a batch's keys with
+// Rules.Atomic, or none.
 func (j *job) markAtomic(batch []item) []pinset.Op {
 	for _, it := range slices.Backward(batch) {
 		if j.isAtomic(it.key) {

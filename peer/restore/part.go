@@ -16,7 +16,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// This file has the checks for a restore of one thing.
+// This file has the checks for the restore of a single part or pin.
 
 // selections returns the request's selection for each resource that can restore a thing alone, in
 // the order of their registration.
@@ -29,7 +29,7 @@ func (j *job) selections() (all []Selection) {
 	return all
 }
 
-// parameters returns the parameters of all selections, each with a suffix.
+// parameters returns the request parameter of each selection, with suffix appended.
 func (j *job) parameters(suffix string) (names []string) {
 	for _, s := range j.selections() {
 		names = append(names, s.Parameter+suffix)
@@ -60,7 +60,8 @@ func (j *job) notFound() error {
 	return refuse(http.StatusNotFound, "this peer has no feature that restores the selected thing")
 }
 
-// checkPart refuses a selected thing that the backup lacks, or that cannot come back.
+// checkPart refuses a selected part that the backup lacks, whose account is missing, or that exists
+// already and needs force.
 func (j *job) checkPart(ctx context.Context) error {
 	if j.Only.IsZero() {
 		return nil
@@ -95,13 +96,13 @@ func (j *job) checkAccount(ctx context.Context, what, account string) error {
 		"a restore of the whole backup brings its accounts back", what, account)
 }
 
-// findPin sets pin to the one of Only.Pin, with the claims of accounts.
+// findPin reads the pin that Only.Pin selects into j.pin, with only the claims of accounts.
 func (j *job) findPin(ctx context.Context) error {
 	saved, err := j.savedPin()
 	if err != nil {
 		return err
 	}
-	pin, direct := only(saved, func(owner string) bool { return !consensus.IsResource(owner) })
+	pin, direct := withClaimsOf(saved, func(owner string) bool { return !consensus.IsResource(owner) })
 	switch {
 	case !direct:
 		return refuse(http.StatusConflict, "the backup has %s only as the content of %q; restore that "+

@@ -87,8 +87,8 @@ func claimsOf(p backup.Pin) []backup.Claim {
 	return claims
 }
 
-// only returns a pin with the claims of the selected owners, and the charges of their accounts.
-func only(p backup.Pin, selected func(owner string) bool) (_ backup.Pin, hasClaims bool) {
+// withClaimsOf returns a pin with only the selected owners' claims, and their accounts' charges.
+func withClaimsOf(p backup.Pin, selected func(owner string) bool) (_ backup.Pin, hasClaims bool) {
 	p.Claims = slices.DeleteFunc(claimsOf(p), func(c backup.Claim) bool { return !selected(c.Owner) })
 	p.Counted = slices.DeleteFunc(p.Counted, func(charge backup.Counted) bool {
 		return !slices.ContainsFunc(p.Claims, func(c backup.Claim) bool {
@@ -102,7 +102,7 @@ func only(p backup.Pin, selected func(owner string) bool) (_ backup.Pin, hasClai
 func (m *pinMerge) add(saved backup.Pin) error {
 	if m.part != nil {
 		var selected bool
-		saved, selected = only(saved,
+		saved, selected = withClaimsOf(saved,
 			func(owner string) bool { return strings.HasPrefix(owner, m.part.Claims) })
 		if !selected {
 			return nil
@@ -116,7 +116,7 @@ func (m *pinMerge) add(saved backup.Pin) error {
 		m.batch.equal++
 		return nil
 	}
-	if found && m.turnsBack(current, saved) {
+	if found && m.revertsClaim(current, saved) {
 		m.batch.mention(reverts, current)
 	}
 	m.batch.pins = append(m.batch.pins, saved)
@@ -130,8 +130,8 @@ func isEqual(a, b backup.Pin) bool {
 	return errFirst == nil && errSecond == nil && bytes.Equal(first, second)
 }
 
-// turnsBack reports whether a saved pin removes or changes the claim of an account.
-func (j *job) turnsBack(current, saved backup.Pin) bool {
+// revertsClaim reports whether restoring a saved pin removes or changes the claim of an account.
+func (j *job) revertsClaim(current, saved backup.Pin) bool {
 	return saved.Claims != nil && slices.ContainsFunc(claimsOf(current), func(now backup.Claim) bool {
 		same := func(c backup.Claim) bool {
 			return c.Owner == now.Owner && c.Pin.PinOptions.Equals(now.Pin.PinOptions)
@@ -206,7 +206,7 @@ func (j *job) copyPin(ctx context.Context) error {
 		return err
 	}
 	b := pinBatch{pins: []backup.Pin{*j.pin}}
-	if current.Defined() && j.turnsBack(current, *j.pin) {
+	if current.Defined() && j.revertsClaim(current, *j.pin) {
 		b.mention(reverts, current)
 	}
 	return j.commitPins(ctx, b)

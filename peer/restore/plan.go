@@ -11,7 +11,7 @@ import (
 // maxExamples is the number of names for each kind in a plan.
 const maxExamples = 5
 
-// effect is a section of a plan.
+// effect is the kind of change that a restore makes to an item. A plan has one section for each.
 type effect int
 
 const (
@@ -20,7 +20,7 @@ const (
 	keeps
 )
 
-// mention is one thing in a plan.
+// mention is one item in a plan, with its effect.
 type mention struct {
 	effect     effect
 	kind, name string

@@ -26,7 +26,7 @@ type PartKeeper interface {
 
 // Selection is a request's choice among the things of one PartKeeper.
 type Selection struct {
-	Parameter string // of the request; it is also the noun for one thing in messages
+	Parameter string // name of the request parameter, and the part's noun in messages
 	// NotFound is nil unless the request selects such a thing. Otherwise it is the error for a backup
 	// that lacks the thing.
 	NotFound error
@@ -50,9 +50,9 @@ type Unseal = func(key string, sealed []byte) ([]byte, error)
 
 // Rules are one Keeper's part in a restore. All fields are optional.
 type Rules struct {
-	// Decide gets each value of Spaces that the backup or the cluster has, ordered by key. It may
-	// change the result. That is committed only if the value is unchanged, so Decide may get a value
-	// again. It reads this peer's applied state.
+	// Decide is called for each key of Spaces that the backup or the cluster has, in order, and may
+	// change the result. The commit is compare-and-swap, so Decide may be called again for a key. It
+	// reads this peer's applied state.
 	Spaces []string
 	Decide func(context.Context, *Change) error
 	// Atomic commits the values of Spaces in one log entry, if they fit. A repeated restore without
@@ -77,7 +77,7 @@ type Part struct {
 	Exists  bool   // the cluster has it, so the restore needs force
 	// Keys and Prefixes select its values, both in the backup and in the cluster.
 	Keys, Prefixes []string
-	// Claims begins the owners of its claims.
+	// Claims is the prefix of the owners of the part's claims.
 	Claims string
 }
 
@@ -93,10 +93,10 @@ type Change struct {
 	Saved, Current Value
 	// Written is the revision of Current if that was written during the restore, and 0 otherwise.
 	Written uint64
-	// Result is Saved, unless a rule changes it. For a value that IsLate it is Current.
+	// Result is the value to store. It defaults to Saved, or to Current if IsLate is true.
 	Result Value
-	// Also is committed together with the result. Its keys come later in the order, and the restore
-	// does not change them again.
+	// Also has operations to commit together with the result. Their keys must sort after Key, and the
+	// restore does not change them again.
 	Also []pinset.Op
 
 	ruled   bool // a rule has chosen the result
@@ -113,7 +113,8 @@ func (c *Change) Describe(kind, name string) { c.subject = mention{kind: kind, n
 func (c *Change) Stay() { c.Result, c.ruled = c.Current, true }
 
 // IsLate reports whether the backup lacks the value, and a client has written it during the
-// restore. It stays, unless a rule removes it because the rest of its thing goes.
+// restore. It stays, unless a rule removes it together with the bucket or other item that it
+// belongs to.
 func (c *Change) IsLate() bool { return c.Written != 0 && !c.Saved.Exists }
 
 // Remove deletes the value.
@@ -125,12 +126,12 @@ func (c *Change) Hold(owner string) { c.holds = owner }
 // Set makes data the result.
 func (c *Change) Set(data []byte) { c.Result, c.ruled = Value{Data: data, Exists: true}, true }
 
-// Kept adds a thing to the plan that stays, although the backup lacks it.
+// Kept lists an item in the plan as kept, although the backup lacks it.
 func (c *Change) Kept(kind, name string) {
 	c.notes = append(c.notes, mention{effect: keeps, kind: kind, name: name})
 }
 
-// Reverted adds a thing to the plan that Finish turns back.
+// Reverted lists an item in the plan as reverted. Rules.Finish makes the actual change.
 func (c *Change) Reverted(kind, name string) {
 	c.notes = append(c.notes, mention{effect: reverts, kind: kind, name: name})
 }

@@ -31,14 +31,14 @@ func compareSpaces(a, b string) int { return strings.Compare(a+"/", b+"/") }
 type stream[T any] struct {
 	keyOf func(T) string
 	next  func() (T, bool)
-	stop  func() // the owner must call it
+	stop  func() // must be called to release the listing
 
 	begun, more bool
 	head        T
 	err         error
 }
 
-// newStream returns the items of a listing, which begins with the first use.
+// newStream returns a stream of the items that list produces. list starts at the first read.
 func newStream[T any](keyOf func(T) string, list func(func(T) error) error) *stream[T] {
 	s := &stream[T]{keyOf: keyOf}
 	s.next, s.stop = iter.Pull(func(yield func(T) bool) {

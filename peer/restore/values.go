@@ -77,7 +77,7 @@ func (j *job) eachKey(ctx context.Context, r keyRange, f func(key string) error)
 func (j *job) selects(key string) bool {
 	begins := func(prefix string) bool { return strings.HasPrefix(key, prefix) }
 	switch {
-	case space.Of(key).Unsaved: // an earlier release saves the spaces that it does not know
+	case space.Of(key).Unsaved: // an older release may have saved it anyway
 		return false
 	case j.part != nil:
 		return slices.Contains(j.part.Keys, key) || slices.ContainsFunc(j.part.Prefixes, begins)
@@ -191,7 +191,7 @@ func (j *job) decide(ctx context.Context, it item, d *decision) error {
 	}
 	c := Change{Key: it.key, Saved: it.saved, Result: it.saved,
 		Current: Value{Data: now.Data, Exists: err == nil}}
-	if !c.Saved.Exists && (!c.Current.Exists || j.outlasts(it.key)) {
+	if !c.Saved.Exists && (!c.Current.Exists || j.outlastsRestore(it.key)) {
 		return nil
 	}
 	if now.Revision > j.began {
@@ -264,8 +264,8 @@ func (j *job) applyRules(ctx context.Context, c *Change) (guarded bool, err erro
 	return guarded, nil
 }
 
-// outlasts reports whether a value stays when the backup lacks it, whatever its rules say.
-func (j *job) outlasts(key string) bool {
+// outlastsRestore reports whether a value stays when the backup lacks it, whatever its rules say.
+func (j *job) outlastsRestore(key string) bool {
 	of := space.Of(key)
 	owner, _ := replication.OwnerOfKey(key)
 	return of.Name == space.Audit || // a restore must not erase its own history
