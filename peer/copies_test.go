@@ -178,6 +178,17 @@ func (c *boldCopy) Hello(_ context.Context, in members.Hello, out *members.Hello
 	return nil
 }
 
+// resetGreetingStreams makes the peer open a new stream for its next greeting to another one.
+func (r *running) resetGreetingStreams(to peer.ID) {
+	for _, conn := range r.host.Network().ConnsToPeer(to) {
+		for _, s := range conn.GetStreams() {
+			if s.Protocol() == "/underlay/peer/2" && time.Since(s.Stat().Opened) > time.Second {
+				_ = s.Reset()
+			}
+		}
+	}
+}
+
 // A copy refuses an original that started after that original's own copy. The refusal is void.
 func TestCopyStopsNoOriginal(t *testing.T) {
 	t.Parallel()
@@ -202,6 +213,7 @@ func TestCopyStopsNoOriginal(t *testing.T) {
 		for err == nil && len(conn.GetStreams()) < 32 {
 			_, err = conn.NewStream(t.Context())
 		}
+		member.resetGreetingStreams(original.ID())
 		return bold.greetings.Load() > 1 || len(member.served) > 0
 	})
 	member.stop() // reports a refusal that has ended it

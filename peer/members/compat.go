@@ -14,11 +14,11 @@ import (
 
 // Only peers of release 0.4 and earlier need this file. Delete it with the support for 0.4.
 
-// noticeTime is how long the first greetings of a rejected process get a short reply instead of the
-// error. Releases up to 0.4 log a failed greeting only if the one before it has succeeded.
-const noticeTime = 2 * time.Second
+// shortReplyPeriod is how long the first greetings of a rejected process get a short reply instead
+// of the error. Releases up to 0.4 log a failed greeting only if the one before it has succeeded.
+const shortReplyPeriod = 2 * time.Second
 
-// replyToRejected returns the reply to the greeting of a rejected peer, see noticeTime.
+// replyToRejected returns the reply to the greeting of a rejected peer, see shortReplyPeriod.
 func (p *Membership) replyToRejected(id peer.ID, reason error) (Hello, error) {
 	var firstCall time.Time
 	p.contacts.update(id, func(c *contact) {
@@ -27,7 +27,7 @@ func (p *Membership) replyToRejected(id peer.ID, reason error) (Hello, error) {
 		}
 		firstCall = c.rejection.firstCall
 	})
-	if time.Since(firstCall) > noticeTime {
+	if time.Since(firstCall) > shortReplyPeriod {
 		return Hello{}, reason
 	}
 	// HasState keeps the other peer from founding a cluster with this one.

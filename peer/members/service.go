@@ -42,7 +42,7 @@ type Hello struct {
 	OnlyJoins bool
 
 	Capability capability.Number
-	// Privacy is always true. Release 0.4 recognizes upgraded members by it and by Capacity.Size.
+	// Privacy is always true. Peers of release 0.4 treat a greeting without it as one of 0.3.
 	Privacy bool
 }
 
