@@ -13,7 +13,7 @@ import (
 // leader that was frozen finds such responses waiting, and believes that it is still the leader.
 type leaderAcks struct {
 	mu    sync.Mutex
-	seq   uint64 // of the latest append
+	seq   uint64 // sequence number of the latest append
 	acked map[raft.ServerID]ack
 }
 
@@ -38,8 +38,8 @@ func (a *leaderAcks) ack(id raft.ServerID, term, seq uint64) {
 	}
 }
 
-// majority reports whether a majority of voters acknowledged an append sent in term after since.
-// This peer, self, counts as one of them.
+// majority reports whether a majority of the voters have acknowledged an append of the given term
+// with a sequence number above since. This peer, whose ID is self, always counts as one of them.
 func (a *leaderAcks) majority(servers []raft.Server, self raft.ServerID, term, since uint64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

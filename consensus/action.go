@@ -13,9 +13,10 @@ import (
 // Describe was called, the request's first commit also stores an audit entry, in the same call.
 type Action struct {
 	Source
-	What string // the command or route
-	// Frequent marks a high-volume action. It stores an audit entry only if its first commit changes
-	// no pin. Such entries are kept separately, so that they displace no others.
+	What string // the request's command or HTTP route
+	// Frequent marks a high-volume action. Its first commit stores an audit entry only if that commit
+	// changes no pin. Frequent entries are kept separately, so that they do not displace other audit
+	// entries.
 	Frequent bool
 
 	detail atomic.Pointer[string]
@@ -26,7 +27,7 @@ type Action struct {
 type Source struct {
 	Credential string  // the credential that the request has presented
 	From       string  // address of the client
-	Via        peer.ID // the peer that received the request; empty: the one that commits
+	Via        peer.ID // the peer that received the request; empty: the committing peer
 }
 
 // Encode serializes the source for log entries and for calls between members.
@@ -100,7 +101,8 @@ func WithActor(ctx context.Context, account string) context.Context {
 }
 
 // ActorOf returns the account that logs and histories name for the changes of ctx. It is ByCluster
-// for maintenance, and empty for the operator. Without WithActor it is the owner.
+// for maintenance, and empty for the operator. Without WithActor it is the name of the context's
+// owner.
 func ActorOf(ctx context.Context) string {
 	if ctx.Value(maintenanceKey{}) != nil {
 		return ByCluster

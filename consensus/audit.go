@@ -22,7 +22,7 @@ const (
 	// FrequentSuffix ends the keys of the entries of frequent actions.
 	FrequentSuffix = "-frequent"
 
-	// maxAuditText bounds the bytes of each text that a client chooses.
+	// maxAuditText is the maximum length in bytes of a client-supplied text in an audit entry.
 	maxAuditText = 1200
 )
 
@@ -42,7 +42,8 @@ type AuditRecord struct {
 func NoOp() pinset.Op { return pinset.SetValueOp(pinset.ByKey, nil) }
 
 // AuditOps returns the operation that stores the audit entry of ctx, or none if no entry is due.
-// Commits add it themselves; it is for callers that commit the changes of several requests at once.
+// Commit adds that operation automatically. AuditOps is for callers that commit the changes of
+// several requests at once.
 func (c *Consensus) AuditOps(ctx context.Context) []pinset.Op {
 	a := ActionOf(ctx)
 	if a == nil || a.logged.Load() || a.What == "" && a.Detail() == "" {
@@ -75,12 +76,12 @@ func shorten(text string) string {
 
 // auditTrail has the operations that are added before and after those of a call, for auditing.
 type auditTrail struct {
-	before []pinset.Op // name the author of the call's pin events
-	after  []pinset.Op // store the audit entry
-	logs   *Action     // marked as logged if the call succeeds; may be nil
+	before []pinset.Op // operations that name the author of the call's pin events
+	after  []pinset.Op // operations that store the audit entry
+	logs   *Action     // the action to mark as logged if the call succeeds; may be nil
 }
 
-// trailOf returns the operations that log a call.
+// trailOf returns the audit operations to add to a call.
 func (c *Consensus) trailOf(ctx context.Context, ops []pinset.Op) auditTrail {
 	var t auditTrail
 	a := ActionOf(ctx)
@@ -114,8 +115,8 @@ func (c *Consensus) attribution(ctx context.Context) []pinset.Op {
 	return []pinset.Op{by(account), by(c.sourceOf(a).Encode())}
 }
 
-// settle notes whether the call has logged its action, and returns the results of the call's own
-// operations.
+// settle marks the action as logged if the call has succeeded. It returns the results without those
+// of the audit operations.
 func (t auditTrail) settle(results []error) []error {
 	if t.logs != nil && results[len(results)-1] == nil {
 		t.logs.logged.Store(true)

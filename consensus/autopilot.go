@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	// trailingEntries is how far a member may lag and still count as caught up.
+	// trailingEntries is how many log entries a member may lag and still count as caught up.
 	trailingEntries = 500
-	// minVoters is the number of voters below which no dead one is removed. Otherwise, with two of
-	// three unreachable, the third could become a cluster of its own.
+	// minVoters is the number of voters that must remain after a dead voter is removed. Without this
+	// limit, the last reachable voter of three could become a cluster of its own.
 	minVoters = 3
 	// statsTimeout bounds the request for one member's log position.
 	statsTimeout = time.Second
@@ -36,8 +36,8 @@ type autopilotDelegate struct {
 
 	mu       sync.Mutex
 	lastSeen map[raft.ServerID]time.Time // when a member last responded
-	returned map[raft.ServerID]time.Time // when it responded again after an absence
-	asked    time.Time                   // when the last poll finished
+	returned map[raft.ServerID]time.Time // when a member's last absence ended
+	lastPoll time.Time                   // when the last poll of the members finished
 	removing map[raft.ServerID]bool      // removals in progress
 }
 
@@ -76,8 +76,8 @@ func newSuccession(c *Consensus) *succession {
 		returned: make(map[raft.ServerID]time.Time), removing: make(map[raft.ServerID]bool)}}
 }
 
-// resetLastSeen restarts the grace period of every member. A new leader does so, because it has had
-// no contact with them yet.
+// resetLastSeen restarts the DeadAfter period of every member. A new leader calls it, because that
+// leader has had no contact with the members yet.
 func (d *autopilotDelegate) resetLastSeen() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -88,7 +88,8 @@ func (d *autopilotDelegate) resetLastSeen() {
 // AutopilotConfig implements autopilot.ApplicationIntegration.
 func (d *autopilotDelegate) AutopilotConfig() *autopilot.Config {
 	return &autopilot.Config{
-		CleanupDeadServers:      true, // removes members that KnownServers or succession report as failed
+		// Autopilot removes the members that KnownServers or succession report as failed.
+		CleanupDeadServers:      true,
 		LastContactThreshold:    2 * d.c.opts.Heartbeat,
 		MaxTrailingLogs:         trailingEntries,
 		MinQuorum:               minVoters,
@@ -100,11 +101,11 @@ func (d *autopilotDelegate) AutopilotConfig() *autopilot.Config {
 func (d *autopilotDelegate) NotifyState(*autopilot.State) {}
 
 // KnownServers implements autopilot.ApplicationIntegration. It returns every member, because
-// autopilot immediately removes any that are missing. A member that was silent for the whole grace
-// period is reported as failed.
+// autopilot immediately removes any that are missing. A member that was silent for longer than
+// DeadAfter is reported as failed.
 func (d *autopilotDelegate) KnownServers() map[raft.ServerID]*autopilot.Server {
 	edges, err := d.c.edges(d.c.ctx)
-	countable := err == nil // without the list of edges, no member is reported as failed
+	edgesKnown := err == nil // without the list of edges, no member is reported as failed
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	known := make(map[raft.ServerID]*autopilot.Server)
@@ -115,7 +116,7 @@ func (d *autopilotDelegate) KnownServers() map[raft.ServerID]*autopilot.Server {
 			d.lastSeen[s.ID] = last
 		}
 		status := autopilot.NodeAlive
-		if grace := d.c.opts.DeadAfter; countable && grace > 0 && time.Since(last) > grace {
+		if grace := d.c.opts.DeadAfter; edgesKnown && grace > 0 && time.Since(last) > grace {
 			status = autopilot.NodeFailed
 		}
 		kind := autopilot.NodeVoter
@@ -135,7 +136,7 @@ func (d *autopilotDelegate) silence(id raft.ServerID) time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if last, ok := d.lastSeen[id]; ok {
-		return max(0, d.asked.Sub(last))
+		return max(0, d.lastPoll.Sub(last))
 	}
 	return 0
 }
@@ -159,18 +160,19 @@ func (d *autopilotDelegate) FetchServerStats(ctx context.Context,
 	})
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	before := d.asked
-	d.asked = time.Now()
+	before := d.lastPoll
+	d.lastPoll = time.Now()
 	stats := make(map[raft.ServerID]*autopilot.ServerStats)
 	for i, id := range ids {
 		if answers[i] == nil {
 			continue
 		}
-		if before.Sub(d.lastSeen[id]) > d.c.opts.Stabilization/2 { // a short gap is no absence
-			d.returned[id] = d.asked
+		// A silence of up to half of Stabilization does not count as an absence.
+		if before.Sub(d.lastSeen[id]) > d.c.opts.Stabilization/2 {
+			d.returned[id] = d.lastPoll
 		}
 		stats[id] = answers[i]
-		d.lastSeen[id] = d.asked
+		d.lastSeen[id] = d.lastPoll
 	}
 	return stats
 }
@@ -214,7 +216,7 @@ func (d *autopilotDelegate) remove(s *autopilot.Server) error {
 	}
 	_, err = d.c.Commit(d.c.ctx, pinset.DelMemberOp(id), pinset.DelValueOp(sparePrefix+id.String()))
 	if err != nil {
-		// A leftover record is harmless.
+		// A leftover member record is harmless, so the removal still succeeds.
 		d.c.log.Info("could not delete the record of a removed member", "peer", id, "error", err)
 	}
 	return nil
@@ -262,7 +264,8 @@ func (c *Consensus) ownPosition(context.Context, peer.ID, struct{}) (logPosition
 func (c *Consensus) lastTerm() uint64 {
 	stats := c.raft.Stats()
 	number := func(name string) uint64 {
-		n, _ := strconv.ParseUint(stats[name], 10, 64) // raft always sets these
+		// raft's Stats always has the requested names, with numeric values.
+		n, _ := strconv.ParseUint(stats[name], 10, 64)
 		return n
 	}
 	if number("last_snapshot_index") > number("last_log_index") {

@@ -28,7 +28,9 @@ type round struct {
 // readIndex is the log index that a peer must have applied before a linearizable read.
 type readIndex struct {
 	index uint64
-	term  uint64 // of the leader; 0 on the leader itself, whose log needs no check
+	// term is the replying leader's term. It is 0 if the leader has asked itself, because its log then
+	// needs no comparison with the leader's.
+	term uint64
 }
 
 // Barrier waits until this peer has applied every operation acknowledged before the call. A read of
@@ -46,7 +48,7 @@ func (c *Consensus) Barrier(ctx context.Context) error {
 	return c.barrier(ctx)
 }
 
-// barrier is Barrier for a context that needs the leader.
+// barrier is Barrier, but asks the leader even if ctx allows stale reads or is within AtOneMoment.
 func (c *Consensus) barrier(ctx context.Context) error {
 	if err := c.checkInCluster(); err != nil {
 		return err
@@ -68,8 +70,8 @@ func (c *Consensus) barrier(ctx context.Context) error {
 	return c.machine.WaitApplied(ctx, r.reply.index)
 }
 
-// awaitRound waits for r, but at most CommitTimeout. The round before r may itself have waited that
-// long for a leader.
+// awaitRound waits for a round, but at most CommitTimeout. The limit is needed because the round
+// starts only after the previous one, which may itself wait CommitTimeout for a leader.
 func (c *Consensus) awaitRound(ctx context.Context, r *round) error {
 	outer := ctx
 	ctx, cancel := context.WithTimeout(ctx, c.opts.CommitTimeout)
@@ -108,7 +110,8 @@ func (c *Consensus) joinRound() (*round, error) {
 // runRounds runs rounds until no caller is waiting.
 func (c *Consensus) runRounds() {
 	for {
-		runtime.Gosched() // so that the barriers of runnable goroutines share this round
+		// Yield, so that other runnable goroutines can join this round with their barriers.
+		runtime.Gosched()
 		c.rounds.mu.Lock()
 		r := c.rounds.next
 		c.rounds.next = nil
@@ -125,10 +128,11 @@ func (c *Consensus) runRounds() {
 	}
 }
 
-// readIndexAsLeader returns the applied index if it covers every acknowledged operation. A leader
-// acknowledges an operation after applying it, so the index covers this leader's operations. raft's
-// barrier, once per term, covers those of earlier leaders. An acknowledgement by a majority proves
-// that there is no later leader. The asking member may start a lease with the reply.
+// readIndexAsLeader returns this leader's applied index, after making sure that it covers every
+// acknowledged operation. A leader applies an operation before acknowledging it, so its own are
+// covered. raft's barrier, once per term, covers the operations of earlier leaders. An
+// acknowledgement by a majority proves that there is no later leader. The asking member may start a
+// lease with the reply.
 func (c *Consensus) readIndexAsLeader(_ context.Context, asking peer.ID,
 	_ struct{}) (readIndex, error) {
 	if !c.gate.Enter() {

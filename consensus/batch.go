@@ -24,7 +24,7 @@ type batcher struct {
 	maxOps  int
 	timeout time.Duration
 	observe func(operations float64)
-	// toLeader retries one entry until its outcome is known.
+	// toLeader sends one entry to the leader, and retries until its outcome is known or ctx ends.
 	toLeader func(ctx context.Context, entry []byte, of requests) (proposal, error)
 	// leader waits until there is a leader.
 	leader func(ctx context.Context) error
@@ -57,9 +57,10 @@ func (b *batcher) work() {
 		// Without a leader, calls stay in the queue, where they can still be withdrawn.
 		if err := b.leader(b.ctx); err != nil {
 			b.queue.signal()
-			continue // closing, or still no leader
+			continue // the batcher is closing, or there is still no leader
 		}
-		runtime.Gosched() // so that calls of runnable goroutines share this entry
+		// Yield, so that other runnable goroutines can add their calls to this entry.
+		runtime.Gosched()
 		if calls, ops := b.queue.take(b.maxOps, batchBytes); len(calls) > 0 {
 			b.send(calls, ops)
 		}
@@ -105,8 +106,9 @@ func (b *batcher) close(ctx context.Context) {
 	b.cancel()
 }
 
-// window assigns sequence numbers to entries. It blocks while an unfinished entry is a whole
-// ClientWindow behind, because the state machine would forget that entry's outcome.
+// window assigns sequence numbers to entries. It blocks while a new number would be ClientWindow or
+// more above that of an unfinished entry, because the state machine would forget that entry's
+// outcome.
 type window struct {
 	mu     sync.Mutex
 	ended  *sync.Cond
@@ -225,7 +227,8 @@ func (c *Consensus) submit(ctx context.Context, atomic bool,
 	c.lease.Announce(ctx, ops)
 	began := time.Now()
 	done, err := c.enqueue(ctx, atomic, ops)
-	for err == nil && slices.Contains(done.Errs, errStaleLimit) { // nothing of the call was applied
+	// A call refused with errStaleLimit has changed nothing, so it is charged and queued again.
+	for err == nil && slices.Contains(done.Errs, errStaleLimit) {
 		if err = c.machine.WaitApplied(ctx, done.Index); err != nil {
 			return Commit{}, fmt.Errorf("read the current usage: %w", err)
 		}
@@ -284,7 +287,7 @@ func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []pinset.Op) (
 
 // await returns the call's result, or withdraws the call when ctx ends or no leader is expected.
 func (c *Consensus) await(ctx, outer context.Context, call *call) (Commit, error) {
-	check := time.NewTicker(hopeInterval)
+	check := time.NewTicker(leaderCheckInterval)
 	defer check.Stop()
 	for ctx.Err() == nil {
 		select {

@@ -62,7 +62,8 @@ func (c *Consensus) storeFirst(conf raft.Configuration) error {
 	if err := c.raft.BootstrapCluster(conf).Error(); !errors.Is(err, raft.ErrCantBootstrap) {
 		return err
 	}
-	// raft has now handled everything that the guard passed to it, so only a term can still arrive.
+	// The peer has a term or a log. raft has handled all calls that the guard has passed to it, so no
+	// log entry can arrive after this check.
 	if c.HasState() {
 		return ErrHasState
 	}
@@ -70,7 +71,7 @@ func (c *Consensus) storeFirst(conf raft.Configuration) error {
 		Data: raft.EncodeConfiguration(conf)}
 	for {
 		term := c.raft.CurrentTerm()
-		// No leader sent this request, so its leader fields are empty.
+		// This peer makes up the request itself, so the fields that name a leader stay empty.
 		resp, err := c.guard.append(&raft.AppendEntriesRequest{
 			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term,
 			Entries: []*raft.Log{first},

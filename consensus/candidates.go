@@ -15,11 +15,13 @@ import (
 
 // Profile is the part of a member's record that determines whether it may vote.
 type Profile struct {
-	// Slot is its place in the cluster, or empty. One member of each slot votes, see succession.
+	// Slot is the member's place in the cluster, which a replacement takes over; empty: none. Only one
+	// member of each slot votes, see succession.
 	Slot string
 	Zone string
-	Edge bool // it never votes
-	// Removed marks a member that is about to be removed. Its other fields are unknown.
+	Edge bool // the member is an edge, and never votes
+	// Removed marks a member that is about to be removed. The other fields of its Profile are then
+	// unknown.
 	Removed bool
 	// MaxVoters is the member's configured limit of voters; 0: none, as in releases before 0.4. The
 	// highest limit among the members applies, so every leader decides alike.
@@ -37,14 +39,14 @@ type candidate struct {
 	silence time.Duration
 }
 
-// isNew reports whether the member has neither had a vote nor been passed over for one.
+// isNew reports whether the member is neither a voter nor marked as a spare.
 func (m candidate) isNew() bool { return !m.voter && !m.spare }
 
 // candidates returns the members, according to raft's latest configuration.
 func (s *succession) candidates(ctx context.Context, state *autopilot.State) ([]candidate, error) {
 	c := s.d.c
 	if state == nil {
-		return nil, nil // autopilot has just started
+		return nil, nil // autopilot has just started, and has no state yet
 	}
 	records, err := c.recordsByID(ctx)
 	if err != nil {
@@ -66,7 +68,8 @@ func (s *succession) candidates(ctx context.Context, state *autopilot.State) ([]
 			m.record = record
 			m.Profile = c.opts.Profile(record)
 		}
-		if m.server != nil { // a member that has just joined is not in the state yet
+		// Skip a member that has just joined, and that autopilot does not know yet.
+		if m.server != nil {
 			all = append(all, m)
 		}
 	}
@@ -86,7 +89,7 @@ func (c *Consensus) recordsByID(ctx context.Context) (map[peer.ID]pinset.MemberR
 	return byID, nil
 }
 
-// maxVoters returns the highest limit among the members, or 0 if one of them has none.
+// maxVoters returns the highest MaxVoters among the members, or 0 if a member sets no limit.
 func maxVoters(all []candidate) (limit int) {
 	for _, m := range all {
 		if m.record.ID == "" || m.Removed {

@@ -16,9 +16,9 @@ type bill struct {
 	extra    []pinset.Op // added operations, which precede ops in the call
 	neededBy []int       // for each extra operation, the index in ops that needs it
 
-	changes     map[int]pinChange // the operations that get a charge, by index in ops
-	frees       bool              // the call also frees some of the quota
-	interimPins int               // interim pins of the payer when the bill was made
+	changes     map[int]pinChange // the pin operations to charge, by index in ops
+	frees       bool              // the call gives up a pin or a claim
+	interimPins int               // number of the payer's interim pins at billing time
 }
 
 // precede adds an operation that the caller's operation i needs.
@@ -27,7 +27,8 @@ func (b *bill) precede(i int, op pinset.Op) {
 	b.neededBy = append(b.neededBy, i)
 }
 
-// results returns the results of the caller's operations, from those of the whole call.
+// results extracts the results of the caller's operations from errs, which include those of the
+// extra operations. The error of an extra operation is reported for the operation that needed it.
 func (b *bill) results(errs []error) []error {
 	own := errs[len(b.extra):]
 	for i, err := range errs[:len(b.extra)] {
@@ -106,8 +107,8 @@ func (o Owner) atLeast(usage pinset.Account) Owner {
 	return o
 }
 
-// noteUnsettled marks the pin's charges of unknown size as provisional, if operation i would settle
-// them at 0 bytes.
+// noteUnsettled adds operations that mark a pin's charges of unknown size as provisional. It does
+// so only if the bill's operation i would settle those charges at 0 bytes.
 func (c *Consensus) noteUnsettled(b *bill, i int, change pinChange) error {
 	if !change.op.Recounts() {
 		return nil
@@ -122,7 +123,7 @@ func (c *Consensus) noteUnsettled(b *bill, i int, change pinChange) error {
 	return nil
 }
 
-// chargePin charges the operation i of a bill.
+// chargePin attaches the payer's charge to the pin operation at index i of a bill.
 func (c *Consensus) chargePin(ctx context.Context, b *bill, i int, change pinChange, payer Owner,
 	atomic bool) {
 	op := b.ops[i]
@@ -137,7 +138,9 @@ func (c *Consensus) chargePin(ctx context.Context, b *bill, i int, change pinCha
 	}
 	stale := change.keepsCharge()
 	switch {
-	case change.endsInterim: // the state machine checks the limits only for a new charge
+	// The state machine checks MaxPins only for a new charge, so the charge of a pin that stops being
+	// interim is replaced.
+	case change.endsInterim:
 		charge.Bytes, charge.Known = max(charge.Bytes, change.own.Bytes), true
 		var drop pinset.Op
 		drop, op = op.Recharging(payer.Name)
@@ -154,14 +157,15 @@ func (c *Consensus) chargePin(ctx context.Context, b *bill, i int, change pinCha
 	b.ops[i] = op.WithCharge(charge)
 }
 
-// pinChange is the effect of an operation on the pin that this peer has applied, for one account.
+// pinChange describes how a pin operation affects one account, compared with this peer's applied
+// state.
 type pinChange struct {
 	op          pinset.Op
 	account     string
 	old         pinset.Entry
 	counted     []pinset.Counted
 	own         pinset.Counted // the account's charge; zero if there is none
-	provisional bool           // own is settled, but may lack the pin's size
+	provisional bool           // the account's charge is marked as provisional
 	endsInterim bool           // the pin was interim, and now counts toward MaxPins
 }
 
@@ -203,8 +207,9 @@ func (c pinChange) depth(claims []pinset.Claim) (depth int) {
 	return depth
 }
 
-// releases reports whether the account only gives up claims, or claims content that it has had
-// since before its quota. No quota may refuse such an operation, so it gets no charge.
+// releases reports whether the operation adds nothing to the account's usage: the account gives up
+// claims, or keeps an uncharged claim from before it had a quota. No quota may refuse such an
+// operation, so it gets no charge.
 func (c pinChange) releases() bool {
 	return c.op.Recounts() && !c.gains() &&
 		(c.own.Account == "" || len(c.op.Claims()) < len(c.old.Claims))
@@ -222,8 +227,8 @@ func (c pinChange) needsSize() bool {
 	}
 }
 
-// keepsCharge reports whether the state machine would leave the account's bytes as they are,
-// whatever size the operation brings.
+// keepsCharge reports whether the state machine would keep the account's existing charge, and
+// ignore the size in the operation.
 func (c pinChange) keepsCharge() bool {
 	return c.own.Account != "" && (c.op.Recounts() || c.own.Settled && c.old.Pin.Mode == c.op.Pin.Mode)
 }

@@ -24,8 +24,9 @@ import (
 	"github.com/underlay/underlay/internal/kept"
 )
 
-// FinishKey is the key of package capability's record of the finished upgrade. Release 0.5 added
-// that record together with requirements, so its existence shows that all members know them.
+// FinishKey is the key under which package capability records that the upgrade is finished. Release
+// 0.5 added that record together with requirements, so its existence shows that all members support
+// requirements.
 const FinishKey = space.Member + "/upgrade"
 
 // ValueReader reads replicated values, see [Consensus.Value].
@@ -44,13 +45,15 @@ func finishRevision(ctx context.Context, s ValueReader) uint64 {
 }
 
 // MayRequire reports whether commits may have requirements. It reads one local value. Peers learn
-// of the finish at different times, so others may still use their fallback when it returns true.
+// at different times that the upgrade is finished, so other peers may still use their fallback when
+// it returns true.
 func MayRequire(ctx context.Context, s ValueReader) bool { return finishRevision(ctx, s) != 0 }
 
-// MayRequireInsteadOf is MayRequire for changes whose fallback rewrites one guard value, with a
-// condition on its revision. A fallback in flight would not notice a change that leaves the guard
-// alone. The result is therefore false until the guard has been rewritten after the finish, which
-// makes all earlier fallbacks fail. guard is the revision that the caller has read.
+// MayRequireInsteadOf is MayRequire for changes whose fallback serializes writers with a
+// compare-and-swap on one value, the guard value. The parameter guard is that value's revision, as
+// the caller has read it. The result is false until the guard value has been rewritten after the
+// end of the upgrade. That rewrite fails all fallbacks in flight, which would not notice a change
+// that uses requirements.
 func MayRequireInsteadOf(ctx context.Context, s ValueReader, guard uint64) bool {
 	finish := finishRevision(ctx, s)
 	return finish != 0 && guard > finish
@@ -73,7 +76,7 @@ const (
 // The result codes in the replies. gorpc carries errors only as text.
 const (
 	codeOK        = iota
-	codeNotLeader // nothing was changed: ask the leader
+	codeNotLeader // the peer does not lead, nothing was changed
 	codeUnknown   // something may have been changed
 	codeForgotten // the entry's outcome is no longer known
 	codeInvalid   // the entry or request is invalid
@@ -87,10 +90,11 @@ type (
 		Entry []byte
 		For   []string
 	}
-	// oldReply has the fields of all replies with a code. Both sides ignore those they do not know.
+	// oldReply has the fields of all gorpc replies with a result code. The decoder ignores unknown
+	// fields.
 	oldReply = struct {
 		Code                int
-		Message             string // of codeInvalid
+		Message             string // the error text, if Code is codeInvalid
 		Index, Term         uint64
 		Packed              []byte
 		LastContactMs       int64
@@ -132,8 +136,8 @@ func errorOf(r oldReply) error {
 	return ErrUnknownOutcome
 }
 
-// oldService serves members of 0.4. gorpc cannot wait for its calls, but the handlers that use raft
-// enter Consensus.gate.
+// oldService serves the gorpc calls of members of release 0.4. gorpc cannot wait for running
+// handlers at shutdown, so the handlers that use raft enter Consensus.gate.
 type oldService struct{ c *Consensus }
 
 func (c *Consensus) serveOldService() error {
@@ -149,7 +153,7 @@ func (c *Consensus) stopOldService() { c.host.RemoveStreamHandler(oldProtocol) }
 
 // ProposeFor serves methods.propose.
 func (s *oldService) ProposeFor(ctx context.Context, in oldForwarded, out *oldReply) error {
-	from, _ := rpc.GetRequestSender(ctx) // every call over a stream has one
+	from, _ := rpc.GetRequestSender(ctx) // every remote call has a sender
 	done, err := s.c.appendForwarded(ctx, from, in)
 	*out = oldReply{Code: codeOf(err), Index: done.index, Packed: done.packed}
 	if done.forgotten {
@@ -160,7 +164,7 @@ func (s *oldService) ProposeFor(ctx context.Context, in oldForwarded, out *oldRe
 
 // ReadIndex serves methods.readIndex.
 func (s *oldService) ReadIndex(ctx context.Context, in struct{}, out *oldReply) error {
-	from, _ := rpc.GetRequestSender(ctx) // every call over a stream has one
+	from, _ := rpc.GetRequestSender(ctx) // every remote call has a sender
 	r, err := s.c.readIndexAsLeader(ctx, from, in)
 	*out = oldReply{Code: codeOf(err), Index: r.index, Term: r.term}
 	return nil

@@ -32,7 +32,7 @@ func renewState(dir string, log *slog.Logger) error {
 	return disk.WritePrivate(filepath.Join(filepath.Dir(dir), incompleteFile), nil)
 }
 
-// isIncomplete reports whether the state in dir has the mark.
+// isIncomplete reports whether dir contains incompleteFile.
 func isIncomplete(on storage, dir string) (bool, error) {
 	_, err := on.fs.Stat(filepath.Join(dir, incompleteFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -45,10 +45,10 @@ func isIncomplete(on storage, dir string) (bool, error) {
 }
 
 // Complete reports whether this peer's state has caught up with the cluster, in this run or an
-// earlier one. A complete state may be outdated. Any other may lack changes of any age.
+// earlier one. A complete state may be outdated. An incomplete state may lack changes of any age.
 func (c *Consensus) Complete() bool { return !c.stores.incomplete || c.CaughtUp() }
 
-// markComplete removes the mark from a state that has caught up, once that state is durable.
+// markComplete flushes a state that has caught up, and then deletes its incompleteFile.
 func (c *Consensus) markComplete() error {
 	if !c.stores.incomplete {
 		return nil

@@ -46,7 +46,7 @@ type Consensus struct {
 	machine  *pinset.Machine
 	streams  *streams
 	raft     *raft.Raft
-	guard    *guard // between the network and raft
+	guard    *guard // filters the calls between the network and raft
 	leaders  *leaderWatch
 	methods  methods
 	batcher  *batcher
@@ -56,22 +56,22 @@ type Consensus struct {
 	lease    *lease.Lease
 	grants   lease.Grants // the leases that this peer has granted as the leader
 	counters counters
-	peerIDs  sync.Map // peer.ID by raft.ServerID
+	peerIDs  sync.Map // caches the decoded peer.ID of each raft.ServerID
 
 	succession  *succession
 	transfers   transfers
-	accountName atomic.Pointer[func(id string) string] // see NameAccounts
+	accountName atomic.Pointer[func(id string) string] // maps an account's ID to its name
 	findInterim atomic.Pointer[InterimFinder]
 
-	barrierTerm atomic.Uint64 // last term in which raft's barrier completed here
+	barrierTerm atomic.Uint64 // last term in which this peer completed raft's Barrier as leader
 	ready       chan struct{}
 
 	ctx        context.Context // cancels background work
 	cancel     context.CancelFunc
 	closing    chan struct{}
-	background syncs.Gate // our own goroutines
-	// Every call of raft passes this gate first. Upstream: raft's Shutdown leaves queued futures
-	// unanswered, so their callers would never return.
+	background syncs.Gate // tracks the background goroutines, for Close
+	// Every blocking call into raft enters gate first, so that Close can wait for it. Upstream: raft's
+	// Shutdown leaves queued futures unanswered, so their callers would never return.
 	gate syncs.Gate
 
 	closeOnce sync.Once
@@ -89,7 +89,7 @@ func Open(o Options) (*Consensus, error) {
 	return open(o, onDisk())
 }
 
-// open is Open with complete options, on any storage.
+// open is Open with the defaults already filled in, on real or simulated storage.
 func open(o Options, on storage) (_ *Consensus, err error) {
 	c := &Consensus{
 		opts: o, id: o.Host.ID(), host: o.Host, log: o.Logger,
@@ -141,23 +141,26 @@ func (c *Consensus) startRaft() error {
 	transport.hangs, transport.abstains = c.disk.hangs, c.disk.abstains
 	conf := raft.DefaultConfig()
 	conf.LocalID = raft.ServerID(c.id.String())
-	if c.opts.Frozen { // raft never campaigns under an ID that is no voter's
+	// A frozen peer takes an ID that no voter has, so that raft never campaigns.
+	if c.opts.Frozen {
 		conf.LocalID += " (frozen)"
 	}
 	conf.Logger = logger
 	conf.LeaderLeaseTimeout = c.opts.Heartbeat / 2
 	conf.HeartbeatTimeout = c.opts.Heartbeat
 	conf.ElectionTimeout = c.opts.Heartbeat
-	conf.CommitTimeout = c.opts.Heartbeat / 4 // see notice.go
+	// CommitTimeout only matters if a notice of a commit is lost, see notice.go.
+	conf.CommitTimeout = c.opts.Heartbeat / 4
 	conf.MaxAppendEntries = 512
 	conf.BatchApplyCh = true
 	conf.SnapshotThreshold = c.opts.SnapshotEntries
 	conf.SnapshotInterval = c.opts.SnapshotInterval
 	conf.TrailingLogs = c.opts.TrailingEntries
 	conf.NoLegacyTelemetry = true
-	// The state is itself durable, and openStores restores it when it is behind.
+	// raft need not restore a snapshot at start: the state is on disk, and openStores has restored it
+	// if it was older than the snapshot.
 	conf.NoSnapshotRestoreOnStart = true
-	// A removed peer must keep serving its own calls until it is closed.
+	// raft keeps running on a removed peer, so that local calls return until Close.
 	conf.ShutdownOnRemove = false
 	r, err := c.newRaft(conf, transport)
 	if err != nil {
@@ -217,8 +220,8 @@ func (c *Consensus) Ready(context.Context) <-chan struct{} { return c.ready }
 // this peer's own log.
 func (c *Consensus) CaughtUp() bool { return isClosed(c.ready) }
 
-// HasState reports whether this peer belongs to a cluster, or once did. A term alone does not
-// count.
+// HasState reports whether this peer belongs to a cluster, or once did. A peer that has a raft term
+// but no log entry has no state.
 func (c *Consensus) HasState() bool { return c.raft.LastIndex() > 0 }
 
 // Close stops this peer. Waiting calls fail with ErrClosed; entries in flight get two seconds.

@@ -36,7 +36,7 @@ func (c *contacts) observe(data any) {
 			delete(c.away, o.PeerID)
 			c.log.Info("a member answers again", "peer", o.PeerID)
 		}
-	case raft.RaftState: // the next leader starts afresh
+	case raft.RaftState: // this peer's role has changed, so it forgets the silent members
 		clear(c.away)
 	}
 }

@@ -17,32 +17,32 @@ const (
 	// hangBeats is how many heartbeats a log write may take before the disk counts as hung. A leader
 	// then steps down: see guard.
 	hangBeats = 5
-	// abstainBeats is how many heartbeats a peer does not campaign after its log has refused entries.
-	// That is enough for the others to elect a leader.
+	// abstainBeats is for how many heartbeats a peer abstains from campaigning after a failed log
+	// write. That is long enough for the other voters to elect a leader.
 	abstainBeats = 5
 )
 
-// freeDisk is the remedy for ErrDiskFull.
+// freeDisk is the advice in the message of ErrDiskFull.
 const freeDisk = "enlarge that disk, delete other files on it, or remove pins"
 
 // diskWatch tracks the responsiveness and free space of the data directory's disk. With less than
-// min bytes free, this peer accepts only urgent calls. They need no space, because the log's file
-// is preallocated.
+// Options.MinFree bytes free, this peer accepts only urgent calls (see pinset.Op.Urgent). Those
+// need no space, because the log's file is preallocated.
 type diskWatch struct {
 	dir  string
 	min  int64
 	free func(string) (int64, error)
 	log  *slog.Logger
 
-	bytesFree atomic.Int64 // at the last check
+	bytesFree atomic.Int64 // free space at the last check
 
-	hangsAfter time.Duration // a slower log write counts as hung
+	hangsAfter time.Duration // a log write that takes longer counts as hung
 	opened     time.Time
-	writing    atomic.Int64 // time from opened to the start of the running write; 0: no write
+	writing    atomic.Int64 // start of the running log write, as a duration since opened; 0: none
 	hung       bool         // whether the disk was hung at the last check
 
 	abstainsFor   time.Duration
-	abstainsUntil atomic.Int64 // when abstaining ends, as a duration since opened
+	abstainsUntil atomic.Int64 // end of the ban on campaigning, as a duration since opened
 }
 
 // newDiskWatch returns a watch that assumes enough space until its first check.
@@ -107,7 +107,7 @@ func (w *diskWatch) check() {
 	}
 }
 
-// freeBytes returns the free space for new files, which also need inodes.
+// freeBytes returns the free space on the disk of dir, or 0 if the disk has no free inodes.
 func freeBytes(dir string) (int64, error) {
 	s, err := disk.Measure(dir)
 	if err != nil {
@@ -119,7 +119,8 @@ func freeBytes(dir string) (int64, error) {
 	return s.Free, nil
 }
 
-// watchDisk runs until the consensus closes.
+// watchDisk checks the disk periodically until the consensus closes. A leader whose disk is full
+// hands over the leadership.
 func (c *Consensus) watchDisk() {
 	tick := time.NewTicker(diskInterval)
 	defer tick.Stop()

@@ -20,10 +20,14 @@
 //   - A peer's floor is the lowest term in which it votes. A foreign entry is one that this peer
 //     has committed, and that the cluster has lost.
 //   - A spare is a member that has caught up, and has no vote because there are enough voters.
+//   - The autopilot (hashicorp/raft-autopilot) promotes and removes members for the leader. An
+//     heir is a new member that takes the place of an old one.
+//   - An append is raft's AppendEntries call. A notice is an empty append that announces a commit.
 //   - The owner of a context is the account that a request acts for. An action is the request's
 //     entry in the audit log.
 //   - A provisional charge counts a pin toward a quota before its size is known. An interim pin
 //     holds unfinished work, and counts only with its bytes.
+//   - The payer is the account whose quota a call uses. A bill is a call with its charges.
 //
 // A comment with "Upstream:" names a behaviour of hashicorp/raft 1.7.3 that the code corrects.
 // Check each one when you update that module.

@@ -28,14 +28,15 @@ import (
 // A live leader is safe: a peer in contact with it neither campaigns nor votes for others.
 
 const (
-	// electionStep is the delay between two candidates. It is enough for an election between
-	// neighbours, and short compared with Heartbeat.
+	// electionStep is the delay between the campaigns of two successive voters. It is long enough for
+	// an election on a fast network, and short compared with Heartbeat.
 	electionStep = 40 * time.Millisecond
 	// electionTick is the polling interval while no leader is reachable.
 	electionTick = 10 * time.Millisecond
 )
 
-// speedUpElections runs until the consensus closes.
+// speedUpElections makes this peer campaign early while no leader is reachable. It runs until the
+// consensus closes.
 func (c *Consensus) speedUpElections() {
 	bundle := &network.NotifyBundle{
 		ConnectedF:    func(network.Network, network.Conn) { syncs.Notify(c.electNow) },
@@ -49,7 +50,7 @@ func (c *Consensus) speedUpElections() {
 		leader, changed := c.leaders.refresh()
 		settled := leader != "" && c.isReachable(leader)
 		if eager {
-			eager = false // raft has acted on the shortened timeout by now
+			eager = false // raft has acted on the shortened heartbeat timeout, so restore it
 			c.setEager(false)
 		}
 		var tick <-chan time.Time
@@ -57,7 +58,7 @@ func (c *Consensus) speedUpElections() {
 			turn = campaign{}
 		} else {
 			if turn.due(c, leader) {
-				// A follower acts immediately only when its timeout is shortened.
+				// Shortening the heartbeat timeout makes a raft follower campaign immediately.
 				eager = true
 				c.setEager(true)
 			}
@@ -75,13 +76,14 @@ func (c *Consensus) speedUpElections() {
 
 // campaign tracks this peer's turn to start an election.
 type campaign struct {
-	since   time.Time // when a majority became connected; zero: none is
+	since   time.Time // since when a majority of voters is reachable; zero: it is not
 	lastRun time.Time // when this peer last campaigned
-	term    uint64    // its term at lastRun
+	term    uint64    // this peer's term when it last campaigned
 }
 
 // due reports whether it is this peer's turn to campaign, for the first time or again after a
-// failed election. A known leader must have been unreachable and silent for its lease.
+// failed election. If raft still names a leader, that leader must have been unreachable and silent
+// for half a Heartbeat.
 func (g *campaign) due(c *Consensus, leader peer.ID) bool {
 	now := time.Now()
 	rank, quorum := c.electionRank(leader)
@@ -100,7 +102,8 @@ func (g *campaign) due(c *Consensus, leader peer.ID) bool {
 	if silence := c.raft.LastContact().Add(lease); start.Before(silence) {
 		start = silence
 	}
-	// A recent campaign delays the next one, unless a voter's floor has made the term jump since.
+	// After a campaign this peer waits one Heartbeat, unless its term has since jumped to a voter's
+	// floor.
 	failed := now.Sub(g.lastRun) < c.opts.Heartbeat && c.raft.CurrentTerm() < g.term+termStep/2
 	if failed || c.raft.State() != raft.Follower ||
 		now.Before(start.Add(time.Duration(rank)*electionStep)) {
@@ -130,8 +133,8 @@ func (c *Consensus) isVoter() bool {
 	})
 }
 
-// electionRank returns this peer's rank among the reachable voters, and whether those are a
-// majority. The silent leader does not count as reachable.
+// electionRank returns how many reachable voters have a lower ID than this peer, and whether a
+// majority of the voters is reachable. The given leader does not count as reachable.
 func (c *Consensus) electionRank(leader peer.ID) (rank int, quorum bool) {
 	voters, reached := 0, 0
 	own := c.id.String()

@@ -23,12 +23,14 @@ import (
 // had existed.
 
 const (
-	// termStep is the spacing of the terms that peers choose. Peers that choose at about the same time
-	// usually get the same one, and an election needs at most one extra round.
+	// termStep is the multiple to which peers round up the term that they derive from the time. Peers
+	// that do so at about the same time usually get the same term, and an election needs at most one
+	// extra round.
 	termStep = 1000
 	// termEra exceeds any timestamp in milliseconds. A term is a multiple of it plus a timestamp.
 	termEra = 10_000_000_000_000
-	// termSkew is how far a term may be ahead of a correct clock.
+	// termSkew is how many milliseconds a term may be ahead of the clock before termOf begins a new
+	// era.
 	termSkew = 60_000
 )
 
@@ -38,10 +40,11 @@ var (
 )
 
 // termOf returns the term at which elections resume at a given time, given the latest known term.
-// Terms never decrease, so after one wrong clock they would stay ahead of all floors, perhaps for
-// years. A term from the future therefore begins a new era, in which the time is right again.
+// Terms never decrease, so one wrong clock could keep them above all floors for years. If the known
+// term lies in the future, termOf therefore moves on to the next multiple of termEra and adds the
+// current time.
 func termOf(now time.Time, known uint64) uint64 {
-	term := uint64(max(0, now.UnixMilli())/termStep+1) * termStep % termEra // never negative
+	term := uint64(max(0, now.UnixMilli())/termStep+1) * termStep % termEra
 	term += known - known%termEra
 	if known > term+termSkew {
 		term += termEra
@@ -49,7 +52,8 @@ func termOf(now time.Time, known uint64) uint64 {
 	return term
 }
 
-// belowFloor reports whether granting the request could be a second vote in its term.
+// belowFloor reports whether a vote request is for a term in which this peer may have voted before
+// its start. Requests that follow a leadership transfer are exempt.
 func (g *guard) belowFloor(req *raft.RequestVoteRequest) bool {
 	return req.Term < g.floor && !req.LeadershipTransfer
 }
@@ -64,13 +68,14 @@ func (g *guard) noteTerm(term uint64) {
 	}
 }
 
-// raiseTerm raises this peer's term to its floor and to the term that has deposed it, unless it
-// knows a leader. It passes raft a vote request with no candidate and an empty log, so raft adopts
-// the request's term and refuses the vote.
+// raiseTerm raises this peer's term to at least its floor and deposedBy. It passes raft a vote
+// request with no candidate and an empty log, so raft adopts the request's term and refuses the
+// vote. raft ignores the request if it knows a leader.
 func (g *guard) raiseTerm() {
 	now, term := g.raft.CurrentTerm(), g.deposedBy.Load()
 	if now < g.floor {
-		term = max(term, g.floor, termOf(time.Now(), g.floor)) // the clock may have been set back
+		// The floor stays a lower bound, because the clock may have been set back since the start.
+		term = max(term, g.floor, termOf(time.Now(), g.floor))
 	}
 	if now >= term {
 		return
@@ -81,8 +86,9 @@ func (g *guard) raiseTerm() {
 	}})
 }
 
-// RequestVote implements raft.Transport. Like a voter, a candidate respects its floor. The term is
-// raised in the guard's goroutine, because raft cannot stop while this call blocks.
+// RequestVote implements raft.Transport. It sends no request for a term below this peer's floor or
+// below deposedBy. The guard's goroutine then raises the term, because raft could not stop if this
+// call blocked.
 func (g *guard) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if g.belowFloor(req) {

@@ -28,11 +28,13 @@ func positions(req *raft.AppendEntriesRequest) []position {
 	return all
 }
 
-// lastCommitted returns the last entry beyond the snapshot that this peer knows to be committed.
+// lastCommitted returns the highest index that this peer has applied or that raft reports as
+// committed. It does not consult the snapshot.
 func (g *guard) lastCommitted() uint64 { return max(g.applied(), g.raft.CommitIndex()) }
 
-// compare returns the local term of a leader's entry, and whether the two differ. Entries before
-// the snapshot are gone, but terms never decrease, so theirs were at most the snapshot's.
+// compare returns the term of this peer's entry at the index of the leader's entry e, and whether
+// the two entries differ. For an entry that the snapshot has replaced, it uses the snapshot's term
+// as an upper bound.
 func (g *guard) compare(e, snapshot position) (own uint64, differs bool) {
 	var entry raft.Log
 	switch {
@@ -46,8 +48,9 @@ func (g *guard) compare(e, snapshot position) (own uint64, differs bool) {
 	return own, own != e.term
 }
 
-// checkAppend compares the leader's entries with this peer's. Usually they follow this peer's last
-// entry, and there is nothing to compare. raft ignores a leader from an earlier term.
+// checkAppend fails with ErrForeign if an append contradicts an entry that this peer has committed.
+// It skips appends that continue this peer's log, and those from an earlier term, which raft
+// ignores.
 func (g *guard) checkAppend(req *raft.AppendEntriesRequest) error {
 	last, err := g.log.LastIndex()
 	if err == nil && last > 0 && req.PrevLogEntry == last || req.Term < g.raft.CurrentTerm() {
@@ -71,9 +74,9 @@ func (g *guard) checkAppend(req *raft.AppendEntriesRequest) error {
 	return nil
 }
 
-// checkSnapshot compares the end of a leader's snapshot with this peer's entry there. They differ
-// if this peer has many foreign entries, committed or not. raft could not resume after such a
-// snapshot.
+// checkSnapshot fails with ErrForeign if the last entry of a leader's snapshot differs from this
+// peer's entry at that index. Even an uncommitted entry counts, because raft could not resume after
+// such a snapshot.
 func (g *guard) checkSnapshot(req *raft.InstallSnapshotRequest) error {
 	end := position{req.LastLogIndex, req.LastLogTerm}
 	if own, differs := g.compare(end, g.snapshot()); differs {
@@ -101,7 +104,8 @@ func (g *guard) refuse(rpc raft.RPC) bool {
 		return false
 	}
 	if rpc.Reader != nil {
-		_, _ = io.Copy(io.Discard, rpc.Reader) // the stream may be broken; it is closed then
+		// Drain the snapshot's body. If that fails, the stream is broken and raft closes it.
+		_, _ = io.Copy(io.Discard, rpc.Reader)
 	}
 	rpc.Respond(nil, *err)
 	return true

@@ -17,8 +17,8 @@ import (
 
 const forwardProtocol = "/underlay/consensus/2"
 
-// The refusals after which a caller asks the next leader. Nothing was changed. Callers on other
-// members recognize every refusal by its code.
+// After these refusals nothing was changed, and the caller retries with the next leader. A caller
+// on another member recognizes them by their httperr code.
 var (
 	errNotLeader = httperr.WithCode(httperr.NoLeader, errors.New("this peer does not lead"))
 	errStopping  = httperr.WithCode(httperr.NoLeader, ErrClosed)
@@ -31,20 +31,20 @@ func invalid(err error) error { return httperr.WithCode(httperr.Invalid, err) }
 type methods struct {
 	endpoint *kept.Endpoint
 
-	// To the leader.
+	// These methods are called on the leader.
 	propose      *kept.Method[forwarded, proposal]
 	readIndex    *kept.Method[struct{}, readIndex]
 	changeMember *kept.Method[memberChange, struct{}]
 	leases       *kept.Method[[]peer.ID, []time.Duration]
 
-	// To any member.
+	// These methods are called on any member.
 	position *kept.Method[struct{}, logPosition]
-	hasRoom  *kept.Method[struct{}, bool]     // whether it has enough free space to lead
+	hasRoom  *kept.Method[struct{}, bool]     // whether the member has the free space to lead
 	confirm  *kept.Method[uint64, struct{}]   // see lease.Lease.Confirm
 	expect   *kept.Method[struct{}, struct{}] // see lease.Lease.Expect
 }
 
-// serveMembers sets c.methods, and starts to serve the other members. stopCalls ends that.
+// serveMembers sets c.methods, and starts to serve the other members. stopCalls stops serving them.
 func (c *Consensus) serveMembers() error {
 	e, empty := kept.NewEndpoint(context.Background(), c.host, forwardProtocol), kept.Empty()
 	c.methods = methods{
@@ -106,7 +106,7 @@ func callMember[Q, A any](ctx context.Context, c *Consensus, method *kept.Method
 // forwarded is an entry on its way to the leader.
 type forwarded struct {
 	Entry []byte
-	For   []string // the requests behind the entry, if any: see request.Pack
+	For   []string // the requests whose calls are in the entry, encoded by request.Pack
 }
 
 func forwardedCodec() kept.Codec[forwarded] {

@@ -30,24 +30,27 @@ var (
 // every snapshot holds only committed entries.
 type guard struct {
 	*raft.NetworkTransport
-	terms      *terms
-	acks       *leaderAcks
-	notices    notices
-	log        raft.LogStore
-	snapshots  raft.SnapshotStore
-	applied    func() uint64 // the state machine's applied index
-	logger     *slog.Logger
-	fatal      func(error)
-	raft       progress              // set by serve
-	floor      uint64                // see floor.go
-	deposedBy  atomic.Uint64         // see noteTerm
-	termTooLow chan struct{}         // signalled at a campaign below floor or deposedBy
-	agreedTerm atomic.Uint64         // latest term whose leader has all entries committed here
-	halted     atomic.Pointer[error] // why this peer has left its cluster
+	terms     *terms
+	acks      *leaderAcks
+	notices   notices
+	log       raft.LogStore
+	snapshots raft.SnapshotStore
+	applied   func() uint64 // the state machine's applied index
+	logger    *slog.Logger
+	fatal     func(error)
+	raft      progress      // raft's term and commit index; set by serve
+	floor     uint64        // the lowest term in which this peer votes
+	deposedBy atomic.Uint64 // highest term in a follower's refusal, see noteTerm
+	// termTooLow is signalled when this peer campaigns in a term below floor or deposedBy.
+	termTooLow chan struct{}
+	// agreedTerm is the latest term whose leader is known to have all of this peer's committed
+	// entries.
+	agreedTerm atomic.Uint64
+	halted     atomic.Pointer[error] // the error with which the guard refuses all calls
 	rpcs       chan raft.RPC
 	passing    chan struct{} // a lock, held while a call is passed to raft
 	hangs      func() bool   // whether this peer's disk is hung
-	abstains   func() bool   // whether its log has just refused entries
+	abstains   func() bool   // whether a recent failed log write forbids a campaign
 	stop       chan struct{}
 	once       sync.Once
 	serving    sync.WaitGroup
@@ -157,7 +160,7 @@ func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	if g.hangs() {
 		return errHangs
 	}
-	asked := g.acks.nextSeq()
+	seq := g.acks.nextSeq()
 	err := g.NetworkTransport.AppendEntries(id, target, req, resp)
 	g.notices.reached(id, err == nil)
 	if err == nil && resp.Term > req.Term {
@@ -166,7 +169,7 @@ func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	if err != nil || !resp.Success {
 		return err
 	}
-	g.acks.ack(id, req.Term, asked)
+	g.acks.ack(id, req.Term, seq)
 	if !isHeartbeat(req) {
 		g.notices.acknowledged(id, target, *req)
 	}
@@ -225,10 +228,10 @@ func (g *guard) intercept(rpc raft.RPC) bool {
 		if !g.covers(req.LastLogIndex, req.LastLogTerm) {
 			return false
 		}
-		// An unread body would be mistaken for the next call.
+		// Drain the skipped snapshot, because raft would mistake its bytes for the next call.
 		_, err := io.Copy(io.Discard, rpc.Reader)
 		if err == nil && req.Term > now {
-			// raft must learn the term first, from the next heartbeat.
+			// Refuse the snapshot until raft has learned its term from the next heartbeat.
 			err = errNewTerm
 		}
 		if err != nil {
@@ -272,7 +275,8 @@ func (g *guard) follow(rpc raft.RPC, req *raft.AppendEntriesRequest) {
 // entries and ours are equal up to the snapshot.
 func (g *guard) trim(req *raft.AppendEntriesRequest) {
 	if last, err := g.log.LastIndex(); err != nil || req.PrevLogEntry >= last || isHeartbeat(req) {
-		return // the request continues our log, or raft refuses it correctly
+		// No change is needed if the request begins at or after the end of this peer's log.
+		return
 	}
 	snapshot := g.snapshot().index
 	confirmed := max(snapshot, req.PrevLogEntry+uint64(len(req.Entries)))
@@ -292,7 +296,7 @@ func (g *guard) trim(req *raft.AppendEntriesRequest) {
 func (g *guard) snapshot() position {
 	list, err := g.snapshots.List()
 	if err != nil || len(list) == 0 {
-		return position{} // raft then behaves as if there were no guard
+		return position{} // without a snapshot position, the guard corrects nothing for it
 	}
 	return position{list[0].Index, list[0].Term}
 }

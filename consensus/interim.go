@@ -21,8 +21,9 @@ import (
 // therefore raises the limit in its charges by the number of interim pins, and Usage subtracts
 // them.
 
-// interimKeys and an account form the key of an empty value. Its revision changes whenever the
-// account loses interim pins. That fails the calls whose pin limit was raised for those pins.
+// interimKeys is the key prefix of one empty value for each account. The value is rewritten
+// whenever the account loses interim pins. Calls whose MaxPins was raised for those pins then fail
+// their condition on its revision.
 const interimKeys = space.Quota + "/interim/"
 
 // errStaleLimit is the result of an atomic call whose limit allowed for an outdated number of
@@ -32,8 +33,8 @@ var errStaleLimit = errors.New("the interim pins of the account have changed")
 // InterimPins are the interim pins that are charged to an account, before and after a call.
 type InterimPins struct{ Before, After map[api.Cid]bool }
 
-// InterimFinder reads the interim pins of an account from this peer's state. ops is the call, and
-// may be empty.
+// InterimFinder reads the interim pins of an account from this peer's state. The result's After
+// assumes that the operations in ops, which may be empty, have been applied.
 type InterimFinder func(ctx context.Context, account string, ops []pinset.Op) (InterimPins, error)
 
 // FindInterimWith sets the finder of interim pins. Without one there are none.
@@ -57,10 +58,10 @@ func isInterimGuard(op pinset.Op) bool { return strings.HasPrefix(op.Value.Key, 
 type accountUsage struct {
 	pinset.Account
 	interim  InterimPins
-	revision uint64 // of the account's value in interimKeys
+	revision uint64 // revision of the account's value under interimKeys
 }
 
-// usageOf reads the usage that this peer has applied.
+// usageOf reads an account's usage and its interim pins from this peer's applied state.
 func (c *Consensus) usageOf(ctx context.Context, account string,
 	ops []pinset.Op) (usage accountUsage, err error) {
 	ctx = WithStale(WithoutMoment(ctx))
@@ -77,11 +78,13 @@ func (c *Consensus) usageOf(ctx context.Context, account string,
 	if err != nil {
 		return usage, fmt.Errorf("find the interim pins of %s: %w", account, err)
 	}
-	now, err := c.interimRevision(ctx, account)
+	latestRevision, err := c.interimRevision(ctx, account)
 	if err != nil {
 		return usage, err
 	}
-	if now != usage.revision { // usage.Pins may count interim pins that the finder has missed
+	// Start over if the account has lost interim pins meanwhile, because usage.Pins may still count
+	// them.
+	if latestRevision != usage.revision {
 		return c.usageOf(ctx, account, ops)
 	}
 	usage.Pins -= min(usage.Pins, uint64(len(usage.interim.Before)))
@@ -119,9 +122,11 @@ func (b *bill) dependsOnInterim(payer Owner, all pinset.Account) bool {
 	return all.Pins+uint64(len(b.changes)) > payer.MaxPins
 }
 
-// mayFitNow reports whether a refused call deserves another attempt with the latest usage.
+// mayFitNow reports whether a call refused with ErrOverPins might succeed if it is charged again
+// with the latest usage.
 func (b *bill) mayFitNow(payer Owner, usage accountUsage) bool {
-	if len(b.changes) == 0 { // the caller has set the limit itself
+	// A bill without changes has set no limit, so charging it again would not help.
+	if len(b.changes) == 0 {
 		return false
 	}
 	return len(usage.interim.Before) > b.interimPins ||

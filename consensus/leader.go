@@ -30,11 +30,12 @@ type leaderWatch struct {
 	mu      sync.Mutex
 	id      peer.ID // empty: no leader
 	changed syncs.Broadcast
-	// The leader that raft named last. Its ID is decoded once, because most requests need it.
+	// server is the leader that raft named last, and decoded is its peer ID. The ID is cached, because
+	// most requests need it.
 	server  raft.ServerID
 	decoded peer.ID
 
-	changes atomic.Uint64 // leaders found so far
+	changes atomic.Uint64 // how often this peer has found a new leader
 }
 
 // watchLeader starts watching. The caller must call close.
@@ -88,11 +89,12 @@ func (w *leaderWatch) refresh() (peer.ID, <-chan struct{}) {
 	_, server := w.raft.LeaderWithID()
 	if server != w.server {
 		w.server = server
-		w.decoded, _ = peer.Decode(string(server)) // empty after an error
+		w.decoded, _ = peer.Decode(string(server)) // an invalid ID counts as no leader
 	}
 	id := w.decoded
 	if w.raft.State() == raft.Leader && w.hangs() {
-		id = "" // raft still names this peer while its disk is hung
+		// A leader with a hung disk does not count as the leader, although raft still names it.
+		id = ""
 	}
 	if id != w.id {
 		w.id = id
@@ -107,25 +109,25 @@ func (w *leaderWatch) refresh() (peer.ID, <-chan struct{}) {
 	return w.id, w.changed.Next()
 }
 
-// hopeInterval is how often a waiting call checks whether a leader is still expected.
-const hopeInterval = 250 * time.Millisecond
+// leaderCheckInterval is how often a waiting call checks whether a leader is still expected.
+const leaderCheckInterval = 250 * time.Millisecond
 
-// wait returns the leader as soon as there is one. It fails once hopeless reports that no leader is
-// expected. hopeless may be nil.
+// wait returns the leader as soon as there is one. It fails with errNoMajority once the optional
+// function expectsNoLeader returns true.
 func (w *leaderWatch) wait(ctx context.Context, closing <-chan struct{},
-	hopeless func() bool) (peer.ID, <-chan struct{}, error) {
+	expectsNoLeader func() bool) (peer.ID, <-chan struct{}, error) {
 	for {
-		// Ask raft each time: its events arrive later, and a hung disk causes none.
+		// Do not rely on the cached leader: raft's events arrive late, and a hung disk causes none.
 		id, changed := w.refresh()
 		if id != "" {
 			return id, changed, nil
 		}
 		var again <-chan time.Time
-		if hopeless != nil {
-			if hopeless() {
+		if expectsNoLeader != nil {
+			if expectsNoLeader() {
 				return "", nil, errNoMajority
 			}
-			again = time.After(hopeInterval)
+			again = time.After(leaderCheckInterval)
 		}
 		select {
 		case <-changed:
@@ -160,7 +162,7 @@ func askLeader[Q, A any](ctx context.Context, c *Consensus, method *kept.Method[
 	}
 }
 
-// errNoMajority is ErrNoLeader with the remedy.
+// errNoMajority is ErrNoLeader with advice for the operator.
 var errNoMajority = fmt.Errorf("%w; most of its peers must run and reach each other", ErrNoLeader)
 
 // noLeader returns the error for a failed wait for a leader.

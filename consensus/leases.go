@@ -23,7 +23,7 @@ func (c *Consensus) Lease() *lease.Lease { return c.lease }
 
 // settle waits until no member can read, under its lease, a value that the commit has replaced.
 func (c *Consensus) settle(ctx context.Context, done Commit, ops []pinset.Op) error {
-	if !slices.Contains(done.Errs, nil) { // nothing has changed
+	if !slices.Contains(done.Errs, nil) { // every operation has failed, so no value has changed
 		return nil
 	}
 	if err := c.lease.Settle(ctx, done.Index, ops); err != nil {

@@ -52,7 +52,8 @@ func slogLevel(part string, l hclog.Level, args []any) slog.Level {
 // netPart is the name of raft's transport in its log lines.
 const netPart = "net"
 
-// ofPeer reports whether a line is about an attempt to reach a peer.
+// ofPeer reports whether the arguments of one of raft's log lines name a peer, as those about
+// failed calls do.
 func ofPeer(args []any) bool {
 	for i := 0; i < len(args); i += 2 {
 		if args[i] == "peer" || args[i] == "target" {

@@ -10,10 +10,10 @@ import (
 // Act is an action that an account performs on a resource.
 type Act int
 
-// The acts.
+// The values of Act.
 const (
-	See    Act = iota // read it, and find it in lists
-	Change            // replace, rename, hand over or remove it
+	See    Act = iota // read a resource, and find it in lists
+	Change            // replace, rename, hand over or remove a resource
 )
 
 // Thing is a kind of resource that accounts own.
@@ -52,9 +52,9 @@ func (o Owner) May(do Act, what Thing, owner string) bool {
 	}
 }
 
-// Sees reports whether the owner may see a pin. It belongs to the accounts of all its claims.
+// Sees reports whether the owner may see a pin. A pin belongs to the accounts of all its claims.
 func (o Owner) Sees(e pinset.Entry) bool {
-	if len(e.Claims) == 0 { // stored without claims: the operator's
+	if len(e.Claims) == 0 { // a pin stored without claims belongs to the operator
 		return o.May(See, APin, "")
 	}
 	return slices.ContainsFunc(e.Claims, func(c pinset.Claim) bool {
@@ -62,8 +62,9 @@ func (o Owner) Sees(e pinset.Entry) bool {
 	})
 }
 
-// Edits returns the claim that changes when the owner edits a pin: its own or, failing that, the
-// pin's only claim, if it belongs directly to an account and the owner may change it.
+// Edits returns the claim that changes when the owner edits a pin. That is the owner's own claim,
+// if there is one. Otherwise it is the pin's only claim, provided that the owner may change it and
+// that it is not a resource's claim.
 func (o Owner) Edits(claims []pinset.Claim) (_ pinset.Claim, ok bool) {
 	for _, c := range claims {
 		sole := len(claims) == 1 && !IsResource(c.Owner)
@@ -117,11 +118,11 @@ func (o Owner) Event(e pinset.Event) (_ pinset.Event, sees bool) {
 // Some claims belong to a resource rather than directly to an account. Their Owner is a prefix
 // followed by the resource's ID, and their Account is the resource's account.
 const (
-	ForRequest = "request " // of the pinning service
-	ForName    = "name "    // of a published name
-	ForBucket  = "bucket "  // of the S3 API
+	ForRequest = "request " // prefix for a request of the pinning service
+	ForName    = "name "    // prefix for a published name
+	ForBucket  = "bucket "  // prefix for an S3 bucket
 
-	forOther = "of " // followed by the kind, see ClaimPrefix
+	forOther = "of " // prefix for any other kind of resource, see ClaimPrefix
 )
 
 // ClaimPrefix returns the prefix for the claims of any other kind of resource, such as "albums".
@@ -137,7 +138,7 @@ func IsResource(owner string) bool {
 // even if a restore brings back the pin without the record of its object.
 const PrivatePin = "private content of "
 
-// IsPrivate reports whether a claim is on encrypted content, which nobody needs to find.
+// IsPrivate reports whether a claim is on encrypted content, see PrivatePin.
 func IsPrivate(c pinset.Claim) bool { return strings.HasPrefix(c.Pin.Name, PrivatePin) }
 
 // AccountOf returns the account that a claim belongs to, for May.
@@ -154,8 +155,8 @@ func AccountOf(c pinset.Claim) string {
 	}
 }
 
-// ClaimOf returns a new claim for an owner. by is the owner of the claim: the name of the account,
-// or of one of its requests.
+// ClaimOf returns a new claim made by o. The parameter by becomes the claim's Owner: it names
+// either the account or one of its resources.
 func (o Owner) ClaimOf(by string) pinset.Claim {
 	c := pinset.Claim{Owner: by}
 	switch {

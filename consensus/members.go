@@ -22,7 +22,7 @@ type memberChange struct {
 
 // servers returns raft's latest configuration, which may not be committed yet.
 func (c *Consensus) servers() []raft.Server {
-	// raft serves this from memory.
+	// GetConfiguration reads from memory, and does not block.
 	f := c.raft.GetConfiguration()
 	if f.Error() != nil {
 		return nil
@@ -124,8 +124,8 @@ func (c *Consensus) RmPeer(ctx context.Context, id peer.ID) error {
 	return nil
 }
 
-// changeMember sends the change to the current leader and retries until ctx ends. Both changes are
-// idempotent.
+// changeMember sends a membership change to the current leader and retries until ctx ends. Adding
+// and removing a member are both idempotent.
 func (c *Consensus) changeMember(ctx context.Context, change memberChange) error {
 	if err := CheckOwner(ctx); err != nil {
 		return err
@@ -163,7 +163,8 @@ func (c *Consensus) changeMemberAsLeader(change memberChange) error {
 	case len(servers) == 1:
 		return invalid(errors.New("the only member cannot be removed"))
 	case id == c.id.String():
-		// The next leader removes this peer, because the caller retries.
+		// A leader does not remove itself. It hands over the leadership, and the caller retries with the
+		// next leader.
 		if err := c.transfer(anyVoter); voterFailed(err) {
 			c.log.Warn("handover before removal failed", "error", err)
 		}
@@ -181,8 +182,8 @@ func (c *Consensus) changeMemberAsLeader(change memberChange) error {
 	}
 }
 
-// confirmAsLeader waits until the latest configuration is committed. It serves a membership change
-// that this configuration already includes.
+// confirmAsLeader waits until raft's latest configuration is committed. It is called for a
+// membership change that the configuration already includes.
 func (c *Consensus) confirmAsLeader() error {
 	if err := c.raft.Barrier(enqueueTimeout).Error(); err != nil {
 		return ErrUnknownOutcome
@@ -196,7 +197,7 @@ type Status struct {
 	Leader peer.ID // empty when unknown
 	// State is raft's name for the role: Leader, Follower, Candidate, Shutdown.
 	State string
-	Voter bool // has a vote; see Spares for the members that need none
+	Voter bool // this peer has a vote
 	Term  uint64
 	// Applied is the last applied entry that holds operations, LastIndex the last entry of this peer's
 	// log.
@@ -212,7 +213,7 @@ type Status struct {
 	Waiting map[peer.ID]string
 }
 
-// Status may be called at any time, even after Close.
+// Status returns this peer's role and log position. It may be called even after Close.
 func (c *Consensus) Status() Status {
 	leader, _ := c.leaders.refresh()
 	s := Status{

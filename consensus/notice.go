@@ -16,19 +16,21 @@ import (
 
 // notices tracks the state of each follower, as seen from the leader's appends.
 type notices struct {
-	proposing atomic.Int64 // proposals in progress, whose appends make notices unnecessary
+	// proposing counts the proposals in progress. While there are any, no notices are sent, because
+	// their appends carry the commit index.
+	proposing atomic.Int64
 
 	mu        sync.Mutex
 	followers map[raft.ServerID]*follower
 }
 
-// follower is the last successful append to a member.
+// follower records the leader's last successful append to one member.
 type follower struct {
 	target raft.ServerAddress
 	// notice is an empty append after the member's last acknowledged entry. It has the commit index
 	// that the member knows.
 	notice raft.AppendEntriesRequest
-	lost   bool // the last call failed
+	lost   bool // the last append to the member got no response
 }
 
 // isHeartbeat reports whether an append carries no information about the log.
@@ -73,7 +75,8 @@ func (n *notices) lastAcknowledged(id raft.ServerID, term uint64) uint64 {
 }
 
 // announce sends a notice to each follower that holds entries it does not know are committed. It
-// does not wait. Callers are raft's goroutines or inside the gate, so none races with Close.
+// does not wait. It cannot race with Close, because its callers are raft's goroutines or have
+// entered Consensus.gate.
 func (g *guard) announce() {
 	n := &g.notices
 	if n.proposing.Load() > 0 {
@@ -81,8 +84,8 @@ func (g *guard) announce() {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	// The term is read last. If it still matches a follower's term, the commit index refers to the
-	// same log as that follower's entries.
+	// Read the commit index before the term. If the term then equals that of a follower's last append,
+	// the index refers to the same log as that follower's entries.
 	commit := g.raft.CommitIndex()
 	term := g.raft.CurrentTerm()
 	for id, f := range n.followers {

@@ -43,23 +43,25 @@ type Options struct {
 	// Draining returns the members that are leaving, from the applied state. Others are preferred as
 	// voters. nil: there are none.
 	Draining func(context.Context, *Consensus) ([]peer.ID, error)
-	// Gone returns nil if the machine in a peer's record is gone for good, and otherwise why that is
-	// uncertain. If Gone is nil, it is never certain. The leader calls it for silent members whose
-	// slot has another member.
+	// Gone returns nil if the machine in a peer's record is gone for good, and otherwise an error that
+	// explains the doubt. If the field is nil, no machine counts as gone. The leader calls it for a
+	// silent member that shares its slot with another member.
 	Gone func(context.Context, pinset.MemberRecord) error
 	// Replaced reports whether a new member runs in place of a silent one, whose data is thus lost.
-	// others are the other responding members. nil: unknown.
+	// The parameter others lists the remaining members that respond. If the field is nil, no member
+	// counts as replaced.
 	Replaced func(silent, fresh pinset.MemberRecord, others []pinset.MemberRecord) bool
-	// PinSize returns the size of a pin if it is known immediately. It may stop counting above most.
-	// It is called for pins charged to an account with a byte quota. nil: no size is known.
+	// PinSize returns the size of a pin if it is known immediately. It may stop counting once the size
+	// exceeds the parameter most. It is called for pins charged to an account with a byte quota. nil:
+	// no size is known.
 	PinSize func(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool)
-	// Fatal is called when this peer can no longer apply committed entries (panic). It should exit the
-	// process, because the peer refuses all work afterwards.
+	// Fatal is called when this peer can no longer apply committed entries; nil: a panic. It should
+	// exit the process, because the peer refuses all work afterwards.
 	Fatal func(error)
 
 	// Outside returns the reason why this peer belongs to no cluster yet, or nil if it may find a
 	// leader at any moment. While there is a reason, calls that need a leader fail immediately with
-	// ErrNotMember and the reason. nil: there is none.
+	// ErrNotMember and the reason. If the field is nil, there is never a reason.
 	Outside func() error
 	// ExpectsNoLeader reports that a leader has been missing for longer than an election takes. New
 	// and waiting calls to the leader then fail with ErrNoLeader. nil: they always wait.
@@ -73,7 +75,7 @@ type Options struct {
 
 	// Observe receives durations and sizes of commits and disk writes.
 	Observe Observers
-	// Work counts the reads, writes and syncs of the state and the log; nil: nothing does.
+	// Work counts the reads, writes and syncs of the state and the log; nil: they are not counted.
 	Work *disk.Work
 	// Tracer starts the spans for entries that this peer commits for other peers' requests; nil: none.
 	Tracer trace.Tracer
@@ -81,8 +83,8 @@ type Options struct {
 	// BatchOps is how many operations go into one log entry (512). A single
 	// Commit call is never split, so one entry may hold more.
 	BatchOps int
-	// InFlight is how many entries this peer proposes at the same time (2). More would only make them
-	// smaller.
+	// InFlight is how many entries this peer proposes at the same time (2). A higher number would only
+	// make each entry smaller.
 	InFlight int
 	// QueueOps bounds the operations that wait to be proposed (32,768).
 	QueueOps int

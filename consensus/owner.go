@@ -34,8 +34,8 @@ func WithOwner(ctx context.Context, o Owner) context.Context {
 // AsOperator returns a context with the operator's unrestricted authority.
 func AsOperator(ctx context.Context) context.Context { return WithOwner(ctx, Owner{}) }
 
-// nobody is the Owner.Name for a context without an owner. No account has this ID. As a name, it is
-// preserved in derived owners, and in requests to other members.
+// nobody is the Owner.Name for a context without an owner. No account has this ID. Because it is an
+// ordinary string, it survives copies of the Owner and requests to other members.
 const nobody = "nobody"
 
 // ErrNoOwner refuses work whose context has no owner. It is a bug, and never the fault of a client.

@@ -25,9 +25,9 @@ type PinReader interface {
 
 var _ PinReader = (*pinset.Store)(nil)
 
-// EachPage calls f with all pins for which keep returns true, page by page. It reads size pins at a
-// time, so that it holds no view of the state while f runs. It may miss pins that are added or
-// removed meanwhile. It stops with f's error when f fails.
+// EachPage calls f with all pins for which keep returns true, page by page. The parameter size is
+// the number of pins read for one page. EachPage holds no view of the state while f runs, so it may
+// miss pins that are added or removed meanwhile. It stops with f's error when f fails.
 func EachPage(ctx context.Context, pins PinReader, size int, keep func(api.Pin) bool,
 	f func([]api.Pin) error) error {
 	query := pinset.Query{Limit: size}

@@ -13,12 +13,12 @@ import (
 	"github.com/underlay/underlay/consensus/voters"
 )
 
-// lostAfter is how many times Stabilization a voter must be silent before a spare replaces it. A
-// restart takes less.
+// lostAfter, multiplied by Stabilization, is how long a voter must be silent before a spare
+// replaces it. That is longer than a restart takes.
 const lostAfter = 3
 
-// CalculatePromotionsAndDemotions implements autopilot.Promoter. It returns the next step of
-// package voters.
+// CalculatePromotionsAndDemotions implements autopilot.Promoter. It returns the promotions and the
+// demotion that package voters chooses.
 func (s *succession) CalculatePromotionsAndDemotions(conf *autopilot.Config,
 	state *autopilot.State) autopilot.RaftChanges {
 	ctx, cancel := context.WithTimeout(s.d.c.ctx, passTimeout)
@@ -46,7 +46,8 @@ func (s *succession) CalculatePromotionsAndDemotions(conf *autopilot.Config,
 // handOverVote passes the lead to one of the successors, because this peer must lose its vote.
 // Autopilot could do that, but it would call raft without the precautions in transfer.go.
 func (c *Consensus) handOverVote(successors []peer.ID) {
-	err := c.transfer(func(id peer.ID) bool { // a full voter would hand the lead back
+	// Skip voters with a full disk, because they would hand the leadership back.
+	err := c.transfer(func(id peer.ID) bool {
 		return slices.Contains(successors, id) && c.hasRoomAt(id)
 	})
 	if voterFailed(err) {
@@ -54,7 +55,8 @@ func (c *Consensus) handOverVote(successors []peer.ID) {
 	}
 }
 
-// nextStep decides the next step, and marks the members that it leaves without a vote as spares.
+// nextStep chooses the next change of the voters, and marks the members that it leaves without a
+// vote as spares.
 func (s *succession) nextStep(ctx context.Context, conf *autopilot.Config,
 	state *autopilot.State) (voters.Step, error) {
 	c := s.d.c
@@ -72,7 +74,9 @@ func (s *succession) nextStep(ctx context.Context, conf *autopilot.Config,
 		member := voters.Member{ID: m.id, Zone: m.Zone, Voter: m.voter, Leader: m.id == c.id,
 			Draining: slices.Contains(draining, m.id), Barred: m.Edge || m.Removed || s.waits(all, m),
 			Health: s.health(m, conf.ServerStabilizationTime)}
-		if !m.voter { // a new leader fills vacancies without waiting for stabilization
+		// Non-voters use autopilot's stabilization time, which is waived on a new leader so that it fills
+		// vacancies immediately.
+		if !m.voter {
 			member.Health = s.health(m, state.ServerStabilizationTime(conf))
 		}
 		if m.Slot != "" && !m.voter && !member.Barred && member.Health == voters.Stable {

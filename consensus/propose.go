@@ -21,7 +21,7 @@ const (
 	enqueueTimeout = time.Second
 	// retryPause is the pause after a failed attempt. A leader change cuts it short.
 	retryPause = 25 * time.Millisecond
-	// slowEntry is the time above which the leader logs an entry as late.
+	// slowEntry is how long an entry may take to be applied before the leader logs a warning.
 	slowEntry = 2 * time.Second
 )
 
@@ -30,8 +30,8 @@ var errForgotten = errors.New("its outcome is forgotten")
 
 // proposal is the outcome of an entry that the leader has appended and applied.
 type proposal struct {
-	index  uint64 // of the entry in the log
-	packed []byte // results of its operations
+	index  uint64 // index of the entry in the log
+	packed []byte // results of the entry's operations, see pinset.UnpackResults
 	// forgotten means that the entry is too old to tell whether an earlier attempt was applied.
 	forgotten bool
 }
@@ -39,7 +39,7 @@ type proposal struct {
 // sendToLeader sends an entry to the current leader and retries until ctx ends. The log may thus
 // hold the entry more than once; the state machine applies it once.
 func (c *Consensus) sendToLeader(ctx context.Context, entry []byte, of requests) (proposal, error) {
-	sent := false // an earlier attempt may have succeeded
+	sent := false // set once an attempt may have appended the entry
 	giveUp := func(err error) (proposal, error) {
 		if sent {
 			return proposal{}, fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
@@ -119,7 +119,7 @@ func (c *Consensus) appendTraced(from peer.ID, entry []byte, step tracedStep) (p
 		err = errForgotten
 	}
 	if len(step.spans) > 0 {
-		step.end(err, attribute.Int64("raft.index", int64(done.index))) // an index fits int64
+		step.end(err, attribute.Int64("raft.index", int64(done.index)))
 	}
 	level := slog.LevelDebug
 	message := "entry applied"
@@ -128,7 +128,7 @@ func (c *Consensus) appendTraced(from peer.ID, entry []byte, step tracedStep) (p
 		level = slog.LevelWarn
 		message = "lost an entry"
 	case err != nil:
-		message = "entry not taken" // the proposer retries or reports it
+		message = "entry not taken" // logged at debug level: the proposer retries or reports it
 	case took > slowEntry:
 		level = slog.LevelWarn
 		message = "entry applied late"
@@ -148,7 +148,7 @@ func (c *Consensus) appendTraced(from peer.ID, entry []byte, step tracedStep) (p
 }
 
 // appendAsLeader appends an entry to the log if this peer leads, and waits until it is applied or
-// lost. It needs no context, because raft returns within its lease even without a majority.
+// lost. It needs no context, because without a majority raft gives up after its LeaderLeaseTimeout.
 func (c *Consensus) appendAsLeader(entry []byte) (proposal, error) {
 	if !c.gate.Enter() {
 		return proposal{}, errStopping

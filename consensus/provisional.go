@@ -35,13 +35,15 @@ type Provisional struct {
 	note    pinset.Value
 }
 
-// Done returns the operation that marks the charge as final, unless it was marked again meanwhile.
+// Done returns the operation that removes the charge's provisional mark. The operation fails if the
+// mark was set again since Provisionals read it.
 func (p Provisional) Done() pinset.Op {
 	return pinset.DelValueOp(p.note.Key).IfRevision(p.note.Revision)
 }
 
-// Provisionals returns up to limit provisional charges that this peer has applied. They follow
-// after, which is zero for the first ones.
+// Provisionals returns up to limit provisional charges from this peer's applied state. To get the
+// next page, pass the last charge of the previous page as after; the zero value starts at the
+// beginning.
 func (c *Consensus) Provisionals(ctx context.Context, after Provisional,
 	limit int) ([]Provisional, error) {
 	from := max(provisionalKeys, after.note.Key+"\x00")

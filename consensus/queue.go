@@ -12,11 +12,12 @@ import (
 // call is one Commit in progress.
 type call struct {
 	of    context.Context // the caller's context, which identifies the request
-	count int             // operations
+	count int             // number of operations
 	body  []byte          // the encoded operations
 	done  chan callResult
 
-	elem *list.Element // place in the queue, nil once taken; guarded by the queue
+	// elem is the call's place in the queue, or nil once it has left. The queue's mutex guards it.
+	elem *list.Element
 }
 
 type callResult struct {
@@ -32,7 +33,7 @@ func newCall(of context.Context, count int, body []byte) *call {
 type queue struct {
 	maxOps   int
 	maxBytes int
-	wake     chan struct{} // has a token while calls wait
+	wake     chan struct{} // signalled while calls are waiting
 	closing  chan struct{}
 
 	mu     sync.Mutex

@@ -51,13 +51,15 @@ func (e *QuotaError) ErrorCode() httperr.Code { return httperr.OverQuota }
 
 // OverBytes returns the error for content of the given size that exceeds the account's quota.
 func (c *Consensus) OverBytes(account Owner, bytes uint64) *QuotaError {
-	usage, _ := c.machine.Account(account.Name) // only for the message
+	// The usage appears only in the error's message, which shows 0 if the read fails.
+	usage, _ := c.machine.Account(account.Name)
 	return &QuotaError{Account: account, Usage: usage, Bytes: bytes, err: ErrOverBytes,
 		name: c.accountLabel(account.Name)}
 }
 
-// CheckSize refuses content early if no commit could charge it to the account: it exceeds the whole
-// quota, and all content that it could replace. The error is a QuotaError.
+// CheckSize returns a QuotaError if no commit could ever charge content of this size to the
+// account. That is so if the size exceeds both MaxBytes and the account's current usage, which is
+// the most that the content could replace.
 func (c *Consensus) CheckSize(account Owner, bytes uint64) error {
 	if account.MaxBytes == 0 || bytes <= account.MaxBytes {
 		return nil
@@ -93,15 +95,16 @@ func (c *Consensus) accountLabel(id string) string {
 // Usage returns the usage that counts toward an account's quota, linearizably unless ctx is stale.
 // Interim pins count only with their bytes.
 func (c *Consensus) Usage(ctx context.Context, account string) (pinset.Account, error) {
-	if _, err := c.UsageWithInterim(ctx, account); err != nil { // for its checks and Barrier
+	// UsageWithInterim is called only to check the context's owner and to run the Barrier.
+	if _, err := c.UsageWithInterim(ctx, account); err != nil {
 		return pinset.Account{}, err
 	}
 	usage, err := c.usageOf(ctx, account, nil)
 	return usage.Account, err
 }
 
-// UsageWithInterim is Usage with all pins of the account, as the API of every release reports it.
-// It has the same bytes, and needs no search for interim pins.
+// UsageWithInterim is Usage, but includes interim pins in the number of pins, as the API of every
+// release does. It is cheaper, because it needs no search for interim pins.
 func (c *Consensus) UsageWithInterim(ctx context.Context, account string) (pinset.Account, error) {
 	if err := CheckOwner(ctx); err != nil {
 		return pinset.Account{}, fmt.Errorf("read usage of %s: %w", account, err)
@@ -118,7 +121,8 @@ type maintenanceKey struct{}
 const ByCluster = "cluster"
 
 // WithMaintenance returns a context for changes that the cluster makes on its own, such as
-// assigning new holders. Their commits skip the step protect, so they settle no charges.
+// assigning new holders. Commits under it do not call protect, so charges of unknown size stay
+// unsettled.
 func WithMaintenance(ctx context.Context) context.Context {
 	return context.WithValue(ctx, maintenanceKey{}, true)
 }
@@ -148,7 +152,7 @@ func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
 	if len(ops) == 0 {
 		return nil
 	}
-	// A failed operation found its pin gone, or already settled.
+	// The results of the operations are ignored: one fails only if its pin is gone or already settled.
 	if _, err := c.Commit(AsSideEffect(ctx), ops...); err != nil {
 		return fmt.Errorf("protect pins from the quotas of other accounts: %w", err)
 	}
@@ -177,14 +181,18 @@ func (c *Consensus) explainQuotaErrors(ctx context.Context, account Owner, b *bi
 		if !errors.Is(err, ErrOverPins) && !errors.Is(err, ErrOverBytes) {
 			continue
 		}
-		_ = c.machine.WaitApplied(ctx, done.Index) // otherwise the usage may be stale
+		// Wait for the entry, so that the error shows the current usage. If the wait fails, it shows an
+		// older usage.
+		_ = c.machine.WaitApplied(ctx, done.Index)
 		full := c.OverBytes(account, b.ops[i].Bytes)
 		full.err = err
 		done.Errs[i] = full
 		if !errors.Is(err, ErrOverPins) {
 			continue
 		}
-		if usage, err := c.usageOf(ctx, account.Name, nil); err == nil { // else keep the quota error
+		// If the usage cannot be read, the result stays the QuotaError, whose usage includes interim
+		// pins.
+		if usage, err := c.usageOf(ctx, account.Name, nil); err == nil {
 			full.Usage = usage.Account
 			if atomic && ctx.Value(interimKey{}) == nil && b.mayFitNow(account, usage) {
 				done.Errs[i] = errStaleLimit

@@ -34,7 +34,8 @@ func Recover(dir string, id peer.ID, log *slog.Logger) error {
 	conf.LocalID = raft.ServerID(id.String())
 	conf.Logger = newRaftLogger(log)
 	address := raft.ServerAddress(id.String())
-	_, transport := raft.NewInmemTransport(address) // only encodes the address
+	// RecoverCluster needs a transport only to encode the peer's address.
+	_, transport := raft.NewInmemTransport(address)
 	members := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: conf.LocalID,
 		Address: address}}}
 	err = raft.RecoverCluster(conf, releasing{s.machine}, s.log, s.log, s.snapshots,
@@ -45,8 +46,8 @@ func Recover(dir string, id peer.ID, log *slog.Logger) error {
 	return nil
 }
 
-// releasing releases each snapshot after it is written. Upstream: raft's RecoverCluster never calls
-// Release.
+// releasing wraps a state machine so that each snapshot is released after it is written. Upstream:
+// raft's RecoverCluster never calls Release.
 type releasing struct{ raft.FSM }
 
 // Snapshot implements raft.FSM.

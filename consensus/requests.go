@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// requests are the requests behind an entry, one context for each call. The contexts only identify
-// requests: their calls may have returned. They never enter the log.
+// requests has the contexts of the calls in one entry, for logs and traces. A context may have
+// ended already, and is never stored in the entry.
 type requests []context.Context
 
 // pack returns the requests in the form that the leader receives, nil if there are none.
@@ -49,8 +49,8 @@ type tracedStep struct {
 	spans []request.Span
 }
 
-// begin starts a step for the requests. It allocates nothing if none is traced. The caller must
-// call end.
+// begin starts a tracedStep with a span for each traced request. It allocates nothing if no request
+// is traced. The caller must call end.
 func (rs requests) begin(name string) tracedStep {
 	w := tracedStep{of: rs}
 	for i, above := range rs {
@@ -67,7 +67,7 @@ func (rs requests) begin(name string) tracedStep {
 	return w
 }
 
-// receive is begin for requests that another peer has packed.
+// receive starts a tracedStep for requests that another peer has packed.
 func receive(packed []string, tracer trace.Tracer, name string) tracedStep {
 	w := tracedStep{of: make(requests, len(packed))}
 	for i, p := range packed {

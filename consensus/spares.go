@@ -12,9 +12,9 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// sparePrefix and a member's ID form the key of an empty value. The leader sets it when it passes
-// over a stable member, or takes a member's vote. Raft's configuration does not distinguish such a
-// spare from a new member. The value means nothing while the member votes.
+// sparePrefix and a member's ID form the key of an empty value. The leader sets it when it gives a
+// stable member no vote, or demotes a voter. Raft's configuration does not distinguish such a spare
+// from a new member. The value means nothing while the member votes.
 const sparePrefix = space.Member + "/spare/"
 
 // Spares returns the members that lack a vote by design: the edges, and those beyond the limit of
@@ -68,7 +68,7 @@ func (c *Consensus) markedSpares(ctx context.Context) ([]peer.ID, error) {
 	return ids, nil
 }
 
-// markSpares commits the marks of these members.
+// markSpares commits a value under sparePrefix for each of the members.
 func (c *Consensus) markSpares(ctx context.Context, ids []peer.ID) error {
 	if len(ids) == 0 {
 		return nil

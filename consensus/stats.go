@@ -36,16 +36,16 @@ type Stats struct {
 	CommitIndex, AppliedIndex uint64
 	LeaderChanges             uint64
 	Voters, NonVoters         int
-	Pins                      uint64 // in this peer's applied state
+	Pins                      uint64 // number of pins in this peer's applied state
 
-	// Operations in this peer's calls, by outcome.
+	// These count the operations that were submitted on this peer: all of them, and by outcome.
 	Proposed, Committed, Refused, Failed uint64
-	// QueuedOps and QueuedBytes are not in an entry yet.
+	// QueuedOps and QueuedBytes measure the operations that are waiting for a log entry.
 	QueuedOps, QueuedBytes int
 	SnapshotBytes          int64 // size of the newest snapshot
 }
 
-// counters are the counters of Stats.
+// counters holds the values of Stats that the Consensus counts itself.
 type counters struct {
 	proposed, committed, refused, failed atomic.Uint64
 	snapshotBytes                        atomic.Int64
@@ -53,7 +53,7 @@ type counters struct {
 
 // end counts the outcome of a call's operations.
 func (n *counters) end(operations int, done Commit, err error) {
-	ops := uint64(operations) // never negative
+	ops := uint64(operations)
 	n.proposed.Add(ops)
 	if err != nil {
 		n.failed.Add(ops)
@@ -68,7 +68,7 @@ func (n *counters) end(operations int, done Commit, err error) {
 	}
 }
 
-// Stats may be called at any time, even after Close.
+// Stats returns this peer's consensus statistics. It may be called even after Close.
 func (c *Consensus) Stats() Stats {
 	s := Stats{
 		Status:      c.Status(),
@@ -86,6 +86,6 @@ func (c *Consensus) Stats() Stats {
 			s.NonVoters++
 		}
 	}
-	s.Pins, _ = c.machine.Len(context.Background()) // 0 after Close
+	s.Pins, _ = c.machine.Len(context.Background()) // Len fails after Close; Pins is then 0
 	return s
 }

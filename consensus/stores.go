@@ -19,7 +19,7 @@ import (
 type stores struct {
 	machine   *pinset.Machine
 	log       logStore
-	terms     *terms // the term and the vote, stored in log
+	terms     *terms // raft's term and vote, which the logStore holds
 	snapshots raft.SnapshotStore
 
 	incomplete bool // the state was marked incomplete when opened; see complete.go
@@ -30,12 +30,12 @@ type logStore interface {
 	raft.LogStore
 	raft.StableStore
 	io.Closer
-	Arm() // makes later failures fatal
+	Arm() // makes all later failures of the log fatal
 }
 
 // storage is the backend that the stores use. The simulation replaces it.
 type storage struct {
-	fs            vfs.FS                                   // of the state
+	fs            vfs.FS                                   // the file system of the state
 	renew         func(dir string, log *slog.Logger) error // swaps a damaged state for an empty one
 	openLog       func(o Options, room func() bool) (logStore, error)
 	openSnapshots func(Options) (raft.SnapshotStore, error)
@@ -61,8 +61,8 @@ func openStores(o Options, on storage, closing <-chan struct{},
 			err = errors.Join(err, s.close())
 		}
 	}()
-	// The state comes first, because its lock detects another process immediately. The log would block
-	// instead.
+	// Open the state before the log. If another process uses the directory, the state's lock fails
+	// immediately, while the log would block.
 	if err := on.renew(filepath.Join(o.Dir, stateDir), o.Logger); err != nil {
 		return s, err
 	}
@@ -94,7 +94,8 @@ func openStores(o Options, on storage, closing <-chan struct{},
 		return s, err
 	}
 	err = s.machine.RestoreIfBehind(s.snapshots)
-	if errors.Is(err, ErrCorrupt) { // the checksum is valid, so the format must be unknown
+	// The snapshot has passed its checksum, so a decoding error means an unknown format.
+	if errors.Is(err, ErrCorrupt) {
 		err = fmt.Errorf("%w: %v", disk.ErrVersion, err)
 	}
 	if err != nil {
@@ -173,8 +174,8 @@ func (s *stores) trimLog() error {
 	return nil
 }
 
-// extent returns the first and the last index of the log and the index of the snapshot; 0 if there
-// is none.
+// extent returns the first and the last index of the log, and the last index of the snapshot. An
+// index is 0 if the log is empty or the snapshot is missing.
 func (s *stores) extent() (first, last, snapshot uint64, err error) {
 	first, err = s.log.FirstIndex()
 	if err != nil {
@@ -206,7 +207,6 @@ func openLog(o Options, room func() bool) (logStore, error) {
 }
 
 func openSnapshots(o Options) (raft.SnapshotStore, error) {
-	// One snapshot is enough: the state itself is the second copy.
 	s, err := raftstore.OpenSnapshots(filepath.Join(o.Dir, snapshotDir))
 	if err != nil {
 		return nil, err
@@ -226,7 +226,8 @@ func (s *stores) checkConsistent(dir string) error {
 		return fmt.Errorf("%w: the log in %s begins with entry %d, the snapshot in %s ends at %d",
 			ErrCorrupt, logPath, first, filepath.Join(dir, snapshotDir), snapshot)
 	}
-	// Such a state would skip entries of the next cluster that the peer joins.
+	// A state that is ahead of both log and snapshot would skip entries of the next cluster that the
+	// peer joins.
 	if applied := s.machine.Applied(); applied > max(last, snapshot) {
 		return fmt.Errorf("%w: the state in %s has applied entry %d, the log in %s ends at %d: one of "+
 			"them has lost data, or they do not belong together",

@@ -39,10 +39,11 @@ type succession struct {
 	autopilot.StablePromoter
 	d *autopilotDelegate
 
-	answers map[peer.ID]goneAnswer // used only by autopilot's goroutine
+	// answers caches the results of Options.Gone. Only autopilot's goroutine uses it.
+	answers map[peer.ID]goneAnswer
 
 	mu      sync.Mutex
-	waiting map[peer.ID]string // members without a vote, with the reason
+	waiting map[peer.ID]string // why each new member is still waiting for its slot's vote
 }
 
 // goneAnswer is the cached result of Options.Gone for a member's record.
@@ -54,8 +55,9 @@ type goneAnswer struct {
 
 var _ autopilot.Promoter = (*succession)(nil)
 
-// replaced reports whether a member came back under a new ID, without its data. fresh must be a new
-// member, because two established members may have similar records.
+// replaced reports whether the silent member old has come back as the member fresh, with a new ID
+// and without its data. Only a new member qualifies, because two established members may have
+// similar records.
 func (s *succession) replaced(all []candidate, old, fresh candidate) bool {
 	if old.silence == 0 || fresh.silence > 0 || !fresh.isNew() {
 		return false
@@ -69,7 +71,8 @@ func (s *succession) replaced(all []candidate, old, fresh candidate) bool {
 	return s.d.c.opts.Replaced(old.record, fresh.record, others)
 }
 
-// inherits reports whether fresh is the heir of old: it has the same slot, or has replaced old.
+// inherits reports whether the member fresh is the heir of the member old: both have the same
+// slot, or fresh has replaced old.
 func (s *succession) inherits(all []candidate, old, fresh candidate) bool {
 	return old.id != fresh.id &&
 		(old.Slot != "" && old.Slot == fresh.Slot || s.replaced(all, old, fresh))
@@ -80,10 +83,10 @@ func (s *succession) hasReplaced(all []candidate, fresh candidate) bool {
 	return slices.ContainsFunc(all, func(old candidate) bool { return s.replaced(all, old, fresh) })
 }
 
-// waits reports whether a member must not get a vote yet, because it is the heir of a voter. A
-// member that has replaced a spare also waits until that spare is removed, because a replacement is
-// recognized only while it has no vote. With fewer than minVoters voters it does not wait, since
-// that removal might never come.
+// waits reports whether a member must not get a vote yet. The heir of a voter waits, see
+// inherits. So does the replacement of a spare until that spare is removed, because only a member
+// without a vote is recognized as a replacement. That second wait is skipped with fewer than
+// minVoters voters, since the removal might never come.
 func (s *succession) waits(all []candidate, fresh candidate) bool {
 	if fresh.voter {
 		return false
@@ -112,7 +115,8 @@ func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *a
 	waiting := make(map[peer.ID]string)
 	all, err := s.candidates(ctx, state)
 	if err != nil {
-		return failed // CalculatePromotionsAndDemotions has logged the same failure
+		// Add no removals. CalculatePromotionsAndDemotions makes the same call, and logs its error.
+		return failed
 	}
 	for _, old := range all {
 		heirs := slices.DeleteFunc(slices.Clone(all), func(m candidate) bool {
@@ -154,8 +158,8 @@ func (s *succession) gone(ctx context.Context, all []candidate, old candidate, h
 	return answers[old.id].err
 }
 
-// askGone returns whether a silent member's machine is gone. A yes is cached for the same record,
-// any other result for Stabilization.
+// askGone returns the result of Options.Gone for a silent member. While the member's record is
+// unchanged, it reuses a nil result indefinitely, and an error for Stabilization.
 func (s *succession) askGone(ctx context.Context, m candidate) goneAnswer {
 	last, asked := s.answers[m.id]
 	if asked && last.record == string(m.record.Record) &&
@@ -169,7 +173,8 @@ func (s *succession) askGone(ctx context.Context, m candidate) goneAnswer {
 // withGone adds a member whose machine is gone to the members to remove.
 func withGone(failed *autopilot.FailedServers, m candidate) *autopilot.FailedServers {
 	gone := m.server.Server
-	gone.NodeStatus = autopilot.NodeLeft // the reason, for RemoveFailedServer
+	// NodeLeft tells RemoveFailedServer that the member is gone for good.
+	gone.NodeStatus = autopilot.NodeLeft
 	list := &failed.FailedNonVoters
 	if m.voter {
 		list = &failed.FailedVoters

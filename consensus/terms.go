@@ -30,7 +30,7 @@ type terms struct {
 	raft.StableStore
 	changing chan struct{} // a lock, held while the term rises or a heartbeat is handled
 	current  atomic.Uint64
-	vote     uint64 // term of the vote whose candidate raft stores next
+	vote     uint64 // term of the vote being stored; Set writes it after the candidate
 }
 
 func newTerms(s raft.StableStore) (*terms, error) {
@@ -66,7 +66,8 @@ func (t *terms) Set(key, value []byte) error {
 func (t *terms) set(value uint64) error {
 	switch current := t.current.Load(); {
 	case value == current:
-		return nil // a heartbeat sets only the current term, and holds the lock already
+		// Return without taking the lock: a heartbeat sets the current term while holding it.
+		return nil
 	case value < current:
 		return fmt.Errorf("raft would go back from term %d to %d", current, value)
 	}
@@ -79,8 +80,8 @@ func (t *terms) set(value uint64) error {
 	return nil
 }
 
-// whileCurrent calls handle if term is the current one, and keeps the term until handle returns.
-// Otherwise it returns false.
+// whileCurrent calls handle and returns true if term is the current term. The term cannot change
+// until handle returns.
 func (t *terms) whileCurrent(term uint64, handle func()) bool {
 	t.changing <- struct{}{}
 	defer func() { <-t.changing }()

@@ -23,7 +23,7 @@ var errNoSuccessor = errors.New("no other voter is connected and able to take th
 
 // transfers remembers the transfers of leadership that have failed in one term.
 type transfers struct {
-	running sync.Mutex // held during an attempt
+	running sync.Mutex // held during an attempt to transfer the leadership
 
 	mu     sync.Mutex
 	term   uint64
@@ -52,7 +52,7 @@ func (t *transfers) noteFailure(id peer.ID, term, lastIndex uint64) {
 // failedTransfers are the failures of one voter.
 type failedTransfers struct {
 	count     int
-	lastIndex uint64 // of this peer's log, at the latest failure
+	lastIndex uint64 // last index of this peer's log at the latest failure
 }
 
 func anyVoter(peer.ID) bool { return true }
@@ -81,7 +81,8 @@ func (c *Consensus) transferTo(id peer.ID) error {
 	}
 	defer c.transfers.running.Unlock()
 	term := c.raft.CurrentTerm()
-	if !slices.Contains(c.successors(term), id) { // a transfer to this voter has just failed
+	// Check the voter again under the lock, because a concurrent transfer to it may just have failed.
+	if !slices.Contains(c.successors(term), id) {
 		return errNoSuccessor
 	}
 	to := id.String()
@@ -94,7 +95,8 @@ func (c *Consensus) transferTo(id peer.ID) error {
 }
 
 // voterFailed reports whether an error of transfer means that a voter was asked and did not take
-// the lead. The other errors come at once, so a warning about them would repeat at every retry.
+// the lead. All other errors occur immediately, so a warning about them would repeat at every
+// retry.
 func voterFailed(err error) bool {
 	return err != nil && !errors.Is(err, errNoSuccessor) && !errors.Is(err, ErrClosed) &&
 		!errors.Is(err, raft.ErrLeadershipTransferInProgress)

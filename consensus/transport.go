@@ -31,9 +31,10 @@ const holdDial = 15 * time.Second
 type streams struct {
 	host     host.Host
 	incoming chan net.Conn
-	ctx      context.Context // cancels outgoing dials; cancelled by cut
+	// ctx is the context of outgoing dials. The method cut cancels it.
+	ctx      context.Context
 	cancel   context.CancelFunc
-	closed   chan struct{} // unblocks Accept
+	closed   chan struct{} // closed by Close, to unblock Accept
 	once     sync.Once
 	notifiee network.Notifiee
 
@@ -41,7 +42,7 @@ type streams struct {
 	isCut     bool
 	open      map[*conn]struct{}
 	handlers  sync.WaitGroup  // incoming conns that raft has not closed yet
-	connected syncs.Broadcast // when any peer connects
+	connected syncs.Broadcast // signalled when any peer connects
 }
 
 var _ raft.StreamLayer = (*streams)(nil)
@@ -80,7 +81,7 @@ func (s *streams) handle(st network.Stream) {
 	select {
 	case s.incoming <- c:
 	case <-s.ctx.Done():
-		_ = c.Close() // raft never saw it
+		_ = c.Close() // the streams were cut before raft accepted this one
 	}
 }
 
@@ -154,8 +155,9 @@ func (s *streams) dial(id peer.ID, timeout time.Duration) (net.Conn, error) {
 	return c, nil
 }
 
-// awaitPeer waits until the peer connects to this one. It returns false when the time is up or the
-// layer is cut, and immediately if the peer is connected but refuses the stream.
+// awaitPeer waits until a disconnected peer connects to this one. It returns false if the timer
+// hold fires or cut is called first. It returns false immediately for a connected peer, because
+// that peer has refused the stream.
 func (s *streams) awaitPeer(id peer.ID, connected <-chan struct{}, hold <-chan time.Time) bool {
 	if s.host.Network().Connectedness(id) == network.Connected {
 		return false

@@ -34,8 +34,8 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 		index: m.Applied(), difference: make(groups)}
 	defer a.batch.Close()
 	for i, l := range logs {
-		// Leaders running releases before 0.3 append entries without data, to announce a commit. After a
-		// restart, raft replays already applied entries.
+		// Skip entries without operations, and entries that raft repeats after a restart. Leaders of
+		// releases before 0.3 append empty entries to announce a commit.
 		if l.Type != raft.LogCommand || len(l.Data) == 0 || l.Index <= a.index {
 			continue
 		}
@@ -66,10 +66,10 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 type application struct {
 	*Machine
 	batch database.Batch
-	index uint64           // last entry applied
+	index uint64           // index of the last entry applied
 	term  uint64           // term of the entry at index
-	slots map[string]*slot // by key
-	undo  []undo           // changes of the current call
+	slots map[string]*slot // the keys read or changed so far
+	undo  []undo           // the current call's changes, to undo if it fails
 
 	difference groups // the batch's changes to the Totals
 
@@ -198,7 +198,8 @@ func (a *application) remove(op *Op, s *slot) (byte, error) {
 	return resultOK, a.countFor(op.Pin.Cid)
 }
 
-// addEvent records a pinset change. stored is the pin before the change.
+// addEvent records the event of a pin or unpin operation. The parameter stored is the encoded pin
+// before the change.
 func (a *application) addEvent(op *Op, stored []byte) error {
 	if !op.ChangesPin() {
 		return nil
@@ -207,13 +208,13 @@ func (a *application) addEvent(op *Op, stored []byte) error {
 	if err != nil {
 		return err
 	}
-	at := Position{a.index, uint64(len(a.events)-a.first) + 1} // never negative
+	at := Position{a.index, uint64(len(a.events)-a.first) + 1}
 	a.events = append(a.events, Event{At: at, Kind: op.Kind, Cid: op.Pin.Cid, Name: op.Pin.Name,
 		Time: a.time, By: a.by, Source: a.source, Detail: a.detail, Shares: shares})
 	return nil
 }
 
-// by returns the value of the call's operation i, if that sets ByKey.
+// by returns the data of the call's operation i if that operation sets ByKey, and otherwise "".
 func (call entryCall) by(i int) string {
 	if i < len(call.ops) && call.ops[i].Kind == OpSetValue && call.ops[i].Value.Key == ByKey {
 		return string(call.ops[i].Value.Data)
@@ -232,7 +233,8 @@ func (op *Op) storeKey() []byte {
 func (a *application) applyMember(op *Op) error {
 	var record []byte
 	if op.Kind == OpSetMember {
-		record = append([]byte{}, op.Member.Record...) // never nil, because an empty record is a record
+		// An empty record must not be nil, because set would delete the key.
+		record = append([]byte{}, op.Member.Record...)
 	}
 	return a.set(append([]byte{keyMember}, op.Member.ID...), record)
 }

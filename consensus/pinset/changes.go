@@ -14,8 +14,8 @@ import (
 // maxDirty bounds the set of changed CIDs waiting for the consumer.
 const maxDirty = 65536
 
-// Changes lists the pins that may have changed since the previous call of Next. It has no values:
-// read those from the state.
+// Changes lists the pins that may have changed since the previous call of Next. It has only their
+// CIDs: read the pins from the state.
 type Changes struct {
 	// All means that anything may have changed: a snapshot was restored, or the consumer fell too far
 	// behind.

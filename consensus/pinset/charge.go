@@ -38,9 +38,10 @@ func (a *application) charge(op *Op, s *slot) (byte, error) {
 	return resultOK, a.countFor(op.Pin.Cid, want.counted(want.Known))
 }
 
-// recount charges a pin to exactly the accounts of its claims. If the operation's account is newly
-// charged, the pin must fit its quota. Sizes that are still unknown count as settled with 0 bytes,
-// so that a pin with several owners is not removed because of one owner's quota.
+// recount removes the charges of accounts that no longer have a claim on the pin. It adds the
+// operation's charge if that account has a claim but no charge yet, and the pin fits its quota. It
+// settles unknown sizes at 0 bytes, so that one owner's quota cannot remove a pin with several
+// owners.
 func (a *application) recount(op *Op) (byte, error) {
 	claimed := func(account string) bool {
 		return slices.ContainsFunc(op.claims, func(c Claim) bool { return c.Account == account })
@@ -66,8 +67,9 @@ func (a *application) recount(op *Op) (byte, error) {
 	return resultOK, a.countFor(op.Pin.Cid, append(held, want.counted(true))...)
 }
 
-// admit stores the limits of a charge if it fits the account's quota. before is the pin's current
-// charge, which want replaces.
+// admit checks that a new charge fits its account's quota, and then stores the charge's limits in
+// the account. The parameter before is the account's existing charge for the pin, which the new one
+// replaces.
 func (a *application) admit(want *Charge, before Counted, known bool) (byte, error) {
 	account, err := a.account(want.Account)
 	if err != nil {
@@ -215,8 +217,8 @@ func (s *Store) Counted(ctx context.Context, c api.Cid) ([]Counted, error) {
 	return decodeCounted(stored)
 }
 
-// Unsettled returns up to limit CIDs following after, in byte order, whose pins are charged to an
-// account but have no known size yet. api.CidUndef starts from the beginning.
+// Unsettled returns up to limit CIDs, in byte order, whose pins are charged to an account but have
+// no known size yet. The list starts after the given CID, or at the beginning for api.CidUndef.
 func (s *Store) Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.Cid, error) {
 	from := []byte{keyUnsettled}
 	if after.Defined() {

@@ -30,11 +30,13 @@ type Entry struct {
 	// Pin is the pin that results from the claims. It is undefined if there are none.
 	Pin      api.Pin
 	Claims   []Claim // the cluster's claim first, then the others in order of creation
-	Revision uint64  // 0: nothing is stored
+	Revision uint64  // revision of the stored pin; 0: the CID is not pinned
 	Layout
 
-	recount bool   // storing the entry charges the pin to exactly the accounts of its claims
-	implied Copies // Copies of the cluster's claim while Claims lacks it; see withImpliedClaim
+	recount bool // storing the entry updates the pin's charges, see application.recount
+	// implied is the Copies of a pin that is stored without claims, until withImpliedClaim moves it
+	// into a claim.
+	implied Copies
 }
 
 // maxOrigins bounds the origins that all claims of a pin have together.
@@ -53,8 +55,8 @@ func (e Entry) ClaimOf(owner string) Claim {
 	return Claim{}
 }
 
-// As returns the pin as an owner sees it. If the owner has a claim that has not expired, it has the
-// options of that claim and the real holders.
+// As returns the pin as an owner sees it. If the owner has an unexpired claim, the result has that
+// claim's options and the pin's holders.
 func (e Entry) As(owner string, now time.Time) api.Pin {
 	own := e.Of(owner)
 	if !own.Defined() || own.ExpiredAt(now) {
@@ -68,8 +70,8 @@ func (e Entry) As(owner string, now time.Time) api.Pin {
 	return own
 }
 
-// With returns the entry with a claim added. It replaces the same owner's earlier claim, whose
-// Copies it inherits if its own are UnknownCopies.
+// With returns the entry with a claim added. The claim replaces an earlier one of the same owner.
+// If its Copies is UnknownCopies, the earlier claim's Copies is kept.
 func (e Entry) With(c Claim) Entry {
 	claims := slices.Clone(e.Claims)
 	switch i := slices.IndexFunc(claims, func(old Claim) bool { return old.Owner == c.Owner }); {
@@ -127,8 +129,10 @@ func (e Entry) Op() Op {
 	return op
 }
 
-// Counting returns the operations that store the entry and charge the pin to exactly these
-// accounts, regardless of quotas. They belong in one atomic call.
+// Counting returns the operations that store the entry and update the pin's charges, regardless of
+// quotas. They belong in one atomic call. An existing charge stays only if its account has a claim.
+// Each account in counted gets a charge if it has a claim but no charge yet. With no accounts, no
+// charge is added.
 func (e Entry) Counting(counted []Counted) []Op {
 	e.recount = e.recount || e.Revision > 0 || len(counted) > 0
 	op := e.Op()
@@ -138,7 +142,8 @@ func (e Entry) Counting(counted []Counted) []Op {
 	ops := make([]Op, len(counted))
 	for i, c := range counted {
 		ops[i] = op.WithCharge(Charge{Account: c.Account, Bytes: c.Bytes, Known: true})
-		op.hasCondition = false // the first operation changes the revision
+		// Only the first operation has a condition, because it changes the pin's revision.
+		op.hasCondition = false
 	}
 	return ops
 }
@@ -150,9 +155,9 @@ func (o Op) Recharging(account string) (drop, add Op) {
 	o.recount = true
 	drop = o
 	add = o
-	add.hasCondition = false // drop changes the revision
-	// The account keeps an uncharged claim between drop and add. Otherwise it would see an unpin
-	// event.
+	add.hasCondition = false // the revision changes when drop is applied
+	// The account keeps an uncharged claim between drop and add. Otherwise the account would see an
+	// unpin event.
 	kept := Claim{Owner: account}
 	drop.charge = nil
 	drop.claims = nil
@@ -280,7 +285,7 @@ func eachField(proto []byte, f func(protowire.Number, []byte) error) error {
 			return fmt.Errorf("%w: claims: %w", ErrCorrupt, protowire.ParseError(m))
 		}
 		if kind == protowire.BytesType {
-			field, _ := protowire.ConsumeBytes(proto[n:]) // the field's length was checked above
+			field, _ := protowire.ConsumeBytes(proto[n:]) // ConsumeFieldValue has checked the length
 			if err := f(number, field); err != nil {
 				return err
 			}

@@ -8,16 +8,16 @@ import (
 )
 
 const (
-	// ClientWindow is how many outcomes are kept for each client. A proposer must not let its newest
-	// sequence number run that far ahead of an unfinished one.
+	// ClientWindow is how many outcomes are kept for each client. A client's newest sequence number
+	// must exceed that of each unfinished entry by less than this.
 	ClientWindow = 64
-	// maxClients bounds the table. Each start of a peer is a new client.
+	// maxClients bounds the number of clients in a clientTable. Each start of a peer is a new client.
 	maxClients = 1024
 )
 
 // outcome is the result of applying an entry.
 type outcome struct {
-	index  uint64 // of the log entry
+	index  uint64 // index of the log entry
 	packed []byte // results of the operations
 }
 
@@ -29,17 +29,17 @@ type clientTable struct {
 }
 
 type client struct {
-	window map[uint64]outcome // by sequence
-	newest uint64             // highest sequence in window
+	window map[uint64]outcome // outcomes by sequence number
+	newest uint64             // highest sequence number in window
 	last   uint64             // highest log index in window
 }
 
 type verdict byte
 
 const (
-	entryFresh     verdict = iota // apply it
-	entryRepeated                 // its outcome is known
-	entryForgotten                // older than the window: the outcome is lost
+	entryFresh     verdict = iota // the entry is new, and must be applied
+	entryRepeated                 // the entry was applied before, and its outcome is known
+	entryForgotten                // the entry is too old to tell whether it was applied
 )
 
 func newClientTable() *clientTable {
@@ -60,8 +60,8 @@ func (t *clientTable) lookup(id ClientID, seq uint64) (outcome, verdict) {
 	return outcome{}, entryFresh
 }
 
-// Expired reports whether the outcome of seq is dropped once a client's newest sequence number is
-// applied.
+// Expired reports whether the outcome of a client's entry seq is dropped once the same client's
+// entry newest is applied. Both are sequence numbers.
 func Expired(newest, seq uint64) bool {
 	return newest >= ClientWindow && seq <= newest-ClientWindow
 }
@@ -134,7 +134,8 @@ func (t *clientTable) evict(b database.Batch) error {
 	return nil
 }
 
-// latest returns the latest applied entry that the table knows; index 0: there is none.
+// latest returns the client, sequence number and log index of the newest entry in the table. The
+// index is 0 if the table is empty.
 func (t *clientTable) latest() (id ClientID, seq, index uint64) {
 	for of, c := range t.clients {
 		if c.last <= index {
@@ -162,7 +163,9 @@ func (t *clientTable) has(id ClientID, seq, index uint64) bool {
 	case t.clients[id] != nil || len(t.clients) < maxClients:
 		return false
 	}
-	for _, c := range t.clients { // the client was evicted if all other clients have newer entries
+	// The table is full and lacks the client. Eviction explains that only if every remaining client
+	// has a newer entry.
+	for _, c := range t.clients {
 		if c.last < index {
 			return false
 		}

@@ -44,8 +44,8 @@ func (r *reader) take(n uint64) []byte {
 // bytes reads a length and that many bytes. The result aliases the buffer.
 func (r *reader) bytes() []byte { return r.take(r.uvarint()) }
 
-// count reads the number of items that follow. Each has at least size bytes, so a wrong count
-// cannot cause a large allocation.
+// count reads the number of items that follow. It fails if that many items of the given minimum
+// size cannot fit in the buffer, so a corrupt count cannot cause a large allocation.
 func (r *reader) count(size int) int {
 	n := r.uvarint()
 	if n > uint64(len(r.buf)/size) {

@@ -40,7 +40,7 @@ func (s *Store) CountedEntries(ctx context.Context, after api.Cid,
 	limit int) (page []Entry, counted [][]Counted, err error) {
 	bounds := keysOf(keyPin)
 	if after.Defined() {
-		bounds.LowerBound = append(pinKey(after), 0) // the next possible key
+		bounds.LowerBound = append(pinKey(after), 0) // the smallest key after the given CID's
 	}
 	page, err = collect(ctx, s, bounds, limit,
 		func(_, value []byte) (Entry, error) { return decodeStoredEntry(value) })
@@ -67,7 +67,8 @@ func (s *Store) countedOf(ctx context.Context, page []Entry) ([][]Counted, error
 	i := 0
 	err := s.walkIn(s.at(ctx), bounds, func(it *pebble.Iterator) (more bool, err error) {
 		raw := it.Key()[1:]
-		for page[i].Cid.KeyString() < string(raw) { // the bounds keep i within the page
+		// The index i stays within the page, because the bounds end at the page's last CID.
+		for page[i].Cid.KeyString() < string(raw) {
 			i++
 		}
 		if page[i].Cid.KeyString() == string(raw) {

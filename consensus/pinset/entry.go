@@ -80,7 +80,7 @@ func EncodeCall(atomic bool, ops ...Op) ([]byte, error) {
 	return b, nil
 }
 
-// appendHead appends everything before the payload.
+// appendHead appends the operation's kind, flags, revision and charge, which precede its payload.
 func (o Op) appendHead(b []byte) []byte {
 	kind := byte(o.Kind)
 	if o.hasCondition {
@@ -187,7 +187,7 @@ func decodeCall(r *reader) (entryCall, error) {
 	return call, nil
 }
 
-// decodeHead decodes everything before the payload.
+// decodeHead decodes an operation's kind, flags, revision and charge, which precede its payload.
 func decodeHead(r *reader) (op Op, err error) {
 	kind := r.take(1)
 	if r.err != nil {

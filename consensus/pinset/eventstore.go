@@ -20,11 +20,11 @@ import (
 // The value holds kind, time, CID, name and account. Source and shares follow, unless a release
 // before 0.3 wrote it. Events are not in snapshots: a peer that received one has only later events.
 const (
-	// minEvents is the minimum number of events kept. When there are eventSlack more, the oldest are
-	// removed together.
+	// minEvents is the minimum number of events kept. Once there are more than minEvents+eventSlack,
+	// the oldest are removed in one step.
 	minEvents  = 1_000_000
 	eventSlack = minEvents / 16
-	// maxEventName is the maximum length of a stored name.
+	// maxEventName is the length in bytes to which a pin's name is truncated in a stored event.
 	maxEventName = 255
 )
 
@@ -43,7 +43,7 @@ func eventKey(p Position) []byte {
 }
 
 func (e Event) encode() []byte {
-	b := binary.AppendUvarint([]byte{byte(e.Kind)}, uint64(max(0, e.Time.UnixMicro()))) // not negative
+	b := binary.AppendUvarint([]byte{byte(e.Kind)}, uint64(max(0, e.Time.UnixMicro())))
 	short := func(name string) []byte {
 		return []byte(strings.ToValidUTF8(name[:min(len(name), maxEventName)], ""))
 	}
@@ -64,7 +64,7 @@ func (e Event) encode() []byte {
 func decodeEvent(key, value []byte) (e Event, err error) {
 	r := reader{buf: append([]byte(nil), value...)}
 	kind := r.take(1)
-	e.Time = time.UnixMicro(int64(min(r.uvarint(), math.MaxInt64))).UTC() // fits int64
+	e.Time = time.UnixMicro(int64(min(r.uvarint(), math.MaxInt64))).UTC()
 	raw := r.bytes()
 	e.Name = string(r.bytes())
 	e.By = string(r.bytes())
@@ -174,8 +174,8 @@ func (s *Store) EventsBefore(ctx context.Context, until time.Time,
 	return it.Error()
 }
 
-// entryAt returns the first entry with events at or after a time. It uses a binary search, because
-// times grow with indexes.
+// entryAt returns the index of the first log entry whose events are at or after a time. It uses a
+// binary search, because the times of events grow with their indexes.
 func entryAt(it *pebble.Iterator, at time.Time) (index uint64, err error) {
 	low, high := uint64(0), uint64(0)
 	if it.Last() {

@@ -10,7 +10,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// maxRemoved is how many events Removed reads. Beyond that, a scan of the pinset is no slower.
+// maxRemoved is the most events that Removed reads. Reading more would be no faster than a scan of
+// the pinset.
 const maxRemoved = 1 << 16
 
 // ErrForgotten reports that events after the given position are no longer kept. The caller must
@@ -29,9 +30,9 @@ type Event struct {
 	At   Position // the position after this event
 	Kind OpKind   // OpPin or OpUnpin
 	Cid  api.Cid
-	Name string    // of the pin; empty for OpUnpin
-	Time time.Time // on the leader's clock
-	By   string    // account behind the change; empty: the cluster, or unknown
+	Name string    // the pin's name; empty for OpUnpin
+	Time time.Time // when the leader appended the entry, by its clock
+	By   string    // the acting account; empty: the cluster, or unknown
 	// Source identifies the origin of the request that made the change, see ByKey; empty: unknown.
 	Source string
 	// Detail describes the request's action, such as the write of an object, see ByKey. It may be
@@ -49,7 +50,7 @@ func (m *Machine) Remembers(p Position) bool {
 
 // Recent returns up to limit of the latest pinset changes, oldest first.
 func (m *Machine) Recent(limit int) (found []Event) {
-	// There are none if the state is closing.
+	// After an error, such as ErrClosed, Recent returns the events that it has read so far.
 	_ = m.EventsBefore(context.Background(), time.Time{}, func(e Event) bool {
 		found = append(found, e)
 		return len(found) < limit
@@ -63,7 +64,8 @@ func (m *Machine) Recent(limit int) (found []Event) {
 // ErrForgotten, ErrClosed or ctx's error.
 func (m *Machine) Events(ctx context.Context, after Position, limit int) ([]Event, error) {
 	for {
-		applied := m.Applied() // read before the events, so that no later entry is missed
+		// Read the applied index before the events, so that the wait below misses no entry.
+		applied := m.Applied()
 		events, err := m.EventsAfter(ctx, after, limit)
 		if err != nil || len(events) > 0 {
 			return events, err
@@ -74,19 +76,20 @@ func (m *Machine) Events(ctx context.Context, after Position, limit int) ([]Even
 	}
 }
 
-// Removed returns the CIDs unpinned after log index seen, oldest first, and the index for the next
-// call. Some of them may be pinned again. ok is false if the changes since seen are too many or
-// no longer kept.
-func (m *Machine) Removed(seen uint64) (cids []api.Cid, now uint64, ok bool) {
-	now = m.Applied() // read before the events: a CID may be listed twice, but none is missed
+// Removed returns the CIDs unpinned after the log index seen, oldest first, and the index to pass
+// to the next call. Some of the CIDs may have been pinned again. ok is false if the changes after
+// that index are too many or no longer kept.
+func (m *Machine) Removed(seen uint64) (cids []api.Cid, applied uint64, ok bool) {
+	// Read the applied index before the events. The next call may then repeat a CID, but misses none.
+	applied = m.Applied()
 	events, err := m.EventsAfter(context.Background(), EndOf(seen), maxRemoved)
 	if err != nil || len(events) == maxRemoved {
-		return nil, now, false
+		return nil, applied, false
 	}
 	for _, e := range events {
 		if e.Kind == OpUnpin {
 			cids = append(cids, e.Cid)
 		}
 	}
-	return cids, now, true
+	return cids, applied, true
 }

@@ -18,7 +18,8 @@ import (
 // the pin itself. A zero byte in a text becomes 00 ff, and 00 00 ends the text.
 const maxTermBytes = 512
 
-// appendText appends a text without its terminator, so that it is a prefix of all longer texts.
+// appendText appends the escaped form of a text to an index key, without the terminator. The result
+// is a key prefix for all texts that begin with this one.
 func appendText(b []byte, s string) []byte {
 	for _, c := range []byte(s[:min(len(s), maxTermBytes)]) {
 		b = append(b, c)

@@ -11,11 +11,12 @@ import (
 
 // Layout describes the blocks of a pin, for choosing its holders and for fetching them.
 type Layout struct {
-	Bytes uint64 // about the size of its distinct blocks; 0: unknown
+	Bytes uint64 // approximate size of the pin's distinct blocks; 0: unknown
 	// Family is the same for pins that share most of their blocks, such as the versions of a website;
 	// empty: none.
 	Family string
-	// Previous, if defined, is the version before the pin. Its holders fetch only the difference.
+	// Previous, if defined, is the CID of the content's previous version. Holders of that version
+	// fetch only the difference.
 	Previous api.Cid
 }
 
@@ -33,8 +34,8 @@ const (
 	OwnCopies Copies = 2
 )
 
-// WithCopies returns the entry after change has set the number of copies in each claim. Owners and
-// charges stay as they are.
+// WithCopies returns the entry after calling change on each claim. That function should set only
+// the number of copies: the pin's charges are not updated for it.
 func (e Entry) WithCopies(change func(*Claim)) Entry {
 	claims := slices.Clone(e.Claims)
 	for i := range claims {
@@ -56,7 +57,8 @@ func (e Entry) WithCopies(change func(*Claim)) Entry {
 // Later releases may append to it.
 const layoutField protowire.Number = 101
 
-// appendLayout appends a layout to the protobuf form of its pin, unless nothing is known.
+// appendLayout appends a layout and the claims' Copies to the protobuf form of their pin. It
+// appends nothing if all of them are zero.
 func appendLayout(proto []byte, l Layout, claims []Claim) []byte {
 	copies := make([]byte, len(claims))
 	known := l != Layout{}
@@ -85,6 +87,7 @@ func decodeLayout(field []byte) (l Layout, copies []byte, err error) {
 	if r.err != nil {
 		return Layout{}, nil, fmt.Errorf("layout: %w", r.err)
 	}
-	l.Previous, _ = api.CastCid(r.bytes()) // undefined if there is none
+	// Previous stays undefined if the field has no valid CID.
+	l.Previous, _ = api.CastCid(r.bytes())
 	return l, copies, nil
 }

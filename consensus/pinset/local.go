@@ -25,7 +25,7 @@ import (
 const timeBytes = 8
 
 func timeKey(space byte, t time.Time) []byte {
-	return binary.BigEndian.AppendUint64([]byte{space}, uint64(max(0, t.Unix()))) // never negative
+	return binary.BigEndian.AppendUint64([]byte{space}, uint64(max(0, t.Unix())))
 }
 
 // allKeys returns the sorted keys of a pin in all indexes.
@@ -45,9 +45,10 @@ func dateKey(p api.Pin) []byte {
 	return append(timeKey(keyDate, p.Timestamp), p.Cid.KeyString()...)
 }
 
-// endKey returns nil for a pin that never expires.
+// endKey returns a pin's key in the expiry index, or nil if none of its claims expires.
 func endKey(p api.Pin, claims []Claim) []byte {
-	if p.Type != api.DataType && p.Type != api.MetaType { // a shard expires with its pin
+	// A shard of a sharded pin has no expiry key, because it expires with that pin.
+	if p.Type != api.DataType && p.Type != api.MetaType {
 		return nil
 	}
 	first := p.ExpireAt
@@ -64,7 +65,7 @@ func endKey(p api.Pin, claims []Claim) []byte {
 
 func claimKeys(claims []Claim) (keys [][]byte) {
 	if len(claims) < 2 {
-		return nil // the pin's own index keys cover a single claim
+		return nil // a pin with one claim is found under the pin's own index keys
 	}
 	for _, c := range claims {
 		for _, key := range append(indexKeys(c.Pin), dateKey(c.Pin)) {
@@ -75,7 +76,7 @@ func claimKeys(claims []Claim) (keys [][]byte) {
 	return keys
 }
 
-// claimsOf returns the prefix of an owner's keys.
+// claimsOf returns the prefix of an owner's keys in the index of claims.
 func claimsOf(owner string) []byte { return appendTerm([]byte{keyClaim}, owner) }
 
 // ExpiredPins returns the CIDs of the first limit pins on which a claim has expired by now.
@@ -84,15 +85,16 @@ func (s *Store) ExpiredPins(ctx context.Context, now time.Time, limit int) ([]ap
 	return s.firstCids(ctx, between([]byte{keyEnd}, until), len(until), limit)
 }
 
-// isLocal reports whether a key is this peer's own. Such keys are not in snapshots.
+// isLocal reports whether a key belongs to the local indexes or the events, which each peer builds
+// itself. Such keys are not in snapshots.
 func isLocal(key []byte) bool {
 	return bytes.IndexByte([]byte{keyDate, keyEnd, keyEvent, keyClaim}, key[0]) >= 0 ||
 		string(key) == metaLocal || string(key) == metaFloor
 }
 
-// longEvents is a flag in the index that metaLocal stores. Releases before 0.3 cannot read events
-// with a Source. The flag makes them see metaLocal as outdated, so they restart their event
-// history.
+// longEvents is a bit that is set in the log index stored under metaLocal. Releases before 0.3
+// cannot read events with a Source. The bit makes them see metaLocal as outdated, so they restart
+// their event history.
 const longEvents = 1 << 63
 
 // indexBatch is how many bytes of the indexes are written per batch.

@@ -47,21 +47,21 @@ type Machine struct {
 	fatal   func(error)
 	done    <-chan struct{}
 
-	applied  atomic.Uint64   // see Applied
+	applied  atomic.Uint64   // index of the last applied entry with operations
 	advanced syncs.Broadcast // signalled when applied changes
 	dirty    *dirtySet
 	spaces   *spaces
 	totals   runningTotals
 	watches  watches
 
-	// Only raft's goroutine uses these.
+	// Only raft's goroutine uses the following fields.
 	clients      *clientTable
 	count        uint64 // number of pins
 	storedEvents uint64 // number of events on disk
 	broken       error  // why this machine stopped applying
 
 	replaying       bool // Replay is running
-	committedSynced bool // this process has synced the directory entry of committedName
+	committedSynced bool // the directory was synced after committedName was written
 }
 
 var _ raft.BatchingFSM = (*Machine)(nil)
@@ -127,8 +127,8 @@ func (m *Machine) load() error {
 	return nil
 }
 
-// fail stops the machine for good. If it skipped an entry that the others apply, this peer's pinset
-// would silently differ from theirs.
+// fail stops the machine for good. Continuing after a failed entry would make this peer's pinset
+// silently differ from those of the other peers.
 func (m *Machine) fail(err error) {
 	m.broken = err
 	m.fatal(err)

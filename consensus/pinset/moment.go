@@ -26,7 +26,7 @@ type moment struct {
 
 	mu       sync.RWMutex
 	snapshot *pebble.Snapshot
-	ended    error // why snapshot is closed
+	ended    error // the error for reads once the moment has ended; nil before
 }
 
 type momentKey struct{}
@@ -81,7 +81,7 @@ func (m *moment) end(why error) {
 	defer m.mu.Unlock()
 	if m.ended == nil {
 		m.ended = why
-		_ = m.snapshot.Close() // never fails
+		_ = m.snapshot.Close() // closing a Pebble snapshot never fails
 		m.store.moments.Delete(m)
 	}
 }

@@ -41,8 +41,8 @@ const (
 	conditional = 0x80
 	// charged is the flag of a pin charged to an account.
 	charged = 0x40
-	// recounted is the flag of a pin that must be charged to exactly the accounts of its claims. A
-	// peer of release 0.1 halts at a log entry with this flag.
+	// recounted is the flag of a pin operation that brings the pin's charges in line with its claims,
+	// see application.recount. A peer of release 0.1 halts at a log entry with this flag.
 	recounted = 0x20
 )
 
@@ -68,14 +68,14 @@ type Op struct {
 	hasCondition bool
 	revision     uint64
 	isPrefix     bool   // the key of this OpRequire is a prefix
-	count        uint64 // expected number of values with that prefix
+	count        uint64 // number of values that a prefix requirement expects
 	charge       *Charge
-	knownSize    *uint64 // see WithKnownSize
+	knownSize    *uint64 // the content's size, if set by WithKnownSize
 	claims       []Claim
 	layout       Layout
 	implied      Copies // Copies of the cluster's claim, if it is the only claim
 	recount      bool
-	failure      error  // see FailedOp
+	failure      error  // the error of a FailedOp
 	encoded      []byte // Pin and its claims in log entry form; set by decoding
 }
 
@@ -126,7 +126,8 @@ func (o Op) WithCharge(c Charge) Op {
 	return o
 }
 
-// Claims returns the claims that an OpPin stores. There are none if only the cluster has one.
+// Claims returns the claims that an OpPin stores. The list is empty if the only claim is the
+// cluster's.
 func (o Op) Claims() []Claim { return o.claims }
 
 // Recounts reports whether the operation may charge an existing pin to another account.

@@ -15,7 +15,7 @@ type OwnerView struct {
 	Owner string
 	Sees  func(Entry) bool  // whether the owner may see a pin
 	Mask  func(Entry) Entry // hides other owners' options; may be nil
-	Now   time.Time         // claims that have expired by then do not count
+	Now   time.Time         // claims that have expired by this time are ignored
 }
 
 var _ state.ReadOnly = OwnerView{}

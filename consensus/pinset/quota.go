@@ -20,8 +20,8 @@ import (
 //	'c', CID      the accounts that the pin is charged to: one Counted or more
 //	'u', CID      no value; the size of the pin is not known yet
 
-// Charge names the account that a new pin is charged to. An existing pin keeps its accounts, or has
-// none, unless it was direct and becomes recursive.
+// Charge names the account that a new pin is charged to. It adds no account to an existing pin,
+// unless that pin changes from direct to recursive or the operation recounts (see [Op.Recounts]).
 type Charge struct {
 	Account string
 	// MaxPins and MaxBytes are the account's limits; 0 means none.
@@ -70,7 +70,7 @@ func decodeCharge(b []byte, kind OpKind) (*Charge, error) {
 	return &c, nil
 }
 
-// counted returns the record of a pin with this charge.
+// counted converts the charge to the form that is stored for its pin.
 func (c Charge) counted(settled bool) Counted {
 	n := Counted{Account: c.Account, Settled: settled}
 	if c.Known {
@@ -106,7 +106,8 @@ func decodeAccount(b []byte) (a Account, err error) {
 	return a, nil
 }
 
-// checkLimits returns the code of the limit that more pins and bytes would exceed, or resultOK.
+// checkLimits returns resultOK if the account has room for the given additional pins and bytes, and
+// otherwise the result code of the exceeded limit.
 func (a Account) checkLimits(pins, bytes uint64, known bool) byte {
 	switch {
 	case pins > 0 && a.MaxPins > 0 && a.Pins >= a.MaxPins:

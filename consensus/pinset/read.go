@@ -70,7 +70,8 @@ func (s *Store) Len(ctx context.Context) (uint64, error) { return s.counter(s.at
 
 // Members returns all member records, ordered by the bytes of their IDs.
 func (s *Store) Members(ctx context.Context) ([]MemberRecord, error) {
-	return collect(context.WithoutCancel(ctx), s, keysOf(keyMember), math.MaxInt, // too few to cancel
+	// There are so few member records that the read ignores the cancellation of ctx.
+	return collect(context.WithoutCancel(ctx), s, keysOf(keyMember), math.MaxInt,
 		func(key, value []byte) (MemberRecord, error) {
 			id, err := peer.IDFromBytes(key[1:])
 			if err != nil {
@@ -122,8 +123,8 @@ func collect[T any](ctx context.Context, s *Store, bounds *pebble.IterOptions, l
 	return all, nil
 }
 
-// firstCids returns the CIDs of the first limit keys in a range of an index. The CID follows the
-// first skip bytes of a key.
+// firstCids returns the CIDs in the first keys of an index range, at most limit of them. The
+// parameter skip is the number of bytes that precede the CID in a key.
 func (s *Store) firstCids(ctx context.Context, bounds *pebble.IterOptions, skip,
 	limit int) ([]api.Cid, error) {
 	return collect(ctx, s, bounds, limit, func(key, _ []byte) (api.Cid, error) {

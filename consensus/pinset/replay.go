@@ -36,7 +36,8 @@ func (e entryID) encode() []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
 }
 
-// readCommitted returns the recorded entry. It is zero if the file is missing or damaged.
+// readCommitted returns the entry in the file committedName, or zero if that file is missing or
+// damaged.
 func (s *Store) readCommitted() entryID {
 	f, err := s.fs.Open(s.fs.PathJoin(s.dir, committedName))
 	if err != nil {
@@ -54,7 +55,7 @@ func (s *Store) readCommitted() entryID {
 	return e
 }
 
-// writeCommitted records an entry durably.
+// writeCommitted writes an entry's ID to the file committedName, and syncs it.
 func (m *Machine) writeCommitted(e entryID) error {
 	f, err := m.fs.OpenReadWrite(m.fs.PathJoin(m.dir, committedName), vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -67,7 +68,8 @@ func (m *Machine) writeCommitted(e entryID) error {
 	if err = errors.Join(err, f.Close()); err != nil || m.committedSynced {
 		return err
 	}
-	dir, err := m.fs.OpenDir(m.dir) // the file may be new
+	// The first write may have created the file, so sync its directory once.
+	dir, err := m.fs.OpenDir(m.dir)
 	if err != nil {
 		return err
 	}
@@ -79,19 +81,21 @@ func (m *Machine) writeCommitted(e entryID) error {
 
 // makeDurable makes the state up to an applied entry survive a crash, even without a leader.
 func (m *Machine) makeDurable(e entryID) error {
-	// Replay must not overwrite the recorded entry with an earlier one, because a second crash may
-	// follow.
+	// During Replay the file committedName is not written: it names a later entry, which is needed
+	// again after a second crash.
 	if m.replaying || m.writeCommitted(e) == nil {
 		return nil
 	}
-	// The disk is probably full. Pebble retries a flush until there is room.
+	// The file committedName could not be written, probably because the disk is full. Flush the state
+	// instead: Pebble retries a flush until there is room.
 	_, err := m.db.AsyncFlush()
 	return err
 }
 
 // Replay applies the entries that the state has lost in a crash, up to the last change of a value
-// that is needed without a leader. It applies nothing unless the log has that very entry. The state
-// must include the snapshot, which ends at the given index. Call Replay before raft starts.
+// that is needed without a leader. It applies nothing unless the log has an entry with the recorded
+// index and term. The state must include the snapshot, which ends at the given index. Call Replay
+// before raft starts.
 func (m *Machine) Replay(log raft.LogStore, snapshot uint64) error {
 	goal := m.readCommitted()
 	done := max(m.Applied(), snapshot)

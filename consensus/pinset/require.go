@@ -89,8 +89,9 @@ func (a *application) keyIsUnchanged(op *Op) (bool, error) {
 	return s.revision == op.revision, nil
 }
 
-// prefixIsUnchanged counts the values in the batch's slots, and then the other ones in the store.
-// It reads at most one value more than the operation expects.
+// prefixIsUnchanged reports whether the values with a prefix have the number and the highest
+// revision that a requirement expects. It includes the changes of the current batch, and stops
+// reading the store once it has found too many values.
 func (a *application) prefixIsUnchanged(op *Op) (bool, error) {
 	prefix := valueKey(op.Value.Key)
 	var count, newest uint64

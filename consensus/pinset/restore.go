@@ -15,7 +15,7 @@ import (
 // drops the old state. A crash leaves the old state or the new one, and readers see one or the
 // other.
 func (m *Machine) Restore(source io.ReadCloser) error {
-	// raft closes the source, and keeps its log if this fails.
+	// raft closes source itself, and keeps its log if Restore fails.
 	changed, err := m.restore(source)
 	if err == nil {
 		return nil
@@ -27,7 +27,8 @@ func (m *Machine) Restore(source io.ReadCloser) error {
 	return err
 }
 
-// restore reports whether it has started to change the state.
+// restore does the work of Restore. The result changed reports whether it has started to replace
+// the state, even if it then failed.
 func (m *Machine) restore(source io.Reader) (changed bool, err error) {
 	if err := m.fs.RemoveAll(m.scratch); err != nil {
 		return false, err
@@ -46,7 +47,8 @@ func (m *Machine) restore(source io.Reader) (changed bool, err error) {
 	}
 	m.summing.Lock()
 	defer m.summing.Unlock()
-	m.endMoments(ErrMomentEnded) // Pebble's snapshots do not survive IngestAndExcise
+	// End the open moments, because their Pebble snapshots do not survive IngestAndExcise.
+	m.endMoments(ErrMomentEnded)
 	// This span covers every key space, so nothing of the old state remains.
 	span := pebble.KeyRange{Start: []byte{0}, End: []byte{0xff}}
 	if _, err := m.db.IngestAndExcise(context.Background(), files, nil, nil, span); err != nil {
@@ -106,8 +108,8 @@ func (m *Machine) RestoreIfBehind(snaps raft.SnapshotStore) error {
 	if len(list) == 0 {
 		return nil
 	}
-	behind, err := m.behind(snaps, list[0].ID)
-	if err != nil || !behind {
+	older, err := m.isOlderThanSnapshot(snaps, list[0].ID)
+	if err != nil || !older {
 		return err
 	}
 	_, source, err := snaps.Open(list[0].ID)
@@ -121,7 +123,7 @@ func (m *Machine) RestoreIfBehind(snaps raft.SnapshotStore) error {
 	return nil
 }
 
-func (m *Machine) behind(snaps raft.SnapshotStore, id string) (bool, error) {
+func (m *Machine) isOlderThanSnapshot(snaps raft.SnapshotStore, id string) (bool, error) {
 	_, source, err := snaps.Open(id)
 	if err != nil {
 		return false, fmt.Errorf("open snapshot %s: %w", id, err)

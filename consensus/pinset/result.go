@@ -46,9 +46,9 @@ func packResults(codes []byte) []byte {
 	return b
 }
 
-// UnpackResults returns one error, or nil, for each of the want operations of an entry, across all
-// calls. The errors are state.ErrNotFound, ErrConflict, ErrNotApplied, ErrOverPins and
-// ErrOverBytes. Its own error matches ErrCorrupt.
+// UnpackResults returns one error, or nil, for each operation of an entry, across all calls. The
+// parameter want is the expected number of operations. The errors are state.ErrNotFound,
+// ErrConflict, ErrNotApplied, ErrOverPins and ErrOverBytes. A decoding error matches ErrCorrupt.
 func UnpackResults(packed []byte, want int) ([]error, error) {
 	r := reader{buf: packed}
 	if n := r.uvarint(); r.err == nil && n != uint64(want) {

@@ -23,7 +23,7 @@ type Query struct {
 	MetaKey, MetaValue string
 	// ByName selects the pins with a name.
 	ByName bool
-	// ByDate orders by date, unless the query selects by name or key.
+	// ByDate orders by modification time, unless the query selects by name or metadata.
 	ByDate bool
 	// Backward reverses the order.
 	Backward bool
@@ -34,8 +34,8 @@ type Query struct {
 	Limit int
 }
 
-// lower returns the common prefix of all keys that the query reads.
-func (q Query) lower() []byte {
+// keyPrefix returns the common prefix of all keys that the query reads.
+func (q Query) keyPrefix() []byte {
 	switch {
 	case q.MetaKey != "":
 		b := appendTerm([]byte{keyMetadata}, q.MetaKey)
@@ -52,7 +52,8 @@ func (q Query) lower() []byte {
 	}
 }
 
-// selects checks the conditions that the index cannot.
+// selects reports whether a pin meets the query's conditions. The index alone cannot tell, because
+// it truncates texts and covers only one condition.
 func (q Query) selects(p api.Pin) bool {
 	if !strings.HasPrefix(p.Name, q.NamePrefix) {
 		return false
@@ -84,10 +85,11 @@ func decodeCursor(cursor string) ([]byte, error) {
 
 // bounds returns the range of keys to read.
 func (q Query) bounds() (*pebble.IterOptions, error) {
-	lower := q.lower()
+	lower := q.keyPrefix()
 	upper := bytes.Clone(lower)
 	for upper[len(upper)-1] == 0xff {
-		upper = upper[:len(upper)-1] // never empty, because it begins with a letter
+		// The key never becomes empty, because its first byte is a letter.
+		upper = upper[:len(upper)-1]
 	}
 	upper[len(upper)-1]++
 	if q.After != "" {
@@ -98,7 +100,7 @@ func (q Query) bounds() (*pebble.IterOptions, error) {
 		if q.Backward {
 			upper = after
 		} else {
-			lower = append(after, 0) // the next possible key
+			lower = append(after, 0) // the smallest key after the cursor
 		}
 	}
 	return between(lower, upper), nil
@@ -113,7 +115,7 @@ func (s *Store) Scan(ctx context.Context, q Query, f func(api.Pin) error) (next 
 	return s.scan(ctx, q, nil, f)
 }
 
-// scan is Scan with the pins as a viewer sees them. A nil viewer sees them as they are stored.
+// scan is Scan with the pins as an OwnerView shows them. With a nil view they are as stored.
 func (s *Store) scan(ctx context.Context, q Query, as *OwnerView,
 	f func(api.Pin) error) (next string, err error) {
 	bounds, err := q.bounds()
@@ -129,7 +131,7 @@ func (s *Store) scan(ctx context.Context, q Query, as *OwnerView,
 		return "", fmt.Errorf("scan pins: %w", err)
 	}
 	c := cursor{Store: s, as: as, ranges: []keyRange{{Iterator: it}}}
-	if q.lower()[0] != keyPin {
+	if q.keyPrefix()[0] != keyPin {
 		err = c.openIndex(bounds)
 	}
 	if err == nil {
@@ -146,10 +148,11 @@ type cursor struct {
 	*Store
 	as     *OwnerView
 	ranges []keyRange       // the ranges that the scan merges
-	pins   *pebble.Iterator // nil when scanning the pins themselves
+	pins   *pebble.Iterator // looks up the pins of index keys; nil if no index is scanned
 }
 
-// keyRange iterates over a range of an index. The scan ignores the first prefix bytes of its keys.
+// keyRange iterates over a range of an index. Its field prefix is the number of leading key bytes
+// that the scan ignores.
 type keyRange struct {
 	*pebble.Iterator
 	prefix int
@@ -159,7 +162,7 @@ func (r keyRange) key() []byte { return r.Key()[r.prefix:] }
 
 // openIndex opens the other ranges that an index scan reads: the pins and the viewer's claims.
 func (c *cursor) openIndex(bounds *pebble.IterOptions) (err error) {
-	// Clones share the same view of the state.
+	// A cloned iterator sees the same state as the original, so all ranges are consistent.
 	clone := func(bounds *pebble.IterOptions) (*pebble.Iterator, error) {
 		return c.ranges[0].Clone(pebble.CloneOptions{IterOptions: bounds})
 	}
@@ -250,7 +253,8 @@ func (s *Store) interrupted(ctx context.Context) error {
 }
 
 // pin reads the pin at the current key of a range. found is false if the viewer may not see the
-// pin, or if the scan lists it from the other range.
+// pin, or if the scan lists it under another key: either the pin's own or that of the viewer's
+// claim.
 func (c *cursor) pin(r *keyRange) (p api.Pin, found bool, err error) {
 	stored := r.Iterator
 	if c.pins != nil {

@@ -9,12 +9,13 @@ import (
 // Share is an event as one account sees it.
 type Share struct {
 	Account string
-	Name    string // of the account's latest claim
+	Name    string // the pin's name in the account's latest claim
 	Gone    bool   // the account has no claim any more
 }
 
-// sharesOf compares a stored pin, nil if there is none, with the result of an operation. The claims
-// of the acting account, by, count as changed even if they are the same.
+// sharesOf returns a Share for each account whose claims an operation changes. The parameter stored
+// is the encoded pin before the operation, or nil. The parameter by names the acting account, whose
+// claims always count as changed.
 func sharesOf(stored []byte, op *Op, by string) (shares []Share, err error) {
 	var before []Claim
 	if stored != nil {
@@ -31,7 +32,7 @@ func sharesOf(stored []byte, op *Op, by string) (shares []Share, err error) {
 	switch {
 	case len(before) == 0 && len(op.claims) == 0:
 		return nil, nil
-	case len(before) == 0 && len(op.claims) == 1: // the common case
+	case len(before) == 0 && len(op.claims) == 1: // usually a new pin with one claim
 		return []Share{{Account: op.claims[0].payer(), Name: op.claims[0].Pin.Name}}, nil
 	}
 	was, now := byPayer(before), byPayer(op.claims)
@@ -49,7 +50,7 @@ func sharesOf(stored []byte, op *Op, by string) (shares []Share, err error) {
 	return shares, nil
 }
 
-// payer returns the account behind a claim.
+// payer returns the account that a claim is charged to, or otherwise the claim's owner.
 func (c Claim) payer() string { return cmp.Or(c.Account, c.Owner) }
 
 func byPayer(claims []Claim) map[string][]Claim {

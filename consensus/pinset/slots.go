@@ -18,13 +18,13 @@ type slot struct {
 	version
 }
 
-// version is the content of a slot at one moment of the batch.
+// version is the content of a slot after some operations of the batch.
 type version struct {
-	value    []byte // nil if there is none
-	revision uint64 // of a pin or value
+	value    []byte // nil if the key is absent
+	revision uint64 // set only for the key of a pin or a Value
 	index    [][]byte
 	pin      *api.Pin // the decoded pin, if an operation of the batch has stored it
-	touched  bool     // an operation of the batch has changed it
+	touched  bool     // an operation of the batch has changed the slot
 }
 
 type undo struct {
@@ -73,7 +73,8 @@ func (a *application) commit() error {
 		}
 		switch s.key[0] {
 		case keyValue:
-			if key := string(s.key[1:]); key != ByKey { // nothing watches ByKey
+			// Leave out ByKey, because no watch, sum or space tracks it.
+			if key := string(s.key[1:]); key != ByKey {
 				values = append(values, key)
 			}
 		case keyMember, keyAccount, keyCharge, keyUnsettled:
@@ -121,7 +122,7 @@ func (a *application) commit() error {
 	return nil
 }
 
-// present returns 1 for a value and 0 for none.
+// present returns 1 if a stored record exists, and 0 if it is nil.
 func present(v []byte) uint64 {
 	if v == nil {
 		return 0
@@ -140,8 +141,7 @@ func (a *application) writeValue(s *slot) error {
 	}
 }
 
-// writeIndexes replaces the old version's index keys with the new version's, and notes the
-// difference to the totals.
+// writeIndexes updates the index keys of a changed pin, and records the change for the Totals.
 func (a *application) writeIndexes(s *slot) error {
 	var old [][]byte
 	if s.before != nil {

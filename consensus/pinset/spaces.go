@@ -13,15 +13,15 @@ import (
 // spaces records when the values of each space last changed. Callers can wait for the next change.
 type spaces struct {
 	mu      sync.Mutex
-	all     uint64            // index at which any value may have changed
-	last    map[string]uint64 // by space
+	all     uint64            // log index at which the whole state was last loaded
+	last    map[string]uint64 // log index of the last change in each space
 	updated syncs.Broadcast
-	leased  atomic.Uint64 // the latest index among the leased spaces
+	leased  atomic.Uint64 // log index of the last change in any space that is read under a lease
 }
 
 func newSpaces() *spaces { return &spaces{last: make(map[string]uint64)} }
 
-// changed records that entry index changed the values of keys.
+// changed records that the log entry at index has changed the values of the given keys.
 func (s *spaces) changed(index uint64, keys []string) {
 	if len(keys) == 0 {
 		return
@@ -51,9 +51,10 @@ func (s *spaces) changedAll(index uint64) {
 // LastLeased returns the last entry that may have changed a leased value. It takes no lock.
 func (m *Machine) LastLeased() uint64 { return m.spaces.leased.Load() }
 
-// NextValues waits until a value of a space may have changed after entry seen, and returns the
-// entry for the next call. Read Values after it. The first call, with 0, returns immediately unless
-// nothing was ever applied. Any number of callers may wait. It fails with ErrClosed or ctx's error.
+// NextValues waits until a value of a space may have changed after the log index seen, and returns
+// the index to pass to the next call. Read the values after it has returned. The first call, with
+// 0, returns immediately unless nothing was ever applied. Any number of callers may wait. It fails
+// with ErrClosed or ctx's error.
 func (m *Machine) NextValues(ctx context.Context, space string, seen uint64) (uint64, error) {
 	s := m.spaces
 	for {

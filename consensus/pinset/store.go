@@ -16,31 +16,32 @@ import (
 
 // Keys of the state. The first byte is the key space.
 const (
-	keyAccount   = 'a' // then the name of an account
-	keyMember    = 'b' // then a peer ID
-	keyCharge    = 'c' // then the bytes of the CID of a pin
-	keyDate      = 'd' // local.go
-	keyEnd       = 'e' // local.go
-	keyEvent     = 'h' // eventstore.go
-	keyName      = 'i' // index.go
-	keyMetadata  = 'k' // index.go
-	keyMeta      = 'm' // then a name
-	keyClaim     = 'o' // local.go
-	keyPin       = 'p' // then the bytes of the CID
-	keyOutcome   = 'r' // then client ID and sequence
-	keyUnsettled = 'u' // then the bytes of the CID of a pin
-	keyValue     = 'v' // then the key of a value
+	keyAccount   = 'a' // usage and limits, by account
+	keyMember    = 'b' // member records, by peer ID
+	keyCharge    = 'c' // charges of a pin, by CID
+	keyDate      = 'd' // index of pins by date, see local.go
+	keyEnd       = 'e' // index of pins by expiry, see local.go
+	keyEvent     = 'h' // events, see eventstore.go
+	keyName      = 'i' // index of pins by name, see index.go
+	keyMetadata  = 'k' // index of pins by metadata, see index.go
+	keyMeta      = 'm' // the state's own counters and version, such as metaApplied
+	keyClaim     = 'o' // index of claims by owner, see local.go
+	keyPin       = 'p' // pins, by CID
+	keyOutcome   = 'r' // outcomes of entries, by client ID and sequence number
+	keyUnsettled = 'u' // marks of pins whose size is unknown, by CID
+	keyValue     = 'v' // values, by key
 )
 
 const (
-	metaApplied = "mapplied" // log index, 8 bytes, big endian
+	metaApplied = "mapplied" // index of the last applied entry, 8 bytes, big endian
 	metaCount   = "mcount"   // number of pins, 8 bytes, big endian
-	metaVersion = "mversion" // 1 byte
-	metaLocal   = "mlocal"   // metaApplied when the local indexes were last complete
-	metaFloor   = "mfloor"   // events of entries up to this one may be missing
+	metaVersion = "mversion" // storeVersion, 1 byte
+	metaLocal   = "mlocal"   // log index up to which the local indexes are complete
+	metaFloor   = "mfloor"   // log index up to which events may be missing
 	// storeVersion is the version of the layout of keys and values.
 	storeVersion = 1
-	// memTableBytes is about how much of the log is replayed after a crash.
+	// memTableBytes is the size of Pebble's memtable, and thus about how much of the log is replayed
+	// after a crash.
 	memTableBytes = 8 << 20
 )
 
@@ -60,7 +61,7 @@ type Store struct {
 	closed bool
 	// summing is held by a restore until it has rebuilt the sums (sums.go), which snapshots lack.
 	summing sync.RWMutex
-	moments sync.Map // its keys are the open moments
+	moments sync.Map // the set of open moments, as *moment keys
 }
 
 // openStore opens the state in o.Dir, or creates an empty one.
@@ -79,11 +80,10 @@ func openStore(o Options) (*Store, error) {
 		CacheSize:          o.CacheBytes,
 		FormatMajorVersion: pebble.FormatTableFormatV6,
 		MemTableSize:       memTableBytes,
-		// Applying continues while Pebble writes its tables.
+		// Allow four memtables, so that applying continues while Pebble flushes.
 		MemTableStopWritesThreshold: 4,
 		EventListener: &pebble.EventListener{
-			// The caller that hit the corruption also gets an error. While the state is being opened, that
-			// is enough.
+			// Corruption is fatal only after Open has succeeded. Before that, Open returns the error.
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
 				if opened.Load() {
 					o.Fatal(fmt.Errorf("state: file %s: %w: %w", i.Path, ErrCorrupt, i.Details))
@@ -142,7 +142,7 @@ func (s *Store) close() error {
 	}
 	s.closed = true
 	s.endMoments(ErrClosed)
-	// A failed flush only makes the next replay longer.
+	// A failed flush loses no data: raft replays the missing entries at the next start.
 	if err := errors.Join(s.db.Flush(), s.db.Close(), s.lock.Close()); err != nil {
 		return fmt.Errorf("close state in %s: %w", s.dir, err)
 	}
@@ -152,7 +152,8 @@ func (s *Store) close() error {
 // Stop cancels long reads, snapshots and restores.
 func (s *Store) Stop() { s.stopped.Do(func() { close(s.closing) }) }
 
-// enter admits a reader. After each success the caller must call s.mu.RUnlock.
+// enter takes the read lock, or fails with ErrClosed. After each success the caller must call
+// s.mu.RUnlock.
 func (s *Store) enter() error {
 	s.mu.RLock()
 	if s.closed {

@@ -43,7 +43,7 @@ func newStreamWriter(w io.Writer, applied uint64) (*streamWriter, error) {
 }
 
 func (s *streamWriter) write(b []byte) error {
-	s.sum.Write(b) // a hash never fails
+	s.sum.Write(b) // writing to a hash never fails
 	_, err := s.w.Write(b)
 	return err
 }

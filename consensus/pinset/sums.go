@@ -17,9 +17,11 @@ import (
 // The keys of the sums have the prefix of the local index of claims, with a name that no owner has.
 // Releases before 0.4 therefore leave them out of snapshots.
 const (
-	prefixSums = "o\x00\x01" // then a group; the value is three numbers of 8 bytes, big endian
+	// prefixSums and the name of a group form the key of the group's sum. The sum is three numbers of
+	// 8 bytes, big endian.
+	prefixSums = "o\x00\x01"
 	endOfSums  = "o\x00\x02"
-	// keySummed is metaApplied when the sums were last complete. It is absent in a new state.
+	// keySummed holds the log index up to which the sums are complete. It is absent in a new state.
 	keySummed = endOfSums
 	sumBytes  = 3 * 8
 )
@@ -110,7 +112,7 @@ func (a *application) updateSums(keys []string) error {
 	return a.writeSums(a.batch, changes, a.index)
 }
 
-// writeSums adds changes to the stored sums, and marks those as complete up to an entry.
+// writeSums adds changes to the stored sums, and marks the sums as complete up to a log index.
 func (s *Store) writeSums(batch database.Batch, changes sumChanges, index uint64) error {
 	for group, change := range changes {
 		if err := s.addToSum(batch, group, change); err != nil {
@@ -174,7 +176,7 @@ func (s *Store) rebuildSums(applied uint64) (err error) {
 	return batch.Commit(pebble.NoSync)
 }
 
-// countValues reads all values that have sums.
+// countValues computes all sums from the stored values.
 func (s *Store) countValues() (sumChanges, error) {
 	all := make(sumChanges)
 	for _, kind := range space.All() {

@@ -22,7 +22,7 @@ type tables struct {
 	dir   string
 	files []string
 
-	w    *sstable.Writer // of the last file, nil if none is open
+	w    *sstable.Writer // writer of the last file; nil if no file is open
 	size int
 	last []byte
 

@@ -16,20 +16,21 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// Totals counts the pins by their holders. They are only in memory: KeepTotals counts the pins once
-// after a start or a restore, and applying an entry adds its difference.
+// Totals counts the pins by their holders. The counts are only in memory: KeepTotals computes them
+// once after a start or a restore, and each applied entry updates them.
 type Totals struct {
-	Index  uint64  // the last entry that they include
+	Index  uint64  // index of the last log entry that the totals include
 	Groups []Group // in no order
 }
 
 // Group is the number of pins with the same type, holders and number of copies.
 type Group struct {
-	Like api.Pin // has only the type, holders and copies; read-only
+	Like api.Pin // a read-only pin with only the group's type, holders and copies
 	Pins int
 }
 
-// groups holds groups, or differences of them, by their encoded fields.
+// groups maps the encoded type, copies and holders of a Group to that Group. In a difference
+// between two totals, Pins may be negative.
 type groups map[string]Group
 
 func (g groups) add(pin api.Pin, pins int) {
@@ -61,22 +62,22 @@ func (g groups) addAll(more groups) {
 	}
 }
 
-// runningTotals keeps the totals. While the pins are being counted, it holds the difference since
-// the count's view of the state.
+// runningTotals keeps the Totals up to date. While the pins are being counted, it holds only the
+// changes since the count began.
 type runningTotals struct {
-	wanted chan struct{} // has a token when the pins must be counted
-	// writing is held from a change of the state until its difference is added, so that a count sees
-	// each change once. Readers do not take it, because a write may stall.
+	wanted chan struct{} // signalled when the pins must be counted
+	// writing is held while a batch is written and its changes are added to the totals, so that a
+	// count sees each change once. Readers do not take it, because a write may stall.
 	writing sync.Mutex
 
 	mu      sync.Mutex
 	groups  groups
 	index   uint64
 	counted bool
-	resets  int // a count is discarded if this changes meanwhile
+	resets  int // number of calls of reset; a count that overlaps one is discarded
 }
 
-// reset forgets the totals, because the state at index is unknown.
+// reset discards the totals and requests a new count, after the state was loaded at a log index.
 func (t *runningTotals) reset(index uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -87,7 +88,8 @@ func (t *runningTotals) reset(index uint64) {
 	syncs.Notify(t.wanted)
 }
 
-// commit writes a batch that ends with the entry at index, and adds its difference.
+// commit writes a batch that ends with the entry at index, and adds the batch's changes to the
+// totals.
 func (t *runningTotals) commit(batch database.Batch, index uint64, difference groups) error {
 	t.writing.Lock()
 	defer t.writing.Unlock()
@@ -155,7 +157,8 @@ func (m *Machine) countTotals(ctx context.Context) error {
 	return nil
 }
 
-// beginCount returns a view of the pins. From now on the groups are the difference to that view.
+// beginCount returns an iterator over the pins to count. From then on, t.groups holds only the
+// changes that the iterator does not see.
 func (t *runningTotals) beginCount(db *database.DB) (_ *pebble.Iterator, resets int, _ error) {
 	t.writing.Lock()
 	defer t.writing.Unlock()

@@ -66,7 +66,7 @@ func (s *Store) Values(ctx context.Context, prefix string) ([]Value, error) {
 // ValuesBetween returns the first limit values with from <= key < to, ordered by key, from a
 // consistent view.
 func (s *Store) ValuesBetween(ctx context.Context, from, to string, limit int) ([]Value, error) {
-	// The upper bound keeps the iterator out of deleted values after the range.
+	// With an upper bound, Pebble need not skip over deleted values beyond the range.
 	values, err := collect(ctx, s, between(valueKey(from), valueKey(max(from, to))), limit,
 		func(key, stored []byte) (Value, error) {
 			return decodeValue(string(key[1:]), bytes.Clone(stored))

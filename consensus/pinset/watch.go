@@ -25,8 +25,8 @@ type watches struct {
 	keys     int // number of keys in all watches
 }
 
-// WatchValues begins to collect the changes of values. prefix ends with a slash. Read the values
-// after this call, and call Close in the end.
+// WatchValues starts a Watch of the values with a prefix, which must end with a slash. Read the
+// values after this call, so that no change is missed. The caller must call Close.
 func (m *Machine) WatchValues(prefix string) *Watch {
 	all := &m.watches
 	all.mu.Lock()
@@ -39,9 +39,9 @@ func (m *Machine) WatchValues(prefix string) *Watch {
 	return w
 }
 
-// Take returns the sorted keys that have changed since the previous call, at least up to Applied.
-// complete is false if the watch has ended: it was closed, a snapshot was restored, or there were
-// too many changes.
+// Take returns the sorted keys that have changed since the previous call. They include all changes
+// up to the applied index. complete is false if the watch has ended: it was closed, a snapshot was
+// restored, or there were too many changes.
 func (w *Watch) Take() (keys []string, complete bool) {
 	w.of.mu.Lock()
 	defer w.of.mu.Unlock()
@@ -73,7 +73,7 @@ func (all *watches) end(w *Watch) {
 	all.byPrefix[w.prefix] = rest
 }
 
-// changed passes keys on to their watches.
+// changed adds each key to the watches whose prefix matches it.
 func (all *watches) changed(keys []string) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
