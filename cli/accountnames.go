@@ -17,13 +17,15 @@ func (s *Session) AccountNames(ctx context.Context) wire.AccountNames {
 	for _, a := range all {
 		names[a.ID] = a.Name
 	}
-	if err != nil { // a peer of a release before 0.4 lists accounts only for administrators
+	// Peers before release 0.4 have no account directory. Try the administrators' list of accounts.
+	if err != nil {
 		all, _ := s.API.Accounts(ctx)
 		for _, a := range all {
 			names[a.ID] = a.Name
 		}
 	}
-	if IsStatus(err, http.StatusForbidden) { // a publish-only token can still look itself up
+	// A token that may not list accounts can still look up its own name.
+	if IsStatus(err, http.StatusForbidden) {
 		if self, err := s.API.Self(ctx); err == nil && self.Account == self.Kind+" "+self.ID {
 			names[self.Account] = self.Name
 		}

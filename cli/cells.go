@@ -10,7 +10,8 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// FollowDefault is the number of copies of a bucket or name that has none of its own.
+// FollowDefault is the text for the number of copies of a bucket or name that uses the cluster's
+// default.
 const FollowDefault = "default"
 
 // CopiesColumn says whether a table of buckets or names includes its second-to-last column, the
@@ -33,7 +34,8 @@ func OwnCopies(copies *wire.CopyRange) string {
 	return human.Copies(copies.Min, copies.Max)
 }
 
-// RemovedBlocks returns the CIDs of the blocks that a peer has removed, and the first error.
+// RemovedBlocks returns the CIDs of the blocks that one peer's garbage collection has removed, and
+// the text of its first error.
 func RemovedBlocks(one api.RepoGC) (cids []string, fault string) {
 	fault = ShortenDialError(one.Error)
 	for _, key := range one.Keys {

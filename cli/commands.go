@@ -38,8 +38,8 @@ type Globals struct {
 	env Environment
 }
 
-// Complete adds the commands of features and the global flags to the root command. Its help and
-// usage errors also apply to commands that the root already has, so call it last.
+// Complete adds the commands of features and the global flags to the root command. It also installs
+// the help and the argument checks for commands that the root already has, so call it last.
 func Complete(root *cobra.Command, env Environment, features ...Feature) {
 	g := &Globals{env: env}
 	root.AddGroup(
@@ -85,19 +85,19 @@ func AddToGroup(root *cobra.Command, group string, commands ...*cobra.Command) {
 // Action implements a command that talks to a peer.
 type Action func(ctx context.Context, s *Session, args []string) error
 
-// Changing makes cmd a command that changes the cluster. If several clusters run on this machine,
-// the command fails unless the user has chosen one.
+// Changing sets the action of a command that changes the cluster. If several clusters run on this
+// machine, the command fails unless the user has chosen one.
 func (g *Globals) Changing(cmd *cobra.Command, run Action) *cobra.Command {
 	return g.WithSession(cmd, new(true), run)
 }
 
-// Reading makes cmd a command that only reads from a peer.
+// Reading sets the action of a command that only reads from a peer.
 func (g *Globals) Reading(cmd *cobra.Command, run Action) *cobra.Command {
 	return g.WithSession(cmd, new(false), run)
 }
 
-// WithSession makes cmd call run with a new [Session]. *changes says whether the command changes
-// the cluster; it is read when the command runs, so it can be the value of a flag.
+// WithSession makes a command run an action with a new [Session]. *changes says whether the command
+// changes the cluster; it is read when the command runs, so it can be the value of a flag.
 func (g *Globals) WithSession(cmd *cobra.Command, changes *bool, run Action) *cobra.Command {
 	annotate(cmd, usesPeer, "yes")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

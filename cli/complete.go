@@ -7,11 +7,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// completeTimeout is how long a completion waits for the peer.
+// completeTimeout is how long a shell completion waits for the peer.
 const completeTimeout = 2 * time.Second
 
-// Completing returns a completion that queries a peer. It ignores errors, because a completion
-// cannot show them.
+// Completing returns a shell completion that queries a peer. On an error it offers nothing, because
+// a completion cannot show errors.
 func (g *Globals) Completing(offers func(ctx context.Context, s *Session,
 	prefix string) []cobra.Completion) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, _ []string, prefix string) ([]cobra.Completion,
@@ -29,7 +29,7 @@ func (g *Globals) Completing(offers func(ctx context.Context, s *Session,
 	}
 }
 
-// OnlyFirst limits a completion to the first argument.
+// OnlyFirst limits a shell completion to the command's first argument.
 func OnlyFirst(complete cobra.CompletionFunc) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, given []string, prefix string) ([]cobra.Completion,
 		cobra.ShellCompDirective) {
@@ -42,10 +42,11 @@ func OnlyFirst(complete cobra.CompletionFunc) cobra.CompletionFunc {
 
 // CompleteFlag registers the completion function for a flag's values.
 func CompleteFlag(cmd *cobra.Command, name string, complete cobra.CompletionFunc) {
-	_ = cmd.RegisterFlagCompletionFunc(name, complete) // fails only for an unknown flag
+	// Registering fails only if the flag is unknown or already has a completion.
+	_ = cmd.RegisterFlagCompletionFunc(name, complete)
 }
 
-// OneOf returns a completion with fixed choices.
+// OneOf returns a shell completion with fixed choices.
 func OneOf(choices ...string) cobra.CompletionFunc {
 	return cobra.FixedCompletions(choices, cobra.ShellCompDirectiveNoFileComp)
 }

@@ -14,12 +14,12 @@ func (s *Session) Terminal() (in *os.File, ok bool) {
 	return in, ok && IsTerminal(in) && IsTerminal(s.Stdout) && IsTerminal(s.Stderr) && s.ForPeople()
 }
 
-// ReadYes reads a line, and returns an error unless that confirms. If ctx ends first, the reading
-// goroutine ends with the process.
+// ReadYes reads a line, and returns an error unless it is "y" or "yes". If ctx ends first, ReadYes
+// returns, but its goroutine keeps waiting for the line.
 func ReadYes(ctx context.Context, in io.Reader) error {
 	answer := make(chan string, 1)
 	go func() {
-		line, _ := bufio.NewReader(in).ReadString('\n') // no input is no confirmation
+		line, _ := bufio.NewReader(in).ReadString('\n') // on a read error, use the text read so far
 		answer <- strings.ToLower(strings.TrimSpace(line))
 	}()
 	select {

@@ -8,12 +8,13 @@ import (
 	"github.com/underlay/underlay/internal/disk"
 )
 
-// CheckReplaceable returns an error if a download must not overwrite path. Only an empty file or a
-// file that isKind recognizes may be overwritten. kind names the file type in the error.
+// CheckReplaceable returns an error if a download must not overwrite a path. Only an empty file or
+// a file that the function isKind recognizes may be overwritten. The argument kind names the file
+// type in the error.
 func CheckReplaceable(path, kind string, isKind func(io.Reader) bool) error {
 	info, err := os.Lstat(path)
 	if path == "-" || err != nil || info.Mode().IsRegular() && info.Size() == 0 {
-		return nil // Download reports other errors
+		return nil // there is nothing to protect; Download reports an unusable path itself
 	}
 	info, err = os.Stat(path)
 	if err == nil && info.Mode().IsRegular() {
@@ -29,8 +30,9 @@ func CheckReplaceable(path, kind string, isKind func(io.Reader) bool) error {
 	return Usagef("%s exists and is not a %s; remove it, or choose another name", path, kind)
 }
 
-// Download copies a body to a private file, or to standard output for "-", while check reads it. A
-// failure leaves an older file unchanged.
+// Download copies a body to a file that only the user can read, or to standard output for the path
+// "-". The function check validates the body during the copy. A failure leaves an existing file
+// unchanged.
 func (s *Session) Download(body io.ReadCloser, path string, check func(io.Reader) error) error {
 	defer body.Close()
 	write := func(w io.Writer) error {

@@ -23,7 +23,7 @@ const (
 	ExitNotFound     = 3
 	ExitUnreachable  = 4
 	ExitUnauthorized = 5
-	ExitInterrupted  = 130 // as in shells
+	ExitInterrupted  = 130 // the code that shells use after SIGINT
 )
 
 // UsageError reports an invalid command line or invalid settings.
@@ -59,7 +59,8 @@ func ExitCode(err error) int {
 	if err == nil {
 		return ExitOK
 	}
-	if client.CodeOf(err) == wire.CodeRenewalLimit { // its HTTP status would map to "unreachable"
+	// The HTTP status of this error would map to ExitUnreachable, although the peer has answered.
+	if client.CodeOf(err) == wire.CodeRenewalLimit {
 		return ExitFailed
 	}
 	if answer, ok := errors.AsType[*client.Error](err); ok {
@@ -93,8 +94,8 @@ func exitOfStatus(status int) int {
 	return ExitFailed
 }
 
-// checkUsage makes cmd and its subcommands check their arguments, by default against their usage
-// line. All failures are usage errors.
+// checkUsage makes a command and its subcommands check their arguments, by default against their
+// usage line. All failures are usage errors.
 func checkUsage(cmd *cobra.Command) {
 	check := cmd.Args
 	if check == nil {
@@ -116,7 +117,8 @@ func checkUsage(cmd *cobra.Command) {
 	}
 }
 
-// argumentsOf returns the check for a usage line such as "rollback NAME [CID]" or "rm NAME...".
+// argumentsOf returns a check of the number of arguments, derived from a usage line such as
+// "rollback NAME [CID]" or "rm NAME...".
 func argumentsOf(use string) cobra.PositionalArgs {
 	named := strings.Count(use, " ")
 	optional := strings.Count(use, "[")
@@ -145,7 +147,8 @@ func checkTypos(cmd *cobra.Command, args []string) error {
 // unknown subcommand is a usage error.
 func CommandGroup(cmd *cobra.Command, commands ...*cobra.Command) *cobra.Command {
 	cmd.AddCommand(commands...)
-	cmd.Args = cobra.ArbitraryArgs // cobra's own check returns no usage error
+	// Accept any arguments, because cobra's own error for an unknown subcommand is not a UsageError.
+	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return cmd.Help()
@@ -174,7 +177,8 @@ func unknownFlag(cmd *cobra.Command, err error) error {
 	return Usagef("%s\nSee \"%s --help\"", text, cmd.CommandPath())
 }
 
-// suggestedFor returns the subcommand, at any depth, that has name among its SuggestFor; or nil.
+// suggestedFor returns the subcommand, at any depth, whose SuggestFor field lists the given name.
+// It returns nil if there is none.
 func suggestedFor(cmd *cobra.Command, name string) *cobra.Command {
 	for _, sub := range cmd.Commands() {
 		if slices.Contains(sub.SuggestFor, name) {
@@ -199,7 +203,7 @@ func nearCommand(cmd *cobra.Command, name string) *cobra.Command {
 		}
 	}
 	if near := human.Closest(name, names); near != "" {
-		sub, _, _ := cmd.Find([]string{near}) // near is the name of a subcommand
+		sub, _, _ := cmd.Find([]string{near}) // Find succeeds, because near is the name of a subcommand
 		return sub
 	}
 	return nil
@@ -211,7 +215,8 @@ func IsStatus(err error, status int) bool {
 	return ok && answer.Status == status
 }
 
-// About prefixes an error with the name of the object it concerns, unless it begins with it.
+// About prefixes an error with the name of the thing it concerns, unless the message already begins
+// with that name.
 //
 // Foreign text of the user: only the name is compared, and no word of the message.
 func About(name string, err error) error {

@@ -9,7 +9,7 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// Pace is the longest pause between two requests about a job.
+// Pace is the longest pause between two polls of a job's progress.
 type Pace time.Duration
 
 const (
@@ -19,12 +19,14 @@ const (
 	Seldom = Pace(2 * time.Second)
 )
 
-// firstPause lets a command notice the end of a short job at once.
+// firstPause is the pause after the first poll of a job. It is short, so that quick jobs end
+// without a delay.
 const firstPause = 50 * time.Millisecond
 
-// Follow waits for a job that the cluster runs. It calls look, which asks the peer and shows the
-// progress, until look reports that the job is done or returns an error. The pauses grow up to
-// pace. If ctx ends during a pause, Follow returns its error. The job continues in any case.
+// Follow waits for a job that the cluster runs. It repeatedly calls the function look, which asks
+// the peer and shows the progress, until that reports the end of the job or an error. The pauses
+// between calls grow up to the pace. If ctx ends during a pause, Follow returns ctx's error. The
+// job continues in any case.
 func Follow(ctx context.Context, pace Pace, look func() (done bool, err error)) error {
 	for looks := 0; ; looks++ {
 		if done, err := look(); done || err != nil {
@@ -37,7 +39,7 @@ func Follow(ctx context.Context, pace Pace, look func() (done bool, err error)) 
 }
 
 // GaveUp returns the error for a wait that was interrupted or timed out. The message contains the
-// progress text, but not the text of cause.
+// given progress text, but not the text of the cause.
 func GaveUp(cause error, progress string) error {
 	if errors.Is(cause, context.Canceled) {
 		return Interruption("interrupted while waiting; the peers continue: " + progress)

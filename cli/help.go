@@ -15,11 +15,11 @@ import (
 // helpWidth is the usual width of a terminal.
 const helpWidth = 80
 
-// The annotations of commands.
+// The keys of cobra annotations that control a command's help.
 const (
-	usesPeer   = "uses a peer" // the command uses the global flags
-	mainFlags  = "main flags"  // comma-separated; the help shows them first
-	otherFlags = "other flags" // replaces the list of the other flags
+	usesPeer   = "uses a peer" // marks a command whose help lists the global flags
+	mainFlags  = "main flags"  // the comma-separated flags that the help lists first
+	otherFlags = "other flags" // a text that the help shows instead of the remaining flags
 )
 
 func annotate(cmd *cobra.Command, name, value string) {
@@ -29,8 +29,8 @@ func annotate(cmd *cobra.Command, name, value string) {
 	cmd.Annotations[name] = value
 }
 
-// ShowFirst makes the help of cmd list the named flags first. Unless empty, others replaces the
-// list of the remaining flags.
+// ShowFirst makes the help of a command list the named flags first. If the text in others is not
+// empty, the help shows it instead of the remaining flags.
 func ShowFirst(cmd *cobra.Command, others string, names ...string) {
 	annotate(cmd, mainFlags, strings.Join(names, ","))
 	annotate(cmd, otherFlags, others)
@@ -79,7 +79,7 @@ func showCommands(w io.Writer, cmd *cobra.Command) {
 	}
 }
 
-// showFlags lists the main flags first and the global ones last.
+// showFlags prints a command's flags: first those named in ShowFirst, and last the global ones.
 func showFlags(w io.Writer, cmd *cobra.Command) {
 	first, others := splitFlags(cmd)
 	title := "Flags"
@@ -139,7 +139,8 @@ func splitFlags(cmd *cobra.Command) (first, others *pflag.FlagSet) {
 	first.SortFlags = false
 	names := strings.Split(cmd.Annotations[mainFlags], ",")
 	for _, name := range names {
-		if f := cmd.Flags().Lookup(name); f != nil { // cobra adds --help and --version late
+		// --help and --version may be missing, because cobra adds them only when a command runs.
+		if f := cmd.Flags().Lookup(name); f != nil {
 			first.AddFlag(f)
 		}
 	}
@@ -151,7 +152,8 @@ func splitFlags(cmd *cobra.Command) (first, others *pflag.FlagSet) {
 	return first, others
 }
 
-// wrap breaks paragraphs into lines that begin with indent. Indented paragraphs stay unchanged.
+// wrap breaks paragraphs into lines of at most helpWidth columns, each with the given indent.
+// Paragraphs that are already indented stay unchanged.
 func wrap(text, indent string) string {
 	var lines []string
 	for paragraph := range strings.SplitSeq(text, "\n\n") {

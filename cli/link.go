@@ -16,8 +16,10 @@ import (
 )
 
 const (
-	linkTimeout = 2 * time.Second        // for looking up the gateway's address after an add
-	dialTimeout = 100 * time.Millisecond // for probing a port on this machine
+	// linkTimeout limits the lookup of the gateway's address after an add.
+	linkTimeout = 2 * time.Second
+	// dialTimeout limits the test of whether a port is open on this machine.
+	dialTimeout = 100 * time.Millisecond
 )
 
 // ShowLink prints a link to added content on standard error.
@@ -34,7 +36,8 @@ func (s *Session) ShowLink(ctx context.Context, root api.AddedOutput, dir bool) 
 	case dir:
 		link += "/"
 	case root.Name != "" && root.Name != root.Cid.String():
-		link += "?filename=" + url.QueryEscape(root.Name) // tells browsers the type
+		// The file name lets the gateway choose the content type.
+		link += "?filename=" + url.QueryEscape(root.Name)
 	}
 	s.Progress.Hide()
 	fmt.Fprintf(s.Stderr, "\nOpen it: %s\n", link)
@@ -47,7 +50,8 @@ func (s *Session) gatewayURL(ctx context.Context) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, linkTimeout)
 	defer cancel()
-	seen, _ := s.API.Overview(ctx) // empty on failure
+	// If the request fails, the overview is empty and the gateway stays unknown.
+	seen, _ := s.API.Overview(ctx)
 	asked, _ := seen.Peer(seen.Asked)
 	return s.linkTo(asked.Gateway)
 }
@@ -65,8 +69,9 @@ func (s *Session) AddressOfVersion(n wire.Name, v wire.Version) string {
 	return cmp.Or(s.forBrowser(n, v.LocalURL), v.Address(s.gatewayOf(n)))
 }
 
-// forBrowser returns local, a name's URL on a subdomain of localhost, if a person reads the output
-// and can use the gateway URL that the peer reports. Otherwise it returns "".
+// forBrowser returns a name's localhost URL, which the caller passes in local, or else "". The URL
+// is used only if a person reads the output and can reach the gateway at the address that the peer
+// reports.
 func (s *Session) forBrowser(n wire.Name, local string) string {
 	if !IsTerminal(s.Stdout) || !s.ForPeople() || s.gatewayOf(n) != n.Gateway {
 		return ""
@@ -84,7 +89,8 @@ func (s *Session) linkTo(gateway string) string {
 	if there == nil {
 		return ""
 	}
-	ssh := strings.Fields(Variable(s.Lookup, "SSH_CONNECTION")) // client, port, server, port
+	// SSH_CONNECTION has four fields: the client's address and port, and then the server's.
+	ssh := strings.Fields(Variable(s.Lookup, "SSH_CONNECTION"))
 	host := there.Hostname()
 	port := there.Port()
 	if isLoopback(host) && everywhere {
@@ -97,8 +103,9 @@ func (s *Session) linkTo(gateway string) string {
 	return there.String()
 }
 
-// ReachedFrom returns the URL of a peer's listener as seen by a client that uses the given API URL,
-// or nil. everywhere reports whether the listener is bound to all addresses of its machine.
+// ReachedFrom returns the URL at which a client of the given API URL can reach another listener of
+// that peer. It returns nil if the client cannot reach it. The result everywhere is true if the
+// listener is bound to all addresses of its machine.
 func ReachedFrom(api, listener string) (there *url.URL, everywhere bool) {
 	there, err := url.Parse(strings.TrimSuffix(listener, "/"))
 	here, hereErr := url.Parse(api)
@@ -115,14 +122,15 @@ func ReachedFrom(api, listener string) (there *url.URL, everywhere bool) {
 	return there, false
 }
 
-// ownAddress returns an address of this machine at which a port is open, preferably that of the SSH
-// session. It returns "" if there is none, as when the API is at the end of a tunnel.
+// ownAddress returns an address of this machine at which a port is open. It prefers the server
+// address of the SSH session. It returns "" if there is none, as when the peer is reached through a
+// tunnel.
 func ownAddress(ssh []string, port string) string {
 	var hosts []string
 	if len(ssh) == 4 {
 		hosts = append(hosts, ssh[2])
 	}
-	all, _ := net.InterfaceAddrs() // empty on failure
+	all, _ := net.InterfaceAddrs() // on an error, only the SSH address is tried
 	for _, a := range all {
 		if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() {
 			hosts = append(hosts, n.IP.String())
@@ -130,7 +138,7 @@ func ownAddress(ssh []string, port string) string {
 	}
 	for _, host := range hosts {
 		if conn, err := net.DialTimeout("tcp", net.JoinHostPort(host, port), dialTimeout); err == nil {
-			_ = conn.Close() // nothing was sent
+			_ = conn.Close() // a close error is harmless, because nothing was sent
 			return host
 		}
 	}

@@ -58,7 +58,7 @@ func writeCommands(w io.Writer, parent *cobra.Command) {
 	}
 }
 
-// writeText writes paragraphs. Indented ones keep their line breaks.
+// writeText writes paragraphs in roff format. Indented paragraphs keep their line breaks.
 func writeText(w io.Writer, text string) {
 	for paragraph := range strings.SplitSeq(text, "\n\n") {
 		if strings.HasPrefix(paragraph, " ") {

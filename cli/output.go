@@ -37,7 +37,7 @@ func (s *Session) Warn(format string, args ...any) {
 	fmt.Fprintln(s.Stderr, Pasteable(s.Program, fmt.Sprintf("underlay: "+format, args...)))
 }
 
-// sink keeps the first write error, so that truncated output makes the command fail.
+// sink is a writer that remembers its first error, so that truncated output makes the command fail.
 type sink struct {
 	w   io.Writer
 	err error
@@ -55,10 +55,11 @@ func (k *sink) Write(p []byte) (int, error) {
 	return n, k.err
 }
 
-// Output returns the writer for results that are no lines, such as the content of a file.
+// Output returns the writer for raw results, such as the content of a file.
 func (s *Session) Output() io.Writer { return s.out }
 
-// OutputError returns the first error of printing a result. The command fails with it in any case.
+// OutputError returns the first error in printing results. The command fails with this error even
+// if the caller ignores it.
 func (s *Session) OutputError() error { return s.out.err }
 
 // Printf prints a line of the result.
@@ -73,7 +74,8 @@ func (s *Session) PrintJSON(v any) error {
 	return json.NewEncoder(s.out).Encode(v)
 }
 
-// Result prints v with --json, short with --quiet, and otherwise line. Empty strings print nothing.
+// Result prints one of three forms of a result: the value v as JSON with --json, the short text
+// with --quiet, and otherwise the line. An empty text prints nothing.
 func (s *Session) Result(v any, short, line string) error {
 	switch {
 	case s.JSON:
@@ -87,8 +89,8 @@ func (s *Session) Result(v any, short, line string) error {
 	return nil
 }
 
-// BeginTable begins a table, unless --json or --quiet is set. The next Printf ends it, or else
-// the end of the command.
+// BeginTable begins a table, unless --json or --quiet is set. The table ends at the next Printf, or
+// when the command ends.
 func (s *Session) BeginTable(heads ...string) {
 	s.EndTable()
 	if s.ForPeople() {
@@ -96,8 +98,8 @@ func (s *Session) BeginTable(heads ...string) {
 	}
 }
 
-// Row prints v with --json, short with --quiet, and otherwise the cells. If that fails, the
-// command fails at its end.
+// Row prints one row of a table: the value v as JSON with --json, the short text with --quiet, and
+// otherwise the cells. If printing fails, the command fails at its end.
 func (s *Session) Row(v any, short string, cells ...string) {
 	if s.table != nil {
 		s.table.add(cells...)
@@ -115,11 +117,12 @@ func (s *Session) EndTable() {
 	}
 }
 
-// ErrEnough ends a stream at its limit. The command succeeds.
+// ErrEnough ends a stream of results when the requested number has been shown. A command that
+// returns it succeeds.
 var ErrEnough = errors.New("limit reached")
 
-// UpTo returns a callback that shows the items of a stream. It ends the stream when the output
-// fails, or after limit items if that is positive.
+// UpTo returns a callback that shows the items of a stream. The callback ends the stream when the
+// output fails, or after the limit of items. A limit of 0 or less is no limit.
 func UpTo[T any](s *Session, limit int, show func(T)) func(T) error {
 	return func(item T) error {
 		show(item)
@@ -140,15 +143,15 @@ type Removal struct {
 	Revoked bool   `json:"revoked,omitempty"`
 }
 
-// tableSample is the number of rows that set the column widths. Later rows are printed immediately,
-// so a table can have any length.
+// tableSample is the number of initial rows from which a table computes its column widths. Later
+// rows are printed immediately, so a table can have any length.
 const tableSample = 200
 
 // table prints rows in aligned columns.
 type table struct {
 	out    *sink
-	rows   [][]string // not printed yet
-	widths []int      // nil until they are known
+	rows   [][]string // the rows that are not printed yet
+	widths []int      // the column widths; nil until the first rows are printed
 }
 
 // add adds a row. Control characters in cells are escaped.
@@ -199,7 +202,8 @@ func ShortenDialError(problem string) string {
 		return problem
 	}
 	cause := problem[strings.LastIndex(problem, ": ")+1:]
-	if strings.Contains(cause, "backoff") { // an earlier dial has failed
+	// libp2p skipped the dial after an earlier failure, so the text has no real cause.
+	if strings.Contains(cause, "backoff") {
 		return "cannot connect"
 	}
 	return "cannot connect: " + strings.TrimSpace(cause)

@@ -13,14 +13,14 @@ import (
 
 const (
 	barWidth  = 24
-	barPeriod = 100 * time.Millisecond // between updates
+	barPeriod = 100 * time.Millisecond // the minimum time between redraws of the progress line
 	clearLine = "\r\x1b[K"
 )
 
 // Progress shows a line of progress on a terminal. It is safe for concurrent use. The zero value
 // shows nothing.
 type Progress struct {
-	w io.Writer // nil: nothing is shown
+	w io.Writer // the terminal; if it is nil, no progress is shown
 
 	mu    sync.Mutex
 	shown bool
@@ -30,10 +30,10 @@ type Progress struct {
 // NewProgress returns a progress line on a terminal.
 func NewProgress(terminal io.Writer) *Progress { return &Progress{w: terminal} }
 
-// Visible reports whether the user sees the line.
+// Visible reports whether the progress line is shown at all.
 func (p *Progress) Visible() bool { return p.w != nil }
 
-// Show updates the line. A total of 0 means unknown, and shows no bar.
+// Show updates the progress line. A total of 0 means unknown, and shows no bar.
 func (p *Progress) Show(what string, done, total uint64, text string) {
 	if !p.Visible() {
 		return
@@ -47,12 +47,13 @@ func (p *Progress) Show(what string, done, total uint64, text string) {
 	if total > 0 {
 		line += bar(done, total) + "  "
 	}
-	fmt.Fprintf(p.w, "%s%.*s", clearLine, p.width()-1, line+text) // a longer line would wrap
+	// Truncate the progress line to the terminal's width, so that it does not wrap.
+	fmt.Fprintf(p.w, "%s%.*s", clearLine, p.width()-1, line+text)
 	p.shown = true
 	p.drawn = time.Now()
 }
 
-// Hide removes the line, so that other output can be printed.
+// Hide removes the progress line, so that other output can be printed.
 func (p *Progress) Hide() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -30,13 +30,14 @@ func (s *Session) published(ctx context.Context, address string) (wire.Name, err
 	return n, nil
 }
 
-// pathIn returns the content path of below within a version of n: the preview with this label, or
-// else the current version. It returns "" for the zero Name. If the version is a single file, below
-// may be that file's name, as on the gateway.
+// pathIn returns the content path of a file or folder within a published name, or "" for the zero
+// Name. It uses the preview with the given label if there is one, and otherwise the current
+// version. The argument below is the path inside that version. For a version that is a single file,
+// it may be the file's name, as on the gateway.
 func pathIn(n wire.Name, label, below string) string {
 	shown := n.Current()
 	for _, v := range n.Versions {
-		if v.Label == label { // a preview
+		if v.Label == label { // only previews have labels of their own
 			shown = v
 		}
 	}
@@ -57,7 +58,7 @@ func (s *Session) pathAt(ctx context.Context, arg string) (string, error) {
 	}
 	if label, domain, isHost := strings.Cut(address, "."); isHost && len(n.Versions) == 0 {
 		n, err = s.published(ctx, label)
-		own, _ := url.Parse(n.URL) // nil if it is invalid
+		own, _ := url.Parse(n.URL) // own is nil if the name's URL is invalid
 		if err != nil || own == nil || own.Hostname() != n.Label+"."+domain {
 			return "", err
 		}

@@ -23,8 +23,8 @@ type Session struct {
 	settings
 	changes bool // the command changes the cluster
 	out     *sink
-	table   *table            // nil unless one is being printed
-	links   map[string]string // results of linkTo
+	table   *table            // the table that is being printed, or nil
+	links   map[string]string // the cached results of linkTo, by reported gateway URL
 }
 
 // NewSession returns a session with a client of the peer. It shows no progress.
@@ -41,7 +41,7 @@ func (s *Session) PrintingTo(w io.Writer) *Session {
 	return &other
 }
 
-// open chooses the peer, as resolve does, but does not connect.
+// open returns a session for the peer that the flags and settings select. It does not connect yet.
 func (g *Globals) open(changes bool) (*Session, error) {
 	found, err := g.resolve(changes)
 	if err != nil {
@@ -71,7 +71,7 @@ func (s *Session) finish(err error) error {
 		err = nil
 	}
 	if err != nil && s.table != nil && s.table.widths == nil && len(s.table.rows) == 1 {
-		s.table = nil // do not print headings without rows
+		s.table = nil // after an error, do not print a table that has only its headings
 	}
 	s.EndTable()
 	return s.explain(cmp.Or(err, s.out.err))
@@ -79,18 +79,19 @@ func (s *Session) finish(err error) error {
 
 // The messages of net/http that indicate a wrong address.
 const (
-	otherServer = "404 page not found" // from the gateway, and from other Go servers
+	otherServer = "404 page not found" // the response of the gateway, or of another Go server
 	needsTLS    = "Client sent an HTTP request to an HTTPS server."
 )
 
-// serverSays reports whether an error response is one of those messages of net/http.
+// serverSays reports whether an error response has the given message of net/http.
 //
 // Foreign text of net/http: its own responses have no code.
 func serverSays(answer *client.Error, message string) bool {
 	return answer != nil && answer.Message == message
 }
 
-// withoutLeader explains why the peer at a URL cannot check a credential.
+// withoutLeader is the message for a peer that cannot check a credential because the cluster has no
+// leader. Its argument is the peer's URL.
 const withoutLeader = `the cluster has no leader, so the peer at %s cannot check your credential
 That peer runs. Most of the peers must run and reach each other: start those that are down.
 Until then, these work:
@@ -99,7 +100,7 @@ Until then, these work:
   underlay health                     needs no credential, and succeeds once there is a leader
   the console                         can still be read with your password`
 
-// explain adds a remedy to an error.
+// explain rewrites common errors, so that they tell the user what to do.
 func (s *Session) explain(err error) error {
 	answer, _ := errors.AsType[*client.Error](err)
 	switch {
@@ -127,7 +128,7 @@ func (s *Session) explain(err error) error {
 		return &client.Error{Status: answer.Status, Code: answer.Code,
 			Message: fmt.Sprintf(withoutLeader, s.API.URL())}
 	case answer != nil && answer.Status == http.StatusConflict:
-		// The remedies name parameters of the API, for which the commands have flags.
+		// The peer's error text may advise API parameters. Replace them with the matching flags.
 		flags := strings.NewReplacer("force=true", "--force", "pins-only=true", "--pins-only")
 		return errors.New(flags.Replace(err.Error()))
 	case answer != nil && answer.Status == http.StatusUnauthorized && s.client.Token == "" &&

@@ -41,10 +41,10 @@ const standardAPI = "http://127.0.0.1:9095"
 type settings struct {
 	client  client.Options
 	timeout time.Duration
-	source  string // where the address came from
-	guessed bool   // the default address; no running peer was found
-	note    string // for the user; may be empty
-	gateway string // URL; empty: unknown
+	source  string // where the API address came from, such as "--api", for error messages
+	guessed bool   // the API address is the default, because no running peer was found
+	note    string // a message for the user about the choice of the peer; may be empty
+	gateway string // the URL of the peer's gateway; empty if unknown
 }
 
 // settingsFile is the content of the user's client.yaml.
@@ -61,8 +61,8 @@ type settingsFile struct {
 }
 
 // resolve returns the peer's address and the credentials. Flags come first, then the environment,
-// the file, and the peers on this machine. If changes is set, resolve refuses to choose between
-// several clusters.
+// client.yaml, and the peers on this machine. For a command that changes the cluster, resolve
+// refuses to guess among several clusters.
 func (g *Globals) resolve(changes bool) (settings, error) {
 	file, err := readSettings(g.env.Lookup)
 	if err != nil {
@@ -107,8 +107,8 @@ func (g *Globals) resolve(changes bool) (settings, error) {
 	return s, nil
 }
 
-// credentials returns a token or user:password for the peer at url, from the first source that has
-// one. running is that peer if it runs on this machine.
+// credentials returns a token or user:password for the peer at a URL, from the first source that
+// has one. The argument running describes that peer if it runs on this machine.
 func (g *Globals) credentials(file settingsFile, tokenFile, url string,
 	running runfile.Peer) (token, auth string, err error) {
 	token = g.token
@@ -127,11 +127,11 @@ func (g *Globals) credentials(file settingsFile, tokenFile, url string,
 		}
 		return strings.TrimSpace(string(raw)), "", nil
 	}
-	// The file's credentials are only for the peer that it names.
+	// If client.yaml names a peer, its credentials are sent only to that peer.
 	if (file.API == "" || file.API == url) && file.Token+file.Auth != "" {
 		return file.Token, file.Auth, nil
 	}
-	return running.Token(), "", nil // if it is empty, the peer asks for a credential
+	return running.Token(), "", nil // the token is empty unless the peer runs on this machine
 }
 
 func (g *Globals) findAPI(s *settings, file settingsFile, running []runfile.Peer,
@@ -188,7 +188,7 @@ func Variables() []string {
 // Variable returns an environment variable without surrounding spaces, or "" if it is not set.
 func Variable(lookup func(string) (string, bool), name string) string {
 	text, _ := lookup(name)
-	return strings.TrimSpace(text) // secrets often end with a newline
+	return strings.TrimSpace(text) // values that come from secret files often end with a newline
 }
 
 func timeoutOf(lookup func(string) (string, bool), file settingsFile) (time.Duration, error) {
@@ -226,11 +226,11 @@ func readSettings(lookup func(string) (string, bool)) (settingsFile, error) {
 	file := settingsFile{path: path}
 	decoder := yaml.NewDecoder(bytes.NewReader(raw))
 	decoder.KnownFields(true)
-	if err = decoder.Decode(&file); errors.Is(err, io.EOF) { // only comments
+	if err = decoder.Decode(&file); errors.Is(err, io.EOF) { // the file is empty, or has only comments
 		err = nil
 	}
 	if mistakes := textfile.YAMLMistakes(raw, err != nil); mistakes != nil {
-		err = mistakes // more specific than the decoder's error
+		err = mistakes // these messages are more specific than the YAML decoder's error
 	}
 	if err != nil {
 		return file, Usagef("%s: %w", path, err)

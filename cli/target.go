@@ -14,14 +14,16 @@ import (
 	"github.com/underlay/underlay/internal/parse"
 )
 
-// ContentPath returns the path of an argument: a CID, a path, a URL, or the name of a pin. For a
-// read-only command it may be a published name, or one of its addresses. A path may follow each.
+// ContentPath converts an argument to a content path. The argument is a CID, a path, a URL, or the
+// name of a pin. Read-only commands also accept a published name, or one of its addresses. Each
+// form may be followed by a path inside the content.
 func (s *Session) ContentPath(ctx context.Context, arg string) (string, error) {
 	p, fault := parse.Path(arg)
-	if fault != nil && strings.Contains(arg, "/") { // CID/file
+	if fault != nil && strings.Contains(arg, "/") { // the argument may have the form CID/file
 		p, fault = parse.Path("/ipfs/" + arg)
 	}
-	if fault == nil && p.Mutable() { // /ipns/my-site is a label, or else the DNSLink of my.site
+	// Look for a published name first: /ipns/my-site could also mean the DNSLink of my.site.
+	if fault == nil && p.Mutable() {
 		if found, err := s.pathAt(ctx, arg); found != "" || err != nil {
 			return found, err
 		}
@@ -44,9 +46,10 @@ func (s *Session) ContentPath(ctx context.Context, arg string) (string, error) {
 		ErrNotFound, arg)
 }
 
-// pathNamed returns a path below the published name or the pin called name, or "" if neither
-// exists. A match with a label wins over a pin, which may be an earlier version of that name. A pin
-// wins over other matches: custom domains, IPNS names, and names from `ipfs name publish`.
+// pathNamed returns a path inside the published name or the pin with the given name, or "" if
+// neither exists. If both exist, a published name that matches by its label wins, because the pin
+// may be an earlier version of it. The pin wins over a match by custom domain or IPNS name, and
+// over names from `ipfs name publish`.
 func (s *Session) pathNamed(ctx context.Context, name, below string) (string, error) {
 	n, err := s.published(ctx, name)
 	if err != nil {
@@ -60,7 +63,8 @@ func (s *Session) pathNamed(ctx context.Context, name, below string) (string, er
 	switch {
 	case root != "":
 		return "/ipfs/" + strings.TrimRight(root+"/"+below, "/"), nil
-	case inName != "" && errors.As(err, new(UsageError)): // several pins have the name
+	// Several pins have this name, so use the published name.
+	case inName != "" && errors.As(err, new(UsageError)):
 		return inName, nil
 	}
 	return inName, err
@@ -86,7 +90,7 @@ func (s *Session) checkNotName(ctx context.Context, arg, path string) error {
 // pinNamed returns the CID of the pin with a name, or "" if there is none. It refuses to choose
 // among several, with a UsageError.
 func (s *Session) pinNamed(ctx context.Context, name string) (string, error) {
-	if name == "" { // it would match all unnamed pins
+	if name == "" { // an empty name would match all unnamed pins
 		return "", nil
 	}
 	var found []string
@@ -106,8 +110,8 @@ func (s *Session) pinNamed(ctx context.Context, name string) (string, error) {
 		strings.Join(found, ", "))
 }
 
-// ResolveTargets replaces each argument with its CID or path. It runs before the first change,
-// so that one wrong argument changes nothing.
+// ResolveTargets replaces each argument with its CID or path. Commands call it before their first
+// change, so that they change nothing if any argument is wrong.
 func (s *Session) ResolveTargets(ctx context.Context, args []string) error {
 	for i, arg := range args {
 		p, err := s.ContentPath(ctx, arg)
@@ -149,7 +153,8 @@ func (s *Session) ReplaceNames(ctx context.Context, args []string) error {
 			continue
 		}
 		c, err := s.pinNamed(ctx, arg)
-		if errors.As(err, new(UsageError)) { // the command itself reports other errors
+		// Fail only if several pins have the name. After other errors, the argument stays unchanged.
+		if errors.As(err, new(UsageError)) {
 			return err
 		}
 		if c != "" {

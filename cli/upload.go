@@ -13,9 +13,10 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// Upload adds content of about total bytes with a progress line, and closes it. A total of 0 means
-// unknown. query has the options of POST /add. Upload calls each for every added object; a root is
-// an object that gets a pin. It returns the roots, even with an error.
+// Upload adds content to the cluster with a progress line, and closes the content. The argument
+// total is its approximate size in bytes, or 0 if unknown; query has the options of POST /add. The
+// callback runs for every added file and folder. Upload returns the roots, which are the entries
+// that get a pin, even after an error.
 func (s *Session) Upload(ctx context.Context, content files.Directory, total uint64,
 	query url.Values,
 	each func(added api.AddedOutput, root bool) error) (roots []api.AddedOutput, err error) {
@@ -23,7 +24,7 @@ func (s *Session) Upload(ctx context.Context, content files.Directory, total uin
 	wrapped := query.Get("wrap-with-directory") == "true"
 	err = s.API.Add(ctx, content, query, meter(s.Progress, total), func(added api.AddedOutput) error {
 		if !added.Cid.Defined() {
-			return nil // a progress report
+			return nil // an output without a CID only reports progress
 		}
 		root := added.Name == "" || !wrapped && !strings.Contains(added.Name, "/")
 		if root {
@@ -47,7 +48,7 @@ func meter(bar *Progress, total uint64) func(n int) {
 		done := sent
 		text := human.Size(sent)
 		if total > 0 {
-			done = min(sent, total) // sent includes the multipart headers
+			done = min(sent, total) // the count includes multipart headers, so it can exceed the total
 			text = human.Size(done) + " of " + human.Size(total)
 		}
 		if elapsed := time.Since(began); elapsed > time.Second {

@@ -17,7 +17,8 @@ import (
 	"github.com/underlay/underlay/internal/runfile"
 )
 
-// savedChoice is the cluster that "underlay use" has saved. The zero value is none.
+// savedChoice is the cluster that "underlay use" has saved. The zero value means that no cluster is
+// chosen.
 type savedChoice struct {
 	Cluster string `json:"cluster"` // as in runfile.Peer
 	Name    string `json:"name"`    // of a peer, for messages
@@ -132,7 +133,9 @@ func (all clusters) list(choice savedChoice) string {
 	return text.String()
 }
 
-// pick returns a peer of the chosen cluster. If changes is set, it refuses to guess a cluster.
+// pick returns a peer of the chosen cluster, or else of the first running one. For a command that
+// changes the cluster, it fails if the chosen cluster is not running, or if several run and none is
+// chosen.
 func (all clusters) pick(choice savedChoice, changes bool) (p runfile.Peer, note string,
 	err error) {
 	if len(all) == 0 {
@@ -172,7 +175,8 @@ func Choice(lookup func(string) (string, bool), api string) string {
 	return "  underlay use " + api + "\n"
 }
 
-// chosenFile returns the path of the saved choice, or "" without a home directory.
+// chosenFile returns the path of the file in which "underlay use" saves its cluster, or "" without
+// a home directory.
 func chosenFile(lookup func(string) (string, bool)) string {
 	path := usualPath(lookup)
 	if path == "" {
@@ -181,7 +185,8 @@ func chosenFile(lookup func(string) (string, bool)) string {
 	return filepath.Join(filepath.Dir(path), "cluster.json")
 }
 
-// readChosen returns the saved choice. It ignores an invalid file.
+// readChosen returns the cluster that "underlay use" has saved. A missing or invalid file gives the
+// zero value.
 func readChosen(lookup func(string) (string, bool)) (c savedChoice) {
 	raw, err := os.ReadFile(chosenFile(lookup))
 	if err != nil || json.Unmarshal(raw, &c) != nil {

@@ -32,8 +32,8 @@ func (c *call) Names() wire.AccountNames { return c.accountName }
 // Who returns the display name of an account.
 func (c *call) Who(account string) string { return c.Names().Of(account) }
 
-// AccountChoices returns the accounts visible to the user, for a list in a form. Accounts with the
-// same name also show their IDs.
+// AccountChoices returns the accounts visible to the user, as the options of a form field. Accounts
+// with the same name also show their IDs.
 func (c *call) AccountChoices() (choices []option, err error) {
 	var all []wire.AccountName
 	if err := c.callAPI(http.MethodGet, directoryRoute, nil, &all); err != nil {
@@ -77,7 +77,8 @@ func showAccounts(c *call, done notice) error {
 	return c.show("accounts", "Accounts", d)
 }
 
-// changeAccounts renames an account, hands over its content, or switches tenants on or off.
+// changeAccounts renames an account, hands its content over to another account, or switches the
+// cluster's tenant mode on or off.
 func changeAccounts(c *call) (err error) {
 	form := c.form
 	route := accountsRoute + "/" + url.PathEscape(form.Get("id"))

@@ -29,7 +29,7 @@ const (
 	resolveTimeout = 20 * time.Second
 )
 
-// addPages is the area Add, which takes new content for each audience.
+// addPages is the area of the page Add, where users upload content and choose its audience.
 type addPages struct {
 	pins      pinStore
 	uploader  uploader
@@ -52,21 +52,21 @@ func (pg *addPages) routes() []route {
 
 // addData is the input of the template for uploads.
 type addData struct {
-	Audiences    []audience // the choices that the form shows directly
-	Expert       *audience  // the choice under the advanced options, if any
+	Audiences    []audience // the audiences in the main part of the form
+	Expert       *audience  // the audience under the form's advanced options, or nil
 	Who, Project string     // the selected audience and project, or the defaults
 	Action       string
 	Lifetimes    []option
 	Link         *sharedUpload // the new share link, if the upload has one
 
 	CanPin bool
-	Halted string            // why the cluster accepts no content now
-	Stored int               // stored files and folders
-	Roots  []row             // pinned content, up to maxAddedShown
+	Halted string            // why the cluster cannot accept uploads now; empty if it can
+	Stored int               // the number of stored files and folders
+	Roots  []row             // the first maxAddedShown pins that the upload created
 	More   int               // the number of roots that Roots omits
-	Files  []api.AddedOutput // stored files and folders, up to maxAddedShown
+	Files  []api.AddedOutput // the first maxAddedShown stored files and folders
 
-	folder string // the last top-level folder with stored entries
+	folder string // the top-level folder of the most recently stored nested entry
 }
 
 // addPage shows the form for uploads.
@@ -103,11 +103,15 @@ func (pg *addPages) add(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.ctx = consensus.WithAdd(c.ctx) // the guard does this for addRoot, but not for uploadRoot
+	// Mark the request as an add, so that existing pins keep their options. The guard marks requests
+	// to addRoot, but not those to uploadRoot.
+	c.ctx = consensus.WithAdd(c.ctx)
 	var d addData
 	c.failed = pg.uploader.feedAdder(c, options, func(o api.AddedOutput) { d.addStored(c, o) })
-	if c.failed != nil { // the roots before the failure may be pinned
-		c.ctx = consensus.WithStale(c.ctx) // the leader may be gone
+	// A failed upload may have pinned some of its content. List only those pins.
+	if c.failed != nil {
+		// Read local state, because the upload may have failed for lack of a leader.
+		c.ctx = consensus.WithStale(c.ctx)
 		d.More = 0
 		d.Roots = slices.DeleteFunc(d.Roots, func(root row) bool {
 			cid, err := parseCID(root.CID)
@@ -119,7 +123,8 @@ func (pg *addPages) add(c *call) error {
 
 // addOptions converts the form to options of the REST API.
 func addOptions(c *call) (url.Values, error) {
-	if !c.form.Has("copies") { // the form of release 0.1
+	// Forms of release 0.1 call this field "replication".
+	if !c.form.Has("copies") {
 		c.form.Set("copies", c.field("replication"))
 	}
 	low, high, err := parseCopies(c.field("copies"))
@@ -160,7 +165,8 @@ func (d *addData) addStored(c *call, o api.AddedOutput) {
 	d.Stored++
 	top, _, inFolder := strings.Cut(o.Name, "/")
 	if inFolder {
-		d.folder = top // a folder comes after its entries
+		// The adder reports a folder after its entries, so remember that top is a folder.
+		d.folder = top
 	}
 	if wrap := c.form.Get("wrap") != ""; wrap && o.Name == "" || !wrap && !inFolder {
 		root := row{Name: o.Name, CID: o.Cid.String(), Size: human.Size(o.Size)}
@@ -179,13 +185,13 @@ func (d *addData) addStored(c *call, o api.AddedOutput) {
 	}
 }
 
-// Offers reports whether the page offers the audience with this value.
+// Offers reports whether the page offers an audience, such as forLink.
 func (d addData) Offers(who string) bool {
 	return d.Expert != nil && d.Expert.Value == who ||
 		slices.ContainsFunc(d.Audiences, func(a audience) bool { return a.Value == who })
 }
 
-// Hidden returns how many stored files and folders the page omits.
+// Hidden returns how many of the upload's stored files and folders the result page does not list.
 func (d addData) Hidden() int { return d.Stored - len(d.Files) }
 
 // pinByCID pins the content of a CID, a path or a link. An existing pin keeps the options that the

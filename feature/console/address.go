@@ -18,7 +18,8 @@ func (c *call) AddressOfVersion(v wire.Version) string {
 	return cmp.Or(c.ifLocal(v.LocalURL), v.Address(c.Gateway()))
 }
 
-// ifLocal returns a URL below localhost if the browser runs on this machine, or else "".
+// ifLocal returns its argument, a localhost URL, if the browser has reached the console through
+// localhost or a loopback address. Otherwise it returns "".
 func (c *call) ifLocal(local string) string {
 	host := (&url.URL{Host: c.r.Host}).Hostname()
 	if addr, _ := netip.ParseAddr(host); host != "localhost" && !addr.IsLoopback() {

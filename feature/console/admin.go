@@ -46,23 +46,23 @@ func (pg *adminPages) routes() []route {
 
 // adminData is the input of the template for the Admin page.
 type adminData struct {
-	Open        bool // no credentials are required yet
+	Open        bool // the cluster has no credentials yet, so anybody has access
 	Done        notice
 	Backups     backupData
 	Rights      []option
 	Credentials []credential
-	NewToken    *wire.Grant // the page shows it only once
+	NewToken    *wire.Grant // a token that was just created; it is never shown again
 	Snippet     string      // commands that use NewToken
-	NewAccount  string      // explains the account of NewToken, if that may be a surprise
+	NewAccount  string      // a note on which account NewToken belongs to; may be empty
 	Collected   []collectionResult
-	Deleted     int // blocks removed on all peers
+	Deleted     int // the number of blocks that garbage collection removed, over all peers
 }
 
 // credential is a token or a user, as the Admin page lists it.
 type credential struct {
 	wire.Grant
 	Kind      string
-	Remaining string // describes the account's other credentials
+	Remaining string // a text about the access that the account keeps if this credential is revoked
 }
 
 // collectionResult is the outcome of a garbage collection on one peer. Fault is empty on success.
@@ -70,7 +70,7 @@ type collectionResult struct{ Peer, Fault string }
 
 func (pg *adminPages) adminPage(c *call) error { return pg.showAdmin(c, adminData{}) }
 
-// showAdmin shows the page with the result of an action in d.
+// showAdmin renders the Admin page. The caller may put the result of an action in d.
 func (pg *adminPages) showAdmin(c *call, d adminData) error {
 	owners, err := accountsByID(c)
 	if err != nil {
@@ -83,7 +83,8 @@ func (pg *adminPages) showAdmin(c *call, d adminData) error {
 		}
 		for _, one := range found {
 			one.ID = cmp.Or(one.ID, one.Name)
-			if one.Parent == "" { // derived tokens are revoked with their parent
+			// Omit derived tokens, because they are revoked with their parent token.
+			if one.Parent == "" {
 				remaining := human.RemainingAccess(owners[one.Account], kind+" "+one.ID)
 				d.Credentials = append(d.Credentials, credential{one, kind, remaining})
 			}
@@ -129,7 +130,8 @@ func isAnonymous(c *call) bool {
 	return kind == accounts.KindAnybody || kind == accounts.KindCertificate
 }
 
-// backToAdmin redirects to a section of the page, with the notice of an action.
+// backToAdmin redirects to a section of the Admin page, which shows the success notice of an
+// action.
 func backToAdmin(c *call, action, section string) error {
 	return c.seeOther(adminRoot + "?done=" + action + "#" + section)
 }
@@ -148,7 +150,8 @@ func (pg *adminPages) createUser(c *call) error {
 	if err != nil {
 		return err
 	}
-	if isAnonymous(c) { // creating the first user ends open access, so sign them in
+	// The first user ends anonymous access, so sign the browser in as that user.
+	if isAnonymous(c) {
 		session, err := pg.sessions.SignIn(c.r, c.field("name"), c.form.Get("password"))
 		if err == nil && session != nil {
 			http.SetCookie(c.w, session)
@@ -175,7 +178,7 @@ func revoke(c *call) error {
 func deleteResource(c *call, route, action, section string) error {
 	route += "/" + url.PathEscape(c.form.Get("id"))
 	if err := c.callAPI(http.MethodDelete, route, nil, nil); err != nil {
-		// The console cannot force, so it does not advise that.
+		// Remove the advice to force the deletion, because the console has no such option.
 		text := strings.TrimSuffix(err.Error(), accounts.ForceAdvice)
 		text = strings.TrimSuffix(text, peer.ForceAdvice)
 		return fault.Errorf(fault.Status(err), "%s", text)

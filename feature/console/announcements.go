@@ -9,7 +9,8 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// foundData is the input of the template about a pin in the public network.
+// foundData is the input of the template that shows whether a pin can be found in the public IPFS
+// network.
 type foundData struct {
 	CID       string
 	Announced []string

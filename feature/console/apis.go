@@ -14,9 +14,10 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// callAPI sends a request to the REST API or to the credentials API. in is sent and out received as
-// JSON; both may be nil. The request runs as the user, whose identity is in the context. Its
-// permissions are not checked again: the route of the page requires the same scopes.
+// callAPI sends a request to the REST API or to the credentials API. It encodes the argument in as
+// the JSON body, and decodes the response into out; both may be nil. The request runs as the user,
+// whose identity is in the context. Its permissions are not checked again: the route of the page
+// requires the same scopes.
 func (c *call) callAPI(method, route string, in, out any) (err error) {
 	var body []byte
 	if in != nil {
@@ -35,8 +36,9 @@ func (c *call) callAPI(method, route string, in, out any) (err error) {
 // commandRunner runs the commands of the IPFS RPC API.
 type commandRunner struct{ handler http.Handler }
 
-// run runs a command of the IPFS RPC API, such as files/ls. Like callAPI, it runs as the
-// user and does not check permissions again. out receives the output, as in invoke.
+// run runs a command of the IPFS RPC API, such as files/ls. It runs as the user and does not check
+// permissions again. Unless out is nil, it receives the output: raw for a *[]byte, and otherwise
+// decoded from JSON.
 func (r commandRunner) run(ctx context.Context, name string, options url.Values, out any) error {
 	return invoke(r.handler, commandRequest(ctx, name, options), out)
 }
@@ -47,14 +49,14 @@ func (c *call) feedCommand(name string, options url.Values, out any) error {
 		r := commandRequest(c.ctx, name, options)
 		r.Header.Set("Content-Type", "multipart/form-data; boundary="+boundary)
 		r.Body = io.NopCloser(files)
-		r.ContentLength = -1 // the length is unknown
+		r.ContentLength = -1 // the length of a streamed upload is unknown
 		return invoke(c.commands.handler, r, out)
 	})
 }
 
 func commandRequest(ctx context.Context, name string, options url.Values) *http.Request {
 	r, _ := http.NewRequestWithContext(ctx, http.MethodPost, "/api/v0/"+name+"?"+options.Encode(),
-		http.NoBody) // never fails: names are constants, and options are escaped
+		http.NoBody) // the request is always valid: command names are constants, and options are escaped
 	return r
 }
 
@@ -62,7 +64,8 @@ func commandRequest(ctx context.Context, name string, options url.Values) *http.
 // receives the body: raw for a *[]byte, and otherwise decoded from JSON.
 func invoke(h http.Handler, r *http.Request, out any) (err error) {
 	defer func() {
-		if p := recover(); p == http.ErrAbortHandler { // compared with ==, as in net/http
+		// net/http also compares this panic value with == rather than errors.Is.
+		if p := recover(); p == http.ErrAbortHandler {
 			err = fault.With(http.StatusServiceUnavailable,
 				fmt.Errorf("%s: lost the connection to the peer that ran it", r.URL.Path))
 		} else if p != nil {

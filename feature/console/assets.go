@@ -35,7 +35,7 @@ const immutable = "private, max-age=31536000, immutable"
 type asset struct {
 	url    string
 	plain  []byte
-	zipped func() []byte // compresses at its first call
+	zipped func() []byte // returns the gzipped content, which it computes at the first call
 }
 
 func loadAssets() assets {
@@ -82,7 +82,8 @@ func (a assets) serve(c *call) error {
 		return nil
 	}
 	caching := immutable
-	// Behind a load balancer, the page may come from a peer with another version of the file.
+	// Do not cache a file whose hash differs from the requested one. Behind a load balancer, the page
+	// may come from a peer with another version of the file.
 	if c.r.URL.Path != file.url {
 		caching = "no-store"
 	}

@@ -15,23 +15,23 @@ import (
 
 const (
 	addRoot = Root + "add"
-	// uploadRoot receives the uploads of the page Add. Releases before 0.4 lack this route, so they
-	// cannot mistake a private upload for a public one.
+	// uploadRoot receives the uploads of the page Add. Peers before release 0.4 lack this route, so
+	// they refuse a private upload instead of storing it publicly.
 	uploadRoot = Root + "upload"
 )
 
 // The audiences, as values of the form field "who".
 const (
-	forAnybody = "anybody" // a published name
-	forLink    = "link"    // a private object with a share link
-	forMe      = "me"      // a private object
-	forCID     = "cid"     // a pin
+	forAnybody = "anybody" // the upload becomes a published name
+	forLink    = "link"    // the upload becomes a private object with a share link
+	forMe      = "me"      // the upload becomes a private object
+	forCID     = "cid"     // the upload becomes a pin
 )
 
 // audience is one choice of who may see an upload.
 type audience struct {
 	Value, Icon, Title, Text string
-	Verb                     string // on the button
+	Verb                     string // the text of the submit button
 }
 
 // isTenant reports whether the user sees only their own resources. It is false on pages that need
@@ -65,8 +65,8 @@ func audiences(c *call) (all []audience) {
 	return all
 }
 
-// audienceOf returns the audience with a value, if the user may choose it. An empty value is an
-// error, because a mistake must not publish anything.
+// audienceOf looks up an audience by its form value, and fails unless the user may choose it. An
+// empty value is an error, because a mistake must not publish anything.
 func audienceOf(c *call, who string) (audience, error) {
 	all := audiences(c)
 	if i := slices.IndexFunc(all, func(a audience) bool { return a.Value == who }); i >= 0 {
@@ -106,7 +106,8 @@ func (pg *addPages) storeFor(c *call) error {
 	return pg.add(c)
 }
 
-// onlyFor refuses a form that asks a route with a fixed audience for another one.
+// onlyFor wraps a handler that serves only one audience. It refuses forms that ask for a different
+// audience.
 func onlyFor(who string, handle handler) handler {
 	return func(c *call) error {
 		if asked := c.form.Get("who"); asked != "" && asked != who {

@@ -8,18 +8,18 @@ import (
 
 const backupRoot = adminRoot + "/backup"
 
-// Backups are the backups with content, see backups.Backups.
+// Backups starts backups of the cluster and reports their status. backups.Backups implements it.
 type Backups interface {
 	Status(ctx context.Context) (wire.Backups, error)
 	StartBackup(ctx context.Context) error
 }
 
-// backupData is the input of the template for the card of the backups.
+// backupData is the input of the template for the backup card, a section of the Admin page.
 type backupData struct {
 	wire.Backups
-	Fault         string // why the status is unknown
-	Elsewhere     bool   // only other peers have a destination
-	NoDestination bool   // no responding peer has a destination
+	Fault         string // the error of reading the backup status, if any
+	Elsewhere     bool   // this peer has no backup destination, but another peer has one
+	NoDestination bool   // no responding peer has a backup destination
 	Warnings      []string
 }
 
@@ -45,8 +45,8 @@ func (pg *adminPages) readBackups(c *call) backupData {
 	return d
 }
 
-// backupPage shows only the backup card. The Admin page polls it, which saves listing all
-// credentials.
+// backupPage renders only the backup card. The Admin page polls it, which is cheaper than reloading
+// the whole page.
 func (pg *adminPages) backupPage(c *call) error {
 	return c.show("backup", "Admin", pg.readBackups(c))
 }

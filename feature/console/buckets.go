@@ -41,22 +41,23 @@ func (pg *bucketPages) routes() []route {
 	}
 }
 
-// bucketsData is the input of the template for the list of buckets, and for a folder of one.
+// bucketsData is the input of the template that shows the list of buckets, or one folder of a
+// bucket.
 type bucketsData struct {
 	CanChange, CanMakeKeys bool
 	Done                   notice
 	Rows                   []objectRow
 
-	Bucket        *buckets.Bucket // nil in the list
-	Copies        *wire.CopyRange // nil unless it overrides the cluster's default
+	Bucket        *buckets.Bucket // the open bucket; nil on the list of buckets
+	Copies        *wire.CopyRange // the bucket's own number of copies; nil for the cluster's default
 	Prefix        string
 	Above         []anchor
 	Website, Next string
-	TakenDown     string // page of the bucket's website, if that is taken down
+	TakenDown     string // the console path of the bucket's website if it is taken down, or else ""
 
-	State     wire.Bucket   // its kind and its readers
-	Links     []shares.Link // only at the top of the bucket
-	NewLink   *shares.Link  // the page shows it only once
+	State     wire.Bucket   // the bucket as the API describes it, with its kind and who may read it
+	Links     []shares.Link // the bucket's share links; set only for its root folder
+	NewLink   *shares.Link  // a share link that was just created; it is never shown again
 	Lifetimes []option
 }
 
@@ -104,7 +105,7 @@ func (pg *bucketPages) bucketPage(c *call) error {
 	return pg.showBucket(c, b, may, bucketsData{Done: noticeOf(c.r)})
 }
 
-// showBucket shows a folder of a bucket, with the result of an action in d.
+// showBucket renders a folder of a bucket. The caller may put the result of an action in d.
 func (pg *bucketPages) showBucket(c *call, b *buckets.Bucket, may buckets.Permission,
 	d bucketsData) error {
 	d.CanChange, d.Lifetimes = c.can(bucketsRoot, access.Add|access.Pin), lifetimes()
@@ -149,8 +150,8 @@ func (pg *bucketPages) showBucket(c *call, b *buckets.Bucket, may buckets.Permis
 	return c.show("buckets", title, d)
 }
 
-// describeBucket adds the copies, share links and website of a bucket, which only its first page
-// shows.
+// describeBucket adds a bucket's number of copies, share links and website to d. Only the page of
+// the bucket's root folder shows them.
 func (pg *bucketPages) describeBucket(c *call, d *bucketsData, may buckets.Permission) error {
 	b := d.Bucket
 	copies, err := b.Copies(c.ctx)
@@ -198,7 +199,7 @@ func (pg *bucketPages) changeBucket(c *call) error {
 	switch c.r.FormValue("do") {
 	case "share":
 		return pg.shareObject(c, b, may)
-	case "unshare": // allowed whatever the bucket's policy says
+	case "unshare": // the bucket's policy cannot forbid revoking a share link
 		if err := pg.shares.Revoke(c.ctx, b, c.r.FormValue("id")); err != nil {
 			return err
 		}

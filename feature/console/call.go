@@ -30,14 +30,15 @@ const (
 // frame is the part of the console that all areas share. It renders pages, and sends requests to
 // this peer's APIs on behalf of the user.
 type frame struct {
-	templates   map[string]func() *template.Template // by file name, without the extension
+	// templates has the template of each page, by file name without the extension.
+	templates   map[string]func() *template.Template
 	overview    func(context.Context) (wire.Overview, error)
 	api         http.Handler // the REST API and the credentials API
 	commands    commandRunner
 	clock       interface{ Now() time.Time } // returns the cluster's time
 	accountName func(id string) string
 	gateway     Gateway
-	hasBuckets  bool // private uploads are possible
+	hasBuckets  bool // buckets are available, so private uploads are possible
 	version     string
 	logger      *slog.Logger
 }
@@ -49,24 +50,27 @@ type call struct {
 	r   *http.Request
 	ctx context.Context
 
-	cluster       wire.Overview            // set by withOverview and withLeader
-	form          url.Values               // set by withForm and withUpload
-	upload        *upload                  // set by withUpload
-	failed        error                    // the error that the page shows
-	logged        bool                     // the guard has logged the error; show must not
-	censusResults map[*census]censusResult // cached for this request
-	section       string                   // the active menu entry; empty: by the path
-	status        int                      // HTTP status, unless failed is set
+	// cluster is the cluster's overview, set by withOverview and withLeader.
+	cluster wire.Overview
+	form    url.Values // the form's fields, set by withForm and withUpload
+	upload  *upload    // the form's files, set by withUpload
+	failed  error      // the error that the page shows
+	// logged is set if the guard logs this request's error, so that the console does not.
+	logged        bool
+	censusResults map[*census]censusResult // the result of each census, cached for this request
+	section       string                   // the active menu entry; if empty, the request path decides
+	// status is the HTTP status of the page; the status of c.failed overrides it.
+	status int
 }
 
 // handler serves a page or an action. If it returns an error, it has not written a response.
 type handler func(*call) error
 
-// serve returns an HTTP handler that shows the error of handle as a page.
+// serve converts a console handler to an HTTP handler, which renders any error as an error page.
 func (f *frame) serve(handle handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		_ = handle.orShow(errorPage)(&call{frame: f, w: w, r: r, ctx: r.Context(),
-			status: http.StatusOK}) // errorPage never fails
+			status: http.StatusOK}) // there is no error to handle, because errorPage never fails
 	}
 }
 
@@ -101,7 +105,7 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// explain returns the heading of the error page for an HTTP status, and the next step.
+// explain returns the heading of the error page for an HTTP status, and advice for the user.
 func explain(status int) (title, advice string) {
 	switch status {
 	case http.StatusNotFound:
@@ -122,8 +126,8 @@ func explain(status int) (title, advice string) {
 	return "Something went wrong", "Try again. If it still fails, check the log of this peer."
 }
 
-// withOverview loads the overview for a page that also works without a leader. In that case the
-// page reads this peer's last known state.
+// withOverview loads the cluster's overview before it calls a page handler. If the cluster has no
+// leader, the page reads this peer's last known state.
 func withOverview(page handler) handler {
 	return func(c *call) (err error) {
 		c.cluster, err = c.overview(c.ctx)
@@ -137,8 +141,8 @@ func withOverview(page handler) handler {
 	}
 }
 
-// withLeader loads the overview, and fails fast if the cluster has no leader. Without this check,
-// handle would wait much longer for one.
+// withLeader loads the cluster's overview before it calls a handler. It fails if no leader appears
+// within electionTimeout, because the handler itself would wait much longer.
 func withLeader(handle handler) handler {
 	return func(c *call) (err error) {
 		for begin := time.Now(); ; {
@@ -199,15 +203,16 @@ func (c *call) send(status int, contentType, caching string, body []byte) error 
 	h := c.w.Header()
 	h.Set("Content-Type", contentType)
 	h.Set("Cache-Control", caching)
-	// With Content-Length, the browser sees the end of a page even while it is still uploading.
+	// With Content-Length, the browser can finish loading the response while its own upload is still
+	// running.
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	c.w.WriteHeader(status)
 	_, _ = c.w.Write(body) // fails only if the browser has disconnected
 	return nil
 }
 
-// can reports whether the user may send a request to a path that requires these scopes. Pages offer
-// only such actions.
+// can reports whether the user has the given scopes for a path. Pages use it to offer only
+// permitted actions.
 func (c *call) can(path string, need access.Scopes) bool {
 	user := accounts.IdentityOf(c.ctx)
 	return user.Kind == "" || user.May(path, need)

@@ -16,7 +16,7 @@ import (
 const (
 	// censusTimePerRequest is how long one request works on a census. The next request continues it.
 	censusTimePerRequest = 400 * time.Millisecond
-	// censusCacheFactor is how long a census stays cached, as a multiple of the time that it took.
+	// censusCacheFactor is how long a census stays cached, as a multiple of the duration of its scan.
 	censusCacheFactor = 20
 	// minObjectRun is the minimum number of consecutive objects that a census records as a run.
 	minObjectRun = 64
@@ -29,21 +29,21 @@ const (
 // In the index by date, new pins follow all runs, so the list shows them at once. A pin that sorts
 // into a run appears after the next census.
 type census struct {
-	mu    sync.Mutex   // held while a request advances it
-	last  censusResult // of the last complete census
-	until time.Time    // when the cached result in last expires
+	mu    sync.Mutex   // held while a request continues the census
+	last  censusResult // the result of the last complete census
+	until time.Time    // when the result of the last complete census expires
 
-	next  censusResult // in progress
+	next  censusResult // the partial result of the census in progress
 	after string
-	open  objectRun // the unfinished run
+	open  objectRun // the run of objects that the scan is currently in
 	spent time.Duration
 }
 
-// censusResult has the runs of objects in an index, and the number of the other pins.
+// censusResult has the runs of objects in an index, and the number of pins that are not objects.
 type censusResult struct {
 	hasObjects bool
 	others     uint64      // pins that are not objects; 0 until the first census is complete
-	runs       []objectRun // from the end of the index to its beginning
+	runs       []objectRun // the runs of objects, in descending order of their keys
 }
 
 // objectRun is a range of keys in an index of the pinset that contains only objects of buckets.
@@ -52,9 +52,11 @@ type objectRun struct {
 	length    int
 }
 
-// keyOf returns the position of a pin in an index. Unlike cursors, keys sort like the index.
+// keyOf returns the key of a pin in an index: its decoded cursor. Keys sort in the order of the
+// index, and cursors do not.
 func keyOf(index pinset.Query, p api.Pin) string {
-	key, _ := base64.RawURLEncoding.DecodeString(index.CursorAfter(p)) // a cursor is always valid
+	// CursorAfter always returns valid base64.
+	key, _ := base64.RawURLEncoding.DecodeString(index.CursorAfter(p))
 	return string(key)
 }
 
@@ -96,7 +98,8 @@ func (pf *pinFinder) censusOf(c *call, s *census, index pinset.Query) censusResu
 	return t
 }
 
-// hasObjects reports whether any pin is named like an object.
+// hasObjects reports whether the name of any pin begins with the prefix of objects. It also returns
+// true if the scan fails.
 func (ps pinStore) hasObjects(c *call) (found bool) {
 	for _, prefix := range []string{objectPin, consensus.PrivatePin + objectPin} {
 		_, err := ps.ScanPins(c.ctx, pinset.Query{NamePrefix: prefix, Limit: 1},
@@ -106,7 +109,8 @@ func (ps pinStore) hasObjects(c *call) (found bool) {
 	return found
 }
 
-// advance continues the census if one is due, and returns the best result so far.
+// advance continues the census unless its cached result is still valid. It returns the last
+// complete result, or the partial one during the first census.
 func (s *census) advance(c *call, pins pinStore, index pinset.Query) censusResult {
 	const chunk = 1000
 	s.mu.Lock()
@@ -117,7 +121,8 @@ func (s *census) advance(c *call, pins pinStore, index pinset.Query) censusResul
 		scanning := time.Now()
 		next, err := pins.ScanPins(consensus.WithStale(c.ctx), index, func(p api.Pin) error {
 			isObject := pins.isObject(c, p)
-			if err := c.ctx.Err(); err != nil { // isObject could not read the claims
+			// After a cancellation, isObject may be wrong because the claims could not be read.
+			if err := c.ctx.Err(); err != nil {
 				return err
 			}
 			s.count(keyOf(index, p), isObject)
@@ -139,7 +144,7 @@ func (s *census) advance(c *call, pins pinStore, index pinset.Query) censusResul
 	return s.last
 }
 
-// count records the next pin of the census, which scans the index backwards.
+// count adds one pin to the census in progress. Pins must arrive in descending order of their keys.
 func (s *census) count(key string, isObject bool) {
 	if isObject {
 		s.open = objectRun{low: key, high: cmp.Or(s.open.high, key), length: s.open.length + 1}

@@ -29,7 +29,7 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 	"connect-src 'self'; form-action 'self'; " +
 	"frame-ancestors 'none'; base-uri 'none'"
 
-// Options are the other features and the parts of the daemon that the console shows. All are
+// Options has the console's dependencies on other features and on the daemon. All fields are
 // required.
 type Options struct {
 	Overview func(context.Context) (wire.Overview, error)
@@ -46,13 +46,14 @@ type Options struct {
 	Sessions *accounts.Guard
 	// AccountName returns the name of the account with an ID.
 	AccountName func(id string) string
-	// CannotPublish reports whether no credential of an account may change a name.
+	// CannotPublish reports whether an account lacks any credential that may change names.
 	CannotPublish func(id string) bool
-	Version       string // of this program
+	Version       string // the version of this program
 	Logger        *slog.Logger
 }
 
-// Sources are Options with the parts of the peer that the console shows. All are required.
+// Sources has all dependencies of the console: the Options, and the parts of the peer that it uses.
+// All fields are required.
 type Sources struct {
 	Options
 	Pins       pinAPI
@@ -74,7 +75,7 @@ type UnfinishedFunc func(context.Context, PendingQuery) (PendingList, error)
 type AddFunc func(ctx context.Context, options url.Values, form *multipart.Reader,
 	added func(api.AddedOutput)) error
 
-// Sites are the published names, see sites.Sites.
+// Sites reads and changes the published names. sites.Sites implements it.
 type Sites interface {
 	List(ctx context.Context) ([]wire.Name, error)
 	Get(ctx context.Context, address string) (wire.Name, error)
@@ -85,7 +86,7 @@ type Sites interface {
 	Remove(ctx context.Context, address string) error
 }
 
-// Survey collects the same data from all members.
+// Survey asks all members for a value of type T, and returns their answers.
 type Survey[T any] func(context.Context) (link.Answers[T], error)
 
 // Console serves the pages. It is safe for concurrent use.
@@ -109,7 +110,7 @@ func New(s Sources) *Console {
 		c.mux.Handle(pattern, serve)
 		c.routes = append(c.routes, access.Route{Pattern: pattern,
 			Handle: func(w http.ResponseWriter, r *http.Request) error {
-				serve(w, r) // shows an error as a page
+				serve(w, r) // serve renders its own errors, so there is none to return
 				return nil
 			}})
 	}
@@ -127,7 +128,8 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// With no-referrer, browsers would send forms without the Origin that access.CheckOrigin needs.
 	h.Set("Referrer-Policy", "same-origin")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
-	h.Set("Cross-Origin-Resource-Policy", "same-origin") // no cached pictures for other sites
+	// Keep other sites from embedding the console's responses, such as cached thumbnails.
+	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	err := access.CheckOrigin(r)
 	if err == nil {
 		err = access.CheckHost(r)

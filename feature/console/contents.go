@@ -14,10 +14,10 @@ import (
 const (
 	// contentsTimeout is how long Describe waits for other members.
 	contentsTimeout = time.Second
-	// maxCachedContents is the size of the cache. Its entries stay valid, because a CID never changes
-	// its content.
+	// maxCachedContents is the capacity of the cache of content descriptions. Its entries stay valid,
+	// because the content of a CID never changes.
 	maxCachedContents = 100_000
-	// maxCids is the maximum number of CIDs in a request.
+	// maxCids is the maximum number of CIDs that one request asks another member to describe.
 	maxCids = 10_000
 )
 
@@ -41,11 +41,12 @@ type contentIndex struct {
 	cache    *lru.Cache[api.Cid, ContentInfo]
 }
 
-// newContentIndex returns an index with an empty cache. It also serves the requests of other
-// members.
+// newContentIndex returns an index with an empty cache. The index also answers other members'
+// requests for descriptions.
 func newContentIndex(describe describer, peers link.Members) *contentIndex {
 	s := &contentIndex{describe: describe, peers: peers}
-	s.cache, _ = lru.New[api.Cid, ContentInfo](maxCachedContents) // fails only if the size is 0
+	// lru.New fails only for a size below 1.
+	s.cache, _ = lru.New[api.Cid, ContentInfo](maxCachedContents)
 	s.question = link.NewQuestion(peers, "/node/contents", contentsTimeout, s.answer)
 	return s
 }
@@ -68,11 +69,12 @@ func (s *contentIndex) Describe(ctx context.Context, cids []api.Cid) map[api.Cid
 	return found
 }
 
-// askOthers adds the descriptions of the other members to found. It stops waiting for them when no
-// CID is missing.
+// askOthers asks the other members to describe the missing CIDs, and adds their answers to the map
+// found. It stops waiting as soon as all CIDs are described.
 func (s *contentIndex) askOthers(ctx context.Context, missing []api.Cid,
 	found map[api.Cid]ContentInfo) {
-	members, _ := s.peers.MemberNames(ctx) // on an error the content stays unknown
+	// If listing the members fails, nobody is asked and the CIDs stay unknown.
+	members, _ := s.peers.MemberNames(ctx)
 	delete(members, s.peers.ID())
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -80,7 +82,8 @@ func (s *contentIndex) askOthers(ctx context.Context, missing []api.Cid,
 	var asking sync.WaitGroup
 	for id := range members {
 		asking.Go(func() {
-			answer, _ := s.question.Ask(ctx, id, missing) // a member that fails describes nothing
+			// A failed request counts as an empty answer.
+			answer, _ := s.question.Ask(ctx, id, missing)
 			mu.Lock()
 			defer mu.Unlock()
 			if s.learn(answer, missing, found) {
@@ -91,7 +94,8 @@ func (s *contentIndex) askOthers(ctx context.Context, missing []api.Cid,
 	asking.Wait()
 }
 
-// learn adds an answer to found and to the cache. It reports whether all asked CIDs are found.
+// learn adds a member's descriptions to the map found and to the cache. It reports whether all
+// requested CIDs now have a description.
 func (s *contentIndex) learn(answer map[api.Cid]ContentInfo, asked []api.Cid,
 	found map[api.Cid]ContentInfo) (complete bool) {
 	complete = true
@@ -106,7 +110,8 @@ func (s *contentIndex) learn(answer map[api.Cid]ContentInfo, asked []api.Cid,
 	return complete
 }
 
-// local returns the descriptions that this peer has, and the CIDs without one.
+// local describes CIDs from the cache and from this peer's blocks. It also returns the CIDs that it
+// cannot describe.
 func (s *contentIndex) local(ctx context.Context,
 	cids []api.Cid) (found map[api.Cid]ContentInfo, missing []api.Cid) {
 	found = make(map[api.Cid]ContentInfo, len(cids))

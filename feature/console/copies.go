@@ -10,8 +10,8 @@ import (
 	"github.com/underlay/underlay/proxy/rest"
 )
 
-// copiesOptions lists the choices for the number of copies in this cluster. They include current,
-// even if it is a range.
+// copiesOptions lists the choices for the number of copies in this cluster. They always include the
+// current value, even if that is a range.
 func copiesOptions(o wire.Overview, current string) []option {
 	options := []option{{"0", "Default"}, {"-1", "All peers"}}
 	for n := range o.Peers {
@@ -35,14 +35,14 @@ func formatCopies(low, high int) string {
 	return fmt.Sprintf("%d-%d", low, high)
 }
 
-// parseCopies parses the value of an option: a number, or a range LOW-HIGH.
+// parseCopies parses a number of copies from a form: one number, or a range LOW-HIGH.
 func parseCopies(value string) (low, high int, err error) {
 	value = strings.TrimSpace(value)
 	if value == "" {
 		return 0, 0, nil
 	}
 	first, second, span := strings.Cut(value, "-")
-	if first == "" || !span { // negative, or one number
+	if first == "" || !span { // the value is a single number, which may be negative
 		first = value
 		second = value
 	}

@@ -16,7 +16,7 @@ import (
 // The routes of the credentials API.
 const tokensRoute, usersRoute = "/access/tokens", "/access/users"
 
-// quotaData is a limit of a credential, with its usage.
+// quotaData is one quota of a credential with its usage, as a text and a bar.
 type quotaData struct {
 	Text string
 	Bar  bar

@@ -25,7 +25,7 @@ func (s nodeBlocks) Describe(ctx context.Context,
 	case cid.DagProtobuf:
 		return describeUnixFS(block)
 	}
-	return 0, "data", true // the links of other codecs record no sizes
+	return 0, "data", true // other codecs do not record the size of linked blocks
 }
 
 func describeUnixFS(block blocks.Block) (bytes uint64, kind string, known bool) {

@@ -9,8 +9,8 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// refusedPage is the page for requests that the guard refuses. The script for uploads shows the
-// element "outcome" in its own page.
+// refusedPage is the page for requests that the guard refuses. If the request was an upload, the
+// browser's script copies the element "outcome" into the open page.
 const refusedPage = `<!DOCTYPE html>
 <html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
 <title>{{.Title}} - underlay</title>
@@ -25,7 +25,7 @@ func helpfulLinks(status int) []anchor {
 	switch status {
 	case http.StatusUnauthorized:
 		return []anchor{signIn}
-	case http.StatusForbidden: // tenants can open these
+	case http.StatusForbidden: // link to the pages that tenants can open too
 		return []anchor{{Path: bucketsRoot, Title: "Buckets"},
 			{Path: accounts.AccountPath, Title: "Your account"}, signIn}
 	}
@@ -33,7 +33,7 @@ func helpfulLinks(status int) []anchor {
 }
 
 // Dialect returns the function with which the guard writes its error responses. For the console's
-// paths it sends an HTML page; for all other paths it calls others.
+// paths it sends an HTML page; for all other paths it uses the given dialect.
 func Dialect(others accounts.Dialect) accounts.Dialect {
 	page := template.Must(template.New("refused").Parse(refusedPage))
 	return func(w http.ResponseWriter, r *http.Request, status int, err error) {
@@ -47,11 +47,12 @@ func Dialect(others accounts.Dialect) accounts.Dialect {
 		w.WriteHeader(status)
 		text := err.Error()
 		if status == http.StatusUnauthorized && r.Header.Get("Authorization") == "" {
-			text = "you are signed out" // instead of advice for programs
+			text = "you are signed out" // the original error text is meant for API clients
 		}
 		title, advice := explain(status)
+		// Rendering fails only if the browser has disconnected.
 		_ = page.Execute(w, map[string]any{"Title": title, "Text": human.Visible(sentence(text)),
-			"Advice": advice, "Links": helpfulLinks(status)}) // fails only if the browser has disconnected
+			"Advice": advice, "Links": helpfulLinks(status)})
 	}
 }
 

@@ -26,8 +26,8 @@ func bucketNamed(name string) (bucket string, ok bool) {
 	return bucket, ok
 }
 
-// isObject reports whether a pin is an object of a bucket that no user has pinned directly. Anybody
-// can name a pin like an object, so it checks the claims.
+// isObject reports whether a pin holds an object of a bucket and no user has pinned it directly. It
+// checks the pin's claims, because anybody can give a pin the name of an object.
 func (ps pinStore) isObject(c *call, p api.Pin) bool {
 	if _, ok := bucketNamed(p.Name); !ok {
 		return false

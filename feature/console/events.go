@@ -9,13 +9,13 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// recentEvents is how many events the page shows when it opens.
+// recentEvents is how many past events the page of live events shows when it opens.
 const recentEvents = 50
 
 // Events reads the changes of the pinset that this peer has recorded.
 type Events interface {
-	// RecentEvents returns up to limit of the latest changes, the oldest first. Pass since to GET
-	// /events to continue after them.
+	// RecentEvents returns up to limit of the latest changes, the oldest first. The result since is
+	// the cursor with which GET /events continues after them.
 	RecentEvents(limit int) (recent []wire.Event, since string)
 	// EventsBefore calls f with the changes before a time, the latest first, until f returns false.
 	EventsBefore(ctx context.Context, until time.Time, f func(wire.Event) bool) error
@@ -23,18 +23,20 @@ type Events interface {
 
 // eventsData is the input of the template for live events.
 type eventsData struct {
-	Recent []wire.Event // the latest first
+	Recent []wire.Event // the recent events, the latest first
 	Since  string
 	Kinds  []string
 }
 
-// IsObject reports whether an event is about an object of a bucket. The page hides those at first.
+// IsObject reports whether an event is about an object of a bucket. The page hides such events by
+// default.
 func (eventsData) IsObject(e wire.Event) bool {
 	_, ok := bucketNamed(e.Name)
 	return ok
 }
 
-// ObjectPrefixes returns the beginnings of the names of objects, for the page's script.
+// ObjectPrefixes returns the comma-separated prefixes by which the page's script recognizes the pin
+// names of objects.
 func (eventsData) ObjectPrefixes() string {
 	return objectPin + "," + consensus.PrivatePin + objectPin
 }

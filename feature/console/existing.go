@@ -25,11 +25,12 @@ const replaceExisting, keepExisting = "replace", "keep"
 // shownField is the form field with the fingerprints, separated by spaces. A form may repeat it.
 const shownField = "shown"
 
-// stateLookup returns the state of a file or folder in the target of an upload: a text that changes
-// with its content. The state is empty if no entry has the name.
+// stateLookup returns a string that identifies the current content of a file or folder in the
+// destination of an upload. This string is the entry's state. It is empty if no entry has the name.
 type stateLookup func(name string) (string, error)
 
-// fingerprintOf returns a short hash of an entry's name and state.
+// fingerprintOf returns a short hash of an entry's name and of its state, which a stateLookup
+// returns.
 func fingerprintOf(name, state string) string {
 	sum := sha256.Sum256([]byte(name + "/" + state))
 	return base64.RawURLEncoding.EncodeToString(sum[:9])
@@ -60,7 +61,7 @@ func changedMeanwhile(name string) error {
 func userAgreesToReplace(c *call) bool { return c.form.Get("existing") == replaceExisting }
 
 // storedNameFor returns the name under which a file or folder of the upload is stored. If the user
-// keeps both, that is a free one such as "plan (2).txt".
+// has chosen to keep an existing entry too, it returns an unused name such as "plan (2).txt".
 func storedNameFor(c *call, name string, look stateLookup) (string, error) {
 	const most = 1000
 	switch answer := c.form.Get("existing"); answer {
@@ -91,7 +92,7 @@ func allowUpload(c *call) error {
 }
 
 // askAboutExisting shows a prompt if some names of an upload already exist. The names of folders
-// end with a slash. effect describes the consequences of replacing.
+// end with a slash. The argument effect is the prompt's text about the consequences of replacing.
 func askAboutExisting(c *call, names []string, look stateLookup, effect string) error {
 	var found, marks []string
 	for _, name := range names {

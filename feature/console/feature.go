@@ -9,7 +9,7 @@ import (
 	"github.com/underlay/underlay/proxy/rest"
 )
 
-// peerPins is the pinAPI of a real peer.
+// peerPins implements pinAPI with a running peer and its IPFS node.
 type peerPins struct {
 	peer.API
 	nodeBlocks

@@ -10,7 +10,7 @@ import (
 	"sync"
 )
 
-// maxListed is how many entries of folders are cached.
+// maxListed limits the number of folder entries that the console caches, or queues in a search.
 const maxListed = 100_000
 
 // entry is a file or folder, as in the output of the command ls.
@@ -23,7 +23,7 @@ const folderType = 1
 
 func (e entry) isFolder() bool { return e.Type == folderType }
 
-// listings caches folder entries. The key is the CID, so they never go stale.
+// listings caches the entries of folders by the folder's CID, so they never go stale.
 type listings struct {
 	mu      sync.Mutex
 	folders map[string][]entry
@@ -78,8 +78,8 @@ func hashes(all []placedEntry) (cids []string) {
 	return cids
 }
 
-// findFiles searches the queued folders breadth first for entries whose names match, and
-// returns up to a page. complete is false if it has reached a limit or an unreadable folder.
+// findFiles searches the queued folders breadth first, and returns up to entriesShown entries with
+// matching names. complete is false if the search has reached a limit or an unreadable folder.
 func (cr *contentReader) findFiles(ctx context.Context, queue []placedEntry,
 	words matcher) (found []placedEntry, complete bool) {
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)

@@ -21,8 +21,8 @@ const publishRoot = Root + "publish"
 // The answers to a prompt about publishing. The template adds the button for cancelAnswer.
 const asNewName, asVersion, cancelAnswer = "new", "replace", "cancel"
 
-// blockingWarnings returns the warnings that the user must confirm before a request is sent to a
-// name.
+// blockingWarnings checks a change of a name without applying it. It returns the warnings that the
+// website would break, which the user must confirm.
 func (pub *publisher) blockingWarnings(c *call, address string,
 	req wire.NameRequest) ([]wire.Warning, error) {
 	warnings, err := pub.sites.Check(c.ctx, address, req)
@@ -32,8 +32,9 @@ func (pub *publisher) blockingWarnings(c *call, address string,
 	return slices.DeleteFunc(warnings, func(w wire.Warning) bool { return !w.Breaks }), err
 }
 
-// publishChecked publishes content at an address. It returns a prompt instead if the website would
-// be broken, unless the user has confirmed that. do is the value of the prompt's confirm button.
+// publishChecked publishes content at an address. If the website would be broken, it first returns
+// a prompt that asks the user to confirm. The argument do is the value of that prompt's confirm
+// button.
 func (pub *publisher) publishChecked(c *call, address string, req wire.NameRequest,
 	do string) (wire.Name, error) {
 	if c.form.Get("checked") != do {
@@ -51,8 +52,8 @@ func (pub *publisher) publishChecked(c *call, address string, req wire.NameReque
 	return pub.sites.Change(c.ctx, address, req)
 }
 
-// questionFor returns a prompt whose hidden fields carry a request to publish. checked is the value
-// of the button whose warnings the prompt shows; pressing it does not prompt for them again.
+// questionFor returns a prompt whose hidden fields carry a request to publish. The argument checked
+// is the value of the button that confirms the prompt's warnings, so that they are not shown again.
 func (pub *publisher) questionFor(c *call, address string, req wire.NameRequest,
 	checked string) *prompt {
 	fields := url.Values{"name": {address}, "cid": {req.Cid}, "file": {req.File},
@@ -67,8 +68,8 @@ func (pub *publisher) questionFor(c *call, address string, req wire.NameRequest,
 	return &prompt{Action: publishRoot, Fields: fields}
 }
 
-// similarName finds a name with the upload's label, title or file name, which the user may replace.
-// It prefers the user's own names, and then a matching label.
+// similarName finds an existing name that the upload could replace, because its label, title or
+// file name matches. It prefers the user's own names, and then a matching label.
 func (pub *publisher) similarName(c *call,
 	req wire.NameRequest) (_ wire.Name, found bool, _ error) {
 	all, err := pub.sites.List(c.ctx)
@@ -144,7 +145,8 @@ func (pub *publisher) answerQuestion(c *call) error {
 	switch {
 	case do == cancelAnswer:
 		if req.Uploaded && isTemporary(c, pin) {
-			_ = c.callAPI(http.MethodDelete, "/pins/"+req.Cid, nil, nil) // expires if this fails
+			// If the unpin fails, the temporary pin expires by itself.
+			_ = c.callAPI(http.MethodDelete, "/pins/"+req.Cid, nil, nil)
 		}
 		return c.done(pinsRoot, "cancelled")
 	case err != nil && fault.Status(notPinned(content, err)) == http.StatusNotFound:

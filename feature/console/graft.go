@@ -24,11 +24,12 @@ type nodeBlocks struct {
 	pinset *pins.Pinset
 }
 
-// graftTimeout limits the wait for folders that only other members hold.
+// graftTimeout limits how long Graft waits for blocks that it must fetch from other members.
 const graftTimeout = 20 * time.Second
 
-// Graft stores a copy of the folder root with child placed at a path such as /a/b; cid.Undef
-// removes that entry. The copy is safe from garbage collection until release is called.
+// Graft stores a copy of a root folder in which a path such as /a/b points to the child CID. If the
+// child is cid.Undef, the copy lacks that path. The copy is safe from garbage collection until
+// release is called.
 func (s nodeBlocks) Graft(ctx context.Context, root cid.Cid, path string,
 	child cid.Cid) (_ cid.Cid, release func(), err error) {
 	var changed cid.Cid
@@ -59,7 +60,8 @@ func graft(ctx context.Context, dag ipld.DAGService, folder ipld.Node, path stri
 	if err != nil {
 		return nil, err
 	}
-	if folder.Cid().Prefix().MhType == multihash.IDENTITY { // an inline CID cannot hold many entries
+	// An identity CID contains its block and must stay small, so hash the changed folder instead.
+	if folder.Cid().Prefix().MhType == multihash.IDENTITY {
 		dir.SetCidBuilder(cid.V1Builder{Codec: cid.DagProtobuf, MhType: multihash.SHA2_256})
 	}
 	var entry ipld.Node

@@ -14,7 +14,7 @@ import (
 const (
 	graphWidth, graphHeight = 560, 420
 	peerRadius, nodeRadius  = 150, 62
-	nameDistance            = 20 // from a peer to its name
+	nameDistance            = 20 // the distance between a peer and its label in the drawing
 	maxNameLength           = 13
 )
 
@@ -22,7 +22,7 @@ const (
 type graphData struct {
 	Width, Height int
 	Summary       string // describes the graph in words
-	Missing       bool   // some connections are missing
+	Missing       bool   // some connections are missing, or reported by one side only
 	Peers         []graphPeer
 	Links         []graphLink
 }
@@ -30,28 +30,28 @@ type graphData struct {
 // graphPeer is a peer with its IPFS node.
 type graphPeer struct {
 	ID, Label, Short   string
-	Node               string // the ID of the node; empty: unknown
+	Node               string // the ID of the peer's IPFS node; empty if unknown
 	Answers            bool
 	At, NodeAt, NameAt point
-	Anchor             string // text-anchor of the name
+	Anchor             string // the SVG text-anchor of the peer's label
 	Others, Nodes      string // connections of the peer and of its node, in words
 }
 
 type point struct{ X, Y int }
 
-// graphLink is a connection that exists or is missing.
+// graphLink is a line in the graph. It shows a connection, or the lack of one.
 type graphLink struct {
-	Kind     string // one of the constants below
-	State    string // good; warn: reported by one side only; bad: missing
+	Kind     string // betweenPeers, betweenNodes or ownNode
+	State    string // "good" if connected, "warn" if only one side reports it, "bad" if missing
 	Text     string
 	From, To point
 }
 
-// The kinds of links.
+// The values of graphLink.Kind.
 const (
 	betweenPeers = "peers"
 	betweenNodes = "nodes"
-	ownNode      = "own" // between a peer and its node
+	ownNode      = "own" // the link between a peer and its own IPFS node
 )
 
 // newGraph draws the links between all pairs of peers, and between all pairs of nodes.
@@ -123,7 +123,8 @@ func newGraphPeer(links link.Answers[wire.Links], i int) graphPeer {
 	return p
 }
 
-// connectionText says how many of the others are connected, and names the missing ones.
+// connectionText returns a text such as "2 of 3; missing: peer4" about the connections of a peer or
+// node.
 func connectionText(others int, missing []string) string {
 	text := fmt.Sprintf("%d of %d", others-len(missing), others)
 	if len(missing) > 0 {
@@ -154,8 +155,8 @@ func linkState(one, other bool) string {
 	return "bad"
 }
 
-// positioned sets the position of peer i of n. The inner circle is turned a little, so that links
-// do not cover each other.
+// positioned returns peer i of n with its coordinates in the drawing. The inner circle of IPFS
+// nodes is rotated a little, so that links do not cover each other.
 func positioned(p graphPeer, i, n int) graphPeer {
 	step := 2 * math.Pi / float64(n)
 	angle := float64(i)*step - math.Pi/2
@@ -167,7 +168,7 @@ func positioned(p graphPeer, i, n int) graphPeer {
 	p.At = on(peerRadius, angle)
 	p.NodeAt = on(nodeRadius, inner)
 	p.NameAt = on(peerRadius+nameDistance, angle)
-	p.NameAt.Y += 5 // half the height of a letter
+	p.NameAt.Y += 5 // center the label vertically: 5 is half the height of a letter
 	switch x := math.Cos(angle); {
 	case x > 0.3:
 		p.Anchor = "start"

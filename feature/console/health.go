@@ -65,7 +65,7 @@ func (pg *healthPages) hourJSON(c *call) error {
 	return c.send(http.StatusOK, "application/json", "no-store", body)
 }
 
-// figures lists the charts, by the names of their metrics in a peer's history.
+// figures lists the charts of the health page. Each has the name of the metric that it shows.
 func figures() []figure {
 	return []figure{
 		{Name: "commit", Title: "Time to commit a change"},
@@ -107,7 +107,8 @@ type hour struct {
 	Absent  []string `json:"-"` // peers that do not answer
 }
 
-// newHour combines the samples of all peers. Samples of the same interval get the same time.
+// newHour builds the charts of the last hour from the metric samples of all peers. It rounds the
+// samples' times down to the sampling interval, so that the peers' curves align.
 func newHour(answers link.Answers[metrics.Hour]) hour {
 	const interval = int64(metrics.SampleInterval / time.Second)
 	h := hour{Times: []int64{}, Figures: figures()}
@@ -120,7 +121,8 @@ func newHour(answers link.Answers[metrics.Hour]) hour {
 			first, last = min(first, s.At/interval), max(last, s.At/interval)
 		}
 	}
-	first = max(first, last-int64(3600/interval)) // the clock of a peer may be wrong
+	// Show at most one hour, even if a peer's clock is wrong.
+	first = max(first, last-int64(3600/interval))
 	for slot := first; slot <= last; slot++ {
 		h.Times = append(h.Times, slot*interval)
 	}
@@ -153,7 +155,8 @@ func column(h metrics.Hour, f *figure) int {
 	return i
 }
 
-// format chooses a unit for the largest value, and fills in the table below the chart.
+// format chooses the unit that suits the chart's largest value. It also formats the latest, lowest
+// and highest value of each curve.
 func (f *figure) format() {
 	var largest float64
 	known := make([][]float64, len(f.Lines))
@@ -191,7 +194,8 @@ func decimal(v float64) string {
 	return text
 }
 
-// fitUnit returns a readable unit for a value, and that unit's size in the original unit.
+// fitUnit returns a readable unit for a value, such as MiB for bytes, and the divisor that converts
+// the value to it.
 func fitUnit(unit string, value float64) (name string, scale float64) {
 	type step struct {
 		name  string

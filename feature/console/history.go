@@ -15,12 +15,13 @@ import (
 )
 
 const (
-	// historyRoot is the path of the history.
+	// historyRoot is the path of the history page.
 	historyRoot = Root + "history"
-	// historyLines is how many lines a page has, and historyEvents how many events it reads.
+	// historyLines is the maximum number of lines on a history page. historyEvents is the maximum
+	// number of events that one page reads.
 	historyLines  = 100
 	historyEvents = 100_000
-	// historyChanges is how many of the latest changes of names a page of the history reads.
+	// historyChanges is how many recent name changes a history page reads.
 	historyChanges = 5000
 )
 
@@ -43,16 +44,16 @@ func (pg *historyPages) routes() []route {
 type historyData struct {
 	Periods []period
 	Shown   period
-	Days    []historyDay // the latest first
-	Earlier string       // URL of the next page, if there is one
-	Zone    string       // time zone
+	Days    []historyDay // the days with their lines, the latest day first
+	Earlier string       // the URL of the page with earlier changes, if there is one
+	Zone    string       // the name of the time zone in which times are shown
 	Live    bool         // the page reloads itself
 }
 
 // period is a time span of the history that the user can choose.
 type period struct {
 	Path, Title string
-	from, until time.Time // zero: no limit
+	from, until time.Time // the bounds of the time span; a zero time is no bound
 }
 
 // historyDay has the history's lines for one day.
@@ -77,7 +78,8 @@ func (pg *historyPages) historyPage(c *call) error {
 	}
 	d.Live = s.until.IsZero()
 	if d.Live {
-		s.until = now.Add(time.Minute) // the leader's clock may be ahead
+		// Include the next minute, because the leader's clock may be ahead of this peer's.
+		s.until = now.Add(time.Minute)
 	}
 	changes, err := pg.sites.History(c.ctx, "", historyChanges)
 	if err != nil {
@@ -136,7 +138,8 @@ func zoneOf(r *http.Request) *time.Location {
 // nameHistory describes the changes of names, for the history and for the page of a name.
 type nameHistory struct{ sites Sites }
 
-// changeLines describes changes of names. The latest change of each name can be undone.
+// changeLines converts changes of names to history lines. Only the latest change of each name
+// offers an undo.
 func (nh nameHistory) changeLines(c *call, changes []wire.NameChange) (lines []*historyLine) {
 	icons := map[string]string{wire.DidPublish: "link", wire.DidReplace: "upload",
 		wire.DidPreview: "open", wire.DidReturn: "undo", wire.DidRename: "rename",
@@ -150,7 +153,7 @@ func (nh nameHistory) changeLines(c *call, changes []wire.NameChange) (lines []*
 			Pins: []*namedPin{{Path: namePath(did.IPNS), Name: did.Title}},
 			When: human.Ago(did.At, now), from: did.At, to: did.At}
 		if !seen[did.IPNS] && nh.mayUndo(c, did) {
-			undo, _ := json.Marshal(did.Undo) // never fails
+			undo, _ := json.Marshal(did.Undo) // encoding a name request never fails
 			line.Undo = string(undo)
 		}
 		lines = append(lines, line)
@@ -165,7 +168,8 @@ func mergeOutages(seen link.Answers[[]wire.Outage], o wire.Overview) (all []wire
 	for _, a := range seen.All {
 		for _, outage := range a.Value {
 			if p, ok := o.Peer(outage.Peer); ok && outage.To.IsZero() && p.Answers() {
-				outage.To = o.At // that member has not noticed its end yet
+				// The peer answers again, so its outage is over, although this record is still open.
+				outage.To = o.At
 			}
 			i := slices.IndexFunc(all, func(m wire.Outage) bool { return isSameOutage(m, outage) })
 			if i < 0 {

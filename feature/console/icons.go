@@ -5,7 +5,8 @@ import (
 	"html/template"
 )
 
-// icon returns an icon as SVG. Screen readers skip it, so templates add a text.
+// icon returns an icon as SVG. Screen readers skip the icon, so templates must put a text beside
+// it.
 func icon(name string) (template.HTML, error) {
 	path, ok := icons()[name]
 	if !ok {
@@ -18,7 +19,7 @@ func icon(name string) (template.HTML, error) {
 // icons are SVG paths in a box of 24 by 24.
 func icons() map[string]string {
 	return map[string]string{
-		// pages
+		// Icons of the main pages.
 		"overview": "M4.5 18a9 9 0 1 1 15 0M12 14.5l3.5-5",
 		"content":  "M12 3l8 4.5v9L12 21l-8-4.5v-9zM4 7.5l8 4.5 8-4.5M12 12v9",
 		"files":    "M3 8a2 2 0 0 1 2-2h4l2 2.5h8a2 2 0 0 1 2 2V17a2 2 0 0 1-2 2H5a2 2 0 0 1-2-2z",
@@ -27,7 +28,7 @@ func icons() map[string]string {
 		"admin": "M4 7h8M16 7h4M4 17h4M12 17h8M16 7a2 2 0 1 1-4 0 2 2 0 0 1 4 0zM12 17a2 2 0 1 1-4 " +
 			"0 2 2 0 0 1 4 0z",
 
-		// actions
+		// Icons of actions.
 		"add":    "M12 5v14M5 12h14",
 		"search": "M16 16l4.5 4.5M18 11a7 7 0 1 1-14 0 7 7 0 0 1 14 0z",
 		"copy":   "M9 9h10v11H9zM5 15V4h10",
@@ -41,12 +42,12 @@ func icons() map[string]string {
 		"retry":    "M20 12a8 8 0 1 1-2.3-5.7L20 8.5M20 4v4.5h-4.5",
 		"undo":     "M4 9h10a5.5 5.5 0 0 1 0 11H8M8 5L4 9l4 4",
 
-		// states
+		// Icons of states, such as good or bad.
 		"good": "M8 12.5l3 3 5.5-6.5M21 12a9 9 0 1 1-18 0 9 9 0 0 1 18 0z",
 		"warn": "M12 4l9 16H3zM12 10v4.5M12 17.3h.01",
 		"bad":  "M9 9l6 6M15 9l-6 6M21 12a9 9 0 1 1-18 0 9 9 0 0 1 18 0z",
 
-		// things
+		// Icons of kinds of content and other things.
 		"tag":      "M4 4h8l8.5 8.5-8 8L4 12zM8.5 8.5h.01",
 		"calendar": "M4 6h16v14H4zM4 10.5h16M8.5 3.5V8M15.5 3.5V8",
 		"peer":     "M4 4.5h16v6H4zM4 13.5h16v6H4zM7.5 7.5h.01M7.5 16.5h.01M12 7.5h5M12 16.5h5",

@@ -16,7 +16,8 @@ import (
 const (
 	// entriesShown is how many names, or entries of a folder, a page lists.
 	entriesShown = 100
-	// previewTimeout is how long a page waits for a text or for the entries of a folder.
+	// previewTimeout is how long a preview waits for the beginning of a file, or the entries of a
+	// folder.
 	previewTimeout = time.Minute
 	// previewText is how many bytes of a text the preview shows.
 	previewText = 1500
@@ -62,13 +63,13 @@ type itemData struct {
 	row
 	Base, Path string
 	Above      []anchor
-	Targets    []anchor // folders to move it into
+	Targets    []anchor // the folders into which the user can move this item
 	Preview    preview
 	CanChange  bool
 	Limits     string    // explains the changes that the user cannot make
-	Versioned  bool      // each change is a new version of a name
-	Published  *nameData // only on the top page of a name
-	Begun      bool      // part of a failed upload may be stored
+	Versioned  bool      // the item belongs to a name, so each change publishes a new version
+	Published  *nameData // the details of the published name; nil except on its root page
+	Begun      bool      // an upload has failed, and part of it may be stored
 	Done       *historyLine
 }
 
@@ -87,7 +88,8 @@ func (pg *placePages) itemPage(c *call, pl place) error {
 		return err
 	}
 	e, err := pl.stat(p)
-	if err != nil && (pl.name == nil || p != "/") { // names without content can be managed too
+	// The root page of a name opens even without content, so that the user can manage the name.
+	if err != nil && (pl.name == nil || p != "/") {
 		return err
 	}
 	at := placedEntry{e, pl, p}
@@ -106,8 +108,8 @@ func (pg *placePages) itemPage(c *call, pl place) error {
 	return c.show("item", human.Visible(d.Name), d)
 }
 
-// moveTargets returns the ancestor and sibling folders of p. If that fails, the user can type a
-// path.
+// moveTargets returns the ancestor and sibling folders of a path, as suggested targets of a move.
+// It ignores read errors, because the user can also type a target.
 func (cr *contentReader) moveTargets(c *call, pl place, p string) (folders []anchor) {
 	dir := path.Dir(p)
 	for up := dir; up != "/"; {
@@ -124,7 +126,7 @@ func (cr *contentReader) moveTargets(c *call, pl place, p string) (folders []anc
 	return folders
 }
 
-// previewOf returns a preview. It reads only content that the cluster has.
+// previewOf returns the preview of a file or folder. It reads only content that the cluster has.
 func (cr *contentReader) previewOf(c *call, at placedEntry, shown row,
 	timeout time.Duration) (p preview) {
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)
@@ -146,7 +148,7 @@ func (cr *contentReader) previewOf(c *call, at placedEntry, shown row,
 		below := make([]placedEntry, len(entries))
 		for i, e := range entries {
 			below[i] = placedEntry{entry: e}
-			if checkName(e.Name) == nil { // an entry with an invalid name gets no path
+			if checkName(e.Name) == nil { // an entry with an invalid name gets no page in the console
 				below[i] = placedEntry{e, at.place, path.Join(at.path, e.Name)}
 			}
 		}
@@ -155,13 +157,14 @@ func (cr *contentReader) previewOf(c *call, at placedEntry, shown row,
 	return p
 }
 
-// pager is the position in a long list. First and Last count from 1.
+// pager describes the current page of a long list. First and Last are item numbers, counted from 1.
 type pager struct {
 	First, Last, Total int
 	Previous, Next     string
 }
 
-// pageOf returns the part of a list that the parameter "page" selects. self is the list's URL.
+// pageOf returns the part of a list that the URL parameter "page" selects. The argument self is the
+// list's URL.
 func pageOf[T any](r *http.Request, all []T, self string) ([]T, pager) {
 	page, _ := strconv.Atoi(r.URL.Query().Get("page"))
 	page = max(1, min(page, (len(all)+entriesShown-1)/entriesShown))
@@ -178,7 +181,8 @@ func pageOf[T any](r *http.Request, all []T, self string) ([]T, pager) {
 
 // isText reports whether the beginning of a file is readable text.
 func isText(b []byte) bool {
-	if len(b) == previewText { // the limit may split a character
+	// Truncating the file at previewText bytes may have split a UTF-8 character.
+	if len(b) == previewText {
 		for n := 0; n < utf8.UTFMax && !utf8.Valid(b); n++ {
 			b = b[:len(b)-1]
 		}

@@ -32,7 +32,8 @@ func (pf *placeFinder) changeItem(do change) handler {
 		if err != nil {
 			return err
 		}
-		if pl.name == nil { // changes of names write their own audit text
+		// Describe the change for the audit log. Changes of names describe themselves.
+		if pl.name == nil {
 			consensus.Describe(c.ctx, "files: %s %s", path.Base(c.r.URL.Path),
 				path.Join(p, c.form.Get("name")))
 		}
@@ -72,8 +73,8 @@ func moveItem(c *call, pl place, p string) (next string, err error) {
 	return to, pl.move(p, to, moved)
 }
 
-// moveTarget returns the new path of p for some user input: a name, or a relative or absolute path.
-// With a trailing slash, the input is the folder to move into.
+// moveTarget returns the new path of a moved file or folder. The user's input is a new name, or a
+// relative or absolute path. With a trailing slash, the input is the folder to move into.
 func moveTarget(p, input string) (string, error) {
 	if p == "/" {
 		return "", errRoot()
@@ -103,7 +104,8 @@ func moveTarget(p, input string) (string, error) {
 // errRoot is the error for attempts to move, replace or remove the root folder.
 func errRoot() error { return badRequest("the root folder cannot be moved, replaced or removed") }
 
-// removeItem removes a file or, if the form says that it is one, a folder with all its entries.
+// removeItem removes a file or a folder. In `ipfs files`, removing a folder needs the form field
+// "folder".
 func removeItem(c *call, pl place, p string) (next string, err error) {
 	if p == "/" {
 		return "", errRoot()
@@ -156,8 +158,8 @@ func replaceItem(c *call, pl place, p string) (next string, err error) {
 	return p, uploadTo(c, pl, p, pl.swap)
 }
 
-// uploadTo records an upload for the audit log, and calls store. It fails if the path p is missing,
-// or has changed since the form was rendered.
+// uploadTo describes an upload for the audit log, and calls the function store. It fails if the
+// path p is missing, or has changed since the form was rendered.
 func uploadTo(c *call, pl place, p string, store func(p string) error) error {
 	consensus.Describe(c.ctx, "uploaded to %s", path.Join(pl.Title, p))
 	if pl.name != nil {

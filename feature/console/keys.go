@@ -36,7 +36,7 @@ type keysData struct {
 	Done    notice
 	Keys    []keyRow
 	Rights  []option
-	New     *wire.S3Key // the page shows it only once
+	New     *wire.S3Key // a key that was just created; its secret is never shown again
 	Snippet string      // environment variables for using the new key
 }
 
@@ -94,7 +94,8 @@ func keySnippet(r *http.Request, key wire.S3Key) string {
 	endpoint := "http://127.0.0.1:9098"
 	if at, err := url.Parse(key.Endpoint); err == nil && at.Host != "" {
 		if net.ParseIP(at.Hostname()).IsUnspecified() {
-			at.Scheme = access.Scheme(r) // a balancer may add TLS
+			// Use the console's scheme, because a load balancer may add TLS.
+			at.Scheme = access.Scheme(r)
 			at.Host = net.JoinHostPort((&url.URL{Host: r.Host}).Hostname(), at.Port())
 		}
 		endpoint = at.String()
@@ -122,7 +123,8 @@ func (pg *keyPages) createKey(c *call) error {
 	default:
 		return badRequest("the form names no permission")
 	}
-	if wanted.Bucket != "" && wanted.For == "" { // the key acts for the bucket's owner
+	// By default, a key for one bucket acts for that bucket's owner.
+	if wanted.Bucket != "" && wanted.For == "" {
 		switch b, err := pg.buckets.OwnBucket(c.ctx, wanted.Bucket); {
 		case err == nil:
 			wanted.For = b.Shown().Account

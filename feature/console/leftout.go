@@ -14,14 +14,15 @@ import (
 // page lists the omitted files.
 
 const (
-	// leftOutField has the names of omitted hidden files, in forms and in the URL of the next page.
+	// leftOutField is the form field and URL parameter that carries the names of omitted hidden files.
 	leftOutField = "left"
-	// leftOutShown is how many omitted names a page shows. leftOutLength is the longest one it shows.
+	// leftOutShown is how many names of omitted hidden files a page shows. Names longer than
+	// leftOutLength bytes are not shown.
 	leftOutShown, leftOutLength = 5, 24
 )
 
-// excludeHiddenFiles makes an upload leave out hidden files, and skips those at its beginning. It
-// fails if there are no other files.
+// excludeHiddenFiles makes an upload omit hidden files, and advances it to its first visible file.
+// It fails if all files are hidden.
 func (u *upload) excludeHiddenFiles() (err error) {
 	for u.public = true; u.first == "" || u.leavesOut(u.first); {
 		u.next, err = u.parts.NextPart()
@@ -40,7 +41,7 @@ func (u *upload) excludeHiddenFiles() (err error) {
 }
 
 // leavesOut reports whether the upload omits a file as hidden, and records the hidden path element.
-// If the upload is one folder that becomes the root, that folder's own name may be hidden.
+// It ignores the name of an uploaded folder that becomes the root of the content.
 func (u *upload) leavesOut(path string) bool {
 	parts := strings.Split(path, "/")
 	if len(parts) > 1 && !u.several && !u.inside {
@@ -64,8 +65,8 @@ func withLeftOut(c *call, to string) string {
 	return withQuery(to, url.Values{leftOutField: leftOut(c)})
 }
 
-// leftOut returns the names of the hidden files that were omitted from this upload. After a prompt,
-// they come from its form.
+// leftOut returns the names of the hidden files that were omitted from this upload. If the request
+// answers a prompt, the names come from the prompt's form.
 func leftOut(c *call) []string {
 	if c.upload != nil {
 		return c.upload.omitted
@@ -79,7 +80,7 @@ type omission struct {
 	More  bool
 }
 
-// LeftOut returns the notice about hidden files for the page after a redirect, or nil.
+// LeftOut returns the notice about the omitted hidden files that the page's URL names, or nil.
 func (v view) LeftOut() *omission { return omissionOf(v.Query[leftOutField]) }
 
 // LeftOutNow returns the notice about the hidden files in this request's upload, or nil.

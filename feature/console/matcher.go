@@ -10,12 +10,13 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// matcher has the words of a search, without case and accents. All searches of the console use it.
+// matcher holds the words of a search, in lower case and without accents. All searches of the
+// console use it.
 type matcher []string
 
 func newMatcher(search string) matcher { return strings.Fields(fold(search)) }
 
-// matches reports whether each word is part of one of the texts.
+// matches reports whether each word of the search occurs in at least one of the texts.
 func (m matcher) matches(texts ...string) bool {
 	if len(m) == 0 {
 		return true
@@ -24,10 +25,11 @@ func (m matcher) matches(texts ...string) bool {
 	return !slices.ContainsFunc(m, func(word string) bool { return !strings.Contains(all, word) })
 }
 
-// fold returns a text without case and accents, the same for its composed and decomposed forms.
+// fold returns a text in lower case and without accents. Composed and decomposed Unicode forms give
+// the same result.
 func fold(text string) string {
 	if !strings.ContainsFunc(text, func(r rune) bool { return r >= utf8.RuneSelf }) {
-		return strings.ToLower(text) // fast path for ASCII: a search folds many names
+		return strings.ToLower(text) // a fast path for ASCII, because a search folds many names
 	}
 	var b strings.Builder
 	for _, r := range cases.Fold().String(norm.NFKD.String(text)) {
@@ -37,14 +39,16 @@ func fold(text string) string {
 			b.WriteRune(r)
 		}
 	}
-	return norm.NFC.String(b.String()) // recompose, so Korean syllables match only as a whole
+	// Recompose the text, so that Korean syllables match only as a whole.
+	return norm.NFC.String(b.String())
 }
 
 // isAccent reports whether searches ignore a combining mark. They ignore Latin, Greek and Cyrillic
 // accents, and Hebrew and Arabic vowels. In other scripts a mark changes the letter.
 func isAccent(r rune) bool { return r < 0x700 && unicode.Is(unicode.Mn, r) }
 
-// plainSpelling returns the plain spelling of a small letter that has no decomposed form, or "".
+// plainSpelling returns the spelling under which searches find a lower-case letter that Unicode
+// cannot decompose, such as æ. It returns "" for other letters.
 func plainSpelling(r rune) string {
 	switch r {
 	case 'æ':

@@ -9,12 +9,12 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// removeMember removes a peer from the cluster. If pins still name it as a holder, it begins a
+// removeMember removes a peer from the cluster. If the peer still holds pins, removeMember begins a
 // drain instead. The REST API refuses to remove a reachable member with the last copy of a pin.
 func removeMember(c *call) error {
 	p, member := c.cluster.Peer(c.form.Get("id"))
 	switch {
-	case !member: // the REST API reports the unknown peer
+	case !member: // leave it to the REST API to report an unknown peer
 	case p.Counts == nil:
 		return fault.Errorf(http.StatusConflict, "the copies of the pins are not counted yet, so %s "+
 			"may have the last one; try again later", p.Label())
@@ -45,7 +45,8 @@ func changeDrain(c *call, method, action string) error {
 	return backToAdmin(c, action, "members")
 }
 
-// drainText describes the drain of a member, which the leader may not have counted yet.
+// drainText describes the progress of a member's drain. It also works before the leader has counted
+// the member's pins.
 func drainText(o wire.Overview, id string) string {
 	drain, _ := o.Drain(id)
 	return "It is " + human.Drain(drain) + "."

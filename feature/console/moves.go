@@ -12,7 +12,8 @@ import (
 
 const movesRoot = adminRoot + "/moves"
 
-// moveRoutes returns the routes of the area for adoptions and exports. It needs only the REST API.
+// moveRoutes returns the routes of the area for moves, which import content into the cluster or
+// export it. It needs only the REST API.
 func moveRoutes() []route {
 	page := withLeader(movesPage)
 	return []route{
@@ -22,7 +23,7 @@ func moveRoutes() []route {
 	}
 }
 
-// movesPage shows adoptions and exports.
+// movesPage shows the jobs that import or export content.
 func movesPage(c *call) error {
 	var moves []wire.MoveStatus
 	if err := c.callAPI(http.MethodGet, "/moves", nil, &moves); err != nil {
@@ -40,7 +41,8 @@ func startMove(c *call) error {
 	case err != nil:
 		return err
 	case wanted.DryRun:
-		return movesPage(c) // keeps the input, so that the real run can follow
+		// After a dry run, keep the form's input so that the user can start the real run.
+		return movesPage(c)
 	}
 	return c.seeOther(movesRoot + "#live")
 }
@@ -61,7 +63,7 @@ func readMove(c *call) (m wire.MoveRequest, err error) {
 			Secret: field("secret")}}
 	if file, _, err := c.r.FormFile("list"); err == nil {
 		defer file.Close()
-		raw, _ := io.ReadAll(file) // never fails: the file is in memory
+		raw, _ := io.ReadAll(file) // reading never fails, because the file is in memory
 		raw, err = textfile.Decode(raw)
 		if err != nil {
 			return m, badRequest("the file is not a list: %w", err)

@@ -20,16 +20,16 @@ const (
 
 func namePath(address string) string { return namesRoot + "/" + address }
 
-// nameData is the template input that only the page of a published name has.
+// nameData is the additional template input for the root page of a published name.
 type nameData struct {
 	wire.Name
 	State              pinState
-	KeptFor            string                 // in days
-	About              map[string]ContentInfo // of the versions, by CID
+	KeptFor            string                 // the number of days for which old versions are kept
+	About              map[string]ContentInfo // the size and kind of each version, by CID
 	Changes            []*historyLine
 	Bucket             string // the bucket published under this name
 	CanManage, CanDeny bool
-	Sharing            sharingData // only if CanManage
+	Sharing            sharingData // the choices for sharing the name; set only if CanManage is true
 	Problems           []problem
 }
 
@@ -53,7 +53,7 @@ type problem struct {
 	Warnings    []wire.Warning
 }
 
-// Suggests reports whether the problem is only a suggestion.
+// Suggests reports whether the warnings are only a suggestion, rather than an error of the website.
 func (p problem) Suggests() bool { return p.Kind == wire.WarnSPA }
 
 // problemsOf groups the warnings of a name, the worst first. It returns none for a name that is
@@ -78,7 +78,7 @@ func problemsOf(n wire.Name) (found []problem) {
 	return slices.DeleteFunc(all, func(p problem) bool { return len(p.Warnings) == 0 })
 }
 
-// onlineState returns the state of a name that the gateways serve.
+// onlineState returns the status label of a name that is online, such as "online" or "has errors".
 func onlineState(n wire.Name) state {
 	switch problems := problemsOf(n); {
 	case len(problems) == 0 || problems[0].Suggests():
@@ -164,11 +164,12 @@ func (pg *placePages) changeName(c *call, pl place) error {
 	return redirectAfterChange(c, pl, "/")
 }
 
-// checkLatest returns an error unless undo reverts the latest change of a name.
+// checkLatest returns an error unless the JSON request in undo is the one that reverts the latest
+// change of a name.
 func (pg *placePages) checkLatest(c *call, pl place, undo string) error {
 	changes, err := pg.sites.History(c.ctx, pl.name.IPNS, 1)
 	if err == nil && (len(changes) == 0 || pg.history.changeLines(c, changes)[0].Undo != undo) &&
-		// Users without these rights get a permission error later instead.
+		// A user who may not change the name gets a permission error later, rather than a conflict here.
 		(mayManage(c, pl.name.Account) || mayEdit(c, *pl.name)) {
 		return staleForm(pl.Title)
 	}

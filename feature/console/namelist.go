@@ -14,18 +14,18 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// searchedPins is how many of the latest pins the search opens, if they are folders.
+// searchedPins is how many of the latest pins a search looks into for matching files.
 const searchedPins = 200
 
-// nameRow is a name in the list of content.
+// nameRow is the row of a published name in the content list.
 type nameRow struct {
 	row
 	Published wire.Name
 	State     pinState
 }
 
-// addNames adds the matching names to the first page of the list, and the files that a search
-// finds.
+// addNames adds the matching published names to the first page of the content list. For a text
+// search, it also adds the matching files inside folders.
 func (pg *listPages) addNames(c *call, d *pinsData, all []wire.Name) {
 	if d.After+d.Before+d.Project+d.CID+d.Name+d.Meta != "" {
 		return
@@ -51,8 +51,8 @@ func (pg *listPages) addNames(c *call, d *pinsData, all []wire.Name) {
 	}
 }
 
-// rootsOfNames returns the root entry of each name's current version. Its CID is empty if the
-// version is a path.
+// rootsOfNames returns the root entry of each name's current version. An entry's CID is empty if
+// the version points to a path rather than a CID.
 func (pf *placeFinder) rootsOfNames(c *call, names []wire.Name) (tops []placedEntry) {
 	for _, n := range names {
 		top := placedEntry{place: pf.namePlace(c, n), path: "/"}
@@ -102,7 +102,8 @@ func (pg *listPages) sortNames(c *call, names []wire.Name, sort string) {
 	})
 }
 
-// foldersToSearch returns the folders that a search opens. complete is false if a read has failed.
+// foldersToSearch returns the root folders in which a search looks for files. complete is false if
+// a read has failed.
 func (pg *listPages) foldersToSearch(c *call, names []wire.Name,
 	hides func(api.Pin) bool) (tops []placedEntry, complete bool) {
 	tops = pg.places.rootsOfNames(c, names)
@@ -127,7 +128,8 @@ func (pg *listPages) foldersToSearch(c *call, names []wire.Name,
 	return tops, complete
 }
 
-// nameStates returns the states of names, with the copies of their current versions.
+// nameStates returns the status label of each name, with the number of peers that store its current
+// version.
 func (ps pinStore) nameStates(c *call, names ...wire.Name) []pinState {
 	var pins []api.Pin
 	for _, n := range names {
@@ -137,7 +139,8 @@ func (ps pinStore) nameStates(c *call, names ...wire.Name) []pinState {
 			}
 		}
 	}
-	listed, _ := ps.withStates(c.ctx, pins) // the page also works without the copies
+	// If this read fails, the page omits the numbers of copies.
+	listed, _ := ps.withStates(c.ctx, pins)
 	states := make([]pinState, len(names))
 	for i, n := range names {
 		s := &states[i]

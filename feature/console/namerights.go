@@ -10,9 +10,10 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// This file decides which changes of names and files a page offers, and explains the missing ones.
+// This file decides which changes of names and files a page offers, and explains why it does not
+// offer the others.
 
-// lacksScopes explains a page to a user who may not publish at all.
+// lacksScopes is the notice for users whose scopes allow no changes to names or files.
 const lacksScopes = "Your account is not allowed to make changes here. An administrator can " +
 	"allow it."
 
@@ -92,14 +93,14 @@ type sharingData struct {
 	PossibleEditors []option
 	PossibleOwners  []option
 	Unable          []string // editors whose accounts may not publish
-	Tenants         bool     // tenants are on, so names cannot be shared
-	Fault           string   // why there are no choices
+	Tenants         bool     // the cluster is in tenant mode, so names cannot be shared
+	Fault           string   // the error of listing the accounts, if any
 }
 
 // sharingOf returns the accounts that a name can be shared with, or handed over to.
 func (pg *placePages) sharingOf(c *call, n wire.Name) (d sharingData) {
 	all, err := c.AccountChoices()
-	if err != nil { // the other parts of the page still work
+	if err != nil { // show the error in the sharing section, so that the rest of the page still works
 		return sharingData{Fault: "cannot list the accounts: " + err.Error()}
 	}
 	for _, a := range all {
@@ -119,7 +120,8 @@ func (pg *placePages) sharingOf(c *call, n wire.Name) (d sharingData) {
 			d.Unable = append(d.Unable, editor)
 		}
 	}
-	// Tenants cannot open this page. Without a leader, the form is refused anyway.
+	// Ask for the tenant mode only as an administrator, and only with a leader. In tenant mode other
+	// users cannot open this page, and without a leader sharing fails anyway.
 	if c.can(adminRoot, access.Admin) && !consensus.IsStale(c.ctx) {
 		var tenants wire.Tenants
 		d.Tenants = c.callAPI(http.MethodGet, tenantsRoute, nil, &tenants) == nil && tenants.On

@@ -13,7 +13,8 @@ import (
 
 // userText describes the user and their permissions in the footer.
 func userText(user accounts.Identity) string {
-	scopes := cmp.Or(user.Scopes&access.Admin, user.Scopes) // admin implies all other scopes
+	// If the user has the scope admin, show only that, because it implies all other scopes.
+	scopes := cmp.Or(user.Scopes&access.Admin, user.Scopes)
 	switch user.Kind {
 	case accounts.KindAnybody, accounts.KindCertificate, "":
 		return "No sign-in required: you can do everything"

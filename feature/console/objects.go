@@ -13,12 +13,13 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// objectRow is a row in the area Buckets: a bucket, a folder or an object. Objects have no Page.
+// objectRow is a row in the area Buckets: a bucket, a folder or an object. The field Page is empty
+// for objects.
 type objectRow struct {
 	Name, Note, Page, Key, Kind, Link, Download string
 
-	Private bool         // an object without a CID; its Link needs the user's session
-	Bucket  *wire.Bucket // of a bucket
+	Private bool         // the object has no CID, so its Link works only in the user's session
+	Bucket  *wire.Bucket // the bucket's details; nil in rows of folders and objects
 }
 
 // rowOfObject returns the row of an object. It has links only if the user may read the object.
@@ -68,7 +69,7 @@ func parseLifetime(text string) (time.Duration, error) {
 	return lifetime, nil
 }
 
-// shareObject creates a link, and shows it once.
+// shareObject creates a share link to an object, and shows the link's URL this one time.
 func (pg *bucketPages) shareObject(c *call, b *buckets.Bucket, may buckets.Permission) error {
 	lifetime, err := parseLifetime(c.field("lifetime"))
 	if err != nil {

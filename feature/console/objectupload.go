@@ -21,7 +21,8 @@ type objectFolder struct {
 	bucket *buckets.Bucket
 	may    buckets.Permission
 	prefix string
-	stamps map[string]int64 // by key: the only versions that Replace may overwrite
+	// stamps has the version stamp of each object that the user has agreed to replace, by key.
+	stamps map[string]int64
 }
 
 func folderOf(c *call, b *buckets.Bucket, may buckets.Permission, prefix string) objectFolder {
@@ -39,7 +40,8 @@ func (pg *bucketPages) withObjectFolder(handle func(objectFolder) error) handler
 	}
 }
 
-// uploadObjects stores each file of an upload as an object. A website gets no hidden files.
+// uploadObjects stores each file of an upload as an object. It omits hidden files if the bucket is
+// published as a website.
 func uploadObjects(f objectFolder) error {
 	if f.bucket.Site.On {
 		f.c.upload.inside = true
@@ -63,9 +65,9 @@ func (f objectFolder) putUpload() error {
 	})
 }
 
-// put stores one object. It replaces another one only if the user has agreed, or the bucket keeps
-// versions. A private upload stays encrypted even if the bucket is put on IPFS, and so does the
-// upload that replaces it.
+// put stores one object. It replaces an existing object only if the user has agreed, or the bucket
+// keeps versions. Private uploads and their replacements stay encrypted, even if the bucket is
+// later put on IPFS.
 func (f objectFolder) put(name, contentType string, content io.Reader) error {
 	b, key := f.bucket, f.prefix+name
 	if err := f.may(buckets.Act{Action: buckets.PutObject, Key: key}); err != nil {
@@ -92,7 +94,7 @@ func (f objectFolder) put(name, contentType string, content io.Reader) error {
 	return err
 }
 
-// latest returns the latest version of an object, which need not exist.
+// latest returns the latest version of an object, or the zero Object if the key does not exist.
 func (f objectFolder) latest(key string) (buckets.Object, error) {
 	o, err := f.bucket.Get(f.c.ctx, key, "")
 	if errors.Is(err, buckets.ErrNoKey) {
@@ -102,8 +104,8 @@ func (f objectFolder) latest(key string) (buckets.Object, error) {
 }
 
 // stateOf is the stateLookup of a bucket's folder. It hashes the keys and version stamps of the
-// object called name and of the objects below it, and saves the stamps in f.stamps for put. The
-// state is empty if the user may not list these objects.
+// named object and of the objects below it. It saves the stamps in f.stamps, so that f.put can
+// detect later changes. It returns "" if the user may not list these objects.
 func (f objectFolder) stateOf(name string) (string, error) {
 	q := buckets.Query{Prefix: f.prefix + name + "/", Limit: maxListed}
 	if f.may(buckets.Act{Action: buckets.ListBucket, List: q}) != nil {
@@ -124,7 +126,7 @@ func (f objectFolder) stateOf(name string) (string, error) {
 	sum := sha256.New()
 	for _, o := range page.Objects {
 		f.stamps[o.Key] = o.Stamp
-		_, _ = fmt.Fprintf(sum, "%q %d\n", o.Key, o.Stamp) // never fails
+		_, _ = fmt.Fprintf(sum, "%q %d\n", o.Key, o.Stamp) // writes to a hash never fail
 	}
 	return string(sum.Sum(nil)), nil
 }

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// maxExifOffset is the largest offset of Exif data in a photo.
+	// maxExifOffset is how many bytes at the start of a photo are searched for Exif data.
 	maxExifOffset = 64 << 10
 	// orientationTag is the Exif tag for the orientation of the camera.
 	orientationTag = 0x0112
@@ -20,7 +20,7 @@ const (
 // data.
 type rotated struct {
 	image.Image
-	orientation uint16 // 1 to 8, as in Exif
+	orientation uint16 // the Exif orientation, from 1 to 8
 }
 
 // rotate returns the decoded image of a file in its Exif orientation.
@@ -34,7 +34,7 @@ func rotate(file []byte, decoded image.Image) image.Image {
 // Bounds implements image.Image.
 func (t rotated) Bounds() image.Rectangle {
 	size := t.Image.Bounds().Size()
-	if t.orientation >= 5 { // rotated by 90 degrees
+	if t.orientation >= 5 { // orientations 5 to 8 swap the width and the height
 		size.X, size.Y = size.Y, size.X
 	}
 	return image.Rectangle{Max: size}

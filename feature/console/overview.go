@@ -34,7 +34,7 @@ type overviewData struct {
 	Used, Free uint64              // disk space on all peers but the edges
 	Actions    map[string][]action // the buttons for each kind of alert
 	Moved      bar                 // the progress of the transfers between members
-	Fetching   []fetchedPin        // some of the copies in progress
+	Fetching   []fetchedPin        // some of the pins that peers are fetching
 }
 
 // action is a link or button beside an alert of the overview. A button sends a POST request.
@@ -54,14 +54,14 @@ type diskData struct {
 // bar is a usage bar.
 type bar struct {
 	Percent int
-	Class   string // warn, bad, or empty
+	Class   string // the bar's CSS class: "warn", "bad" or empty
 }
 
-// barOf returns a usage bar. Its colour warns when little is left.
+// barOf returns a usage bar. It has a warning colour from 85 % usage.
 func barOf(used, all uint64) bar {
 	b := bar{Percent: int(100 * float64(used) / float64(max(all, 1)))}
 	if used > 0 {
-		b.Percent = max(1, b.Percent) // always visible
+		b.Percent = max(1, b.Percent) // any usage at all shows as a visible bar
 	}
 	switch {
 	case b.Percent >= 95:
@@ -82,7 +82,8 @@ func (pg *overviewPages) overviewPage(c *call) error {
 		}
 	}
 	if t := c.cluster.Transfers; t != nil {
-		d.Moved = bar{Percent: barOf(t.Copied, t.Copied+t.Bytes).Percent} // without a warning colour
+		// Copy only the percentage, because a nearly full progress bar needs no warning colour.
+		d.Moved = bar{Percent: barOf(t.Copied, t.Copied+t.Bytes).Percent}
 	}
 	for _, a := range actions() {
 		for _, kind := range a.alerts {
@@ -97,7 +98,7 @@ func (pg *overviewPages) overviewPage(c *call) error {
 	return c.show("overview", "Overview", d)
 }
 
-// actions lists the buttons of alerts.
+// actions lists the links and buttons that the overview shows beside alerts.
 func actions() []action {
 	return []action{
 		{pinsRoot + "?state=error", "Show pins", false, access.Read, []string{wire.AlertPins}},
@@ -134,7 +135,7 @@ func newDiskData(disk wire.DiskVitals) diskData {
 	return d
 }
 
-// inDays formats the duration of a forecast, which is not exact.
+// inDays formats the time until a disk is full, roughly: in days or months.
 func inDays(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
@@ -148,7 +149,7 @@ func inDays(d time.Duration) string {
 	return "less than a day"
 }
 
-// fetchingShown is how many copies in progress the overview shows.
+// fetchingShown is how many of the pins that peers are fetching the overview lists.
 const fetchingShown = 5
 
 // fetchedPin is a pin that some peers are fetching.
@@ -160,8 +161,8 @@ type fetchedPin struct {
 // fetcher is the progress of one peer that fetches a pin.
 type fetcher struct{ Name, Progress string }
 
-// copiesInProgress returns some of the pins that peers are fetching or will fetch next. It ignores
-// errors, because the overview shows the total number in any case.
+// copiesInProgress returns some of the pins that peers are fetching or will fetch next. After an
+// error the list is shorter or empty; the overview still shows the total number of such pins.
 func (pg *overviewPages) copiesInProgress(c *call) (list []fetchedPin) {
 	ctx, cancel := context.WithTimeout(consensus.WithStale(c.ctx), statusTimeout)
 	defer cancel()

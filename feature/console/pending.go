@@ -13,21 +13,22 @@ import (
 )
 
 const (
-	pendingTimeout = 1500 * time.Millisecond // for a member's answer
+	// pendingTimeout limits the wait for a member's list of unfinished pins.
+	pendingTimeout = 1500 * time.Millisecond
 	// maxPending is the greatest number of unfinished pins in one page.
 	maxPending = 1000
 )
 
 // pendingSource lists the unfinished pins of this peer.
 type pendingSource interface {
-	// UnfinishedPins returns up to limit CIDs that match a filter and follow from, sorted by their
-	// bytes. With backward they precede it.
+	// UnfinishedPins returns up to limit CIDs whose status matches a filter, sorted by their bytes.
+	// They come after the given CID, or before it if backward is set.
 	UnfinishedPins(filter api.TrackerStatus, from api.Cid, backward bool, limit int) (cids []api.Cid,
 		scanning bool)
 }
 
-// PendingQuery selects the pins after From, or before it if Backward is set. An undefined From is
-// the start.
+// PendingQuery selects the unfinished pins after the CID From, or before it if Backward is set. If
+// From is undefined, the list begins at its start.
 type PendingQuery struct {
 	Filter   api.TrackerStatus
 	From     api.Cid
@@ -64,7 +65,8 @@ type pendingLister struct {
 	question *link.Question[pendingQuestion, pendingAnswer]
 }
 
-// newPendingLister returns a lister, which answers the other members too.
+// newPendingLister returns a pendingLister, which also answers other members' requests for this
+// peer's unfinished pins.
 func newPendingLister(self pendingSource, peers link.Members) *pendingLister {
 	here := func(_ context.Context, q pendingQuestion) (a pendingAnswer, err error) {
 		if q.Limit < 1 || q.Limit > maxPending+1 {
@@ -79,7 +81,7 @@ func newPendingLister(self pendingSource, peers link.Members) *pendingLister {
 // List returns a page of the unfinished pins of all members. It only fails if this peer does not
 // know the members.
 func (l *pendingLister) List(ctx context.Context, q PendingQuery) (list PendingList, err error) {
-	// One more than the limit shows whether there is another page.
+	// Ask for one more pin than the limit, to learn whether there is another page.
 	answers, err := l.question.All(ctx,
 		pendingQuestion{int(q.Filter), q.From, q.Backward, q.Limit + 1})
 	if err != nil {

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// smallSide and largeSide are the pixels on the longer side of a picture: in the list, and on a
-	// pin's page.
+	// smallSide and largeSide are the lengths of a picture's longer side, in pixels: smallSide in
+	// lists, and largeSide in previews.
 	smallSide, largeSide = 96, 720
 	// maxThumbnails is how many small pictures are cached. Each has a few kilobytes.
 	maxThumbnails = 500
@@ -28,12 +28,13 @@ const (
 // picturePages is the area that serves scaled-down images.
 type picturePages struct {
 	reader     *contentReader
-	thumbnails *lru.Cache[string, []byte] // by CID
+	thumbnails *lru.Cache[string, []byte] // the cached small pictures as JPEG, by CID
 	scaling    sync.Mutex                 // held while an image is decoded
 }
 
 func newPicturePages(reader *contentReader) *picturePages {
-	thumbnails, _ := lru.New[string, []byte](maxThumbnails) // fails only if the size is 0
+	// lru.New fails only for a size below 1.
+	thumbnails, _ := lru.New[string, []byte](maxThumbnails)
 	return &picturePages{reader: reader, thumbnails: thumbnails}
 }
 
@@ -67,7 +68,7 @@ func (pg *picturePages) pictureOf(c *call, cid string, side int) ([]byte, error)
 	pg.scaling.Lock()
 	defer pg.scaling.Unlock()
 	if made, ok := pg.thumbnails.Get(cid); ok && side == smallSide {
-		return made, nil // another request has scaled it meanwhile
+		return made, nil // another request cached the thumbnail while this one waited for the lock
 	}
 	if err := c.ctx.Err(); err != nil {
 		return nil, err // the browser has disconnected
@@ -83,7 +84,8 @@ func (pg *picturePages) pictureOf(c *call, cid string, side int) ([]byte, error)
 	return made, err
 }
 
-// shrink scales an image down until its longer side fits, and encodes it as JPEG.
+// shrink scales an image down until its longer side has at most the given number of pixels, and
+// encodes it as JPEG.
 func shrink(file []byte, side int) ([]byte, error) {
 	err := checkSize(file)
 	var whole image.Image
@@ -108,7 +110,8 @@ func shrink(file []byte, side int) ([]byte, error) {
 	return made.Bytes(), err
 }
 
-// average returns the colour of a pixel in the small image. Transparent parts become white.
+// average returns the colour of a pixel in the scaled-down image, as the mean of samples from the
+// original. Transparent parts become white.
 func average(whole image.Image, small image.Rectangle, x, y int) color.Color {
 	const white = 0xffff
 	from := whole.Bounds()

@@ -9,9 +9,10 @@ import (
 )
 
 const (
-	// maxPixels limits the time for decoding an image.
+	// maxPixels is the most pixels that an image may have, which limits the time to decode it.
 	maxPixels = 26_000_000
-	// maxSide limits the buffers for rows. It is also the longest side that a JPEG can have.
+	// maxSide is the longest side that an image may have, which limits the decoder's row buffers. It
+	// is also the longest side that a JPEG can have.
 	maxSide = 65_535
 	// maxDecoded limits the memory for decoding, in bytes. It fits a progressive JPEG of maxPixels
 	// with the usual subsampling.
@@ -35,27 +36,29 @@ func checkSize(file []byte) error {
 	return nil
 }
 
-// bytesPerPixel returns how much memory Go's decoders need at most.
+// bytesPerPixel returns the most memory that Go's decoder needs for each pixel of an image.
 func bytesPerPixel(file []byte, format string, model color.Model) float64 {
-	const interlaceAt = 28 // in the header of a PNG
+	const interlaceAt = 28 // the offset of the interlace flag in a PNG file
 	switch format {
 	case "jpeg":
 		return jpegBytesPerPixel(file, model)
 	case "png":
 		need := 4.0
 		if model == color.RGBA64Model || model == color.NRGBA64Model || model == color.Gray16Model {
-			need = 8 // gray with transparency becomes a colour image
+			// A 16-bit colour pixel needs 8 bytes. So does 16-bit gray, if it has transparency.
+			need = 8
 		}
 		if file[interlaceAt] != 0 {
-			need *= 2 // each pass is an image of its own
+			need *= 2 // the decoder allocates an extra image for each interlace pass
 		}
 		return need
 	}
-	return 2 // a GIF, and its copy if it is interlaced
+	return 2 // a GIF needs one byte per pixel, and a second copy if it is interlaced
 }
 
-// jpegBytesPerPixel counts a byte for each sample, and four more for its coefficient if the file is
-// progressive. Colours other than gray and YCbCr are converted into a second image.
+// jpegBytesPerPixel returns the memory that decoding a JPEG needs per pixel. Each colour sample
+// takes one byte, or five in a progressive file. Colour models other than gray and YCbCr need a
+// second, converted image.
 func jpegBytesPerPixel(file []byte, model color.Model) float64 {
 	need, progressive := jpegSamples(file)
 	if progressive {
@@ -67,10 +70,12 @@ func jpegBytesPerPixel(file []byte, model color.Model) float64 {
 	return need
 }
 
-// jpegSamples returns the samples per pixel. It assumes the worst if it finds no frame header.
+// jpegSamples returns the colour samples per pixel of a JPEG, and whether it is progressive. If it
+// finds no frame header, it assumes the worst case: four samples, and progressive.
 func jpegSamples(file []byte) (samples float64, progressive bool) {
 	const baseline, progressiveFrame, firstWithoutLength, lastWithoutLength = 0xc0, 0xc2, 0xd0, 0xd9
-	const componentsAt = 10 // offset of the components in a frame header; each has three bytes
+	// A JPEG frame header lists its colour components from this offset, with three bytes each.
+	const componentsAt = 10
 	for rest := file[2:]; len(rest) > 4 && rest[0] == 0xff; {
 		marker, end := rest[1], 2+int(binary.BigEndian.Uint16(rest[2:]))
 		if end > len(rest) || marker < baseline || marker == 0xff ||

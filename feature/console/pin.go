@@ -21,7 +21,7 @@ type pinPages struct {
 	pins      pinStore
 	reader    *contentReader
 	places    *placeFinder
-	items     *placePages // shows the paths inside a pin
+	items     *placePages // renders the files and folders inside a pin
 	uploader  uploader
 	publisher *publisher
 }
@@ -83,13 +83,13 @@ type pinData struct {
 
 	CanPin, CanAdd bool
 	Removable      bool
-	ReadOnly       error // why the user cannot edit or replace it
+	ReadOnly       error // why the user cannot edit or replace the pin; nil if they can
 	Stuck          bool  // no peer has the complete content
 	Change         pinChange
-	Fault          string // of the last action
+	Fault          string // the error text of a failed action, if any
 }
 
-// Replaceable reports whether the user can upload a new version.
+// Replaceable reports whether the user can replace the pin with an upload.
 func (d pinData) Replaceable() bool {
 	return d.CanAdd && d.ReadOnly == nil && d.Whole() && !d.Stuck && d.Mode == api.PinModeRecursive &&
 		len(d.Names) == 0
@@ -100,7 +100,7 @@ type pinPeer struct {
 	api.PinInfoShort
 	ID      string
 	Fetched pinstatus.Progress
-	Percent int // of the content that the peer has fetched; 0: unknown
+	Percent int // the percentage of the content that the peer has fetched; 0 if unknown
 }
 
 // pinPage shows a pin, or a path inside it.
@@ -127,13 +127,14 @@ func (pg *pinPages) pinPage(c *call, pin pinWithRevision) error {
 	d.CanPin = c.can(pin.Path(), access.Pin)
 	d.CanAdd = c.can(pin.Path()+"/replace", access.Add|access.Pin)
 	d.addStatus(*found[0], about.Bytes)
-	if c.r.Header.Get("HX-Request") == "" { // skip this for the page's periodic reloads
+	// Permissions and the preview load only with the full page, not in its periodic htmx reloads.
+	if c.r.Header.Get("HX-Request") == "" {
 		d.ReadOnly = pg.pins.checkEditable(c, pin.Cid)
 		d.Removable = pg.pins.mayRemove(c, pin.Cid)
 		d.Link, _ = c.links(pin.Cid.String(), pin.Name, isFolder(about.Kind))
 		at := pg.places.rootOfPin(c, d.Title(), pin.Cid)
 		if !d.Stuck {
-			// The short timeout keeps the preview from delaying the state of the pin.
+			// Use a short timeout, so that a slow preview does not hold up the pin's page.
 			d.Preview = pg.reader.previewOf(c, at, pg.reader.rows(c, at)[0], scanTimeout)
 		}
 		d.Names, err = pg.places.namesOf(c, pin.Cid)
@@ -144,7 +145,8 @@ func (pg *pinPages) pinPage(c *call, pin pinWithRevision) error {
 	return c.show("pin", human.Visible(d.Title()), d)
 }
 
-// addStatus adds the state of the pin on all peers. size is the size of its content.
+// addStatus adds the state of the pin on all peers to the page. The size of the pin's content is
+// used to compute each peer's progress.
 func (d *pinData) addStatus(s pinstatus.Status, size uint64) {
 	summary := s.Summary()
 	d.State = pinStateOf(summary)
@@ -162,7 +164,8 @@ func (d *pinData) addStatus(s pinstatus.Status, size uint64) {
 	})
 }
 
-// percent returns how much of a transfer is done. It is 1 to 99 once the transfer has begun.
+// percent returns a part as a percentage of a whole, limited to 1 to 99. It returns 0 if either is
+// 0.
 func percent(part, whole uint64) int {
 	if part == 0 || whole == 0 {
 		return 0

@@ -25,12 +25,13 @@ const (
 // pinChange has the values of the form that changes a pin.
 type pinChange struct {
 	Name, Expires string
-	Copies        string // a number, or LOW-HIGH
+	Copies        string // the number of copies, or a range LOW-HIGH
 	Labels        map[string]string
-	Preferred     []string // peer IDs
+	Preferred     []string // the IDs of the peers that should preferably hold the pin
 }
 
-// changeOf returns the user's input if form changes a pin, and otherwise the values of the pin.
+// changeOf returns the values for the form that edits a pin: the user's input if that form was
+// submitted, and otherwise the pin's current options.
 func changeOf(pin api.Pin, form url.Values) pinChange {
 	if !form.Has("revision") {
 		f := pinChange{Name: pin.Name, Labels: pin.Metadata,
@@ -50,7 +51,7 @@ func changeOf(pin api.Pin, form url.Values) pinChange {
 			f.Labels[key] = form["value"][i]
 		}
 	}
-	// The form of release 0.1 has two numbers of copies, and no labels.
+	// Forms of release 0.1 send the copies as "min" and "max", and send no labels.
 	if !form.Has("copies") {
 		f.Copies = field("min")
 		if f.Copies != field("max") {
@@ -63,7 +64,7 @@ func changeOf(pin api.Pin, form url.Values) pinChange {
 	return f
 }
 
-// apply returns the options of a pin with the values of the form.
+// apply returns a pin's options, updated with the values of the form.
 func (f pinChange) apply(o api.PinOptions, now time.Time) (api.PinOptions, error) {
 	low, high, err := parseCopies(f.Copies)
 	if err != nil {

@@ -16,11 +16,11 @@ import (
 type pinFinder struct {
 	pins           pinStore
 	unfinished     UnfinishedFunc
-	byDate, byName census // one for each index that the list reads
+	byDate, byName census // a census of each index that the content list reads
 }
 
-// scannerFor returns the scanner for the pins with a status, or for all pins if filter is 0. It
-// adapts the query's cursors to that scanner, which writes its warnings to notes.
+// scannerFor returns a scanner of the pins with a status, or of all pins if filter is 0. It adapts
+// the query's cursors to that scanner. The scanner writes warnings for the user to *notes.
 func (pf *pinFinder) scannerFor(c *call, filter api.TrackerStatus, q *pins.Query,
 	notes *[]string) pins.Scanner {
 	if filter == 0 {
@@ -30,7 +30,7 @@ func (pf *pinFinder) scannerFor(c *call, filter api.TrackerStatus, q *pins.Query
 	return unfinishedPins{pf, filter, notes}
 }
 
-// unfinishedPins is the source of the pins that some peer has not finished. Its cursors are CIDs.
+// unfinishedPins scans the pins that some peer has not finished fetching. Its cursors are CIDs.
 type unfinishedPins struct {
 	*pinFinder
 	filter api.TrackerStatus
@@ -54,10 +54,12 @@ func (s unfinishedPins) ScanPins(ctx context.Context, q pinset.Query,
 		if err == nil {
 			err = f(pin)
 		}
-		if err != nil && !errors.Is(err, clusterstate.ErrNotFound) { // not found: just removed
+		// Skip a pin that was removed after the members listed it.
+		if err != nil && !errors.Is(err, clusterstate.ErrNotFound) {
 			return "", err
 		}
-		ctx = consensus.WithStale(ctx) // the first read has brought this peer up to date
+		// Stale reads are enough from here, because the first read brought this peer up to date.
+		ctx = consensus.WithStale(ctx)
 	}
 	if list.More {
 		next = list.Cids[len(list.Cids)-1].String()
@@ -72,7 +74,8 @@ func (s unfinishedPins) ScanPins(ctx context.Context, q pinset.Query,
 	return next, nil
 }
 
-// countListed returns the number of pins in the unfiltered list, or 0 while that is unknown.
+// countListed returns the number of pins in the unfiltered content list, or 0 while that is
+// unknown. The argument versions is the number of hidden pins other than objects.
 func (pf *pinFinder) countListed(c *call, versions int) uint64 {
 	total := c.cluster.Pins
 	if t := pf.censusOf(c, &pf.byDate, pinset.Query{ByDate: true}); t.hasObjects {
@@ -120,8 +123,9 @@ func (s skippingScanner) ScanPins(ctx context.Context, q pinset.Query,
 		}
 		q.After = resume
 		if q.Limit > 0 {
-			q.Limit -= passed // stays positive: the scan stopped before its limit
+			q.Limit -= passed // the limit stays positive, because the scan stopped before reaching it
 		}
-		ctx = consensus.WithStale(ctx) // the first scan has brought this peer up to date
+		// Stale reads are enough from here, because the first scan brought this peer up to date.
+		ctx = consensus.WithStale(ctx)
 	}
 }

@@ -24,14 +24,14 @@ const (
 	maxSorted = 5000
 	// scanTimeout is how long a search may scan the pinset.
 	scanTimeout = 3 * time.Second
-	// maxScannable is how many pins a search can scan within scanTimeout. Larger pinsets are scanned
-	// newest first, which is slower.
+	// maxScannable is how many pins a search can scan within scanTimeout. A search cannot finish a
+	// larger pinset, so it uses the slower index by date to cover the newest pins.
 	maxScannable = 300_000
 	// statusTimeout is how long a page waits for the peers to report the state of its pins.
 	statusTimeout = 1500 * time.Millisecond
 )
 
-// pinRow is a pin in the list.
+// pinRow is the row of a pin in the content list.
 type pinRow struct {
 	row
 	Pin   api.Pin
@@ -39,11 +39,11 @@ type pinRow struct {
 	Owner string
 }
 
-// pinList is one page of the list.
+// pinList is one page of the pins in the content list.
 type pinList struct {
 	Rows           []*pinRow
 	Earlier, Later string // URLs of the adjacent pages, or empty
-	Found          int    // matches on all pages; 0: unknown
+	Found          int    // the number of matches on all pages; 0 if unknown
 	Notes          []string
 }
 
@@ -72,7 +72,8 @@ func (pg *listPages) indexedPage(c *call, s pinSearch, q pins.Query,
 		q.ByDate = s.Sort != byName
 	}
 	backward := s.Before != ""
-	q.Backward = backward != q.ByDate // the index by date has the oldest pins first
+	// The index by date has the oldest pins first, so listing the newest first scans it backward.
+	q.Backward = backward != q.ByDate
 	q.After = cmp.Or(s.Before, s.After)
 	q.Limit = pageSize
 	q.Stop = func(scanned int) bool { return scanned >= maxScanned }

@@ -15,7 +15,8 @@ import (
 
 // ownerNames names the accounts that own claims on a pin. It omits the operator.
 func (ps pinStore) ownerNames(c *call, cid api.Cid) string {
-	claims, _ := ps.Owners(consensus.WithStale(c.ctx), cid) // none if it has just been removed
+	// After an error, such as a pin that was just removed, no owners are shown.
+	claims, _ := ps.Owners(consensus.WithStale(c.ctx), cid)
 	var names []string
 	for _, claim := range claims {
 		if account := consensus.AccountOf(claim); account != "" && isOwnClaim(claim) {

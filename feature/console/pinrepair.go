@@ -19,7 +19,8 @@ func (pg *pinPages) recoverPin(c *call, pin pinWithRevision) error {
 	return pg.retry(c, pin, "recovered")
 }
 
-// retry makes the peers retry a pin, and opens its page with the notice of an action.
+// retry makes the peers retry a pin, and redirects to the pin's page with the success notice of the
+// given action.
 func (pg *pinPages) retry(c *call, pin pinWithRevision, action string) error {
 	if _, err := pg.pins.Recover(c.ctx, pin.Cid); err != nil {
 		return err
@@ -27,8 +28,8 @@ func (pg *pinPages) retry(c *call, pin pinWithRevision, action string) error {
 	return c.done(pin.Path(), action)
 }
 
-// uploadMissing stores the content of a pin that no peer could fetch. The other peers then fetch it
-// from this one.
+// uploadMissing stores an upload with the content of a pin that no peer could fetch. The other
+// peers then fetch the content from this peer.
 func (pg *pinPages) uploadMissing(c *call, pin pinWithRevision) error {
 	if err := storeMissing(c, pin.Cid); err != nil {
 		return err
@@ -36,7 +37,8 @@ func (pg *pinPages) uploadMissing(c *call, pin pinWithRevision) error {
 	return pg.retry(c, pin, "mended")
 }
 
-// storeMissing stores an upload that must have this CID: a file, a folder, or a CAR containing it.
+// storeMissing stores an upload without pinning it. The upload is a file or folder that must have
+// the wanted CID, or a CAR file.
 func storeMissing(c *call, wanted api.Cid) error {
 	name := c.upload.first
 	c.upload.onTopLevel = onlyOne()

@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// removalsShown is how many of the latest removals the list offers to undo.
+// removalsShown is how many of the latest pin removals the content list offers to undo.
 const removalsShown = 5
 
 // listPages is the area Content: the list of names and pins, its search, and its bulk changes.
@@ -39,19 +39,19 @@ type pinsData struct {
 	pinList
 	Filters  []pinFilter
 	Sorts    []option
-	Fault    string // of the search
+	Fault    string // why the search is invalid, if it is
 	Missing  string // a CID that was searched for but is not pinned
 	Done     notice
-	Total    uint64 // pins in the unfiltered list; 0: unknown
-	Top      bool   // the first page of the unfiltered list
-	Private  string // page of the user's private files, if there are any
+	Total    uint64 // the number of pins in the unfiltered list; 0 if unknown
+	Top      bool   // this is the first page of the unfiltered list
+	Private  string // the URL of the user's private files, if there are any
 	Names    []nameRow
-	Pager    pager // of the names
-	Files    []row // in folders, found by the search
+	Pager    pager // the current page within the list of published names
+	Files    []row // the matching files that the search has found inside folders
 	Projects projects
 	Removed  []pins.Removal
 	Self     string
-	First    string // URL of the first page, if this is another one
+	First    string // the URL of the list's first page; empty on that page
 	CanPin   bool
 }
 
@@ -74,7 +74,8 @@ func (pg *listPages) pinsPage(c *call) error {
 	return pg.showPins(c, d)
 }
 
-// showPins shows the results of the search in d. d may also have the result of an action.
+// showPins renders the content list for the search in d. The caller may also put the result of an
+// action in d.
 func (pg *listPages) showPins(c *call, d pinsData) (err error) {
 	d.Filters = pinFilters()
 	d.Sorts = pinSorts()
@@ -85,7 +86,8 @@ func (pg *listPages) showPins(c *call, d pinsData) (err error) {
 			return err
 		}
 	}
-	// Only the first page of the unfiltered list shows projects and removals. They do not reload.
+	// Only the first page of the unfiltered list shows projects and recent removals. The periodic htmx
+	// reloads skip them.
 	if d.Top && c.r.Header.Get("HX-Request") == "" {
 		d.Projects, err = pg.projects.listProjects(c.ctx)
 		if err == nil && d.CanPin {
@@ -108,7 +110,8 @@ func (pg *listPages) addResults(c *call, d *pinsData) error {
 		pg.addNames(c, d, names)
 	}
 	if d.Top {
-		if b, _ := pg.private.ownBucket(c); b != nil { // the Buckets page reports any error
+		// On an error, the page omits the link to the user's private files.
+		if b, _ := pg.private.ownBucket(c); b != nil {
 			d.Private = bucketPath(b.Name, "")
 		}
 	}

@@ -13,18 +13,18 @@ import (
 
 const pinsRoot = Root + "pins"
 
-// pinSearch is a search in the list of content. The URL of the list contains it.
+// pinSearch is a search in the content list. It is encoded in the list's URL.
 type pinSearch struct {
-	Text    string // words of a name or of metadata, part of a CID, or KEY=VALUE
+	Text    string // the search text: words of a name or of metadata, part of a CID, or KEY=VALUE
 	Project string
-	State   string // one of pinFilters
-	Sort    string // one of pinSorts
-	// CID, Name (a prefix) and Meta (KEY=VALUE or KEY) appear in links from release 0.1.
+	State   string // the state to filter by: a Value from pinFilters
+	Sort    string // the sort order: a Value from pinSorts
+	// CID, Name (a prefix) and Meta (KEY=VALUE or KEY) are filters that links from release 0.1 use.
 	CID, Name, Meta string
 	// After and Before are cursors. The page has the pins after or before that position.
 	After, Before string
 
-	hides func(api.Pin) bool // reports pins to omit, such as objects; may be nil
+	hides func(api.Pin) bool // reports whether the list omits a pin, such as an object; may be nil
 }
 
 // projectKey is the metadata key that groups pins into projects.
@@ -32,7 +32,7 @@ const projectKey = "project"
 
 const bySize, byName = "size", "name"
 
-// pinSorts lists the orders of the list.
+// pinSorts lists the sort orders of the content list.
 func pinSorts() []option {
 	return []option{{"", "Newest first"}, {byName, "By name"}, {bySize, "Largest first"}}
 }
@@ -40,10 +40,14 @@ func pinSorts() []option {
 // pinFilter selects pins by their state.
 type pinFilter struct {
 	Value, Title string
-	unfinished   api.TrackerStatus // the status to find on any peer; 0 for other filters
+	// A pin matches if any peer has it in one of these statuses. It is 0 for the filters "Any state"
+	// and "Stored".
+	unfinished api.TrackerStatus
 }
 
-const storedFilter = "held" // also appears in links from release 0.1
+// storedFilter selects the stored pins. Links from release 0.1 use this value, so it must not
+// change.
+const storedFilter = "held"
 
 func pinFilters() []pinFilter {
 	const waiting, fetching, failed = api.TrackerStatusPinQueued, api.TrackerStatusPinning,
@@ -71,7 +75,7 @@ func readSearch(q url.Values) pinSearch {
 	return s
 }
 
-// Searches reports whether the search excludes any pins.
+// Searches reports whether the user has entered a search text or chosen a filter.
 func (s pinSearch) Searches() bool {
 	return s.Text+s.Project+s.State+s.CID+s.Name+s.Meta != ""
 }
@@ -90,7 +94,8 @@ func (s pinSearch) query() (pins.Query, pinFilter, error) {
 		return q, pinFilter{}, badRequest("%q has no key before the equals sign", s.Meta)
 	}
 	if s.Project != "" {
-		q.Meta[projectKey] = cmp.Or(q.Meta[projectKey], s.Project) // so that the scan uses the index
+		// Put the project into the query, so that the scan uses the metadata index.
+		q.Meta[projectKey] = cmp.Or(q.Meta[projectKey], s.Project)
 	}
 	for _, f := range pinFilters() {
 		if f.Value == s.State {
@@ -130,9 +135,10 @@ func pinMatcher(text string) func(api.Pin) bool {
 	}
 }
 
-// hasCIDPart reports whether a text is a part of a pin's CID, or its short form.
+// hasCIDPart reports whether a text is a substring of a pin's CID, or an abbreviation such as
+// bafkre…4s52zy.
 func hasCIDPart(p api.Pin, text string) bool {
-	start, end, isShort := strings.Cut(text, "…") // as in the output of short
+	start, end, isShort := strings.Cut(text, "…") // pages abbreviate CIDs with an ellipsis
 	if !isShort && (len(text) < minCIDPart || strings.ContainsAny(text, " ._-")) {
 		return false
 	}
@@ -167,7 +173,7 @@ func (s pinSearch) at(after, before string) string {
 	return s.url()
 }
 
-// findCID finds the CID in a pasted text, such as a link. In a path, it is the root.
+// findCID finds the CID in a pasted text, such as a link. For a path, it returns the root CID.
 func findCID(text string) (c api.Cid, ok bool) {
 	p, err := parse.Path(text)
 	if err == nil {

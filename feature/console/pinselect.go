@@ -60,7 +60,7 @@ func (pg *listPages) changeSelected(c *call) error {
 	}
 	to := s.search.url()
 	if c.form.Get("do") == "remove" && c.form.Has("all") {
-		to = pinsRoot // the search has no results any more
+		to = pinsRoot // all results of the search are removed, so show the whole list
 	}
 	return c.seeOther(withQuery(to, result))
 }
@@ -89,7 +89,8 @@ func (pg *listPages) readSelection(c *call) (s selection, err error) {
 		err = badRequest("Select some content first")
 	}
 	if err == nil && s.title == "" {
-		pin, _, _ := pg.pins.PinRevision(consensus.WithStale(c.ctx), s.cids[0]) // only for the name
+		// If this read fails, the title has the pin's CID instead of its name.
+		pin, _, _ := pg.pins.PinRevision(consensus.WithStale(c.ctx), s.cids[0])
 		s.title = nameOr(pin.Name, s.cids[0])
 		if more := len(s.cids) - 1; more > 0 {
 			s.title += fmt.Sprintf(" and %d more", more)
@@ -103,7 +104,8 @@ func (s pinSearch) WholeProject() bool {
 	return s.Project != "" && s.Text+s.State+s.CID+s.Name+s.Meta == ""
 }
 
-// title describes the results of a search in the list of removals.
+// title returns the heading under which the list of recent removals shows the results of this
+// search.
 func (s pinSearch) title() string {
 	switch {
 	case s.WholeProject():
@@ -137,8 +139,8 @@ func (pg *listPages) allPins(c *call, s pinSearch) (cids []api.Cid, err error) {
 	return cids, err
 }
 
-// bulkAction returns the action that the form applies to each selected pin. For a removal, it adds
-// the ID that undoes it to result.
+// bulkAction returns the action that the form applies to each selected pin. For a removal, it
+// stores the removal's ID in result, so that the next page can offer an undo.
 func (pg *listPages) bulkAction(c *call, s selection, result url.Values) (pinAction, error) {
 	switch c.form.Get("do") {
 	case "remove":
@@ -206,8 +208,8 @@ func setLabel(key, value string) func(*api.PinOptions) {
 	}
 }
 
-// undo restores the pins of a removal. If an upload had replaced the pin, the new pin stays too,
-// because garbage collection may have removed the old blocks.
+// undo restores the pins of an earlier removal. Undoing a replacement keeps the new pin too,
+// because garbage collection may have removed the old pin's blocks.
 func (pg *listPages) undo(c *call) error {
 	r, err := pg.pins.UndoRemoval(c.ctx, c.form.Get("id"))
 	if errors.Is(err, clusterstate.ErrNotFound) {

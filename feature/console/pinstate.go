@@ -40,14 +40,14 @@ func stateOf(s api.TrackerStatus) state {
 	return state{"", strings.ReplaceAll(s.String(), "_", " ")}
 }
 
-// pinState is the summary of a pin in words.
+// pinState is the status label of a pin across all of its holders.
 type pinState struct {
 	state
-	Detail  string // how many peers have the content
-	settled bool   // no reachable holder has work left
+	Detail  string // a text that says how many peers have the content
+	settled bool   // no reachable holder still has to fetch the content
 }
 
-// pinStateOf describes the summary of a pin.
+// pinStateOf converts the summary of a pin's status on all peers to a status label.
 func pinStateOf(s pinstatus.Summary) pinState {
 	detail := fmt.Sprintf("on %d of %s", s.Held(), human.Plural(s.Wanted(), "peer"))
 	if s.Away > 0 {

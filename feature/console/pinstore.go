@@ -46,7 +46,7 @@ type pinAPI interface {
 // pinStore reads and changes single pins on behalf of the user. Its errors are meant for pages.
 type pinStore struct{ pinAPI }
 
-// findPin returns the pin of a CID in either version.
+// findPin returns the pin of a CID. It tries both the CIDv0 and the CIDv1 form.
 func (ps pinStore) findPin(c *call, named api.Cid) (pinWithRevision, error) {
 	pin, revision, err := ps.PinRevision(c.ctx, named)
 	if other, ok := parse.OtherCIDVersion(named.Cid); ok && errors.Is(err, clusterstate.ErrNotFound) {
@@ -94,7 +94,8 @@ func (ps pinStore) withPinForm(handle func(*call, pinWithRevision) error) handle
 }
 
 // withRequestedCopies returns a pin with the number of copies that its user requested, where 0
-// means the default. Saving that pin keeps it following the default.
+// means the cluster's default. Saving the returned pin therefore does not freeze the current
+// default.
 func (ps pinStore) withRequestedCopies(c *call, pin api.Pin) (api.Pin, error) {
 	low, high, err := ps.AskedCopies(c.ctx, pin.Cid)
 	if err != nil {
@@ -105,7 +106,8 @@ func (ps pinStore) withRequestedCopies(c *call, pin api.Pin) (api.Pin, error) {
 	return pin, nil
 }
 
-// withStates adds the states of pins. Slow peers count as unreachable.
+// withStates returns a row with the status of each pin. Peers that do not answer within
+// statusTimeout count as unreachable.
 func (ps pinStore) withStates(ctx context.Context, pins []api.Pin) ([]*pinRow, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()

@@ -19,8 +19,8 @@ const filesRoot = Root + "files"
 // place is a tree of files that the user can browse: a published name, a pin, or the tree of `ipfs
 // files`.
 type place struct {
-	Title, Base string     // Base is the path of its page, and the prefix of its actions
-	name        *wire.Name // nil unless it is a published name
+	Title, Base string     // Base is the path of the place's page, and the prefix of its action routes
+	name        *wire.Name // nil unless the place is a published name
 	tree
 }
 
@@ -39,14 +39,14 @@ func (pf *placeFinder) namePlace(c *call, n wire.Name) place {
 	return place{n.Called(), namePath(n.IPNS), &n, versionTree{c, pf, n.Current(), n}}
 }
 
-// rootOfPin returns the root of a pin's place. No route changes its files.
+// rootOfPin returns the root entry of a pin's content, as a read-only place.
 func (pf *placeFinder) rootOfPin(c *call, title string, cid api.Cid) placedEntry {
 	content := versionTree{c: c, places: pf, at: wire.Version{Cid: cid.String()}}
 	return placedEntry{entry{Hash: cid.String()}, place{title, pinPath(cid), nil, content}, "/"}
 }
 
-// withPlace calls handle with the name in the request path, or otherwise with the tree of `ipfs
-// files`.
+// withPlace passes a place to a handler: the published name in the request path if there is one,
+// and otherwise the tree of `ipfs files`.
 func (pf *placeFinder) withPlace(handle func(*call, place) error) handler {
 	return func(c *call) error {
 		if c.r.PathValue("name") == "" {
@@ -95,7 +95,7 @@ func (pl place) crumbs(p string) (above []anchor) {
 	return above
 }
 
-// checkFree returns an error if a path exists, or is not in a folder.
+// checkFree returns an error if a path already exists, or if its parent is not a folder.
 func (pl place) checkFree(p string) error {
 	if _, err := pl.stat(p); err == nil {
 		return fault.Errorf(http.StatusConflict, "%s already exists", p)

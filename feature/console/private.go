@@ -52,7 +52,7 @@ func isOwnPrivateBucket(c *call, b *buckets.Bucket) bool {
 	return b.Account == consensus.OwnerOf(c.ctx).Name && isPrivateUploadBucket(b)
 }
 
-// bucketTitle returns the name of a bucket for people.
+// bucketTitle returns the display name of a bucket.
 func bucketTitle(c *call, b *buckets.Bucket) string {
 	switch {
 	case isOwnPrivateBucket(c, b):
@@ -133,13 +133,15 @@ func (ps privateStore) shareUpload(c *call) error {
 	return showAdd(c, addData{Link: &sharedUpload{link, bucketPath(to.bucket.Name, "")}})
 }
 
-// sharedUpload is a new link, with the page that lists and revokes it.
+// sharedUpload is the new share link of an upload, with the URL of the page that lists and revokes
+// the link.
 type sharedUpload struct {
 	shares.Link
 	Page string
 }
 
-// archiveName returns the name of the ZIP file for an upload that begins with a file or folder.
+// archiveName returns the name of the ZIP file for a shared upload. It is derived from the name of
+// the upload's first top-level file or folder.
 func archiveName(first string, several bool) string {
 	if several {
 		return titleOf(first) + " and more.zip"
@@ -147,8 +149,8 @@ func archiveName(first string, several bool) string {
 	return first + ".zip"
 }
 
-// putAsOne stores a single file as it is, and anything else as a ZIP file, because a link leads to
-// one object. It returns the key.
+// putAsOne stores an upload as one object for a share link, and returns the object's key. It stores
+// a single file unchanged, and anything else as a ZIP file.
 func (f objectFolder) putAsOne() (key string, err error) {
 	u := f.c.upload
 	key, _, _ = strings.Cut(u.first, "/")
@@ -164,11 +166,11 @@ func (f objectFolder) putAsOne() (key string, err error) {
 	done := make(chan error, 1)
 	go func() {
 		err := request.Run(f.c.ctx, func() error { return write(to) })
-		_ = to.CloseWithError(err) // never fails
+		_ = to.CloseWithError(err) // closing a pipe never fails
 		done <- err
 	}()
 	err = f.put(key, u.next.Header.Get("Content-Type"), from)
-	_ = from.CloseWithError(errConsumerDone) // never fails
+	_ = from.CloseWithError(errConsumerDone) // closing a pipe never fails
 	if own := <-done; own != nil && !errors.Is(own, errConsumerDone) {
 		return "", own
 	}
@@ -203,8 +205,8 @@ func (u *upload) writeArchive(w io.Writer) error {
 	return archive.Close()
 }
 
-// askAboutPrivate shows a prompt if an upload to the page Add would replace private files. The
-// prompt about a published name comes only after the upload.
+// askAboutPrivate runs before an upload to the page Add, and shows a prompt if the upload would
+// replace private files. It does not check uploads that become published names.
 func (ps privateStore) askAboutPrivate(c *call) error {
 	q := c.r.URL.Query()
 	names, who := q["name"], q.Get("who")

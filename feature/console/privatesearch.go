@@ -12,8 +12,8 @@ import (
 // searchedObjects is how many private files a search reads.
 const searchedObjects = 20_000
 
-// findPrivate returns up to a page of the user's own private files whose paths match. complete is
-// false if it has reached a limit, or a read has failed.
+// findPrivate returns up to entriesShown of the user's own private files whose paths match.
+// complete is false if the search has reached a limit, or a read has failed.
 func (ps privateStore) findPrivate(c *call, words matcher) (found []row, complete bool) {
 	b, err := ps.ownBucket(c)
 	if b == nil {

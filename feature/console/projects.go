@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// projectsTimeout limits the time to sum up the projects.
+	// projectsTimeout limits the time to compute the sizes of all projects.
 	projectsTimeout = 1500 * time.Millisecond
 	// projectsCacheFactor is how long the projects' sizes stay cached, as a multiple of the time it
 	// took to compute them.
@@ -24,10 +24,11 @@ const (
 	sizesChunk = 1000
 )
 
-// projects lists all projects by name. A project is the group of pins with the same project label.
+// projects lists all projects by name. A project is a group of pins with the same value for the
+// metadata key "project".
 type projects struct {
 	All  []projectData
-	More bool // the scan was incomplete: there may be more projects, or pins in the last one
+	More bool // the scan was cut short, so projects may be missing and the last one incomplete
 }
 
 // First returns the projects that a page shows initially.
@@ -41,7 +42,7 @@ type projectData struct {
 	Name, Page string
 	Pins       int
 	Bytes      uint64
-	AtLeast    bool // some sizes are unknown, so the project is larger
+	AtLeast    bool // the sizes of some pins are unknown, so Bytes is a lower bound
 }
 
 // Size returns the size of the project in words.
@@ -55,13 +56,13 @@ func (p projectData) Size() string {
 	return human.Size(p.Bytes)
 }
 
-// projectCache computes and caches the sizes of the projects, so that its scans take at most a
-// twentieth of the time. It is safe for concurrent use.
+// projectCache computes the sizes of the projects. It caches the result for projectsCacheFactor
+// times the duration of the computation. It is safe for concurrent use.
 type projectCache struct {
 	pins     pinStore
 	contents ContentsFunc
 
-	mu    sync.Mutex // held during a scan
+	mu    sync.Mutex // held while the sizes of the projects are computed
 	last  projects
 	until time.Time
 }
@@ -84,7 +85,7 @@ func (pc *projectCache) listProjects(ctx context.Context) (projects, error) {
 // sumProjects scans the pins of all projects. It stops after projectsTimeout.
 func (pc *projectCache) sumProjects(ctx context.Context) (p projects, err error) {
 	var cids []api.Cid
-	var of []int // the project of each CID
+	var of []int // for each CID in cids, the index of its project in p.All
 	q := pins.Query{Meta: map[string]string{projectKey: ""}, Stop: stopAfter(projectsTimeout)}
 	span, err := pins.EachMatch(ctx, pc.pins, q, pins.Unchanged, func(pin api.Pin) error {
 		name := pin.Metadata[projectKey]

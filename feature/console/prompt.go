@@ -11,12 +11,12 @@ import (
 // error, and the template "question" shows it.
 type prompt struct {
 	Title, Text string
-	Link        *anchor // to the content that would be replaced
+	Link        *anchor // a link to the content that would be replaced, or nil
 	Warnings    []wire.Warning
-	Answers     []promptButton // the user can always cancel too
+	Answers     []promptButton // the prompt's buttons, apart from Cancel, which is always there
 
-	// The form sends Fields to Action, with the answer in the field "do". Without an Action, the
-	// script for uploads takes the answer.
+	// Action is the URL to which the prompt's form sends Fields, with the answer in the field "do". If
+	// Action is empty, the browser's upload script handles the answer.
 	Action string
 	Fields url.Values
 }
@@ -30,5 +30,5 @@ type promptButton struct {
 // Error implements error.
 func (q *prompt) Error() string { return q.Title }
 
-// HTTPStatus returns the status of the page, which says that nothing has changed yet.
+// HTTPStatus returns 409, which tells the client that the action has not been applied yet.
 func (q *prompt) HTTPStatus() int { return http.StatusConflict }

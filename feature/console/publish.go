@@ -42,7 +42,8 @@ func (pub *publisher) publishUpload(c *call) error {
 	return pub.createName(c, req)
 }
 
-// publishOrAsk is publishUpload, but offers to replace a name with the same title.
+// publishOrAsk publishes an upload under a new name. If a similar name exists, it returns a prompt
+// that offers to replace that name.
 func (pub *publisher) publishOrAsk(c *call) error {
 	req, err := pub.uploader.addPublic(c)
 	if err != nil {
@@ -71,8 +72,8 @@ func (pub *publisher) createName(c *call, req wire.NameRequest) error {
 	})
 }
 
-// withFreeLabel calls try with labels for a title until one is not taken: price-list, price-list-2,
-// and finally one with a random suffix.
+// withFreeLabel derives labels from a title, and calls the function try with each until one is not
+// taken: price-list, price-list-2, and finally one with a random suffix.
 func withFreeLabel(title string, try func(label string) error) error {
 	const numbered, random = 9, 6
 	stem := cmp.Or(parse.Label(title), "shared")
@@ -114,12 +115,14 @@ func (pub *publisher) addVersion(c *call, n wire.Name, req wire.NameRequest) err
 	return err
 }
 
-// bucketOf returns the bucket that is published as a name, if the user sees one.
+// bucketOf returns the bucket whose website is the given name, or "" if the user sees no such
+// bucket.
 func (pub *publisher) bucketOf(c *call, n wire.Name) string {
 	if pub.buckets == nil {
 		return ""
 	}
-	all, _ := pub.buckets.List(c.ctx) // only for a notice
+	// On an error, the name counts as belonging to no bucket.
+	all, _ := pub.buckets.List(c.ctx)
 	for _, b := range all {
 		if b.Shown().Website == n.IPNS {
 			return b.Name

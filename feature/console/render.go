@@ -23,7 +23,8 @@ import (
 //go:embed templates
 var templates embed.FS
 
-// layout is the template around every page. parts has templates that several pages share.
+// layout is the template file around every page. parts is the file with the templates that several
+// pages share.
 const layout, parts = "layout.html", "parts.html"
 
 // loadPages parses the template of each page, by its file name without extension.
@@ -82,15 +83,16 @@ func section(p string) string {
 
 // view is the input of all templates. Its methods return the data that many pages share.
 type view struct {
-	Title   string
-	Data    any           // of the page's own template
-	Cluster wire.Overview // empty unless the route loads it
+	Title string
+	Data  any // the input of the page's own template
+	// Cluster is the cluster's overview; empty unless withOverview or withLeader has loaded it.
+	Cluster wire.Overview
 	Query   url.Values
 	Form    form
 	Version string
 
 	// The following fields are empty on the sign-in page.
-	Path   string // of the current entry in Nav
+	Path   string // the path of the active menu entry
 	Nav    []anchor
 	CanAdd bool
 	User   accounts.Identity
@@ -101,11 +103,11 @@ type view struct {
 // form is the user's input, with the error of the request.
 type form struct {
 	url.Values
-	What  string // the action: the field "do", otherwise the last path element
+	What  string // the submitted action: the field "do", or else the last element of the URL path
 	Fault string
 }
 
-// Failed returns the form if this action has failed, and otherwise an empty form.
+// Failed returns the user's input if the named action has just failed, and otherwise an empty form.
 func (f form) Failed(what string) form {
 	if f.What != what || f.Fault == "" {
 		return form{}
@@ -113,10 +115,10 @@ func (f form) Failed(what string) form {
 	return f
 }
 
-// SignedIn reports whether the user has an account page.
+// SignedIn reports whether the user has a session or a password, and therefore an account page.
 func (v view) SignedIn() bool { return v.User.Session || v.HasPassword() }
 
-// HasPassword reports whether the user is a local one.
+// HasPassword reports whether the user's credential is a name and password that the cluster stores.
 func (v view) HasPassword() bool { return v.User.Kind == accounts.KindUser }
 
 // AddPath returns the target of the button Add. It keeps the project that the user has opened.
@@ -146,7 +148,8 @@ func (c *call) show(name, title string, data any) error {
 		Form:    form{Values: c.form, What: cmp.Or(c.form.Get("do"), path.Base(c.r.URL.Path))},
 		Version: c.version}
 	if name != "signin" {
-		tenant := c.isTenant() // the menu omits pages that show all accounts' resources
+		// A tenant's menu omits the pages that show all accounts' resources.
+		tenant := c.isTenant()
 		v.Path = cmp.Or(c.section, section(c.r.URL.Path))
 		v.CanAdd = len(audiences(c)) > 0
 		v.User = accounts.IdentityOf(c.ctx)
@@ -165,7 +168,8 @@ func (c *call) show(name, title string, data any) error {
 			c.w.Header().Set("Retry-After", fault.RetryAfter)
 		}
 		if c.upload != nil {
-			c.w.Header().Set("Connection", "close") // do not read the rest of the upload
+			// Close the connection, so that the server need not read the rest of the failed upload.
+			c.w.Header().Set("Connection", "close")
 		}
 	}
 	var html bytes.Buffer

@@ -7,14 +7,15 @@ import (
 	"github.com/underlay/underlay/feature/accounts"
 )
 
-// route connects a URL pattern to a page or an action. accessRows has the required scopes.
+// route connects a URL pattern to a page or an action. The function accessRows lists the scopes
+// that each route requires.
 type route struct {
 	method, path string
 	handle       handler
 }
 
-// handler returns the route's handler. An action fails early if the cluster has no leader, except
-// for the sign-in.
+// handler returns the route's handler. Every POST except the sign-in fails early if the cluster has
+// no leader.
 func (r route) handler() handler {
 	if r.method == http.MethodPost && r.path != accounts.SignInPath {
 		return withLeader(r.handle)
@@ -46,7 +47,7 @@ func contentRoutes(s Sources) []route {
 		newPicturePages(reader).routes(), add.routes(), buckets.routes())
 }
 
-// clusterRoutes builds the areas for observation, access and administration, and returns their
+// clusterRoutes builds the areas for health, history, sign-in and administration, and returns their
 // routes.
 func clusterRoutes(s Sources) []route {
 	health := &healthPages{links: s.Links, hours: s.Hours}

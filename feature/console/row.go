@@ -17,11 +17,12 @@ import (
 // row describes a file or folder, in a list or on its own page.
 type row struct {
 	Name, CID, Size, Kind, Picture string
-	Page, In                       string // its page in the console, and the folder that it is in
-	Open, Download                 string // on the gateway
+	// Page is the URL of the entry's console page, and In the display path of its folder.
+	Page, In       string
+	Open, Download string // the URLs that open and download the entry
 }
 
-// Folder reports whether the row has entries.
+// Folder reports whether the row is a folder or a website.
 func (r row) Folder() bool { return isFolder(r.Kind) }
 
 // contentReader describes files and folders for pages. It reads only content that the cluster has,
@@ -47,7 +48,8 @@ func (cr *contentReader) describe(ctx context.Context, texts ...string) map[stri
 	return known
 }
 
-// rows describes entries. Links to the entries of a name always point to its current version.
+// rows converts files and folders to rows. For an entry of a published name, the link that opens it
+// always points to the name's current version.
 func (cr *contentReader) rows(c *call, all ...placedEntry) []row {
 	known := cr.describe(c.ctx, hashes(all)...)
 	rows := make([]row, len(all))
@@ -81,13 +83,14 @@ func (cr *contentReader) rows(c *call, all ...placedEntry) []row {
 	return rows
 }
 
-// Gateway is the target of links to content.
+// Gateway says which gateway the console's links to content point to.
 type Gateway struct {
-	URL  string // of the cluster's public gateway; empty: use this peer's own
-	Port string // of this peer's gateway; used with the console's host name
+	URL  string // the URL of the cluster's public gateway; if empty, links use this peer's gateway
+	Port string // the port of this peer's gateway; links combine it with the console's host name
 }
 
-// links returns the links that open and download a CID. The browser saves it under name.
+// links returns the gateway URLs that open and download a CID. The browser saves the download under
+// the given name.
 func (c *call) links(cid, name string, folder bool) (open, download string) {
 	at := c.Gateway() + "/ipfs/" + url.PathEscape(cid)
 	if folder {
@@ -108,8 +111,8 @@ func (c *call) Gateway() string {
 // maxImage is the size of the largest image that the console makes a thumbnail of.
 const maxImage = 24 << 20
 
-// kindOf returns the kind of some content, which selects its icon. For a file the extension of the
-// name decides. root is the kind of the root block.
+// kindOf returns the kind of some content, such as "image", which selects its icon. The argument
+// root is the kind from ContentInfo. If that is "file", the extension of the name decides.
 func kindOf(name, root string) string {
 	if root != "file" {
 		return root

@@ -66,16 +66,18 @@ func (pg *signInPages) toProvider(c *call) error {
 	return redirectWithCookie(c, provider, cookie)
 }
 
-// fromProvider begins the session of a user who returns from the provider, or sends the browser
-// there again.
+// fromProvider begins the session of a user who returns from the OpenID Connect provider. It may
+// instead send the browser to the provider again.
 func (pg *signInPages) fromProvider(c *call) error {
 	c.logged = true
 	next, cookie, err := pg.sessions.FinishLogin(c.r)
-	if err != nil { // session cookies set by other pages would block the next attempt too
+	// Remove any session cookies that other pages have set, or the next sign-in would fail too.
+	if err != nil {
 		accounts.RemovePlanted(c.w, c.r)
 		return err
 	}
-	return redirectWithCookie(c, next, cookie) // toProvider has checked the page
+	// toProvider has checked the user's target page with nextPage.
+	return redirectWithCookie(c, next, cookie)
 }
 
 // accountPage shows the user's own account.

@@ -13,9 +13,10 @@ import (
 const (
 	// groupWithin is the longest pause between two events that share a line of the history.
 	groupWithin = 10 * time.Minute
-	// namedPins is how many pins a line of the history names. The line counts the others.
+	// namedPins is how many pins a history line lists by name. It shows only the number of further
+	// pins.
 	namedPins = 3
-	// distinctPins is how many pins of a history line are checked for duplicates.
+	// distinctPins is how many CIDs a history line remembers, to avoid counting a pin twice.
 	distinctPins = 1000
 )
 
@@ -24,12 +25,14 @@ type historyLine struct {
 	Icon, Class string
 	When        string
 	Pins        []*namedPin
-	More        int // further pins
+	More        int // the number of the line's pins that Pins omits
 	What        string
 	Who         string
-	Was, Undo   string // for name changes: the earlier title, and the request that undoes it
-	from, to    time.Time
-	cids        map[string]bool
+	// Was and Undo are set for changes of names: the name's earlier title, and the JSON request that
+	// undoes the change.
+	Was, Undo string
+	from, to  time.Time
+	cids      map[string]bool
 }
 
 // namedPin is a link to a pin.
@@ -40,14 +43,14 @@ type namedPin struct{ CID, Path, Name string }
 type historyBuilder struct {
 	from, until, now time.Time
 	who              func(account string) string
-	versions         map[string]bool // CIDs of versions of names; their events are hidden
+	versions         map[string]bool // the CIDs of versions of names; the history omits their events
 
 	lines    []*historyLine
-	latest   map[string]*historyLine // by event type and user
-	nameless map[string][]*namedPin  // by CID
+	latest   map[string]*historyLine // the line that is being extended, by event type, user and bucket
+	nameless map[string][]*namedPin  // the listed pins whose names are not known yet, by CID
 	seen     int
 	oldest   time.Time
-	more     bool // there are events for another page
+	more     bool // earlier events remain for another page
 }
 
 // add adds a change of the pinset. It returns false when the page is full.
@@ -76,7 +79,8 @@ func (s *historyBuilder) add(e wire.Event) bool {
 	begins := line == nil || line.from.Sub(e.At) > groupWithin
 	full := s.seen >= historyEvents || begins && len(s.lines) >= historyLines
 	s.more = full && !e.At.Equal(s.oldest)
-	if s.more { // simultaneous events stay on one page
+	// The page ends here. Events with the same time are never split across pages.
+	if s.more {
 		return false
 	}
 	if begins {
@@ -93,10 +97,11 @@ func (s *historyBuilder) add(e wire.Event) bool {
 	return true
 }
 
-// newLine returns a line for events like e. A line about objects names only their bucket.
+// newLine starts a history line for an event and for similar ones that follow. A line about objects
+// names only their bucket.
 func (s *historyBuilder) newLine(e wire.Event) *historyLine {
 	line := &historyLine{Icon: "add", What: "pinned", to: e.At, cids: make(map[string]bool)}
-	if e.By != "" { // otherwise the author is unknown
+	if e.By != "" { // some events have no known author
 		line.Who = s.who(e.By)
 	}
 	if bucket, ok := bucketNamed(e.Name); ok {
@@ -116,8 +121,8 @@ func (s *historyBuilder) newLine(e wire.Event) *historyLine {
 	return line
 }
 
-// name adds the pin of an event to a line. Unpin events have no name, so it is taken from the
-// earlier pin event.
+// name adds the pin of an event to a history line. An unpin event lacks the pin's name, which is
+// filled in when the builder reaches the earlier pin event.
 func (s *historyBuilder) name(line *historyLine, e wire.Event) {
 	if e.Name != "" {
 		for _, p := range s.nameless[e.Cid] {
@@ -142,8 +147,9 @@ func (s *historyBuilder) name(line *historyLine, e wire.Event) {
 	}
 }
 
-// forget removes a temporary pin or an object from the line of its unpin event. That event has no
-// name, so the pin is only recognized at the earlier event that created it.
+// forget removes a temporary pin or an object from the history line that lists its unpin event.
+// Unpin events lack the pin's name, so such a pin is only recognized at the earlier event that
+// created it.
 func (s *historyBuilder) forget(e wire.Event) {
 	for _, line := range s.lines {
 		if !line.cids[e.Cid] {
@@ -154,7 +160,8 @@ func (s *historyBuilder) forget(e wire.Event) {
 		} else {
 			line.More--
 		}
-		delete(line.cids, e.Cid) // so that another pin event of the CID is not subtracted again
+		// Drop the CID, so that an even earlier event does not remove it from the line again.
+		delete(line.cids, e.Cid)
 	}
 }
 
@@ -187,7 +194,8 @@ func (s *historyBuilder) addOutages(outages []wire.Outage, o wire.Overview) {
 	}
 }
 
-// outageText describes an outage of some length.
+// outageText returns the sentence that describes an outage in the history. The argument length is
+// its formatted duration.
 func outageText(outage wire.Outage, length string, o wire.Overview) string {
 	name := "A former peer"
 	if peer, ok := o.Peer(outage.Peer); ok {

@@ -73,7 +73,8 @@ func plural(n int, one, many string) string {
 	return count(uint64(n)) + " " + many
 }
 
-// cidEnd is how many characters at the end of a CID are always visible. CIDs differ there.
+// cidEnd is how many final characters of a CID pages always show. The end tells CIDs apart, because
+// many begin alike.
 const cidEnd = 6
 
 // short abbreviates a CID: bafkre…4s52zy.
@@ -84,7 +85,8 @@ func short(cid string) string {
 	return cid[:6] + "…" + tail(cid)
 }
 
-// start and tail split a CID. Lists truncate the start if it does not fit.
+// start returns a CID without its last cidEnd characters. Lists truncate this part if the CID does
+// not fit.
 func start(cid string) string { return cid[:len(cid)-len(tail(cid))] }
 func tail(cid string) string  { return cid[max(0, len(cid)-cidEnd):] }
 

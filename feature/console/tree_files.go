@@ -68,8 +68,8 @@ func (t filesTree) addInto(folder string) error {
 	return t.store(folder)
 }
 
-// replaceIn stores an upload in a temporary folder. When it is complete, its entries take the place
-// of those with the same names.
+// replaceIn stores an upload in a temporary folder. When the upload is complete, it moves the new
+// entries into the given folder, and replaces entries with the same names.
 func (t filesTree) replaceIn(folder string) error {
 	temporary := temporaryIn(folder)
 	if err := t.mkdir(temporary); err != nil {
@@ -78,7 +78,8 @@ func (t filesTree) replaceIn(folder string) error {
 	if err := t.store(temporary); err != nil {
 		return errors.Join(err, t.discard(temporary))
 	}
-	for name := range t.c.upload.tops { // the existing entries may have changed during the upload
+	// Check again, because the entries to replace may have changed during the upload.
+	for name := range t.c.upload.tops {
 		if err := checkFingerprint(t.c, name, filesPlace(t.c).lookupIn(folder)); err != nil {
 			return errors.Join(err, t.discard(temporary))
 		}
@@ -97,9 +98,9 @@ func (t filesTree) replaceIn(folder string) error {
 	return t.discard(temporary)
 }
 
-// moveAside moves the entry that an upload replaces, if there is one. `ipfs files` has no
-// conditional move, so moveAside checks the entry afterwards, and moves it back if it has just
-// changed.
+// moveAside moves away the existing entry that an upload replaces, if there is one. `ipfs files`
+// has no conditional move, so moveAside checks the entry afterwards. It moves the entry back if
+// that has changed since the user agreed to replace it.
 func (t filesTree) moveAside(p, to string) error {
 	pl := filesPlace(t.c)
 	state, err := pl.lookupIn(path.Dir(p))(path.Base(p))
@@ -130,8 +131,8 @@ func (t filesTree) store(folder string) error {
 	return t.c.feedCommand("add", options, nil)
 }
 
-// swap stores an upload in a temporary folder beside p. When the upload is complete, it replaces
-// the old version.
+// swap replaces the file or folder p with the request's upload. It keeps the upload in a temporary
+// folder beside p until it is complete.
 func (t filesTree) swap(p string) error {
 	if p == "/" {
 		return errRoot()
@@ -147,7 +148,8 @@ func (t filesTree) swap(p string) error {
 		return err
 	}
 	err := t.store(temporary)
-	if err == nil { // p may have changed during the upload
+	// Check again, because the old file or folder may have changed during the upload.
+	if err == nil {
 		err = checkUnchanged(t.c, filesPlace(t.c), p)
 	}
 	if err == nil {
@@ -157,7 +159,7 @@ func (t filesTree) swap(p string) error {
 		err = t.mv(path.Join(temporary, name), p)
 	}
 	if _, failed := t.stat(p); failed != nil {
-		return errors.Join(err, failed) // the temporary folder still has the old version
+		return errors.Join(err, failed) // keep the temporary folder, which still has the old version
 	}
 	return errors.Join(err, t.discard(temporary))
 }

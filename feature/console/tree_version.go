@@ -15,14 +15,16 @@ import (
 )
 
 const (
-	// emptyFolderCID is an empty folder. The CID contains its block.
+	// emptyFolderCID is the CID of an empty folder. It is an identity CID, so it needs no stored
+	// block.
 	emptyFolderCID = "bafyaabakaieac"
-	// uploadPin is the name of the pin that holds an upload until a version contains it.
+	// uploadPin is the name of the temporary pin that holds an upload until it is part of a name's new
+	// version.
 	uploadPin = "Upload into a published folder"
 )
 
 // versionTree is the tree of files in one version of a name, or in a pin. Each change publishes a
-// new version. It fails if another user has published one meanwhile.
+// new version of the name. A change fails if another user has published a version meanwhile.
 type versionTree struct {
 	c      *call
 	places *placeFinder
@@ -84,9 +86,11 @@ func (v versionTree) swap(p string) error {
 	return v.upload(func(string) string { return p })
 }
 
-// upload publishes a version with the uploaded files and folders. to returns the path of each.
+// upload publishes a version with the uploaded files and folders. Its argument maps the name of
+// each top-level entry to its path in the new version.
 func (v versionTree) upload(to func(top string) string) error {
-	// With a random folder, the temporary pin cannot collide with a pin of the user.
+	// Wrap the upload in a randomly named folder, so that its temporary pin has a CID that no user has
+	// pinned.
 	v.c.upload.folder = rand.Text() + "/"
 	options := temporaryPin()
 	edits := make(map[string]string)
@@ -94,7 +98,7 @@ func (v versionTree) upload(to func(top string) string) error {
 	options.Set("name", uploadPin)
 	options.Set("wrap-with-directory", "true")
 	if err := v.places.uploader.feedAdder(v.c, options, func(o api.AddedOutput) {
-		root = o.Cid // the root is reported last
+		root = o.Cid // the adder reports the upload's root last
 		if top, ok := strings.CutPrefix(o.Name, v.c.upload.folder); ok && !strings.Contains(top, "/") {
 			edits[to(top)] = o.Cid.String()
 		}
@@ -102,7 +106,8 @@ func (v versionTree) upload(to func(top string) string) error {
 		return err
 	}
 	err := v.publish(edits)
-	_ = v.c.callAPI(http.MethodDelete, "/pins/"+root.String(), nil, nil) // expires if this fails
+	// If the unpin fails, the temporary pin expires by itself.
+	_ = v.c.callAPI(http.MethodDelete, "/pins/"+root.String(), nil, nil)
 	return err
 }
 
@@ -120,7 +125,7 @@ func (v versionTree) publish(edits map[string]string) error {
 		return err
 	}
 	for p, hash := range edits {
-		child, _ := cid.Decode(hash) // undefined if empty
+		child, _ := cid.Decode(hash) // an empty hash gives cid.Undef, which removes the path
 		var release func()
 		root, release, err = v.places.pins.Graft(v.c.ctx, root, p, child)
 		if err != nil {

@@ -35,16 +35,16 @@ type upload struct {
 	rename func(name string) (string, error)
 	// folder is prepended to the path of each file. It is empty, or ends with a slash.
 	folder  string
-	public  bool            // hidden files are left out
-	inside  bool            // the upload goes into a folder, so top-level names are kept
-	begun   bool            // some files may be stored
-	omitted []string        // the names of the first hidden files
-	tops    map[string]bool // the names of the top-level files and folders so far
+	public  bool            // others can read the upload, so its hidden files are omitted
+	inside  bool            // the upload goes into an existing folder, rather than becoming a root
+	begun   bool            // storing has begun, so some files may be stored even after an error
+	omitted []string        // the first few names of omitted hidden files
+	tops    map[string]bool // the names of the top-level files and folders that have been read
 
 	parts   *multipart.Reader
-	next    *multipart.Part // the first file
+	next    *multipart.Part // the form part with the upload's first file
 	first   string          // the path of the first file
-	encoded bool            // our script has percent-encoded the names
+	encoded bool            // the console's script has percent-encoded the file names
 	several bool            // the upload has several top-level files or folders
 }
 
@@ -63,7 +63,9 @@ func onlyOne() func(string) error {
 // withUpload parses a form up to its first file before it calls handle.
 func withUpload(handle handler) handler {
 	return func(c *call) error {
-		_ = http.NewResponseController(c.w).EnableFullDuplex() // HTTP/2 is always full duplex
+		// Allow a response while the upload is still arriving. An error is harmless, because HTTP/2
+		// always allows that.
+		_ = http.NewResponseController(c.w).EnableFullDuplex()
 		c.r.Body = uploads.Guard(c.w, c.r.Body, uploads.Stall)
 		c.form = make(url.Values)
 		c.upload = &upload{onTopLevel: func(string) error { return nil }, tops: make(map[string]bool)}
@@ -74,7 +76,8 @@ func withUpload(handle handler) handler {
 	}
 }
 
-// readFields adds the fields of a form to fields. The files must come last.
+// readFields reads a form up to its first file, and stores the text fields in the given map. The
+// files must come last in the form.
 func (u *upload) readFields(r *http.Request, fields url.Values) (err error) {
 	u.parts, err = r.MultipartReader()
 	if err != nil {
@@ -113,8 +116,8 @@ func (u *upload) readFields(r *http.Request, fields url.Values) (err error) {
 
 func badUpload(err error) error { return badRequest("read the upload: %w", err) }
 
-// nameOf returns the path of a file. Parts without a file name are fields, and an empty file input
-// sends an empty name.
+// nameOf returns the file path of a form part. isFile is false for a text field. A file input
+// without a chosen file has an empty path.
 func (u *upload) nameOf(part *multipart.Part) (name string, isFile bool, err error) {
 	_, params, err := mime.ParseMediaType(part.Header.Get("Content-Disposition"))
 	if err != nil {
@@ -130,8 +133,8 @@ func (u *upload) nameOf(part *multipart.Part) (name string, isFile bool, err err
 			return "", true, badUpload(err)
 		}
 	} else {
-		// Browsers encode only these characters, and not the percent sign, so "%22" in a name
-		// becomes a quote.
+		// Browsers percent-encode only quotes and line breaks in file names. They do not encode the
+		// percent sign, so a literal "%22" in a name also becomes a quote.
 		name = strings.NewReplacer("%22", `"`, "%0D", "\r", "%0A", "\n").Replace(name)
 	}
 	for part := range strings.SplitSeq(name, "/") {
@@ -159,8 +162,8 @@ func checkName(name string) error {
 // returned.
 var errConsumerDone = errors.New("the consumer of the upload has returned")
 
-// feed passes the files to use as a multipart stream, with file names encoded as the APIs expect.
-// An upload error takes precedence over an error from use.
+// feed passes the upload's files to a callback as a multipart stream, with file names encoded as
+// the APIs expect. An error in reading the upload takes precedence over the callback's error.
 func (u *upload) feed(ctx context.Context, use func(boundary string, form io.Reader) error) error {
 	u.begun = true
 	from, to := io.Pipe()
@@ -176,10 +179,10 @@ func (u *upload) feed(ctx context.Context, use func(boundary string, form io.Rea
 			err = form.Close()
 		}
 		done <- err
-		_ = to.CloseWithError(err) // never fails
+		_ = to.CloseWithError(err) // closing a pipe never fails
 	}()
 	err := use(form.Boundary(), from)
-	_ = from.CloseWithError(errConsumerDone) // never fails
+	_ = from.CloseWithError(errConsumerDone) // closing a pipe never fails
 	if own := <-done; own != nil && !errors.Is(own, errConsumerDone) {
 		return own
 	}
@@ -217,7 +220,7 @@ func (u *upload) eachFile(f func(name string, file *multipart.Part) error) error
 }
 
 // begin calls the hooks rename and onTopLevel for a top-level file or folder. It returns the name
-// under which that is stored.
+// under which that file or folder is stored.
 func (u *upload) begin(top string) (_ string, err error) {
 	if u.rename != nil {
 		if top, err = u.rename(top); err != nil {
@@ -249,7 +252,8 @@ func copyFile(form *multipart.Writer, name string, file *multipart.Part) error {
 	return err
 }
 
-// uploadReader reports errors in reading an upload as the client's, with the status 400.
+// uploadReader gives read errors of an upload the HTTP status 400, because the client has caused
+// them.
 type uploadReader struct{ io.Reader }
 
 // Read implements io.Reader.

@@ -19,15 +19,15 @@ import (
 // uploader stores and pins the files of an upload.
 type uploader struct{ add AddFunc }
 
-// feedAdder streams the files of the upload to the adder.
+// feedAdder streams the files of the upload to the AddFunc, which stores and pins them.
 func (up uploader) feedAdder(c *call, options url.Values, added func(api.AddedOutput)) error {
 	return c.upload.feed(c.ctx, func(boundary string, files io.Reader) error {
 		return up.add(c.ctx, options, multipart.NewReader(files, boundary), added)
 	})
 }
 
-// addAsOneRoot stores an upload under one CID, and returns the request that publishes it. Several
-// files need the field "wrap", and become a folder.
+// addAsOneRoot stores an upload under one CID, and returns the request that publishes it. An upload
+// of several files must set the form field "wrap", and becomes a folder.
 func (up uploader) addAsOneRoot(c *call, options url.Values) (wire.NameRequest, error) {
 	form := c.upload
 	top, _, _ := strings.Cut(form.first, "/")
@@ -42,7 +42,7 @@ func (up uploader) addAsOneRoot(c *call, options url.Values) (wire.NameRequest, 
 		req.Title = titleOf(top)
 	}
 	err := up.feedAdder(c, options, func(o api.AddedOutput) {
-		req.Cid = o.Cid.String() // the root comes last
+		req.Cid = o.Cid.String() // the adder reports the upload's root last
 	})
 	if len(tops) > 0 {
 		req.Title = titleOf(tops[0])
@@ -58,8 +58,8 @@ func temporaryPin() url.Values {
 	return url.Values{"expire-in": {"1h"}, "cid-version": {"1"}, "raw-leaves": {"true"}}
 }
 
-// addTemporary is addAsOneRoot under a temporary pin. If the user has pinned the same content, that
-// pin keeps its options and does not expire.
+// addTemporary stores an upload under one CID with a temporary pin, and returns the request that
+// publishes it. If the user has already pinned the same content, that pin keeps its options.
 func (up uploader) addTemporary(c *call) (wire.NameRequest, error) {
 	adding := *c
 	adding.ctx = consensus.WithAdd(c.ctx)

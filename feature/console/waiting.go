@@ -11,7 +11,8 @@ import (
 
 // This file hides uploads from the content list while they wait for the answer to a prompt.
 
-// The metadata key and value that mark the pin of a waiting upload.
+// The metadata key and value that mark the pin of an upload while it waits for the answer to a
+// prompt.
 const waitingKey, waitingValue = "upload", "awaited an answer"
 
 // isTemporary reports whether a pin expires within an hour, like those made with temporaryPin.
@@ -20,7 +21,7 @@ func isTemporary(c *call, p api.Pin) bool {
 	return left > 0 && left <= time.Hour
 }
 
-// holdsOnlyUpload reports whether a pin is temporary, and nobody else needs its content.
+// holdsOnlyUpload reports whether a pin is temporary and has only one claim.
 func (ps pinStore) holdsOnlyUpload(c *call, p api.Pin) bool {
 	if !isTemporary(c, p) {
 		return false
@@ -29,8 +30,8 @@ func (ps pinStore) holdsOnlyUpload(c *call, p api.Pin) bool {
 	return err == nil && len(claims) == 1
 }
 
-// markWaiting labels the temporary pin of an upload as waiting, unless the content was pinned
-// before. If that fails, the content list shows the pin until it expires.
+// markWaiting labels the temporary pin of an upload as waiting for a prompt's answer, unless the
+// content was pinned before. If labelling fails, the content list shows the pin until it expires.
 func (ps pinStore) markWaiting(c *call, upload string) {
 	content, err := parseCID(upload)
 	if err != nil {
@@ -41,7 +42,7 @@ func (ps pinStore) markWaiting(c *call, upload string) {
 	}
 }
 
-// addWaiting adds the CIDs of the waiting uploads to a set.
+// addWaiting adds the CIDs of the uploads that wait for a prompt's answer to a set.
 func (ps pinStore) addWaiting(c *call, to map[api.Cid]bool) error {
 	q := pinset.Query{MetaKey: waitingKey, MetaValue: waitingValue, Limit: maxScanned}
 	_, err := ps.ScanPins(consensus.WithStale(c.ctx), q, func(p api.Pin) error {
