@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// ErrPinned reports a pin that its owner already has.
+// ErrPinned reports that the owner already has a claim on the CID.
 var ErrPinned = errors.New("pinned already")
 
 // Adopt commits pins from another system in one log entry, with their timestamps. Their CIDs must
@@ -44,7 +44,8 @@ func (p *Pinset) Adopt(ctx context.Context, w Write, pins []api.Pin,
 				continue
 			}
 			entry, refused[i] = p.claimFor(ctx, w, entry, who, pin)
-			if errors.As(refused[i], new(tooFewPeers)) { // not specific to this pin
+			// A shortage of peers affects all pins, so the whole call fails.
+			if errors.As(refused[i], new(tooFewPeers)) {
 				return nil, refused[i]
 			}
 			if refused[i] != nil {
@@ -69,9 +70,10 @@ func (p *Pinset) Adopt(ctx context.Context, w Write, pins []api.Pin,
 	return refused, err
 }
 
-// adoptedPin returns the claim that results from adopting pin, and whether it differs from old, the
-// existing claim as requested. current is old with the default number of copies filled in. known is
-// nil if the pin is new, becomes recursive or expires later. Otherwise it matches ErrPinned.
+// adoptedPin returns the claim that results from adopting a pin, and whether the claim changes. The
+// argument old is the existing claim as requested; current is that claim with the default copies
+// filled in. The error known matches ErrPinned, unless the pin is new, becomes recursive or expires
+// later.
 func (p *Pinset) adoptedPin(old, pin, current api.Pin) (next api.Pin, changes bool, known error) {
 	if !old.Defined() {
 		return pin, true, nil
@@ -93,8 +95,8 @@ func (p *Pinset) adoptedPin(old, pin, current api.Pin) (next api.Pin, changes bo
 	return old, false, ErrPinned
 }
 
-// expiresLater reports whether a pin has the mode of old, is not older, and expires later.
-// Sources without timestamps, such as kubo, have no expiry either.
+// expiresLater reports whether pin extends the lifetime of the claim old. The pin must have the
+// same mode and must not be older. A source without timestamps, such as kubo, thus extends nothing.
 func expiresLater(pin, old api.Pin) bool {
 	return pin.Mode == old.Mode && !pin.Timestamp.Before(old.Timestamp) && !old.ExpireAt.IsZero() &&
 		(pin.ExpireAt.IsZero() || pin.ExpireAt.Unix() > old.ExpireAt.Unix())

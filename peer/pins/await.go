@@ -14,10 +14,9 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// awaitHolders returns the function that waits for the holders of a pin whose blocks are on the
-// member source. If source is not a holder, it keeps its copy until the holders have theirs. claim
-// is the committed claim, which decides how many copies are awaited. The caller must not hold the
-// node's pin lock during the wait.
+// awaitHolders returns a function that waits for the holders of a pin. The member source has the
+// blocks, and keeps them until the holders have theirs. The committed claim decides how many copies
+// are awaited. The caller must not hold the node's pin lock during the wait.
 func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64,
 	source peer.ID) func(context.Context) error {
 	here := source == p.o.ID && !pin.IsRemotePin(p.o.ID)
@@ -37,8 +36,9 @@ func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64,
 	}
 }
 
-// copiesToAck returns how many holders must have a pin before a claim on it is acknowledged. Absent
-// holders count only up to the claim's minimum, and stricter claims of other owners do not count.
+// copiesToAck returns how many holders must have a pin before a claim on it is acknowledged. It
+// waits for unreachable holders only if the claim's minimum needs them. It ignores the claims of
+// other owners.
 func (p *Pinset) copiesToAck(pin, claim api.Pin, holders []peer.ID) int {
 	if !claim.Defined() {
 		claim = pin
@@ -58,8 +58,8 @@ func (p *Pinset) copiesToAck(pin, claim api.Pin, holders []peer.ID) int {
 
 var errNoSubstitute = errors.New("no other member can hold the pin")
 
-// substitute adds holders to a pin until the number of working holders reaches need. The
-// failing holders stay listed until the mover drops them. source is the member that has the blocks.
+// substitute adds holders to a pin until it has the needed number of working holders. The failing
+// holders stay listed until package mover drops them. source is the member that has the blocks.
 func (p *Pinset) substitute(ctx context.Context, c api.Cid, need int, source peer.ID,
 	failing []peer.ID) error {
 	ctx = consensus.WithMaintenance(consensus.AsOperator(consensus.AsSideEffect(ctx)))

@@ -19,15 +19,15 @@ import (
 func (p *Pinset) ChangePins(ctx context.Context, changes []pinset.Op) []error {
 	results := make([]error, len(changes))
 	ops := make([]pinset.Op, 0, len(changes))
-	places := make([]int, 0, len(changes)) // for each of ops, its index in changes
-	var single []int                       // changes that are made one by one
+	places := make([]int, 0, len(changes)) // places[i] is the index in changes of ops[i]
+	var single []int                       // indexes of the changes that need a commit of their own
 	seen := make(map[api.Cid]bool, len(changes))
 	for i, change := range changes {
-		again := seen[change.Pin.Cid]
+		isRepeated := seen[change.Pin.Cid]
 		seen[change.Pin.Cid] = true
 		op, err := p.prepareChange(ctx, change)
-		// Retry it alone: the state may be stale, or an earlier change concerns the same CID.
-		if err != nil || again {
+		// Commit this change separately: the state may be stale, or its CID is repeated.
+		if err != nil || isRepeated {
 			single = append(single, i)
 			continue
 		}

@@ -38,7 +38,8 @@ func (p *Pinset) PinChanged(ctx context.Context, w Write, c, base api.Cid,
 			pin.Allocations = earlier.Pin.Allocations
 		}
 		if !pin.PinUpdate.Defined() && !c.Equals(base) {
-			pin.PinUpdate = base // so that the other holders skip the blocks of base too
+			// With PinUpdate set, the other holders also skip the blocks of the earlier version.
+			pin.PinUpdate = base
 		}
 		return pin, err
 	})

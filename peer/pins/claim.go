@@ -22,13 +22,13 @@ func (p *Pinset) Claim(ctx context.Context, e pinset.Entry, owner string,
 	return p.claimFor(ctx, Write{}, e, owner, wanted)
 }
 
-// claimFor is Claim within a write.
+// claimFor is like Claim, but runs as part of the given Write.
 func (p *Pinset) claimFor(ctx context.Context, w Write, e pinset.Entry, owner string,
 	wanted api.Pin) (pinset.Entry, error) {
 	return p.claim(ctx, w, e, consensus.PayerOf(ctx).ClaimOf(owner), wanted)
 }
 
-// claim is claimFor with a prepared claim, which names the owner and the paying account.
+// claim is like claimFor, but takes a prepared claim that names the owner and the paying account.
 func (p *Pinset) claim(ctx context.Context, w Write, e pinset.Entry, made pinset.Claim,
 	wanted api.Pin) (pinset.Entry, error) {
 	copies, origin, err := p.copiesFor(ctx, w, made.Owner, wanted.PinOptions)
@@ -45,7 +45,8 @@ func (p *Pinset) claim(ctx context.Context, w Write, e pinset.Entry, made pinset
 	if err := checkMode(wanted, e.Of(made.Owner)); err != nil {
 		return e, err
 	}
-	if !wanted.PinUpdate.Defined() { // an update inherits the preferred holders unchecked
+	// A pin update inherits its preferred holders, so they are not checked again.
+	if !wanted.PinUpdate.Defined() {
 		if err := p.checkChosen(ctx, wanted.UserAllocations, e.Pin.UserAllocations); err != nil {
 			return e, err
 		}
@@ -85,8 +86,9 @@ func asksFewerCopies(claim, old api.Pin) bool {
 			claim.ReplicationFactorMax < old.ReplicationFactorMax
 }
 
-// inheritedPin returns the options that a pin update takes over from the old entry. They have the
-// copies that the owner has requested, and the old holders, which have most of the blocks.
+// inheritedPin returns the options that a pin update takes over from the old entry. They include
+// the number of copies that the owner requested, and the old holders, which have most of the
+// blocks.
 func (p *Pinset) inheritedPin(ctx context.Context, from pinset.Entry) (api.Pin, error) {
 	pin := p.visiblePin(ctx, from)
 	source := from.WithoutExpired(p.o.Now()).ClaimOf(consensus.OwnerOf(ctx).Name)
@@ -103,12 +105,12 @@ func (p *Pinset) inheritedPin(ctx context.Context, from pinset.Entry) (api.Pin, 
 	return pin, nil
 }
 
-// mergeAdd merges the pin of an add with the owner's claim before it, and leaves other requests'
-// pins unchanged. The result keeps the options that the add omits, and never has an earlier expiry
-// or fewer copies.
+// mergeAdd merges the pin of an add request with the owner's earlier claim. The result keeps the
+// options that the add omits, and never has an earlier expiry or fewer copies. The pin of any other
+// request is returned unchanged.
 //
-// held is the pin of all owners together, if this owner may see it. A first claim takes its name
-// and its metadata if the write has a DefaultName, as in the console.
+// The argument held combines the claims of all owners, if this owner may see them. If the write has
+// a DefaultName, an owner's first claim inherits the name and the metadata of that combined pin.
 func (p *Pinset) mergeAdd(ctx context.Context, w Write, pin, before, held api.Pin) api.Pin {
 	if !consensus.IsAdd(ctx) {
 		return pin

@@ -36,7 +36,7 @@ func refusalOf(pin placement.Pin, c placement.Cluster, err error) error {
 	for _, m := range c.Members {
 		if m.Presence == placement.Alive && !m.Edge {
 			answering++
-		} else if !m.Edge && m.Room > 0 { // the member may come back
+		} else if !m.Edge && m.Room > 0 { // an absent member with room may come back
 			return tooFewPeers{err}
 		}
 	}
@@ -47,10 +47,10 @@ func refusalOf(pin placement.Pin, c placement.Cluster, err error) error {
 		fmt.Errorf("%w; add a peer, enlarge a disk or its storage.max, or remove pins", err)})
 }
 
-// committedEntry is a pin as a commit has left it.
+// committedEntry is the entry of a pin right after a commit.
 type committedEntry struct {
 	pinset.Entry
-	index uint64 // of the log entry
+	index uint64 // index of the commit's log entry
 }
 
 // commitClaim replaces the claim of the owner of ctx on a CID with the result of decide. The log
@@ -106,7 +106,8 @@ func (p *Pinset) decideEntry(ctx context.Context, w Write, entry pinset.Entry,
 		return entry, err
 	}
 	if replication.CopiesOf(pin.PinOptions) != (replication.Copies{}) {
-		mine = entry.Of(who.Name) // mergeAdd compares the requested copies with the actual ones
+		// The add names a number of copies, so merge it with the old claim's effective number.
+		mine = entry.Of(who.Name)
 	}
 	return p.claimFor(ctx, w, entry, who.Name, p.mergeAdd(ctx, w, pin, mine, held))
 }

@@ -16,12 +16,13 @@ var (
 	ErrKeepsMore = fmt.Errorf("%w, and keeps more", ErrPinned)
 )
 
-// completedPin fills the missing name, metadata and origins of old from pin. If old has no options
-// at all, it also takes a greater number of copies. It takes nothing that could lose content: no
-// direct mode, no expiry, and no lower number of copies.
+// completedPin returns the existing pin old, with its missing name, metadata and origins taken from
+// the adopted pin. An existing pin without any options also takes a greater number of copies. It
+// never takes an option that could lose content: direct mode, an expiry, or fewer copies.
 func completedPin(old, pin, current api.Pin) (next api.Pin, changed bool) {
 	next = old
-	unnamed := old.Name == "" || old.Name == old.Cid.String() // an export's files are named by CID
+	// A pin that is named after its CID, as the files of an export are, counts as unnamed.
+	unnamed := old.Name == "" || old.Name == old.Cid.String()
 	if unnamed {
 		next.Name = cmp.Or(pin.Name, old.Name)
 	}
@@ -31,15 +32,17 @@ func completedPin(old, pin, current api.Pin) (next api.Pin, changed bool) {
 	if len(old.Origins) == 0 {
 		next.Origins = pin.Origins
 	}
-	if unnamed && len(old.Metadata) == 0 && old.ReplicationFactorMin == 0 { // no options
+	// Only a pin without any options of its own takes the adopted number of copies.
+	if unnamed && len(old.Metadata) == 0 && old.ReplicationFactorMin == 0 {
 		next.ReplicationFactorMin, next.ReplicationFactorMax = greaterCopies(old, pin, current)
 	}
 	return next, next.Name != old.Name || len(next.Metadata) != len(old.Metadata) ||
 		len(next.Origins) != len(old.Origins) || next.ReplicationFactorMin != old.ReplicationFactorMin
 }
 
-// deepenedPin returns the recursive pin that replaces the direct pin old. It keeps the name and the
-// metadata of old if pin has none, the later expiry, and the greater number of copies.
+// deepenedPin returns the recursive pin that replaces an existing direct pin. The result has the
+// later expiry and the greater number of copies. A missing name or metadata comes from the direct
+// pin.
 func deepenedPin(old, pin, current api.Pin) api.Pin {
 	next := pin
 	next.Name = cmp.Or(pin.Name, old.Name)
@@ -53,11 +56,11 @@ func deepenedPin(old, pin, current api.Pin) api.Pin {
 	return next
 }
 
-// greaterCopies returns the copies of pin if its minimum is above the current one, and otherwise
-// those of old. The maximum never falls.
+// greaterCopies returns the adopted pin's number of copies if that raises the current minimum.
+// Otherwise it returns the number of the existing pin, old. The maximum never falls.
 func greaterCopies(old, pin, current api.Pin) (low, high int) {
 	switch wanted := pin.ReplicationFactorMin; {
-	case current.ReplicationFactorMin <= 0: // already pinned on every peer
+	case current.ReplicationFactorMin <= 0: // the content is already pinned on every peer
 	case wanted < 0:
 		return wanted, pin.ReplicationFactorMax
 	case wanted > current.ReplicationFactorMin:
@@ -66,7 +69,8 @@ func greaterCopies(old, pin, current api.Pin) (low, high int) {
 	return old.ReplicationFactorMin, old.ReplicationFactorMax
 }
 
-// keepsMore reports whether old is recursive or permanent, and pin is not.
+// keepsMore reports whether the existing pin is recursive or permanent while the adopted one is
+// not.
 func keepsMore(old, pin api.Pin) bool {
 	return old.MaxDepth != 0 && pin.MaxDepth == 0 || old.ExpireAt.IsZero() && !pin.ExpireAt.IsZero()
 }

@@ -9,14 +9,15 @@ import (
 // Confidential is a Resource with records that must be unreadable without the cluster's secret,
 // including their keys.
 type Confidential interface {
-	// Confidential reports whether the value under a key is such a record. Backups encrypt those.
+	// Confidential reports whether the record under a key is confidential. Backups encrypt such
+	// records.
 	Confidential(ctx context.Context, key string) (bool, error)
-	// Collecting is called before all members collect garbage. done is called only if they all
-	// succeed.
+	// Collecting is called before all members collect garbage. The returned function is called only if
+	// every collection succeeds.
 	Collecting(ctx context.Context) (done func() error, err error)
 }
 
-// eachConfidential calls f for the resources that are Confidential, until it fails.
+// eachConfidential calls f for each resource that implements Confidential, until f fails.
 func (p *Pinset) eachConfidential(f func(Confidential) error) error {
 	for _, r := range p.resources {
 		if c, ok := r.(Confidential); ok {

@@ -11,8 +11,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// copiesFor returns the copies of an owner's claim with these options. The second result says
-// whether they are the default or the claim's own.
+// copiesFor returns the number of copies that an owner's claim gets with the given options. The
+// second result says whether that number is the default or was requested.
 func (p *Pinset) copiesFor(ctx context.Context, w Write, owner string,
 	o api.PinOptions) (replication.Copies, pinset.Copies, error) {
 	rules, err := p.o.Policy.For(consensus.WithStale(ctx), owner)
@@ -57,8 +57,9 @@ func (p *Pinset) requestedPin(ctx context.Context, c pinset.Claim) (api.Pin, err
 	return c.Pin, nil
 }
 
-// AskedCopies returns the copies of the claim that the owner of ctx edits, for RepinAt. Both are 0
-// if it follows the default. Without such a claim they are those of the pin.
+// AskedCopies returns the requested minimum and maximum copies of the claim that RepinAt would
+// edit. Both are 0 if the claim follows the default. Without such a claim it returns the pin's
+// copies.
 func (p *Pinset) AskedCopies(ctx context.Context, c api.Cid) (low, high int, err error) {
 	entry, err := p.currentEntry(ctx, c)
 	if err != nil {
@@ -74,8 +75,8 @@ func (p *Pinset) AskedCopies(ctx context.Context, c api.Cid) (low, high int, err
 	return pin.ReplicationFactorMin, pin.ReplicationFactorMax, nil
 }
 
-// mergedClaim merges the claim other into the claim into, keeping the stricter options. The result
-// follows the default copies only if both claims do. into has no Pin if it is new.
+// mergedClaim merges two claims, keeping the stricter options. The result follows the default
+// copies only if both claims do. The first claim has no Pin if it is new.
 func (p *Pinset) mergedClaim(ctx context.Context, into, other pinset.Claim) (pinset.Claim, error) {
 	origin := pinset.DefaultCopies
 	for _, c := range []pinset.Claim{into, other} {

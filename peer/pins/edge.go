@@ -14,8 +14,8 @@ func (p *Pinset) storingMembers(ctx context.Context) ([]peer.ID, error) {
 	return p.o.Holdings.Holders(ctx, api.Pin{PinOptions: everywhere})
 }
 
-// checkChosen refuses an edge among the holders that a request chooses. A holder that the pin had
-// chosen before may stay although it is an edge now, so that other options can still be changed.
+// checkChosen returns an error if a request chooses an edge as a holder. It accepts an edge that
+// the pin had already chosen, so that the pin's other options can still be changed.
 func (p *Pinset) checkChosen(ctx context.Context, chosen, before []peer.ID) error {
 	if len(chosen) == 0 {
 		return nil

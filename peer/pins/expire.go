@@ -18,8 +18,8 @@ import (
 const (
 	// expiryInterval is how often the leader checks for expired claims.
 	expiryInterval = 5 * time.Second
-	// expiryBatch is the number of claims in one removal, and expiryPause follows each batch, so that
-	// clients can write meanwhile.
+	// expiryBatch is the number of claims that one commit removes. The leader waits for expiryPause
+	// after each batch, so that clients can write.
 	expiryBatch = 256
 	expiryPause = 500 * time.Millisecond
 )
@@ -50,7 +50,7 @@ func (p *Pinset) removeExpired(ctx context.Context, now time.Time) (removed int,
 		if len(ops) == 0 { // the batch had only sharded content, which expiryOps handles itself
 			return removed, nil
 		}
-		// Commit also waits until they are applied, so the next batch does not find the same claims.
+		// Commit waits until the removals are applied, so the next batch does not find the same claims.
 		done, err := p.o.Consensus.Commit(ctx, ops...)
 		for _, failed := range done.Errs {
 			if failed == nil {
@@ -81,7 +81,8 @@ func (p *Pinset) expiryOps(ctx context.Context, cids []api.Cid,
 		case len(rest.Claims) == len(entry.Claims):
 		case entry.Pin.Type == api.DataType:
 			ops = append(ops, p.TrimHolders(ctx, rest).Op())
-		case entry.Pin.Type == api.MetaType: // its shards are removed with it
+		// An expired root of sharded content is removed with its shards.
+		case entry.Pin.Type == api.MetaType:
 			_, err := p.entryAtRevision(ctx, c, entry.Revision)
 			if err == nil {
 				err = p.unpinSharded(ctx, entry.Pin)

@@ -30,7 +30,7 @@ func (p *Pinset) CheckRoom(ctx context.Context, bytes uint64) error {
 			continue
 		}
 		free := m.Room
-		if m.Size == 0 { // it has not reported its room
+		if m.Size == 0 { // a member that has not reported its disk size counts as unlimited
 			free = math.MaxUint64
 		}
 		stores++
@@ -58,7 +58,8 @@ func (p *Pinset) MostRoom(ctx context.Context) (room uint64, _ error) {
 			room = max(room, m.Room)
 		}
 	}
-	if !slices.ContainsFunc(cluster.Members, borrow.Lends) { // none has reported its room
+	// If no member has reported its room, the room counts as unlimited.
+	if !slices.ContainsFunc(cluster.Members, borrow.Lends) {
 		return math.MaxUint64, nil
 	}
 	return room, nil

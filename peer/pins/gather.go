@@ -21,14 +21,14 @@ type gatheredPin struct {
 	pin  api.Pin
 	base api.Cid // the local pin whose blocks the fetch has skipped; may be undefined
 
-	lender peer.ID     // empty: this peer has the blocks
-	size   borrow.Size // as measured by the lender
+	lender peer.ID     // the member that has the blocks; empty if this peer has them
+	size   borrow.Size // the content's size, as measured by the lender
 	// lentForBase is set if the lender was chosen because it has the earlier version. Otherwise it was
 	// chosen because this peer has no room.
 	lentForBase bool
 
-	passedTrial []peer.ID // further members that have fetched the content, and thus have room
-	failedTrial []peer.ID // members that could not fetch it
+	passedTrial []peer.ID // members that fetched the content in a trial, and thus have room
+	failedTrial []peer.ID // members that failed to fetch the content in a trial
 }
 
 // gatheredPins are the pins of one commit.
@@ -52,7 +52,7 @@ func (all gatheredPins) lentSize(pin api.Pin) (size borrow.Size, measured bool) 
 }
 
 // withLentSizes adds the exact sizes that lenders have measured to the operations of a commit.
-// Quotas need them, and this peer lacks the blocks to measure them itself.
+// Quotas need these sizes, and this peer lacks the blocks to measure them.
 func (all gatheredPins) withLentSizes(ops ...pinset.Op) []pinset.Op {
 	for i, op := range ops {
 		if size, measured := all.lentSize(op.Pin); measured && !size.Estimated {
@@ -62,7 +62,7 @@ func (all gatheredPins) withLentSizes(ops ...pinset.Op) []pinset.Op {
 	return ops
 }
 
-// weigh estimates the bytes of a pin that a write is committing; 0: unknown.
+// weigh estimates the size in bytes of a pin that a write is committing. 0 means unknown.
 func (p *Pinset) weigh(ctx context.Context, w Write, pin api.Pin) (uint64, error) {
 	if size, measured := w.gathered.lentSize(pin); measured {
 		return max(1, size.Bytes), nil
@@ -73,7 +73,7 @@ func (p *Pinset) weigh(ctx context.Context, w Write, pin api.Pin) (uint64, error
 // These are the values for the argument stored of commitContent.
 const (
 	allStored     = true  // the write has stored every block of its pins
-	mayLackBlocks = false // missing blocks must be fetched
+	mayLackBlocks = false // the write may lack blocks, which must then be fetched
 )
 
 // commitStep commits the claims on gathered pins, and returns once this peer has applied them. It
@@ -88,7 +88,8 @@ func (p *Pinset) commitContent(ctx context.Context, w Write, pins []api.Pin, sto
 	if len(pins) == 0 {
 		return nil, commit(ctx, w)
 	}
-	ctx = blocks.WithoutOverflow(ctx) // a local pin needs local blocks
+	// Fetched blocks must not overflow to a lender, because a local pin needs local blocks.
+	ctx = blocks.WithoutOverflow(ctx)
 	for _, pin := range pins {
 		defer p.o.Node.Hold(pin.Cid.Cid)()
 	}
@@ -110,7 +111,8 @@ func (p *Pinset) gatherAndCommit(ctx context.Context, w Write, pins []api.Pin, s
 			return nil, err
 		}
 	}
-	if w.loan != nil { // otherwise there is no lender, and no member can get a trial
+	// Only a write with a loan can have a lender or run a trial.
+	if w.loan != nil {
 		w.gathered = all
 	}
 	for {
@@ -170,7 +172,7 @@ func (p *Pinset) withLocalPins(ctx context.Context, all gatheredPins,
 			bases = append(bases, g.base)
 		}
 	}
-	// The locks keep the local pins until this peer has applied the commit.
+	// The CID locks keep the local pins from being removed until this peer has applied the commit.
 	defer p.o.Node.LockAll(slices.Concat(here, bases))()
 	for _, c := range here {
 		if err := p.checkBaseInPinset(ctx, all[c].base); err != nil {

@@ -10,12 +10,12 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// handOverPage is the number of pins read together, and the most that one log entry changes.
+// handOverPage is the number of pins that a hand-over reads, and changes in one log entry, at most.
 const handOverPage = 64
 
-// HandOver gives all claims of an account to another one, and returns the number of their pins.
-// They count toward the receiver's quota, even beyond its limit. The owner of ctx must have no
-// quota.
+// HandOver gives all claims of an account to another account, and returns the number of pins
+// affected. The claims count toward the receiver's quota, even beyond its limit. The owner of ctx
+// must have no quota.
 func (p *Pinset) HandOver(ctx context.Context, from string,
 	to consensus.Owner) (moved int, err error) {
 	pins, err := p.o.Consensus.Pins(ctx)
@@ -38,7 +38,8 @@ func (p *Pinset) HandOver(ctx context.Context, from string,
 // content of that owner, so no other pins are read.
 func (p *Pinset) HandOverClaims(ctx context.Context, owner string, to consensus.Owner,
 	roots func(context.Context, func(Root) error) error) error {
-	if _, err := p.o.Consensus.Pins(ctx); err != nil { // to see all acknowledged claims
+	// Pins waits until this peer has applied all acknowledged claims.
+	if _, err := p.o.Consensus.Pins(ctx); err != nil {
 		return err
 	}
 	var page []api.Cid
@@ -82,13 +83,13 @@ func (p *Pinset) handOverSome(ctx context.Context, cids []api.Cid, from string,
 	return len(done.Errs), err
 }
 
-// givenBy returns a filter for the claims of from, which is an account or a resource.
+// givenBy returns a filter for the claims of the giver, which is an account or a resource.
 func givenBy(from string) func(pinset.Claim) bool {
 	return func(c pinset.Claim) bool { return consensus.AccountOf(c) == from || c.Owner == from }
 }
 
-// sizesToCharge returns the bytes to charge the receiver for each CID on which from has a claim. It
-// measures pins that no quota has counted so far.
+// sizesToCharge returns the bytes to charge the receiver for each CID that the giver has a claim
+// on. It measures pins that no quota has counted so far.
 func (p *Pinset) sizesToCharge(ctx context.Context, cids []api.Cid, from string,
 	to consensus.Owner) (map[api.Cid]uint64, error) {
 	sizes := make(map[api.Cid]uint64)
@@ -122,7 +123,7 @@ func (p *Pinset) sizeOnAnyHolder(ctx context.Context, pin api.Pin) uint64 {
 	if bytes, known, err := p.o.Node.Size(ctx, pin, 0); known && err == nil {
 		return bytes
 	}
-	holders, _ := p.o.Holdings.Holders(ctx, pin) // none outside a cluster
+	holders, _ := p.o.Holdings.Holders(ctx, pin) // on an error no other member is asked for the size
 	for _, id := range holders {
 		if id == p.o.ID || !p.o.Alive(id) {
 			continue
@@ -162,7 +163,7 @@ func (p *Pinset) handOverOps(ctx context.Context, c api.Cid, bytes uint64, from 
 		if !given(old) {
 			continue
 		}
-		claim := to.ClaimOf(old.Owner) // a resource remains the owner
+		claim := to.ClaimOf(old.Owner) // a resource's claim keeps its owner, and changes its account
 		claim.Pin = old.Pin
 		if old.Owner == from && ofAccount(old) {
 			claim = to.ClaimOf(to.Name)

@@ -15,12 +15,13 @@ import (
 // holderRequest is one change's input for the choice of a pin's holders.
 type holderRequest struct {
 	placement.Write
-	chosen  []peer.ID // named by this request; preferred to those that other claims name
+	chosen  []peer.ID // holders that this request names; they outrank those of other claims
 	failing []peer.ID // holders that cannot get the pin
 }
 
-// holderRequestFor returns a request for need holders that prefers the members withBlocks. If this
-// peer is among them, it counts as the receiver of an upload, unless the entry has a family.
+// holderRequestFor returns a request for the needed number of holders, preferring the members that
+// have the blocks. If this peer has them and the entry has no family, the request marks this peer
+// as the receiver of the upload.
 func (p *Pinset) holderRequestFor(e pinset.Entry, need int, withBlocks []peer.ID) holderRequest {
 	request := holderRequest{Write: placement.Write{Need: need}}
 	for _, id := range withBlocks {
@@ -33,8 +34,8 @@ func (p *Pinset) holderRequestFor(e pinset.Entry, need int, withBlocks []peer.ID
 	return request
 }
 
-// withFamily records a new entry as the next version of the pin with the CID updated, and adds it
-// to that pin's family. It leaves an existing entry unchanged.
+// withFamily records a new entry as the next version of an earlier pin, and adds the entry to that
+// pin's family. It leaves an existing entry unchanged.
 func (p *Pinset) withFamily(ctx context.Context, e pinset.Entry,
 	updated api.Cid) (pinset.Entry, error) {
 	if e.Pin.Defined() || !updated.Defined() {
@@ -53,7 +54,7 @@ func (p *Pinset) withFamily(ctx context.Context, e pinset.Entry,
 func (p *Pinset) withHolders(ctx context.Context, w Write, e pinset.Entry, before api.Pin,
 	request holderRequest) (pinset.Entry, error) {
 	if e.Pin.IsPinEverywhere() {
-		e.Pin.Allocations = []peer.ID{} // clients need a list
+		e.Pin.Allocations = []peer.ID{} // clients expect an empty list, not null
 		return e, nil
 	}
 	cluster, err := p.o.Cluster(ctx)
@@ -108,19 +109,20 @@ func (p *Pinset) fullAndLacking(ctx context.Context, pin api.Pin,
 	return ids
 }
 
-// TrimHolders removes surplus holders from an entry that has lost claims. It keeps them when it
-// cannot choose.
+// TrimHolders removes surplus holders from an entry that has lost claims. It keeps all holders if
+// the placement fails.
 func (p *Pinset) TrimHolders(ctx context.Context, e pinset.Entry) pinset.Entry {
 	return p.trimHolders(ctx, Write{}, e)
 }
 
-// trimHolders is TrimHolders within a write.
+// trimHolders is like TrimHolders, but runs as part of the given Write.
 func (p *Pinset) trimHolders(ctx context.Context, w Write, e pinset.Entry) pinset.Entry {
 	if !e.Pin.Defined() {
 		return e
 	}
 	before := api.Pin{}
-	if len(e.Pin.Allocations) == 0 && e.Revision > 0 { // the pin has been on every peer
+	// A stored pin without listed holders was replicated to every peer.
+	if len(e.Pin.Allocations) == 0 && e.Revision > 0 {
 		before = api.PinWithOpts(e.Cid, api.PinOptions{ReplicationFactorMin: -1,
 			ReplicationFactorMax: -1})
 	}

@@ -26,7 +26,7 @@ const (
 // copy of a committed pin.
 type inDoubtPins struct {
 	mu   sync.Mutex
-	open []inDoubtPin // sorted by since
+	open []inDoubtPin // the unresolved pins, oldest first
 }
 
 type inDoubtPin struct {
@@ -35,9 +35,9 @@ type inDoubtPin struct {
 	release func()
 }
 
-// recheckLocalPin makes the reconciler compare a local pin with the pinset, after a commit with the
-// result err. If the outcome is unknown, it protects the blocks until that is resolved. The
-// caller's own hold must last until recheckLocalPin returns.
+// recheckLocalPin makes the reconciler compare a local pin with the pinset after a commit, whose
+// error is err. If the commit's outcome is unknown, it protects the blocks until the outcome is
+// known. The caller's own hold must last until recheckLocalPin returns.
 func (p *Pinset) recheckLocalPin(pin api.Pin, err error) {
 	if errors.Is(err, consensus.ErrUnknownOutcome) {
 		p.inDoubt.add(inDoubtPin{pin, time.Now(), p.o.Node.Hold(pin.Cid.Cid)})
@@ -54,16 +54,17 @@ func (p *Pinset) resolveInDoubt(ctx context.Context) error {
 	return nil
 }
 
-// resolveOlder resolves the pins that were in doubt before a time. Unresolved ones wait again.
+// resolveOlder resolves the pins that have been in doubt since before the given time. A pin that
+// cannot be resolved is queued again.
 func (p *Pinset) resolveOlder(ctx context.Context, before time.Time) {
 	due := p.inDoubt.due(before)
 	if len(due) == 0 {
 		return
 	}
-	pins, err := p.o.Consensus.Pins(ctx) // without a leader the outcome stays unknown
+	pins, err := p.o.Consensus.Pins(ctx) // on an error, such as no leader, the pins stay in doubt
 	for _, d := range due {
 		if err != nil || !p.releaseIfResolved(ctx, pins, d) {
-			d.since = time.Now() // wait for another inDoubtTimeout
+			d.since = time.Now() // the pin is checked again after another inDoubtTimeout
 			p.inDoubt.add(d)
 		}
 	}

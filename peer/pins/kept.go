@@ -13,9 +13,9 @@ import (
 // Kept is content that garbage collection keeps, or a report of unreadable records.
 type Kept struct {
 	Cid    api.Cid
-	Direct bool   // only the block itself is kept, and none below it
+	Direct bool   // only the block of Cid is kept, and no block below it
 	Name   string // for display; never the name of a private object
-	Pinned bool   // a pin keeps it, and not a resource without claims
+	Pinned bool   // the content is kept by a pin, and not by a resource without claims
 	// Err reports unreadable records of a resource, so the list may lack their content. Name is then
 	// the kind of that resource, and Cid is undefined.
 	Err error
@@ -40,7 +40,7 @@ func (p *Pinset) EachKept(ctx context.Context, f func(Kept) error) error {
 	})
 }
 
-// eachUnclaimed is EachKept for one resource without claims.
+// eachUnclaimed calls f for the roots of one resource that keeps content without claims.
 func (p *Pinset) eachUnclaimed(ctx context.Context, r Resource, f func(Kept) error) error {
 	kind := r.Kind().Name
 	var stopped error
@@ -55,7 +55,7 @@ func (p *Pinset) eachUnclaimed(ctx context.Context, r Resource, f func(Kept) err
 	if stopped != nil || unread == nil {
 		return stopped
 	}
-	// The records are at fault only if the state as a whole is still readable.
+	// If the whole state is unreadable, fail instead of reporting the resource's records as damaged.
 	if _, err := p.o.Consensus.Len(ctx); err != nil || ctx.Err() != nil {
 		return fmt.Errorf("list the %s: %w", kind, cmp.Or(ctx.Err(), err))
 	}

@@ -50,7 +50,7 @@ func (s *lentSpace) Whole(ctx context.Context, c api.Cid) (bool, error) {
 // Hold implements borrow.Space.
 func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
 	patience time.Duration) (size borrow.Size, err error) {
-	// Hold before checking the base, to protect the shared blocks if the base is unpinned.
+	// Take the hold before checking the base, so that shared blocks survive an unpin of the base.
 	release := s.p.o.Node.Hold(pin.Cid.Cid)
 	defer func() {
 		if err != nil {
@@ -79,8 +79,8 @@ func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
 	return size, nil
 }
 
-// measure checks and syncs fetched content, and returns its size. Unless a quota needs the exact
-// size, it does not read the blocks of a base.
+// measure checks and syncs fetched content, and returns its size. It skips the blocks shared with
+// an earlier version, unless a quota needs the exact size.
 func (s *lentSpace) measure(ctx context.Context, pin api.Pin,
 	base api.Cid) (size borrow.Size, err error) {
 	node, whole := s.p.o.Node, true

@@ -60,7 +60,7 @@ func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMod
 		if err != nil && !errors.Is(err, state.ErrNotFound) {
 			return nil, err
 		}
-		// Check first, because the local pin must not change.
+		// Refuse a change from recursive to direct now, before the local pin is changed.
 		if err := checkMode(wanted, old.Of(consensus.OwnerOf(ctx).Name)); err != nil {
 			return nil, err
 		}
@@ -69,8 +69,8 @@ func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMod
 	return p.pinContent(ctx, writeOf(ctx), wanted, stored, p.keepOptions(wanted.Cid, mode, name))
 }
 
-// pinContent gathers the content of wanted, and commits the claim that decide returns. stored and
-// await are as in PinAndCommit.
+// pinContent gathers the content of the wanted pin, and commits the claim that decide returns. See
+// PinAndCommit for the argument stored and the result await.
 func (p *Pinset) pinContent(ctx context.Context, w Write, wanted api.Pin, stored bool,
 	decide decision) (await func(context.Context) error, err error) {
 	var done committedEntry
@@ -90,8 +90,8 @@ func (p *Pinset) pinContent(ctx context.Context, w Write, wanted api.Pin, stored
 }
 
 // fetchMissing fetches the missing blocks of a pin, as FetchOnto does. It gives up when the payer's
-// quota is exceeded, or when checkIdle fails for the time without a new block. The caller protects
-// the pin's root with a hold.
+// quota is exceeded, or when checkIdle returns an error. checkIdle gets the time since the last new
+// block. The caller protects the pin's root with a hold.
 func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin, base api.Cid,
 	checkIdle func(time.Duration) error) error {
 	whole, err := p.o.Node.Has(ctx, pin)
@@ -125,9 +125,9 @@ func (p NodePinset) Unpin(ctx context.Context, c cid.Cid) error {
 	return nil
 }
 
-// Update pins to, copying all options of from. If unpin is set, it atomically unpins from. The
-// error is state.ErrNotFound when from is not pinned or has expired, and consensus.ErrConflict when
-// one of the pins has changed meanwhile. await is as in PinAndCommit.
+// Update pins the CID to with all options of the pin from. If unpin is set, it removes the old pin
+// in the same commit. The error is state.ErrNotFound if the old pin is missing or has expired, and
+// consensus.ErrConflict if either pin has changed meanwhile. See PinAndCommit for the result await.
 func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 	unpin bool) (await func(context.Context) error, err error) {
 	old, err := p.currentEntry(ctx, api.NewCid(from))
@@ -136,7 +136,8 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 	}
 	pin, err := p.inheritedPin(ctx, old)
 	who := consensus.OwnerOf(ctx)
-	if err == nil && (!who.Sees(old) || pin.ExpiredAt(p.o.Now())) { // the new pin would expire at once
+	// An expired pin counts as missing, because its successor would expire at once.
+	if err == nil && (!who.Sees(old) || pin.ExpiredAt(p.o.Now())) {
 		err = state.ErrNotFound
 	}
 	if err != nil {
@@ -147,7 +148,8 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 		return nil, fmt.Errorf("read pin of %s: %w", to, err)
 	}
 	var ops []pinset.Op
-	if unpin { // first, so that the old pin no longer counts toward the quota
+	// The unpin precedes the new pin, so that the old pin no longer counts toward the quota.
+	if unpin {
 		rest, err := p.unpinAndTrim(ctx, old)
 		if err != nil {
 			return nil, fmt.Errorf("unpin %s: %w", from, err)
@@ -158,13 +160,14 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 	return p.commitUpdate(ctx, writeOf(ctx), ops, entry, pin)
 }
 
-// commitUpdate commits ops together with the claim of the owner of ctx on a pin, whose present
-// entry is given. await is as in PinAndCommit.
+// commitUpdate commits the given operations together with the caller's claim on a pin. entry is the
+// pin's current entry. See PinAndCommit for the result await.
 func (p *Pinset) commitUpdate(ctx context.Context, w Write, ops []pinset.Op, entry pinset.Entry,
 	pin api.Pin) (await func(context.Context) error, err error) {
 	who := consensus.OwnerOf(ctx)
 	wanted := pinset.Strictest(pin, entry.Pin)
-	wanted.Allocations = pin.Allocations // the holders of the earlier version have most blocks
+	// Prefer the holders of the earlier version, because they have most of the blocks.
+	wanted.Allocations = pin.Allocations
 	wanted.PinUpdate = pin.PinUpdate
 	var done committedEntry
 	commit := func(ctx context.Context, w Write) error {
@@ -187,7 +190,8 @@ func (p *Pinset) commitUpdate(ctx context.Context, w Write, ops []pinset.Op, ent
 	if err != nil {
 		return nil, err
 	}
-	p.o.Reconciler.Hint(pin.Cid.Cid) // other peers may be the holders
+	// Let the reconciler check the local pin, because this peer may not be a holder.
+	p.o.Reconciler.Hint(pin.Cid.Cid)
 	source := gathered.source(pin.Cid, p.o.ID)
 	return p.awaitHolders(done.Pin, done.Of(who.Name), done.index, source), nil
 }
@@ -196,7 +200,7 @@ func (p *Pinset) commitUpdate(ctx context.Context, w Write, ops []pinset.Op, ent
 // existing pin except name, mode and expiry. This peer is preferred, because it has the blocks.
 func (p NodePinset) keepOptions(c api.Cid, mode api.PinMode, name string) decision {
 	return func(old api.Pin) (api.Pin, error) {
-		opts := old.PinOptions // empty without a pin
+		opts := old.PinOptions // zero if the owner has no pin yet
 		opts.Name, opts.Mode = name, mode
 		opts.ExpireAt = time.Time{}
 		opts.PinUpdate = api.CidUndef

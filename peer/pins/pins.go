@@ -62,9 +62,9 @@ type Options struct {
 	ID         peer.ID
 	Consensus  *consensus.Consensus
 	Node       *ipfs.LocalPins       // the local pins of this peer's node
-	DAG        ipld.DAGService       // of that node
-	Blocks     blockstore.Blockstore // of that node
-	Transport  http.RoundTripper     // sends to the member whose ID is the URL's host
+	DAG        ipld.DAGService       // the DAG service of this peer's node
+	Blocks     blockstore.Blockstore // the blockstore of this peer's node
+	Transport  http.RoundTripper     // sends a request to the member whose ID is the URL's host
 	Prefetcher *prefetch.Prefetcher
 	Reconciler *reconcile.Reconciler
 	Holdings   *holdings.Holdings
@@ -83,7 +83,7 @@ type Options struct {
 	Promise func(holders []peer.ID, bytes uint64)
 	Now     func() time.Time // the cluster's time, from all members' clocks
 
-	AckReplicas func() int // number of holders of an acknowledged pin
+	AckReplicas func() int // how many holders must have a pin before it is acknowledged
 	Logger      *slog.Logger
 }
 
@@ -203,8 +203,8 @@ func (p *Pinset) Pin(ctx context.Context, c api.Cid, opts api.PinOptions) (api.P
 }
 
 // Unpin removes the claim of the owner of ctx, and returns the pin as it was. The cluster holds the
-// content while there are other claims. The pin of the CID's other version stays, so that a
-// repeated request does no harm.
+// content while there are other claims. Unlike PinGet, Unpin does not try the other CID version (v0
+// or v1), so a repeated request cannot remove a second pin.
 func (p *Pinset) Unpin(ctx context.Context, c api.Cid) (api.Pin, error) {
 	pin, _, err := p.endClaim(ctx, c)
 	return pin, err

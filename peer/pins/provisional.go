@@ -64,7 +64,7 @@ func (p *Pinset) correctCharge(ctx context.Context, open consensus.Provisional,
 		return nil
 	case bytes <= paid:
 		return records.Commit(ctx, p.o.Consensus, open.Done())
-	case tooLarge: // counted claims are never removed, so they may exceed the quota
+	case tooLarge: // a claim with a use count is never removed, so it may exceed the quota
 		usage.MaxBytes = usage.Bytes + bytes
 	}
 	drop, add := entry.Op().Recharging(open.Account)
@@ -85,7 +85,7 @@ func (p *Pinset) chargeOf(ctx context.Context, open consensus.Provisional) (
 		return entry, 0, false, err
 	}
 	i := slices.IndexFunc(counted, func(c pinset.Counted) bool { return c.Account == open.Account })
-	if i < 0 || !counted[i].Settled { // settleAll handles unsettled charges
+	if i < 0 || !counted[i].Settled { // a charge that is not settled yet is left to settleAll
 		return entry, 0, false, nil
 	}
 	paid = counted[i].Bytes
@@ -94,20 +94,20 @@ func (p *Pinset) chargeOf(ctx context.Context, open consensus.Provisional) (
 	}), nil
 }
 
-// exceedsPaid reports whether a claim of an account may need more than the bytes that it has paid.
+// exceedsPaid reports whether an account's claim may need more bytes than the account was charged.
 // A direct claim needs one block, which any charge above zero covers.
 func exceedsPaid(c pinset.Claim, account string, paid uint64) bool {
 	return c.Account == account && (paid == 0 || c.Pin.Mode == api.PinModeRecursive)
 }
 
-// unpaidClaims selects the claims that an account loses if it has no room for a pin.
+// unpaidClaims selects the claims that an account loses if a pin exceeds its quota.
 func (p *Pinset) unpaidClaims(account string, paid uint64) func(pinset.Claim) bool {
 	return func(c pinset.Claim) bool {
 		return exceedsPaid(c, account, paid) && !p.KindOf(c).Counted
 	}
 }
 
-// refuseClaims removes the selected claims, because the pin's size, bytes, exceeds their quota.
+// refuseClaims removes the selected claims, because the pin's size exceeds their account's quota.
 func (p *Pinset) refuseClaims(ctx context.Context, entry pinset.Entry,
 	refused func(pinset.Claim) bool, bytes uint64) error {
 	ops := append(refusalOps(entry.Claims, refused), p.TrimHolders(ctx, entry.Without(refused)).Op())

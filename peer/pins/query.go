@@ -27,38 +27,39 @@ type Scanner interface {
 	ScanPins(ctx context.Context, q pinset.Query, f func(api.Pin) error) (next string, err error)
 }
 
-// Query selects the pins that meet all its conditions. With Meta they are sorted by the value of
-// its lowest key, or else with NamePrefix by name. Otherwise ByName or ByDate decides, and the
-// default order is by CID.
+// Query selects the pins that meet all its conditions. The first of these fields that is set
+// decides the order: Meta (by the value of its lowest key), NamePrefix (by name), ByName or ByDate.
+// The default order is by CID.
 type Query struct {
 	NamePrefix     string
-	Meta           map[string]string  // an empty value matches any
-	Keep           func(api.Pin) bool // a further condition; may be nil
+	Meta           map[string]string  // required metadata; an empty value matches any value
+	Keep           func(api.Pin) bool // an optional filter that a pin must also pass
 	ByName, ByDate bool               // ByName omits pins without a name
 	Backward       bool
-	After          string // a cursor of the same query, in either direction
-	Limit          int    // of the results; 0: none
+	After          string // the cursor to continue from, from either direction of this query
+	Limit          int    // the maximum number of results; 0: no limit
 	// Stop ends a search early, given the number of scanned pins. It may be nil.
 	Stop func(scanned int) bool
-	// Cursor returns the position after a pin, if the source is not the pinset.
+	// Cursor returns the cursor after a pin. It is set only for a Scanner other than the pinset.
 	Cursor func(api.Pin) string
 }
 
 // Span describes the part of the index that EachMatch has read.
 type Span struct {
-	First   string // cursor of the first scanned pin; empty: there was none
-	Next    string // cursor for the following page; empty: there is none
+	First   string // cursor of the first scanned pin; empty if no pin was scanned
+	Next    string // cursor for the next page; empty after the last page
 	Scanned int
 }
 
-// index returns the query for the index, which checks only one condition.
+// index returns the query for the pinset's index, which can check only one of the conditions.
 func (q Query) index() pinset.Query {
 	index := pinset.Query{ByName: q.ByName, ByDate: q.ByDate, Backward: q.Backward, After: q.After}
 	if len(q.Meta) == 0 {
 		index.NamePrefix = q.NamePrefix
 		return index
 	}
-	index.MetaKey = slices.Min(slices.Collect(maps.Keys(q.Meta))) // the same one for every page
+	// Choose the lowest metadata key, so that every page uses the same index.
+	index.MetaKey = slices.Min(slices.Collect(maps.Keys(q.Meta)))
 	index.MetaValue = q.Meta[index.MetaKey]
 	return index
 }
@@ -83,7 +84,7 @@ func EachMatch[T any](ctx context.Context, from Scanner, q Query,
 	}
 	index.Limit = maxChunk
 	if q.Limit > 0 {
-		index.Limit = min(q.Limit+1, maxChunk) // one more shows whether another page follows
+		index.Limit = min(q.Limit+1, maxChunk) // an extra pin shows whether another page follows
 	}
 	for {
 		var chunk []api.Pin
@@ -117,7 +118,7 @@ func EachMatch[T any](ctx context.Context, from Scanner, q Query,
 			}
 			taken, last = taken+1, chunk[i]
 		}
-		// After a full page, search on only if Stop limits the scan: the next match may be far away.
+		// After a full page, look for a further match only if Stop limits the scan, which could be long.
 		full := q.Limit > 0 && taken == q.Limit
 		if s.Next == "" || q.Stop == nil && full || q.Stop != nil && q.Stop(s.Scanned) {
 			return s, nil

@@ -20,7 +20,7 @@ import (
 const (
 	// minSizePause is the minimum interval between two rounds that measure pins.
 	minSizePause = time.Second
-	// sizePauseFactor is the pause after a round, as a multiple of its duration.
+	// sizePauseFactor is the pause after a round of measuring, as a multiple of the round's duration.
 	sizePauseFactor = 10
 	// sizeBatch is the number of pins that are measured together.
 	sizeBatch = 256
@@ -55,15 +55,15 @@ func (p *Pinset) settleAll(ctx context.Context) error {
 	}
 }
 
-// settleBatch commits the sizes of the pins that this peer should measure. For a running fetch it
-// commits the size so far, if that exceeds the quota already.
+// settleBatch commits the sizes of the pins that this peer should measure. For a pin that is still
+// being fetched it commits the bytes so far, if they already exceed the quota.
 func (p *Pinset) settleBatch(ctx context.Context, cids []api.Cid) error {
 	fetching, err := p.runningFetches(ctx, cids)
 	if err != nil {
 		return err
 	}
 	var ops []pinset.Op
-	var claims [][]pinset.Claim // for each of ops, the claims of its pin
+	var claims [][]pinset.Claim // claims[i] has the claims on the pin of ops[i]
 	for _, c := range cids {
 		entry, err := p.o.Consensus.Local().Entry(ctx, c)
 		if err != nil {
@@ -74,7 +74,8 @@ func (p *Pinset) settleBatch(ctx context.Context, cids []api.Cid) error {
 			return err
 		}
 		bytes, whole, err := p.measure(ctx, entry.Pin, fetching)
-		if err == nil && (whole || bytes > most) { // the next round retries after an error
+		// A pin whose measurement fails is skipped, and measured again in the next round.
+		if err == nil && (whole || bytes > most) {
 			ops, claims = append(ops, pinset.SettleOp(c, bytes)), append(claims, entry.Claims)
 		}
 	}
@@ -97,7 +98,7 @@ func (p *Pinset) settleBatch(ctx context.Context, cids []api.Cid) error {
 // fetches has the bytes fetched so far, for pins that this peer does not hold yet.
 type fetches map[cid.Cid]uint64
 
-// runningFetches returns the progress of those among the CIDs that this peer is still fetching.
+// runningFetches returns the progress of this peer's unfinished fetches of the given CIDs.
 func (p *Pinset) runningFetches(ctx context.Context, cids []api.Cid) (fetches, error) {
 	found := make(fetches)
 	err := p.o.Reconciler.Unsettled(ctx, reconcile.Survey{Cids: cids},

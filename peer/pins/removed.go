@@ -65,8 +65,9 @@ func (p *Pinset) BeginRemoval(ctx context.Context, r Removal) (id string, err er
 	return id, p.commitEach(ctx, ops)
 }
 
-// Remove is Unpin on condition that the pin has the given revision; 0 means any. Otherwise the
-// error is consensus.ErrConflict. The removal stores the pin, unless it is sharded content.
+// Remove is like Unpin, but fails with consensus.ErrConflict unless the pin has the given revision;
+// 0 means any. It records the pin in the removal with the given ID, for an undo. Sharded content is
+// not recorded.
 func (p *Pinset) Remove(ctx context.Context, id string, c api.Cid, revision uint64) error {
 	for {
 		entry, err := p.currentEntry(ctx, c)
@@ -88,7 +89,8 @@ func (p *Pinset) Remove(ctx context.Context, id string, c api.Cid, revision uint
 		if err != nil {
 			return fmt.Errorf("remember pin of %s: %w", c, err)
 		}
-		if len(data) <= pinset.MaxValueBytes { // larger metadata cannot be stored
+		// A pin with oversized metadata is not recorded, so its removal cannot be undone.
+		if len(data) <= pinset.MaxValueBytes {
 			key := fmt.Sprintf("%s%s/%s/%d", removedSpace, id, c, entry.Revision)
 			ops = append(ops, pinset.SetValueOp(key, data))
 		}
@@ -101,7 +103,7 @@ func (p *Pinset) Remove(ctx context.Context, id string, c api.Cid, revision uint
 	}
 }
 
-// removedClaims lists the claims that entry has and rest lacks.
+// removedClaims lists the claims of the first entry that are missing from the second.
 func removedClaims(entry, rest pinset.Entry) (gone []pinset.Claim) {
 	for _, claim := range entry.Claims {
 		if !rest.Of(claim.Owner).Defined() {
@@ -124,7 +126,7 @@ func (p *Pinset) Removals(ctx context.Context, limit int) (latest []Removal, err
 		id, _, isPin := strings.Cut(strings.TrimPrefix(found[0].Key, removedSpace), "/")
 		from = removedSpace + id + "0" // skips the removal's pins, as "0" sorts after "/"
 		if isPin {
-			continue // a removal without a title is being deleted
+			continue // pin records without a title record belong to a removal that is being deleted
 		}
 		values, err := p.o.Consensus.ValuesBetween(ctx, removedSpace+id+"/", from, maxCountedPins)
 		if err != nil {
@@ -162,7 +164,7 @@ func restorable(ctx context.Context, values []pinset.Value) ([]removedPin, error
 	return gone, nil
 }
 
-// countPins counts CIDs, because the pin of several owners may have been removed in several steps.
+// countPins counts the distinct CIDs of a removal, which may have several records for one CID.
 func countPins(gone []removedPin) int {
 	seen := make(map[api.Cid]bool)
 	for _, pin := range gone {
@@ -182,7 +184,8 @@ func (p *Pinset) UndoRemoval(ctx context.Context, id string) (r Removal, err err
 		return r, badPin("%q is not the ID of a removal", id)
 	}
 	key := removedSpace + id
-	values, err := p.o.Consensus.Values(ctx, key) // the title, then the pins
+	// The first value is the removal's title record, and the others are its pins.
+	values, err := p.o.Consensus.Values(ctx, key)
 	if err != nil {
 		return r, err
 	}
@@ -211,7 +214,7 @@ func (p *Pinset) UndoRemoval(ctx context.Context, id string) (r Removal, err err
 	return r, p.commitEach(ctx, []pinset.Op{pinset.DelValueOp(key)})
 }
 
-// restorePin restores a pin of a removal, and deletes its key there.
+// restorePin restores one pin of a removal, and deletes the removal's record of that pin.
 func (p *Pinset) restorePin(ctx context.Context, gone removedPin, key string) error {
 	for _, claim := range gone.Claims {
 		if err := p.restoreClaim(ctx, gone.Cid, claim); err != nil {
@@ -228,7 +231,7 @@ func (p *Pinset) restoreClaim(ctx context.Context, c api.Cid, claim pinset.Claim
 	}
 	if who := consensus.OwnerOf(ctx); consensus.AccountOf(claim) == who.Name {
 		claim.Account = who.ClaimOf(claim.Owner).Account
-	} else { // it must not count against the caller's quota
+	} else { // another account's claim must not count against the caller's quota
 		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: claim.Owner})
 	}
 	_, err := p.updateEntry(ctx, Write{}, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {

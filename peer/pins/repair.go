@@ -36,10 +36,10 @@ type claimID struct {
 
 // tally compares a counted claim with the records of its resource.
 type tally struct {
-	uses     int    // use count of the claim; 0: there is no claim
-	revision uint64 // of the pin, if there is a claim
-	roots    int    // number of references in the records
-	root     Root   // one of those references
+	uses     int    // the claim's use count; 0 if there is no claim
+	revision uint64 // the pin's revision, if there is a claim
+	roots    int    // the number of references to the CID in the resource's records
+	root     Root   // any one reference to the CID from the resource's records
 }
 
 // Repairs configure a Repair.
@@ -48,7 +48,8 @@ type Repairs struct {
 	HasQuota func(ctx context.Context, account string) (bool, error)
 	// Prefix selects the claims to repair by the beginning of their owner; empty: all.
 	Prefix string
-	// Drops selects the owners whose claims are removed if they have no record. It may be nil.
+	// Drops selects the owners whose claims are deleted, instead of becoming ordinary pins, when no
+	// record refers to them. It may be nil.
 	Drops func(owner string) bool
 	// Unreadable is called with the error of each unreadable record of a RootsByOwner, maybe
 	// repeatedly. It may be nil.
@@ -69,7 +70,7 @@ type repair struct {
 	*Pinset
 	Repairs
 	seed    maphash.Seed
-	limited map[string]bool // the results of HasQuota so far
+	limited map[string]bool // caches the results of HasQuota, by account
 	// unreadableOwners has the prefixes of the owners whose records are unreadable.
 	unreadableOwners map[string]bool
 }
@@ -157,7 +158,8 @@ func (r repair) compareClaims(ctx context.Context,
 	return tallies, err
 }
 
-// eachUse reads the counted claims that Prefix selects, and then the roots of their resources.
+// eachUse visits the counted claims whose owners begin with Repairs.Prefix, and then the roots of
+// their resources.
 func (r repair) eachUse(ctx context.Context, claim func(id claimID, uses int, revision uint64),
 	root func(Root)) error {
 	err := r.eachEntry(ctx, func(e pinset.Entry) error {
@@ -184,7 +186,7 @@ func (r repair) eachUse(ctx context.Context, claim func(id claimID, uses int, re
 	return nil
 }
 
-// eachRoot lists the roots of a resource that Prefix selects.
+// eachRoot lists those roots of a resource whose owners begin with Repairs.Prefix.
 func (r repair) eachRoot(ctx context.Context, resource Resource, f func(Root)) error {
 	if byOwner, ok := resource.(RootsByOwner); ok {
 		return byOwner.RootsOf(ctx, r.Prefix, f, func(prefix string, err error) {
@@ -239,8 +241,8 @@ func (r repair) repairAll(ctx context.Context,
 	return changed, nil
 }
 
-// repairOps returns the operations that repair the claims of some owners on a CID. It skips those
-// that have changed since their tally, and adds them to changed.
+// repairOps returns the operations that repair the claims of some owners on a CID. A claim that has
+// changed since its tally is skipped, and added to the argument changed.
 func (r repair) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tally,
 	changed map[claimID]bool) ([]pinset.Op, error) {
 	entry, err := r.o.Consensus.Local().Entry(ctx, c)
@@ -291,7 +293,7 @@ func (r repair) asAccountPin(ctx context.Context, e pinset.Entry, owner string,
 	charges []pinset.Counted) (pinset.Entry, error) {
 	ofResource := func(c pinset.Claim) bool { return c.Owner == owner }
 	old := e.Claims[slices.IndexFunc(e.Claims, ofResource)]
-	old.Pin.Metadata = nil // it holds the use count, which an account's claim lacks
+	old.Pin.Metadata = nil // the metadata has the use count, which an account's claim lacks
 	account := consensus.AccountOf(old)
 	claim := pinset.Claim{Owner: account, Pin: e.Of(account), Copies: e.ClaimOf(account).Copies}
 	claim, err := r.mergedClaim(ctx, claim, old)

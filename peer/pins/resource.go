@@ -27,8 +27,9 @@ type Resource interface {
 	// Roots calls f for each reference from a record to content, in all accounts. It includes every
 	// change that was acknowledged before the call, and fails if a record is unreadable.
 	Roots(ctx context.Context, f func(Root) error) error
-	// Needs returns why an unpin must keep one of the resource's claims, with the status 409 and the
-	// way to remove it. It returns nil if the claim may go, and any other error if it cannot tell.
+	// Needs returns an error with status 409 if an unpin must keep one of the resource's claims. The
+	// error says why, and how to remove the claim. Needs returns nil if the claim may be removed, and
+	// any other error if it cannot tell.
 	Needs(ctx context.Context, c pinset.Claim) error
 	// HandOver gives the records of an account to another one, and counts them. The operator's account
 	// is "". The core moves their claims afterwards. After an error, a second call moves the rest.
@@ -37,21 +38,21 @@ type Resource interface {
 
 // Kind describes a Resource.
 type Kind struct {
-	Name string // in the plural, such as "buckets"
-	One  string // for messages, such as "a bucket"
+	Name string // the plural name of the resource, such as "buckets"
+	One  string // the singular for messages, such as "a bucket"
 	// ClaimPrefix is the prefix of its claims' owners, see consensus.ClaimPrefix. It is empty if the
 	// resource makes no claims. Only then may the resource keep content without a claim.
 	ClaimPrefix string
-	// Counted claims are made with CommitUses or Keep, and have one use for each of their roots. No
-	// quota removes them later, and a restore repairs them.
+	// Counted means that the resource's claims are made with CommitUses or Keep, and have one use for
+	// each root. An exceeded quota never removes such a claim, and a restore repairs it.
 	Counted bool
 }
 
 // Root is a reference from a record to content, which garbage collection must keep.
 type Root struct {
 	Cid     api.Cid
-	Account string // empty: the operator's
-	Owner   string // of the claim; empty if the content is kept without one
+	Account string // the record's account; empty for the operator
+	Owner   string // the claim's owner; empty if the content is kept without a claim
 	Name    string // for display, like the name of a pin
 }
 
@@ -77,9 +78,9 @@ func (p *Pinset) Register(r Resource) error {
 	return nil
 }
 
-// Resources returns all kinds of resources in the order of a hand-over. A later registration may
-// build on an earlier one, and comes first. The pins come last, because they have the claims of all
-// others.
+// Resources returns all kinds of resources in the order of a hand-over. That is the reverse order
+// of registration, because a resource may build on an earlier one. The pins come last, because they
+// carry the claims of all other resources.
 func (p *Pinset) Resources() []Resource {
 	all := slices.Clone(p.resources)
 	slices.Reverse(all)

@@ -21,11 +21,12 @@ type Restore struct {
 	// members has the capacity that each member first reported, with the bytes that the restore has
 	// assigned to it in Coming. Later reports are ignored, because they omit the blocks in transit.
 	members map[peer.ID]placement.Member
-	holders map[string][]peer.ID // by family: the holders of its first restored version
+	holders map[string][]peer.ID // the holders of each family's first restored version, by family
 }
 
-// minVersionBytes is the size from which a restore remembers the holders of a pin without a family.
-// Any such pin may turn out to be the first version of a later one, but memory is limited.
+// minVersionBytes is the smallest size of a pin without a family whose holders a restore remembers.
+// Any such pin may turn out to have a later version, but remembering all would take too much
+// memory.
 const minVersionBytes = 1 << 20
 
 // BeginRestore returns a Restore, which need not be ended.
@@ -37,9 +38,9 @@ func (p *Pinset) BeginRestore() *Restore {
 type placer struct {
 	cluster placement.Cluster
 	stores  []peer.ID
-	given   map[peer.ID]uint64   // bytes assigned to each member in this attempt
-	earlier map[string][]peer.ID // the holders of families, from the committed batches
-	holders map[string][]peer.ID // the holders of families, from this attempt
+	given   map[peer.ID]uint64   // the bytes that this commit attempt assigns to each member
+	earlier map[string][]peer.ID // the holders of each family in the batches committed so far
+	holders map[string][]peer.ID // the holders that this commit attempt chooses for each family
 }
 
 func (r *Restore) newPlacer(ctx context.Context) (*placer, error) {
@@ -61,7 +62,7 @@ func (r *Restore) newPlacer(ctx context.Context) (*placer, error) {
 		make(map[string][]peer.ID)}, nil
 }
 
-// notePlaced keeps the choices of a placer whose batch is committed.
+// notePlaced records the holders that a placer has chosen, after its batch is committed.
 func (r *Restore) notePlaced(by *placer) {
 	for _, m := range by.cluster.Members {
 		r.members[m.ID] = m
@@ -72,8 +73,8 @@ func (r *Restore) notePlaced(by *placer) {
 	}
 }
 
-// hasUsableHolders reports whether a pin has holders if it needs any, and all of them are storing
-// members.
+// hasUsableHolders reports whether a pin needs no new holders: it is pinned on every peer, or it
+// lists holders that are all storing members.
 func (pl *placer) hasUsableHolders(pin api.Pin) bool {
 	unheld := pin.Type == api.DataType && !pin.IsPinEverywhere() && len(pin.Allocations) == 0
 	return !unheld && !slices.ContainsFunc(pin.Allocations, pl.isNotStoring)
@@ -86,7 +87,7 @@ func (pl *placer) isNotStoring(id peer.ID) bool { return !slices.Contains(pl.sto
 // reports the failure, whereas nobody would try to fetch a pin without a holder.
 func (pl *placer) choose(e pinset.Entry) ([]peer.ID, error) {
 	if e.Pin.IsPinEverywhere() {
-		return []peer.ID{}, nil // clients need a list
+		return []peer.ID{}, nil // clients expect an empty list, not null
 	}
 	pin := placement.PinOf(e)
 	pin.Holders = slices.DeleteFunc(slices.Clone(pin.Holders), pl.isNotStoring)
@@ -94,7 +95,8 @@ func (pl *placer) choose(e pinset.Entry) ([]peer.ID, error) {
 	pin.Max = max(pin.Min, pin.Max)
 	pin.Along.Add, pin.Lacks = pl.family(pin.Key), make(map[peer.ID]uint64)
 	for _, id := range pin.Along.Add {
-		pin.Lacks[id] = 0 // if it does not fit after all, the mover finds another holder
+		// Assume that a version fits on its family's holders. If not, the mover finds another holder.
+		pin.Lacks[id] = 0
 	}
 	if holders := placement.Next(pin, pl.cluster).Begun(pin.Holders); len(holders) > 0 {
 		return holders, nil
@@ -110,7 +112,7 @@ func (pl *placer) choose(e pinset.Entry) ([]peer.ID, error) {
 	}).ID}, nil
 }
 
-// family returns the members that this restore has given another version of a pin.
+// family returns the members to which this restore has assigned a version of the given family.
 func (pl *placer) family(key string) []peer.ID {
 	if holders, found := pl.earlier[key]; found {
 		return holders

@@ -30,8 +30,8 @@ func (p *Pinset) eachEntry(ctx context.Context, f func(pinset.Entry) error) erro
 	return p.eachCounted(ctx, func(entry pinset.Entry, _ []pinset.Counted) error { return f(entry) })
 }
 
-// eachCounted is eachEntry with the charges. Unless ctx is from consensus.AtOneMoment, an entry may
-// have changed since its page was read.
+// eachCounted is like eachEntry, but also passes each pin's charges. Unless ctx is from
+// consensus.AtOneMoment, an entry may have changed since its page was read.
 func (p *Pinset) eachCounted(ctx context.Context,
 	f func(pinset.Entry, []pinset.Counted) error) error {
 	// Pins checks that ctx has an owner, and waits for all acknowledged changes.
@@ -70,13 +70,13 @@ func backupPinOf(e pinset.Entry, counted []pinset.Counted) backup.Pin {
 	return s
 }
 
-// CommitPins is a Restore with one batch, which keeps no current claim.
+// CommitPins runs a Restore of a single batch. It replaces the current claims.
 func (p *Pinset) CommitPins(ctx context.Context, pins []backup.Pin, remove []api.Cid) error {
 	return p.BeginRestore().Commit(ctx, pins, remove, nothingStays)
 }
 
-// Stays reports whether a restore keeps a current claim. revision is that of the claim's pin, and
-// saved says that the backup has a claim of the same owner on it.
+// Stays reports whether a restore keeps a current claim. revision is the revision of the claim's
+// pin. saved is true if the backup has a claim of the same owner on that pin.
 type Stays func(ctx context.Context, c pinset.Claim, revision uint64, saved bool) bool
 
 func nothingStays(context.Context, pinset.Claim, uint64, bool) bool { return false }
@@ -154,7 +154,7 @@ func (p *Pinset) restoreOps(ctx context.Context, pin backup.Pin, place *placer,
 			entry = entry.With(claim)
 		}
 	}
-	if kept.Pin.Defined() { // the current holders have the content
+	if kept.Pin.Defined() { // a pin with a kept claim stays on its current holders
 		entry = p.TrimHolders(ctx, entry)
 	} else {
 		entry.Layout = pinset.Layout{Bytes: pin.Bytes, Family: string(pin.Family)}
@@ -215,7 +215,7 @@ func (p *Pinset) holdersOf(ctx context.Context, pin backup.Pin, entry pinset.Ent
 		return p.TrimHolders(ctx, entry).Pin.Allocations, nil
 	}
 	entry.Pin.Allocations = pin.Allocations
-	if len(current.Allocations) > 0 { // the current holders may have the content
+	if len(current.Allocations) > 0 { // prefer the current holders, which may have the content
 		entry.Pin.Allocations = current.Allocations
 	}
 	if entry.Bytes == 0 {

@@ -13,7 +13,7 @@ import (
 // errSharded reports a pin that only unpinSharded can remove.
 var errSharded = errors.New("sharded content is made of several pins")
 
-// unpinUnsharded is unpinAndTrim, but fails with errSharded for sharded content.
+// unpinUnsharded is like unpinAndTrim, but fails with errSharded for sharded content.
 func (p *Pinset) unpinUnsharded(ctx context.Context, e pinset.Entry) (pinset.Entry, error) {
 	rest, err := p.unpinAndTrim(ctx, e)
 	if err == nil && e.Pin.Type != api.DataType {
@@ -35,10 +35,11 @@ func (p *Pinset) unpinSharded(ctx context.Context, pin api.Pin) error {
 	ops := []pinset.Op{pinset.UnpinOp(pin.Cid), pinset.UnpinOp(*pin.Reference)}
 	seen := make(map[api.Cid]bool)
 	for _, link := range list.Links() {
-		if shard := api.NewCid(link.Cid); !seen[shard] { // equal shards have one pin
+		if shard := api.NewCid(link.Cid); !seen[shard] { // identical shards share one pin
 			seen[shard] = true
 			ops = append(ops, pinset.UnpinOp(shard))
 		}
 	}
-	return p.commitEach(ctx, ops) // other content may have removed the same shard
+	// commitEach ignores a missing pin: a shard shared with other content may be unpinned already.
+	return p.commitEach(ctx, ops)
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
-// pinsPerQuestion is the number of pins in one question of Unheld to the members.
+// pinsPerQuestion is the number of pins that Unheld asks the members about in one request.
 const pinsPerQuestion = 4096
 
 // Unheld lists the recursive pins of the owner of ctx that no reachable member holds. A CAR file
@@ -66,9 +66,10 @@ func (p *Pinset) StoredLinks(ctx context.Context, c cid.Cid) ([]cid.Cid, error) 
 	return dags.DecodeLinks(b)
 }
 
-// Supply reports whether an existing pin needs some of the strays, the blocks from CAR files
-// without a root. It marks them as carfile.Strays.Reach does. The pin's holders fetch them before
-// Supply returns, because a garbage collection would remove them from a peer that is not a holder.
+// Supply reports whether an existing pin needs any stray blocks, which come from CAR files without
+// a root. It marks the needed blocks as carfile.Strays.Reach does. The pin's holders fetch them
+// before Supply returns, because a garbage collection would remove them from a peer that is not a
+// holder.
 func (p *Pinset) Supply(ctx context.Context, root cid.Cid, from *carfile.Strays) (bool, error) {
 	var reached []cid.Cid
 	needs, err := from.Reach(ctx, root, func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {

@@ -15,7 +15,8 @@ import (
 // This file keeps a write from committing holders on which its content does not fit. A holder that
 // seems too small gets a trial: it fetches the content before the commit.
 
-// maxTrials is the number of members that may fail the trial for one pin. Each fills its disk.
+// maxTrials is the number of members that may fail the trial for one pin. It is small, because a
+// failed trial fills the member's disk.
 const maxTrials = 2
 
 // correctRoom returns c with the members' room corrected by the results of this write's fetches.
@@ -36,7 +37,8 @@ func (g *gatheredPin) correctRoom(c placement.Cluster, request *placement.Write,
 		switch {
 		case m.ID == g.lender || slices.Contains(g.passedTrial, m.ID):
 			c.Members[i].Room = max(1, m.Room)
-		case m.ID == self && (g.lender == "" || g.lentForBase): // it has the blocks, or can get them
+		// This peer has the blocks, or has room to fetch them.
+		case m.ID == self && (g.lender == "" || g.lentForBase):
 		case m.ID == self || hopeless || slices.Contains(g.failedTrial, m.ID):
 			c.Members[i].Room = 0
 		}
@@ -44,7 +46,7 @@ func (g *gatheredPin) correctRoom(c placement.Cluster, request *placement.Write,
 	return c
 }
 
-// roomMargin is the room that a member may have lost since its last greeting.
+// roomMargin estimates how much room a member may have lost since it last reported its room.
 func roomMargin(m placement.Member) uint64 { return min(m.Size/10, 256<<20) }
 
 // checkNewHolders returns a *trialNeeded if a new holder may have no room for a pin of so many

@@ -15,7 +15,7 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// notYours refuses to unpin or edit content that only other owners have pinned.
+// notYours returns the error for an unpin or an edit of content that only other owners have pinned.
 func notYours(c api.Cid) error {
 	return httperr.With(http.StatusForbidden, fmt.Errorf(
 		"%s is pinned for somebody else; its owner or an administrator may unpin it", c))
@@ -52,7 +52,7 @@ func (p *Pinset) withoutUnpinnedClaims(ctx context.Context,
 	if e.Of(who.Name).Defined() {
 		return e.Without(func(c pinset.Claim) bool { return c.Owner == who.Name }), nil
 	}
-	var reason error // why the first visible claim that is still needed must stay
+	var reason error // the refusal for the first visible claim that a resource still needs
 	rest := e.Without(func(c pinset.Claim) bool {
 		account := consensus.AccountOf(c)
 		if !who.May(consensus.See, consensus.APin, account) {
@@ -70,7 +70,7 @@ func (p *Pinset) withoutUnpinnedClaims(ctx context.Context,
 	return rest, nil
 }
 
-// whyNeeded returns why a resource needs its claim on a CID, or nil.
+// whyNeeded returns an error that says why a resource still needs its claim on a CID, or nil.
 func (p *Pinset) whyNeeded(ctx context.Context, on api.Cid, c pinset.Claim) error {
 	r := p.resourceOf(c)
 	if r == nil {

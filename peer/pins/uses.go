@@ -25,7 +25,7 @@ type Decide = func(context.Context) ([]records.Use, []pinset.Op, error)
 // Gain is content whose use count a commit may raise. It is gathered before the commit is decided.
 type Gain struct {
 	Cid      api.Cid
-	Previous api.Cid // see records.Use
+	Previous api.Cid // the content's earlier version; see records.Use
 }
 
 // CommitUses commits the operations that decide returns, together with an owner's claims on the
@@ -48,7 +48,8 @@ func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []Gain,
 	return p.commitUses(ctx, w, owner, gained, decide)
 }
 
-// commitUses is CommitUses within a write, which must protect its blocks unless gained is empty.
+// commitUses is like CommitUses, but runs as part of the given Write. If any content is gained, the
+// Write must protect its blocks.
 func (p *Pinset) commitUses(ctx context.Context, w Write, owner string, gained []Gain,
 	decide Decide) (await func(context.Context) error, err error) {
 	pins := make([]api.Pin, len(gained))
@@ -81,8 +82,8 @@ func (p *Pinset) commitUses(ctx context.Context, w Write, owner string, gained [
 	return p.awaitAll(ctx, owner, gathered, done.Index), nil
 }
 
-// awaitAll returns the function that waits for the holders of gathered content. That includes
-// content with an unchanged claim, because the request may retry one whose wait has failed.
+// awaitAll returns the function that waits for the holders of gathered content. It also waits for
+// content whose claim is unchanged, because the request may be a retry after a failed wait.
 func (p *Pinset) awaitAll(ctx context.Context, owner string, gathered gatheredPins,
 	index uint64) func(context.Context) error {
 	var waits []func(context.Context) error
@@ -96,7 +97,7 @@ func (p *Pinset) awaitAll(ctx context.Context, owner string, gathered gatheredPi
 			waits = append(waits, p.awaitHolders(entry.Pin, entry.Of(owner), index, source))
 		}
 		if !entry.Pin.Defined() || !p.o.Reconciler.Wants(entry.Pin) {
-			p.o.Reconciler.Hint(c.Cid) // the reconciler then removes the local pin
+			p.o.Reconciler.Hint(c.Cid) // the reconciler removes the unwanted local pin
 		}
 	}
 	return func(ctx context.Context) error {
@@ -113,11 +114,12 @@ type useChange struct {
 	delta               int // the change of the use count
 	name                string
 	relabeled, uploaded bool
-	previous            api.Cid // see records.Use
-	copiesOf            string  // see records.Use
+	previous            api.Cid // the content's earlier version; see records.Use
+	copiesOf            string  // see records.Use.CopiesOf
 }
 
-// sumUses returns one change for each CID. Decrements come first, to free their bytes.
+// sumUses returns one change for each CID. Decrements come first, so that they free quota for the
+// increments.
 func sumUses(uses []records.Use) []*useChange {
 	var changes []*useChange
 	byCid := make(map[api.Cid]*useChange)
@@ -160,14 +162,15 @@ func (p *Pinset) claimUses(ctx context.Context, w Write, owner string,
 		if err != nil {
 			return nil, err
 		}
-		if change.uploaded { // the upload's temporary claim goes last, so that its holders stay
+		// Remove the upload's temporary claim after adding the use, so that the pin keeps its holders.
+		if change.uploaded {
 			rest := next.Without(temporaryClaimOf(consensus.OwnerOf(ctx).Name, p.o.Now()))
 			next = p.trimHolders(ctx, w, rest)
 		}
 		if !next.Pin.Defined() && !entry.Pin.Defined() {
 			continue
 		}
-		ops = append(ops, next.Counting(nil)...) // keeps the charges in step with the claims
+		ops = append(ops, next.Counting(nil)...) // update the quota charges to match the new claims
 	}
 	return ops, nil
 }
@@ -211,8 +214,8 @@ func (p *Pinset) addUses(ctx context.Context, w Write, entry pinset.Entry, owner
 	return entry.With(claim), nil
 }
 
-// claimUse is Claim for a new use of content. A version stays with the holders of the one before
-// it.
+// claimUse is like Claim, for a new use of content. A new version gets the holders of its earlier
+// version.
 func (p *Pinset) claimUse(ctx context.Context, w Write, entry pinset.Entry, claim pinset.Claim,
 	change useChange) (pinset.Entry, error) {
 	claim.Copies = entry.ClaimOf(claim.Owner).Copies
@@ -238,7 +241,8 @@ func (p *Pinset) claimUse(ctx context.Context, w Write, entry pinset.Entry, clai
 		}
 		if len(previous.Pin.Allocations) > 0 {
 			entry.Family = placement.PinOf(previous).Key
-			entry.Pin.Allocations = nil // the old holders keep copies until the new ones confirm
+			// Replace the pin's holders. The old ones keep their copies until the new ones confirm theirs.
+			entry.Pin.Allocations = nil
 			pin.Allocations = previous.Pin.Allocations
 		}
 	}

@@ -42,7 +42,7 @@ func (p *Pinset) EachValueBetween(ctx context.Context, from, to string,
 		if len(page) < valuesPage {
 			return nil
 		}
-		from = page[len(page)-1].Key + "\x00" // the next possible key
+		from = page[len(page)-1].Key + "\x00" // the smallest key after the page's last key
 	}
 }
 

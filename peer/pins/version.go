@@ -33,7 +33,8 @@ func (p *Pinset) fetchVersion(ctx context.Context, w Write, g *gatheredPin) (err
 }
 
 // askEarlierHolder makes a holder of the earlier version the lender of a pin, unless this peer has
-// either version. If that member fails, lent is false and this peer can still do the work.
+// either version. If that holder fails, lent is false, and this peer can still fetch the content
+// itself.
 func (p *Pinset) askEarlierHolder(ctx context.Context, loan *borrow.Loan,
 	g *gatheredPin) (lent bool, err error) {
 	if here, err := p.o.Node.Has(ctx, g.pin); here || err != nil {
@@ -53,7 +54,8 @@ func (p *Pinset) askEarlierHolder(ctx context.Context, loan *borrow.Loan,
 	if i < 0 {
 		return false, nil
 	}
-	root := g.pin // fetched first, so that only one member searches for unavailable content
+	// Fetch the root block here first, so that only one member searches for unavailable content.
+	root := g.pin
 	root.MaxDepth = 0
 	if err := p.fetchMissing(ctx, root, api.CidUndef, ipfs.GiveUpWhenStalled); err != nil {
 		return false, err
@@ -84,7 +86,7 @@ func (p *Pinset) baseOf(ctx context.Context, pin api.Pin) (api.Cid, error) {
 	return p.o.Node.Base(ctx, pin, pin.PinUpdate)
 }
 
-// checkBaseInPinset returns ipfs.ErrBaseGone if the pinset has lost a result of baseOf.
+// checkBaseInPinset returns ipfs.ErrBaseGone if a base that baseOf returned is no longer pinned.
 func (p *Pinset) checkBaseInPinset(ctx context.Context, base api.Cid) error {
 	if !base.Defined() {
 		return nil

@@ -50,7 +50,8 @@ type Write struct {
 	// gathered is the content of the running commit. It is set only in the copy that commitContent
 	// passes to its callback, and only if the write has a loan.
 	gathered gatheredPins
-	// restoring accepts fewer holders than a claim asks for. The mover adds the others when it can.
+	// restoring makes the write accept fewer holders than a claim asks for. Package mover adds the
+	// missing holders later.
 	restoring bool
 }
 
@@ -132,7 +133,8 @@ func (w Write) noteCommit(err error) {
 	}
 }
 
-// needNotHold reports whether an owner's pin with these options can do without this peer.
+// needNotHold reports whether an owner's pin with these options can be stored on other members
+// only.
 func (p *Pinset) needNotHold(ctx context.Context, owner string, o api.PinOptions) (bool, error) {
 	copies, _, err := p.copiesFor(ctx, Write{}, owner, o)
 	if err != nil {

@@ -75,7 +75,8 @@ func (o *addOptions) add(ctx context.Context, s *cli.Session, args []string) err
 	}
 	last, err := os.Stat(args[len(args)-1])
 	dir := o.wrap || err == nil && last.IsDir()
-	var lines bytes.Buffer // the peer reports each file at once, but may still refuse the pins
+	// Buffer the output: the peer reports each file at once, but may still refuse the pins.
+	var lines bytes.Buffer
 	heldBack := s.PrintingTo(&lines)
 	roots, err := o.upload(ctx, s, args, query, func(added api.AddedOutput, root bool) error {
 		return showAdded(heldBack, added, root)
@@ -83,8 +84,9 @@ func (o *addOptions) add(ctx context.Context, s *cli.Session, args []string) err
 	switch {
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:
 		return stoppedAdd(ctx, s, roots)
-	case err != nil && len(roots) > 1: // earlier roots may already be pinned
-		if pinned, _ := pinnedAmong(ctx, s, roots); pinned != "" { // err matters more than this error
+	case err != nil && len(roots) > 1: // the add failed, but some of its roots may be pinned
+		// A failed lookup only omits the warning; the add's own error is returned.
+		if pinned, _ := pinnedAmong(ctx, s, roots); pinned != "" {
 			s.Warn("pinned, but perhaps on too few peers: %s", pinned)
 		}
 		return err
@@ -108,8 +110,8 @@ func (o *addOptions) add(ctx context.Context, s *cli.Session, args []string) err
 	return awaitHolders(ctx, s, cids)
 }
 
-// upload adds files, and calls each for every added object. It returns the roots, even with an
-// error.
+// upload adds files, and calls the given function for every added object. It returns the roots even
+// with an error.
 func (o *addOptions) upload(ctx context.Context, s *cli.Session, paths []string, query url.Values,
 	each func(added api.AddedOutput, root bool) error) (roots []api.AddedOutput, err error) {
 	content, total, err := o.open(paths, s.Stdin)
@@ -222,7 +224,7 @@ func (o *addOptions) open(args []string,
 }
 
 func (o *addOptions) openPath(path string) (files.DirEntry, uint64, error) {
-	path, err := filepath.Abs(path) // gives "." a name
+	path, err := filepath.Abs(path) // an absolute path gives "." a real base name
 	if err != nil {
 		return nil, 0, fmt.Errorf("add %s: %w", path, err)
 	}
@@ -235,7 +237,7 @@ func (o *addOptions) openPath(path string) (files.DirEntry, uint64, error) {
 		return nil, 0, fmt.Errorf("add: %s is a directory; use --recursive (-r) to add its contents",
 			path)
 	case !info.IsDir() && !info.Mode().IsRegular():
-		file, err := os.Open(path) // a pipe or device
+		file, err := os.Open(path) // the path is a pipe or a device
 		if err != nil {
 			return nil, 0, fmt.Errorf("add: %w", err)
 		}

@@ -99,11 +99,13 @@ func checkCDN(ctx context.Context, s *cli.Session, o cdncheck.Options) error {
 		if f.Repair != "" {
 			line += "\n        " + f.Repair
 		}
-		_ = s.Result(f, short, line) // a failed write fails the command at its end
+		// The session remembers a write error, and fails the command at its end.
+		_ = s.Result(f, short, line)
 	}
 	err := cdncheck.Run(ctx, o)
 	if errors.Is(err, cdncheck.ErrUnreachable) {
-		err = fmt.Errorf("%w%.0w", err, cli.ErrUnreachable) // %.0w wraps it without its text
+		// Make the error match cli.ErrUnreachable; %.0w wraps without adding text.
+		err = fmt.Errorf("%w%.0w", err, cli.ErrUnreachable)
 	}
 	if mistakes > 0 {
 		return cmp.Or(err, fmt.Errorf("%s of %s failed; see docs/operate/cloudflare.md",

@@ -14,7 +14,7 @@ import (
 // copiesResult is the output of the copies command.
 type copiesResult struct {
 	wire.CopyRange
-	// Default marks a bucket or a name that follows the cluster's number.
+	// Default is true for a bucket or a name that uses the cluster's default number of copies.
 	Default bool `json:"default,omitempty"`
 }
 
@@ -57,7 +57,8 @@ func copiesCommand(g *cli.Globals) *cobra.Command {
 		})
 }
 
-// clusterCopies shows or changes the default. It warns if the content is unlikely to fit then.
+// clusterCopies shows or changes the cluster's default number of copies. It warns if the content is
+// unlikely to fit with the new number.
 func clusterCopies(ctx context.Context, s *cli.Session, wanted *wire.CopyRange) error {
 	var before *wire.Room
 	if wanted != nil {
@@ -129,8 +130,8 @@ func nameCopies(ctx context.Context, s *cli.Session, name string, wanted *wire.C
 	return showCopies(ctx, s, n.Copies, wanted)
 }
 
-// showCopies prints copies, or the cluster's default if copies is nil. wanted is the number that
-// the user has just requested, if any.
+// showCopies prints a number of copies, or the cluster's default if the number is nil. wanted is
+// the number that the user has just requested, if any.
 func showCopies(ctx context.Context, s *cli.Session, copies, wanted *wire.CopyRange) error {
 	if copies == nil {
 		r, err := s.API.Replication(ctx)

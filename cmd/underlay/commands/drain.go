@@ -79,7 +79,7 @@ func awaitDrains(ctx context.Context, s *cli.Session, names, ids []string) error
 	return nil
 }
 
-// noteDrains says how to end the drains that outlast the command.
+// noteDrains tells the user how to cancel the drains that continue after the command exits.
 func noteDrains(s *cli.Session, names []string) {
 	s.Note("the drain goes on until \"underlay peers drain --cancel %s\"", strings.Join(names, " "))
 }

@@ -42,7 +42,7 @@ func eventsCommand(g *cli.Globals) *cobra.Command {
 		f.names = make(map[string]string)
 		if s.ForPeople() {
 			f.accounts = s.AccountNames(ctx)
-			ids, _ := members(ctx, s) // on failure IDs are printed instead of names
+			ids, _ := members(ctx, s) // on an error, events show peer IDs instead of names
 			for _, id := range ids {
 				f.names[id.ID.String()] = id.Peername
 			}
@@ -53,7 +53,7 @@ func eventsCommand(g *cli.Globals) *cobra.Command {
 
 // follower prints events, and reconnects when the connection breaks.
 type follower struct {
-	client.EventOptions // for the next connection
+	client.EventOptions // the options for the next connection
 	s                   *cli.Session
 	left                int // events still to print; 0 or less: no limit
 	started             bool
@@ -87,7 +87,7 @@ func (f *follower) print(e client.Event, raw []byte) error {
 		f.Since = e.ID
 	}
 	if again {
-		return nil // each connection begins with a start event
+		return nil // skip the start event that each reconnection repeats
 	}
 	if err := f.line(e, raw); err != nil || e.Type == client.TypeStart {
 		return err
@@ -105,7 +105,7 @@ func (f *follower) line(e client.Event, raw []byte) error {
 	}
 	peer := cmp.Or(f.names[e.Peer], e.Peer)
 	by := ""
-	if peer == e.Name { // membership events have the name already
+	if peer == e.Name { // a membership event already names the peer, so omit the repetition
 		peer = ""
 	}
 	if e.By != "" && f.s.ForPeople() {

@@ -57,7 +57,7 @@ func showID(ctx context.Context, s *cli.Session, _ []string) error {
 // IPFS Cluster version instead.
 func versions(ctx context.Context, s *cli.Session) map[string]string {
 	known := make(map[string]string)
-	seen, _ := s.API.Overview(ctx) // empty on failure
+	seen, _ := s.API.Overview(ctx) // on an error the map of versions is empty
 	for _, p := range seen.Peers {
 		known[p.ID] = p.Version
 	}

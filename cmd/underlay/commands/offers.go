@@ -14,7 +14,7 @@ import (
 // maxOffers bounds the number of pins that a completion offers.
 const maxOffers = 100
 
-// offerPeers offers the names of members, within a comma-separated list.
+// offerPeers returns member names as shell completions for a comma-separated list.
 func offerPeers(ctx context.Context, s *cli.Session, prefix string) (offers []cobra.Completion) {
 	before := prefix[:strings.LastIndexByte(prefix, ',')+1]
 	ids, _ := members(ctx, s)
@@ -26,7 +26,7 @@ func offerPeers(ctx context.Context, s *cli.Session, prefix string) (offers []co
 	return offers
 }
 
-// offerPins offers the CIDs or names of pins.
+// offerPins returns the CIDs or names of pins as shell completions.
 func offerPins(ctx context.Context, s *cli.Session, prefix string) (offers []cobra.Completion) {
 	_ = s.API.Allocations(ctx, client.Selection{}, func(pin api.Pin) error {
 		switch cid := pin.Cid.String(); {

@@ -39,11 +39,11 @@ type clusterFields struct {
 	Peers  []peerOverview `json:"peers"`
 }
 
-// healthFields follow the fields of the features' content in JSON.
+// healthFields are the fields of an overview that follow the features' fields in JSON.
 type healthFields struct {
 	// Alerts are sorted by severity.
 	Alerts []client.Alert `json:"alerts"`
-	// MayLose is null while it is unknown.
+	// MayLose says how many peers the cluster can lose. It is null while that is unknown.
 	MayLose   *wire.Margin    `json:"may_lose"`
 	Room      *wire.Room      `json:"room,omitempty"`
 	Transfers *wire.Transfers `json:"transfers,omitempty"`
@@ -64,7 +64,7 @@ func (o overview) MarshalJSON() ([]byte, error) {
 			return nil, err
 		}
 		if part != nil && string(object) != "{}" {
-			fields = append(fields, object[1:len(object)-1]) // without its braces
+			fields = append(fields, object[1:len(object)-1]) // strip the object's outer braces
 		}
 	}
 	return fmt.Appendf(nil, "{%s}", bytes.Join(fields, []byte(","))), nil
@@ -134,8 +134,8 @@ func readOverview(ctx context.Context, s *cli.Session) (overview, error) {
 	return o, nil
 }
 
-// withOwnCount fetches the status of every pin, and returns the overview with counts made from
-// that.
+// withOwnCount fetches the status of every pin, and returns the overview with the pins counted
+// anew.
 func withOwnCount(ctx context.Context, s *cli.Session, seen wire.Overview) (wire.Overview, error) {
 	var tally pinstatus.Tally
 	byPeer := make(map[string]map[string]int)
@@ -153,7 +153,8 @@ func withOwnCount(ctx context.Context, s *cli.Session, seen wire.Overview) (wire
 	if err != nil {
 		return wire.Overview{}, err
 	}
-	if seen.Copies == nil { // the peer had no counts yet, so fetch again for its alert about copies
+	// The first overview had no counts of copies, so fetch it again to get the alert about copies.
+	if seen.Copies == nil {
 		seen, err = s.API.Overview(ctx)
 		if err != nil {
 			return wire.Overview{}, err
@@ -237,7 +238,7 @@ func (o overview) print(s *cli.Session) {
 	o.printPeers(s)
 }
 
-// printFeatures prints the lines that pick selects from the status of each feature.
+// printFeatures prints some status lines of each feature. The function pick selects the lines.
 func (o overview) printFeatures(s *cli.Session, indent string, pick func(cli.Status) []string) {
 	for _, f := range o.features {
 		for _, line := range pick(f) {

@@ -35,9 +35,9 @@ func listPeers(ctx context.Context, s *cli.Session, _ []string) error {
 	var seen wire.Overview
 	s.BeginTable("NAME", "ROLE", "STATE", "VERSION", "ID", "ADDRESS", "ZONE", "FILL")
 	if s.ForPeople() {
-		consensus, _ := s.API.Consensus(ctx) // on failure the table shows no leader
+		consensus, _ := s.API.Consensus(ctx) // on an error the table shows no leader
 		leader = consensus.Leader
-		seen, _ = s.API.Overview(ctx) // on failure it shows no versions, zones and fill
+		seen, _ = s.API.Overview(ctx) // on an error the table omits versions, zones and disk usage
 	}
 	for _, id := range ids {
 		p, _ := seen.Peer(id.ID.String())
@@ -134,7 +134,8 @@ func readmit(ctx context.Context, s *cli.Session, id string) (api.ID, error) {
 	if fault == nil {
 		return added, nil
 	}
-	ids, _ := members(ctx, s) // on failure the first error is reported
+	// If listing the members fails, the error from adding the peer is returned.
+	ids, _ := members(ctx, s)
 	if found := named(ids, id); len(found) > 0 {
 		return found[0], nil
 	}
@@ -159,7 +160,8 @@ func peersRemoveCommand(g *cli.Globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		self, _ := s.API.ID(ctx) // first, because this peer may be the removed one
+		// Read the API peer's own ID before the removal, because it may be the peer that is removed.
+		self, _ := s.API.ID(ctx)
 		if force {
 			err = s.API.ForceRemovePeer(ctx, id)
 		} else {

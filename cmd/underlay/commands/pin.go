@@ -56,7 +56,8 @@ func pinAddCommand(g *cli.Globals) *cobra.Command {
 		given := slices.Clone(args)
 		cids, err := changeEach(ctx, s, "pinned", args, func(target string) (api.Pin, error) {
 			options := maps.Clone(query)
-			if o.name == "" && !slices.Contains(given, target) { // keep the name that identified the pin
+			// If the user identified the pin by its name, and gave no new one, keep that name.
+			if o.name == "" && !slices.Contains(given, target) {
 				old, err := s.API.Allocation(ctx, target)
 				if err == nil && slices.Contains(given, old.Name) {
 					options.Set("name", old.Name)
@@ -149,7 +150,8 @@ func pinUpdateCommand(g *cli.Globals) *cobra.Command {
 		if err := s.ResolveCIDs(ctx, args[:1]); err != nil {
 			return err
 		}
-		if old, err := s.API.Allocation(ctx, args[0]); err == nil { // otherwise Pin reports the error
+		// If the old pin cannot be read, the request to pin the update reports the error.
+		if old, err := s.API.Allocation(ctx, args[0]); err == nil {
 			args[0] = old.Cid.String()
 		}
 		query := url.Values{"pin-update": {args[0]}}
@@ -221,7 +223,7 @@ func pinRecoverCommand(g *cli.Globals) *cobra.Command {
 		switch {
 		case !wait:
 			return nil
-		case all: // also waits for pins that fail during the wait
+		case all: // with --all, also wait for pins that fail during the wait
 			return awaitNoneFailed(ctx, s)
 		}
 		return awaitHolders(ctx, s, cids)

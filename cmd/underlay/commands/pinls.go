@@ -27,7 +27,7 @@ type listOptions struct {
 	missing  bool
 }
 
-// asksPeers reports whether the list has the progress of the peers.
+// asksPeers reports whether the listing needs each pin's status from the peers.
 func (o listOptions) asksPeers() bool { return len(o.statuses) > 0 || o.missing }
 
 // selection returns the filters that the peer applies.
@@ -100,7 +100,7 @@ func listNamed(ctx context.Context, s *cli.Session, args []string) error {
 	return nil
 }
 
-// pinRows begins a table of pins, and returns the callback that adds one.
+// pinRows begins a table of pins, and returns the callback that adds a pin's row.
 func pinRows(s *cli.Session, limit int) func(api.Pin) error {
 	s.BeginTable("CID", "NAME", "MODE", "COPIES", "PINNED", "EXPIRES")
 	now := time.Now()

@@ -45,7 +45,7 @@ func changeMany(ctx context.Context, s *cli.Session, op string, query url.Values
 	body, writer := io.Pipe()
 	var found findings
 	read := make(chan error, 1)
-	go func() { // ends when body is closed
+	go func() { // the goroutine ends at the latest when the request body is closed
 		defer writer.Close()
 		var err error
 		found, err = writeChanges(writer, list, template)
@@ -74,7 +74,7 @@ func changeMany(ctx context.Context, s *cli.Session, op string, query url.Values
 	if err := s.API.Bulk(ctx, body, show); err != nil {
 		return err
 	}
-	_ = body.Close() // never fails
+	_ = body.Close() // closing a pipe never fails
 	err = <-read
 	for _, fault := range found.faults {
 		err = errors.Join(err, show(fault))
@@ -89,9 +89,9 @@ func changeMany(ctx context.Context, s *cli.Session, op string, query url.Values
 	return err
 }
 
-// checkDocument validates a list that is one JSON document, such as a saved API response that may
-// lack a page. A line-based list may be endless, so only its first entry is read. The returned
-// reader yields the whole list.
+// checkDocument validates a list of pins if it is a single JSON document, such as a saved API
+// response, which may be incomplete. A line-based list may be endless, so only its first entry is
+// read. The returned reader yields the whole list.
 func checkDocument(in io.Reader) (io.Reader, error) {
 	var read bytes.Buffer
 	isDocument, errLines := false, errors.New("the list is not a document")
@@ -120,7 +120,8 @@ func writeChanges(w io.Writer, in io.Reader, template change) (found findings, e
 	written, guessed := 0, false
 	out := json.NewEncoder(buffered)
 	found.notes, err = pinlist.ReadWithNotes(in, template.PinOptions, func(e pinlist.Entry) error {
-		if errors.Is(e.Err, pinlist.ErrColumns) { // accept extra columns, as scripts expect
+		// A line with extra columns is accepted, because scripts rely on that.
+		if errors.Is(e.Err, pinlist.ErrColumns) {
 			e.Err, guessed = nil, template.Op == "pin"
 		}
 		if template.Op == "unpin" && pinlist.InOption(e.Err) {
@@ -134,11 +135,12 @@ func writeChanges(w io.Writer, in io.Reader, template change) (found findings, e
 				client.BulkResult{Line: e.Number, Status: http.StatusBadRequest, Error: e.Err.Error()})
 			return nil
 		}
-		if c, err := parse.CID(e.Cid); err == nil { // otherwise the peer reports the error
+		// An invalid CID is sent as it is, and the peer reports it.
+		if c, err := parse.CID(e.Cid); err == nil {
 			e.Cid = c.String()
 		}
 		for written++; written < e.Number; written++ {
-			_ = buffered.WriteByte('\n') // the next write returns the error
+			_ = buffered.WriteByte('\n') // the buffer keeps a write error, and the next write returns it
 		}
 		return out.Encode(change{template.Op, e.Cid, e.PinOptions})
 	})

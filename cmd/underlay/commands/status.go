@@ -93,10 +93,11 @@ func explainUnpinned(ctx context.Context, s *cli.Session, cid string) error {
 		return fmt.Errorf("%w itself; whether another pin contains it is unknown: %v", errNotPinned, err)
 	}
 	if s.ForPeople() {
-		defer showAnnouncements(ctx, s, cid) // unpinned content can be announced too
+		// Show the CID's announcements last, because unpinned content can be announced too.
+		defer showAnnouncements(ctx, s, cid)
 	}
 	if root == "" {
-		all, _ := members(ctx, s) // after an error no member is known to be down
+		all, _ := members(ctx, s) // on an error the message names no member that is down
 		if i := slices.IndexFunc(all, func(id api.ID) bool { return id.Error != "" }); i >= 0 {
 			return fmt.Errorf("%w itself; a pin on %s, which is down, may contain it", errNotPinned,
 				cli.Printable(nameOf(all[i])))
@@ -110,7 +111,7 @@ func explainUnpinned(ctx context.Context, s *cli.Session, cid string) error {
 	return fmt.Errorf("%w itself, but is kept as long as the pin %s", errNotPinned, root)
 }
 
-// pinAbove returns a pin that contains a block under either CID version, or "".
+// pinAbove returns a pin whose DAG contains the given block, by its CIDv0 or CIDv1, or "".
 func pinAbove(ctx context.Context, s *cli.Session, text string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, searchLimit)
 	defer cancel()

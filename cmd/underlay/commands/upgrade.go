@@ -39,7 +39,7 @@ func upgradeFinishCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// describeUpgrade returns the line of status about an unfinished upgrade, or "".
+// describeUpgrade returns the line of "underlay status" about an unfinished upgrade, or "".
 func describeUpgrade(u *wire.Upgrade) string {
 	switch {
 	case u == nil:

@@ -55,7 +55,7 @@ func awaitGone(ctx context.Context, s *cli.Session, cids []string) error {
 		removed[c] = true
 	}
 	return await(ctx, s, "unpinning", cids, func(info client.PinStatus) (have, want int, err error) {
-		if !removed[info.Cid] { // the CID's other version has a pin too
+		if !removed[info.Cid] { // ignore a remaining pin of the same content under its other CID version
 			return 0, 0, nil
 		}
 		for _, p := range info.Peers {
@@ -130,7 +130,7 @@ func awaitNoneFailed(ctx context.Context, s *cli.Session) error {
 type pollResult struct {
 	unfinished    []string
 	last          client.PinStatus
-	wire.Progress // summed over all peers
+	wire.Progress // the fetch progress, summed over all peers
 }
 
 func (r *pollResult) add(info client.PinStatus) {
@@ -159,7 +159,8 @@ func poll(ctx context.Context, ask func(*pollResult) error) error {
 	return err
 }
 
-// fetched returns the suffix of a progress line. It is empty before the first block.
+// fetched returns the end of a progress line, with the amount fetched. It is empty before the first
+// block arrives.
 func (r *pollResult) fetched() string {
 	if r.Nodes == 0 {
 		return ""

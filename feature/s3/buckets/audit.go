@@ -7,8 +7,8 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// onObject returns the context for one change of an object, which the audit log describes as the
-// verb and the object's address.
+// onObject returns the context for one change of an object. The audit log records that change as
+// the verb, followed by the object's address.
 func (b *Bucket) onObject(ctx context.Context, verb, key string) context.Context {
 	ctx = consensus.AsFrequent(ctx)
 	consensus.Describe(ctx, "%s %s", verb, b.Address(key))
@@ -23,7 +23,8 @@ func (b *Bucket) Address(key string) string {
 	return "s3://" + b.Name + "/" + key
 }
 
-// describeDeletions describes the deletions that take effect in one commit. It names the first.
+// describeDeletions describes the deletions of one commit for the audit log. It names only the
+// first deleted object.
 func (b *Bucket) describeDeletions(ctx context.Context, done []*Deletion) {
 	if len(done) == 0 {
 		return

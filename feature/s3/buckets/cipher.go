@@ -27,14 +27,14 @@ const (
 
 // contentKey encrypts the leaves of one upload. The zero value leaves them as they are.
 type contentKey struct {
-	sealed string // see Content.SealedKey
+	sealed string // the key, sealed for storage in Content.SealedKey
 	block  cipher.Block
 }
 
 // newKey returns a random key.
 func (s *Store) newKey() (contentKey, error) {
 	raw := make([]byte, keyBytes)
-	_, _ = rand.Read(raw) // never fails: it crashes the process instead
+	_, _ = rand.Read(raw) // rand.Read never returns an error
 	return s.sealKey(raw)
 }
 
@@ -55,7 +55,7 @@ func (s *Store) unsealKey(c Content) ([]byte, error) {
 	return s.o.Sealer.Open(keyPlace, sealed)
 }
 
-// keyOf returns the key of content, which is zero unless that is private.
+// keyOf returns the encryption key of private content, and the zero key for other content.
 func (s *Store) keyOf(c Content) (contentKey, error) {
 	if !c.IsPrivate() {
 		return contentKey{}, nil
@@ -78,18 +78,19 @@ func (k contentKey) leaf(data []byte) []byte {
 	}
 	leaf := make([]byte, aes.BlockSize+len(data))
 	counter := leaf[:aes.BlockSize]
-	_, _ = rand.Read(counter) // never fails
+	_, _ = rand.Read(counter) // rand.Read never returns an error
 	cipher.NewCTR(k.block, counter).XORKeyStream(leaf[aes.BlockSize:], data)
 	return leaf
 }
 
-// portion is a range of the bytes in a leaf. Caches share data, so it must not change.
+// portion is a range of the bytes in a leaf. Its data is shared with caches, and must not be
+// modified.
 type portion struct {
 	data   []byte
-	stream cipher.Stream // decrypts data; nil: it is not encrypted
+	stream cipher.Stream // decrypts data; nil if the leaf is not encrypted
 }
 
-// portionOf returns the bytes of a file that a leaf has at from <= offset < to.
+// portionOf returns the range [from, to) of the file bytes in a leaf.
 func (k contentKey) portionOf(leaf []byte, from, to int64) (portion, error) {
 	head := 0
 	if k.block != nil {

@@ -24,14 +24,14 @@ type change struct {
 	ops  []pinset.Op
 	err  error // set if a record has a damaged CID
 
-	notesKind bool // ops has the note that restarts the rewriting of objects
-	endsParts bool // uses may release the parts of an upload
-	unguarded bool // the commit needs a repair afterwards, see compat.go
+	notesKind bool // true if the commit renews the bucket's kind note
+	endsParts bool // true if the commit may release the parts of an upload
+	unguarded bool // true if the commit needs repairIfUnguarded afterwards
 }
 
 func (c *change) add(op pinset.Op) { c.ops = append(c.ops, op) }
 
-// use applies u to each CID of a record.
+// use adds the given use to the commit, once for each CID of the content.
 func (c *change) use(content Content, u records.Use) {
 	for id, err := range content.cids() {
 		if err != nil {
@@ -117,7 +117,7 @@ func (b *Bucket) commit(ctx context.Context, store pins.Store,
 		if mayRequire {
 			c.add(b.s.buckets.Require(c.record()))
 		}
-		// An announced removal learns of this write only through the repair.
+		// If the bucket is being removed, the repair after the commit must cancel that removal.
 		c.unguarded = !mayRequire || c.Closing
 		return nil
 	})

@@ -14,13 +14,13 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// recheckFor bounds how late an unguarded write is expected: after a change of its bucket's kind,
-// and after the finish of the upgrade.
+// recheckFor is how long an unguarded write may still commit after a change of its bucket's kind,
+// or after the upgrade has finished.
 const recheckFor = 3 * time.Hour
 
-// repairIfUnguarded compares the settings with those that a committed change was decided on. It
+// repairIfUnguarded handles changes of the bucket's settings that raced with an unguarded write. It
 // cancels an announced removal, tells the leader of a new kind or a new website, and undoes the
-// write in a removed bucket.
+// write if the bucket was removed.
 func (c *change) repairIfUnguarded(ctx context.Context) error {
 	if !c.unguarded {
 		return nil
@@ -30,7 +30,8 @@ func (c *change) repairIfUnguarded(ctx context.Context) error {
 	if err == nil && now.Closing { // any change of the settings cancels the removal
 		err = now.Change(ctx, func(*Settings) error { return nil })
 	}
-	if err == nil && now.Kind != c.Kind { // the leader may have passed the changed records already
+	// If the kind has changed, the leader's pass may have missed this write, so ask for a new pass.
+	if err == nil && now.Kind != c.Kind {
 		err = c.renewKindNote(ctx)
 	}
 	switch {
@@ -43,7 +44,8 @@ func (c *change) repairIfUnguarded(ctx context.Context) error {
 }
 
 // announceRemoval marks the bucket as closing, and then returns ErrNotEmpty if it has an object.
-// Each writer looks for the mark after its commit, so at least one of the two sees the other.
+// Each writer looks for the mark after its commit, so either the removal sees the object, or the
+// writer sees the mark.
 func (b *Bucket) announceRemoval(ctx context.Context) error {
 	err := b.Change(consensus.AsSideEffect(ctx), func(s *Settings) error {
 		s.Closing = true
@@ -55,8 +57,9 @@ func (b *Bucket) announceRemoval(ctx context.Context) error {
 	return b.checkEmpty(ctx)
 }
 
-// recheckKind finds the versions of unguarded writers that have failed before their repair. It does
-// nothing unless the bucket has lately changed its kind while such writers could exist.
+// recheckKind looks for versions of the wrong kind, which an unguarded write leaves if it fails
+// before its repair. It runs only for a while after a change of kind during which such writes were
+// possible.
 func (b *Bucket) recheckKind(ctx context.Context) error {
 	at, finished := capability.FinishedAt(ctx, b.s.o.State, capability.Finishing)
 	if b.s.o.Now().Sub(b.Turned) >= recheckFor || finished && b.Turned.Sub(at) >= recheckFor {
@@ -65,8 +68,8 @@ func (b *Bucket) recheckKind(ctx context.Context) error {
 	return b.checkVersions(ctx)
 }
 
-// requireReplacement makes the commit fail if the record of a replacement has changed. The fallback
-// rewrites that record.
+// requireReplacement makes the commit fail if the record of a replacement has changed. If commits
+// cannot have requirements yet, it rewrites the record instead.
 func (c *change) requireReplacement(ctx context.Context, r records.Record[Content]) {
 	if consensus.MayRequire(ctx, c.s.o.State) {
 		c.add(c.replacements().Require(r))

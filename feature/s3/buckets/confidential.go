@@ -53,11 +53,12 @@ type askedBucket struct {
 	confidential bool
 }
 
-// EachConcealed calls f for each private bucket that has been on IPFS, with its ID. done means that
-// all its objects are encrypted.
+// EachConcealed calls f with the ID of each private bucket that was once on IPFS. The argument done
+// is true if all objects of the bucket are encrypted by now.
 func (s *Store) EachConcealed(ctx context.Context,
 	f func(id string, since time.Time, done bool)) error {
-	all, err := s.buckets.Readable(ctx, func(records.Unreadable) {}) // a backup reports them
+	// Unreadable buckets are skipped here, because the backup reports them.
+	all, err := s.buckets.Readable(ctx, func(records.Unreadable) {})
 	for _, record := range all {
 		if b := record.Value; b.IsPrivate() && !b.Turned.IsZero() {
 			_, err := s.o.State.Value(ctx, kindNotes+record.ID)
@@ -77,7 +78,7 @@ func (s *Store) EachSaved(f func(id, name string)) backup.Visitor {
 	return backup.Visitor{Again: true,
 		Value: func(v backup.Value) error {
 			if name, ok := strings.CutPrefix(v.Key, s.buckets.Prefix); ok {
-				saved, _ := s.buckets.Codec.Decode(v.Data) // a damaged bucket serves nothing
+				saved, _ := s.buckets.Codec.Decode(v.Data) // a damaged record yields an empty ID
 				f(saved.ID, name)
 			}
 			return nil

@@ -37,7 +37,8 @@ func (b *Bucket) SetCopies(ctx context.Context, copies replication.Copies) error
 		if err != nil {
 			return nil, err
 		}
-		// Rewriting the record makes a concurrent Remove retry, and so delete the copies setting too.
+		// Rewriting the bucket's record makes a concurrent Remove retry, and delete the new copies
+		// setting.
 		return append(ops, b.s.buckets.Set(now.record())), nil
 	})
 	if err != nil {

@@ -22,7 +22,7 @@ type Deletion struct {
 // Delete applies deletions in order and fills in their results. On error, some may have applied.
 func (b *Bucket) Delete(ctx context.Context, all ...*Deletion) error {
 	for len(all) > 0 {
-		n := 1 // a commit changes each key once
+		n := 1 // n is the length of the next batch, in which no key may repeat
 		for n < min(len(all), batch) &&
 			!slices.ContainsFunc(all[:n], func(d *Deletion) bool { return d.Key == all[n].Key }) {
 			n++
@@ -73,7 +73,7 @@ func (c *change) delete(ctx context.Context, d *Deletion) error {
 	return nil
 }
 
-// remove deletes a version permanently. If it is the latest, the one before takes its place.
+// remove deletes a version permanently. If it is the latest, the previous version becomes the head.
 func (c *change) remove(ctx context.Context, head, o Object) error {
 	if err := c.discard(ctx, o); err != nil {
 		return err

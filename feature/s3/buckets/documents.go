@@ -14,10 +14,10 @@ import (
 
 // The names of the documents that this package depends on.
 const (
-	Lifecycle   = "lifecycle"    // the source of a bucket's Rules
-	AccessBlock = "access-block" // the source of Restricted
-	ObjectLock  = "lock"         // the source of Retain
-	SiteConfig  = "website"      // names the error document
+	Lifecycle   = "lifecycle"    // lifecycle rules; parsed into Settings.Rules
+	AccessBlock = "access-block" // public access block; sets Settings.Restricted
+	ObjectLock  = "lock"         // object lock; parsed into Settings.Retain
+	SiteConfig  = "website"      // website configuration, with the error document
 )
 
 // Documents interprets the documents of buckets, see s3.Documents.
@@ -39,7 +39,7 @@ type Action string
 const (
 	ListBucket          Action = "s3:ListBucket"
 	DeleteBucket        Action = "s3:DeleteBucket"
-	GetObject           Action = "s3:GetObject" // includes learning the CID
+	GetObject           Action = "s3:GetObject" // also allows learning an object's CID
 	PutObject           Action = "s3:PutObject"
 	DeleteObject        Action = "s3:DeleteObject"
 	PutBucketWebsite    Action = "s3:PutBucketWebsite"
@@ -51,8 +51,8 @@ const (
 // Act is an action with its arguments.
 type Act struct {
 	Action Action
-	Key    string // empty: the bucket itself
-	List   Query  // for ListBucket
+	Key    string // the object's key; empty for an action on the bucket
+	List   Query  // the query of a ListBucket action
 }
 
 // Permission returns an error with status 403 if the bucket's policy denies an act.
@@ -64,13 +64,13 @@ func (b *Bucket) Permission(r *http.Request) (Permission, error) {
 	return b.s.o.Documents.Permission(r, b)
 }
 
-// maxChecked bounds the number of buckets whose faults are cached. Most requests need them.
+// maxChecked bounds the number of buckets whose document errors (see Bucket.Fault) are cached.
 const maxChecked = 10_000
 
-// checkedDocuments has the faults of one revision of a bucket.
+// checkedDocuments caches the errors in the documents of one revision of a bucket.
 type checkedDocuments struct {
 	revision uint64
-	faults   map[string]error // by kind of document; never changed
+	faults   map[string]error // the error of each invalid document, by its name; read-only
 }
 
 func (s *Store) cachedFaults(name string, revision uint64) (faults map[string]error, ok bool) {
@@ -102,7 +102,7 @@ func (b *Bucket) faults() map[string]error {
 // accepted such documents. They must not allow or delete anything.
 func (b *Bucket) Fault(kind string) error { return b.faults()[kind] }
 
-// Faults describes the faults of all documents.
+// Faults returns a message for each document that cannot be applied as written.
 func (b *Bucket) Faults() (all []string) {
 	faults := b.faults()
 	for _, kind := range slices.Sorted(maps.Keys(faults)) {
@@ -127,7 +127,8 @@ func (s *Store) Faulty(ctx context.Context) (names []string, err error) {
 	return names, nil
 }
 
-// isFaulty decodes the record of a bucket only if its faults are not cached.
+// isFaulty reports whether a bucket has an invalid document or an unreadable record. It decodes the
+// record only on a cache miss.
 func (s *Store) isFaulty(name string, stored pinset.Value) bool {
 	if faults, ok := s.cachedFaults(name, stored.Revision); ok {
 		return len(faults) > 0

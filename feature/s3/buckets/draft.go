@@ -14,15 +14,15 @@ import (
 	"github.com/underlay/underlay/peer/pins"
 )
 
-// maxDrafts bounds the number of websites whose changes a peer follows.
+// maxDrafts bounds the number of websites for which a peer keeps a draft.
 const maxDrafts = 4096
 
 // draft is the folder that this peer last built for a website, with the changes since. It is only
 // in memory, so the first publication after a restart or an election reads all objects.
 type draft struct {
-	root     api.Cid // undefined before the first build
+	root     api.Cid // the folder's CID; undefined before the first build
 	changes  *pinset.Watch
-	errorKey string // of the error document that it was built with
+	errorKey string // the key of the error document when the folder was built
 }
 
 // drafts keeps the drafts between publications, by the ID of their bucket.
@@ -89,7 +89,8 @@ func (b *Bucket) update(d *draft, shown, errorKey string) pins.Store {
 	}
 }
 
-// changedKeys takes the keys whose latest versions may have changed since a draft was built.
+// changedKeys returns and forgets the object keys that may have changed since a draft was built.
+// known is false if the list is incomplete.
 func (b *Bucket) changedKeys(d *draft) (keys []string, known bool) {
 	if d.changes == nil {
 		return nil, false
@@ -98,7 +99,7 @@ func (b *Bucket) changedKeys(d *draft) (keys []string, known bool) {
 	if !complete {
 		return nil, false
 	}
-	long := 0 // changed records of long keys that follow has not visited
+	long := 0 // counts the changed records of long keys that no changed link leads to
 	for _, at := range changed {
 		if strings.HasPrefix(at, b.keyPrefix("l/")) {
 			long++
@@ -120,6 +121,6 @@ func (b *Bucket) changedKeys(d *draft) (keys []string, known bool) {
 		}
 	}
 	follow(b.keyPrefix("o/"), "")
-	// Each change of a long key writes its links. Release 0.3 does not when it deletes one.
+	// The list is incomplete if a long key changed without its links, as when release 0.3 deletes one.
 	return keys, long == 0
 }

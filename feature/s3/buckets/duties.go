@@ -21,17 +21,17 @@ const (
 )
 
 const (
-	// quietPeriod is how long writes must pause before a note is due, so that one sync makes one
-	// version.
+	// quietPeriod is how long writes must pause before the leader acts on a note, so that a burst of
+	// uploads makes one version of a website.
 	quietPeriod = 2 * time.Second
-	// maxDelay is when a note becomes due even if writes never pause.
+	// maxDelay is how long the leader postpones a note at most, even if writes never pause.
 	maxDelay = 5 * time.Minute
 	// The backoff after errNoRoom is minBackoff, plus backoffFactor times the attempt's duration.
 	minBackoff, backoffFactor = 5 * time.Second, 20
 )
 
-// Work returns these errors to keep its note. The retry comes at once for errMore, after the next
-// quietPeriod for errLater, and after the backoff for errNoRoom.
+// The work for a note returns these errors to keep the note. The retry comes at once for errMore,
+// after the next quietPeriod for errLater, and after the backoff for errNoRoom.
 var (
 	errMore   = errors.New("the work goes on after that for other buckets")
 	errLater  = errors.New("the work has to wait")
@@ -63,10 +63,10 @@ type noteWorker struct {
 	s       *Store
 	kind    string
 	work    func(*Bucket, context.Context) error
-	waiting map[string]sighting // by the key of the note
+	waiting map[string]sighting // the pending notes, by their keys
 }
 
-// sighting says when the leader saw a note first, and when it saw its latest revision.
+// sighting records when the leader first saw a note, and when it saw the note's latest revision.
 type sighting struct {
 	revision       uint64
 	first, changed time.Time
@@ -98,7 +98,7 @@ func (w *noteWorker) round(ctx context.Context) (more bool, err error) {
 		began := time.Now()
 		switch err := w.finish(ctx, note); {
 		case errors.Is(err, errMore):
-			waiting[note.Key] = sighting{revision: note.Revision} // due again at once
+			waiting[note.Key] = sighting{revision: note.Revision} // zero times make the note due at once
 		case errors.Is(err, errNoRoom):
 			backoff := minBackoff + backoffFactor*time.Since(began)
 			waiting[note.Key] = sighting{note.Revision, began, began.Add(backoff)}

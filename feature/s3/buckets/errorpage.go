@@ -13,7 +13,7 @@ const errorFile = "404.html"
 func errorKeyIn(config string) string {
 	var parsed struct{ ErrorDocument struct{ Key string } }
 	if xml.Unmarshal([]byte(config), &parsed) != nil || checkKey(parsed.ErrorDocument.Key) != nil {
-		return "" // no object can have such a key
+		return "" // the configuration is invalid, or names no valid object key
 	}
 	return parsed.ErrorDocument.Key
 }

@@ -24,16 +24,16 @@ import (
 	"github.com/underlay/underlay/peer/pins"
 )
 
-// The layout of `ipfs add --cid-version=1`.
+// These limits give files the layout of `ipfs add --cid-version=1`.
 const (
 	leafBytes = 256 << 10
 	maxLinks  = 174
 )
 
-// piece is a node of a file.
+// piece is a node in the DAG of a file.
 type piece struct {
 	cid     cid.Cid
-	size    int64 // of the file's bytes in it, without the counters of private leaves
+	size    int64 // the file bytes below the node, without the counters of encrypted leaves
 	dagSize uint64
 }
 
@@ -42,7 +42,7 @@ type piece struct {
 type tree struct {
 	batch  *ipld.Batch
 	key    contentKey
-	levels [][]piece // the pieces without a parent, leaves first
+	levels [][]piece // the pieces that have no parent yet, by level; level 0 has the leaves
 }
 
 func newTree(ctx context.Context, to Target) *tree {
@@ -150,7 +150,8 @@ func FromReader(r io.Reader) Source {
 				return oneLeaf(ctx, to, data, sum)
 			}
 			storing.Go(func() error {
-				if to.key.block != nil { // the leaf is a copy, so the chunker may reuse data
+				// Encryption copies the data, so the buffer can go back to the chunker's pool.
+				if to.key.block != nil {
 					defer pool.Put(data)
 				}
 				return request.Run(ctx, func() error { return t.addLeaf(ctx, data) })

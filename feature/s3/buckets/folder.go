@@ -20,8 +20,8 @@ import (
 // folders builds nested folders from keys in sorted order. It keeps only one path in memory.
 type folders struct {
 	dag  linkingDAG
-	path []string          // begins with the root, which has no name
-	open []ufsio.Directory // one for each name of path
+	path []string          // the folder names of the current path; the first is the unnamed root
+	open []ufsio.Directory // the unfinished folder for each name in path
 }
 
 // leave stores the innermost open folder, and links it into its parent. It replaces a file with the
@@ -89,7 +89,8 @@ func (f *folders) put(ctx context.Context, o Object) error {
 }
 
 func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission, errorKey string) error {
-	if errorKey != "" { // added first, so that a folder named like errorFile replaces it
+	// Add the error page before the objects, so that a folder with the same name replaces it.
+	if errorKey != "" {
 		page, err := b.shownAt(ctx, errorFile, errorKey)
 		if err != nil {
 			return err
@@ -117,8 +118,9 @@ func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission, errorKe
 	return nil
 }
 
-// asFolder returns the step that stores the current objects as a folder. It reads no content.
-// Unless may is nil, it must allow reading each object. errorKey may name an error document.
+// asFolder returns the step that stores the current objects as a folder. It reads no content. The
+// permission, unless nil, must allow reading each object. errorKey is the key of the error
+// document, or empty.
 func (b *Bucket) asFolder(root *api.Cid, may Permission, errorKey string) pins.Store {
 	return func(ctx context.Context, _ pins.Write, to ipld.DAGService) ([]api.Cid, error) {
 		f := &folders{dag: linkingDAG{to}}
@@ -137,8 +139,8 @@ func (b *Bucket) asFolder(root *api.Cid, may Permission, errorKey string) pins.S
 	}
 }
 
-// Snapshot pins the current objects as a folder, for the owner of ctx, and returns its CID. may
-// must allow listing and reading all of them.
+// Snapshot pins the current objects as a folder, for the owner of ctx, and returns its CID. The
+// permission must allow listing and reading all objects.
 func (b *Bucket) Snapshot(ctx context.Context, may Permission) (root api.Cid, err error) {
 	if err := may(Act{Action: ListBucket}); err != nil {
 		return root, err

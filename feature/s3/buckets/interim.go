@@ -14,11 +14,12 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// maxExtraPins is the number of pins by which parts may exceed an account's max_pins. S3 allows so
-// many parts in one upload.
+// maxExtraPins is the number of pins by which the parts of uploads may exceed an account's
+// max_pins. It equals S3's limit on the parts of one upload.
 const maxExtraPins = 10_000
 
-// InterimPins is a consensus.InterimFinder. A pin is interim if its account uses it only for parts.
+// InterimPins implements consensus.InterimFinder. A pin is interim if its account uses it only for
+// parts of unfinished uploads.
 func (s *Store) InterimPins(ctx context.Context, account string,
 	ops []pinset.Op) (consensus.InterimPins, error) {
 	found := consensus.InterimPins{Before: map[api.Cid]bool{}, After: map[api.Cid]bool{}}

@@ -2,7 +2,7 @@ package buckets
 
 import "context"
 
-// maxRecut bounds the bytes that join reads while the client waits.
+// maxRecut bounds the bytes that join rechunks, because the client waits meanwhile.
 const maxRecut = 1 << 30
 
 // join concatenates files by linking their leaves. If a file ends within a leaf, that would give a
@@ -11,7 +11,8 @@ const maxRecut = 1 << 30
 func (b *Bucket) join(ctx context.Context, to Target, files []Content) (_ Content, err error) {
 	size, aligned := int64(0), true
 	for i, file := range files {
-		if file.SealedKey != to.key.sealed { // it was stored before the bucket became private
+		// A part that was stored before the bucket became private must be encrypted now.
+		if file.SealedKey != to.key.sealed {
 			files[i], err = rewrite(ctx, to, file)
 			if err != nil {
 				return Content{}, err

@@ -26,8 +26,8 @@ const (
 
 // Suffixes for building range bounds. Keys are UTF-8.
 const (
-	nextKey     = "\x00" // makes the smallest key after another
-	endOfPrefix = "\xff" // makes a bound after all keys with a prefix
+	nextKey     = "\x00" // appended to a key, gives the next possible key
+	endOfPrefix = "\xff" // appended to a prefix, sorts after all keys with that prefix
 )
 
 func checkKey(key string) error {
@@ -85,7 +85,8 @@ func (c *change) deleteHead(ctx context.Context, o Object) error {
 	at, links := c.recordKey(o.Key)
 	c.add(pinset.DelValueOp(at).IfRevision(o.revision))
 	for i := len(links) - 1; i >= 0; i-- {
-		link, err := c.objects().Get(ctx, links[i]) // first: a new long key rewrites the link
+		// Read the link before its range: a long key added meanwhile then changes the link's revision.
+		link, err := c.objects().Get(ctx, links[i])
 		if err != nil {
 			return err
 		}
@@ -138,8 +139,8 @@ func (b *Bucket) heads(ctx context.Context, from string) iter.Seq2[Object, error
 	return func(yield func(Object, error) bool) { b.walk(ctx, b.keyPrefix("o/"), "", from, yield) }
 }
 
-// walk yields the heads in the record range prefix, and follows its links. All object keys in the
-// range begin with stems, and from is given without that beginning.
+// walk yields the heads in the records below a prefix, and follows their links. The argument stems
+// is the common beginning of all object keys there. The start key, from, omits that beginning.
 func (b *Bucket) walk(ctx context.Context, prefix, stems, from string,
 	yield func(Object, error) bool) (more bool) {
 	for o, err := range b.between(ctx, prefix+from[:min(len(from), stemBytes)], prefix+endOfPrefix) {

@@ -12,7 +12,8 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// Kind says how a bucket stores objects. It is empty until somebody chooses, which means OnIPFS.
+// Kind says how a bucket stores objects. The empty Kind means that nobody has chosen, and acts as
+// OnIPFS.
 type Kind string
 
 // The kinds of buckets.
@@ -27,7 +28,7 @@ func (s Settings) IsPrivate() bool { return s.Kind == Private }
 // wantsPrivate reports whether a version, or the object of an upload, must be encrypted.
 func (s Settings) wantsPrivate(o Object) bool { return s.IsPrivate() || o.StaysPrivate }
 
-// isOtherKind reports whether the content of a version has to be rewritten.
+// isOtherKind reports whether a version is encrypted but should be on IPFS, or the reverse.
 func (s Settings) isOtherKind(o Object) bool {
 	return o.Exists() && o.IsPrivate() != s.wantsPrivate(o)
 }
@@ -95,7 +96,8 @@ func (b *Bucket) checkVersions(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if o.IsPrivate() { // a backup may have read the bucket before its first private object
+		// A restored bucket may lack HadPrivate, if its record was saved before its first private object.
+		if o.IsPrivate() {
 			if err := b.allowPrivate(ctx); err != nil {
 				return err
 			}
@@ -136,15 +138,16 @@ func (b *Bucket) isBlank(ctx context.Context) (bool, error) {
 	return len(some) == 0, err
 }
 
-// endIfEmpty deletes the bucket's kind note, at the revision note, if the bucket has nothing to
-// rewrite. Otherwise the first objects would make the change of kind look unfinished.
+// endIfEmpty deletes the bucket's kind note if the bucket has nothing to rewrite. The note must
+// still have the given revision. A leftover note would make the change of kind look unfinished once
+// objects arrive.
 func (b *Bucket) endIfEmpty(ctx context.Context, note uint64) error {
 	if empty, err := b.isBlank(ctx); !empty || err != nil {
 		return err
 	}
 	end := pinset.DelValueOp(kindNotes + b.Name).IfRevision(note)
 	err := b.s.commitOne(consensus.AsSideEffect(ctx), end)
-	if errors.Is(err, consensus.ErrConflict) { // a writer has renewed the note
+	if errors.Is(err, consensus.ErrConflict) { // a writer has renewed the kind note, so it stays
 		return nil
 	}
 	return err

@@ -40,10 +40,10 @@ func isFolder(node ipld.Node) bool {
 	return err == nil && described.IsDir()
 }
 
-// linkingDAG stores folders that link to objects, without the content of those.
+// linkingDAG stores folders that link to objects, without storing the objects' content.
 type linkingDAG struct{ ipld.DAGService }
 
-// Add implements ipld.DAGService. Sharded folders try to store their entries too.
+// Add implements ipld.DAGService. It skips stub entries, which sharded folders try to store.
 func (d linkingDAG) Add(ctx context.Context, n ipld.Node) error {
 	if _, stored := n.(entry); stored {
 		return nil

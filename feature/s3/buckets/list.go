@@ -29,7 +29,7 @@ type Page struct {
 	Last, LastVersion string
 }
 
-// FolderOf returns the folder that hides a key; empty: none.
+// FolderOf returns the folder (S3's common prefix) that is listed in place of a key, or "".
 func (q Query) FolderOf(key string) string {
 	rest, ok := strings.CutPrefix(key, q.Prefix)
 	if i := strings.Index(rest, q.Delimiter); ok && q.Delimiter != "" && i >= 0 {

@@ -78,11 +78,12 @@ type Object struct {
 	Upload  string            `json:"upload,omitempty"` // the multipart upload that made it
 	// StaysPrivate marks an object whose upload asked for encryption, whatever the bucket's kind.
 	StaysPrivate bool `json:"private,omitempty"`
-	// NullStamp, in the latest version, is the stamp of an earlier version whose ID is Null.
+	// NullStamp is set only in a key's latest version. It is the Stamp of the earlier version with the
+	// ID Null, if there is one.
 	NullStamp int64 `json:"null,omitempty"`
 
-	at       string // the key of the record
-	revision uint64 // 0: there is none
+	at       string // the key of this version's record in the replicated state
+	revision uint64 // the revision of the version's record; 0 if there is no record
 }
 
 // Lock protects a version from deletion.
@@ -115,7 +116,8 @@ const stampDigits, idLength = 16, 26
 
 func newID(stamp int64) string { return fmt.Sprintf("%016X%s", stamp, rand.Text())[:idLength] }
 
-// stampOf returns the stamp of a version of the key whose latest version is o; 0: there is none.
+// stampOf returns the Stamp of the version with the given ID, or 0. The receiver must be the latest
+// version of the key.
 func (o Object) stampOf(id string) (stamp int64) {
 	switch {
 	case id == o.Version():
@@ -132,7 +134,7 @@ func (b *Bucket) objects() records.Table[Object] {
 	return records.NewTable[Object](b.s.o.State, "")
 }
 
-// earlierAt returns the key of the record of an earlier version. Later ones sort first.
+// earlierAt returns the record key of an earlier version. Newer versions sort first.
 func (b *Bucket) earlierAt(key string, stamp int64) string {
 	return b.keyPrefix(fmt.Sprintf("v/%s/%016x", digest(key), math.MaxInt64-stamp))
 }
@@ -196,7 +198,7 @@ func (b *Bucket) find(ctx context.Context, key, id string) (head, o Object, err 
 			return head, Object{}, ErrNoKey
 		case id == "" || id == head.Version():
 			return head, head, nil
-		case head.revision == seen: // the version cannot have moved between the two reads
+		case head.revision == seen: // the head is unchanged since the last try, so the version is missing
 			return head, Object{}, ErrNoVersion
 		}
 		o, err = b.read(ctx, key, b.earlierAt(key, head.stampOf(id)))

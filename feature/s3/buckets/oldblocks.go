@@ -13,14 +13,15 @@ import (
 // The gateway serves the old blocks of a bucket that has become private until all members have
 // collected garbage. The bucket keeps a mark until then, so that its owner is told.
 
-// oldBlocksID is the ID of the mark.
+// oldBlocksID is the ID of the record that marks a bucket whose unencrypted blocks may still exist.
 const oldBlocksID = "uncollected"
 
 func (b *Bucket) marks() records.Table[struct{}] {
 	return records.NewTable[struct{}](b.s.o.State, b.keyPrefix("k/"))
 }
 
-// Collecting implements pins.Confidential. It removes only the marks from before the collection.
+// Collecting implements pins.Confidential. The returned function removes the marks of uncollected
+// blocks that existed before the garbage collection began.
 func (s *Store) Collecting(ctx context.Context) (done func() error, err error) {
 	all, err := s.List(ctx)
 	if err != nil {
@@ -47,7 +48,8 @@ func (s *Store) Collecting(ctx context.Context) (done func() error, err error) {
 	}, nil
 }
 
-// ShownWithChange is Shown with the state of a change of the kind, and with the readers.
+// ShownWithChange is like Shown, but adds the progress of a change of kind, and who can read the
+// objects.
 func (b *Bucket) ShownWithChange(ctx context.Context) (shown wire.Bucket, err error) {
 	shown = b.Shown()
 	shown.Changing, err = b.Changing(ctx)

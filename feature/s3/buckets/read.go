@@ -31,15 +31,16 @@ type reader struct {
 	ctx        context.Context
 	end        context.CancelFunc
 	dag        ipld.NodeGetter
-	todo       []piece // a stack: the next one is last
+	todo       []piece // a stack of the pieces still to read; the next piece is last
 	skip, left int64   // bytes to skip before the range; bytes left in the range
 	key        contentKey
 	ready      []portion
-	buffer     []byte // pooled; holds the ready leaf if it was read locally
-	remote     bool   // some leaf had to be fetched
+	buffer     []byte // a pooled buffer for the current leaf, if it was read locally
+	remote     bool   // true once a leaf had to be fetched from another member
 }
 
-// newReader returns a reader of files that have the same key, or none.
+// newReader returns a reader of concatenated files, which must share one encryption key or have
+// none.
 func (b *Bucket) newReader(ctx context.Context, from, length int64,
 	files ...Content) (*reader, error) {
 	key, err := b.s.keyOf(files[0])
@@ -70,7 +71,7 @@ func (b *Bucket) Open(ctx context.Context, c Content, from, length int64) (io.Re
 		return nil, err
 	}
 	if err := r.fill(); err != nil && err != io.EOF {
-		_ = r.Close() // never fails
+		_ = r.Close() // closing a reader never fails
 		return nil, err
 	}
 	return r, nil
@@ -119,7 +120,7 @@ func (r *reader) next() (leaf piece, from, to int64, err error) {
 	return leaf, 0, 0, io.ErrUnexpectedEOF
 }
 
-// fill makes some bytes ready, or returns io.EOF.
+// fill loads the next bytes for Read, or returns io.EOF.
 func (r *reader) fill() error {
 	if len(r.ready) > 0 {
 		return nil
@@ -133,8 +134,8 @@ func (r *reader) fill() error {
 	return r.readLeaf()
 }
 
-// readLeaf makes the next leaf ready. Stored leaves pass through one buffer, which needs no
-// allocation and stays in the processor's cache.
+// readLeaf loads the next leaf. Local leaves pass through one buffer, which needs no allocation and
+// stays in the processor's cache.
 func (r *reader) readLeaf() error {
 	p, from, to, err := r.next()
 	if err != nil {
@@ -153,7 +154,7 @@ func (r *reader) readLeaf() error {
 	return r.addReady(leaf, [2]int64{from, to})
 }
 
-// fetchLeaves makes the next leaves ready, and asks for them together.
+// fetchLeaves fetches the next leaves together, up to readAhead of them.
 func (r *reader) fetchLeaves() error {
 	var cids []cid.Cid
 	var parts [][2]int64

@@ -51,15 +51,18 @@ func (b *Bucket) requireEmpty(ctx context.Context) ([]pinset.Op, error) {
 		return nil, err
 	}
 	b.Settings, b.revision = now.Settings, now.revision
-	if err := b.checkEmpty(ctx); err != nil { // fails early, so that the next read is small
+	// Refuse a bucket with objects now, so that listing its leftover links reads few records.
+	if err := b.checkEmpty(ctx); err != nil {
 		return nil, err
 	}
-	// Links of deleted long keys may be left. A new key behind a link writes that link again.
+	// An empty bucket may still have links of deleted long keys. A new key behind such a link changes
+	// the link's revision, which fails the commit.
 	links, err := b.s.o.State.Values(consensus.WithStale(ctx), b.keyPrefix("o/"))
 	if err != nil {
 		return nil, err
 	}
-	if err := b.checkEmpty(ctx); err != nil { // an object may have been added meanwhile
+	// Check again, because an object may have been added before the links were listed.
+	if err := b.checkEmpty(ctx); err != nil {
 		return nil, err
 	}
 	return []pinset.Op{pinset.RequirePrefixOp(b.keyPrefix("o/"), links)}, nil

@@ -22,15 +22,16 @@ func (b *Bucket) replacements() records.Table[Content] {
 	return records.NewTable[Content](b.s.o.State, b.keyPrefix("k/new/"))
 }
 
-// replacementID names the replacement of content. variant tells apart those that cannot be shared.
+// replacementID returns the ID of the replacement for some content. variant distinguishes
+// replacements of the same content that versions cannot share.
 func replacementID(of Content, variant string) string { return of.Cid + "/" + variant }
 
 // original is content that gets a replacement.
 type original struct {
 	Content
-	id      string // of the replacement
+	id      string // the replacement's ID, see replacementID
 	name    string // the object's key
-	imports bool   // the replacement is imported as a CAR file
+	imports bool   // true if the replacement must also be imported as a CAR file
 }
 
 // prepare stores the replacement of some content, unless it exists, and waits for its holders.
@@ -53,7 +54,8 @@ func (b *Bucket) prepare(ctx context.Context, of original, key contentKey) error
 	return err
 }
 
-// quotaAttempts bounds the retries of a commit whose quota other workers have used up meanwhile.
+// quotaAttempts bounds the retries of a commit that exceeds the quota because of concurrent
+// rewrites.
 const quotaAttempts = 4 * rewriters
 
 // storeReplacement stores and claims the replacement of some content. It raises the account's
@@ -87,7 +89,7 @@ func (b *Bucket) storeReplacement(ctx context.Context, of original, key contentK
 	return err
 }
 
-// withRoomFor returns the bucket's account with limits that a replacement fits.
+// withRoomFor returns the bucket's account with its quota raised enough for one replacement.
 func (b *Bucket) withRoomFor(ctx context.Context, of original) (*consensus.Owner, error) {
 	owner := b.s.o.Owner(b.Account)
 	if !owner.Limited() {
@@ -97,7 +99,8 @@ func (b *Bucket) withRoomFor(ctx context.Context, of original) (*consensus.Owner
 	if err != nil {
 		return nil, err
 	}
-	pins, bytes := uint64(1), of.DAGSize+of.DAGSize/1000+100 // with the counters of private leaves
+	// The extra bytes allow for the counter that encryption adds to each leaf.
+	pins, bytes := uint64(1), of.DAGSize+of.DAGSize/1000+100
 	if of.imports {
 		pins, bytes = 2*pins, 2*bytes
 	}
@@ -182,26 +185,27 @@ func (b *Bucket) rewriteVersions(ctx context.Context, all []Object) error {
 
 // rewriteVersion replaces the content of a version, unless the version is gone or the bucket has
 // changed its kind again. Its ID, time, ETag and lock stay.
-func (b *Bucket) rewriteVersion(ctx context.Context, was Object) (err error) {
-	if b, err = b.reload(ctx); err != nil { // the pass may have an outdated bucket and version
+func (b *Bucket) rewriteVersion(ctx context.Context, listed Object) (err error) {
+	if b, err = b.reload(ctx); err != nil { // the pass may have read outdated settings of the bucket
 		return err
 	}
-	if _, _, due, err := b.findDue(ctx, was); !due {
+	if _, _, due, err := b.findDue(ctx, listed); !due {
 		return err
 	}
 	var key contentKey
-	if b.wantsPrivate(was) {
+	if b.wantsPrivate(listed) {
 		if key, err = b.s.newKey(); err != nil {
 			return err
 		}
 	}
-	imports := was.isCAR() && key.block == nil
-	of := original{was.Content, replacementID(was.Content, fmt.Sprint(imports)), was.Key, imports}
+	imports := listed.isCAR() && key.block == nil
+	of := original{listed.Content, replacementID(listed.Content, fmt.Sprint(imports)),
+		listed.Key, imports}
 	if err := b.prepare(ctx, of, key); err != nil {
 		return err
 	}
 	return b.commit(ctx, nil, func(ctx context.Context, c *change) error {
-		head, o, due, err := c.findDue(ctx, was)
+		head, o, due, err := c.findDue(ctx, listed)
 		if !due {
 			return err
 		}
@@ -216,16 +220,16 @@ func (b *Bucket) rewriteVersion(ctx context.Context, was Object) (err error) {
 
 // findDue rereads a version that the pass has read earlier. due reports whether it still needs
 // rewriting.
-func (b *Bucket) findDue(ctx context.Context, was Object) (head, o Object, due bool, err error) {
-	head, o, err = b.find(ctx, was.Key, was.Version())
+func (b *Bucket) findDue(ctx context.Context, listed Object) (head, o Object, due bool, err error) {
+	head, o, err = b.find(ctx, listed.Key, listed.Version())
 	if errors.Is(err, ErrNoKey) || errors.Is(err, ErrNoVersion) {
 		return head, o, false, nil
 	}
-	return head, o, err == nil && o.Content == was.Content && b.isOtherKind(o), err
+	return head, o, err == nil && o.Content == listed.Content && b.isOtherKind(o), err
 }
 
-// encryptParts rewrites the parts that a private bucket still has on IPFS. In the other direction
-// an upload stays private until it is complete.
+// encryptParts encrypts the parts of uploads that a private bucket still has on IPFS. If a bucket
+// moves to IPFS instead, its unfinished uploads stay private until they are complete.
 func (b *Bucket) encryptParts(ctx context.Context) error {
 	if !b.IsPrivate() {
 		return nil
@@ -251,19 +255,19 @@ func (b *Bucket) encryptPartsOf(ctx context.Context, u Upload) error {
 	if err != nil {
 		return err
 	}
-	for _, was := range parts {
-		if was.IsPrivate() {
+	for _, listed := range parts {
+		if listed.IsPrivate() {
 			continue
 		}
-		if err := b.encryptPart(ctx, u, was, key); err != nil {
+		if err := b.encryptPart(ctx, u, listed, key); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (b *Bucket) encryptPart(ctx context.Context, u Upload, was Part, key contentKey) error {
-	of := original{Content: was.Content, id: replacementID(was.Content, u.ID), name: u.Key}
+func (b *Bucket) encryptPart(ctx context.Context, u Upload, listed Part, key contentKey) error {
+	of := original{Content: listed.Content, id: replacementID(listed.Content, u.ID), name: u.Key}
 	if err := b.prepare(ctx, of, key); err != nil {
 		return err
 	}
@@ -272,8 +276,8 @@ func (b *Bucket) encryptPart(ctx context.Context, u Upload, was Part, key conten
 		if err != nil {
 			return err
 		}
-		p, err := c.parts(u.ID).Get(ctx, numbered(was.Number))
-		if err != nil || p.Value.Content != was.Content {
+		p, err := c.parts(u.ID).Get(ctx, numbered(listed.Number))
+		if err != nil || p.Value.Content != listed.Content {
 			return err
 		}
 		p.Value.Content, err = c.replace(ctx, of)

@@ -55,7 +55,8 @@ func (s *Store) RootsOf(ctx context.Context, prefix string, f func(pins.Root),
 	return cmp.Or(err, ctx.Err())
 }
 
-// unreadable describes the error of a record for a report. That never names a private object.
+// unreadable returns the error to report for an unreadable record. The error never names a private
+// object.
 func (b *Bucket) unreadable(err error) error {
 	if b.HadPrivate {
 		return fmt.Errorf("an object of the bucket %s", b.Name)

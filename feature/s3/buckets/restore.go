@@ -26,12 +26,12 @@ import (
 // This file implements restore.Keeper. A restore keeps locked versions, buckets with object lock,
 // its settings, and public access blocks. restorelocks.go has the rules for versions.
 
-// restoring is one restore.
+// restoring is the state of one running restore.
 type restoring struct {
 	s       *Store
 	only    string               // the name of the only bucket to restore, if any
 	before  map[string]*Bucket   // the readable buckets before the restore, by ID
-	locks   map[string]*lockScan // of those with object lock, by ID
+	locks   map[string]*lockScan // the locked versions of each bucket with object lock, by bucket ID
 	skipped map[string]bool      // the IDs of the buckets whose records stay as they are
 	gone    map[string]bool      // the IDs of the buckets that the restore removes or replaces
 	// undone has the revisions of the heads that clients wrote during the restore, and that the
@@ -50,7 +50,7 @@ func (s *Store) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 		gone: make(map[string]bool), undone: make(map[string]uint64), report: from.Report}
 	rules := restore.Rules{Spaces: []string{space.Bucket, space.Object}, Decide: r.decide,
 		Finish: r.finish}
-	// The restore repairs unreadable buckets.
+	// Unreadable buckets are skipped here, because the restore overwrites their records.
 	all, err := s.buckets.Readable(ctx, func(records.Unreadable) {})
 	if err != nil {
 		return rules, fmt.Errorf("list the buckets: %w", err)
@@ -72,7 +72,7 @@ func (s *Store) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 	if len(r.before) == 0 && r.only == "" {
 		return rules, nil
 	}
-	turned := make(map[string]Kind)
+	changedKinds := make(map[string]Kind)
 	err = from.Values([]string{space.Bucket}, func(key string, data []byte) (err error) {
 		if key == s.buckets.Prefix+r.only {
 			if rules.Part, err = r.part(ctx, data); err != nil {
@@ -82,9 +82,9 @@ func (s *Store) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 		if !r.selects(key[strings.LastIndex(key, "/")+1:]) {
 			return nil
 		}
-		return s.findKindChange(ctx, key, data, turned)
+		return s.findKindChange(ctx, key, data, changedKinds)
 	})
-	return rules, cmp.Or(err, refuseKindChanges(turned))
+	return rules, cmp.Or(err, refuseKindChanges(changedKinds))
 }
 
 // Selection implements restore.PartKeeper.
@@ -102,13 +102,13 @@ func (r *restoring) selects(name string) bool { return r.only == "" || r.only ==
 // hasLock reports whether object lock is on, so that a version may be locked at any moment.
 func (s Settings) hasLock() bool { return s.Documents[ObjectLock] != "" }
 
-// continues reports whether the settings are of the saved bucket, and of the same account.
+// continues reports whether the current and the saved settings have the same bucket ID and account.
 func (s Settings) continues(saved Settings) bool {
 	return s.ID == saved.ID && s.Account == saved.Account
 }
 
-// part returns the bucket to restore alone. It includes earlier and later buckets of that name,
-// whose records the restore removes.
+// part returns the restore.Part for restoring a single bucket. The part includes earlier and later
+// buckets of that name, whose records the restore removes.
 func (r *restoring) part(ctx context.Context, data []byte) (*restore.Part, error) {
 	saved, err := r.s.buckets.Codec.Decode(data)
 	if err != nil {
@@ -118,7 +118,7 @@ func (r *restoring) part(ctx context.Context, data []byte) (*restore.Part, error
 	switch {
 	case err != nil && now.Revision == 0:
 		return nil, err
-	case err != nil, now.Revision == 0: // a restore repairs a damaged one
+	case err != nil, now.Revision == 0: // a damaged or missing bucket can always be restored
 	case now.Value.hasLock() && !now.Value.continues(saved):
 		return nil, fault.Errorf(http.StatusConflict, "the bucket %s has object lock, and was replaced "+
 			"or handed over since the backup; restore the backup into another cluster, and copy the "+
@@ -135,10 +135,11 @@ func (r *restoring) part(ctx context.Context, data []byte) (*restore.Part, error
 		Claims:   consensus.ForBucket + r.only + "~"}, nil
 }
 
-// findKindChange adds a bucket's current kind to turned if a saved value predates the end of the
-// bucket's last change of kind.
+// findKindChange checks one saved value of a backup. If the value shows that its bucket has changed
+// kind since the backup, it records the bucket's current kind in the map changedKinds. A change
+// that was running during the backup and has finished since counts too.
 func (s *Store) findKindChange(ctx context.Context, key string, data []byte,
-	turned map[string]Kind) error {
+	changedKinds map[string]Kind) error {
 	name, isNote := strings.CutPrefix(key, kindNotes)
 	name, isRecord := strings.CutPrefix(name, s.buckets.Prefix)
 	if !isNote && !isRecord {
@@ -152,26 +153,26 @@ func (s *Store) findKindChange(ctx context.Context, key string, data []byte,
 		return err
 	}
 	now, damaged := s.buckets.Codec.Decode(stored.Data)
-	if damaged != nil { // the restore will repair the record
+	if damaged != nil { // the restore will overwrite the bucket's damaged record
 		return nil
 	}
 	if isNote {
 		if _, err := s.o.State.Value(ctx, key); !errors.Is(err, state.ErrNotFound) {
-			return err // the change is still running
+			return err // nil if the kind note still exists: the change of kind is still running
 		}
 	} else if saved, _ := s.buckets.Codec.Decode(data); saved.IsPrivate() == now.IsPrivate() {
 		return nil
 	}
-	turned[name] = cmp.Or(now.Kind, OnIPFS)
+	changedKinds[name] = cmp.Or(now.Kind, OnIPFS)
 	return nil
 }
 
 // refuseKindChanges refuses a backup from before these buckets changed their kind. Restoring it
 // could make private objects public again, and its records refer to blocks that were replaced.
-func refuseKindChanges(turned map[string]Kind) error {
+func refuseKindChanges(changedKinds map[string]Kind) error {
 	var changes []string
-	for _, name := range slices.Sorted(maps.Keys(turned)) {
-		changes = append(changes, fmt.Sprintf("the bucket %s became %s", name, turned[name]))
+	for _, name := range slices.Sorted(maps.Keys(changedKinds)) {
+		changes = append(changes, fmt.Sprintf("the bucket %s became %s", name, changedKinds[name]))
 	}
 	if len(changes) == 0 {
 		return nil
@@ -189,7 +190,7 @@ func (r *restoring) decide(ctx context.Context, c *restore.Change) error {
 	}
 	rest, isObject := strings.CutPrefix(c.Key, space.Object+"/")
 	if !isObject {
-		return nil // a note; finish recreates the notes that are still needed
+		return nil // the record is a note; restoring.finish recreates those still needed
 	}
 	id, rest, _ := strings.Cut(rest, "/")
 	if r.skipped[id] {
@@ -210,7 +211,7 @@ func (r *restoring) decide(ctx context.Context, c *restore.Change) error {
 		r.undone[b.keyPrefix("v/"+digest(key)+"/")] = c.Written
 	}
 	if c.Saved.Exists && c.Current.Exists && bytes.Equal(c.Saved.Data, c.Current.Data) {
-		c.Stay() // unchanged, so no write is needed
+		c.Stay() // the saved record equals the current one, so skip the write
 	}
 	b.describeRecord(rest, c)
 	if scan := r.locks[id]; scan != nil {
@@ -225,10 +226,10 @@ func (r *restoring) isUndone(c *restore.Change) bool {
 	return c.Written <= r.undone[c.Key[:strings.LastIndex(c.Key, "/")+1]]
 }
 
-// follow records the outcome for a bucket, which may have changed since the restore began.
+// follow records what the restore does to a bucket, which may have changed since the restore began.
 func (r *restoring) follow(name string, c *restore.Change) {
 	now, absent := r.s.buckets.Codec.Decode(c.Current.Data)
-	if absent != nil { // the record is missing or damaged
+	if absent != nil { // the bucket's current record is missing or damaged
 		return
 	}
 	after, _ := r.s.buckets.Codec.Decode(c.Result.Data)
@@ -240,13 +241,14 @@ func (r *restoring) follow(name string, c *restore.Change) {
 	}
 }
 
-// decideBucket keeps a bucket with object lock, and the restrictions of any other. If such a bucket
-// has another account now, a mix of old and new objects would show them to the wrong one.
+// decideBucket decides how a bucket's record is restored. The current object lock and public access
+// block stay. A bucket with object lock is not restored at all if it was replaced or handed over,
+// because a mix of old and new objects would expose some to the wrong account.
 func (r *restoring) decideBucket(name string, c *restore.Change) error {
 	c.Describe("buckets", name)
 	codec := r.s.buckets.Codec
 	now, absent := codec.Decode(c.Current.Data)
-	if absent != nil { // the record is missing or damaged
+	if absent != nil { // the bucket's current record is missing or damaged
 		return nil
 	}
 	saved, lacking := codec.Decode(c.Saved.Data)
@@ -263,13 +265,14 @@ func (r *restoring) decideBucket(name string, c *restore.Change) error {
 	case lacking != nil:
 		return nil
 	}
-	after, _ := codec.Decode(c.Saved.Data) // a copy with documents of its own
+	after, _ := codec.Decode(c.Saved.Data) // decode again, so that edits do not change saved.Documents
 	if after.Documents == nil {
 		after.Documents = make(map[string]string)
 	}
 	if lock := now.Documents[ObjectLock]; lock != "" && saved.ID == now.ID {
 		after.Versioning, after.Retain, after.Documents[ObjectLock] = now.Versioning, now.Retain, lock
-		after.HadPrivate = after.HadPrivate || now.HadPrivate // for the versions that stay
+		// Locked private versions may survive the restore.
+		after.HadPrivate = after.HadPrivate || now.HadPrivate
 		if lock != saved.Documents[ObjectLock] {
 			c.Kept("settings of object lock", name)
 		}
@@ -332,7 +335,8 @@ func (r *restoring) finish(ctx context.Context) error {
 			}
 			r.report(b.unreadable(damage))
 		}
-		if b.Site.On && (r.only != "" || b.hasLock()) { // its website shows other objects
+		// The restored objects may differ from the published website, so publish it again.
+		if b.Site.On && (r.only != "" || b.hasLock()) {
 			if err := r.s.commitOne(ctx, b.note(siteNotes)); err != nil {
 				return fmt.Errorf("publish the bucket %s: %w", b.Name, err)
 			}

@@ -21,10 +21,10 @@ const (
 	compliance = "COMPLIANCE"
 )
 
-// protects reports whether the lock forbids a deletion at a time.
+// protects reports whether the lock forbids a deletion at the given time.
 func (l Lock) protects(now time.Time) bool { return l.Held() || l.Mode != "" && l.Until.After(now) }
 
-// atLeast returns the lock with all the protection that another one gives at a time.
+// atLeast returns the lock, strengthened to protect at least as much as the other lock does now.
 func (l Lock) atLeast(other Lock, now time.Time) Lock {
 	if other.Held() {
 		l.Legal = other.Legal
@@ -47,7 +47,8 @@ type lockScan struct {
 	// needed has the links that lead to locked versions, and the key prefixes of those versions'
 	// layouts.
 	needed map[string]bool
-	// stems has the beginnings of the locked versions' long keys, by the range of a link.
+	// stems has the leading parts of the long keys with locked versions. It is indexed by the record
+	// prefix that each key's link leads to.
 	stems map[string]string
 }
 
@@ -61,7 +62,7 @@ func (b *Bucket) newLockScan() *lockScan {
 	return &lockScan{Bucket: b, needed: make(map[string]bool), stems: make(map[string]string)}
 }
 
-// rescan finds the locks that were set on a key since the scan. s may be nil.
+// rescan finds the locks that were set on a key after the first scan. The receiver may be nil.
 func (s *lockScan) rescan(ctx context.Context, rest string, c *restore.Change) error {
 	key, isHead := strings.CutPrefix(rest, "o/")
 	if s == nil || !isHead || !c.Current.Exists || c.Written == 0 && len(key) < stemBytes {
@@ -71,7 +72,8 @@ func (s *lockScan) rescan(ctx context.Context, rest string, c *restore.Change) e
 	return err
 }
 
-// scan is like walk, but continues after a damaged record. It reports whether it has found a lock.
+// scan records the locked versions below a record prefix, following links like Bucket.walk. It
+// continues after a damaged record, and reports whether it has found a lock.
 func (s *lockScan) scan(ctx context.Context, prefix, stems string) (found bool, err error) {
 	for from := prefix; ; {
 		page, err := s.s.o.State.ValuesBetween(ctx, from, prefix+endOfPrefix, batch)
@@ -178,7 +180,8 @@ func (s *lockScan) decideInPlace(c *restore.Change) error {
 	return s.set(c, saved)
 }
 
-// strengthen gives a saved version the protection that it has now, and reports a change.
+// strengthen gives a saved version the lock protection of its current record. It reports whether
+// the saved version has changed.
 func (s *lockScan) strengthen(saved *Object, now Object, c *restore.Change) bool {
 	lock := saved.Lock.atLeast(now.Lock, s.s.o.Now())
 	if lock.equals(saved.Lock) {
@@ -204,7 +207,8 @@ func (s *lockScan) decideHead(ctx context.Context, key string, c *restore.Change
 	if err != nil || len(locked) == 0 {
 		return err
 	}
-	saved, _ := s.objects().Codec.Decode(c.Saved.Data) // Stamp is 0 if none is readable
+	// Without a readable saved head, saved.Stamp is 0.
+	saved, _ := s.objects().Codec.Decode(c.Saved.Data)
 	null := saved.stampOf(Null)
 	for _, o := range locked {
 		if o.Stamp == saved.Stamp {
@@ -224,7 +228,7 @@ func (s *lockScan) decideHead(ctx context.Context, key string, c *restore.Change
 		if saved.Stamp != 0 {
 			c.Also = append(c.Also, s.objects().Put(s.earlierAt(key, saved.Stamp), saved))
 		}
-	} else if top.Latest && top.Stamp < saved.Stamp { // the later versions were deleted
+	} else if top.Latest && top.Stamp < saved.Stamp { // newer versions were deleted since the backup
 		c.Also = append(c.Also, s.objects().Put(s.earlierAt(key, top.Stamp), top))
 	}
 	moves := func(o Object) bool { return o.Stamp == head.Stamp && !o.Latest }

@@ -19,7 +19,7 @@ import (
 type folderUpdate struct {
 	*Bucket
 	dag      linkingDAG
-	errorKey string // of the error document; may be empty
+	errorKey string // the key of the website's error document, or empty
 }
 
 // root returns the new root folder.
@@ -35,8 +35,8 @@ func (r folderUpdate) root(ctx context.Context, old cid.Cid, keys []string) (ipl
 	return r.folder(ctx, node, "", keys)
 }
 
-// folder returns the folder for a prefix, after the keys with the given remainders have changed.
-// old is nil for a new folder.
+// folder returns the updated folder for a key prefix. The changed keys are given without that
+// prefix. old is nil for a new folder.
 func (r folderUpdate) folder(ctx context.Context, old ipld.Node, prefix string,
 	changed []string) (ipld.Node, error) {
 	dir, err := r.open(old)
@@ -80,22 +80,22 @@ func (r folderUpdate) folder(ctx context.Context, old ipld.Node, prefix string,
 	return node, nil
 }
 
-// groupByName groups paths by their first name. Each group has the remainders after its slash.
+// groupByName groups paths by their first component. Each group lists the rest of its paths.
 func groupByName(paths []string) map[string][]string {
 	groups := make(map[string][]string)
 	for _, path := range paths {
 		name, rest, isFolder := strings.Cut(path, "/")
 		if isFolder {
 			groups[name] = append(groups[name], rest)
-		} else if name != "" && groups[name] == nil { // "" is the key of the folder itself
+		} else if name != "" && groups[name] == nil { // an empty name is the folder's own key
 			groups[name] = []string{}
 		}
 	}
 	return groups
 }
 
-// open returns a folder for changes. A sharded one stays sharded: boxo would unshard it depending
-// on the order of the changes, and by another threshold than it shards with.
+// open opens a folder for changes. A sharded folder stays sharded, because boxo's unsharding
+// depends on the order of the changes, and uses a different threshold than its sharding.
 func (r folderUpdate) open(node ipld.Node) (ufsio.Directory, error) {
 	if node == nil {
 		return r.dag.newFolder()
@@ -114,7 +114,7 @@ func (r folderUpdate) open(node ipld.Node) (ufsio.Directory, error) {
 }
 
 // entry returns the folder or the file for a key, or nil. A folder hides a file of the same name.
-// changed has the remainders of the changed keys in that folder.
+// changed lists the changed keys in that folder, relative to it.
 func (r folderUpdate) entry(ctx context.Context, old ipld.Node, key string,
 	changed []string) (ipld.Node, error) {
 	if !isFolder(old) {

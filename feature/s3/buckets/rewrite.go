@@ -25,7 +25,7 @@ import (
 const (
 	// rewriters is the number of keys that are rewritten at a time.
 	rewriters = 16
-	// The bounds of the pause after a pass with a failure, which grows with its duration.
+	// These bound the pause after a failed pass. A longer pass gets a longer pause.
 	firstRetry, lastRetry = 10 * time.Second, time.Hour
 )
 
@@ -35,13 +35,14 @@ type pass struct {
 	Note    uint64 `json:"note"`            // the revision of the bucket's note when the pass began
 	From    string `json:"from,omitempty"`  // the next key
 	Again   bool   `json:"again,omitempty"` // an earlier pass has reached the last key
-	// Versions and Bytes count the content before From.
+	// Versions and Bytes count the content under the keys before From, which the pass has visited.
 	Versions uint64 `json:"versions,omitempty"`
 	Bytes    uint64 `json:"bytes,omitempty"`
-	// Problem is a failure in this pass.
+	// Problem is the text of the first error in this pass, if any.
 	Problem string    `json:"problem,omitempty"`
 	Began   time.Time `json:"began"`
-	// Retry is when the next pass starts after one with a Problem. A renewed note starts it earlier.
+	// Retry is when the next pass starts if this one had a Problem. A renewed kind note starts it
+	// earlier.
 	Retry time.Time `json:"retry,omitzero"`
 }
 
@@ -77,7 +78,7 @@ func (b *Bucket) currentPass(ctx context.Context) (_ records.Record[pass], note 
 	return p, noted.Revision, nil
 }
 
-// Changing returns the progress of a change of the kind, or nil if all objects have their kind.
+// Changing returns the progress of a change of the bucket's kind, or nil if no change is running.
 func (b *Bucket) Changing(ctx context.Context) (*wire.KindChange, error) {
 	p, note, err := b.currentPass(ctx)
 	if err != nil || note == 0 {
@@ -101,7 +102,8 @@ func (b *Bucket) Changing(ctx context.Context) (*wire.KindChange, error) {
 	return shown, nil
 }
 
-// rewriteSome continues the pass for a while. It returns nil when all objects have their kind.
+// rewriteSome continues the pass for a limited time. It returns nil when all objects match the
+// bucket's kind.
 func (b *Bucket) rewriteSome(ctx context.Context) error {
 	ctx = consensus.WithMaintenance(ctx)
 	p, note, err := b.currentPass(ctx)
@@ -158,7 +160,7 @@ func (b *Bucket) continuePass(ctx context.Context, p *pass) (ended bool, err err
 	var workers errgroup.Group
 	var failure sync.Once
 	workers.SetLimit(rewriters)
-	defer func() { _ = workers.Wait() }() // the workers write to p
+	defer func() { _ = workers.Wait() }() // wait for the workers, because they update the pass
 	run := func(work func() error) {
 		workers.Go(func() error {
 			if err := work(); err != nil {
@@ -197,7 +199,8 @@ func (b *Bucket) versions(ctx context.Context, head Object) iter.Seq2[Object, er
 	}
 }
 
-// versionsToRewrite counts the versions of a key in p, and returns those of the other kind.
+// versionsToRewrite adds the versions of a key to the pass's counts, and returns those that do not
+// match the bucket's kind.
 func (b *Bucket) versionsToRewrite(ctx context.Context, head Object, p *pass) (others []Object,
 	err error) {
 	for o, err := range b.versions(ctx, head) {

@@ -60,7 +60,7 @@ func (b *Bucket) PublishWith(ctx context.Context, config string) error {
 		}
 		return nil
 	})
-	if errors.Is(err, ErrNeedsIPFS) { // it has become private meanwhile
+	if errors.Is(err, ErrNeedsIPFS) { // the bucket has become private meanwhile
 		b.Site = Site{On: true, IPNS: name.IPNS}
 		return errors.Join(err, b.takeDown(ctx))
 	}
@@ -74,7 +74,7 @@ func (b *Bucket) PublishWith(ctx context.Context, config string) error {
 	return b.shareOwnCopies(ctx)
 }
 
-// checkFree refuses a name that follows another bucket.
+// checkFree returns an error if the name is already the website of another bucket.
 func (b *Bucket) checkFree(ctx context.Context, name wire.Name) error {
 	all, err := b.s.List(b.asOwner(ctx))
 	if err != nil {
@@ -88,9 +88,10 @@ func (b *Bucket) checkFree(ctx context.Context, name wire.Name) error {
 	return nil
 }
 
-// FollowedBy returns the bucket whose changes replace the versions of a name, or "".
+// FollowedBy returns the bucket whose changes are published under a name, or "".
 func (s *Store) FollowedBy(ctx context.Context, name wire.Name) (string, error) {
-	all, _, err := s.Readable(consensus.AsOperator(ctx)) // unreadable ones publish nothing
+	// Unreadable buckets are skipped, because they publish nothing.
+	all, _, err := s.Readable(consensus.AsOperator(ctx))
 	for _, b := range all {
 		mayPublish := b.Account == "" || b.Account == name.Account ||
 			slices.Contains(name.Editors, b.Account)
@@ -183,7 +184,8 @@ func (b *Bucket) republish(ctx context.Context) error {
 	if !b.Site.On {
 		return nil
 	}
-	ctx = consensus.WithActor(ctx, consensus.ByCluster) // a version combines many clients' writes
+	// The cluster is the actor, because a website version combines the writes of many clients.
+	ctx = consensus.WithActor(ctx, consensus.ByCluster)
 	refused, err := b.updateName(ctx)
 	if err != nil {
 		return err
@@ -224,7 +226,7 @@ func (b *Bucket) addVersion(ctx context.Context, name wire.Name) (siteRefusal, e
 	switch {
 	case err == nil:
 		return siteRefusal{}, nil
-	case errors.Is(err, sites.ErrNotUp): // the retry records the reason
+	case errors.Is(err, sites.ErrNotUp): // the name was taken down; the retry records that reason
 		return siteRefusal{b.Site.Problem, errLater}, nil
 	case overQuota:
 		return siteRefusal{fmt.Sprintf("%s; each kept version of the website counts, so run "+

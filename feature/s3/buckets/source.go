@@ -19,8 +19,8 @@ type Target struct {
 	key    contentKey
 }
 
-// Same returns a Source for content that the cluster already has. It shares the blocks and their
-// key, unless only one of the content and the target is private.
+// Same returns a Source for content that the cluster already has. It reuses the blocks and their
+// key. If the content is private and the target is not, or the reverse, it stores the bytes again.
 func Same(c Content) Source {
 	return func(ctx context.Context, to Target) (Content, error) {
 		if c.IsPrivate() == (to.key.block != nil) {
@@ -45,8 +45,8 @@ func rewrite(ctx context.Context, to Target, c Content) (Content, error) {
 	return again, nil
 }
 
-// storeStep returns the step of a commit that fills in a Content. It imports a CAR file only if
-// that is not private.
+// storeStep returns the step of a commit that stores a Source and writes the result to c. It
+// imports a CAR file only if the content is not private.
 func (b *Bucket) storeStep(from Source, key contentKey, c *Content, isCAR bool) pins.Store {
 	return func(ctx context.Context, w pins.Write, to ipld.DAGService) (_ []api.Cid, err error) {
 		if key.block == nil {
@@ -56,7 +56,7 @@ func (b *Bucket) storeStep(from Source, key contentKey, c *Content, isCAR bool) 
 		if err != nil {
 			return nil, err
 		}
-		c.Imported = "" // a copied Content may have it set
+		c.Imported = "" // a copied object must not inherit the original's imported root
 		file, err := api.DecodeCid(c.Cid)
 		if err != nil {
 			return nil, err
@@ -73,8 +73,8 @@ func (b *Bucket) storeStep(from Source, key contentKey, c *Content, isCAR bool) 
 	}
 }
 
-// whileOnIPFS stops storing plaintext when its bucket has become private. Only large files come in
-// batches.
+// whileOnIPFS is a DAGService that refuses batches of plaintext once its bucket has become private.
+// Small files are not stored in batches, and skip this check.
 type whileOnIPFS struct {
 	ipld.DAGService
 	bucket *Bucket

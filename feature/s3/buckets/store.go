@@ -27,31 +27,33 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// Options are all required.
+// Options configure a Store. All are required.
 type Options struct {
 	State     *consensus.Consensus
 	Pins      *pins.Pinset
 	Sites     *sites.Sites
-	DAG       ipld.NodeGetter                      // reads from all members
+	DAG       ipld.NodeGetter                      // reads blocks from any member
 	Owner     func(account string) consensus.Owner // returns an account with its quota
-	Now       func() time.Time                     // by the clocks of all members
+	Now       func() time.Time                     // the cluster's time, from all members' clocks
 	Documents Documents
 	// CheckCopies returns an error unless the cluster can give existing content these copies.
 	CheckCopies func(context.Context, replication.Copies) error
 	Sealer      Sealer
-	DefaultKind Kind // of a bucket that is created without one; may be empty
+	DefaultKind Kind // the kind of a bucket created without one; may be empty
 }
 
 // Store manages a cluster's buckets. It is safe for concurrent use.
 type Store struct {
 	o       Options
 	buckets records.Table[Settings]
-	checked *lru.Cache[string, checkedDocuments] // by the name of the bucket
+	// checked caches the errors in each bucket's documents, by bucket name.
+	checked *lru.Cache[string, checkedDocuments]
 	drafts  drafts
-	// rewriteSlice is the time after which a rewriting saves its progress, and yields to others.
+	// rewriteSlice is how long the leader rewrites one bucket before it saves its progress and turns
+	// to other buckets.
 	rewriteSlice time.Duration
-	extraPins    uint64             // see maxExtraPins
-	preparing    singleflight.Group // deduplicates prepare, by the replacement's record key
+	extraPins    uint64             // maxExtraPins, or less in tests
+	preparing    singleflight.Group // merges concurrent calls of prepare for the same replacement
 	lastAsked    atomic.Pointer[askedBucket]
 }
 
@@ -82,13 +84,14 @@ type Settings struct {
 	Kind       Kind      `json:"kind,omitempty"`
 	// Turned is when the bucket last became private, or ceased to be.
 	Turned time.Time `json:"turned,omitzero"`
-	// HadPrivate is set before the first private object, and stays.
+	// HadPrivate is set before the bucket's first private object is stored, and is never cleared.
 	HadPrivate bool `json:"had_private,omitempty"`
 	// Restricted buckets stay private, because their public access block says so.
 	Restricted bool `json:"restricted,omitempty"`
 	// Documents are settings that only package s3 reads, such as the policy.
 	Documents map[string]string `json:"documents"`
-	// Closing announces a removal to writers that do not require the settings, see compat.go.
+	// Closing announces the bucket's removal to writers whose commits cannot depend on this record;
+	// see compat.go.
 	Closing bool `json:"closing,omitempty"`
 }
 
@@ -107,7 +110,7 @@ type Bucket struct {
 
 	s        *Store
 	revision uint64
-	payer    *consensus.Owner // replaces the account, with other limits; nil: none
+	payer    *consensus.Owner // if not nil, pays in place of the bucket's account, with a raised quota
 }
 
 func (s *Store) bucketOf(r records.Record[Settings]) *Bucket {
@@ -180,7 +183,8 @@ func (s *Store) Create(ctx context.Context, name string, with Settings) error {
 	if !validName(name) {
 		return fmt.Errorf("%.64q: %w", name, ErrBadName)
 	}
-	if strings.Contains(name, "..") { // a build before 0.3 may have created it
+	// A name with ".." is invalid, but a bucket that a build before 0.3 created with one still exists.
+	if strings.Contains(name, "..") {
 		_, err := s.Bucket(ctx, name)
 		if errors.Is(err, ErrNoBucket) {
 			return fmt.Errorf("%q: %w", name, ErrBadName)
@@ -211,7 +215,7 @@ func validName(name string) bool {
 	_, notIP := netip.ParseAddr(name)
 	return len(name) >= 3 && len(name) <= 63 && notIP != nil && strings.Trim(name, ".-") == name &&
 		strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789.-") == "" &&
-		name != "healthz" && name != "readyz" // the paths of the health checks
+		name != "healthz" && name != "readyz" // these names are the URL paths of the health checks
 }
 
 // reload returns the bucket as this peer knows it now.
@@ -291,7 +295,7 @@ func (b *Bucket) Give(ctx context.Context, account string) error {
 }
 
 // asOwner returns a context for work on behalf of the bucket's account, charged to its quota. A
-// context without an owner gains none.
+// context that has no owner still has none afterwards.
 func (b *Bucket) asOwner(ctx context.Context) context.Context {
 	if consensus.CheckOwner(ctx) != nil {
 		return ctx

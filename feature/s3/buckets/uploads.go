@@ -33,13 +33,13 @@ type Part struct {
 	Modified time.Time `json:"modified"`
 }
 
-// Extent is a finished object's record of a part.
+// Extent describes one part of a completed multipart upload.
 type Extent struct {
 	Size     int64  `json:"size"`
 	Checksum string `json:"sum,omitempty"`
 }
 
-// layout is a record with a batch of extents.
+// layout is a record that lists some of the parts of a completed multipart upload.
 type layout struct {
 	Extents []Extent `json:"extents"`
 }
@@ -48,7 +48,7 @@ func (b *Bucket) uploads() records.Table[Upload] {
 	return records.NewTable[Upload](b.s.o.State, b.keyPrefix("u/"))
 }
 
-// partRecords begins the keys of all parts in a bucket.
+// partRecords is the key prefix of the records of all upload parts in a bucket.
 const partRecords = "p/"
 
 func (b *Bucket) parts(upload string) records.Table[Part] {
@@ -73,7 +73,7 @@ func valuesOf[T any](ctx context.Context, t records.Table[T]) (values []T, err e
 	return values, nil
 }
 
-// Begin starts an upload of o. by names the client.
+// Begin starts a multipart upload of an object. The argument by names the client.
 func (b *Bucket) Begin(ctx context.Context, o Object, by string) (Upload, error) {
 	if err := checkKey(o.Key); err != nil {
 		return Upload{}, err
@@ -140,8 +140,8 @@ func (b *Bucket) Extents(ctx context.Context, o Object) (all []Extent, err error
 	return all, nil
 }
 
-// PutPart stores a part, replacing any with the same number. It is as durable as an object,
-// but its pin is interim.
+// PutPart stores a part, replacing any with the same number. A part is as durable as an object, but
+// its pin may exceed the account's pin limit; see InterimPins.
 func (b *Bucket) PutPart(ctx context.Context, u Upload, number int32, from Source) (Part, error) {
 	p := Part{Number: number, Modified: b.s.o.Now().UTC()}
 	key, err := b.keyOfUpload(ctx, u)
@@ -254,7 +254,8 @@ func (b *Bucket) Complete(ctx context.Context, u Upload, parts []Part,
 	for i, p := range parts {
 		files[i], extents[i] = p.Content, Extent{p.Size, p.Checksum.Value}
 	}
-	now, err := b.Upload(ctx, u.Key, u.ID) // it may have got its key after the caller read it
+	// Read the upload again, because it may have become private since the caller read it.
+	now, err := b.Upload(ctx, u.Key, u.ID)
 	if err != nil {
 		return o, err
 	}

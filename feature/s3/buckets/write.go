@@ -27,7 +27,7 @@ func (b *Bucket) Put(ctx context.Context, o Object, from Source, when Condition)
 	return b.put(ctx, o, from, key, when, func(context.Context, *change) error { return nil })
 }
 
-// put is Put with a given key, and with further changes in the same commit.
+// put is like Put, but takes the encryption key, and further changes for the same commit.
 func (b *Bucket) put(ctx context.Context, o Object, from Source, key contentKey, when Condition,
 	also func(context.Context, *change) error) (stored Object, err error) {
 	allowed := func(ctx context.Context) (Object, error) {
@@ -37,7 +37,8 @@ func (b *Bucket) put(ctx context.Context, o Object, from Source, key contentKey,
 		}
 		return head, when.check(head)
 	}
-	if _, err := allowed(ctx); err != nil { // before the client sends the content
+	// Check the condition early, before the client sends the content.
+	if _, err := allowed(ctx); err != nil {
 		return o, err
 	}
 	store := b.storeStep(from, key, &o.Content, o.isCAR())
@@ -61,8 +62,8 @@ func (b *Bucket) put(ctx context.Context, o Object, from Source, key contentKey,
 // CidMeta is the metadata in which clients get the CID of an object, unless they set their own.
 const CidMeta = "cid"
 
-// withoutEcho drops a CID that a client has read as metadata and sent back, with a copy or a
-// changed version. It would hide the CID of later content.
+// withoutEcho removes the metadata CidMeta if a client has merely read it and sent it back, as with
+// a copy. The stored value would hide the CID of later content.
 func withoutEcho(o, replaced Object) Object {
 	if own := o.Meta[CidMeta]; own != "" && (own == o.Root() || own == replaced.Root()) {
 		o.Meta = maps.Clone(o.Meta)
@@ -76,7 +77,8 @@ func (b *Bucket) Fits(bytes int64) error {
 	return b.s.o.State.CheckSize(b.s.o.Owner(b.Account), uint64(max(bytes, 0)))
 }
 
-// push makes o the latest version. Unless versioning is enabled, it replaces the one called Null.
+// push makes an object the latest version of its key. Unless versioning is enabled, it replaces the
+// version with the ID Null.
 func (c *change) push(ctx context.Context, head, o Object) (Object, error) {
 	o.Stamp = max(c.s.o.Now().UnixNano(), head.Stamp+1)
 	o.ID, o.NullStamp = "", 0

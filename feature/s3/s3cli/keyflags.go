@@ -38,7 +38,7 @@ func addKeyFlags(cmd *cobra.Command) *keyFlags {
 	return f
 }
 
-// apply sets the fields of a request whose flags were given.
+// apply copies the flags that the user has given into a request.
 func (f *keyFlags) apply(r *client.GrantRequest) error {
 	switch {
 	case f.private && f.onIPFS:
@@ -90,7 +90,7 @@ func keyUpdateCommand(k accountscli.Credentials) *cobra.Command {
 	})
 }
 
-// kindOfKey returns the kind of a key's new buckets, for a table.
+// kindOfKey returns the table cell for the kind of the buckets that an S3 key creates.
 func kindOfKey(key client.Grant) string {
 	if !key.CreatesBuckets() {
 		return "-"
@@ -98,7 +98,7 @@ func kindOfKey(key client.Grant) string {
 	return cmp.Or(key.Kind, "default")
 }
 
-// limitOfKey returns the flag that limits a key, for a table.
+// limitOfKey returns the table cell with the flag that restricts an S3 key.
 func limitOfKey(key client.Grant) string {
 	switch {
 	case key.NoDelete:
@@ -115,7 +115,7 @@ func askKind(s *cli.Session) (kind string, err error) {
 	if !ok {
 		return "", nil
 	}
-	before, err := term.MakeRaw(int(in.Fd())) // so that Ctrl-C ends the input
+	before, err := term.MakeRaw(int(in.Fd())) // in raw mode Ctrl-C ends the input
 	if err != nil {
 		return "", fmt.Errorf("prepare the terminal: %w; use --private or --on-ipfs", err)
 	}
@@ -126,7 +126,7 @@ func askKind(s *cli.Session) (kind string, err error) {
 	}{in, s.Stderr})
 }
 
-// readKind asks until it gets an answer.
+// readKind prompts for the kind of new buckets until it gets a valid answer.
 func readKind(raw io.ReadWriter) (string, error) {
 	t := term.NewTerminal(raw, "Should the new buckets of this key be private? [Y/n] ")
 	fmt.Fprint(t, "A private bucket is encrypted. Reading it needs a key or a link.\n"+

@@ -107,7 +107,7 @@ func listedBucket(ctx context.Context, s *cli.Session, name string) (wire.Bucket
 	return wire.Bucket{}, err
 }
 
-// checkPublishing refuses to publish a private bucket by accident.
+// checkPublishing refuses to move a private bucket to IPFS unless the user has confirmed that.
 func checkPublishing(ctx context.Context, s *cli.Session, name string, confirmed bool) error {
 	b, err := listedBucket(ctx, s, name)
 	if err != nil || confirmed || b.Kind != wire.Private {

@@ -33,7 +33,7 @@ func listBuckets(ctx context.Context, s *cli.Session, _ []string) error {
 		"WEBSITE"), "KIND", "READERS")...)
 	accounts := s.AccountNames(ctx)
 	for _, listed := range all {
-		objects, size := "-", "-" // if the policy denies a listing
+		objects, size := "-", "-" // the dashes remain if the bucket's policy denies a listing
 		b, err := s.API.Bucket(ctx, listed.Name)
 		switch {
 		case cli.IsStatus(err, http.StatusForbidden):

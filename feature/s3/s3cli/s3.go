@@ -141,7 +141,8 @@ func printS3Key(ctx context.Context, s *cli.Session, key wire.S3Key) error {
 		key.Endpoint = "http://127.0.0.1:9098"
 	}
 	if there, everywhere := cli.ReachedFrom(s.API.URL(), key.Endpoint); everywhere {
-		if strings.HasPrefix(s.API.URL(), "https:") { // a balancer may add TLS
+		// If the API is reached by HTTPS, assume that the same load balancer adds TLS to S3.
+		if strings.HasPrefix(s.API.URL(), "https:") {
 			there.Scheme = "https"
 		}
 		key.Endpoint = there.String()

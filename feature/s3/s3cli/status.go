@@ -20,7 +20,7 @@ func s3Status(ctx context.Context, s *cli.Session, o wire.Overview) cli.Status {
 	if o.Leader == "" {
 		return cli.Status{}
 	}
-	all, _ := s.API.Buckets(ctx) // releases before 0.3 have none
+	all, _ := s.API.Buckets(ctx) // on an error, as from a release before 0.3, no buckets are listed
 	fields := bucketFields{exposedBuckets: exposedAmong(all)}
 	for _, b := range all {
 		fields.Buckets = append(fields.Buckets, b.Name)
@@ -40,9 +40,9 @@ func s3Status(ctx context.Context, s *cli.Session, o wire.Overview) cli.Status {
 
 // exposedBuckets names the buckets that are more public than their owners may think.
 type exposedBuckets struct {
-	// Unchosen ones are on IPFS because nobody has chosen their kind.
+	// Unchosen lists the buckets that are on IPFS because nobody has chosen their kind.
 	Unchosen []string `json:"unchosen_buckets,omitempty"`
-	// Uncollected ones are private, but their old blocks are still there.
+	// Uncollected lists the private buckets whose old, unencrypted blocks still exist.
 	Uncollected []string `json:"uncollected_buckets,omitempty"`
 }
 

@@ -94,7 +94,8 @@ func contentOf(ctx context.Context, s *cli.Session, denied []string) (rules []st
 		ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 		for _, below := range []string{"", "/index.html"} {
 			found, err := s.API.Resolve(ctx, rule+below)
-			if err != nil && (below == "" || ctx.Err() != nil) { // a missing index.html is normal
+			// Report a failed lookup, unless only the optional index.html is missing.
+			if err != nil && (below == "" || ctx.Err() != nil) {
 				failed = errors.Join(failed,
 					fmt.Errorf("find the CID of %s: %w", cli.Printable(rule+below), err))
 				break
@@ -123,10 +124,11 @@ func denyRemoveCommand(g *cli.Globals) *cobra.Command {
 			return err
 		}
 		var paths []string
-		defer func() { warnDenied(ctx, s, paths...) }() // other rules may still cover the paths
+		// Finally, warn if other rules still deny the paths.
+		defer func() { warnDenied(ctx, s, paths...) }()
 		for _, text := range args {
 			rule, err := s.API.DenyRuleFor(ctx, text)
-			if err == nil { // a peer of a release before 0.4 cannot tell
+			if err == nil { // a peer before release 0.4 cannot return the rule, so the path gets no warning
 				paths = append(paths, rule)
 			}
 			switch {
@@ -143,7 +145,7 @@ func denyRemoveCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// allow removes one rule, and prints that.
+// allow removes one deny rule, and prints a confirmation.
 func allow(ctx context.Context, s *cli.Session, rule string) error {
 	if err := s.API.Allow(ctx, rule); err != nil {
 		return err
@@ -198,7 +200,8 @@ func denyListCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// labelsOf returns the label for each rule of a published name that the caller may list.
+// labelsOf maps each rule that denies a published name to the name's label. It covers only the
+// names that the caller may list.
 func labelsOf(ctx context.Context, s *cli.Session, rules []wire.DenyRule) map[string]string {
 	if !s.ForPeople() || len(rules) == 0 {
 		return nil
@@ -216,7 +219,7 @@ func labelsOf(ctx context.Context, s *cli.Session, rules []wire.DenyRule) map[st
 	return byRule
 }
 
-// offerRules offers the deny rules, with their reasons.
+// offerRules returns the deny rules, with their reasons, as shell completions.
 func offerRules(ctx context.Context, s *cli.Session, _ string) (offers []cobra.Completion) {
 	all, _ := s.API.Denied(ctx)
 	for _, r := range all {

@@ -19,7 +19,7 @@ const trailWait = 5 * time.Second
 type trail struct {
 	// forms are equivalent paths: the rule itself, and the remaining path from each resolved CID.
 	forms []string
-	// missing means that the path certainly leads nowhere. It is false if that is unknown.
+	// missing is true if the path certainly does not exist, and false if it exists or that is unknown.
 	missing bool
 }
 
@@ -44,7 +44,7 @@ func followRule(ctx context.Context, s *cli.Session, rule string) trail {
 		t.forms = append(t.forms, strings.Join(append([]string{at}, steps[i:]...), "/"))
 		var err error
 		if at, err = s.API.ResolveOffline(ctx, at+"/"+step); err != nil {
-			// Foreign text of kubo: the RPC API has no codes.
+			// Foreign text of kubo: its RPC API has no error code for a missing link.
 			t.missing = i < len(steps) && strings.Contains(err.Error(), "no link named")
 			return t
 		}
@@ -68,7 +68,8 @@ func (t trail) isDeniedBy(r wire.DenyRule) bool {
 	})
 }
 
-// withoutCodec returns the same text for all forms of the CID in a path.
+// withoutCodec normalizes the CID in a path, so that all versions and codecs of a CID compare
+// equal.
 func withoutCodec(path string) string {
 	root, below := splitRule(path)
 	text, isContent := strings.CutPrefix(root, "/ipfs/")

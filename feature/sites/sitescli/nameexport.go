@@ -59,7 +59,8 @@ func printKey(ctx context.Context, s *cli.Session, name string) error {
 	return err
 }
 
-// saveKey creates the file first, so that no key is exported in vain. A failure leaves no file.
+// saveKey exports a name's key to a new file. It creates the file first, so that no key is exported
+// in vain. A failure leaves no file.
 func saveKey(ctx context.Context, s *cli.Session, name, path string) (wire.ExportedKey, error) {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {

@@ -69,7 +69,7 @@ func namesListCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// notesOn describes the settings that few names have, and the person behind the last change.
+// notesOn describes a name's uncommon settings, and says who made its last change.
 func notesOn(n wire.Name, accounts wire.AccountNames) string {
 	var notes []string
 	if n.SPA {
@@ -185,7 +185,7 @@ func namesCheckCommand(g *cli.Globals) *cobra.Command {
 // warnTakenDown warns if a name is taken down or denied, so that visitors cannot get its content.
 func warnTakenDown(ctx context.Context, s *cli.Session, name string) {
 	switch n, err := s.API.Name(ctx, name); {
-	case err != nil: // only for warnings
+	case err != nil: // if the name cannot be read, no warning is printed
 	case n.Gone != nil:
 		s.Warn("warning: %s is taken down, so visitors get an error page; \"underlay names up %s\" "+
 			"brings it back", n.Label, n.Label)
@@ -213,11 +213,11 @@ func namesGiveCommand(g *cli.Globals) *cobra.Command {
 
 // bucketsOf returns the buckets that are published as a name, among those the caller may list.
 func bucketsOf(ctx context.Context, s *cli.Session, n wire.Name) []wire.Bucket {
-	all, _ := s.API.Buckets(ctx) // only for warnings
+	all, _ := s.API.Buckets(ctx) // on an error the list is empty, which only suppresses a warning
 	return slices.DeleteFunc(all, func(b wire.Bucket) bool { return b.Website != n.IPNS })
 }
 
-// changeName makes one change to a name, and prints the text that done returns.
+// changeName makes one change to a name, and prints the message that the callback done returns.
 func changeName(ctx context.Context, s *cli.Session, name string, change wire.NameRequest,
 	done func(wire.Name) string) error {
 	n, err := s.API.ChangeName(ctx, name, change)
@@ -317,7 +317,8 @@ func namesSetCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// replaceHosts is changeName for a new list of hosts. It warns about the hosts that it removes.
+// replaceHosts is like changeName, for a new list of hosts. It warns about the hosts that it
+// removes.
 func replaceHosts(ctx context.Context, s *cli.Session, name string, change wire.NameRequest,
 	done func(wire.Name) string) error {
 	before, unknown := s.API.Name(ctx, name)
@@ -380,7 +381,7 @@ func namesRemoveCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// offerNames offers the published names.
+// offerNames returns the published names as shell completions.
 func offerNames(ctx context.Context, s *cli.Session, _ string) (offers []cobra.Completion) {
 	all, _ := s.API.Names(ctx)
 	for _, n := range all {

@@ -55,7 +55,7 @@ func repositoryPath(ctx context.Context, folder string) string {
 	git := func(args ...string) string {
 		command := exec.CommandContext(ctx, "git", args...)
 		command.Dir = folder
-		out, _ := command.Output() // empty without Git or a repository
+		out, _ := command.Output() // the output is empty if Git or the repository is missing
 		return strings.TrimRight(string(out), "/\r\n")
 	}
 	remote, _, _ := strings.Cut(git("config", "--get", "remote.origin.url"), "?")

@@ -68,7 +68,8 @@ func (o *publishOptions) publish(ctx context.Context, s *cli.Session, args []str
 	case missing != nil:
 		change.Cid = c.String()
 	case info.IsDir():
-		abs, _ := filepath.Abs(source) // on failure --name is required
+		// On an error no name is derived from the folder, so --name is required.
+		abs, _ := filepath.Abs(source)
 		name = cmp.Or(name, parse.Label(filepath.Base(abs)))
 		change.Project = projectOf(ctx, source, o.name == "")
 	case o.spa:
@@ -88,7 +89,8 @@ func (o *publishOptions) publish(ctx context.Context, s *cli.Session, args []str
 func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, name string,
 	change wire.NameRequest) error {
 	existing, err := s.API.Name(ctx, name)
-	if cli.IsStatus(err, http.StatusNotFound) && name != parse.Label(name) { // use name as the title
+	// If the given name is not a valid label, it becomes the title, and the label is derived from it.
+	if cli.IsStatus(err, http.StatusNotFound) && name != parse.Label(name) {
 		change.Title = cmp.Or(o.title, name)
 		name = parse.Label(name)
 		existing, err = s.API.Name(ctx, name)
@@ -103,7 +105,8 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 	if !o.replace && !o.preview {
 		change.Over = cmp.Or(existing.Current().Cid, existing.Current().Path, wire.OverNothing)
 	}
-	if o.flags.Changed("spa") && o.spa != existing.SPA { // only if changed: it may need more rights
+	// Send the SPA setting only if it changes, because setting it may need more rights.
+	if o.flags.Changed("spa") && o.spa != existing.SPA {
 		change.SPA = &o.spa
 	}
 	change.Uploaded = change.Cid == ""
@@ -127,7 +130,8 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 	return s.Result(n, address, address)
 }
 
-// goLive checks a change and then makes it. If the peer cannot check, the warnings come afterwards.
+// goLive asks the peer to check a change of a name, and then applies the change. If the peer cannot
+// check in advance, the warnings are printed afterwards.
 func (o *publishOptions) goLive(ctx context.Context, s *cli.Session, name string,
 	change wire.NameRequest) (wire.Name, error) {
 	warnings, unchecked := s.API.CheckName(ctx, name, change)
@@ -136,7 +140,8 @@ func (o *publishOptions) goLive(ctx context.Context, s *cli.Session, name string
 		return wire.Name{}, err
 	}
 	n, err := s.API.ChangeName(ctx, name, change)
-	if refusesField(err, "project") { // an older peer; the field is optional
+	// Older peers refuse the optional field "project", so retry without it.
+	if refusesField(err, "project") {
 		change.Project = ""
 		n, err = s.API.ChangeName(ctx, name, change)
 	}
@@ -160,7 +165,7 @@ func (o *publishOptions) goLive(ctx context.Context, s *cli.Session, name string
 	return n, nil
 }
 
-// showWarnings prints warnings. --quiet hides all but the breaking ones.
+// showWarnings prints warnings. With --quiet it prints only those about a broken website.
 func showWarnings(s *cli.Session, warnings []wire.Warning) {
 	for _, w := range warnings {
 		if w.Breaks || !s.Quiet {
@@ -169,7 +174,7 @@ func showWarnings(s *cli.Session, warnings []wire.Warning) {
 	}
 }
 
-// confirm asks on a terminal before a version breaks a website.
+// confirm asks the user on a terminal before publishing a version that would break the website.
 func (o *publishOptions) confirm(ctx context.Context, s *cli.Session,
 	warnings []wire.Warning) error {
 	in, ok := s.Terminal()

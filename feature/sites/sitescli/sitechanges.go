@@ -32,7 +32,7 @@ type changeFile struct {
 
 // Close implements io.Closer. It may be called twice.
 func (f *changeFile) Close() error {
-	_ = f.file.Close() // nothing of it is kept
+	_ = f.file.Close() // an error is harmless, because the file is deleted next
 	return os.RemoveAll(f.file.Name())
 }
 
@@ -80,9 +80,10 @@ func findChanges(ctx context.Context, site *siteFiles, options url.Values, top w
 // outline is the DAG of a new version, without the content of its leaves.
 type outline struct {
 	root  cid.Cid
-	nodes map[cid.Cid]blocks.Block // nil for a leaf
-	paths map[string]cid.Cid       // of the files and folders
-	known map[cid.Cid]bool         // the current version has these, with all blocks below them
+	nodes map[cid.Cid]blocks.Block // the blocks of the DAG, with nil in place of each leaf
+	paths map[string]cid.Cid       // the CID of each file and folder, by path
+	// known marks the blocks that the current version has, with all their descendants.
+	known map[cid.Cid]bool
 }
 
 func outlineOf(ctx context.Context, site *siteFiles, params api.AddParams) (*outline, error) {
@@ -90,7 +91,8 @@ func outlineOf(ctx context.Context, site *siteFiles, params api.AddParams) (*out
 		known: make(map[cid.Cid]bool)}
 	keep := blockSink{take: func(node ipld.Node) (err error) {
 		c := node.Cid()
-		if o.nodes[c] = nil; c.Type() != cid.Raw { // the adder may still change the node
+		// Keep a copy of each inner node's bytes, because the adder may still change the node.
+		if o.nodes[c] = nil; c.Type() != cid.Raw {
 			o.nodes[c], err = blocks.NewBlockWithCid(node.RawData(), c)
 		}
 		return err
@@ -105,7 +107,8 @@ func outlineOf(ctx context.Context, site *siteFiles, params api.AddParams) (*out
 	return o, err
 }
 
-// notePaths reads the output of an adder, which does not always close its channel.
+// notePaths records the CID of each path that an adder reports. It also returns when the channel
+// ended is closed, because the adder does not always close its output.
 func (o *outline) notePaths(added <-chan api.AddedOutput, ended <-chan struct{}) {
 	for {
 		select {
@@ -122,7 +125,8 @@ func (o *outline) notePaths(added <-chan api.AddedOutput, ended <-chan struct{})
 	}
 }
 
-// positionBytes bounds the positions in one request, because proxies refuse long URLs.
+// positionBytes bounds the total length of the block positions (see askLinks) in one request,
+// because proxies refuse long URLs.
 const positionBytes = 4000
 
 // compare fills o.known with the blocks that both versions share. It reads the current version from
@@ -152,7 +156,8 @@ func (o *outline) compare(answer wire.NameBlocks, ask askLinks) (err error) {
 			return errNoBase
 		}
 	}
-	for _, c := range append(answer.Blocks, base) { // release 0.4 lists all blocks instead
+	// A peer of release 0.4 returns a list of all blocks instead of their links.
+	for _, c := range append(answer.Blocks, base) {
 		o.markIfShared(c)
 	}
 	return nil
@@ -186,7 +191,7 @@ func (o *outline) walk(root cid.Cid, visit func(blocks.Block, cid.Cid) error) er
 	})
 }
 
-// writeNew writes the unknown blocks as a CAR file.
+// writeNew writes the blocks that the name's current version lacks, as a CAR file.
 func (o *outline) writeNew(ctx context.Context, w io.Writer, site *siteFiles,
 	params api.AddParams) error {
 	out, err := storage.NewWritable(w, []cid.Cid{o.root}, car.WriteAsCarV1(true),
@@ -214,7 +219,7 @@ func (o *outline) writeNew(ctx context.Context, w io.Writer, site *siteFiles,
 		return out.Put(ctx, node.Cid().KeyString(), node.RawData())
 	}}
 	_, err = adder.New(write, params, nil).FromFiles(ctx, (&siteFiles{root: changed}).content())
-	if err == nil && leaves.Len() > 0 { // a file has changed since it was read
+	if err == nil && leaves.Len() > 0 { // missing leaves mean that a file changed after the first read
 		return errNoBase
 	}
 	return err

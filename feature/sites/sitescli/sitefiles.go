@@ -16,14 +16,14 @@ import (
 	"github.com/underlay/underlay/gateway/website"
 )
 
-// maxLinkedEntries bounds the files and folders that links to folders add. A few such links can
-// multiply a small folder without a loop.
+// maxLinkedEntries bounds the files and folders that are reached through symbolic links to folders.
+// Even without a loop, a few such links can multiply a small folder.
 const maxLinkedEntries = 1_000_000
 
 // siteEntry is a file or folder to publish.
 type siteEntry struct {
 	name    string
-	path    string // on this machine, without symbolic links
+	path    string // the local path, with symbolic links resolved
 	folder  bool
 	entries []siteEntry
 }
@@ -33,15 +33,15 @@ type siteEntry struct {
 type siteFiles struct {
 	root       siteEntry
 	withHidden bool
-	size       uint64   // of all files
+	size       uint64   // the total size of all files
 	hidden     []string // the paths of the hidden entries that were left out
 	skipped    []string // the paths of other entries that were left out, each with the reason
-	linked     int      // entries below links
+	linked     int      // the number of entries reached through symbolic links
 }
 
 // scanSite lists a regular file or a folder.
 func scanSite(at string, withHidden bool) (*siteFiles, error) {
-	abs, err := filepath.Abs(at) // gives "." a name
+	abs, err := filepath.Abs(at) // an absolute path gives "." a real base name
 	if err != nil {
 		return nil, err
 	}
@@ -63,8 +63,8 @@ func scanSite(at string, withHidden bool) (*siteFiles, error) {
 	return site, err
 }
 
-// list returns the entries of the folder at a path of the website. within has the real paths of its
-// parent folders, followed by its own.
+// list returns the entries of the folder at a path of the website. The argument within lists the
+// resolved local paths of the folder's parents, followed by the folder's own.
 func (s *siteFiles) list(at string, within []string) (entries []siteEntry, err error) {
 	folder := within[len(within)-1]
 	found, err := os.ReadDir(folder)

@@ -24,11 +24,11 @@ const (
 	uploadLifetime = time.Hour
 	// clockSlack allows for a difference between the clocks of this machine and the cluster.
 	clockSlack = 5 * time.Minute
-	// dropTimeout bounds the removal of an upload's pin, which also follows an interruption.
+	// dropTimeout bounds the removal of an upload's pin, which runs even after an interruption.
 	dropTimeout = 5 * time.Second
 )
 
-// errNoBase means that all files must be sent.
+// errNoBase means that an upload of only the changes is impossible, so all files must be sent.
 var errNoBase = errors.New("the peer cannot build on an earlier version")
 
 // uploadOptions returns the options of POST /add for a version of a name. The upload's own pin
@@ -44,7 +44,8 @@ func (o *publishOptions) upload(ctx context.Context, s *cli.Session, path, name 
 	exists bool) (string, error) {
 	if self, err := s.API.Self(ctx); err == nil && slices.Contains(self.Scopes, "add") &&
 		!slices.Contains(self.Scopes, "pin") && !slices.Contains(self.Scopes, "admin") {
-		// The upload would succeed, but could not be removed once the name is refused.
+		// Refuse now: with these scopes the upload would succeed, but could be neither published nor
+		// unpinned.
 		return "", &client.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("nothing was "+
 			"uploaded: publishing needs the scopes add and pin, or publish:%s", name)}
 	}
@@ -82,7 +83,8 @@ func openPipe(path string) (files.Directory, error) {
 func sendChanges(ctx context.Context, s *cli.Session, site *siteFiles, name string) (string,
 	error) {
 	top, err := s.API.NameLinks(ctx, name, []string{wire.RootPosition})
-	if err != nil || top.Base == "" { // the full upload reports any persistent error
+	// On any error, fall back to a full upload, which reports the error if it persists.
+	if err != nil || top.Base == "" {
 		return "", errNoBase
 	}
 	s.Progress.Show("looking for changes", 0, 0, "")
@@ -107,8 +109,9 @@ func sendChanges(ctx context.Context, s *cli.Session, site *siteFiles, name stri
 	return root, err
 }
 
-// needsAllFiles reports whether a full upload may succeed where one of changes has failed: the peer
-// runs a release before 0.4, the base is gone, or no peer has its blocks.
+// needsAllFiles reports whether a full upload may succeed after an upload of only the changes has
+// failed. That is so if the peer runs a release before 0.4, or the earlier version is gone or has
+// lost its blocks.
 func needsAllFiles(err error) bool {
 	answer, ok := errors.AsType[*client.Error](err)
 	return ok && slices.Contains([]int{http.StatusBadRequest, http.StatusConflict,
@@ -138,6 +141,6 @@ func dropUpload(ctx context.Context, s *cli.Session, name string, change wire.Na
 	pin, err := s.API.Allocation(ctx, change.Cid)
 	if err == nil && change.Uploaded && pin.Name == name && !pin.ExpireAt.IsZero() &&
 		time.Until(pin.ExpireAt) <= uploadLifetime+clockSlack {
-		_, _ = s.API.Unpin(ctx, change.Cid) // otherwise it expires
+		_, _ = s.API.Unpin(ctx, change.Cid) // if the unpin fails, the pin soon expires by itself
 	}
 }

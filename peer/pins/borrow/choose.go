@@ -15,8 +15,8 @@ func Lends(m placement.Member) bool {
 	return m.Presence == placement.Alive && !m.Edge && m.Size > 0
 }
 
-// chooseLenders returns up to two members to ask for a loan of at least so many bytes. The first is
-// a likely holder of a new pin, and the second has the most room. No others are asked, because
+// chooseLenders returns up to two members to ask for a loan of at least the given size. The first
+// is a likely holder of a new pin, and the second has the most room. No others are asked, because
 // content that fits nowhere would fill one disk after the other.
 func chooseLenders(c placement.Cluster, bytes uint64, except []peer.ID) []peer.ID {
 	c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(m placement.Member) bool {

@@ -14,7 +14,8 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// messagesFor returns the end of a loan whose other end has sent a header.
+// messagesFor returns the reader and writer of a loan's messages, in the encoding that the other
+// peer's header names.
 func messagesFor(header http.Header, in io.Reader, out io.Writer) messages {
 	if header.Get("Content-Type") == mediaType {
 		return newJSONMessages(in, out)
@@ -36,7 +37,7 @@ type gobReply struct {
 	Estimated bool
 	Error     string
 	Status    int
-	Full      bool // the error is a lack of room
+	Full      bool // true if the lender failed for lack of room
 	OverBytes uint64
 }
 

@@ -21,7 +21,7 @@ import (
 // Options configure a Loan. All are required.
 type Options struct {
 	ID     peer.ID
-	Blocks blockstore.Blockstore // of this peer's node
+	Blocks blockstore.Blockstore // the blockstore of this peer's node
 	// Transport sends requests to the member whose ID is the host of the URL.
 	Transport http.RoundTripper
 	Cluster   func(context.Context) (placement.Cluster, error)
@@ -37,23 +37,23 @@ type Options struct {
 // methods may be called from any goroutine.
 type Loan struct {
 	o       Options
-	request context.Context // all sessions end with this context
+	request context.Context // the request's context, which ends all sessions
 
-	mu       sync.Mutex // held while a lender is asked
+	mu       sync.Mutex // locked during each order to a lender
 	sessions map[peer.ID]*session
 	upload   upload
-	inDoubt  bool // a commit has an unknown outcome
+	inDoubt  bool // true if a commit of the request has an unknown outcome
 	ended    bool
 }
 
 // Size is the size of content that a lender holds.
 type Size struct {
 	Bytes     uint64
-	Estimated bool // Bytes is good enough to choose holders, but not for quotas
+	Estimated bool // true if Bytes is exact enough to choose holders, but not for quotas
 }
 
-// Begin returns the loan of a request, which is its blocks.Overflow. All sessions with lenders end
-// with ctx. The caller calls End after its commits.
+// Begin returns the loan of a request. The loan serves as the request's blocks.Overflow. All
+// sessions with lenders end with ctx. The caller calls End after its commits.
 func Begin(ctx context.Context, o Options) *Loan { return &Loan{o: o, request: ctx} }
 
 // Lender returns the member that has the blocks of the request, or "" while they are on this peer.
@@ -92,7 +92,8 @@ func (l *Loan) HoldAnywhere(ctx context.Context, pin api.Pin, likely []peer.ID,
 	return "", Size{}, err
 }
 
-// candidates returns the members for HoldAnywhere, or the error full if this peer may not borrow.
+// candidates returns the members that HoldAnywhere may ask. If this peer may not borrow, it returns
+// the given out-of-room error.
 func (l *Loan) candidates(ctx context.Context, likely []peer.ID, full error) ([]peer.ID, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -116,7 +117,7 @@ func (l *Loan) candidates(ctx context.Context, likely []peer.ID, full error) ([]
 	return append(asked, others...), nil
 }
 
-// checkMayBorrow returns the error full if this peer must hold the content itself.
+// checkMayBorrow returns the given out-of-room error if this peer must hold the content itself.
 func (l *Loan) checkMayBorrow(ctx context.Context, full error) error {
 	if l.upload.lender != nil {
 		return nil
@@ -142,8 +143,8 @@ func (l *Loan) Hold(ctx context.Context, id peer.ID, pin api.Pin) (Size, error) 
 // shortPatience is how long a lender waits for a block, if this peer could fetch it instead.
 const shortPatience = 5 * time.Second
 
-// TryHold is Hold for a peer that may have room itself. The member soon gives up on a block that it
-// cannot find. TryHold fails if Options.MayBorrow forbids borrowing.
+// TryHold is like Hold, for a borrower that could fetch the content itself. The lender therefore
+// waits only shortPatience for a block. TryHold fails if Options.MayBorrow forbids borrowing.
 func (l *Loan) TryHold(ctx context.Context, id peer.ID, pin api.Pin) (Size, error) {
 	allowed, err := l.o.MayBorrow(ctx)
 	if err != nil {
@@ -210,7 +211,8 @@ func (l *Loan) End() {
 	defer l.mu.Unlock()
 	for _, s := range l.sessions {
 		if !l.inDoubt {
-			_, _ = s.ask(l.request, order{Verb: verbEnd}) // else the lender awaits the outcome
+			// If this order is lost, the lender keeps the content until it learns the commit's outcome.
+			_, _ = s.ask(l.request, order{Verb: verbEnd})
 		}
 		s.close()
 	}

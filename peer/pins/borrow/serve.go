@@ -39,17 +39,19 @@ func Handler(lend func() Space) http.Handler {
 		}
 		var reading sync.WaitGroup
 		defer reading.Wait()
-		defer func() { _ = conn.SetReadDeadline(time.Now()) }() // unblocks the reader
+		// On return, an expired deadline unblocks the goroutine that reads the orders.
+		defer func() { _ = conn.SetReadDeadline(time.Now()) }()
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
-		w.Header().Set("Content-Type", r.Header.Get("Content-Type")) // same encoding as the orders
+		// The replies use the same encoding as the orders.
+		w.Header().Set("Content-Type", r.Header.Get("Content-Type"))
 		borrower, orders := messagesFor(r.Header, r.Body, w), make(chan order)
 		reading.Go(func() {
-			defer cancel() // a fetch ends when its borrower is gone
+			defer cancel() // cancels a running fetch when the borrower disconnects
 			defer close(orders)
 			readOrders(ctx, borrower, orders)
 		})
-		// A failed write means that the borrower is gone, which closes orders.
+		// Write errors are ignored: the borrower is then gone, which closes the channel of orders.
 		_ = conn.Flush()
 		serve(ctx, lend(), orders, func(r reply) {
 			_ = borrower.writeReply(r)
@@ -111,7 +113,7 @@ func hold(ctx context.Context, space Space, o order) (reply, error) {
 	if o.Direct {
 		opts.Mode = api.PinModeDirect
 	}
-	opts.PinUpdate, _ = api.CastCid(o.Previous) // undefined if there is none
+	opts.PinUpdate, _ = api.CastCid(o.Previous) // the CID stays undefined without an earlier version
 	ctx = consensus.WithOwner(ctx, consensus.Owner{Name: o.Account, MaxBytes: o.MaxBytes})
 	size, err := space.Hold(ctx, api.PinWithOpts(api.NewCid(o.Cids[0]), opts), o.Patience)
 	return reply{Bytes: size.Bytes, Estimated: size.Estimated}, err

@@ -38,7 +38,7 @@ func dial(ctx context.Context, o Options, lender peer.ID) (*session, error) {
 		for syncs.Sleep(ctx, watchEvery) && o.Alive(lender) {
 		}
 		cancel()
-		_ = body.CloseWithError(ctx.Err()) // never fails
+		_ = body.CloseWithError(ctx.Err()) // CloseWithError always returns nil
 	})
 	s := &session{lender: lender, close: func() {
 		cancel()

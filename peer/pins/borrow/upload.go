@@ -26,11 +26,11 @@ const (
 // upload is the blocks that a request has stored. They are all in one place, because a full member
 // soon removes the unreferenced blocks that it has.
 type upload struct {
-	lender    *session // nil: the blocks are on this peer
+	lender    *session // the member that has the blocks; nil if this peer has them
 	cids      map[cid.Cid]struct{}
-	bytes     uint64    // of the blocks in cids
-	immovable bool      // it has exceeded maxMovableBlocks, and cids is nil
-	tried     []peer.ID // the members that were asked to take it
+	bytes     uint64    // the total size of the upload's blocks
+	immovable bool      // true if the upload has exceeded maxMovableBlocks; cids is then nil
+	tried     []peer.ID // the members that were asked to take the upload
 }
 
 // note records stored blocks, so that they can be moved later.
@@ -72,7 +72,7 @@ func (l *Loan) Put(ctx context.Context, all []block.Block, here func(context.Con
 	if err == nil || l.Used() {
 		return err
 	}
-	full = here(ctx) // waits until this peer has removed its garbage
+	full = here(ctx) // storing on this peer may wait for a garbage collection
 	switch {
 	case full == nil:
 		return l.addToUpload(ctx, all, nil)

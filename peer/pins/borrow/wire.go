@@ -16,9 +16,10 @@ import (
 	"github.com/underlay/underlay/internal/kept"
 )
 
-// A loan is a question to the lender that streams in both directions. The body of the request is a
-// sequence of orders, and the response has one reply to each. It uses no kept stream, because it
-// carries bulk data, and the lender must notice the end of this one request.
+// A loan is one HTTP request to the lender that streams in both directions. The body of the request
+// is a sequence of orders, and the response has one reply to each. A loan does not use the shared
+// streams of package kept, because it carries bulk data, and the lender must notice the end of this
+// one request.
 //
 // A message is its JSON, the number of its blocks as a uvarint, and the blocks. The JSON and each
 // block follow their length. This is a protocol between releases: add fields, but change none.
@@ -81,8 +82,8 @@ func replyTo(err error) reply {
 // IsFull reports whether an error is a lack of room, on this peer or on a lender.
 func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) }
 
-// messages is one peer's end of a loan. One goroutine may read while another writes. Its second
-// implementation is in compat.go.
+// messages reads and writes the orders and replies of a loan. One goroutine may read while another
+// writes. compat.go has the implementation for release 0.4.
 type messages interface {
 	writeOrder(order) error
 	readOrder() (order, error)
@@ -90,7 +91,7 @@ type messages interface {
 	readReply() (reply, error)
 }
 
-// jsonMessages implements messages as mediaType.
+// jsonMessages implements messages in the current encoding, whose Content-Type is mediaType.
 type jsonMessages struct {
 	in  *kept.Fields
 	out io.Writer
@@ -137,7 +138,8 @@ func (m jsonMessages) write(message any, blocks ...[]byte) error {
 	return err
 }
 
-// read decodes the JSON of a message, and returns its blocks. It leaves an error in m.in.
+// read decodes the JSON of a message, and returns its blocks. The caller checks m.in.Err for
+// failure.
 func (m jsonMessages) read(message any) (blocks [][]byte) {
 	m.in.Fail("message", json.Unmarshal(m.in.Bytes("message", kept.MaxMessage), message))
 	for n := m.in.Number("number of blocks"); n > 0 && m.in.Err() == nil; n-- {

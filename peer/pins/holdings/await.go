@@ -55,7 +55,7 @@ func (h *Holdings) awaitHere(ctx context.Context,
 }
 
 // serveAwait serves the await of another member. It fails only if it is cancelled. Other errors
-// become part of the reply, so the caller knows that this peer is answering.
+// become part of the reply, so the asking member knows that this peer is alive.
 func (h *Holdings) serveAwait(ctx context.Context, _ peer.ID,
 	r reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
 	stack.Grow()

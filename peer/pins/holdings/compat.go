@@ -25,14 +25,15 @@ import (
 )
 
 const (
-	// oldAwaitProtocol carries many awaits on a stream. Each request and its reply follow a number.
+	// oldAwaitProtocol carries many awaits on a stream. A number precedes each request and its reply.
 	oldAwaitProtocol = "/underlay/await/2"
 	// oldSurveyProtocol carries one survey and its report on a stream.
 	oldSurveyProtocol = "/underlay/survey/2"
-	// oldChangesProtocol carries a line with the origin, and then the changes in return.
+	// oldChangesProtocol carries one line with the request's origin. The reply is the stream of
+	// changes.
 	oldChangesProtocol = "/underlay/changes/1"
 
-	// maxOldAwaits bounds the open awaits of one stream. Further ones wait in the stream.
+	// maxOldAwaits bounds the open awaits of one stream. Further awaits stay unread in the stream.
 	maxOldAwaits = 4096
 	// oldWriteTimeout bounds a blocked write to a member.
 	oldWriteTimeout = 10 * time.Second
@@ -85,8 +86,9 @@ func readOldReply(in kept.Source) (reconcile.AwaitReply, error) {
 	return reply, nil
 }
 
-// saysFull reports whether the error text of a member of release 0.4 means that it has no room.
-// That release sends no flag for it, and looks for the same two sentences in our errors.
+// saysFull reports whether the error text of a member of release 0.4 means that the member has no
+// room. That release sends no flag for a full disk, and matches the same two sentences in our
+// errors.
 func saysFull(text string) bool {
 	return strings.Contains(text, "there is no room for more blocks") ||
 		strings.Contains(text, "no space left on device")
@@ -132,9 +134,9 @@ func (h *Holdings) serveOldProtocols() (stop func()) {
 				return serve(ctx, s)
 			})
 			if err != nil {
-				_ = s.Reset() // the other side gets an error
+				_ = s.Reset() // a reset tells the asking member that the request failed
 			} else {
-				_ = s.Close() // the reply is complete
+				_ = s.Close() // an error is ignored, because the reply is complete
 			}
 		})
 	}
@@ -195,7 +197,7 @@ func (h *Holdings) serveOldChanges(ctx context.Context, s network.Stream) error 
 	defer s.Reset()
 	watching.Go(func() {
 		defer cancel()
-		_, _ = io.Copy(io.Discard, s) // returns when the stream ends
+		_, _ = io.Copy(io.Discard, s) // blocks until the asking member ends the stream
 	})
 	return h.serveChanges(ctx, string(origin), oldWriter{s})
 }

@@ -56,5 +56,5 @@ func (h *Holdings) Lacks(ctx context.Context, id peer.ID, c api.Cid) bool {
 	return err == nil && !reply.Held && !reply.Surplus && !reply.Unchecked
 }
 
-// lookUpRound is the timeout of an await that only looks a pin up, and waits for no fetch.
+// lookUpRound is the timeout of an await that only checks for a pin, without waiting for its fetch.
 const lookUpRound = 100 * time.Millisecond

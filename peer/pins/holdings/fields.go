@@ -8,10 +8,10 @@ import (
 
 // Limits of the fields of messages, in bytes.
 const (
-	maxCID    = 1 << 17 // an identity CID embeds its content
+	maxCID    = 1 << 17 // generous, because an identity CID embeds its content
 	maxError  = 1 << 12
 	maxOrigin = 1 << 10
-	maxSelf   = 1 << 16 // of a peer's description of itself
+	maxSelf   = 1 << 16 // the longest self-description of a peer in a report
 )
 
 func readCid(f *kept.Fields) api.Cid {

@@ -46,7 +46,7 @@ type Local interface {
 
 // Options configure Holdings. All but WithoutEdges and Tracer are required.
 type Options struct {
-	Host   host.Host // of the private network
+	Host   host.Host // the libp2p host of the cluster's private network
 	Pinset *consensus.Consensus
 	Local  Local
 	// LastKnown describes a member without asking it.
@@ -60,7 +60,7 @@ type Options struct {
 	// Stalled is how long a holder may make no progress before a wait for it fails.
 	Stalled func() time.Duration
 	Logger  *slog.Logger // logs the requests of other members
-	Tracer  trace.Tracer // nil: no traces
+	Tracer  trace.Tracer // nil disables tracing
 }
 
 // Holdings asks the members about pins, and serves their requests. Its methods may be called from
@@ -70,8 +70,8 @@ type Holdings struct {
 	endpoint *kept.Endpoint
 	await    *kept.Method[reconcile.AwaitRequest, reconcile.AwaitReply]
 	survey   *kept.Feed[surveyRequest]
-	changes  *kept.Feed[string] // its request is the origin
-	stopOld  func()             // see compat.go
+	changes  *kept.Feed[string] // the feed of status changes; a request carries only its origin
+	stopOld  func()             // stops serving the protocols of release 0.4
 }
 
 // Open starts to serve the other members. Close must be called, before the host closes.
@@ -95,8 +95,8 @@ func (h *Holdings) Close() error {
 	return nil
 }
 
-// withoutDial makes a request fail at once if its member is not connected. Members stay connected,
-// so that member is down.
+// withoutDial makes a request fail at once if its member is not connected. Live members stay
+// connected, so an unconnected member is down.
 func withoutDial(ctx context.Context) context.Context {
 	return network.WithNoDial(ctx, "members stay connected")
 }

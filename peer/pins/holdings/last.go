@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// LastCopies describes the pins that would be lost with a member.
+// LastCopies describes the pins whose only copy is on one member.
 type LastCopies struct {
 	Count   int
 	Example api.Cid

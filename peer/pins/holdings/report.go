@@ -24,13 +24,13 @@ const surveyTimeout = 10 * time.Second
 // report is one member's reply to a survey. It is read in the order of the CIDs' bytes.
 type report struct {
 	id   peer.ID
-	name string           // the ID as text
+	name string           // the member's peer ID as text
 	self api.PinInfoShort // the member's description of itself
 	edge bool
-	in   *bufio.Reader // the encoded records
+	in   *bufio.Reader // the stream of the report's encoded records
 
 	latest surveyRecord // the latest record that was read
-	whole  bool         // the final record was read
+	whole  bool         // true once the report's final record has been read
 	err    error        // why the report ended early
 }
 
@@ -50,7 +50,8 @@ func (r *report) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Pro
 		idle = api.TrackerStatusRemote
 	}
 	switch {
-	case r.err != nil && idle != api.TrackerStatusRemote: // the status remote needs no report
+	// A failed report is an error only for a holder. Other members have the status "remote" anyway.
+	case r.err != nil && idle != api.TrackerStatusRemote:
 		status.Status = api.TrackerStatusClusterError
 		status.TS = time.Now()
 		status.Error = r.err.Error()
@@ -70,8 +71,8 @@ func (r *report) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Pro
 	return status, fetched
 }
 
-// askSurvey returns the report of a member, which may be this peer. The caller must cancel ctx, and
-// then wait for running.
+// askSurvey returns the report of a member, which may be this peer. When it is done, the caller
+// must cancel ctx, and then wait for the group running.
 func (h *Holdings) askSurvey(ctx context.Context, id peer.ID, s reconcile.Survey,
 	running *sync.WaitGroup) *report {
 	r := &report{id: id, name: id.String()}
@@ -87,7 +88,7 @@ func (h *Holdings) askSurvey(ctx context.Context, id peer.ID, s reconcile.Survey
 	return r
 }
 
-// openSurvey returns the bytes of a member's report, as askSurvey needs them.
+// openSurvey returns the stream of a member's encoded report.
 func (h *Holdings) openSurvey(ctx context.Context, id peer.ID, s reconcile.Survey,
 	running *sync.WaitGroup) (io.Reader, error) {
 	if id == h.o.Host.ID() {

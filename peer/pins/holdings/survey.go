@@ -25,7 +25,8 @@ const (
 	surveyPage = 1024
 	// summaryPage is the number of CIDs in one survey for summaries.
 	summaryPage = 4096
-	// summaryTimeout bounds a member's report for summaries. A slower member counts as away.
+	// summaryTimeout bounds the wait for a member's report in Summarize. A slower member counts as
+	// unreachable.
 	summaryTimeout = 2 * time.Second
 )
 
@@ -97,7 +98,7 @@ func (h *Holdings) Summarize(ctx context.Context, cids []api.Cid,
 func (h *Holdings) summarizePage(ctx context.Context, cids []api.Cid, need int,
 	into []pinstatus.Summary) error {
 	var pins []api.Pin
-	var places []int // for each pin, its index in cids
+	var places []int // places[i] is the index in cids of the i-th pin found
 	for i, c := range cids {
 		pin, err := h.o.Pinset.Local().Get(ctx, c)
 		if errors.Is(err, state.ErrNotFound) {
@@ -143,8 +144,9 @@ func (h *Holdings) describe(ctx context.Context, id peer.ID) api.PinInfoShort {
 	return h.o.LastKnown(ctx, id)
 }
 
-// surveyOf asks the holders of some pins, at most maxSurveyed. It calls f once per pin, with the
-// pin's index and the reports of all members, in the order in which the reports must be read.
+// surveyOf asks the holders of at most maxSurveyed pins. It calls f once per pin, with the pin's
+// index and the reports of all members. The calls come in the order of the CIDs' bytes, as reports
+// require.
 func (h *Holdings) surveyOf(ctx context.Context, pins []api.Pin,
 	f func(i int, reports []*report)) error {
 	order := make([]int, len(pins))
@@ -172,8 +174,9 @@ func (h *Holdings) surveyOf(ctx context.Context, pins []api.Pin,
 	return nil
 }
 
-// openReports returns a report for every member. about returns whether to survey a member, and for
-// which CIDs; an empty list means all pins. An edge is never surveyed. end closes the reports.
+// openReports returns a report for every member. The callback about says whether to survey a
+// member, and for which CIDs; an empty list means all pins. An edge is never surveyed. The returned
+// function closes the reports.
 func (h *Holdings) openReports(ctx context.Context,
 	about func(peer.ID) (cids []api.Cid, ask bool)) (reports []*report, end func(), err error) {
 	members, err := h.o.Pinset.Peers(ctx)

@@ -42,7 +42,7 @@ const maxSurveyed = 1 << 14
 // surveyRecord is one record of a report.
 type surveyRecord struct {
 	kind byte
-	key  string // the bytes of the CID
+	key  string // the pin's CID in binary form
 	api.PinInfoShort
 	fetched pinstatus.Progress
 }

@@ -59,9 +59,9 @@ func (h *Holdings) WaitForCopies(ctx context.Context, r Receipt, need int) (err 
 		case readErr != nil:
 			return fmt.Errorf("%w: read the holders of %s: %w", ErrTooFewHolders, r.Pin.Cid, readErr)
 		case !next.Pin.Defined():
-			return nil // nobody needs the pin any more
+			return nil // the pin was removed, so there is nothing to wait for
 		case next.Index == r.Index && slices.Equal(next.Pin.Allocations, r.Pin.Allocations):
-			return err // the member denies being a holder, but the pinset still lists it
+			return err // a member denies being a holder, but the pinset still lists it
 		}
 		r = next
 	}
@@ -131,9 +131,9 @@ func (h *Holdings) waitForHolders(ctx context.Context, r Receipt, need int,
 	return nil
 }
 
-// countCopies asks members concurrently until need have a pin, starting from held copies. holds
-// returns nil if a member has it; errChanged ends the count. It returns the number of copies, and
-// the last failure.
+// countCopies asks members concurrently until the needed number of them have a pin. held is the
+// number of copies already known. The callback holds returns nil if a member has the pin, or
+// errChanged to end the count. countCopies returns the number of copies, and the last failure.
 func countCopies(ctx context.Context, ids []peer.ID, held, need int,
 	holds func(context.Context, peer.ID) error) (_ int, failure error) {
 	var waiting sync.WaitGroup
@@ -156,9 +156,9 @@ func countCopies(ctx context.Context, ids []peer.ID, held, need int,
 	return held, failure
 }
 
-// wait waits until one member holds the pin, as long as it makes progress. It calls substituted if
-// the member is down, full or failing. The error wraps errChanged if that returns true, or if the
-// pinset no longer wants the pin there.
+// wait waits until one member holds the pin, as long as the member makes progress. If the member is
+// down, full or failing, wait calls substituted to find a substitute. The error wraps errChanged if
+// one is found, or if the member is no longer a holder.
 func (h *Holdings) wait(ctx context.Context, id peer.ID, r Receipt, substituted func() bool) error {
 	req := reconcile.AwaitRequest{Cid: r.Pin.Cid, Index: r.Index, Timeout: awaitRound}
 	blocks := -1
@@ -187,7 +187,8 @@ func (h *Holdings) wait(ctx context.Context, id peer.ID, r Receipt, substituted 
 		if failing && substituted() {
 			return fmt.Errorf("peer %s: %w", id, errChanged)
 		}
-		// A full holder gets one more round, because its error may be from an earlier attempt.
+		// A holder that reports a full disk is asked once more, because the error may be from an earlier
+		// fetch.
 		if idle > h.o.Stalled() || reply.Full && idle > awaitRound/2 {
 			if failure == nil {
 				return fmt.Errorf("peer %s makes no progress after %d blocks", id, reply.Blocks)
