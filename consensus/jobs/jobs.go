@@ -36,7 +36,8 @@ var ErrStopped = errors.New("the job was stopped, or another member has taken it
 
 // Attempt is one run of a job on this peer.
 type Attempt interface {
-	// ProblemsFile returns the path of the file for the attempt's problems. The runner replaces it.
+	// ProblemsFile returns the path of the file for the attempt's problems. The runner overwrites the
+	// file at the start of the attempt.
 	ProblemsFile() string
 	// Work does the job. It returns soon after ctx ends.
 	Work(ctx context.Context, problems *Problems) error
@@ -81,7 +82,8 @@ func (r Runner) OnChange(apply func(context.Context) error) func(context.Context
 	}
 }
 
-// runNext makes one attempt. The end of its job changes Space, which causes the next call.
+// runNext makes one attempt at this peer's next job. The end of that job changes a record in Space,
+// which triggers the next call of runNext.
 func (r Runner) runNext(ctx context.Context) error {
 	a, err := r.Begin(ctx)
 	if err == nil && a == nil {
@@ -105,7 +107,8 @@ func supervise(ctx context.Context, a Attempt) error {
 	var saver sync.WaitGroup
 	saver.Go(func() {
 		for syncs.Sleep(running, SaveEvery) {
-			if err := a.Save(running); errors.Is(err, ErrStopped) { // the next save retries other errors
+			// Errors other than ErrStopped are ignored, because the next save is the retry.
+			if err := a.Save(running); errors.Is(err, ErrStopped) {
 				stop(err)
 			}
 		}
@@ -119,7 +122,7 @@ func supervise(ctx context.Context, a Attempt) error {
 	return a.End(ctx, failure)
 }
 
-// work calls Work with an empty file of problems. The attempt fails if that file is incomplete.
+// work calls Work with an empty file of problems. The attempt fails if writing that file fails.
 func work(ctx context.Context, a Attempt) error {
 	problems, err := createProblems(a.ProblemsFile())
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 type Problems struct {
 	mu     sync.Mutex
 	file   *os.File
-	failed error // of the first write that has failed
+	failed error // the error of the first failed write
 }
 
 func createProblems(path string) (*Problems, error) {
@@ -28,7 +28,7 @@ func createProblems(path string) (*Problems, error) {
 	return &Problems{file: file}, nil
 }
 
-// Add appends a problem. If that fails, the attempt fails at its end.
+// Add appends a problem to the file. A write error is kept, and fails the attempt when it ends.
 func (p *Problems) Add(problem any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

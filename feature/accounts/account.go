@@ -19,8 +19,8 @@ import (
 // release before 0.3 read these records as unusable credentials.
 const accountKeys = prefix + "account/"
 
-// newAccount is the ID prefix of accounts created with their own name. Other accounts have the ID
-// of their first credential: "token ID" or "user NAME".
+// newAccount is the ID prefix of an account that is created under a name of its own. Any other
+// account has the ID of its first credential: "token ID" or "user NAME".
 const newAccount = "account "
 
 // account owns pins, names and keys. Credentials act for it, and it outlives them. Its exported
@@ -33,12 +33,13 @@ type account struct {
 	limits
 	id       string // the owner ID in claims; the operator's is [consensus.ByCluster]
 	revision uint64 // the revision at which the limits were stored
-	stored   bool   // has a record; otherwise a credential implies it
+	// stored is false for an account without a record, which only its credentials imply.
+	stored bool
 }
 
-// resolve adds the accounts that credentials imply but that have no record, and gives each
-// credential its account's quota. The latest change wins, because members running a release before
-// 0.3 change quotas only in credential records.
+// resolve adds the accounts that have credentials but no record, and copies each account's quota to
+// its credentials. The most recently stored quota wins, because members of a release before 0.3
+// change quotas only in credential records.
 func (b *snapshot) resolve() {
 	for _, c := range b.byKey {
 		if c.Parent != "" {
@@ -72,8 +73,9 @@ func (b *snapshot) accountNamed(name string) (*account, error) {
 	return &account{Name: name, id: newAccount + randomHex(idBytes)}, nil
 }
 
-// knownAccount returns the account with a name or ID, or nil. A credential revoked by a release
-// before 0.3 may have left resources but no account record, so its ID is valid too.
+// knownAccount returns the account with a name or ID, or nil. It also accepts any ID of the form
+// "token ID" or "user NAME": releases before 0.3 left resources without an account record when they
+// revoked a credential.
 func (b *snapshot) knownAccount(name string) (*account, error) {
 	if a := b.accounts[name]; a != nil {
 		return a, nil
@@ -85,7 +87,8 @@ func (b *snapshot) knownAccount(name string) (*account, error) {
 	found := b.accountsWhere(func(a *account) bool { return a.Name == name })
 	switch len(found) {
 	case 0:
-		if name == wire.OperatorName { // lists show this name for the operator's account
+		// Lists show the operator's account under OperatorName, so no new account may take that name.
+		if name == wire.OperatorName {
 			return nil, invalid("name the operator's account by its ID, %q", wire.OperatorID)
 		}
 		return nil, nil
@@ -134,8 +137,8 @@ func (e *edit) store(c *credential, w wire.GrantRequest, now time.Time) error {
 	return nil
 }
 
-// storeAccount stores an account. It copies a new quota to the records of its credentials, where
-// members of a release before 0.3 look for it.
+// storeAccount stores an account. It copies a changed quota to the account's credential records,
+// because members of a release before 0.3 read quotas from there.
 func (e *edit) storeAccount(old, next *account) {
 	if next.id != consensus.ByCluster { // the operator's account has no record
 		e.put(accountKeys+next.id, next)
@@ -170,7 +173,8 @@ func (e *edit) sweep(now time.Time) {
 	if excess := len(e.accounts) - maxAccounts; excess > 0 {
 		inUse := e.inUse(time.Time{}, anyCredential)
 		left := e.accountsWhere(func(a *account) bool {
-			// A person's account stays, because another issuer could otherwise reuse its ID.
+			// The account of an OpenID Connect person is never removed, because a person from another issuer
+			// could then get its ID.
 			return a.revision > 0 && !inUse[a.id] && a.Issuer == ""
 		})
 		slices.SortFunc(left, func(x, y *account) int { return cmp.Compare(x.revision, y.revision) })
@@ -185,7 +189,7 @@ func (e *edit) sweep(now time.Time) {
 	}
 }
 
-// accountsWhere returns the accounts that match, by ID.
+// accountsWhere returns the matching accounts, sorted by ID.
 func (b *snapshot) accountsWhere(matches func(*account) bool) (found []*account) {
 	for _, a := range b.accounts {
 		if matches(a) {
@@ -212,8 +216,8 @@ func (c *credential) owner() consensus.Owner {
 	return o
 }
 
-// quota returns the limits of a credential, and its usage if it is limited. Without WithStale it
-// queries the leader.
+// quota returns the limits of a credential, and the usage if there are limits. It queries the
+// leader unless ctx allows stale reads.
 func (r *Registry) quota(ctx context.Context, c *credential) (wire.Quota, error) {
 	q := wire.Quota{MaxPins: c.MaxPins, MaxBytes: c.MaxBytes}
 	owner := c.owner()

@@ -94,7 +94,7 @@ func (g *Guard) changeAccount(r *http.Request, w wire.AccountRequest) (any, erro
 	return list[0], nil
 }
 
-// changed returns an account with the fields that a request sets.
+// changed returns a copy of an account with the name and quota from the request.
 func (b *snapshot) changed(old *account, w wire.AccountRequest) (account, error) {
 	next := *old
 	switch {
@@ -125,7 +125,7 @@ func (g *Guard) give(r *http.Request, w wire.GiveRequest) (any, error) {
 		To: cmp.Or(to.Name, consensus.ByCluster)}
 	consensus.Describe(r.Context(), "give all things of %s to %s", cmp.Or(from, wire.OperatorName),
 		cmp.Or(to.Name, wire.OperatorName))
-	// Nothing counts toward the caller's own quota.
+	// The transfer runs with an owner that has no limits, so the caller's own quota cannot block it.
 	ctx := consensus.WithOwner(r.Context(), consensus.Owner{Name: consensus.OwnerOf(r.Context()).Name})
 	if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
 		return nil, err
@@ -180,7 +180,8 @@ func OwnerNamed(ctx context.Context, s records.State, name string) (consensus.Ow
 	if err != nil {
 		return consensus.Owner{}, fmt.Errorf("look up the account %s: %w", name, err)
 	}
-	b, _ := newSnapshot(values) // the registry logs unreadable records
+	// Unreadable records are ignored here, because Registry.read already logs them.
+	b, _ := newSnapshot(values)
 	a, err := b.knownAccount(name)
 	if err != nil {
 		return consensus.Owner{}, err

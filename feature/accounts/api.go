@@ -49,7 +49,7 @@ func (g *Guard) routes() []access.Route {
 // collection serves the credentials of one kind.
 type collection struct {
 	*Guard
-	prefix string // the key prefix of their records
+	prefix string // the key prefix of the records of this kind of credential
 	create fault.Call
 }
 
@@ -65,7 +65,7 @@ func (c collection) routesAt(path string) []access.Route {
 
 func newAPI(g *Guard) http.Handler {
 	mux := http.NewServeMux()
-	allowed := make(map[string][]string) // methods by route
+	allowed := make(map[string][]string) // the allowed HTTP methods of each path
 	for _, route := range g.routes() {
 		if route.Handle == nil {
 			continue
@@ -184,7 +184,7 @@ func noCredential(key string) *refusal {
 	return refuse(http.StatusNotFound, "there is no %s", &credential{key: key})
 }
 
-// withBody decodes the body of a request for call.
+// withBody wraps a handler, and passes it the decoded JSON body of the request.
 func withBody[T any](call func(*http.Request, T) (any, error)) fault.Call {
 	return func(r *http.Request) (any, error) {
 		raw, err := io.ReadAll(r.Body)
@@ -203,7 +203,7 @@ func withBody[T any](call func(*http.Request, T) (any, error)) fault.Call {
 	}
 }
 
-// apply copies the fields that a request sets.
+// apply sets the scopes, expiry, password and S3 options that the request specifies.
 func (c *credential) apply(w wire.GrantRequest, now time.Time, p *passwords) error {
 	if w.Scopes != nil {
 		if err := c.setScopes(w.Scopes); err != nil {

@@ -12,9 +12,10 @@ import (
 const (
 	// attemptBurst is the number of wrong credentials that a client may send in a burst.
 	attemptBurst = 20
-	// attemptPause is how long it must then wait before each further attempt.
+	// attemptPause is how long a client must wait before each attempt after its burst.
 	attemptPause = 3 * time.Second
-	// attemptClients is the largest number of clients with a bucket. The others share one.
+	// attemptClients is the maximum number of clients with their own leaky bucket. All further clients
+	// share one bucket.
 	attemptClients = 16384
 )
 
@@ -32,8 +33,9 @@ type attempts struct {
 // program with an outdated credential thus does not lock out others behind the same load balancer.
 type client struct {
 	addr netip.Addr
-	kind string // token or password
-	// name is one of 256 groups. Grouping bounds the buckets, because a client can make up names.
+	kind string // the kind of credential: "token", "password" or "oidc"
+	// name is the group of the user name, one of 256. Clients can invent any number of names, so a
+	// leaky bucket for each name would use unbounded memory.
 	name byte
 }
 
@@ -41,8 +43,9 @@ func newAttempts(now func() time.Time) *attempts {
 	return &attempts{now: now, clients: make(map[client]*time.Time)}
 }
 
-// take counts an attempt in advance. If the client has none left, wait is the time until the next.
-// first reports whether the attempt begins a burst.
+// take counts a sign-in attempt against the client's rate limit. If the limit is reached, it
+// returns how long the client must wait. The result first is true if the attempt begins a new
+// burst.
 func (a *attempts) take(c client) (wait time.Duration, first bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -56,7 +59,7 @@ func (a *attempts) take(c client) (wait time.Duration, first bool) {
 	return 0, level == 0
 }
 
-// giveBack refunds a successful attempt.
+// giveBack undoes take for an attempt whose credential was correct.
 func (a *attempts) giveBack(c client) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -64,7 +67,8 @@ func (a *attempts) giveBack(c client) {
 	*empty = empty.Add(-attemptPause)
 }
 
-// bucket returns the bucket of a client. It forgets empty ones when it needs room.
+// bucket returns a client's leaky bucket. If the map of clients is full, it first deletes the empty
+// buckets.
 func (a *attempts) bucket(c client, now time.Time) *time.Time {
 	if a.clients[c] == nil && len(a.clients) >= attemptClients {
 		maps.DeleteFunc(a.clients, func(_ client, empty *time.Time) bool { return !empty.After(now) })
@@ -78,7 +82,8 @@ func (a *attempts) bucket(c client, now time.Time) *time.Time {
 // addressOf returns the address of the client. For IPv6 it is the /64 network, because one client
 // may have all its addresses.
 func addressOf(r *http.Request) netip.Addr {
-	remote, _ := netip.ParseAddrPort(r.RemoteAddr) // invalid addresses share the zero value
+	// An unparsable address becomes the zero address, so all such clients share one rate limit.
+	remote, _ := netip.ParseAddrPort(r.RemoteAddr)
 	addr := remote.Addr().Unmap().WithZone("")
 	if addr.Is6() {
 		network, _ := addr.Prefix(64) // never fails for an IPv6 address

@@ -53,11 +53,12 @@ func describe(r *http.Request) string {
 	return what[:min(len(what), longest)]
 }
 
-// shownArguments returns the arguments of a command that cannot be secret.
+// shownArguments returns those arguments of a kubo command that are safe for the audit log.
 func shownArguments(command string, r *http.Request) []string {
 	query := r.URL.Query()
 	switch {
-	case strings.HasPrefix(command, "config/"): // config/KEY has the setting's value in arg
+	// The argument of config/KEY is the setting's value, which may be secret.
+	case strings.HasPrefix(command, "config/"):
 		return nil
 	case command == "files/cp", command == "files/mv", command == "key/rename":
 		return query["arg"]

@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// edit collects the operations of one change. Its snapshot has the state before them.
+// edit collects the operations of one commit. The embedded snapshot is the state before the commit.
 type edit struct {
 	*snapshot
 	ops []pinset.Op
@@ -27,8 +27,8 @@ func (e *edit) put(key string, record any) {
 
 func (e *edit) delete(key string) { e.ops = append(e.ops, pinset.DelValueOp(key)) }
 
-// change commits the edit that decide makes to the current credentials. It calls decide again if
-// another change comes first. It returns when no peer trusts the old credentials any more.
+// change calls decide with the current credentials, and commits the resulting edit. It retries
+// after a conflicting commit. It returns once no peer trusts its cache of the old credentials.
 //
 // The errors are those of decide, of Barrier and of CommitAtomic.
 func (r *Registry) change(ctx context.Context, decide func(*edit) error) error {
@@ -41,7 +41,8 @@ func (r *Registry) change(ctx context.Context, decide func(*edit) error) error {
 		if err := decide(e); err != nil {
 			return err
 		}
-		// The requirement comes first, because it would see the edit's own operations.
+		// The check that the credentials are unchanged must precede the edit's operations, because those
+		// would make it fail.
 		ops := append([]pinset.Op{r.requireUnchanged(ctx, b)}, e.ops...)
 		done, err := r.values.CommitAtomic(ctx, ops...)
 		if err != nil {

@@ -9,8 +9,8 @@ import (
 // claims are a provider's verified statements about a person.
 type claims struct {
 	subject string
-	token   map[string]any // from the ID token
-	info    map[string]any // from UserInfo; nil if it was not asked
+	token   map[string]any // the claims in the ID token
+	info    map[string]any // the claims from the UserInfo endpoint; nil if it was not queried
 }
 
 func (c claims) sources() []map[string]any { return []map[string]any{c.token, c.info} }
@@ -23,8 +23,8 @@ func (c claims) get(name string) any {
 	return lookUp(c.info, name)
 }
 
-// lookUp returns the member of an object with this exact name, or else the value at this dotted
-// path. The parts of a path may contain dots themselves, as URLs and client IDs do.
+// lookUp returns the field of a JSON object whose name is the whole path. If there is none, it
+// follows the dotted path into nested objects. Field names may contain dots, as URLs do.
 func lookUp(object map[string]any, path string) any {
 	if value := object[path]; value != nil {
 		return value
@@ -42,9 +42,9 @@ func lookUp(object map[string]any, path string) any {
 	return nil
 }
 
-// needsUserInfo reports whether the UserInfo endpoint must be queried, because the ID token lacks
-// the named groups claim or its verification. Okta's tokens lack the groups, and have an e-mail
-// address without email_verified.
+// needsUserInfo reports whether the UserInfo endpoint must be queried, given the name of the groups
+// claim. The ID token may lack that claim, or lack email_verified where the e-mail address serves
+// as the group. Okta's ID tokens lack both.
 func (c claims) needsUserInfo(name string) bool {
 	if c.get(name) == nil {
 		return c.withheld(name) == ""
@@ -59,7 +59,8 @@ func (c claims) withheld(name string) (marker string) {
 		return ""
 	}
 	for _, source := range c.sources() {
-		elsewhere, _ := source["_claim_names"].(map[string]any) // OpenID Connect Core, section 5.6.2
+		// _claim_names lists the claims that must be fetched separately (OpenID Connect Core, 5.6.2).
+		elsewhere, _ := source["_claim_names"].(map[string]any)
 		for outer := range elsewhere {
 			if name == outer || strings.HasPrefix(name, outer+".") {
 				return "_claim_names"
@@ -86,11 +87,12 @@ func (c claims) unverified(text string) bool {
 	return marked && isAddress
 }
 
-// isTrue also accepts a string, which some providers send for a boolean.
+// isTrue reports whether a claim is true or "true". Some providers send booleans as strings.
 func isTrue(value any) bool { return value == true || value == "true" }
 
-// groupsIn returns the groups in the value of a claim, which is a list or a single name. A missing
-// claim has none, because most providers omit an empty list. ok is false for a value without names.
+// groupsIn returns the group names in a claim's value, which is a list or a single string. A
+// missing claim means no groups, because most providers omit an empty list. ok is false if the
+// value has another type.
 func groupsIn(value any) (groups []string, ok bool) {
 	switch value := value.(type) {
 	case nil:
@@ -108,10 +110,12 @@ func groupsIn(value any) (groups []string, ok bool) {
 	return nil, false
 }
 
-// pathDepth is the depth of Keycloak's client roles, resource_access.CLIENT.roles.
+// pathDepth is how many levels of nested claims an error message lists. Three levels reach
+// Keycloak's client roles, resource_access.CLIENT.roles.
 const pathDepth = 3
 
-// claimPaths returns the sorted paths of an object's values, down to a depth.
+// claimPaths returns the sorted, dotted paths of the fields in a JSON object, up to the given
+// depth.
 func claimPaths(object map[string]any, depth int) (paths []string) {
 	for _, name := range slices.Sorted(maps.Keys(object)) {
 		inner, _ := object[name].(map[string]any)

@@ -1,5 +1,6 @@
-// This file can be deleted with support for release 0.4, whose members cannot apply a requirement.
-// Stored clusters and backups keep changeKey, so readers must go on skipping it.
+// This file can be deleted when support for release 0.4 ends. Members of 0.4 cannot apply
+// requirements, the operations that only check a condition. Existing clusters and backups will
+// still contain changeKey, so readers must keep skipping that key.
 
 package accounts
 
@@ -10,8 +11,9 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// changeKey is an empty value. Every change rewrites it while the upgrade is unfinished, and so
-// does the first one afterwards. Its revision then detects concurrent changes.
+// changeKey is the key of an empty value whose revision detects concurrent changes of credentials.
+// Each change rewrites the value until the upgrade from release 0.4 is finished, and once more
+// after that.
 const changeKey = prefix + "change"
 
 // requireUnchanged returns the operation that makes a commit fail if the credentials or accounts

@@ -24,8 +24,8 @@ const (
 	clearedParameter = "cookies-cleared"
 )
 
-// cookieName returns the name of a cookie in the browser. With HTTPS it has the prefix that
-// browsers allow only for this very host, and only with the path /.
+// cookieName returns the name of a cookie in the browser. With HTTPS it adds the prefix __Host-,
+// which keeps other hosts and paths from setting the cookie.
 func cookieName(r *http.Request, name string) string {
 	if access.Scheme(r) == "https" {
 		return "__Host-" + name
@@ -48,14 +48,15 @@ func cookies(r *http.Request, name string) []*http.Cookie {
 // RemovePlanted makes the browser forget the session cookies that it would send to the request's
 // URL, except the one that a sign-in sets.
 func RemovePlanted(w http.ResponseWriter, r *http.Request) {
-	if access.Scheme(r) == "https" { // with HTTPS, the name's prefix prevents planting
+	// With HTTPS, the prefix __Host- in the cookie's name prevents planted cookies.
+	if access.Scheme(r) == "https" {
 		return
 	}
 	host := (&url.URL{Host: r.Host}).Hostname()
 	for _, domain := range cookieDomains(host) {
 		for _, path := range cookiePaths(r.URL.EscapedPath()) {
-			// Some browsers treat a host-only cookie and a cookie with Domain=host as the same. The latter
-			// is therefore removed only in a second attempt.
+			// Some browsers do not distinguish a cookie with Domain=host from the genuine host-only cookie.
+			// A cookie with Domain=host is therefore removed only if the first cleanup did not help.
 			genuine := domain == "" || domain == host && !r.URL.Query().Has(clearedParameter)
 			if !genuine || path != "/" {
 				http.SetCookie(w, &http.Cookie{Name: sessionCookie, Domain: domain, Path: path, MaxAge: -1})
@@ -92,8 +93,8 @@ func cookiePaths(path string) (paths []string) {
 	return paths
 }
 
-// againWithoutPlanted returns the URL at which a browser opens a page again after RemovePlanted. It
-// is empty if the browser has tried that already.
+// againWithoutPlanted returns the URL that reloads a page after RemovePlanted. It returns "" if the
+// request is already such a reload, or is not for a page.
 func againWithoutPlanted(r *http.Request) string {
 	query := r.URL.Query()
 	if !opensPage(r) || query.Has(clearedParameter) {

@@ -31,9 +31,11 @@ const version = 1
 
 // credential is a token, a user, a person or an S3 key. Its exported fields are stored.
 type credential struct {
-	key      string // the prefix, the kind, a slash and the ID
+	key      string // the record's key: prefix + KIND + "/" + ID
 	revision uint64
-	issuer   string // of a person who is signing in; the account stores it
+	// issuer is the OpenID Connect provider of a person. It is set only during a sign-in, and is
+	// stored in the account's record.
+	issuer string
 
 	Name      string        `json:"name"`
 	Scopes    access.Scopes `json:"scopes"`
@@ -41,13 +43,13 @@ type credential struct {
 	Created   time.Time     `json:"created"`
 	CreatedBy string        `json:"created_by"`
 	Expires   time.Time     `json:"expires,omitzero"`
-	// Parent is the key of the credential that issued a token of POST /token. The token is revoked
-	// with it.
+	// Parent is set in an issued token, and is the key of the credential that requested the token.
+	// Revoking the parent also revokes the token.
 	Parent string `json:"parent,omitempty"`
 	// Account is the ID of the account that the credential acts for. Records of releases before 0.3
 	// have none; the credential's own ID is then used.
 	Account string `json:"account,omitempty"`
-	// Publishes is the label of the scope publish:NAME.
+	// Publishes is the NAME in the scope publish:NAME: the only name that the credential may publish.
 	Publishes string `json:"publishes,omitempty"`
 	// ParentHash is the parent's hash at issue time, so a new password invalidates the token.
 	ParentHash []byte `json:"parent_hash,omitempty"`
@@ -78,14 +80,15 @@ func (c *credential) expired(now time.Time) bool {
 
 // snapshot holds all credentials of the cluster at one moment. It is immutable.
 type snapshot struct {
-	byKey      map[string]*credential
-	accounts   map[string]*account // by ID
-	exists     bool                // there is a credential besides S3 keys, readable or not
+	byKey    map[string]*credential
+	accounts map[string]*account // keyed by account ID
+	// exists is true if the cluster has a credential other than S3 keys, even an unreadable one.
+	exists     bool
 	tenancy    tenancy
 	unreadable map[string]bool // the keys of the records that this build cannot read
 
 	unchanged      pinset.Op // fails a commit if any record has changed since this snapshot
-	changeRevision uint64    // of changeKey, see compat.go
+	changeRevision uint64    // the revision of the value under changeKey
 }
 
 // newSnapshot decodes credentials and accounts. It returns an error for each one that this build
@@ -114,7 +117,8 @@ func (b *snapshot) add(v pinset.Value) error {
 		b.changeRevision = v.Revision
 	case v.Key == tenancyKey:
 		if err := json.Unmarshal(v.Data, &b.tenancy); err != nil {
-			b.tenancy.Chosen = true // fail safe
+			// If the tenancy record is unreadable, the safe choice is to keep accounts isolated.
+			b.tenancy.Chosen = true
 			return err
 		}
 	case isAccount:
@@ -136,8 +140,8 @@ func (b *snapshot) add(v pinset.Value) error {
 	return nil
 }
 
-// find returns a credential, or nil. A token of POST /token acts for the account of its parent. The
-// parent's scopes, quota and expiry limit its own.
+// find returns the credential with a key, or nil. An issued token is returned with its parent's
+// account and quota, and with at most its parent's scopes and lifetime.
 func (b *snapshot) find(key string) *credential {
 	c := b.byKey[key]
 	if c == nil || c.Parent == "" {
@@ -171,7 +175,8 @@ func (c *credential) administers(now time.Time) bool {
 	return c.Parent == "" && !c.isS3() && c.Scopes.Allows(access.Admin) && !c.expired(now)
 }
 
-// canReplaceAdmin reports whether c is a valid admin credential that expires no earlier than other.
+// canReplaceAdmin reports whether c is a valid admin credential that lasts at least as long as the
+// other credential.
 func (c *credential) canReplaceAdmin(other *credential, now time.Time) bool {
 	return c.administers(now) &&
 		(c.Expires.IsZero() || !other.Expires.IsZero() && !c.Expires.Before(other.Expires))

@@ -13,9 +13,9 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// This file has the facts about accounts that their colleagues and other features need.
+// This file provides information about accounts to other accounts and to other features.
 
-// directory lists the IDs and names of the accounts, by name. A tenant gets only its own.
+// directory lists the IDs and names of the accounts, sorted by name. A tenant sees only itself.
 func (g *Guard) directory(r *http.Request) (any, error) {
 	who := consensus.OwnerOf(r.Context())
 	list := []wire.AccountName{}
@@ -30,8 +30,8 @@ func (g *Guard) directory(r *http.Request) (any, error) {
 	return list, nil
 }
 
-// PersonOf returns the name of the user or token behind a request, for histories. It is empty if
-// the name of the account says the same.
+// PersonOf returns the name of the user or token that sent a request, for display in change
+// histories. It returns "" if the account's name already identifies the sender.
 func PersonOf(ctx context.Context) string { return IdentityOf(ctx).person }
 
 // personFor returns the result of PersonOf for a caller. A session counts as the credential that
@@ -39,7 +39,7 @@ func PersonOf(ctx context.Context) string { return IdentityOf(ctx).person }
 func (b *snapshot) personFor(who Identity) string {
 	c := who.credential
 	if c == nil {
-		return who.Name // of a client certificate, or of one of kubo's authorizations
+		return who.Name // the name in a client certificate or in a kubo authorization
 	}
 	c = cmp.Or(b.byKey[c.Parent], c)
 	if a := b.accounts[c.Account]; c.Account == c.String() || a != nil && a.Name == c.Name {

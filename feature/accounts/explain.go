@@ -19,9 +19,9 @@ import (
 
 // These limits bound the text from a provider in a refusal.
 const (
-	maxShownValues = 30  // of a list
-	maxShownValue  = 100 // bytes of a name or value
-	maxShownError  = 400 // bytes of an error
+	maxShownValues = 30  // the maximum number of items shown from a list
+	maxShownValue  = 100 // the maximum bytes shown of a name or value
+	maxShownError  = 400 // the maximum bytes shown of an error
 )
 
 // Error codes of OAuth 2.0, from RFC 6749.
@@ -71,7 +71,8 @@ func discoveryFailed(err error) *refusal {
 			"access.oidc.issuer", shownError(err))
 	}
 	remedy := "that exact text"
-	if strings.Contains(other.Discovered, "{tenantid}") { // Entra's endpoints for all tenants
+	// Microsoft Entra's multi-tenant endpoints have the placeholder {tenantid} in their issuer.
+	if strings.Contains(other.Discovered, "{tenantid}") {
 		remedy = "that URL, with the ID of one tenant"
 	}
 	return refuse(http.StatusBadGateway, "the provider calls its issuer %s, not %q; an "+
@@ -99,7 +100,8 @@ func explainError(code, description string, l login) string {
 	case invalidScope:
 		return fmt.Sprintf("%s. The cluster requested the scopes %s; an administrator must allow them "+
 			"at the provider, or set access.oidc.request_scopes", text, listSome(l.Scopes))
-	case invalidClient, "unauthorized_client": // Entra sends invalid_client for unknown scopes too
+	// Microsoft Entra also sends invalid_client for an unknown scope.
+	case invalidClient, "unauthorized_client":
 		return text + "; an administrator must compare client_id, client_secret_file and " +
 			"request_scopes in access.oidc with the client at the provider"
 	case "access_denied":
@@ -116,7 +118,7 @@ func (p *provider) userInfoFailed(sent claims, err error) *refusal {
 		shownError(err), listSome(claimPaths(sent.token, pathDepth)), p.missingClaim(sent))
 }
 
-// missingClaim returns the claim for which UserInfo was asked.
+// missingClaim returns the name of the claim whose absence caused the query of UserInfo.
 func (p *provider) missingClaim(sent claims) string {
 	if sent.get(p.GroupsClaim) != nil {
 		return "email_verified"
@@ -132,7 +134,8 @@ func (p *provider) groupsWithheld(who person, marker string) *refusal {
 }
 
 func (p *provider) notGroups(who person, value any) *refusal {
-	text, _ := json.Marshal(value) // it was decoded from JSON
+	// Marshal cannot fail, because the value was decoded from JSON.
+	text, _ := json.Marshal(value)
 	return refuse(http.StatusForbidden, "the groups of %s are unknown, because the claim %q is %s; "+
 		"an administrator must set access.oidc.groups_claim to a claim with a name or a list of names",
 		who.name, p.GroupsClaim, quote(string(text), maxShownError))
@@ -162,7 +165,8 @@ func (p *provider) noGroup(who person, sent claims, l login) *refusal {
 
 func (p *provider) noClaim(sent claims, l login) string {
 	text := fmt.Sprintf("The provider sent no claim %q", p.GroupsClaim)
-	if len(l.Scopes) > 0 { // a peer of 0.3 does not record them
+	// A sign-in that began on a peer of release 0.3 has no record of the requested scopes.
+	if len(l.Scopes) > 0 {
 		text += " for the scopes " + listSome(l.Scopes)
 	}
 	text += ". The ID token has " + listSome(claimPaths(sent.token, pathDepth))

@@ -33,8 +33,8 @@ type Options struct {
 
 // Terms are this peer's access settings.
 type Terms struct {
-	AdminToken string // allows everything on this peer; empty: none
-	// MetricsToken only allows reading this peer's metrics. Both tokens work without a quorum.
+	AdminToken string // a token that allows everything on this peer; may be empty
+	// MetricsToken only allows reading this peer's metrics. Like AdminToken, it needs no quorum.
 	MetricsToken string
 	// Hosts are this machine's additional host names, in lower case. While no credential is required,
 	// only pages served under the machine's own names may use the APIs.
@@ -45,7 +45,7 @@ type Terms struct {
 	Open bool
 }
 
-// terms is the checked form of Terms.
+// terms is the internal form of Terms, with hashes in place of the tokens.
 type terms struct {
 	admin   []byte // hash of the admin token; nil: none
 	metrics []byte // hash of the metrics token; nil: none
@@ -64,15 +64,15 @@ type Guard struct {
 	table     atomic.Pointer[access.Table]
 	passwords *passwords
 	attempts  *attempts
-	provider  *provider // nil: none
+	provider  *provider // nil if OpenID Connect is not configured
 	api       http.Handler
 
-	// handOver is peer.Peer.HandOver.
+	// handOver transfers all resources of one account to another, see peer.Peer.HandOver.
 	handOver func(ctx context.Context, from string, to consensus.Owner) (map[string]int, error)
 }
 
-// New returns a guard for the credentials in a registry. It knows the routes of the core and its
-// own, until UseRoutes is called.
+// New returns a guard for the credentials in a registry. Until UseRoutes is called, the guard knows
+// only this package's routes and those built into package access.
 func New(registry *Registry, o Options) (*Guard, error) {
 	g := &Guard{
 		registry: registry, logger: o.Logger, s3: o.S3,
@@ -90,8 +90,8 @@ func New(registry *Registry, o Options) (*Guard, error) {
 	return g, nil
 }
 
-// UseRoutes sets all routes that exist besides those in the core's table. Other requests need the
-// scope admin.
+// UseRoutes replaces the routes that the guard knows besides those built into package access. A
+// request for an unknown route needs the scope admin.
 func (g *Guard) UseRoutes(routes []access.Route) error {
 	table, err := access.NewTable(routes)
 	if err != nil {
@@ -104,7 +104,7 @@ func (g *Guard) UseRoutes(routes []access.Route) error {
 // now returns the cluster time, against which credentials expire.
 func (g *Guard) now() time.Time { return g.registry.peers.Now() }
 
-// Use replaces the terms for new requests.
+// Use replaces this peer's access settings. They apply to new requests.
 func (g *Guard) Use(t Terms) {
 	now := &terms{open: t.Open, hosts: t.Hosts}
 	if t.AdminToken != "" {
@@ -122,7 +122,7 @@ func (g *Guard) Configured() bool {
 	return g.terms.Load().admin != nil || g.hasCredentials()
 }
 
-// hasCredentials reports whether there is a credential besides the ones in the terms.
+// hasCredentials reports whether any credential exists besides the admin and metrics tokens.
 func (g *Guard) hasCredentials() bool { return len(g.kuboUsers()) > 0 || g.registry.exist() }
 
 // LocksOut reports whether these terms would lock out everybody: a credential is needed, but this
@@ -166,7 +166,8 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 			return
 		}
 		who, fault := g.admit(r, need)
-		if fault == nil && row.Shared && g.registry.tenants() { // tenants is current after admit
+		// The tenancy is checked only after admit, which brings the registry up to date.
+		if fault == nil && row.Shared && g.registry.tenants() {
 			need = access.Admin
 			if !who.May(r.URL.Path, need) {
 				if opensPage(r) && r.URL.Path == consolePath {
@@ -189,7 +190,9 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 		case r.URL.Path == "/token" || strings.HasPrefix(r.URL.Path, "/access/"):
 			g.api.ServeHTTP(w, r)
 		case strings.HasPrefix(r.URL.Path, AccountPath):
-			next.ServeHTTP(w, r) // signing out must not abort its own response
+			// Requests to the account page are not cancelled on revocation, because signing out would abort
+			// its own response.
+			next.ServeHTTP(w, r)
 		case who.credential != nil:
 			g.serve(next, w, r, who.credential, need)
 		case who.Kind == KindAnybody, who.Kind == KindCertificate:
@@ -216,8 +219,8 @@ func (g *Guard) refuse(dialect Dialect, w http.ResponseWriter, r *http.Request, 
 	dialect.refuse(w, r, f)
 }
 
-// allowHosts sets the host names that a page may use. Where credentials are needed, any name is
-// safe.
+// allowHosts marks in the request which host names a web page may use to call the APIs. Once
+// credentials are required, all host names are allowed.
 func (g *Guard) allowHosts(r *http.Request) *http.Request {
 	if terms := g.terms.Load(); terms.open && !g.Configured() {
 		return access.AllowHost(r, terms.hosts)
@@ -239,8 +242,8 @@ func withoutCredential(r *http.Request) *http.Request {
 	return r
 }
 
-// serve handles a request for as long as its credential is valid. If it becomes invalid, serve
-// aborts the connection, so that the response does not look complete.
+// serve handles a request for as long as its credential is valid. If the credential is revoked,
+// serve aborts the connection, so that the response does not look complete.
 func (g *Guard) serve(next http.Handler, w http.ResponseWriter, r *http.Request, c *credential,
 	need access.Scopes) {
 	ctx, end := g.registry.begin(r.Context(), c, need&c.Scopes.Full(), access.Endless(r))
@@ -252,14 +255,14 @@ func (g *Guard) serve(next http.Handler, w http.ResponseWriter, r *http.Request,
 	next.ServeHTTP(w, r.WithContext(ctx))
 }
 
-// Row returns the row of a request in the table. Unknown requests need Admin.
+// Row returns the access table's row for a request. An unknown request needs the scope admin.
 func (g *Guard) Row(r *http.Request) (row access.Row, known bool) { return g.table.Load().Row(r) }
 
-// Route returns the name of a request in the table, see [access.Table.Name].
+// Route returns the name of a request's route in the access table, see [access.Table.Name].
 func (g *Guard) Route(method, path string) string { return g.table.Load().Name(method, path) }
 
-// preflight reports whether a request is a CORS preflight, which browsers send without credentials.
-// Kubo refuses it too once it has authorizations.
+// preflight reports whether a request is a CORS preflight that may pass without a credential. As in
+// kubo, the preflight of a kubo command may not pass if API.Authorizations is set.
 func (g *Guard) preflight(r *http.Request) bool {
 	if r.Method != http.MethodOptions || r.Header.Get("Access-Control-Request-Method") == "" {
 		return false

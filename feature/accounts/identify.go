@@ -96,7 +96,7 @@ func (g *Guard) checkExpiry(c *credential, stale bool) (Identity, *refusal) {
 	return who, nil
 }
 
-// refuseWrong refuses a wrong credential, and logs it if it is the first of a burst.
+// refuseWrong refuses a wrong credential. It logs only the first failure in a client's burst.
 func (g *Guard) refuseWrong(r *http.Request, sender client, first bool, text string) *refusal {
 	if first {
 		g.logger.Warn("refused a wrong credential; further ones from this client are not logged "+

@@ -15,16 +15,16 @@ import (
 // Identity is the caller of a request.
 type Identity struct {
 	Kind   string // one of the Kind constants
-	ID     string // of a token, or the subject of a person
+	ID     string // the ID of a token, or the OpenID Connect subject of a person
 	Name   string
 	Scopes access.Scopes
 
-	Session bool // signed in through the console, and can sign out
-	Stale   bool // admitted by the last known credentials, because there is no leader
+	Session bool // the caller has signed in through the console, and can sign out
+	Stale   bool // the caller was checked against cached credentials, for lack of a leader
 
 	credential *credential // the token or user
-	kubo       *kuboUser   // only for KindKubo
-	person     string      // see PersonOf
+	kubo       *kuboUser   // the matching kubo authorization; nil unless Kind is KindKubo
+	person     string      // the name of the user or token for change histories, see PersonOf
 }
 
 // The kinds of Identity.
@@ -36,7 +36,7 @@ const (
 	KindMetrics     = "metrics"     // the metrics token in the settings of this peer
 	KindKubo        = "kubo"        // one of kubo's own authorizations
 	KindCertificate = "certificate" // a client certificate, while there are no credentials
-	KindAnybody     = "anybody"     // no credential, while there are none
+	KindAnybody     = "anybody"     // a caller without a credential, in a cluster that has none
 )
 
 // IdentityOf returns the caller of a request that a Guard has admitted. It is the zero Identity for
@@ -55,7 +55,7 @@ func identityOf(c *credential) Identity {
 	return who
 }
 
-// Owner returns the account of the caller. Without a token or user it is the cluster's.
+// Owner returns the caller's account. A caller without a stored credential acts for the operator.
 func (i Identity) Owner() consensus.Owner {
 	if i.credential == nil {
 		return consensus.Owner{Confined: i.kubo != nil}
@@ -74,7 +74,7 @@ func (i Identity) String() string {
 	return i.Kind
 }
 
-// May reports whether the caller may send a request to path, which requires the scopes in need.
+// May reports whether the caller may send a request that has this path and needs these scopes.
 func (i Identity) May(path string, need access.Scopes) bool {
 	if i.kubo != nil {
 		return i.kubo.may(path)

@@ -17,7 +17,7 @@ import (
 const (
 	// issuedLifetime is the lifetime of a token of POST /token.
 	issuedLifetime = time.Hour
-	// maxIssued is the largest number of such tokens per credential.
+	// maxIssued is the maximum number of unexpired issued tokens per parent credential.
 	maxIssued = 100
 	// maxCredentials is the largest number of credentials.
 	maxCredentials = 10_000
@@ -102,7 +102,8 @@ func (g *Guard) issue(r *http.Request) (any, error) {
 	return map[string]string{"token": secret}, err
 }
 
-// derive creates a token that acts for parent. It is valid until lasts elapses or parent ends.
+// derive creates an issued token for a parent credential. The token is valid for the given
+// duration, or until the parent expires or is revoked.
 func (g *Guard) derive(r *http.Request, parent *credential,
 	lasts time.Duration) (secret string, err error) {
 	for parent.Parent != "" {
@@ -193,8 +194,8 @@ func (k collection) remove(r *http.Request) (any, error) {
 		}
 		absent = c == nil
 		if absent {
-			// An earlier attempt may have removed it without a response. An empty change still waits until
-			// all peers have applied the removal.
+			// An earlier request may have removed the credential and lost its response. Commit an empty
+			// change anyway, to wait until all peers have applied that removal.
 			consensus.Describe(r.Context(), "revoke nothing: %s", noCredential(key))
 			return k.refuseName(e.snapshot, r.PathValue("id"))
 		}
@@ -216,7 +217,8 @@ func (k collection) remove(r *http.Request) (any, error) {
 	return nil, err
 }
 
-// refuseName returns an error listing the IDs of the credentials with this name, if there are any.
+// refuseName handles a name that was given in place of an ID. If credentials have that name, it
+// returns an error that lists their IDs.
 func (k collection) refuseName(b *snapshot, name string) error {
 	var ids []string
 	for key, c := range b.byKey {
@@ -232,10 +234,11 @@ func (k collection) refuseName(b *snapshot, name string) error {
 		strings.Join(ids, " or "))
 }
 
-// checkLastAdmin refuses to revoke or weaken the last admin credential. It allows that if another
-// one lasts as long, if an admin token is configured, or if the request has force=true.
+// checkLastAdmin refuses to revoke or weaken the last admin credential. The exceptions are: another
+// admin credential lasts at least as long, an admin token is configured, or the request has
+// force=true.
 func (g *Guard) checkLastAdmin(b *snapshot, c *credential, r *http.Request) error {
-	force, _ := strconv.ParseBool(r.URL.Query().Get("force")) // false if it is invalid
+	force, _ := strconv.ParseBool(r.URL.Query().Get("force")) // a missing or invalid value means false
 	now := g.now()
 	if force || g.terms.Load().admin != nil || !c.administers(now) {
 		return nil

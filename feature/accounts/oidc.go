@@ -33,15 +33,15 @@ type OIDC struct {
 	// RequestScopes are the OAuth 2.0 scopes to request besides openid. Empty: see provider.scopes.
 	RequestScopes []string
 	GroupsClaim   string                   // name or path of the claim with the groups of a person
-	Groups        map[string]access.Scopes // by group
+	Groups        map[string]access.Scopes // the scopes that each group grants
 }
 
 // login is the state of a sign-in between its two requests.
 type login struct {
 	State, Nonce, Verifier string
-	Next                   string // the page to open afterwards
+	Next                   string // the page to open after the sign-in
 	End                    time.Time
-	Replaces               []string // the sessions that the browser had at first
+	Replaces               []string // the browser's sessions when the sign-in began
 	Scopes                 []string // the requested OAuth 2.0 scopes
 }
 
@@ -57,8 +57,8 @@ func (g *Guard) Provider() string {
 	return issuer.Host
 }
 
-// BeginLogin returns the URL of the provider at which a person signs in, and a cookie that
-// FinishLogin needs. Both log their errors.
+// BeginLogin starts an OpenID Connect sign-in. It returns the provider's sign-in URL, and a cookie
+// that FinishLogin needs. BeginLogin and FinishLogin log their own errors.
 func (g *Guard) BeginLogin(r *http.Request, next string) (_ string, _ *http.Cookie, err error) {
 	if g.provider == nil {
 		return "", nil, refuse(http.StatusNotFound, "no OpenID Connect provider is configured")
@@ -76,7 +76,8 @@ func (g *Guard) BeginLogin(r *http.Request, next string) (_ string, _ *http.Cook
 		Scopes: scopes})
 }
 
-// begin gives a sign-in new secrets, and returns its URL at the provider and its cookie.
+// begin generates the state, nonce and PKCE verifier of a sign-in. It returns the provider's
+// sign-in URL, and the cookie that stores them.
 func (p *provider) begin(r *http.Request, l login) (string, *http.Cookie, error) {
 	found, err := p.discover()
 	if err != nil {
@@ -94,9 +95,9 @@ func (p *provider) begin(r *http.Request, l login) (string, *http.Cookie, error)
 	return to, cookie(r, loginCookie, sealed, loginFor), nil
 }
 
-// FinishLogin begins the session of a person whom the provider has sent back. It returns the URL to
-// open next, and the cookie to set. Normally these are the page given to BeginLogin and a session.
-// If the provider has rejected an optional scope, they start a second attempt without it.
+// FinishLogin starts the session of a person who returns from the provider. It returns the page
+// that was given to BeginLogin, and the session cookie. If the provider has rejected an optional
+// scope, it instead returns the URL and cookie for a second sign-in without that scope.
 func (g *Guard) FinishLogin(r *http.Request) (next string, set *http.Cookie, err error) {
 	if g.provider == nil {
 		return "", nil, refuse(http.StatusNotFound, "no OpenID Connect provider is configured")
@@ -165,7 +166,8 @@ func (g *Guard) signedIn(r *http.Request) (names []string, err error) {
 }
 
 // checkReplaces refuses to replace a session that the browser did not have when the sign-in began.
-// A page could otherwise plant the cookie of its author's sign-in, and have the browser finish it.
+// Otherwise an attacker's page could plant the cookie of the attacker's own sign-in, and switch the
+// browser to the attacker's account.
 func (g *Guard) checkReplaces(r *http.Request, l login) error {
 	signedIn, err := g.signedIn(r)
 	if err != nil {
@@ -185,7 +187,8 @@ func (p *provider) login(r *http.Request, now time.Time) (login, error) {
 	query := r.URL.Query()
 	for _, c := range cookies(r, loginCookie) {
 		var l login
-		sealed, _ := base64.RawURLEncoding.DecodeString(c.Value) // Open refuses invalid Base64
+		// Invalid Base64 needs no check here, because the cookie then fails to decrypt.
+		sealed, _ := base64.RawURLEncoding.DecodeString(c.Value)
 		plain, err := p.sealer.Open(loginCookie, sealed)
 		if err != nil || json.Unmarshal(plain, &l) != nil || now.After(l.End) ||
 			subtle.ConstantTimeCompare([]byte(l.State), []byte(query.Get("state"))) != 1 {

@@ -23,8 +23,8 @@ const (
 	minPassword, maxPassword = 12, 72
 	// rememberFor is how long a correct password is cached.
 	rememberFor = 5 * time.Minute
-	// unknownHash is the format of the hash for unknown users, with a place for the cost. It makes the
-	// response take just as long as for a known user. No password is known to match it.
+	// unknownHash is a dummy bcrypt hash, with a format verb for the cost. Checking an unknown user
+	// against it takes as long as checking a real user. No password is known to match it.
 	unknownHash = "$2a$%02d$HdvXNe7stP/F3.iVYG3wCOg7nmQ5FrwAWs6CQ6k/DuVIhWkfkAZAi"
 	// maxRemembered is the largest number of remembered passwords.
 	maxRemembered = 1024
@@ -48,12 +48,14 @@ func (p *passwords) hash(password string) ([]byte, error) {
 // passwords checks passwords. bcrypt is slow on purpose, so correct passwords are cached, as keyed
 // hashes. The key never leaves the process.
 type passwords struct {
-	cost    int    // of bcrypt
-	unknown []byte // see unknownHash
+	cost    int    // the bcrypt cost of new hashes
+	unknown []byte // the dummy hash for unknown users, see unknownHash
 	key     []byte
 	checks  singleflight.Group
-	slots   chan struct{}                 // limits the number of busy CPUs
-	good    *lru.Cache[string, time.Time] // correct passwords, by the result of mark
+	// slots is a semaphore that limits concurrent bcrypt comparisons.
+	slots chan struct{}
+	// good caches when each correct password was verified. Its keys come from the method mark.
+	good *lru.Cache[string, time.Time]
 }
 
 func newPasswords(cost int) *passwords {
@@ -64,12 +66,13 @@ func newPasswords(cost int) *passwords {
 	return p
 }
 
-// mark returns the keyed hash of a user, the stored hash and a password. It changes with the stored
-// hash.
+// mark returns the cache key of a password: an HMAC of the user's name, the stored hash and the
+// password. A new stored hash thus invalidates the cached entry.
 func (p *passwords) mark(user string, hash []byte, password string) string {
 	mac := hmac.New(sha256.New, p.key)
 	for _, part := range []string{user, string(hash), password} {
-		sum := sha256.Sum256([]byte(part)) // of a fixed length, so that the parts are unambiguous
+		// Hashing each part to a fixed length keeps the concatenation unambiguous.
+		sum := sha256.Sum256([]byte(part))
 		mac.Write(sum[:])
 	}
 	return string(mac.Sum(nil))
@@ -82,7 +85,7 @@ func (p *passwords) group(user string) byte { return p.mark(user, nil, "")[0] }
 func (p *passwords) matches(hash []byte, password string) bool {
 	p.slots <- struct{}{}
 	defer func() { <-p.slots }()
-	// bcrypt ignores the rest of a longer password.
+	// A password above maxPassword never matches, because bcrypt would ignore its last bytes.
 	known := hash != nil && len(password) <= maxPassword
 	if !known {
 		hash = p.unknown

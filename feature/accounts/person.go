@@ -15,7 +15,8 @@ import (
 // personAccount is the ID prefix of the accounts of people.
 const personAccount = KindOIDC + " "
 
-// person is a human user who signs in. A subject names a person only together with its issuer.
+// person is somebody who signs in with OpenID Connect. The subject, which is the provider's ID for
+// the person, is unique only within its issuer.
 type person struct {
 	issuer, subject, name string
 	scopes                access.Scopes
@@ -53,8 +54,8 @@ func (p *provider) personOf(sent claims) (who person, err error) {
 	return who, nil
 }
 
-// personID returns the ID of a person's credential and account. It is the subject, unless that
-// belongs to another issuer. Then a hash of the issuer and a space precede it.
+// personID returns the ID of a person's credential and account. Normally the ID is the OpenID
+// Connect subject. If a person of another issuer already has that ID, it is "ISSUER-HASH SUBJECT".
 // Subjects have no spaces, so the two forms never collide.
 func (b *snapshot) personID(who person) string {
 	qualified := idOf(hashSecret(who.issuer)) + " " + who.subject
@@ -83,8 +84,9 @@ func (g *Guard) admitPerson(ctx context.Context, who person) (*credential, error
 	return c, err
 }
 
-// refusePerson ends the sessions and tokens of a person without a group, and returns the refusal.
-// The credential stays, without scopes, because the removal of the last one would open the cluster.
+// refusePerson ends the sessions and tokens of a person who is in no configured group, and returns
+// the refusal. It keeps the person's credential without scopes, because a cluster without any
+// credential would be open to everybody.
 func (g *Guard) refusePerson(ctx context.Context, who person, refused *refusal) error {
 	action := new(consensus.Action)
 	err := g.registry.change(consensus.WithAction(ctx, action), func(e *edit) error {
@@ -95,7 +97,8 @@ func (g *Guard) refusePerson(ctx context.Context, who person, refused *refusal) 
 		action.Credential, action.What = old.String(), "end all sessions: in no group"
 		ended := *old
 		ended.Scopes, ended.Expires = 0, g.now().UTC()
-		ended.Hash = hashSecret(newToken()) // a later sign-in does not revive the sessions
+		// A new hash invalidates the person's sessions for good, even after a later sign-in.
+		ended.Hash = hashSecret(newToken())
 		e.put(ended.key, &ended)
 		return nil
 	})
@@ -114,8 +117,8 @@ func (b *snapshot) unbound() []*account {
 
 var errAllBound = errors.New("all accounts have an issuer")
 
-// bindAccounts assigns some unbound accounts to this peer's issuer. It does not wait for their
-// owners to sign in, because the provider may change before they do.
+// bindAccounts records this peer's issuer in a batch of the OpenID Connect accounts that have no
+// issuer. It does not wait for their owners to sign in, because the provider may change first.
 func (r *Registry) bindAccounts(ctx context.Context) error {
 	issuer := r.issuer.Load()
 	if issuer == nil || *issuer == "" || len(r.cached().unbound()) == 0 {
@@ -135,7 +138,8 @@ func (r *Registry) bindAccounts(ctx context.Context) error {
 		}
 		return nil
 	})
-	if errors.Is(err, errAllBound) { // another peer was faster
+	// Another peer has already given all accounts an issuer.
+	if errors.Is(err, errAllBound) {
 		return nil
 	}
 	return err

@@ -35,15 +35,16 @@ type provider struct {
 	client *http.Client
 
 	mu    sync.Mutex
-	found *oidc.Provider // the cached discovery; nil before the first sign-in
+	found *oidc.Provider // the cached discovery document; nil before the first sign-in
 }
 
-// newProvider returns nil if none is configured.
+// newProvider returns the OpenID Connect provider of the settings, or nil if they have none.
 func newProvider(o OIDC) *provider {
 	if o.Issuer == "" {
 		return nil
 	}
-	// Only the peers and the provider know the client's secret.
+	// The key that seals sign-in cookies is derived from the client secret, which only the peers and
+	// the provider know.
 	key := hashSecret("underlay sign-in " + o.ClientSecret)
 	sealer, _ := seal.New(key) // fails only for a key that is too short
 	return &provider{OIDC: o, sealer: sealer, client: &http.Client{Timeout: providerTimeout}}
@@ -54,7 +55,8 @@ func (p *provider) discover() (*oidc.Provider, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.found == nil {
-		// The provider's keys are fetched in this context later, so it must not end with the request.
+		// The library keeps this context to fetch the provider's signing keys later, so it must not be a
+		// request's context.
 		found, err := oidc.NewProvider(oidc.ClientContext(context.Background(), p.client), p.Issuer)
 		if err != nil {
 			return nil, discoveryFailed(err)
@@ -81,15 +83,16 @@ func (p *provider) scopes() ([]string, error) {
 	var document struct {
 		Scopes []string `json:"scopes_supported"`
 	}
-	// The list is optional, so a malformed one must not prevent the sign-in.
+	// The list scopes_supported is optional, so a malformed list does not prevent the sign-in.
 	if found.Claims(&document) == nil && slices.Contains(document.Scopes, groupsScope) {
 		scopes = append(scopes, groupsScope)
 	}
 	return scopes, nil
 }
 
-// withoutOptional removes groupsScope, unless the settings demand it. ok reports whether it did.
-// Keycloak lists all scopes of a realm, but rejects those that are not linked to the client.
+// withoutOptional removes groupsScope from a list, and reports whether it did. Configured scopes
+// are never removed. Keycloak needs this: it advertises all scopes of a realm, but rejects those
+// that are not linked to the client.
 func (p *provider) withoutOptional(scopes []string) (fewer []string, ok bool) {
 	i := slices.Index(scopes, groupsScope)
 	if i < 0 || len(p.RequestScopes) > 0 {
@@ -142,9 +145,9 @@ func (p *provider) claims(r *http.Request, l login) (sent claims, err error) {
 	return sent, nil
 }
 
-// exchange redeems an authorization code. It sends the client's secret in the header and, failing
-// that, in the body. The library can do that too, but returns only the second error. That one hides
-// the cause if the first attempt has used up the code.
+// exchange redeems an authorization code. It sends the client secret in the header, and after a
+// failure in the body. The oauth2 library has the same fallback, but returns only the second error,
+// which hides the cause if the first attempt has used up the code.
 func exchange(ctx context.Context, conf *oauth2.Config, code string, l login) (*oauth2.Token,
 	error) {
 	conf.Endpoint.AuthStyle = oauth2.AuthStyleInHeader
@@ -156,7 +159,9 @@ func exchange(ctx context.Context, conf *oauth2.Config, code string, l login) (*
 	token, second := conf.Exchange(ctx, code, oauth2.VerifierOption(l.Verifier))
 	denied, _ := errors.AsType[*oauth2.RetrieveError](first)
 	if second == nil || denied != nil && (denied.ErrorCode == invalidClient ||
-		denied.ErrorCode == invalidRequest) { // the header may have been the problem
+		denied.ErrorCode == invalidRequest) {
+		// These two error codes suggest that the provider rejects a client secret in the header, so the
+		// second attempt's result counts.
 		return token, second
 	}
 	return nil, first
@@ -184,7 +189,8 @@ func (p *provider) userInfo(ctx context.Context, found *oidc.Provider, token *oa
 	case len(body) > maxUserInfo:
 		err = fmt.Errorf("the response is larger than %d bytes", maxUserInfo)
 	case mediaType == "application/jwt":
-		var signed *oidc.IDToken // has the same issuer and audience, but need not expire
+		// A signed UserInfo response is verified like an ID token, except that it needs no expiry.
+		var signed *oidc.IDToken
 		verifier := found.Verifier(&oidc.Config{ClientID: p.ClientID, SkipExpiryCheck: true})
 		if signed, err = verifier.Verify(ctx, string(body)); err == nil {
 			err = signed.Claims(&info)
@@ -195,7 +201,8 @@ func (p *provider) userInfo(ctx context.Context, found *oidc.Provider, token *oa
 	if err != nil {
 		return nil, err
 	}
-	if other, _ := info["sub"].(string); other != subject { // OpenID Connect Core, section 5.3.2
+	// UserInfo must describe the ID token's subject (OpenID Connect Core, section 5.3.2).
+	if other, _ := info["sub"].(string); other != subject {
 		return nil, fmt.Errorf("it describes the subject %q instead of %q", other, subject)
 	}
 	return info, nil

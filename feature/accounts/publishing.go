@@ -2,8 +2,8 @@ package accounts
 
 import "github.com/underlay/underlay/proxy/access"
 
-// CannotPublish reports whether an account has valid credentials, but none with the scopes that
-// change a name. Sharing a name with it has no effect. S3 keys never change names.
+// CannotPublish reports whether an account has valid credentials, but none that may change a
+// published name. Making such an account an editor of a name has no effect. S3 keys never may.
 func (g *Guard) CannotPublish(id string) bool {
 	b, now := g.registry.cached(), g.now()
 	able := b.inUse(now, func(c *credential) bool {

@@ -20,10 +20,10 @@ import (
 // refusal is an error with a status.
 type refusal struct {
 	status  int
-	code    wire.ErrorCode // empty: it follows from the status
+	code    wire.ErrorCode // the API's error code; empty: derived from the status
 	text    string
-	wait    time.Duration // for Retry-After
-	kubo    bool          // has the form of kubo's own errors
+	wait    time.Duration // the value of the header Retry-After
+	kubo    bool          // the refusal is sent as plain text, as kubo does
 	planted bool          // the request has a session cookie that another page has set
 }
 

@@ -37,28 +37,31 @@ type Peers interface {
 }
 
 // Registry caches the credentials of the cluster. A check sees every acknowledged revocation
-// without a round trip, because the cache is under the peer's lease.
+// without a round trip, because the peer trusts the cache only while its lease is valid.
 type Registry struct {
 	values Values
 	peers  Peers
 	logger *slog.Logger
 
 	mu    sync.Mutex // held while the snapshot in known is replaced
-	seen  uint64     // the log index of that snapshot
+	seen  uint64     // the log index up to which the cached snapshot is current
 	known atomic.Pointer[snapshot]
 
 	running running
 
-	issuer  atomic.Pointer[string] // of this peer's OpenID Connect provider
-	asks    atomic.Bool            // this peer's settings ask for tenants
-	compare chan struct{}          // wakes Serve to sync issuer and asks to the cluster's records
+	issuer atomic.Pointer[string] // the URL of this peer's OpenID Connect provider
+	asks   atomic.Bool            // this peer's settings ask for tenants
+	// compare wakes shareSettings, which copies this peer's issuer and tenancy setting to the
+	// cluster's records.
+	compare chan struct{}
 }
 
 // OpenRegistry reads the credentials that this peer has applied.
 func OpenRegistry(values Values, peers Peers, logger *slog.Logger) (*Registry, error) {
 	r := &Registry{values: values, peers: peers, logger: logger, compare: make(chan struct{}, 1)}
 	r.running.requests = make(map[*inFlight]struct{})
-	empty, _ := newSnapshot(nil) // it has the operator's account
+	// Even the empty snapshot has the operator's account. Without values there are no errors.
+	empty, _ := newSnapshot(nil)
 	r.known.Store(empty)
 	if err := r.update(context.Background()); err != nil {
 		return nil, fmt.Errorf("read the credentials of the cluster: %w", err)
@@ -108,8 +111,8 @@ func (r *Registry) refresh(ctx context.Context) (*snapshot, error) {
 	return r.readAfter(ctx, r.values.Lease().Renew)
 }
 
-// readAfter calls catchUp, and then returns the credentials. It skips catchUp if ctx allows stale
-// reads.
+// readAfter returns the credentials after the given function has brought this peer up to date. If
+// ctx allows stale reads, it skips that function.
 func (r *Registry) readAfter(ctx context.Context,
 	catchUp func(context.Context) error) (*snapshot, error) {
 	if consensus.IsStale(ctx) {

@@ -6,14 +6,15 @@ import (
 	"time"
 )
 
-// accountOf returns the account for a new credential. named is the account name or ID in the
-// request. If it is empty, a token takes over the account of an earlier token with the same name,
-// see abandoned. So does a user, unless the account was renamed.
+// accountOf returns the account for a credential. The parameter named is the account name or ID
+// from the request. If the request names no account, a new token or user takes over the account of
+// an earlier one with the same name, see abandoned. A user never takes over a renamed account.
 func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*account, error) {
 	if named != "" {
 		return b.accountNamed(named)
 	}
-	kind, id := KindToken+" ", c.String() // ID prefix of reusable accounts; ID for a new one
+	// kind is the ID prefix of the accounts that may be taken over, and id is for a new account.
+	kind, id := KindToken+" ", c.String()
 	switch a := b.accounts[cmp.Or(c.Account, id)]; {
 	case a != nil && c.Account == "" && strings.HasPrefix(a.id, KindUser+" ") && a.Name != c.Name:
 		kind, id = newAccount, newAccount+randomHex(idBytes)
@@ -28,9 +29,9 @@ func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*accou
 	return &account{Name: c.Name, id: id}, nil
 }
 
-// abandoned returns the accounts that a new credential could take over. Such an account has the
-// credential's name, an ID with the prefix kind, and no competing credential (see hasRival).
-// Accounts without any valid credential take precedence.
+// abandoned returns the accounts that a new credential could take over: those with its name, the
+// given ID prefix and no valid credential. If there are none, it also accepts accounts whose
+// credentials serve other purposes, see hasRival.
 func (b *snapshot) abandoned(c *credential, kind string, now time.Time) []*account {
 	namesakesBut := func(taken map[string]bool) []*account {
 		return b.accountsWhere(func(a *account) bool {
@@ -43,9 +44,9 @@ func (b *snapshot) abandoned(c *credential, kind string, now time.Time) []*accou
 	return namesakesBut(b.inUse(now, c.hasRival))
 }
 
-// hasRival reports whether an account has another credential for the same purpose as c. The account
-// may then belong to somebody else. An S3 key cannot replace a token or a user, and a publish token
-// can replace only another one. Valid tokens with equal names are always rivals.
+// hasRival reports whether the other credential serves the same purpose as c, so that c must not
+// take over its account. An S3 key never does. A credential with the scope publish:NAME does if c
+// has such a scope too, or has the same name. Any other credential always does.
 func (c *credential) hasRival(other *credential) bool {
 	switch {
 	case other.isS3():
@@ -59,8 +60,8 @@ func (c *credential) hasRival(other *credential) bool {
 
 func anyCredential(*credential) bool { return true }
 
-// inUse returns the IDs of the accounts that have an unexpired credential for which counts is true.
-// Issued tokens are ignored.
+// inUse returns the IDs of the accounts with an unexpired credential that passes the filter. Issued
+// tokens are ignored.
 func (b *snapshot) inUse(now time.Time, counts func(*credential) bool) map[string]bool {
 	used := make(map[string]bool)
 	for _, c := range b.byKey {

@@ -33,13 +33,14 @@ func (g *Guard) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 		}}, nil
 }
 
-// restoreRule returns the restore rule for a cluster whose current values are in here. The rule
-// skips saved credentials that may have been revoked since the backup: those of accounts that the
-// cluster still has. With force it skips all saved credentials, unless the cluster has none.
+// restoreRule returns the function that decides about each saved value, given the cluster's current
+// values. If the cluster still has an account but lacks one of its saved credentials, that
+// credential may have been revoked, and is skipped. A forced restore into a cluster that has
+// credentials skips all saved ones.
 func restoreRule(here []pinset.Value, force bool) func(context.Context, *restore.Change) error {
 	closed := force &&
 		slices.ContainsFunc(here, func(v pinset.Value) bool { return isCredential(v.Key) })
-	known := make(map[string]bool) // existing accounts with a random, unique ID
+	known := make(map[string]bool) // the cluster's accounts whose IDs are random, and thus unique
 	for _, v := range here {
 		id, isAccount := strings.CutPrefix(v.Key, accountKeys)
 		if isAccount && (strings.HasPrefix(id, newAccount) || strings.HasPrefix(id, KindToken+" ")) {
@@ -77,7 +78,8 @@ type credentialSummary struct {
 
 // summarize reads a credential of any format.
 func summarize(key string, data []byte) credentialSummary {
-	s, _ := records.JSON[credentialSummary](0).Decode(data) // an unreadable one grants nothing
+	// An unreadable credential gets an empty summary. That is safe, because it grants no access.
+	s, _ := records.JSON[credentialSummary](0).Decode(data)
 	if s.Account == "" {
 		s.Account = (&credential{key: key}).String()
 	}
@@ -92,10 +94,11 @@ func (*Guard) Administrator(key string, data []byte) string {
 	}
 	c, err := decodeCredential(key, data)
 	if c.key = key; err != nil || !c.administers(time.Now()) {
-		return "" // an unreadable one grants nothing
+		return "" // an unreadable credential grants no access, so it is no administrator
 	}
 	kind, id := c.kindAndID()
-	if c.isToken() { // names need not be unique
+	// Token names need not be unique, so the text includes the token's ID.
+	if c.isToken() {
 		return fmt.Sprintf("%s %q (%s)", kind, c.Name, id)
 	}
 	return fmt.Sprintf("%s %q", kind, c.Name)

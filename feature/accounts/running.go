@@ -25,12 +25,12 @@ type running struct {
 }
 
 type inFlight struct {
-	anybody bool // has no credential, because the cluster had none
+	anybody bool // the request has no credential, because the cluster had none
 	key     string
 	hash    []byte
 	need    access.Scopes
 	endless bool
-	seesAll bool // may see other accounts' data
+	seesAll bool // the caller may see other accounts' data
 	cut     context.CancelCauseFunc
 }
 
@@ -53,14 +53,16 @@ func (r *Registry) begin(ctx context.Context, c *credential, need access.Scopes,
 		seesAll: !consensus.OwnerOf(ctx).Apart})
 }
 
-// track registers a running request, with or without a credential. It returns the same as begin.
+// track registers a running request, with or without a credential. Its results are described at
+// Registry.begin.
 func (r *Registry) track(ctx context.Context, q *inFlight) (_ context.Context, end func() bool) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	q.cut = cancel
 	r.running.mu.Lock()
 	r.running.requests[q] = struct{}{}
 	r.running.mu.Unlock()
-	if !q.mayContinue(r.cached(), r.peers.Now()) { // it was revoked meanwhile
+	// The credential may have been revoked between its check and this registration.
+	if !q.mayContinue(r.cached(), r.peers.Now()) {
 		q.cut(errCut)
 	}
 	return ctx, func() bool {

@@ -17,25 +17,29 @@ import (
 // the other APIs require credentials.
 const KindS3 = "s3"
 
-// s3Keys is followed by an access key.
+// s3Keys is the key prefix of the records of S3 keys. The access key ID follows it.
 const s3Keys = prefix + "s3/"
 
 // S3 configures the keys of the S3 API.
 type S3 struct {
-	Sealer           records.Sealer // signatures need the secrets themselves, not their hashes
-	Endpoint, Region string         // for the holder of a new key
-	DefaultKind      string         // of new buckets; empty: nobody has chosen
+	// Sealer encrypts the secrets of S3 keys. Verifying a signature needs the secret, not its hash.
+	Sealer records.Sealer
+	// Endpoint and Region are returned with a new key, so that its user can configure a client.
+	Endpoint, Region string
+	// DefaultKind is the default kind of new buckets. It is empty if none is configured.
+	DefaultKind string
 }
 
 // S3Key is a valid key of the S3 API.
 type S3Key struct {
 	ID, Secret      string
 	Owner           consensus.Owner
-	Bucket          string // the only bucket it may use; empty: any
-	Writes, Creates bool   // may write to buckets; may create buckets
-	Kind            string // of the buckets that it creates; empty: the cluster's default
-	// ObjectsOnly forbids changes of buckets, even with Creates, and the lifting of locks. NoDelete,
-	// which needs it, forbids deletions.
+	Bucket          string // the only bucket that the key may use; empty: any
+	Writes, Creates bool   // whether the key may write objects, and create buckets
+	// Kind is the kind of the buckets that the key creates. Empty means the cluster's default.
+	Kind string
+	// ObjectsOnly forbids creating or changing buckets, and lifting object locks. NoDelete forbids
+	// deletions, and requires ObjectsOnly.
 	ObjectsOnly, NoDelete bool
 }
 

@@ -9,13 +9,13 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// strictVersion is the format of an S3 key whose terms must not be ignored. A member of a release
-// before 0.4 cannot read it, and so neither accepts nor rewrites the key.
+// strictVersion is the record version of an S3 key with restrictions. A member of a release before
+// 0.4 would ignore the restrictions. It cannot read this version, and so refuses the key.
 const strictVersion = 2
 
-// s3Terms are the choices for an S3 key besides its scopes and its bucket. They are stored.
+// s3Terms are the stored options of an S3 key, besides its scopes and its bucket.
 type s3Terms struct {
-	Kind        string `json:"kind,omitempty"` // of its new buckets; empty: the cluster's default
+	Kind        string `json:"kind,omitempty"` // the kind of new buckets; empty: the default
 	ObjectsOnly bool   `json:"objects_only,omitempty"`
 	NoDelete    bool   `json:"no_delete,omitempty"`
 }
@@ -70,7 +70,9 @@ func (c *credential) applyS3Terms(w wire.GrantRequest) error {
 	if w.NoDelete != nil {
 		c.NoDelete = *w.NoDelete
 	}
-	c.ObjectsOnly = c.ObjectsOnly || c.NoDelete // a lifecycle rule could delete objects
+	// NoDelete implies ObjectsOnly, because the key could otherwise add a lifecycle rule that deletes
+	// objects.
+	c.ObjectsOnly = c.ObjectsOnly || c.NoDelete
 	if w.ObjectsOnly != nil {
 		c.ObjectsOnly = *w.ObjectsOnly
 	}

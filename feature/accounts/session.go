@@ -48,7 +48,8 @@ func (g *Guard) SignIn(r *http.Request, name, secret string) (*http.Cookie, erro
 	case who.Kind == KindAnybody || who.Kind == KindCertificate:
 		return nil, nil
 	case who.Kind == KindSettings:
-		// This token works without a leader, and so without the audit log.
+		// The admin token must work without a leader, so the sign-in waits only briefly for its audit
+		// entry, and succeeds without it.
 		ctx, cancel := context.WithTimeout(g.signingIn(r, who).Context(), readTimeout)
 		defer cancel()
 		if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
@@ -112,8 +113,8 @@ func (g *Guard) ChangePassword(r *http.Request, old, password string) (*http.Coo
 	return g.openSession(r, changed)
 }
 
-// session authenticates a browser by its cookie. Browsers send it whichever page makes the request,
-// so cross-site requests are refused here, for every API.
+// session authenticates a browser by its session cookie. Browsers also send the cookie with
+// requests from other pages, so session refuses cross-site requests, for every API.
 func (g *Guard) session(r *http.Request) (Identity, *refusal) {
 	if err := access.CheckOrigin(r); err != nil {
 		return Identity{}, refuse(http.StatusForbidden, "%s", err)
@@ -144,7 +145,8 @@ func (g *Guard) sessions(r *http.Request) (valid []Identity, fault *refusal) {
 			valid = append(valid, Identity{Kind: KindSettings, Scopes: access.Admin, Session: true})
 		}
 	}
-	if len(tokens) == 0 { // sessions of the admin token need no leader
+	// Without cookies that hold an issued token, there is no need to ask the leader.
+	if len(tokens) == 0 {
 		return valid, nil
 	}
 	b, stale, fault := g.snapshot(r)
@@ -163,8 +165,8 @@ func (g *Guard) sessions(r *http.Request) (valid []Identity, fault *refusal) {
 	return valid, nil
 }
 
-// snapshot returns the credentials for a check. Without a leader, the last known ones are enough to
-// read the console, so that it can explain the outage. In that case stale is true.
+// snapshot returns the credentials against which a request is checked. Without a leader, a read of
+// the console gets the cached credentials with stale set, so that it can show the outage.
 func (g *Guard) snapshot(r *http.Request) (b *snapshot, stale bool, fault *refusal) {
 	ctx, reads := r.Context(), readsConsole(r)
 	if reads {
@@ -200,7 +202,8 @@ func fromScript(r *http.Request) bool {
 // signInFor returns the URL at which a browser signs in to open a page, or "". Without a leader no
 // session can start, so the browser prompts for the password itself.
 func (g *Guard) signInFor(r *http.Request, f *refusal) string {
-	if f.planted { // retry without the planted cookie; no sign-in is needed
+	// A browser with a planted cookie needs no sign-in, only a reload without that cookie.
+	if f.planted {
 		return againWithoutPlanted(r)
 	}
 	if f.status != http.StatusUnauthorized || r.Header.Get("Authorization") != "" || !opensPage(r) {
@@ -212,8 +215,8 @@ func (g *Guard) signInFor(r *http.Request, f *refusal) string {
 	return SignInPath + "?" + url.Values{"next": {r.URL.RequestURI()}}.Encode()
 }
 
-// ownSession returns the session cookie for the configured admin token. Neither the token nor its
-// sessions are replicated: they are valid wherever the token is, even without a leader.
+// ownSession returns the value of a session cookie for the admin token. Such a session is not
+// replicated. It is valid on every peer with the same admin token, even without a leader.
 func ownSession(admin []byte, end time.Time) string {
 	at := strconv.FormatInt(end.Unix(), 10)
 	mac := hmac.New(sha256.New, admin)

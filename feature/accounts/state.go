@@ -13,12 +13,12 @@ import (
 	"github.com/underlay/underlay/proxy/member"
 )
 
-// confirmAttempts bounds the queries to the leader for a change without a credential. Together they
-// last as long as the change itself would wait for an election.
+// confirmAttempts is how often confirmOpen queries the leader before it refuses a change. Together
+// the attempts last as long as a commit would wait for an election.
 const confirmAttempts = 4
 
-// checkState refuses a request that this peer cannot authorize in its current state, such as before
-// it has the credentials.
+// checkState refuses a request that this peer cannot authorize in its current state, for example
+// before it has loaded the credentials.
 func (g *Guard) checkState(r *http.Request, row access.Row) *refusal {
 	need := g.knowledgeFor(r, row)
 	if s := g.state.Admit(r.Context(), need); s != nil {
@@ -30,8 +30,8 @@ func (g *Guard) checkState(r *http.Request, row access.Row) *refusal {
 	return g.confirmOpen(r, row, need)
 }
 
-// knowledgeFor returns the minimum that this peer must know to pass a request to its handler. A
-// handler that needs a leader gets its own error from the consensus if there is none.
+// knowledgeFor returns what a request needs this peer to know: only its own status, or also the
+// cluster's rules. It never demands a leader, because handlers report a missing one themselves.
 func (g *Guard) knowledgeFor(r *http.Request, row access.Row) peerstate.Need {
 	var self bool
 	switch {
@@ -56,11 +56,13 @@ func (g *Guard) confirmOpen(r *http.Request, row access.Row, need peerstate.Need
 	s := g.state.Now()
 	hasRules := !s.Refuses(peerstate.Rules)
 	if row.Needs == access.Read || hasRules && onlyInspects(r) {
-		// Neither an election nor a silent leader may delay the status of a peer that has its rules.
+		// Do not query the leader during an election, or for the status of a peer that already knows the
+		// cluster's rules. Both would only delay the response.
 		if s.Phase != peerstate.Electing && !(hasRules && need == peerstate.Self) {
 			ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
 			defer cancel()
-			_, _ = g.registry.current(ctx) // on failure the last known credentials decide
+			// If the leader does not respond, the request is checked against the cached credentials.
+			_, _ = g.registry.current(ctx)
 		}
 		return nil
 	}
@@ -87,24 +89,25 @@ func causeOf(err error) error {
 	return err
 }
 
-// onlyInspects reports whether an administrator's request leaves the cluster unchanged. It may
-// read, and diagnose or stop this peer's own process.
+// onlyInspects reports whether an administrator's request leaves the cluster unchanged. Such a
+// request reads data, or diagnoses or stops this peer's own process.
 func onlyInspects(r *http.Request) bool {
 	command, isCommand := strings.CutPrefix(r.URL.Path, access.CommandPath)
 	switch {
-	case member.Named(r) != "", r.URL.Query().Has(member.Parameter): // either selects another peer
+	// A request that selects another member is never counted as an inspection.
+	case member.Named(r) != "", r.URL.Query().Has(member.Parameter):
 		return false
 	case !isCommand:
 		return r.Method == http.MethodGet || r.Method == http.MethodHead
 	case command == "config":
-		return len(r.URL.Query()["arg"]) == 1 // a second one is the new value
+		return len(r.URL.Query()["arg"]) == 1 // a second argument would be the setting's new value
 	}
 	return command == "config/show" || command == "shutdown" ||
 		strings.HasPrefix(command, "diag/") || strings.HasPrefix(command, "log/")
 }
 
-// serveAnybody handles a request without a credential for as long as the cluster has none. The
-// first credential aborts it, like a revocation, unless the request may be creating it.
+// serveAnybody handles a request without a credential in a cluster that has no credentials. The
+// request is aborted when the first credential appears, unless its route can create credentials.
 func (g *Guard) serveAnybody(next http.Handler, w http.ResponseWriter, r *http.Request) {
 	path := strings.TrimSuffix(r.URL.Path, "/")
 	if r.Method == http.MethodPost && (path == "/restore" || path == "/backups/jobs" ||
@@ -114,7 +117,8 @@ func (g *Guard) serveAnybody(next http.Handler, w http.ResponseWriter, r *http.R
 	}
 	ctx, end := g.registry.track(r.Context(), &inFlight{anybody: true})
 	defer func() {
-		g.registry.exist() // cancels this request now if a first credential has been applied
+		// exist reloads the credentials, which cancels this request if the first one has appeared.
+		g.registry.exist()
 		if end() {
 			panic(http.ErrAbortHandler)
 		}
@@ -122,8 +126,8 @@ func (g *Guard) serveAnybody(next http.Handler, w http.ResponseWriter, r *http.R
 	next.ServeHTTP(w, r.WithContext(ctx))
 }
 
-// WrapMembers refuses the requests that other members forward for their clients, if this peer would
-// refuse them from its own. Those members have checked the credentials.
+// WrapMembers refuses the client requests that other members forward, if this peer's state does not
+// allow them. It checks no credentials, because the forwarding member has done so.
 func (g *Guard) WrapMembers(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if member.Named(r) != "" {

@@ -26,22 +26,24 @@ const tenancyKey = space.Access
 
 // tenancy records who has asked the cluster to isolate its accounts.
 type tenancy struct {
-	Chosen bool      `json:"chosen,omitempty"` // by an administrator
-	Peers  []peer.ID `json:"peers,omitempty"`  // whose settings ask for it; they may have left since
+	Chosen bool      `json:"chosen,omitempty"` // an administrator has turned tenancy on
+	Peers  []peer.ID `json:"peers,omitempty"`  // current or former members with access.tenants
 }
 
 func (t tenancy) on() bool { return t.Chosen || len(t.Peers) > 0 }
 
-// tenants reports whether accounts are isolated. This peer's setting applies before it is shared.
+// tenants reports whether accounts are isolated. This peer's own setting counts immediately, even
+// before it is in the tenancy record.
 func (r *Registry) tenants() bool { return r.asks.Load() || r.cached().tenancy.on() }
 
-// askForTenants records this peer's setting.
+// askForTenants notes this peer's setting access.tenants, and wakes shareSettings.
 func (r *Registry) askForTenants(asks bool) {
 	r.asks.Store(asks)
 	syncs.Notify(r.compare)
 }
 
-// shareSettings keeps this peer's settings in the cluster's records, until ctx ends.
+// shareSettings copies this peer's tenancy setting and OpenID Connect issuer to the cluster's
+// records whenever they differ, until ctx ends.
 func (r *Registry) shareSettings(ctx context.Context) error {
 	for {
 		select {
@@ -57,8 +59,8 @@ func (r *Registry) shareSettings(ctx context.Context) error {
 	}
 }
 
-// shareTenants records this peer's setting. It waits for the first credential, because a new
-// cluster must stay empty.
+// shareTenants commits this peer's setting access.tenants to the tenancy record. It adds nothing
+// before the first credential exists, because a new cluster must stay empty.
 func (r *Registry) shareTenants(ctx context.Context) error {
 	self, b, asks := r.peers.ID(), r.cached(), r.asks.Load()
 	if asks == slices.Contains(b.tenancy.Peers, self) || asks && !b.exists {
@@ -81,7 +83,7 @@ func (r *Registry) shareTenants(ctx context.Context) error {
 	return nil
 }
 
-// changeTenancy commits a change of the record, and forgets the peers that have left.
+// changeTenancy commits a change of the tenancy record, and drops former members from it.
 func (r *Registry) changeTenancy(ctx context.Context, decide func(*tenancy) error) error {
 	return r.change(ctx, func(e *edit) error {
 		members, err := r.peers.MemberNames(ctx)
@@ -102,14 +104,15 @@ func (r *Registry) changeTenancy(ctx context.Context, decide func(*tenancy) erro
 			e.ops = append(e.ops, pinset.SetValueOp(tenancyKey, data))
 			return err
 		}
-		if e.tenancy.on() { // delete it, so that a restore can add a saved record
+		// Delete the tenancy record instead of storing an empty one, so that a restore can add its own.
+		if e.tenancy.on() {
 			e.delete(tenancyKey)
 		}
 		return nil
 	})
 }
 
-// peerNames returns the names of peers, or their IDs.
+// peerNames returns the sorted names of peers. A peer with an unknown name appears as its ID.
 func (r *Registry) peerNames(ctx context.Context, ids []peer.ID) (names []string) {
 	members, _ := r.peers.MemberNames(ctx)
 	for _, id := range ids {

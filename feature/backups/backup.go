@@ -27,7 +27,7 @@ import (
 
 var errUnasked = errors.New("not all members have answered")
 
-// backUp makes a snapshot, and prunes. On the schedule it also checks some packs.
+// backUp makes a snapshot, and prunes old ones. A scheduled backup also verifies some packs.
 func (r *run) backUp(ctx context.Context, v *vault.Vault) error {
 	made, err := r.saveSnapshot(ctx, v)
 	if errors.Is(err, folder.ErrFull) {
@@ -92,7 +92,7 @@ func (r *run) saveSnapshot(ctx context.Context, v *vault.Vault) (vault.Snapshot,
 	return made, err
 }
 
-// ownDisk returns this peer's name if the job's place is on its own disk, and otherwise "".
+// ownDisk returns this peer's name if the job's destination is on this peer's disk, or else "".
 func (r *run) ownDisk() string {
 	if r.onOwnDisk(r.job.Place) {
 		return r.job.PeerName
@@ -100,8 +100,8 @@ func (r *run) ownDisk() string {
 	return ""
 }
 
-// onOwnDisk reports whether a destination would be lost with this peer's machine. That includes a
-// directory whose disk is not mounted.
+// onOwnDisk reports whether a destination is on this peer's data disk or root file system. That
+// includes a mount point whose disk is not mounted.
 func (b *Backups) onOwnDisk(place string) bool {
 	return !folder.IsBucket(place) &&
 		(disk.Same(place, b.peer.Options().Dir) || disk.Same(place, "/"))
@@ -191,7 +191,8 @@ func (r *run) pruneOwn(ctx context.Context, v *vault.Vault) error {
 	return r.prune(ctx, v, "")
 }
 
-// retention follows the settings, and also keeps each snapshot that a restore still reads.
+// retention returns the rules for keeping snapshots: those in the settings, plus every snapshot
+// that a restore still reads.
 func (b *Backups) retention(ctx context.Context) (vault.Retention, error) {
 	now, err := b.read(ctx)
 	keep := b.o.Settings().Keep
@@ -241,13 +242,14 @@ func (r *run) check(ctx context.Context, v *vault.Vault, how vault.Check) error 
 	}
 	return r.save(ctx, func(now *stored) {
 		now.Check, now.Checked = &result, last
-		now.Unnoted = slices.DeleteFunc(now.Unnoted, // keep names added since the check began
+		// Remove only the damaged files that were listed before the check began. Keep later additions.
+		now.Unnoted = slices.DeleteFunc(now.Unnoted,
 			func(name string) bool { return slices.Contains(r.before.Unnoted, name) })
 		now.addUnnoted(v.Unnoted())
 	})
 }
 
-// explain names the place in an error, and the remedy if it is known.
+// explain adds the destination to an error, and a remedy if one is known.
 func explain(place string, err error) error {
 	switch {
 	case err == nil:

@@ -13,8 +13,8 @@ import (
 )
 
 // The snapshots of a destination form a chain. A cluster adds to the chain only if its ledger knows
-// the latest snapshot. A new cluster would otherwise bury the snapshots that it is meant to be
-// restored from, and a cluster from copied disks would mix its own with the original's.
+// the latest snapshot. Otherwise a new cluster could supersede the snapshots that it should be
+// restored from, and a cloned cluster could mix its snapshots with the original's.
 
 // maxUnnoted bounds ledger.Unnoted, the damaged files that could not be marked in the destination.
 const maxUnnoted = 1000
@@ -33,11 +33,12 @@ func (l *ledger) knows(place string, s vault.Snapshot) bool {
 		return true
 	case s.Error == "" && s.Cluster != l.Cluster:
 		return false
-	case len(l.Heads) == 0: // a member of release 0.4 has written the ledger
+	// Heads is empty if a member of release 0.4 has written the ledger.
+	case len(l.Heads) == 0:
 		return l.Latest != nil && s.Rank() < l.Latest.ID || l.Job.mayHaveMade(s) ||
 			l.Previous.mayHaveMade(s)
 	}
-	// The members may have one destination under several names.
+	// Members may know one destination under different paths, so any destination's head counts.
 	return s.Rank() <= l.Heads[trimPlace(place)] ||
 		slices.Contains(slices.Collect(maps.Values(l.Heads)), s.Rank())
 }
@@ -66,8 +67,8 @@ func (l *ledger) checkOwn(place string, all []vault.Snapshot) error {
 	return errForeign
 }
 
-// announce records a snapshot in the ledger before it is written. The cluster then recognizes it as
-// its own, even after a crash.
+// announce records a snapshot's rank in the ledger before the snapshot is written. The cluster then
+// recognizes the snapshot as its own, even after a crash.
 func (l *ledger) announce(place, rank string) {
 	heads := make(map[string]string)
 	maps.Copy(heads, l.Heads)
@@ -89,8 +90,8 @@ func (l *ledger) proven() vault.Proven {
 	return p
 }
 
-// learn updates the ledger's summaries from a listing of a destination, if the latest snapshot was
-// written there.
+// learn updates the ledger's summaries of the latest and the last complete snapshot from a listing.
+// It ignores the listing of any destination other than the latest snapshot's.
 func (l *ledger) learn(place string, all []vault.Snapshot) {
 	isLatest := func(s vault.Snapshot) bool { return s.ID == l.Latest.ID }
 	if l.Latest == nil || !samePlace(place, l.Place) && !slices.ContainsFunc(all, isLatest) {
@@ -115,8 +116,8 @@ func (l *ledger) learn(place string, all []vault.Snapshot) {
 	}
 }
 
-// addUnnoted adds damaged files to the ledger, for which no note could be stored in the
-// destination.
+// addUnnoted records damaged files in the ledger, because they could not be marked as damaged in
+// the destination.
 func (l *ledger) addUnnoted(names []string) {
 	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(l.Unnoted, names))))
 	l.Unnoted = all[max(0, len(all)-maxUnnoted):]

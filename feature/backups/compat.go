@@ -1,4 +1,5 @@
-// This file can be deleted with support for release 0.4, whose members cannot apply a requirement.
+// This file can be deleted when support for release 0.4 ends. Members of 0.4 cannot apply
+// requirements, the operations that only check a condition.
 
 package backups
 
@@ -10,9 +11,9 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// supportedOps returns the operations on the ledger and the sources, in a form that all members
-// support. Without requirements every change rewrites the edited ledger, whose revision thus guards
-// the sources too.
+// supportedOps returns the operations on the ledger and the sources in a form that all members
+// support. While members of release 0.4 may remain, every change rewrites the ledger, so that the
+// ledger's revision also detects concurrent changes of the sources.
 func (b *Backups) supportedOps(ctx context.Context, edited records.Record[ledger],
 	onLedger, onSources pinset.Op) []pinset.Op {
 	switch {

@@ -51,18 +51,18 @@ import (
 type Options struct {
 	Accounts Accounts
 	Buckets  Buckets
-	Settings func() Settings // the current ones
+	Settings func() Settings // returns the current settings
 	Logger   *slog.Logger
 }
 
-// Accounts is the part of the feature for accounts that backups need.
+// Accounts has the methods of package accounts that backups need.
 type Accounts interface {
 	peer.Accounts
-	// Administrator names the administrator in a saved value, or returns "".
+	// Administrator returns the name of the admin credential in a saved value, or "" if it has none.
 	Administrator(key string, data []byte) string
 }
 
-// Buckets is the part of the feature for S3 that backups need, see package buckets.
+// Buckets has the methods of package buckets that backups need.
 type Buckets interface {
 	EachConcealed(ctx context.Context, f func(id string, since time.Time, done bool)) error
 	EachSaved(f func(id, name string)) backup.Visitor
@@ -72,9 +72,10 @@ type Buckets interface {
 type Settings struct {
 	To string // the destination; empty: none
 	S3 wire.S3Access
-	// Every is the time between two backups, and CheckEvery between two readings of a pack; 0: never.
+	// Every is the interval of scheduled backups. CheckEvery is the interval at which each pack is
+	// verified. Zero disables either.
 	Every, CheckEvery time.Duration
-	// The limits in bytes a second; 0: none.
+	// These limit the bytes per second of scheduled and of requested jobs. Zero means no limit.
 	ScheduledRate, RequestedRate uint64
 	Keep                         vault.Retention
 }
@@ -85,17 +86,18 @@ type Backups struct {
 	peer     *peer.Peer
 	state    *consensus.Consensus
 	exchange *exchange.Exchange
-	dir      string // for catalogs and temporary files
+	dir      string // the directory for catalogs and temporary files
 
 	ledger  records.Table[ledger]
 	sources records.Table[sourceList]
 	reserve *reserve
 	headway headway
 
-	// The clients for buckets. The second one serves callers that may not reach every address.
+	// The HTTP clients for S3 destinations. The restricted one is for callers who may not connect to
+	// arbitrary addresses.
 	web, restricted *http.Client
 
-	looks     atomic.Int32 // the number of running listings, see sight
+	looks     atomic.Int32 // the number of running listings of destinations, see sight
 	sightings *link.Question[*snapshotQuery, sighting]
 	listings  *link.Question[*fileRequest, fileListing]
 	pieces    *link.Question[*fileRequest, []byte]
@@ -114,7 +116,8 @@ func Open(p *peer.Peer, o Options) (*Backups, error) {
 		restricted: webget.NewClient(p.Options().Dials),
 		ledger:     records.NewTable[ledger](p.Replicated(), space.Backup+"/"),
 		sources:    records.NewTable[sourceList](p.Replicated(), space.Backup+"/")}
-	b.ledger.Sealer, b.sources.Sealer = p.Secrets(), p.Secrets() // both may have keys of buckets
+	// The ledger and the sources are sealed, because they may contain S3 access keys.
+	b.ledger.Sealer, b.sources.Sealer = p.Secrets(), p.Secrets()
 	b.sightings = link.NewQuestion(p, "/backups/sighting", lookLimit, b.sight)
 	b.listings = link.NewQuestion(p, "/backups/listing", 0, b.listHere)
 	b.pieces = link.NewQuestion(p, "/backups/piece", patience, b.readHere)

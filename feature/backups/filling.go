@@ -18,11 +18,11 @@ import (
 )
 
 const (
-	// The leader polls the members about a source. The pause is a fiftieth of the source's age,
-	// within these limits.
+	// firstAsk and lastAsk are the shortest and longest pause between the leader's polls of the
+	// members about a source. Between these limits, the pause is a fiftieth of the source's age.
 	firstAsk = 100 * time.Millisecond
 	lastAsk  = 5 * time.Second
-	// manyUnfinished is a number of unfinished pins that exceeds the limit of a peer's backlog.
+	// manyUnfinished is a number of unfinished pins that is too large for a peer's backlog to list.
 	manyUnfinished = 1 << 15
 )
 
@@ -30,13 +30,13 @@ const (
 type need struct {
 	Why      string          `json:"why,omitempty"` // the reason; empty: the member needs no more
 	Error    string          `json:"error,omitempty"`
-	Problems []vault.Problem `json:"problems,omitempty"` // the first of Count
+	Problems []vault.Problem `json:"problems,omitempty"` // a few of the Count problems
 	Count    int             `json:"count,omitempty"`
-	Lost     int             `json:"lost,omitempty"`    // see source
-	Unnoted  []string        `json:"unnoted,omitempty"` // see ledger
+	Lost     int             `json:"lost,omitempty"`    // see source.Lost
+	Unnoted  []string        `json:"unnoted,omitempty"` // see ledger.Unnoted
 }
 
-// endSources waits until no member needs a source any more, and removes it.
+// endSources removes each source once no member needs it. It returns when no source is left.
 func (b *Backups) endSources(ctx context.Context) error {
 	for {
 		r, err := b.read(consensus.WithStale(ctx))
@@ -59,7 +59,7 @@ func (b *Backups) endSources(ctx context.Context) error {
 	}
 }
 
-// review asks the members about a source, and commits any change.
+// review asks the members whether they still need a source, and commits any change of its status.
 func (b *Backups) review(ctx context.Context, before source) error {
 	answers, err := b.needs.All(ctx, &before.ID)
 	if err != nil {
@@ -100,7 +100,9 @@ func (b *Backups) recordDamage(ctx context.Context, answers []link.Answer[need])
 		return nil
 	})
 	if err == nil {
-		_, _ = b.snapshots(ctx, location{}) // updates the ledger; else the next job does
+		// Listing the snapshots updates their summaries in the ledger. After an error, the next job
+		// updates them.
+		_, _ = b.snapshots(ctx, location{})
 	}
 	return err
 }
@@ -173,14 +175,14 @@ func (b *Backups) lacks(ctx context.Context, seen supplyView, partial bool) (str
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	if whole, _ := b.peer.Files().Whole(ctx); !whole { // after an error, assume it is incomplete
+	if whole, _ := b.peer.Files().Whole(ctx); !whole { // after an error, the files count as incomplete
 		return "is fetching files", nil
 	}
 	return "", nil
 }
 
-// unfinished returns pins that this peer should hold and does not. known is false if there may be
-// others.
+// unfinished returns the pins that are assigned to this peer but not complete here. The result
+// known is false if the list may be partial.
 func (b *Backups) unfinished(ctx context.Context) (cids []cid.Cid, known bool, err error) {
 	self := b.peer.API()
 	backlog, err := self.BacklogAt(ctx, 0)
@@ -199,7 +201,7 @@ func (b *Backups) unfinished(ctx context.Context) (cids []cid.Cid, known bool, e
 		}
 		return cids, true, nil
 	}
-	// Either the peer is busy, or very many pins fail.
+	// The backlog is unknown, either because the peer is busy or because too many pins are failing.
 	v := self.Unfinished()
 	if v.Scanning || v.Queued+v.Pinning+v.Failed < manyUnfinished {
 		return nil, false, nil

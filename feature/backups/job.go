@@ -17,14 +17,15 @@ type job struct {
 	ID string `json:"id"`
 	request
 	Scheduled bool `json:"scheduled,omitempty"`
-	// Starter and Source identify its caller, for the audit log.
+	// Starter and Source are the account and the origin of the job's request, for the audit log.
 	Starter string           `json:"starter,omitempty"`
 	Source  consensus.Source `json:"source,omitzero"`
 
 	Place    string `json:"place"`
 	Peer     string `json:"peer"`
 	PeerName string `json:"peer_name"`
-	// Attempt grows whenever a member takes the job up. Only the latest attempt changes the record.
+	// Attempt increases whenever the job is started or reassigned. Only the latest attempt may change
+	// the job's record.
 	Attempt int `json:"attempt"`
 	// Began is set when a restore has passed its checks. Later attempts restore the same Snapshot.
 	Began bool `json:"began,omitempty"`
@@ -48,8 +49,8 @@ type job struct {
 	ProblemCount int             `json:"problem_count,omitempty"`
 }
 
-// advance copies the progress of a run into the job. It keeps Restored, which is committed with the
-// other effects of a restore: the run cannot know whether a failed commit has been applied.
+// advance copies the progress of a run into the stored job. It keeps the stored field Restored,
+// because a run cannot know whether its failed commit of that field has been applied.
 func (j *job) advance(progress job, now time.Time) {
 	progress.Restored, progress.Updated = j.Restored, now.UTC()
 	*j = progress
@@ -100,7 +101,7 @@ func newJob(ctx context.Context, r wire.BackupRequest) *job {
 
 func (j *job) ended() bool { return j.State != wire.JobRunning }
 
-// warn adds a line to the warning, unless an earlier attempt has.
+// warn adds a line to the job's warning, unless the warning already contains it.
 func (j *job) warn(line string) {
 	if !strings.Contains(j.Warning, line) {
 		j.Warning = strings.TrimPrefix(j.Warning+"\n"+line, "\n")

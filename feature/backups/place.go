@@ -21,16 +21,16 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// patience is how long a destination may be silent.
+// patience is the timeout for a destination that sends no data.
 const patience = time.Minute
 
 var errNoDestination = httperr.With(http.StatusConflict, errors.New("no peer has a destination "+
 	"for backups; set backup.to to a directory or to s3://BUCKET/PREFIX"))
 
-// location is a destination, as each member resolves it. A directory may exist on only some of the
-// members.
+// location describes a destination in a request. Each member resolves it separately, because a
+// directory may exist on only some of them.
 type location struct {
-	From     string        `json:"from,omitempty"` // empty: the member's setting
+	From     string        `json:"from,omitempty"` // a path or URL; empty: the setting backup.to
 	S3       folder.Access `json:"s3,omitzero"`
 	Anywhere bool          `json:"anywhere,omitempty"` // the caller may reach any address
 }
@@ -44,8 +44,8 @@ func (b *Backups) isSetting(at location) bool {
 	return at.From == "" || samePlace(at.From, b.o.Settings().To)
 }
 
-// open returns a location's folder on this peer, and its name for messages. waiting may be nil, see
-// folder.Options.
+// open returns a location's folder on this peer, and its name for messages. The optional callback
+// waiting is called when the destination asks to slow down.
 func (b *Backups) open(ctx context.Context, at location,
 	waiting func(error)) (_ folder.Folder, place string, _ error) {
 	o := folder.Options{S3: wire.S3Access(at.S3), Client: b.web, Data: b.peer.Options().Dir,
@@ -75,7 +75,8 @@ func (at location) advice(place string) string {
 	return "; check the settings backup.to and backup.s3_*"
 }
 
-// vaultOf returns the vault in a folder, with a directory of its own for the catalog.
+// vaultOf returns the vault in a folder. The vault keeps its catalog in the given subdirectory of
+// b.dir.
 func (b *Backups) vaultOf(f folder.Folder, place, dir string, l ledger) *vault.Vault {
 	return vault.New(vault.Options{Folder: f, Far: folder.IsBucket(place),
 		Dir: filepath.Join(b.dir, dir), Secrets: b.peer.Secrets(), Now: b.peer.Now, Logger: b.o.Logger,
@@ -121,10 +122,12 @@ func (b *Backups) snapshots(ctx context.Context, at location) (wire.Snapshots, e
 	if err != nil {
 		return found, fmt.Errorf("%s: %w", found.Place, err)
 	}
-	if b.isSetting(at) && (len(all) > 0 || len(silent) == 0) { // a silent member may have them
+	// An empty listing is not recorded while a member is unreachable, because that member may have the
+	// snapshots.
+	if b.isSetting(at) && (len(all) > 0 || len(silent) == 0) {
 		b.learn(ctx, before.ledger, found.Place, all)
 	}
-	// Before the first backup, the directory of the setting need not exist.
+	// A missing directory is an error, except for a configured destination without a backup yet.
 	if w.Value.Missing && (at.From != "" || samePlace(found.Place, before.Place)) {
 		return found, missingError(found.Place)
 	}
@@ -134,8 +137,8 @@ func (b *Backups) snapshots(ctx context.Context, at location) (wire.Snapshots, e
 	return found, nil
 }
 
-// learn updates the ledger's snapshot summaries from a listing. It commits nothing if they are
-// unchanged, or if a job has run during the listing.
+// learn updates the ledger's snapshot summaries from a listing. It commits nothing if the summaries
+// are unchanged, or if a job has run during the listing.
 func (b *Backups) learn(ctx context.Context, before ledger, place string, all []vault.Snapshot) {
 	after := before
 	after.learn(place, all)
@@ -151,7 +154,8 @@ func (b *Backups) learn(ctx context.Context, before ledger, place string, all []
 		r.learn(place, all)
 		return nil
 	})
-	if err != nil && !errors.Is(err, errOvertaken) { // the listing itself needs no leader
+	// A failed commit is only logged, because listing the snapshots must work without a leader.
+	if err != nil && !errors.Is(err, errOvertaken) {
 		b.o.Logger.Warn("cannot record the state of the snapshots", "error", err)
 	}
 }

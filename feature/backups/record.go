@@ -15,7 +15,7 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// The IDs of the two records.
+// The IDs of the two replicated records: the ledger, and the list of sources.
 const (
 	ledgerID  = "ledger"
 	sourcesID = "sources"
@@ -23,34 +23,36 @@ const (
 
 // ledger is the cluster's record of its backups. No backup contains it.
 type ledger struct {
-	// Cluster is the ID in this cluster's snapshots. Continues is the ID of another cluster's snapshot
-	// after which this cluster may also add its own.
+	// Cluster is the ID that this cluster writes into its snapshots. Continues is the ID of another
+	// cluster's snapshot, after which this cluster may add snapshots.
 	Cluster   string `json:"cluster,omitempty"`
 	Continues string `json:"continues,omitempty"`
-	// Heads has, for each destination, the rank of the last snapshot that this cluster has begun to
-	// publish. Proven is the first such rank. A member of release 0.4 drops both fields.
+	// Heads maps each destination to the rank of the last snapshot that this cluster has begun to
+	// write there. Proven is the rank of the first snapshot that this cluster has authenticated. A
+	// member of release 0.4 drops both fields.
 	Heads  map[string]string `json:"heads,omitempty"`
 	Proven string            `json:"proven,omitempty"`
 
 	Latest   *vault.Summary `json:"latest,omitempty"`
 	Complete *vault.Summary `json:"complete,omitempty"`
 	Writer   string         `json:"writer,omitempty"`   // the ID of the member that made Latest
-	Place    string         `json:"place,omitempty"`    // of Latest
+	Place    string         `json:"place,omitempty"`    // the destination of Latest
 	OwnDisk  string         `json:"own_disk,omitempty"` // see api.Backups
 	Unnoted  []string       `json:"unnoted,omitempty"`  // see vault.Vault.Unnoted
 
-	// Secret is the mark of the cluster's secret at its last backup or restore. Release 0.4 leaves it
-	// empty.
+	// Secret is the fingerprint (mark) of the cluster's secret at the last backup or restore. Release
+	// 0.4 leaves it empty.
 	Secret string `json:"secret,omitempty"`
 
 	Failure      string    `json:"failure,omitempty"`
 	FailingSince time.Time `json:"failing_since,omitzero"`
-	NotBefore    time.Time `json:"not_before,omitzero"` // of the next scheduled backup
+	NotBefore    time.Time `json:"not_before,omitzero"` // the earliest next scheduled backup
 
 	Check   *vault.Checked `json:"check,omitempty"`
-	Checked string         `json:"checked,omitempty"` // the pack that the schedule has read last
+	Checked string         `json:"checked,omitempty"` // the last pack that a scheduled check read
 
-	// Job is the latest job. Previous stays for a client that has not seen it end yet.
+	// Job is the latest job. Previous is the job before it, kept for clients that still await its
+	// result.
 	Job      *job `json:"job,omitempty"`
 	Previous *job `json:"previous,omitempty"`
 	// Restore is the latest restore before Previous. It is kept because holders may find damage in its
@@ -60,9 +62,9 @@ type ledger struct {
 
 // source is a snapshot from which the members read after a restore.
 type source struct {
-	ID       string    `json:"id"` // of the job
+	ID       string    `json:"id"` // the ID of the restore job
 	Where    location  `json:"where"`
-	Place    string    `json:"place"` // for people
+	Place    string    `json:"place"` // the destination, as messages show it
 	Snapshot string    `json:"snapshot"`
 	Since    time.Time `json:"since"`
 	Peer     string    `json:"peer"` // the ID of the member that began the restore
@@ -71,7 +73,8 @@ type source struct {
 	Partial   bool   `json:"partial,omitempty"`
 	Committed bool   `json:"committed,omitempty"`
 	After     uint64 `json:"after,omitempty"` // the last log entry before the restore
-	// Lost counts the roots with damage. The source then stays, for their intact blocks.
+	// Lost is the number of pins and file trees with damaged blocks. While it is above zero, the
+	// source stays open to serve their intact blocks.
 	Lost    int    `json:"lost,omitempty"`
 	Waiting string `json:"waiting,omitempty"`
 	Error   string `json:"error,omitempty"`
@@ -98,7 +101,7 @@ func (l *ledger) push(j *job) {
 	l.Previous, l.Job = l.Job, j
 }
 
-// jobByID returns nil for a job that is forgotten.
+// jobByID returns the job with an ID, or nil if the ledger no longer has it.
 func (l *ledger) jobByID(id string) *job {
 	for _, j := range []*job{l.Job, l.Previous, l.Restore} {
 		if j != nil && j.ID == id {
@@ -122,7 +125,8 @@ func (b *Backups) read(ctx context.Context) (stored, error) {
 	l, err := b.ledger.Get(ctx, ledgerID)
 	for ctx = consensus.WithStale(ctx); err == nil; {
 		s, failure := b.sources.Get(ctx, sourcesID)
-		before := l.Revision // if the ledger keeps this revision, l and s are consistent
+		// The ledger and the sources are consistent if a second read of the ledger has the same revision.
+		before := l.Revision
 		if l, err = b.ledger.Get(ctx, ledgerID); failure != nil || err == nil && l.Revision == before {
 			return stored{l.Value, s.Value.All}, failure
 		}
@@ -138,8 +142,8 @@ func (b *Backups) change(ctx context.Context, edit func(*stored) error) error {
 	return err
 }
 
-// decide returns the operations of an edit. They write the records that it has changed, and require
-// the others.
+// decide returns the operations that commit an edit. They write each changed record, and require
+// that each other record keeps its revision.
 func (b *Backups) decide(ctx context.Context, edit func(*stored) error) ([]pinset.Op, error) {
 	l, err := b.ledger.Get(ctx, ledgerID)
 	if err != nil {
@@ -149,7 +153,9 @@ func (b *Backups) decide(ctx context.Context, edit func(*stored) error) ([]pinse
 	if err != nil {
 		return nil, err
 	}
-	before, err := b.ledger.Codec.Encode(l.Value) // a copy would share its jobs with the edit
+	// The ledger is encoded to detect changes, because a shallow copy would share its job pointers
+	// with the edit.
+	before, err := b.ledger.Codec.Encode(l.Value)
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +175,8 @@ func (b *Backups) decide(ctx context.Context, edit func(*stored) error) ([]pinse
 	return b.supportedOps(ctx, l, onLedger, b.sourcesOp(s, r.sources)), nil
 }
 
-// sourcesOp returns the operation that makes the stored record have the edited sources.
+// sourcesOp returns the operation that stores the edited list of sources. For an unchanged list,
+// the operation only checks the record's revision.
 func (b *Backups) sourcesOp(r records.Record[sourceList], edited []source) pinset.Op {
 	switch {
 	case slices.Equal(edited, r.Value.All):
@@ -202,8 +209,8 @@ func (b *Backups) Status(ctx context.Context) (wire.Backups, error) {
 	return status, err
 }
 
-// shownSnapshot converts a stored summary for the API. It recomputes the verdict, because a member
-// of release 0.4 may have stored a less strict one.
+// shownSnapshot converts a stored summary for the API. It recomputes whether the snapshot is
+// complete, because release 0.4 judges that less strictly.
 func shownSnapshot(s *vault.Summary) *wire.Snapshot {
 	if s == nil {
 		return nil
@@ -216,8 +223,8 @@ func (b *Backups) hasRotated(ctx context.Context, l ledger) bool {
 	return l.Latest != nil && b.isOld(ctx, l.Secret)
 }
 
-// isOld reports whether a mark belongs to an earlier secret. Release 0.4 leaves no mark. An empty
-// one stands for the first secret, once no member of 0.4 can make another backup.
+// isOld reports whether a fingerprint (mark) belongs to an earlier secret of the cluster. Release
+// 0.4 stores no mark. Once the upgrade is finished, an empty mark counts as the first secret.
 func (b *Backups) isOld(ctx context.Context, mark string) bool {
 	secrets := b.peer.Secrets()
 	if mark != "" {

@@ -15,7 +15,7 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// maxPiece bounds the bytes of one read through a member.
+// maxPiece is the maximum number of bytes that one request reads from another member's folder.
 const maxPiece = 512 << 10
 
 // A member's reply with a piece of a file begins with one of these bytes.
@@ -40,7 +40,8 @@ type fileRequest struct {
 	Name   string   `json:"name"`
 	Offset int64    `json:"offset,omitempty"`
 	Length int      `json:"length,omitempty"`
-	// Archives allows answers about archived files, which release 0.4 would misread.
+	// Archives is set by a requester that understands replies about files in an archive storage class.
+	// Release 0.4 would misread such replies.
 	Archives bool `json:"archives,omitempty"`
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // renewable is a folder.Folder whose underlying folder can be replaced while it is in use, for
-// example after a change of the key.
+// example when the S3 access key changes.
 type renewable struct{ underlying atomic.Pointer[folder.Folder] }
 
 func newRenewable(f folder.Folder) *renewable {

@@ -31,7 +31,7 @@ type reserve struct {
 
 	mu       sync.Mutex
 	revision uint64    // the revision of the source list
-	supplies []*supply // copy-on-write
+	supplies []*supply // the slice is replaced, and never changed in place
 }
 
 func newReserve(b *Backups) *reserve {
@@ -45,8 +45,8 @@ func (r *reserve) close() error {
 	return nil
 }
 
-// current returns the supplies. It reads the applied state each time, because a restored tree of
-// files would count as lost if its blocks were asked for before the source is known.
+// current returns a supply for each source. It rereads the applied state on every call, because a
+// restored file tree would count as lost if its blocks were requested before its source is known.
 func (r *reserve) current() ([]*supply, error) {
 	ctx := consensus.WithStale(r.ctx)
 	value, err := r.b.state.Value(ctx, r.b.sources.Prefix+sourcesID)
@@ -97,8 +97,8 @@ func (r *reserve) follow(context.Context) error {
 	return err
 }
 
-// removeCatalogs removes the catalogs of sources that were open when the peer stopped. They are
-// made anew.
+// removeCatalogs removes the catalogs of the sources that were open when the peer stopped. Each
+// supply rebuilds its catalog.
 func (b *Backups) removeCatalogs() error {
 	dirs, err := os.ReadDir(b.dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -145,7 +145,9 @@ func (r *reserve) await(ctx context.Context, id string, report func(vault.Proble
 		report(p)
 	}
 	if seen.reader != nil || errors.Is(seen.failure, folder.ErrArchived) {
-		return nil // holders retry failed reads, and the source reports the error
+		// Unreadable or archived packs are no failure: holders retry their reads, and the source's status
+		// shows the error.
+		return nil
 	}
 	return seen.failure
 }

@@ -49,8 +49,8 @@ func (b *Backups) serveSnapshots(r *http.Request) (any, error) {
 	return b.snapshots(r.Context(), locationOf(r.Context(), at))
 }
 
-// serveJob starts a job, and streams its progress. A client could not poll instead, because a
-// restore brings back credentials that it may not have. The job continues if the client leaves.
+// serveJob starts a job, and streams its progress. Polling would not work, because a restore may
+// bring back credentials that lock the client out. The job continues if the client disconnects.
 func (b *Backups) serveJob(w http.ResponseWriter, r *http.Request) error {
 	var body wire.BackupRequest
 	if err := fault.ReadJSON(r, maxRequest, &body); err != nil {
@@ -77,7 +77,7 @@ func (b *Backups) serveJob(w http.ResponseWriter, r *http.Request) error {
 	return rest.Stream(b.o.Logger, w, r, produce)
 }
 
-// serveProblems is served by the peer that ran the latest job.
+// serveProblems sends all problems of the latest job, from the peer that ran the job.
 func (b *Backups) serveProblems(w http.ResponseWriter, r *http.Request) error {
 	now, err := b.read(r.Context())
 	if err != nil {

@@ -26,7 +26,8 @@ var errAbandoned = errors.New("the restore was interrupted for too long to go on
 // restore brings the state of a snapshot back, and makes the snapshot a source of blocks.
 func (r *run) restore(ctx context.Context, v *vault.Vault) error {
 	j := r.before.Job
-	if j.Restored == nil { // never restore twice: clients may have made changes since
+	// The state is restored only once, because a second restore would undo clients' later changes.
+	if j.Restored == nil {
 		if j.abandoned(r.peer.Now()) {
 			return errAbandoned
 		}
@@ -58,7 +59,8 @@ func (r *run) restoreOnce(ctx context.Context, v *vault.Vault, j *job) error {
 	}
 	result := &restored{done.Values, done.Pins, done.Removed, done.Warning}
 	return r.save(ctx, func(now *stored) {
-		now.Job.Restored = result // in one commit with the rest
+		// The result is committed together with the changes to the source and the ledger.
+		now.Job.Restored = result
 		if s := now.sourceByID(j.ID); s != nil {
 			s.Committed = true
 		}
@@ -68,8 +70,8 @@ func (r *run) restoreOnce(ctx context.Context, v *vault.Vault, j *job) error {
 	})
 }
 
-// choose returns the snapshots, and the position of the one to restore. It refuses one that may
-// have been changed, unless the request allows that.
+// choose returns all snapshots, and the index of the one to restore. It refuses a snapshot that
+// fails authentication, unless the request has Unverified set.
 func choose(ctx context.Context, v *vault.Vault, j *job) (all []vault.Snapshot, i int, err error) {
 	if all, err = v.Candidates(ctx); err != nil {
 		return nil, 0, err
@@ -90,9 +92,9 @@ func choose(ctx context.Context, v *vault.Vault, j *job) (all []vault.Snapshot, 
 	return all, i, v.Assess(ctx, all[i:i+1])
 }
 
-// inherit lets this cluster add to the snapshots of the cluster that it was restored from. The
-// schedule first waits for one period. If the restore is only a trial, the original cluster thus
-// writes first and keeps its chain.
+// inherit lets this cluster continue the snapshots of the cluster that it was restored from. It
+// delays the next scheduled backup by one interval. If the original cluster still runs, it thus
+// writes the next snapshot and keeps the destination.
 func (r *run) inherit(now *stored, all []vault.Snapshot) {
 	s, latest := r.o.Settings(), all[len(all)-1]
 	now.Continues, now.NotBefore = latest.ID, time.Time{}
@@ -131,8 +133,8 @@ func (b *Backups) restoreRequest(r request) peer.RestoreRequest {
 		DryRun: r.DryRun, Accounts: b.o.Accounts}
 }
 
-// restoreState downloads the state of a snapshot, checks it, and restores it. It gets a list with
-// that snapshot first, followed by all later ones. It calls warn before the first change.
+// restoreState downloads the state in the snapshot from[0], checks it, and restores it. The rest of
+// the slice are all later snapshots. Warnings are emitted before the first change.
 func (b *Backups) restoreState(ctx context.Context, v *vault.Vault, from []vault.Snapshot,
 	how peer.RestoreRequest, warn func(string)) (wire.Restored, error) {
 	snapshot := from[0]
@@ -158,7 +160,8 @@ func (b *Backups) plan(ctx context.Context, j *job) (wire.BackupJob, error) {
 	if err != nil {
 		return wire.BackupJob{}, err
 	}
-	if earlier := now.resumedBy(j); earlier != nil { // nothing is left to change
+	// A request that resumes an earlier restore changes no state, so its plan is empty.
+	if earlier := now.resumedBy(j); earlier != nil {
 		planned := earlier.shown()
 		planned.State, planned.Error, planned.Warning = wire.JobDone, "", ""
 		planned.Restored = &wire.Restored{Plan: new(wire.RestorePlan)}

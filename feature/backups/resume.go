@@ -8,8 +8,8 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// resumedBy returns the restore that a request repeats, or nil. That restore has committed its
-// state, but the members cannot read its content, or the request has a new key for the destination.
+// resumedBy returns the earlier restore that the job j resumes, or nil. A restore can be resumed
+// after it has committed its state: if reading its content has failed, or with a new access key.
 func (r *stored) resumedBy(j *job) *job {
 	if j.Kind != wire.JobRestore || j.Force {
 		return nil
@@ -28,7 +28,8 @@ func (r *stored) resumedBy(j *job) *job {
 	return nil
 }
 
-// resume lets the members go on reading the content of a restore, with the access in at.
+// resume lets the members continue to read the content of an earlier restore, with the access key
+// of the given location.
 func (b *Backups) resume(ctx context.Context, earlier *job, at location) error {
 	f, seen, err := b.reach(ctx, snapshotQuery{at, earlier.Snapshot.ID})
 	if err != nil {
@@ -47,7 +48,7 @@ func (b *Backups) resume(ctx context.Context, earlier *job, at location) error {
 	})
 }
 
-// renewKey gives the sources at a place the access that has just worked there.
+// renewKey replaces the location, and thus the access key, of all sources at a destination.
 func (r *stored) renewKey(place string, at location) {
 	for i, s := range r.sources {
 		if samePlace(s.Place, place) && s.Where != at {

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// slowedFor is how long the progress mentions a pause that the destination has asked for.
+	// slowedFor is how long a job counts as throttled after its destination has asked to slow down.
 	slowedFor = time.Minute
-	// shownProblems is the number of problems in the record of a job.
+	// shownProblems is the maximum number of problems in the record of a job.
 	shownProblems = 20
 	// problemsFile has all problems of the last job on this peer.
 	problemsFile = "problems.ndjson"
@@ -26,13 +26,13 @@ const (
 // run is one attempt at a job on this peer. It implements jobs.Attempt and vault.Work.
 type run struct {
 	*Backups
-	before   ledger         // when the attempt began
-	problems *jobs.Problems // during Work
+	before   ledger         // the ledger at the start of the attempt
+	problems *jobs.Problems // the file of problems; set when Work begins
 
-	saving sync.Mutex                // held during a save
-	slowed atomic.Pointer[time.Time] // when the destination has last asked for a pause
+	saving sync.Mutex                // serializes the calls of save
+	slowed atomic.Pointer[time.Time] // when the destination last asked to slow down
 
-	mu  sync.Mutex // guards the progress in job
+	mu  sync.Mutex // guards the field job
 	job job
 }
 
@@ -61,7 +61,8 @@ func (r *run) ProblemsFile() string { return filepath.Join(r.dir, problemsFile) 
 // Save implements jobs.Attempt.
 func (r *run) Save(ctx context.Context) error { return r.save(ctx, nil) }
 
-// End implements jobs.Attempt. A job that has met an outage of the cluster is attempted again.
+// End implements jobs.Attempt. A job that failed because the consensus was unavailable stays
+// running, and is attempted again.
 func (r *run) End(ctx context.Context, failure error) error {
 	if isOutage(failure) {
 		return failure
@@ -98,7 +99,8 @@ func (r *run) Work(ctx context.Context, problems *jobs.Problems) error {
 	default:
 		return fmt.Errorf("this release knows no job of the kind %q", r.job.Kind)
 	}
-	if err != nil && r.slowedLately() { // skip review, which would be throttled too
+	// Skip the review of the snapshots, because the destination would throttle that too.
+	if err != nil && r.slowedLately() {
 		return err
 	}
 	if failure := r.review(ctx, v); failure != nil && err == nil && ctx.Err() == nil {
@@ -131,8 +133,8 @@ func (r *run) slowedLately() bool {
 	return at != nil && time.Since(*at) < slowedFor
 }
 
-// save commits the progress, and another change unless that is nil. The error is jobs.ErrStopped
-// if the job no longer belongs to this attempt.
+// save commits the job's progress, together with an optional edit of the records. It returns
+// jobs.ErrStopped if the job no longer belongs to this attempt.
 func (r *run) save(ctx context.Context, edit func(*stored)) error {
 	r.saving.Lock()
 	defer r.saving.Unlock()
@@ -153,7 +155,7 @@ func (r *run) save(ctx context.Context, edit func(*stored)) error {
 	})
 }
 
-// edit changes the job for the next save.
+// edit changes the run's copy of the job. The next save commits the change.
 func (r *run) edit(f func(*job)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

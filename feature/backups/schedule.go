@@ -15,11 +15,13 @@ import (
 
 const (
 	tick = time.Second
-	// stalledAfter is the time without a save after which a job goes to another member.
+	// stalledAfter is how long a running job may go without saving progress before it is reassigned.
 	stalledAfter = 8 * time.Second
-	// yieldFor is how long the other members leave a due backup to the last writer or the leader.
+	// yieldFor is how long a member waits before it starts a due backup. The member that wrote the
+	// last backup does not wait, and neither does the leader before the first backup.
 	yieldFor = 5 * time.Second
-	// The pause after a failed backup grows with the time that backups have been failing.
+	// firstRetry and lastRetry are the shortest and longest pause after a failed backup. Between these
+	// limits, the pause equals the time since backups began to fail.
 	firstRetry = 5 * time.Second
 	lastRetry  = 10 * time.Minute
 )
@@ -33,9 +35,9 @@ var (
 // because the leader may lack the destination. Conditional commits keep the members from clashing.
 type scheduler struct {
 	*Backups
-	revision uint64    // of the ledger
-	changed  time.Time // when this peer saw that revision first, by its own clock
-	dueSince time.Time // zero: no backup is due
+	revision uint64    // the last seen revision of the ledger
+	changed  time.Time // when the ledger's revision last changed, by this peer's clock
+	dueSince time.Time // when a backup became due; zero if none is due
 }
 
 func (b *Backups) schedule(ctx context.Context) error {
@@ -44,7 +46,8 @@ func (b *Backups) schedule(ctx context.Context) error {
 		Works: "backup jobs start again"}
 	for syncs.Sleep(ctx, tick) {
 		if b.peer.Ready() != nil {
-			s.changed = time.Now() // without a leader no job can save
+			// Restart the timer for stalled jobs, because no job can save progress without a leader.
+			s.changed = time.Now()
 			continue
 		}
 		if err := s.step(ctx); ctx.Err() == nil && !errors.Is(err, errOvertaken) &&
@@ -80,8 +83,8 @@ func (s *scheduler) step(ctx context.Context) error {
 	return nil
 }
 
-// due reports whether a backup should start. A rotation of the secret asks for one, even without a
-// schedule.
+// due reports whether a backup should start. A rotation of the secret makes a backup due even
+// without a schedule.
 func (b *Backups) due(ctx context.Context, l ledger) bool {
 	settings, now := b.o.Settings(), b.peer.Now()
 	if settings.To == "" || l.running() ||
@@ -122,7 +125,7 @@ func (b *Backups) startDue(ctx context.Context, l ledger, patient bool) error {
 	}))
 }
 
-// fail notes that a backup has failed.
+// fail records a failed backup, and sets the earliest time of the retry.
 func (l *ledger) fail(why string, now time.Time) {
 	if l.Failure == "" {
 		l.FailingSince = now.UTC()
@@ -131,8 +134,9 @@ func (l *ledger) fail(why string, now time.Time) {
 	l.NotBefore = now.Add(min(max(now.Sub(l.FailingSince), firstRetry), lastRetry))
 }
 
-// reassign gives a stalled job to another member. If none can run it, it fails. Only a restore that
-// has begun waits for a while, because the cluster is half restored.
+// reassign gives a stalled job to another member, or fails the job if no member can run it. A
+// restore that has begun is not failed until resumeWithin has passed, because the cluster is half
+// restored.
 func (b *Backups) reassign(ctx context.Context, l ledger) error {
 	next := *l.Job
 	failure := b.assign(ctx, l, &next)
@@ -160,7 +164,8 @@ func (r *stored) end(err error, now time.Time) {
 	j := r.Job
 	j.finish(wire.JobDone, now)
 	if s := r.sourceByID(j.ID); s != nil {
-		s.Committed = true // even a failed restore's pins need their blocks
+		// Even a failed restore may have committed pins, which need the blocks of the source.
+		s.Committed = true
 	}
 	if err != nil {
 		j.State, j.Error, j.Status = wire.JobFailed, err.Error(), fault.Status(err)

@@ -82,8 +82,8 @@ func (j *job) snapshotPrefix() string {
 	return j.Wanted
 }
 
-// start makes j the cluster's job, unless another one runs. A restore stops a scheduled backup. If
-// may is not nil, it is called with the latest ledger, and its error refuses the job.
+// start makes j the cluster's job, unless another job runs. A restore stops a scheduled backup. The
+// optional callback may gets the latest ledger, and can refuse the job with an error.
 func (b *Backups) start(ctx context.Context, l ledger, j *job, may func(ledger) error) error {
 	if err := b.assign(ctx, l, j); err != nil {
 		if errors.Is(err, errVanished) {
@@ -154,10 +154,11 @@ func (b *Backups) startWhenFree(ctx context.Context, j *job,
 	return "", err
 }
 
-// keepAlive is the longest time between two calls of a watcher, so that its response stays open.
+// keepAlive is the longest time between two callbacks of watch. It keeps a streamed response from
+// timing out.
 const keepAlive = 10 * time.Second
 
-// watch calls f with the records now and after each change, until it is done.
+// watch calls f with the ledger and the sources, at once and after each change, until f is done.
 func (b *Backups) watch(ctx context.Context, f func(stored) (done bool, err error)) error {
 	if err := b.state.Barrier(ctx); err != nil {
 		return err
@@ -200,7 +201,8 @@ func (b *Backups) follow(ctx context.Context, id string, fill bool,
 	})
 }
 
-// stop stops the running job, or else the reading from the destinations of restores.
+// stop stops the running job. If no job runs, it removes all sources, so that the members stop
+// reading the content of earlier restores.
 func (b *Backups) stop(ctx context.Context) error {
 	consensus.Describe(ctx, "stop a backup job or a restore")
 	return b.change(ctx, func(r *stored) error {

@@ -9,7 +9,7 @@ import (
 	"github.com/underlay/underlay/peer/overview"
 )
 
-// section returns the part of backups in the cluster's overview.
+// section returns the backups' section of the cluster overview.
 func (b *Backups) section() overview.Section {
 	return overview.Section{Summarize: summarizeVitals, Explain: explainFilling,
 		Report: func(ctx context.Context, v *wire.Vitals) { v.Backup = b.Vitals(ctx) }}
@@ -24,8 +24,9 @@ func summarizeVitals(o *wire.Overview) []wire.Alert {
 	return alertsOf(o)
 }
 
-// mergeVitals merges the members' reports on backups. The most current member knows the results,
-// but any member may have the destination, even one that is down.
+// mergeVitals merges the members' reports on backups. The results come from the member that has
+// applied the most log entries. A destination counts if any member has one, even a member that is
+// down.
 func mergeVitals(o *wire.Overview) *wire.BackupVitals {
 	var best wire.PeerOverview
 	for _, p := range o.Peers {
@@ -90,7 +91,8 @@ func alertsOf(o *wire.Overview) (found []wire.Alert) {
 	case b.Failing:
 		add("Backups are failing. "+last, "Run \"underlay backup\", which tries again and names the "+
 			"cause.")
-	case b.Incomplete && (b.Every == 0 || overdue(*b, o.At)): // otherwise wait for the next one
+	// An incomplete backup raises no alert while the next scheduled backup is not yet overdue.
+	case b.Incomplete && (b.Every == 0 || overdue(*b, o.At)):
 		add("The latest backup is incomplete. "+last, "\"underlay backups\" says why. Start the "+
 			"peers that are down, and run \"underlay backup\", which names any missing content.")
 	case overdue(*b, o.At):
@@ -115,7 +117,8 @@ func overdue(b wire.BackupVitals, now time.Time) bool {
 	switch {
 	case every == 0, b.Advancing(now):
 		return false
-	case b.Complete.IsZero(): // a cluster without content starts none
+	// A cluster without content makes no backups, so it is overdue only once a backup has started.
+	case b.Complete.IsZero():
 		return b.Running || b.Incomplete
 	}
 	return now.Sub(b.Complete) > max(3*every, every+time.Minute)

@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	// reopenAfter is the pause before a supply tries again.
+	// reopenAfter is the pause before a supply retries to open its snapshot, or reassesses damage.
 	reopenAfter = 2 * time.Second
-	// recheckEvery is the time between two looks for packs that are missing or unreadable.
+	// recheckEvery is the interval at which a supply retries missing or unreadable packs.
 	recheckEvery = 3 * time.Second
 	// keptProblems bounds the problems that a supply remembers.
 	keptProblems = 100_000
@@ -36,23 +36,23 @@ type supply struct {
 	cancel context.CancelFunc
 
 	committed chan struct{}
-	commit    func()        // closes committed
-	tried     chan struct{} // closed after the first attempt to open it
-	moved     chan struct{} // is signalled when the field at changes
-	reads     syncs.Gate    // the users of the reader
+	commit    func()        // closes the channel committed, once
+	tried     chan struct{} // closed after the first attempt to open the snapshot
+	moved     chan struct{} // signalled when the supply gets a new location
+	reads     syncs.Gate    // tracks the running reads, so that closing waits for them
 
 	mu   sync.Mutex
 	seen supplyView
 	at   location // source.Where, but with the latest access key
 }
 
-// supplyView is the state of a supply.
+// supplyView is a copy of a supply's state at one moment.
 type supplyView struct {
-	reader   *vault.Reader // nil: it is not open
-	failure  error         // the error of opening the source, or of reading the block in stuck
+	reader   *vault.Reader // nil until the snapshot is open
+	failure  error         // the error from opening the source, or from the last failed block read
 	stuck    cid.Cid
-	lost     int   // the number of roots with damage
-	harms    int64 // the reader's count of damage when lost was set
+	lost     int   // the number of pins and file trees with damaged blocks
+	harms    int64 // the value of reader.Harms when the damage was last assessed
 	problems []vault.Problem
 }
 
@@ -76,20 +76,22 @@ func (s *supply) fail(err error, stuck cid.Cid) {
 	s.seen.failure, s.seen.stuck = err, stuck
 }
 
-// move sets the location for the next connection.
+// move sets the location, and thus the access key, with which the supply reconnects.
 func (s *supply) move(at location) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.at != at {
 		s.at = at
-		if s.seen.stuck.Defined() { // forget a read that failed with the old key
+		// Clear the error of a read that failed with the old access key.
+		if s.seen.stuck.Defined() {
 			s.seen.failure = nil
 		}
 		syncs.Notify(s.moved)
 	}
 }
 
-// connect returns a folder with the snapshot. It uses the latest key, and the members that answer.
+// connect returns a folder with the source's snapshot. It uses the latest access key, and reads
+// through other members if necessary.
 func (s *supply) connect() (folder.Folder, error) {
 	s.mu.Lock()
 	at := s.at
@@ -102,7 +104,8 @@ func (s *supply) connect() (folder.Folder, error) {
 func (s *supply) serve() {
 	tried := sync.OnceFunc(func() { close(s.tried) })
 	defer tried()
-	defer os.RemoveAll(filepath.Join(s.b.dir, sourcePrefix+s.ID)) // the next start does it too
+	// If the removal of the catalog fails, removeCatalogs repeats it at the peer's next start.
+	defer os.RemoveAll(filepath.Join(s.b.dir, sourcePrefix+s.ID))
 	failures := logging.Throttle{Logger: s.b.o.Logger, Fails: "cannot read the backup of a restore",
 		Works: "reading the backup of a restore"}
 	for {
@@ -146,7 +149,8 @@ func (s *supply) open(ready func()) (err error) {
 	for s.ctx.Err() == nil {
 		s.retryPins()
 		s.awaitChange(reader, f)
-		for syncs.Sleep(s.ctx, reopenAfter) && s.admit(reader) != nil { // batches damage reports
+		// The pause lets more damage reports arrive, so that one call of admit handles them all.
+		for syncs.Sleep(s.ctx, reopenAfter) && s.admit(reader) != nil {
 			s.fail(errors.New("cannot find the content of a damaged pack"), cid.Undef)
 		}
 	}
@@ -180,10 +184,11 @@ func (s *supply) awaitChange(reader *vault.Reader, f *renewable) {
 	}
 }
 
-// reconnect renews the folder, and repeats a read that has failed. There may be a new key by now,
-// or the pack may be thawed.
+// reconnect reopens the destination, and retries the block read that has failed. The read may now
+// succeed with a new access key, or because an archived pack has been thawed.
 func (s *supply) reconnect(reader *vault.Reader, f *renewable, stuck cid.Cid) {
-	if next, err := s.connect(); err == nil { // otherwise the read reports the failure
+	// If connecting fails, the old folder stays in use, and reads from it report their own errors.
+	if next, err := s.connect(); err == nil {
 		f.use(next)
 	}
 	if !stuck.Defined() {
@@ -226,8 +231,8 @@ func (s *supply) admit(reader *vault.Reader) error {
 	return err
 }
 
-// restored reports whether a root may belong to this partial restore. That is the case if its pin
-// has changed since the restore began, or if this peer should hold the pin and does not.
+// restored reports whether a root may belong to this partial restore. It may if its pin has changed
+// since the restore began, or if the pin is assigned to this peer but not yet held.
 func (s *supply) restored(r vault.Root) (bool, error) {
 	self := s.b.peer.API()
 	entry, err := self.AppliedEntry(s.ctx, api.NewCid(r.Cid))
@@ -264,7 +269,9 @@ func (s *supply) use(ctx context.Context, f func(context.Context, supplyView) er
 
 func (s *supply) get(ctx context.Context, c cid.Cid) (data []byte, err error) {
 	if s.Partial && s.view().reader == nil {
-		return nil, nil // do not delay the fetches of a live cluster; pins retry
+		// A partial restore runs in a live cluster, whose fetches must not wait for the snapshot to open.
+		// The restored pins are retried later.
+		return nil, nil
 	}
 	err = s.use(ctx, func(ctx context.Context, seen supplyView) (err error) {
 		data, err = seen.reader.Get(ctx, c)

@@ -41,8 +41,8 @@ func (b *Backups) Vitals(ctx context.Context) *wire.BackupVitals {
 	return v
 }
 
-// headway remembers when a job last made progress. The job's record cannot tell, because a stuck
-// job saves it too.
+// headway remembers when a job last made progress. The job's field Updated does not show that,
+// because a stuck job also saves its record every second.
 type headway struct {
 	mu   sync.Mutex
 	seen position

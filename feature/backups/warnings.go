@@ -15,7 +15,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/backup"
 )
 
-// warnOf calls warn with the risks of restoring from[0]. The rest of from are the later snapshots.
+// warnOf emits a warning for each risk of restoring the snapshot from[0]. The rest of the slice are
+// the later snapshots.
 func (b *Backups) warnOf(ctx context.Context, from []vault.Snapshot, how peer.RestoreRequest,
 	warn func(string)) error {
 	s := from[0]

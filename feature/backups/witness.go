@@ -18,11 +18,12 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// This file asks the members what they see at a location, and chooses among them.
+// This file asks the members which snapshots they see at a location, and chooses the members that
+// read or write them.
 
 const (
-	// lookLimit is the timeout of a question about a destination. lookFor is how long the asked
-	// member tries to list it.
+	// lookLimit is the timeout for asking a member about a destination. lookFor is that member's own
+	// timeout for listing the destination.
 	lookLimit, lookFor = 20 * time.Second, 18 * time.Second
 	// maxLooks bounds the concurrent listings of destinations, and thus the threads that a hanging
 	// mount can block.
@@ -39,13 +40,13 @@ var (
 // snapshotQuery asks a member for the latest snapshot at a location.
 type snapshotQuery struct {
 	Where    location `json:"where"`
-	Snapshot string   `json:"snapshot,omitempty"` // the start of an ID
+	Snapshot string   `json:"snapshot,omitempty"` // a prefix of the snapshot's ID
 }
 
 // sighting is a member's report on a destination, in reply to a snapshotQuery.
 type sighting struct {
 	Place  string `json:"place,omitempty"`  // empty: the member has no destination
-	Latest string `json:"latest,omitempty"` // the greatest ID that matches
+	Latest string `json:"latest,omitempty"` // the ID of the latest matching snapshot
 	Error  string `json:"error,omitempty"`
 	// Missing is set for a directory that does not exist. A backup may create it.
 	Missing bool `json:"missing,omitempty"`
@@ -53,8 +54,8 @@ type sighting struct {
 	Slow    bool `json:"slow,omitempty"`     // Error is errSlow
 }
 
-// sight lists a destination for another member. A call to a hanging mount ignores its context, so
-// sight returns without waiting for it.
+// sight lists a destination in reply to a member's query. The listing runs in a goroutine that
+// sight abandons on timeout, because calls to a hanging mount cannot be cancelled.
 func (b *Backups) sight(ctx context.Context, q *snapshotQuery) (sighting, error) {
 	if b.looks.Add(1) > maxLooks {
 		b.looks.Add(-1)
@@ -125,9 +126,8 @@ func missingError(place string) error {
 // witness is a member that has looked at a location.
 type witness = link.Answer[sighting]
 
-// witnesses returns the members that can read a location, the one with the latest matching snapshot
-// first. This peer comes first among members that see the same snapshot. silent lists the members
-// that did not respond.
+// witnesses returns the members that can read a location, and those that did not respond. The
+// readers are sorted by their latest matching snapshot, newest first. This peer wins a tie.
 func (b *Backups) witnesses(ctx context.Context,
 	q snapshotQuery) (able, silent []witness, err error) {
 	all, err := b.sightings.All(ctx, &q)
@@ -203,9 +203,8 @@ func (b *Backups) readers(ctx context.Context, q snapshotQuery) ([]witness, erro
 	return slices.DeleteFunc(able, func(w witness) bool { return w.Value.Latest != best.Latest }), nil
 }
 
-// writer returns the member that continues the cluster's backups. It prefers the member that wrote
-// the last one, because that member has the catalog. It refuses a destination that has lost its
-// snapshots.
+// writer returns the member that writes the next backup. It prefers the member that wrote the last
+// one, because that member has the catalog. It fails if the destination has lost its snapshots.
 func (b *Backups) writer(ctx context.Context, l ledger, takeOver bool) (witness, error) {
 	able, silent, err := b.witnesses(ctx, snapshotQuery{})
 	if err != nil {
@@ -213,7 +212,8 @@ func (b *Backups) writer(ctx context.Context, l ledger, takeOver bool) (witness,
 	}
 	isLast := func(w witness) bool { return w.ID.String() == l.Writer }
 	best := able[0]
-	// During an upgrade the last writer may run release 0.4, which authenticates nothing.
+	// Prefer the last writer if it sees the latest snapshot. During an upgrade prefer this peer,
+	// because the last writer may run release 0.4, which does not authenticate snapshots.
 	if i := slices.IndexFunc(able, isLast); i >= 0 && able[i].Value.Latest == best.Value.Latest &&
 		(best.ID != b.peer.ID() || capability.Finished(ctx, b.state, capability.Finishing)) {
 		best = able[i]

@@ -27,8 +27,8 @@ func (r *run) walk(ctx context.Context, pin api.Pin,
 	return visits.Walk(ctx, pin.Cid.Cid, visit)
 }
 
-// block returns a block of this peer. A dry run also looks in the source repository, which is not
-// part of the store.
+// block reads a block from this peer's store. A dry run also reads from the source repository,
+// because it has not added that repository to the store.
 func (r *run) block(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	if r.dry && r.repo != nil {
 		data, err := r.repo.Get(c.Hash())
@@ -39,8 +39,8 @@ func (r *run) block(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	return r.o.Node.Blockstore.Get(ctx, c)
 }
 
-// links returns the links of a block that this peer has, or would have after a dry run. It fails
-// for a block that other peers would refuse.
+// links returns the links of a block that this peer has, or that a dry run has pretended to store.
+// It fails for a block that other peers would refuse.
 func (r *run) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	if err := checkCID(c); err != nil {
 		return nil, err

@@ -53,8 +53,8 @@ func (r *run) takeCAR(ctx context.Context, e pinlist.Entry, open opener) error {
 	return r.readCAR(ctx, file, e)
 }
 
-// readCAR stores the blocks of a file, unless this peer holds its roots. It pins the CID of the
-// entry, or the roots under the name of the file. A DAG may be spread over several files.
+// readCAR stores the blocks of a CAR file, unless this peer already holds its roots. It pins the
+// entry's CID. If the entry has none, it pins the file's roots under the file's name.
 func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) error {
 	in, err := openCAR(file)
 	if err != nil {
@@ -70,7 +70,8 @@ func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) erro
 		return r.readRootless(ctx, in, redacted(e.CAR))
 	}
 	lacks := func(c cid.Cid) bool {
-		held, _ := r.o.Local.Has(ctx, pinOf(c, e)) // after an error the file is read
+		// After an error the root counts as not held, so the CAR file is imported.
+		held, _ := r.o.Local.Has(ctx, pinOf(c, e))
 		return !held
 	}
 	if slices.ContainsFunc(roots, lacks) {
@@ -80,7 +81,8 @@ func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) erro
 		}
 	}
 	for _, c := range roots {
-		if e.Published != nil { // the published name keeps the content
+		// The root of a published name gets no pin, because the name itself keeps the content.
+		if e.Published != nil {
 			r.shards.add(pinOf(c, e))
 			noteDeferred(ctx, pinOf(c, e))
 		} else if err := r.takeWhenComplete(ctx, c, e); err != nil {

@@ -18,8 +18,8 @@ import (
 )
 
 // readCluster reads the pins of an IPFS Cluster. A member that has adopted the repository of an old
-// holder is preferred as a new holder. IPFS Cluster stores its default in each pin, so pins with
-// this cluster's default number of copies follow it from now on.
+// holder is preferred as a new holder. IPFS Cluster writes its default number of copies into each
+// pin, so a number equal to this cluster's default is treated as "use the default".
 func (r *run) readCluster(ctx context.Context) error {
 	source := &server{run: r}
 	successors, err := r.connectCluster(ctx, source)
@@ -30,7 +30,8 @@ func (r *run) readCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	reported := make(map[string]bool) // a retry reads the list from its start
+	// Remember the reported problems, because a retry reads the list of pins from its start again.
+	reported := make(map[string]bool)
 	take := func(e pinlist.Entry) error {
 		c, err := e.Root()
 		if err != nil {
@@ -79,7 +80,8 @@ func (r *run) connectCluster(ctx context.Context, source *server) (map[string]pe
 	for _, old := range peers {
 		for _, m := range earlier {
 			if old.IPFS.ID != "" && m.Value.Identity == old.IPFS.ID {
-				successors[old.ID], _ = peer.Decode(m.Value.Peer) // this program has written it
+				// Decode cannot fail, because the move's record has a peer ID that this program has encoded.
+				successors[old.ID], _ = peer.Decode(m.Value.Peer)
 			}
 		}
 		if err := r.addNodeOf(ctx, old); err != nil {
@@ -110,12 +112,14 @@ func readPeers(body io.Reader) (peers []clusterPeer, err error) {
 	}
 }
 
-// addNodeOf adds the TCP addresses of a peer's node. It fails only if none of them is usable.
+// addNodeOf makes the members connect to the TCP addresses of an IPFS Cluster peer's node. It fails
+// only if no address is usable.
 func (r *run) addNodeOf(ctx context.Context, old clusterPeer) error {
 	added := false
 	failure := errors.New("it has no TCP address")
 	for _, addr := range old.IPFS.Addresses {
-		if !strings.Contains(addr, "/tcp/") || parse.IDLength(addr) != nil { // it has dozens of others
+		// Only TCP addresses are used, because a node has dozens of addresses for other transports.
+		if !strings.Contains(addr, "/tcp/") || parse.IDLength(addr) != nil {
 			continue
 		}
 		if err := r.addNode(ctx, addr); err != nil {

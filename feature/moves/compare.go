@@ -20,7 +20,7 @@ import (
 var errAbsent = errors.New("it is not in the cluster; adopt the repository again to get it")
 
 // compare returns the pins, keys and files of the repository that the cluster lacks. It adds the
-// other pins to r.seen.
+// pins that the cluster has to r.seen.
 func (r *run) compare(ctx context.Context) ([]problem, error) {
 	state, err := r.repo.State()
 	if err != nil {
@@ -42,8 +42,8 @@ func (r *run) compare(ctx context.Context) ([]problem, error) {
 	return slices.Concat(pins, keys, files), nil
 }
 
-// findPin reports whether the cluster pins a CID. A direct pin counts only if direct is set. It
-// adds any pin of the CID to r.seen.
+// findPin reports whether the cluster pins a CID. A direct pin counts only if the parameter direct
+// is true. Any pin that it finds is added to r.seen.
 func (r *run) findPin(ctx context.Context, c cid.Cid, direct bool) bool {
 	pin, err := r.o.State.Local().Get(ctx, api.NewCid(c))
 	if err != nil {
@@ -54,7 +54,8 @@ func (r *run) findPin(ctx context.Context, c cid.Cid, direct bool) bool {
 }
 
 func (r *run) absentPins(ctx context.Context, state *kuborepo.State) (absent []problem, err error) {
-	empty := unixfs.EmptyDirNode().Cid() // `ipfs init` pins it
+	// The empty directory is ignored, because "ipfs init" pins it in every repository.
+	empty := unixfs.EmptyDirNode().Cid()
 	err = state.Pins(ctx, func(p pinner.Pinned, damage error) error {
 		switch {
 		case damage != nil:
@@ -68,7 +69,7 @@ func (r *run) absentPins(ctx context.Context, state *kuborepo.State) (absent []p
 }
 
 func (r *run) absentKeys(ctx context.Context, state *kuborepo.State) (absent []problem) {
-	keys, err := state.Keys() // the readable keys come with the error
+	keys, err := state.Keys() // even with an error, Keys returns the readable keys
 	if err != nil {
 		absent = append(absent, problem{What: "the keystore", Reason: err.Error()})
 	}
@@ -80,8 +81,8 @@ func (r *run) absentKeys(ctx context.Context, state *kuborepo.State) (absent []p
 	return absent
 }
 
-// lacksKey reports whether the cluster lacks a key of the repository. It ignores an identity that
-// has published no name.
+// lacksKey reports whether the cluster lacks a key of the repository. It ignores the node's own key
+// "self" if no IPNS name was published with it.
 func (r *run) lacksKey(ctx context.Context, state *kuborepo.State, k kuborepo.Key) bool {
 	if id, err := peer.IDFromPrivateKey(k.Key); err == nil && k.Name == "self" {
 		if record, err := state.Record(ctx, id); err == nil && record == nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
-// download fetches a pin from the gateways, unless a member holds it or the cluster would refuse
-// it. It reports whether this peer has all blocks.
+// download fetches a pin's blocks from the gateways, and reports whether this peer then has them
+// all. It fetches nothing if a member holds the pin, or if the cluster would refuse the pin.
 func (r *run) download(ctx context.Context, pin api.Pin) (here bool, err error) {
 	if r.checkComplete(ctx, pin) == nil {
 		return true, nil
@@ -38,7 +38,8 @@ func (r *run) download(ctx context.Context, pin api.Pin) (here bool, err error) 
 			tooLarge = err
 		}
 	}
-	if tooLarge != nil { // the holders would search in vain
+	// Content with an oversized block is refused, because its holders could never fetch that block.
+	if tooLarge != nil {
 		return false, tooLarge
 	}
 	r.note("no gateway has sent %s: %v", pin.Cid, err)
@@ -100,7 +101,8 @@ func (r *run) expect(ctx context.Context, expected map[string]bool, cids []cid.C
 	for _, c := range cids {
 		expected[string(c.Hash())] = true
 		if dags.IsInline(c) {
-			below, _ := r.links(ctx, c) // checkComplete reports the error
+			// An error is ignored here, because checkComplete reports it after the download.
+			below, _ := r.links(ctx, c)
 			r.expect(ctx, expected, below)
 		}
 	}

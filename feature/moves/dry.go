@@ -19,10 +19,10 @@ import (
 // dryBlock is all that a dry run keeps of a block.
 type dryBlock struct {
 	links []cid.Cid
-	err   error // why it cannot be decoded; as in a real run, that matters only if a pin needs it
+	err   error // the error of decoding the block; reported only if a pin needs the block
 }
 
-// storeLinks is store for a dry run. It keeps only the links of a block, in memory.
+// storeLinks replaces the storing of a block in a dry run. It keeps only the links, in memory.
 func (r *run) storeLinks(b blocks.Block) {
 	links, err := decodeLinks(b)
 	if _, again := r.dryBlocks.LoadOrStore(string(b.Cid().Hash()), dryBlock{links, err}); !again {
@@ -39,8 +39,7 @@ func decodeLinks(b blocks.Block) ([]cid.Cid, error) {
 	return links, nil
 }
 
-// foresee reports a pin as a problem of a dry run if its holders could not get all blocks from a
-// member.
+// foresee, in a dry run, reports a pin as a problem if the members together lack any of its blocks.
 func (r *run) foresee(ctx context.Context, pin api.Pin) error {
 	if !r.dry {
 		return nil
@@ -79,8 +78,8 @@ func (r *run) foreseeRoom(ctx context.Context) error {
 	return r.report(ctx, "the new content", "", err)
 }
 
-// checkQuota compares the bytes of new blocks with the account's quota. The real charge may be
-// higher.
+// checkQuota returns an error if the new pins or bytes of a dry run exceed the account's quota. A
+// real run may be charged more.
 func (r *run) checkQuota(ctx context.Context) error {
 	account := consensus.PayerOf(ctx)
 	if !account.Limited() {

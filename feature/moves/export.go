@@ -30,7 +30,8 @@ const (
 )
 
 func isList(name string) bool {
-	matches, _ := path.Match(listPattern, path.Base(name)) // the pattern is valid
+	// Match cannot fail, because listPattern is a valid pattern.
+	matches, _ := path.Match(listPattern, path.Base(name))
 	return matches
 }
 
@@ -50,9 +51,9 @@ func isExported(name string) bool {
 // exportedFile is a CAR file of an export.
 type exportedFile struct {
 	name    string
-	size    int64            // 0 if it does not exist
-	whole   bool             // it exists and is known to be complete
-	entries []*pinlist.Entry // all have the same CID and mode
+	size    int64            // 0 if the file does not exist
+	whole   bool             // the file exists and is known to be complete
+	entries []*pinlist.Entry // the list entries for the file, all with one CID and pin mode
 }
 
 // export writes a CAR file for each root that has no complete file yet, and then the list.
@@ -89,7 +90,8 @@ func (r *run) export(ctx context.Context) error {
 	return r.writeList(ctx, to, entries)
 }
 
-// withoutOwnFiles drops the objects that an export into one of the cluster's buckets has written.
+// withoutOwnFiles drops the entries for the export's own files. Such entries exist if an earlier
+// export has written to the same bucket of this cluster.
 func (r *run) withoutOwnFiles(entries []*pinlist.Entry,
 	existing map[string]folder.File) []*pinlist.Entry {
 	if !folder.IsBucket(r.request.To) {
@@ -103,8 +105,8 @@ func (r *run) withoutOwnFiles(entries []*pinlist.Entry,
 	})
 }
 
-// concealPrivate takes the names and headers of private objects out of the entries. It reports and
-// drops a private bucket that still has plaintext.
+// concealPrivate hides the names and headers of private objects in the entries. A private bucket
+// that still has unencrypted content is reported as a problem, and its entries are dropped.
 func (r *run) concealPrivate(ctx context.Context,
 	entries []*pinlist.Entry) ([]*pinlist.Entry, error) {
 	private, refused := 0, make(map[pinlist.Keeper]bool)
@@ -147,7 +149,7 @@ func filesFor(entries []*pinlist.Entry, existing map[string]folder.File,
 	return files
 }
 
-// writeList writes the list of the request's selection.
+// writeList writes the export's list of entries. A filtered export gets a list name of its own.
 func (r *run) writeList(ctx context.Context, to folder.Folder, entries []*pinlist.Entry) error {
 	suffix := ""
 	if q := r.request; q.isFiltered() {
@@ -169,7 +171,8 @@ func (r *run) writeList(ctx context.Context, to folder.Folder, entries []*pinlis
 	})
 }
 
-// listedWhole returns the files that still have the size that a list records.
+// listedWhole returns the CAR files whose size matches the list of an earlier export. These files
+// count as complete.
 func listedWhole(ctx context.Context, in folder.Folder,
 	files map[string]folder.File) map[string]bool {
 	whole := make(map[string]bool)
@@ -177,7 +180,8 @@ func listedWhole(ctx context.Context, in folder.Folder,
 		if !isList(name) || path.Dir(name) != "." {
 			continue
 		}
-		_ = readExport(ctx, in, name, func(e pinlist.Entry) error { // on error, sizes are recomputed
+		// If a list is unreadable, its files do not count as complete, and their sizes are recomputed.
+		_ = readExport(ctx, in, name, func(e pinlist.Entry) error {
 			if e.CARBytes > 0 && e.CARBytes == files[e.CAR].Size {
 				whole[e.CAR] = true
 			}

@@ -40,8 +40,8 @@ func (c *counter) Write(p []byte) (int, error) {
 	return c.Writer.Write(p)
 }
 
-// exportFile writes a CAR file unless it is complete, and names it in its entries of the export's
-// list. A failure is reported as a problem, and does not end the export.
+// exportFile writes a CAR file unless it is already complete, and records its name and size in its
+// list entries. A failure is reported as a problem; only many failures in a row end the export.
 func (r *run) exportFile(ctx context.Context, to folder.Folder, file *exportedFile) error {
 	first := *file.entries[0]
 	c, err := cid.Decode(first.Cid)
@@ -77,7 +77,8 @@ func (r *run) exportFile(ctx context.Context, to folder.Folder, file *exportedFi
 	return nil
 }
 
-// completeFile writes a CAR file, unless it is whole or turns out to have the right size.
+// completeFile writes a CAR file, unless the file is known to be complete or already has the
+// expected size.
 func (r *run) completeFile(ctx context.Context, to folder.Folder, file *exportedFile,
 	pin api.Pin) error {
 	if file.whole {
@@ -92,7 +93,8 @@ func (r *run) completeFile(ctx context.Context, to folder.Folder, file *exported
 		wanted, err := measure()
 		if err != nil {
 			for _, e := range file.entries {
-				e.CAR = file.name // the file may be the only complete copy
+				// Keep the existing file in the list, because it may be the only complete copy of the content.
+				e.CAR = file.name
 			}
 			return err
 		}
@@ -110,14 +112,14 @@ func (r *run) completeFile(ctx context.Context, to folder.Folder, file *exported
 	if r.dry {
 		return write(io.Discard)
 	}
-	// The size of an existing file is measured already.
+	// An existing file counts as huge, because its expected size has already been computed.
 	huge := file.size > 0 || folder.IsBucket(r.request.To) && r.claimsToBeHuge(ctx, pin.Cid.Cid)
 	return createFile(ctx, to, file.name, huge, measure, write)
 }
 
 // createFile writes a file that may be too large for a multipart upload with the default part size.
-// Measuring the file reads all blocks, so it is measured only if huge is set, or after the bucket
-// has refused it.
+// Computing the size in advance reads all blocks, so createFile does that only for a file marked as
+// huge, or after the bucket has refused the file as too large.
 func createFile(ctx context.Context, to folder.Folder, name string, huge bool,
 	measure func() (int64, error), write func(io.Writer) error) error {
 	if !huge {
@@ -137,7 +139,7 @@ func createFile(ctx context.Context, to folder.Folder, name string, huge bool,
 	})
 }
 
-// hugeBytes is the size from which a pin is measured before its upload.
+// hugeBytes is the size above which a pin's CAR size is computed before its upload to a bucket.
 const hugeBytes = 64 << 30
 
 // claimsToBeHuge reports whether root is a local dag-pb block that declares a size above hugeBytes.
@@ -160,7 +162,9 @@ func (r *run) claimsToBeHuge(ctx context.Context, root cid.Cid) bool {
 // newCAR writes the header of a CAR, and returns the function that appends a block. The library's
 // writer would keep an index of all blocks in memory.
 func newCAR(w io.Writer, root cid.Cid) (put func(blocks.Block) error, err error) {
-	inOrder := struct{ io.Writer }{w} // hides WriteAt, which would not advance a file
+	// The wrapper hides the method WriteAt, with which the CAR library would write the header without
+	// advancing the file's offset.
+	inOrder := struct{ io.Writer }{w}
 	_, err = storage.NewWritable(inOrder, []cid.Cid{root}, car.WriteAsCarV1(true))
 	return func(b blocks.Block) error {
 		c := b.Cid()
@@ -178,7 +182,8 @@ func newCAR(w io.Writer, root cid.Cid) (put func(blocks.Block) error, err error)
 
 // writeCAR writes a pin as a CAR. Blocks fetched from other members are only cached here.
 func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin, copied func(int)) error {
-	if r.dry && r.checkComplete(ctx, pin) != nil { // a dry run does not search the network
+	// A dry run does not search the network for a pin that no member holds.
+	if r.dry && r.checkComplete(ctx, pin) != nil {
 		s, err := r.o.Pinset.Summaries(ctx, []api.Cid{pin.Cid})
 		if err == nil && s[0].Wanted() > 0 && s[0].Held() == 0 {
 			return missing{errUnheld}
@@ -207,11 +212,12 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin, copied fun
 	})
 }
 
-// savePartial writes the available blocks of an incomplete root that is kept without a claim. One
-// missing file must not keep the rest of a tree out of the export.
+// savePartial exports the available blocks of incomplete content without a claim, such as a file
+// tree. One missing file must not keep the rest of the tree out of the export.
 func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedFile,
 	root cid.Cid) error {
-	last := file.entries[len(file.entries)-1] // the entries without a claim come last
+	// Entries without a claim come last, so the last entry shows whether the file has any.
+	last := file.entries[len(file.entries)-1]
 	if r.dry || last.CAR != "" || last.KeptBy.Claim != "" {
 		return nil
 	}
@@ -249,7 +255,8 @@ func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedF
 	return nil
 }
 
-// fromMembers returns a function that reads a block here or on another member, or returns nil.
+// fromMembers returns a function that reads a block from this peer or another member. The function
+// returns nil for an unavailable block.
 func (r *run) fromMembers(ctx context.Context) (func(cid.Cid) blocks.Block, error) {
 	members, err := ipfs.Members(r.o.Node)
 	if err != nil {
@@ -262,7 +269,8 @@ func (r *run) fromMembers(ctx context.Context) (func(cid.Cid) blocks.Block, erro
 		}
 		b, err := r.o.Node.Blockstore.Get(ctx, c)
 		if err != nil {
-			b, _, _ = source.Get(exchange.Bulk(ctx), c) // the walk ends with ctx
+			// After an error the block counts as unavailable. The caller's walk notices a cancelled ctx.
+			b, _, _ = source.Get(exchange.Bulk(ctx), c)
 		}
 		return b
 	}, nil

@@ -19,10 +19,10 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
-// filesPerChange is the number of entries in one change of the files.
+// filesPerChange is the maximum number of entries that one commit adds to the cluster's file tree.
 const filesPerChange = 256
 
-// withRepo is a blockstore that reads with run.block.
+// withRepo is a blockstore that, in a dry run, also reads from the source repository.
 type withRepo struct {
 	blockstore.Blockstore
 	r *run
@@ -99,7 +99,7 @@ func (r *run) topOfFiles(ctx context.Context) (map[cid.Cid]bool, error) {
 	return all, err
 }
 
-// link makes one change to the files, and returns the result of linkOne for each entry.
+// link adds entries to the cluster's top folder in one commit, and returns a result for each.
 func (r *run) link(ctx context.Context, dag ipld.DAGService, entries []*ipld.Link) (
 	results []error, err error) {
 	root, end, err := r.o.Files.Begin(adopting(ctx, "files"))
@@ -113,7 +113,8 @@ func (r *run) link(ctx context.Context, dag ipld.DAGService, entries []*ipld.Lin
 	return results, commit(ctx)
 }
 
-// linkOne returns os.ErrExist if the folder has the same entry.
+// linkOne adds an entry to the top folder. It returns os.ErrExist if the folder already has an
+// entry with that name and CID.
 func (r *run) linkOne(ctx context.Context, dag ipld.DAGService, top *mfs.Directory,
 	e *ipld.Link) error {
 	old, err := top.Child(e.Name)

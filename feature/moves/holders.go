@@ -19,11 +19,11 @@ import (
 
 const (
 	askPins    = 4096 // pins in one status request to the holders
-	askWorkers = 2    // concurrent requests
+	askWorkers = 2    // the maximum number of concurrent status requests
 )
 
-// awaitHolders waits until the holders have all pins. After r.patience without progress, it reports
-// the rest as incomplete. They stay pinned, so the holders keep trying.
+// awaitHolders waits until the holders have all pending pins. After r.patience without progress, it
+// reports the remaining pins as incomplete. They stay pinned, so the holders keep trying.
 func (r *run) awaitHolders(ctx context.Context) (err error) {
 	if r.dry || len(r.pending) == 0 {
 		return ctx.Err()
@@ -42,7 +42,8 @@ func (r *run) awaitHolders(ctx context.Context) (err error) {
 			r.update(func(m *move) { m.Pending = 0 })
 			return r.listUnsafe(ctx)
 		}
-		// Spend at most a quarter of the time polling. The next poll has only the remaining pins.
+		// Estimate the duration of the next poll from the number of remaining pins, and sleep three times
+		// as long, so that polling takes only a quarter of the wait.
 		next := time.Since(began) / time.Duration(before) * time.Duration(len(r.pending))
 		if !syncs.Sleep(ctx, max(100*time.Millisecond, 3*next)) {
 			return ctx.Err()
@@ -52,8 +53,9 @@ func (r *run) awaitHolders(ctx context.Context) (err error) {
 
 // holderWatch follows the progress of holders.
 type holderWatch struct {
-	r        *run
-	best     map[api.Cid]uint64 // the highest progress so far; retries restart at zero
+	r *run
+	// best is the highest progress seen for each pin. A holder's own count restarts when it retries.
+	best     map[api.Cid]uint64
 	retried  map[api.Cid]bool
 	advanced time.Time
 }
@@ -65,9 +67,10 @@ func (r *run) watchHolders() *holderWatch {
 // poll returns the pins that still lack holders.
 func (w *holderWatch) poll(ctx context.Context, pins []api.Cid) ([]api.Cid, error) {
 	left, err := w.r.unsafeAmong(ctx, pins, func(c api.Cid, s pinstatus.Summary) error {
-		if s.Any(api.TrackerStatusPinError) && !w.retried[c] { // its backoff may be long
+		// Retry a failed pin once right away, because its holders' backoff may be long.
+		if s.Any(api.TrackerStatusPinError) && !w.retried[c] {
 			w.retried[c] = true
-			_, _ = w.r.o.Recover(ctx, c) // the next poll shows the result
+			_, _ = w.r.o.Recover(ctx, c) // after an error, the pin is still failed at the next poll
 		}
 		if reached := fetched(s); reached > w.best[c] {
 			w.best[c] = reached
@@ -111,7 +114,8 @@ func (r *run) unsafeAmong(ctx context.Context, pins []api.Cid,
 	for some := range slices.Chunk(pins, askPins) {
 		asking.Go(func() error {
 			summaries, err := r.summaries(ctx, some)
-			if err != nil { // the next poll asks again
+			// If the status request fails, its pins count as unsafe, and the next poll asks again.
+			if err != nil {
 				summaries = slices.Repeat([]pinstatus.Summary{{Pinned: true, Need: 1, Away: 1}}, len(some))
 			}
 			mu.Lock()
@@ -152,7 +156,8 @@ func (r *run) summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summar
 // listUnsafe reports the pins in r.pending that still lack holders.
 func (r *run) listUnsafe(ctx context.Context) error {
 	return r.eachUnsafe(ctx, func(c api.Cid, s pinstatus.Summary) error {
-		pin, _ := r.o.State.Local().Get(ctx, c) // only for its name
+		// The pin is read only for its name. After an error, the problem is reported without a name.
+		pin, _ := r.o.State.Local().Get(ctx, c)
 		why := fmt.Sprintf("no block has arrived for %s", r.patience)
 		for _, h := range s.Holders {
 			why = cmp.Or(h.Error, why)

@@ -18,14 +18,16 @@ import (
 	"github.com/underlay/underlay/peer/pins"
 )
 
-// A restore brings back the owners of an export's content, but no blocks. An adoption then supplies
-// the blocks, and adds no pin of its own. This file recognizes such content.
+// Restoring a state file brings back pins, names and buckets, but no blocks. Adopting an export
+// afterwards supplies those blocks, and should add no pins of its own. This file recognizes the
+// content that already has such an owner.
 
-// treesKind is the kind of resource for the trees of `ipfs files`, and begins their entries' names.
+// treesKind is the resource kind of the trees of `ipfs files`. The names of their entries in an
+// export begin with it.
 const treesKind = "files"
 
 // leaveToOwner reports whether an entry's content still has the owner that it had in the exporting
-// cluster. If so, it increments the counter field, and the move waits for the content's holders.
+// cluster. If so, it increments the given counter, and makes the move wait for the holders.
 func (r *run) leaveToOwner(ctx context.Context, c cid.Cid, e pinlist.Entry,
 	field *int) (bool, error) {
 	claimed, err := r.isClaimed(ctx, c, e)
@@ -58,7 +60,7 @@ func (r *run) awaitLater(c cid.Cid) {
 }
 
 // isClaimed reports whether the cluster has the claim that an entry was exported from. The adopting
-// account's own claim does not count, because the entry may extend it.
+// account's own claim does not count, because adopting the entry may extend that claim's options.
 func (r *run) isClaimed(ctx context.Context, c cid.Cid, e pinlist.Entry) (bool, error) {
 	if e.KeptBy == nil && (e.CAR == "" || e.Timestamp.IsZero()) {
 		return false, nil
@@ -78,14 +80,15 @@ func (r *run) isClaimed(ctx context.Context, c cid.Cid, e pinlist.Entry) (bool, 
 
 // isExportedFrom reports whether an entry of an export was made from the given claim.
 func isExportedFrom(claim pinset.Claim, e pinlist.Entry) bool {
-	if e.KeptBy == nil { // the exports of release 0.3 name no owners
+	// Exports of release 0.3 record no owners, so the claim is matched by name and timestamp.
+	if e.KeptBy == nil {
 		return claim.Pin.Name == e.Name && claim.Pin.Timestamp.Unix() == e.Timestamp.Unix()
 	}
 	return e.KeptBy.Claim == consensus.Anybody ||
 		e.KeptBy.Claim == cmp.Or(claim.Owner, consensus.ByCluster)
 }
 
-// mayBeUnclaimed reports whether a resource may have kept the content of an entry without a claim.
+// mayBeUnclaimed reports whether an entry may be for content without a claim, such as a file tree.
 func mayBeUnclaimed(e pinlist.Entry) bool {
 	if e.KeptBy == nil {
 		return e.CAR != "" && e.CARBytes > 0 && e.Timestamp.IsZero() &&
@@ -94,7 +97,8 @@ func mayBeUnclaimed(e pinlist.Entry) bool {
 	return e.KeptBy.Claim == "" || e.KeptBy.Claim == consensus.Anybody
 }
 
-// isUnclaimedRoot reports whether a resource keeps the content of an entry without a claim.
+// isUnclaimedRoot reports whether this cluster keeps an entry's content without a claim, as it does
+// for file trees.
 func (r *run) isUnclaimedRoot(ctx context.Context, c cid.Cid, e pinlist.Entry) (bool, error) {
 	if !mayBeUnclaimed(e) {
 		return false, nil
@@ -108,7 +112,9 @@ func (r *run) isUnclaimedRoot(ctx context.Context, c cid.Cid, e pinlist.Entry) (
 				continue
 			}
 			err := r.retry(ctx, func() error { return addUnclaimedRoots(ctx, resource, roots) })
-			if transient(err) { // the content of an unreadable record gets a pin
+			// Only a transient error aborts the move. After any other error, the content of the unreadable
+			// record is adopted as an ordinary pin.
+			if transient(err) {
 				return false, fatal{fmt.Errorf("list the %s: %w", resource.Kind().Name, err)}
 			}
 		}
@@ -126,8 +132,8 @@ func addUnclaimedRoots(ctx context.Context, from pins.Resource, to map[cid.Cid]b
 	})
 }
 
-// spread gives content without a claim as many copies as a file tree has, and checks that it is
-// complete.
+// spread copies content without a claim to a majority of the peers, and checks that the
+// content is complete.
 func (r *run) spread(ctx context.Context, c cid.Cid) error {
 	var err error
 	if !r.dry {
@@ -146,7 +152,8 @@ func needsRecord(e pinlist.Entry) bool {
 		strings.HasPrefix(e.Name, consensus.PrivatePin) && !s3.IsConcealed(e.PinOptions)
 }
 
-// pinEntry pins the content of an entry with pin, unless it still has its owner.
+// pinEntry pins an entry's content with the given function, unless the content still has its owner
+// from the exporting cluster.
 func (r *run) pinEntry(ctx context.Context, c cid.Cid, e pinlist.Entry,
 	pin func(context.Context, api.Pin) error) error {
 	if kept, err := r.leaveToOwner(ctx, c, e, &r.record.Pins); kept || err != nil {

@@ -17,8 +17,9 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
-// adoptRepo serves the blocks of a kubo repository in place, and imports its state. A release
-// imports no state, because that would bring back pins that were removed since the adoption.
+// adoptRepo serves the blocks of a kubo repository in place, and imports its pins, keys, files and
+// settings. With --release it imports none of these, because that would bring back pins that were
+// removed since the adoption.
 func (r *run) adoptRepo(ctx context.Context) (err error) {
 	tier, dir := r.o.Local.Adopted(), r.request.From
 	if tier == nil {
@@ -41,7 +42,8 @@ func (r *run) adoptRepo(ctx context.Context) (err error) {
 		if err := r.serveRepo(); err != nil {
 			return errors.Join(err, r.repo.Close())
 		}
-		if r.dry { // otherwise the block store closes it
+		// A dry run closes the repository itself. In a real run the block store owns and closes it.
+		if r.dry {
 			defer r.repo.Close()
 		}
 	}
@@ -66,7 +68,8 @@ func (r *run) serveRepo() error {
 		return errors.New("the repository has a swarm.key, and this cluster would give its " +
 			"content to the public network; set public_network to false, or move the key away")
 	}
-	if !r.request.BlocksOnly && !r.request.Release { // change nothing if kubo is still running
+	// Opening the repository's state fails while kubo is running. Find that out before any change.
+	if !r.request.BlocksOnly && !r.request.Release {
 		state, err := r.repo.State()
 		if err != nil {
 			return err
@@ -105,11 +108,12 @@ func (r *run) readRepo(ctx context.Context) error {
 		errors.New("\"ipfs add --nocopy\" has left them outside; add their files again"))
 }
 
-// findOversized checks whether the repository has any block that is too large. That costs much less
-// than a walk of all pins.
+// findOversized sets r.oversized if the repository has a block above the size limit. If it has
+// none, checkSizes can skip its much slower walk of each pin.
 func (r *run) findOversized(ctx context.Context) error {
 	err := r.repo.Each(ctx, func(hash multihash.Multihash) error {
-		size, _ := r.repo.Size(hash) // a pin that needs an unreadable block is incomplete
+		// An unreadable block is skipped here. A pin that needs it is later reported as incomplete.
+		size, _ := r.repo.Size(hash)
 		return blocks.CheckSize(cid.Undef, size)
 	})
 	r.oversized = isTooLarge(err)
@@ -126,7 +130,8 @@ func (r *run) checkSizes(ctx context.Context, pin api.Pin) error {
 	}
 	return r.walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) {
 		links, err := r.links(ctx, c)
-		if !isTooLarge(err) { // the holders report other faults
+		// Errors other than an oversized block are ignored, because the pin's holders report them later.
+		if !isTooLarge(err) {
 			return links, nil
 		}
 		return nil, err
@@ -152,9 +157,10 @@ func (r *run) takePins(ctx context.Context, state *kuborepo.State) error {
 	})
 }
 
-// takeKeys imports the keys and their names. The old node's identity is used only as an IPNS key.
+// takeKeys imports the repository's keys and their IPNS names. The old node's identity becomes an
+// ordinary IPNS key.
 func (r *run) takeKeys(ctx context.Context, state *kuborepo.State) error {
-	all, keystoreErr := state.Keys() // the readable keys come with the error
+	all, keystoreErr := state.Keys() // even with an error, Keys returns the readable keys
 	for _, k := range all {
 		err := r.takeKey(ctx, state, k)
 		if err := r.report(ctx, "key "+k.Name, "", err); err != nil {

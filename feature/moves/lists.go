@@ -64,14 +64,16 @@ func (r *run) openLocal(_ context.Context, path string) (car io.ReadCloser, list
 	if err != nil {
 		return nil, nil, err
 	}
-	head, _ := bufio.NewReader(fromStart(file)).Peek(headBytes) // a shorter file is a list
+	// Peek fails for a file below headBytes, but still returns the bytes that the file has.
+	head, _ := bufio.NewReader(fromStart(file)).Peek(headBytes)
 	if beginsCAR(head) {
 		return file, nil, nil
 	}
 	return nil, file, nil
 }
 
-// openOnWeb is openLocal for a URL. It downloads a list, because that is read twice.
+// openOnWeb opens a URL, and returns it either as a CAR file or as a list. A list is downloaded to
+// a temporary file, because it is read twice.
 func (r *run) openOnWeb(ctx context.Context, url string) (car io.ReadCloser, list *os.File,
 	err error) {
 	source := &server{run: r}
@@ -101,7 +103,7 @@ type readCloser struct {
 	io.Closer
 }
 
-// webListBytes bounds a list from the web, which the peer keeps on its disk meanwhile.
+// webListBytes is the maximum size of a downloaded list, which is stored in a temporary file.
 const webListBytes = 4 << 30
 
 // saveList copies a list into a file that disappears when it is closed.
@@ -110,13 +112,14 @@ func (r *run) saveList(from io.Reader) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = os.Remove(file.Name()) // it has just been created
+	// Unlink the open file, so that closing frees its space. A failure only leaves the file behind.
+	_ = os.Remove(file.Name())
 	size, err := io.Copy(file, io.LimitReader(from, webListBytes+1))
 	if size > webListBytes {
 		err = fmt.Errorf("it is larger than %d GiB; adopt it as a file", webListBytes>>30)
 	}
 	if err != nil {
-		_ = file.Close() // its content is not needed
+		_ = file.Close() // an error does not matter, because the file is discarded
 		return nil, fmt.Errorf("download the list: %w", err)
 	}
 	return file, nil
@@ -126,7 +129,8 @@ func (r *run) saveList(from io.Reader) (*os.File, error) {
 // list, because the other entries may be misread too.
 func (r *run) checkList(ctx context.Context, list io.Reader) error {
 	in := bufio.NewReader(list)
-	head, _ := in.Peek(headBytes) // the list may be shorter
+	// Peek fails for a list below headBytes, but still returns the bytes that the list has.
+	head, _ := in.Peek(headBytes)
 	if beginsSpreadsheet(head) {
 		return errors.New("the file is a spreadsheet; save it as CSV in UTF-8")
 	}
@@ -157,14 +161,15 @@ func (r *run) checkList(ctx context.Context, list io.Reader) error {
 	return nil
 }
 
-// beginsCAR recognizes the header of a CAR file by its first key.
+// beginsCAR reports whether the first bytes of a file contain the first CBOR key of a CAR header.
 func beginsCAR(head []byte) bool {
 	keys := []string{"\xa2eroots", "\xa1gversion", "\xa2gversion"}
 	return slices.ContainsFunc(keys,
 		func(key string) bool { return bytes.Contains(head, []byte(key)) })
 }
 
-// beginsSpreadsheet recognizes the files of Excel and of OpenDocument by their first part.
+// beginsSpreadsheet reports whether the first bytes of a file are those of an Excel or OpenDocument
+// file.
 func beginsSpreadsheet(head []byte) bool {
 	parts := []string{"[Content_Types].xml", "_rels/", "docProps/", "xl/", "mimetype"}
 	return bytes.HasPrefix(head, []byte("\xd0\xcf\x11\xe0")) || bytes.HasPrefix(head, []byte("PK")) &&
@@ -177,14 +182,14 @@ func beginsCompressed(head []byte) bool {
 	return slices.ContainsFunc(marks, func(m string) bool { return bytes.HasPrefix(head, []byte(m)) })
 }
 
-// open opens a path or URL, which may be relative to the source. A list from the web therefore
-// cannot name local files.
+// open opens a path or URL that a list names. A name in a list from the web is resolved against the
+// list's URL, so such a list cannot name local files.
 func (r *run) open(ctx context.Context, name string) (io.ReadCloser, error) {
 	from := r.request.From
 	switch {
 	case isWeb(name):
 	case isWeb(from):
-		base, _ := url.Parse(from) // isWeb has parsed it
+		base, _ := url.Parse(from) // cannot fail, because isWeb has already parsed this URL
 		path, query, _ := strings.Cut(name, "?")
 		name = base.ResolveReference(&url.URL{Path: path, RawQuery: query}).String()
 	case filepath.IsAbs(name):

@@ -63,8 +63,8 @@ import (
 type parts struct {
 	ID     peer.ID
 	Name   string
-	Dir    string // for lists and problems; created when it is needed
-	Public bool   // the node is in the public network
+	Dir    string // the directory for the moves' lists and problems; created on demand
+	Public bool   // this peer's node is in the public IPFS network
 	Dials  reach.Rule
 
 	State    *consensus.Consensus
@@ -79,7 +79,7 @@ type parts struct {
 	Settings *settings.Settings
 	Buckets  s3.Exporter
 	Members  link.Members
-	Now      func() time.Time // by the clocks of all members
+	Now      func() time.Time // returns the cluster time, derived from all members' clocks
 	Logger   *slog.Logger
 	// Account returns the account with a name or ID.
 	Account func(context.Context, records.State, string) (consensus.Owner, error)
@@ -91,7 +91,8 @@ type parts struct {
 	Connected func(peer.ID) bool
 }
 
-// Moves are the moves of a cluster. Any goroutine may use them, for administrators only.
+// Moves starts, runs and lists the moves of a cluster. It is safe for concurrent use. Its callers
+// must be administrators.
 type Moves struct {
 	o     parts
 	table records.Table[move]
@@ -102,7 +103,7 @@ type Moves struct {
 	unreadable logging.Throttle
 }
 
-// newMoves returns the moves. They run in Serve.
+// newMoves returns a Moves, which runs no move until Serve is called.
 func newMoves(o parts) *Moves {
 	return &Moves{
 		o: o,
@@ -113,9 +114,9 @@ func newMoves(o parts) *Moves {
 	}
 }
 
-// Start begins a move on this peer, for the owner of ctx. If the same request is still running,
-// Start returns that move. If anywhere is set, the move may connect to addresses that are otherwise
-// forbidden.
+// Start begins a move on this peer, for the account in ctx. If a move with the same request is
+// still running, Start returns that move. The parameter anywhere lets the move connect to addresses
+// that are otherwise forbidden.
 func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
 	anywhere bool) (wire.MoveStatus, error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
@@ -150,7 +151,8 @@ func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
 // digest returns a short hash of the values.
 func digest(values ...any) string {
 	sum := sha256.New()
-	_ = json.NewEncoder(sum).Encode(values) // plain data
+	// Encode cannot fail, because the callers pass only strings and plain structs.
+	_ = json.NewEncoder(sum).Encode(values)
 	return hex.EncodeToString(sum.Sum(nil)[:6])
 }
 
@@ -170,7 +172,7 @@ func (m *Moves) List(ctx context.Context) ([]wire.MoveStatus, error) {
 	return list, nil
 }
 
-// shown marks the status of a move whose peer is down. That peer cannot record it itself.
+// shown sets PeerDown in the status of an unfinished move whose peer is unreachable.
 func (m *Moves) shown(s wire.MoveStatus) wire.MoveStatus {
 	if id, err := peer.Decode(s.Peer); err == nil {
 		s.PeerDown = !s.Ended() && id != m.o.ID && !m.o.Connected(id)

@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// connectLimit bounds the connecting to the nodes that a move names.
+// connectLimit is the timeout for connecting to the source nodes of moves.
 const connectLimit = 10 * time.Second
 
 // maxNodes bounds the addresses of nodes in the record of a move.
@@ -57,7 +57,8 @@ func (m *Moves) connect(ctx context.Context) error {
 	for _, r := range all {
 		for _, addr := range r.Value.Nodes {
 			if node, err := peer.AddrInfoFromString(addr); err == nil {
-				dialing.Go(func() { _ = m.o.Node.PeerHost.Connect(ctx, *node) }) // each save retries
+				// A failed connection is retried the next time that any move saves its progress.
+				dialing.Go(func() { _ = m.o.Node.PeerHost.Connect(ctx, *node) })
 			}
 		}
 	}

@@ -19,17 +19,17 @@ import (
 // server decides which failures of a web server are retried, and when. One goroutine uses it.
 type server struct {
 	run *run
-	// isGateway limits the retries, except after 429 and 503. A gateway returns the other errors also
-	// for content that it cannot find, and the next gateway may have it.
+	// isGateway limits the retries of errors other than 429 and 503. A gateway also returns such
+	// errors for content that it cannot find, and the next gateway may have the content.
 	isGateway bool
-	reached   bool // it has responded before, so a refused connection means a restart
+	reached   bool // the server has responded before, so a refused connection means a restart
 	failures  int  // a gateway's failures, not counting 429 and 503
 }
 
-// extraTries is how often a gateway is asked again, and how often a download is resumed.
+// extraTries is the maximum number of retries of a gateway, and of resumptions of a download.
 const extraTries = 2
 
-// retry repeats f while the server fails in a way that may pass, within the move's patience.
+// retry repeats f while the server's errors are temporary, for at most the move's patience.
 func (s *server) retry(ctx context.Context, f func() error) error {
 	var notBefore time.Time
 	return s.run.retry(ctx, func() error {
@@ -43,8 +43,9 @@ func (s *server) retry(ctx context.Context, f func() error) error {
 		case err == nil || ctx.Err() != nil || !s.mayRecover(err):
 			return err
 		case refused.Wait > s.run.patience:
+			// The error is not wrapped, because its HTTP status would cause another retry.
 			return fmt.Errorf("%s, and asks to wait %s; repeat the move then, or raise its patience",
-				err.Error(), human.Span(refused.Wait)) // not wrapped: its status would cause a retry
+				err.Error(), human.Span(refused.Wait))
 		}
 		notBefore = time.Now().Add(refused.Wait)
 		return httperr.With(http.StatusServiceUnavailable, err)
@@ -55,7 +56,8 @@ func (s *server) mayRecover(err error) bool {
 	if transient(err) {
 		return true
 	}
-	if s.isGateway { // a timeout is not retried, because the gateway has searched in vain
+	// A gateway's timeout is not retried, because it means that the gateway cannot find the content.
+	if s.isGateway {
 		s.failures++
 		status := httperr.Status(err)
 		return s.failures <= extraTries && (isCutOff(err) ||

@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// batchPins and batchBytes bound one commit, and pinBytes one pin.
+	// batchPins and batchBytes limit the pins in one commit. pinBytes limits one encoded pin.
 	batchPins  = 512
 	batchBytes = 1 << 20
 	pinBytes   = 70 << 10
 )
 
-// pinLocal pins content whose blocks are on this peer, or on the member that lends it space. It
-// prefers that peer as a holder.
+// pinLocal pins content whose blocks are on this peer or on its lender. The peer with the blocks is
+// preferred as a holder.
 func (r *run) pinLocal(ctx context.Context, pin api.Pin) error {
 	pin.Allocations = []peer.ID{cmp.Or(roundWrite(ctx).Lender(), r.o.ID)}
 	added, err := r.pin(ctx, pin)
@@ -45,7 +45,8 @@ func (r *run) pinRemote(ctx context.Context, pin api.Pin) error {
 	})
 }
 
-// pinWith calls download if the move must download the content. Otherwise the holders fetch it.
+// pinWith calls the function download if the move fetches content from gateways. Otherwise it only
+// pins, and the holders fetch the content.
 func (r *run) pinWith(ctx context.Context, pin api.Pin, download func() error) error {
 	if !r.downloads() {
 		return r.pinElsewhere(ctx, pin)
@@ -87,7 +88,7 @@ func (r *run) downloadAndPin(ctx context.Context, pin api.Pin) error {
 	})
 }
 
-// checkAccepted returns the reason for which flush would refuse a pin.
+// checkAccepted returns the error with which the cluster would refuse a pin, or nil.
 func (r *run) checkAccepted(ctx context.Context, pin api.Pin) error {
 	var refused []error
 	err := r.retry(ctx, func() (err error) {
@@ -118,7 +119,8 @@ func (r *run) pinElsewhere(ctx context.Context, pin api.Pin) error {
 		if errors.As(refusal, new(fatal)) {
 			return refusal
 		}
-		return nil // flush reports a refusal
+		// If the cluster would refuse the pin, flush reports that later.
+		return nil
 	}
 	return r.report(ctx, pin.Cid.String(), pin.Name, err)
 }

@@ -21,8 +21,8 @@ func hasUser(place string) bool {
 	return err == nil && u.User != nil
 }
 
-// hasRawPassword reports whether the password in a URL has unescaped characters that end it early.
-// The rest of that password would be displayed, and looked up as a host.
+// hasRawPassword reports whether the password in a URL has an unescaped character such as / or #.
+// The URL would then be misparsed, and part of the password be displayed or looked up as a host.
 func hasRawPassword(place string) bool {
 	if !strings.HasPrefix(place, "http") || !strings.Contains(place, "@") {
 		return false

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// The record of a move lists up to maxListed problems and notes, with texts of about textBytes.
+// The record of a move lists at most maxListed problems and as many notes. The texts of a problem
+// are cut to textBytes.
 const (
 	maxListed = 10
 	textBytes = 250
@@ -21,7 +22,8 @@ func (r *run) update(f func(*move)) {
 	f(&r.record)
 }
 
-// count increments a counter in r.record, and also Known if the item already existed.
+// count increments a counter in r.record. For an item that already existed, it also increments the
+// counter Known.
 func (r *run) count(field *int, known bool) {
 	r.update(func(m *move) {
 		*field++
@@ -50,8 +52,8 @@ var errUnheld = errors.New("no reachable peer has all its blocks")
 // fatal is an error that aborts the move, because every further item would fail too.
 type fatal struct{ error }
 
-// report records an item as a problem if err is not nil. It returns an error if the move must end
-// instead.
+// report records an item as a problem if err is not nil. It returns an error only if the move must
+// end: after a fatal error, or when ctx has ended.
 func (r *run) report(ctx context.Context, what, name string, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -78,7 +80,7 @@ func (r *run) report(ctx context.Context, what, name string, err error) error {
 	return nil
 }
 
-// cut shortens a text that has more than this many bytes.
+// cut truncates a text to the given number of bytes, and appends an ellipsis if it did.
 func cut(text string, bytes int) string {
 	if len(text) <= bytes {
 		return text

@@ -47,7 +47,9 @@ func (r *run) readFolder(ctx context.Context) error {
 			e := pinlist.Entry{CAR: name}
 			if isExported(name) {
 				unlisted = append(unlisted, name)
-				if len(taken) > 0 { // left by an earlier export; any restored claim may own it
+				// A CAR file that no list names was left by an earlier export. Its owner is unknown, so any
+				// claim on its CID counts as the owner.
+				if len(taken) > 0 {
 					e.KeptBy = &pinlist.Keeper{Claim: consensus.Anybody}
 				}
 			}
@@ -87,11 +89,12 @@ func (r *run) listSource(ctx context.Context) (folder.Folder, []string, error) {
 	names := slices.Sorted(maps.Keys(sizes))
 	if r.request.Kind == wire.MoveFolder {
 		names = slices.DeleteFunc(names, func(name string) bool {
-			// macOS keeps the attributes of a file in a companion file with this prefix.
+			// Skip the "._" files, in which macOS stores the attributes of other files.
 			return strings.HasPrefix(path.Base(name), "._") && (pinlist.IsCAR(name) || !inBucket)
 		})
 	}
-	if inBucket && len(names) == 0 && pinlist.IsCAR(r.request.From) { // a single object
+	// The source may be the URL of a single CAR object, and not a prefix.
+	if inBucket && len(names) == 0 && pinlist.IsCAR(r.request.From) {
 		if above, name := path.Split(r.request.From); folder.IsBucket(above) {
 			from, err = r.openFolder(ctx, above)
 			return from, []string{name}, err
@@ -100,7 +103,8 @@ func (r *run) listSource(ctx context.Context) (folder.Folder, []string, error) {
 	return from, names, nil
 }
 
-// takeExports adopts the export lists among names. It returns these and the files that they list.
+// takeExports adopts each of the named files that is an export list. It returns the names of those
+// lists, and of the CAR files in them.
 func (r *run) takeExports(ctx context.Context, from folder.Folder,
 	names []string) (map[string]bool, error) {
 	taken := make(map[string]bool)
@@ -134,7 +138,8 @@ func readExport(ctx context.Context, from folder.Folder, list string,
 		return err
 	}
 	defer file.Close()
-	text, err := io.ReadAll(file) // a server would time out while the files are read
+	// The list is read whole, because its connection would time out while the CAR files are adopted.
+	text, err := io.ReadAll(file)
 	if err != nil {
 		return err
 	}

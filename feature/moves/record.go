@@ -25,13 +25,14 @@ type move struct {
 
 	progress
 
-	Request  request         `json:"request"` // cleared at the end
+	Request  request         `json:"request"` // cleared when the move ends
 	Owner    consensus.Owner `json:"owner"`
-	Anywhere bool            `json:"anywhere,omitempty"` // it may connect to any address
-	Nodes    []string        `json:"nodes,omitempty"`    // all members connect to them
-	Identity string          `json:"identity,omitempty"` // ID of the node whose repository it adopts
+	Anywhere bool            `json:"anywhere,omitempty"` // the move may connect to any address
+	Nodes    []string        `json:"nodes,omitempty"`    // source nodes that all members dial
+	Identity string          `json:"identity,omitempty"` // the adopted repository's peer ID
 
-	// Credential and Client are those of the request that has started the move, for the audit log.
+	// Credential and Client identify the sender of the request that started the move, for the audit
+	// log.
 	Credential string `json:"credential,omitempty"`
 	Client     string `json:"client,omitempty"`
 }
@@ -106,7 +107,7 @@ func (m move) status() wire.MoveStatus {
 
 func (m move) ended() bool { return wire.MoveStatus{State: m.State}.Ended() }
 
-// end sets a final state, and drops the credentials.
+// end sets the move's final state, and clears its request, which may contain credentials.
 func (m *move) end(state string) {
 	m.State = state
 	m.Request = request{}

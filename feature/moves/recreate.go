@@ -15,7 +15,7 @@ import (
 	"github.com/underlay/underlay/feature/s3"
 )
 
-// storeObject puts an exported object into its bucket. It counts as a pin.
+// storeObject puts an exported object into its bucket. The move's progress counts it as a pin.
 func (r *run) storeObject(ctx context.Context, c cid.Cid, e pinlist.Entry) error {
 	if err := r.checkComplete(ctx, api.PinCid(api.NewCid(c))); err != nil {
 		return err
@@ -30,7 +30,8 @@ func (r *run) storeObject(ctx context.Context, c cid.Cid, e pinlist.Entry) error
 			return err
 		}
 		r.count(&r.record.Pins, found != s3.Absent)
-		if found != s3.Absent { // after a restore, its holders still lack the blocks
+		// An existing object may come from a restore, so wait until its holders have the blocks.
+		if found != s3.Absent {
 			r.awaitLater(c)
 		}
 		if found == s3.Earlier {
@@ -63,9 +64,11 @@ func (r *run) objectContent(ctx context.Context, c cid.Cid) (io.Reader, error) {
 	return uio.NewDagReader(ctx, root, r.o.Node.DAG)
 }
 
-// publish creates a name of an export, unless the cluster has it with that version.
+// publish recreates a published name from an export, unless the cluster already has the name with
+// that CID among its versions.
 func (r *run) publish(ctx context.Context, c cid.Cid, as pinlist.Published) error {
-	// If the name is unreadable, the change below fails, because it replaces nothing.
+	// An error of Get is treated as a missing name. If the name does exist, creating it fails, because
+	// OverNothing forbids replacing it.
 	if old, err := r.o.Sites.Get(ctx, as.Label); err == nil {
 		if !slices.ContainsFunc(old.Versions, func(v wire.Version) bool { return v.Cid == c.String() }) {
 			return fmt.Errorf("the cluster has other content under this label; publish %s under another", c)

@@ -18,12 +18,14 @@ import (
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
-// release copies the blocks of a repository, and lists everything that its deletion would lose.
+// release copies the blocks of an adopted kubo repository into this peer's store. It reports
+// everything that would be lost if the repository were deleted.
 func (r *run) release(ctx context.Context, adopted bool) error {
 	dir := r.request.From
 	present := kuborepo.Is(dir)
 	switch {
-	case !adopted && r.resumed: // finished, but the final state was not saved
+	// An earlier attempt has finished the release, but could not save the move's final state.
+	case !adopted && r.resumed:
 		return nil
 	case !adopted:
 		return fmt.Errorf("%s has released %s already, or has never adopted it; in that case adopt it "+
@@ -61,7 +63,8 @@ func (r *run) release(ctx context.Context, adopted bool) error {
 	return nil
 }
 
-// copyBlocks copies the blocks into the store. It adds the pins that still lack some to r.seen.
+// copyBlocks copies the repository's blocks into this peer's store. It adds the pins that still
+// lack blocks to r.seen.
 func (r *run) copyBlocks(ctx context.Context) error {
 	if r.dry {
 		return r.repo.Each(ctx, func(hash multihash.Multihash) error {
@@ -74,7 +77,8 @@ func (r *run) copyBlocks(ctx context.Context) error {
 		})
 	}
 	damaged := func(hash multihash.Multihash) {
-		_ = r.report(ctx, "block "+cid.NewCidV1(cid.Raw, hash).String(), "", // Release watches ctx
+		// The only possible error is a cancelled ctx, which Release notices itself.
+		_ = r.report(ctx, "block "+cid.NewCidV1(cid.Raw, hash).String(), "",
 			errors.New("it is damaged; if a pin needs it, the peer asks other nodes for it"))
 	}
 	if err := r.o.Local.Adopted().Release(ctx, r.request.From, r.copied, damaged); err != nil {
@@ -83,8 +87,9 @@ func (r *run) copyBlocks(ctx context.Context) error {
 	return r.o.Local.FindDamaged(ctx, func(c cid.Cid) { r.seen[api.NewCid(c)] = true })
 }
 
-// reportAbsent reports the items that the cluster lacks as problems. After a complete adoption it
-// only adds a note, because the user must have changed those items since.
+// reportAbsent reports the repository's items that the cluster lacks as problems. If the repository
+// was once adopted completely, it lists them only in notes, because the user must have changed them
+// since.
 func (r *run) reportAbsent(ctx context.Context, absent []problem) error {
 	if len(absent) == 0 {
 		return nil
@@ -113,7 +118,8 @@ func (r *run) reportAbsent(ctx context.Context, absent []problem) error {
 func (r *run) isFullAdoption(old records.Record[move]) bool {
 	m := old.Value
 	sameRepo := m.Identity == r.repo.Identity.PeerID && m.Place == r.record.Place
-	withState := m.Keys > 0 // without --blocks-only, it counts at least the key self
+	// An adoption without --blocks-only counts at least one key, the node's own key "self".
+	withState := m.Keys > 0
 	return sameRepo && withState && m.State == wire.MoveDone && m.Refused == 0
 }
 
@@ -124,7 +130,8 @@ func (r *run) reportUnheld(ctx context.Context) error {
 		if s.Held() > 0 || s.Sharded {
 			return nil
 		}
-		pin, _ := r.o.State.Local().Get(ctx, c) // only for its name
+		// The pin is read only for its name. After an error, the problem is reported without a name.
+		pin, _ := r.o.State.Local().Get(ctx, c)
 		return r.report(ctx, c.String(), pin.Name, missing{errUnheld})
 	})
 }

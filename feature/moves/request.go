@@ -20,7 +20,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
-// requestBytes bounds a request without its list, because it is part of a replicated value.
+// requestBytes is the maximum size of a request without its list. The request is stored in the
+// move's replicated record.
 const requestBytes = 8 << 10
 
 func parsePatience(text string) (time.Duration, error) {
@@ -60,7 +61,8 @@ func check(r wire.MoveRequest) error {
 			"%3F for ? and %25 for %")
 	}
 	r.List = ""
-	if raw, _ := json.Marshal(r); len(raw) > requestBytes { // plain data never fails
+	// Marshal cannot fail, because the request has only plain fields.
+	if raw, _ := json.Marshal(r); len(raw) > requestBytes {
 		return fmt.Errorf("the request has more than %d bytes besides its list", requestBytes)
 	}
 	if patience, err := parsePatience(r.Patience); err != nil || patience < time.Second {
@@ -89,8 +91,8 @@ func check(r wire.MoveRequest) error {
 	return nil
 }
 
-// kindsOf returns the possible kinds of a move, the likeliest first. It resolves symbolic links and
-// the name of a service.
+// kindsOf returns the possible kinds of a move, the likeliest first. It also resolves a symbolic
+// link or the name of a pinning service in r.From.
 func (m *Moves) kindsOf(r *wire.MoveRequest) ([]string, error) {
 	switch {
 	case r.To != "":
@@ -130,7 +132,8 @@ func (m *Moves) kindsOf(r *wire.MoveRequest) ([]string, error) {
 }
 
 func (m *Moves) kindOfPath(r *wire.MoveRequest) (string, error) {
-	resolved, _ := filepath.EvalSymlinks(r.From) // Stat reports the error
+	// If the path cannot be resolved, it is used as given, and os.Stat below reports the error.
+	resolved, _ := filepath.EvalSymlinks(r.From)
 	r.From = cmp.Or(resolved, filepath.Clean(r.From))
 	if tier := m.o.Local.Adopted(); tier != nil {
 		if _, adopted := tier.Repo(r.From); adopted {

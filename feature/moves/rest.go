@@ -45,7 +45,7 @@ func (m *Moves) serveStop(r *http.Request) (any, error) {
 	return m.Stop(r.Context(), r.PathValue("id"))
 }
 
-// serveProblems is served by the peer that runs the move.
+// serveProblems sends all problems of a move, from the peer that runs the move.
 func (m *Moves) serveProblems(w http.ResponseWriter, r *http.Request) error {
 	status, err := m.Get(r.Context(), r.PathValue("id"))
 	if err != nil {

@@ -5,8 +5,9 @@ import (
 	"io"
 )
 
-// resumingBody is a CAR file from the web. When it is cut off, it requests the file again and skips
-// the part that it has read. If the file has changed, its blocks do not match their CIDs.
+// resumingBody reads a CAR file from the web. If the connection breaks, it requests the file again
+// and skips the bytes already read. A file that changed meanwhile is detected, because its blocks
+// no longer match their CIDs.
 type resumingBody struct {
 	io.ReadCloser
 	reopen  func() (io.ReadCloser, error)
@@ -14,7 +15,7 @@ type resumingBody struct {
 	resumes int
 }
 
-// resuming wraps a body that the server has begun to send from its start.
+// resuming wraps the unread body of a response in a resumingBody.
 func (s *server) resuming(ctx context.Context, body io.ReadCloser,
 	url, accept string) io.ReadCloser {
 	return &resumingBody{ReadCloser: body,
@@ -37,13 +38,14 @@ func (b *resumingBody) resume() error {
 		return err
 	}
 	if _, err := io.CopyN(io.Discard, body, b.read); err != nil {
-		_ = body.Close()   // it has failed already
-		if err == io.EOF { // it must not pass for the end of the file
+		_ = body.Close() // the read error matters more than an error of Close
+		// A shorter second response must not look like the regular end of the file.
+		if err == io.EOF {
 			return io.ErrUnexpectedEOF
 		}
 		return err
 	}
-	_ = b.Close() // it has failed already
+	_ = b.Close() // the old connection is already broken, so an error of Close does not matter
 	b.ReadCloser = body
 	return nil
 }

@@ -17,45 +17,49 @@ import (
 )
 
 // An adoption stores blocks before it commits their pins, so it must protect them from garbage
-// collection. That protection also keeps local copies on disk after other members have become their
-// holders. An adoption therefore works in rounds. After each one it commits its pins, waits for
-// their holders, and keeps protecting only the content that still lacks a pin or its holders.
+// collection. Protected blocks stay on this peer's disk even after other members hold them. An
+// adoption therefore works in rounds. After each round it commits the pins, waits for their
+// holders, and ends the protection of the content that is safe.
 
 const (
 	// A round's budget in bytes is the free space of the emptiest member, divided by roundShare.
 	roundShare = 4
-	// roundPatience bounds the wait for holders without progress, between two rounds.
+	// roundPatience is how long the end of a round waits for holders that make no progress.
 	roundPatience = 15 * time.Second
 	roundPoll     = 50 * time.Millisecond
-	// roomPatience is how long an item waits for the members to remove released copies.
+	// roomPatience is how long an item that found no disk space is retried, while the members delete
+	// the copies that are no longer protected.
 	roomPatience = 30 * time.Second
 )
 
-// rounds are the rounds of one adoption.
+// rounds tracks the current round of an adoption, and the protection left from earlier rounds.
 type rounds struct {
-	life context.Context // ends with the adoption
+	life context.Context // the context of the whole adoption
 
 	beginning sync.Mutex     // held while an item joins a round, or one round follows another
 	running   sync.WaitGroup // the items of the current round
 	current   *round         // nil before the first item
-	items     uint64         // so far, in all rounds
-	waiting   []protection   // for earlier rounds' pins that still lack holders
-	deferred  []func()       // each ends the protection of a deferred step's root
+	items     uint64         // the number of items so far, in all rounds
+	waiting   []protection   // protects the pins of earlier rounds that still lack holders
+	deferred  []func()       // functions that unprotect the roots that deferred steps need
 }
 
 // round is a part of an adoption whose blocks are protected together, here or on a lender.
 type round struct {
-	ctx          context.Context // for the blocks of write
-	write        pins.Write      // only borrows, because a loan may outlast the protection
+	// ctx is the context in which the round's items store their blocks.
+	ctx context.Context
+	// write only borrows space from a lender, and protects no local blocks, because the borrowed space
+	// may be needed after the local protection has ended.
+	write        pins.Write
 	unprotect    func()
-	budget       uint64      // bytes
+	budget       uint64      // the bytes that the round may store
 	bytes, items uint64      // the adoption's totals when the budget was set
-	starved      atomic.Bool // an item has found no room since then
+	starved      atomic.Bool // an item has run out of disk space since the budget was set
 
 	mu       sync.Mutex
-	roots    []api.Cid        // of its items
+	roots    []api.Cid        // the roots that the round's items pin
 	deferred map[carRoot]bool // the roots that only deferred steps pin
-	rootless bool             // it has blocks without a known root
+	rootless bool             // the round has stored a CAR file without a root
 }
 
 // protection keeps the blocks of some pins until end is called.
@@ -66,7 +70,7 @@ type protection struct {
 
 type roundKey struct{}
 
-// roundWrite returns the write of the round of ctx. It is zero outside a round.
+// roundWrite returns the pins.Write of the round in ctx, or the zero value if ctx has no round.
 func roundWrite(ctx context.Context) pins.Write {
 	if d, ok := ctx.Value(roundKey{}).(*round); ok {
 		return d.write
@@ -74,7 +78,8 @@ func roundWrite(ctx context.Context) pins.Write {
 	return pins.Write{}
 }
 
-// noteRound records the content of an item in its round, if ctx has one.
+// noteRound calls a function with the round in ctx, under the round's lock. It does nothing if ctx
+// has no round.
 func noteRound(ctx context.Context, note func(*round)) {
 	if d, ok := ctx.Value(roundKey{}).(*round); ok {
 		d.mu.Lock()
@@ -83,17 +88,18 @@ func noteRound(ctx context.Context, note func(*round)) {
 	}
 }
 
-// noteRoot notes content that its item pins.
+// noteRoot records in the round of ctx that an item pins this root.
 func noteRoot(ctx context.Context, pin api.Pin) {
 	noteRound(ctx, func(d *round) { d.roots = append(d.roots, pin.Cid) })
 }
 
-// noteDeferred notes content that a deferred step needs.
+// noteDeferred records in the round of ctx that a deferred step needs this root.
 func noteDeferred(ctx context.Context, pin api.Pin) {
 	noteRound(ctx, func(d *round) { d.deferred[rootOf(pin)] = true })
 }
 
-// inRound runs an item that stores blocks. The item notes their roots. Items do not nest.
+// inRound runs a function that stores the blocks of one item, as part of the current round. The
+// function must record its roots with noteRoot or noteDeferred, and must not call inRound.
 func (r *run) inRound(ctx context.Context, item func(context.Context) error) error {
 	if r.rounds == nil {
 		return item(ctx)
@@ -113,8 +119,8 @@ func (r *run) inRound(ctx context.Context, item func(context.Context) error) err
 	return err
 }
 
-// inRoundWithRoom is inRound for an item that can be repeated. An item without room is retried in
-// later rounds, because its round may be protecting the copies that fill the disk.
+// inRoundWithRoom is like inRound, but retries an item that runs out of disk space. A later round
+// may have space, because the earlier round's blocks are then no longer protected.
 func (r *run) inRoundWithRoom(ctx context.Context, item func(context.Context) error) error {
 	err := r.inRound(ctx, item)
 	giveUp := time.Now().Add(min(r.patience, roomPatience))
@@ -132,7 +138,8 @@ func lacksRoom(err error) bool {
 	return ok && borrow.IsFull(cause.error)
 }
 
-// joinRound returns the round for one more item. If the current one is full, it ends that first.
+// joinRound adds one item to the current round, and returns the round. If the current round is
+// full, it first begins the next one.
 func (r *run) joinRound(ctx context.Context) (*round, error) {
 	all := r.rounds
 	all.beginning.Lock()
@@ -157,7 +164,8 @@ func (r *run) isFull(d *round) bool {
 	return max(bytes-d.bytes, expected) > d.budget || d.starved.Load()
 }
 
-// nextRound begins a round. If the current one cannot end yet, it only gets a new budget.
+// nextRound ends the current round and begins a new one. A round that cannot end yet continues with
+// a new budget.
 func (r *run) nextRound(ctx context.Context) error {
 	all := r.rounds
 	if d := all.current; d != nil && r.canEnd(d) {
@@ -233,7 +241,8 @@ func (r *run) endRound(ctx context.Context, d *round) error {
 	return nil
 }
 
-// protect keeps the blocks of some pins after their round, whether they are here or on its lender.
+// protect keeps the blocks of the given pins after their round has ended, on this peer and on the
+// round's lender.
 func (r *run) protect(d *round, roots []api.Cid) protection {
 	ends := []func(){d.write.End}
 	for _, c := range roots {
@@ -246,7 +255,8 @@ func (r *run) protect(d *round, roots []api.Cid) protection {
 	}}
 }
 
-// awaitRound waits while the holders of some pins make progress, and returns the unsafe ones.
+// awaitRound waits while the holders of the given pins make progress. It returns the pins that are
+// still unsafe.
 func (r *run) awaitRound(ctx context.Context, left []api.Cid) (_ []api.Cid, err error) {
 	watch := r.watchHolders()
 	for len(left) > 0 && watch.idle() <= min(r.patience, roundPatience) {
@@ -261,7 +271,7 @@ func (r *run) awaitRound(ctx context.Context, left []api.Cid) (_ []api.Cid, err 
 	return left, nil
 }
 
-// end ends all protection, after the last item.
+// end ends the protection of all rounds. It is called after the adoption's last item.
 func (all *rounds) end() {
 	if d := all.current; d != nil {
 		d.write.End()

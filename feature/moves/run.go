@@ -20,7 +20,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
-// workers is the number of files or requests at a time.
+// workers is the number of files or requests that a move processes concurrently.
 const workers = 8
 
 // run is one attempt at a move.
@@ -29,25 +29,27 @@ type run struct {
 	id       string
 	request  request
 	dry      bool
-	resumed  bool // an earlier attempt had begun
+	resumed  bool // an earlier attempt at this move had begun
 	anywhere bool
 	patience time.Duration
 	web      *http.Client
-	work     *errgroup.Group // during withWorkers
+	work     *errgroup.Group // the worker group; valid while withWorkers runs
 	repo     *kuborepo.Repo  // nil unless the source is a kubo repository
 	rounds   *rounds         // nil if the move stores no blocks
 
 	oversized bool     // the repository has a block that is too large
-	dryBlocks sync.Map // a dry run keeps a dryBlock for each new block here, by hash
+	dryBlocks sync.Map // in a dry run, maps the hash of each new block to its dryBlock
 	shards    shards
-	storing   singleflight.Group // by the hash of a block
+	storing   singleflight.Group // merges concurrent stores of a block, keyed by its hash
 
-	failedWrites atomic.Int32 // of an export, since the last successful one
+	failedWrites atomic.Int32 // the number of consecutive failed file writes of an export
 
-	listing   sync.Mutex
-	unclaimed map[cid.Cid]bool // the roots that resources keep without a claim; nil until needed
+	listing sync.Mutex
+	// unclaimed caches the roots that are kept without a claim, such as file trees. It is nil until
+	// first needed.
+	unclaimed map[cid.Cid]bool
 
-	problems *jobs.Problems // during Work
+	problems *jobs.Problems // the file of problems; set when Work begins
 
 	mu       sync.Mutex
 	record   move
@@ -55,13 +57,13 @@ type run struct {
 
 	pinning   sync.Mutex
 	batch     []api.Pin
-	batchSize int // in bytes
+	batchSize int // the encoded bytes of the pins in the batch
 	flushed   time.Time
-	expired   int              // pins that were skipped
-	seen      map[api.Cid]bool // true if seen as a recursive pin
-	fetching  map[api.Cid]bool // like seen, for the pins that gateways may be asked for
-	pending   []api.Cid        // committed pins
-	awaited   map[api.Cid]bool // all pins that have been in pending
+	expired   int              // the number of pins that were skipped because they had expired
+	seen      map[api.Cid]bool // the CIDs handled so far; true for a recursive pin
+	fetching  map[api.Cid]bool // the CIDs admitted for download; true for a recursive pin
+	pending   []api.Cid        // the committed pins whose holders the move still waits for
+	awaited   map[api.Cid]bool // all pins ever added to the field pending, to avoid duplicates
 }
 
 func newRun(m *Moves, of move) *run {
@@ -71,7 +73,8 @@ func newRun(m *Moves, of move) *run {
 	r := &run{Moves: m, id: of.ID, request: of.Request, dry: of.DryRun, anywhere: of.Anywhere,
 		record: of, resumed: resumed, flushed: time.Now(), seen: make(map[api.Cid]bool),
 		awaited: make(map[api.Cid]bool), fetching: make(map[api.Cid]bool)}
-	r.patience, _ = parsePatience(of.Request.Patience) // Start has checked it
+	// Parsing cannot fail, because Start has validated the patience.
+	r.patience, _ = parsePatience(of.Request.Patience)
 	r.web = r.newClient()
 	return r
 }
@@ -118,7 +121,7 @@ func (r *run) adopt(ctx context.Context, source func(context.Context) error) err
 	return r.awaitHolders(ctx)
 }
 
-// advise notes the usual remedies for a server's error.
+// advise adds a note with the likely remedy for an HTTP error from the source.
 func (r *run) advise(err error) {
 	status := httperr.Status(err)
 	if status == 0 || transient(err) || !isWeb(r.request.From) || r.request.Token != "" {
@@ -148,10 +151,12 @@ func (r *run) readSource(ctx context.Context, source func(context.Context) error
 	if err := r.withWorkers(ctx, source); err != nil {
 		return err
 	}
-	if len(r.deferred) == 0 && r.rounds != nil && r.rounds.current == nil { // no file was read
+	// Without a round and without deferred steps, no CAR file was read, and nothing is left to do.
+	if len(r.deferred) == 0 && r.rounds != nil && r.rounds.current == nil {
 		return nil
 	}
-	return r.inRound(ctx, func(ctx context.Context) error { // the lender may have the blocks
+	// The deferred steps run in a round, because their blocks may be on the round's lender.
+	return r.inRound(ctx, func(ctx context.Context) error {
 		for _, step := range r.deferred {
 			if err := step(ctx); err != nil {
 				return err

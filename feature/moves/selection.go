@@ -20,19 +20,19 @@ import (
 	"github.com/underlay/underlay/peer/pins/backup"
 )
 
-// selection lists the content of an export. Garbage collection keeps the claims in the pinset, and
-// the roots that resources keep without a claim. Each of these gets an entry that names its
-// keeper. Current objects and the current versions of names have entries from which an adoption
-// recreates them. Everything else is listed as a plain pin.
+// selection lists the content of an export. It has an entry for each claim in the pinset, and for
+// each root that is kept without a claim, such as a file tree. Every entry names its owner. An
+// adoption recreates current objects and current versions of names from their entries. All other
+// entries are adopted as plain pins.
 type selection struct {
 	run     *run
-	account string // an ID or consensus.ByCluster; empty: all accounts
+	account string // the selected account's ID, or consensus.ByCluster; empty: all accounts
 
 	entries  []*pinlist.Entry
-	objects  map[reference]bool // the content of current objects, by account
-	versions map[reference]bool // the versions of names that need no plain pin, by their claims
+	objects  map[reference]bool // the account and CID of each current object in a bucket
+	versions map[reference]bool // the claims of name versions that get no entry as a plain pin
 	plain    map[string]int     // the number of plain pins, by the kind of resource behind them
-	private  bool               // some private content is not that of a current object
+	private  bool               // an earlier version or a part of a private object is selected
 }
 
 // reference is a CID and its owner.
@@ -44,7 +44,9 @@ func (r *run) selected(ctx context.Context) ([]*pinlist.Entry, error) {
 	q := r.request
 	s := &selection{run: r, account: q.Account, objects: make(map[reference]bool),
 		versions: make(map[reference]bool), plain: make(map[string]int)}
-	lookupErr := s.lookUpAccount(ctx) // a removed account may still have content under its ID
+	// A failed lookup matters only if nothing is selected, because a removed account may still have
+	// content under its ID.
+	lookupErr := s.lookUpAccount(ctx)
 	if err := s.addAll(ctx); err != nil {
 		return nil, err
 	}
@@ -77,7 +79,7 @@ func (s *selection) lookUpAccount(ctx context.Context) error {
 	return nil
 }
 
-// hasAccount reports whether an account is selected. The operator's is "".
+// hasAccount reports whether the account with an ID is selected. The ID "" means the operator.
 func (s *selection) hasAccount(id string) bool {
 	return s.account == "" || s.account == cmp.Or(id, consensus.ByCluster)
 }
@@ -104,7 +106,8 @@ func (s *selection) addAll(ctx context.Context) error {
 			return err
 		}
 	}
-	if q.Name != "" || q.Label != "" { // only the current version
+	// A filtered export has at most the name with the requested label, and no content without a claim.
+	if q.Name != "" || q.Label != "" {
 		s.addNames(slices.DeleteFunc(names, func(n wire.Name) bool { return n.Label != q.Label }))
 		return nil
 	}
@@ -112,8 +115,8 @@ func (s *selection) addAll(ctx context.Context) error {
 	return s.addUnclaimed(ctx)
 }
 
-// tolerate reports a failed read as a problem, unless the cluster is unavailable. The claims of an
-// unreadable record still list its content.
+// tolerate reports a failed read as a problem, so that the export continues. It returns an error if
+// the cluster is unavailable. An unreadable record's content is still exported through its claims.
 func (s *selection) tolerate(ctx context.Context, what string, err error) error {
 	if transient(err) {
 		return fmt.Errorf("list %s: %w", what, err)
@@ -158,9 +161,11 @@ func (s *selection) addObjects(ctx context.Context) error {
 	return nil
 }
 
-// addClaims adds a pin's claims. It skips current objects and versions, which have own entries.
+// addClaims adds an entry for each claim of a pin. It skips the claims of current objects and of
+// current versions of names, which have entries of their own.
 func (s *selection) addClaims(saved backup.Pin) error {
-	if saved.Type != api.DataType && saved.Type != api.MetaType { // a shard; its root covers it
+	// The shards of a sharded pin get no entries, because the pin's root covers their content.
+	if saved.Type != api.DataType && saved.Type != api.MetaType {
 		return nil
 	}
 	c := saved.Cid.String()
@@ -178,7 +183,7 @@ func (s *selection) addClaims(saved backup.Pin) error {
 			Name: pin.Name, Mode: pin.Mode, Metadata: pin.Metadata, ExpireAt: pin.ExpireAt},
 			KeptBy: &pinlist.Keeper{Kind: kind.Name, Claim: cmp.Or(claim.Owner, consensus.ByCluster)}}
 		if kind.Counted {
-			e.Metadata = nil // it has only the reference count
+			e.Metadata = nil // the metadata of such a claim is only its reference count
 		}
 		if saved.Type == api.MetaType {
 			e.Mode = api.PinModeRecursive
@@ -192,7 +197,8 @@ func (s *selection) addClaims(saved backup.Pin) error {
 		case ofBucket:
 			s.plain["earlier versions and parts of uploads in buckets"]++
 		case consensus.IsResource(claim.Owner):
-			s.plain[cmp.Or(kind.Name, kind.One)]++ // a kind of a later release has no Name
+			// A resource kind from a later release has no Name here, so its singular noun is used.
+			s.plain[cmp.Or(kind.Name, kind.One)]++
 		}
 	}
 	return nil
@@ -254,8 +260,8 @@ func (s *selection) addUnclaimed(ctx context.Context) error {
 	return nil
 }
 
-// entryFor returns the entry for a root without a claim. In an export of all accounts, only the
-// operator's root keeps its bare name.
+// entryFor returns the entry for a root without a claim. In an export of all accounts, it appends "
+// of ACCOUNT" to the entry's name, except for the operator's roots.
 func (s *selection) entryFor(kind string, root pins.Root) pinlist.Entry {
 	e := pinlist.Entry{Cid: root.Cid.String(), PinOptions: api.PinOptions{Name: root.Name},
 		KeptBy: &pinlist.Keeper{Kind: kind}}

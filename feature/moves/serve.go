@@ -13,8 +13,8 @@ import (
 
 // This file connects moves to package jobs.
 
-// Serve runs the moves of this peer, oldest first, and connects to the nodes of all members' moves,
-// until ctx ends.
+// Serve runs this peer's moves, oldest first, until ctx ends. It also connects to the source nodes
+// of every member's moves.
 func (m *Moves) Serve(ctx context.Context) error {
 	runner := jobs.Runner{State: m.o.State, Space: space.Move, Logger: m.o.Logger, Begin: m.begin,
 		Tidy: m.tidy}

@@ -64,7 +64,8 @@ func (r *run) readService(ctx context.Context) error {
 			if httperr.Status(err) != http.StatusBadRequest || limit == 10 {
 				return page, err
 			}
-			limit /= 10 // some services allow less than the specification
+			// Retry with smaller pages, because some services reject the specification's limit of 1000.
+			limit /= 10
 		}
 	}
 	delegates := make(map[string]bool)
@@ -72,7 +73,8 @@ func (r *run) readService(ctx context.Context) error {
 		for _, addr := range s.Delegates {
 			if !delegates[addr] && parse.IDLength(addr) == nil {
 				delegates[addr] = true
-				_ = r.addNode(ctx, addr) // services name their private addresses too
+				// An unusable address is skipped silently, because services also list their private addresses.
+				_ = r.addNode(ctx, addr)
 			}
 		}
 		return r.takeRequest(ctx, s)
@@ -84,7 +86,8 @@ func (r *run) readService(ctx context.Context) error {
 		"but no page has them; adopt the list that its website offers"))
 }
 
-// takeRequest pins the content of a request. A dry run warns if the service does not have it yet.
+// takeRequest pins the content of a pinning request. A dry run reports a problem if neither the
+// service nor this peer has the content yet.
 func (r *run) takeRequest(ctx context.Context, s serviceRequest) error {
 	c, err := pinlist.Entry{Cid: s.Pin.Cid}.Root()
 	if err != nil {
@@ -102,7 +105,7 @@ func (r *run) takeRequest(ctx context.Context, s serviceRequest) error {
 	return r.pinRemote(ctx, pin)
 }
 
-// pageBytes bounds a page, which has at most 1000 requests.
+// pageBytes is the maximum size of a pinning service's response with one page of requests.
 const pageBytes = 128 << 20
 
 // getPage reads one page of a service's requests. It asks for all statuses, because the default is
@@ -130,9 +133,9 @@ func (s *server) getPage(ctx context.Context, before time.Time,
 	return page, err
 }
 
-// eachRequest calls f once for each request of a service. Paging is by time alone, and requests
-// with equal timestamps may straddle two pages, so each page repeats the previous page's last
-// timestamp. If requests with one timestamp overflow a page, unseen counts the rest.
+// eachRequest calls f once for each request of a pinning service. The API pages only by time, so
+// each page repeats the last timestamp of the previous page. Requests are missed if more than a
+// page of them have one timestamp; the result unseen is their number.
 func eachRequest(nextPage func(before time.Time) (servicePage, error),
 	f func(serviceRequest) error) (unseen int, err error) {
 	seen, total := make(map[string]bool), 0

@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
-// portable lists the settings of a configuration that do not describe one machine or its network
-// access.
+// portable returns the keys of the kubo settings that an adoption imports. Settings for one machine
+// or its network access are not among them.
 func portable(conf map[string]any) []string {
 	all := []string{"Ipns.RecordLifetime", "Ipns.RepublishPeriod", "Ipns.MaxCacheTTL",
 		"Peering.Peers", "Pinning.RemoteServices"}
@@ -44,7 +44,7 @@ func (r *run) takeSettings(ctx context.Context, state *kuborepo.State) error {
 		return err
 	}
 	for _, key := range portable(state.Config) {
-		theirs, _ := common.MapGetKV(state.Config, key) // an absent one is unset
+		theirs, _ := common.MapGetKV(state.Config, key) // on error the setting counts as unset
 		err := r.takeSetting(ctx, key, theirs)
 		if err := r.report(ctx, "setting "+key, "", err); err != nil {
 			return err
@@ -57,7 +57,8 @@ func (r *run) takeSetting(ctx context.Context, key string, theirs any) error {
 	if unset(theirs) {
 		return nil
 	}
-	ours, _ := r.o.Node.Repo.GetConfigKey(key) // an absent one is unset
+	// A missing setting returns an error and nil, which counts as unset.
+	ours, _ := r.o.Node.Repo.GetConfigKey(key)
 	known := reflect.DeepEqual(ours, theirs)
 	if !known && !unset(ours) {
 		r.note("the cluster keeps its own setting %s", key)

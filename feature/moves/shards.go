@@ -30,7 +30,8 @@ type shards struct {
 	mu    sync.Mutex
 	roots map[carRoot]bool // all roots that the files have named
 
-	verdicts map[carRoot]error // of checkLateRoot; only the deferred steps use it
+	// verdicts caches the results of checkLateRoot. Only the deferred steps use it, so it has no lock.
+	verdicts map[carRoot]error
 }
 
 // carRoot is a root of a CAR file, with the depth of its pin.
@@ -60,8 +61,9 @@ func (s *shards) add(pin api.Pin) bool {
 	return !known
 }
 
-// takeWhenComplete adopts a root now if the first file that names it has all its blocks, and
-// otherwise after all files are read. Walking the DAG after every shard would take quadratic time.
+// takeWhenComplete adopts a root at once if its DAG is complete after the first file that names it.
+// Otherwise it defers the root until all files are read, because walking the DAG after every shard
+// would take quadratic time.
 func (r *run) takeWhenComplete(ctx context.Context, c cid.Cid, e pinlist.Entry) error {
 	pin := pinOf(c, e)
 	if r.shards.add(pin) && r.checkComplete(ctx, pin) == nil {
@@ -78,9 +80,8 @@ func (r *run) takeWhenComplete(ctx context.Context, c cid.Cid, e pinlist.Entry) 
 	return nil
 }
 
-// checkLateRoot reports whether a root may be pinned after all files are read. Otherwise it reports
-// the root as a problem, once. A root that only lacks blocks is pinned, because other nodes may
-// have them.
+// checkLateRoot reports whether a deferred root may be pinned. An invalid root is reported as a
+// problem, once. A root that only lacks blocks may be pinned, because other nodes may have them.
 func (r *run) checkLateRoot(ctx context.Context, pin api.Pin) (bool, error) {
 	if r.shards.verdicts == nil {
 		r.shards.verdicts = make(map[carRoot]error)
@@ -96,7 +97,8 @@ func (r *run) checkLateRoot(ctx context.Context, pin api.Pin) (bool, error) {
 	return verdict == nil, r.report(ctx, pin.Cid.String(), pin.Name, verdict)
 }
 
-// readRootless stores the blocks of a file without a root, for checkStrays.
+// readRootless stores the blocks of a CAR file that names no root. It records them, so that
+// checkStrays can find those that no pin needs.
 func (r *run) readRootless(ctx context.Context, in *carfile.File, name string) error {
 	s := &r.shards
 	s.listing.Do(func() { s.unheld, s.listErr = r.o.Pinset.Unheld(ctx) })
@@ -121,8 +123,8 @@ func (r *run) readRootless(ctx context.Context, in *carfile.File, name string) e
 	return nil
 }
 
-// checkStrays reports a problem for each file without a root whose blocks a garbage collection
-// would remove. All other work of the source has ended.
+// checkStrays reports a problem for each rootless CAR file with blocks that no pin needs, which
+// garbage collection would remove. It must run after all files of the source are read.
 func (r *run) checkStrays(ctx context.Context) error {
 	s := &r.shards
 	roots := slices.Collect(maps.Keys(s.roots))
@@ -149,7 +151,8 @@ func (r *run) checkStrays(ctx context.Context) error {
 	return nil
 }
 
-// completeEarlierPins makes the move wait for the existing pins that its files add blocks to.
+// completeEarlierPins makes the move wait for the incomplete, existing pins that get blocks from
+// its rootless CAR files.
 func (r *run) completeEarlierPins(ctx context.Context) error {
 	for _, c := range r.shards.unheld {
 		needs, err := r.supply(ctx, c)
@@ -174,13 +177,13 @@ func (r *run) supply(ctx context.Context, root cid.Cid) (bool, error) {
 	if r.dry {
 		return r.shards.strays.Reach(ctx, root, r.linksInCluster)
 	}
-	// The error can be ignored: the blocks stay here while the move waits for the holders, and the
-	// move reports holders that fail.
+	// An error of Supply is ignored: the blocks stay on this peer while the move waits for the
+	// holders, and the move reports holders that fail.
 	needs, _ := r.o.Pinset.Supply(ctx, root, &r.shards.strays)
 	return needs, ctx.Err()
 }
 
-// linksInCluster is links for a block that may be on another member only.
+// linksInCluster returns the links of a block that is on this peer or on another member.
 func (r *run) linksInCluster(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	links, err := r.links(ctx, c)
 	if errors.As(err, new(missing)) {

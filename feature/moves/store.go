@@ -31,7 +31,8 @@ func (m *Moves) saveList(id, list string) error {
 	return disk.WritePrivate(m.file(id, "list"), []byte(list))
 }
 
-// change edits the record of a move, which is zero if there is none.
+// change commits an edit of a move's record. If the record does not exist, the edit gets a zero
+// move.
 func (m *Moves) change(ctx context.Context, id string,
 	edit func(*move) error) (wire.MoveStatus, error) {
 	var edited move

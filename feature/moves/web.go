@@ -20,7 +20,7 @@ func (r *run) newClient() *http.Client {
 	return webget.NewPatientClient(rule, max(r.patience, connectLimit))
 }
 
-// openFolder returns a directory or a bucket, with the request's access to it.
+// openFolder opens a directory, or a bucket with the S3 credentials of the move's request.
 func (r *run) openFolder(ctx context.Context, place string) (folder.Folder, error) {
 	return folder.Open(ctx, place, folder.Options{S3: wire.S3Access(r.request.S3), Client: r.web,
 		Data:    filepath.Dir(r.o.Dir),
@@ -45,8 +45,8 @@ func (s *server) get(ctx context.Context, url, accept string) (body io.ReadClose
 	return body, err
 }
 
-// readAPI passes a response from the API of the source to read. It begins again if the connection
-// breaks.
+// readAPI sends a request to the API of the source, and passes the response body to a callback. It
+// repeats the request and the callback if the connection breaks.
 func (s *server) readAPI(ctx context.Context, path, query string,
 	read func(io.Reader) error) error {
 	url := webget.Below(s.run.request.From, "/pins", path, query)

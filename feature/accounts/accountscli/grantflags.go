@@ -22,7 +22,7 @@ type CredentialFlags struct {
 	Scopes            []string
 	expireIn          time.Duration
 	maxPins, maxBytes string
-	forever           bool // only when updating a credential
+	forever           bool // the flag --no-expiry, which only updates have
 }
 
 func scopes() []string { return []string{"read", "pin", "add", "admin"} }
@@ -102,8 +102,8 @@ func limit(value string, parse func(string) (uint64, error)) (json.RawMessage, e
 	return wire.Limit(n), nil
 }
 
-// Change returns the request that updates a credential. It fails if no flag is set; others reports
-// that the caller has set flags of its own.
+// Change returns the request that updates a credential. It fails if there is nothing to change. The
+// parameter others is true if the user has set a flag that the command itself has added.
 func (o *CredentialFlags) Change(others bool) (r client.GrantRequest, err error) {
 	if o.forever && o.expireIn != 0 {
 		return r, cli.Usagef("--expire-in and --no-expiry exclude each other")

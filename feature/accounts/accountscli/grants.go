@@ -17,7 +17,7 @@ import (
 type Credentials struct {
 	*cli.Globals
 	Kind client.Credentials
-	Noun string // singular
+	Noun string // the singular noun for the kind, such as "token"
 	// Heads are the headings of the list's first columns, and Cells returns their contents. The first
 	// column identifies the credential in commands.
 	Heads []string
@@ -116,7 +116,7 @@ func (k Credentials) Put(ctx context.Context, s *cli.Session, id string,
 	return s.Result(changed, "", "changed "+id)
 }
 
-// Offer offers the IDs of tokens and keys, or the names of users.
+// Offer returns shell completions: the IDs of tokens and S3 keys, or the names of users.
 func (k Credentials) Offer(ctx context.Context, s *cli.Session,
 	_ string) (offers []cobra.Completion) {
 	all, _ := s.API.Grants(ctx, k.Kind)
@@ -157,7 +157,9 @@ func tokenCreateCommand(g *cli.Globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		accounts, _ := s.API.Accounts(ctx) // on failure only a warning is affected
+		// If listing the accounts fails, the token is still created. The list only serves a warning about
+		// the token's account.
+		accounts, _ := s.API.Accounts(ctx)
 		made, err := s.API.Grant(ctx, client.Tokens, wanted)
 		if err != nil {
 			return err

@@ -15,7 +15,7 @@ import (
 // credential returns "token ID" or "user NAME", as an account lists its credentials.
 func (k Credentials) credential(id string) string { return k.Noun + " " + id }
 
-// accountsOf returns the accounts of tokens or users, by their IDs.
+// accountsOf maps each given token ID or user name to its account.
 func (k Credentials) accountsOf(ctx context.Context, s *cli.Session,
 	ids []string) (map[string]wire.Account, error) {
 	accounts, err := s.API.Accounts(ctx)
@@ -34,7 +34,8 @@ func (k Credentials) accountsOf(ctx context.Context, s *cli.Session,
 	if len(found) == len(ids) {
 		return found, nil
 	}
-	all, err := s.API.Grants(ctx, k.Kind) // accounts do not list expired credentials
+	// Accounts do not list their expired credentials, so find those in the list of all credentials.
+	all, err := s.API.Grants(ctx, k.Kind)
 	if err != nil {
 		return nil, err
 	}

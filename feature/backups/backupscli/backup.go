@@ -77,7 +77,7 @@ type backupResult struct {
 
 const (
 	backupSuffix = ".backup"
-	backupTime   = "2006-01-02T150405Z" // sorts by time
+	backupTime   = "2006-01-02T150405Z" // a time layout that makes file names sort by age
 	latestBackup = "latest" + backupSuffix
 
 	compressedSuffix = ".zst"
@@ -146,7 +146,7 @@ func saveBackup(ctx context.Context, s *cli.Session, path string) (pins int, err
 	return pins, err
 }
 
-// warnOfLimits says that a new file has no content, even with --quiet.
+// warnOfLimits warns that a state file contains no content. It prints even with --quiet.
 func warnOfLimits(ctx context.Context, s *cli.Session) {
 	advice := `set backup.to on the peers, and run "underlay backup" without an argument`
 	if seen := warnOfSecret(ctx, s); seen.Backup != nil && seen.Backup.Destination {
@@ -159,7 +159,8 @@ func warnOfLimits(ctx context.Context, s *cli.Session) {
 // warnOfSecret warns if the secret in the settings could not decrypt a new backup. It returns the
 // overview that it has read, which is empty after a failure.
 func warnOfSecret(ctx context.Context, s *cli.Session) wire.Overview {
-	seen, _ := s.API.Overview(ctx) // the backup is valid even if this fails
+	// If the overview is unavailable, only the warning is lost. The backup is still valid.
+	seen, _ := s.API.Overview(ctx)
 	for _, a := range seen.Alerts {
 		if a.Kind == wire.AlertSecret {
 			s.Note("warning: %s %s", cli.Printable(a.Text), cli.Printable(a.Repair))
@@ -206,7 +207,8 @@ func removeOldBackups(dir, host string, keep int) error {
 		}
 	}
 	var faults []error
-	for _, name := range own[:max(0, len(own)-keep)] { // ReadDir sorts them, oldest first
+	// ReadDir sorts by name, which puts the oldest backups first.
+	for _, name := range own[:max(0, len(own)-keep)] {
 		faults = append(faults, os.Remove(filepath.Join(dir, name)))
 	}
 	if err := errors.Join(faults...); err != nil {

@@ -124,7 +124,7 @@ func noteLatest(s *cli.Session, latest wire.Snapshot, place string, found wire.S
 	}
 }
 
-// noteJobs mentions the work that is running or has failed.
+// noteJobs prints notes about running and failed jobs, and about restores that still fetch content.
 func noteJobs(s *cli.Session, status wire.Backups) {
 	if status.Failure != "" {
 		s.Note("the last backup has failed: %s", cli.Printable(status.Failure))

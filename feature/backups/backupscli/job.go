@@ -17,7 +17,7 @@ import (
 )
 
 // runJob runs a job, shows its progress, and prints its problems. It returns an error unless the
-// job is done. printed has the warnings that were already shown; runJob adds to it.
+// job succeeds. The set printed has the warnings that were already shown, and runJob adds to it.
 func runJob(ctx context.Context, s *cli.Session, r wire.BackupRequest,
 	printed map[string]bool) (wire.BackupJob, error) {
 	j, err := s.API.RunBackupJob(ctx, r, func(j wire.BackupJob) {
@@ -27,7 +27,7 @@ func runJob(ctx context.Context, s *cli.Session, r wire.BackupRequest,
 				s.Warn("warning: %s", cli.Printable(line))
 			}
 		}
-		// Say why the restore is waiting, if there is no progress line or there is an error.
+		// Print why the restore is waiting, if the progress line is hidden or a member has an error.
 		if f := j.Filling; f != nil && !f.Settled() && (!s.Progress.Visible() || f.Error != "") {
 			if text := fillingText(*f); !printed[text] && f.Waiting != "" {
 				printed[text] = true
@@ -65,7 +65,7 @@ func runJob(ctx context.Context, s *cli.Session, r wire.BackupRequest,
 	return j, nil
 }
 
-// allProblems returns the problems of a job, or the first ones if the others are unavailable.
+// allProblems fetches all problems of a job. If that fails, it returns the few in the job's record.
 func allProblems(ctx context.Context, s *cli.Session, j wire.BackupJob) []wire.BackupProblem {
 	if j.ProblemCount == len(j.Problems) {
 		return j.Problems
@@ -190,8 +190,8 @@ func checkText(c wire.BackupCheck, bytes uint64) string {
 		human.Plural(c.Lost, "item") + " lost" + incomplete
 }
 
-// isDestination reports whether the argument of restore names a destination, and not a file. A
-// directory that is missing here, because it is on a peer's machine, needs a final slash.
+// isDestination reports whether the argument of restore names a destination, and not a state file.
+// A directory that exists only on a peer's machine is recognized by a final slash.
 func isDestination(args []string) bool {
 	if len(args) == 0 {
 		return true
@@ -206,7 +206,9 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 	r wire.BackupRequest) error {
 	var last wire.BackupJob
 	printed := make(map[string]bool)
-	if r.Snapshot != "" || r.Unverified { // an older snapshot may make buckets public again
+	// An older or unverified snapshot may cause warnings, such as that private buckets become public.
+	// A dry run shows them before the restore.
+	if r.Snapshot != "" || r.Unverified {
 		how.warned = func() bool { return last.Warning != "" }
 	}
 	err := restore(ctx, s, how, func(ctx context.Context,
@@ -218,7 +220,8 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 		if last.Restored == nil || last.Snapshot == nil {
 			return wire.Restored{}, errors.New("the peer has sent no result of the restore")
 		}
-		if r.Snapshot != last.Snapshot.ID { // the restore uses the snapshot of its plan
+		// Remember the snapshot that the dry run chose, so that the real restore uses the same one.
+		if r.Snapshot != last.Snapshot.ID {
 			r.Snapshot = last.Snapshot.ID
 			s.Note("snapshot %s of %s, taken %s", r.Snapshot, cli.Printable(last.Place),
 				human.Ago(last.Snapshot.Taken, time.Now()))
@@ -238,7 +241,8 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 	if f := last.Filling; f != nil {
 		s.Note("%s", fillingText(*f))
 	}
-	// Problems with a CID sort first, so the shortened list in last.Problems is enough.
+	// last.Problems may be truncated, but problems with a CID sort first, so one of them is included
+	// if any exists.
 	lacking := func(p wire.BackupProblem) bool { return p.Cid != "" }
 	if last.Filling != nil || slices.ContainsFunc(last.Problems, lacking) {
 		return errors.New("the snapshot lacks some content; the rest is restored")

@@ -139,7 +139,8 @@ func sendBackup(ctx context.Context, s *cli.Session, path string, how restoreFla
 		return cli.Usagef("%s is not a backup of underlay; for an export of IPFS Cluster, use "+
 			"\"underlay import\"", path)
 	}
-	if _, err := file.Seek(0, io.SeekStart); err != nil { // a pipe cannot be read again
+	// Seek fails for a pipe, which cannot be read a second time for the restore.
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	send := func(ctx context.Context, o client.RestoreOptions) (wire.Restored, error) {

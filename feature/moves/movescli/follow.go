@@ -37,7 +37,9 @@ func followMove(ctx context.Context, s *cli.Session, id string) error {
 	}
 	err := cli.Follow(ctx, cli.Often, look)
 	if errors.Is(err, context.DeadlineExceeded) {
-		_, err = look() // this request fails too, with the usual error and exit code of a timeout
+		// Repeat the request with the expired ctx, to get the usual error text and exit code of a
+		// timeout.
+		_, err = look()
 	}
 	if err == nil {
 		return showMove(ctx, s, m)

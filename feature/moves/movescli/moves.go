@@ -81,7 +81,8 @@ func AbsolutePlace(place string) string {
 // serverAddress matches HOST:PORT and multiaddresses.
 var serverAddress = regexp.MustCompile(`^([^/]+:[0-9]+/?|/(ip[46]|dns[46]?)/[^/]+/tcp/.+)$`)
 
-// setSource fills in the source. It sends a list inline, so that the peer does not need the file.
+// setSource sets the source of a move from the command's arguments. It puts the text of a list into
+// the request, so that the peer does not need the file.
 func setSource(r *wire.MoveRequest, in io.Reader, args []string) error {
 	if len(args) > 1 {
 		if slices.ContainsFunc(args, func(arg string) bool { return !pinlist.IsCAR(arg) }) {
@@ -104,10 +105,11 @@ func setSource(r *wire.MoveRequest, in io.Reader, args []string) error {
 	}
 	r.From = args[0]
 	if err == nil || r.Release || strings.ContainsAny(r.From, "/.") {
-		r.From = AbsolutePlace(r.From) // other bare words may name a service
+		// Only paths are made absolute. A bare word that is no local file may name a pinning service.
+		r.From = AbsolutePlace(r.From)
 	}
 	if err != nil {
-		return nil // the path may exist on the peer's machine
+		return nil // a path that cannot be opened here may exist on the peer's machine
 	}
 	defer file.Close()
 	if pinlist.IsCAR(r.From) {
@@ -132,8 +134,8 @@ func readList(in io.Reader) (string, error) {
 	return string(raw), err
 }
 
-// ReadAdoptableList returns the text of a file, unless it is a backup, a complete export of IPFS
-// Cluster, or no text. The peer reports the faults of such files when it imports them.
+// ReadAdoptableList returns the text of a file that should be adopted as a list. ok is false for a
+// backup, for a complete export of IPFS Cluster, and for a file that is not readable as text.
 func ReadAdoptableList(path string) (list string, ok bool) {
 	file, err := folder.OpenRegular(path)
 	if err != nil {
@@ -159,14 +161,16 @@ func AdoptList(ctx context.Context, s *cli.Session, list string) error {
 
 // hasRelativePaths reports whether a list refers to files by relative paths.
 func hasRelativePaths(list string) (found bool) {
+	// A malformed list is ignored here, because the peer reports its errors.
 	_ = pinlist.Read(strings.NewReader(list), api.PinOptions{}, func(e pinlist.Entry) error {
 		found = found || AbsolutePlace(e.CAR) != e.CAR
 		return nil
-	}) // the peer reports errors
+	})
 	return found
 }
 
-// moving makes cmd a command that starts the move r, after prepare has filled it in.
+// moving turns cmd into a command that starts a move. The callback prepare fills in the request r
+// from the arguments.
 func moving(g *cli.Globals, cmd *cobra.Command, r *wire.MoveRequest,
 	prepare func(*cli.Session, []string) error) *cobra.Command {
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "only show what would happen")
