@@ -56,7 +56,7 @@ func (a API) UnpinPath(ctx context.Context, path string) (api.Pin, error) {
 // peer is added too, and takes part once it runs; the result's Error field then says why it could
 // not be reached.
 func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
-	// Raft's membership entry cannot carry an audit entry, so a no-op carries it.
+	// A change of raft's members cannot carry an audit log entry, so commit the entry with a no-op.
 	consensus.Describe(ctx, "add the member %s", id)
 	if _, err := a.peer.consensus.Commit(ctx, consensus.NoOp()); err != nil {
 		return nil, err
@@ -82,7 +82,8 @@ func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
 // ID describes this peer.
 func (a API) ID(ctx context.Context) api.ID {
 	p := a.peer
-	members, _ := p.consensus.Peers(ctx) // empty outside a cluster
+	// Outside a cluster Peers fails, and the description lists no members.
+	members, _ := p.consensus.Peers(ctx)
 	id := api.ID{
 		ID: p.ID(), Peername: p.opts.Name, Addresses: ipfs.FullAddrs(p.ID(), p.host.Addrs()),
 		ClusterPeers: members, ClusterPeersAddresses: []api.Multiaddr{},

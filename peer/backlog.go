@@ -10,17 +10,17 @@ import (
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// Totals counts the pins of the applied state by their holders. counted is false while the initial
-// count is still running.
+// Totals returns the number of pins for each set of holders, from this peer's copy of the pinset.
+// counted is false until the first count after the start has finished.
 func (a API) Totals() (_ pinset.Totals, counted bool) { return a.peer.consensus.Totals() }
 
-// AppliedEntry returns a pin of the applied state, whoever owns it.
+// AppliedEntry returns a pin from this peer's copy of the pinset, whichever account owns it.
 func (a API) AppliedEntry(ctx context.Context, c api.Cid) (pinset.Entry, error) {
 	return a.peer.consensus.Local().Entry(ctx, c)
 }
 
-// BacklogAt waits until this peer has applied the log entry index, and returns the pins that it
-// lacks.
+// BacklogAt waits until this peer has applied the log up to the given index, and returns the pins
+// that are assigned to this peer but not stored yet.
 func (a API) BacklogAt(ctx context.Context, index uint64) (reconcile.Backlog, error) {
 	p := a.peer
 	if err := p.consensus.WaitApplied(ctx, index); err != nil {

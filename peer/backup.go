@@ -18,9 +18,9 @@ func (p *Peer) AtOneMoment(ctx context.Context, f func(ctx context.Context) erro
 	return p.consensus.AtOneMoment(ctx, f)
 }
 
-// Backup returns a function that writes the pinset and the shared values to a file. The file shows
-// one point in time: that of ctx if it is from AtOneMoment, or else the start of write. Backup
-// fails at once if this peer cannot read the state now.
+// Backup returns a function that writes the pinset and the other replicated values as a backup
+// file. The file shows the state when that function is called, or the state fixed by AtOneMoment if
+// ctx comes from there. Backup fails at once if this peer cannot read the state.
 func (p *Peer) Backup(ctx context.Context) (write func(io.Writer) error, err error) {
 	if _, err := p.consensus.Pins(ctx); err != nil {
 		return nil, err
@@ -54,8 +54,8 @@ func (p *Peer) savedState(ctx context.Context, proof []byte) backup.Source {
 	}
 }
 
-// These places, see seal.Sealer.Seal, bind sealed data to its purpose: a backup's confidential
-// values, and the key that encrypts them.
+// These labels are the "place" argument of seal.Sealer.Seal, so data sealed for one purpose cannot
+// be opened for another. One is for a backup's confidential values, and one for their key.
 const (
 	savedPlace    = "backup value"
 	savedKeyPlace = "backup key"
@@ -72,7 +72,8 @@ func (p *Peer) backupSealer(ctx context.Context) func(backup.Value) (backup.Valu
 		}
 		if own == nil {
 			key := make([]byte, seal.KeyLen)
-			_, _ = rand.Read(key) // never fails: it crashes the process instead
+			// rand.Read never returns an error: it crashes the process instead.
+			_, _ = rand.Read(key)
 			saved.With = p.secrets.Seal(savedKeyPlace, key)
 			if own, err = seal.New(key); err != nil {
 				return saved, err

@@ -10,12 +10,14 @@ import (
 func (p *Peer) capacity(ctx context.Context) members.Capacity {
 	s := members.Capacity{Queue: p.reconciler.Queued(), Stuck: p.reconciler.AnyStuck(),
 		Fetching: p.isFetching(p.ID()), Tags: p.tags(), Edge: p.opts.Edge}
-	// Blocks go from surplus to unpinned to garbage. Reading in that order misses none.
+	// Unwanted blocks first belong to a surplus pin, are then unpinned, and are finally measured as
+	// garbage. Reading the three figures in that order misses no block that moves on meanwhile.
 	s.Unmeasured = max(p.reconciler.SurplusFor(), p.keeper.Unmeasured())
 	garbage := p.keeper.Garbage()
 	repo, err := p.connector.RepoStat(ctx)
 	if err != nil {
-		return s // reports no room
+		// Without the repository's size, this peer reports that it has no room.
+		return s
 	}
 	s.Size = max(1, repo.StorageMax)
 	s.Used = repo.RepoSize - min(repo.RepoSize, garbage)
@@ -25,12 +27,14 @@ func (p *Peer) capacity(ctx context.Context) members.Capacity {
 
 func (p *Peer) tags() map[string]string {
 	if len(p.opts.Tags) == 0 {
-		return map[string]string{"group": "default"} // as in IPFS Cluster
+		// IPFS Cluster gives a peer without configured tags this tag too.
+		return map[string]string{"group": "default"}
 	}
 	return p.opts.Tags
 }
 
-// sharesStorage reports whether the default is a fixed number of copies, and not one on every peer.
+// sharesStorage reports whether pins get a fixed number of copies by default, instead of a copy on
+// every peer.
 func (p *Peer) sharesStorage(ctx context.Context) bool {
 	copies, err := p.DefaultCopies(ctx)
 	return err == nil && copies > 0

@@ -17,7 +17,7 @@ import (
 // memberTimeout bounds a short call to a member.
 const memberTimeout = 15 * time.Second
 
-// questions are the calls of IPFS Cluster's API that need every member.
+// questions are the typed calls to other members that implement IPFS Cluster's API.
 type questions struct {
 	id         *link.Question[struct{}, api.ID]
 	collect    *link.Question[struct{}, api.RepoGC]
@@ -57,7 +57,8 @@ func askAll[Q, A any](ctx context.Context, p *Peer, q *link.Question[Q, A],
 	return q.All(ctx, in)
 }
 
-// Peers calls f with the description of each member. Error is set if the member failed.
+// Peers calls f with the description of each member. The description of a member that does not
+// answer has its Error field set.
 func (a API) Peers(ctx context.Context, f func(api.ID) error) error {
 	answers, err := askAll(ctx, a.peer, a.peer.questions.id, struct{}{})
 	for _, answer := range answers {
@@ -73,7 +74,9 @@ func (a API) Peers(ctx context.Context, f func(api.ID) error) error {
 
 // RepoGC collects garbage on the nodes of all members.
 func (a API) RepoGC(ctx context.Context) (api.GlobalRepoGC, error) {
-	done, recordErr := a.peer.pinset.Collecting(ctx) // an unreadable record must not stop a collection
+	// done tells the resources that all members have collected garbage. If Collecting fails, the
+	// collection still runs, and the error is logged.
+	done, recordErr := a.peer.pinset.Collecting(ctx)
 	answers, err := askAll(ctx, a.peer, a.peer.questions.collect, struct{}{})
 	complete := err == nil
 	all := api.GlobalRepoGC{PeerMap: make(map[string]api.RepoGC, len(answers))}
@@ -101,7 +104,8 @@ func (a API) Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error) 
 	if err != nil {
 		return api.GlobalPinInfo{}, err
 	}
-	if pin, err := a.PinGet(ctx, c); err == nil { // otherwise Status below reports the error
+	// If the pin cannot be read, no holder is asked to retry, and Recover only returns the status.
+	if pin, err := a.PinGet(ctx, c); err == nil {
 		c = pin.Cid
 		holders := slices.DeleteFunc(slices.Clone(members), pin.IsRemotePin)
 		syncs.Parallel(holders, func(id peer.ID) error {
@@ -147,7 +151,8 @@ func (a API) RepoGCLocal(ctx context.Context) (api.RepoGC, error) {
 		found.Keys = append(found.Keys, api.IPFSRepoGC{Key: api.NewCid(c)})
 		return nil
 	})
-	if err != nil { // IPFS Cluster reports such an error as an item of Keys
+	// IPFS Cluster reports a failed collection as an item of Keys, and not as an error of the call.
+	if err != nil {
 		found.Keys = append(found.Keys, api.IPFSRepoGC{Error: err.Error()})
 	}
 	return found, ctx.Err()

@@ -32,13 +32,14 @@ func (p *Peer) NoteRemoval() { p.collections.removals.Add(1) }
 
 // collections counts the garbage collections on this peer's node.
 type collections struct {
-	removals    atomic.Uint64 // see Removals
+	// removals is the counter that Peer.Removals returns.
+	removals    atomic.Uint64
 	runs, freed atomic.Uint64
 	nanoseconds atomic.Int64
 }
 
-// Collect removes the unreferenced blocks of this peer's node, and calls removed for each. The
-// caller must call DropUnwanted first.
+// Collect removes the unreferenced blocks of this peer's node, and passes each block's CID to the
+// callback. The caller must call DropUnwanted first.
 func (p *Peer) Collect(ctx context.Context, removed func(cid.Cid) error) error {
 	began := time.Now()
 	defer func() {
@@ -47,7 +48,8 @@ func (p *Peer) Collect(ctx context.Context, removed func(cid.Cid) error) error {
 		p.NoteRemoval()
 	}()
 	return p.keeper.Collect(ctx, func(c cid.Cid, bytes int) error {
-		p.collections.freed.Add(uint64(bytes)) // not negative
+		// A block's size is never negative, so the conversion is safe.
+		p.collections.freed.Add(uint64(bytes))
 		return removed(c)
 	})
 }

@@ -25,7 +25,7 @@ func (p *Peer) AnnounceGateway(addr ma.Multiaddr) { ipfs.AnnounceGateway(p.node,
 // they are. It never asks the public network, and needs no leader.
 type Directory struct{ p *Peer }
 
-// Directory returns the cluster's directory. It belongs to the peer.
+// Directory returns the cluster's answers to routing queries.
 func (p *Peer) Directory() Directory { return Directory{p} }
 
 // Holders returns the nodes of the live members that have a block, or none for the root of a
@@ -36,7 +36,8 @@ func (d Directory) Holders(ctx context.Context, c cid.Cid) ([]peer.ID, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Always ask, so that timing does not distinguish a private block from an unknown one.
+	// Ask the members even for a private block, so that the response time does not distinguish it from
+	// an unknown block.
 	nodes, err := members.Holders(ctx, c)
 	if err != nil {
 		return nil, err
@@ -47,8 +48,8 @@ func (d Directory) Holders(ctx context.Context, c cid.Cid) ([]peer.ID, error) {
 	return nodes, nil
 }
 
-// isPrivate reports whether a block has claims, and all are private. Blocks are stored by their
-// hash, so it looks at the CIDs that a private object with that hash can have.
+// isPrivate reports whether a block is the root of a pin whose claims are all private. Blocks are
+// stored by hash, so it checks both CIDs that a private object with that hash can have.
 func (d Directory) isPrivate(ctx context.Context, c cid.Cid) (bool, error) {
 	var claims []pinset.Claim
 	for _, codec := range []uint64{cid.Raw, cid.DagProtobuf} {
@@ -71,7 +72,8 @@ func (d Directory) Addrs(ctx context.Context, node peer.ID) (addrs []ma.Multiadd
 	if node == p.node.Identity {
 		return ma.FilterAddrs(ipfs.OwnAddrs(p.node), manet.IsPublicAddr)
 	}
-	ids, _ := p.consensus.Peers(ctx) // none outside a cluster
+	// Outside a cluster Peers fails, and no address is returned.
+	ids, _ := p.consensus.Peers(ctx)
 	for _, id := range ids {
 		if known := p.members.LastKnown(ctx, id); known.IPFS == node && p.members.Alive(id) {
 			for _, full := range known.IPFSAddresses {

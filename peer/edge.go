@@ -11,7 +11,8 @@ import (
 // Stores lists the members that hold content, which are all but the edges.
 func (p *Peer) Stores(ctx context.Context) ([]peer.ID, error) { return p.members.Stores(ctx) }
 
-// KnownStores is Stores, but lists this peer while it is outside a cluster.
+// KnownStores lists the members that hold content. Unlike Stores it also works outside a cluster,
+// where it knows only this peer.
 func (p *Peer) KnownStores(ctx context.Context) ([]peer.ID, error) {
 	cluster, err := p.members.Cluster(ctx)
 	if err != nil {
@@ -20,8 +21,9 @@ func (p *Peer) KnownStores(ctx context.Context) ([]peer.ID, error) {
 	return cluster.Stores(), nil
 }
 
-// filesHeldElsewhere reports whether enough storing members have the cluster's files for an edge to
-// drop its own copy. It requires as many as a quorum of the voters, or all if there are fewer.
+// filesHeldElsewhere reports whether an edge may drop its copy of the cluster's files. The number
+// of storing members with a complete copy must reach the size of a quorum. If there are fewer
+// storing members than that, all of them must have one.
 func (p *Peer) filesHeldElsewhere(ctx context.Context) bool {
 	stores, err := p.Stores(ctx)
 	if err != nil {

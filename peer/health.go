@@ -98,17 +98,18 @@ func memory() wire.MemoryVitals {
 	return m
 }
 
-// resident returns 0 on systems without /proc.
+// resident returns the resident memory of this process in bytes, or 0 on systems without /proc.
 func resident() uint64 {
 	text, err := os.ReadFile("/proc/self/statm")
 	if fields := strings.Fields(string(text)); err == nil && len(fields) > 1 {
-		pages, _ := strconv.ParseUint(fields[1], 10, 64) // 0 for another format
+		// If the field is not a number, pages is 0, which means an unknown size.
+		pages, _ := strconv.ParseUint(fields[1], 10, 64)
 		return pages * uint64(os.Getpagesize())
 	}
 	return 0
 }
 
-// IsSpare reports whether this peer lacks a vote by design, and not because it is new.
+// IsSpare reports whether this peer is a spare. A learner, which still waits for its vote, is not.
 func (p *Peer) IsSpare(ctx context.Context) (bool, error) {
 	spares, err := p.consensus.Spares(ctx)
 	if err != nil {
@@ -122,7 +123,8 @@ func (p *Peer) IsSpare(ctx context.Context) (bool, error) {
 func (p *Peer) Caution(ctx context.Context) string {
 	names, err := p.members.MemberNames(ctx)
 	if err != nil {
-		return "" // the peer is in no cluster, which Ready reports
+		// Outside a cluster there is no warning. Ready reports that state.
+		return ""
 	}
 	spares, err := p.consensus.Spares(ctx)
 	if err != nil {
@@ -136,13 +138,16 @@ func (p *Peer) Caution(ctx context.Context) string {
 	var why []string
 	for _, id := range slices.Sorted(maps.Keys(names)) {
 		name := names[id]
-		if name == "" || called[name] > 1 { // such as a replaced member and its successor
+		// Add the ID to a missing or ambiguous name. A replaced member and its successor share a name.
+		if name == "" || called[name] > 1 {
 			name = strings.TrimSpace(name + " (" + id.String() + ")")
 		}
 		votes := slices.Contains(voters, id)
 		switch {
 		case votes && len(voters) > 3 && len(voters)%2 == 0 && !p.members.Alive(id):
-			why = append(why, name+" does not answer") // perhaps it was replaced, and that went undetected
+			// An even number of voters with a silent one suggests that the silent voter was replaced, but
+			// has not been removed.
+			why = append(why, name+" does not answer")
 		case !votes && !slices.Contains(spares, id):
 			why = append(why, name+" has no vote yet")
 		case p.isFetching(id):
@@ -187,19 +192,22 @@ func (p *Peer) Links(ctx context.Context) (wire.Links, error) {
 
 // Stats are a peer's metrics for monitoring.
 type Stats struct {
-	Consensus   consensus.Stats
-	Pins        reconcile.Stats
-	Members     members.Count
-	Blocks      uint64 // size of the node's repository on the disk
-	MaxBlocks   uint64 // limit for the size of the repository
-	Space       ipfs.Space
-	Disk        disk.Space         // of the data directory
-	Public      *wire.PublicVitals // nil: it does not join the public network
+	Consensus consensus.Stats
+	Pins      reconcile.Stats
+	Members   members.Count
+	Blocks    uint64 // size of the node's repository on the disk
+	MaxBlocks uint64 // limit for the size of the repository
+	Space     ipfs.Space
+	// Disk is the space of the file system that has the data directory.
+	Disk disk.Space
+	// Public describes the node in the public IPFS network. It is nil if the node does not join it.
+	Public      *wire.PublicVitals
 	Collections CollectionCount
 	// Traffic on the private network, in bytes.
 	Received, Sent int64
-	Messages       map[string]uint64 // sent on that network, by protocol
-	Work           disk.WorkDone
+	// Messages is the number of messages sent on the private network, by protocol.
+	Messages map[string]uint64
+	Work     disk.WorkDone
 }
 
 // CollectionCount counts the finished garbage collections on this peer's node.
@@ -208,10 +216,10 @@ type CollectionCount struct {
 	Took        time.Duration
 }
 
-// statsTimeout bounds the calls of Stats to the node.
+// statsTimeout bounds the queries to the node that one call of Peer.Stats makes.
 const statsTimeout = 2 * time.Second
 
-// Stats may be called until Close. Unknown values are 0.
+// Stats returns this peer's metrics, with 0 for each unknown value. It may be called until Close.
 func (p *Peer) Stats() Stats {
 	ctx, cancel := context.WithTimeout(context.Background(), statsTimeout)
 	defer cancel()
@@ -226,7 +234,8 @@ func (p *Peer) Stats() Stats {
 	s.Disk, _ = disk.Measure(p.opts.Dir)
 	s.Space, _ = p.keeper.Space()
 	if repo, err := p.connector.RepoStat(ctx); err == nil {
-		s.Blocks, s.MaxBlocks = repo.RepoSize+uint64(s.Space.Cached), repo.StorageMax // not negative
+		// The size of the cached blocks is never negative, so the conversion is safe.
+		s.Blocks, s.MaxBlocks = repo.RepoSize+uint64(s.Space.Cached), repo.StorageMax
 	}
 	return s
 }
@@ -236,8 +245,8 @@ func (p *Peer) RepoStat(ctx context.Context) (api.IPFSRepoStat, error) {
 	return p.connector.RepoStat(ctx)
 }
 
-// Verify reads all blocks of this peer and reports its progress. With repair it waits until the
-// damaged ones are fetched from other peers, or no more arrive.
+// Verify checks all blocks of this peer, and reports its progress. If repair is set, it then waits
+// until the damaged blocks have been fetched from other peers, or until the fetching stalls.
 func (p *Peer) Verify(ctx context.Context, repair bool, report func(wire.BlockCheck)) error {
 	id := p.ID().String()
 	return p.keeper.Verify(ctx, repair, func(v ipfs.Verification) {

@@ -17,14 +17,14 @@ import (
 	"github.com/underlay/underlay/peer/members/secrets"
 )
 
-// A peer whose consensus data is damaged may have forgotten its vote, or entries that it has
-// acknowledged. It must not take part as the same member again: with its help others could elect a
-// leader that lacks these entries. Nor can a peer with foreign entries undo them. Such a peer asks
-// the other members to remove it, and joins them under a new identity. Until they have committed
-// that, it keeps its data unchanged, which may be the last copy.
+// A peer whose consensus data is damaged may have forgotten its vote, or log entries that it has
+// acknowledged. It must not take part as the same member again: its vote could elect a leader that
+// lacks these entries. A peer that has applied entries that the cluster has lost cannot undo them,
+// so it must not take part either. Both ask the other members to remove them, and join under a new
+// identity. Until the removal is committed they keep their data, which may be the last copy.
 //
-// The others need a majority for that, and have none if most disks are copies. A peer whose data is
-// intact then opens as restored: it reads its data, and has no connection to the cluster.
+// The other members need a majority for the removal, and have none if most disks are copies. A peer
+// whose data is intact then opens as restored: it reads its data, but does not join the cluster.
 
 // ErrReplaced ends Serve of a restored peer when the other members have replaced it. Succeed then
 // prepares it to join them at the next Open.
@@ -63,13 +63,15 @@ func replaceIdentity(ctx context.Context, o Options, damage error) (err error) {
 		"with a new one", "error", damage)
 	waiting := func(why error) { o.State.Set(peerstate.State{Phase: peerstate.Starting, Why: why}) }
 	if err := retire(ctx, o, dir, old, known, waiting); err != nil {
-		return errors.Join(damage, err) // err is last, because its text ends with advice
+		// Put err last, so that the message ends with the advice in err.
+		return errors.Join(damage, err)
 	}
 	return succeed(dir, o.Logger)
 }
 
-// retire returns nil when the other members have replaced an identity with its successor. While
-// an operator's removal prevents that, it reports the reason to waiting.
+// retire asks the other members to replace this peer's old identity with a new one, and returns nil
+// when they have. If an operator has removed this peer, it passes ErrRemoved to the callback
+// waiting, and keeps asking.
 func retire(ctx context.Context, o Options, dir *datadir.Dir, old *clusterconfig.Identity,
 	known *secrets.Secrets, waiting func(why error)) error {
 	next, err := dir.PrepareSuccession(old.ID)
@@ -85,7 +87,8 @@ func retire(ctx context.Context, o Options, dir *datadir.Dir, old *clusterconfig
 func (p *Peer) awaitReplacement(ctx context.Context) error {
 	err := retire(ctx, p.opts, p.dir, p.identity, p.secrets, p.setWaiting)
 	if ctx.Err() != nil {
-		return nil // the next start asks again
+		// The peer is stopping. At its next start it asks for its replacement again.
+		return nil
 	}
 	return cmp.Or(err, ErrReplaced)
 }
@@ -100,7 +103,8 @@ func Succeed(root string, logger *slog.Logger) (err error) {
 	return succeed(dir, logger)
 }
 
-// succeed sets the consensus data aside, and puts the next identity in its place.
+// succeed moves the old consensus data out of the way, and gives the data directory its new
+// identity.
 func succeed(dir *datadir.Dir, logger *slog.Logger) error {
 	old, err := dir.Identity()
 	if err != nil {
@@ -134,8 +138,8 @@ func (p *Peer) endConsensus(err error) {
 	}
 }
 
-// awaitForeign returns consensus.ErrForeign when this peer holds changes that the cluster does not
-// know. The next start then lets a new member take its place.
+// awaitForeign returns consensus.ErrForeign when this peer turns out to have applied changes that
+// the cluster has lost. It marks the data directory, so that the peer restarts as a new member.
 func (p *Peer) awaitForeign(ctx context.Context) error {
 	select {
 	case err := <-p.foreign:
@@ -186,5 +190,6 @@ func Recover(root string, logger *slog.Logger) (id peer.ID, err error) {
 	if err := consensus.Recover(dir.Cluster(), identity.ID, logger); err != nil {
 		return identity.ID, err
 	}
-	return identity.ID, dir.MarkOriginal() // no other member has newer entries
+	// Mark the disk as an original, even if it is a copy: no member with newer log entries is left.
+	return identity.ID, dir.MarkOriginal()
 }

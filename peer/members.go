@@ -27,7 +27,7 @@ func (p *Peer) openBallot() (*genesis.Ballot, error) {
 	if err == nil || !p.consensus.HasState() {
 		return ballot, err
 	}
-	// The cluster exists, so a damaged vote is no longer needed.
+	// The vote for the first members is unreadable. Delete it, because the cluster is already founded.
 	if err := os.Remove(p.dir.Genesis()); err != nil {
 		return nil, err
 	}
@@ -56,13 +56,15 @@ func (p *Peer) openMembers(context.Context) error {
 	p.host.SetCheck(p.members.Admits)
 	p.secrets.Join(p.consensus, p.members)
 	p.secrets.Network.SetMemberCheck(func(id peer.ID) bool {
-		members, _ := p.consensus.Peers(context.Background()) // none outside a cluster
+		// Outside a cluster Peers fails, and no peer may connect with an earlier secret.
+		members, _ := p.consensus.Peers(context.Background())
 		return slices.Contains(members, id)
 	})
 	return nil
 }
 
-// listenToMembers starts serving the other peers. It must run after the parts that it depends on.
+// listenToMembers starts serving greetings and requests to join. The parts that their handlers use
+// must already be open.
 func (p *Peer) listenToMembers(context.Context) error {
 	end, err := p.members.Listen()
 	p.onClose("peer service", end)
@@ -95,7 +97,8 @@ func (o leadership) Leads() bool { return o.State.Leads() && o.membership.KnowsT
 func (p *Peer) setWaiting(why error) {
 	p.waiting.Store(&why)
 	if errors.Is(why, members.ErrRemoved) {
-		_ = p.node.PeerHost.Network().Close() // it returns no error, and may be called again
+		// Closing the node's network always returns nil, and is safe to repeat.
+		_ = p.node.PeerHost.Network().Close()
 	}
 }
 
@@ -116,7 +119,8 @@ func (p *Peer) whyOutside() error {
 		return errRestored
 	}
 	why := p.waiting.Load()
-	if why == nil || p.consensus.CaughtUp() { // nil while the consensus is being opened
+	// No reason is stored yet while the peer is still being opened.
+	if why == nil || p.consensus.CaughtUp() {
 		return nil
 	}
 	return *why
@@ -129,7 +133,8 @@ func (p *Peer) Calls() (net.Listener, http.Handler) { return p.calls, link.FromM
 // Handle adds a route for the requests of members.
 func (p *Peer) Handle(pattern string, h http.Handler) { p.routes.Handle(pattern, h) }
 
-// Transport sends HTTP requests to the member whose ID is the host of the URL; see link.Calls.
+// Transport returns a transport for HTTP requests to members. The host of a request's URL is the
+// member's ID; see link.Calls.
 func (p *Peer) Transport() http.RoundTripper { return p.calls.Transport() }
 
 // handoverLimit bounds the transfer of leadership.
@@ -162,7 +167,8 @@ func (p *Peer) watchOutages(ctx context.Context) error {
 	for syncs.Sleep(ctx, outageInterval) {
 		members, err := p.consensus.Peers(ctx)
 		if err != nil {
-			continue // outside a cluster
+			// Outside a cluster there are no members whose absence could be recorded.
+			continue
 		}
 		var away []string
 		for _, id := range members {

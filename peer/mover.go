@@ -22,7 +22,8 @@ const rebalancePath = "/node/rebalance"
 type rebalanceLine struct {
 	Transfer *wire.Move `json:"transfer,omitempty"`
 	Error    string     `json:"error,omitempty"`
-	Status   int        `json:"status,omitempty"` // of the error
+	// Status is the HTTP status that belongs to Error.
+	Status int `json:"status,omitempty"`
 }
 
 func (p *Peer) openMover(context.Context) error {
@@ -49,7 +50,8 @@ func (p *Peer) Moved() mover.Totals { return p.mover.Totals() }
 // Rebalance asks the leader to even out the members' disk usage now, see [mover.Mover.Rebalance].
 func (a API) Rebalance(ctx context.Context, dry bool, each func(wire.Move) error) error {
 	p := a.peer
-	if err := p.consensus.Barrier(ctx); err != nil { // it waits for a leader
+	// The barrier waits until there is a leader to send the request to.
+	if err := p.consensus.Barrier(ctx); err != nil {
 		return fmt.Errorf("rebalance: %w", err)
 	}
 	target := "http://" + p.consensus.Status().Leader.String() + rebalancePath + "?dry=" +
@@ -103,5 +105,6 @@ func (p *Peer) serveRebalance(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		last = rebalanceLine{Error: "rebalance: " + err.Error(), Status: httperr.Status(err)}
 	}
-	_ = send(last) // the member is gone if this fails
+	// If the final line cannot be sent, the requesting member has disconnected, so nobody can be told.
+	_ = send(last)
 }

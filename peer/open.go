@@ -34,9 +34,11 @@ import (
 )
 
 // Open starts a peer on its data directory. It locks the directory, and starts serving other peers.
-// It takes part in the cluster when Serve runs. A peer with damaged consensus data waits for the
-// others; cancelling ctx ends only that wait. A peer on a copied disk waits only briefly, and then
-// opens apart from the cluster.
+// The peer takes part in the cluster when Serve runs.
+//
+// If the consensus data is damaged, Open blocks until the other members have replaced this peer.
+// Cancelling ctx ends only that wait. On a copied disk Open waits only briefly for the replacement,
+// and then returns a restored peer, which does not join the cluster.
 func Open(ctx context.Context, o Options) (*Peer, error) {
 	o.State = cmp.Or(o.State, peerstate.New(peerstate.Starting))
 	p, damage := open(ctx, o, false)
@@ -118,7 +120,8 @@ func openSecrets(dir *datadir.Dir, o Options) (*secrets.Secrets, error) {
 		Logger: o.Logger}, secret)
 }
 
-// openLocalSettings reads the settings for the node's start.
+// openLocalSettings reads this peer's local copy of the node's settings, which the node needs to
+// start.
 func (p *Peer) openLocalSettings(context.Context) error {
 	p.localSettings = settings.OpenLocal(settings.LocalOptions{
 		File: p.dir.Settings(), Write: disk.WritePrivate, Public: p.opts.Public,
@@ -152,7 +155,8 @@ func (p *Peer) openNode(ctx context.Context) (err error) {
 func (p *Peer) openHost(context.Context) (err error) {
 	p.bandwidth = link.NewTraffic()
 	var h host.Host
-	if p.restored { // no other peer may reach it under its old identity
+	// A restored peer does not listen, because no other peer may reach it under its old identity.
+	if p.restored {
 		h, err = link.OpenCaller(libp2p.Identity(p.identity.PrivateKey), p.secrets.Network)
 	} else {
 		h, err = link.OpenHost(link.HostOptions{
@@ -227,7 +231,8 @@ func (p *Peer) openIPNS(context.Context) (err error) {
 }
 
 func (p *Peer) openSettings(context.Context) error {
-	if err := os.RemoveAll(p.dir.Scratch()); err != nil { // left over from a killed process
+	// Remove the scratch repository that a killed process may have left behind.
+	if err := os.RemoveAll(p.dir.Scratch()); err != nil {
 		return fmt.Errorf("clear scratch repository: %w", err)
 	}
 	p.settings = settings.New(settings.Options{

@@ -18,73 +18,91 @@ import (
 	"github.com/underlay/underlay/peer/shared/files"
 )
 
-// Options configure a peer. The zero value of a field means its default where one is named.
+// Options configure a peer. If a field's comment names a default, the zero value selects it.
 type Options struct {
-	Dir      string   // data directory, created when absent
-	Name     string   // human-readable name, shown in status
-	Listen   string   // host:port of the private network
-	Announce []string // host:port under which others reach it; default: the listen addresses
-	// 32 bytes shared by all peers; nil: kept in the data directory, made on first start
+	Dir  string // data directory, created when absent
+	Name string // human-readable name, shown in status
+	// Listen is the host:port on which this peer accepts connections of the private network.
+	Listen string
+	// Announce lists each host:port at which other peers reach this one. The default is the listen
+	// addresses.
+	Announce []string
+	// Secret is the cluster's secret of 32 bytes. If it is nil, the secret stored in the data
+	// directory is used. A peer without Discovery generates one at its first start.
 	Secret []byte
 
-	Discovery members.Discovery // where other peers may be; nil: this one is a cluster of one
-	// Expect is the number of first members of a new cluster; 0: one at each address of Discovery.
-	// With members.NeverFound, the peer only joins.
+	// Discovery finds the other peers' addresses. If it is nil, this peer founds a cluster alone.
+	Discovery members.Discovery
+	// Expect is the number of first members of a new cluster. 0 means one for each address of
+	// Discovery. With members.NeverFound, the peer only joins an existing cluster.
 	Expect int
-	Record *genesis.Record // decides the first members; if nil, they vote
+	// Record is an external record that decides the first members. If it is nil, the peers vote on
+	// them.
+	Record *genesis.Record
 
-	Tuning // the initial values, see Peer.Tune
+	// Tuning has the initial values of the options that Peer.Tune can change later.
+	Tuning
 
-	ReplicationMin int               // minimum number of holders of a pin; -1: every peer
-	ReplicationMax int               // maximum number of holders of a pin; -1: every peer
-	Heartbeat      time.Duration     // raft heartbeat and election time-out
-	DeadAfter      time.Duration     // how long a member may be away before it is removed; 0: forever
-	PinWorkers     int               // pins that are fetched at the same time
-	Tags           map[string]string // for placing pins, for example the zone
-	MaxVoters      int               // the most members that vote; 0: all
-	Edge           bool              // this peer neither votes nor holds pins
-	// Slot is the place in the cluster that this peer fills; empty: none in particular.
+	ReplicationMin int           // minimum number of holders of a pin; -1: every peer
+	ReplicationMax int           // maximum number of holders of a pin; -1: every peer
+	Heartbeat      time.Duration // raft heartbeat and election time-out
+	DeadAfter      time.Duration // how long a member may be away before it is removed; 0: forever
+	// PinWorkers is the number of pins that this peer fetches concurrently.
+	PinWorkers int
+	// Tags describe this peer for the choice of holders, for example its zone.
+	Tags map[string]string
+	// MaxVoters is the maximum number of voters. 0 means that all members vote.
+	MaxVoters int
+	Edge      bool // this peer neither votes nor holds pins
+	// Slot is the place in the cluster that a replacement of this peer takes over. It may be empty.
 	Slot     string
 	Machines members.Machines // facts about the peers' machines; may be nil
 
 	// State receives this peer's state, see Peer.FollowState. It may be nil.
 	State *peerstate.Tracker
 
-	// Stays keeps this peer in an empty cluster, see members.ErrJoinsOther.
+	// Stays keeps this peer in its own empty cluster when it finds another cluster, see
+	// members.ErrJoinsOther.
 	Stays bool
 
-	SitesDomain string     // its subdomains are labels of published names; may be empty
-	Public      bool       // the node joins the public IPFS network
-	Dials       reach.Rule // limits the origins of pins that the node may dial
+	// SitesDomain is the domain under which each published name has a subdomain. It may be empty.
+	SitesDomain string
+	Public      bool // the node joins the public IPFS network
+	// Dials limits which addresses the node may dial when a pin lists them as sources of its content.
+	Dials reach.Rule
 	// ConfigureIPFS is applied to the node's default configuration at every start.
 	ConfigureIPFS func(*kuboconfig.Config) error
-	// CheckIPFS returns the faults in a node configuration. A change through the API must not add any.
-	// It may be nil.
+	// CheckIPFS returns the errors in a node configuration. A change through the API is refused if it
+	// adds an error. CheckIPFS may be nil.
 	CheckIPFS    func(*kuboconfig.Config) []error
 	CloseTimeout time.Duration // bound on closing the embedded node
-	Version      string        // of this program
-	Logger       *slog.Logger
-	Tracer       trace.Tracer // nil: nothing is traced
+	// Version is the version of this program.
+	Version string
+	Logger  *slog.Logger
+	// Tracer creates the spans of this peer. If it is nil, nothing is traced.
+	Tracer trace.Tracer
 
 	// Observe receives durations and sizes of commits and disk writes.
 	Observe consensus.Observers
-	// NoteFailure, unless nil, receives cluster errors that kubo's code would lose, with the context
-	// of the request, and returns them.
+	// NoteFailure receives each cluster error that is returned into kubo's code, which would lose the
+	// error's type. It gets the request's context, and must return the error. It may be nil.
 	NoteFailure func(context.Context, error) error
 	// FilesReached lets tests abort a change to the files at one of its steps, see files.Options.
 	FilesReached func(context.Context, files.Step) error
 	// FoundingReached lets tests stop a peer before it founds the cluster.
 	FoundingReached func(context.Context) error
 
-	// Fatal must terminate the process. It is called when this peer can no longer keep its promises,
-	// for example after a failed sync of its log.
+	// Fatal must terminate the process. It is called when this peer cannot continue safely, for
+	// example after a failed sync of its log.
 	Fatal func(error)
 }
 
 // Tuning is the part of the options that may change while the peer runs.
 type Tuning struct {
-	AckReplicas int           // number of holders of an acknowledged pin
-	AckTimeout  time.Duration // how long a holder may make no progress before the request fails
+	// AckReplicas is the number of holders that must have a pin before it is acknowledged.
+	AckReplicas int
+	// AckTimeout is how long a request to pin waits for a holder that makes no progress.
+	AckTimeout time.Duration
 	// DrainDelay is how long load balancers need to notice a failed health check.
 	DrainDelay time.Duration
 	// RepinAfter is how long a member may be away before its pins get other holders; 0: forever.
@@ -93,7 +111,7 @@ type Tuning struct {
 	VerifyEvery time.Duration // time in which every block is checked once; 0: never
 }
 
-// Tune changes these options. Any goroutine may call it.
+// Tune replaces the peer's Tuning. Any goroutine may call it.
 func (p *Peer) Tune(t Tuning) {
 	p.tuning.Store(&t)
 	if p.keeper != nil {

@@ -23,33 +23,36 @@ import (
 	"github.com/underlay/underlay/peer/shared/settings"
 )
 
-// API returns the cluster's Go API. It belongs to the peer.
+// The peer owns the parts that the methods in this file return. Callers must not close them.
+
+// API returns the cluster's Go API.
 func (p *Peer) API() API {
 	return API{p.pinset, p.holdings, p.reconciler, p.members, p.secrets, p}
 }
 
-// Replicated returns the state that all members share. It belongs to the peer.
+// Replicated returns the state that all members share.
 func (p *Peer) Replicated() *consensus.Consensus { return p.consensus }
 
 // Options returns the options that the peer was opened with.
 func (p *Peer) Options() Options { return p.opts }
 
-// Pinset returns the cluster's pins. They belong to the peer.
+// Pinset returns the cluster's pins.
 func (p *Peer) Pinset() *pins.Pinset { return p.pinset }
 
-// LocalPins returns the pins of this peer's node. They belong to the peer.
+// LocalPins returns the local pins of this peer's node.
 func (p *Peer) LocalPins() *ipfs.LocalPins { return p.localPins }
 
-// Secrets returns the cluster's secret and data keys, which seal values. They belong to the peer.
+// Secrets returns the cluster's secret, and the keys that encrypt sealed values.
 func (p *Peer) Secrets() *secrets.Secrets { return p.secrets }
 
-// SharedKeys returns the cluster's private keys. They belong to the peer.
+// SharedKeys returns the private keys of the cluster's IPNS names.
 func (p *Peer) SharedKeys() *keys.Keys { return p.keys }
 
-// nodeIDs lists the IDs of the members' nodes, as far as this peer has met them.
+// nodeIDs lists the IDs of the members' nodes. It omits members that have not greeted this peer.
 func (p *Peer) nodeIDs(ctx context.Context) []peer.ID {
 	nodes := []peer.ID{p.node.Identity}
-	ids, _ := p.consensus.Peers(ctx) // none outside a cluster
+	// Outside a cluster Peers fails, and only this peer's node is listed.
+	ids, _ := p.consensus.Peers(ctx)
 	for _, id := range ids {
 		if node := p.members.LastKnown(ctx, id).IPFS; node != "" {
 			nodes = append(nodes, node)
@@ -61,16 +64,16 @@ func (p *Peer) nodeIDs(ctx context.Context) []peer.ID {
 // Audit returns the cluster's audit log.
 func (p *Peer) Audit() *events.AuditLog { return events.NewAuditLog(p.consensus) }
 
-// IPNS returns the resolver of the cluster's names. It belongs to the peer.
+// IPNS returns the resolver of the cluster's names.
 func (p *Peer) IPNS() *ipns.Service { return p.ipns }
 
-// Node is the embedded IPFS node with its own local pins. It resolves and publishes names through
-// the cluster. It belongs to the peer.
+// Node returns the embedded IPFS node. Its pins are this peer's local pins, but it resolves and
+// publishes names through the cluster.
 func (p *Peer) Node() *core.IpfsNode { return p.ipns.Node() }
 
-// Keys returns the cluster's keystore and the key called self, as the owner of ctx sees them. They
-// include every change acknowledged before the call. If renames is set, the keystore renames a key
-// atomically.
+// Keys returns the cluster's keystore and the IPNS key "self", as the account of ctx sees them.
+// They include every change acknowledged before the call. If renames is set, the keystore renames a
+// key atomically.
 func (p *Peer) Keys(ctx context.Context, renames bool) (keystore.Keystore, crypto.PrivKey, error) {
 	ring, err := p.keys.Open(ctx)
 	if err != nil {
@@ -82,7 +85,8 @@ func (p *Peer) Keys(ctx context.Context, renames bool) (keystore.Keystore, crypt
 	return ring.Keystore, ring.Self, nil
 }
 
-// MeansSelf reports whether a key's name is an alias of self, see [ipns.Service.MeansSelf].
+// MeansSelf reports whether a key's name is an alias of the IPNS key "self", see
+// [ipns.Service.MeansSelf].
 func (p *Peer) MeansSelf(ctx context.Context, key string) bool {
 	return p.ipns.MeansSelf(ctx, key)
 }
@@ -93,23 +97,24 @@ func (p *Peer) UncachedNames() (namesys.NameSystem, error) { return p.ipns.Uncac
 // Settings returns the shared settings of all peers' nodes.
 func (p *Peer) Settings() *settings.Settings { return p.settings }
 
-// Files returns this peer's part in the cluster's mutable file system. It belongs to the peer.
+// Files returns this peer's copy of the cluster's mutable file system.
 func (p *Peer) Files() *files.Files { return p.files }
 
-// Public returns this peer's part in the public IPFS network. It belongs to the peer.
+// Public returns the service that connects this peer to the public IPFS network.
 func (p *Peer) Public() *publicnet.Service { return p.public }
 
-// Prefetcher copies running uploads to their future holders. It belongs to the peer.
+// Prefetcher returns the service that copies running uploads to their future holders.
 func (p *Peer) Prefetcher() *prefetch.Prefetcher { return p.prefetcher }
 
-// Events returns the events of the cluster. They belong to the peer.
+// Events returns the feed of the cluster's events.
 func (p *Peer) Events() *events.Feed {
 	return events.NewFeed(events.FeedOptions{
 		Log: p.consensus, MemberNames: p.MemberNames, Follow: p.holdings.Follow,
 	})
 }
 
-// UnfinishedPins lists the outstanding work on this peer; see reconcile.Reconciler.
+// UnfinishedPins lists the CIDs whose pinning or unpinning on this peer has not finished; see
+// reconcile.Reconciler.
 func (p *Peer) UnfinishedPins(filter api.TrackerStatus, from api.Cid, backward bool,
 	limit int) (cids []api.Cid, scanning bool) {
 	return p.reconciler.UnfinishedPins(filter, from, backward, limit)

@@ -39,28 +39,31 @@ import (
 
 // Peer is one running cluster peer. Its methods may be called from any goroutine.
 type Peer struct {
-	opts     Options
-	logger   *slog.Logger
-	requests *slog.Logger // for the other peers' requests
+	opts   Options
+	logger *slog.Logger
+	// requests is the logger for the requests between peers.
+	requests *slog.Logger
 	started  time.Time
 
-	dir        *datadir.Dir
-	identity   *clusterconfig.Identity
-	secrets    *secrets.Secrets
-	node       *core.IpfsNode
-	host       *link.Admission
-	bandwidth  *link.Traffic
-	work       disk.Work
-	consensus  *consensus.Consensus
-	keys       *keys.Keys
-	ipns       *ipns.Service
-	sites      Sites // nil until UseSites
+	dir       *datadir.Dir
+	identity  *clusterconfig.Identity
+	secrets   *secrets.Secrets
+	node      *core.IpfsNode
+	host      *link.Admission
+	bandwidth *link.Traffic
+	work      disk.Work
+	consensus *consensus.Consensus
+	keys      *keys.Keys
+	ipns      *ipns.Service
+	// sites is the feature for published names. It is nil until UseSites is called.
+	sites      Sites
 	localPins  *ipfs.LocalPins
 	keeper     *ipfs.Keeper
 	connector  *ipfs.Connector
 	reconciler *reconcile.Reconciler
 	calls      *link.Calls
-	routes     http.ServeMux // for the requests of members
+	// routes has the handlers for the HTTP requests of members.
+	routes     http.ServeMux
 	files      *files.Files
 	public     *publicnet.Service
 	prefetcher *prefetch.Prefetcher
@@ -78,28 +81,32 @@ type Peer struct {
 	localSettings *settings.Local
 	settings      *settings.Settings
 
-	restored     bool       // runs on a copied disk, apart from the cluster; see identity.go
-	startedEmpty bool       // started without cluster data
+	// restored is set if the peer runs on a copied disk, and so does not join the cluster.
+	restored bool
+	// startedEmpty is set if the peer had no cluster data when it was opened.
+	startedEmpty bool
 	foreign      chan error // passes a consensus.ErrForeign to awaitForeign
 
 	waiting atomic.Pointer[error] // why this peer is in no cluster yet
 
-	closers   []closer // in the order of opening
+	// closers close the open parts. They are listed in the order in which the parts were opened.
+	closers   []closer
 	closeOnce sync.Once
 	closeErr  error
 }
 
-// closer closes one part. The name is for its error.
+// closer closes one part of the peer. Its name identifies the part in an error message.
 type closer struct {
 	name  string
 	close func() error
 }
 
 // Serve finds the other peers, founds or rejoins the cluster and follows its pinset until ctx ends.
-// It returns an error when the configuration makes that impossible. After consensus.ErrForeign, the
-// next Open makes this peer a new member; after ErrReplaced, Succeed does. After
-// members.ErrReadmitted it only needs another Open. The peer keeps serving other peers until Close.
-// All this work acts for the operator.
+// It does this work with the operator's rights, and fails if the configuration makes it impossible.
+// The peer keeps serving other peers until Close.
+//
+// After consensus.ErrForeign or members.ErrReadmitted, close the peer and open it again. After
+// ErrReplaced, call Succeed in between.
 func (p *Peer) Serve(ctx context.Context) error {
 	ctx = consensus.AsOperator(ctx)
 	if p.restored {
@@ -158,8 +165,8 @@ func (p *Peer) Consensus() consensus.Status { return p.consensus.Status() }
 // readyLag is how long this peer stays ready without a message from the leader.
 func (p *Peer) readyLag() time.Duration { return 3 * p.opts.Heartbeat }
 
-// Ready returns nil when this peer is a recorded, caught-up member of a cluster with a leader, and
-// otherwise the reason.
+// Ready returns nil if this peer has caught up, is in contact with a leader, and has its record in
+// the address book. Otherwise the error gives the reason.
 func (p *Peer) Ready() error {
 	switch status := p.consensus.Status(); {
 	case !p.consensus.CaughtUp(), p.whyRemoved() != nil:

@@ -23,8 +23,8 @@ func (p *Peer) openPrefetcher(context.Context) error {
 	return nil
 }
 
-// earlyHolders selects the holders that fetch an upload while it runs. It takes only as many as an
-// acknowledgement needs, because more of them would slow it down.
+// earlyHolders selects the holders that fetch an upload's blocks while it is still running. It
+// selects only as many as must acknowledge the upload, because more would slow it down.
 func (p *Peer) earlyHolders(holders []peer.ID) []peer.ID {
 	needed := p.tuning.Load().AckReplicas
 	if slices.Contains(holders, p.ID()) {

@@ -30,7 +30,8 @@ func (p *Peer) openPublic(context.Context) (err error) {
 // servePublic keeps the node in the public network, and announces content there, until ctx ends.
 func (p *Peer) servePublic(ctx context.Context) error {
 	if !p.opts.Public {
-		return p.selectAnnounced(ctx) // the operator may have a DHT of their own
+		// A node outside the public network still announces content, because it may be in a private DHT.
+		return p.selectAnnounced(ctx)
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return p.selectAnnounced(ctx) })
@@ -39,7 +40,8 @@ func (p *Peer) servePublic(ctx context.Context) error {
 		return nil
 	})
 	g.Go(func() error {
-		_ = p.reconciler.Follow(ctx, func(c reconcile.Change) error { // returns only when ctx ends
+		// Follow returns only when ctx ends, so its error is not a failure.
+		_ = p.reconciler.Follow(ctx, func(c reconcile.Change) error {
 			if c.Status == api.TrackerStatusPinned {
 				p.public.Pinned(c.Cid.Cid)
 			}
@@ -55,7 +57,8 @@ func (p *Peer) servePublic(ctx context.Context) error {
 func (p *Peer) selectAnnounced(ctx context.Context) error {
 	select {
 	case <-p.consensus.Ready(ctx):
-		_ = p.files.CatchUp(ctx) // on failure the next round announces the rest
+		// If the files cannot be fetched now, their missing blocks are announced in a later daily round.
+		_ = p.files.CatchUp(ctx)
 	case <-ctx.Done():
 	}
 	if ctx.Err() == nil {
@@ -67,7 +70,8 @@ func (p *Peer) selectAnnounced(ctx context.Context) error {
 	return nil
 }
 
-// publicVitals returns nil on a private peer.
+// publicVitals describes the node in the public IPFS network. It returns nil if the node does not
+// join that network.
 func (p *Peer) publicVitals() *wire.PublicVitals {
 	if !p.opts.Public {
 		return nil

@@ -16,9 +16,9 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// removals lists the members whose removal this peer is checking. A peer adds to its own list
-// before it reads the lists of the other peers. Of two concurrent removals, at least one thus sees
-// the other, so they never rely on each other's copies.
+// removals lists the members whose removal this peer is checking. A peer adds a member to its own
+// list before it reads the other peers' lists. Of two concurrent removals, at least one thus sees
+// the other, so two members that hold a pin's last copies cannot both be removed.
 type removals struct {
 	running   *link.Question[struct{}, []peer.ID]
 	withFiles *link.Question[struct{}, bool]
@@ -37,8 +37,8 @@ func (p *Peer) openRemovals(context.Context) error {
 	return nil
 }
 
-// removalTime is how long a withdrawn peer waits for its removal, after the drain delay. If it is
-// still a member then, its health checks pass again.
+// removalTime is how long a peer keeps failing its health checks after Tuning.DrainDelay, while it
+// waits for its removal. If it is still a member then, the checks pass again.
 const removalTime = 30 * time.Second
 
 // withdraw fails this peer's health checks, and returns how long load balancers need to notice.
@@ -60,7 +60,8 @@ func (p *Peer) awaitWithdrawal(ctx context.Context, id peer.ID) error {
 	if m, _ := cluster.Member(id); !m.Draining || m.Presence != placement.Alive {
 		return nil
 	}
-	// Check first, so that a refused removal does not take the peer out of the load balancers.
+	// Check that the removal is allowed before the member starts failing its health checks. A refused
+	// removal then does not take it out of the load balancers.
 	if err := p.members.AwaitOtherVoters(ctx, id); err != nil {
 		return fmt.Errorf("remove peer %s: %w", id, err)
 	}
@@ -93,9 +94,9 @@ func (r *removals) announce(id peer.ID) (done func()) {
 	}
 }
 
-// PeerRemove removes a member at an operator's request. The peer cannot rejoin on its own. Without
-// force, a connected member stays if it has the last copy of a pin or of the files, and a draining
-// one first gets its drain delay.
+// PeerRemove removes a member at an operator's request. The peer cannot rejoin on its own. Unless
+// force is set, it refuses to remove a connected member that has the last copy of a pin or of the
+// files. Unless force is set, it also gives load balancers time to stop using a draining member.
 func (a API) PeerRemove(ctx context.Context, id peer.ID, force bool) error {
 	p := a.peer
 	defer p.removals.announce(id)()
@@ -118,7 +119,9 @@ func (p *Peer) checkDispensable(ctx context.Context, id peer.ID) error {
 	}
 	name := id.String()
 	var leaving []peer.ID
-	for _, answer := range answers { // an unreachable peer cannot finish a removal anyway
+	// Ignore the members that do not answer: an unreachable peer cannot finish a removal that it has
+	// begun.
+	for _, answer := range answers {
 		leaving = append(leaving, answer.Value...)
 		if answer.ID == id {
 			name = answer.Label()
@@ -154,7 +157,8 @@ func (p *Peer) checkFilesElsewhere(ctx context.Context, name string, leaving []p
 		"another one has fetched them", name)
 }
 
-// ForceAdvice ends the message of each refused removal that force=true overrides.
+// ForceAdvice is the last part of the error message when a removal is refused, but force=true would
+// allow it.
 const ForceAdvice = ", or use force=true to remove it anyway"
 
 // keepMember returns the error for a refused removal.

@@ -25,8 +25,8 @@ func (p *Peer) registerResources(context.Context) error {
 	return p.pinset.Register(privateKeys{p.keys})
 }
 
-// HandOver gives all resources of an account to another one, and counts them by kind. The
-// operator's account is "". The owner of ctx must have no quota.
+// HandOver gives all resources of an account to another one, and returns their number by kind. The
+// operator's account is "". The account that ctx acts for must have no quota.
 func (p *Peer) HandOver(ctx context.Context, from string,
 	to consensus.Owner) (map[string]int, error) {
 	counts := make(map[string]int)
@@ -54,13 +54,13 @@ func (t fileTrees) Roots(ctx context.Context, f func(pins.Root) error) error {
 	})
 }
 
-// Restoring implements restore.Keeper. It only counts the trees.
+// Restoring implements restore.Keeper. Its rules only count the file trees for a dry run's report.
 func (fileTrees) Restoring(context.Context, restore.Source) (restore.Rules, error) {
 	return restore.Describing(func(string, []byte) (kind, name string) { return "file trees", "" },
 		space.Files), nil
 }
 
-// privateKeys are the keys of IPNS names. They keep no content.
+// privateKeys makes the keys of IPNS names a kind of resource. A key has no claims on pins.
 type privateKeys struct{ *keys.Keys }
 
 func (privateKeys) Kind() pins.Kind { return pins.Kind{Name: "keys", One: "a key"} }

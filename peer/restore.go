@@ -11,11 +11,11 @@ import (
 // RestoreRequest describes a restore.
 type RestoreRequest = restore.Request
 
-// Accounts is the part of the feature for accounts that a restore needs.
+// Accounts has the methods of the accounts feature that a restore needs.
 type Accounts = restore.Accounts
 
-// Restore restores a backup or one thing in it, or adds the pins of an export from IPFS Cluster,
-// see [restore.Run]. After an error it may be repeated.
+// Restore restores a backup, or one item in it such as a bucket. It can also add the pins of an
+// export from IPFS Cluster, see [restore.Run]. After an error it may be repeated.
 func (p *Peer) Restore(ctx context.Context, r RestoreRequest) (wire.Restored, error) {
 	return restore.Run(ctx, restore.Cluster{State: p.consensus, Pins: p.pinset, Secrets: p.secrets,
 		Keepers:  []restore.Keeper{denylist.Keeper{}, p.ipns, p.settings},

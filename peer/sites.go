@@ -16,12 +16,13 @@ import (
 type Sites interface {
 	// Get looks up a name by its label, host name or key.
 	Get(ctx context.Context, address string) (wire.Name, error)
-	// Follow commits the operations that store a new IPNS record, together with the version that the
-	// record adds to its name.
+	// Follow commits ops, which store a new IPNS record. In the same commit it adds the record's
+	// target as a version of the published name.
 	Follow(ctx context.Context, name boxoipns.Name, to path.Path, ops []pinset.Op) error
 }
 
-// UseSites connects the published names. It must be called before the peer gets requests.
+// UseSites gives the peer the feature for published names. It must be called before the peer gets
+// requests.
 func (p *Peer) UseSites(sites Sites) { p.sites = sites }
 
 // followName commits a new IPNS record, see Sites.

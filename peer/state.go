@@ -21,12 +21,20 @@ func leaderPatience(o Options) time.Duration { return max(leastPatience, 5*o.Hea
 
 // phaseFacts are the observations that determine the phase of an open peer.
 type phaseFacts struct {
-	removed    bool // an operator has removed it, so its rules stay outdated
-	restored   bool // runs on a copied disk
-	complete   bool // has caught up on this disk, perhaps in an earlier run
-	caughtUp   bool // has caught up in this run
-	leader     bool // knows a leader
-	leaderless bool // has known no leader for longer than leaderPatience
+	// removed is set if an operator has removed the peer, which then learns of no new credentials or
+	// denials.
+	removed bool
+	// restored is set if the peer runs on a copied disk.
+	restored bool
+	// complete is set if the peer has ever caught up with a leader on this disk, even in an earlier
+	// run.
+	complete bool
+	// caughtUp is set if the peer has caught up with a leader since its start.
+	caughtUp bool
+	// leader is set if the peer knows a leader.
+	leader bool
+	// leaderless is set if the peer has known no leader for at least leaderPatience.
+	leaderless bool
 }
 
 // nextPhase returns the peer's phase, given its previous one.
@@ -40,7 +48,8 @@ func (f phaseFacts) nextPhase(before peerstate.Phase) peerstate.Phase {
 		return peerstate.Restored
 	case f.caughtUp && f.leader:
 		return peerstate.Ready
-	// Stay in NoMajority while catching up, because CatchingUp would stop serving content.
+	// A peer that was in NoMajority stays there until it has caught up, because in the phase
+	// CatchingUp it would stop serving content.
 	case f.leaderless, before == peerstate.NoMajority:
 		return peerstate.NoMajority
 	case f.caughtUp:
@@ -54,13 +63,15 @@ var errNeverCaughtUp = fmt.Errorf("%w, and this peer has not caught up with it o
 	"of its peers must run and reach each other", consensus.ErrNoLeader)
 
 // FollowState keeps Options.State up to date until ctx ends. The caller runs it alongside Serve, as
-// soon as its listeners can answer. enforce must put this peer's applied rules into force. It is
-// called once, after the peer has caught up and before it is ready.
+// soon as its listeners can answer. The callback enforce must activate the credentials and denials
+// that this peer has applied. It is called once, after the peer has caught up and before it is
+// ready.
 func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) error) error {
 	tick := time.NewTicker(stateInterval)
 	defer tick.Stop()
 	catchesUp := p.consensus.Ready(ctx)
-	// Count ticks and not elapsed time, so that a suspension of the process does not count as waiting.
+	// waited is the time without a leader. It counts ticks and not elapsed time, so that a suspension
+	// of the process does not add to it.
 	for waited := time.Duration(0); ; {
 		f := phaseFacts{removed: p.whyRemoved() != nil, restored: p.restored,
 			complete: p.consensus.Complete(), caughtUp: p.consensus.CaughtUp(),

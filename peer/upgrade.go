@@ -16,7 +16,8 @@ func (p *Peer) FinishUpgrade(ctx context.Context) (wire.Upgrade, error) {
 	if err := p.members.FinishUpgrade(ctx); err != nil {
 		return wire.Upgrade{}, err
 	}
-	if err := p.consensus.Barrier(ctx); err != nil { // so that this peer has applied the record
+	// Wait until this peer has applied the finish of the upgrade, so that the result shows it.
+	if err := p.consensus.Barrier(ctx); err != nil {
 		return wire.Upgrade{}, err
 	}
 	return p.members.Upgrade(ctx)

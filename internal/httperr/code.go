@@ -11,7 +11,7 @@ import (
 // Code is the kind of an error. Package api lists all codes.
 type Code = wire.ErrorCode
 
-// The codes for packages that must not import package api, such as consensus.
+// These codes are repeated here for packages that must not import package api, such as consensus.
 const (
 	Invalid        = wire.CodeInvalid
 	NoLeader       = wire.CodeNoLeader
@@ -28,8 +28,8 @@ func NeedsForce(err error) error {
 	return With(http.StatusConflict, WithCode(wire.CodeNeedsForce, err))
 }
 
-// CodeOf returns the specific code that err or one of its causes has, or "". An error type has a
-// code through a method ErrorCode() Code. A syscall.ENOSPC has the code NoRoom.
+// CodeOf returns the code of err or of an error that it wraps, or "". An error type provides a code
+// with a method ErrorCode() Code. A syscall.ENOSPC has the code NoRoom.
 func CodeOf(err error) Code {
 	var own interface{ ErrorCode() Code }
 	switch {

@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// trustAnswered is how long a stream takes new calls after a frame has arrived on it. It is no
-	// longer than the members need to notice a frozen peer.
+	// trustAnswered is how long a stream takes new calls after a frame has arrived on it. It must not
+	// exceed the time after which package members treats a peer without greetings as frozen.
 	trustAnswered = 3 * time.Second
 	// trustNew is how long a new stream takes calls before its first frame arrives.
 	trustNew = 250 * time.Millisecond
-	// cancelDelay is how long an abandoned call may still run before its handler is cancelled. Most
-	// finish sooner, which saves a message.
+	// cancelDelay is how long the client waits after a caller has given up, before it cancels the
+	// handler. Most handlers finish within this time, which saves the cancel frame.
 	cancelDelay = 250 * time.Millisecond
 )
 
@@ -28,33 +28,39 @@ var errRetired = errors.New("the stream is no longer used")
 
 // client is the calling end of a kept stream.
 type client struct {
-	out    *outbox
-	places chan struct{} // semaphore: one token for each open call
+	out *outbox
+	// callSlots is a semaphore with one token for each open call.
+	callSlots chan struct{}
 
 	mu           sync.Mutex
 	trustedUntil time.Time
-	retired      bool // the stream takes no new calls, and ends after its last one
-	reserved     int  // calls that are open or wait for a token of places
-	last         uint64
-	open         map[uint64]*call // by number
+	// retired is set once the stream takes no new calls. The stream ends after its last call.
+	retired bool
+	// reserved is the number of calls that are open, or that wait because maxCalls are open.
+	reserved int
+	last     uint64
+	// open has the calls that wait for their last frame, by call number.
+	open map[uint64]*call
 }
 
-// call is the caller's state of one call. The lock of its client guards unread, final and
-// abandoned.
+// call is the caller's state of one call. client.mu guards its fields unread, final and abandoned.
 type call struct {
-	client  *client
-	number  uint64
-	batch   uint64        // number of the outbox batch that has the request
-	changed chan struct{} // has a token after a frame has arrived
+	client *client
+	number uint64
+	// batch is the number of the outbox's write batch that contains the request.
+	batch uint64
+	// changed wakes the caller when a frame of this call has arrived.
+	changed chan struct{}
 
-	unread    []byte      // bytes of a feed that the caller has not read
-	final     frame       // the frame that ended the call; its kind is 0 until then
-	abandoned *time.Timer // cancels the handler
+	unread []byte // bytes of a feed that the caller has not read
+	final  frame  // the frame that ended the call; its kind is 0 until then
+	// abandoned is the timer that cancels the handler after the caller has given up.
+	abandoned *time.Timer
 }
 
 // newClient returns the client of a new stream, reserved for one call. The caller must call run.
 func newClient(ctx context.Context, stream network.Stream) *client {
-	return &client{out: newOutbox(ctx, stream), places: make(chan struct{}, maxCalls), reserved: 1,
+	return &client{out: newOutbox(ctx, stream), callSlots: make(chan struct{}, maxCalls), reserved: 1,
 		trustedUntil: time.Now().Add(trustNew), open: make(map[uint64]*call)}
 }
 
@@ -81,7 +87,8 @@ func (c *client) receive(f frame) error {
 	defer c.mu.Unlock()
 	c.trustedUntil = time.Now().Add(trustAnswered)
 	to := c.open[f.call]
-	if to == nil { // the call was cancelled
+	// Drop a frame for a call that is no longer open, because the caller has cancelled it.
+	if to == nil {
 		return nil
 	}
 	switch f.kind {
@@ -98,8 +105,8 @@ func (c *client) receive(f frame) error {
 	return nil
 }
 
-// reserve reports whether the stream takes another call. If so, the caller must call begin. If not,
-// the stream is retired.
+// reserve reports whether the stream takes another call. After true, the caller must call begin.
+// After false, the stream takes no more calls, and ends after its last open one.
 func (c *client) reserve() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -122,7 +129,7 @@ func (c *client) endIfUnused() {
 // abandon.
 func (c *client) begin(ctx context.Context, body []byte) (_ *call, err error) {
 	select {
-	case c.places <- struct{}{}:
+	case c.callSlots <- struct{}{}:
 	case <-c.out.ctx.Done():
 		err = errors.New("its stream has ended")
 	case <-ctx.Done():
@@ -142,18 +149,18 @@ func (c *client) begin(ctx context.Context, body []byte) (_ *call, err error) {
 	return sent, nil
 }
 
-// remove unregisters an open call, and frees its token of places. The caller holds the lock.
+// remove unregisters an open call, so that another call may begin. The caller must hold c.mu.
 func (c *client) remove(done *call) {
 	if done.abandoned != nil {
 		done.abandoned.Stop()
 	}
 	delete(c.open, done.number)
-	<-c.places
+	<-c.callSlots
 	c.reserved--
 	c.endIfUnused()
 }
 
-// abandon cancels the call's handler soon, unless the call has ended.
+// abandon cancels the call's handler after cancelDelay, unless the call has ended by then.
 func (s *call) abandon() {
 	c := s.client
 	c.mu.Lock()
@@ -171,12 +178,14 @@ func (s *call) abandon() {
 	})
 }
 
-// next waits for unread bytes of a feed, or for the end of the call. At the end it returns the
-// reply and done, or an error.
+// next returns the unread bytes of a feed, or waits for more. When the call has ended, it returns
+// the reply with done set, or the call's error.
 func (s *call) next(ctx context.Context) (data []byte, done bool, err error) {
 	c := s.client
 	for {
-		ended := c.out.ctx.Err() != nil // read first, so that no frame before the end is missed
+		// Check for the end of the stream before reading the call's state. In the other order, a frame
+		// that arrives just before the end could be missed.
+		ended := c.out.ctx.Err() != nil
 		c.mu.Lock()
 		unread, final := s.unread, s.final
 		s.unread = nil
@@ -202,8 +211,8 @@ func (s *call) next(ctx context.Context) (data []byte, done bool, err error) {
 	}
 }
 
-// lost returns the error of a call whose stream has ended. It does not wrap the cause, because the
-// caller could mistake that for the end of a feed or of its own context.
+// lost returns the error of a call whose stream has ended. It does not wrap the stream's error,
+// because the caller could mistake that for the end of a feed, or for its own context's error.
 func (s *call) lost() error {
 	out := s.client.out
 	if out.mayHaveSent(s.batch) {

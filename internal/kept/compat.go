@@ -18,7 +18,8 @@ import (
 
 // fallback makes one call on a new stream of an older protocol.
 type fallback[Q, A any] struct {
-	protocol protocol.ID // empty: there is none
+	// protocol is the older protocol. It is empty if the call has no fallback.
+	protocol protocol.ID
 	call     func(context.Context, network.Stream, Q) (A, error)
 }
 
@@ -30,14 +31,15 @@ func (e *Endpoint) offer(old protocol.ID) []protocol.ID {
 	return []protocol.ID{e.protocol, old}
 }
 
-// FallBack sets the way to call a peer that speaks only an older protocol. call gets a new stream
-// of that protocol, and must close it. FallBack must precede the first Call.
+// FallBack sets the function that calls a peer that speaks only an older protocol. The function
+// gets a new stream of that protocol, and must close it. FallBack must precede the first Call.
 func (m *Method[Q, A]) FallBack(old protocol.ID,
 	call func(context.Context, network.Stream, Q) (A, error)) {
 	m.old = fallback[Q, A]{old, call}
 }
 
-// FallBack is like Method.FallBack. open must close the stream when its context ends.
+// FallBack sets the function that opens the feed on a peer that speaks only an older protocol. The
+// function gets a new stream of that protocol, and must close it when its context ends.
 func (f *Feed[Q]) FallBack(old protocol.ID,
 	open func(context.Context, network.Stream, Q) (io.Reader, error)) {
 	f.old = fallback[Q, io.Reader]{old, open}
@@ -54,7 +56,8 @@ func (m *Method[Q, A]) FallBackToGorpc(old protocol.ID, service, name string) {
 // CallGorpc makes one gorpc call on a new stream, and closes the stream.
 func CallGorpc[A any](ctx context.Context, s network.Stream, service, name string,
 	in any) (none A, _ error) {
-	out := new(A) // gorpc may still write to it after an error
+	// The reply is decoded into its own variable, because gorpc may still write to it after an error.
+	out := new(A)
 	client := rpc.NewClient(streamHost{stream: s}, s.Protocol())
 	if err := client.CallContext(ctx, s.Conn().RemotePeer(), service, name, in, out); err != nil {
 		return none, err
@@ -62,11 +65,12 @@ func CallGorpc[A any](ctx context.Context, s network.Stream, service, name strin
 	return *out, nil
 }
 
-// streamHost gives gorpc's client a stream that is already open. That client uses only these two
-// methods.
+// streamHost is a host.Host that gives gorpc's client a stream that is already open. It implements
+// only ID and NewStream, because that client calls nothing else.
 type streamHost struct {
-	host.Host // nil
-	stream    network.Stream
+	// The embedded Host is nil, and only completes the interface.
+	host.Host
+	stream network.Stream
 }
 
 // ID implements host.Host.

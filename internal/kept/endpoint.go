@@ -24,20 +24,27 @@ const (
 // Endpoint serves the methods and feeds of one protocol, and calls those of other peers. After
 // Listen, any goroutine may use it.
 type Endpoint struct {
-	host      host.Host
-	protocol  protocol.ID
-	handlers  map[string]handler // by name; constant after Listen
+	host     host.Host
+	protocol protocol.ID
+	// handlers has the handler of each method and feed, by name. It does not change after Listen.
+	handlers  map[string]handler
 	listening bool
 
-	open     context.Context // for handlers and outgoing streams; Close cancels it first
-	shut     context.CancelFunc
-	drained  context.Context // ends when Close has waited for the handlers
-	drain    context.CancelFunc
-	flushing context.Context // for incoming streams; Close cancels it last
+	// open is the context of the handlers and of the outgoing streams. Close cancels it at once.
+	open context.Context
+	shut context.CancelFunc
+	// drained is cancelled by Close when all handlers have returned.
+	drained context.Context
+	drain   context.CancelFunc
+	// flushing is the context of the incoming streams. Close cancels it when their last replies are
+	// sent, or after flushTimeout.
+	flushing context.Context
 	abort    context.CancelFunc
 
-	running syncs.Gate // the goroutines of handlers
-	streams syncs.Gate // the goroutines that read and write streams
+	// running tracks the goroutines of the handlers, so that Close can wait for them.
+	running syncs.Gate
+	// streams tracks the goroutines that read and write streams, so that Close can wait for them.
+	streams syncs.Gate
 
 	mu      sync.Mutex
 	clients map[route]*client // the streams that take new calls
@@ -45,8 +52,9 @@ type Endpoint struct {
 
 // route selects the kept stream of a call.
 type route struct {
-	to    peer.ID
-	large bool // see largeRequest
+	to peer.ID
+	// large is set for requests above largeRequest, which have a stream of their own.
+	large bool
 }
 
 // NewEndpoint returns an endpoint whose handlers get the values of ctx. The caller adds its methods
@@ -83,9 +91,9 @@ func (e *Endpoint) Close() {
 	e.abort()
 }
 
-// begin sends a call, whose body has the method's name and the request. If the peer chooses the
-// protocol old instead, begin sends nothing and returns the new stream. All errors wrap
-// ErrNotDelivered.
+// begin sends a call, whose body has the method's name and the request. If the other peer speaks
+// only the given older protocol, begin sends nothing, and returns a new stream of that protocol.
+// All errors wrap ErrNotDelivered.
 func (e *Endpoint) begin(ctx context.Context, to peer.ID, body []byte,
 	old protocol.ID) (*call, network.Stream, error) {
 	switch {
@@ -119,8 +127,8 @@ func (e *Endpoint) begin(ctx context.Context, to peer.ID, body []byte,
 }
 
 // clientFor returns the client of a route's kept stream, reserved for one call. If the route has no
-// usable stream, it adopts the parameter opened, and sets used. It returns nil if opened is nil
-// too, or the endpoint is closed.
+// usable stream, the newly opened stream becomes its kept stream, and used is true. The client is
+// nil if no opened stream is passed in that case, or if the endpoint is closed.
 func (e *Endpoint) clientFor(r route, opened network.Stream) (_ *client, used bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -50,7 +50,8 @@ func readFailure(body []byte) error {
 	packed := httperr.Packed{Message: cmp.Or(f.Text("error text", maxErrorText), "the call failed"),
 		Code: httperr.Code(f.Text("error code", maxName)), Status: f.Count("status", maxStatus)}
 	if err := f.Err(); err != nil {
-		return fmt.Errorf("the call failed with an unreadable error: %v", err) // %v: never io.EOF
+		// Format with %v and not %w, so that a feed's reader cannot mistake the error for io.EOF.
+		return fmt.Errorf("the call failed with an unreadable error: %v", err)
 	}
 	return packed.Unpack()
 }

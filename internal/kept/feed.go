@@ -20,8 +20,9 @@ type Feed[Q any] struct {
 	old      fallback[Q, io.Reader]
 }
 
-// NewFeed is NewMethod for a feed. The writes of handle block while the caller does not read.
-// A read fails after patience without new bytes; 0 means no limit.
+// NewFeed adds a feed to an endpoint that does not listen yet. The handler's writes block while the
+// caller does not read. A read fails if no bytes arrive for the duration patience; 0 means no
+// limit.
 func NewFeed[Q any](e *Endpoint, name string, request Codec[Q], patience time.Duration,
 	handle func(ctx context.Context, in Q, reply io.Writer) error) *Feed[Q] {
 	f := &Feed[Q]{endpoint: e, name: name, request: request, patience: patience, handle: handle}
@@ -29,8 +30,9 @@ func NewFeed[Q any](e *Endpoint, name string, request Codec[Q], patience time.Du
 	return f
 }
 
-// Open returns the reply of another peer. The reader ends with io.EOF if the handler has succeeded,
-// and else with an error as in Method.Call. The caller must cancel ctx when it has finished.
+// Open calls the feed on another peer, and returns a reader of the reply. The reader ends with
+// io.EOF if the handler has succeeded, and otherwise with an error as in Method.Call. The caller
+// must cancel ctx when it has finished reading.
 func (f *Feed[Q]) Open(ctx context.Context, to peer.ID, in Q) (io.Reader, error) {
 	sent, old, err := f.endpoint.begin(ctx, to, callBody(f.name, f.request, in), f.old.protocol)
 	if err != nil {
@@ -55,7 +57,8 @@ func (f *Feed[Q]) serve(c *servedCall, request []byte) (kind uint64, body []byte
 	return kindReply, nil
 }
 
-// feedWriter sends the bytes of a feed, and blocks while the caller's credit is used up.
+// feedWriter sends the bytes of a feed. It blocks while feedWindow bytes are sent but not yet
+// acknowledged as read by the caller.
 type feedWriter struct{ call *servedCall }
 
 // Write implements io.Writer.
@@ -80,14 +83,16 @@ func (w feedWriter) Write(p []byte) (written int, _ error) {
 	return written, nil
 }
 
-// feedReader reads the bytes of a feed, and sends the handler credit for more.
+// feedReader reads the bytes of a feed. It acknowledges them with kindCredit frames, which let the
+// handler send more.
 type feedReader struct {
 	ctx      context.Context
 	call     *call
 	patience time.Duration
 
-	buffered   []byte
-	uncredited int // bytes that were taken from the call since the last credit
+	buffered []byte
+	// uncredited is the number of received bytes that no kindCredit frame has acknowledged yet.
+	uncredited int
 }
 
 // Read implements io.Reader.

@@ -34,8 +34,8 @@ func Empty() Codec[struct{}] {
 	}
 }
 
-// JSON is the codec of a message whose cost does not matter. A value that JSON cannot represent is
-// sent as an empty text, which the receiver refuses.
+// JSON returns a codec that uses JSON, for messages whose size and speed do not matter. A value
+// that JSON cannot represent is sent as an empty text, which the receiver refuses.
 func JSON[T any]() Codec[T] {
 	return Codec[T]{
 		Append: func(to []byte, message T) []byte {
@@ -56,14 +56,14 @@ type Source interface {
 }
 
 // Fields reads the fields of a binary message: numbers as uvarints, and bytes after their length.
-// After the first error it returns zero values, so callers check Err once. The parameter what of
-// its methods names the field in that error.
+// After the first error it returns zero values, so callers check Err once. Each method takes the
+// field's name, for the error message.
 type Fields struct {
 	in  Source
 	err error
 }
 
-// NewFields reads from in, and never beyond the requested fields.
+// NewFields returns a Fields that reads from a Source, and never reads beyond the requested fields.
 func NewFields(in Source) *Fields { return &Fields{in: in} }
 
 // Err returns the first error.
@@ -99,11 +99,13 @@ func (f *Fields) Count(what string, limit int) int {
 	return int(n)
 }
 
-// Bytes reads a field of AppendBytes, of at most limit bytes. An empty field is nil.
+// Bytes reads a field that AppendBytes has written, and fails if it is longer than limit bytes. An
+// empty field is nil.
 func (f *Fields) Bytes(what string, limit int) []byte {
 	length := f.Count(what, limit)
 	var raw []byte
-	for len(raw) < length { // in steps, so that a wrong length costs little memory
+	// Grow the buffer in steps, so that a corrupt length cannot cause a huge allocation.
+	for len(raw) < length {
 		step := min(length-len(raw), max(len(raw), 4<<20))
 		raw = slices.Grow(raw, step)[:len(raw)+step]
 		if _, err := io.ReadFull(f.in, raw[len(raw)-step:]); err != nil {
@@ -114,7 +116,7 @@ func (f *Fields) Bytes(what string, limit int) []byte {
 	return raw
 }
 
-// Text is Bytes for a string.
+// Text reads a field as Bytes does, and returns it as a string.
 func (f *Fields) Text(what string, limit int) string { return string(f.Bytes(what, limit)) }
 
 // AppendBytes appends the length of a field, and the field.

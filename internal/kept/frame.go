@@ -10,17 +10,25 @@ import (
 
 // The kinds of frames from the caller.
 const (
-	kindCall   = 1 // body: the name of the method with its length, and the request
-	kindCancel = 2 // the caller has given up
-	kindCredit = 3 // the caller has read another creditBytes of a feed
+	// kindCall begins a call. Its body is the method's name, prefixed with its length, and then the
+	// request.
+	kindCall = 1
+	// kindCancel cancels the handler, because the caller has given up.
+	kindCancel = 2
+	// kindCredit lets a feed's handler send another creditBytes, because the caller has read as many.
+	kindCredit = 3
 )
 
 // The kinds of frames to the caller. All but kindPart end their call.
 const (
-	kindPart    = 4 // body: the next bytes of a feed
-	kindReply   = 5 // body: the reply, which is empty for a feed
-	kindFailure = 6 // body: the handler's error
-	kindRefusal = 7 // body: the reason why no handler ran
+	// kindPart carries the next bytes of a feed.
+	kindPart = 4
+	// kindReply carries a method's reply. At the end of a feed its body is empty.
+	kindReply = 5
+	// kindFailure carries the handler's error.
+	kindFailure = 6
+	// kindRefusal carries the reason why no handler ran.
+	kindRefusal = 7
 )
 
 const (

@@ -20,8 +20,9 @@ type Method[Q, A any] struct {
 	old      fallback[Q, A]
 }
 
-// NewMethod adds a method to an endpoint that does not listen yet. Its name and its codecs are a
-// protocol between releases. handle runs in a goroutine for each call, and gets the caller's ID.
+// NewMethod adds a method to an endpoint that does not listen yet. The method's name and codecs
+// must stay compatible between releases. The handler runs in a new goroutine for each call, and
+// gets the calling peer's ID.
 func NewMethod[Q, A any](e *Endpoint, name string, request Codec[Q], reply Codec[A],
 	handle func(ctx context.Context, from peer.ID, in Q) (A, error)) *Method[Q, A] {
 	m := &Method[Q, A]{endpoint: e, name: name, request: request, reply: reply, handle: handle}
@@ -29,9 +30,9 @@ func NewMethod[Q, A any](e *Endpoint, name string, request Codec[Q], reply Codec
 	return m
 }
 
-// Call returns the reply of a peer, which may be this one. It fails with the handler's error, with
-// ErrNotDelivered, or with another error if the outcome is unknown, such as ErrLost or that of ctx.
-// The values of ctx also apply to the opening of a stream.
+// Call calls the method on a peer, which may be this one, and returns the reply. It fails with the
+// handler's error, or with ErrNotDelivered. After any other error, such as ErrLost or ctx.Err(),
+// the handler may or may not have run. If a stream must be opened, ctx is passed to the host.
 func (m *Method[Q, A]) Call(ctx context.Context, to peer.ID, in Q) (none A, _ error) {
 	if to == m.endpoint.host.ID() {
 		return m.handle(ctx, to, in)

@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	// writeTimeout is how long the other peer may take to accept writeBytes. Then the stream ends.
+	// writeTimeout bounds one write to a stream. If the other peer does not read in time, the stream
+	// ends.
 	writeTimeout = 10 * time.Second
-	// writeBytes bounds one write, and the buffer that an idle stream keeps.
+	// writeBytes is the maximum size of one write, and of the buffer that an idle stream keeps.
 	writeBytes = 256 << 10
 )
 
@@ -27,9 +28,11 @@ var errFlushed = errors.New("the last frame is written")
 // posted during a write form the next batch.
 type outbox struct {
 	stream network.Stream
-	wake   chan struct{}           // has a token while queued is not empty
-	ctx    context.Context         // ends with the stream
-	end    context.CancelCauseFunc // ends the stream, so that its reads and writes fail
+	// wake tells run that frames have been queued.
+	wake chan struct{}
+	// ctx is cancelled when the stream ends.
+	ctx context.Context
+	end context.CancelCauseFunc // ends the stream, so that its reads and writes fail
 
 	mu      sync.Mutex
 	queued  []byte
@@ -40,10 +43,12 @@ type outbox struct {
 func newOutbox(ctx context.Context, stream network.Stream) *outbox {
 	o := &outbox{stream: stream, wake: make(chan struct{}, 1)}
 	o.ctx, o.end = context.WithCancelCause(ctx)
-	// Closing and resetting can block on a congested connection, so no caller waits for them.
+	// Close or reset the stream in a separate goroutine, because both can block on a congested
+	// connection.
 	context.AfterFunc(o.ctx, func() {
 		if errors.Is(context.Cause(o.ctx), errFlushed) {
-			_ = stream.Close() // a reset would discard the frames that the other peer has not read
+			// Close gracefully, because a reset would discard the frames that the other peer has not read.
+			_ = stream.Close()
 		} else {
 			_ = stream.Reset()
 		}
@@ -69,8 +74,8 @@ func (o *outbox) mayHaveSent(batch uint64) bool {
 	return batch <= o.batches
 }
 
-// run writes until the stream ends. When finish closes, it writes the queued frames and ends the
-// stream. finish may be nil.
+// run writes the queued frames until the stream ends. When the channel finish is closed, it writes
+// the remaining frames and ends the stream. The channel may be nil.
 func (o *outbox) run(finish <-chan struct{}) {
 	var spare []byte
 	for last := false; !last; {
@@ -81,7 +86,8 @@ func (o *outbox) run(finish <-chan struct{}) {
 		case <-o.ctx.Done():
 			return
 		}
-		runtime.Gosched() // so that the frames of runnable goroutines share this batch
+		// Yield, so that other runnable goroutines can add their frames to this write.
+		runtime.Gosched()
 		batch := o.take(spare)
 		if err := o.write(batch); err != nil {
 			o.end(err)
@@ -95,8 +101,8 @@ func (o *outbox) run(finish <-chan struct{}) {
 	o.end(errFlushed)
 }
 
-// take returns the next batch. The buffer spare then collects further frames. After the end of the
-// stream take returns nothing.
+// take returns the queued frames as the next batch, and reuses the given buffer for later frames.
+// It returns nil once the stream has ended.
 func (o *outbox) take(spare []byte) (batch []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -27,8 +27,9 @@ type server struct {
 	from     peer.ID
 	out      *outbox
 
-	mu      sync.Mutex
-	running map[uint64]*servedCall // by number
+	mu sync.Mutex
+	// running has the calls whose handlers have not returned, by call number.
+	running map[uint64]*servedCall
 }
 
 // servedCall is the state of one call while its handler runs.
@@ -38,8 +39,10 @@ type servedCall struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	credit   atomic.Int64  // the bytes that a feed may still send
-	credited chan struct{} // has a token after credit has grown
+	// credit is how many more bytes a feed's handler may send before it must wait for the caller.
+	credit atomic.Int64
+	// credited wakes a feed's handler when the caller has allowed it to send more bytes.
+	credited chan struct{}
 }
 
 // serve serves the calls of a stream until it ends. Their handlers are then cancelled.
@@ -68,7 +71,8 @@ func (e *Endpoint) serve(stream network.Stream) {
 	}
 }
 
-// receive acts on a frame. It never blocks, so that cancellations and credits always arrive.
+// receive starts a call, cancels it, or lets its feed send more, depending on the frame. It never
+// blocks, so that later frames are never held up.
 func (s *server) receive(ctx context.Context, f frame) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -79,7 +83,8 @@ func (s *server) receive(ctx context.Context, f frame) error {
 		if err := s.start(ctx, f); err != nil {
 			s.out.post(frame{kindRefusal, f.call, []byte(err.Error())})
 		}
-	case c == nil: // its handler has returned
+	// Ignore a frame for a call whose handler has already returned.
+	case c == nil:
 	case f.kind == kindCancel:
 		c.cancel()
 	case f.kind == kindCredit:
@@ -89,10 +94,12 @@ func (s *server) receive(ctx context.Context, f frame) error {
 	return nil
 }
 
-// start starts the handler of a call, or returns the reason to refuse it. It needs the lock.
+// start starts the handler of a call, or returns the reason to refuse it. The caller must hold
+// s.mu.
 func (s *server) start(ctx context.Context, f frame) error {
 	body := bytes.NewReader(f.body)
-	name := NewFields(body).Text("name of method", maxName) // empty after an error
+	// An unreadable name is returned as "", which matches no handler, so the call is refused.
+	name := NewFields(body).Text("name of method", maxName)
 	handle := s.endpoint.handlers[name]
 	if handle == nil {
 		return fmt.Errorf("the peer has no method %q", name)

@@ -10,18 +10,18 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// accountHeader carries the account of a forwarded request. Only requests for the operator lack it;
-// a context without an owner is sent as the account nobody.
+// accountHeader carries the account of a forwarded request. Only requests for the operator lack it.
+// A request whose context has no account is sent for the special account "nobody".
 const accountHeader = "X-Underlay-Account"
 
 // addingHeader marks a forwarded request that adds content.
 const addingHeader = "X-Underlay-Adding"
 
-// actionHeader carries the action of a forwarded request, for the audit log.
+// actionHeader carries the audit log's description of a forwarded request, see consensus.Action.
 const actionHeader = "X-Underlay-Action"
 
-// accountTransport sends the account of a request's context, and whether the request adds content.
-// It drops headers of these names that came from a client.
+// accountTransport sets accountHeader, addingHeader and actionHeader from a request's context. It
+// first deletes these headers, because a client may have forged them.
 type accountTransport struct{ http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
@@ -53,8 +53,9 @@ func (t accountTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return t.RoundTripper.RoundTrip(req)
 }
 
-// FromMembers serves requests of members, using the account, action and adding flag in their
-// headers. It must not serve other clients, because it trusts these headers.
+// FromMembers wraps the handler for requests of members. It copies accountHeader, addingHeader and
+// actionHeader into the request's context. It must not serve other clients, because it trusts these
+// headers.
 func FromMembers(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if sent := r.Header.Get(accountHeader); sent == "" {

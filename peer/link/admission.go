@@ -15,13 +15,14 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// admissionWait bounds the wait for SetCheck, and the opening of a stream on a second connection.
+// admissionWait bounds two waits: for the call of SetCheck, and for a stream on another connection
+// after a peer's first connection was refused.
 const admissionWait = 5 * time.Second
 
 var errNotAdmitted = errors.New("another process may have its identity")
 
-// Check reports whether the process behind a connection may act as its peer. known is set if an
-// earlier connection of that peer has passed.
+// Check reports whether the process at the other end of a connection may act under its peer ID.
+// known is set if an earlier connection with that ID has passed the check.
 type Check func(conn network.Conn, known bool) bool
 
 // Admission is a host whose streams, incoming and outgoing, use only connections that have passed a
@@ -30,9 +31,11 @@ type Check func(conn network.Conn, known bool) bool
 type Admission struct {
 	host.Host // the wrapped host, which checks nothing
 
-	check   Check
-	ready   chan struct{}      // closed when check is set
-	running singleflight.Group // by the ID of the connection
+	check Check
+	// ready is closed when SetCheck has been called.
+	ready chan struct{}
+	// running merges concurrent checks of one connection, by the connection's ID.
+	running singleflight.Group
 
 	mu       sync.Mutex
 	admitted map[peer.ID][]network.Conn
@@ -81,11 +84,14 @@ func (a *Admission) NewStream(ctx context.Context, id peer.ID,
 	if err != nil {
 		return nil, err
 	}
-	_ = s.SetDeadline(time.Time{}) // ctx bounds only the opening
+	// Clear the deadline that OverConn has set, because ctx should bound only the opening of the
+	// stream.
+	_ = s.SetDeadline(time.Time{})
 	return s, nil
 }
 
-// admits checks a connection, unless it has passed already.
+// admits reports whether a connection may carry streams. It runs the check unless the connection
+// has already passed it.
 func (a *Admission) admits(conn network.Conn) bool {
 	id := conn.RemotePeer()
 	a.mu.Lock()

@@ -35,20 +35,24 @@ type Calls struct {
 
 	incoming  chan net.Conn
 	transport *http.Transport
-	cluster   *metrics.BandwidthCounter // traffic of the questions of ForClusterRPC
+	// cluster counts the bytes of the questions that are sent and served through ForClusterRPC.
+	cluster *metrics.BandwidthCounter
 
-	gate *Gate // holds incoming streams until Accept; Close closes it
+	// gate tracks the incoming streams that wait for Accept, so that Close can abort them.
+	gate *Gate
 }
 
 var _ net.Listener = (*Calls)(nil)
 
-// NewCalls accepts requests of the peers that members lists. Close must be called.
+// NewCalls starts accepting requests on a host, but only from the peers that the function members
+// returns. The caller must call Close.
 func NewCalls(h host.Host, members func(context.Context) ([]peer.ID, error)) *Calls {
 	c := &Calls{host: h, members: members, incoming: make(chan net.Conn), gate: NewGate(),
 		cluster: metrics.NewBandwidthCounter()}
 	c.transport = &http.Transport{
 		DialContext: c.dial,
-		// A new stream is cheap, and unlike an idle one it cannot belong to a peer that has restarted.
+		// Open a stream for each request. That is cheap, and an idle stream could lead to a process that
+		// has ended since.
 		DisableKeepAlives:  true,
 		DisableCompression: true,
 	}
@@ -56,7 +60,8 @@ func NewCalls(h host.Host, members func(context.Context) ([]peer.ID, error)) *Ca
 	return c
 }
 
-// handle waits until the stream is accepted. It resets streams of peers that are not members.
+// handle passes an incoming stream to Accept, and blocks until it is taken. It resets the streams
+// of peers that are not members.
 func (c *Calls) handle(s network.Stream) {
 	if c.gate.Run(context.Background(), func(ctx context.Context) error {
 		members, err := c.members(ctx)
@@ -81,8 +86,8 @@ func (c *Calls) deliver(ctx context.Context, conn net.Conn) error {
 	}
 }
 
-// dial opens a stream to the peer whose ID is the address. It uses a pipe to this peer itself,
-// because a libp2p host cannot connect to itself.
+// dial opens a stream to the peer whose ID is the host in addr. For this peer itself it returns an
+// in-memory pipe, because a libp2p host cannot connect to itself.
 func (c *Calls) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	name, _, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -101,13 +106,14 @@ func (c *Calls) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 		}
 		return here, nil
 	}
-	// The mesh keeps members connected, so a member without a connection is down. A dial would only
-	// waste time.
+	// Package members keeps all members connected, so a member without a connection is down. Dialling
+	// it would only waste time.
 	s, err := c.host.NewStream(network.WithNoDial(ctx, "members stay connected"), id, callProtocol)
 	if err != nil {
 		return nil, fmt.Errorf("call peer %s: %w", id, err)
 	}
-	// Reset cancels the handler on the other peer, even when the client gives up early.
+	// Closing this connection resets the stream, so that the handler on the other peer is cancelled
+	// when the client gives up early.
 	return &callConn{s, s.Reset}, nil
 }
 

@@ -9,7 +9,8 @@ import (
 
 // Gate runs the handlers for requests of other peers, so that Close can cancel and await them.
 type Gate struct {
-	ending  context.Context // ends at Close, and cancels running calls
+	// ending is cancelled by Close, which cancels the contexts of the running handlers.
+	ending  context.Context
 	end     context.CancelFunc
 	running syncs.Gate
 }
@@ -21,8 +22,8 @@ func NewGate() *Gate {
 	return g
 }
 
-// Run runs a call for the operator, because the caller knows the cluster secret. It cancels the
-// context at Close. After Close it returns ErrClosed.
+// Run runs the handler f with the operator's rights, because every calling peer knows the cluster
+// secret. Close cancels the handler's context. After Close, Run returns ErrClosed.
 func (g *Gate) Run(ctx context.Context, f func(context.Context) error) error {
 	if !g.running.Enter() {
 		return ErrClosed

@@ -71,13 +71,15 @@ func (l guardedListener) Accept() (manet.Conn, network.ConnManagementScope, erro
 // other side uses.
 type guarded struct {
 	manet.Conn
-	wire    net.Conn // Conn with coalesced writes
+	// wire wraps the embedded Conn, and merges small writes into larger ones.
+	wire    net.Conn
 	secrets *Secrets
 
-	begin   sync.Once
-	inner   net.Conn
-	err     error
-	earlier bool // the other side has an earlier secret
+	begin sync.Once
+	inner net.Conn
+	err   error
+	// earlier is set if the other side uses one of the cluster's previous secrets.
+	earlier bool
 }
 
 func newGuarded(raw manet.Conn, secrets *Secrets) *guarded {
@@ -105,8 +107,9 @@ func (c *guarded) Write(b []byte) (int, error) {
 // nonceLen is the length of the nonce with which each direction of a protected connection begins.
 const nonceLen = 24
 
-// recognise finds the secret that decrypts the greeting. If none does, it uses the current secret,
-// so that the other side also detects the mismatch.
+// recognise reads libp2p's first message on an incoming connection, and selects the secret that
+// decrypts it. If none does, it selects the current secret, so that the other side also detects the
+// mismatch.
 func (c *guarded) recognise() {
 	head := make([]byte, nonceLen+len(greeting))
 	_, c.err = io.ReadFull(c.Conn, head)

@@ -36,7 +36,7 @@ func Identify(ctx context.Context, hostport string, key crypto.PrivKey,
 		return "", fmt.Errorf("reach peer at %s: %w", hostport, err)
 	}
 	defer raw.Close()
-	// This unblocks the reads below when ctx ends.
+	// Closing the connection unblocks the handshake's reads when ctx ends.
 	defer context.AfterFunc(ctx, func() { raw.Close() })()
 
 	guarded, err := pnet.NewProtectedConn(secrets.Current(), raw)
@@ -61,17 +61,18 @@ func Identify(ctx context.Context, hostport string, key crypto.PrivKey,
 	return conn.RemotePeer(), nil
 }
 
-// greeting is the first message of a libp2p peer, which it sends before any read. It is a length
-// and the name of the protocol that selects all others.
+// greeting is the first message that a libp2p peer sends on a connection, before it reads anything.
+// It is the length-prefixed name of multistream, the protocol that negotiates all others.
 const greeting = "\x13/multistream/1.0.0\n"
 
-// greetedConn checks the first bytes of a connection. With another pre-shared key they decrypt to
-// random data. Their first bytes could look like the length of an endless message, so no parser may
-// read them.
+// greetedConn fails with ErrSecretDiffers unless a connection starts with the constant greeting.
+// With another pre-shared key, the first bytes decrypt to random data. A parser could take those
+// for the length of a huge message, and wait for it.
 type greetedConn struct {
 	replayed
 	checked bool
-	err     error // ErrSecretDiffers, or the error of the read
+	// err is ErrSecretDiffers if the first bytes were wrong, or the error of reading them.
+	err error
 }
 
 func (c *greetedConn) Read(b []byte) (int, error) {
@@ -89,8 +90,8 @@ func (c *greetedConn) Read(b []byte) (int, error) {
 	return c.replayed.Read(b)
 }
 
-// selectNoise negotiates the security protocol. Any result except the expected replies and a lost
-// connection means that the secrets differ.
+// selectNoise negotiates the noise security protocol. A network error is returned unchanged. Any
+// unexpected reply is reported as ErrSecretDiffers.
 func selectNoise(conn net.Conn) error {
 	greeted := &greetedConn{replayed: replayed{Conn: conn}}
 	_, err := multistream.SelectOneOf([]protocol.ID{noise.ID}, greeted)
@@ -98,7 +99,8 @@ func selectNoise(conn net.Conn) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(greeted.err, ErrSecretDiffers): // takes precedence over a write error
+	// Report wrong first bytes as ErrSecretDiffers, even if the negotiation returned a write error.
+	case errors.Is(greeted.err, ErrSecretDiffers):
 		return greeted.err
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.As(err, &netErr):
 		return err

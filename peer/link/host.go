@@ -19,7 +19,8 @@ import (
 
 // HostOptions configure the host of the private network.
 type HostOptions struct {
-	Listen    string   // host:port
+	// Listen is the host:port on which the host accepts connections.
+	Listen    string
 	Announce  []string // host:port of each address for other peers; default: the listen addresses
 	Key       crypto.PrivKey
 	Secrets   *Secrets
@@ -50,7 +51,8 @@ func OpenHost(o HostOptions) (host.Host, error) {
 		libp2p.Transport(o.Secrets.transport),
 		libp2p.ConnectionGater(gater{o.Secrets}),
 		libp2p.Security(noise.ID, noise.New),
-		libp2p.ResourceManager(&network.NullResourceManager{}), // every peer here has the secret
+		// Set no resource limits, because only peers with the cluster secret can connect.
+		libp2p.ResourceManager(&network.NullResourceManager{}),
 		libp2p.BandwidthReporter(o.Bandwidth),
 		libp2p.DisableRelay(),
 		libp2p.DisableMetrics(),
@@ -59,8 +61,8 @@ func OpenHost(o HostOptions) (host.Host, error) {
 		return nil, fmt.Errorf("listen for cluster peers on %s: %w", o.Listen, err)
 	}
 	for _, addr := range addrs[1:] {
-		// Add each address separately, because Listen succeeds even if the port is taken in IPv4 or IPv6
-		// alone.
+		// Add the further addresses one by one. Given all at once, libp2p would report success even if
+		// the port is taken for only one of IPv4 and IPv6.
 		err := h.Network().(*swarm.Swarm).AddListenAddr(addr)
 		if err != nil && !errors.Is(err, syscall.EAFNOSUPPORT) {
 			return nil, errors.Join(fmt.Errorf("listen for cluster peers on %s: %w", o.Listen, err), h.Close())

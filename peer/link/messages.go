@@ -14,7 +14,8 @@ import (
 // a stream. libp2p reports each of them, whichever code has opened the stream.
 type Traffic struct {
 	*metrics.BandwidthCounter
-	messages sync.Map // *atomic.Uint64 by protocol.ID
+	// messages maps each protocol.ID to an *atomic.Uint64 with the number of sent messages.
+	messages sync.Map
 }
 
 // NewTraffic returns a Traffic for [HostOptions].

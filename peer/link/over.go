@@ -28,7 +28,9 @@ func (o over) NewStream(ctx context.Context, _ peer.ID,
 		return nil, fmt.Errorf("open stream: %w", err)
 	}
 	if deadline, ok := ctx.Deadline(); ok {
-		_ = s.SetDeadline(deadline) // the streams of the private network support it
+		// SetDeadline fails only for streams without deadlines, and the private network has none of
+		// those.
+		_ = s.SetDeadline(deadline)
 	}
 	chosen, err := multistream.SelectOneOf(protocols, s)
 	if err == nil {

@@ -53,9 +53,11 @@ func PostStream(ctx context.Context, t http.RoundTripper, id peer.ID, target str
 	if resp.StatusCode == http.StatusNotFound {
 		return nil, fmt.Errorf("ask peer %s: 404 Not Found", id)
 	}
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10)) // as much as has arrived
+	// If reading the error response fails, use the part of the body that has arrived.
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
 	failure := httperr.Packed{Message: cmp.Or(string(bytes.TrimSpace(text)), resp.Status)}
-	_ = json.Unmarshal(text, &failure) // some handlers send plain text
+	// If the body is not JSON, its plain text stays the error's message.
+	_ = json.Unmarshal(text, &failure)
 	return nil, fmt.Errorf("ask peer %s: %w", id, &Refusal{resp.StatusCode, failure})
 }
 
@@ -63,14 +65,18 @@ func PostStream(ctx context.Context, t http.RoundTripper, id peer.ID, target str
 // its text, its status and its code.
 func WriteError(w http.ResponseWriter, err error) {
 	w.Header().Set("Content-Type", "application/json")
-	// The error's own status is in the body, because a 404 means that the path is unknown.
+	// The response's status is always 500, and the error's own status is in the body. A response with
+	// the status 404 thus always means that the member does not know the path.
 	w.WriteHeader(http.StatusInternalServerError)
-	_ = json.NewEncoder(w).Encode(httperr.Pack(err)) // the member is gone if this fails
+	// If the error cannot be written, the requesting member has disconnected, so nobody can be told.
+	_ = json.NewEncoder(w).Encode(httperr.Pack(err))
 }
 
 // Refusal is a member's error response.
 type Refusal struct {
-	Status int // of the response; it does not become the status of the caller's own request
+	// Status is the HTTP status of the member's response. httperr.Status does not return it, so it is
+	// not passed on to this peer's own client.
+	Status int
 	cause  httperr.Packed
 }
 

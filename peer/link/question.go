@@ -41,16 +41,19 @@ type Members interface {
 	ID() peer.ID
 	// MemberNames returns the names of all members, this peer included.
 	MemberNames(ctx context.Context) (map[peer.ID]string, error)
-	// Transport sends a request to the member whose ID is the host of the URL. It may be this peer.
+	// Transport returns a transport for HTTP requests to members, including this peer. The host of a
+	// request's URL is the member's ID.
 	Transport() http.RoundTripper
 	// Handle serves the members' requests that match a pattern of http.ServeMux.
 	Handle(pattern string, h http.Handler)
 }
 
-// Question sends a Q to members, which return an A. It is safe for concurrent use.
+// Question sends a request of type Q to members, which return an answer of type A. It is safe for
+// concurrent use.
 //
-// Both travel as JSON, with three exceptions. A []byte is sent unchanged. A struct Q becomes the
-// parameters of the URL, so its fields must be strings in JSON. An A of struct{} is the status 204.
+// Both are sent as JSON, with three exceptions. A []byte is sent unchanged. A request that is a
+// struct becomes the URL's query parameters, so its fields must be strings in JSON. An answer of
+// type struct{} is sent as the status 204.
 type Question[Q, A any] struct {
 	members Members
 	path    string
@@ -58,9 +61,9 @@ type Question[Q, A any] struct {
 	answer  func(context.Context, Q) (A, error)
 }
 
-// NewQuestion returns the question at a path, and serves this peer's answer there. If answer is
-// nil, another handler serves the path, which may then have fixed parameters. A timeout of 0 means
-// none.
+// NewQuestion returns the question with the given URL path, and registers the function answer as
+// this peer's handler for it. If the function is nil, the caller must serve the path itself, and
+// the path may include query parameters. A timeout of 0 means none.
 func NewQuestion[Q, A any](m Members, path string, timeout time.Duration,
 	answer func(context.Context, Q) (A, error)) *Question[Q, A] {
 	q := &Question[Q, A]{members: m, path: path, timeout: timeout, answer: answer}
@@ -116,7 +119,7 @@ func (q *Question[Q, A]) All(ctx context.Context, in Q) ([]Answer[A], error) {
 	return q.allBut(ctx, "", in)
 }
 
-// Others is All without this peer.
+// Others asks all members except this peer, in the same way as All.
 func (q *Question[Q, A]) Others(ctx context.Context, in Q) ([]Answer[A], error) {
 	return q.allBut(ctx, q.members.ID(), in)
 }
@@ -160,11 +163,13 @@ func (q *Question[Q, A]) serve(w http.ResponseWriter, r *http.Request) {
 	case isEmpty[A]():
 		w.WriteHeader(http.StatusNoContent)
 	default:
-		_, _ = w.Write(body) // the member is gone if this fails
+		// If the answer cannot be written, the asking member has disconnected, so nobody can be told.
+		_, _ = w.Write(body)
 	}
 }
 
-// inURL reports whether Q is a struct without custom JSON marshalling (CIDs have it).
+// inURL reports whether a request of type Q is sent as query parameters. That applies to structs,
+// except those with their own JSON encoding, such as CIDs.
 func inURL[Q any]() bool {
 	t := reflect.TypeFor[Q]()
 	return t.Kind() == reflect.Struct && !t.Implements(reflect.TypeFor[json.Marshaler]())
@@ -187,12 +192,13 @@ func decode(data []byte, into any) error {
 	return json.Unmarshal(data, into)
 }
 
-// withParameters appends the fields of a JSON object to a path.
+// withParameters appends the fields of a JSON object to a path, as query parameters.
 func withParameters(path string, object []byte) (string, error) {
 	var fields map[string]string
 	err := json.Unmarshal(object, &fields)
 	path, fixed, _ := strings.Cut(path, "?")
-	query, _ := url.ParseQuery(fixed) // the path is a constant, so this never fails
+	// Parsing cannot fail, because the path and its query are constants in this program.
+	query, _ := url.ParseQuery(fixed)
 	for name, value := range fields {
 		query.Set(name, value)
 	}

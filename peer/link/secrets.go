@@ -14,11 +14,12 @@ import (
 // It admits any peer with that secret, and members that still use an earlier one. Any goroutine may
 // use it.
 type Secrets struct {
-	all    atomic.Pointer[[][]byte] // the current one first
+	// all has the current secret, followed by the earlier ones.
+	all    atomic.Pointer[[][]byte]
 	member atomic.Pointer[func(peer.ID) bool]
 }
 
-// NewSecrets returns secrets of 32 bytes each.
+// NewSecrets returns the set of a current secret and earlier ones. Each must have 32 bytes.
 func NewSecrets(current []byte, earlier ...[]byte) *Secrets {
 	s := &Secrets{}
 	s.Use(current, earlier...)

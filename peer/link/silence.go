@@ -14,13 +14,13 @@ import (
 const (
 	// maxSilence is how long a request waits for a member that does not answer.
 	maxSilence = 15 * time.Second
-	// silenceRound is the interval between two checks of the member.
+	// silenceRound is how often UntilSilent checks whether the member is alive.
 	silenceRound = time.Second
 )
 
-// UntilSilent returns a context that ends when alive has reported false for 15 seconds; its cause
-// says so. It replaces the timeout of a request whose work grows with the content. The caller calls
-// stop after the request.
+// UntilSilent returns a context that is cancelled when the callback has reported a member as not
+// alive for maxSilence. Use it instead of a timeout for a request whose duration depends on the
+// size of the content. The caller must call stop after the request.
 func UntilSilent(ctx context.Context, id peer.ID,
 	alive func(peer.ID) bool) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)

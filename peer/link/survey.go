@@ -10,7 +10,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// surveyTimeout is the time limit for an answer. Members answer from memory.
+// surveyTimeout is the time limit for a member's answer. It is short, because members answer from
+// memory.
 const surveyTimeout = 1500 * time.Millisecond
 
 // Survey asks all members the same question and caches their answers. Members must answer without
@@ -29,8 +30,8 @@ type Answers[T any] struct {
 	All []Answer[T]
 }
 
-// NewSurvey makes a survey whose answers stay cached for maxAge, or until the members change. self
-// returns this peer's answer.
+// NewSurvey makes a survey whose answers stay cached for maxAge, or until the members change. The
+// function self returns this peer's own answer.
 func NewSurvey[T any](peers Members, path string, maxAge time.Duration,
 	self func(context.Context) (T, error)) *Survey[T] {
 	answer := func(ctx context.Context, _ struct{}) (T, error) { return self(ctx) }
@@ -39,7 +40,7 @@ func NewSurvey[T any](peers Members, path string, maxAge time.Duration,
 
 // Ask returns the answers of all members. It fails only if this peer cannot list the members.
 func (s *Survey[T]) Ask(ctx context.Context) (Answers[T], error) {
-	// Concurrent calls share the answers, so those do not depend on the first caller's context.
+	// Ignore the cancellation of ctx, because other callers share the answers that this call collects.
 	ctx = context.WithoutCancel(ctx)
 	names, err := s.question.members.MemberNames(ctx)
 	if err != nil {

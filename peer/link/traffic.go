@@ -8,23 +8,25 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 )
 
-// MoveClusterTraffic edits all, a host's traffic by protocol. It moves the bytes of the questions
-// of ForClusterRPC from callProtocol to the protocol to, which is listed even without traffic.
+// MoveClusterTraffic adjusts a host's traffic statistics in place. It subtracts the bytes that
+// ForClusterRPC has counted from callProtocol, and lists them under the given protocol. That
+// protocol gets an entry even if there was no traffic.
 func (c *Calls) MoveClusterTraffic(all map[protocol.ID]metrics.Stats, to protocol.ID) {
 	share := c.cluster.GetBandwidthTotals()
 	sum := all[to]
 	all[to] = metrics.Stats{TotalIn: sum.TotalIn + share.TotalIn,
 		TotalOut: sum.TotalOut + share.TotalOut, RateIn: sum.RateIn + share.RateIn,
 		RateOut: sum.RateOut + share.RateOut}
-	if rest, ok := all[callProtocol]; ok { // all is older than share, hence the max
+	// The host's statistics are older than the bytes to subtract, so clamp the differences at 0.
+	if rest, ok := all[callProtocol]; ok {
 		all[callProtocol] = metrics.Stats{TotalIn: max(0, rest.TotalIn-share.TotalIn),
 			TotalOut: max(0, rest.TotalOut-share.TotalOut), RateIn: max(0, rest.RateIn-share.RateIn),
 			RateOut: max(0, rest.RateOut-share.RateOut)}
 	}
 }
 
-// ForClusterRPC wraps m for the questions that replace the RPC calls of IPFS Cluster. The bytes of
-// their URLs and bodies are counted for MoveClusterTraffic, on both members.
+// ForClusterRPC wraps m for the questions that replace the RPC calls of IPFS Cluster. The asking
+// and the answering member both count the bytes of their URLs and bodies, for MoveClusterTraffic.
 func (c *Calls) ForClusterRPC(m Members) Members { return countedMembers{m, c.cluster} }
 
 // countedMembers counts the bytes of the questions that it sends and serves.

@@ -12,11 +12,12 @@ import (
 // A member receives the address book from the leader. If both the member and the leader have new
 // addresses, they find each other through the addresses in a third member's greetings.
 
-// knownAddrs returns the addresses of this host and of the peers that greeted it recently, each
-// with its ID.
+// knownAddrs returns this host's addresses, and the addresses of the peers that have greeted it
+// recently. Each address ends with its peer's ID.
 func (t *contacts) knownAddrs(h host.Host) []api.Multiaddr {
 	self := peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}
-	all, _ := peer.AddrInfoToP2pAddrs(&self) // it fails only without an ID
+	// The conversion fails only for an empty peer ID, and a host always has an ID.
+	all, _ := peer.AddrInfoToP2pAddrs(&self)
 	for id, c := range t.all() {
 		if time.Now().After(c.expiry()) {
 			continue
@@ -34,7 +35,8 @@ func (t *contacts) knownAddrs(h host.Host) []api.Multiaddr {
 	return addrs
 }
 
-// storeAddrs stores the addresses in a greeting for later dials, for greetingTTL.
+// storeAddrs adds the addresses from a greeting to the host's peerstore, so that later dials can
+// use them. They expire after greetingTTL.
 func storeAddrs(h host.Host, hello Hello) {
 	for _, a := range hello.Addrs {
 		if addr, id := peer.SplitAddr(a.Value()); addr != nil && id != "" && id != h.ID() {

@@ -22,15 +22,18 @@ import (
 // then prepares it to join that cluster at the next Open.
 var ErrJoinsOther = errors.New("this peer leaves its empty cluster and joins another one")
 
-// split describes the configured peers that are in another cluster.
+// split describes the peers at the discovered addresses that are in another cluster than this peer.
 type split struct {
-	texts        []string  // one message for the operator about each such peer
-	misplaced    bool      // this peer is alone, and should join another cluster
-	refusedSince time.Time // since when the secret has been refused; zero if it is not
+	// texts has a message for the operator about each peer that is in another cluster.
+	texts []string
+	// misplaced is set if this peer is its cluster's only member, and should join another cluster.
+	misplaced bool
+	// refusedSince is when neighbours began to refuse this peer's secret, or zero if none does.
+	refusedSince time.Time
 }
 
-// refusalGrace is how long peers must refuse the secret before this peer reports it. It is
-// longer than a start or stop.
+// refusalGrace is how long neighbours must refuse this peer's secret before it reports them. A
+// neighbour that is only starting or stopping is thus not reported.
 const refusalGrace = 5 * time.Second
 
 // clusterSize ranks two separate clusters, to decide whose peers should join the other one.
@@ -38,7 +41,8 @@ type clusterSize struct {
 	members int
 	vacant  bool
 	pins    uint64
-	first   peer.ID // lowest member ID
+	// first is the lowest ID among the cluster's members. It breaks a tie.
+	first peer.ID
 }
 
 func sizeOf(h Hello) clusterSize {
@@ -77,7 +81,8 @@ func (p *Membership) outsiders(members []peer.ID) (others []neighbour, refusing 
 
 // contents returns the number of pins in the cluster, and whether the cluster is empty.
 func (p *Membership) contents(ctx context.Context) (pins uint64, vacant bool) {
-	pins, _ = p.o.Consensus.Len(ctx) // 0 on an error
+	// If the pins cannot be counted, their number is reported as 0.
+	pins, _ = p.o.Consensus.Len(ctx)
 	return pins, p.o.Consensus.CaughtUp() && p.o.Consensus.Vacant(ctx) == nil
 }
 
@@ -89,7 +94,7 @@ func (p *Membership) checkSplit(ctx context.Context, members []peer.ID) error {
 		return nil
 	}
 	others, refusing := p.outsiders(members)
-	now := split{refusedSince: p.split.Load().refusedSince}
+	latest := split{refusedSince: p.split.Load().refusedSince}
 	pins, vacant := p.contents(ctx)
 	own := clusterSize{len(members), vacant, pins, slices.Min(members)}
 	for _, other := range others {
@@ -99,24 +104,24 @@ func (p *Membership) checkSplit(ctx context.Context, members []peer.ID) error {
 				other.hello.Name, "addr", other.addr)
 			return ErrJoinsOther
 		}
-		now.misplaced = now.misplaced || shouldJoin && len(members) == 1
-		now.texts = append(now.texts, p.explainSplit(other, shouldJoin))
+		latest.misplaced = latest.misplaced || shouldJoin && len(members) == 1
+		latest.texts = append(latest.texts, p.explainSplit(other, shouldJoin))
 	}
 	switch {
 	case len(refusing) == 0:
-		now.refusedSince = time.Time{}
-	case now.refusedSince.IsZero():
-		now.refusedSince = time.Now()
-	case time.Since(now.refusedSince) > refusalGrace:
-		now.texts = append(now.texts, fmt.Sprintf("No peer with the secret of this one answers at %s. "+
-			"Give all peers the same cluster.secret.", strings.Join(refusing, ", ")))
+		latest.refusedSince = time.Time{}
+	case latest.refusedSince.IsZero():
+		latest.refusedSince = time.Now()
+	case time.Since(latest.refusedSince) > refusalGrace:
+		latest.texts = append(latest.texts, fmt.Sprintf("No peer with the secret of this one "+
+			"answers at %s. Give all peers the same cluster.secret.", strings.Join(refusing, ", ")))
 	}
-	if !slices.Equal(now.texts, p.split.Load().texts) {
-		for _, text := range now.texts {
+	if !slices.Equal(latest.texts, p.split.Load().texts) {
+		for _, text := range latest.texts {
 			p.o.Logger.Warn("a configured peer is not in this cluster", "why", text)
 		}
 	}
-	p.split.Store(&now)
+	p.split.Store(&latest)
 	return nil
 }
 
@@ -132,8 +137,8 @@ func (p *Membership) explainSplit(other neighbour, shouldJoin bool) string {
 		strings.ToUpper(cmp.Or(other.hello.Name, "it")), p.o.Dir)
 }
 
-// Apart describes each configured peer outside the cluster, each peer of an incompatible release,
-// and any refused twin of this peer.
+// Apart returns messages for the operator about peers that cannot be in this peer's cluster:
+// neighbours in another cluster or with another secret, rejected peers, and a twin of this peer.
 func (p *Membership) Apart() []string {
 	texts := slices.Clip(p.split.Load().texts)
 	for _, reason := range p.contacts.recentRejections() {
@@ -149,8 +154,8 @@ func (p *Membership) Apart() []string {
 
 // Misplaced returns an error if this peer is alone and should join another cluster.
 func (p *Membership) Misplaced() error {
-	if now := p.split.Load(); now.misplaced {
-		return errors.New("this peer is in a cluster of its own: " + now.texts[0])
+	if latest := p.split.Load(); latest.misplaced {
+		return errors.New("this peer is in a cluster of its own: " + latest.texts[0])
 	}
 	return nil
 }

@@ -34,12 +34,14 @@ type member struct {
 	Version string  `json:"version"`
 	// Slot is the peer's setting cluster.slot. Only one member of a slot has a vote.
 	Slot    string `json:"slot,omitempty"`
-	Machine string `json:"machine,omitempty"` // name of its machine, if known
+	Machine string `json:"machine,omitempty"` // name of the peer's machine, if known
 	// Secret is a fingerprint of the peer's cluster secret; releases before 0.3 omit it.
-	Secret  string         `json:"secret,omitempty"`
-	Removed bool           `json:"removed,omitempty"` // by an operator; it cannot rejoin on its own
+	Secret string `json:"secret,omitempty"`
+	// Removed is set if an operator has removed the peer, which then cannot rejoin on its own.
+	Removed bool           `json:"removed,omitempty"`
 	Addrs   []ma.Multiaddr `json:"addrs"`
-	// Tags and Copies are from the peer's settings; releases before 0.4 omit them.
+	// Tags and Copies are the peer's configured tags and number of copies. Releases before 0.4 omit
+	// them.
 	Tags   map[string]string   `json:"tags,omitempty"`
 	Copies *replication.Copies `json:"copies,omitempty"`
 	// Edge marks a member that neither votes nor holds pins.
@@ -50,14 +52,15 @@ type member struct {
 	// Capability identifies the peer's release, and Upgraded is when it first ran that release.
 	Capability capability.Number `json:"capability,omitempty"`
 	Upgraded   time.Time         `json:"upgraded,omitzero"`
-	// Privacy is always true. Peers of release 0.4 need it and Copies to recognize a member of 0.4 or
-	// later.
+	// Privacy is always true. Peers of release 0.4 treat a record as one of an older release unless it
+	// has both Privacy and Copies.
 	Privacy bool `json:"privacy,omitempty"`
 	// Node is the ID of the peer's IPFS node. Releases before 0.5 omit it.
 	Node peer.ID `json:"node,omitempty"`
 }
 
-// encode returns equal bytes for equal records.
+// encode returns the record as JSON. It sorts the addresses, so that equal records have equal
+// bytes.
 func (m member) encode() ([]byte, error) {
 	m.Addrs = slices.SortedFunc(slices.Values(m.Addrs), func(a, b ma.Multiaddr) int {
 		return cmp.Compare(a.String(), b.String())
@@ -118,7 +121,8 @@ func (p *Membership) MemberNames(ctx context.Context) (map[peer.ID]string, error
 	}
 	for _, id := range ids {
 		if id != p.o.Host.ID() {
-			names[id] = book[id].Name // empty while it has no record
+			// The name is empty for a member that has no record yet.
+			names[id] = book[id].Name
 		}
 	}
 	return names, nil
@@ -152,12 +156,14 @@ func (p *Membership) announce(ctx context.Context) error {
 		return nil
 	}
 	for {
-		// The upgrade is finished first, so that a new cluster never reports a rollback period.
+		// A new cluster is marked as upgraded before the record is written. Otherwise it would briefly
+		// report that it can be rolled back to the previous release.
 		err := errors.Join(p.finishNewCluster(ctx), p.Announce(ctx))
 		pause := announceInterval
 		if err != nil && ctx.Err() == nil {
 			p.o.Logger.Debug("could not announce this peer's addresses; retrying", "error", err)
-			pause = bookInterval // a new member is not ready until it has a record
+			// Retry soon, because a new member is not ready until its record is written.
+			pause = bookInterval
 		}
 		if !syncs.Sleep(ctx, pause) {
 			return nil
@@ -179,8 +185,9 @@ func (p *Membership) Announce(ctx context.Context) error {
 	return p.setMember(ctx, self)
 }
 
-// Recorded returns an error until this peer has written its own record. Without that record, other
-// members may not know its name, and they refuse a restore or a new secret.
+// Recorded returns an error until this peer has written its own record. Without the record, other
+// members may not know this peer's name, and they refuse to restore a backup or to change the
+// secret.
 func (p *Membership) Recorded(ctx context.Context) error {
 	if p.recorded.Load() {
 		return nil
@@ -196,7 +203,8 @@ func (p *Membership) Recorded(ctx context.Context) error {
 	return nil
 }
 
-// SecretsOfMembers reports the cluster secret of each member, from this peer's applied state.
+// SecretsOfMembers returns the fingerprint of the cluster secret that each member uses, according
+// to this peer's copy of the address book.
 func (p *Membership) SecretsOfMembers(ctx context.Context) (all []secrets.Member, err error) {
 	ids, err := p.o.Consensus.Peers(ctx)
 	if err != nil {
@@ -248,7 +256,9 @@ func (p *Membership) setMember(ctx context.Context, m member) error {
 		}
 		old, err := decodeMember(r)
 		if string(r.Record) == string(record) || (err == nil && old.Removed && !m.Removed) {
-			return nil // only an operator lifts a removal, see ClearRemoval
+			// Skip the write if the record is unchanged, or would undo a removal. Only ClearRemoval undoes
+			// one.
+			return nil
 		}
 	}
 	if err := records.Commit(ctx, p.o.Consensus, pinset.SetMemberOp(m.ID, record)); err != nil {

@@ -17,7 +17,8 @@ import (
 func (p *Membership) Now() time.Time {
 	now := time.Now()
 	clocks := []time.Time{now}
-	members, _ := p.o.Consensus.Peers(context.Background()) // none outside a cluster
+	// Outside a cluster Peers fails, and Now uses only this peer's clock.
+	members, _ := p.o.Consensus.Peers(context.Background())
 	for _, id := range members {
 		if c := p.contacts.get(id); c.known() {
 			clocks = append(clocks, c.clock(now))
@@ -43,7 +44,7 @@ func (t *contacts) hasMajority(self peer.ID, voters []peer.ID) bool {
 	return greeted > len(voters)/2
 }
 
-// clock returns the current time on the sender's clock.
+// clock estimates the current time on the clock of the greeting's sender.
 func (g greeting) clock(now time.Time) time.Time { return g.Time.Add(now.Sub(g.received)) }
 
 // median returns the middle time, or the earlier of two middle times, without a monotonic reading.

@@ -14,11 +14,13 @@ import (
 
 // Only peers of release 0.4 and earlier need this file. Delete it with the support for 0.4.
 
-// shortReplyPeriod is how long the first greetings of a rejected process get a short reply instead
-// of the error. Releases up to 0.4 log a failed greeting only if the one before it has succeeded.
+// shortReplyPeriod is how long this peer answers a rejected process with a minimal Hello, before it
+// returns the rejection as an error. Releases up to 0.4 log a failed greeting only after a
+// successful one, so their log would otherwise never show the rejection.
 const shortReplyPeriod = 2 * time.Second
 
-// replyToRejected returns the reply to the greeting of a rejected peer, see shortReplyPeriod.
+// replyToRejected answers a rejected peer's greeting: with a minimal Hello during shortReplyPeriod,
+// and afterwards with the reason for the rejection.
 func (p *Membership) replyToRejected(id peer.ID, reason error) (Hello, error) {
 	var firstCall time.Time
 	p.contacts.update(id, func(c *contact) {
@@ -30,13 +32,13 @@ func (p *Membership) replyToRejected(id peer.ID, reason error) (Hello, error) {
 	if time.Since(firstCall) > shortReplyPeriod {
 		return Hello{}, reason
 	}
-	// HasState keeps the other peer from founding a cluster with this one.
+	// With HasState set, the rejected peer does not try to found a cluster with this peer.
 	return Hello{Name: p.o.Name, Version: p.o.Version, Process: p.life.Process,
 		Node: p.o.Node.Identity, HasState: true, Time: time.Now()}, nil
 }
 
-// capabilityOf returns the capability of one process of the contact. Releases up to 0.4 omit it
-// from a Life, so it is unknown until that process has sent a greeting.
+// capabilityOf returns the capability of the process that has sent the given Life. Releases up to
+// 0.4 omit the capability from a Life, so theirs is unknown until the process has sent a greeting.
 func (c contact) capabilityOf(life Life) (_ capability.Number, known bool) {
 	switch {
 	case life.Capability != capability.Unknown:
@@ -78,22 +80,22 @@ type gorpcService struct {
 	gate     *link.Gate
 }
 
-// Hello serves service.hello.
+// Hello receives a greeting over gorpc, and returns this peer's greeting.
 func (s *gorpcService) Hello(ctx context.Context, in Hello, out *Hello) error {
 	return serveCall(ctx, s.gate, s.handlers.hello, in, out)
 }
 
-// Life serves service.life.
+// Life tells a gorpc caller which process this is.
 func (s *gorpcService) Life(ctx context.Context, in struct{}, out *Life) error {
 	return serveCall(ctx, s.gate, s.handlers.life, in, out)
 }
 
-// Join serves service.join.
+// Join handles a request to join the cluster that arrives over gorpc.
 func (s *gorpcService) Join(ctx context.Context, in JoinRequest, out *JoinReply) error {
 	return serveCall(ctx, s.gate, s.handlers.join, in, out)
 }
 
-// Retire serves service.retire.
+// Retire handles a RetireRequest that arrives over gorpc.
 func (s *gorpcService) Retire(ctx context.Context, in RetireRequest, out *Refusal) error {
 	return serveCall(ctx, s.gate, s.handlers.retire, in, out)
 }

@@ -16,20 +16,27 @@ import (
 type contact struct {
 	greeting // the latest accepted greeting, whichever peer began the exchange
 
-	awaitedSince time.Time // when this peer began to wait for the next greeting; zero if it does not
-	attempted    time.Time // when this peer's latest own attempt to greet ended
-	failure      error     // the result of that attempt
-	urgent       bool      // this peer must greet at once, because founding waits for the reply
+	// awaitedSince is when this peer sent its oldest unanswered greeting, or zero if there is none.
+	awaitedSince time.Time
+	// attempted is when this peer's latest attempt to greet the other peer ended.
+	attempted time.Time
+	// failure is the error of this peer's latest attempt to greet the other peer, or nil.
+	failure error
+	// urgent makes this peer greet at once, because it needs the other peer's vote to found a cluster.
+	urgent bool
 
-	rejection rejection   // set while the peer's latest greeting is of an incompatible release
-	twin      refusedTwin // the latest refused process with the peer's ID
+	// rejection is set while the other peer's latest greeting shows an incompatible release.
+	rejection rejection
+	// twin is the latest process that was refused because it has the other peer's ID.
+	twin refusedTwin
 }
 
 // contacts has the contact for each peer ID. Any goroutine may call its methods.
 type contacts struct {
 	mu   sync.Mutex
 	byID map[peer.ID]contact
-	// followed has the peers that have a loop. A send on the channel wakes the loop.
+	// followed has an entry for each peer for which Membership.follow runs a loop. A send on the
+	// entry's channel wakes that loop.
 	followed map[peer.ID]chan struct{}
 }
 
@@ -47,7 +54,8 @@ func (t *contacts) all() map[peer.ID]contact {
 	return maps.Clone(t.byID)
 }
 
-// update changes a contact atomically. change must not block.
+// update applies a function to a peer's contact while it holds the lock. The function must not
+// block.
 func (t *contacts) update(id peer.ID, change func(*contact)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -59,7 +67,8 @@ func (t *contacts) update(id peer.ID, change func(*contact)) {
 	t.byID[id] = c
 }
 
-// storeGreeting stores an accepted greeting, and reports whether it is the first of its process.
+// storeGreeting stores an accepted greeting, and reports whether its sender is a different process
+// than the sender of the previous greeting.
 func (t *contacts) storeGreeting(id peer.ID, hello Hello) (newProcess bool) {
 	t.update(id, func(c *contact) {
 		newProcess = c.Process != hello.Process
@@ -70,7 +79,7 @@ func (t *contacts) storeGreeting(id peer.ID, hello Hello) (newProcess bool) {
 	return newProcess
 }
 
-// setFollowed replaces the set of peers that have a loop.
+// setFollowed records for which peers Membership.follow runs a loop.
 func (t *contacts) setFollowed(ids []peer.ID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -84,19 +93,19 @@ func (t *contacts) setFollowed(ids []peer.ID) {
 	t.followed = followed
 }
 
-// followedIDs lists the peers that have a loop, sorted.
+// followedIDs lists the peers for which Membership.follow runs a loop, sorted by ID.
 func (t *contacts) followedIDs() []peer.ID {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Sorted(maps.Keys(t.followed))
 }
 
-// wakeups returns the channel that wakes the loop of a peer, or nil if the peer has no loop.
+// wakeups returns the channel that wakes a peer's Membership.follow loop, or nil if none runs.
 func (t *contacts) wakeups(id peer.ID) chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.followed[id]
 }
 
-// wake makes the loop of a peer check its state now. It does nothing if the peer has no loop.
+// wake makes a peer's Membership.follow loop check its connection and greeting now, if a loop runs.
 func (t *contacts) wake(id peer.ID) { syncs.Notify(t.wakeups(id)) }

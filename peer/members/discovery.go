@@ -37,17 +37,19 @@ type Discovery interface {
 
 // handshake is the result of the latest attempt to identify the peer at an address.
 type handshake struct {
-	id  peer.ID // from the latest successful attempt; empty before the first one
+	// id is the peer that last answered at the address. It is empty until a handshake has succeeded.
+	id  peer.ID
 	err error
 }
 
 // addresses has the latest result of discovery. Any goroutine may call its methods.
 type addresses struct {
-	mu         sync.Mutex
-	handshakes map[string]handshake // by host:port; nil until discovery has returned a result
+	mu sync.Mutex
+	// handshakes has an entry for each discovered host:port. It is nil until discovery has a result.
+	handshakes map[string]handshake
 }
 
-// replace keeps the handshakes of the listed addresses, and forgets all others.
+// replace sets the list of discovered addresses. Addresses that stay listed keep their handshakes.
 func (a *addresses) replace(addrs []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -58,7 +60,7 @@ func (a *addresses) replace(addrs []string) {
 	a.handshakes = listed
 }
 
-// store stores a handshake, unless its address is no longer listed.
+// store records the handshake at an address, unless discovery has dropped that address meanwhile.
 func (a *addresses) store(addr string, h handshake) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -73,8 +75,8 @@ func (a *addresses) snapshot() map[string]handshake {
 	return maps.Clone(a.handshakes)
 }
 
-// discover asks for addresses until ctx ends, and watches each of them. An error means that this
-// peer must stop.
+// discover polls Options.Discovery until ctx ends, and runs watchAddr for each address. An error
+// means that this peer must stop.
 func (p *Membership) discover(ctx context.Context) error {
 	if p.o.Discovery == nil {
 		return nil
@@ -134,7 +136,8 @@ func (p *Membership) watchAddr(ctx context.Context, addr string) error {
 			return nil
 		}
 	}
-	return nil // the address is this peer's own
+	// The loop ends when this peer finds itself at the address, which needs no watching.
+	return nil
 }
 
 // connectToAddr connects to the peer at host:port, and returns its ID. That may be this peer's own.
@@ -181,15 +184,18 @@ func (p *Membership) logHandshake(addr string, previous, latest error) {
 	}
 }
 
-// noteNewPeers makes followAll check now for peers without a loop.
+// noteNewPeers wakes followAll, so that it starts connecting to newly found peers at once.
 func (p *Membership) noteNewPeers() { syncs.Notify(p.newPeers) }
 
 // neighbour describes the peer at a discovered address.
 type neighbour struct {
-	addr  string
-	id    peer.ID // empty before the first handshake
-	hello Hello   // the latest greeting; its Node is empty before the first one
-	err   error   // why the peer does not answer now
+	addr string
+	// id is the peer at the address. It is empty until a handshake has succeeded.
+	id peer.ID
+	// hello is the neighbour's latest greeting, or the zero value if it has sent none.
+	hello Hello
+	// err is why the neighbour cannot be reached or greeted, or nil.
+	err error
 }
 
 // neighbours describes the peer at each discovered address, sorted by address. complete is false
@@ -209,7 +215,8 @@ func (p *Membership) neighbours() (all []neighbour, complete bool) {
 	return all, handshakes != nil || p.o.Discovery == nil
 }
 
-// whyUnreachable returns nil if a peer is connected, and this peer's latest greeting did not fail.
+// whyUnreachable returns the error of this peer's latest greeting to another peer, or
+// errNotConnected if there is no connection. Otherwise it returns nil.
 func (p *Membership) whyUnreachable(id peer.ID, c contact) error {
 	if c.failure == nil && !p.Connected(id) {
 		return errNotConnected

@@ -51,7 +51,8 @@ func (p *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool)
 			return nil, err
 		case draining && r.Revision == 0:
 			r.Value.Since = p.Now()
-		// The no-op write causes a conflict if this peer's state is outdated.
+		// There is no drain to cancel. Writing and deleting the departure changes nothing, but makes the
+		// commit conflict if a drain exists that this peer has not applied yet.
 		case !draining && r.Revision == 0:
 			return []pinset.Op{table.Set(r), pinset.DelValueOp(table.Prefix + r.ID)}, nil
 		case !draining:
@@ -75,7 +76,8 @@ func (p *Membership) recordHeir(ctx context.Context, id, heir peer.ID) error {
 }
 
 // ForgetDeparted deletes the departures of former members, so that a peer is not draining when it
-// is added again. listed are the peers that pins still name as holders; their heirs stay recorded.
+// is added again. The parameter listed has the peers that pins still name as holders. A departure
+// with an heir is kept while its peer is among them.
 func (p *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error {
 	table := p.departures()
 	all, err := table.All(consensus.WithStale(ctx))

@@ -19,13 +19,13 @@ import (
 // connects the two nodes. No other code greets. docs/design/members.md draws the states.
 
 const (
-	// greetInterval is the age of a peer's latest greeting at which this peer greets it. A random
-	// delay of up to greetJitter keeps two peers from greeting each other at the same moment.
+	// greetInterval is how long this peer waits after another peer's latest greeting before it greets
+	// that peer. A random delay of up to greetJitter keeps both from greeting at the same moment.
 	greetInterval = 1500 * time.Millisecond
 	greetJitter   = 500 * time.Millisecond
-	// refreshInterval is the longest time for which this peer only replies to greetings. It must send
-	// its own too, because a twin learns of its refusal only from a reply. The interval also paces the
-	// dials to a connected or unreachable node.
+	// refreshInterval is the longest pause between two greetings that this peer itself begins with a
+	// peer. Replying is not enough, because a twin learns of its refusal only from a reply. It is also
+	// the pause between dials to a node that is connected or has long been unreachable.
 	refreshInterval = 15 * time.Second
 	// retryInterval is the pause after a failed dial, handshake or greeting.
 	retryInterval = 500 * time.Millisecond
@@ -65,7 +65,8 @@ func (p *Membership) followAll(ctx context.Context) error {
 // peersToFollow lists the other members, the peers in the address book that are not removed, and
 // the neighbours. Before founding, it includes the proposed first members.
 func (p *Membership) peersToFollow(ctx context.Context, book map[peer.ID]member) []peer.ID {
-	ids, _ := p.o.Consensus.Peers(ctx) // empty outside a cluster
+	// Outside a cluster Peers fails, and the list starts without members.
+	ids, _ := p.o.Consensus.Peers(ctx)
 	if !p.o.Consensus.HasState() {
 		ids = append(ids, p.o.Ballot.Vote()...)
 	}
@@ -141,7 +142,7 @@ func (p *Membership) greetIfDue(ctx context.Context, id peer.ID) error {
 	return err
 }
 
-// greetSoon makes the loops of some peers greet them at once.
+// greetSoon makes this peer greet the given peers at once, without waiting for greetInterval.
 func (p *Membership) greetSoon(ids []peer.ID) {
 	for _, id := range ids {
 		p.contacts.update(id, func(c *contact) { c.urgent = true })
@@ -150,17 +151,19 @@ func (p *Membership) greetSoon(ids []peer.ID) {
 	p.noteNewPeers()
 }
 
-// dialRecorded dials a peer at the addresses in its record, and at those from greetings. The loop
-// ignores a failure, because it retries as long as there is no connection.
+// dialRecorded dials a peer at the addresses from its record and from greetings. It ignores a
+// failure, because follow calls it again as long as there is no connection.
 func (p *Membership) dialRecorded(ctx context.Context, id peer.ID) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	book, _ := p.addressBook(ctx) // followAll reports a failure
+	// If the address book is unreadable, only addresses from greetings are dialled. followAll returns
+	// the read error.
+	book, _ := p.addressBook(ctx)
 	_ = ipfs.ConnectNow(ctx, p.o.Host, peer.AddrInfo{ID: id, Addrs: book[id].Addrs})
 }
 
-// dialNodeIfDue connects this peer's node to the contact's node if that is due. It returns the
-// longest pause before the next call. A failure does not affect the membership.
+// dialNodeIfDue connects this peer's node to the contact's node, unless it has tried recently. It
+// returns the time within which it must be called again. A failed dial is only logged.
 func (p *Membership) dialNodeIfDue(ctx context.Context, id peer.ID, c contact,
 	dials *dialer) time.Duration {
 	if !c.known() {
@@ -184,8 +187,10 @@ func (p *Membership) dialNodeIfDue(ctx context.Context, id peer.ID, c contact,
 // must not delay a greeting.
 type dialer struct {
 	running errgroup.Group
-	target  string    // of the latest dial
-	started time.Time // of the latest dial
+	// target identifies the destination of the latest dial.
+	target string
+	// started is when the latest dial began.
+	started time.Time
 }
 
 func newDialer() *dialer {
@@ -194,8 +199,8 @@ func newDialer() *dialer {
 	return d
 }
 
-// start runs dial and returns true, unless a dial is running, or one to the same target has started
-// within the interval.
+// start runs the function dial in the background, and reports whether it did. It does not while
+// another dial is running, or if it has dialled the same target within the given interval.
 func (d *dialer) start(target string, interval time.Duration, dial func()) bool {
 	if target == d.target && time.Since(d.started) < interval {
 		return false
@@ -207,4 +212,5 @@ func (d *dialer) start(target string, interval time.Duration, dial func()) bool 
 	return true
 }
 
-func (d *dialer) wait() { _ = d.running.Wait() } // a dial returns no error
+// wait blocks until the running dial has ended. The group's functions never return an error.
+func (d *dialer) wait() { _ = d.running.Wait() }

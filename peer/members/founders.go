@@ -16,21 +16,23 @@ import (
 var errWaiting = fmt.Errorf("%w yet", consensus.ErrNotMember)
 
 // founders chooses the first members of a new cluster among this peer and its neighbours, sorted.
-// It needs enough greeted peers, and none of them may have cluster data. Until then the error gives
-// the reason for waiting. The error is link.ErrSecretDiffers if no neighbour accepts the secret.
+// It fails with the reason for waiting while too few peers have greeted, or if one of them has
+// cluster data. The error is link.ErrSecretDiffers if no neighbour accepts the secret.
 func (o Options) founders(all []neighbour) ([]peer.ID, error) {
 	self := o.Host.ID()
 	ids := []peer.ID{self}
 	edges := map[peer.ID]bool{self: o.Edge}
 	var silent []string
 	var refused error
-	// The number of peers is certain if it is configured, or once this peer finds its own address.
+	// The expected number of peers is certain if it is configured, or once this peer has recognized
+	// its own address among the discovered ones.
 	countIsCertain := o.Expect > 0
 	for _, n := range all {
 		switch {
 		case n.id == self:
 			countIsCertain = true
-		case errors.Is(n.err, errRelease): // the rejected peer may have a cluster
+		// A neighbour of an incompatible release may already have a cluster, so found none.
+		case errors.Is(n.err, errRelease):
 			return nil, fmt.Errorf("%w: %w", errWaiting, n.err)
 		case n.hello.Node == "":
 			silent = append(silent, n.addr)
@@ -72,8 +74,8 @@ func (o Options) founders(all []neighbour) ([]peer.ID, error) {
 	return nil, err
 }
 
-// firstMembers chooses n of the sorted peers, with as few edges as possible. A chosen edge is a
-// voter until the first leader demotes it.
+// firstMembers chooses n of the sorted peers, with as few edges as possible. An edge among them
+// votes until the first leader demotes it.
 func firstMembers(ids []peer.ID, edges map[peer.ID]bool, n int) ([]peer.ID, error) {
 	chosen := slices.DeleteFunc(slices.Clone(ids), func(id peer.ID) bool { return edges[id] })
 	if len(chosen) == 0 {

@@ -18,8 +18,8 @@ import (
 const NeverFound = -1
 
 const (
-	// secretGrace is how long all responding peers must refuse the secret before a first start fails.
-	// It is longer than a peer takes to start or stop.
+	// secretGrace is how long all responding neighbours must refuse the secret before a peer without a
+	// cluster gives up. A neighbour that is only starting or stopping thus causes no failure.
 	secretGrace = 3 * time.Second
 	// agreeInterval is the pause between two attempts to agree on the first members. It is longer if a
 	// genesis.Record decides, because reading that may be a call to a cloud service.
@@ -27,9 +27,9 @@ const (
 	agreeIntervalRecord = time.Second
 )
 
-// foundOrWait founds the cluster if there is none. A peer with state only waits for the others.
-// Peers without state wait until enough of them have met, and agree on the first members. Then each
-// of these may found a cluster with exactly those members, and no other peer may.
+// foundOrWait returns when this peer has cluster data, and founds a cluster if necessary. Peers
+// without cluster data wait until enough of them have met, and agree on the first members. Only
+// those peers may then found the cluster, and only with exactly those members.
 func (p *Membership) foundOrWait(ctx context.Context) error {
 	interval := agreeInterval
 	if p.o.Record != nil {
@@ -37,7 +37,7 @@ func (p *Membership) foundOrWait(ctx context.Context) error {
 	}
 	var refusedSince time.Time
 	for {
-		// The state is from an earlier run, or another peer has founded the cluster or let this one join.
+		// A peer has cluster data from an earlier run, or once another peer has made it a member.
 		if p.o.Consensus.HasState() {
 			p.o.Waiting(nil)
 			return nil
@@ -86,7 +86,7 @@ func (p *Membership) agree(ctx context.Context) (genesis.Set, error) {
 		}
 	}
 	set := p.o.Ballot.Vote()
-	// A greeting may change this peer's vote at any moment.
+	// Read the vote again, because an incoming greeting may have changed it in the meantime.
 	if missing := p.o.Ballot.Missing(); len(missing) > 0 || !set.Equal(p.o.Ballot.Vote()) {
 		p.greetSoon(missing)
 		return nil, fmt.Errorf("%w: waiting for %v to agree that the first members are %v", errWaiting,
@@ -115,7 +115,8 @@ func (p *Membership) agreeByRecord(ctx context.Context) (genesis.Set, error) {
 	return set, p.beforeFounding(ctx)
 }
 
-// proposeFounders returns the first members if this peer should propose them.
+// proposeFounders returns this peer's proposal for the first members. Only the first member with
+// the lowest ID proposes; the other peers get an error that names it.
 func (p *Membership) proposeFounders() (genesis.Set, error) {
 	all, complete := p.neighbours()
 	if !complete {
@@ -133,7 +134,7 @@ func (p *Membership) proposeFounders() (genesis.Set, error) {
 	return set, nil
 }
 
-// beforeFounding calls the test hook.
+// beforeFounding calls the test hook Options.FoundingReached, if it is set.
 func (p *Membership) beforeFounding(ctx context.Context) error {
 	if p.o.FoundingReached == nil {
 		return nil
@@ -143,7 +144,7 @@ func (p *Membership) beforeFounding(ctx context.Context) error {
 
 func (p *Membership) bootstrap(founders []peer.ID) error {
 	p.o.Logger.Info("founding a new cluster", "peers", founders)
-	// Another peer may have founded it meanwhile.
+	// ErrHasState is no failure: another first member has founded the cluster in the meantime.
 	if err := p.o.Consensus.Bootstrap(founders); err != nil && !errors.Is(err, consensus.ErrHasState) {
 		return fmt.Errorf("found cluster of %v: %w", founders, err)
 	}

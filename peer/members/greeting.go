@@ -21,10 +21,12 @@ const greetingTTL = 35 * time.Second
 type greeting struct {
 	Hello
 	received time.Time
-	promised uint64 // bytes of the pins assigned to the sender since this greeting
+	// promised is the size in bytes of the pins that this peer has assigned to the sender since the
+	// greeting arrived.
+	promised uint64
 }
 
-// known reports whether there has been a greeting.
+// known reports whether g is a received greeting, and not the zero value.
 func (g greeting) known() bool { return !g.received.IsZero() }
 
 // expiry returns when the facts in the greeting become invalid.
@@ -32,7 +34,8 @@ func (g greeting) expiry() time.Time { return g.received.Add(greetingTTL) }
 
 // ownHello describes this peer's current state.
 func (p *Membership) ownHello(ctx context.Context) Hello {
-	members, _ := p.o.Consensus.Peers(ctx) // empty outside a cluster
+	// Outside a cluster Peers fails, and the greeting lists no members.
+	members, _ := p.o.Consensus.Peers(ctx)
 	pins, vacant := p.contents(ctx)
 	return Hello{
 		Name: p.o.Name, Version: p.o.Version, Process: p.life.Process, Node: p.o.Node.Identity,
@@ -54,7 +57,8 @@ func (p *Membership) greet(ctx context.Context, id peer.ID) error {
 	own, c := p.ownHello(ctx), p.contacts.get(id)
 	own.Twin = c.twin.notice()
 	if c.rejection.reason != nil {
-		own.Capacity.Room = 0 // so that the rejected peer assigns no pins to this one
+		// Report no free space, so that the rejected peer assigns no pins to this peer.
+		own.Capacity.Room = 0
 	}
 	reply, err := p.service.hello.Call(ctx, id, own)
 	if err == nil {
@@ -80,7 +84,8 @@ func (p *Membership) onHello(ctx context.Context, from peer.ID, hello Hello) (He
 	return reply, nil
 }
 
-// acceptGreeting stores a greeting and applies its facts. It fails if the sender is rejected.
+// acceptGreeting stores a greeting, and records the addresses, the node and the vote for the first
+// members that it carries. It fails if the sender's release is incompatible.
 func (p *Membership) acceptGreeting(ctx context.Context, from peer.ID, hello Hello) error {
 	if err := p.checkGreeting(ctx, from, hello); err != nil {
 		return err
@@ -90,7 +95,9 @@ func (p *Membership) acceptGreeting(ctx context.Context, from peer.ID, hello Hel
 	p.links.noteProcess(from, hello)
 	storeAddrs(p.o.Host, hello)
 	if p.contacts.storeGreeting(from, hello) {
-		p.contacts.wake(from) // the sender's loop then connects the two nodes
+		// The sender is a new process. Wake its follow loop, which connects this peer's node to the
+		// sender's node.
+		p.contacts.wake(from)
 	}
 	if p.o.Consensus.HasState() {
 		return nil

@@ -27,7 +27,8 @@ var ErrRemoved = errors.New("this peer was removed from its cluster")
 // the peer and open it again.
 var ErrReadmitted = errors.New("this peer is a member again, and restarts")
 
-// asError returns nil, ErrTwin, or ErrRemoved with the remedy. id is the peer that was refused.
+// asError converts the refusal of the peer with the given ID to ErrTwin, or to ErrRemoved with the
+// remedy. It returns nil for the zero Refusal.
 func (r Refusal) asError(id peer.ID) error {
 	switch {
 	case r.Refused == "":
@@ -53,7 +54,8 @@ func (p *Membership) stayMember(ctx context.Context) error {
 	var joined time.Time
 	p.recallRemoval(ctx)
 	for {
-		known, _ := p.o.Consensus.Peers(ctx) // if there are none, this peer may join any cluster
+		// Outside a cluster Peers fails. Without known members, this peer may join any cluster.
+		known, _ := p.o.Consensus.Peers(ctx)
 		if err := p.checkSplit(ctx, known); err != nil {
 			return err
 		}
@@ -72,7 +74,8 @@ func (p *Membership) stayMember(ctx context.Context) error {
 		case errors.Is(why, ErrTwin):
 			return why
 		case p.isRemoved():
-			// The barrier applies the readmission here, so that the next start does not find the removal.
+			// Wait until this peer has applied its readmission. Otherwise its next start would still find
+			// itself marked as removed.
 			if admitted && p.o.Consensus.Barrier(ctx) == nil {
 				return ErrReadmitted
 			}
@@ -90,11 +93,12 @@ func (p *Membership) stayMember(ctx context.Context) error {
 	}
 }
 
-// recallRemoval reports this peer's removal if its stored address book has it. After a restart, no
-// member may be reachable to report the removal again.
+// recallRemoval marks this peer as removed if its own copy of the address book says so. After a
+// restart, it may not reach any member that could tell it again.
 func (p *Membership) recallRemoval(ctx context.Context) {
 	self := p.o.Host.ID()
-	book, _ := p.addressBook(ctx) // followAll reports a failure
+	// If the address book is unreadable, no removal is found. followAll returns the read error.
+	book, _ := p.addressBook(ctx)
 	if book[self].Removed && !p.o.Consensus.IsMember(self) {
 		p.setExclusion(Refusal{Refused: "according to its own record"}.asError(self))
 	}
@@ -103,20 +107,23 @@ func (p *Membership) recallRemoval(ctx context.Context) {
 // isRemoved reports whether this peer has learned of its removal. It stays true until Serve ends.
 func (p *Membership) isRemoved() bool { return errors.Is(*p.exclusion.Load(), ErrRemoved) }
 
-// setExclusion stores and reports why a cluster does not admit this peer. nil clears the reason.
+// setExclusion stores why a cluster does not admit this peer, and passes that to Options.Waiting.
+// nil clears the reason.
 func (p *Membership) setExclusion(why error) {
 	if errors.Is(why, ErrRemoved) && !p.isRemoved() {
 		p.o.Logger.Error("waiting for an operator to add this peer again", "error", why)
 	}
-	// Store first, or foundOrWait could overwrite the reported reason with its own.
+	// Store the reason before calling Waiting. Otherwise foundOrWait could miss it, and overwrite it
+	// in Waiting with its own reason.
 	p.exclusion.Store(&why)
 	if why != nil || p.o.Consensus.HasState() {
 		p.o.Waiting(why)
 	}
 }
 
-// reportWaiting reports why this peer founds no cluster. If an existing cluster does not let this
-// peer in, it reports that reason instead, because the operator must act on it.
+// reportWaiting passes the reason why this peer founds no cluster to Options.Waiting. If an
+// existing cluster refuses this peer, it passes the refusal instead, because the operator must act
+// on it.
 func (p *Membership) reportWaiting(why error) {
 	if why != nil {
 		why = cmp.Or(*p.exclusion.Load(), why)
@@ -124,17 +131,20 @@ func (p *Membership) reportWaiting(why error) {
 	p.o.Waiting(why)
 }
 
-// clusterToJoin returns the peer that this one should ask to let it join, or "". known are the
-// members of this peer's last cluster. Greetings from before this peer joined are ignored.
+// clusterToJoin returns the peer that this peer should ask for admission, or "". The parameter
+// known has the members of this peer's last cluster. Greetings older than the time joined are
+// ignored.
 func (p *Membership) clusterToJoin(known []peer.ID, joined time.Time) peer.ID {
 	self := p.o.Host.ID()
 	if all, _ := p.neighbours(); len(known) == 0 && !triedAll(self, all) {
-		return "" // a larger cluster may be at an untried address
+		// Wait until all addresses have been tried, because a larger cluster may be at one of them.
+		return ""
 	}
 	candidates := make(map[peer.ID]Hello)
 	for _, id := range p.contacts.followedIDs() {
 		c := p.contacts.get(id)
-		// "peers add" lists a removed peer as a member at once, but only a join restores its record.
+		// A removed peer must ask to join even if the other peer lists it as a member: "peers add" makes
+		// it a member, but only a join restores its record.
 		outside := p.isRemoved() || !slices.Contains(c.Members, self)
 		if outside && c.received.After(joined) && p.whyUnreachable(id, c) == nil {
 			candidates[id] = c.Hello
@@ -164,7 +174,8 @@ func sameCluster(known, members []peer.ID) bool {
 }
 
 func (p *Membership) askToJoin(ctx context.Context, via peer.ID) error {
-	p.proposed.Store(false) // the cluster exists already
+	// This peer joins an existing cluster, so it has not founded a new one.
+	p.proposed.Store(false)
 	self := p.self(ctx)
 	request := JoinRequest{Name: self.Name, Version: self.Version, Slot: self.Slot,
 		Machine: self.Machine, Tags: self.Tags, Edge: self.Edge, Voters: self.Voters,
@@ -179,8 +190,9 @@ func (p *Membership) askToJoin(ctx context.Context, via peer.ID) error {
 	return reply.asError(self.ID)
 }
 
-// onJoin makes the caller a member, unless it was removed, a member has its node, or its release is
-// incompatible. It writes the caller's record first, because the leader needs the addresses in it.
+// onJoin makes the calling peer a member. It refuses a peer that was removed, that has the same
+// node as a member, or that has an incompatible release. It writes the caller's record before
+// adding it to raft, because the leader needs the addresses in the record.
 func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 	in JoinRequest) (JoinReply, error) {
 	book, err := p.currentBook(ctx)
@@ -199,7 +211,8 @@ func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 	if err != nil {
 		return JoinReply{}, err
 	}
-	// A repeated request must not overwrite the fuller record that the member has written since.
+	// Keep the record of a caller that is already a member: it may have written a more complete record
+	// since its first request to join.
 	if !recorded || !p.o.Consensus.IsMember(caller) {
 		if err := p.setMember(ctx, joining); err != nil {
 			return JoinReply{}, err
@@ -233,7 +246,8 @@ func (p *Membership) newMember(ctx context.Context, id peer.ID, in JoinRequest) 
 	for _, a := range in.Addrs {
 		m.Addrs = append(m.Addrs, a.Value())
 	}
-	// The new member inherits the last upgrade time, so it does not extend the rollback period.
+	// The new member's upgrade time is that of the member that was upgraded last. Joining thus does
+	// not extend the period in which the cluster can be rolled back.
 	_, last, err := p.upgradeProgress(ctx)
 	m.Upgraded = last
 	return m, err
@@ -242,7 +256,8 @@ func (p *Membership) newMember(ctx context.Context, id peer.ID, in JoinRequest) 
 // ClearRemoval deletes the record of a removed peer, so that the peer can join again. It does
 // nothing if the peer is not removed.
 func (p *Membership) ClearRemoval(ctx context.Context, id peer.ID) error {
-	book, err := p.currentBook(ctx) // the peer may have been removed through another member
+	// Read with a barrier, because another member may have just committed the removal.
+	book, err := p.currentBook(ctx)
 	if err != nil || !book[id].Removed {
 		return err
 	}

@@ -29,17 +29,20 @@ type links struct {
 	node   *core.IpfsNode
 	blocks *exchange.Exchange
 
-	mu           sync.Mutex
-	processes    map[peer.ID]string    // the last known process of each node
-	banned       map[peer.ID]bool      // nodes of removed peers
-	failingSince map[peer.ID]time.Time // since when connecting to a node has failed
+	mu sync.Mutex
+	// processes has the name of the process that last ran each node, by node ID.
+	processes map[peer.ID]string
+	banned    map[peer.ID]bool // nodes of removed peers
+	// failingSince has the time of the first of consecutive failures to connect to a node, by node ID.
+	failingSince map[peer.ID]time.Time
 }
 
-// unreachableAfter is how long a node must be unreachable before this peer reports it, and tries to
-// reach it less often. It is longer than a start.
+// unreachableAfter is how long a node must be unreachable before this peer reports it, and dials it
+// less often. A node that is only starting is thus not reported.
 const unreachableAfter = 10 * time.Second
 
-// newLinks returns the links of this peer's node. h is the host of the private network.
+// newLinks prepares this peer's node for connections to the other peers' nodes. The block exchange
+// falls back on h, the host of the private network.
 func newLinks(node *core.IpfsNode, h host.Host) (*links, error) {
 	blocks, err := ipfs.Members(node)
 	if err != nil {
@@ -51,7 +54,8 @@ func newLinks(node *core.IpfsNode, h host.Host) (*links, error) {
 }
 
 // noteProcess records which process runs a peer's node. If the process is new, it closes the old
-// connections to that node. Concurrent calls wait for that, so that no new connection is closed.
+// connections to that node. It holds the lock meanwhile, so that it cannot close a connection that
+// a concurrent call of connect opens.
 func (l *links) noteProcess(id peer.ID, other Hello) {
 	if other.Node == "" {
 		return
@@ -67,7 +71,8 @@ func (l *links) noteProcess(id peer.ID, other Hello) {
 	if !l.banned[other.Node] {
 		defer l.blocks.Admit(other.Node, id)
 	}
-	_ = l.node.PeerHost.Network().ClosePeer(other.Node) // a failure leaves the old connection
+	// If closing fails, the old connection to the node just stays open.
+	_ = l.node.PeerHost.Network().ClosePeer(other.Node)
 }
 
 // setBanned excludes the node of a removed peer from the block exchange, or admits it again.
@@ -107,7 +112,8 @@ func (l *links) connect(ctx context.Context, id peer.ID, other Hello) error {
 	return err
 }
 
-// unreachable reports whether the nodes have been unable to connect for unreachableAfter.
+// unreachable reports whether this peer's node has failed to connect to the node in a greeting for
+// longer than unreachableAfter.
 func (l *links) unreachable(other Hello) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -115,7 +121,7 @@ func (l *links) unreachable(other Hello) bool {
 	return failed && time.Since(since) > unreachableAfter && !l.connected(other)
 }
 
-// connected reports whether the nodes are connected.
+// connected reports whether this peer's node is connected to the node in a greeting.
 func (l *links) connected(other Hello) bool {
 	return l.node.PeerHost.Network().Connectedness(other.Node) == network.Connected
 }

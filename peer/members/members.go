@@ -26,28 +26,42 @@ import (
 // Options describe this peer and its cluster.
 type Options struct {
 	Name, Version string
-	Slot          string   // the setting cluster.slot: a place in the cluster that has one vote
-	Machines      Machines // may be nil
-	Tags          map[string]string
-	Copies        replication.Copies // in this peer's settings
-	MaxVoters     int                // in this peer's settings; 0: all members vote
-	Edge          bool               // this peer neither votes nor holds pins
+	// Slot is the setting cluster.slot. Of the members with the same slot, only one votes.
+	Slot string
+	// Machines identifies the peers' machines, and tells whether one is gone. It may be nil.
+	Machines Machines
+	Tags     map[string]string
+	// Copies is the number of copies in this peer's settings.
+	Copies replication.Copies
+	// MaxVoters is the maximum number of voters in this peer's settings. 0 means that all members
+	// vote.
+	MaxVoters int
+	Edge      bool // this peer neither votes nor holds pins
 
-	Discovery Discovery // nil: this peer is a cluster of one
-	Expect    int       // the number of first members of a new cluster; 0 means one per address
-	Stays     bool      // this peer never leaves an empty cluster, see ErrJoinsOther
+	// Discovery finds the other peers' addresses. If it is nil, this peer founds a cluster alone.
+	Discovery Discovery
+	// Expect is the number of first members of a new cluster. 0 means one for each discovered address.
+	Expect int
+	// Stays keeps this peer in its own empty cluster when it finds another cluster, see ErrJoinsOther.
+	Stays bool
 
-	Host      host.Host // of the private network; only for greetings, as twins can use it
-	Admitted  host.Host // Host, limited by [Membership.Admits], for all other streams
+	// Host is the host of the private network. It also talks to twins, so it carries only the calls of
+	// service.go, such as greetings.
+	Host host.Host
+	// Admitted wraps Host, and uses only the connections that [Membership.Admits] accepts.
+	Admitted  host.Host
 	Key       crypto.PrivKey
 	Secrets   *link.Secrets
 	Node      *core.IpfsNode
 	Consensus *consensus.Consensus
 	Dir       string // the directory of the consensus data
 
-	Ballot  *genesis.Ballot          // this peer's vote for the first members
-	Record  *genesis.Record          // decides the first members; if nil, the votes do
-	Damaged func() ([]string, error) // lists damaged consensus data
+	Ballot *genesis.Ballot // this peer's vote for the first members
+	// Record is an external record that decides the first members. If it is nil, the peers vote on
+	// them.
+	Record *genesis.Record
+	// Damaged lists the directories with damaged consensus data that this peer has set aside.
+	Damaged func() ([]string, error)
 	// FoundingReached, unless nil, is called before this peer founds a cluster.
 	FoundingReached func(context.Context) error
 
@@ -68,13 +82,16 @@ type Membership struct {
 
 	contacts  contacts
 	addresses addresses
-	newPeers  chan struct{} // wakes followAll
+	// newPeers wakes followAll when a peer has been found.
+	newPeers chan struct{}
 
 	split     atomic.Pointer[split]
 	exclusion atomic.Pointer[error] // why a cluster does not admit this peer; see stayMember
-	// proposed is set while this peer may have founded a new cluster, see finishNewCluster.
+	// proposed is set from when this peer proposes the first members until it has marked the new
+	// cluster as upgraded, or asks to join another cluster.
 	proposed atomic.Bool
-	recorded atomic.Bool // caches the success of Recorded
+	// recorded is set once Recorded has found this peer's record in the address book.
+	recorded atomic.Bool
 }
 
 // New returns a membership that knows no peers yet.
@@ -121,5 +138,5 @@ func (p *Membership) Connected(id peer.ID) bool {
 	return id == p.o.Host.ID() || p.o.Host.Network().Connectedness(id) == network.Connected
 }
 
-// Blocks fetches blocks from the members' nodes only.
+// Blocks returns a block exchange that fetches only from the members' nodes.
 func (p *Membership) Blocks() exchange.SessionExchange { return p.links.blocks.MembersOnly() }

@@ -16,7 +16,8 @@ import (
 func (p *Membership) LastKnown(ctx context.Context, id peer.ID) api.PinInfoShort {
 	c := p.contacts.get(id)
 	if !c.known() {
-		names, _ := p.MemberNames(ctx) // on an error the name stays empty
+		// If the names cannot be read, the member's name stays empty.
+		names, _ := p.MemberNames(ctx)
 		c.Name = names[id]
 	}
 	return api.PinInfoShort{PeerName: c.Name, IPFS: c.Node, IPFSAddresses: c.NodeAddrs}
@@ -36,7 +37,7 @@ func (p *Membership) MetricNames(ctx context.Context) []string {
 	return slices.Compact(names)
 }
 
-// LatestMetrics returns one metric of every member that has sent it recently.
+// LatestMetrics returns the named metric of each member whose latest greeting has not expired.
 func (p *Membership) LatestMetrics(ctx context.Context, name string) []api.Metric {
 	found := []api.Metric{}
 	ids, greetings := p.memberGreetings(ctx)
@@ -58,7 +59,7 @@ func (s greeting) metrics(id peer.ID) []api.Metric {
 	c := s.Capacity
 	all := []api.Metric{
 		{Name: pingMetric, Value: s.pingValue()},
-		// The conversion cannot overflow with real disks.
+		// Room fits into an int64, because no real disk has 2^63 bytes.
 		{Name: "freespace", Value: strconv.FormatUint(c.Room, 10), Weight: int64(c.Room)},
 		{Name: "pinqueue", Value: strconv.Itoa(c.Queue), Weight: -int64(c.Queue)},
 	}

@@ -70,7 +70,7 @@ func (p *Membership) UnreachableNodes(ctx context.Context) (names []string) {
 	return names
 }
 
-// reachable returns the public addresses, or all addresses if there are none.
+// reachable returns the public addresses among addrs, or all of addrs if none is public.
 func reachable(addrs []api.Multiaddr) []api.Multiaddr {
 	var public []api.Multiaddr
 	for _, a := range addrs {

@@ -24,35 +24,42 @@ const (
 	OutageGrace = 5 * time.Second
 	// maxOutages bounds the number of outages in the log.
 	maxOutages = 500
-	// touchEvery is how often the file's modification time is updated while this peer runs.
+	// touchEvery is how often the log file's modification time is updated. After a restart, that time
+	// shows when this peer last ran.
 	touchEvery = 10 * time.Second
 )
 
 // outage is an entry in the log's file.
 type outage struct {
-	Peer string    `json:"peer"` // empty: the cluster had no leader
+	// Peer is the ID of the absent member, or empty for a period without a leader.
+	Peer string    `json:"peer"`
 	From time.Time `json:"from"`
-	To   time.Time `json:"to,omitzero"` // zero: ongoing
+	// To is the end of the outage, or zero while the outage lasts.
+	To time.Time `json:"to,omitzero"`
 }
 
 // OutageLog is a log of outages. Its methods may be called from any goroutine.
 type OutageLog struct {
 	path string
 
-	mu      sync.Mutex
-	all     []outage             // oldest first
-	since   map[string]time.Time // start of each absence that is not an outage yet
+	mu sync.Mutex
+	// all has the recorded outages, oldest first.
+	all []outage
+	// since has the start of each current absence that is still shorter than OutageGrace, by peer ID.
+	since   map[string]time.Time
 	touched time.Time
-	stale   bool // there are unsaved changes
+	// unsaved is set while the log has changes that are not saved in its file.
+	unsaved bool
 }
 
-// OpenOutageLog reads the log from a file, which may be absent. Its modification time shows when
-// this peer, called self, last ran. Open writes nothing, so a peer also starts on a full disk.
+// OpenOutageLog reads the log from a file, which may be absent. It adds the time since the file's
+// last modification as an outage of this peer, whose ID is self. It writes nothing, so a peer also
+// starts on a full disk.
 func OpenOutageLog(path, self string, now time.Time) (*OutageLog, error) {
 	l := &OutageLog{path: path, since: make(map[string]time.Time), touched: now}
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		l.stale = true
+		l.unsaved = true
 		return l, nil
 	}
 	if err != nil {
@@ -63,27 +70,29 @@ func OpenOutageLog(path, self string, now time.Time) (*OutageLog, error) {
 		return nil, fmt.Errorf("open the outage log: %w", err)
 	}
 	if json.Unmarshal(text, &l.all) != nil {
-		l.all = nil // the log is not essential: a peer with a damaged file must start
+		// Discard a damaged log, because it is not important enough to keep the peer from starting.
+		l.all = nil
 	}
 	last := info.ModTime()
 	for i := range l.all {
 		if l.all[i].To.IsZero() {
-			l.all[i].To = last // an open outage ends when this peer last ran
+			// An outage that was ongoing when this peer stopped is recorded as ending at that time.
+			l.all[i].To = last
 		}
 	}
 	if now.Sub(last) >= OutageGrace {
 		l.add(outage{Peer: self, From: last, To: now})
 	}
-	l.stale = true
+	l.unsaved = true
 	return l, nil
 }
 
-// Note records the current absences: the IDs of members, and an empty string while there is no
-// leader.
+// Note updates the log with the current absences. The list away has the IDs of the absent members,
+// and an empty string while there is no leader.
 func (l *OutageLog) Note(now time.Time, away []string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	changed := l.stale
+	changed := l.unsaved
 	for i := range l.all {
 		if o := &l.all[i]; o.To.IsZero() && !slices.Contains(away, o.Peer) {
 			o.To = now
@@ -119,7 +128,8 @@ func (l *OutageLog) Note(now time.Time, away []string) error {
 	return os.Chtimes(l.path, now, now)
 }
 
-// hasOpenOutage reports whether a member has an ongoing outage. The ID "" means the leader.
+// hasOpenOutage reports whether a member has an ongoing outage. The ID "" stands for the lack of a
+// leader.
 func (l *OutageLog) hasOpenOutage(who string) bool {
 	return slices.ContainsFunc(l.all, func(o outage) bool {
 		return o.Peer == who && o.To.IsZero()
@@ -137,7 +147,7 @@ func (l *OutageLog) save() error {
 		return fmt.Errorf("encode the outage log: %w", err)
 	}
 	err = disk.WritePrivate(l.path, text)
-	l.stale = err != nil
+	l.unsaved = err != nil
 	return err
 }
 

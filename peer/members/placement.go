@@ -15,20 +15,24 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// Capacity decides how many new pins a member gets. Each greeting carries it.
+// Capacity describes a member's space and load, which decide how many new pins it gets. Each
+// greeting carries it.
 type Capacity struct {
 	Room  uint64 // bytes of blocks that the member could still store
 	Queue int    // number of pins that wait to be fetched
 	// Size is the member's space for blocks, and Used the part that its pins and the files need.
 	Size, Used uint64
-	Stuck      bool // some of its pins do not fit on its disk
-	// Unmeasured is the age of the member's last measurement of its space, if it has unpinned content
-	// since. Used and Room still count that content.
+	// Stuck is set if some of the member's pins do not fit on its disk.
+	Stuck bool
+	// Unmeasured is nonzero if Used and Room still count content that the member has unpinned. It is
+	// then the time since the member last measured its space.
 	Unmeasured time.Duration
 	// Fetching is set while a new member fetches its pins.
 	Fetching bool
-	Tags     map[string]string // from its settings, such as the zone
-	Edge     bool              // it neither votes nor holds pins
+	// Tags are the member's configured tags, such as its zone.
+	Tags map[string]string
+	// Edge is set if the member neither votes nor holds pins.
+	Edge bool
 }
 
 // Fetching reports whether a new member is still fetching its pins.
@@ -55,8 +59,9 @@ func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
 	return p.withDepartures(ctx, c)
 }
 
-// greetingLookup returns a function that looks up the latest greeting of a peer. If there is none,
-// the result has the tags and Edge from the peer's record. For this peer itself it has only Edge.
+// greetingLookup returns a function that looks up the latest greeting of a peer. For a peer that
+// has not greeted, it fills in Capacity.Tags and Capacity.Edge from the peer's record. For this
+// peer itself, it fills in only Capacity.Edge.
 func (p *Membership) greetingLookup(ctx context.Context) func(peer.ID) (greeting, error) {
 	readBook := sync.OnceValues(func() (map[peer.ID]member, error) { return p.addressBook(ctx) })
 	return func(id peer.ID) (greeting, error) {
@@ -81,7 +86,8 @@ func (s greeting) forPlacement() placement.Member {
 		c.Unmeasured = placement.SilentLag
 	}
 	return placement.Member{
-		Zone: c.Tags["zone"], Tags: fmt.Sprint(c.Tags), // sorted by name
+		// fmt prints a map sorted by key, so equal tags give equal text.
+		Zone: c.Tags["zone"], Tags: fmt.Sprint(c.Tags),
 		Size: c.Size, Used: c.Used, Room: c.Room, Coming: s.promised, Queue: c.Queue, Stuck: c.Stuck,
 		Edge: c.Edge, Reported: s.received, Measured: s.received.Add(-c.Unmeasured),
 	}
@@ -111,17 +117,19 @@ func (p *Membership) withDepartures(ctx context.Context,
 	return c, nil
 }
 
-// Promise counts the bytes of a new pin against the room of its holders, until their next greeting.
+// Promise records that a new pin will use bytes on each of its holders. The choice of holders
+// counts those bytes as used until the holder's next greeting.
 func (p *Membership) Promise(holders []peer.ID, bytes uint64) {
 	for _, id := range holders {
-		if id != p.o.Host.ID() { // this peer's own capacity is always current
+		// This peer needs no estimate for itself, because it reads its own capacity directly.
+		if id != p.o.Host.ID() {
 			p.contacts.update(id, func(c *contact) { c.promised += bytes })
 		}
 	}
 }
 
-// CommonSetting returns the members that are not edges, and the number of copies in their settings.
-// The number is the zero value if the settings differ, or if one of them is unknown.
+// CommonSetting returns the members that are not edges, and the number of copies that they all have
+// in their settings. The number is the zero value if their settings differ, or if one is unknown.
 func (p *Membership) CommonSetting(ctx context.Context) (replication.Setting, error) {
 	ids, err := p.Stores(ctx)
 	if err != nil {

@@ -24,12 +24,12 @@ const (
 
 var errSilent = errors.New("it is connected, but has not answered for some seconds")
 
-// Alive reports whether a member answers, or is this peer. All code that chooses among members, or
-// waits for one, must use it.
+// Alive reports whether a member is connected and has greeted recently, or is this peer. All code
+// that chooses among members, or waits for one, must use it.
 func (p *Membership) Alive(id peer.ID) bool { return p.presence(id) == placement.Alive }
 
-// ForCalls returns the host for questions and requests to members. It opens no stream to a silent
-// member, so that no caller waits for its timeout.
+// ForCalls returns the host for requests to members. It refuses streams to a member that is
+// connected but has stopped greeting, so that callers fail at once instead of timing out.
 func (p *Membership) ForCalls() host.Host { return callingHost{p.o.Admitted, p} }
 
 type callingHost struct {
@@ -46,8 +46,9 @@ func (h callingHost) NewStream(ctx context.Context, id peer.ID,
 	return h.Host.NewStream(ctx, id, protocols...)
 }
 
-// refuseSilent returns an error if a member is silent. It waits only if the member has had no time
-// to answer: it has just connected, or this peer itself was frozen.
+// refuseSilent returns an error if a member is connected but has stopped greeting. It first waits
+// for a greeting if the member has had no time to send one: the member has just connected, or this
+// peer's own process was suspended.
 func (p *Membership) refuseSilent(ctx context.Context, id peer.ID) error {
 	for began := time.Now(); p.presence(id) == placement.Silent && p.o.Consensus.IsMember(id); {
 		awaited := p.contacts.get(id).awaitedFor()

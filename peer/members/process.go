@@ -17,25 +17,26 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// lifeTimeout bounds the call that identifies the process behind a connection. A slower process
-// counts as dead. A restarted peer waits that long if its earlier connections are still open, as
-// after a power cut.
+// lifeTimeout bounds the call that asks the process on a connection to identify itself. A process
+// that does not answer in time counts as dead. After a power cut a peer's old connections are still
+// open, so its admission after the restart is delayed by this time.
 const lifeTimeout = 3 * time.Second
 
 // liveProcess is a process that has just answered on a connection.
 type liveProcess struct {
-	name    string
-	started time.Time // by this machine's clock
+	name string
+	// started is when the process started, converted to this machine's clock.
+	started time.Time
 	ip      string
 	conn    network.Conn
 }
 
-// lifeBehind asks the process behind one connection of h to identify itself.
+// lifeBehind asks the process at the other end of a connection to identify itself.
 func lifeBehind(ctx context.Context, h host.Host, conn network.Conn) (Life, error) {
 	return askLife(ctx, link.OverConn(h, conn), conn.RemotePeer())
 }
 
-// processBehind returns the process behind one connection of h.
+// processBehind identifies the process at the other end of a connection, and adds its IP address.
 func processBehind(ctx context.Context, h host.Host, conn network.Conn) (liveProcess, error) {
 	life, err := lifeBehind(ctx, h, conn)
 	if err != nil {
@@ -67,7 +68,8 @@ func (p *Membership) liveProcesses(id peer.ID) (alive []liveProcess, silent []ne
 	defer cancel()
 	conns := p.o.Host.Network().ConnsToPeer(id)
 	answers := syncs.Parallel(conns, func(conn network.Conn) liveProcess {
-		process, _ := processBehind(ctx, p.o.Host, conn) // the zero value on a failure
+		// A connection that does not answer yields the zero liveProcess, which counts as silent.
+		process, _ := processBehind(ctx, p.o.Host, conn)
 		return process
 	})
 	for i, process := range answers {
@@ -85,7 +87,7 @@ func earliest(alive []liveProcess) liveProcess {
 	return slices.MinFunc(alive, func(a, b liveProcess) int { return a.started.Compare(b.started) })
 }
 
-// ipOf returns the IP address in an address, or else the whole address.
+// ipOf returns the IP address in a multiaddr, or the whole multiaddr as text if it has none.
 func ipOf(addr ma.Multiaddr) string {
 	ip, err := manet.ToIP(addr)
 	if err != nil {
@@ -94,8 +96,8 @@ func ipOf(addr ma.Multiaddr) string {
 	return ip.String()
 }
 
-// comesFrom reports whether a connection leads to one of the addresses, or to the same machine.
-// Every machine has the loopback address, so there the port must match too.
+// comesFrom reports whether a connection's remote IP address is that of one of the given addresses.
+// For a loopback address the port must match too, because every machine has that IP address.
 func comesFrom(conn network.Conn, addrs []ma.Multiaddr) bool {
 	remote := conn.RemoteMultiaddr()
 	return slices.ContainsFunc(addrs, func(addr ma.Multiaddr) bool {

@@ -30,7 +30,7 @@ var errRelease = errors.New("incompatible release")
 func (h Hello) capability() capability.Number { return capability.Of(h.Capability, h.Privacy) }
 
 // checkRelease returns errRelease unless a peer with the given capability may be in this cluster.
-// The text names both peers, because both of them log it.
+// The error's text names this peer and the rejected one, because both log it.
 func (p *Membership) checkRelease(ctx context.Context, name string, n capability.Number) error {
 	switch {
 	case n < capability.Previous:
@@ -47,7 +47,8 @@ func (p *Membership) checkRelease(ctx context.Context, name string, n capability
 // checkGreeting returns errRelease for the greeting of a rejected peer, and records the rejection.
 func (p *Membership) checkGreeting(ctx context.Context, id peer.ID, hello Hello) error {
 	n := hello.capability()
-	// A non-member of the previous release may greet, so that an empty cluster can join its cluster.
+	// A peer of the previous release may greet if it is not a member. This peer can then leave an
+	// empty cluster, and join the cluster of that peer.
 	if n >= capability.Current || n >= capability.Previous && !p.o.Consensus.IsMember(id) {
 		return nil
 	}
@@ -55,7 +56,8 @@ func (p *Membership) checkGreeting(ctx context.Context, id peer.ID, hello Hello)
 	if err != nil && p.contacts.storeRejection(id, hello.Process, err) {
 		p.o.Logger.Error("refused a peer", "peer", id, "error", err)
 		if p.contacts.get(id).Process == hello.Process {
-			// Its connections were admitted before the upgrade was finished.
+			// This process was accepted before the upgrade was finished. Close its connections, because they
+			// have already passed Admits.
 			_ = p.o.Host.Network().ClosePeer(id)
 		}
 	}
@@ -82,14 +84,17 @@ func (p *Membership) admitsRelease(conn network.Conn) bool {
 
 // rejection describes a process with an incompatible release.
 type rejection struct {
-	process  string
-	reason   error
-	rejected time.Time // when its latest greeting arrived
-	// firstCall is when the process first began an exchange of greetings, see replyToRejected.
+	process string
+	reason  error
+	// rejected is when the latest greeting of the rejected process arrived.
+	rejected time.Time
+	// firstCall is when the rejected process first sent this peer a greeting that was not a reply. It
+	// starts the shortReplyPeriod.
 	firstCall time.Time
 }
 
-// storeRejection records a rejected greeting, and reports whether it is the first of its process.
+// storeRejection records a rejected greeting, and reports whether the sending process is newly
+// rejected.
 func (t *contacts) storeRejection(id peer.ID, process string, reason error) (first bool) {
 	t.update(id, func(c *contact) {
 		first = c.rejection.reason == nil || c.rejection.process != process

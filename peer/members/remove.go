@@ -16,7 +16,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// How long, and how often, a removal checks whether other members have received votes.
+// A removal waits up to votersTimeout for other members to become voters, and checks every
+// votersInterval.
 const (
 	votersTimeout  = 30 * time.Second
 	votersInterval = 200 * time.Millisecond
@@ -76,9 +77,10 @@ func (p *Membership) AwaitOtherVoters(ctx context.Context, id peer.ID) error {
 
 // remainingMembers counts the members that stay after a removal.
 type remainingMembers struct {
-	voters, alive int  // alive counts voters only
-	lasting       bool // at least one voter is neither an edge nor about to be removed
-	mayImprove    bool // a connected member may yet get a vote, or answer again
+	// voters is the number of remaining voters, and alive the number of them that answer.
+	voters, alive   int
+	hasLastingVoter bool // at least one voter is neither an edge nor about to be removed
+	mayImprove      bool // a connected member may yet get a vote, or answer again
 }
 
 func (r *remainingMembers) add(m member, votes bool, presence placement.Presence) {
@@ -90,13 +92,13 @@ func (r *remainingMembers) add(m member, votes bool, presence placement.Presence
 	if alive {
 		r.alive++
 	}
-	r.lasting = r.lasting || votes && eligible
+	r.hasLastingVoter = r.hasLastingVoter || votes && eligible
 	r.mayImprove = r.mayImprove || eligible && !alive && presence != placement.Away
 }
 
-// check returns nil if these members can elect a leader.
+// check returns nil if the remaining members can elect a leader, and otherwise the reason.
 func (r *remainingMembers) check() error {
-	if !r.lasting {
+	if !r.hasLastingVoter {
 		return errors.New("it is the last voter, and edges cannot vote; add a member that is not an " +
 			"edge, and wait until it has a vote")
 	}

@@ -9,9 +9,12 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Replaced reports whether a new member runs in place of a silent one, whose cluster data is thus
-// lost. That is so if both have the same node. Otherwise the names of their machines decide, if
-// both are known. Otherwise both must have the same name, which no other member has.
+// Replaced reports whether a new member has taken the place of a silent member, whose cluster data
+// is thus lost. The first of these rules that applies decides:
+//
+//   - If both members have the same node, the answer is yes.
+//   - If the machines of both members are known, they must be the same machine.
+//   - Both members must have the same name, and no other member may have it.
 //
 // An address proves nothing, because clouds and Kubernetes reuse addresses.
 func Replaced(silent, fresh pinset.MemberRecord, others []pinset.MemberRecord) bool {
@@ -19,15 +22,15 @@ func Replaced(silent, fresh pinset.MemberRecord, others []pinset.MemberRecord) b
 	if err != nil || old.Removed {
 		return false
 	}
-	now, err := decodeMember(fresh)
+	newcomer, err := decodeMember(fresh)
 	switch {
 	case err != nil:
 		return false
-	case old.Node != "" && old.Node == now.Node:
+	case old.Node != "" && old.Node == newcomer.Node:
 		return true
-	case old.Machine != "" && now.Machine != "":
-		return old.Machine == now.Machine
-	case old.Name == "" || old.Name != now.Name || old.isNamedAfterAddr():
+	case old.Machine != "" && newcomer.Machine != "":
+		return old.Machine == newcomer.Machine
+	case old.Name == "" || old.Name != newcomer.Name || old.isNamedAfterAddr():
 		return false
 	}
 	return !slices.ContainsFunc(others, func(r pinset.MemberRecord) bool {

@@ -38,11 +38,12 @@ func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 			return Refusal{}, err
 		}
 	case repeated, p.o.Consensus.IsMember(in.Successor):
-	case !p.o.Consensus.IsMember(caller): // a peer that was added again has no record
+	// A caller without a record is still valid if it is a member, as after "peers add".
+	case !p.o.Consensus.IsMember(caller):
 		return Refusal{}, errors.New("the caller was never a member of this cluster")
 	}
-	// The successor must be a member before it gets the pins. Otherwise they would count as lost, and
-	// go to others.
+	// The successor must be a member before it inherits the caller's pins. Otherwise those pins would
+	// count as having lost a holder, and be assigned to other members.
 	if err := p.o.Consensus.AddPeer(ctx, in.Successor); err != nil {
 		return Refusal{}, err
 	}
@@ -57,9 +58,9 @@ func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 	return Refusal{}, records.Commit(ctx, p.o.Consensus, pinset.DelMemberOp(caller))
 }
 
-// Retire asks the other members to replace the peer that has o.Key with its successor, until one of
-// them agrees. It reports ErrRemoved to o.Waiting while an operator's removal prevents that. Of the
-// other options it uses only Discovery, Secrets and Logger.
+// Retire asks the other members to replace the peer whose key is o.Key with its successor, until
+// one of them agrees. If an operator has removed that peer, Retire passes ErrRemoved to o.Waiting
+// and keeps asking. The only other options that it uses are Discovery, Secrets and Logger.
 func Retire(ctx context.Context, o Options, successor peer.ID) error {
 	h, err := link.OpenCaller(libp2p.Identity(o.Key), o.Secrets)
 	if err != nil {
@@ -76,7 +77,8 @@ func Retire(ctx context.Context, o Options, successor peer.ID) error {
 		members := make([]peer.AddrInfo, 0, len(addrs))
 		for _, addr := range addrs {
 			there, err := o.identify(ctx, h, addr)
-			if errors.Is(err, ErrTwin) { // the original runs, and must keep its place
+			// Another process runs with this identity. It is the original, and must not be replaced.
+			if errors.Is(err, ErrTwin) {
 				return err
 			}
 			if err == nil {
@@ -106,7 +108,8 @@ func Retire(ctx context.Context, o Options, successor peer.ID) error {
 	}
 }
 
-// identify returns the peer at an address. The error is ErrTwin if it has the identity of h.
+// identify returns the ID and the dial target of the peer at an address. The error is ErrTwin if
+// that peer has the same ID as the host h.
 func (o Options) identify(ctx context.Context, h host.Host, addr string) (peer.AddrInfo, error) {
 	id, err := link.Identify(ctx, addr, o.Key, o.Secrets)
 	if err != nil {

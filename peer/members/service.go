@@ -15,53 +15,62 @@ import (
 )
 
 // This file defines the calls between peers. They are a protocol between releases: add fields, but
-// change none. Even the rare calls use kept streams, because only members may ask questions.
+// change none. Even the rare calls use package kept, because the HTTP calls of package link serve
+// only members, and a peer that asks to join is not a member yet.
 
 const serviceProtocol = "/underlay/peer/2"
 
 // Hello is a greeting. Peers exchange it when they connect, and every two seconds.
 type Hello struct {
-	Name      string
-	Version   string
-	Process   string          // a random name for this run of the peer
-	Node      peer.ID         // the ID of the sender's node
-	NodeAddrs []api.Multiaddr // where that node listens
-	HasState  bool            // the sender has the data of a cluster
-	HasLeader bool            // the sender knows a leader
-	Members   []peer.ID       // the members of the sender's cluster
-	Genesis   []peer.ID       // the sender's vote for the first members, see package genesis
+	Name    string
+	Version string
+	// Process is a random name that the sender chooses at each start.
+	Process string
+	Node    peer.ID // the ID of the sender's node
+	// NodeAddrs are the listen addresses of the sender's node.
+	NodeAddrs []api.Multiaddr
+	HasState  bool      // the sender has the data of a cluster
+	HasLeader bool      // the sender knows a leader
+	Members   []peer.ID // the members of the sender's cluster
+	Genesis   []peer.ID // the sender's vote for the first members, see package genesis
 
-	Capacity Capacity  `codec:"Standing"`
-	Time     time.Time // by the sender's clock
-	Pins     uint64    // the number of pins in the sender's cluster
-	Vacant   bool      // the sender's cluster is empty, and has no other member
+	Capacity Capacity `codec:"Standing"`
+	// Time is when the greeting was made, by the sender's clock.
+	Time   time.Time
+	Pins   uint64 // the number of pins in the sender's cluster
+	Vacant bool   // the sender's cluster is empty, and has no other member
 	// Addrs are the addresses of the sender, and of the peers that it knows, on the private network.
 	Addrs []api.Multiaddr
-	Twin  *Twin // a twin of the receiver, if one is known
+	// Twin tells the receiver that another process has its ID. It is nil if the sender knows of none.
+	Twin *Twin
 	// OnlyJoins says that the sender is never among the first members.
 	OnlyJoins bool
 
 	Capability capability.Number
-	// Privacy is always true. Peers of release 0.4 treat a greeting without it as one of 0.3.
+	// Privacy is always true. Peers of release 0.4 assume that a greeting without it is from release
+	// 0.3.
 	Privacy bool
 }
 
 // Life identifies one process of a peer, and so tells twins apart.
 type Life struct {
-	Process string        // a random name for this run of the peer
-	Started time.Time     // by the process's own clock
+	// Process is a random name that the peer chooses at each start.
+	Process string
+	// Started is when the process started, by its own machine's clock.
+	Started time.Time
 	Age     time.Duration // how long the process had run when it answered
 	// Capability identifies the release of the process.
 	Capability capability.Number
 }
 
-// report answers the call that asks which process this is.
+// report handles the call "life": it returns this process's Life with its current Age.
 func (l Life) report(context.Context, peer.ID, struct{}) (Life, error) {
 	l.Age = time.Since(l.Started)
 	return l, nil
 }
 
-// startTime returns when the process started, by this machine's clock if the Life has an Age.
+// startTime returns when the process started. It subtracts Age from this machine's clock, because
+// the two clocks may differ. Without an Age it returns Started.
 func (l Life) startTime() time.Time {
 	if l.Age == 0 {
 		return l.Started
@@ -74,7 +83,7 @@ type JoinRequest struct {
 	Name    string
 	Version string
 	Addrs   []api.Multiaddr // where the other peers can reach the caller
-	// The other fields go into the caller's record, see member.
+	// Slot and the fields below it are copied into the caller's record in the address book.
 	Slot    string
 	Machine string
 	Tags    map[string]string
@@ -85,14 +94,18 @@ type JoinRequest struct {
 
 // Refusal says why a member refuses a request. The zero value means that it does not.
 type Refusal struct {
-	Refused string // the reason
-	Twin    bool   // the caller is a copy of another peer; otherwise an operator has removed it
+	// Refused is the reason for the refusal, or empty if the request is accepted.
+	Refused string
+	// Twin is set if the caller is refused as a copy of another peer. In any other refusal, an
+	// operator has removed the caller.
+	Twin bool
 }
 
 // JoinReply answers a JoinRequest. Without a refusal, the caller is a member now.
 type JoinReply struct {
 	Refusal
-	Members []peer.ID // read only by release 0.4
+	// Members lists the cluster's members after the join. Only callers of release 0.4 read it.
+	Members []peer.ID
 }
 
 // RetireRequest asks to remove the caller from the cluster, because its consensus data is damaged.
@@ -121,8 +134,9 @@ type service struct {
 	retire *kept.Method[RetireRequest, Refusal]
 }
 
-// newService returns a service whose handlers act for the operator, because every caller knows the
-// cluster's secret. The caller must close the endpoint, or call the result of listen.
+// newService returns a service whose handlers run with the operator's rights, because every caller
+// knows the cluster's secret. To release it, close its endpoint, or call the stop function that
+// listen returns.
 func newService(h host.Host, on handlers) *service {
 	e := kept.NewEndpoint(consensus.AsOperator(context.Background()), h, serviceProtocol)
 	s := &service{

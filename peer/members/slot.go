@@ -18,15 +18,16 @@ const machineTimeout = time.Second
 type Machines interface {
 	// Machine returns the unique name of the machine that runs this process.
 	Machine(ctx context.Context) (string, error)
-	// Gone returns nil if a machine will never run again, and otherwise why that is uncertain.
+	// Gone returns nil if a machine will never run again. Otherwise the error says why it still might.
 	Gone(ctx context.Context, machine string) error
 }
 
 // errUnmonitored explains why a silent member is not removed automatically.
 var errUnmonitored = errors.New("its machine is not monitored; remove the member if that is gone")
 
-// Gone returns a check of the machine in a member's record. The check returns nil if that machine
-// will never run again, and otherwise why that is uncertain. machines may be nil.
+// Gone returns a function that checks the machine named in a member's record. That function returns
+// nil if the machine will never run again, and otherwise why it still might. With nil Machines it
+// always fails.
 func Gone(machines Machines) func(context.Context, pinset.MemberRecord) error {
 	return func(ctx context.Context, r pinset.MemberRecord) error {
 		m, err := decodeMember(r)
@@ -48,9 +49,10 @@ type machine struct {
 	of     Machines
 	logger *slog.Logger
 
-	mu     sync.Mutex
-	known  string
-	logged bool // the failure was logged
+	mu    sync.Mutex
+	known string
+	// logged is set once a failed lookup of the machine's name has been logged.
+	logged bool
 }
 
 // name returns the machine's name, or an empty string while it is unknown.

@@ -35,7 +35,7 @@ var errLaterTwin = errors.New("another process with its identity started first")
 // twinError returns ErrTwin, preceded by the reason why this peer must stop.
 func twinError(reason string) error { return fmt.Errorf("%s; %w", reason, ErrTwin) }
 
-// runsAlready returns the reason for a twinError when the earlier process is at an address.
+// runsAlready returns the message that a process with this peer's ID is already running at addr.
 func runsAlready(addr string) string {
 	return "another peer with the identity of this one is running already (at " + addr + ")"
 }
@@ -52,7 +52,8 @@ type refusedTwin struct {
 	refused time.Time
 }
 
-// notice returns the notice for the accepted process, or nil if no twin was refused recently.
+// notice returns the Twin with which a greeting tells the accepted process about its refused twin.
+// It returns nil if no twin was refused within greetingTTL.
 func (t refusedTwin) notice() *Twin {
 	if time.Since(t.refused) >= greetingTTL {
 		return nil
@@ -60,8 +61,8 @@ func (t refusedTwin) notice() *Twin {
 	return &Twin{At: t.ip}
 }
 
-// storeTwin records a refused twin of a peer, and reports whether no other one was refused
-// recently.
+// storeTwin records that a twin of a peer was refused. It returns true unless a twin of that peer
+// was already refused within greetingTTL.
 func (t *contacts) storeTwin(id peer.ID, ip string) (first bool) {
 	t.update(id, func(c *contact) {
 		first = c.twin.notice() == nil
@@ -85,16 +86,19 @@ func (p *Membership) noteOwnTwin(notice *Twin) {
 	}
 }
 
-// Admits is the [link.Check] for raft and all other streams except greetings. It admits a process
-// unless that is a later twin or has an incompatible release. Raft must not hear a twin even once:
-// copies may have elected a leader, whose term and log would displace those of the cluster.
+// Admits is the [link.Check] for raft and all other streams except greetings. It refuses a process
+// that has an incompatible release, or a twin that started before it. Raft must not receive even
+// one message from a twin: copied peers may have elected their own leader, whose term and log would
+// displace those of the cluster.
 //
-// The connection of a twin stays open, because a greeting must tell the twin to stop.
+// The connection of a refused twin stays open, because a greeting must tell the twin to stop.
 func (p *Membership) Admits(conn network.Conn, admittedBefore bool) bool {
 	var recorded []ma.Multiaddr
-	// A twin may connect to a starting peer before the original does, or while that reconnects.
+	// A twin may connect while the original is not connected: after this peer's start, or while the
+	// original reconnects. In those cases, look for the original at its recorded addresses too.
 	if id := conn.RemotePeer(); !admittedBefore || p.contacts.get(id).twin.notice() != nil {
-		book, _ := p.addressBook(context.Background()) // it fails only for a closed or damaged state
+		// If the address book is unreadable, only the open connections are searched for a twin.
+		book, _ := p.addressBook(context.Background())
 		recorded = book[id].Addrs
 	}
 	return p.startedFirst(conn, recorded) && p.admitsRelease(conn)
@@ -129,18 +133,21 @@ func (p *Membership) startedFirst(conn network.Conn, addrs []ma.Multiaddr) bool 
 	return true
 }
 
-// earlierTwin returns a notice to stop if the named process, which has sent a greeting, has an
-// earlier twin. It closes the connections to dead processes and to the other later twins.
+// earlierTwin checks whether the named process, which has sent a greeting, has a twin that started
+// earlier. If so, it returns the notice that tells the named process to stop. It also closes the
+// connections to dead processes and to other late-starting twins with that peer ID.
 func (p *Membership) earlierTwin(id peer.ID, name string) *Twin {
 	if p.contacts.get(id).Process == name || len(p.o.Host.Network().ConnsToPeer(id)) < 2 {
 		return nil
 	}
 	alive, silent := p.liveProcesses(id)
 	if !slices.ContainsFunc(alive, func(process liveProcess) bool { return process.name == name }) {
-		return nil // the check is repeated at the next greeting
+		// The greeting's sender has not identified itself in time. Its next greeting is checked again.
+		return nil
 	}
 	for _, conn := range silent {
-		_ = conn.Close() // otherwise requests might use the dead connection
+		// Close a connection that does not answer, so that no request is sent on it.
+		_ = conn.Close()
 	}
 	first := earliest(alive)
 	for _, process := range alive {
@@ -148,7 +155,8 @@ func (p *Membership) earlierTwin(id peer.ID, name string) *Twin {
 			continue
 		}
 		p.refuseTwin(id, process, first)
-		if process.name != name { // the sender of the greeting still needs its reply
+		// Keep the connection of the greeting's sender, because the reply must tell it to stop.
+		if process.name != name {
 			_ = process.conn.Close()
 		}
 	}
@@ -158,8 +166,9 @@ func (p *Membership) earlierTwin(id peer.ID, name string) *Twin {
 	return &Twin{At: first.ip, First: true}
 }
 
-// checkReplyForTwins fails if the reply to a greeting is from a later twin. It returns ErrTwin if
-// the reply tells this peer to stop, and is from the admitted process. A twin must stop nobody.
+// checkReplyForTwins returns errLaterTwin if the reply to a greeting is from a twin that started
+// later than its original. It returns ErrTwin if the reply tells this peer to stop. Only the
+// admitted process of the other peer may demand that, so that a twin cannot stop anybody.
 func (p *Membership) checkReplyForTwins(ctx context.Context, id peer.ID, reply Hello) error {
 	if p.earlierTwin(id, reply.Process) != nil {
 		return errLaterTwin
@@ -191,8 +200,9 @@ func (p *Membership) checkOwnAddr(ctx context.Context, addr string, target peer.
 	return nil
 }
 
-// refuseIfRunning refuses to replace a member that still runs, because the request must then be
-// from a copy. The caller itself does not count as running, because it answers no calls.
+// refuseIfRunning refuses a RetireRequest if a process with the caller's ID is running, because the
+// request must then be from a copy of that member. The calling process serves no calls, so it is
+// never mistaken for the running member.
 func (p *Membership) refuseIfRunning(caller peer.ID) Refusal {
 	alive, _ := p.liveProcesses(caller)
 	if len(alive) == 0 {
@@ -203,10 +213,11 @@ func (p *Membership) refuseIfRunning(caller peer.ID) Refusal {
 	return Refusal{Refused: runsAlready(alive[0].ip), Twin: true}
 }
 
-// refuseIfNodeIsTaken refuses a peer that asks to join while a member has the same node. That
-// member is a copy, which has replaced its original and so has a new ID. The original has outdated
-// cluster data, so it stays out even while the copy is stopped. A peer without cluster data has
-// only lost it, and may join unless the member still runs.
+// refuseIfNodeIsTaken refuses a peer that asks to join while a member has the same node ID.
+//
+// If the caller has cluster data, the member is a copy of the caller that has replaced it under a
+// new peer ID. The caller's data is outdated, so it is refused even while the copy is stopped. If
+// the caller has no cluster data, it has merely lost it, and is refused only while the member runs.
 func (p *Membership) refuseIfNodeIsTaken(ctx context.Context, caller peer.ID,
 	book map[peer.ID]member) Refusal {
 	joining := p.contacts.get(caller)

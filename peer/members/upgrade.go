@@ -20,7 +20,8 @@ import (
 // Each member's record has the time of its upgrade. The previous release drops that time when it
 // rewrites the record. A rollback therefore restarts the rollback period, whichever release leads.
 
-// rollbackPeriod is the time from the upgrade of the last member to the automatic finish.
+// rollbackPeriod is how long a cluster can still return to the previous release after its last
+// member was upgraded. Then the upgrade is finished automatically.
 const rollbackPeriod = 7 * 24 * time.Hour
 
 // errOutdated reports members whose release prevents the finish of an upgrade.
@@ -45,7 +46,8 @@ func (p *Membership) Upgrade(ctx context.Context) (wire.Upgrade, error) {
 	return u, nil
 }
 
-// upgradeProgress returns the outdated members, and the time of the last upgrade if there are none.
+// upgradeProgress returns the names of the members that are not known to run this release. If all
+// members run it, last is when the last of them was upgraded.
 func (p *Membership) upgradeProgress(ctx context.Context) (outdated []string, last time.Time,
 	err error) {
 	ids, err := p.o.Consensus.Peers(ctx)
@@ -92,7 +94,8 @@ func (c contact) lowestCapability(record member) capability.Number {
 		return capability.Unknown
 	case !c.known():
 		return recorded
-	case recorded == capability.Unknown: // the peer has not written its record yet
+	// The peer has not written its record yet, so only its greeting shows its capability.
+	case recorded == capability.Unknown:
 		return c.capability()
 	}
 	return min(recorded, c.capability())
@@ -128,8 +131,8 @@ func (p *Membership) checkAllUpgraded(ctx context.Context) error {
 		strings.Join(outdated, ", ")))
 }
 
-// FinishDueUpgrade finishes the upgrade if its rollback period has ended by now. Otherwise it only
-// reads this peer's applied state.
+// FinishDueUpgrade finishes the upgrade if its rollback period has ended at the given time. Until
+// then it makes no call to the leader.
 func (p *Membership) FinishDueUpgrade(ctx context.Context, now time.Time) error {
 	u, err := p.Upgrade(ctx)
 	if err != nil || u.RollbackUntil.IsZero() || now.Before(u.RollbackUntil) {

@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// ProfileOf returns the facts in a peer's record that decide about its vote.
+// ProfileOf returns the fields of a peer's record that determine whether the peer may be a voter.
 func ProfileOf(r pinset.MemberRecord) consensus.Profile {
 	m, err := decodeMember(r)
 	if err != nil {

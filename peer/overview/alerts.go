@@ -10,8 +10,9 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// farBehind is how many log entries a peer may be behind. Busy clusters always have a few.
-const farBehind = 10_000
+// maxLogLag is how many log entries a peer may lag behind the others without an alert. In a busy
+// cluster, peers always lag by a few.
+const maxLogLag = 10_000
 
 // alerts lists all problems, including those of the sections, the most severe first.
 func (o draft) alerts(ofSections []wire.Alert) []wire.Alert {
@@ -127,7 +128,7 @@ func (o draft) alertsOf(p wire.PeerOverview) (found []wire.Alert) {
 			"Then delete "+dir+".", "%s joined as a new member because its consensus data was marked as "+
 			"a copy, or was damaged.", p.Label())
 	}
-	if p.Behind > farBehind {
+	if p.Behind > maxLogLag {
 		add(wire.AlertBehind, "", "%s is %d log entries behind.", p.Label(), p.Behind)
 	}
 	if asked, ok := o.Peer(o.Asked); ok && p.Version != asked.Version {
@@ -138,7 +139,7 @@ func (o draft) alertsOf(p wire.PeerOverview) (found []wire.Alert) {
 	return found
 }
 
-// addExpiryAlerts adds the certificates of a peer that expire soon.
+// addExpiryAlerts adds an alert for each certificate of a peer that has expired or expires soon.
 func addExpiryAlerts(p wire.PeerOverview, add func(kind, repair, format string, args ...any)) {
 	for _, c := range p.Expiring {
 		repair := "Replace the file; the peer reads it without a restart."

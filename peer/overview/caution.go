@@ -28,8 +28,8 @@ func (c *Collector) Caution(ctx context.Context) string {
 	return caution + ", " + risks
 }
 
-// lastCopies describes the members whose disks have the last copy of a pin. It leaves out a lone
-// peer and pins that ask for one copy, because no wait would help them.
+// lastCopies describes the members whose disks have the last copy of a pin. It ignores a cluster of
+// one peer, and pins that ask for one copy, because waiting would never give them a second copy.
 func (c *Collector) lastCopies(ctx context.Context) (risks []string) {
 	const unknown = "the copies of the pins are not counted yet"
 	if totals, counted := c.counter.pins.Totals(); counted && len(totals.Groups) == 0 {
@@ -48,7 +48,8 @@ func (c *Collector) lastCopies(ctx context.Context) (risks []string) {
 	if found == nil {
 		return []string{unknown}
 	}
-	names, _ := c.peers.MemberNames(ctx) // on an error the IDs remain
+	// If the names cannot be read, the members are named by their IDs.
+	names, _ := c.peers.MemberNames(ctx)
 	for _, m := range cluster.Members {
 		if last := found.scarce[m.ID.String()]; last > 0 {
 			risks = append(risks, "no peer but "+cmp.Or(names[m.ID], m.ID.String())+" has a copy of "+

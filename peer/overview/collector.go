@@ -46,7 +46,7 @@ type Self interface {
 	Cluster(ctx context.Context) (placement.Cluster, error)
 	// Voters lists the members with a vote.
 	Voters() []peer.ID
-	// Replication returns the cluster's decisions about the holders of pins.
+	// Replication returns the cluster's default number of copies, and the pace of its transfers.
 	Replication(ctx context.Context) (wire.Replication, error)
 }
 
@@ -69,7 +69,7 @@ type lastReport struct {
 	at     time.Time
 }
 
-// New creates a collector. It sends no requests yet. Serve must run.
+// New creates a collector without sending any request. The caller must run Serve.
 func New(self Self, peers link.Members, pins Pins, logger *slog.Logger) *Collector {
 	c := &Collector{self: self, peers: peers, counter: newCounter(pins, peers, logger),
 		seen: make(map[peer.ID]lastReport)}
@@ -118,7 +118,8 @@ func (c *Collector) combine(answers link.Answers[wire.Vitals]) draft {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o := draft{Overview: wire.Overview{At: answers.At, Asked: c.peers.ID().String()}}
-	seen := make(map[peer.ID]lastReport) // rebuilt, so that former members are dropped
+	// Build a new map of the last reports, so that the reports of former members are dropped.
+	seen := make(map[peer.ID]lastReport)
 	for _, a := range answers.All {
 		p := wire.PeerOverview{}
 		last := lastReport{a.Value, answers.At}
@@ -142,18 +143,21 @@ type draft struct {
 	wire.Overview
 	caution string         // names the new members that still lack a vote or their pins
 	copies  wire.CopyRange // the cluster's default number of copies
-	count   *count         // nil: unknown
+	// count sums up the status of all pins. It is nil if they could not be counted in time.
+	count *count
 
 	sections []Section
 }
 
-// addRoles adds the facts that this peer knows without a member's answer.
+// addRoles marks the draining members. For members that do not answer, it also fills in their role
+// and zone from this peer's own knowledge.
 func (o *draft) addRoles(cluster placement.Cluster, voters []peer.ID) {
 	for _, m := range cluster.Members {
 		id := m.ID.String()
 		i := slices.IndexFunc(o.Peers, func(p wire.PeerOverview) bool { return p.ID == id })
 		if i < 0 {
-			continue // it has just joined
+			// The member has joined after the vitals were collected, so the overview does not list it yet.
+			continue
 		}
 		p := &o.Peers[i]
 		p.Draining = m.Draining
@@ -169,7 +173,8 @@ func (o *draft) addRoles(cluster placement.Cluster, voters []peer.ID) {
 	}
 }
 
-// complete derives the other fields from the reports of the peers.
+// complete derives the cluster-wide fields, such as the leader and the alerts, from the members'
+// vitals.
 func (o *draft) complete() {
 	slices.SortFunc(o.Peers, func(a, b wire.PeerOverview) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
@@ -180,7 +185,7 @@ func (o *draft) complete() {
 			continue
 		}
 		furthest = max(furthest, p.Consensus.Applied)
-		// An isolated peer may report a former leader. The highest term wins.
+		// An isolated peer may still report a former leader, so use the leader of the highest raft term.
 		if p.Consensus.Term > o.Term || p.Consensus.Term == o.Term && o.Leader == "" {
 			o.Leader = p.Consensus.Leader
 			o.Term = p.Consensus.Term

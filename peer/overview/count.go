@@ -7,14 +7,17 @@ import (
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
-// count sums up the status of all pins on all members. A complete count is immutable.
+// count sums up the status of all pins on all members. It is not modified once counting has
+// finished.
 type count struct {
 	pinstatus.Tally
-	peers    map[string]*wire.PeerCounts // by ID
-	byCopies map[int]int                 // number of stored pins, by their reachable copies
-	// scarce counts, for each member's ID, the pins that ask for several copies and have their only
-	// one on that member. New pins that other holders are fetching are left out, because under load
-	// there are always some.
+	// peers has the figures of each member, by its ID.
+	peers map[string]*wire.PeerCounts
+	// byCopies maps a number of reachable copies to the number of stored pins that have so many.
+	byCopies map[int]int
+	// scarce maps a member's ID to the number of pins whose only copy it has, although they ask for
+	// several. New pins that other holders are still fetching are left out, because a busy cluster
+	// always has some.
 	scarce map[string]int
 }
 
@@ -23,7 +26,8 @@ func newCount() *count {
 		scarce: make(map[string]int)}
 }
 
-// add counts a number of pins with one status. A negative number takes them out again.
+// add counts the given number of pins, which all have the status s. A negative number subtracts
+// them.
 func (c *count) add(s pinstatus.Status, pins int) {
 	sum := s.Summary()
 	c.Add(sum, pins)
@@ -54,7 +58,7 @@ func (c *count) add(s pinstatus.Status, pins int) {
 	}
 }
 
-// addTo changes a number in a map that holds no zeros.
+// addTo adds to the number at a map's key, and deletes the key if the sum is zero.
 func addTo[K comparable](numbers map[K]int, key K, more int) {
 	numbers[key] += more
 	if numbers[key] == 0 {
@@ -70,7 +74,8 @@ func (c *count) of(id string) *wire.PeerCounts {
 	return &wire.PeerCounts{ByStatus: map[string]int{}}
 }
 
-// fewestCopies returns the fewest reachable copies of any stored pin, and at most limit.
+// fewestCopies returns the lowest number of reachable copies that any stored pin has, capped at
+// limit.
 func (c *count) fewestCopies(limit int) int {
 	for copies := range c.byCopies {
 		limit = min(limit, copies)

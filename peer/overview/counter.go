@@ -17,17 +17,18 @@ import (
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// backlogCost is how much longer a count is cached for each pin in the members' backlogs. Counting
-// long backlogs thus takes a bounded share of the time.
+// backlogCost is how long a count stays cached for each pin in the members' backlogs. A long
+// backlog is slow to count, so it is counted less often.
 const backlogCost = 500 * time.Microsecond
 
 // Pins reads the pins on this peer and their status on all peers.
 type Pins interface {
-	// Totals counts the pins of the applied state by their holders.
+	// Totals returns the number of pins for each set of holders, from this peer's copy of the pinset.
 	Totals() (_ pinset.Totals, counted bool)
-	// AppliedEntry returns a pin of the applied state.
+	// AppliedEntry returns a pin from this peer's copy of the pinset.
 	AppliedEntry(ctx context.Context, c api.Cid) (pinset.Entry, error)
-	// BacklogAt waits until this peer has applied the log entry index, and returns its backlog.
+	// BacklogAt waits until this peer has applied the log up to the given index, and returns its
+	// backlog.
 	BacklogAt(ctx context.Context, index uint64) (reconcile.Backlog, error)
 	// StatusAll reads every pin on every member.
 	StatusAll(ctx context.Context, filter api.TrackerStatus, f func(pinstatus.Status) error) error
@@ -40,33 +41,39 @@ type memberState struct {
 }
 
 // counter counts the copies of all pins, from the totals of the pinset and the backlog of each
-// member. If one of them is unknown, it falls back on a recount. It is safe for concurrent use.
+// member. If the totals or a backlog are unknown, it falls back on a recount. It is safe for
+// concurrent use.
 type counter struct {
 	pins     Pins
 	backlogs *link.Question[uint64, reconcile.Backlog]
 	recount  *recounter
 	logger   *slog.Logger
 
-	turn chan struct{} // has a token while a count runs; it guards last
-	last derivedCount
+	// countLock is a lock that a context can stop waiting for. It is held during a count, and guards
+	// the field last.
+	countLock chan struct{}
+	last      derivedCount
 }
 
 // derivedCount is a count that is computed from the totals and the backlogs.
 type derivedCount struct {
 	*count
-	states  []memberState
-	index   uint64 // the log entry that the totals reflect
-	began   time.Time
-	backlog int // pins that a member lacks
+	states []memberState
+	// index is the last log entry that is included in the totals.
+	index uint64
+	began time.Time
+	// backlog is the number of pins that are in at least one member's backlog.
+	backlog int
 }
 
 func newCounter(pins Pins, peers link.Members, logger *slog.Logger) *counter {
 	return &counter{pins: pins, logger: logger, recount: newRecounter(pins, logger),
-		backlogs: link.NewQuestion(peers, "/node/backlog", link.QuestionTimeout, pins.BacklogAt),
-		turn:     make(chan struct{}, 1)}
+		backlogs:  link.NewQuestion(peers, "/node/backlog", link.QuestionTimeout, pins.BacklogAt),
+		countLock: make(chan struct{}, 1)}
 }
 
-// count returns the count for these members, sorted by ID, or nil if it is not known in time.
+// count returns the count of all pins, or nil if it is not known in time. The members in states
+// must be sorted by ID.
 func (c *counter) count(ctx context.Context, states []memberState) *count {
 	found, err := c.fromTotals(ctx, states)
 	if err != nil {
@@ -79,12 +86,13 @@ func (c *counter) count(ctx context.Context, states []memberState) *count {
 	return c.recount.recent(ctx, states)
 }
 
-// fromTotals returns nil if the totals or a backlog are unknown.
+// fromTotals derives a count from the totals and the backlogs, or returns a cached one. It returns
+// nil if the totals or a backlog are unknown.
 func (c *counter) fromTotals(ctx context.Context, states []memberState) (*count, error) {
 	called := time.Now()
 	select {
-	case c.turn <- struct{}{}:
-		defer func() { <-c.turn }()
+	case c.countLock <- struct{}{}:
+		defer func() { <-c.countLock }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -105,7 +113,8 @@ func (c *counter) fromTotals(ctx context.Context, states []memberState) (*count,
 	return next.count, nil
 }
 
-// valid reports whether a cached count is recent enough. A caller must see its own writes.
+// valid reports whether a cached count can serve a request that was made at the time called. A
+// count without backlogs expires as soon as the log advances, so that a client sees its own writes.
 func (d derivedCount) valid(called time.Time, states []memberState, index uint64) bool {
 	age := called.Sub(d.began)
 	if d.count == nil || !slices.Equal(d.states, states) {
@@ -115,7 +124,8 @@ func (d derivedCount) valid(called time.Time, states []memberState, index uint64
 		d.backlog == 0 && d.index == index && age < maxAge
 }
 
-// derive counts every pin as held by its holders, and then corrects the pins in their backlogs.
+// derive first counts every pin as stored on all its holders. It then corrects the count for each
+// pin that is in a member's backlog.
 func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 	states []memberState) (derivedCount, error) {
 	reports := syncs.Parallel(states, func(s memberState) backlogReport {
@@ -142,7 +152,9 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 			return derivedCount{}, err
 		}
 		if e.Revision == 0 || e.Revision > totals.Index {
-			continue // the totals lack this revision of the pin
+			// The pin was removed or changed after the totals were taken, so they cannot be corrected for
+			// it.
+			continue
 		}
 		status := idleStatus(e.Pin, reports)
 		found.add(status, -1)
@@ -159,12 +171,13 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 // backlogReport is a member's backlog.
 type backlogReport struct {
 	memberState
-	name string // its ID as text
+	// name is the member's ID as text.
+	name string
 	reconcile.Backlog
 }
 
-// ask returns a member's backlog. A member that does not respond counts as unreachable, as in the
-// status of a pin.
+// ask requests a member's backlog. If the request fails, the report marks the member as not
+// answering.
 func (c *counter) ask(ctx context.Context, s memberState, index uint64) backlogReport {
 	r := backlogReport{memberState: s, name: s.id.String()}
 	if s.answers {

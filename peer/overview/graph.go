@@ -31,7 +31,7 @@ func Graph(asked peer.ID, links link.Answers[wire.Links]) api.ConnectGraph {
 	return g
 }
 
-// decode omits invalid IDs, which a member of another version may send.
+// decode parses peer IDs. It omits invalid ones, which a member of another version may send.
 func decode(ids []string) []peer.ID {
 	found := []peer.ID{}
 	for _, text := range ids {

@@ -10,7 +10,8 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// transferAlerts lists the changes of holders that the leader cannot make.
+// transferAlerts returns alerts for the pins and drains for which the leader finds no suitable
+// holder.
 func (o draft) transferAlerts() (found []wire.Alert) {
 	t := o.Transfers
 	if t == nil {
@@ -40,14 +41,15 @@ func (o draft) transferAlerts() (found []wire.Alert) {
 	return found
 }
 
-// placesPins reports whether the choice of holders matters: not all pins are on every peer.
+// placesPins reports whether pins are assigned to chosen holders, and not all stored on every peer.
 func (o draft) placesPins() bool {
 	return o.sharesStorage() || slices.ContainsFunc(o.Peers, func(p wire.PeerOverview) bool {
 		return p.Counts != nil && p.Counts.Assigned > 0
 	})
 }
 
-// zoneAlerts lists the reasons why copies may share a zone, although the members have several.
+// zoneAlerts returns alerts if the copies of a pin may end up in one zone: some peers lack a zone
+// tag, or only one of several zones takes pins.
 func (o draft) zoneAlerts() (found []wire.Alert) {
 	if !o.placesPins() || o.copies.Max == 1 {
 		return nil
@@ -85,7 +87,8 @@ func (o draft) zoneAlerts() (found []wire.Alert) {
 
 // settingAlerts returns an alert if the members' settings name different numbers of copies.
 func (o draft) settingAlerts() []wire.Alert {
-	names := make(map[string][]string) // by the number of copies
+	// names maps each configured number of copies to the members that have it in their settings.
+	names := make(map[string][]string)
 	for _, p := range o.Peers {
 		if c := p.CopiesSetting; c != nil && p.Answers() {
 			copies := human.Copies(c.Min, c.Max)

@@ -9,10 +9,12 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// purgePatience is how long a purge may wait for a CDN's rate limit without an alert.
+// purgePatience is how long a request to purge a CDN's cache may be delayed by the CDN's rate limit
+// without an alert.
 const purgePatience = 2 * time.Minute
 
-// purgeAlerts returns an alert if the leader's purges fail or wait.
+// purgeAlerts returns an alert if the leader's requests to purge a CDN's cache fail, or have waited
+// longer than purgePatience.
 func (o draft) purgeAlerts() []wire.Alert {
 	leader, ok := o.Peer(o.Leader)
 	if !ok || leader.Purges == nil || leader.Purges.Waiting == 0 {

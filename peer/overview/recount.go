@@ -17,9 +17,9 @@ import (
 const (
 	// countPause is the minimum pause between two recounts.
 	countPause = 2 * time.Second
-	// countShare is the pause as a multiple of the last recount's duration, which can be minutes in
-	// a large pinset.
-	countShare = 20
+	// pauseFactor lengthens the pause after a slow recount: the pause is at least pauseFactor times
+	// the recount's duration. A recount of a large pinset can take minutes.
+	pauseFactor = 20
 	// countTimeout is how long an overview waits for the first recount after a peer has come or gone.
 	countTimeout = 500 * time.Millisecond
 )
@@ -27,17 +27,24 @@ const (
 // recounter reads the status of every pin on every member, on demand and with pauses. It is safe
 // for concurrent use.
 type recounter struct {
-	pins    Pins
-	logger  *slog.Logger
-	wanted  chan struct{}   // signals that a count is wanted
-	changed chan struct{}   // signals that a peer has come or gone
-	done    syncs.Broadcast // signals a new count
+	pins   Pins
+	logger *slog.Logger
+	// wanted signals to serve that an overview needs a recount.
+	wanted chan struct{}
+	// changed signals that the members or their states have changed, which ends the pause between
+	// recounts.
+	changed chan struct{}
+	// done wakes the waiting overviews when a recount has finished.
+	done syncs.Broadcast
 
-	mu      sync.Mutex
-	states  []memberState // the members at the latest request
-	counted []memberState // the members during the last count
+	mu sync.Mutex
+	// states describes the members as of the latest request for a recount.
+	states []memberState
+	// counted describes the members as of the last finished recount.
+	counted []memberState
 	last    *count
-	expires time.Time // when last becomes invalid
+	// expires is when the result of the last recount becomes too old to use.
+	expires time.Time
 }
 
 func newRecounter(pins Pins, logger *slog.Logger) *recounter {
@@ -45,8 +52,8 @@ func newRecounter(pins Pins, logger *slog.Logger) *recounter {
 		changed: make(chan struct{}, 1)}
 }
 
-// recent returns a recent count for these members. If there is none, it waits briefly, and returns
-// nil if counting takes longer.
+// recent returns the result of a recent recount that was made with the given members. If there is
+// none, it waits up to countTimeout for one, and then returns nil.
 func (c *recounter) recent(ctx context.Context, states []memberState) *count {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
@@ -63,7 +70,8 @@ func (c *recounter) recent(ctx context.Context, states []memberState) *count {
 	}
 }
 
-// request asks for another count, and returns the last one for these members, or nil.
+// request asks for another recount without waiting for it. It returns the last result, or nil if
+// that has expired or was counted with other members.
 func (c *recounter) request(states []memberState) *count {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,7 +86,7 @@ func (c *recounter) request(states []memberState) *count {
 	return c.last
 }
 
-// serve counts on request, with pauses, until ctx is cancelled.
+// serve runs a recount whenever one is requested, with a pause after each, until ctx is cancelled.
 func (c *recounter) serve(ctx context.Context) {
 	for {
 		select {
@@ -94,7 +102,7 @@ func (c *recounter) serve(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		wait := max(countPause, countShare*time.Since(begin))
+		wait := max(countPause, pauseFactor*time.Since(begin))
 		if err != nil {
 			c.logger.Debug("cannot count the copies of the pins", "error", err)
 		} else {
@@ -123,7 +131,8 @@ func (c *recounter) count(ctx context.Context) (*count, error) {
 	return found, nil
 }
 
-// save stores a count. The count expires, because recounts run only on request.
+// save stores the result of a recount. It gets a lifetime because recounts run only on request, so
+// it could otherwise become arbitrarily old.
 func (c *recounter) save(states []memberState, found *count, lifetime time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 const (
 	// lowDisk is the fraction of free space below which an alert is raised.
 	lowDisk = 0.1
-	// fullSoon raises an alert for a disk that will be full within this time.
+	// fullSoon is the threshold for an alert: the disk is predicted to be full within this time.
 	fullSoon = 30 * 24 * time.Hour
 	// noRoom is the free space below which the cluster counts as full.
 	noRoom = 1 << 20
@@ -34,11 +34,12 @@ func (o draft) room() *wire.Room {
 	return &wire.Room{Copies: o.copies, Free: usable(free, copies), Size: usable(size, copies)}
 }
 
-// sharesStorage reports whether the default is a fixed number of copies, and not one on every peer.
+// sharesStorage reports whether pins get a fixed number of copies by default, instead of a copy on
+// every peer.
 func (o draft) sharesStorage() bool { return o.copies.Max > 0 }
 
-// usable returns how much content fits on members with the given free space, if each copy is on a
-// different member. No member takes more than one copy of everything.
+// usable returns how many bytes of content fit on members with the given free space, if each copy
+// must be on a different member.
 func usable(spaces []uint64, copies int) uint64 {
 	if copies == 0 || len(spaces) < copies {
 		return 0
@@ -49,19 +50,23 @@ func usable(spaces []uint64, copies int) uint64 {
 		sum += space
 	}
 	for largest := len(spaces) - 1; spaces[largest] > sum/uint64(copies); largest-- {
-		sum -= spaces[largest] // the largest member holds one full copy, and no more
+		// The largest member has more space than one copy of all content needs. Give it one copy, and
+		// spread the other copies over the remaining members.
+		sum -= spaces[largest]
 		copies--
 	}
 	return sum / uint64(copies)
 }
 
-// othersHaveRoom reports whether new content goes to other members if one is full.
+// othersHaveRoom reports whether the cluster has enough room to put new content on other members
+// when one member is full.
 func (o draft) othersHaveRoom() bool {
 	return o.sharesStorage() && o.Room.Free >= noRoom &&
 		float64(o.Room.Free) >= lowDisk*float64(o.Room.Size)
 }
 
-// roomAlerts returns an alert if members that share their storage have little room together.
+// roomAlerts returns an alert if the cluster as a whole is nearly full. It applies only if pins
+// have a fixed number of copies; otherwise diskAlerts covers each peer.
 func (o draft) roomAlerts() []wire.Alert {
 	if !o.sharesStorage() || o.Room.Size == 0 || o.othersHaveRoom() {
 		return nil

@@ -55,8 +55,8 @@ func (o *draft) explainSections() {
 // mostNamed is the maximum number of names that one alert lists.
 const mostNamed = 10
 
-// Names joins the names that the responding peers report, for an alert. It is empty if there are
-// none.
+// Names returns a sorted, comma-separated list for an alert's text. It has the names that the
+// callback extracts from each responding peer, or is empty if there are none.
 func Names(o *wire.Overview, of func(wire.PeerOverview) []string) string {
 	var names []string
 	for _, p := range o.Peers {

@@ -54,9 +54,9 @@ func (o draft) damaged() (names []string) {
 	return names
 }
 
-// soundCopies returns the fewest reachable copies of any pin, minus one for each peer with damaged
-// blocks. Such a peer does not know at once which pins are affected. The pins must have been
-// counted.
+// soundCopies returns a lower bound for the number of intact, reachable copies of every pin. It
+// subtracts one for each peer with damaged blocks, because that peer does not know at once which
+// pins are affected. o.count must not be nil.
 func (o draft) soundCopies() int {
 	stores := 0
 	for _, p := range o.Peers {
@@ -84,7 +84,7 @@ func (o draft) votes() (voters, online int) {
 	return voters, online
 }
 
-// margin returns how many more peers may fail without an outage. The pins must have been counted.
+// margin returns how many more peers may fail without an outage. o.count must not be nil.
 func (o draft) margin() *wire.Margin {
 	var m wire.Margin
 	if voters, online := o.votes(); o.Leader != "" {

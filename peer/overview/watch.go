@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// watchInterval is the pause between the leader's overviews for the metrics.
+	// watchInterval is how often the leader makes an overview on its own, to keep the metrics current.
 	watchInterval = 15 * time.Second
 	// warnInterval is the pause between two log lines about missing copies.
 	warnInterval = 10 * time.Minute
@@ -19,7 +19,8 @@ const (
 func (c *Collector) Watching() duty.Duty {
 	var nextWarning time.Time
 	return duty.Duty{Name: "count the copies of pins", First: watchInterval, Every: watchInterval,
-		Begin: func() { nextWarning = time.Now().Add(time.Minute) }, // peers may still be starting
+		// Log no warning in the leader's first minute, because other peers may still be starting.
+		Begin: func() { nextWarning = time.Now().Add(time.Minute) },
 		Do: func(ctx context.Context) (more bool, err error) {
 			o, err := c.Overview(ctx)
 			if err != nil {

@@ -18,7 +18,7 @@ var (
 	errValuesExist = httperr.NeedsForce(errors.New("the cluster already has keys, " +
 		"settings, files, requests or a denylist; use force=true to replace them all, or " +
 		"pins-only=true to keep them"))
-	// ErrOtherSecret refuses a backup whose values this cluster cannot decrypt.
+	// ErrOtherSecret is the error for a backup whose values this cluster cannot decrypt.
 	ErrOtherSecret = httperr.With(http.StatusConflict, errors.New("the backup was made with another "+
 		"cluster secret, so its keys and settings cannot be read; start the cluster with that secret, "+
 		"or use pins-only=true"))
@@ -28,12 +28,14 @@ func refuse(status int, format string, args ...any) error {
 	return httperr.With(status, fmt.Errorf(format, args...))
 }
 
-// check refuses a restore that cannot or must not run, and collects its rules. It changes nothing.
+// check returns an error if the restore cannot or must not run, and collects the keepers' rules. It
+// changes nothing in the cluster.
 func (j *job) check(ctx context.Context) error {
 	if err := j.checkRequest(); err != nil {
 		return err
 	}
-	// Pins checks that ctx has an owner, and waits for all acknowledged changes.
+	// State.Pins is called for its side effects: it fails unless ctx acts for an account, and it waits
+	// until this peer has applied all acknowledged changes.
 	if _, err := j.State.Pins(ctx); err != nil {
 		return err
 	}
@@ -81,7 +83,7 @@ func (j *job) checkRequest() error {
 	return nil
 }
 
-// checkNoValues refuses a cluster with values that a restore replaces only with force.
+// checkNoValues fails if the cluster has values that a restore may replace only with Request.Force.
 func (j *job) checkNoValues(ctx context.Context) error {
 	return j.eachKey(ctx, keyRange{"", endOfKeys}, func(key string) error {
 		if !space.Of(key).Overwritten {

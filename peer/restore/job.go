@@ -20,13 +20,16 @@ import (
 
 // Request describes a restore.
 type Request struct {
-	// Open returns the file from its start. A restore may read it several times, and need not read it
-	// to its end.
-	Open    func() io.Reader
-	Summary backup.Summary // from backup.Read, which has checked the whole file
+	// Open returns a reader at the start of the backup file. A restore may call it several times, and
+	// need not read to the end.
+	Open func() io.Reader
+	// Summary describes the backup file. It comes from backup.Read, which has checked the whole file.
+	Summary backup.Summary
 
-	Force    bool // replaces the existing state
-	PinsOnly bool // leaves the shared values as they are, and with them all resources
+	// Force allows the restore to replace the cluster's existing pins and values.
+	Force bool
+	// PinsOnly restores only pins. The replicated values stay unchanged, and so do all resources.
+	PinsOnly bool
 	Accounts Accounts
 
 	// DryRun makes all checks, changes nothing, and returns the plan.
@@ -36,17 +39,19 @@ type Request struct {
 	// Checked is called once, after all checks and before the first change. It may be nil. A dry run
 	// does not call it.
 	Checked func(context.Context) error
-	// Resumed says that an earlier attempt of this request passed its checks, and was interrupted.
-	// The cluster need not be empty then. A restore also finds that out by itself, see mark.go.
+	// Resumed says that an earlier attempt of this request passed its checks, and was interrupted. The
+	// cluster need not be empty then. A restore also sets Resumed itself if it finds that attempt's
+	// mark.
 	Resumed bool
 }
 
-// Accounts is the part of the feature for accounts that a restore needs.
+// Accounts has the methods of the accounts feature that a restore needs.
 type Accounts interface {
 	Keeper
-	// HasQuota reports whether an account has a quota, including all acknowledged changes.
+	// HasQuota reports whether an account has a quota. It first waits for all acknowledged changes.
 	HasQuota(ctx context.Context, account string) (bool, error)
-	// HasAccount reports whether an account exists, as of the last call of HasQuota or later.
+	// HasAccount reports whether an account exists. It does not wait, but sees all changes that the
+	// last call of HasQuota has seen.
 	HasAccount(account string) bool
 }
 
@@ -63,13 +68,14 @@ type Cluster struct {
 	Pins    *pins.Pinset
 	Secrets Secrets
 	Now     func() time.Time // the cluster's time, from all members' clocks
-	// Keepers own the values that belong to no resource.
+	// Keepers are the keepers that are not registered as resources, such as that of the denylist.
 	Keepers []Keeper
-	// Revealer returns a function that decrypts the confidential values, for one pass over a file.
+	// Revealer returns a function that decrypts a backup's confidential values. Each pass over the
+	// backup file needs a new function.
 	Revealer func(Unseal) func(backup.Value) (backup.Value, error)
 }
 
-// Run replaces the pinset and the shared values with a backup, restores one thing from it, or adds
+// Run replaces the pinset and the replicated values with a backup, restores one part of it, or adds
 // the pins of an export from IPFS Cluster. After an error it may be repeated.
 func Run(ctx context.Context, c Cluster, r Request) (wire.Restored, error) {
 	j := &job{Request: r, Cluster: c, held: make(map[string]bool), settled: make(map[string]bool),
@@ -97,21 +103,28 @@ type job struct {
 	Request
 	Cluster
 
-	// The results of check:
-	began   uint64 // the last log entry before the restore
-	reached string // see mark.Reached
+	// The method check sets the following fields.
+
+	began uint64
+	// reached is mark.Reached of an earlier attempt: how far it has restored the atomic spaces.
+	reached string
 	unseal  Unseal
 	rules   []Rules
-	held    map[string]bool // see Rules.Held
-	part    *Part           // the part that Only selects; nil for a pin
-	pin     *backup.Pin     // for Only.Pin, with the claims of accounts
+	// held has the owners from all Rules.Held, whose claims stay until the restore's final repair.
+	held map[string]bool
+	// part is the part that Request.Only selects. It is nil if the request selects a pin or nothing.
+	part *Part
+	// pin is the saved pin that Request.Only selects, without the claims of resources, or nil.
+	pin *backup.Pin
 
-	// These belong to the committing goroutine:
-	settled map[string]bool // keys that a Change.Also wrote, and the merge has yet to reach
+	// Only the goroutine that commits uses the following fields.
+
+	settled map[string]bool
 	inUse   map[string]bool // the owners whose claims stay because of writes during the restore
-	unread  []string        // the first errors of unreadable records
-	done    wire.Restored
-	plan    plan
+	// unread has the first few error messages about unreadable records, for the result's warning.
+	unread []string
+	done   wire.Restored
+	plan   plan
 
 	pinBatches *pins.Restore
 }
@@ -124,7 +137,8 @@ func (j *job) keepsResources() bool {
 // apply makes all changes.
 func (j *job) apply(ctx context.Context) error {
 	onlyPins := j.Summary.Stock || j.pin != nil
-	// Mark before calling Checked, so that a resumed restore without a mark must have ended.
+	// Write the mark before calling Request.Checked. If a resumed restore then finds no mark, the
+	// earlier attempt must have run to its end.
 	if !onlyPins {
 		if err := j.mark(ctx); err != nil {
 			return err
@@ -139,7 +153,8 @@ func (j *job) apply(ctx context.Context) error {
 		return j.copy(ctx)
 	}
 	if !j.keepsResources() {
-		if _, err := j.Secrets.Accept(ctx, j.Summary.Seal); err != nil { // imports the backup's data keys
+		// Accept imports the keys that decrypt the backup's sealed values.
+		if _, err := j.Secrets.Accept(ctx, j.Summary.Seal); err != nil {
 			return err
 		}
 	}
@@ -152,15 +167,17 @@ func (j *job) apply(ctx context.Context) error {
 	return j.unmark(ctx)
 }
 
-// finish makes the claims match the records, and calls each Rules.Finish. They can differ for
-// Rules.Held, and in backups of releases before 0.4, which read values and pins at different times.
+// finish makes the claims on pins match the restored records of their owners, and calls each
+// Rules.Finish. Claims and records can differ for the owners in Rules.Held. They can also differ in
+// backups of releases before 0.4, which read values and pins at different times.
 func (j *job) finish(ctx context.Context) error {
 	repairs := pins.Repairs{HasQuota: j.Accounts.HasQuota, Unreadable: j.report,
 		Drops: func(owner string) bool { return j.held[owner] || j.inUse[owner] }}
 	if j.part != nil {
 		repairs.Prefix = j.part.Claims
 	}
-	failures := []error{j.Pins.Repair(ctx, repairs)} // one failure must not hold up the others
+	// Collect the errors, so that a failed repair or Rules.Finish does not prevent the later steps.
+	failures := []error{j.Pins.Repair(ctx, repairs)}
 	for _, r := range j.rules {
 		if r.Finish != nil {
 			failures = append(failures, r.Finish(consensus.AsOperator(ctx)))
@@ -178,7 +195,8 @@ func (j *job) report(err error) {
 	}
 }
 
-// commit is one batch of changes. A dry run only adds it to the plan.
+// commit is a function that commits one batch of changes. In a dry run it only adds them to the
+// plan.
 type commit func(context.Context) error
 
 // copy reads the file once, and commits its values and pins in order.
@@ -203,7 +221,8 @@ func (j *job) copy(ctx context.Context) error {
 	return g.Wait()
 }
 
-// merge passes the batches of the whole file to queue.
+// merge reads the whole backup file, compares it with the cluster's state, and passes each batch of
+// changes to the callback queue.
 func (j *job) merge(ctx context.Context, queue func(commit) error) error {
 	values := j.mergeValues(ctx, queue)
 	defer values.current.stop()
@@ -217,7 +236,8 @@ func (j *job) merge(ctx context.Context, queue func(commit) error) error {
 	}}
 	switch {
 	case j.PinsOnly:
-	case j.keepsResources(): // these values need no secret
+	// Only the values about the placement of pins are restored. They are not encrypted.
+	case j.keepsResources():
 		visitor.Value = values.add
 	default:
 		visitor.Value = j.revealing(values.add)
@@ -231,7 +251,8 @@ func (j *job) merge(ctx context.Context, queue func(commit) error) error {
 	return pins.end()
 }
 
-// revealing returns a visitor for one pass over the file, which passes decrypted values to f.
+// revealing returns a callback for one pass over the backup file. It decrypts each value, and
+// passes it to f.
 func (j *job) revealing(f func(backup.Value) error) func(backup.Value) error {
 	reveal := j.Revealer(j.unseal)
 	return func(saved backup.Value) error {
@@ -246,7 +267,8 @@ func (j *job) revealing(f func(backup.Value) error) func(backup.Value) error {
 // savedValues implements Source.Values.
 func (j *job) savedValues(spaces []string, f func(key string, data []byte) error) error {
 	end := slices.MaxFunc(spaces, compareSpaces) + "/" + endOfKeys
-	var refused error // the error of f, before backup.Read adds a line number
+	// refused keeps the error of f, because backup.Read would add a line number to it.
+	var refused error
 	_, err := backup.Read(j.Open(), backup.Visitor{
 		Pin: func(backup.Pin) error { return errStopped },
 		Value: j.revealing(func(v backup.Value) error {

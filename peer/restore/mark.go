@@ -20,13 +20,14 @@ import (
 // because clients may use a half-restored cluster.
 const markLifetime = 24 * time.Hour
 
-// endOfMarks is greater than the name of every space. Unlike endOfKeys, JSON can store it.
+// endOfMarks is the value of mark.Reached that sorts after every key of every space. Unlike
+// endOfKeys it is valid UTF-8, so JSON can store it.
 const endOfMarks = "\x7f"
 
 // mark is the record of an unfinished restore.
 type mark struct {
 	Began time.Time `json:"began"`
-	// Reached is the last committed key of the spaces whose rules are Atomic.
+	// Reached is the last key that the restore has committed in the spaces with Rules.Atomic.
 	Reached string `json:"reached,omitempty"`
 }
 
@@ -34,21 +35,24 @@ func (j *job) marks() records.Table[mark] {
 	return records.NewTable[mark](j.State, space.Restore+"/")
 }
 
-// markID identifies the backup, and the selection from it.
+// markID returns the ID of this restore's mark: a hash that identifies the backup, and which of its
+// contents the request selects.
 func (j *job) markID() string {
 	request := fmt.Sprintf("%d %d %d %t %q", j.Summary.Taken.UnixNano(), j.Summary.Values,
 		j.Summary.Pins, j.PinsOnly, j.Only)
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(request)))
 }
 
-// findMark sets Resumed if this request was interrupted before, and finds how far it came.
+// findMark reads the mark of an earlier attempt of this request. If that attempt was interrupted,
+// it sets j.Resumed, and sets j.reached to the attempt's progress.
 func (j *job) findMark(ctx context.Context) error {
 	found, err := j.marks().Get(consensus.WithStale(ctx), j.markID())
 	if err != nil {
 		return fmt.Errorf("look for an interrupted restore: %w", err)
 	}
 	j.reached = found.Value.Reached
-	if j.Resumed && found.Revision == 0 { // the earlier attempt came to its end
+	// A resumed restore without a mark means that the earlier attempt has restored everything.
+	if j.Resumed && found.Revision == 0 {
 		j.reached = endOfMarks
 	}
 	j.Resumed = j.Resumed || found.Revision != 0 && j.Now().Sub(found.Value.Began) < markLifetime
@@ -67,8 +71,8 @@ func (j *job) markOp(reached string) pinset.Op {
 	return j.marks().Put(j.markID(), mark{Began: j.Now().UTC(), Reached: reached})
 }
 
-// markAtomic returns the operation that advances mark.Reached past a batch's keys with
-// Rules.Atomic, or none.
+// markAtomic returns the operation that records a batch's progress in mark.Reached. It returns nil
+// if no key of the batch is in a space with Rules.Atomic.
 func (j *job) markAtomic(batch []item) []pinset.Op {
 	for _, it := range slices.Backward(batch) {
 		if j.isAtomic(it.key) {
@@ -78,7 +82,8 @@ func (j *job) markAtomic(batch []item) []pinset.Op {
 	return nil
 }
 
-// unmark removes the mark of this restore. A restore of everything removes all others too.
+// unmark removes the mark of this restore. A restore of a whole backup removes the marks of all
+// other restores too.
 func (j *job) unmark(ctx context.Context) error {
 	prefix := j.marks().Prefix
 	if !j.Only.IsZero() {

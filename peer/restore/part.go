@@ -18,8 +18,8 @@ import (
 
 // This file has the checks for the restore of a single part or pin.
 
-// selections returns the request's selection for each resource that can restore a thing alone, in
-// the order of their registration.
+// selections returns the request's Selection for each registered PartKeeper, in the order of their
+// registration.
 func (j *job) selections() (all []Selection) {
 	for _, r := range slices.Backward(j.Pins.Resources()) {
 		if k, ok := r.(PartKeeper); ok {
@@ -37,7 +37,7 @@ func (j *job) parameters(suffix string) (names []string) {
 	return names
 }
 
-// checkOneSelection refuses a request that limits the restore in more than one way.
+// checkOneSelection refuses a request that sets more than one of these: a part, a pin, PinsOnly.
 func (j *job) checkOneSelection() error {
 	limits := []bool{j.Only.Pin != "", j.PinsOnly}
 	for _, s := range j.selections() {
@@ -50,7 +50,7 @@ func (j *job) checkOneSelection() error {
 		strings.Join(append(j.parameters(""), "pin"), ", "))
 }
 
-// notFound returns the error for a selected thing that no keeper has found in the backup.
+// notFound returns the error for a selected part that no keeper has found in the backup.
 func (j *job) notFound() error {
 	for _, s := range j.selections() {
 		if s.NotFound != nil {
@@ -60,8 +60,8 @@ func (j *job) notFound() error {
 	return refuse(http.StatusNotFound, "this peer has no feature that restores the selected thing")
 }
 
-// checkPart refuses a selected part that the backup lacks, whose account is missing, or that exists
-// already and needs force.
+// checkPart fails if the backup lacks the selected part, or the cluster lacks the part's account.
+// It also fails if the part already exists, unless the restore is forced or resumed.
 func (j *job) checkPart(ctx context.Context) error {
 	if j.Only.IsZero() {
 		return nil
@@ -84,7 +84,7 @@ func (j *job) checkAbsent(what string, exists bool) error {
 		fmt.Errorf("%s exists; use force=true to replace it with the one in the backup", what))
 }
 
-// checkAccount refuses a thing whose owner the cluster does not have.
+// checkAccount fails if the cluster lacks the account that owns a selected part or pin.
 func (j *job) checkAccount(ctx context.Context, what, account string) error {
 	if account == "" {
 		return nil
@@ -96,7 +96,8 @@ func (j *job) checkAccount(ctx context.Context, what, account string) error {
 		"a restore of the whole backup brings its accounts back", what, account)
 }
 
-// findPin reads the pin that Only.Pin selects into j.pin, with only the claims of accounts.
+// findPin reads the pin that Request.Only selects from the backup into j.pin. It drops the claims
+// of resources, such as buckets, and checks that the pin can be restored.
 func (j *job) findPin(ctx context.Context) error {
 	saved, err := j.savedPin()
 	if err != nil {
@@ -132,7 +133,7 @@ func (j *job) findPin(ctx context.Context) error {
 
 func (j *job) isUnexpired(c backup.Claim) bool { return !c.Pin.ExpiredAt(j.Now()) }
 
-// savedPin reads the pin of Only.Pin.
+// savedPin reads the pin that Request.Only selects from the backup.
 func (j *job) savedPin() (found backup.Pin, err error) {
 	c, err := api.DecodeCid(j.Only.Pin)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/backup"
 )
 
-// pinMerge merges the pins of the file with those of the cluster, and batches them. Without force
-// it only adds.
+// pinMerge merges the backup's pins with the cluster's pins, and queues the changes in batches.
+// Without Request.Force it only adds pins.
 type pinMerge struct {
 	*job
 	queue   func(commit) error
@@ -26,10 +26,12 @@ type pinMerge struct {
 
 // pinBatch is one commit of pins.
 type pinBatch struct {
-	pins     []backup.Pin
-	remove   []api.Cid // pins that the backup lacks
-	equal    int       // pins that need no change
-	removed  int       // the number of pins that lose all claims
+	pins []backup.Pin
+	// remove has the CIDs of the cluster's pins that the backup lacks.
+	remove []api.Cid
+	// equal is the number of pins that are the same in the backup and in the cluster.
+	equal    int
+	removed  int // the number of pins that lose all claims
 	mentions []mention
 }
 
@@ -44,7 +46,7 @@ func (j *job) mergePins(ctx context.Context, queue func(commit) error) *pinMerge
 	return &pinMerge{job: j, queue: queue, current: newStream(keyOf, list)}
 }
 
-// stays reports whether the current claims of an owner are left as they are.
+// stays reports whether the restore leaves an owner's current claims unchanged.
 func (j *job) stays(owner string) bool {
 	switch {
 	case j.pin != nil:
@@ -58,8 +60,9 @@ func (j *job) stays(owner string) bool {
 	return j.held[owner] || j.part != nil && !strings.HasPrefix(owner, j.part.Claims)
 }
 
-// keepsClaim implements pins.Stays. A record that a client writes during the restore may stay, so
-// its claim must stay too. The final repair drops counted claims without a record.
+// keepsClaim implements pins.Stays: it reports whether the restore keeps a current claim. A record
+// that a client writes during the restore may stay, so its claim must stay too. If the record does
+// not stay, job.finish drops the claim.
 func (j *job) keepsClaim(ctx context.Context, c pinset.Claim, revision uint64, saved bool) bool {
 	if j.stays(c.Owner) || saved {
 		return j.stays(c.Owner)
@@ -87,7 +90,8 @@ func claimsOf(p backup.Pin) []backup.Claim {
 	return claims
 }
 
-// withClaimsOf returns a pin with only the selected owners' claims, and their accounts' charges.
+// withClaimsOf returns a pin with only the selected owners' claims, and only the quota charges of
+// their accounts.
 func withClaimsOf(p backup.Pin, selected func(owner string) bool) (_ backup.Pin, hasClaims bool) {
 	p.Claims = slices.DeleteFunc(claimsOf(p), func(c backup.Claim) bool { return !selected(c.Owner) })
 	p.Counted = slices.DeleteFunc(p.Counted, func(charge backup.Counted) bool {
@@ -98,7 +102,7 @@ func withClaimsOf(p backup.Pin, selected func(owner string) bool) (_ backup.Pin,
 	return p, len(p.Claims) > 0
 }
 
-// add takes the next pin of the file.
+// add merges the backup's next pin into the current batch.
 func (m *pinMerge) add(saved backup.Pin) error {
 	if m.part != nil {
 		var selected bool
@@ -112,7 +116,8 @@ func (m *pinMerge) add(saved backup.Pin) error {
 	if err != nil {
 		return err
 	}
-	if found && isEqual(current, saved) { // a commit would make all its holders check it again
+	// Skip an unchanged pin, because committing it would make all its holders check it again.
+	if found && isEqual(current, saved) {
 		m.batch.equal++
 		return nil
 	}
@@ -123,7 +128,7 @@ func (m *pinMerge) add(saved backup.Pin) error {
 	return m.flushIfFull()
 }
 
-// isEqual reports whether two pins have the same line in a backup.
+// isEqual reports whether two pins have the same encoding in a backup file.
 func isEqual(a, b backup.Pin) bool {
 	first, errFirst := json.Marshal(a)
 	second, errSecond := json.Marshal(b)
@@ -151,7 +156,8 @@ func (m *pinMerge) lacking(p backup.Pin) error {
 	if len(lost) == len(p.Claims) {
 		m.batch.removed++
 	}
-	// The plan names the records of resources, so it leaves out their pins.
+	// The plan lists a removed pin only if an account loses its claim. Resources such as buckets have
+	// entries of their own in the plan.
 	ofAccount := func(c backup.Claim) bool { return !consensus.IsResource(c.Owner) }
 	if slices.ContainsFunc(lost, ofAccount) {
 		m.batch.mention(removes, p)
@@ -172,7 +178,7 @@ func (m *pinMerge) flushIfFull() error {
 
 // end handles the cluster's pins that come after the last one of the backup.
 func (m *pinMerge) end() error {
-	// It is greater than any CID.
+	// endOfKeys sorts after every CID, so this visits all remaining pins of the cluster.
 	if _, _, err := m.current.advance(endOfKeys, m.lacking); err != nil {
 		return err
 	}
@@ -199,7 +205,7 @@ func (j *job) commitPins(ctx context.Context, b pinBatch) error {
 	return nil
 }
 
-// copyPin commits the pin of Only.Pin.
+// copyPin commits the single pin that Request.Only selects.
 func (j *job) copyPin(ctx context.Context) error {
 	current, err := j.currentPin(ctx)
 	if err != nil {
@@ -212,8 +218,8 @@ func (j *job) copyPin(ctx context.Context) error {
 	return j.commitPins(ctx, b)
 }
 
-// currentPin returns the cluster's pin of Only.Pin with its claims. It is undefined if there is
-// none.
+// currentPin returns the cluster's current version of the pin that Request.Only selects, with its
+// claims. If the CID is not pinned, the result's Defined method returns false.
 func (j *job) currentPin(ctx context.Context) (backup.Pin, error) {
 	entry, err := j.State.Local().Entry(ctx, j.pin.Cid)
 	p := backup.Pin{Pin: entry.Pin}

@@ -8,7 +8,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-// maxExamples is the number of names for each kind in a plan.
+// maxExamples is the maximum number of example names that a plan lists for each kind of item.
 const maxExamples = 5
 
 // effect is the kind of change that a restore makes to an item. A plan has one section for each.
@@ -26,7 +26,7 @@ type mention struct {
 	kind, name string
 }
 
-// mentions returns the things that a decided change adds to the plan.
+// mentions returns the plan's entries for a change, after the rules have decided its result.
 func (c *Change) mentions() []mention {
 	m := c.subject
 	switch {
@@ -42,7 +42,7 @@ func (v Value) equals(other Value) bool {
 	return v.Exists == other.Exists && bytes.Equal(v.Data, other.Data)
 }
 
-// plan counts the things of each effect, ordered by kind.
+// plan has the number and some example names of the affected items, by effect and then by kind.
 type plan [keeps + 1][]wire.RestoreItems
 
 func (p *plan) add(m mention) {

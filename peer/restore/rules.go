@@ -9,26 +9,26 @@ import (
 )
 
 // Keeper owns replicated values, and has rules for restoring them. A pins.Resource implements it to
-// name its records in the plan, to protect some of them, or to be restored alone. Values without
-// rules take their state in the backup.
+// name its records in the plan, to protect some of them, or to restore its parts alone. A value
+// without rules is set to its state in the backup.
 type Keeper interface {
-	// Restoring returns the rules for one restore or dry run, or an error that refuses it. It changes
-	// nothing. It acts for the operator, and so do the rules.
+	// Restoring returns the rules for one restore or dry run, or an error that refuses the restore. It
+	// changes nothing. Restoring and the rules run with the operator's rights.
 	Restoring(ctx context.Context, from Source) (Rules, error)
 }
 
-// PartKeeper is a resource whose things can be restored alone.
+// PartKeeper is a Keeper whose parts, such as single buckets, can be restored alone.
 type PartKeeper interface {
 	Keeper
-	// Selection describes its field of Request.Only.
+	// Selection reports whether Request.Only selects one of this keeper's parts.
 	Selection(only wire.RestorePart) Selection
 }
 
-// Selection is a request's choice among the things of one PartKeeper.
+// Selection says whether a request selects a part of one PartKeeper.
 type Selection struct {
 	Parameter string // name of the request parameter, and the part's noun in messages
-	// NotFound is nil unless the request selects such a thing. Otherwise it is the error for a backup
-	// that lacks the thing.
+	// NotFound is nil if the request selects no part of this keeper. Otherwise it is the error to
+	// return if the backup lacks the selected part.
 	NotFound error
 }
 
@@ -41,28 +41,29 @@ type Source struct {
 	// file up to the last of these spaces.
 	Values func(spaces []string, f func(key string, data []byte) error) error
 	Unseal Unseal
-	// Report tells the caller of an unreadable record, which must not end the restore.
+	// Report adds an unreadable record to the warning in the restore's result. The restore continues.
 	Report func(error)
 }
 
 // Unseal decrypts a sealed value of the backup.
 type Unseal = func(key string, sealed []byte) ([]byte, error)
 
-// Rules are one Keeper's part in a restore. All fields are optional.
+// Rules tell a restore how to treat one Keeper's values. All fields are optional.
 type Rules struct {
-	// Decide is called for each key of Spaces that the backup or the cluster has, in order, and may
-	// change the result. The commit is compare-and-swap, so Decide may be called again for a key. It
-	// reads this peer's applied state.
+	// Spaces lists the spaces that these rules cover. Decide is called in key order for each of their
+	// keys that the backup or the cluster has, and may change Change.Result. It reads this peer's
+	// applied state. The commit is compare-and-swap, so Decide may be called again for a key.
 	Spaces []string
 	Decide func(context.Context, *Change) error
-	// Atomic commits the values of Spaces in one log entry, if they fit. A repeated restore without
-	// force does not decide them again, so values deleted in between stay deleted.
+	// Atomic commits all values of Spaces in one log entry, if they fit. If an interrupted restore is
+	// repeated without force, it skips the committed values, so any deleted since then stay deleted.
 	Atomic bool
-	// Held lists the owners of claims whose records may stay although the backup lacks them. Their
-	// claims stay too, until the records are final.
+	// Held lists claim owners, such as buckets, that may keep records that the backup lacks. The
+	// restore keeps their claims until all values are restored, and then drops the claims without a
+	// record.
 	Held []string
-	// Needs reports whether a claim that is not counted, and that the backup lacks, has a record. It
-	// is called when all values are restored.
+	// Needs reports whether one of the keeper's records needs a claim that the backup lacks. It is
+	// called after all values are restored, and not for claims whose pins.Kind is Counted.
 	Needs func(context.Context, pinset.Claim) bool
 	// Part is set by the Keeper that has found Source.Only in the backup.
 	Part *Part
@@ -70,14 +71,17 @@ type Rules struct {
 	Finish func(context.Context) error
 }
 
-// Part is one thing in a backup.
+// Part is one item in a backup that can be restored alone, such as a bucket.
 type Part struct {
-	What    string // for messages, such as "the album holidays"
-	Account string // its owner in the backup; empty: the operator
-	Exists  bool   // the cluster has it, so the restore needs force
-	// Keys and Prefixes select its values, both in the backup and in the cluster.
+	// What names the part in messages, for example "the album holidays".
+	What string
+	// Account owns the part in the backup. It is empty for the operator.
+	Account string
+	// Exists is set if the cluster already has the part, so that the restore needs Request.Force.
+	Exists bool
+	// Keys and Prefixes select the part's values, both in the backup and in the cluster.
 	Keys, Prefixes []string
-	// Claims is the prefix of the owners of the part's claims.
+	// Claims selects the part's claims on pins: their owner starts with this prefix.
 	Claims string
 }
 
@@ -91,7 +95,8 @@ type Value struct {
 type Change struct {
 	Key            string
 	Saved, Current Value
-	// Written is the revision of Current if that was written during the restore, and 0 otherwise.
+	// Written is the revision of the current value if it was written during the restore, and otherwise
+	// 0.
 	Written uint64
 	// Result is the value to store. It defaults to Saved, or to Current if IsLate is true.
 	Result Value
@@ -99,32 +104,35 @@ type Change struct {
 	// restore does not change them again.
 	Also []pinset.Op
 
-	ruled   bool // a rule has chosen the result
-	holds   string
-	subject mention
-	notes   []mention
+	// resultChosen is set once Stay, Set or Remove has chosen the Result.
+	resultChosen bool
+	holds        string
+	subject      mention
+	notes        []mention
 }
 
-// Describe names the thing that the value represents. The plan lists it if the result removes or
-// changes it. kind is in the plural, such as "keys".
+// Describe names the item that the value represents. The plan lists the item if the restore removes
+// or changes the value. The kind is a plural noun, such as "keys".
 func (c *Change) Describe(kind, name string) { c.subject = mention{kind: kind, name: name} }
 
-// Stay leaves the value as the cluster has it, which may be absent.
-func (c *Change) Stay() { c.Result, c.ruled = c.Current, true }
+// Stay makes the restore keep the cluster's current value, or keep the key absent if it has none.
+func (c *Change) Stay() { c.Result, c.resultChosen = c.Current, true }
 
 // IsLate reports whether the backup lacks the value, and a client has written it during the
-// restore. It stays, unless a rule removes it together with the bucket or other item that it
-// belongs to.
+// restore. A late value is kept, unless a rule removes it, for example together with its bucket.
 func (c *Change) IsLate() bool { return c.Written != 0 && !c.Saved.Exists }
 
 // Remove deletes the value.
-func (c *Change) Remove() { c.Result, c.ruled = Value{}, true }
+func (c *Change) Remove() { c.Result, c.resultChosen = Value{}, true }
 
-// Hold keeps the counted claims of an owner until the records are final, see Rules.Held.
+// Hold keeps an owner's counted claims (see pins.Kind) until all values are restored. The restore
+// then drops those that no record needs.
 func (c *Change) Hold(owner string) { c.holds = owner }
 
-// Set makes data the result.
-func (c *Change) Set(data []byte) { c.Result, c.ruled = Value{Data: data, Exists: true}, true }
+// Set makes the restore store data as the key's value.
+func (c *Change) Set(data []byte) {
+	c.Result, c.resultChosen = Value{Data: data, Exists: true}, true
+}
 
 // Kept lists an item in the plan as kept, although the backup lacks it.
 func (c *Change) Kept(kind, name string) {
@@ -136,8 +144,8 @@ func (c *Change) Reverted(kind, name string) {
 	c.notes = append(c.notes, mention{effect: reverts, kind: kind, name: name})
 }
 
-// Describing returns rules that only name the values of some spaces. describe returns no kind for a
-// value that the plan leaves out.
+// Describing returns rules that name the values of the given spaces in the plan, and do not affect
+// the restore. To leave a value out of the plan, the callback returns an empty kind.
 func Describing(describe func(key string, data []byte) (kind, name string),
 	spaces ...string) Rules {
 	return Rules{Spaces: spaces, Decide: func(_ context.Context, c *Change) error {

@@ -8,9 +8,12 @@ import (
 
 // The limits of one commit.
 const (
-	batchItems  = 512 // pins or values
-	batchBytes  = 1 << 20
-	atomicBytes = 6 << 20 // for Rules.Atomic; well below pinset.MaxCallBytes
+	// batchItems is the usual maximum number of pins or values in one commit.
+	batchItems = 512
+	batchBytes = 1 << 20
+	// atomicBytes is the size up to which a commit grows to keep the values of Rules.Atomic together.
+	// It is well below pinset.MaxCallBytes.
+	atomicBytes = 6 << 20
 )
 
 // endOfKeys is greater than every key, because keys are UTF-8.
@@ -24,10 +27,10 @@ func spaceOf(key string) string {
 	return name
 }
 
-// compareSpaces orders spaces like their keys.
+// compareSpaces orders the names of two spaces in the same way as the keys in those spaces.
 func compareSpaces(a, b string) int { return strings.Compare(a+"/", b+"/") }
 
-// stream is the cluster's side of a merge: its items, ordered by their keys.
+// stream iterates over the cluster's pins or keys in key order, for the merge with the backup.
 type stream[T any] struct {
 	keyOf func(T) string
 	next  func() (T, bool)
@@ -38,7 +41,8 @@ type stream[T any] struct {
 	err         error
 }
 
-// newStream returns a stream of the items that list produces. list starts at the first read.
+// newStream returns a stream of the items that the function list produces. That function is first
+// called when the stream is first advanced.
 func newStream[T any](keyOf func(T) string, list func(func(T) error) error) *stream[T] {
 	s := &stream[T]{keyOf: keyOf}
 	s.next, s.stop = iter.Pull(func(yield func(T) bool) {
@@ -52,7 +56,8 @@ func newStream[T any](keyOf func(T) string, list func(func(T) error) error) *str
 	return s
 }
 
-// advance calls lacking for each item before a key, and returns the item with that key, if any.
+// advance consumes the stream up to a key, and returns the item with that key, if any. It passes
+// each earlier item to the callback lacking, because the backup does not have it.
 func (s *stream[T]) advance(key string, lacking func(T) error) (match T, found bool, err error) {
 	if !s.begun {
 		s.begun = true

@@ -18,7 +18,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// item is a key that the backup or the cluster has.
+// item is a key that the backup or the cluster has, with its value in the backup.
 type item struct {
 	key   string
 	saved Value
@@ -67,7 +67,8 @@ func (j *job) ranges() (all []keyRange) {
 	return slices.Compact(all)
 }
 
-// eachKey lists the cluster's keys in a range, except those that no backup has.
+// eachKey calls f with each of the cluster's keys in a range. It skips the spaces that backups
+// omit.
 func (j *job) eachKey(ctx context.Context, r keyRange, f func(key string) error) error {
 	return j.Pins.EachValueBetween(consensus.WithStale(ctx), r.from, r.to,
 		func(key string, _ []byte) error { return f(key) })
@@ -77,7 +78,8 @@ func (j *job) eachKey(ctx context.Context, r keyRange, f func(key string) error)
 func (j *job) selects(key string) bool {
 	begins := func(prefix string) bool { return strings.HasPrefix(key, prefix) }
 	switch {
-	case space.Of(key).Unsaved: // an older release may have saved it anyway
+	// Spaces that backups omit are never restored, even if a backup of an older release has them.
+	case space.Of(key).Unsaved:
 		return false
 	case j.part != nil:
 		return slices.Contains(j.part.Keys, key) || slices.ContainsFunc(j.part.Prefixes, begins)
@@ -85,7 +87,7 @@ func (j *job) selects(key string) bool {
 	return !j.keepsResources() || backup.IsPlacement(key)
 }
 
-// add takes the next value of the file.
+// add merges the backup's next value into the current batch.
 func (m *valueMerge) add(v backup.Value) error {
 	if !m.selects(v.Key) {
 		return nil
@@ -135,16 +137,19 @@ func (m *valueMerge) flush() error {
 	return m.queue(func(ctx context.Context) error { return m.commitValues(ctx, batch) })
 }
 
-// decision is the result of deciding a batch.
+// decision has the operations and the plan entries that result from applying the rules to one
+// batch.
 type decision struct {
 	ops      []pinset.Op
 	mentions []mention
 	settled  map[string]bool
 	holds    []string
-	values   int // for Restored.Values
+	// values is the number of restored values, which is added to wire.Restored.Values.
+	values int
 }
 
-// commitValues decides a batch on the current state, and commits it.
+// commitValues applies the rules to a batch of keys, using the cluster's current values, and
+// commits the result.
 func (j *job) commitValues(ctx context.Context, batch []item) error {
 	var d decision
 	done, err := j.State.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
@@ -159,7 +164,9 @@ func (j *job) commitValues(ctx context.Context, batch []item) error {
 		}
 		return append(d.ops, j.markAtomic(batch)...), nil
 	})
-	if err == nil { // the next decision reads these values
+	// Wait until this peer has applied the batch, because the rules for the next batch may read its
+	// values.
+	if err == nil {
 		err = j.State.WaitApplied(ctx, done.Index)
 	}
 	if err != nil {
@@ -179,7 +186,7 @@ func (j *job) commitValues(ctx context.Context, batch []item) error {
 	return nil
 }
 
-// decide adds the change of one key to a decision.
+// decide applies the rules to one key, and adds the resulting operations and plan entries to d.
 func (j *job) decide(ctx context.Context, it item, d *decision) error {
 	repeated := !j.Force && it.key <= j.reached && j.isAtomic(it.key)
 	if repeated || j.settled[it.key] || d.settled[it.key] {
@@ -216,7 +223,7 @@ func (j *job) decide(ctx context.Context, it item, d *decision) error {
 	}
 	op := pinset.SetValueOp(c.Key, c.Result.Data)
 	switch {
-	case c.ruled && c.Result.equals(c.Current) && len(c.Also) == 0:
+	case c.resultChosen && c.Result.equals(c.Current) && len(c.Also) == 0:
 		return nil
 	case !c.Result.Exists:
 		op = pinset.DelValueOp(c.Key)
@@ -264,11 +271,13 @@ func (j *job) applyRules(ctx context.Context, c *Change) (guarded bool, err erro
 	return guarded, nil
 }
 
-// outlastsRestore reports whether a value stays when the backup lacks it, whatever its rules say.
+// outlastsRestore reports whether a key that the backup lacks is kept without asking its keeper's
+// rules.
 func (j *job) outlastsRestore(key string) bool {
 	of := space.Of(key)
 	owner, _ := replication.OwnerOfKey(key)
-	return of.Name == space.Audit || // a restore must not erase its own history
+	// The audit log is always kept, so that a restore cannot erase the cluster's history.
+	return of.Name == space.Audit ||
 		replication.OutlastsRestore(key) || j.held[owner] ||
 		!j.Force && (!of.Overwritten || j.part != nil)
 }
