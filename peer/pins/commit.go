@@ -106,7 +106,7 @@ func (p *Pinset) decideEntry(ctx context.Context, w Write, entry pinset.Entry,
 		return entry, err
 	}
 	if replication.CopiesOf(pin.PinOptions) != (replication.Copies{}) {
-		// The add names a number of copies, so merge it with the old claim's effective number.
+		// The request names a number of copies, so mergeAdd needs the old claim's effective number.
 		mine = entry.Of(who.Name)
 	}
 	return p.claimFor(ctx, w, entry, who.Name, p.mergeAdd(ctx, w, pin, mine, held))

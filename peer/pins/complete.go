@@ -17,8 +17,9 @@ var (
 )
 
 // completedPin returns the existing pin old, with its missing name, metadata and origins taken from
-// the adopted pin. An existing pin without any options also takes a greater number of copies. It
-// never takes an option that could lose content: direct mode, an expiry, or fewer copies.
+// the adopted pin. An existing pin with no name, metadata or minimum of copies also takes a greater
+// number of copies. It never takes an option that could lose content: direct mode, an expiry, or
+// fewer copies.
 func completedPin(old, pin, current api.Pin) (next api.Pin, changed bool) {
 	next = old
 	// A pin that is named after its CID, as the files of an export are, counts as unnamed.
@@ -32,7 +33,7 @@ func completedPin(old, pin, current api.Pin) (next api.Pin, changed bool) {
 	if len(old.Origins) == 0 {
 		next.Origins = pin.Origins
 	}
-	// Only a pin without any options of its own takes the adopted number of copies.
+	// Only a pin with no name, metadata or minimum of its own can take the adopted number of copies.
 	if unnamed && len(old.Metadata) == 0 && old.ReplicationFactorMin == 0 {
 		next.ReplicationFactorMin, next.ReplicationFactorMax = greaterCopies(old, pin, current)
 	}

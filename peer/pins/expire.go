@@ -18,8 +18,8 @@ import (
 const (
 	// expiryInterval is how often the leader checks for expired claims.
 	expiryInterval = 5 * time.Second
-	// expiryBatch is the number of claims that one commit removes. The leader waits for expiryPause
-	// after each batch, so that clients can write.
+	// expiryBatch is the maximum number of pins whose expired claims one commit removes. The leader
+	// waits for expiryPause after each batch, so that clients can write.
 	expiryBatch = 256
 	expiryPause = 500 * time.Millisecond
 )

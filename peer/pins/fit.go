@@ -58,7 +58,7 @@ func (p *Pinset) MostRoom(ctx context.Context) (room uint64, _ error) {
 			room = max(room, m.Room)
 		}
 	}
-	// If no member has reported its room, the room counts as unlimited.
+	// The room counts as unlimited if no live member, apart from edges, has reported its disk size.
 	if !slices.ContainsFunc(cluster.Members, borrow.Lends) {
 		return math.MaxUint64, nil
 	}

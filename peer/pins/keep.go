@@ -48,7 +48,7 @@ func (p *Pinset) storeAndCommit(ctx context.Context, owner string, store Store,
 // Stage stores content without a pin. store must return one root, whose blocks are protected from
 // garbage collection until release is called.
 func (p *Pinset) Stage(ctx context.Context, store Store) (release func(), err error) {
-	// Block garbage collection until the stored root has a hold of its own.
+	// Protect the new blocks from garbage collection until their root has a hold of its own.
 	defer p.o.Node.Protect()()
 	ctx, w := p.BeginWrite(ctx, WriteOptions{Borrow: true})
 	roots, err := store(ctx, w, p.o.DAG)

@@ -64,7 +64,7 @@ func (p *Pinset) correctCharge(ctx context.Context, open consensus.Provisional,
 		return nil
 	case bytes <= paid:
 		return records.Commit(ctx, p.o.Consensus, open.Done())
-	case tooLarge: // a claim with a use count is never removed, so it may exceed the quota
+	case tooLarge: // a quota never removes a claim with a use count, so that claim may exceed it
 		usage.MaxBytes = usage.Bytes + bytes
 	}
 	drop, add := entry.Op().Recharging(open.Account)

@@ -73,8 +73,8 @@ func (r *Restore) notePlaced(by *placer) {
 	}
 }
 
-// hasUsableHolders reports whether a pin needs no new holders: it is pinned on every peer, or it
-// lists holders that are all storing members.
+// hasUsableHolders reports whether a pin needs no new holders. All listed holders must be storing
+// members. A data pin must also list at least one, unless it is pinned on every peer.
 func (pl *placer) hasUsableHolders(pin api.Pin) bool {
 	unheld := pin.Type == api.DataType && !pin.IsPinEverywhere() && len(pin.Allocations) == 0
 	return !unheld && !slices.ContainsFunc(pin.Allocations, pl.isNotStoring)

@@ -214,8 +214,8 @@ func (p *Pinset) addUses(ctx context.Context, w Write, entry pinset.Entry, owner
 	return entry.With(claim), nil
 }
 
-// claimUse is like Claim, for a new use of content. A new version gets the holders of its earlier
-// version.
+// claimUse is like Claim, for a new use of content. A new version prefers the holders of its
+// earlier version.
 func (p *Pinset) claimUse(ctx context.Context, w Write, entry pinset.Entry, claim pinset.Claim,
 	change useChange) (pinset.Entry, error) {
 	claim.Copies = entry.ClaimOf(claim.Owner).Copies

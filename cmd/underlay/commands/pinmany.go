@@ -45,7 +45,7 @@ func changeMany(ctx context.Context, s *cli.Session, op string, query url.Values
 	body, writer := io.Pipe()
 	var found findings
 	read := make(chan error, 1)
-	go func() { // the goroutine ends at the latest when the request body is closed
+	go func() { // the goroutine ends with the list, or when it writes to the closed request body
 		defer writer.Close()
 		var err error
 		found, err = writeChanges(writer, list, template)

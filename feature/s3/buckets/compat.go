@@ -14,8 +14,8 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// recheckFor is how long an unguarded write may still commit after a change of its bucket's kind,
-// or after the upgrade has finished.
+// recheckFor is how long an unguarded write is still expected after a change of its bucket's kind,
+// or after the upgrade has finished. Nothing enforces this limit.
 const recheckFor = 3 * time.Hour
 
 // repairIfUnguarded handles changes of the bucket's settings that raced with an unguarded write. It

@@ -78,7 +78,7 @@ func (s *Store) EachSaved(f func(id, name string)) backup.Visitor {
 	return backup.Visitor{Again: true,
 		Value: func(v backup.Value) error {
 			if name, ok := strings.CutPrefix(v.Key, s.buckets.Prefix); ok {
-				saved, _ := s.buckets.Codec.Decode(v.Data) // a damaged record yields an empty ID
+				saved, _ := s.buckets.Codec.Decode(v.Data) // a damaged record may yield an empty ID
 				f(saved.ID, name)
 			}
 			return nil

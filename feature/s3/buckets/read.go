@@ -36,7 +36,7 @@ type reader struct {
 	key        contentKey
 	ready      []portion
 	buffer     []byte // a pooled buffer for the current leaf, if it was read locally
-	remote     bool   // true once a leaf had to be fetched from another member
+	remote     bool   // true once a leaf was not read into buffer, as when this peer lacks it
 }
 
 // newReader returns a reader of concatenated files, which must share one encryption key or have

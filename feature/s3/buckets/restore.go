@@ -118,7 +118,7 @@ func (r *restoring) part(ctx context.Context, data []byte) (*restore.Part, error
 	switch {
 	case err != nil && now.Revision == 0:
 		return nil, err
-	case err != nil, now.Revision == 0: // a damaged or missing bucket can always be restored
+	case err != nil, now.Revision == 0: // a damaged or missing bucket skips the checks below
 	case now.Value.hasLock() && !now.Value.continues(saved):
 		return nil, fault.Errorf(http.StatusConflict, "the bucket %s has object lock, and was replaced "+
 			"or handed over since the backup; restore the backup into another cluster, and copy the "+

@@ -38,7 +38,7 @@ type pass struct {
 	// Versions and Bytes count the content under the keys before From, which the pass has visited.
 	Versions uint64 `json:"versions,omitempty"`
 	Bytes    uint64 `json:"bytes,omitempty"`
-	// Problem is the text of the first error in this pass, if any.
+	// Problem is the text of one of the errors in this pass, if any.
 	Problem string    `json:"problem,omitempty"`
 	Began   time.Time `json:"began"`
 	// Retry is when the next pass starts if this one had a Problem. A renewed kind note starts it
@@ -102,8 +102,8 @@ func (b *Bucket) Changing(ctx context.Context) (*wire.KindChange, error) {
 	return shown, nil
 }
 
-// rewriteSome continues the pass for a limited time. It returns nil when all objects match the
-// bucket's kind.
+// rewriteSome continues the pass for a limited time. It returns nil when nothing is left to
+// rewrite.
 func (b *Bucket) rewriteSome(ctx context.Context) error {
 	ctx = consensus.WithMaintenance(ctx)
 	p, note, err := b.currentPass(ctx)
@@ -199,8 +199,8 @@ func (b *Bucket) versions(ctx context.Context, head Object) iter.Seq2[Object, er
 	}
 }
 
-// versionsToRewrite adds the versions of a key to the pass's counts, and returns those that do not
-// match the bucket's kind.
+// versionsToRewrite adds the versions of a key to the pass's counts, and returns those that need
+// rewriting.
 func (b *Bucket) versionsToRewrite(ctx context.Context, head Object, p *pass) (others []Object,
 	err error) {
 	for o, err := range b.versions(ctx, head) {

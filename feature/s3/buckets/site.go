@@ -226,7 +226,7 @@ func (b *Bucket) addVersion(ctx context.Context, name wire.Name) (siteRefusal, e
 	switch {
 	case err == nil:
 		return siteRefusal{}, nil
-	case errors.Is(err, sites.ErrNotUp): // the name was taken down; the retry records that reason
+	case errors.Is(err, sites.ErrNotUp): // the name is down or removed; the retry finds out which
 		return siteRefusal{b.Site.Problem, errLater}, nil
 	case overQuota:
 		return siteRefusal{fmt.Sprintf("%s; each kept version of the website counts, so run "+

@@ -84,7 +84,8 @@ type Settings struct {
 	Kind       Kind      `json:"kind,omitempty"`
 	// Turned is when the bucket last became private, or ceased to be.
 	Turned time.Time `json:"turned,omitzero"`
-	// HadPrivate is set before the bucket's first private object is stored, and is never cleared.
+	// HadPrivate is set before the bucket's first private object is stored. Only a restore can clear
+	// it.
 	HadPrivate bool `json:"had_private,omitempty"`
 	// Restricted buckets stay private, because their public access block says so.
 	Restricted bool `json:"restricted,omitempty"`
@@ -183,7 +184,7 @@ func (s *Store) Create(ctx context.Context, name string, with Settings) error {
 	if !validName(name) {
 		return fmt.Errorf("%.64q: %w", name, ErrBadName)
 	}
-	// A name with ".." is invalid, but a bucket that a build before 0.3 created with one still exists.
+	// A name with ".." is invalid, but a build before 0.3 may have created such a bucket.
 	if strings.Contains(name, "..") {
 		_, err := s.Bucket(ctx, name)
 		if errors.Is(err, ErrNoBucket) {

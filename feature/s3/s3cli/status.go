@@ -42,7 +42,7 @@ func s3Status(ctx context.Context, s *cli.Session, o wire.Overview) cli.Status {
 type exposedBuckets struct {
 	// Unchosen lists the buckets that are on IPFS because nobody has chosen their kind.
 	Unchosen []string `json:"unchosen_buckets,omitempty"`
-	// Uncollected lists the private buckets whose old, unencrypted blocks still exist.
+	// Uncollected lists the private buckets whose old, unencrypted blocks may still exist.
 	Uncollected []string `json:"uncollected_buckets,omitempty"`
 }
 

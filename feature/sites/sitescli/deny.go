@@ -94,7 +94,7 @@ func contentOf(ctx context.Context, s *cli.Session, denied []string) (rules []st
 		ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 		for _, below := range []string{"", "/index.html"} {
 			found, err := s.API.Resolve(ctx, rule+below)
-			// Report a failed lookup, unless only the optional index.html is missing.
+			// Report a failed lookup. For the optional index.html, report only a timeout or a cancellation.
 			if err != nil && (below == "" || ctx.Err() != nil) {
 				failed = errors.Join(failed,
 					fmt.Errorf("find the CID of %s: %w", cli.Printable(rule+below), err))

@@ -69,7 +69,7 @@ func namesListCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// notesOn describes a name's uncommon settings, and says who made its last change.
+// notesOn describes a name's uncommon settings, and names the person who last changed it, if known.
 func notesOn(n wire.Name, accounts wire.AccountNames) string {
 	var notes []string
 	if n.SPA {

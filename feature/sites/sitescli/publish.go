@@ -89,7 +89,8 @@ func (o *publishOptions) publish(ctx context.Context, s *cli.Session, args []str
 func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, name string,
 	change wire.NameRequest) error {
 	existing, err := s.API.Name(ctx, name)
-	// If the given name is not a valid label, it becomes the title, and the label is derived from it.
+	// If the name is unknown and not a valid label, derive a label, and use the name as the default
+	// title.
 	if cli.IsStatus(err, http.StatusNotFound) && name != parse.Label(name) {
 		change.Title = cmp.Or(o.title, name)
 		name = parse.Label(name)

@@ -91,7 +91,7 @@ func outlineOf(ctx context.Context, site *siteFiles, params api.AddParams) (*out
 		known: make(map[cid.Cid]bool)}
 	keep := blockSink{take: func(node ipld.Node) (err error) {
 		c := node.Cid()
-		// Keep a copy of each inner node's bytes, because the adder may still change the node.
+		// Keep each inner node's current bytes, because the adder may still change the node.
 		if o.nodes[c] = nil; c.Type() != cid.Raw {
 			o.nodes[c], err = blocks.NewBlockWithCid(node.RawData(), c)
 		}

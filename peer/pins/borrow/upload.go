@@ -28,7 +28,7 @@ const (
 type upload struct {
 	lender    *session // the member that has the blocks; nil if this peer has them
 	cids      map[cid.Cid]struct{}
-	bytes     uint64    // the total size of the upload's blocks
+	bytes     uint64    // the size of the blocks in cids; it stops growing once immovable is set
 	immovable bool      // true if the upload has exceeded maxMovableBlocks; cids is then nil
 	tried     []peer.ID // the members that were asked to take the upload
 }

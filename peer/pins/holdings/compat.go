@@ -197,7 +197,7 @@ func (h *Holdings) serveOldChanges(ctx context.Context, s network.Stream) error 
 	defer s.Reset()
 	watching.Go(func() {
 		defer cancel()
-		_, _ = io.Copy(io.Discard, s) // blocks until the asking member ends the stream
+		_, _ = io.Copy(io.Discard, s) // blocks until either side ends the stream
 	})
 	return h.serveChanges(ctx, string(origin), oldWriter{s})
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// LastCopies describes the pins whose only copy is on one member.
+// LastCopies describes the pins that one member may have, and that no other holder confirms.
 type LastCopies struct {
 	Count   int
 	Example api.Cid

@@ -187,8 +187,8 @@ func (h *Holdings) wait(ctx context.Context, id peer.ID, r Receipt, substituted 
 		if failing && substituted() {
 			return fmt.Errorf("peer %s: %w", id, errChanged)
 		}
-		// A holder that reports a full disk is asked once more, because the error may be from an earlier
-		// fetch.
+		// A full disk ends the wait only after half an awaitRound without progress, because the error may
+		// be from an earlier fetch.
 		if idle > h.o.Stalled() || reply.Full && idle > awaitRound/2 {
 			if failure == nil {
 				return fmt.Errorf("peer %s makes no progress after %d blocks", id, reply.Blocks)
