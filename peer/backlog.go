@@ -11,7 +11,8 @@ import (
 )
 
 // Totals returns the number of pins for each set of holders, from this peer's copy of the pinset.
-// counted is false until the first count after the start has finished.
+// counted is false while the pins are being counted: after the start, or after a snapshot's
+// restore.
 func (a API) Totals() (_ pinset.Totals, counted bool) { return a.peer.consensus.Totals() }
 
 // AppliedEntry returns a pin from this peer's copy of the pinset, whichever account owns it.

@@ -25,7 +25,7 @@ func (p *Peer) AnnounceGateway(addr ma.Multiaddr) { ipfs.AnnounceGateway(p.node,
 // they are. It never asks the public network, and needs no leader.
 type Directory struct{ p *Peer }
 
-// Directory returns the cluster's answers to routing queries.
+// Directory returns the cluster's Directory, which answers routing queries.
 func (p *Peer) Directory() Directory { return Directory{p} }
 
 // Holders returns the nodes of the live members that have a block, or none for the root of a

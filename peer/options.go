@@ -68,7 +68,8 @@ type Options struct {
 	// SitesDomain is the domain under which each published name has a subdomain. It may be empty.
 	SitesDomain string
 	Public      bool // the node joins the public IPFS network
-	// Dials limits which addresses the node may dial when a pin lists them as sources of its content.
+	// Dials limits the addresses that this peer connects to at a client's request, such as the origins
+	// of a pin.
 	Dials reach.Rule
 	// ConfigureIPFS is applied to the node's default configuration at every start.
 	ConfigureIPFS func(*kuboconfig.Config) error
@@ -84,8 +85,9 @@ type Options struct {
 
 	// Observe receives durations and sizes of commits and disk writes.
 	Observe consensus.Observers
-	// NoteFailure receives each cluster error that is returned into kubo's code, which would lose the
-	// error's type. It gets the request's context, and must return the error. It may be nil.
+	// NoteFailure receives the errors of block writes and of IPNS before they are returned into kubo's
+	// code, which would lose their type. It gets the request's context, and must return the error. It
+	// may be nil.
 	NoteFailure func(context.Context, error) error
 	// FilesReached lets tests abort a change to the files at one of its steps, see files.Options.
 	FilesReached func(context.Context, files.Step) error

@@ -41,7 +41,7 @@ import (
 type Peer struct {
 	opts   Options
 	logger *slog.Logger
-	// requests is the logger for the requests between peers.
+	// requests is the logger of the component logging.Requests. Package holdings logs to it.
 	requests *slog.Logger
 	started  time.Time
 
@@ -165,8 +165,9 @@ func (p *Peer) Consensus() consensus.Status { return p.consensus.Status() }
 // readyLag is how long this peer stays ready without a message from the leader.
 func (p *Peer) readyLag() time.Duration { return 3 * p.opts.Heartbeat }
 
-// Ready returns nil if this peer has caught up, is in contact with a leader, and has its record in
-// the address book. Otherwise the error gives the reason.
+// Ready returns the reason why this peer is not ready, or nil. A ready peer has caught up, is in
+// contact with a leader, and has its record in the address book. Its disk answers, and it is not
+// alone in a cluster that it should leave.
 func (p *Peer) Ready() error {
 	switch status := p.consensus.Status(); {
 	case !p.consensus.CaughtUp(), p.whyRemoved() != nil:

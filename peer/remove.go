@@ -18,7 +18,7 @@ import (
 
 // removals lists the members whose removal this peer is checking. A peer adds a member to its own
 // list before it reads the other peers' lists. Of two concurrent removals, at least one thus sees
-// the other, so two members that hold a pin's last copies cannot both be removed.
+// the other, and does not count on the other member's copies.
 type removals struct {
 	running   *link.Question[struct{}, []peer.ID]
 	withFiles *link.Question[struct{}, bool]

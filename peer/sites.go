@@ -16,8 +16,8 @@ import (
 type Sites interface {
 	// Get looks up a name by its label, host name or key.
 	Get(ctx context.Context, address string) (wire.Name, error)
-	// Follow commits ops, which store a new IPNS record. In the same commit it adds the record's
-	// target as a version of the published name.
+	// Follow commits ops, which store a new IPNS record. If the name's target changes, the same commit
+	// adds the new target as a version of the published name.
 	Follow(ctx context.Context, name boxoipns.Name, to path.Path, ops []pinset.Op) error
 }
 

@@ -56,8 +56,8 @@ type Source interface {
 }
 
 // Fields reads the fields of a binary message: numbers as uvarints, and bytes after their length.
-// After the first error it returns zero values, so callers check Err once. Each method takes the
-// field's name, for the error message.
+// After the first error it returns zero values, so callers check Err once. Each method that reads
+// takes the field's name, for the error message.
 type Fields struct {
 	in  Source
 	err error

@@ -65,8 +65,8 @@ func PostStream(ctx context.Context, t http.RoundTripper, id peer.ID, target str
 // its text, its status and its code.
 func WriteError(w http.ResponseWriter, err error) {
 	w.Header().Set("Content-Type", "application/json")
-	// The response's status is always 500, and the error's own status is in the body. A response with
-	// the status 404 thus always means that the member does not know the path.
+	// The response's status is always 500, and the error's own status is in the body. Post would take
+	// the status 404 to mean that the member does not know the path.
 	w.WriteHeader(http.StatusInternalServerError)
 	// If the error cannot be written, the requesting member has disconnected, so nobody can be told.
 	_ = json.NewEncoder(w).Encode(httperr.Pack(err))

@@ -60,7 +60,8 @@ type Options struct {
 	// Record is an external record that decides the first members. If it is nil, the peers vote on
 	// them.
 	Record *genesis.Record
-	// Damaged lists the directories with damaged consensus data that this peer has set aside.
+	// Damaged lists the directories with damaged or foreign consensus data that this peer has set
+	// aside.
 	Damaged func() ([]string, error)
 	// FoundingReached, unless nil, is called before this peer founds a cluster.
 	FoundingReached func(context.Context) error
@@ -87,8 +88,8 @@ type Membership struct {
 
 	split     atomic.Pointer[split]
 	exclusion atomic.Pointer[error] // why a cluster does not admit this peer; see stayMember
-	// proposed is set from when this peer proposes the first members until it has marked the new
-	// cluster as upgraded, or asks to join another cluster.
+	// proposed is set from when this peer proposes the first members until finishNewCluster has
+	// succeeded, or this peer asks to join an existing cluster.
 	proposed atomic.Bool
 	// recorded is set once Recorded has found this peer's record in the address book.
 	recorded atomic.Bool

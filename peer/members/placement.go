@@ -24,8 +24,8 @@ type Capacity struct {
 	Size, Used uint64
 	// Stuck is set if some of the member's pins do not fit on its disk.
 	Stuck bool
-	// Unmeasured is nonzero if Used and Room still count content that the member has unpinned. It is
-	// then the time since the member last measured its space.
+	// Unmeasured is nonzero if Used and Room may still count content that the member has unpinned, or
+	// is about to give up. It is then roughly the age of the oldest such change.
 	Unmeasured time.Duration
 	// Fetching is set while a new member fetches its pins.
 	Fetching bool

@@ -14,7 +14,8 @@ import (
 //
 //   - If both members have the same node, the answer is yes.
 //   - If the machines of both members are known, they must be the same machine.
-//   - Both members must have the same name, and no other member may have it.
+//   - Both members must have the same name, and no other member may have it. A name that
+//     contains the silent member's IP address does not count.
 //
 // An address proves nothing, because clouds and Kubernetes reuse addresses.
 func Replaced(silent, fresh pinset.MemberRecord, others []pinset.MemberRecord) bool {

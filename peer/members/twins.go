@@ -87,9 +87,9 @@ func (p *Membership) noteOwnTwin(notice *Twin) {
 }
 
 // Admits is the [link.Check] for raft and all other streams except greetings. It refuses a process
-// that has an incompatible release, or a twin that started before it. Raft must not receive even
-// one message from a twin: copied peers may have elected their own leader, whose term and log would
-// displace those of the cluster.
+// that has an incompatible release, or that started later than its twin. Raft must not receive even
+// one message from such a twin: copied peers may have elected their own leader, whose term and log
+// would displace those of the cluster.
 //
 // The connection of a refused twin stays open, because a greeting must tell the twin to stop.
 func (p *Membership) Admits(conn network.Conn, admittedBefore bool) bool {
@@ -167,8 +167,8 @@ func (p *Membership) earlierTwin(id peer.ID, name string) *Twin {
 }
 
 // checkReplyForTwins returns errLaterTwin if the reply to a greeting is from a twin that started
-// later than its original. It returns ErrTwin if the reply tells this peer to stop. Only the
-// admitted process of the other peer may demand that, so that a twin cannot stop anybody.
+// later than its original. It returns ErrTwin if the reply tells this peer to stop. That demand is
+// rejected if the other peer's admitted process answers, and is not the sender of the reply.
 func (p *Membership) checkReplyForTwins(ctx context.Context, id peer.ID, reply Hello) error {
 	if p.earlierTwin(id, reply.Process) != nil {
 		return errLaterTwin

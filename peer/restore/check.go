@@ -34,8 +34,8 @@ func (j *job) check(ctx context.Context) error {
 	if err := j.checkRequest(); err != nil {
 		return err
 	}
-	// State.Pins is called for its side effects: it fails unless ctx acts for an account, and it waits
-	// until this peer has applied all acknowledged changes.
+	// State.Pins is called for its side effects: it fails unless ctx acts for an account or the
+	// operator, and it waits until this peer has applied all acknowledged changes.
 	if _, err := j.State.Pins(ctx); err != nil {
 		return err
 	}

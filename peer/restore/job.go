@@ -105,6 +105,7 @@ type job struct {
 
 	// The method check sets the following fields.
 
+	// began is the index of the last log entry that this peer had applied before the restore.
 	began uint64
 	// reached is mark.Reached of an earlier attempt: how far it has restored the atomic spaces.
 	reached string
@@ -119,6 +120,7 @@ type job struct {
 
 	// Only the goroutine that commits uses the following fields.
 
+	// settled has the keys that a Change.Also has written, and that the merge has yet to reach.
 	settled map[string]bool
 	inUse   map[string]bool // the owners whose claims stay because of writes during the restore
 	// unread has the first few error messages about unreadable records, for the result's warning.

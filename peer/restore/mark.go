@@ -43,8 +43,8 @@ func (j *job) markID() string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(request)))
 }
 
-// findMark reads the mark of an earlier attempt of this request. If that attempt was interrupted,
-// it sets j.Resumed, and sets j.reached to the attempt's progress.
+// findMark reads the mark of an earlier attempt of this request, and sets j.reached to that
+// attempt's progress. It sets j.Resumed if the mark is younger than markLifetime.
 func (j *job) findMark(ctx context.Context) error {
 	found, err := j.marks().Get(consensus.WithStale(ctx), j.markID())
 	if err != nil {
@@ -82,8 +82,8 @@ func (j *job) markAtomic(batch []item) []pinset.Op {
 	return nil
 }
 
-// unmark removes the mark of this restore. A restore of a whole backup removes the marks of all
-// other restores too.
+// unmark removes the mark of this restore. Unless Request.Only selects a part, it removes the marks
+// of all other restores too.
 func (j *job) unmark(ctx context.Context) error {
 	prefix := j.marks().Prefix
 	if !j.Only.IsZero() {
