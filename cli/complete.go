@@ -10,8 +10,8 @@ import (
 // completeTimeout is how long a shell completion waits for the peer.
 const completeTimeout = 2 * time.Second
 
-// Completing returns a shell completion that queries a peer. On an error it offers nothing, because
-// a completion cannot show errors.
+// Completing returns a shell completion that queries a peer. It ignores errors, because a
+// completion cannot show them.
 func (g *Globals) Completing(offers func(ctx context.Context, s *Session,
 	prefix string) []cobra.Completion) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, _ []string, prefix string) ([]cobra.Completion,

@@ -19,8 +19,8 @@ const (
 	Seldom = Pace(2 * time.Second)
 )
 
-// firstPause is the pause after the first poll of a job. It is short, so that quick jobs end
-// without a delay.
+// firstPause is the pause after the first poll of a job. It is short, so that a command soon
+// notices the end of a quick job.
 const firstPause = 50 * time.Millisecond
 
 // Follow waits for a job that the cluster runs. It repeatedly calls the function look, which asks

@@ -153,7 +153,7 @@ func splitFlags(cmd *cobra.Command) (first, others *pflag.FlagSet) {
 }
 
 // wrap breaks paragraphs into lines of at most helpWidth columns, each with the given indent.
-// Paragraphs that are already indented stay unchanged.
+// It never splits a word, and leaves paragraphs unchanged if they are already indented.
 func wrap(text, indent string) string {
 	var lines []string
 	for paragraph := range strings.SplitSeq(text, "\n\n") {

@@ -60,9 +60,9 @@ type addData struct {
 	Link         *sharedUpload // the new share link, if the upload has one
 
 	CanPin bool
-	Halted string            // why the cluster cannot accept uploads now; empty if it can
+	Halted string            // the error text if the cluster has no leader, or else ""
 	Stored int               // the number of stored files and folders
-	Roots  []row             // the first maxAddedShown pins that the upload created
+	Roots  []row             // the first maxAddedShown pinned roots of the upload
 	More   int               // the number of roots that Roots omits
 	Files  []api.AddedOutput // the first maxAddedShown stored files and folders
 
@@ -103,8 +103,8 @@ func (pg *addPages) add(c *call) error {
 	if err != nil {
 		return err
 	}
-	// Mark the request as an add, so that existing pins keep their options. The guard marks requests
-	// to addRoot, but not those to uploadRoot.
+	// Mark the request as an add, so that an existing pin keeps the options that the form omits. The
+	// guard marks requests to addRoot, but not those to uploadRoot.
 	c.ctx = consensus.WithAdd(c.ctx)
 	var d addData
 	c.failed = pg.uploader.feedAdder(c, options, func(o api.AddedOutput) { d.addStored(c, o) })

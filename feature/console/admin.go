@@ -46,7 +46,7 @@ func (pg *adminPages) routes() []route {
 
 // adminData is the input of the template for the Admin page.
 type adminData struct {
-	Open        bool // the cluster has no credentials yet, so anybody has access
+	Open        bool // no tokens or users exist yet, and the user got in without a credential
 	Done        notice
 	Backups     backupData
 	Rights      []option

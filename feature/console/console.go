@@ -46,7 +46,7 @@ type Options struct {
 	Sessions *accounts.Guard
 	// AccountName returns the name of the account with an ID.
 	AccountName func(id string) string
-	// CannotPublish reports whether an account lacks any credential that may change names.
+	// CannotPublish reports whether an account has valid credentials, but none that may change names.
 	CannotPublish func(id string) bool
 	Version       string // the version of this program
 	Logger        *slog.Logger

@@ -10,7 +10,8 @@ import (
 	"sync"
 )
 
-// maxListed limits the number of folder entries that the console caches, or queues in a search.
+// maxListed limits the number of folder entries that the console caches, or queues in a search. It
+// also limits the objects that an upload to a bucket checks for changes.
 const maxListed = 100_000
 
 // entry is a file or folder, as in the output of the command ls.

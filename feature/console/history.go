@@ -17,8 +17,8 @@ import (
 const (
 	// historyRoot is the path of the history page.
 	historyRoot = Root + "history"
-	// historyLines is the maximum number of lines on a history page. historyEvents is the maximum
-	// number of events that one page reads.
+	// A history page ends after historyLines lines about pins, or as many changes of names. It also
+	// ends once its lines cover historyEvents events.
 	historyLines  = 100
 	historyEvents = 100_000
 	// historyChanges is how many recent name changes a history page reads.

@@ -16,8 +16,8 @@ import (
 const (
 	// entriesShown is how many names, or entries of a folder, a page lists.
 	entriesShown = 100
-	// previewTimeout is how long a preview waits for the beginning of a file, or the entries of a
-	// folder.
+	// previewTimeout is how long the preview on itemPage waits for the beginning of a file, or the
+	// entries of a folder.
 	previewTimeout = time.Minute
 	// previewText is how many bytes of a text the preview shows.
 	previewText = 1500

@@ -9,8 +9,9 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// removeMember removes a peer from the cluster. If the peer still holds pins, removeMember begins a
-// drain instead. The REST API refuses to remove a reachable member with the last copy of a pin.
+// removeMember removes a peer from the cluster. If the peer is reachable and has pins that others
+// can take over, removeMember begins a drain instead. The REST API refuses to remove a reachable
+// member with the last copy of a pin.
 func removeMember(c *call) error {
 	p, member := c.cluster.Peer(c.form.Get("id"))
 	switch {

@@ -21,7 +21,8 @@ type objectFolder struct {
 	bucket *buckets.Bucket
 	may    buckets.Permission
 	prefix string
-	// stamps has the version stamp of each object that the user has agreed to replace, by key.
+	// stamps has the version stamp of each object that stateOf has read, by key. An upload that the
+	// user has confirmed replaces only these versions.
 	stamps map[string]int64
 }
 

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// smallSide and largeSide are the lengths of a picture's longer side, in pixels: smallSide in
-	// lists, and largeSide in previews.
+	// smallSide and largeSide are the maximum lengths of a picture's longer side, in pixels: smallSide
+	// in lists, and largeSide in previews.
 	smallSide, largeSide = 96, 720
 	// maxThumbnails is how many small pictures are cached. Each has a few kilobytes.
 	maxThumbnails = 500

@@ -40,8 +40,8 @@ func pinSorts() []option {
 // pinFilter selects pins by their state.
 type pinFilter struct {
 	Value, Title string
-	// A pin matches if any peer has it in one of these statuses. It is 0 for the filters "Any state"
-	// and "Stored".
+	// unfinished selects the pins that any peer has in one of these statuses. The field is 0 for the
+	// filters "Any state" and "Stored".
 	unfinished api.TrackerStatus
 }
 

@@ -97,7 +97,7 @@ func (s *historyBuilder) add(e wire.Event) bool {
 	return true
 }
 
-// newLine starts a history line for an event and for similar ones that follow. A line about objects
+// newLine starts a history line for an event and for similar earlier ones. A line about objects
 // names only their bucket.
 func (s *historyBuilder) newLine(e wire.Event) *historyLine {
 	line := &historyLine{Icon: "add", What: "pinned", to: e.At, cids: make(map[string]bool)}
