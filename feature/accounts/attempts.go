@@ -34,8 +34,8 @@ type attempts struct {
 type client struct {
 	addr netip.Addr
 	kind string // the kind of credential: "token", "password" or "oidc"
-	// name is the group of the user name, one of 256. Clients can invent any number of names, so a
-	// leaky bucket for each name would use unbounded memory.
+	// name is the group of the user name, one of 256. Clients can invent any number of names, so with
+	// a leaky bucket for each name, one client could fill the map of clients.
 	name byte
 }
 
@@ -43,8 +43,8 @@ func newAttempts(now func() time.Time) *attempts {
 	return &attempts{now: now, clients: make(map[client]*time.Time)}
 }
 
-// take counts a sign-in attempt against the client's rate limit. If the limit is reached, it
-// returns how long the client must wait. The result first is true if the attempt begins a new
+// take counts an attempt to authenticate against the client's rate limit. If the limit is reached,
+// it returns how long the client must wait. The result first is true if the attempt begins a new
 // burst.
 func (a *attempts) take(c client) (wait time.Duration, first bool) {
 	a.mu.Lock()

@@ -92,7 +92,7 @@ func isTrue(value any) bool { return value == true || value == "true" }
 
 // groupsIn returns the group names in a claim's value, which is a list or a single string. A
 // missing claim means no groups, because most providers omit an empty list. ok is false if the
-// value has another type.
+// value has another type, or is a non-empty list without any string.
 func groupsIn(value any) (groups []string, ok bool) {
 	switch value := value.(type) {
 	case nil:

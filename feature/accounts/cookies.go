@@ -25,7 +25,7 @@ const (
 )
 
 // cookieName returns the name of a cookie in the browser. With HTTPS it adds the prefix __Host-,
-// which keeps other hosts and paths from setting the cookie.
+// which browsers accept only for a cookie from this very host with the path /.
 func cookieName(r *http.Request, name string) string {
 	if access.Scheme(r) == "https" {
 		return "__Host-" + name
@@ -56,7 +56,8 @@ func RemovePlanted(w http.ResponseWriter, r *http.Request) {
 	for _, domain := range cookieDomains(host) {
 		for _, path := range cookiePaths(r.URL.EscapedPath()) {
 			// Some browsers do not distinguish a cookie with Domain=host from the genuine host-only cookie.
-			// A cookie with Domain=host is therefore removed only if the first cleanup did not help.
+			// A cookie with Domain=host and Path=/ is therefore removed only if the first cleanup did not
+			// help.
 			genuine := domain == "" || domain == host && !r.URL.Query().Has(clearedParameter)
 			if !genuine || path != "/" {
 				http.SetCookie(w, &http.Cookie{Name: sessionCookie, Domain: domain, Path: path, MaxAge: -1})

@@ -122,7 +122,8 @@ func (g *Guard) Configured() bool {
 	return g.terms.Load().admin != nil || g.hasCredentials()
 }
 
-// hasCredentials reports whether any credential exists besides the admin and metrics tokens.
+// hasCredentials reports whether any credential exists besides the admin token, the metrics token
+// and S3 keys.
 func (g *Guard) hasCredentials() bool { return len(g.kuboUsers()) > 0 || g.registry.exist() }
 
 // LocksOut reports whether these terms would lock out everybody: a credential is needed, but this

@@ -86,7 +86,7 @@ func (g *Guard) admitPerson(ctx context.Context, who person) (*credential, error
 
 // refusePerson ends the sessions and tokens of a person who is in no configured group, and returns
 // the refusal. It keeps the person's credential without scopes, because a cluster without any
-// credential would be open to everybody.
+// credential may be open to everybody.
 func (g *Guard) refusePerson(ctx context.Context, who person, refused *refusal) error {
 	action := new(consensus.Action)
 	err := g.registry.change(consensus.WithAction(ctx, action), func(e *edit) error {

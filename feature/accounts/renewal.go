@@ -8,7 +8,8 @@ import (
 
 // accountOf returns the account for a credential. The parameter named is the account name or ID
 // from the request. If the request names no account, a new token or user takes over the account of
-// an earlier one with the same name, see abandoned. A user never takes over a renamed account.
+// an earlier one with the same name, see abandoned. A new user does not take over the account
+// "user NAME" if that was renamed.
 func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*account, error) {
 	if named != "" {
 		return b.accountNamed(named)

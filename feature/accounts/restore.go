@@ -34,9 +34,9 @@ func (g *Guard) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 }
 
 // restoreRule returns the function that decides about each saved value, given the cluster's current
-// values. If the cluster still has an account but lacks one of its saved credentials, that
-// credential may have been revoked, and is skipped. A forced restore into a cluster that has
-// credentials skips all saved ones.
+// values. If the cluster still has an account with a random ID but lacks one of its saved
+// credentials, that credential may have been revoked, and is skipped. A forced restore into a
+// cluster that has credentials skips all saved ones.
 func restoreRule(here []pinset.Value, force bool) func(context.Context, *restore.Change) error {
 	closed := force &&
 		slices.ContainsFunc(here, func(v pinset.Value) bool { return isCredential(v.Key) })
@@ -78,7 +78,7 @@ type credentialSummary struct {
 
 // summarize reads a credential of any format.
 func summarize(key string, data []byte) credentialSummary {
-	// An unreadable credential gets an empty summary. That is safe, because it grants no access.
+	// A decoding error is ignored, because an unreadable credential grants no access.
 	s, _ := records.JSON[credentialSummary](0).Decode(data)
 	if s.Account == "" {
 		s.Account = (&credential{key: key}).String()

@@ -9,8 +9,9 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// strictVersion is the record version of an S3 key with restrictions. A member of a release before
-// 0.4 would ignore the restrictions. It cannot read this version, and so refuses the key.
+// strictVersion is the record version of an S3 key that creates private buckets or has ObjectsOnly.
+// A member of a release before 0.4 would ignore these options. It cannot read this version, and so
+// refuses the key.
 const strictVersion = 2
 
 // s3Terms are the stored options of an S3 key, besides its scopes and its bucket.

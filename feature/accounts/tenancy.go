@@ -42,8 +42,8 @@ func (r *Registry) askForTenants(asks bool) {
 	syncs.Notify(r.compare)
 }
 
-// shareSettings copies this peer's tenancy setting and OpenID Connect issuer to the cluster's
-// records whenever they differ, until ctx ends.
+// shareSettings keeps this peer's tenancy setting in the tenancy record, until ctx ends. It also
+// records this peer's issuer in the OpenID Connect accounts that have none.
 func (r *Registry) shareSettings(ctx context.Context) error {
 	for {
 		select {

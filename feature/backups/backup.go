@@ -242,7 +242,7 @@ func (r *run) check(ctx context.Context, v *vault.Vault, how vault.Check) error 
 	}
 	return r.save(ctx, func(now *stored) {
 		now.Check, now.Checked = &result, last
-		// Remove only the damaged files that were listed before the check began. Keep later additions.
+		// Drop only the names that were in Unnoted when this attempt began. Keep later additions.
 		now.Unnoted = slices.DeleteFunc(now.Unnoted,
 			func(name string) bool { return slices.Contains(r.before.Unnoted, name) })
 		now.addUnnoted(v.Unnoted())

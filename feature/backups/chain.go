@@ -91,7 +91,8 @@ func (l *ledger) proven() vault.Proven {
 }
 
 // learn updates the ledger's summaries of the latest and the last complete snapshot from a listing.
-// It ignores the listing of any destination other than the latest snapshot's.
+// It ignores a listing that lacks the latest snapshot, unless it is from that snapshot's
+// destination.
 func (l *ledger) learn(place string, all []vault.Snapshot) {
 	isLatest := func(s vault.Snapshot) bool { return s.ID == l.Latest.ID }
 	if l.Latest == nil || !samePlace(place, l.Place) && !slices.ContainsFunc(all, isLatest) {

@@ -24,8 +24,8 @@ type job struct {
 	Place    string `json:"place"`
 	Peer     string `json:"peer"`
 	PeerName string `json:"peer_name"`
-	// Attempt increases whenever the job is started or reassigned. Only the latest attempt may change
-	// the job's record.
+	// Attempt increases whenever an attempt begins or the job is reassigned. Only the latest attempt
+	// may change the job's record.
 	Attempt int `json:"attempt"`
 	// Began is set when a restore has passed its checks. Later attempts restore the same Snapshot.
 	Began bool `json:"began,omitempty"`

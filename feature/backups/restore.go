@@ -92,9 +92,9 @@ func choose(ctx context.Context, v *vault.Vault, j *job) (all []vault.Snapshot, 
 	return all, i, v.Assess(ctx, all[i:i+1])
 }
 
-// inherit lets this cluster continue the snapshots of the cluster that it was restored from. It
-// delays the next scheduled backup by one interval. If the original cluster still runs, it thus
-// writes the next snapshot and keeps the destination.
+// inherit lets this cluster continue the snapshots of the cluster that it was restored from. After
+// a restore from the configured destination, it delays the next scheduled backup by one interval.
+// If the original cluster still runs, it thus writes the next snapshot and keeps the destination.
 func (r *run) inherit(now *stored, all []vault.Snapshot) {
 	s, latest := r.o.Settings(), all[len(all)-1]
 	now.Continues, now.NotBefore = latest.ID, time.Time{}

@@ -83,7 +83,7 @@ func (j *job) snapshotPrefix() string {
 }
 
 // start makes j the cluster's job, unless another job runs. A restore stops a scheduled backup. The
-// optional callback may gets the latest ledger, and can refuse the job with an error.
+// optional callback gets the latest ledger, and can refuse the job with an error.
 func (b *Backups) start(ctx context.Context, l ledger, j *job, may func(ledger) error) error {
 	if err := b.assign(ctx, l, j); err != nil {
 		if errors.Is(err, errVanished) {

@@ -117,7 +117,8 @@ func overdue(b wire.BackupVitals, now time.Time) bool {
 	switch {
 	case every == 0, b.Advancing(now):
 		return false
-	// A cluster without content makes no backups, so it is overdue only once a backup has started.
+	// A new cluster without content schedules no backups, so it is overdue only once a backup has
+	// started.
 	case b.Complete.IsZero():
 		return b.Running || b.Incomplete
 	}

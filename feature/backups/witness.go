@@ -212,8 +212,9 @@ func (b *Backups) writer(ctx context.Context, l ledger, takeOver bool) (witness,
 	}
 	isLast := func(w witness) bool { return w.ID.String() == l.Writer }
 	best := able[0]
-	// Prefer the last writer if it sees the latest snapshot. During an upgrade prefer this peer,
-	// because the last writer may run release 0.4, which does not authenticate snapshots.
+	// Prefer the last writer if it sees the latest snapshot. During an upgrade prefer this peer if it
+	// sees that snapshot too, because the last writer may run release 0.4, which does not authenticate
+	// snapshots.
 	if i := slices.IndexFunc(able, isLast); i >= 0 && able[i].Value.Latest == best.Value.Latest &&
 		(best.ID != b.peer.ID() || capability.Finished(ctx, b.state, capability.Finishing)) {
 		best = able[i]

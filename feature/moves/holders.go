@@ -43,7 +43,7 @@ func (r *run) awaitHolders(ctx context.Context) (err error) {
 			return r.listUnsafe(ctx)
 		}
 		// Estimate the duration of the next poll from the number of remaining pins, and sleep three times
-		// as long, so that polling takes only a quarter of the wait.
+		// as long, so that polling takes at most about a quarter of the wait.
 		next := time.Since(began) / time.Duration(before) * time.Duration(len(r.pending))
 		if !syncs.Sleep(ctx, max(100*time.Millisecond, 3*next)) {
 			return ctx.Err()
@@ -70,7 +70,7 @@ func (w *holderWatch) poll(ctx context.Context, pins []api.Cid) ([]api.Cid, erro
 		// Retry a failed pin once right away, because its holders' backoff may be long.
 		if s.Any(api.TrackerStatusPinError) && !w.retried[c] {
 			w.retried[c] = true
-			_, _ = w.r.o.Recover(ctx, c) // after an error, the pin is still failed at the next poll
+			_, _ = w.r.o.Recover(ctx, c) // errors are ignored: the next poll shows the pin's status
 		}
 		if reached := fetched(s); reached > w.best[c] {
 			w.best[c] = reached

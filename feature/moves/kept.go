@@ -132,8 +132,8 @@ func addUnclaimedRoots(ctx context.Context, from pins.Resource, to map[cid.Cid]b
 	})
 }
 
-// spread copies content without a claim to a majority of the peers, and checks that the
-// content is complete.
+// spread checks that content without a claim is complete. If the content is a file tree, a real run
+// first copies it to a majority of the peers.
 func (r *run) spread(ctx context.Context, c cid.Cid) error {
 	var err error
 	if !r.dry {

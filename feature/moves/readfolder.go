@@ -47,8 +47,8 @@ func (r *run) readFolder(ctx context.Context) error {
 			e := pinlist.Entry{CAR: name}
 			if isExported(name) {
 				unlisted = append(unlisted, name)
-				// A CAR file that no list names was left by an earlier export. Its owner is unknown, so any
-				// claim on its CID counts as the owner.
+				// If the folder has lists, a CAR file that none names was left by another export. Its owner is
+				// unknown, so any claim on its CID counts as the owner.
 				if len(taken) > 0 {
 					e.KeptBy = &pinlist.Keeper{Claim: consensus.Anybody}
 				}

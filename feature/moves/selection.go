@@ -21,9 +21,9 @@ import (
 )
 
 // selection lists the content of an export. It has an entry for each claim in the pinset, and for
-// each root that is kept without a claim, such as a file tree. Every entry names its owner. An
-// adoption recreates current objects and current versions of names from their entries. All other
-// entries are adopted as plain pins.
+// each root that is kept without a claim, such as a file tree. Every entry names the claim or the
+// kind of resource that keeps it. An adoption recreates current objects and current versions of
+// names from their entries. All other entries are adopted as plain pins.
 type selection struct {
 	run     *run
 	account string // the selected account's ID, or consensus.ByCluster; empty: all accounts
@@ -106,7 +106,8 @@ func (s *selection) addAll(ctx context.Context) error {
 			return err
 		}
 	}
-	// A filtered export has at most the name with the requested label, and no content without a claim.
+	// An export filtered by name or label has no content without a claim. Its only published name is
+	// the one with the requested label, if any.
 	if q.Name != "" || q.Label != "" {
 		s.addNames(slices.DeleteFunc(names, func(n wire.Name) bool { return n.Label != q.Label }))
 		return nil
@@ -260,8 +261,8 @@ func (s *selection) addUnclaimed(ctx context.Context) error {
 	return nil
 }
 
-// entryFor returns the entry for a root without a claim. In an export of all accounts, it appends "
-// of ACCOUNT" to the entry's name, except for the operator's roots.
+// entryFor returns the entry for a root without a claim. In an export of all accounts, it appends
+// the account's name to the entry's name, except for the operator's roots.
 func (s *selection) entryFor(kind string, root pins.Root) pinlist.Entry {
 	e := pinlist.Entry{Cid: root.Cid.String(), PinOptions: api.PinOptions{Name: root.Name},
 		KeptBy: &pinlist.Keeper{Kind: kind}}

@@ -135,7 +135,8 @@ func readList(in io.Reader) (string, error) {
 }
 
 // ReadAdoptableList returns the text of a file that should be adopted as a list. ok is false for a
-// backup, for a complete export of IPFS Cluster, and for a file that is not readable as text.
+// backup, for a complete export of IPFS Cluster, and for a file that is empty, too large or not
+// readable as text.
 func ReadAdoptableList(path string) (list string, ok bool) {
 	file, err := folder.OpenRegular(path)
 	if err != nil {
