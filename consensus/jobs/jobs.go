@@ -31,7 +31,7 @@ import (
 // SaveEvery is how often an attempt saves its progress.
 const SaveEvery = time.Second
 
-// ErrStopped says that the record of a job no longer belongs to an attempt.
+// ErrStopped tells an attempt that its job was stopped, or given to another attempt.
 var ErrStopped = errors.New("the job was stopped, or another member has taken it up")
 
 // Attempt is one run of a job on this peer.
@@ -60,8 +60,8 @@ type Runner struct {
 	Tidy func(context.Context) error
 }
 
-// Serve waits until this peer has caught up with the cluster. It then runs the jobs, and the given
-// tasks beside them, until ctx ends or a task fails.
+// Serve waits until this peer has caught up with the cluster. It then runs the jobs and the given
+// tasks concurrently, until ctx ends or a task fails.
 func (r Runner) Serve(ctx context.Context, beside ...func(context.Context) error) error {
 	select {
 	case <-r.State.Ready(ctx):

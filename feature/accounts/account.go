@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// accountKeys is the key prefix of account records, which an account's ID follows. Members of a
-// release before 0.3 read these records as unusable credentials.
+// accountKeys is the key prefix of account records. The account's ID follows the prefix. Members of
+// a release before 0.3 read these records as unusable credentials.
 const accountKeys = prefix + "account/"
 
 // newAccount is the ID prefix of an account that is created under a name of its own. Any other
@@ -62,7 +62,8 @@ func (b *snapshot) resolve() {
 	}
 }
 
-// accountNamed returns the account with a name or ID. An unknown name gets a new account.
+// accountNamed returns the account with a name or ID. For an unknown name it returns a new account
+// that is not stored yet.
 func (b *snapshot) accountNamed(name string) (*account, error) {
 	if a, err := b.knownAccount(name); a != nil || err != nil {
 		return a, err
@@ -163,7 +164,7 @@ func (e *edit) remove(c *credential) {
 	}
 }
 
-// maxAccounts is the number of accounts above which the records of unused ones are removed. Their
+// maxAccounts is a soft limit. Above it, accounts without a credential are removed, but their
 // resources are kept.
 const maxAccounts = 20_000
 

@@ -195,7 +195,8 @@ func OwnerNamed(ctx context.Context, s records.State, name string) (consensus.Ow
 // HasAccount reports whether an account has this ID.
 func (g *Guard) HasAccount(id string) bool { return g.registry.cached().accounts[id] != nil }
 
-// Owner returns an account with its quota, confined to its own resources.
+// Owner returns the account with an ID as a consensus.Owner, which has the account's quota and may
+// change only its own resources.
 func (g *Guard) Owner(id string) consensus.Owner {
 	o := consensus.Owner{Name: id, Confined: true, Apart: g.registry.tenants()}
 	if a := g.registry.cached().accounts[id]; a != nil {

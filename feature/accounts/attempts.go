@@ -34,8 +34,8 @@ type attempts struct {
 type client struct {
 	addr netip.Addr
 	kind string // the kind of credential: "token", "password" or "oidc"
-	// name is the group of the user name, one of 256. Clients can invent any number of names, so with
-	// a leaky bucket for each name, one client could fill the map of clients.
+	// name is a one-byte hash of the user name. With the full name, one client could fill the map of
+	// leaky buckets by inventing names.
 	name byte
 }
 

@@ -42,9 +42,9 @@ func lookUp(object map[string]any, path string) any {
 	return nil
 }
 
-// needsUserInfo reports whether the UserInfo endpoint must be queried, given the name of the groups
-// claim. The ID token may lack that claim, or lack email_verified where the e-mail address serves
-// as the group. Okta's ID tokens lack both.
+// needsUserInfo reports whether the UserInfo endpoint must be queried. That is so if the ID token
+// lacks the named groups claim, or if that claim is "email" and the token lacks email_verified.
+// Okta's ID tokens have neither groups nor email_verified.
 func (c claims) needsUserInfo(name string) bool {
 	if c.get(name) == nil {
 		return c.withheld(name) == ""

@@ -12,8 +12,8 @@ import (
 )
 
 // changeKey is the key of an empty value whose revision detects concurrent changes of credentials.
-// Each change rewrites the value until the upgrade from release 0.4 is finished, and once more
-// after that.
+// Until the upgrade from release 0.4 is finished, each change rewrites the value. The first change
+// after the upgrade rewrites it a last time.
 const changeKey = prefix + "change"
 
 // requireUnchanged returns the operation that makes a commit fail if the credentials or accounts

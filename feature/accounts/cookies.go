@@ -45,8 +45,8 @@ func cookies(r *http.Request, name string) []*http.Cookie {
 	return r.CookiesNamed(cookieName(r, name))
 }
 
-// RemovePlanted makes the browser forget the session cookies that it would send to the request's
-// URL, except the one that a sign-in sets.
+// RemovePlanted tells the browser to delete the planted session cookies for the request's URL. The
+// genuine session cookie is kept.
 func RemovePlanted(w http.ResponseWriter, r *http.Request) {
 	// With HTTPS, the prefix __Host- in the cookie's name prevents planted cookies.
 	if access.Scheme(r) == "https" {

@@ -34,8 +34,8 @@ func (g *Guard) directory(r *http.Request) (any, error) {
 // histories. It returns "" if the account's name already identifies the sender.
 func PersonOf(ctx context.Context) string { return IdentityOf(ctx).person }
 
-// personFor returns the result of PersonOf for a caller. A session counts as the credential that
-// has started it.
+// personFor returns the caller's name for change histories, or "" if the account's name already
+// identifies the caller. For a session it uses the name of the parent credential.
 func (b *snapshot) personFor(who Identity) string {
 	c := who.credential
 	if c == nil {
@@ -49,8 +49,8 @@ func (b *snapshot) personFor(who Identity) string {
 }
 
 // TenureOf returns an account's tenure from this peer's applied state. The tenure is a random ID
-// that changes when a new user takes over the account only because the names match. Rights that
-// others have granted to the account must end then, because the user may be another person.
+// that changes when a new user inherits the account from an earlier user of the same name. Rights
+// that others have granted to the account must end then, because the user may be another person.
 func TenureOf(ctx context.Context, s records.State, id string) (string, error) {
 	table := records.Table[account]{State: s, Prefix: accountKeys,
 		Codec: records.JSON[account](version)}

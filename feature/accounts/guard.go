@@ -37,7 +37,7 @@ type Terms struct {
 	// MetricsToken only allows reading this peer's metrics. Like AdminToken, it needs no quorum.
 	MetricsToken string
 	// Hosts are this machine's additional host names, in lower case. While no credential is required,
-	// only pages served under the machine's own names may use the APIs.
+	// a web page may call the APIs only if it is served under one of the machine's host names.
 	Hosts []string
 	// Tenants makes the whole cluster isolate accounts from each other; see tenancy.
 	Tenants bool

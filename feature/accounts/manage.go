@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// issuedLifetime is the lifetime of a token of POST /token.
+	// issuedLifetime is the lifetime of a token that POST /token issues.
 	issuedLifetime = time.Hour
 	// maxIssued is the maximum number of unexpired issued tokens per parent credential.
 	maxIssued = 100

@@ -36,7 +36,7 @@ type OIDC struct {
 	Groups        map[string]access.Scopes // the scopes that each group grants
 }
 
-// login is the state of a sign-in between its two requests.
+// login is the state of a pending OpenID Connect sign-in, kept from BeginLogin to FinishLogin.
 type login struct {
 	State, Nonce, Verifier string
 	Next                   string // the page to open after the sign-in

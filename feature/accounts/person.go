@@ -22,8 +22,8 @@ type person struct {
 	scopes                access.Scopes
 }
 
-// personOf returns the person whom the claims describe. No scopes means that the person is in no
-// configured group. If the groups are unknown, it returns an error instead.
+// personOf returns the person whom the claims describe. A person in no configured group gets no
+// scopes. personOf fails if the groups claim is withheld or malformed.
 func (p *provider) personOf(sent claims) (who person, err error) {
 	subject := sent.subject
 	invisible := func(c rune) bool { return c <= ' ' || c > '~' }
@@ -117,8 +117,9 @@ func (b *snapshot) unbound() []*account {
 
 var errAllBound = errors.New("all accounts have an issuer")
 
-// bindAccounts records this peer's issuer in a batch of the OpenID Connect accounts that have no
-// issuer. It does not wait for their owners to sign in, because the provider may change first.
+// bindAccounts stores this peer's OpenID Connect issuer in accounts of people that lack one, one
+// batch per call. It does not wait for those people to sign in, because the configured provider may
+// change before they do.
 func (r *Registry) bindAccounts(ctx context.Context) error {
 	issuer := r.issuer.Load()
 	if issuer == nil || *issuer == "" || len(r.cached().unbound()) == 0 {

@@ -145,9 +145,9 @@ func (p *provider) claims(r *http.Request, l login) (sent claims, err error) {
 	return sent, nil
 }
 
-// exchange redeems an authorization code. It sends the client secret in the header, and after a
-// failure in the body. The oauth2 library has the same fallback, but returns only the second error,
-// which hides the cause if the first attempt has used up the code.
+// exchange redeems an authorization code. It sends the client secret in the header. If that fails,
+// it retries with the secret in the body. The oauth2 library has the same fallback, but returns
+// only the second error, which hides the cause if the first attempt has used up the code.
 func exchange(ctx context.Context, conf *oauth2.Config, code string, l login) (*oauth2.Token,
 	error) {
 	conf.Endpoint.AuthStyle = oauth2.AuthStyleInHeader

@@ -3,7 +3,8 @@ package accounts
 import "github.com/underlay/underlay/proxy/access"
 
 // CannotPublish reports whether an account has valid credentials, but none that may change a
-// published name. Making such an account an editor of a name has no effect. S3 keys never may.
+// published name. An S3 key can never change a name. Making such an account an editor of a name has
+// no effect.
 func (g *Guard) CannotPublish(id string) bool {
 	b, now := g.registry.cached(), g.now()
 	able := b.inUse(now, func(c *credential) bool {

@@ -43,14 +43,14 @@ type Registry struct {
 	peers  Peers
 	logger *slog.Logger
 
-	mu    sync.Mutex // held while the snapshot in known is replaced
+	mu    sync.Mutex // held while the cached snapshot is replaced
 	seen  uint64     // the log index up to which the cached snapshot is current
 	known atomic.Pointer[snapshot]
 
 	running running
 
 	issuer atomic.Pointer[string] // the URL of this peer's OpenID Connect provider
-	asks   atomic.Bool            // this peer's settings ask for tenants
+	asks   atomic.Bool            // this peer's setting access.tenants is on
 	// compare wakes shareSettings, which copies this peer's issuer and tenancy setting to the
 	// cluster's records.
 	compare chan struct{}

@@ -14,7 +14,7 @@ func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*accou
 	if named != "" {
 		return b.accountNamed(named)
 	}
-	// kind is the ID prefix of the accounts that may be taken over, and id is for a new account.
+	// Only an account whose ID begins with kind may be taken over. A new account would get the ID id.
 	kind, id := KindToken+" ", c.String()
 	switch a := b.accounts[cmp.Or(c.Account, id)]; {
 	case a != nil && c.Account == "" && strings.HasPrefix(a.id, KindUser+" ") && a.Name != c.Name:
@@ -30,9 +30,9 @@ func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*accou
 	return &account{Name: c.Name, id: id}, nil
 }
 
-// abandoned returns the accounts that a new credential could take over: those with its name, the
-// given ID prefix and no valid credential. If there are none, it also accepts accounts whose
-// credentials serve other purposes, see hasRival.
+// abandoned returns the accounts that a new credential could take over. They have the credential's
+// name, an ID that begins with kind, and no valid credential. If no such account exists, it also
+// accepts accounts whose credentials serve other purposes, see hasRival.
 func (b *snapshot) abandoned(c *credential, kind string, now time.Time) []*account {
 	namesakesBut := func(taken map[string]bool) []*account {
 		return b.accountsWhere(func(a *account) bool {
@@ -46,8 +46,8 @@ func (b *snapshot) abandoned(c *credential, kind string, now time.Time) []*accou
 }
 
 // hasRival reports whether the other credential serves the same purpose as c, so that c must not
-// take over its account. An S3 key never does. A credential with the scope publish:NAME does if c
-// has such a scope too, or has the same name. Any other credential always does.
+// take over its account. An S3 key is never a rival. A credential with the scope publish:NAME is a
+// rival if c has such a scope too, or has the same name. Any other credential is always a rival.
 func (c *credential) hasRival(other *credential) bool {
 	switch {
 	case other.isS3():

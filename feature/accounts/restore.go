@@ -33,10 +33,10 @@ func (g *Guard) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 		}}, nil
 }
 
-// restoreRule returns the function that decides about each saved value, given the cluster's current
-// values. If the cluster still has an account with a random ID but lacks one of its saved
-// credentials, that credential may have been revoked, and is skipped. A forced restore into a
-// cluster that has credentials skips all saved ones.
+// restoreRule returns the function that decides whether to restore each saved value. A saved
+// credential is skipped if its account has a random ID and still exists, because the credential may
+// have been revoked. A forced restore skips all saved credentials if the cluster has any
+// credential.
 func restoreRule(here []pinset.Value, force bool) func(context.Context, *restore.Change) error {
 	closed := force &&
 		slices.ContainsFunc(here, func(v pinset.Value) bool { return isCredential(v.Key) })

@@ -166,7 +166,7 @@ func (g *Guard) sessions(r *http.Request) (valid []Identity, fault *refusal) {
 }
 
 // snapshot returns the credentials against which a request is checked. Without a leader, a read of
-// the console gets the cached credentials with stale set, so that it can show the outage.
+// the console gets the cached credentials with stale set, so that the console can show the outage.
 func (g *Guard) snapshot(r *http.Request) (b *snapshot, stale bool, fault *refusal) {
 	ctx, reads := r.Context(), readsConsole(r)
 	if reads {
@@ -199,8 +199,8 @@ func fromScript(r *http.Request) bool {
 	return !opensPage(r) && (len(cookies(r, sessionCookie)) > 0 || r.Header.Get("HX-Request") != "")
 }
 
-// signInFor returns the URL at which a browser signs in to open a page, or "". Without a leader no
-// session can start, so the browser prompts for the password itself.
+// signInFor returns the URL at which a browser signs in to open a page, or "". Without a leader it
+// returns "", because no session can start. The browser then shows its own password dialog.
 func (g *Guard) signInFor(r *http.Request, f *refusal) string {
 	// A browser with a planted cookie needs no sign-in, only a reload without that cookie.
 	if f.planted {

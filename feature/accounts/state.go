@@ -56,8 +56,8 @@ func (g *Guard) confirmOpen(r *http.Request, row access.Row, need peerstate.Need
 	s := g.state.Now()
 	hasRules := !s.Refuses(peerstate.Rules)
 	if row.Needs == access.Read || hasRules && onlyInspects(r) {
-		// Do not query the leader during an election, or for the status of a peer that already knows the
-		// cluster's rules. Both would only delay the response.
+		// Querying the leader would only delay the response in two cases: during an election, and for a
+		// status request when this peer already knows the cluster's rules.
 		if s.Phase != peerstate.Electing && !(hasRules && need == peerstate.Self) {
 			ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
 			defer cancel()

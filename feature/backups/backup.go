@@ -213,8 +213,8 @@ func (r *run) prune(ctx context.Context, v *vault.Vault, expected string) error 
 	return err
 }
 
-// checkAll reads a whole destination. It records damage there only if the destination is the
-// cluster's own.
+// checkAll reads a whole destination. It marks damaged files in the destination only if that is the
+// configured one, and this cluster may continue its snapshots.
 func (r *run) checkAll(ctx context.Context, v *vault.Vault) error {
 	if !r.isSetting(r.job.Where) {
 		return r.check(ctx, v, vault.Check{})

@@ -38,7 +38,8 @@ func (l *ledger) knows(place string, s vault.Snapshot) bool {
 		return l.Latest != nil && s.Rank() < l.Latest.ID || l.Job.mayHaveMade(s) ||
 			l.Previous.mayHaveMade(s)
 	}
-	// Members may know one destination under different paths, so any destination's head counts.
+	// Members may know one destination under different paths, so the snapshot is also known if its
+	// rank is the latest one recorded for any path.
 	return s.Rank() <= l.Heads[trimPlace(place)] ||
 		slices.Contains(slices.Collect(maps.Values(l.Heads)), s.Rank())
 }
@@ -91,8 +92,7 @@ func (l *ledger) proven() vault.Proven {
 }
 
 // learn updates the ledger's summaries of the latest and the last complete snapshot from a listing.
-// It ignores a listing that lacks the latest snapshot, unless it is from that snapshot's
-// destination.
+// A listing of another destination is ignored, unless it contains the ledger's latest snapshot.
 func (l *ledger) learn(place string, all []vault.Snapshot) {
 	isLatest := func(s vault.Snapshot) bool { return s.ID == l.Latest.ID }
 	if l.Latest == nil || !samePlace(place, l.Place) && !slices.ContainsFunc(all, isLatest) {

@@ -22,7 +22,8 @@ const (
 	// members about a source. Between these limits, the pause is a fiftieth of the source's age.
 	firstAsk = 100 * time.Millisecond
 	lastAsk  = 5 * time.Second
-	// manyUnfinished is a number of unfinished pins that is too large for a peer's backlog to list.
+	// manyUnfinished is a threshold: a peer with this many unfinished pins has too many to list in
+	// its backlog.
 	manyUnfinished = 1 << 15
 )
 

@@ -49,8 +49,8 @@ type job struct {
 	ProblemCount int             `json:"problem_count,omitempty"`
 }
 
-// advance copies the progress of a run into the stored job. It keeps the stored field Restored,
-// because a run cannot know whether its failed commit of that field has been applied.
+// advance copies the progress of a run into the stored job. It does not overwrite the field
+// Restored, because the commit that sets the field may take effect even if it returns an error.
 func (j *job) advance(progress job, now time.Time) {
 	progress.Restored, progress.Updated = j.Restored, now.UTC()
 	*j = progress

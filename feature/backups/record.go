@@ -55,8 +55,8 @@ type ledger struct {
 	// result.
 	Job      *job `json:"job,omitempty"`
 	Previous *job `json:"previous,omitempty"`
-	// Restore is the latest restore before Previous. It is kept because holders may find damage in its
-	// snapshot many jobs later.
+	// Restore is the latest restore job that is older than the job in Previous. It is kept because
+	// holders may find damage in its snapshot many jobs later.
 	Restore *job `json:"restore,omitempty"`
 }
 
@@ -142,8 +142,8 @@ func (b *Backups) change(ctx context.Context, edit func(*stored) error) error {
 	return err
 }
 
-// decide returns the operations that commit an edit. They write each changed record, and require
-// that each other record keeps its revision.
+// decide calls edit on the ledger and the sources, and returns the operations that commit the
+// result. They write a changed record, and only check the revision of an unchanged one.
 func (b *Backups) decide(ctx context.Context, edit func(*stored) error) ([]pinset.Op, error) {
 	l, err := b.ledger.Get(ctx, ledgerID)
 	if err != nil {
@@ -153,8 +153,8 @@ func (b *Backups) decide(ctx context.Context, edit func(*stored) error) ([]pinse
 	if err != nil {
 		return nil, err
 	}
-	// The ledger is encoded to detect changes, because a shallow copy would share its job pointers
-	// with the edit.
+	// Changes are detected by comparing the encoded ledger before and after the callback edit. A
+	// shallow copy would miss changes to the jobs, which are pointers.
 	before, err := b.ledger.Codec.Encode(l.Value)
 	if err != nil {
 		return nil, err

@@ -45,8 +45,8 @@ func (r *reserve) close() error {
 	return nil
 }
 
-// current returns a supply for each source. It rereads the applied state on every call, because a
-// restored file tree would count as lost if its blocks were requested before its source is known.
+// current returns a supply for each source. It rereads the applied state on every call. Otherwise
+// it could miss a new source, and a file tree restored from that source would count as lost.
 func (r *reserve) current() ([]*supply, error) {
 	ctx := consensus.WithStale(r.ctx)
 	value, err := r.b.state.Value(ctx, r.b.sources.Prefix+sourcesID)

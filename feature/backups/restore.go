@@ -94,7 +94,8 @@ func choose(ctx context.Context, v *vault.Vault, j *job) (all []vault.Snapshot, 
 
 // inherit lets this cluster continue the snapshots of the cluster that it was restored from. After
 // a restore from the configured destination, it delays the next scheduled backup by one interval.
-// If the original cluster still runs, it thus writes the next snapshot and keeps the destination.
+// The delay lets the original cluster, if it still runs, write the next snapshot and so keep the
+// destination.
 func (r *run) inherit(now *stored, all []vault.Snapshot) {
 	s, latest := r.o.Settings(), all[len(all)-1]
 	now.Continues, now.NotBefore = latest.ID, time.Time{}

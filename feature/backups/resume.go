@@ -8,8 +8,9 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// resumedBy returns the earlier restore that the job j resumes, or nil. A restore can be resumed
-// after it has committed its state: if reading its content has failed, or with a new access key.
+// resumedBy returns the earlier restore that the job j resumes, or nil. The earlier restore must
+// have committed its state. In addition, it must have failed to read its content, or j must have a
+// different access key.
 func (r *stored) resumedBy(j *job) *job {
 	if j.Kind != wire.JobRestore || j.Force {
 		return nil

@@ -95,9 +95,9 @@ func (b *Backups) due(ctx context.Context, l ledger) bool {
 		settings.Every > 0 && (l.Latest == nil || now.Sub(l.Latest.Taken).Abs() >= settings.Every)
 }
 
-// startDue starts a scheduled backup. A new cluster makes none before it has content, because it
-// may be about to be restored. If patient is set, a throttled destination does not count as a
-// failure.
+// startDue starts a scheduled backup. A new cluster without content makes no backup, because it may
+// be about to be restored. If patient is set, throttling by the destination is not recorded as a
+// failed backup.
 func (b *Backups) startDue(ctx context.Context, l ledger, patient bool) error {
 	if l.Latest == nil {
 		err := b.peer.Pinset().EachKept(ctx, func(pins.Kept) error { return errFound })

@@ -82,8 +82,9 @@ func (j *job) snapshotPrefix() string {
 	return j.Wanted
 }
 
-// start makes j the cluster's job, unless another job runs. A restore stops a scheduled backup. The
-// optional callback gets the latest ledger, and can refuse the job with an error.
+// start makes j the cluster's job, unless another job runs. If j is a restore, it stops a running
+// scheduled backup. The optional callback gets the latest ledger, and can refuse the job with an
+// error.
 func (b *Backups) start(ctx context.Context, l ledger, j *job, may func(ledger) error) error {
 	if err := b.assign(ctx, l, j); err != nil {
 		if errors.Is(err, errVanished) {

@@ -15,7 +15,8 @@ func (b *Backups) section() overview.Section {
 		Report: func(ctx context.Context, v *wire.Vitals) { v.Backup = b.Vitals(ctx) }}
 }
 
-// summarizeVitals replaces the members' reports on backups with one, and returns its alerts.
+// summarizeVitals merges the members' reports on backups into o.Backup, clears the individual
+// reports, and returns the alerts about backups.
 func summarizeVitals(o *wire.Overview) []wire.Alert {
 	o.Backup = mergeVitals(o)
 	for i := range o.Peers {
@@ -25,8 +26,8 @@ func summarizeVitals(o *wire.Overview) []wire.Alert {
 }
 
 // mergeVitals merges the members' reports on backups. The results come from the member that has
-// applied the most log entries. A destination counts if any member has one, even a member that is
-// down.
+// applied the most log entries. The merged report has Destination set if any member has a
+// destination, even a member that is down.
 func mergeVitals(o *wire.Overview) *wire.BackupVitals {
 	var best wire.PeerOverview
 	for _, p := range o.Peers {

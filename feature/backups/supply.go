@@ -231,8 +231,8 @@ func (s *supply) admit(reader *vault.Reader) error {
 	return err
 }
 
-// restored reports whether a root may belong to this partial restore. It may if its pin has changed
-// since the restore began, or if the pin is assigned to this peer but not yet held.
+// restored reports whether this partial restore may have brought back a root. It returns true if
+// the root's pin has changed since the restore began, or is assigned to this peer but not yet held.
 func (s *supply) restored(r vault.Root) (bool, error) {
 	self := s.b.peer.API()
 	entry, err := self.AppliedEntry(s.ctx, api.NewCid(r.Cid))

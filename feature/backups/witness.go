@@ -175,7 +175,8 @@ func (s sighting) absence() int {
 	return 0
 }
 
-// silenceError reports that no responding member has the snapshot, but a silent one may.
+// silenceError reports that no responding member has the snapshot, but an unreachable member may
+// have it.
 func silenceError(has string, silent []witness) error {
 	return httperr.With(http.StatusServiceUnavailable, fmt.Errorf(
 		"%s does not answer, and no other peer %s; start it", silent[0].Label(), has))

@@ -6,8 +6,8 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// noteStarter stores the credential and client address of the request that starts the move, and
-// sets that request's text in the audit log.
+// noteStarter stores the credential and client address of the request that starts the move. It also
+// describes that request for the audit log.
 func (m *move) noteStarter(ctx context.Context) {
 	if a := consensus.ActionOf(ctx); a != nil {
 		m.Credential, m.Client = a.Credential, a.From

@@ -92,7 +92,8 @@ func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) erro
 	return nil
 }
 
-// namedAfterFile completes an entry that has no CID with the name and mode that its file implies.
+// namedAfterFile derives an entry's default pin name and its pin mode from the name of its CAR
+// file. It is used for entries without a CID.
 func namedAfterFile(e pinlist.Entry, roots []cid.Cid) pinlist.Entry {
 	name := path.Base(redacted(e.CAR))
 	if len(roots) == 1 && name == roots[0].String()+directSuffix {

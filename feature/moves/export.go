@@ -90,8 +90,8 @@ func (r *run) export(ctx context.Context) error {
 	return r.writeList(ctx, to, entries)
 }
 
-// withoutOwnFiles drops the entries for the export's own files. Such entries exist if an earlier
-// export has written to the same bucket of this cluster.
+// withoutOwnFiles drops the entries for the export's own files. Such entries exist if the target is
+// a bucket of this cluster, and an earlier export has written to it.
 func (r *run) withoutOwnFiles(entries []*pinlist.Entry,
 	existing map[string]folder.File) []*pinlist.Entry {
 	if !folder.IsBucket(r.request.To) {

@@ -112,7 +112,8 @@ func (r *run) completeFile(ctx context.Context, to folder.Folder, file *exported
 	if r.dry {
 		return write(io.Discard)
 	}
-	// An existing file counts as huge, because its expected size has already been computed.
+	// For a huge file, createFile passes the size to the target in advance. A file that is being
+	// replaced also counts as huge, because its size has already been computed.
 	huge := file.size > 0 || folder.IsBucket(r.request.To) && r.claimsToBeHuge(ctx, pin.Cid.Cid)
 	return createFile(ctx, to, file.name, huge, measure, write)
 }
@@ -216,7 +217,7 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin, copied fun
 // tree. One missing file must not keep the rest of the tree out of the export.
 func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedFile,
 	root cid.Cid) error {
-	// Entries without a claim come last, so the last entry shows whether the file has any.
+	// Entries without a claim come last, so checking the last entry shows whether the file has one.
 	last := file.entries[len(file.entries)-1]
 	if r.dry || last.CAR != "" || last.KeptBy.Claim != "" {
 		return nil

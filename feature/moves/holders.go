@@ -135,7 +135,8 @@ func (r *run) unsafeAmong(ctx context.Context, pins []api.Cid,
 	return left, cmp.Or(err, ctx.Err())
 }
 
-// summaries returns the status of pins, judged by the copies that the adopting account asks for.
+// summaries returns the status of pins. For a pin with several claims, the number of copies in the
+// adopting account's claim counts as enough.
 func (r *run) summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error) {
 	found, err := r.o.Pinset.Summaries(ctx, cids)
 	if err != nil {

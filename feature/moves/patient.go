@@ -19,8 +19,8 @@ import (
 // server decides which failures of a web server are retried, and when. One goroutine uses it.
 type server struct {
 	run *run
-	// isGateway limits the retries of errors other than 429 and 503. A gateway also returns such
-	// errors for content that it cannot find, and the next gateway may have the content.
+	// isGateway is set for an IPFS gateway. Its errors other than 429 and 503 get few retries,
+	// because they may mean that it cannot find the content, which the next gateway may have.
 	isGateway bool
 	reached   bool // the server has responded before, so a refused connection means a restart
 	failures  int  // a gateway's failures, not counting 429 and 503

@@ -22,7 +22,7 @@ import (
 )
 
 // readFolder reads the export lists in a folder or bucket, then its other CAR files. For any other
-// object in a bucket, it pins the CID in the metadata.
+// object in a bucket, it pins the CID that the object's metadata names.
 func (r *run) readFolder(ctx context.Context) error {
 	from, names, err := r.listSource(ctx)
 	if err != nil {
@@ -47,8 +47,8 @@ func (r *run) readFolder(ctx context.Context) error {
 			e := pinlist.Entry{CAR: name}
 			if isExported(name) {
 				unlisted = append(unlisted, name)
-				// If the folder has lists, a CAR file that none names was left by another export. Its owner is
-				// unknown, so any claim on its CID counts as the owner.
+				// If the folder has export lists, an unlisted CAR file was left by another export. Its
+				// original owner is unknown, so any existing claim on its CID is taken to be that owner's.
 				if len(taken) > 0 {
 					e.KeptBy = &pinlist.Keeper{Claim: consensus.Anybody}
 				}

@@ -9,7 +9,7 @@ import (
 )
 
 // move is the replicated record of a move. Peers of other releases read it too, so its JSON must
-// not follow changes to the API.
+// stay the same when the API's types change.
 type move struct {
 	ID       string    `json:"id"`
 	Kind     string    `json:"kind"`
@@ -61,7 +61,8 @@ type problem struct {
 	Reason     string `json:"reason"`
 }
 
-// request is the stored form of wire.MoveRequest. The list is in a file on the move's peer.
+// request is the stored form of wire.MoveRequest. It omits the request's list of pins, which is
+// stored in a file on the peer that runs the move.
 type request struct {
 	From       string        `json:"from,omitempty"`
 	To         string        `json:"to,omitempty"`

@@ -87,9 +87,9 @@ func (r *run) copyBlocks(ctx context.Context) error {
 	return r.o.Local.FindDamaged(ctx, func(c cid.Cid) { r.seen[api.NewCid(c)] = true })
 }
 
-// reportAbsent reports the repository's items that the cluster lacks as problems. If the repository
-// was once adopted completely, it lists them only in notes, because the user must have changed them
-// since.
+// reportAbsent reports a problem for each item of the repository that the cluster lacks. If an
+// earlier move has adopted the whole repository, it adds only notes, because the user must have
+// changed those items since.
 func (r *run) reportAbsent(ctx context.Context, absent []problem) error {
 	if len(absent) == 0 {
 		return nil

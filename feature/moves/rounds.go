@@ -48,12 +48,12 @@ type rounds struct {
 type round struct {
 	// ctx is the context in which the round's items store their blocks.
 	ctx context.Context
-	// write only borrows space from a lender, and protects no local blocks, because the borrowed space
-	// may be needed after the local protection has ended.
+	// write lets the round borrow space from a lender. Local blocks are protected separately (see
+	// unprotect), because the borrowed space may be needed for longer.
 	write        pins.Write
 	unprotect    func()
 	budget       uint64      // the bytes that the round may store
-	bytes, items uint64      // the adoption's totals when the budget was set
+	bytes, items uint64      // the adoption's byte and item counts when the budget was set
 	starved      atomic.Bool // an item has run out of disk space since the budget was set
 
 	mu       sync.Mutex

@@ -30,8 +30,8 @@ type selection struct {
 
 	entries  []*pinlist.Entry
 	objects  map[reference]bool // the account and CID of each current object in a bucket
-	versions map[reference]bool // the claims of name versions that get no entry as a plain pin
-	plain    map[string]int     // the number of plain pins, by the kind of resource behind them
+	versions map[reference]bool // the name versions whose claims addClaims skips
+	plain    map[string]int     // the number of plain pins, by the kind of resource that owns them
 	private  bool               // an earlier version or a part of a private object is selected
 }
 
@@ -106,8 +106,8 @@ func (s *selection) addAll(ctx context.Context) error {
 			return err
 		}
 	}
-	// An export filtered by name or label has no content without a claim. Its only published name is
-	// the one with the requested label, if any.
+	// An export filtered by name or label omits unclaimed content, such as file trees. Of the
+	// published names, it includes only the one with the requested label.
 	if q.Name != "" || q.Label != "" {
 		s.addNames(slices.DeleteFunc(names, func(n wire.Name) bool { return n.Label != q.Label }))
 		return nil

@@ -134,8 +134,8 @@ func (s *server) getPage(ctx context.Context, before time.Time,
 }
 
 // eachRequest calls f once for each request of a pinning service. The API pages only by time, so
-// each page repeats the last timestamp of the previous page. Requests are missed if more than a
-// page of them have one timestamp; the result unseen is their number.
+// each page repeats the last timestamp of the previous page. If more requests share a timestamp
+// than fit on a page, some are missed. The result unseen counts the missed requests.
 func eachRequest(nextPage func(before time.Time) (servicePage, error),
 	f func(serviceRequest) error) (unseen int, err error) {
 	seen, total := make(map[string]bool), 0

@@ -151,8 +151,8 @@ func (r *run) checkStrays(ctx context.Context) error {
 	return nil
 }
 
-// completeEarlierPins makes the move wait for the incomplete, existing pins that get blocks from
-// its rootless CAR files.
+// completeEarlierPins supplies blocks from rootless CAR files to existing pins that lack them, and
+// makes the move wait for the holders of those pins.
 func (r *run) completeEarlierPins(ctx context.Context) error {
 	for _, c := range r.shards.unheld {
 		needs, err := r.supply(ctx, c)
