@@ -8,9 +8,9 @@ import (
 	"github.com/underlay/underlay/internal/disk"
 )
 
-// CheckReplaceable returns an error if a download must not overwrite a path. Only an empty file or
-// a file that the function isKind recognizes may be overwritten. The argument kind names the file
-// type in the error.
+// CheckReplaceable returns an error if a download must not overwrite a path. A file may be
+// overwritten only if it is empty, or if the callback isKind recognizes its content. The argument
+// kind names the expected file type in the error.
 func CheckReplaceable(path, kind string, isKind func(io.Reader) bool) error {
 	info, err := os.Lstat(path)
 	if path == "-" || err != nil || info.Mode().IsRegular() && info.Size() == 0 {

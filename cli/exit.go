@@ -59,7 +59,7 @@ func ExitCode(err error) int {
 	if err == nil {
 		return ExitOK
 	}
-	// The HTTP status of this error would map to ExitUnreachable, although the peer has answered.
+	// The HTTP status of a renewal limit would map to ExitUnreachable, although the peer has answered.
 	if client.CodeOf(err) == wire.CodeRenewalLimit {
 		return ExitFailed
 	}

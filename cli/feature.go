@@ -23,7 +23,8 @@ type Feature struct {
 type Status struct {
 	// Content describes the feature's content. It is printed before the status line about pins.
 	Content StatusSection
-	// Availability has sentences to print after the sentence on whether all pins are available.
+	// Availability has extra sentences for "underlay status". They follow the line that says whether
+	// all pins are available.
 	Availability []string
 	// Protection describes how the feature guards against data loss. It is printed after the status
 	// lines about free room.

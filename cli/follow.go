@@ -23,10 +23,9 @@ const (
 // notices the end of a quick job.
 const firstPause = 50 * time.Millisecond
 
-// Follow waits for a job that the cluster runs. It repeatedly calls the function look, which asks
-// the peer and shows the progress, until that reports the end of the job or an error. The pauses
-// between calls grow up to the pace. If ctx ends during a pause, Follow returns ctx's error. The
-// job continues in any case.
+// Follow waits for a job that the cluster runs. It calls the callback look until the callback
+// returns done or an error. The pauses between calls grow, up to pace. If ctx ends during a pause,
+// Follow returns ctx's error, and the job continues.
 func Follow(ctx context.Context, pace Pace, look func() (done bool, err error)) error {
 	for looks := 0; ; looks++ {
 		if done, err := look(); done || err != nil {

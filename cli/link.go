@@ -69,9 +69,8 @@ func (s *Session) AddressOfVersion(n wire.Name, v wire.Version) string {
 	return cmp.Or(s.forBrowser(n, v.LocalURL), v.Address(s.gatewayOf(n)))
 }
 
-// forBrowser returns a name's localhost URL, which the caller passes in local, or else "". The URL
-// is used only if a person reads the output and can reach the gateway at the address that the peer
-// reports.
+// forBrowser returns the argument local, a name's localhost URL, if a person reads the output and
+// can reach the gateway at its reported address. Otherwise it returns "".
 func (s *Session) forBrowser(n wire.Name, local string) string {
 	if !IsTerminal(s.Stdout) || !s.ForPeople() || s.gatewayOf(n) != n.Gateway {
 		return ""
@@ -103,9 +102,9 @@ func (s *Session) linkTo(gateway string) string {
 	return there.String()
 }
 
-// ReachedFrom returns the URL at which a client of the given API URL can reach another listener of
-// that peer. It returns nil if the client cannot reach it. The result everywhere is true if the
-// listener is bound to all addresses of its machine.
+// ReachedFrom takes the URLs of a peer's API and of another of its listeners, such as the gateway.
+// It returns the listener's URL as a client of that API must use it, or nil if the client cannot
+// reach the listener. The second result is true if the listener is bound to all addresses.
 func ReachedFrom(api, listener string) (there *url.URL, everywhere bool) {
 	there, err := url.Parse(strings.TrimSuffix(listener, "/"))
 	here, hereErr := url.Parse(api)

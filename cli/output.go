@@ -74,8 +74,8 @@ func (s *Session) PrintJSON(v any) error {
 	return json.NewEncoder(s.out).Encode(v)
 }
 
-// Result prints one of three forms of a result: the value v as JSON with --json, the short text
-// with --quiet, and otherwise the line. An empty text prints nothing.
+// Result prints the result of a command. It prints v as JSON with --json, the argument short with
+// --quiet, and otherwise the argument line. An empty string prints nothing.
 func (s *Session) Result(v any, short, line string) error {
 	switch {
 	case s.JSON:

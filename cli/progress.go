@@ -13,7 +13,7 @@ import (
 
 const (
 	barWidth  = 24
-	barPeriod = 100 * time.Millisecond // the minimum time between redraws of an unfinished task
+	barPeriod = 100 * time.Millisecond // the minimum time between redraws of the progress line
 	clearLine = "\r\x1b[K"
 )
 

@@ -31,9 +31,9 @@ func (s *Session) published(ctx context.Context, address string) (wire.Name, err
 }
 
 // pathIn returns the content path of a file or folder within a published name, or "" for the zero
-// Name. It uses the preview with the given label if there is one, and otherwise the current
-// version. The argument below is the path inside that version. For a version that is a single file,
-// it may be the file's name, as on the gateway.
+// Name. The argument label selects a preview; if none matches, the current version is used. The
+// argument below is a path inside that version. If the version is a single file, below may also be
+// the file's name.
 func pathIn(n wire.Name, label, below string) string {
 	shown := n.Current()
 	for _, v := range n.Versions {
@@ -70,8 +70,8 @@ func (s *Session) pathAt(ctx context.Context, arg string) (string, error) {
 	return pathIn(n, address, below), nil
 }
 
-// splitAddress returns the label or the host in /ipns/LABEL/PATH or in a URL, and the path below
-// it. Both are empty for other texts.
+// splitAddress splits a URL or an /ipns/LABEL/PATH into its host or label, and the remaining path.
+// Both results are empty if arg has neither form.
 func splitAddress(arg string) (address, below string) {
 	if rest, ok := strings.CutPrefix(arg, "/ipns/"); ok {
 		address, below, _ = strings.Cut(rest, "/")

@@ -46,10 +46,10 @@ func (s *Session) ContentPath(ctx context.Context, arg string) (string, error) {
 		ErrNotFound, arg)
 }
 
-// pathNamed returns a path inside the published name or the pin with the given name, or "" if
-// neither exists. If both exist, a published name that matches by its label wins, because the pin
-// may be an earlier version of it. The pin wins over a match by custom domain or IPNS name, and
-// over names from `ipfs name publish`.
+// pathNamed looks up name among the published names and the pins, and returns the content path of
+// below inside the match, or "". If both match, the published name wins, because the pin may be its
+// earlier version. The pin wins, however, if name is only a custom domain or an IPNS name, or if
+// the published name was made by `ipfs name publish`.
 func (s *Session) pathNamed(ctx context.Context, name, below string) (string, error) {
 	n, err := s.published(ctx, name)
 	if err != nil {
@@ -70,8 +70,8 @@ func (s *Session) pathNamed(ctx context.Context, name, below string) (string, er
 	return inName, err
 }
 
-// checkNotName refuses an ambiguous argument of a command that changes the cluster. An argument of
-// several words is ambiguous if it contains a CID or path, and is also the name of another pin.
+// checkNotName refuses an argument of several words that was parsed as the given path, but is also
+// the name of a pin with different content. It checks only commands that change the cluster.
 func (s *Session) checkNotName(ctx context.Context, arg, path string) error {
 	if !s.changes || len(strings.Fields(arg)) < 2 {
 		return nil

@@ -133,9 +133,9 @@ func (all clusters) list(choice savedChoice) string {
 	return text.String()
 }
 
-// pick returns a peer of the chosen cluster, or else of the first running one. For a command that
-// changes the cluster, it fails if the chosen cluster is not running, or if several run and none is
-// chosen.
+// pick returns a peer of the chosen cluster, or else of the first running cluster. For a command
+// that changes the cluster, pick never guesses: it fails if the chosen cluster is not running, or
+// if several clusters run and none is chosen.
 func (all clusters) pick(choice savedChoice, changes bool) (p runfile.Peer, note string,
 	err error) {
 	if len(all) == 0 {

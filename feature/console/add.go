@@ -66,7 +66,7 @@ type addData struct {
 	More   int               // the number of roots that Roots omits
 	Files  []api.AddedOutput // the first maxAddedShown stored files and folders
 
-	folder string // the top-level folder of the most recently stored nested entry
+	folder string // the name of the uploaded top-level folder that was seen last
 }
 
 // addPage shows the form for uploads.
@@ -165,7 +165,8 @@ func (d *addData) addStored(c *call, o api.AddedOutput) {
 	d.Stored++
 	top, _, inFolder := strings.Cut(o.Name, "/")
 	if inFolder {
-		// The adder reports a folder after its entries, so remember that top is a folder.
+		// Remember the folder's name: the folder itself is reported after its entries, and would then
+		// look like a file.
 		d.folder = top
 	}
 	if wrap := c.form.Get("wrap") != ""; wrap && o.Name == "" || !wrap && !inFolder {

@@ -62,7 +62,7 @@ type adminData struct {
 type credential struct {
 	wire.Grant
 	Kind      string
-	Remaining string // a text about the access that the account keeps if this credential is revoked
+	Remaining string // says which access the account would keep after revoking this credential
 }
 
 // collectionResult is the outcome of a garbage collection on one peer. Fault is empty on success.
@@ -130,8 +130,8 @@ func isAnonymous(c *call) bool {
 	return kind == accounts.KindAnybody || kind == accounts.KindCertificate
 }
 
-// backToAdmin redirects to a section of the Admin page, which shows the success notice of an
-// action.
+// backToAdmin redirects to a section of the Admin page. The page then shows a notice that the given
+// action has succeeded.
 func backToAdmin(c *call, action, section string) error {
 	return c.seeOther(adminRoot + "?done=" + action + "#" + section)
 }

@@ -14,10 +14,9 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// callAPI sends a request to the REST API or to the credentials API. It encodes the argument in as
-// the JSON body, and decodes the response into out; both may be nil. The request runs as the user,
-// whose identity is in the context. Its permissions are not checked again: the route of the page
-// requires the same scopes.
+// callAPI sends a request to the REST API or to the credentials API, as the user. The argument "in"
+// becomes the JSON body, and the response is decoded into "out"; both may be nil. The user's
+// permissions are not checked again, because the page's own route requires the same scopes.
 func (c *call) callAPI(method, route string, in, out any) (err error) {
 	var body []byte
 	if in != nil {
@@ -60,8 +59,9 @@ func commandRequest(ctx context.Context, name string, options url.Values) *http.
 	return r
 }
 
-// invoke calls a handler, and returns the error that its response reports. Unless out is nil, it
-// receives the body: raw for a *[]byte, and otherwise decoded from JSON.
+// invoke calls a handler, and returns the error that its response reports. If out is a *[]byte,
+// invoke stores the raw response body in it. Any other non-nil out is decoded from the body as
+// JSON.
 func invoke(h http.Handler, r *http.Request, out any) (err error) {
 	defer func() {
 		// net/http also compares this panic value with == rather than errors.Is.

@@ -55,7 +55,7 @@ type call struct {
 	form    url.Values // the form's fields, set by withForm and withUpload
 	upload  *upload    // the form's files, set by withUpload
 	failed  error      // the error that the page shows
-	// logged is set if the guard logs this request's error, so that the console does not.
+	// logged is set if the guard logs this request's error. The console then does not log it again.
 	logged        bool
 	censusResults map[*census]censusResult // the result of each census, cached for this request
 	section       string                   // the active menu entry; if empty, the request path decides
@@ -74,9 +74,9 @@ func (f *frame) serve(handle handler) http.HandlerFunc {
 	}
 }
 
-// orShow returns a handler that shows a page if the action fails, with the error and the user's
-// input. If that page fails too, the handler returns the action's error. If the action returns a
-// prompt, the handler shows the prompt instead.
+// orShow wraps an action. If the action fails, the returned handler renders the given page with the
+// error and the user's input. If that page fails too, the handler returns the action's error. If
+// the action returns a prompt, the handler shows the prompt instead.
 func (action handler) orShow(page handler) handler {
 	return func(c *call) error {
 		err := action(c)
@@ -141,8 +141,9 @@ func withOverview(page handler) handler {
 	}
 }
 
-// withLeader loads the cluster's overview before it calls a handler. It fails if no leader appears
-// within electionTimeout, because the handler itself would wait much longer.
+// withLeader wraps a handler that needs a leader, and loads the cluster's overview for it. The
+// request fails if no leader appears within electionTimeout; the wrapped handler would wait much
+// longer.
 func withLeader(handle handler) handler {
 	return func(c *call) (err error) {
 		for begin := time.Now(); ; {

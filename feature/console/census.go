@@ -52,8 +52,8 @@ type objectRun struct {
 	length    int
 }
 
-// keyOf returns the key of a pin in an index: its decoded cursor. Keys sort in the order of the
-// index, and cursors do not.
+// keyOf returns the key of a pin in an index, which is the pin's cursor decoded from base64. Unlike
+// cursors, keys sort in the order of the index.
 func keyOf(index pinset.Query, p api.Pin) string {
 	// CursorAfter always returns valid base64.
 	key, _ := base64.RawURLEncoding.DecodeString(index.CursorAfter(p))
@@ -98,8 +98,8 @@ func (pf *pinFinder) censusOf(c *call, s *census, index pinset.Query) censusResu
 	return t
 }
 
-// hasObjects reports whether the name of any pin begins with the prefix of objects. It also returns
-// true if the scan fails.
+// hasObjects reports whether any pin is named like an S3 object (s3://...). It also returns true if
+// the scan fails.
 func (ps pinStore) hasObjects(c *call) (found bool) {
 	for _, prefix := range []string{objectPin, consensus.PrivatePin + objectPin} {
 		_, err := ps.ScanPins(c.ctx, pinset.Query{NamePrefix: prefix, Limit: 1},

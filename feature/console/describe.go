@@ -11,8 +11,8 @@ import (
 )
 
 // Describe returns the size and the kind of the content below a CID. The kind is "file", "folder",
-// "website" for a folder with an index.html, or "data". Describe reads only the root block, and
-// known is false if that is not on this peer.
+// "website" (a folder with an index.html) or "data". Describe reads only the root block; known is
+// false if this peer lacks that block.
 func (s nodeBlocks) Describe(ctx context.Context,
 	c api.Cid) (bytes uint64, kind string, known bool) {
 	block, err := s.node.Blockstore.Get(ctx, c.Cid)

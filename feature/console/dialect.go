@@ -32,8 +32,8 @@ func helpfulLinks(status int) []anchor {
 	return []anchor{{Path: Root, Title: "Overview"}}
 }
 
-// Dialect returns the function with which the guard writes its error responses. For the console's
-// paths it sends an HTML page; for all other paths it uses the given dialect.
+// Dialect returns the function with which the guard writes its error responses. That function sends
+// an HTML page for the console's paths, and calls the argument others for all other paths.
 func Dialect(others accounts.Dialect) accounts.Dialect {
 	page := template.Must(template.New("refused").Parse(refusedPage))
 	return func(w http.ResponseWriter, r *http.Request, status int, err error) {

@@ -38,9 +38,10 @@ func (ps pinStore) isObject(c *call, p api.Pin) bool {
 	})
 }
 
-// hideListedElsewhere makes a search omit objects, versions of names, and uploads that wait for a
-// prompt's answer. It returns the published names, and the number of hidden versions and uploads. A
-// search for unfinished pins hides nothing, so that the user can repair them.
+// hideListedElsewhere makes a search omit the pins of objects, of versions of names, and of uploads
+// that wait for a prompt's answer. It returns the published names, and the number of hidden
+// versions and uploads. A search for unfinished pins omits nothing, so that the user can repair any
+// pin.
 func (pg *listPages) hideListedElsewhere(c *call,
 	s *pinSearch) (names []wire.Name, versions int, err error) {
 	if s.State != "" && s.State != storedFilter {

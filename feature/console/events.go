@@ -14,8 +14,8 @@ const recentEvents = 50
 
 // Events reads the changes of the pinset that this peer has recorded.
 type Events interface {
-	// RecentEvents returns up to limit of the latest changes, the oldest first. The result since is
-	// the cursor with which GET /events continues after them.
+	// RecentEvents returns up to limit of the latest changes, the oldest first. It also returns a
+	// cursor, which GET /events takes to stream the changes that follow.
 	RecentEvents(limit int) (recent []wire.Event, since string)
 	// EventsBefore calls f with the changes before a time, the latest first, until f returns false.
 	EventsBefore(ctx context.Context, until time.Time, f func(wire.Event) bool) error

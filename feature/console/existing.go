@@ -14,10 +14,10 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// This file handles uploads whose names already exist. Before an upload, the page's script sends
-// the names to the upload's URL with GET. If it gets a prompt, it shows that, and uploads with the
-// answer in the field "existing". The field "shown" has fingerprints of the content that the prompt
-// named. The upload replaces only content with these fingerprints.
+// This file handles uploads whose file names already exist. The page's script first sends the file
+// names to the upload's URL with GET, and the response may be a prompt. The script then uploads
+// with the user's answer in the field "existing". The field "shown" has fingerprints of the entries
+// that the prompt listed, and only entries with these fingerprints are replaced.
 
 // The values of the form field "existing". Without that field, the upload replaces nothing.
 const replaceExisting, keepExisting = "replace", "keep"
@@ -25,8 +25,8 @@ const replaceExisting, keepExisting = "replace", "keep"
 // shownField is the form field with the fingerprints, separated by spaces. A form may repeat it.
 const shownField = "shown"
 
-// stateLookup returns a string that identifies the current content of a file or folder in the
-// destination of an upload. This string is the entry's state. It is empty if no entry has the name.
+// stateLookup returns the state of a file or folder in the destination of an upload. The state is a
+// string that changes whenever the content changes. It is empty if the name does not exist.
 type stateLookup func(name string) (string, error)
 
 // fingerprintOf returns a short hash of an entry's name and of its state, which a stateLookup
@@ -60,8 +60,8 @@ func changedMeanwhile(name string) error {
 // userAgreesToReplace reports whether the user has agreed to replace existing entries.
 func userAgreesToReplace(c *call) bool { return c.form.Get("existing") == replaceExisting }
 
-// storedNameFor returns the name under which a file or folder of the upload is stored. If the user
-// has chosen to keep an existing entry too, it returns an unused name such as "plan (2).txt".
+// storedNameFor returns the name under which a file or folder of the upload is stored. If the name
+// exists and the user has chosen to keep both, it returns an unused name such as "plan (2).txt".
 func storedNameFor(c *call, name string, look stateLookup) (string, error) {
 	const most = 1000
 	switch answer := c.form.Get("existing"); answer {

@@ -24,7 +24,8 @@ const folderType = 1
 
 func (e entry) isFolder() bool { return e.Type == folderType }
 
-// listings caches the entries of folders by the folder's CID, so they never go stale.
+// listings caches the entries of folders. The key is the folder's CID, so the cache never goes
+// stale.
 type listings struct {
 	mu      sync.Mutex
 	folders map[string][]entry

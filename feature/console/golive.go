@@ -21,8 +21,8 @@ const publishRoot = Root + "publish"
 // The answers to a prompt about publishing. The template adds the button for cancelAnswer.
 const asNewName, asVersion, cancelAnswer = "new", "replace", "cancel"
 
-// blockingWarnings checks a change of a name without applying it. It returns the warnings that the
-// website would break, which the user must confirm.
+// blockingWarnings checks a change of a name without applying it. It returns only the warnings
+// about a broken website, which the user must confirm before publishing.
 func (pub *publisher) blockingWarnings(c *call, address string,
 	req wire.NameRequest) ([]wire.Warning, error) {
 	warnings, err := pub.sites.Check(c.ctx, address, req)
@@ -32,9 +32,9 @@ func (pub *publisher) blockingWarnings(c *call, address string,
 	return slices.DeleteFunc(warnings, func(w wire.Warning) bool { return !w.Breaks }), err
 }
 
-// publishChecked publishes content at an address. If the website would be broken, it first returns
-// a prompt that asks the user to confirm. The argument do is the value of that prompt's confirm
-// button.
+// publishChecked publishes content at an address. If the website would be broken, it returns a
+// prompt instead, unless the user has already confirmed. The argument do is the form value of the
+// prompt's button "Publish anyway".
 func (pub *publisher) publishChecked(c *call, address string, req wire.NameRequest,
 	do string) (wire.Name, error) {
 	if c.form.Get("checked") != do {
@@ -52,8 +52,9 @@ func (pub *publisher) publishChecked(c *call, address string, req wire.NameReque
 	return pub.sites.Change(c.ctx, address, req)
 }
 
-// questionFor returns a prompt whose hidden fields carry a request to publish. The argument checked
-// is the value of the button that confirms the prompt's warnings, so that they are not shown again.
+// questionFor returns a prompt whose hidden fields carry a request to publish. If the user answers
+// with the button whose value is the argument checked, the website is published without another
+// check for warnings.
 func (pub *publisher) questionFor(c *call, address string, req wire.NameRequest,
 	checked string) *prompt {
 	fields := url.Values{"name": {address}, "cid": {req.Cid}, "file": {req.File},
@@ -68,8 +69,8 @@ func (pub *publisher) questionFor(c *call, address string, req wire.NameRequest,
 	return &prompt{Action: publishRoot, Fields: fields}
 }
 
-// similarName finds an existing name that the upload could replace, because its label, title or
-// file name matches. It prefers the user's own names, and then a matching label.
+// similarName finds an existing name whose label, title or file name matches an upload, and which
+// the user may replace. It prefers the user's own names, and then a matching label.
 func (pub *publisher) similarName(c *call,
 	req wire.NameRequest) (_ wire.Name, found bool, _ error) {
 	all, err := pub.sites.List(c.ctx)

@@ -27,8 +27,8 @@ type nodeBlocks struct {
 // graftTimeout limits how long Graft waits for blocks that it must fetch from other members.
 const graftTimeout = 20 * time.Second
 
-// Graft stores a copy of a root folder in which a path such as /a/b points to the child CID. If the
-// child is cid.Undef, the copy lacks that path. The copy is safe from garbage collection until
+// Graft stores a copy of the folder root, with the entry at path (such as /a/b) set to child. If
+// child is cid.Undef, the entry is removed instead. The copy is safe from garbage collection until
 // release is called.
 func (s nodeBlocks) Graft(ctx context.Context, root cid.Cid, path string,
 	child cid.Cid) (_ cid.Cid, release func(), err error) {
@@ -60,7 +60,7 @@ func graft(ctx context.Context, dag ipld.DAGService, folder ipld.Node, path stri
 	if err != nil {
 		return nil, err
 	}
-	// An identity CID contains its block and must stay small, so hash the changed folder instead.
+	// An identity CID embeds its block and must stay small, so give the changed folder a SHA-256 CID.
 	if folder.Cid().Prefix().MhType == multihash.IDENTITY {
 		dir.SetCidBuilder(cid.V1Builder{Codec: cid.DagProtobuf, MhType: multihash.SHA2_256})
 	}

@@ -17,8 +17,8 @@ import (
 const (
 	// historyRoot is the path of the history page.
 	historyRoot = Root + "history"
-	// A history page ends after historyLines lines about pins, or as many changes of names. It also
-	// ends once its lines cover historyEvents events.
+	// A history page ends after historyLines lines about pins, and the same limit applies to changes
+	// of names. The page also ends after historyEvents events.
 	historyLines  = 100
 	historyEvents = 100_000
 	// historyChanges is how many recent name changes a history page reads.
@@ -120,7 +120,7 @@ func periods(now time.Time) []period {
 func periodPath(name string) string { return historyRoot + "?period=" + name }
 
 // zoneOf returns the browser's time zone, from a cookie that console.js sets. It returns UTC if the
-// cookie is missing or invalid, or if other pages have set conflicting cookies of that name.
+// cookie is missing or invalid, or if the request has it several times with different values.
 func zoneOf(r *http.Request) *time.Location {
 	all := r.CookiesNamed(accounts.ZoneCookie)
 	differs := func(c *http.Cookie) bool { return c.Value != all[0].Value }
@@ -168,7 +168,7 @@ func mergeOutages(seen link.Answers[[]wire.Outage], o wire.Overview) (all []wire
 	for _, a := range seen.All {
 		for _, outage := range a.Value {
 			if p, ok := o.Peer(outage.Peer); ok && outage.To.IsZero() && p.Answers() {
-				// The peer answers again, so its outage is over, although this record is still open.
+				// The recorded outage has no end yet, but the peer responds again, so end it now.
 				outage.To = o.At
 			}
 			i := slices.IndexFunc(all, func(m wire.Outage) bool { return isSameOutage(m, outage) })

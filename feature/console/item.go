@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// entriesShown is how many names, or entries of a folder, a page lists.
+	// entriesShown is the maximum number of published names or folder entries on one page.
 	entriesShown = 100
 	// previewTimeout is how long the preview on itemPage waits for the beginning of a file, or the
 	// entries of a folder.

@@ -32,7 +32,7 @@ func (pf *placeFinder) changeItem(do change) handler {
 		if err != nil {
 			return err
 		}
-		// Describe the change for the audit log. Changes of names describe themselves.
+		// Describe the change for the audit log. For a published name, package sites does that.
 		if pl.name == nil {
 			consensus.Describe(c.ctx, "files: %s %s", path.Base(c.r.URL.Path),
 				path.Join(p, c.form.Get("name")))
@@ -158,8 +158,8 @@ func replaceItem(c *call, pl place, p string) (next string, err error) {
 	return p, uploadTo(c, pl, p, pl.swap)
 }
 
-// uploadTo describes an upload for the audit log, and calls the function store. It fails if the
-// path p is missing, or has changed since the form was rendered.
+// uploadTo calls the callback store for an upload to the path p, and describes the upload for the
+// audit log. It fails first if p is missing, or has changed since the form was rendered.
 func uploadTo(c *call, pl place, p string, store func(p string) error) error {
 	consensus.Describe(c.ctx, "uploaded to %s", path.Join(pl.Title, p))
 	if pl.name != nil {

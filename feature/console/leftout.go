@@ -40,8 +40,9 @@ func (u *upload) excludeHiddenFiles() (err error) {
 	return nil
 }
 
-// leavesOut reports whether the upload omits a file as hidden, and records the hidden path element.
-// It ignores the name of an uploaded folder that becomes the root of the content.
+// leavesOut reports whether a file is omitted from the upload because its path has a hidden
+// element, such as .git. It records that element in u.omitted. If the upload is one folder that
+// becomes the root of the content, the folder's own name does not count.
 func (u *upload) leavesOut(path string) bool {
 	parts := strings.Split(path, "/")
 	if len(parts) > 1 && !u.several && !u.inside {

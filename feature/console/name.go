@@ -33,8 +33,8 @@ type nameData struct {
 	Problems           []problem
 }
 
-// Asks reports whether the page has an input field for an action. The action's error then appears
-// beside that field.
+// Asks reports whether the page has an input field for an action, such as "rename". If so, the page
+// shows the action's error beside that field.
 func (d nameData) Asks(action string) bool {
 	switch action {
 	case "rename", "add-domain":
@@ -164,8 +164,8 @@ func (pg *placePages) changeName(c *call, pl place) error {
 	return redirectAfterChange(c, pl, "/")
 }
 
-// checkLatest returns an error unless the JSON request in undo is the one that reverts the latest
-// change of a name.
+// checkLatest refuses an undo, given as a JSON request, unless it reverts the name's most recent
+// change.
 func (pg *placePages) checkLatest(c *call, pl place, undo string) error {
 	changes, err := pg.sites.History(c.ctx, pl.name.IPNS, 1)
 	if err == nil && (len(changes) == 0 || pg.history.changeLines(c, changes)[0].Undo != undo) &&

@@ -120,8 +120,8 @@ func (pg *placePages) sharingOf(c *call, n wire.Name) (d sharingData) {
 			d.Unable = append(d.Unable, editor)
 		}
 	}
-	// Ask for the tenant mode only as an administrator, and only with a leader. In tenant mode other
-	// users cannot open this page, and without a leader sharing fails anyway.
+	// Only administrators with a leader need to look up the tenant mode. In that mode other users
+	// cannot open this page, and without a leader sharing fails anyway.
 	if c.can(adminRoot, access.Admin) && !consensus.IsStale(c.ctx) {
 		var tenants wire.Tenants
 		d.Tenants = c.callAPI(http.MethodGet, tenantsRoute, nil, &tenants) == nil && tenants.On

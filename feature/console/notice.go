@@ -35,8 +35,8 @@ type notice struct {
 	Bad        bool
 }
 
-// noticeOf returns the notice for the action in the query of a URL. Anybody can craft a link, so
-// the text itself never comes from the URL.
+// noticeOf returns the notice for the completed action that the URL parameter "done" names. Anybody
+// can craft a link, so the text itself never comes from the URL.
 func noticeOf(r *http.Request) notice {
 	q := r.URL.Query()
 	n, err := strconv.Atoi(q.Get("n"))

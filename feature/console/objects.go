@@ -69,7 +69,7 @@ func parseLifetime(text string) (time.Duration, error) {
 	return lifetime, nil
 }
 
-// shareObject creates a share link to an object, and shows the link's URL this one time.
+// shareObject creates a share link to an object, and shows its URL. The URL is never shown again.
 func (pg *bucketPages) shareObject(c *call, b *buckets.Bucket, may buckets.Permission) error {
 	lifetime, err := parseLifetime(c.field("lifetime"))
 	if err != nil {

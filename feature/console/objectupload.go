@@ -104,9 +104,9 @@ func (f objectFolder) latest(key string) (buckets.Object, error) {
 	return o, err
 }
 
-// stateOf is the stateLookup of a bucket's folder. It hashes the keys and version stamps of the
-// named object and of the objects below it. It saves the stamps in f.stamps, so that f.put can
-// detect later changes. It returns "" if the user may not list these objects.
+// stateOf implements stateLookup for a bucket's folder. It returns a hash of the keys and version
+// stamps of the object name and of all objects under name/, or "" if the user may not list them. It
+// saves the stamps in f.stamps, so that f.put can detect later changes.
 func (f objectFolder) stateOf(name string) (string, error) {
 	q := buckets.Query{Prefix: f.prefix + name + "/", Limit: maxListed}
 	if f.may(buckets.Act{Action: buckets.ListBucket, List: q}) != nil {

@@ -149,7 +149,7 @@ func inDays(d time.Duration) string {
 	return "less than a day"
 }
 
-// fetchingShown is how many of the pins that peers are fetching the overview lists.
+// fetchingShown is the maximum length of the overview's list of pins being fetched.
 const fetchingShown = 5
 
 // fetchedPin is a pin that some peers are fetching.

@@ -21,8 +21,8 @@ const (
 
 // pendingSource lists the unfinished pins of this peer.
 type pendingSource interface {
-	// UnfinishedPins returns up to limit CIDs whose status matches a filter, sorted by their bytes.
-	// They come after the given CID, or before it if backward is set.
+	// UnfinishedPins returns up to limit CIDs of pins whose status matches the filter, in byte order.
+	// The CIDs follow the CID from, or precede it if backward is set.
 	UnfinishedPins(filter api.TrackerStatus, from api.Cid, backward bool, limit int) (cids []api.Cid,
 		scanning bool)
 }

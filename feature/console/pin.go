@@ -145,8 +145,8 @@ func (pg *pinPages) pinPage(c *call, pin pinWithRevision) error {
 	return c.show("pin", human.Visible(d.Title()), d)
 }
 
-// addStatus adds the state of the pin on all peers to the page. The size of the pin's content is
-// used to compute each peer's progress.
+// addStatus adds the pin's state on each peer to the page. The argument size is the content's total
+// size, from which it computes each peer's progress.
 func (d *pinData) addStatus(s pinstatus.Status, size uint64) {
 	summary := s.Summary()
 	d.State = pinStateOf(summary)

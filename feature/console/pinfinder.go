@@ -19,8 +19,9 @@ type pinFinder struct {
 	byDate, byName census // a census of each index that the content list reads
 }
 
-// scannerFor returns a scanner of the pins with a status, or of all pins if filter is 0. It adapts
-// the query's cursors to that scanner. The scanner writes warnings for the user to *notes.
+// scannerFor returns a scanner of the unfinished pins whose status matches filter, and makes q use
+// CIDs as cursors. That scanner writes warnings for the user to *notes. If filter is 0, scannerFor
+// returns the scanner of the whole content list instead.
 func (pf *pinFinder) scannerFor(c *call, filter api.TrackerStatus, q *pins.Query,
 	notes *[]string) pins.Scanner {
 	if filter == 0 {
@@ -34,7 +35,7 @@ func (pf *pinFinder) scannerFor(c *call, filter api.TrackerStatus, q *pins.Query
 type unfinishedPins struct {
 	*pinFinder
 	filter api.TrackerStatus
-	notes  *[]string // receives warnings if the last scan was incomplete
+	notes  *[]string // receives warnings for the user if a scan is incomplete
 }
 
 // ScanPins implements pins.Scanner.
@@ -75,7 +76,8 @@ func (s unfinishedPins) ScanPins(ctx context.Context, q pinset.Query,
 }
 
 // countListed returns the number of pins in the unfiltered content list, or 0 while that is
-// unknown. The argument versions is the number of hidden pins other than objects.
+// unknown. The argument versions counts the pins that the list hides as versions of names or as
+// waiting uploads.
 func (pf *pinFinder) countListed(c *call, versions int) uint64 {
 	total := c.cluster.Pins
 	if t := pf.censusOf(c, &pf.byDate, pinset.Query{ByDate: true}); t.hasObjects {

@@ -17,15 +17,15 @@ import (
 const (
 	// pageSize is how many pins a page lists.
 	pageSize = 50
-	// maxScanned is the number of pins after which the search for one page stops. The page may then
-	// have fewer than pageSize pins, and the next one continues the search.
+	// maxScanned is the maximum number of pins that are scanned to fill one page. If the page is not
+	// full by then, the next page continues the scan.
 	maxScanned = 4000
 	// maxSorted is how many matches a search collects and sorts.
 	maxSorted = 5000
 	// scanTimeout is how long a search may scan the pinset.
 	scanTimeout = 3 * time.Second
-	// maxScannable is how many pins a search can scan within scanTimeout. A search cannot finish a
-	// larger pinset, so it uses the slower index by date to cover the newest pins.
+	// maxScannable is about how many pins a search can scan within scanTimeout. In a larger pinset, a
+	// search uses the slower index by date, so that it covers at least the newest pins.
 	maxScannable = 300_000
 	// statusTimeout is how long a page waits for the peers to report the state of its pins.
 	statusTimeout = 1500 * time.Millisecond

@@ -52,8 +52,8 @@ func (ps pinStore) checkEditable(c *call, cid api.Cid) error {
 // mayRemove reports whether the user can remove a claim on a pin.
 func (ps pinStore) mayRemove(c *call, cid api.Cid) bool { return ps.MayUnpin(c.ctx, cid) == nil }
 
-// explainRefusal rewrites the error of a change to a pin for the user. It names the pin's owners if
-// the change was forbidden because of them.
+// explainRefusal turns the error of a change to a pin into a message for the user. If the change
+// was forbidden because others own the pin, the message names those owners.
 func (ps pinStore) explainRefusal(c *call, cid api.Cid, err error) error {
 	if err != nil && fault.Status(err) == http.StatusForbidden {
 		return cmp.Or(ps.checkEditable(c, cid), err)

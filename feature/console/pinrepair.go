@@ -28,8 +28,8 @@ func (pg *pinPages) retry(c *call, pin pinWithRevision, action string) error {
 	return c.done(pin.Path(), action)
 }
 
-// uploadMissing stores an upload with the content of a pin that no peer could fetch. The other
-// peers then fetch the content from this peer.
+// uploadMissing repairs a pin whose content no peer could fetch. It stores the content that the
+// user uploads, and the other peers then fetch it from this peer.
 func (pg *pinPages) uploadMissing(c *call, pin pinWithRevision) error {
 	if err := storeMissing(c, pin.Cid); err != nil {
 		return err

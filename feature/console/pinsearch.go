@@ -40,8 +40,8 @@ func pinSorts() []option {
 // pinFilter selects pins by their state.
 type pinFilter struct {
 	Value, Title string
-	// unfinished selects the pins that any peer has in one of these statuses. The field is 0 for the
-	// filters "Any state" and "Stored".
+	// unfinished is a bit mask of statuses. A pin matches if it has one of them on any peer. The mask
+	// is 0 for the filters "Any state" and "Stored".
 	unfinished api.TrackerStatus
 }
 

@@ -104,8 +104,8 @@ func (s pinSearch) WholeProject() bool {
 	return s.Project != "" && s.Text+s.State+s.CID+s.Name+s.Meta == ""
 }
 
-// title returns the heading under which the list of recent removals shows the results of this
-// search.
+// title describes this search in a few words. If the user removes all its results, the list of
+// recent removals shows this title.
 func (s pinSearch) title() string {
 	switch {
 	case s.WholeProject():

@@ -93,9 +93,9 @@ func (ps pinStore) withPinForm(handle func(*call, pinWithRevision) error) handle
 	}))
 }
 
-// withRequestedCopies returns a pin with the number of copies that its user requested, where 0
-// means the cluster's default. Saving the returned pin therefore does not freeze the current
-// default.
+// withRequestedCopies returns the pin with the number of copies as it was requested, where 0 means
+// the cluster's default. If the caller saves the returned pin, it therefore still follows later
+// changes of the default.
 func (ps pinStore) withRequestedCopies(c *call, pin api.Pin) (api.Pin, error) {
 	low, high, err := ps.AskedCopies(c.ctx, pin.Cid)
 	if err != nil {
@@ -143,7 +143,8 @@ func (ps pinStore) repin(c *call, cid api.Cid, change func(*api.PinOptions)) err
 	}
 }
 
-// removePin removes a pin unless it has changed, and returns the ID that undoes the removal.
+// removePin removes a pin, unless it has changed since it was read. It returns the ID with which
+// the user can undo the removal.
 func (ps pinStore) removePin(c *call, pin pinWithRevision, title string) (undo string, err error) {
 	undo, err = ps.BeginRemoval(c.ctx, pins.Removal{Title: title, Pins: 1})
 	if err != nil {

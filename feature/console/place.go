@@ -134,7 +134,7 @@ func cleanPath(p string) (string, error) {
 	return p, nil
 }
 
-// namesOf returns the names that have a CID as a version.
+// namesOf returns the published names that have the given CID among their versions.
 func (pf *placeFinder) namesOf(c *call, cid api.Cid) (found []place, err error) {
 	all, err := pf.sites.List(c.ctx)
 	if err != nil {

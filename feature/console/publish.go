@@ -72,8 +72,9 @@ func (pub *publisher) createName(c *call, req wire.NameRequest) error {
 	})
 }
 
-// withFreeLabel derives labels from a title, and calls the function try with each until one is not
-// taken: price-list, price-list-2, and finally one with a random suffix.
+// withFreeLabel calls the callback try with labels derived from a title: price-list, price-list-2
+// and so on, and finally one with a random suffix. It stops when try succeeds, or returns a prompt
+// or a server error.
 func withFreeLabel(title string, try func(label string) error) error {
 	const numbered, random = 9, 6
 	stem := cmp.Or(parse.Label(title), "shared")

@@ -112,7 +112,8 @@ func (c *call) Gateway() string {
 const maxImage = 24 << 20
 
 // kindOf returns the kind of some content, such as "image", which selects its icon. The argument
-// root is the kind from ContentInfo. If that is "file", the extension of the name decides.
+// root is the coarser kind from ContentInfo; kindOf refines "file" by the extension of the file
+// name.
 func kindOf(name, root string) string {
 	if root != "file" {
 		return root

@@ -6,8 +6,9 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// accessRows returns the console's rows in the table of package access, which says who may use each
-// route. Most rows cover several pages, which then share a name in the metrics.
+// accessRows returns the console's entries for the permission table of package access, which says
+// who may use each route. Most URL patterns cover several pages, so the metrics count those pages
+// together.
 func accessRows() []access.Route {
 	return slices.Concat(
 		access.Row{Needs: access.Public, On: "this peer"}.For("GET /ui/static/{name}"),

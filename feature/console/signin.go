@@ -76,7 +76,7 @@ func (pg *signInPages) fromProvider(c *call) error {
 		accounts.RemovePlanted(c.w, c.r)
 		return err
 	}
-	// toProvider has checked the user's target page with nextPage.
+	// next is a console page, because toProvider checked it when the sign-in began.
 	return redirectWithCookie(c, next, cookie)
 }
 

@@ -13,8 +13,7 @@ import (
 const (
 	// groupWithin is the longest pause between two events that share a line of the history.
 	groupWithin = 10 * time.Minute
-	// namedPins is how many pins a history line lists by name. It shows only the number of further
-	// pins.
+	// namedPins is how many pins a history line lists by name. Further pins are only counted.
 	namedPins = 3
 	// distinctPins is how many CIDs a history line remembers, to avoid counting a pin twice.
 	distinctPins = 1000
@@ -46,7 +45,7 @@ type historyBuilder struct {
 	versions         map[string]bool // the CIDs of versions of names; the history omits their events
 
 	lines    []*historyLine
-	latest   map[string]*historyLine // the line that is being extended, by event type, user and bucket
+	latest   map[string]*historyLine // the current line for each event type, user and bucket
 	nameless map[string][]*namedPin  // the listed pins whose names are not known yet, by CID
 	seen     int
 	oldest   time.Time
@@ -121,8 +120,8 @@ func (s *historyBuilder) newLine(e wire.Event) *historyLine {
 	return line
 }
 
-// name adds the pin of an event to a history line. An unpin event lacks the pin's name, which is
-// filled in when the builder reaches the earlier pin event.
+// name adds the pin of an event to a history line. An unpin event lacks the pin's name; the name is
+// filled in later, from the older event that created the pin.
 func (s *historyBuilder) name(line *historyLine, e wire.Event) {
 	if e.Name != "" {
 		for _, p := range s.nameless[e.Cid] {
@@ -147,9 +146,9 @@ func (s *historyBuilder) name(line *historyLine, e wire.Event) {
 	}
 }
 
-// forget removes a temporary pin or an object from the history line that lists its unpin event.
-// Unpin events lack the pin's name, so such a pin is only recognized at the earlier event that
-// created it.
+// forget removes a temporary pin or an object from the history lines that already list it. Events
+// are read newest first, and an unpin event lacks the pin's name. Such a pin is therefore only
+// recognized later, at the event that created it.
 func (s *historyBuilder) forget(e wire.Event) {
 	for _, line := range s.lines {
 		if !line.cids[e.Cid] {

@@ -73,8 +73,8 @@ func plural(n int, one, many string) string {
 	return count(uint64(n)) + " " + many
 }
 
-// cidEnd is how many final characters of a CID pages always show. The end tells CIDs apart, because
-// many begin alike.
+// cidEnd is the number of trailing characters that an abbreviated CID keeps. The end tells CIDs
+// apart, because many begin alike.
 const cidEnd = 6
 
 // short abbreviates a CID: bafkre…4s52zy.

@@ -42,7 +42,8 @@ func (t filesTree) move(from, to string, moved entry) error {
 	if err := t.mv(from, to); err != nil {
 		return err
 	}
-	// Between folders of the same name, such as /a/x/f and /b/x/f, kubo copies instead of moving.
+	// If the source and target folders have the same name, as in /a/x/f and /b/x/f, kubo copies
+	// instead of moving. Remove the source in that case.
 	left, err := t.stat(from)
 	switch {
 	case err != nil && fault.Status(err) != http.StatusNotFound:
@@ -98,9 +99,9 @@ func (t filesTree) replaceIn(folder string) error {
 	return t.discard(temporary)
 }
 
-// moveAside moves away the existing entry that an upload replaces, if there is one. `ipfs files`
-// has no conditional move, so moveAside checks the entry afterwards. It moves the entry back if
-// that has changed since the user agreed to replace it.
+// moveAside moves the entry at p, if there is one, to make way for an upload. `ipfs files` has no
+// conditional move, so moveAside checks the entry after the move. If the entry has changed since
+// the user agreed to replace it, moveAside moves it back and fails.
 func (t filesTree) moveAside(p, to string) error {
 	pl := filesPlace(t.c)
 	state, err := pl.lookupIn(path.Dir(p))(path.Base(p))

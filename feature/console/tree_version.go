@@ -86,7 +86,7 @@ func (v versionTree) swap(p string) error {
 	return v.upload(func(string) string { return p })
 }
 
-// upload publishes a version with the uploaded files and folders. Its argument maps the name of
+// upload publishes a version with the uploaded files and folders. The callback maps the name of
 // each top-level entry to its path in the new version.
 func (v versionTree) upload(to func(top string) string) error {
 	// Wrap the upload in a randomly named folder, so that its temporary pin has a CID that no user has

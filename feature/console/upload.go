@@ -48,7 +48,8 @@ type upload struct {
 	several bool            // the upload has several top-level files or folders
 }
 
-// onlyOne returns an onTopLevel function that rejects a second file or folder.
+// onlyOne returns a callback for upload.onTopLevel that fails if the upload has more than one
+// top-level file or folder.
 func onlyOne() func(string) error {
 	tops := 0
 	return func(string) error {

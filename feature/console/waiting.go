@@ -21,7 +21,8 @@ func isTemporary(c *call, p api.Pin) bool {
 	return left > 0 && left <= time.Hour
 }
 
-// holdsOnlyUpload reports whether a pin is temporary, and the user sees only one claim on it.
+// holdsOnlyUpload reports whether a pin seems to exist only for an upload: it is temporary, and the
+// user sees only one claim on it.
 func (ps pinStore) holdsOnlyUpload(c *call, p api.Pin) bool {
 	if !isTemporary(c, p) {
 		return false
