@@ -146,7 +146,7 @@ func stoppedAdd(ctx context.Context, s *cli.Session, roots []api.AddedOutput) er
 	return cli.Interruption("interrupted: pinned only " + pinned)
 }
 
-// pinnedAmong names the roots of an unfinished add that have a pin.
+// pinnedAmong lists those roots of an unfinished add that are pinned, as text for a message.
 func pinnedAmong(ctx context.Context, s *cli.Session, roots []api.AddedOutput) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, stoppedTimeout)
 	defer cancel()
@@ -192,7 +192,7 @@ func (o *addOptions) query(ctx context.Context, s *cli.Session) (url.Values, err
 	return query, nil
 }
 
-// open opens the arguments. It returns their total size, or 0 if it is unknown.
+// open opens the files and folders to add. total is their size, or 0 if it is unknown.
 func (o *addOptions) open(args []string,
 	stdin io.Reader) (content files.Directory, total uint64, err error) {
 	var entries []files.DirEntry

@@ -58,7 +58,7 @@ func cdnCheckCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// baseURL returns the URL of a host name, or of a URL without a path.
+// baseURL turns a host name, or a URL without a path, into SCHEME://HOST. The default is https.
 func baseURL(arg string) (string, error) {
 	if !strings.Contains(arg, "://") {
 		arg = "https://" + arg

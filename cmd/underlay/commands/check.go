@@ -19,7 +19,8 @@ func checkCommand(g *cli.Globals) *cobra.Command {
 		ValidArgsFunction: g.Completing(offerPins),
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
 		root, _, _ := strings.Cut(args[0], "/")
-		// The peer resolves a published name itself. Any other root may be a pin's name.
+		// The peer resolves a published name itself. Anything else may be a pin's name, which is
+		// replaced by its CID here.
 		if _, err := s.API.Name(ctx, root); err != nil && root != "" {
 			first := []string{root}
 			if err := s.ReplaceNames(ctx, first); err != nil {

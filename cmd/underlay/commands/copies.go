@@ -87,7 +87,8 @@ func roomOf(ctx context.Context, s *cli.Session) *wire.Room {
 	return o.Room
 }
 
-// parseCopiesArgument returns nil without an argument, and the zero value for the default.
+// parseCopiesArgument parses an optional number of copies. It returns nil without an argument, and
+// the zero range if the argument asks for the cluster's default.
 func parseCopiesArgument(args []string) (*wire.CopyRange, error) {
 	if len(args) == 0 {
 		return nil, nil

@@ -53,8 +53,8 @@ func showID(ctx context.Context, s *cli.Session, _ []string) error {
 	return nil
 }
 
-// versions returns this program's version on each reachable peer, by peer ID. [api.ID] reports the
-// IPFS Cluster version instead.
+// versions returns the underlay version of each reachable peer, by peer ID. The version in [api.ID]
+// cannot be used, because it is an IPFS Cluster version.
 func versions(ctx context.Context, s *cli.Session) map[string]string {
 	known := make(map[string]string)
 	seen, _ := s.API.Overview(ctx) // on an error the map of versions is empty

@@ -72,7 +72,7 @@ func pinAddCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// changeEach changes the pin of each argument, prints it, and returns the CIDs.
+// changeEach calls change for the pin of each argument, prints each result, and returns the CIDs.
 func changeEach(ctx context.Context, s *cli.Session, did string, args []string,
 	change func(target string) (api.Pin, error)) (cids []string, err error) {
 	if err := s.ResolveTargets(ctx, args); err != nil {

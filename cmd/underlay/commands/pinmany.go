@@ -89,9 +89,9 @@ func changeMany(ctx context.Context, s *cli.Session, op string, query url.Values
 	return err
 }
 
-// checkDocument validates a list of pins if it is a single JSON document, such as a saved API
-// response, which may be incomplete. A line-based list may be endless, so only its first entry is
-// read. The returned reader yields the whole list.
+// checkDocument reads a list of pins to its end if the list is one JSON document, so that a
+// truncated document fails early. Of a line-based list, which may be endless, it reads only the
+// first entry. The returned reader yields the whole list.
 func checkDocument(in io.Reader) (io.Reader, error) {
 	var read bytes.Buffer
 	isDocument, errLines := false, errors.New("the list is not a document")

@@ -41,7 +41,7 @@ func pinFlags(g *cli.Globals, cmd *cobra.Command) *pinOptions {
 	return o
 }
 
-// forward copies flags to query parameters of the same name, unless they have their default.
+// forward copies the named flags to query parameters. It skips flags that have their default value.
 func forward(query url.Values, flags *pflag.FlagSet, names ...string) {
 	for _, name := range names {
 		if f := flags.Lookup(name); f.Value.String() != f.DefValue {

@@ -97,7 +97,7 @@ func explainUnpinned(ctx context.Context, s *cli.Session, cid string) error {
 		defer showAnnouncements(ctx, s, cid)
 	}
 	if root == "" {
-		all, _ := members(ctx, s) // on an error the message names no member that is down
+		all, _ := members(ctx, s) // an error only loses the hint about a member that is down
 		if i := slices.IndexFunc(all, func(id api.ID) bool { return id.Error != "" }); i >= 0 {
 			return fmt.Errorf("%w itself; a pin on %s, which is down, may contain it", errNotPinned,
 				cli.Printable(nameOf(all[i])))
@@ -111,7 +111,8 @@ func explainUnpinned(ctx context.Context, s *cli.Session, cid string) error {
 	return fmt.Errorf("%w itself, but is kept as long as the pin %s", errNotPinned, root)
 }
 
-// pinAbove returns a pin whose DAG contains the given block, by its CIDv0 or CIDv1, or "".
+// pinAbove returns the CID of a pin whose DAG contains the given block, or "". It tries both CID
+// versions of the block.
 func pinAbove(ctx context.Context, s *cli.Session, text string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, searchLimit)
 	defer cancel()

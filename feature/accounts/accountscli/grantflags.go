@@ -102,8 +102,8 @@ func limit(value string, parse func(string) (uint64, error)) (json.RawMessage, e
 	return wire.Limit(n), nil
 }
 
-// Change returns the request that updates a credential. It fails if there is nothing to change. The
-// parameter others is true if the user has set a flag that the command itself has added.
+// Change returns the request that updates a credential. It fails if there is nothing to change.
+// Pass true for others if the user has set a flag outside CredentialFlags.
 func (o *CredentialFlags) Change(others bool) (r client.GrantRequest, err error) {
 	if o.forever && o.expireIn != 0 {
 		return r, cli.Usagef("--expire-in and --no-expiry exclude each other")

@@ -241,8 +241,8 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 	if f := last.Filling; f != nil {
 		s.Note("%s", fillingText(*f))
 	}
-	// last.Problems may be truncated, but problems with a CID sort first, so one of them is included
-	// if any exists.
+	// Only problems about missing content matter here. They have a CID and sort first, so even a
+	// truncated last.Problems includes one.
 	lacking := func(p wire.BackupProblem) bool { return p.Cid != "" }
 	if last.Filling != nil || slices.ContainsFunc(last.Problems, lacking) {
 		return errors.New("the snapshot lacks some content; the rest is restored")

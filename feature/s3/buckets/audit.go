@@ -15,7 +15,8 @@ func (b *Bucket) onObject(ctx context.Context, verb, key string) context.Context
 	return ctx
 }
 
-// Address names an object for logs, which must not have the keys of private objects.
+// Address returns an object's S3 URL for logs. It omits the object's key if the bucket has ever had
+// a private object.
 func (b *Bucket) Address(key string) string {
 	if b.HadPrivate {
 		return "an object in s3://" + b.Name

@@ -71,7 +71,7 @@ func (s *Store) keyOf(c Content) (contentKey, error) {
 	return contentKey{c.SealedKey, block}, nil
 }
 
-// leaf returns the block for some bytes of a file.
+// leaf returns the leaf block for a chunk of a file, encrypted unless k is the zero key.
 func (k contentKey) leaf(data []byte) []byte {
 	if k.block == nil {
 		return data
@@ -119,7 +119,7 @@ func (k contentKey) streamAt(first []byte, offset int64) cipher.Stream {
 	return stream
 }
 
-// take moves the first bytes of the portion to a buffer, and counts them.
+// take moves the first bytes of the portion to a buffer, decrypted, and returns their number.
 func (p *portion) take(to []byte) int {
 	n := min(len(to), len(p.data))
 	if p.stream == nil {

@@ -63,8 +63,8 @@ func (b *Bucket) pinName(content Content, key string) string {
 
 func (c *change) release(content Content) { c.use(content, records.Use{Release: true}) }
 
-// transact stores content, unless store is nil, and commits the change that decide collects. decide
-// may be called several times.
+// transact runs the step store, unless it is nil, and commits the change that the callback decide
+// fills in. The callback may be called several times.
 func (b *Bucket) transact(ctx context.Context, store pins.Store,
 	decide func(context.Context, *change) error) error {
 	ctx = b.asOwner(ctx)

@@ -1,6 +1,6 @@
-// This file can be deleted with support for release 0.4, together with Settings.Closing. Commits
-// cannot have requirements until the upgrade from that release is finished. A write is "unguarded"
-// then: it commits whatever has happened to its bucket, and repairs the consequences afterwards.
+// Delete this file and Settings.Closing when support for release 0.4 ends. Commits cannot have
+// requirements until the upgrade from that release is finished. A write is "unguarded" then: it
+// commits even if its bucket has changed or is gone, and repairs the consequences afterwards.
 
 package buckets
 
@@ -57,9 +57,9 @@ func (b *Bucket) announceRemoval(ctx context.Context) error {
 	return b.checkEmpty(ctx)
 }
 
-// recheckKind looks for versions of the wrong kind, which an unguarded write leaves if it fails
-// before its repair. It runs only for a while after a change of kind during which such writes were
-// possible.
+// recheckKind looks for versions of the wrong kind, left by unguarded writes that failed before
+// their repair. It does so only within recheckFor of a change of the bucket's kind, and only if
+// such writes were still possible at that change.
 func (b *Bucket) recheckKind(ctx context.Context) error {
 	at, finished := capability.FinishedAt(ctx, b.s.o.State, capability.Finishing)
 	if b.s.o.Now().Sub(b.Turned) >= recheckFor || finished && b.Turned.Sub(at) >= recheckFor {

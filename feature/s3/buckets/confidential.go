@@ -18,8 +18,8 @@ import (
 
 var _ pins.Confidential = (*Store)(nil)
 
-// Confidential implements pins.Confidential. It selects all records of a bucket that has had
-// private objects, and those that a removed bucket has left.
+// Confidential implements pins.Confidential. It returns true for every record of a bucket that has
+// had private objects, and for the leftover records of a removed bucket.
 func (s *Store) Confidential(ctx context.Context, key string) (bool, error) {
 	name, isBucket := strings.CutPrefix(key, s.buckets.Prefix)
 	rest, isObject := strings.CutPrefix(key, space.Object+"/")

@@ -37,8 +37,8 @@ func (b *Bucket) SetCopies(ctx context.Context, copies replication.Copies) error
 		if err != nil {
 			return nil, err
 		}
-		// Rewriting the bucket's record makes a concurrent Remove retry, and delete the new copies
-		// setting.
+		// Rewrite the bucket's record, so that a concurrent Remove retries and also deletes the new
+		// number of copies.
 		return append(ops, b.s.buckets.Set(now.record())), nil
 	})
 	if err != nil {

@@ -9,8 +9,9 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Deletion deletes a version permanently. Without a version it deletes the key, which only adds a
-// delete marker if the bucket has versions. A missing key or version is not an error.
+// Deletion is a request to delete one version of an object permanently. If Version is empty, it
+// deletes the object, or adds a delete marker if versioning was ever enabled. A missing key or
+// version is not an error.
 type Deletion struct {
 	Key, Version string
 	When         Condition

@@ -58,8 +58,9 @@ type Act struct {
 // Permission returns an error with status 403 if the bucket's policy denies an act.
 type Permission func(Act) error
 
-// Permission returns the policy's decisions about a request to another API than S3. Callers get the
-// bucket from [Store.OwnBucket], and ask before each act.
+// Permission returns a function that checks acts against the bucket's policy, for a request to an
+// API other than S3. Callers get the bucket from [Store.OwnBucket], and call the function before
+// each act.
 func (b *Bucket) Permission(r *http.Request) (Permission, error) {
 	return b.s.o.Documents.Permission(r, b)
 }

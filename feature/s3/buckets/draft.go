@@ -99,10 +99,10 @@ func (b *Bucket) changedKeys(d *draft) (keys []string, known bool) {
 	if !complete {
 		return nil, false
 	}
-	long := 0 // counts the changed records of long keys that no changed link leads to
+	unlinked := 0 // counts the changed records of long keys that no changed link leads to
 	for _, at := range changed {
 		if strings.HasPrefix(at, b.keyPrefix("l/")) {
-			long++
+			unlinked++
 		}
 	}
 	var follow func(prefix, stems string)
@@ -110,7 +110,7 @@ func (b *Bucket) changedKeys(d *draft) (keys []string, known bool) {
 		from, _ := slices.BinarySearch(changed, prefix)
 		to, _ := slices.BinarySearch(changed, prefix+endOfPrefix)
 		if stems != "" {
-			long -= to - from
+			unlinked -= to - from
 		}
 		for _, at := range changed[from:to] {
 			if rest := at[len(prefix):]; len(rest) < stemBytes {
@@ -121,6 +121,7 @@ func (b *Bucket) changedKeys(d *draft) (keys []string, known bool) {
 		}
 	}
 	follow(b.keyPrefix("o/"), "")
-	// The list is incomplete if a long key changed without its links, as when release 0.3 deletes one.
-	return keys, long == 0
+	// The list is incomplete if the record of a long key has changed but its links have not. That
+	// happens when release 0.3 deletes such a key.
+	return keys, unlinked == 0
 }

@@ -5,8 +5,8 @@ import (
 	"encoding/xml"
 )
 
-// errorFile is the page that the gateway serves for missing paths. The folder of a website has the
-// bucket's error document under this name too.
+// errorFile is the page that the gateway serves for missing paths. A bucket's error document
+// appears in its website under this name, as well as under its own key.
 const errorFile = "404.html"
 
 // errorKeyIn returns the key of the error document in a website configuration, or "".

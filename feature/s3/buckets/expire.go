@@ -23,7 +23,8 @@ type Rule struct {
 	// The latest version expires after Days, or at Date.
 	Days int       `json:"days,omitempty"`
 	Date time.Time `json:"date,omitzero"`
-	// An earlier version expires EarlierDays after it was replaced, except the latest EarlierKept.
+	// An earlier version expires EarlierDays after it was replaced. The newest earlier versions are
+	// exempt, and EarlierKept is their number.
 	EarlierDays int `json:"earlier_days,omitempty"`
 	EarlierKept int `json:"earlier_kept,omitempty"`
 	// Markers removes delete markers without an earlier version.
@@ -50,8 +51,8 @@ func elapsed(days int, since, now time.Time) bool {
 	return days > 0 && !now.Before(dueAfter(days, since))
 }
 
-// Expiry returns the time at which the latest version of a key expires, and the ID of that rule.
-// The time is zero for an earlier version, and without a rule.
+// Expiry returns when a version expires, and the ID of the lifecycle rule that expires it first.
+// The time is zero if no rule applies, or if o is not the latest version of its key.
 func (b *Bucket) Expiry(o Object) (earliest time.Time, rule string) {
 	if len(b.Rules) == 0 || b.Fault(Lifecycle) != nil {
 		return time.Time{}, ""
@@ -73,7 +74,8 @@ func (b *Bucket) ExpireSoon(ctx context.Context) error {
 	return records.Commit(ctx, b.s.o.State, b.note(ruleNotes))
 }
 
-// expire applies the rules, unless their document is faulty. It stops when they change.
+// expire applies the bucket's lifecycle rules, unless their document is faulty. It stops if the
+// rules change meanwhile.
 func (b *Bucket) expire(ctx context.Context) error {
 	if len(b.Rules) == 0 || b.Fault(Lifecycle) != nil {
 		return nil
@@ -134,7 +136,8 @@ func (b *Bucket) deleteExpired(ctx context.Context, due []*Deletion) error {
 	return b.Delete(ctx, due...)
 }
 
-// appendExpired appends the deletions for one key. Each applies only if its record is unchanged.
+// appendExpired appends a deletion for each expired version of one key. A deletion applies only if
+// the version's record is unchanged.
 func (b *Bucket) appendExpired(ctx context.Context, due []*Deletion, head Object,
 	now time.Time) ([]*Deletion, error) {
 	expires := func(o Object, version string, when func(Rule) bool) {

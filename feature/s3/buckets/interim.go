@@ -110,7 +110,7 @@ func (s *Store) claimsIfCharged(ctx context.Context, id api.Cid,
 	return entry.Claims, err
 }
 
-// usesBy returns the number of an account's references to the content of some claims.
+// usesBy adds up the uses in those claims that belong to the account.
 func usesBy(account string, claims []pinset.Claim) (uses int) {
 	for _, claim := range claims {
 		if consensus.AccountOf(claim) == account {

@@ -5,9 +5,9 @@ import "context"
 // maxRecut bounds the bytes that join rechunks, because the client waits meanwhile.
 const maxRecut = 1 << 30
 
-// join concatenates files by linking their leaves. If a file ends within a leaf, that would give a
-// different CID from a single upload. join then rechunks the bytes, unless there are too many or
-// they are private.
+// join concatenates files by linking their leaves. If a file other than the last ends with a
+// partial leaf, the CID would differ from that of a single upload. join then rechunks the content,
+// unless it is private or larger than maxRecut.
 func (b *Bucket) join(ctx context.Context, to Target, files []Content) (_ Content, err error) {
 	size, aligned := int64(0), true
 	for i, file := range files {

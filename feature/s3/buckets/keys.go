@@ -73,14 +73,15 @@ func (c *change) setHead(o Object, revision uint64) {
 	c.add(c.objects().Put(at, o).IfRevision(revision))
 }
 
-// touchLinks stores the links that lead to a changed record.
+// touchLinks writes the links that lead to a changed record, which gives each a new revision.
 func (c *change) touchLinks(links []string) {
 	for _, link := range links {
 		c.add(c.links().Put(link, struct{}{}))
 	}
 }
 
-// deleteHead deletes the last version of a key, and the links that lead only there.
+// deleteHead deletes the only remaining version of a key. It also deletes the key's links, except
+// those that other keys share.
 func (c *change) deleteHead(ctx context.Context, o Object) error {
 	at, links := c.recordKey(o.Key)
 	c.add(pinset.DelValueOp(at).IfRevision(o.revision))

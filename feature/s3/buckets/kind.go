@@ -64,8 +64,8 @@ func checkKind(kind Kind) error {
 	return nil
 }
 
-// SetKind chooses the kind of the bucket. It holds for new objects at once, and the leader rewrites
-// the others. Choosing the same kind again makes the leader check all versions once more.
+// SetKind sets the kind of the bucket. New objects get that kind at once, and the leader rewrites
+// the existing ones. Setting the same kind again makes the leader check all versions once more.
 func (b *Bucket) SetKind(ctx context.Context, kind Kind) error {
 	if kind == "" {
 		return ErrBadKind
@@ -109,8 +109,8 @@ func (b *Bucket) checkVersions(ctx context.Context) error {
 	return nil
 }
 
-// followKind checks changed settings against the bucket's kind, and completes them. It returns the
-// operations that start the rewriting of its objects.
+// followKind refuses changed settings that conflict with the bucket's kind, and updates HadPrivate
+// and Turned. If the kind has changed, it returns the operation that asks the leader for a pass.
 func (b *Bucket) followKind(ctx context.Context, before Settings) ([]pinset.Op, error) {
 	switch {
 	case b.Restricted && !b.IsPrivate():
@@ -161,7 +161,8 @@ func (b *Bucket) CheckImport(o Object) error {
 	return nil
 }
 
-// keyForNew returns the key for the content of a new object or upload; zero if it is on IPFS.
+// keyForNew returns the encryption key for a new object or upload, or the zero key if the content
+// will be on IPFS.
 func (b *Bucket) keyForNew(ctx context.Context, o Object) (contentKey, error) {
 	switch {
 	case !b.wantsPrivate(o):
@@ -175,7 +176,7 @@ func (b *Bucket) keyForNew(ctx context.Context, o Object) (contentKey, error) {
 	return b.s.newKey()
 }
 
-// allowPrivate prepares a bucket on IPFS for its first private object.
+// allowPrivate sets HadPrivate, which must happen before the bucket stores a private object.
 func (b *Bucket) allowPrivate(ctx context.Context) error {
 	if b.HadPrivate {
 		return nil

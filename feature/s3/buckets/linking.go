@@ -51,7 +51,8 @@ func (d linkingDAG) Add(ctx context.Context, n ipld.Node) error {
 	return d.DAGService.Add(ctx, n)
 }
 
-// Get implements ipld.DAGService. It returns a stub for a raw block, which is no folder.
+// Get implements ipld.DAGService. A raw block cannot be a folder, so Get returns a stub for it
+// instead of fetching it.
 func (d linkingDAG) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 	if c.Type() == cid.Raw {
 		return entry{piece: piece{cid: c}}, nil

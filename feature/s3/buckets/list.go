@@ -12,7 +12,8 @@ import (
 // Query selects a page of a list.
 type Query struct {
 	Prefix string
-	// Delimiter groups into one folder all keys that match up to its first occurrence after Prefix.
+	// Delimiter, as in S3, separates folders: a key that contains it after Prefix is listed as a
+	// folder, which ends at that first delimiter.
 	Delimiter string
 	// After and AfterVersion are Last and LastVersion of the previous page.
 	After, AfterVersion string

@@ -24,7 +24,7 @@ type Content struct {
 	DAGSize  uint64   `json:"dag,omitempty"` // including inner nodes; for folder links
 	ETag     string   `json:"etag,omitempty"`
 	Checksum Checksum `json:"sum,omitzero"`
-	// Imported is the root of the DAG in the file, if that was imported as a CAR file.
+	// Imported is set if the file is a CAR file whose blocks were imported. It is their root CID.
 	Imported string `json:"imported,omitempty"`
 	// SealedKey decrypts the leaves of private content. Only this cluster's secret opens it.
 	SealedKey string `json:"sealed,omitempty"`

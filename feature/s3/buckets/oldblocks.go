@@ -10,8 +10,9 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// The gateway serves the old blocks of a bucket that has become private until all members have
-// collected garbage. The bucket keeps a mark until then, so that its owner is told.
+// After a bucket has become private, the gateway still serves its old, unencrypted blocks until all
+// members have collected garbage. Until then a record marks the bucket, so that its owner can be
+// warned.
 
 // oldBlocksID is the ID of the record that marks a bucket whose unencrypted blocks may still exist.
 const oldBlocksID = "uncollected"
@@ -20,8 +21,8 @@ func (b *Bucket) marks() records.Table[struct{}] {
 	return records.NewTable[struct{}](b.s.o.State, b.keyPrefix("k/"))
 }
 
-// Collecting implements pins.Confidential. The returned function removes the marks of uncollected
-// blocks that existed before the garbage collection began.
+// Collecting implements pins.Confidential. It finds the buckets that are currently marked as having
+// unencrypted blocks. The returned function removes those marks after the garbage collection.
 func (s *Store) Collecting(ctx context.Context) (done func() error, err error) {
 	all, err := s.List(ctx)
 	if err != nil {

@@ -21,7 +21,8 @@ type Portable struct {
 	Kind   Kind   `json:"kind,omitempty"` // of the bucket
 	Key    string `json:"key"`
 	Object Object `json:"object"`
-	// ContentKey replaces the object's sealed key, which needs the data keys of its cluster.
+	// ContentKey is the object's encryption key, unsealed, because another cluster could not open
+	// Object.SealedKey.
 	ContentKey []byte `json:"content_key"`
 }
 
@@ -32,8 +33,8 @@ const portablePlace = "exported object"
 var ErrOtherSecret = errors.New("it is a private object, and was exported by a cluster with " +
 	"another secret; adopt it in a cluster with that secret, or copy it with an S3 client")
 
-// SealPortable returns all that another cluster with the same secret needs for a private object,
-// besides its blocks. It leaves out the lock and the version.
+// SealPortable returns a private object as a sealed Portable. With that and the object's blocks, a
+// cluster with the same secret can adopt the object. Its lock and version ID are left out.
 func (b *Bucket) SealPortable(o Object) (_ []byte, err error) {
 	p := Portable{Bucket: b.Name, Kind: b.Kind, Key: o.Key, Object: Object{Content: o.Content,
 		Type: o.Type, Headers: o.Headers, Meta: o.Meta, Tags: o.Tags, StaysPrivate: o.StaysPrivate}}

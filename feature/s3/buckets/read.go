@@ -63,8 +63,9 @@ func (b *Bucket) newReader(ctx context.Context, from, length int64,
 	return r, nil
 }
 
-// Open returns a range of content. It fetches the first bytes, so that most failures come before
-// the response begins. Fetched blocks are only cached, so that a full peer can serve them.
+// Open returns a reader for a range of content. It fetches the first bytes, so that most failures
+// come before the response begins. Fetched blocks are only cached, so even a peer without room can
+// serve them.
 func (b *Bucket) Open(ctx context.Context, c Content, from, length int64) (io.ReadCloser, error) {
 	r, err := b.newReader(blocks.ForVisitor(ctx), from, length, c)
 	if err != nil {
@@ -200,7 +201,7 @@ func (r *reader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// WriteTo implements io.WriterTo. It copies only the leaves that it decrypts.
+// WriteTo implements io.WriterTo. It passes unencrypted leaves to w without copying them.
 func (r *reader) WriteTo(w io.Writer) (written int64, err error) {
 	for err = r.fill(); err == nil; err = r.fill() {
 		n, err := r.ready[0].writeTo(w)

@@ -6,8 +6,8 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-// readers returns who can read the objects, the widest audience first. It takes the progress of a
-// change of kind from its argument, because a private bucket is still on IPFS during that change.
+// readers returns who can read the objects, the widest audience first. Everybody can still read a
+// private bucket through IPFS while shown reports a change of kind or uncollected blocks.
 func (b *Bucket) readers(shown wire.Bucket) (all []wire.Readers, err error) {
 	if b.Site.On {
 		all = append(all, wire.Readers{Who: wire.ReadersEverybody, Through: wire.ThroughWebsite})

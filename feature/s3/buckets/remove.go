@@ -40,8 +40,8 @@ func (b *Bucket) Remove(ctx context.Context) error {
 	}
 }
 
-// requireEmpty returns ErrNotEmpty, or the operations that make a commit fail if the bucket has got
-// an object by then. It brings the handle's settings up to date.
+// requireEmpty returns ErrNotEmpty if the bucket has an object. Otherwise it returns operations
+// that make a commit fail if an object is added meanwhile. It also refreshes b.Settings.
 func (b *Bucket) requireEmpty(ctx context.Context) ([]pinset.Op, error) {
 	if !consensus.MayRequire(ctx, b.s.o.State) {
 		return nil, b.announceRemoval(ctx)

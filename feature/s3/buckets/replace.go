@@ -22,8 +22,8 @@ func (b *Bucket) replacements() records.Table[Content] {
 	return records.NewTable[Content](b.s.o.State, b.keyPrefix("k/new/"))
 }
 
-// replacementID returns the ID of the replacement for some content. variant distinguishes
-// replacements of the same content that versions cannot share.
+// replacementID returns the ID of the replacement for some content. Records with the same content
+// share one replacement only if they pass the same variant.
 func replacementID(of Content, variant string) string { return of.Cid + "/" + variant }
 
 // original is content that gets a replacement.
@@ -113,8 +113,9 @@ func (b *Bucket) withRoomFor(ctx context.Context, of original) (*consensus.Owner
 	return &owner, nil
 }
 
-// replace switches one record's claim from the original content to the prepared replacement, which
-// it returns. With the last use of the original it also deletes the replacement's record.
+// replace switches one record's claim from the original content to the prepared replacement, and
+// returns the replacement. If no other record uses the original, it also deletes the replacement's
+// own record.
 func (c *change) replace(ctx context.Context, of original) (Content, error) {
 	old := of.Content
 	prepared, err := c.replacements().Get(ctx, of.id)

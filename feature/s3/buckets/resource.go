@@ -64,8 +64,9 @@ func (b *Bucket) unreadable(err error) error {
 	return fmt.Errorf("bucket %s: %w", b.Name, err)
 }
 
-// movingRoots lists the content of a bucket that is being written to, possibly twice. A version may
-// move to a record that was already read, so it reads the changed records again.
+// movingRoots lists the content of a bucket despite concurrent writes, and may list a root twice.
+// It rereads the records that changed during the listing, because a version may have moved to a
+// record that was already read.
 func (b *Bucket) movingRoots(ctx context.Context, f func(pins.Root) error) error {
 	watch := b.s.o.State.WatchValues(b.keyPrefix(""))
 	defer watch.Close()

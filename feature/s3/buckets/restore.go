@@ -24,7 +24,8 @@ import (
 )
 
 // This file implements restore.Keeper. A restore keeps locked versions, buckets with object lock,
-// its settings, and public access blocks. restorelocks.go has the rules for versions.
+// the settings of object lock, and public access blocks. restorelocks.go has the rules for
+// versions.
 
 // restoring is the state of one running restore.
 type restoring struct {
@@ -34,8 +35,8 @@ type restoring struct {
 	locks   map[string]*lockScan // the locked versions of each bucket with object lock, by bucket ID
 	skipped map[string]bool      // the IDs of the buckets whose records stay as they are
 	gone    map[string]bool      // the IDs of the buckets that the restore removes or replaces
-	// undone has the revisions of the heads that clients wrote during the restore, and that the
-	// restore then reverted. Its keys are the key prefixes of their earlier versions.
+	// undone tracks the heads that clients wrote during the restore and that the restore reverted. It
+	// maps the record prefix of each object's earlier versions to the reverted head's revision.
 	undone map[string]uint64
 	report func(error)
 }
@@ -226,10 +227,11 @@ func (r *restoring) isUndone(c *restore.Change) bool {
 	return c.Written <= r.undone[c.Key[:strings.LastIndex(c.Key, "/")+1]]
 }
 
-// follow records what the restore does to a bucket, which may have changed since the restore began.
+// follow rereads a bucket's current record, which may have changed since the restore began. It
+// updates r.before, r.gone and r.locks for that bucket.
 func (r *restoring) follow(name string, c *restore.Change) {
-	now, absent := r.s.buckets.Codec.Decode(c.Current.Data)
-	if absent != nil { // the bucket's current record is missing or damaged
+	now, unreadable := r.s.buckets.Codec.Decode(c.Current.Data)
+	if unreadable != nil { // the bucket's current record is missing or damaged
 		return
 	}
 	after, _ := r.s.buckets.Codec.Decode(c.Result.Data)
@@ -247,8 +249,8 @@ func (r *restoring) follow(name string, c *restore.Change) {
 func (r *restoring) decideBucket(name string, c *restore.Change) error {
 	c.Describe("buckets", name)
 	codec := r.s.buckets.Codec
-	now, absent := codec.Decode(c.Current.Data)
-	if absent != nil { // the bucket's current record is missing or damaged
+	now, unreadable := codec.Decode(c.Current.Data)
+	if unreadable != nil { // the bucket's current record is missing or damaged
 		return nil
 	}
 	saved, lacking := codec.Decode(c.Saved.Data)

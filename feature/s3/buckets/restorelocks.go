@@ -40,15 +40,15 @@ func (l Lock) equals(other Lock) bool {
 	return l.Mode == other.Mode && l.Legal == other.Legal && l.Until.Equal(other.Until)
 }
 
-// lockScan describes the locked versions of a bucket at the start of a restore. Its size depends
-// only on the locked versions that have parts or a long key.
+// lockScan describes the locked versions of a bucket at the start of a restore. It uses memory only
+// for locked versions that have parts or a long key.
 type lockScan struct {
 	*Bucket
 	// needed has the links that lead to locked versions, and the key prefixes of those versions'
 	// layouts.
 	needed map[string]bool
-	// stems has the leading parts of the long keys with locked versions. It is indexed by the record
-	// prefix that each key's link leads to.
+	// stems covers the long keys with locked versions. For the record prefix behind each of their
+	// links, it has the common beginning of the object keys there.
 	stems map[string]string
 }
 
@@ -198,7 +198,8 @@ func (s *lockScan) set(c *restore.Change, o Object) error {
 	return err
 }
 
-// decideHead chooses the latest version of a key, and moves the others to their records.
+// decideHead chooses the head of a key from the saved head and the currently locked versions. A
+// head that is displaced moves to a record for an earlier version.
 func (s *lockScan) decideHead(ctx context.Context, key string, c *restore.Change) error {
 	if !c.Current.Exists {
 		return nil

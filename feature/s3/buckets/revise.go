@@ -87,7 +87,7 @@ func groupByName(paths []string) map[string][]string {
 		name, rest, isFolder := strings.Cut(path, "/")
 		if isFolder {
 			groups[name] = append(groups[name], rest)
-		} else if name != "" && groups[name] == nil { // an empty name is the folder's own key
+		} else if name != "" && groups[name] == nil { // skip the empty path, which is the folder itself
 			groups[name] = []string{}
 		}
 	}

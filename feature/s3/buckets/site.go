@@ -114,8 +114,9 @@ func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 	})
 }
 
-// publish makes a name show the objects. It refuses a name that is not the bucket's and shows other
-// content. It accepts one with the same content, which an interrupted request may have created.
+// publish builds a folder of the objects, and makes it the current version of the given name. A
+// name that is up but not yet the bucket's website is refused, unless it already shows that folder,
+// as it may after an interrupted request.
 //
 // Building the folder takes time. If the name was up and is taken down meanwhile, it stays down.
 func (b *Bucket) publish(ctx context.Context, as wire.Name, errorKey string) (wire.Name, error) {
@@ -179,7 +180,8 @@ func isLost(err error) bool {
 		fault.Status(err) == http.StatusForbidden)
 }
 
-// republish makes the name show the current objects. It records a refusal for the bucket's owner.
+// republish updates the bucket's website to the current objects. If that is refused, it stores the
+// reason in Site.Problem for the bucket's owner.
 func (b *Bucket) republish(ctx context.Context) error {
 	if !b.Site.On {
 		return nil
@@ -198,7 +200,7 @@ func (b *Bucket) republish(ctx context.Context) error {
 	return refused.retry
 }
 
-// siteRefusal says why a name does not show the current objects. It is zero if it does.
+// siteRefusal says why a bucket's website could not be updated. The zero value means success.
 type siteRefusal struct {
 	problem string // for the bucket's owner
 	retry   error  // errLater or errNoRoom; nil: a retry does not help

@@ -14,15 +14,15 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// Upload is an unfinished multipart upload. Each change of a part rewrites its record, so that the
-// upload cannot end without seeing that part.
+// Upload is an unfinished multipart upload. Storing a part also rewrites the upload's record, so a
+// concurrent completion or abort cannot miss that part.
 type Upload struct {
 	ID    string    `json:"id"`
 	Key   string    `json:"key"`
 	By    string    `json:"by,omitempty"`
 	Began time.Time `json:"began"`
-	// Object has the headers of the result, the kind of checksum that the client has chosen, and the
-	// key of all private parts.
+	// Object has the headers of the future object, the kind of checksum that the client has chosen,
+	// and the encryption key of all private parts.
 	Object Object `json:"object"`
 }
 
@@ -196,7 +196,7 @@ func (b *Bucket) KeepPrivate(ctx context.Context, u Upload) (Upload, error) {
 	return b.encryptUpload(ctx, u, true)
 }
 
-// encryptUpload gives an upload a key, unless it has one by now.
+// encryptUpload gives an upload an encryption key, unless it already has one.
 func (b *Bucket) encryptUpload(ctx context.Context, u Upload, stays bool) (Upload, error) {
 	key, err := b.keyForNew(ctx, Object{StaysPrivate: true})
 	if err != nil {
@@ -245,8 +245,8 @@ func (b *Bucket) Abort(ctx context.Context, u Upload) error {
 	})
 }
 
-// Complete ends an upload, and stores some of its parts as u.Object, with that object's ETag and
-// checksum.
+// Complete ends an upload, and joins the given parts into a new object. The object's metadata, ETag
+// and checksum come from u.Object.
 func (b *Bucket) Complete(ctx context.Context, u Upload, parts []Part,
 	when Condition) (Object, error) {
 	o, files, extents := u.Object, make([]Content, len(parts)), make([]Extent, len(parts))

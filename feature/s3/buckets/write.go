@@ -59,11 +59,13 @@ func (b *Bucket) put(ctx context.Context, o Object, from Source, key contentKey,
 	return stored, err
 }
 
-// CidMeta is the metadata in which clients get the CID of an object, unless they set their own.
+// CidMeta is the metadata key that reports an object's CID to clients. A value that a client has
+// stored under this key takes precedence.
 const CidMeta = "cid"
 
-// withoutEcho removes the metadata CidMeta if a client has merely read it and sent it back, as with
-// a copy. The stored value would hide the CID of later content.
+// withoutEcho removes the metadata CidMeta if it equals the CID of o or of the replaced version, as
+// when a client sends back metadata that it has read. A stored value would hide the real CID once
+// the content changes.
 func withoutEcho(o, replaced Object) Object {
 	if own := o.Meta[CidMeta]; own != "" && (own == o.Root() || own == replaced.Root()) {
 		o.Meta = maps.Clone(o.Meta)

@@ -136,7 +136,7 @@ func createS3Key(ctx context.Context, s *cli.Session, r wire.S3KeyRequest,
 }
 
 func printS3Key(ctx context.Context, s *cli.Session, key wire.S3Key) error {
-	if key.Endpoint == "" { // without an endpoint, clients would send their data to Amazon
+	if key.Endpoint == "" { // never print an empty endpoint: clients would default to Amazon
 		s.Warn("this peer does not serve S3; set s3.listen to 127.0.0.1:9098 and restart it")
 		key.Endpoint = "http://127.0.0.1:9098"
 	}

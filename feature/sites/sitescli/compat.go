@@ -1,4 +1,4 @@
-// This file can be deleted with support for release 0.4 and earlier ones.
+// Delete this file when support for release 0.4 and earlier ends.
 
 package sitescli
 

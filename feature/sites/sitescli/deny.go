@@ -71,7 +71,7 @@ func denyAddCommand(g *cli.Globals) *cobra.Command {
 		if err := deny(args); err != nil {
 			return err
 		}
-		if content { // deny the paths first, because the CID lookups may be slow or fail
+		if content { // the paths are already denied, in case these lookups are slow or fail
 			cids, err := contentOf(ctx, s, denied)
 			return errors.Join(deny(cids), err)
 		}

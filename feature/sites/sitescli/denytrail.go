@@ -23,8 +23,8 @@ type trail struct {
 	missing bool
 }
 
-// followRule returns the trail of a canonical rule. It takes one step at a time, because a longer
-// lookup can mistake an absent block for an absent entry.
+// followRule resolves the path of a canonical rule. It resolves one component at a time, because
+// the lookup of a whole path can mistake a missing block for a missing folder entry.
 func followRule(ctx context.Context, s *cli.Session, rule string) trail {
 	t := trail{forms: []string{rule}}
 	at, steps := splitRule(rule)

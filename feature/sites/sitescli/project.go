@@ -49,8 +49,9 @@ func packageName(folder string) string {
 	return ""
 }
 
-// repositoryPath returns the name of a folder's Git repository with the folder's path in it. The
-// rest of the remote's URL differs between checkouts, and may have a password.
+// repositoryPath returns REPOSITORY/PATH for a folder in a Git checkout. It takes only the last
+// component of the remote's URL, because the rest differs between checkouts and may contain a
+// password.
 func repositoryPath(ctx context.Context, folder string) string {
 	git := func(args ...string) string {
 		command := exec.CommandContext(ctx, "git", args...)

@@ -107,8 +107,8 @@ func outlineOf(ctx context.Context, site *siteFiles, params api.AddParams) (*out
 	return o, err
 }
 
-// notePaths records the CID of each path that an adder reports. It also returns when the channel
-// ended is closed, because the adder does not always close its output.
+// notePaths records the CID of each path that an adder reports. It runs until either channel is
+// closed and added is empty, because the adder does not always close added.
 func (o *outline) notePaths(added <-chan api.AddedOutput, ended <-chan struct{}) {
 	for {
 		select {

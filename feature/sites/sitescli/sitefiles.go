@@ -28,8 +28,8 @@ type siteEntry struct {
 	entries []siteEntry
 }
 
-// siteFiles is a file or folder as publish sees it: without hidden files, and with the content of
-// symbolic links in their place.
+// siteFiles is a file or folder as publish uploads it: hidden files are omitted by default, and
+// symbolic links are replaced by their targets.
 type siteFiles struct {
 	root       siteEntry
 	withHidden bool
@@ -102,7 +102,8 @@ func (s *siteFiles) list(at string, within []string) (entries []siteEntry, err e
 	return entries, nil
 }
 
-// resolve completes an entry, or returns the reason for leaving it out.
+// resolve follows an entry's symbolic link, if any, and finds out whether the entry is a folder. It
+// returns the reason for leaving the entry out, or "".
 func (s *siteFiles) resolve(e *siteEntry, f fs.DirEntry, within []string) (string, error) {
 	if f.Type()&fs.ModeSymlink != 0 {
 		target, err := filepath.EvalSymlinks(e.path)

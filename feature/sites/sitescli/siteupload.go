@@ -32,7 +32,7 @@ const (
 var errNoBase = errors.New("the peer cannot build on an earlier version")
 
 // uploadOptions returns the options of POST /add for a version of a name. The upload's own pin
-// expires soon, because the name pins it.
+// expires soon, because the name keeps the content pinned after publication.
 func uploadOptions(name string) url.Values {
 	return url.Values{"name": {name}, "expire-in": {uploadLifetime.String()},
 		"cid-version": {"1"}, "raw-leaves": {"true"}, "recursive": {"true"}}
@@ -133,8 +133,8 @@ func sendVersion(ctx context.Context, s *cli.Session, content files.Directory, s
 	return roots[len(roots)-1].Cid.String(), nil
 }
 
-// dropUpload removes the temporary pin of an upload. It leaves a pin that lasts longer, because the
-// user has pinned the same content before.
+// dropUpload removes the temporary pin of an upload. It leaves a pin that outlasts uploadLifetime,
+// because that one comes from the user's earlier pin of the same content.
 func dropUpload(ctx context.Context, s *cli.Session, name string, change wire.NameRequest) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dropTimeout)
 	defer cancel()
