@@ -56,7 +56,7 @@ func (a API) UnpinPath(ctx context.Context, path string) (api.Pin, error) {
 // peer is added too, and takes part once it runs; the result's Error field then says why it could
 // not be reached.
 func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
-	// A change of raft's members cannot carry an audit log entry, so commit the entry with a no-op.
+	// Commit the audit log entry with a no-op, because a change of raft's membership cannot carry one.
 	consensus.Describe(ctx, "add the member %s", id)
 	if _, err := a.peer.consensus.Commit(ctx, consensus.NoOp()); err != nil {
 		return nil, err
@@ -105,9 +105,8 @@ func (a API) ID(ctx context.Context) api.ID {
 // Version returns the version of IPFS Cluster whose clients this peer supports.
 func (a API) Version() string { return version.Version.String() }
 
-// BandwidthByProtocol returns the traffic of each protocol on the private network. Calls that IPFS
-// Cluster would make over its RPC protocol are reported under that protocol, although they use
-// HTTP.
+// BandwidthByProtocol returns the traffic of each protocol on the private network. HTTP calls that
+// replace IPFS Cluster's RPC calls are reported under the name of its RPC protocol.
 func (a API) BandwidthByProtocol() api.BandwidthByProtocol {
 	all := make(api.BandwidthByProtocol)
 	traffic := a.peer.bandwidth.GetBandwidthByProtocol()

@@ -19,8 +19,8 @@ func (p *Peer) AtOneMoment(ctx context.Context, f func(ctx context.Context) erro
 }
 
 // Backup returns a function that writes the pinset and the other replicated values as a backup
-// file. The file shows the state when that function is called, or the state fixed by AtOneMoment if
-// ctx comes from there. Backup fails at once if this peer cannot read the state.
+// file. The file has the state as of the call of that function. If ctx comes from AtOneMoment, it
+// has the state of that moment instead. Backup fails at once if this peer cannot read the state.
 func (p *Peer) Backup(ctx context.Context) (write func(io.Writer) error, err error) {
 	if _, err := p.consensus.Pins(ctx); err != nil {
 		return nil, err
@@ -54,8 +54,9 @@ func (p *Peer) savedState(ctx context.Context, proof []byte) backup.Source {
 	}
 }
 
-// These labels are the "place" argument of seal.Sealer.Seal, so data sealed for one purpose cannot
-// be opened for another. One is for a backup's confidential values, and one for their key.
+// These labels are passed to seal.Sealer.Seal, so that data sealed for one purpose cannot be opened
+// for another. savedPlace is for a backup's confidential values, and savedKeyPlace for the key that
+// encrypts them.
 const (
 	savedPlace    = "backup value"
 	savedKeyPlace = "backup key"

@@ -10,8 +10,9 @@ import (
 func (p *Peer) capacity(ctx context.Context) members.Capacity {
 	s := members.Capacity{Queue: p.reconciler.Queued(), Stuck: p.reconciler.AnyStuck(),
 		Fetching: p.isFetching(p.ID()), Tags: p.tags(), Edge: p.opts.Edge}
-	// Unwanted blocks first belong to a surplus pin, are then unpinned, and are finally measured as
-	// garbage. Reading the three figures in that order misses no block that moves on meanwhile.
+	// An unwanted block passes through three stages: in a surplus pin, unpinned but not yet measured,
+	// and measured as garbage. Read them in that order, so that a block is not missed when it
+	// advances.
 	s.Unmeasured = max(p.reconciler.SurplusFor(), p.keeper.Unmeasured())
 	garbage := p.keeper.Garbage()
 	repo, err := p.connector.RepoStat(ctx)

@@ -74,8 +74,8 @@ func (a API) Peers(ctx context.Context, f func(api.ID) error) error {
 
 // RepoGC collects garbage on the nodes of all members.
 func (a API) RepoGC(ctx context.Context) (api.GlobalRepoGC, error) {
-	// done tells the resources that all members have collected garbage. If Collecting fails, the
-	// collection still runs, and the error is logged.
+	// Calling done tells the resources, such as buckets, that all members have collected garbage. If
+	// Collecting fails, the collection still runs, and the error is logged.
 	done, recordErr := a.peer.pinset.Collecting(ctx)
 	answers, err := askAll(ctx, a.peer, a.peer.questions.collect, struct{}{})
 	complete := err == nil
@@ -139,8 +139,8 @@ func (a API) RecoverAll(ctx context.Context, f func(api.GlobalPinInfo) error) er
 	return cmp.Or(err, ctx.Err())
 }
 
-// RepoGCLocal collects garbage on this peer's node. It includes everything that was unpinned before
-// the call on any peer.
+// RepoGCLocal collects garbage on this peer's node. The collection covers every unpin that any peer
+// has acknowledged before the call.
 func (a API) RepoGCLocal(ctx context.Context) (api.RepoGC, error) {
 	p := a.peer
 	if err := p.DropUnwanted(ctx); err != nil {

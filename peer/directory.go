@@ -18,7 +18,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
-// AnnounceGateway makes a public node announce the gateway's address too. addr may be nil.
+// AnnounceGateway adds the gateway's address to the addresses that the node announces in the public
+// network. A nil addr removes it.
 func (p *Peer) AnnounceGateway(addr ma.Multiaddr) { ipfs.AnnounceGateway(p.node, addr) }
 
 // Directory answers routing queries from outside the cluster: which nodes have a block, and where
@@ -28,9 +29,9 @@ type Directory struct{ p *Peer }
 // Directory returns the cluster's Directory, which answers routing queries.
 func (p *Peer) Directory() Directory { return Directory{p} }
 
-// Holders returns the nodes of the live members that have a block, or none for the root of a
-// private object. The object's inner blocks look like public ones, but only the root reveals their
-// CIDs.
+// Holders returns the nodes of the live members that have a block. It returns none for the root of
+// a private object. The object's other blocks are not hidden, but their CIDs can be learned only
+// from the root.
 func (d Directory) Holders(ctx context.Context, c cid.Cid) ([]peer.ID, error) {
 	members, err := ipfs.Members(d.p.node)
 	if err != nil {
@@ -49,7 +50,7 @@ func (d Directory) Holders(ctx context.Context, c cid.Cid) ([]peer.ID, error) {
 }
 
 // isPrivate reports whether a block is the root of a pin whose claims are all private. Blocks are
-// stored by hash, so it checks both CIDs that a private object with that hash can have.
+// stored by hash, so it checks the hash both as a raw CID and as a dag-pb CID.
 func (d Directory) isPrivate(ctx context.Context, c cid.Cid) (bool, error) {
 	var claims []pinset.Claim
 	for _, codec := range []uint64{cid.Raw, cid.DagProtobuf} {

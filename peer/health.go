@@ -119,7 +119,7 @@ func (p *Peer) IsSpare(ctx context.Context) (bool, error) {
 }
 
 // Caution returns a warning that names the new members still lacking a vote or their pins, or "".
-// No other disk may be replaced until it is empty. Caution asks no other peer.
+// While there is a warning, no further disk may be replaced. Caution asks no other peer.
 func (p *Peer) Caution(ctx context.Context) string {
 	names, err := p.members.MemberNames(ctx)
 	if err != nil {
@@ -145,8 +145,8 @@ func (p *Peer) Caution(ctx context.Context) string {
 		votes := slices.Contains(voters, id)
 		switch {
 		case votes && len(voters) > 3 && len(voters)%2 == 0 && !p.members.Alive(id):
-			// An even number of voters with a silent one suggests that the silent voter was replaced, but
-			// has not been removed.
+			// If the number of voters is even, a silent voter has probably been replaced, but not yet
+			// removed.
 			why = append(why, name+" does not answer")
 		case !votes && !slices.Contains(spares, id):
 			why = append(why, name+" has no vote yet")

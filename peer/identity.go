@@ -19,9 +19,10 @@ import (
 
 // A peer whose consensus data is damaged may have forgotten its vote, or log entries that it has
 // acknowledged. It must not take part as the same member again: its vote could elect a leader that
-// lacks these entries. A peer that has applied entries that the cluster has lost cannot undo them,
-// so it must not take part either. Both ask the other members to remove them, and join under a new
-// identity. Until the removal is committed they keep their data, which may be the last copy.
+// lacks these entries. The same holds for a peer that has applied entries that the cluster has
+// since lost, because it cannot undo them. Both kinds of peer ask the other members to remove them,
+// and join under a new identity. Until the removal is committed they keep their data, which may be
+// the last copy.
 //
 // The other members need a majority for the removal, and have none if most disks are copies. A peer
 // whose data is intact then opens as restored: it reads its data, but does not join the cluster.
@@ -190,6 +191,6 @@ func Recover(root string, logger *slog.Logger) (id peer.ID, err error) {
 	if err := consensus.Recover(dir.Cluster(), identity.ID, logger); err != nil {
 		return identity.ID, err
 	}
-	// Mark the disk as an original, even if it is a copy: no member with newer log entries is left.
+	// Even a copied disk now counts as the original, because no member with newer log entries is left.
 	return identity.ID, dir.MarkOriginal()
 }

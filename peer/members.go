@@ -56,7 +56,7 @@ func (p *Peer) openMembers(context.Context) error {
 	p.host.SetCheck(p.members.Admits)
 	p.secrets.Join(p.consensus, p.members)
 	p.secrets.Network.SetMemberCheck(func(id peer.ID) bool {
-		// Outside a cluster Peers fails, and no peer may connect with an earlier secret.
+		// Only members may connect with an earlier secret. Outside a cluster Peers fails, so none may.
 		members, _ := p.consensus.Peers(context.Background())
 		return slices.Contains(members, id)
 	})

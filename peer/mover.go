@@ -22,7 +22,7 @@ const rebalancePath = "/node/rebalance"
 type rebalanceLine struct {
 	Transfer *wire.Move `json:"transfer,omitempty"`
 	Error    string     `json:"error,omitempty"`
-	// Status is the HTTP status that belongs to Error.
+	// Status is the HTTP status code of the failure, if Error is set.
 	Status int `json:"status,omitempty"`
 }
 

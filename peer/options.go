@@ -36,8 +36,7 @@ type Options struct {
 	// Expect is the number of first members of a new cluster. 0 means one for each address of
 	// Discovery. With members.NeverFound, the peer only joins an existing cluster.
 	Expect int
-	// Record is an external record that decides the first members. If it is nil, the peers vote on
-	// them.
+	// Record is external storage that decides the first members. If it is nil, the peers vote instead.
 	Record *genesis.Record
 
 	// Tuning has the initial values of the options that Peer.Tune can change later.
@@ -85,9 +84,8 @@ type Options struct {
 
 	// Observe receives durations and sizes of commits and disk writes.
 	Observe consensus.Observers
-	// NoteFailure receives the errors of block writes and of IPNS before they are returned into kubo's
-	// code, which would lose their type. It gets the request's context, and must return the error. It
-	// may be nil.
+	// NoteFailure is called with each error of a block write or of IPNS, before kubo's code loses the
+	// error's type. It gets the request's context, and must return the error. It may be nil.
 	NoteFailure func(context.Context, error) error
 	// FilesReached lets tests abort a change to the files at one of its steps, see files.Options.
 	FilesReached func(context.Context, files.Step) error

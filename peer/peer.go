@@ -41,7 +41,7 @@ import (
 type Peer struct {
 	opts   Options
 	logger *slog.Logger
-	// requests is the logger of the component logging.Requests. Package holdings logs to it.
+	// requests is the logger for messages about requests (logging.Requests). Package holdings uses it.
 	requests *slog.Logger
 	started  time.Time
 
@@ -102,11 +102,11 @@ type closer struct {
 }
 
 // Serve finds the other peers, founds or rejoins the cluster and follows its pinset until ctx ends.
-// It does this work with the operator's rights, and fails if the configuration makes it impossible.
-// The peer keeps serving other peers until Close.
+// It runs with the operator's rights, and fails if the configuration prevents this work. The peer
+// keeps serving other peers until Close.
 //
 // After consensus.ErrForeign or members.ErrReadmitted, close the peer and open it again. After
-// ErrReplaced, call Succeed in between.
+// ErrReplaced, close it, call Succeed, and open it again.
 func (p *Peer) Serve(ctx context.Context) error {
 	ctx = consensus.AsOperator(ctx)
 	if p.restored {

@@ -81,7 +81,7 @@ func (p *Peer) publicVitals() *wire.PublicVitals {
 	return &v
 }
 
-// publicHolders lists the holders of a pin, or none unless it has a public claim.
+// publicHolders lists the holders of a pin. It returns none if the pin has no public claim.
 func (p *Peer) publicHolders(ctx context.Context, c cid.Cid) ([]peer.ID, error) {
 	entry, err := p.consensus.Local().Entry(ctx, api.NewCid(c))
 	if err != nil || !slices.ContainsFunc(entry.Claims, isPublic) {

@@ -17,8 +17,8 @@ import (
 )
 
 // removals lists the members whose removal this peer is checking. A peer adds a member to its own
-// list before it reads the other peers' lists. Of two concurrent removals, at least one thus sees
-// the other, and does not count on the other member's copies.
+// list before it reads the other peers' lists. If two members are removed concurrently, at least
+// one check thus sees both removals, and relies on the copies of neither member.
 type removals struct {
 	running   *link.Question[struct{}, []peer.ID]
 	withFiles *link.Question[struct{}, bool]
@@ -37,8 +37,8 @@ func (p *Peer) openRemovals(context.Context) error {
 	return nil
 }
 
-// removalTime is how long a peer keeps failing its health checks after Tuning.DrainDelay, while it
-// waits for its removal. If it is still a member then, the checks pass again.
+// removalTime is how long a drained peer waits for its removal once Tuning.DrainDelay has passed.
+// Its health checks fail meanwhile, and pass again if it is still a member afterwards.
 const removalTime = 30 * time.Second
 
 // withdraw fails this peer's health checks, and returns how long load balancers need to notice.

@@ -112,8 +112,8 @@ func (p *Peer) adoptingCopies() duty.Duty {
 		Do: func(ctx context.Context) (more bool, err error) { return false, p.adoptCopies(ctx) }}
 }
 
-// adoptCopies updates the cluster's default number of copies if the members' settings have changed
-// it, and logs the outcome.
+// adoptCopies applies a change of the number of copies in the members' settings to the cluster's
+// default. It logs whether the change was adopted or overruled.
 func (p *Peer) adoptCopies(ctx context.Context) error {
 	outcome, err := p.pinset.Policy().Adopt(consensus.AsOperator(ctx), p.members.CommonSetting)
 	if err != nil {

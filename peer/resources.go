@@ -25,8 +25,9 @@ func (p *Peer) registerResources(context.Context) error {
 	return p.pinset.Register(privateKeys{p.keys})
 }
 
-// HandOver gives all resources of an account to another one, and returns their number by kind. The
-// operator's account is "". The account that ctx acts for must have no quota.
+// HandOver gives all resources of an account to another one, and returns the number of resources of
+// each kind. The operator's account is "". The caller's account, taken from ctx, must have no
+// quota.
 func (p *Peer) HandOver(ctx context.Context, from string,
 	to consensus.Owner) (map[string]int, error) {
 	counts := make(map[string]int)

@@ -32,7 +32,7 @@ type split struct {
 	refusedSince time.Time
 }
 
-// refusalGrace is how long neighbours must refuse this peer's secret before it reports them. A
+// refusalGrace is how long this peer waits before it reports neighbours that refuse its secret. A
 // neighbour that is only starting or stopping is thus not reported.
 const refusalGrace = 5 * time.Second
 

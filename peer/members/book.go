@@ -52,8 +52,8 @@ type member struct {
 	// Capability identifies the peer's release, and Upgraded is when it first ran that release.
 	Capability capability.Number `json:"capability,omitempty"`
 	Upgraded   time.Time         `json:"upgraded,omitzero"`
-	// Privacy is always true. Peers of release 0.4 treat a record as one of an older release unless it
-	// has both Privacy and Copies.
+	// Privacy is always true. Release 0.4 assumes that a record without Privacy or without Copies is
+	// from an older release.
 	Privacy bool `json:"privacy,omitempty"`
 	// Node is the ID of the peer's IPFS node. Releases before 0.5 omit it.
 	Node peer.ID `json:"node,omitempty"`

@@ -9,11 +9,12 @@ import (
 )
 
 // Now returns the time by which pins, credentials and names expire: the median of the members'
-// clocks, or the earlier of two. One wrong clock therefore expires nothing early.
+// clocks, or the earlier clock if there are only two. One wrong clock therefore expires nothing
+// early.
 //
 // A member's clock is the time in its latest greeting plus the time that has passed here since.
-// That interval is measured on the monotonic clock, so a greeting is used as long as its sender is
-// a member. A peer that is alone, or has not been greeted since its start, has only its own clock.
+// That interval is measured on the monotonic clock, so even an old greeting stays usable. A peer
+// that is alone, or has not been greeted since its start, has only its own clock.
 func (p *Membership) Now() time.Time {
 	now := time.Now()
 	clocks := []time.Time{now}

@@ -37,8 +37,9 @@ func (p *Membership) replyToRejected(id peer.ID, reason error) (Hello, error) {
 		Node: p.o.Node.Identity, HasState: true, Time: time.Now()}, nil
 }
 
-// capabilityOf returns the capability of the process that has sent the given Life. Releases up to
-// 0.4 omit the capability from a Life, so theirs is unknown until the process has sent a greeting.
+// capabilityOf returns the capability of the process that has sent the given Life. A process of
+// release 0.4 or earlier omits it from its Life, so known is false until that process has sent a
+// greeting.
 func (c contact) capabilityOf(life Life) (_ capability.Number, known bool) {
 	switch {
 	case life.Capability != capability.Unknown:

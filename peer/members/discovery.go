@@ -114,7 +114,8 @@ func (p *Membership) awaitNextDiscovery(ctx context.Context) bool {
 }
 
 // watchAddr identifies the peer at an address, and does so again whenever the connection is lost,
-// because addresses are reused. It returns ErrTwin if an earlier twin of this peer is there.
+// because addresses are reused. It returns ErrTwin if the address has a twin of this peer that
+// started first.
 func (p *Membership) watchAddr(ctx context.Context, addr string) error {
 	for last := (handshake{}); last.id != p.o.Host.ID(); {
 		if last.id == "" || last.err != nil || !p.Connected(last.id) {
@@ -224,7 +225,8 @@ func (p *Membership) whyUnreachable(id peer.ID, c contact) error {
 	return c.failure
 }
 
-// triedAll reports whether each address is this peer's own, has failed, or has sent a greeting.
+// triedAll reports whether every neighbour has sent a greeting, has an error, or is this peer
+// itself.
 func triedAll(self peer.ID, all []neighbour) bool {
 	return !slices.ContainsFunc(all, func(n neighbour) bool {
 		return n.id != self && n.err == nil && n.hello.Node == ""

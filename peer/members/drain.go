@@ -24,7 +24,7 @@ type departure struct {
 	Heir peer.ID `json:"heir,omitempty"`
 }
 
-// departures returns the table of departures, by the IDs of members.
+// departures returns the table that marks the members that give up their pins, keyed by member ID.
 func (p *Membership) departures() records.Table[departure] {
 	return departuresIn(p.o.Consensus)
 }
@@ -75,9 +75,9 @@ func (p *Membership) recordHeir(ctx context.Context, id, heir peer.ID) error {
 	return nil
 }
 
-// ForgetDeparted deletes the departures of former members, so that a peer is not draining when it
-// is added again. The parameter listed has the peers that pins still name as holders. A departure
-// with an heir is kept while its peer is among them.
+// ForgetDeparted deletes the departure marks of former members, so that a peer is not draining when
+// it is added again. It keeps a mark that names an heir while the former member is in listed, the
+// peers that pins still name as holders.
 func (p *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error {
 	table := p.departures()
 	all, err := table.All(consensus.WithStale(ctx))

@@ -23,9 +23,10 @@ const (
 	// that peer. A random delay of up to greetJitter keeps both from greeting at the same moment.
 	greetInterval = 1500 * time.Millisecond
 	greetJitter   = 500 * time.Millisecond
-	// refreshInterval is the longest pause between two greetings that this peer itself begins with a
-	// peer. Replying is not enough, because a twin learns of its refusal only from a reply. It is also
-	// the pause between dials to a node that is connected or has long been unreachable.
+	// refreshInterval is how often, at least, this peer begins an exchange of greetings with each
+	// peer. Only replying is not enough: if this peer is a refused twin, it learns so only from a
+	// reply. The interval also separates dials to a node that is connected or has long been
+	// unreachable.
 	refreshInterval = 15 * time.Second
 	// retryInterval is the pause after a failed dial, handshake or greeting.
 	retryInterval = 500 * time.Millisecond
@@ -199,8 +200,8 @@ func newDialer() *dialer {
 	return d
 }
 
-// start runs the function dial in the background, and reports whether it did. It does not while
-// another dial is running, or if it has dialled the same target within the given interval.
+// start runs the function dial in the background, and reports whether it did. It skips the dial
+// while another one is running, or if the same target was dialled within the interval.
 func (d *dialer) start(target string, interval time.Duration, dial func()) bool {
 	if target == d.target && time.Since(d.started) < interval {
 		return false

@@ -15,9 +15,9 @@ import (
 // errWaiting reports a peer that is not in a cluster yet.
 var errWaiting = fmt.Errorf("%w yet", consensus.ErrNotMember)
 
-// founders chooses the first members of a new cluster among this peer and its neighbours, sorted.
-// It fails with the reason for waiting while too few peers have greeted, or if one of them has
-// cluster data. The error is link.ErrSecretDiffers if no neighbour accepts the secret.
+// founders returns the sorted first members of a new cluster, chosen among this peer and its
+// neighbours. While too few neighbours have greeted, or one has cluster data, the error says why
+// this peer waits. The error is link.ErrSecretDiffers if no neighbour accepts the secret.
 func (o Options) founders(all []neighbour) ([]peer.ID, error) {
 	self := o.Host.ID()
 	ids := []peer.ID{self}
@@ -31,7 +31,7 @@ func (o Options) founders(all []neighbour) ([]peer.ID, error) {
 		switch {
 		case n.id == self:
 			countIsCertain = true
-		// A neighbour of an incompatible release may already have a cluster, so found none.
+		// Do not found a cluster, because a neighbour of an incompatible release may already have one.
 		case errors.Is(n.err, errRelease):
 			return nil, fmt.Errorf("%w: %w", errWaiting, n.err)
 		case n.hello.Node == "":

@@ -21,8 +21,9 @@ const (
 	// secretGrace is how long all responding neighbours must refuse the secret before a peer without a
 	// cluster gives up. A neighbour that is only starting or stopping thus causes no failure.
 	secretGrace = 3 * time.Second
-	// agreeInterval is the pause between two attempts to agree on the first members. It is longer if a
-	// genesis.Record decides, because reading that may be a call to a cloud service.
+	// agreeInterval is the pause between two attempts to agree on the first members. With
+	// Options.Record the longer agreeIntervalRecord applies, because each attempt may call a cloud
+	// service.
 	agreeInterval       = 50 * time.Millisecond
 	agreeIntervalRecord = time.Second
 )
@@ -115,8 +116,8 @@ func (p *Membership) agreeByRecord(ctx context.Context) (genesis.Set, error) {
 	return set, p.beforeFounding(ctx)
 }
 
-// proposeFounders returns this peer's proposal for the first members. Only the first member with
-// the lowest ID proposes; the other peers get an error that names it.
+// proposeFounders returns this peer's proposal for the first members. Of those members, only the
+// one with the lowest ID proposes. On any other peer, the error names the proposer.
 func (p *Membership) proposeFounders() (genesis.Set, error) {
 	all, complete := p.neighbours()
 	if !complete {

@@ -113,17 +113,16 @@ func (p *Membership) setExclusion(why error) {
 	if errors.Is(why, ErrRemoved) && !p.isRemoved() {
 		p.o.Logger.Error("waiting for an operator to add this peer again", "error", why)
 	}
-	// Store the reason before calling Waiting. Otherwise foundOrWait could miss it, and overwrite it
-	// in Waiting with its own reason.
+	// Store the exclusion before calling Waiting. Otherwise a concurrent foundOrWait could miss the
+	// exclusion, and overwrite it by passing another reason to Waiting.
 	p.exclusion.Store(&why)
 	if why != nil || p.o.Consensus.HasState() {
 		p.o.Waiting(why)
 	}
 }
 
-// reportWaiting passes the reason why this peer founds no cluster to Options.Waiting. If an
-// existing cluster refuses this peer, it passes the refusal instead, because the operator must act
-// on it.
+// reportWaiting tells Options.Waiting why this peer cannot found a cluster yet. A refusal by an
+// existing cluster takes precedence over that reason, because the operator must act on it.
 func (p *Membership) reportWaiting(why error) {
 	if why != nil {
 		why = cmp.Or(*p.exclusion.Load(), why)
@@ -132,8 +131,8 @@ func (p *Membership) reportWaiting(why error) {
 }
 
 // clusterToJoin returns the peer that this peer should ask for admission, or "". The parameter
-// known has the members of this peer's last cluster. Greetings older than the time joined are
-// ignored.
+// known has the members of this peer's last cluster. Greetings from before joined, the time of its
+// last admission, are ignored.
 func (p *Membership) clusterToJoin(known []peer.ID, joined time.Time) peer.ID {
 	self := p.o.Host.ID()
 	if all, _ := p.neighbours(); len(known) == 0 && !triedAll(self, all) {
@@ -153,8 +152,8 @@ func (p *Membership) clusterToJoin(known []peer.ID, joined time.Time) peer.ID {
 	return largestCluster(known, candidates)
 }
 
-// largestCluster returns a peer of the largest cluster that has a leader, or "". It ignores
-// clusters that have none of the known members.
+// largestCluster returns a peer of the largest cluster that has a leader, or "". If known lists any
+// members, the cluster must include one of them.
 func largestCluster(known []peer.ID, greetings map[peer.ID]Hello) (best peer.ID) {
 	for id, hello := range greetings {
 		if hello.HasLeader && sameCluster(known, hello.Members) &&

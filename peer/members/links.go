@@ -16,15 +16,16 @@ import (
 
 // links connect this peer's embedded node with those of the other peers.
 //
-// The first greeting from a process closes earlier connections to its node, for two reasons. First,
-// QUIC detects a dead process only after half a minute, and bitswap would lose its only reply on
-// the old connection. Second, bitswap asks only selected nodes for rare blocks, such as those in
-// its peering list. It does not select a node that was connected before it was added to that list.
+// When a new process first greets, this peer closes its old connections to that process's node, for
+// two reasons. First, QUIC detects a dead process only after half a minute, and bitswap would send
+// its only reply over the dead connection. Second, bitswap asks only selected nodes for rare
+// blocks, such as those in its peering list, and ignores a node that connected before it was
+// listed.
 //
 // Only peers with the cluster secret can greet, and a greeting names their node. These nodes may
-// therefore use the cluster's own block exchange, see package exchange. Between nodes that cannot
-// reach each other it uses the private network. An operator's removal bans a node, because a
-// removed peer still knows the secret.
+// therefore use the cluster's own block exchange, see package exchange. The exchange uses the
+// private network between nodes that cannot reach each other. The node of a removed peer is banned,
+// because that peer still knows the secret.
 type links struct {
 	node   *core.IpfsNode
 	blocks *exchange.Exchange
@@ -33,7 +34,7 @@ type links struct {
 	// processes has the name of the process that last ran each node, by node ID.
 	processes map[peer.ID]string
 	banned    map[peer.ID]bool // nodes of removed peers
-	// failingSince has the time of the first of consecutive failures to connect to a node, by node ID.
+	// failingSince maps a node's ID to the time since which all connection attempts have failed.
 	failingSince map[peer.ID]time.Time
 }
 

@@ -45,8 +45,8 @@ type Options struct {
 	// Stays keeps this peer in its own empty cluster when it finds another cluster, see ErrJoinsOther.
 	Stays bool
 
-	// Host is the host of the private network. It also talks to twins, so it carries only the calls of
-	// service.go, such as greetings.
+	// Host is the libp2p host of the private network. Even refused twins can use its connections, so
+	// it carries only the calls of service.go, such as greetings.
 	Host host.Host
 	// Admitted wraps Host, and uses only the connections that [Membership.Admits] accepts.
 	Admitted  host.Host
@@ -57,11 +57,9 @@ type Options struct {
 	Dir       string // the directory of the consensus data
 
 	Ballot *genesis.Ballot // this peer's vote for the first members
-	// Record is an external record that decides the first members. If it is nil, the peers vote on
-	// them.
+	// Record is external storage that decides the first members. If it is nil, the peers vote instead.
 	Record *genesis.Record
-	// Damaged lists the directories with damaged or foreign consensus data that this peer has set
-	// aside.
+	// Damaged lists the directories in which this peer has set aside unusable consensus data.
 	Damaged func() ([]string, error)
 	// FoundingReached, unless nil, is called before this peer founds a cluster.
 	FoundingReached func(context.Context) error
@@ -88,8 +86,8 @@ type Membership struct {
 
 	split     atomic.Pointer[split]
 	exclusion atomic.Pointer[error] // why a cluster does not admit this peer; see stayMember
-	// proposed is set from when this peer proposes the first members until finishNewCluster has
-	// succeeded, or this peer asks to join an existing cluster.
+	// proposed is set when this peer proposes the first members. It is cleared when finishNewCluster
+	// succeeds, or when this peer asks to join an existing cluster.
 	proposed atomic.Bool
 	// recorded is set once Recorded has found this peer's record in the address book.
 	recorded atomic.Bool

@@ -11,8 +11,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// LastKnown describes a member from its latest greeting. If there was none since this peer started,
-// it returns only the name.
+// LastKnown describes a member from its latest greeting. If the member has not greeted since this
+// peer started, only the name is set.
 func (p *Membership) LastKnown(ctx context.Context, id peer.ID) api.PinInfoShort {
 	c := p.contacts.get(id)
 	if !c.known() {

@@ -44,8 +44,9 @@ func (p *Membership) banRemovedNodes(book map[peer.ID]member) {
 	}
 }
 
-// nodeOwners returns the record that owns each known node. A peer that returns under a new ID keeps
-// its node, so a record that is not removed takes precedence.
+// nodeOwners maps each known node to the record of the peer that runs it. A peer that returns under
+// a new ID keeps its node, so two records may name one node. A record that is not marked as removed
+// then wins.
 func (p *Membership) nodeOwners(book map[peer.ID]member) map[peer.ID]member {
 	owners := make(map[peer.ID]member)
 	for id, record := range book {

@@ -52,9 +52,9 @@ type OutageLog struct {
 	unsaved bool
 }
 
-// OpenOutageLog reads the log from a file, which may be absent. If the file was last modified at
-// least OutageGrace ago, it adds the time since then as an outage of this peer, whose ID is self.
-// It writes nothing, so a peer also starts on a full disk.
+// OpenOutageLog reads the log from a file, which may be absent. The time since the file's last
+// modification is added as an outage of this peer (self), if it is at least OutageGrace. It writes
+// nothing, so a peer also starts on a full disk.
 func OpenOutageLog(path, self string, now time.Time) (*OutageLog, error) {
 	l := &OutageLog{path: path, since: make(map[string]time.Time), touched: now}
 	info, err := os.Stat(path)

@@ -20,7 +20,8 @@ import (
 type Capacity struct {
 	Room  uint64 // bytes of blocks that the member could still store
 	Queue int    // number of pins that wait to be fetched
-	// Size is the member's space for blocks, and Used the part that its pins and the files need.
+	// Size is the member's space for blocks. Used is the part that is taken by its pins and by the
+	// tree of "ipfs files".
 	Size, Used uint64
 	// Stuck is set if some of the member's pins do not fit on its disk.
 	Stuck bool

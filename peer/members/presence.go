@@ -24,8 +24,8 @@ const (
 
 var errSilent = errors.New("it is connected, but has not answered for some seconds")
 
-// Alive reports whether a member is connected and has greeted recently, or is this peer. All code
-// that chooses among members, or waits for one, must use it.
+// Alive reports whether a member is connected and has greeted recently, or is this peer. Code that
+// chooses a member, or waits for one, must check Alive and not just the connection.
 func (p *Membership) Alive(id peer.ID) bool { return p.presence(id) == placement.Alive }
 
 // ForCalls returns the host for requests to members. It refuses streams to a member that is

@@ -45,8 +45,9 @@ func processBehind(ctx context.Context, h host.Host, conn network.Conn) (livePro
 	return liveProcess{life.Process, life.startTime(), ipOf(conn.RemoteMultiaddr()), conn}, nil
 }
 
-// processAt returns the process that answers at the addresses of a peer. A libp2p host dials
-// neither its own ID nor a connected one, so a temporary host with a random ID makes the call.
+// processAt returns the process that answers at the addresses of a peer. It calls from a temporary
+// host with a random ID, because a libp2p host never dials its own ID, or an ID that it is already
+// connected to.
 func (p *Membership) processAt(ctx context.Context, at peer.AddrInfo) (liveProcess, error) {
 	caller, err := link.OpenCaller(libp2p.RandomIdentity, p.o.Secrets)
 	if err != nil {

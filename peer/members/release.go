@@ -16,9 +16,10 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// A peer is rejected if its release is older than the previous one, or older than a finished
-// upgrade. Its greetings and its requests to join fail, and it can open no other stream. Both sides
-// keep running, so the rejected peer takes part again as soon as it is upgraded.
+// A peer is rejected if its release is older than the previous one, or if the cluster has finished
+// its upgrade to a newer release. Its greetings and its requests to join fail, and it can open no
+// other stream. Both sides keep running, so the rejected peer takes part again as soon as it is
+// upgraded.
 
 // releasePoll is the pause between two attempts to learn the release behind a new connection.
 const releasePoll = 50 * time.Millisecond
@@ -47,8 +48,8 @@ func (p *Membership) checkRelease(ctx context.Context, name string, n capability
 // checkGreeting returns errRelease for the greeting of a rejected peer, and records the rejection.
 func (p *Membership) checkGreeting(ctx context.Context, id peer.ID, hello Hello) error {
 	n := hello.capability()
-	// A peer of the previous release may greet if it is not a member. This peer can then leave an
-	// empty cluster, and join the cluster of that peer.
+	// Accept the greeting of a non-member that runs the previous release. If this peer's own cluster
+	// is empty, it can then leave it and join the sender's cluster.
 	if n >= capability.Current || n >= capability.Previous && !p.o.Consensus.IsMember(id) {
 		return nil
 	}

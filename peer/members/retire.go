@@ -17,7 +17,8 @@ import (
 )
 
 // onRetire replaces the calling member with its successor, which is the same disk under a new ID
-// and gets the caller's pins. It is idempotent. It refuses a copy whose original is running.
+// and gets the caller's pins. It is idempotent. It refuses the request if another process is
+// running with the caller's ID.
 func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 	in RetireRequest) (Refusal, error) {
 	if refusal := p.refuseIfRunning(caller); refusal.Refused != "" {

@@ -15,8 +15,8 @@ import (
 )
 
 // This file defines the calls between peers. They are a protocol between releases: add fields, but
-// change none. Even the rare calls use package kept, because the HTTP calls of package link serve
-// only members, and a peer that asks to join is not a member yet.
+// change none. All of them use the streams of package kept. The HTTP calls of package link would
+// not do: they serve only members, and a peer that asks to join is not a member yet.
 
 const serviceProtocol = "/underlay/peer/2"
 
@@ -96,8 +96,8 @@ type JoinRequest struct {
 type Refusal struct {
 	// Refused is the reason for the refusal, or empty if the request is accepted.
 	Refused string
-	// Twin is set if the caller is refused as a copy of another peer. In any other refusal, an
-	// operator has removed the caller.
+	// Twin is set if the caller is refused as a copy of another peer. A refusal without Twin means
+	// that an operator has removed the caller.
 	Twin bool
 }
 

@@ -15,10 +15,11 @@ import (
 
 // This file has all rules about twins. A twin has the ID of a running peer, and would vote in that
 // peer's name. Of several live processes with one ID, members accept only the one that started
-// first. If that one runs on the copied directory, it still wins, because it has voted since.
+// first. That process wins even if it runs on the copy of the directory, because it has voted since
+// the copy was made.
 //
 // A process counts as live only if it answers on its own connection, so a restart is never taken
-// for a twin. A reply to its greeting tells the later process to stop.
+// for a twin. The process that started later is told to stop in the reply to its greeting.
 
 // recordedAddrTimeout bounds the search for a twin at a member's recorded address. It is short,
 // because nobody may answer there after the member has moved.
@@ -133,9 +134,9 @@ func (p *Membership) startedFirst(conn network.Conn, addrs []ma.Multiaddr) bool 
 	return true
 }
 
-// earlierTwin checks whether the named process, which has sent a greeting, has a twin that started
-// earlier. If so, it returns the notice that tells the named process to stop. It also closes the
-// connections to dead processes and to other late-starting twins with that peer ID.
+// earlierTwin returns a notice to stop if the sender of a greeting has a twin that started earlier,
+// and otherwise nil. name is the sender's process name. It also closes the connections to the
+// peer's dead processes, and to its later twins other than the sender.
 func (p *Membership) earlierTwin(id peer.ID, name string) *Twin {
 	if p.contacts.get(id).Process == name || len(p.o.Host.Network().ConnsToPeer(id)) < 2 {
 		return nil
@@ -167,8 +168,9 @@ func (p *Membership) earlierTwin(id peer.ID, name string) *Twin {
 }
 
 // checkReplyForTwins returns errLaterTwin if the reply to a greeting is from a twin that started
-// later than its original. It returns ErrTwin if the reply tells this peer to stop. That demand is
-// rejected if the other peer's admitted process answers, and is not the sender of the reply.
+// later than its original. It returns ErrTwin if the reply tells this peer to stop. Only the other
+// peer's admitted process may demand that: if Options.Admitted reaches a different process, the
+// error is errLaterTwin.
 func (p *Membership) checkReplyForTwins(ctx context.Context, id peer.ID, reply Hello) error {
 	if p.earlierTwin(id, reply.Process) != nil {
 		return errLaterTwin
@@ -201,8 +203,8 @@ func (p *Membership) checkOwnAddr(ctx context.Context, addr string, target peer.
 }
 
 // refuseIfRunning refuses a RetireRequest if a process with the caller's ID is running, because the
-// request must then be from a copy of that member. The calling process serves no calls, so it is
-// never mistaken for the running member.
+// request must then be from a copy of that member. The caller itself does not count as running,
+// because it serves no calls.
 func (p *Membership) refuseIfRunning(caller peer.ID) Refusal {
 	alive, _ := p.liveProcesses(caller)
 	if len(alive) == 0 {
@@ -215,9 +217,9 @@ func (p *Membership) refuseIfRunning(caller peer.ID) Refusal {
 
 // refuseIfNodeIsTaken refuses a peer that asks to join while a member has the same node ID.
 //
-// If the caller has cluster data, the member is a copy of the caller that has replaced it under a
-// new peer ID. The caller's data is outdated, so it is refused even while the copy is stopped. If
-// the caller has no cluster data, it has merely lost it, and is refused only while the member runs.
+// A caller with cluster data has been replaced by a copy of its disk, which is now that member. The
+// caller's data is outdated, so it is refused even while the member is stopped. A caller without
+// cluster data has merely lost that data, and is refused only while the member runs.
 func (p *Membership) refuseIfNodeIsTaken(ctx context.Context, caller peer.ID,
 	book map[peer.ID]member) Refusal {
 	joining := p.contacts.get(caller)

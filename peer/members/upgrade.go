@@ -17,8 +17,9 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// Each member's record has the time of its upgrade. The previous release drops that time when it
-// rewrites the record. A rollback therefore restarts the rollback period, whichever release leads.
+// Each member's record has the time of its upgrade. A member that is rolled back to the previous
+// release rewrites its record without that time. The rollback period therefore restarts, whichever
+// release the leader runs.
 
 // rollbackPeriod is how long a cluster can still return to the previous release after its last
 // member was upgraded. Then the upgrade is finished automatically.

@@ -64,8 +64,8 @@ func (o draft) copiesAlert() wire.Alert {
 			"lack a copy."}
 }
 
-// downAlert describes a peer that does not answer. If it lost its disk, a new member may have taken
-// its name.
+// downAlert describes a peer that does not answer. The alert also says if another member with the
+// same name answers, as after the replacement of a disk.
 func (o draft) downAlert(p wire.PeerOverview) wire.Alert {
 	a := wire.Alert{Grave: true, Kind: wire.AlertDown, Peer: p.ID, Since: p.Seen,
 		Text: fmt.Sprintf("%s does not answer.", p.Label()),

@@ -13,10 +13,10 @@ type count struct {
 	pinstatus.Tally
 	// peers has the figures of each member, by its ID.
 	peers map[string]*wire.PeerCounts
-	// byCopies maps a number of reachable copies to the number of stored pins that have so many.
+	// byCopies is a histogram: byCopies[n] is the number of stored pins with n reachable copies.
 	byCopies map[int]int
-	// scarce maps a member's ID to the number of pins whose only copy it has, although they ask for
-	// several. New pins that other holders are still fetching are left out, because a busy cluster
+	// scarce counts, by member ID, the pins that ask for several copies but are stored only on that
+	// member. New pins that other holders are still fetching are left out, because a busy cluster
 	// always has some.
 	scarce map[string]int
 }

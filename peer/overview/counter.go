@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// backlogCost is how long a count stays cached for each pin in the members' backlogs. A long
-// backlog is slow to count, so it is counted less often.
+// backlogCost, multiplied by the number of pins in the members' backlogs, is how long a count stays
+// cached. A long backlog is slow to count, so it is counted less often.
 const backlogCost = 500 * time.Microsecond
 
 // Pins reads the pins on this peer and their status on all peers.
@@ -113,8 +113,9 @@ func (c *counter) fromTotals(ctx context.Context, states []memberState) (*count,
 	return next.count, nil
 }
 
-// valid reports whether a cached count can serve a request that was made at the time called. A
-// count without backlogs expires as soon as the log advances, so that a client sees its own writes.
+// valid reports whether a cached count can serve a request; called is the time of that request. If
+// all backlogs were empty, the count expires as soon as the log advances, so that a client sees its
+// own writes.
 func (d derivedCount) valid(called time.Time, states []memberState, index uint64) bool {
 	age := called.Sub(d.began)
 	if d.count == nil || !slices.Equal(d.states, states) {
@@ -152,8 +153,8 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 			return derivedCount{}, err
 		}
 		if e.Revision == 0 || e.Revision > totals.Index {
-			// The pin was removed or changed after the totals were taken, so they cannot be corrected for
-			// it.
+			// Skip a pin that was removed or changed after the totals were read: its part in them is
+			// unknown.
 			continue
 		}
 		status := idleStatus(e.Pin, reports)
@@ -188,7 +189,7 @@ func (c *counter) ask(ctx context.Context, s memberState, index uint64) backlogR
 	return r
 }
 
-// byPin returns the statuses in the backlogs, by the bytes of the CID and by member.
+// byPin indexes the statuses in the backlogs: first by the pin's binary CID, then by member ID.
 func byPin(reports []backlogReport) map[string]map[string]api.TrackerStatus {
 	all := make(map[string]map[string]api.TrackerStatus)
 	for _, r := range reports {

@@ -52,8 +52,8 @@ func newRecounter(pins Pins, logger *slog.Logger) *recounter {
 		changed: make(chan struct{}, 1)}
 }
 
-// recent returns the result of a recent recount that was made with the given members. If there is
-// none, it waits up to countTimeout for one, and then returns nil.
+// recent returns the result of a recent recount that was made with the given member states. It
+// waits up to countTimeout for such a result, and returns nil if none arrives.
 func (c *recounter) recent(ctx context.Context, states []memberState) *count {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
@@ -131,8 +131,8 @@ func (c *recounter) count(ctx context.Context) (*count, error) {
 	return found, nil
 }
 
-// save stores the result of a recount. It gets a lifetime because recounts run only on request, so
-// it could otherwise become arbitrarily old.
+// save stores the result of a recount. The result expires after lifetime: recounts run only on
+// request, so it could otherwise become arbitrarily old.
 func (c *recounter) save(states []memberState, found *count, lifetime time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 const (
 	// lowDisk is the fraction of free space below which an alert is raised.
 	lowDisk = 0.1
-	// fullSoon is the threshold for an alert: the disk is predicted to be full within this time.
+	// A disk raises an alert if it is predicted to be full within fullSoon.
 	fullSoon = 30 * 24 * time.Hour
 	// noRoom is the free space below which the cluster counts as full.
 	noRoom = 1 << 20
@@ -50,8 +50,8 @@ func usable(spaces []uint64, copies int) uint64 {
 		sum += space
 	}
 	for largest := len(spaces) - 1; spaces[largest] > sum/uint64(copies); largest-- {
-		// The largest member has more space than one copy of all content needs. Give it one copy, and
-		// spread the other copies over the remaining members.
+		// The largest member has room for more than one copy of all content, but may hold only one. Leave
+		// it out, and spread the other copies over the remaining members.
 		sum -= spaces[largest]
 		copies--
 	}

@@ -107,11 +107,11 @@ type job struct {
 
 	// began is the index of the last log entry that this peer had applied before the restore.
 	began uint64
-	// reached is mark.Reached of an earlier attempt: how far it has restored the atomic spaces.
+	// reached is the last key that an earlier attempt has committed in the spaces with Rules.Atomic.
 	reached string
 	unseal  Unseal
 	rules   []Rules
-	// held has the owners from all Rules.Held, whose claims stay until the restore's final repair.
+	// held has the claim owners that any Rules.Held lists. Their claims are kept until job.finish.
 	held map[string]bool
 	// part is the part that Request.Only selects. It is nil if the request selects a pin or nothing.
 	part *Part
@@ -120,7 +120,7 @@ type job struct {
 
 	// Only the goroutine that commits uses the following fields.
 
-	// settled has the keys that a Change.Also has written, and that the merge has yet to reach.
+	// settled has the keys that the merge must skip, because a Change.Also has already written them.
 	settled map[string]bool
 	inUse   map[string]bool // the owners whose claims stay because of writes during the restore
 	// unread has the first few error messages about unreadable records, for the result's warning.
@@ -155,7 +155,7 @@ func (j *job) apply(ctx context.Context) error {
 		return j.copy(ctx)
 	}
 	if !j.keepsResources() {
-		// Accept imports the keys that decrypt the backup's sealed values.
+		// Import the keys that decrypt the backup's sealed values.
 		if _, err := j.Secrets.Accept(ctx, j.Summary.Seal); err != nil {
 			return err
 		}
@@ -171,7 +171,7 @@ func (j *job) apply(ctx context.Context) error {
 
 // finish makes the claims on pins match the restored records of their owners, and calls each
 // Rules.Finish. Claims and records can differ for the owners in Rules.Held. They can also differ in
-// backups of releases before 0.4, which read values and pins at different times.
+// a backup from before release 0.4, because its values and pins were read at different times.
 func (j *job) finish(ctx context.Context) error {
 	repairs := pins.Repairs{HasQuota: j.Accounts.HasQuota, Unreadable: j.report,
 		Drops: func(owner string) bool { return j.held[owner] || j.inUse[owner] }}

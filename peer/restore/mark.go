@@ -20,8 +20,8 @@ import (
 // because clients may use a half-restored cluster.
 const markLifetime = 24 * time.Hour
 
-// endOfMarks is the value of mark.Reached that sorts after every key of every space. Unlike
-// endOfKeys it is valid UTF-8, so JSON can store it.
+// endOfMarks is a value for mark.Reached that sorts after every key, and so means that all keys are
+// restored. Unlike endOfKeys it is valid UTF-8, so JSON can store it.
 const endOfMarks = "\x7f"
 
 // mark is the record of an unfinished restore.
@@ -35,8 +35,8 @@ func (j *job) marks() records.Table[mark] {
 	return records.NewTable[mark](j.State, space.Restore+"/")
 }
 
-// markID returns the ID of this restore's mark: a hash that identifies the backup, and which of its
-// contents the request selects.
+// markID returns the ID of this restore's mark: a hash of the backup's identity and of the
+// request's selection from it.
 func (j *job) markID() string {
 	request := fmt.Sprintf("%d %d %d %t %q", j.Summary.Taken.UnixNano(), j.Summary.Values,
 		j.Summary.Pins, j.PinsOnly, j.Only)

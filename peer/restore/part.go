@@ -29,7 +29,8 @@ func (j *job) selections() (all []Selection) {
 	return all
 }
 
-// parameters returns the request parameter of each selection, with suffix appended.
+// parameters returns the Selection.Parameter of each PartKeeper, such as "bucket", with suffix
+// appended.
 func (j *job) parameters(suffix string) (names []string) {
 	for _, s := range j.selections() {
 		names = append(names, s.Parameter+suffix)

@@ -60,9 +60,9 @@ func (j *job) stays(owner string) bool {
 	return j.held[owner] || j.part != nil && !strings.HasPrefix(owner, j.part.Claims)
 }
 
-// keepsClaim implements pins.Stays: it reports whether the restore keeps a current claim. A record
-// that a client writes during the restore may stay, so its claim must stay too. If the record does
-// not stay, job.finish drops the claim.
+// keepsClaim implements pins.Stays: it reports whether the restore keeps a current claim. The
+// restore may keep a record that a client writes meanwhile, so it must keep that record's claim
+// too. If the record is removed after all, job.finish drops the claim.
 func (j *job) keepsClaim(ctx context.Context, c pinset.Claim, revision uint64, saved bool) bool {
 	if j.stays(c.Owner) || saved {
 		return j.stays(c.Owner)
@@ -90,8 +90,8 @@ func claimsOf(p backup.Pin) []backup.Claim {
 	return claims
 }
 
-// withClaimsOf returns a pin with only the selected owners' claims, and only the quota charges of
-// their accounts.
+// withClaimsOf returns p with only the claims of the selected owners, and the quota charges of
+// those claims' accounts.
 func withClaimsOf(p backup.Pin, selected func(owner string) bool) (_ backup.Pin, hasClaims bool) {
 	p.Claims = slices.DeleteFunc(claimsOf(p), func(c backup.Claim) bool { return !selected(c.Owner) })
 	p.Counted = slices.DeleteFunc(p.Counted, func(charge backup.Counted) bool {

@@ -26,7 +26,9 @@ type PartKeeper interface {
 
 // Selection says whether a request selects a part of one PartKeeper.
 type Selection struct {
-	Parameter string // name of the request parameter, and the part's noun in messages
+	// Parameter names the request parameter that selects a part, such as "bucket". Messages also use
+	// it as the word for such a part.
+	Parameter string
 	// NotFound is nil if the request selects no part of this keeper. Otherwise it is the error to
 	// return if the backup lacks the selected part.
 	NotFound error
@@ -55,12 +57,13 @@ type Rules struct {
 	// applied state. The commit is compare-and-swap, so Decide may be called again for a key.
 	Spaces []string
 	Decide func(context.Context, *Change) error
-	// Atomic commits all values of Spaces in one log entry, if they fit. If an interrupted restore is
-	// repeated without force, it skips the committed values, so any deleted since then stay deleted.
+	// Atomic commits all values of Spaces in one log entry, if they fit. A repeated restore without
+	// force skips the values that the interrupted attempt has committed, so it does not bring back a
+	// value that was deleted in between.
 	Atomic bool
-	// Held lists claim owners, such as buckets, that may keep records that the backup lacks. The
-	// restore keeps their claims until all values are restored, and then drops the claims without a
-	// record.
+	// Held lists claim owners, such as buckets, whose records may survive although the backup lacks
+	// them. The restore keeps these owners' claims until all values are restored, and then drops the
+	// claims that no record needs.
 	Held []string
 	// Needs reports whether one of the keeper's records needs a claim that the backup lacks. It is
 	// called after all values are restored, and not for claims whose pins.Kind is Counted.
@@ -81,7 +84,7 @@ type Part struct {
 	Exists bool
 	// Keys and Prefixes select the part's values, both in the backup and in the cluster.
 	Keys, Prefixes []string
-	// Claims selects the part's claims on pins: their owner starts with this prefix.
+	// Claims is the common prefix of the owners of the part's claims on pins.
 	Claims string
 }
 
@@ -100,8 +103,8 @@ type Change struct {
 	Written uint64
 	// Result is the value to store. It defaults to Saved, or to Current if IsLate is true.
 	Result Value
-	// Also has operations to commit together with the result. Their keys must sort after Key, and the
-	// restore does not change them again.
+	// Also has operations to commit together with the result. Their keys must sort after Key. The rest
+	// of the restore skips those keys.
 	Also []pinset.Op
 
 	// resultChosen is set once Stay, Set or Remove has chosen the Result.
@@ -125,8 +128,8 @@ func (c *Change) IsLate() bool { return c.Written != 0 && !c.Saved.Exists }
 // Remove deletes the value.
 func (c *Change) Remove() { c.Result, c.resultChosen = Value{}, true }
 
-// Hold keeps an owner's counted claims (see pins.Kind) until all values are restored. The restore
-// then drops those that no record needs.
+// Hold keeps an owner's claims until all values are restored. The restore then drops those that no
+// record needs. It is for resources with pins.Kind.Counted, such as buckets.
 func (c *Change) Hold(owner string) { c.holds = owner }
 
 // Set makes the restore store data as the key's value.

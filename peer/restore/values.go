@@ -271,8 +271,8 @@ func (j *job) applyRules(ctx context.Context, c *Change) (guarded bool, err erro
 	return guarded, nil
 }
 
-// outlastsRestore reports whether a key that the backup lacks is kept without asking its keeper's
-// rules.
+// outlastsRestore reports whether the cluster keeps a key although the backup lacks it. No keeper's
+// rules are asked about such a key.
 func (j *job) outlastsRestore(key string) bool {
 	of := space.Of(key)
 	owner, _ := replication.OwnerOfKey(key)
