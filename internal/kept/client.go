@@ -15,7 +15,7 @@ import (
 
 const (
 	// trustAnswered is how long a stream takes new calls after a frame has arrived on it. It must not
-	// exceed the time after which package members treats a peer without greetings as frozen.
+	// exceed the time after which package members treats a silent peer as frozen.
 	trustAnswered = 3 * time.Second
 	// trustNew is how long a new stream takes calls before its first frame arrives.
 	trustNew = 250 * time.Millisecond

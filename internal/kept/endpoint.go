@@ -127,8 +127,8 @@ func (e *Endpoint) begin(ctx context.Context, to peer.ID, body []byte,
 }
 
 // clientFor returns the client of a route's kept stream, reserved for one call. If the route has no
-// usable stream, the newly opened stream becomes its kept stream, and used is true. The client is
-// nil if no opened stream is passed in that case, or if the endpoint is closed.
+// usable stream, the argument opened becomes its kept stream, and used is true. The client is nil
+// if there is neither a usable nor an opened stream, or if the endpoint is closed.
 func (e *Endpoint) clientFor(r route, opened network.Stream) (_ *client, used bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// admissionWait bounds two waits: for the call of SetCheck, and for a stream on another connection
-// after a peer's first connection was refused.
+// admissionWait is how long a stream waits for SetCheck to be called. It also bounds the opening of
+// a stream on a peer's other connection, after the first connection has failed the check.
 const admissionWait = 5 * time.Second
 
 var errNotAdmitted = errors.New("another process may have its identity")

@@ -19,8 +19,8 @@ import (
 	"github.com/underlay/underlay/peer/coalesce"
 )
 
-// libp2p's own private networks have one pre-shared key for as long as the host runs. This file
-// protects connections in the same way, with secrets that can change.
+// This file encrypts connections with a pre-shared key, as libp2p's private networks do. Unlike
+// libp2p, it lets the key change while the host runs.
 
 // transport returns libp2p's TCP transport, protected by the secrets.
 func (s *Secrets) transport(u transport.Upgrader, limits network.ResourceManager) (

@@ -8,9 +8,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 )
 
-// MoveClusterTraffic adjusts a host's traffic statistics in place. It subtracts the bytes that
-// ForClusterRPC has counted from callProtocol, and lists them under the given protocol. That
-// protocol gets an entry even if there was no traffic.
+// MoveClusterTraffic adjusts a host's traffic statistics in place. It moves the bytes that
+// ForClusterRPC has counted from the entry of callProtocol to the entry of the given protocol. The
+// latter entry is created even if there was no traffic.
 func (c *Calls) MoveClusterTraffic(all map[protocol.ID]metrics.Stats, to protocol.ID) {
 	share := c.cluster.GetBandwidthTotals()
 	sum := all[to]
@@ -25,8 +25,9 @@ func (c *Calls) MoveClusterTraffic(all map[protocol.ID]metrics.Stats, to protoco
 	}
 }
 
-// ForClusterRPC wraps m for the questions that replace the RPC calls of IPFS Cluster. The asking
-// and the answering member both count the bytes of their URLs and bodies, for MoveClusterTraffic.
+// ForClusterRPC wraps m for the questions that replace the RPC calls of IPFS Cluster. The wrapper
+// counts the bytes of their URLs and bodies for MoveClusterTraffic, on both the asking and the
+// answering member.
 func (c *Calls) ForClusterRPC(m Members) Members { return countedMembers{m, c.cluster} }
 
 // countedMembers counts the bytes of the questions that it sends and serves.

@@ -18,9 +18,10 @@ var ErrPinned = errors.New("pinned already")
 // differ, and their allocations are the preferred holders. w is the write that has stored their
 // blocks, if there is one. A dry run commits nothing.
 //
-// refused has one result for each pin. An existing claim is replaced only if it becomes recursive
-// or expires later; otherwise the result matches ErrPinned. Such a claim still gets the name and
-// the options that it lacks, see ErrCompleted and ErrKeepsMore. Any other error leaves the pin out.
+// refused has one result for each pin. A pin replaces an existing claim only if it makes the claim
+// recursive or extends its lifetime. Otherwise its result matches ErrPinned, and the claim only
+// gets the name and the options that it lacks, see ErrCompleted and ErrKeepsMore. A pin with any
+// other error is not committed.
 func (p *Pinset) Adopt(ctx context.Context, w Write, pins []api.Pin,
 	dry bool) (refused []error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
@@ -95,8 +96,9 @@ func (p *Pinset) adoptedPin(old, pin, current api.Pin) (next api.Pin, changes bo
 	return old, false, ErrPinned
 }
 
-// expiresLater reports whether pin extends the lifetime of the claim old. The pin must have the
-// same mode and must not be older. A source without timestamps, such as kubo, thus extends nothing.
+// expiresLater reports whether pin extends the lifetime of the claim old. Both must have the same
+// mode, and pin's timestamp must not be before old's. A pin without a timestamp, such as one from
+// kubo, thus extends nothing.
 func expiresLater(pin, old api.Pin) bool {
 	return pin.Mode == old.Mode && !pin.Timestamp.Before(old.Timestamp) && !old.ExpireAt.IsZero() &&
 		(pin.ExpireAt.IsZero() || pin.ExpireAt.Unix() > old.ExpireAt.Unix())

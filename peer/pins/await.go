@@ -36,9 +36,9 @@ func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64,
 	}
 }
 
-// copiesToAck returns how many holders must have a pin before a claim on it is acknowledged. It
-// waits for unreachable holders only if the claim's minimum needs them. It ignores the claims of
-// other owners.
+// copiesToAck returns how many holders must have a pin before a claim on it is acknowledged. The
+// number includes unreachable holders only if the claim's minimum of copies needs them. The claims
+// of other owners do not affect it.
 func (p *Pinset) copiesToAck(pin, claim api.Pin, holders []peer.ID) int {
 	if !claim.Defined() {
 		claim = pin

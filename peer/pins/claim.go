@@ -16,7 +16,7 @@ import (
 // Claim returns an entry with a new claim and its holders, and commits nothing. owner is the owner
 // of ctx or one of its resources. Claim fills in omitted options, and refuses impossible ones. The
 // claim needs only as many connected peers as it asks for itself, and none if it asks for fewer
-// than before.
+// copies than the claim that it replaces.
 func (p *Pinset) Claim(ctx context.Context, e pinset.Entry, owner string,
 	wanted api.Pin) (pinset.Entry, error) {
 	return p.claimFor(ctx, Write{}, e, owner, wanted)

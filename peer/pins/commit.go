@@ -88,8 +88,8 @@ func (p *Pinset) updateEntry(ctx context.Context, w Write, action string, c api.
 	return committedEntry{}, fmt.Errorf("commit %s of %s: %w", action, c, err)
 }
 
-// decideEntry returns an entry in which the owner of ctx has the claim that decide returns. An add
-// never weakens the owner's earlier claim.
+// decideEntry returns an entry in which the owner of ctx has the claim that decide returns. For a
+// request that adds content, that claim is merged with the owner's earlier one, see mergeAdd.
 func (p *Pinset) decideEntry(ctx context.Context, w Write, entry pinset.Entry,
 	decide decision) (pinset.Entry, error) {
 	who := consensus.OwnerOf(ctx)
@@ -112,8 +112,9 @@ func (p *Pinset) decideEntry(ctx context.Context, w Write, entry pinset.Entry,
 	return p.claimFor(ctx, w, entry, who.Name, p.mergeAdd(ctx, w, pin, mine, held))
 }
 
-// RepinAt changes the options of a pin that has the given revision. Otherwise the error is
-// consensus.ErrConflict. It never adds a claim; consensus.Owner.Edits selects the one to change.
+// RepinAt changes the options of a pin that has the given revision. With another revision the error
+// is consensus.ErrConflict. RepinAt never adds a claim, but changes the one that
+// consensus.Owner.Edits selects.
 func (p *Pinset) RepinAt(ctx context.Context, c api.Cid, opts api.PinOptions,
 	revision uint64) (api.Pin, error) {
 	entry, err := p.entryAtRevision(ctx, c, revision)

@@ -12,7 +12,7 @@ var (
 	// ErrCompleted reports an existing pin that gets a name or options that it lacked.
 	ErrCompleted = fmt.Errorf("%w, and completed", ErrPinned)
 	// ErrKeepsMore reports an existing pin that stays recursive or permanent, unlike the adopted one.
-	// It may have been completed too.
+	// The existing pin may also have got a name or options that it lacked.
 	ErrKeepsMore = fmt.Errorf("%w, and keeps more", ErrPinned)
 )
 
@@ -57,8 +57,9 @@ func deepenedPin(old, pin, current api.Pin) api.Pin {
 	return next
 }
 
-// greaterCopies returns the adopted pin's number of copies if that raises the current minimum.
-// Otherwise it returns the number of the existing pin, old. The maximum never falls.
+// greaterCopies returns the minimum and maximum copies of the adopted pin if they raise the minimum
+// in effect, which is that of current. Otherwise it returns the copies that the existing pin, old,
+// has requested. The maximum never falls.
 func greaterCopies(old, pin, current api.Pin) (low, high int) {
 	switch wanted := pin.ReplicationFactorMin; {
 	case current.ReplicationFactorMin <= 0: // the content is already pinned on every peer

@@ -41,8 +41,8 @@ func (p *Pinset) copiesFor(ctx context.Context, w Write, owner string,
 	return copies, pinset.OwnCopies, nil
 }
 
-// requestedPin returns the pin of a claim as its owner has requested it: without a number of copies
-// if it follows the default.
+// requestedPin returns the pin of a claim with the options that its owner has requested. The number
+// of copies is unset if the claim follows the default.
 func (p *Pinset) requestedPin(ctx context.Context, c pinset.Claim) (api.Pin, error) {
 	if !c.Pin.Defined() {
 		return api.Pin{}, nil

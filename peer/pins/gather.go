@@ -77,12 +77,13 @@ const (
 )
 
 // commitStep commits the claims on gathered pins, and returns once this peer has applied them. It
-// must make the claims with the given Write. It may be called again after a refusal.
+// must make the claims with the given Write. It may be called again after it has failed, for
+// example after a trial.
 type commitStep = func(context.Context, Write) error
 
-// commitContent gathers the content of some pins, and protects it while commit runs. Missing blocks
-// are fetched, unless the write has stored all. A pin's PinUpdate names an earlier version that may
-// have most of them.
+// commitContent gathers the content of some pins, and protects it while commit runs. It fetches
+// missing blocks, unless stored is true. A pin's PinUpdate names an earlier version, which may
+// share most blocks with the pin.
 func (p *Pinset) commitContent(ctx context.Context, w Write, pins []api.Pin, stored bool,
 	commit commitStep) (gatheredPins, error) {
 	if len(pins) == 0 {
@@ -161,8 +162,8 @@ func (p *Pinset) gather(ctx context.Context, w Write, pin api.Pin,
 	return g, err
 }
 
-// withLocalPins calls commit while the gathered content on this peer has local pins. If commit
-// fails, the reconciler removes those that the pinset does not need.
+// withLocalPins adds local pins for the content that was gathered on this peer, and then calls
+// commit. If commit fails, the reconciler removes the local pins that the pinset does not need.
 func (p *Pinset) withLocalPins(ctx context.Context, all gatheredPins,
 	commit func() error) (err error) {
 	var here, bases []api.Cid

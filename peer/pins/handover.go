@@ -34,8 +34,8 @@ func (p *Pinset) HandOver(ctx context.Context, from string,
 	return moved, err
 }
 
-// HandOverClaims is HandOver for the claims of one owner that is a resource. roots lists the
-// content of that owner, so no other pins are read.
+// HandOverClaims is HandOver for the claims of one resource, such as a bucket. roots lists the
+// content of that resource, so no other pins are read.
 func (p *Pinset) HandOverClaims(ctx context.Context, owner string, to consensus.Owner,
 	roots func(context.Context, func(Root) error) error) error {
 	// Pins waits until this peer has applied all acknowledged claims.

@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// holderRequest is one change's input for the choice of a pin's holders.
+// holderRequest is what a write asks for when the holders of its pin are chosen.
 type holderRequest struct {
 	placement.Write
 	chosen  []peer.ID // holders that this request names; they outrank those of other claims

@@ -35,9 +35,9 @@ type inDoubtPin struct {
 	release func()
 }
 
-// recheckLocalPin makes the reconciler compare a local pin with the pinset after a commit, whose
-// error is err. If the commit's outcome is unknown, it protects the blocks until the outcome is
-// known. The caller's own hold must last until recheckLocalPin returns.
+// recheckLocalPin makes the reconciler compare a local pin with the pinset after a commit has
+// returned err. If the commit's outcome is unknown, recheckLocalPin protects the blocks until it is
+// known. The caller's own hold on the blocks must last until recheckLocalPin returns.
 func (p *Pinset) recheckLocalPin(pin api.Pin, err error) {
 	if errors.Is(err, consensus.ErrUnknownOutcome) {
 		p.inDoubt.add(inDoubtPin{pin, time.Now(), p.o.Node.Hold(pin.Cid.Cid)})

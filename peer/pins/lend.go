@@ -107,8 +107,8 @@ func (s *lentSpace) measure(ctx context.Context, pin api.Pin,
 }
 
 // End implements borrow.Space. The reconciler then treats the fetched content like a local upload.
-// A holder keeps it, and another peer keeps it until the holders confirm their copies. It is
-// removed if no pin was committed.
+// If this peer is not a holder, it keeps the content only until the holders confirm their copies.
+// The content is removed if no pin was committed.
 func (s *lentSpace) End(ctx context.Context, settled bool) {
 	for _, release := range s.releases {
 		defer release()

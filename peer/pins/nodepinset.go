@@ -16,9 +16,9 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// NodePinset is the pinset for kubo's commands. Their blocks are on this peer's node, so they
-// change its local pins too. Kubo passes only a context to its pinner, so these methods take the
-// Write from there.
+// NodePinset is the pinset for kubo's commands. These store their blocks on this peer's node, so
+// NodePinset also changes the node's local pins. Its methods take the Write from the context,
+// because kubo passes nothing else to its pinner.
 type NodePinset struct{ *Pinset }
 
 // ForNode returns the pinset for kubo's commands.
@@ -44,8 +44,8 @@ func (p NodePinset) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, err
 // PinAndCommit pins a CID on this peer's node and commits the pin to the cluster. First it fetches
 // missing blocks, unless stored says that the caller has just stored all of them. An existing pin
 // keeps its options except name, mode and expiry. await waits for the holders that an
-// acknowledgement needs, see awaitHolders. If the write of ctx may borrow, another member takes
-// this peer's part when this peer has no room.
+// acknowledgement needs, see awaitHolders. If the write of ctx may borrow, a lender stores the
+// content when this peer has no room.
 //
 // The caller protects the blocks that it has stored until PinAndCommit returns, with the node's pin
 // lock. When the commit fails or is cancelled, PinAndCommit removes the local pin.

@@ -123,8 +123,8 @@ func (p *Pinset) ScanPins(ctx context.Context, q pinset.Query,
 	return pins.Scan(ctx, q, f)
 }
 
-// PinGet returns the pin of a CID in either CID version, because people copy bafy... from a browser
-// for content that add has pinned as Qm... The error is state.ErrNotFound when there is none.
+// PinGet returns the pin of a CID in either CID version, because `ipfs add` pins a CIDv0 and a
+// browser shows the CIDv1. The error is state.ErrNotFound when there is no pin.
 func (p *Pinset) PinGet(ctx context.Context, c api.Cid) (api.Pin, error) {
 	pin, _, err := p.PinRevision(ctx, c)
 	if other, ok := parse.OtherCIDVersion(c.Cid); ok && errors.Is(err, state.ErrNotFound) {

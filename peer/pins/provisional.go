@@ -35,8 +35,9 @@ func (p *Pinset) correctCharges(ctx context.Context) (failed error) {
 	}
 }
 
-// correctCharge replaces a provisional charge with the pin's size. If that exceeds the account's
-// quota, it removes the account's claims instead. Other accounts keep theirs.
+// correctCharge replaces a provisional charge with the pin's size. If the size exceeds the
+// account's quota, it removes the account's claims on the pin instead, see unpaidClaims. Other
+// accounts keep their claims.
 func (p *Pinset) correctCharge(ctx context.Context, open consensus.Provisional,
 	fetching fetches) error {
 	ctx = consensus.WithMaintenance(consensus.WithStale(ctx))
@@ -64,7 +65,7 @@ func (p *Pinset) correctCharge(ctx context.Context, open consensus.Provisional,
 		return nil
 	case bytes <= paid:
 		return records.Commit(ctx, p.o.Consensus, open.Done())
-	case tooLarge: // a quota never removes a claim with a use count, so that claim may exceed it
+	case tooLarge: // a counted claim is never removed for a quota, so let it exceed the quota
 		usage.MaxBytes = usage.Bytes + bytes
 	}
 	drop, add := entry.Op().Recharging(open.Account)
@@ -73,7 +74,7 @@ func (p *Pinset) correctCharge(ctx context.Context, open consensus.Provisional,
 }
 
 // chargeOf returns the pin of a provisional charge, and the bytes charged so far. due is false if
-// the account has no claim left that could cost more.
+// the account has no claim left that could need more bytes than it was charged.
 func (p *Pinset) chargeOf(ctx context.Context, open consensus.Provisional) (
 	entry pinset.Entry, paid uint64, due bool, err error) {
 	entry, err = p.o.Consensus.Local().Entry(ctx, open.Cid)

@@ -36,7 +36,7 @@ type Query struct {
 	Keep           func(api.Pin) bool // an optional filter that a pin must also pass
 	ByName, ByDate bool               // ByName omits pins without a name
 	Backward       bool
-	After          string // the cursor to continue from, from either direction of this query
+	After          string // the cursor to continue from; valid with or without Backward
 	Limit          int    // the maximum number of results; 0: no limit
 	// Stop ends a search early, given the number of scanned pins. It may be nil.
 	Stop func(scanned int) bool
@@ -73,9 +73,9 @@ func (q Query) matches(pin api.Pin) bool {
 	return strings.HasPrefix(pin.Name, q.NamePrefix) && (q.Keep == nil || q.Keep(pin))
 }
 
-// EachMatch calls take with a result for each selected pin, and stops at its first error. convert
-// turns a chunk of pins into one result each, or nil to skip a pin. An invalid cursor is a
-// consensus.ErrInvalid.
+// EachMatch calls take with a result for each selected pin, and stops when take fails. convert gets
+// a chunk of pins, and returns one result per pin; a nil result skips its pin. An invalid cursor is
+// a consensus.ErrInvalid.
 func EachMatch[T any](ctx context.Context, from Scanner, q Query,
 	convert func(context.Context, []api.Pin) ([]*T, error), take func(T) error) (s Span, err error) {
 	index, taken, last := q.index(), 0, api.Pin{}
@@ -118,7 +118,7 @@ func EachMatch[T any](ctx context.Context, from Scanner, q Query,
 			}
 			taken, last = taken+1, chunk[i]
 		}
-		// After a full page, look for a further match only if Stop limits the scan, which could be long.
+		// Scanning for a match beyond a full page could take long, so do it only if Stop is set.
 		full := q.Limit > 0 && taken == q.Limit
 		if s.Next == "" || q.Stop == nil && full || q.Stop != nil && q.Stop(s.Scanned) {
 			return s, nil

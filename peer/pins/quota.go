@@ -141,8 +141,9 @@ func bytesLeft(usage pinset.Account) uint64 {
 	return usage.MaxBytes - min(usage.Bytes, usage.MaxBytes)
 }
 
-// shouldMeasure reports whether this peer should measure a pin that it holds. The leader does, or
-// every holder if the leader is not a holder. Several measurements do no harm.
+// shouldMeasure reports whether this peer should measure a pin that it holds. If the leader is a
+// holder, only the leader measures the pin; otherwise every holder does. Repeated measurements do
+// no harm.
 func (p *Pinset) shouldMeasure(pin api.Pin) bool {
 	leader := p.o.Consensus.Status().Leader
 	return leader == p.o.ID || len(pin.Allocations) > 0 && !slices.Contains(pin.Allocations, leader)

@@ -26,11 +26,12 @@ const (
 	removedSpace = "removed/"
 	// undoPeriod is how long a removal can be undone.
 	undoPeriod = 7 * 24 * time.Hour
-	// removalsAtOnce bounds the concurrent changes of one removal.
-	removalsAtOnce = 64
-	// maxSweptValues bounds the old values that a new removal deletes.
+	// maxConcurrentUndos is the number of pins that UndoRemoval restores concurrently.
+	maxConcurrentUndos = 64
+	// maxSweptValues bounds the records of expired removals that BeginRemoval deletes.
 	maxSweptValues = 1000
-	// maxCountedPins bounds the pins that Removals reads. Larger removals show their planned size.
+	// maxCountedPins bounds the pins that Removals reads per removal. For a larger removal it reports
+	// the number of pins that was passed to BeginRemoval.
 	maxCountedPins = 200
 )
 
@@ -201,7 +202,7 @@ func (p *Pinset) UndoRemoval(ctx context.Context, id string) (r Removal, err err
 		return r, err
 	}
 	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(removalsAtOnce)
+	g.SetLimit(maxConcurrentUndos)
 	for i, pin := range gone {
 		g.Go(func() error {
 			return request.Run(gctx, func() error { return p.restorePin(gctx, pin, values[i].Key) })

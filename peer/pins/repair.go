@@ -46,7 +46,8 @@ type tally struct {
 type Repairs struct {
 	// HasQuota reports whether an account has a quota.
 	HasQuota func(ctx context.Context, account string) (bool, error)
-	// Prefix selects the claims to repair by the beginning of their owner; empty: all.
+	// Prefix selects the claims to repair by a prefix of their owner's name. If empty, it selects
+	// all.
 	Prefix string
 	// Drops selects the owners whose claims are deleted, instead of becoming ordinary pins, when no
 	// record refers to them. It may be nil.
@@ -56,8 +57,8 @@ type Repairs struct {
 	Unreadable func(error)
 }
 
-// RootsByOwner is a Resource that can list the roots of single owners. A Repair goes on despite its
-// unreadable records, and leaves the claims of their owners as they are.
+// RootsByOwner is a Resource that can list the roots of single owners. If some of its records are
+// unreadable, Repair continues, and leaves the claims of the affected owners unchanged.
 type RootsByOwner interface {
 	// RootsOf is Roots for the owners that begin with prefix. It continues after an unreadable record,
 	// and calls unreadable with the prefix of the owners that the record may belong to.
@@ -75,13 +76,13 @@ type repair struct {
 	unreadableOwners map[string]bool
 }
 
-// Repair makes the counted claims match the records of their resources, as a restore needs. Content
-// of a record gets its claim back. A claim without a record becomes an ordinary pin of its account,
-// so that its content is neither lost nor stuck.
+// Repair makes the counted claims match the records of their resources, for example after a
+// restore. It re-creates the missing claims on content that records refer to. A claim without a
+// record becomes an ordinary pin of its account, so that its content is kept and can be unpinned.
 //
 // It compares checksums first, and looks at single claims only in the partitions that differ.
-// Writes may continue. They change a record and its claim together, so a difference is real if the
-// pin is the same before and after the records were read.
+// Writes may run meanwhile. They change a record and its claim together, so a mismatch is not due
+// to a write if the pin did not change while the records were read.
 func (p *Pinset) Repair(ctx context.Context, how Repairs) error {
 	ctx = withoutQuota(ctx)
 	r := repair{Pinset: p, Repairs: how, seed: maphash.MakeSeed(), limited: make(map[string]bool),

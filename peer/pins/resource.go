@@ -17,11 +17,11 @@ import (
 
 // Resource is a kind of thing that accounts own, such as buckets. It is the contract between a
 // feature and the core, which builds unpinning, hand-over, restore and export on it. The suite in
-// test/contract checks each one.
+// test/contract checks each implementation.
 //
-// Its records are replicated values, which backups include. If a restore must not revert some of
-// them, such as locks, it implements restore.Keeper too. Its methods act for the operator.
-// HandOver must refuse a context without an owner, see consensus.CheckOwner.
+// A resource's records are replicated values, which backups include. If a restore must not revert
+// some of them, such as locks, the resource implements restore.Keeper too. Its methods act for the
+// operator. HandOver must refuse a context without an owner, see consensus.CheckOwner.
 type Resource interface {
 	Kind() Kind
 	// Roots calls f for each reference from a record to content, in all accounts. It includes every
@@ -31,8 +31,9 @@ type Resource interface {
 	// error says why, and how to remove the claim. Needs returns nil if the claim may be removed, and
 	// any other error if it cannot tell.
 	Needs(ctx context.Context, c pinset.Claim) error
-	// HandOver gives the records of an account to another one, and counts them. The operator's account
-	// is "". The core moves their claims afterwards. After an error, a second call moves the rest.
+	// HandOver gives the records of an account to another account, and returns their number. The
+	// operator's account is "". The core moves the records' claims afterwards. After an error, a
+	// second call moves the rest.
 	HandOver(ctx context.Context, from string, to consensus.Owner) (int, error)
 }
 

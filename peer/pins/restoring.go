@@ -14,8 +14,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// Restore commits the pins of one backup, in batches that must not run concurrently. The batches
-// count each other's pins against the members' room.
+// Restore commits the pins of one backup, in batches that must not run concurrently. The pins of
+// earlier batches reduce the members' room for later batches.
 type Restore struct {
 	p *Pinset
 	// members has the capacity that each member first reported, with the bytes that the restore has
@@ -24,9 +24,9 @@ type Restore struct {
 	holders map[string][]peer.ID // the holders of each family's first restored version, by family
 }
 
-// minVersionBytes is the smallest size of a pin without a family whose holders a restore remembers.
-// Any such pin may turn out to have a later version, but remembering all would take too much
-// memory.
+// minVersionBytes is the size from which a restore remembers the holders of a pin that has no
+// family. Any such pin may turn out to have a later version, which should share its holders, but
+// remembering them for all pins would take too much memory.
 const minVersionBytes = 1 << 20
 
 // BeginRestore returns a Restore, which need not be ended.
@@ -82,9 +82,10 @@ func (pl *placer) hasUsableHolders(pin api.Pin) bool {
 
 func (pl *placer) isNotStoring(id peer.ID) bool { return !slices.Contains(pl.stores, id) }
 
-// choose replaces the holders of an entry that are not storing members, as far as the others have
-// room. If the pin fits nowhere, the member with the most room gets it anyway. That member then
-// reports the failure, whereas nobody would try to fetch a pin without a holder.
+// choose returns the holders for an entry. It replaces listed holders that are not storing members
+// with members that have room. If the pin fits nowhere, the member with the most room gets it
+// anyway. That member then reports the failure, whereas nobody would try to fetch a pin without a
+// holder.
 func (pl *placer) choose(e pinset.Entry) ([]peer.ID, error) {
 	if e.Pin.IsPinEverywhere() {
 		return []peer.ID{}, nil // clients expect an empty list, not null

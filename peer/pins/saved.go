@@ -82,8 +82,8 @@ type Stays func(ctx context.Context, c pinset.Claim, revision uint64, saved bool
 func nothingStays(context.Context, pinset.Claim, uint64, bool) bool { return false }
 
 // Commit commits pins as stored in a backup, and removes others, in one log entry. It keeps the
-// current claims that stay selects. Pins without owners belong to the cluster, alongside the claims
-// of others. Removing a missing pin is not an error.
+// current claims that stay selects. A pin that has no claims in the backup gets a claim of the
+// operator, and keeps its other current claims. Removing a missing pin is not an error.
 //
 // Pins that no member holds get new holders, maybe fewer than they ask for; the mover adds the
 // others when it can. Commit does not wait for blocks.
@@ -204,8 +204,8 @@ func isCharged(charges []pinset.Counted, account string) bool {
 }
 
 // holdersOf returns the holders of a restored pin: the backup's, if they are all storing members.
-// Otherwise the current pin's holders stay, or new ones are chosen. An expired pin keeps those of
-// the backup.
+// Otherwise it chooses holders, and prefers those of the current pin. An expired pin always keeps
+// the backup's holders.
 func (p *Pinset) holdersOf(ctx context.Context, pin backup.Pin, entry pinset.Entry,
 	current api.Pin, place *placer) (holders []peer.ID, err error) {
 	if pin.ExpiredAt(p.o.Now()) || place.hasUsableHolders(pin.Pin) {

@@ -67,7 +67,7 @@ func (p *Pinset) StoredLinks(ctx context.Context, c cid.Cid) ([]cid.Cid, error) 
 }
 
 // Supply reports whether an existing pin needs any stray blocks, which come from CAR files without
-// a root. It marks the needed blocks as carfile.Strays.Reach does. The pin's holders fetch them
+// a root. It removes the needed blocks from the set of strays. The pin's holders fetch these blocks
 // before Supply returns, because a garbage collection would remove them from a peer that is not a
 // holder.
 func (p *Pinset) Supply(ctx context.Context, root cid.Cid, from *carfile.Strays) (bool, error) {

@@ -40,9 +40,9 @@ func (p *Pinset) unpinAndTrim(ctx context.Context, e pinset.Entry) (pinset.Entry
 	return p.TrimHolders(ctx, rest), nil
 }
 
-// withoutUnpinnedClaims is the rule for every unpin. It removes the claim of the owner of ctx from
-// an entry. An owner without a claim removes all claims that it may change, unless their resources
-// need them. The error is state.ErrNotFound when there is no pin.
+// withoutUnpinnedClaims decides which claims an unpin removes from an entry. If the owner of ctx
+// has a claim, only that claim is removed. Otherwise all claims that this owner may change are
+// removed, except those that a resource needs. The error is state.ErrNotFound when there is no pin.
 func (p *Pinset) withoutUnpinnedClaims(ctx context.Context,
 	e pinset.Entry) (pinset.Entry, error) {
 	who := consensus.OwnerOf(ctx)

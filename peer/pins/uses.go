@@ -29,7 +29,7 @@ type Gain struct {
 }
 
 // CommitUses commits the operations that decide returns, together with an owner's claims on the
-// content whose use count changes: all or none. The owner has one claim on a CID, whatever the
+// content whose use count changes, atomically. The owner has one claim on a CID, whatever the
 // count. CommitUses first fetches and pins the gained content on this peer, or on another member if
 // this peer has no room.
 //
@@ -182,8 +182,8 @@ func temporaryClaimOf(owner string, now time.Time) func(pinset.Claim) bool {
 	}
 }
 
-// addUses returns an entry with its owner's use count changed by the given number. Only a
-// new use needs holders.
+// addUses returns an entry in which the given owner's use count has changed by change.delta. Only
+// an increase needs holders to be chosen.
 func (p *Pinset) addUses(ctx context.Context, w Write, entry pinset.Entry, owner string,
 	change useChange) (pinset.Entry, error) {
 	pin := entry.Of(owner)

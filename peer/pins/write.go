@@ -27,8 +27,8 @@ type WriteOptions struct {
 	Owner  string
 	Pin    api.PinOptions
 
-	// Announce lets the future holders fetch a large upload while it runs. They are taken from
-	// Holders if Placed is set, and are otherwise chosen as for a pin with the default options.
+	// Announce lets the future holders fetch a large upload while it runs. These holders are the
+	// field Holders if Placed is set, and are otherwise chosen as for a pin with the default options.
 	Announce bool
 	Placed   bool
 	Holders  []peer.ID

@@ -134,8 +134,8 @@ func noMemberHasRoom(full error) error {
 }
 
 // Hold makes a member fetch the content of a pin, and keep it until the outcome of its commit is
-// known. The pin's PinUpdate may name an earlier version, and the payer of ctx bounds the fetch.
-// The caller holds no lock of a CID.
+// known. The pin's PinUpdate may name an earlier version, and the quota of the paying account in
+// ctx limits the fetch. The caller must not hold the lock of any CID.
 func (l *Loan) Hold(ctx context.Context, id peer.ID, pin api.Pin) (Size, error) {
 	return l.hold(ctx, id, pin, 0)
 }
@@ -194,8 +194,8 @@ func (l *Loan) sessionWith(id peer.ID) (*session, error) {
 	return s, nil
 }
 
-// NoteCommit records that a commit has ended. The blocks stored before it are not moved if the
-// lender changes later. If its outcome is in doubt, the lenders keep its content until they have
+// NoteCommit records that a commit has ended. Blocks stored before the commit are not moved if the
+// lender changes later. If inDoubt is true, the lenders keep the commit's content until they have
 // learned the outcome from the pinset.
 func (l *Loan) NoteCommit(inDoubt bool) {
 	l.mu.Lock()

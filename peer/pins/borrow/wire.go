@@ -18,11 +18,12 @@ import (
 
 // A loan is one HTTP request to the lender that streams in both directions. The body of the request
 // is a sequence of orders, and the response has one reply to each. A loan does not use the shared
-// streams of package kept, because it carries bulk data, and the lender must notice the end of this
-// one request.
+// streams of package kept, because it carries bulk data, and because the lender must notice when
+// the loan's request ends.
 //
-// A message is its JSON, the number of its blocks as a uvarint, and the blocks. The JSON and each
-// block follow their length. This is a protocol between releases: add fields, but change none.
+// A message consists of a JSON object, the number of blocks as a uvarint, and the blocks. The JSON
+// and each block are prefixed with their length. This is a protocol between releases: add fields,
+// but change none.
 
 const (
 	// Path is where members ask for a loan.

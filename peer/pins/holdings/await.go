@@ -27,8 +27,8 @@ const (
 
 var errNoAnswer = errors.New("no answer in time")
 
-// Await asks a member, which may be this peer, once whether it holds a pin. The reply comes when
-// it does, or when the request times out.
+// Await sends one await to a member, which may be this peer. The member replies as soon as it holds
+// the pin, or when r.Timeout has passed.
 func (h *Holdings) Await(ctx context.Context, id peer.ID,
 	r reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
 	r.Origin = request.Pack(ctx)

@@ -87,8 +87,8 @@ func readOldReply(in kept.Source) (reconcile.AwaitReply, error) {
 }
 
 // saysFull reports whether the error text of a member of release 0.4 means that the member has no
-// room. That release sends no flag for a full disk, and matches the same two sentences in our
-// errors.
+// room. That release sends no flag for a full disk. It also searches this peer's errors for the
+// same two phrases.
 func saysFull(text string) bool {
 	return strings.Contains(text, "there is no room for more blocks") ||
 		strings.Contains(text, "no space left on device")

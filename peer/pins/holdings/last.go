@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// LastCopies describes the pins that one member may have, and that no other holder confirms.
+// LastCopies describes the pins of which one member may have the only copy.
 type LastCopies struct {
 	Count   int
 	Example api.Cid

@@ -71,8 +71,8 @@ func (r *report) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Pro
 	return status, fetched
 }
 
-// askSurvey returns the report of a member, which may be this peer. When it is done, the caller
-// must cancel ctx, and then wait for the group running.
+// askSurvey returns the report of a member, which may be this peer. After reading the report, the
+// caller must cancel ctx, and then call running.Wait.
 func (h *Holdings) askSurvey(ctx context.Context, id peer.ID, s reconcile.Survey,
 	running *sync.WaitGroup) *report {
 	r := &report{id: id, name: id.String()}

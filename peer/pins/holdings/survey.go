@@ -31,8 +31,8 @@ const (
 )
 
 // StatusAll calls f with the status of every pin on every member, in the order of the CIDs' bytes.
-// It omits a pin if no member's status matches the filter. A member that fails has the status
-// cluster_error, and is listed only if another member matches.
+// It omits a pin if no member's status matches the filter. A holder that fails to report has the
+// status cluster_error. It appears in every listed pin that it holds, whatever the filter.
 //
 // The members' reports have the same order and are merged, so only one page of pins is in memory.
 func (h *Holdings) StatusAll(ctx context.Context, filter api.TrackerStatus,

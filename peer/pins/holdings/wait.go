@@ -36,13 +36,13 @@ type Receipt struct {
 	Pin   api.Pin
 	Index uint64 // log index of the commit, or a later one
 	Here  bool   // this peer is a holder, and already has the blocks
-	// Substitute, unless nil, gives the pin more holders, because some cannot get it. It reports
-	// whether it has found any.
+	// Substitute, unless nil, adds holders to the pin in place of the failing ones, which cannot
+	// fetch it. It reports whether it has added any.
 	Substitute func(ctx context.Context, failing []peer.ID) bool
 }
 
-// WaitForCopies waits until need of the pin's holders have it, or all if there are fewer. If the
-// pin gets other holders meanwhile, it waits for those. It also returns nil when the pin is
+// WaitForCopies waits until at least need holders have the pin, or all holders if there are fewer.
+// If the pin's holders change meanwhile, it waits for the new ones. It returns nil if the pin is
 // removed. The error is ErrTooFewHolders when a required holder makes no progress for too long, or
 // when ctx ends.
 func (h *Holdings) WaitForCopies(ctx context.Context, r Receipt, need int) (err error) {
