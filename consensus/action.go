@@ -10,7 +10,7 @@ import (
 )
 
 // Action describes a request for the audit log. Pin events record its Source. If What is set or
-// Describe was called, the request's first commit also stores an audit entry, in the same call.
+// Describe was called, the request's first commit also stores an audit entry.
 type Action struct {
 	Source
 	What string // the request's command or HTTP route
@@ -64,8 +64,8 @@ func AsSideEffect(ctx context.Context) context.Context {
 	return WithAction(ctx, &Action{Source: a.Source})
 }
 
-// AsFrequent returns a context for one of the frequent changes of a request, such as the write of
-// an object. Each such change is logged, see [Action.Frequent].
+// AsFrequent returns a context for one high-volume change within a request, such as the write of an
+// object. The change gets its own copy of the request's Action, with [Action.Frequent] set.
 func AsFrequent(ctx context.Context) context.Context {
 	a := ActionOf(ctx)
 	if a == nil {
@@ -76,7 +76,7 @@ func AsFrequent(ctx context.Context) context.Context {
 	return WithAction(ctx, own)
 }
 
-// Describe adds the details of a change to the request's audit entry. Never include secrets.
+// Describe sets the detail text of the request's audit entry. Never include secrets.
 func Describe(ctx context.Context, format string, args ...any) {
 	if a := ActionOf(ctx); a != nil {
 		text := fmt.Sprintf(format, args...)
@@ -100,9 +100,9 @@ func WithActor(ctx context.Context, account string) context.Context {
 	return context.WithValue(ctx, actorKey{}, account)
 }
 
-// ActorOf returns the account that logs and histories name for the changes of ctx. It is ByCluster
-// for maintenance, and empty for the operator. Without WithActor it is the name of the context's
-// owner.
+// ActorOf returns the account to which changes made under ctx are attributed. It is ByCluster under
+// WithMaintenance, else the account set by WithActor, else the context's owner. The operator's
+// account is empty.
 func ActorOf(ctx context.Context) string {
 	if ctx.Value(maintenanceKey{}) != nil {
 		return ByCluster

@@ -74,7 +74,8 @@ func shorten(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), maxAuditText)], "")
 }
 
-// auditTrail has the operations that are added before and after those of a call, for auditing.
+// auditTrail holds the audit operations that a commit adds before and after the caller's
+// operations.
 type auditTrail struct {
 	before []pinset.Op // operations that name the author of the call's pin events
 	after  []pinset.Op // operations that store the audit entry
@@ -99,7 +100,8 @@ func (c *Consensus) trailOf(ctx context.Context, ops []pinset.Op) auditTrail {
 	return t
 }
 
-// attribution returns the operations that name the author of pin events, see pinset.ByKey.
+// attribution returns the operations that record who has caused a call's pin events, see
+// pinset.ByKey.
 func (c *Consensus) attribution(ctx context.Context) []pinset.Op {
 	by := func(text string) pinset.Op { return pinset.SetValueOp(pinset.ByKey, []byte(text)) }
 	account := ActorOf(ctx)
@@ -115,8 +117,8 @@ func (c *Consensus) attribution(ctx context.Context) []pinset.Op {
 	return []pinset.Op{by(account), by(c.sourceOf(a).Encode())}
 }
 
-// settle marks the action as logged if the call has succeeded. It returns the results without those
-// of the audit operations.
+// settle marks the action as logged if the call has succeeded. It returns only the results of the
+// caller's operations.
 func (t auditTrail) settle(results []error) []error {
 	if t.logs != nil && results[len(results)-1] == nil {
 		t.logs.logged.Store(true)

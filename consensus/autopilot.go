@@ -141,7 +141,8 @@ func (d *autopilotDelegate) silence(id raft.ServerID) time.Duration {
 	return 0
 }
 
-// returnedAt returns when a member's last absence ended, or zero if this leader has seen none.
+// returnedAt returns when a member last responded again after an absence. It is zero if this leader
+// has seen no absence of that member.
 func (d *autopilotDelegate) returnedAt(id raft.ServerID) time.Time {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -199,7 +200,7 @@ func (d *autopilotDelegate) RemoveFailedServer(s *autopilot.Server) {
 	})
 }
 
-// remove removes a dead member. If it is gone for good, its record is deleted too.
+// remove removes a dead member. If the member can never return, its record is deleted too.
 func (d *autopilotDelegate) remove(s *autopilot.Server) error {
 	if err := d.c.changeMemberAsLeader(memberChange{ID: string(s.ID), Remove: true}); err != nil {
 		return fmt.Errorf("remove member %s: %w", s.ID, err)

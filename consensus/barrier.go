@@ -28,8 +28,8 @@ type round struct {
 // readIndex is the log index that a peer must have applied before a linearizable read.
 type readIndex struct {
 	index uint64
-	// term is the replying leader's term. It is 0 if the leader has asked itself, because its log then
-	// needs no comparison with the leader's.
+	// term is the replying leader's term. It is 0 if this peer is the leader, which need not wait for
+	// its log to match another peer's.
 	term uint64
 }
 
@@ -128,11 +128,10 @@ func (c *Consensus) runRounds() {
 	}
 }
 
-// readIndexAsLeader returns this leader's applied index, after making sure that it covers every
-// acknowledged operation. A leader applies an operation before acknowledging it, so its own are
-// covered. raft's barrier, once per term, covers the operations of earlier leaders. An
-// acknowledgement by a majority proves that there is no later leader. The asking member may start a
-// lease with the reply.
+// readIndexAsLeader returns this leader's applied index, after making sure that the index covers
+// every acknowledged operation. This leader applies operations before it acknowledges them. A raft
+// barrier, once per term, applies the operations of earlier leaders. Responses from a majority
+// prove that there is no later leader. The reply also grants the asking member a lease.
 func (c *Consensus) readIndexAsLeader(_ context.Context, asking peer.ID,
 	_ struct{}) (readIndex, error) {
 	if !c.gate.Enter() {

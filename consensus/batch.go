@@ -106,8 +106,8 @@ func (b *batcher) close(ctx context.Context) {
 	b.cancel()
 }
 
-// window assigns sequence numbers to entries. It blocks while a new number would be ClientWindow or
-// more above that of an unfinished entry, because the state machine would forget that entry's
+// window assigns sequence numbers to entries. It blocks while the oldest unfinished entry is
+// ClientWindow numbers behind, because the state machine would otherwise forget that entry's
 // outcome.
 type window struct {
 	mu     sync.Mutex

@@ -71,7 +71,7 @@ func (c *Consensus) storeFirst(conf raft.Configuration) error {
 		Data: raft.EncodeConfiguration(conf)}
 	for {
 		term := c.raft.CurrentTerm()
-		// This peer makes up the request itself, so the fields that name a leader stay empty.
+		// No leader has sent this append, so the fields that name a leader stay empty.
 		resp, err := c.guard.append(&raft.AppendEntriesRequest{
 			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term,
 			Entries: []*raft.Log{first},

@@ -42,7 +42,8 @@ func (b *bill) results(errs []error) []error {
 	return own
 }
 
-// charge charges the pins among the operations to the payer of ctx, if it has a quota.
+// charge returns the bill for ops. If the payer of ctx has a quota, the bill charges the pin
+// operations to that payer.
 func (c *Consensus) charge(ctx context.Context, atomic bool, ops []pinset.Op) (*bill, error) {
 	b := &bill{ops: slices.Clone(ops), changes: make(map[int]pinChange)}
 	payer := PayerOf(ctx)
@@ -96,7 +97,7 @@ func (c *Consensus) limitsFor(ctx context.Context, b *bill, payer Owner) (Owner,
 }
 
 // atLeast returns the owner with each exceeded limit raised to the current usage. An account over
-// its quota can then replace content with less, but not with more.
+// its quota can then replace its pins, as long as its usage does not grow.
 func (o Owner) atLeast(usage pinset.Account) Owner {
 	if o.MaxPins > 0 {
 		o.MaxPins = max(o.MaxPins, usage.Pins)
@@ -138,8 +139,8 @@ func (c *Consensus) chargePin(ctx context.Context, b *bill, i int, change pinCha
 	}
 	stale := change.keepsCharge()
 	switch {
-	// The state machine checks MaxPins only for a new charge, so the charge of a pin that stops being
-	// interim is replaced.
+	// The pin stops being interim, so it must now fit MaxPins. Replace its charge, because the state
+	// machine checks that limit only for a new charge.
 	case change.endsInterim:
 		charge.Bytes, charge.Known = max(charge.Bytes, change.own.Bytes), true
 		var drop pinset.Op
@@ -208,8 +209,8 @@ func (c pinChange) depth(claims []pinset.Claim) (depth int) {
 }
 
 // releases reports whether the operation adds nothing to the account's usage: the account gives up
-// claims, or keeps an uncharged claim from before it had a quota. No quota may refuse such an
-// operation, so it gets no charge.
+// claims, or keeps a claim that predates its quota and was never charged. No quota may refuse such
+// an operation, so it gets no charge.
 func (c pinChange) releases() bool {
 	return c.op.Recounts() && !c.gains() &&
 		(c.own.Account == "" || len(c.op.Claims()) < len(c.old.Claims))

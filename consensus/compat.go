@@ -45,15 +45,15 @@ func finishRevision(ctx context.Context, s ValueReader) uint64 {
 }
 
 // MayRequire reports whether commits may have requirements. It reads one local value. Peers learn
-// at different times that the upgrade is finished, so other peers may still use their fallback when
-// it returns true.
+// at different times that the upgrade is finished, so other peers may still commit without
+// requirements after MayRequire has returned true.
 func MayRequire(ctx context.Context, s ValueReader) bool { return finishRevision(ctx, s) != 0 }
 
-// MayRequireInsteadOf is MayRequire for changes whose fallback serializes writers with a
-// compare-and-swap on one value, the guard value. The parameter guard is that value's revision, as
-// the caller has read it. The result is false until the guard value has been rewritten after the
-// end of the upgrade. That rewrite fails all fallbacks in flight, which would not notice a change
-// that uses requirements.
+// MayRequireInsteadOf reports whether a commit may use requirements instead of a compare-and-swap
+// on a value that all writers share. The parameter guard is that value's revision, as the caller
+// has read it. The result is true only if the value was rewritten after the upgrade finished. That
+// rewrite fails every compare-and-swap still in flight, which could otherwise miss a concurrent
+// commit that uses requirements.
 func MayRequireInsteadOf(ctx context.Context, s ValueReader, guard uint64) bool {
 	finish := finishRevision(ctx, s)
 	return finish != 0 && guard > finish

@@ -12,10 +12,10 @@ import (
 	"github.com/underlay/underlay/internal/disk"
 )
 
-// A state starts empty on a new disk, and after it was lost or damaged. Until its peer has caught
-// up, it lacks the cluster's credentials and denials, and looks like the state of a cluster without
-// any. A file marks such a state, because the peer may restart before it has caught up. A state
-// without the file is complete, like every state of a release before 0.4.
+// A state starts empty on a new disk, and after it was lost or damaged. Until the peer has caught
+// up, the state lacks the cluster's credentials and denials, so the cluster seems to have none. A
+// file marks such a state, because the peer may restart before it has caught up. A state without
+// the file is complete, like every state of a release before 0.4.
 
 // incompleteFile is the file in Options.Dir that marks the state as incomplete.
 const incompleteFile = "incomplete"

@@ -26,8 +26,8 @@ const (
 const freeDisk = "enlarge that disk, delete other files on it, or remove pins"
 
 // diskWatch tracks the responsiveness and free space of the data directory's disk. With less than
-// Options.MinFree bytes free, this peer accepts only urgent calls (see pinset.Op.Urgent). Those
-// need no space, because the log's file is preallocated.
+// Options.MinFree bytes free, this peer accepts only urgent calls (see pinset.Op.Urgent). Such
+// calls need no new space, because the log's file is preallocated.
 type diskWatch struct {
 	dir  string
 	min  int64

@@ -102,8 +102,8 @@ func (g *campaign) due(c *Consensus, leader peer.ID) bool {
 	if silence := c.raft.LastContact().Add(lease); start.Before(silence) {
 		start = silence
 	}
-	// After a campaign this peer waits one Heartbeat, unless its term has since jumped to a voter's
-	// floor.
+	// Wait one Heartbeat between campaigns. Skip the wait if this peer's term has jumped since the
+	// last campaign, which happens when that campaign was below a voter's floor.
 	failed := now.Sub(g.lastRun) < c.opts.Heartbeat && c.raft.CurrentTerm() < g.term+termStep/2
 	if failed || c.raft.State() != raft.Follower ||
 		now.Before(start.Add(time.Duration(rank)*electionStep)) {

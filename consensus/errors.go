@@ -43,7 +43,7 @@ var (
 	// ErrOverPins and ErrOverBytes: the pin exceeds its account's quota. A QuotaError has the numbers.
 	ErrOverPins  = pinset.ErrOverPins
 	ErrOverBytes = pinset.ErrOverBytes
-	// ErrNotApplied is the result of a valid operation in an atomic call that failed because of
-	// another one.
+	// ErrNotApplied: the operation had no effect, because another operation of the same atomic call
+	// failed.
 	ErrNotApplied = pinset.ErrNotApplied
 )

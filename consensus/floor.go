@@ -23,11 +23,12 @@ import (
 // had existed.
 
 const (
-	// termStep is the multiple to which peers round up the term that they derive from the time. Peers
-	// that do so at about the same time usually get the same term, and an election needs at most one
-	// extra round.
+	// termStep is the granularity, in milliseconds, of the terms that peers derive from the clock.
+	// Peers that derive a term at about the same time usually get the same one, so an election needs
+	// at most one extra round.
 	termStep = 1000
-	// termEra exceeds any timestamp in milliseconds. A term is a multiple of it plus a timestamp.
+	// termEra is the number of terms in one era. A term that is derived from the clock is era*termEra
+	// plus a timestamp in milliseconds, and termEra exceeds any such timestamp.
 	termEra = 10_000_000_000_000
 	// termSkew is how many milliseconds a term may be ahead of the clock before termOf begins a new
 	// era.
@@ -39,9 +40,9 @@ var (
 	errLaterTerm  = errors.New("a member has a later term")
 )
 
-// termOf returns the term at which elections resume at a given time, given the latest known term.
-// Terms never decrease, so one wrong clock could keep them above all floors for years. If the known
-// term lies in the future, termOf therefore moves on to the next multiple of termEra and adds the
+// termOf derives an election term from the time now and the latest known term. Terms never
+// decrease, so one fast clock could keep them above all floors for years. If the known term is more
+// than termSkew ahead of the clock, termOf therefore returns the next multiple of termEra plus the
 // current time.
 func termOf(now time.Time, known uint64) uint64 {
 	term := uint64(max(0, now.UnixMilli())/termStep+1) * termStep % termEra
@@ -58,10 +59,10 @@ func (g *guard) belowFloor(req *raft.RequestVoteRequest) bool {
 	return req.Term < g.floor && !req.LeadershipTransfer
 }
 
-// noteTerm remembers the term with which a member has refused this peer as its leader. Upstream:
-// raft's handleStaleTerm steps down then, but does not adopt the term. It relies on that member's
-// next campaign, which voters ignore if the member has no vote. The member would then depose every
-// leader.
+// noteTerm records the higher term of a member that has rejected this leader's append. Upstream:
+// raft's handleStaleTerm makes the leader step down, but not adopt that term. raft expects the
+// member's next campaign to spread the term, but voters ignore campaigns of a member without a
+// vote. Such a member would depose every leader.
 func (g *guard) noteTerm(term uint64) {
 	for known := g.deposedBy.Load(); term > known; known = g.deposedBy.Load() {
 		g.deposedBy.CompareAndSwap(known, term)
@@ -87,8 +88,8 @@ func (g *guard) raiseTerm() {
 }
 
 // RequestVote implements raft.Transport. It sends no request for a term below this peer's floor or
-// below deposedBy. The guard's goroutine then raises the term, because raft could not stop if this
-// call blocked.
+// below deposedBy. Instead it signals the guard's goroutine to raise the term. Raising the term
+// here could block, and keep raft from shutting down.
 func (g *guard) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if g.belowFloor(req) {

@@ -32,9 +32,9 @@ func positions(req *raft.AppendEntriesRequest) []position {
 // committed. It does not consult the snapshot.
 func (g *guard) lastCommitted() uint64 { return max(g.applied(), g.raft.CommitIndex()) }
 
-// compare returns the term of this peer's entry at the index of the leader's entry e, and whether
-// the two entries differ. For an entry that the snapshot has replaced, it uses the snapshot's term
-// as an upper bound.
+// compare reports whether the leader's entry e differs from this peer's entry at the same index,
+// and returns the term of this peer's entry. If that entry was compacted into the snapshot, the
+// snapshot's term serves as an upper bound for its term.
 func (g *guard) compare(e, snapshot position) (own uint64, differs bool) {
 	var entry raft.Log
 	switch {

@@ -243,7 +243,7 @@ func (g *guard) intercept(rpc raft.RPC) bool {
 	return false
 }
 
-// covers reports whether this peer holds everything up to a committed entry.
+// covers reports whether this peer's log or snapshot includes the given committed entry.
 func (g *guard) covers(index, term uint64) bool {
 	var e raft.Log
 	if g.log.GetLog(index, &e) == nil && e.Term == term {
@@ -296,7 +296,7 @@ func (g *guard) trim(req *raft.AppendEntriesRequest) {
 func (g *guard) snapshot() position {
 	list, err := g.snapshots.List()
 	if err != nil || len(list) == 0 {
-		return position{} // without a snapshot position, the guard corrects nothing for it
+		return position{} // a failed listing counts as no snapshot
 	}
 	return position{list[0].Index, list[0].Term}
 }

@@ -17,16 +17,16 @@ import (
 // An interim pin holds only unfinished work of an account, such as a part of an upload. It counts
 // toward MaxBytes, but not toward MaxPins.
 //
-// The state machine counts it like any pin, as members of every release must. The proposer
-// therefore raises the limit in its charges by the number of interim pins, and Usage subtracts
-// them.
+// The state machine counts an interim pin like any other, because members of all releases must
+// count alike. The proposer therefore raises MaxPins in its charges by the number of interim pins,
+// and Usage subtracts that number.
 
 // interimKeys is the key prefix of one empty value for each account. The value is rewritten
-// whenever the account loses interim pins. Calls whose MaxPins was raised for those pins then fail
-// their condition on its revision.
+// whenever the account loses interim pins. A call that raises MaxPins by the number of interim pins
+// is conditional on the value's revision, so it fails if that number has dropped.
 const interimKeys = space.Quota + "/interim/"
 
-// errStaleLimit is the result of an atomic call whose limit allowed for an outdated number of
+// errStaleLimit is the result of an atomic call whose MaxPins was based on an outdated number of
 // interim pins. submit charges such a call again, so no caller sees this error.
 var errStaleLimit = errors.New("the interim pins of the account have changed")
 
@@ -54,7 +54,7 @@ func EndInterimOp(account string) pinset.Op { return pinset.SetValueOp(interimKe
 
 func isInterimGuard(op pinset.Op) bool { return strings.HasPrefix(op.Value.Key, interimKeys) }
 
-// accountUsage is the usage of an account, whose Pins leave out the interim ones.
+// accountUsage is the usage of an account. Its Pins field does not count interim pins.
 type accountUsage struct {
 	pinset.Account
 	interim  InterimPins
@@ -99,7 +99,7 @@ func (c *Consensus) interimRevision(ctx context.Context, account string) (uint64
 	return value.Revision, err
 }
 
-// withMorePins returns the owner with a higher MaxPins, if it has one.
+// withMorePins returns the owner with MaxPins raised by more. An unlimited MaxPins stays unlimited.
 func (o Owner) withMorePins(more uint64) Owner {
 	if o.MaxPins > 0 {
 		o.MaxPins += min(more, math.MaxUint64-o.MaxPins)
@@ -125,7 +125,7 @@ func (b *bill) dependsOnInterim(payer Owner, all pinset.Account) bool {
 // mayFitNow reports whether a call refused with ErrOverPins might succeed if it is charged again
 // with the latest usage.
 func (b *bill) mayFitNow(payer Owner, usage accountUsage) bool {
-	// A bill without changes has set no limit, so charging it again would not help.
+	// The bill has charged no pin, so charging the call again would change nothing.
 	if len(b.changes) == 0 {
 		return false
 	}

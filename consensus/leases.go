@@ -48,7 +48,7 @@ func (c *Consensus) leasesAsLeader(_ context.Context, _ peer.ID,
 	return c.grants.Remaining(term, members), nil
 }
 
-// confirmEntry returns when this peer's leased reads reflect the log entry at an index.
+// confirmEntry waits until this peer's reads under its lease include the log entry at index.
 func (c *Consensus) confirmEntry(ctx context.Context, index uint64) error {
 	if !c.gate.Enter() {
 		return errStopping

@@ -29,16 +29,18 @@ const (
 	AnEvent              // a change of a pin
 )
 
-// Anybody is the pseudo-account that owns the shared file tree, and the pinning service requests
-// that a release before 0.3 stored without an account. Every account keeps its access to them.
+// Anybody is the pseudo-account that owns the shared file tree. It also owns the pinning service
+// requests that a release before 0.3 stored without an account. All accounts except tenants
+// (Owner.Apart) may see and change its resources.
 const Anybody = "anybody"
 
-// May is the single authorization rule, used by all APIs. owner names the account that the resource
-// belongs to. It is empty for the operator, who owns everything that no other account does.
+// May is the single authorization rule, used by all APIs. It reports whether o may perform an act
+// on a resource. The parameter owner is the resource's account, and is empty for the operator, who
+// owns everything that no other account does.
 //
 // Accounts may see and change their own resources. Owners that are not Confined also act for the
-// operator, and may see and change everything. Others see everybody's pins, keys and events, unless
-// they are kept Apart. A context without an owner has no rights.
+// operator, and may see and change everything. Confined owners may see everybody's pins, keys and
+// events, unless Apart is set. A context without an owner has no rights.
 func (o Owner) May(do Act, what Thing, owner string) bool {
 	switch {
 	case o.Name == nobody:

@@ -86,8 +86,8 @@ func (c *Consensus) Peers(context.Context) ([]peer.ID, error) {
 	return nil, ErrNotMember
 }
 
-// checkInCluster returns an error if no leader is known or expected. It is ErrNotMember with the
-// reason if this peer belongs to no cluster yet, and otherwise ErrNoLeader.
+// checkInCluster returns an error if no leader is known or expected. The error is ErrNotMember if
+// this peer belongs to no cluster yet, and otherwise ErrNoLeader.
 func (c *Consensus) checkInCluster() error {
 	if leader, _ := c.leaders.refresh(); leader != "" {
 		return nil
@@ -208,8 +208,8 @@ type Status struct {
 	LastContact time.Duration
 	// Hangs reports that a write to this peer's log has been running for several heartbeats.
 	Hangs bool
-	// Waiting lists, on the leader, the new members whose slot's vote still belongs to another member,
-	// with the reason.
+	// Waiting lists the new members that cannot vote yet because another member of their slot still
+	// votes, each with the reason. Only the leader sets it.
 	Waiting map[peer.ID]string
 }
 

@@ -12,8 +12,8 @@ import (
 // the outer moment. The context must not be used for reads after f has returned.
 //
 // f may take minutes, and blocks nothing. Its reads fail with ErrMomentEnded when this peer
-// installs a snapshot, and with ErrClosed. Commits and transactions always work on the current
-// state. Usage and Sums always read it.
+// installs a snapshot, and with ErrClosed. Commits, transactions, Usage and Sums ignore the moment,
+// and use the current state.
 func (c *Consensus) AtOneMoment(ctx context.Context, f func(context.Context) error) error {
 	if c.machine.IsFrozen(ctx) {
 		return f(ctx)

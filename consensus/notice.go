@@ -74,9 +74,9 @@ func (n *notices) lastAcknowledged(id raft.ServerID, term uint64) uint64 {
 	return 0
 }
 
-// announce sends a notice to each follower that holds entries it does not know are committed. It
-// does not wait. It cannot race with Close, because its callers are raft's goroutines or have
-// entered Consensus.gate.
+// announce sends a notice to each follower that has not yet learned that its entries are committed.
+// It does not wait for the responses. It cannot race with Close, because its callers are raft's
+// goroutines or have entered Consensus.gate.
 func (g *guard) announce() {
 	n := &g.notices
 	if n.proposing.Load() > 0 {

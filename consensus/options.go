@@ -38,7 +38,8 @@ type Options struct {
 	// DeadAfter is how long a member may be unreachable before it is removed, if enough voters remain.
 	// 0 disables removal.
 	DeadAfter time.Duration
-	// Profile returns the facts in a peer's record that decide about its vote. nil: all members vote.
+	// Profile returns the part of a member's record that determines whether it may vote. nil: all
+	// members vote.
 	Profile func(pinset.MemberRecord) Profile
 	// Draining returns the members that are leaving, from the applied state. Others are preferred as
 	// voters. nil: there are none.
@@ -47,9 +48,9 @@ type Options struct {
 	// explains the doubt. If the field is nil, no machine counts as gone. The leader calls it for a
 	// silent member that shares its slot with another member.
 	Gone func(context.Context, pinset.MemberRecord) error
-	// Replaced reports whether a new member runs in place of a silent one, whose data is thus lost.
-	// The parameter others lists the remaining members that respond. If the field is nil, no member
-	// counts as replaced.
+	// Replaced reports whether the new member fresh runs in place of the member silent, which means
+	// that the data of silent is lost. The parameter others lists the remaining members that respond.
+	// If the field is nil, no member counts as replaced.
 	Replaced func(silent, fresh pinset.MemberRecord, others []pinset.MemberRecord) bool
 	// PinSize returns the size of a pin if it is known immediately. It may stop counting once the size
 	// exceeds the parameter most. It is called for pins charged to an account with a byte quota. nil:

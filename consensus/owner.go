@@ -8,8 +8,8 @@ import (
 // Owner is the account that a request acts for. It owns the claims that the request makes. The zero
 // Owner is the operator. A context has no owner until WithOwner or AsOperator gives it one.
 type Owner struct {
-	// Name is the ID of the account. Accounts that began with a credential are named after it: "user
-	// NAME" or "token ID".
+	// Name is the ID of the account. An account that was created for a credential is named after that
+	// credential: "user NAME" or "token ID".
 	Name string
 	// Confined owners can change only their own resources, see May.
 	Confined bool

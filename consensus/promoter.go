@@ -43,8 +43,8 @@ func (s *succession) CalculatePromotionsAndDemotions(conf *autopilot.Config,
 	return changes
 }
 
-// handOverVote passes the lead to one of the successors, because this peer must lose its vote.
-// Autopilot could do that, but it would call raft without the precautions in transfer.go.
+// handOverVote transfers the leadership to one of the successors, so that this peer can be demoted.
+// Autopilot could make the transfer, but it would call raft without the precautions in transfer.go.
 func (c *Consensus) handOverVote(successors []peer.ID) {
 	// Skip voters with a full disk, because they would hand the leadership back.
 	err := c.transfer(func(id peer.ID) bool {
@@ -55,8 +55,8 @@ func (c *Consensus) handOverVote(successors []peer.ID) {
 	}
 }
 
-// nextStep chooses the next change of the voters, and marks the members that it leaves without a
-// vote as spares.
+// nextStep chooses the next promotions or demotion. It also marks as spares the members that are
+// demoted or passed over.
 func (s *succession) nextStep(ctx context.Context, conf *autopilot.Config,
 	state *autopilot.State) (voters.Step, error) {
 	c := s.d.c
@@ -103,7 +103,8 @@ func (s *succession) newSpares(all []candidate, step voters.Step) (ids []peer.ID
 }
 
 // health returns a member's condition. A member is stable once it has been healthy for stableAfter.
-// Autopilot's own verdict is not enough: it keeps a silent member healthy until the log has grown.
+// Autopilot's own check is not enough, because it reports a silent member as healthy until that
+// member's log lags behind.
 func (s *succession) health(m candidate, stableAfter time.Duration) voters.Health {
 	switch {
 	case m.silence > lostAfter*s.d.c.opts.Stabilization:

@@ -14,17 +14,17 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// The state machine waits for the size of a pin only while the pin has one claim, because it
-// removes the whole pin if that is too large. With more claims it settles unknown sizes at 0 bytes.
-// A value marks each such charge as provisional, until a peer has measured the pin and corrected
-// the charge.
+// The state machine removes a whole pin if its size turns out to exceed a quota. It therefore
+// leaves a charge unsettled only while the pin has one claim. With more claims it settles unknown
+// sizes at 0 bytes. A value marks each such charge as provisional, until a peer has measured the
+// pin and corrected the charge.
 
 const (
-	// provisionalKeys is the key prefix of provisional charges. The value is "CID ACCOUNT", and its
-	// hash completes the key.
+	// provisionalKeys is the key prefix of the values that mark provisional charges. Each value is the
+	// text "CID ACCOUNT", and its key ends with a hash of that text.
 	provisionalKeys = space.Quota + "/provisional/"
-	// RefusedKeys is the key prefix of empty values that mark the resources, such as pinning requests,
-	// whose claim a quota has removed. The claim's Owner completes the key.
+	// RefusedKeys is the key prefix of empty marker values. Each one records that a resource, such as
+	// a pinning request, has lost its claim by exceeding a quota. The key ends with the claim's Owner.
 	RefusedKeys = space.Quota + "/refused/"
 )
 

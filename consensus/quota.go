@@ -58,8 +58,8 @@ func (c *Consensus) OverBytes(account Owner, bytes uint64) *QuotaError {
 }
 
 // CheckSize returns a QuotaError if no commit could ever charge content of this size to the
-// account. That is so if the size exceeds both MaxBytes and the account's current usage, which is
-// the most that the content could replace.
+// account. That is so if the size exceeds both MaxBytes and the account's current usage. The usage
+// matters because an account over its quota may still replace its content.
 func (c *Consensus) CheckSize(account Owner, bytes uint64) error {
 	if account.MaxBytes == 0 || bytes <= account.MaxBytes {
 		return nil
@@ -129,8 +129,8 @@ func WithMaintenance(ctx context.Context) context.Context {
 
 // protect keeps the quotas of other accounts from removing pins that ctx's account relies on.
 // Commits call it for their pin operations. A quota removes a pin only while its size is unknown,
-// so protect settles such pins at 0 bytes, provisionally. No quota removes a pin that is still in
-// Local afterwards.
+// so protect settles such pins at 0 bytes, provisionally. If a pin still exists after protect has
+// returned, no other account's quota can remove it.
 func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
 	account := OwnerOf(ctx)
 	var ops []pinset.Op
@@ -152,7 +152,8 @@ func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
 	if len(ops) == 0 {
 		return nil
 	}
-	// The results of the operations are ignored: one fails only if its pin is gone or already settled.
+	// The results of the operations are ignored: a SettleOp fails only if its pin is gone or already
+	// settled.
 	if _, err := c.Commit(AsSideEffect(ctx), ops...); err != nil {
 		return fmt.Errorf("protect pins from the quotas of other accounts: %w", err)
 	}

@@ -12,9 +12,10 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// sparePrefix and a member's ID form the key of an empty value. The leader sets it when it gives a
-// stable member no vote, or demotes a voter. Raft's configuration does not distinguish such a spare
-// from a new member. The value means nothing while the member votes.
+// sparePrefix and a member's ID form the key of an empty value. The value marks the member as a
+// spare. The leader sets it when it demotes a voter, or does not promote a stable member. Raft's
+// configuration does not distinguish such a spare from a new member. The value means nothing while
+// the member votes.
 const sparePrefix = space.Member + "/spare/"
 
 // Spares returns the members that lack a vote by design: the edges, and those beyond the limit of

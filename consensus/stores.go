@@ -214,7 +214,8 @@ func openSnapshots(o Options) (raft.SnapshotStore, error) {
 	return s, nil
 }
 
-// checkConsistent refuses files that cannot belong together, because entries would be missing.
+// checkConsistent fails with ErrCorrupt if entries are missing between the snapshot and the log, or
+// if the state is ahead of both.
 func (s *stores) checkConsistent(dir string) error {
 	first, last, snapshot, err := s.extent()
 	if err != nil {

@@ -78,7 +78,8 @@ func (s *succession) inherits(all []candidate, old, fresh candidate) bool {
 		(old.Slot != "" && old.Slot == fresh.Slot || s.replaced(all, old, fresh))
 }
 
-// hasReplaced reports whether a new member has replaced one that is still a member.
+// hasReplaced reports whether the new member fresh has replaced a silent member that is not removed
+// yet.
 func (s *succession) hasReplaced(all []candidate, fresh candidate) bool {
 	return slices.ContainsFunc(all, func(old candidate) bool { return s.replaced(all, old, fresh) })
 }
@@ -147,8 +148,8 @@ func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *a
 	return failed
 }
 
-// gone returns nil if a silent member cannot return, and otherwise why that is uncertain. It caches
-// new results of Options.Gone.
+// gone returns nil if the silent member old can never come back, and otherwise an error that
+// explains the doubt. It stores any result of Options.Gone in answers.
 func (s *succession) gone(ctx context.Context, all []candidate, old candidate, heirs []candidate,
 	answers map[peer.ID]goneAnswer) error {
 	if slices.ContainsFunc(heirs, func(m candidate) bool { return s.replaced(all, old, m) }) {
@@ -159,7 +160,8 @@ func (s *succession) gone(ctx context.Context, all []candidate, old candidate, h
 }
 
 // askGone returns the result of Options.Gone for a silent member. While the member's record is
-// unchanged, it reuses a nil result indefinitely, and an error for Stabilization.
+// unchanged, it caches a nil result indefinitely, and an error for the duration of
+// Options.Stabilization.
 func (s *succession) askGone(ctx context.Context, m candidate) goneAnswer {
 	last, asked := s.answers[m.id]
 	if asked && last.record == string(m.record.Record) &&

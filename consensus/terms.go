@@ -16,11 +16,12 @@ const (
 
 // terms is raft's stable store with two more guarantees.
 //
-// This peer's term never decreases. After a step from term 4 to 3 it could vote a second time in
-// both. Upstream: raft's processHeartbeat runs appendEntries in parallel with the main loop, so
-// that a slow disk does not delay heartbeats. One of term n that arrives while the main loop moves
-// from n to n+1 sets the term back to n. Here the two are mutually exclusive: the term does not
-// rise while a heartbeat is handled, and only heartbeats of the current term bypass the main loop.
+// This peer's term never decreases. If it went back from term 4 to 3, the peer could vote a second
+// time in both terms. Upstream: raft's processHeartbeat runs appendEntries in parallel with the
+// main loop, so that a slow disk does not delay heartbeats. A heartbeat of term n that arrives
+// while the main loop moves from n to n+1 sets the term back to n. Here the two are mutually
+// exclusive: the term does not rise while a heartbeat is handled, and only heartbeats of the
+// current term bypass the main loop.
 //
 // A vote is never half stored. Upstream: raft's persistVote stores the term and then the candidate.
 // If the peer dies in between, the previous candidate gets a vote that requestVote mistakes for a

@@ -40,7 +40,8 @@ func (t *transfers) failuresIn(term uint64) map[peer.ID]failedTransfers {
 	return maps.Clone(t.failed)
 }
 
-// noteFailure records that a voter has not taken the lead in a term, unless that term is over.
+// noteFailure records a failed transfer of the leadership to a voter. It ignores failures from an
+// earlier term.
 func (t *transfers) noteFailure(id peer.ID, term, lastIndex uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -49,7 +50,7 @@ func (t *transfers) noteFailure(id peer.ID, term, lastIndex uint64) {
 	}
 }
 
-// failedTransfers are the failures of one voter.
+// failedTransfers counts the failed transfers of the leadership to one voter.
 type failedTransfers struct {
 	count     int
 	lastIndex uint64 // last index of this peer's log at the latest failure
@@ -61,7 +62,7 @@ func anyVoter(peer.ID) bool { return true }
 // election timeout bounds it. Success means only that this peer has stepped down. It can still win
 // the next election.
 //
-// suits may ask the voter over the network. Other attempts can run meanwhile.
+// suits may make network calls, because it runs without a lock.
 func (c *Consensus) transfer(suits func(peer.ID) bool) error {
 	candidates := c.successors(c.raft.CurrentTerm())
 	i := slices.IndexFunc(candidates, suits)

@@ -22,8 +22,8 @@ import (
 const raftProtocol protocol.ID = "/underlay/raft/1"
 
 // holdDial is how long a dial waits for an unreachable peer to return. raft doubles its pause after
-// each failed call, up to ten seconds. A dial that fails late keeps the pause short, so a restarted
-// peer gets its entries immediately.
+// each failed call, up to ten seconds. A waiting dial causes fewer failures and so keeps that pause
+// short. A restarted peer then gets its entries immediately.
 const holdDial = 15 * time.Second
 
 // streams carries raft's calls over libp2p streams. It implements raft.StreamLayer. Unlike raft's

@@ -16,7 +16,8 @@ import (
 // ErrOccupied reports a cluster with members, pins or values that must not be lost.
 var ErrOccupied = errors.New("the cluster is in use")
 
-// maxInitial exceeds the number of values that the peers of a new cluster set automatically.
+// maxInitial is an upper bound for the number of values that the peers of a new cluster set
+// automatically.
 const maxInitial = 100
 
 // Vacant returns nil if this peer can leave its cluster without loss: the peer is the only member,
@@ -29,8 +30,8 @@ func (c *Consensus) Vacant(ctx context.Context) error {
 	return vacant(ctx, c.machine, c.id)
 }
 
-// VacantOffline is Vacant for the consensus in dir of a peer that is not running. A log entry that
-// the state lacks counts as a loss.
+// VacantOffline is Vacant for the consensus in dir of a peer that is not running. It also returns
+// ErrOccupied if the log has operations that are not applied yet.
 func VacantOffline(dir string, id peer.ID, log *slog.Logger) error {
 	s, err := openStopped(dir, log)
 	if err != nil {

@@ -227,8 +227,9 @@ func (s *Store) Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.
 	return s.firstCids(ctx, between(from, []byte{keyUnsettled + 1}), 1, limit)
 }
 
-// WithKnownSize returns a pin operation with the exact bytes of its content, for a peer that cannot
-// measure them itself. The size is not encoded; it only serves to compute the operation's Charge.
+// WithKnownSize returns the pin operation with the exact size of its content, so that the
+// committing peer need not measure it. The size is not encoded; it only serves to compute the
+// operation's Charge.
 func (op Op) WithKnownSize(bytes uint64) Op {
 	op.knownSize = &bytes
 	return op

@@ -34,12 +34,13 @@ type Entry struct {
 	Layout
 
 	recount bool // storing the entry updates the pin's charges, see application.recount
-	// implied is the Copies of a pin that is stored without claims, until withImpliedClaim moves it
-	// into a claim.
+	// implied holds the Copies value of a pin that is stored without claims. withImpliedClaim moves
+	// the value into the claim that it creates.
 	implied Copies
 }
 
-// maxOrigins bounds the origins that all claims of a pin have together.
+// maxOrigins limits how many origins (addresses to fetch a pin from) are merged from several
+// claims.
 const maxOrigins = 20
 
 // Of returns the pin with an owner's options, undefined if the owner has no claim.
@@ -131,8 +132,7 @@ func (e Entry) Op() Op {
 
 // Counting returns the operations that store the entry and update the pin's charges, regardless of
 // quotas. They belong in one atomic call. An existing charge stays only if its account has a claim.
-// Each account in counted gets a charge if it has a claim but no charge yet. With no accounts, no
-// charge is added.
+// Each account in counted gets a charge if it has a claim but no charge yet.
 func (e Entry) Counting(counted []Counted) []Op {
 	e.recount = e.recount || e.Revision > 0 || len(counted) > 0
 	op := e.Op()

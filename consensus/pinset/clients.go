@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// ClientWindow is how many outcomes are kept for each client. A client's newest sequence number
-	// must exceed that of each unfinished entry by less than this.
+	// ClientWindow is how many outcomes are kept for each client. A client must keep its oldest
+	// unfinished entry fewer than this many sequence numbers behind its newest entry.
 	ClientWindow = 64
 	// maxClients bounds the number of clients in a clientTable. Each start of a peer is a new client.
 	maxClients = 1024
@@ -60,8 +60,8 @@ func (t *clientTable) lookup(id ClientID, seq uint64) (outcome, verdict) {
 	return outcome{}, entryFresh
 }
 
-// Expired reports whether the outcome of a client's entry seq is dropped once the same client's
-// entry newest is applied. Both are sequence numbers.
+// Expired reports whether the sequence number seq is at least ClientWindow behind a client's newest
+// one. The machine no longer keeps the outcome of such an entry.
 func Expired(newest, seq uint64) bool {
 	return newest >= ClientWindow && seq <= newest-ClientWindow
 }
@@ -152,8 +152,8 @@ func (t *clientTable) latest() (id ClientID, seq, index uint64) {
 	return id, seq, index
 }
 
-// has reports whether the table includes the effect of a log entry. An evicted outcome counts as
-// included.
+// has reports whether the table has recorded the outcome of a log entry. It also returns true if
+// that outcome may have been dropped since.
 func (t *clientTable) has(id ClientID, seq, index uint64) bool {
 	switch o, v := t.lookup(id, seq); {
 	case v == entryRepeated:

@@ -19,8 +19,8 @@ var (
 	ErrForeign = errors.New("this peer holds changes that the cluster does not know")
 	// ErrConflict is the result of an operation whose condition fails.
 	ErrConflict = errors.New("changed by another request meanwhile")
-	// ErrNotApplied is the result of a valid operation in an atomic call that failed because of
-	// another one.
+	// ErrNotApplied: the operation had no effect, because another operation of the same atomic call
+	// failed.
 	ErrNotApplied = errors.New("not applied, because another operation of the same call failed")
 	// ErrOverPins is the result of a pin that exceeds its account's pin quota.
 	ErrOverPins = errors.New("the account has reached its number of pins")

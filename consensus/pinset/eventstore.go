@@ -28,9 +28,9 @@ const (
 	maxEventName = 255
 )
 
-// ByKey is a reserved key that attributes a call's events. The call's first operation sets it to
-// the acting account (Event.By), an optional second one to Event.Source, and a third one to
-// Event.Detail. The stored value has no effect afterwards.
+// ByKey is the reserved key with which a call records who has caused its events. The call starts
+// with up to three operations that set this key. Their data become Event.By, Event.Source and
+// Event.Detail, in that order. The stored value has no effect afterwards.
 const ByKey = "by"
 
 // detailMark is the last byte of a stored Event.Detail. The detail is encoded like a Share of the

@@ -76,9 +76,9 @@ func (m *Machine) Events(ctx context.Context, after Position, limit int) ([]Even
 	}
 }
 
-// Removed returns the CIDs unpinned after the log index seen, oldest first, and the index to pass
-// to the next call. Some of the CIDs may have been pinned again. ok is false if the changes after
-// that index are too many or no longer kept.
+// Removed returns the CIDs that were unpinned after the given log index, oldest first, and the
+// index to pass to the next call. Some of the CIDs may have been pinned again. ok is false if the
+// changes after that index are too many or no longer kept.
 func (m *Machine) Removed(seen uint64) (cids []api.Cid, applied uint64, ok bool) {
 	// Read the applied index before the events. The next call may then repeat a CID, but misses none.
 	applied = m.Applied()

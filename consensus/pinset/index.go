@@ -80,8 +80,8 @@ func indexedCid(key []byte) ([]byte, error) {
 	return rest, nil
 }
 
-// indexSum is a checksum of a set of index keys, independent of their order. With it a restore
-// compares the indexes of a snapshot with its pins while both are streamed.
+// indexSum is a checksum of a set of index keys, independent of their order. A restore uses it to
+// check in one pass that a snapshot's indexes match the snapshot's pins.
 type indexSum struct {
 	count, sum uint64
 	table      *crc64.Table

@@ -20,7 +20,7 @@ type Layout struct {
 	Previous api.Cid
 }
 
-// Copies says where the number of copies in a claim comes from. The numbers are part of the log
+// Copies says where the number of copies in a claim comes from. Its values are part of the log
 // format.
 type Copies byte
 

@@ -93,8 +93,8 @@ func isLocal(key []byte) bool {
 }
 
 // longEvents is a bit that is set in the log index stored under metaLocal. Releases before 0.3
-// cannot read events with a Source. The bit makes them see metaLocal as outdated, so they restart
-// their event history.
+// cannot read events with a Source. The bit makes those releases treat metaLocal as outdated, so
+// they discard the stored events.
 const longEvents = 1 << 63
 
 // indexBatch is how many bytes of the indexes are written per batch.

@@ -30,14 +30,14 @@ const (
 	// size exceeds the quota, the pin is removed and the result is ErrOverBytes. If the size is
 	// already known, the result is state.ErrNotFound.
 	OpSettle OpKind = 7
-	// OpRequire changes nothing. Its result is ErrConflict unless a value, or the set of values with a
-	// prefix, is as its proposer has read it. See require.go. A peer of release 0.4 halts at a log
-	// entry with this operation.
+	// OpRequire changes nothing. Its result is ErrConflict if a value, or the set of values with a
+	// prefix, has changed since the proposer read it. See require.go. A peer of release 0.4 halts at a
+	// log entry with this operation.
 	OpRequire OpKind = 8
 )
 
 const (
-	// conditional is the flag of an operation with a revision, in its kind byte.
+	// conditional is the flag in the kind byte that marks an operation with a condition.
 	conditional = 0x80
 	// charged is the flag of a pin charged to an account.
 	charged = 0x40

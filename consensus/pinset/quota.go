@@ -10,9 +10,9 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// A pin may count toward the pin and byte quotas of accounts. It is charged to the account that
-// created it until it is removed, for whatever reason. A pin claimed by several owners is charged
-// to each owner's account, see Claim. Pins without an account have no record here.
+// A pin may count toward the pin and byte quotas of accounts. It stays charged to the account that
+// created it until the pin is removed. A pin claimed by several owners is charged to each owner's
+// account, see Claim. Pins without an account have no record here.
 //
 // The keys are
 //
@@ -157,8 +157,8 @@ func decodeCounted(b []byte) (all []Counted, err error) {
 	return all, nil
 }
 
-// countedSum compares the accounts of a snapshot with the sum of its charges while both are
-// streamed.
+// countedSum checks in one pass that the usage of a snapshot's accounts equals the sum of the
+// snapshot's charges.
 type countedSum struct {
 	accounts, charges Account // totals of the account records, and of the pins' charges
 	open, unsettled   uint64

@@ -21,8 +21,8 @@ func RequireOp(key string, revision uint64) Op {
 // deleted. read must have all values with that prefix, from one view of the state. Every peer reads
 // them again when it applies the operation, so they should be few.
 //
-// The operation has only their number and their highest revision. Any write raises that revision,
-// and deletions without a write lower the number.
+// The operation stores only the number of those values and their highest revision. Any write raises
+// that revision, and deletions without a write lower the number.
 func RequirePrefixOp(prefix string, read []Value) Op {
 	var newest uint64
 	for _, v := range read {

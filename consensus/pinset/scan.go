@@ -21,7 +21,7 @@ type Query struct {
 	NamePrefix string
 	// MetaKey is a key that the metadata must have. MetaValue is its value; empty: any.
 	MetaKey, MetaValue string
-	// ByName selects the pins with a name.
+	// ByName selects only the pins that have a name, and orders them by it.
 	ByName bool
 	// ByDate orders by modification time, unless the query selects by name or metadata.
 	ByDate bool
@@ -253,8 +253,8 @@ func (s *Store) interrupted(ctx context.Context) error {
 }
 
 // pin reads the pin at the current key of a range. found is false if the viewer may not see the
-// pin, or if the scan lists it under another key: either the pin's own or that of the viewer's
-// claim.
+// pin. It is also false for a duplicate: a pin may be indexed both for itself and for the viewer's
+// claim, and the scan returns it under only one of those keys.
 func (c *cursor) pin(r *keyRange) (p api.Pin, found bool, err error) {
 	stored := r.Iterator
 	if c.pins != nil {
@@ -281,7 +281,8 @@ func (c *cursor) pin(r *keyRange) (p api.Pin, found bool, err error) {
 	}
 	p = c.as.of(e)
 	if by := r.key()[0]; len(e.Claims) > 1 && (by == keyName || by == keyMetadata) {
-		// Skip a key with a name or metadata hidden from the viewer, because the cursor would reveal it.
+		// Skip a key whose name or metadata is hidden from the viewer, because the cursor would reveal
+		// that text.
 		_, found = slices.BinarySearchFunc(indexKeys(p), r.key(), bytes.Compare)
 		return p, found, nil
 	}

@@ -59,8 +59,9 @@ type view struct {
 	applied uint64
 }
 
-// Persist implements raft.FSMSnapshot. It first makes the state durable. raft drops log entries
-// after a snapshot, and the state is their second copy.
+// Persist implements raft.FSMSnapshot. It first flushes the state, because raft drops log entries
+// after a snapshot. Without the flush, the snapshot could be the only durable copy of their
+// changes.
 func (v *view) Persist(sink raft.SnapshotSink) error {
 	err := v.store.Flush()
 	if err == nil {

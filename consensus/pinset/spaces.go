@@ -51,7 +51,7 @@ func (s *spaces) changedAll(index uint64) {
 // LastLeased returns the last entry that may have changed a leased value. It takes no lock.
 func (m *Machine) LastLeased() uint64 { return m.spaces.leased.Load() }
 
-// NextValues waits until a value of a space may have changed after the log index seen, and returns
+// NextValues waits until a value of a space may have changed after the given log index, and returns
 // the index to pass to the next call. Read the values after it has returned. The first call, with
 // 0, returns immediately unless nothing was ever applied. Any number of callers may wait. It fails
 // with ErrClosed or ctx's error.

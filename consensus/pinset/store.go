@@ -67,8 +67,8 @@ type Store struct {
 // openStore opens the state in o.Dir, or creates an empty one.
 //
 // The store has no write-ahead log, because raft's log replays everything that was not flushed when
-// the process died. The state on disk is thus always a point-in-time view, whichever of its files
-// is lost. Applying an entry writes nothing that can fail on a full disk.
+// the process died. The state on disk is thus always a point-in-time view. Applying an entry writes
+// nothing that can fail on a full disk.
 func openStore(o Options) (*Store, error) {
 	if err := o.FS.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create state directory: %w", err)

@@ -11,11 +11,12 @@ import (
 	"github.com/underlay/underlay/internal/database"
 )
 
-// Each peer derives running sums from the values that it applies. They need nothing in the log, so
-// they include the writes of members whose release has no sums, and writers never conflict on them.
+// Each peer derives running sums from the values that it applies. The sums are not part of the log,
+// so they include the writes of members whose release has no sums, and writers never conflict on
+// them.
 //
-// The keys of the sums have the prefix of the local index of claims, with a name that no owner has.
-// Releases before 0.4 therefore leave them out of snapshots.
+// The sums are stored within the local index of claims (see local.go), under an owner name that
+// never occurs. Releases before 0.4 thus treat the sums as local, and leave them out of snapshots.
 const (
 	// prefixSums and the name of a group form the key of the group's sum. The sum is three numbers of
 	// 8 bytes, big endian.

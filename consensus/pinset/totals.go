@@ -23,7 +23,7 @@ type Totals struct {
 	Groups []Group // in no order
 }
 
-// Group is the number of pins with the same type, holders and number of copies.
+// Group counts the pins with the same type, holders and number of copies.
 type Group struct {
 	Like api.Pin // a read-only pin with only the group's type, holders and copies
 	Pins int

@@ -10,7 +10,7 @@ import (
 // maxWatched bounds the changed keys that all watches hold together.
 const maxWatched = 1 << 16
 
-// Watch collects the keys of the values with a prefix that are set or deleted. It never blocks the
+// Watch collects the keys under one prefix whose values are set or deleted. It never blocks the
 // state machine. Any goroutine may call its methods.
 type Watch struct {
 	of     *watches
