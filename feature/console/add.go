@@ -63,7 +63,7 @@ type addData struct {
 	Halted string            // the error text if the cluster has no leader, or else ""
 	Stored int               // the number of stored files and folders
 	Roots  []row             // the first maxAddedShown pinned roots of the upload
-	More   int               // the number of roots that Roots omits
+	More   int               // the number of pinned roots beyond those in Roots
 	Files  []api.AddedOutput // the first maxAddedShown stored files and folders
 
 	folder string // the name of the uploaded top-level folder that was seen last
@@ -103,8 +103,8 @@ func (pg *addPages) add(c *call) error {
 	if err != nil {
 		return err
 	}
-	// Mark the request as an add, so that an existing pin keeps the options that the form omits. The
-	// guard marks requests to addRoot, but not those to uploadRoot.
+	// With WithAdd, content that is already pinned keeps the pin options that the form omits. The
+	// guard applies WithAdd to requests for the path addRoot, but not for uploadRoot.
 	c.ctx = consensus.WithAdd(c.ctx)
 	var d addData
 	c.failed = pg.uploader.feedAdder(c, options, func(o api.AddedOutput) { d.addStored(c, o) })
@@ -165,8 +165,8 @@ func (d *addData) addStored(c *call, o api.AddedOutput) {
 	d.Stored++
 	top, _, inFolder := strings.Cut(o.Name, "/")
 	if inFolder {
-		// Remember the folder's name: the folder itself is reported after its entries, and would then
-		// look like a file.
+		// Remember the top-level folder's name. The adder reports a folder after its entries, and that
+		// report looks like one of a file.
 		d.folder = top
 	}
 	if wrap := c.form.Get("wrap") != ""; wrap && o.Name == "" || !wrap && !inFolder {

@@ -62,7 +62,7 @@ type adminData struct {
 type credential struct {
 	wire.Grant
 	Kind      string
-	Remaining string // says which access the account would keep after revoking this credential
+	Remaining string // a text about the access that the account keeps if this is revoked
 }
 
 // collectionResult is the outcome of a garbage collection on one peer. Fault is empty on success.

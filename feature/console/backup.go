@@ -51,7 +51,7 @@ func (pg *adminPages) backupPage(c *call) error {
 	return c.show("backup", "Admin", pg.readBackups(c))
 }
 
-// startBackup starts a backup of the state and all content. The card shows its progress.
+// startBackup starts a backup of the state and all content. The Admin page shows the progress.
 func (pg *adminPages) startBackup(c *call) error {
 	if err := pg.backups.StartBackup(c.ctx); err != nil {
 		return err

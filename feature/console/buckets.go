@@ -199,7 +199,7 @@ func (pg *bucketPages) changeBucket(c *call) error {
 	switch c.r.FormValue("do") {
 	case "share":
 		return pg.shareObject(c, b, may)
-	case "unshare": // the bucket's policy cannot forbid revoking a share link
+	case "unshare": // revoke a share link; the bucket's policy cannot forbid that
 		if err := pg.shares.Revoke(c.ctx, b, c.r.FormValue("id")); err != nil {
 			return err
 		}

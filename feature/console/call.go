@@ -142,8 +142,8 @@ func withOverview(page handler) handler {
 }
 
 // withLeader wraps a handler that needs a leader, and loads the cluster's overview for it. The
-// request fails if no leader appears within electionTimeout; the wrapped handler would wait much
-// longer.
+// request fails if no leader appears within electionTimeout; without this check, the wrapped
+// handler would wait much longer for a leader.
 func withLeader(handle handler) handler {
 	return func(c *call) (err error) {
 		for begin := time.Now(); ; {

@@ -125,7 +125,8 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Content-Security-Policy", policy)
 	h.Set("X-Content-Type-Options", "nosniff")
-	// With no-referrer, browsers would send forms without the Origin that access.CheckOrigin needs.
+	// With the stricter policy "no-referrer", browsers would send forms without the Origin header that
+	// access.CheckOrigin needs.
 	h.Set("Referrer-Policy", "same-origin")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
 	// Keep other sites from embedding the console's responses, such as cached thumbnails.

@@ -25,7 +25,7 @@ func helpfulLinks(status int) []anchor {
 	switch status {
 	case http.StatusUnauthorized:
 		return []anchor{signIn}
-	case http.StatusForbidden: // link to the pages that tenants can open too
+	case http.StatusForbidden: // offer only pages that even a tenant may open
 		return []anchor{{Path: bucketsRoot, Title: "Buckets"},
 			{Path: accounts.AccountPath, Title: "Your account"}, signIn}
 	}

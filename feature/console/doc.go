@@ -22,6 +22,25 @@
 //   - A census records the runs of consecutive objects in an index of the pinset, so that the
 //     content list can skip them.
 //   - The content list is the page that lists and searches names and pins.
+//   - The overview is a [wire.Overview], the cluster's status as this peer sees it. The page
+//     Overview shows it.
+//   - The credentials API is the part of the REST API under /access/. The adder is the [AddFunc],
+//     which stores and pins uploads. A page's script is its JavaScript in the folder static.
+//   - A stale read uses this peer's copy of the state without asking the leader.
+//   - An entry, or item, is a file or folder. A hidden file is a dot file such as .env.
+//   - A version is content published under a name. A preview of a name is a version that is not
+//     current yet. A name that is taken down is not served. Its editors are other accounts that
+//     may publish under it.
+//   - The labels of a pin are its metadata. A status label is a short text such as "online".
+//   - A project is a group of pins with the same value for the metadata key "project".
+//   - An unfinished pin is one that some peer still has to fetch or remove.
+//   - A temporary pin expires after an hour. It keeps an upload until the upload is published.
+//   - A removal is the recorded unpinning of one or more pins, which the user can undo.
+//   - A private upload, or private file, is an object in a private bucket that the console creates
+//     for the account. A share link is an expiring URL with which anybody can read one object.
+//   - An event is a change of the pinset. An outage is a time in which a peer was down, or the
+//     cluster had no leader. A line of the page History shows an outage, a change of a name, or a
+//     group of similar events.
 //
 // Start reading at routes.go, which builds the areas. A page has a template, and usually a Go file
 // of the same name. Templates format their data with the functions in text.go.

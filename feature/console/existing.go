@@ -22,7 +22,8 @@ import (
 // The values of the form field "existing". Without that field, the upload replaces nothing.
 const replaceExisting, keepExisting = "replace", "keep"
 
-// shownField is the form field with the fingerprints, separated by spaces. A form may repeat it.
+// shownField is the form field that identifies the entries that the user has agreed to replace. It
+// holds results of fingerprintOf, separated by spaces. A form may repeat the field.
 const shownField = "shown"
 
 // stateLookup returns the state of a file or folder in the destination of an upload. The state is a

@@ -52,9 +52,9 @@ func (pub *publisher) publishChecked(c *call, address string, req wire.NameReque
 	return pub.sites.Change(c.ctx, address, req)
 }
 
-// questionFor returns a prompt whose hidden fields carry a request to publish. If the user answers
-// with the button whose value is the argument checked, the website is published without another
-// check for warnings.
+// questionFor returns a prompt whose hidden fields carry the publish request req. The argument
+// checked is the form value of one of the prompt's buttons. That button publishes without checking
+// the website for warnings again.
 func (pub *publisher) questionFor(c *call, address string, req wire.NameRequest,
 	checked string) *prompt {
 	fields := url.Values{"name": {address}, "cid": {req.Cid}, "file": {req.File},

@@ -14,7 +14,7 @@ import (
 const (
 	graphWidth, graphHeight = 560, 420
 	peerRadius, nodeRadius  = 150, 62
-	nameDistance            = 20 // the distance between a peer and its label in the drawing
+	nameDistance            = 20 // the distance between a peer and its caption in the drawing
 	maxNameLength           = 13
 )
 
@@ -33,8 +33,8 @@ type graphPeer struct {
 	Node               string // the ID of the peer's IPFS node; empty if unknown
 	Answers            bool
 	At, NodeAt, NameAt point
-	Anchor             string // the SVG text-anchor of the peer's label
-	Others, Nodes      string // connections of the peer and of its node, in words
+	Anchor             string // the SVG text-anchor of the peer's caption
+	Others, Nodes      string // in words: the connections to other peers, and between nodes
 }
 
 type point struct{ X, Y int }
@@ -168,7 +168,7 @@ func positioned(p graphPeer, i, n int) graphPeer {
 	p.At = on(peerRadius, angle)
 	p.NodeAt = on(nodeRadius, inner)
 	p.NameAt = on(peerRadius+nameDistance, angle)
-	p.NameAt.Y += 5 // center the label vertically: 5 is half the height of a letter
+	p.NameAt.Y += 5 // center the caption vertically: 5 is half the height of a letter
 	switch x := math.Cos(angle); {
 	case x > 0.3:
 		p.Anchor = "start"

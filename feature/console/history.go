@@ -17,8 +17,8 @@ import (
 const (
 	// historyRoot is the path of the history page.
 	historyRoot = Root + "history"
-	// A history page ends after historyLines lines about pins, and the same limit applies to changes
-	// of names. The page also ends after historyEvents events.
+	// A history page shows up to historyLines lines about pins, and as many about changes of names. It
+	// covers up to historyEvents events.
 	historyLines  = 100
 	historyEvents = 100_000
 	// historyChanges is how many recent name changes a history page reads.

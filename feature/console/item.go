@@ -66,7 +66,7 @@ type itemData struct {
 	Targets    []anchor // the folders into which the user can move this item
 	Preview    preview
 	CanChange  bool
-	Limits     string    // explains the changes that the user cannot make
+	Limits     string    // a text that says why the user cannot make some changes
 	Versioned  bool      // the item belongs to a name, so each change publishes a new version
 	Published  *nameData // the details of the published name; nil except on its root page
 	Begun      bool      // an upload has failed, and part of it may be stored

@@ -94,7 +94,7 @@ func keySnippet(r *http.Request, key wire.S3Key) string {
 	endpoint := "http://127.0.0.1:9098"
 	if at, err := url.Parse(key.Endpoint); err == nil && at.Host != "" {
 		if net.ParseIP(at.Hostname()).IsUnspecified() {
-			// Use the console's scheme, because a load balancer may add TLS.
+			// Use the URL scheme of the console's request, because a load balancer may add TLS.
 			at.Scheme = access.Scheme(r)
 			at.Host = net.JoinHostPort((&url.URL{Host: r.Host}).Hostname(), at.Port())
 		}
@@ -123,7 +123,7 @@ func (pg *keyPages) createKey(c *call) error {
 	default:
 		return badRequest("the form names no permission")
 	}
-	// By default, a key for one bucket acts for that bucket's owner.
+	// By default, an S3 key that is limited to one bucket belongs to that bucket's owner.
 	if wanted.Bucket != "" && wanted.For == "" {
 		switch b, err := pg.buckets.OwnBucket(c.ctx, wanted.Bucket); {
 		case err == nil:

@@ -53,7 +53,8 @@ type problem struct {
 	Warnings    []wire.Warning
 }
 
-// Suggests reports whether the warnings are only a suggestion, rather than an error of the website.
+// Suggests reports whether the problem is no error, but only the suggestion to serve the website as
+// a single-page app.
 func (p problem) Suggests() bool { return p.Kind == wire.WarnSPA }
 
 // problemsOf groups the warnings of a name, the worst first. It returns none for a name that is
@@ -169,7 +170,7 @@ func (pg *placePages) changeName(c *call, pl place) error {
 func (pg *placePages) checkLatest(c *call, pl place, undo string) error {
 	changes, err := pg.sites.History(c.ctx, pl.name.IPNS, 1)
 	if err == nil && (len(changes) == 0 || pg.history.changeLines(c, changes)[0].Undo != undo) &&
-		// A user who may not change the name gets a permission error later, rather than a conflict here.
+		// Report the outdated undo only if the user may change the name; others are refused later.
 		(mayManage(c, pl.name.Account) || mayEdit(c, *pl.name)) {
 		return staleForm(pl.Title)
 	}

@@ -92,7 +92,7 @@ func contactFor(c *call, account string) string {
 type sharingData struct {
 	PossibleEditors []option
 	PossibleOwners  []option
-	Unable          []string // editors whose accounts may not publish
+	Unable          []string // the name's editors whose credentials cannot publish
 	Tenants         bool     // the cluster is in tenant mode, so names cannot be shared
 	Fault           string   // the error of listing the accounts, if any
 }
@@ -120,8 +120,8 @@ func (pg *placePages) sharingOf(c *call, n wire.Name) (d sharingData) {
 			d.Unable = append(d.Unable, editor)
 		}
 	}
-	// Only administrators with a leader need to look up the tenant mode. In that mode other users
-	// cannot open this page, and without a leader sharing fails anyway.
+	// Names cannot be shared in tenant mode. Look that mode up only for administrators, because
+	// tenants cannot open this page. Skip the lookup without a leader, when sharing fails anyway.
 	if c.can(adminRoot, access.Admin) && !consensus.IsStale(c.ctx) {
 		var tenants wire.Tenants
 		d.Tenants = c.callAPI(http.MethodGet, tenantsRoute, nil, &tenants) == nil && tenants.On

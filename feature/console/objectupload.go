@@ -21,8 +21,8 @@ type objectFolder struct {
 	bucket *buckets.Bucket
 	may    buckets.Permission
 	prefix string
-	// stamps has the version stamp of each object that stateOf has read, by key. An upload that the
-	// user has confirmed replaces only these versions.
+	// stamps has the write time (Object.Stamp) of each object that stateOf has read, by key. An upload
+	// that the user has confirmed replaces only the object versions with these times.
 	stamps map[string]int64
 }
 
@@ -104,9 +104,9 @@ func (f objectFolder) latest(key string) (buckets.Object, error) {
 	return o, err
 }
 
-// stateOf implements stateLookup for a bucket's folder. It returns a hash of the keys and version
-// stamps of the object name and of all objects under name/, or "" if the user may not list them. It
-// saves the stamps in f.stamps, so that f.put can detect later changes.
+// stateOf implements stateLookup for a bucket's folder. It returns a hash of the keys and write
+// times of the object called name and of all objects under name/, or "" if the user may not list
+// them. It saves the times in f.stamps, so that f.put can detect later changes.
 func (f objectFolder) stateOf(name string) (string, error) {
 	q := buckets.Query{Prefix: f.prefix + name + "/", Limit: maxListed}
 	if f.may(buckets.Act{Action: buckets.ListBucket, List: q}) != nil {

@@ -82,7 +82,7 @@ func (pg *overviewPages) overviewPage(c *call) error {
 		}
 	}
 	if t := c.cluster.Transfers; t != nil {
-		// Copy only the percentage, because a nearly full progress bar needs no warning colour.
+		// Take only the percentage from barOf, because a progress bar needs no warning colour.
 		d.Moved = bar{Percent: barOf(t.Copied, t.Copied+t.Bytes).Percent}
 	}
 	for _, a := range actions() {

@@ -59,8 +59,8 @@ type pendingAnswer struct {
 }
 
 // pendingLister asks all members for the pins that they do not hold yet, or failed to fetch. Each
-// member has a table of its unfinished pins, so finished pins add nothing to the cost of a page.
-// That table may be incomplete just after a start. The lister is safe for concurrent use.
+// member keeps a table of its unfinished pins, so listing them does not scan the pinset. That table
+// may be incomplete just after the member has started. The lister is safe for concurrent use.
 type pendingLister struct {
 	question *link.Question[pendingQuestion, pendingAnswer]
 }

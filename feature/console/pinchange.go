@@ -51,7 +51,7 @@ func changeOf(pin api.Pin, form url.Values) pinChange {
 			f.Labels[key] = form["value"][i]
 		}
 	}
-	// Forms of release 0.1 send the copies as "min" and "max", and send no labels.
+	// Forms of release 0.1 send the number of copies as "min" and "max", and send no metadata.
 	if !form.Has("copies") {
 		f.Copies = field("min")
 		if f.Copies != field("max") {

@@ -55,7 +55,7 @@ func (s unfinishedPins) ScanPins(ctx context.Context, q pinset.Query,
 		if err == nil {
 			err = f(pin)
 		}
-		// Skip a pin that was removed after the members listed it.
+		// Skip a pin that was removed after a member reported it as unfinished.
 		if err != nil && !errors.Is(err, clusterstate.ErrNotFound) {
 			return "", err
 		}
@@ -125,7 +125,7 @@ func (s skippingScanner) ScanPins(ctx context.Context, q pinset.Query,
 		}
 		q.After = resume
 		if q.Limit > 0 {
-			q.Limit -= passed // the limit stays positive, because the scan stopped before reaching it
+			q.Limit -= passed // stays positive, because the scan stopped before its limit
 		}
 		// Stale reads are enough from here, because the first scan brought this peer up to date.
 		ctx = consensus.WithStale(ctx)

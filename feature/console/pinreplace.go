@@ -57,7 +57,8 @@ func (pg *pinPages) replacePin(c *call, old pinWithRevision) error {
 	return c.seeOther(withLeftOut(c, pinsRoot+"/"+next.Cid+"?done=replaced&undo="+undo))
 }
 
-// optionsLike returns options for an add that creates a pin like an existing one.
+// optionsLike returns the options with which an upload gets the same pin options and CID format as
+// the given pin.
 func optionsLike(pin api.Pin) (url.Values, error) {
 	o := pin.PinOptions
 	o.PinUpdate = api.CidUndef
@@ -71,7 +72,8 @@ func optionsLike(pin api.Pin) (url.Values, error) {
 	return options, err
 }
 
-// cidFormatOptions returns options for an add that creates CIDs in the format of an existing one.
+// cidFormatOptions returns the options with which an upload gets CIDs in the format of the given
+// CID.
 func cidFormatOptions(like api.Cid) url.Values {
 	version := like.Cid.Version()
 	return url.Values{"cid-version": {strconv.FormatUint(version, 10)},

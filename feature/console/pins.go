@@ -55,7 +55,8 @@ type pinsData struct {
 	CanPin   bool
 }
 
-// Live reports whether the list reloads itself. Searches are too expensive to reload.
+// Live reports whether the content list reloads itself periodically. A search that must sort its
+// matches does not, because that is too expensive.
 func (d pinsData) Live() bool { return d.Fault == "" && !d.needsSort() && d.Pager.First <= 1 }
 
 // pinsPage shows the list of content, or the page of a pin if the search text is its CID.

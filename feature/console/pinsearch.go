@@ -45,8 +45,8 @@ type pinFilter struct {
 	unfinished api.TrackerStatus
 }
 
-// storedFilter selects the stored pins. Links from release 0.1 use this value, so it must not
-// change.
+// storedFilter is the value of the filter "Stored", which selects pins that no reachable holder
+// still has to fetch. Links from release 0.1 use this value, so it must not change.
 const storedFilter = "held"
 
 func pinFilters() []pinFilter {
@@ -105,8 +105,8 @@ func (s pinSearch) query() (pins.Query, pinFilter, error) {
 	return q, pinFilter{}, badRequest("unknown state %q", s.State)
 }
 
-// keeps returns a function that reports whether a pin is visible, is in the project and matches the
-// search text.
+// keeps returns a function that reports whether a pin matches the search's project, text and CID,
+// and is not excluded by s.hides.
 func (s pinSearch) keeps() func(api.Pin) bool {
 	hasText, hasCID := pinMatcher(s.Text), pinMatcher(s.CID)
 	return func(p api.Pin) bool {

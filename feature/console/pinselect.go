@@ -208,8 +208,8 @@ func setLabel(key, value string) func(*api.PinOptions) {
 	}
 }
 
-// undo restores the pins of an earlier removal. Undoing a replacement keeps the new pin too,
-// because garbage collection may have removed the old pin's blocks.
+// undo restores the pins of an earlier removal. If a removed pin was replaced by an upload, the
+// upload's pin stays too, because garbage collection may have removed the old pin's blocks.
 func (pg *listPages) undo(c *call) error {
 	r, err := pg.pins.UndoRemoval(c.ctx, c.form.Get("id"))
 	if errors.Is(err, clusterstate.ErrNotFound) {

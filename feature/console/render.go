@@ -107,7 +107,8 @@ type form struct {
 	Fault string
 }
 
-// Failed returns the user's input if the named action has just failed, and otherwise an empty form.
+// Failed returns the submitted form f if its action is the argument what and has failed. Otherwise
+// it returns an empty form.
 func (f form) Failed(what string) form {
 	if f.What != what || f.Fault == "" {
 		return form{}
@@ -121,7 +122,7 @@ func (v view) SignedIn() bool { return v.User.Session || v.HasPassword() }
 // HasPassword reports whether the user's credential is a name and password that the cluster stores.
 func (v view) HasPassword() bool { return v.User.Kind == accounts.KindUser }
 
-// AddPath returns the target of the button Add. It keeps the project that the user has opened.
+// AddPath returns the URL of the page Add. The URL carries the current page's project, if any.
 func (v view) AddPath() string {
 	if project := v.Query.Get("project"); project != "" {
 		return withQuery(addRoot, url.Values{"project": {project}})

@@ -7,8 +7,8 @@ import (
 )
 
 // accessRows returns the console's entries for the permission table of package access, which says
-// who may use each route. Most URL patterns cover several pages, so the metrics count those pages
-// together.
+// who may use each route. Request metrics are kept per URL pattern, and most patterns cover several
+// pages.
 func accessRows() []access.Route {
 	return slices.Concat(
 		access.Row{Needs: access.Public, On: "this peer"}.For("GET /ui/static/{name}"),

@@ -71,7 +71,8 @@ func (pg *signInPages) toProvider(c *call) error {
 func (pg *signInPages) fromProvider(c *call) error {
 	c.logged = true
 	next, cookie, err := pg.sessions.FinishLogin(c.r)
-	// Remove any session cookies that other pages have set, or the next sign-in would fail too.
+	// After a failed sign-in, remove any session cookies that pages outside the console have set. They
+	// would make the next sign-in fail too.
 	if err != nil {
 		accounts.RemovePlanted(c.w, c.r)
 		return err

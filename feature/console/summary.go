@@ -24,7 +24,7 @@ type historyLine struct {
 	Icon, Class string
 	When        string
 	Pins        []*namedPin
-	More        int // the number of the line's pins that Pins omits
+	More        int // how many further pins the events concern, beyond those in Pins
 	What        string
 	Who         string
 	// Was and Undo are set for changes of names: the name's earlier title, and the JSON request that
@@ -45,8 +45,8 @@ type historyBuilder struct {
 	versions         map[string]bool // the CIDs of versions of names; the history omits their events
 
 	lines    []*historyLine
-	latest   map[string]*historyLine // the current line for each event type, user and bucket
-	nameless map[string][]*namedPin  // the listed pins whose names are not known yet, by CID
+	latest   map[string]*historyLine // the open history line, by event type, user and bucket
+	nameless map[string][]*namedPin  // the pins in history lines that still lack a name, by CID
 	seen     int
 	oldest   time.Time
 	more     bool // earlier events remain for another page
@@ -78,7 +78,7 @@ func (s *historyBuilder) add(e wire.Event) bool {
 	begins := line == nil || line.from.Sub(e.At) > groupWithin
 	full := s.seen >= historyEvents || begins && len(s.lines) >= historyLines
 	s.more = full && !e.At.Equal(s.oldest)
-	// The page ends here. Events with the same time are never split across pages.
+	// The history page is full. Events with the same time are never split across pages.
 	if s.more {
 		return false
 	}
@@ -159,7 +159,7 @@ func (s *historyBuilder) forget(e wire.Event) {
 		} else {
 			line.More--
 		}
-		// Drop the CID, so that an even earlier event does not remove it from the line again.
+		// Drop the CID, so that an earlier event of this pin cannot lower the pin count twice.
 		delete(line.cids, e.Cid)
 	}
 }

@@ -160,7 +160,7 @@ func (t filesTree) swap(p string) error {
 		err = t.mv(path.Join(temporary, name), p)
 	}
 	if _, failed := t.stat(p); failed != nil {
-		return errors.Join(err, failed) // keep the temporary folder, which still has the old version
+		return errors.Join(err, failed) // keep the temporary folder: it has the old content of p
 	}
 	return errors.Join(err, t.discard(temporary))
 }

@@ -36,7 +36,7 @@ type upload struct {
 	// folder is prepended to the path of each file. It is empty, or ends with a slash.
 	folder  string
 	public  bool            // others can read the upload, so its hidden files are omitted
-	inside  bool            // the upload goes into an existing folder, rather than becoming a root
+	inside  bool            // the upload goes into an existing folder
 	begun   bool            // storing has begun, so some files may be stored even after an error
 	omitted []string        // the first few names of omitted hidden files
 	tops    map[string]bool // the names of the top-level files and folders that have been read

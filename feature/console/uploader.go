@@ -53,7 +53,8 @@ func (up uploader) addAsOneRoot(c *call, options url.Values) (wire.NameRequest, 
 	return req, err
 }
 
-// temporaryPin returns add options for a pin that only has to last until a name holds the content.
+// temporaryPin returns the upload options for a pin that expires after an hour. The pin protects
+// the content from garbage collection until it is published under a name.
 func temporaryPin() url.Values {
 	return url.Values{"expire-in": {"1h"}, "cid-version": {"1"}, "raw-leaves": {"true"}}
 }

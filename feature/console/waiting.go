@@ -31,8 +31,9 @@ func (ps pinStore) holdsOnlyUpload(c *call, p api.Pin) bool {
 	return err == nil && len(claims) == 1
 }
 
-// markWaiting labels the temporary pin of an upload as waiting for a prompt's answer, unless the
-// content was pinned before. If labelling fails, the content list shows the pin until it expires.
+// markWaiting adds metadata to an upload's temporary pin that marks it as waiting for a prompt's
+// answer, unless the content was pinned before. If that change fails, the content list shows the
+// pin until it expires.
 func (ps pinStore) markWaiting(c *call, upload string) {
 	content, err := parseCID(upload)
 	if err != nil {
@@ -43,7 +44,7 @@ func (ps pinStore) markWaiting(c *call, upload string) {
 	}
 }
 
-// addWaiting adds the CIDs of the uploads that wait for a prompt's answer to a set.
+// addWaiting extends a set with the CIDs of the uploads that wait for a prompt's answer.
 func (ps pinStore) addWaiting(c *call, to map[api.Cid]bool) error {
 	q := pinset.Query{MetaKey: waitingKey, MetaValue: waitingValue, Limit: maxScanned}
 	_, err := ps.ScanPins(consensus.WithStale(c.ctx), q, func(p api.Pin) error {
