@@ -74,7 +74,7 @@ type application struct {
 	difference groups // the batch's changes to the Totals
 
 	events []Event
-	first  int       // position in events of the current entry's first event
+	first  int       // a.events[first:] are the events of the current log entry
 	time   time.Time // when the leader appended the current entry
 	by     string    // account that made the current call
 	source string    // Event.Source of the current call
@@ -214,7 +214,8 @@ func (a *application) addEvent(op *Op, stored []byte) error {
 	return nil
 }
 
-// by returns the data of the call's operation i if that operation sets ByKey, and otherwise "".
+// by returns the data that the call's operation i writes to the reserved key ByKey. It returns ""
+// for any other operation.
 func (call entryCall) by(i int) string {
 	if i < len(call.ops) && call.ops[i].Kind == OpSetValue && call.ops[i].Value.Key == ByKey {
 		return string(call.ops[i].Value.Data)

@@ -34,8 +34,8 @@ type Entry struct {
 	Layout
 
 	recount bool // storing the entry updates the pin's charges, see application.recount
-	// implied holds the Copies value of a pin that is stored without claims. withImpliedClaim moves
-	// the value into the claim that it creates.
+	// implied keeps the Copies value of a pin that is stored without claims, until withImpliedClaim
+	// creates the pin's only claim.
 	implied Copies
 }
 
@@ -155,9 +155,9 @@ func (o Op) Recharging(account string) (drop, add Op) {
 	o.recount = true
 	drop = o
 	add = o
-	add.hasCondition = false // the revision changes when drop is applied
-	// The account keeps an uncharged claim between drop and add. Otherwise the account would see an
-	// unpin event.
+	add.hasCondition = false // applying the operation drop changes the pin's revision
+	// The first operation (drop) leaves the account an uncharged claim. Otherwise the account would
+	// see an unpin event before the second operation (add).
 	kept := Claim{Owner: account}
 	drop.charge = nil
 	drop.claims = nil

@@ -163,8 +163,8 @@ func (t *clientTable) has(id ClientID, seq, index uint64) bool {
 	case t.clients[id] != nil || len(t.clients) < maxClients:
 		return false
 	}
-	// The table is full and lacks the client. Eviction explains that only if every remaining client
-	// has a newer entry.
+	// The table is full and lacks the client. The client can have been evicted only if every
+	// remaining client has a log entry at or after index.
 	for _, c := range t.clients {
 		if c.last < index {
 			return false

@@ -26,6 +26,17 @@
 //   - A space is the values whose keys are equal up to the first slash.
 //   - A batch is the log entries that are applied together. A slot is the batch's in-memory copy of
 //     one key of the store, which is a Pebble database.
+//   - The machine is the state machine, [Machine]. The applied index is the index of the last log
+//     entry with operations that it has applied.
+//   - An outcome is the stored results of a log entry, under its client and sequence number.
+//   - An event records one pin or unpin. The history is the events that this peer has stored.
+//   - The local indexes find pins by date, expiry and claim. Each peer builds its own.
+//   - A sum counts a group of values and the bytes of the content that they refer to. The totals
+//     count the pins by type, holders and number of copies.
+//   - A watch collects the changed keys of the values with one prefix.
+//   - A scan lists the pins that match a [Query]. Its viewer, if any, is the owner in an
+//     [OwnerView].
+//   - A restore replaces the state with a raft snapshot, by way of Pebble's table files (sstables).
 //
 // Start with op.go for the operations, apply.go for their effects, and read.go, scan.go and
 // value.go for reads.

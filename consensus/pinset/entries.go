@@ -67,7 +67,7 @@ func (s *Store) countedOf(ctx context.Context, page []Entry) ([][]Counted, error
 	i := 0
 	err := s.walkIn(s.at(ctx), bounds, func(it *pebble.Iterator) (more bool, err error) {
 		raw := it.Key()[1:]
-		// The index i stays within the page, because the bounds end at the page's last CID.
+		// i stays below len(page), because the iterator's bounds end at the last CID in page.
 		for page[i].Cid.KeyString() < string(raw) {
 			i++
 		}

@@ -133,7 +133,8 @@ func (s *Store) EventsAfter(ctx context.Context, p Position, limit int) ([]Event
 	return collect(ctx, s, between(append(eventKey(p), 0), []byte{keyEvent + 1}), limit, decodeEvent)
 }
 
-// OldestEvent returns the position after which this peer has all events.
+// OldestEvent returns the position at which this peer's history begins. All later events are
+// stored.
 func (s *Store) OldestEvent() (Position, error) {
 	floor, err := s.counter(s.db, metaFloor)
 	if err != nil {

@@ -20,8 +20,8 @@ type Layout struct {
 	Previous api.Cid
 }
 
-// Copies says where the number of copies in a claim comes from. Its values are part of the log
-// format.
+// Copies says whether a claim's number of copies is the cluster's default or the owner's choice.
+// Its values are part of the log format.
 type Copies byte
 
 const (
@@ -34,8 +34,8 @@ const (
 	OwnCopies Copies = 2
 )
 
-// WithCopies returns the entry after calling change on each claim. That function should set only
-// the number of copies: the pin's charges are not updated for it.
+// WithCopies returns the entry after calling change on each claim. The callback should set only the
+// number of copies, because WithCopies does not update the pin's charges.
 func (e Entry) WithCopies(change func(*Claim)) Entry {
 	claims := slices.Clone(e.Claims)
 	for i := range claims {

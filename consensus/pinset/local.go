@@ -65,7 +65,7 @@ func endKey(p api.Pin, claims []Claim) []byte {
 
 func claimKeys(claims []Claim) (keys [][]byte) {
 	if len(claims) < 2 {
-		return nil // a pin with one claim is found under the pin's own index keys
+		return nil // a pin's only claim needs no index keys besides those of the pin
 	}
 	for _, c := range claims {
 		for _, key := range append(indexKeys(c.Pin), dateKey(c.Pin)) {

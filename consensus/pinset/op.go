@@ -73,7 +73,7 @@ type Op struct {
 	knownSize    *uint64 // the content's size, if set by WithKnownSize
 	claims       []Claim
 	layout       Layout
-	implied      Copies // Copies of the cluster's claim, if it is the only claim
+	implied      Copies // the Copies value of the cluster's claim, if the pin has no other claim
 	recount      bool
 	failure      error  // the error of a FailedOp
 	encoded      []byte // Pin and its claims in log entry form; set by decoding
@@ -149,7 +149,7 @@ func (o Op) Urgent() bool {
 }
 
 // Leased reports whether the operation changes or requires a value that peers read under a lease.
-// Its commit returns only when all peers know that value.
+// The commit of such an operation returns only when all peers know that value.
 func (o Op) Leased() bool { return o.Value.Key != "" && space.Of(o.Value.Key).Leased }
 
 // hasRevision reports whether operations of this kind can have a condition.

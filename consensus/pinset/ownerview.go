@@ -57,8 +57,8 @@ func (s OwnerView) of(e Entry) api.Pin {
 	return e.As(s.Owner, s.Now)
 }
 
-// hasOwn reports whether a scan finds the pin under the index keys of the owner's claim, instead of
-// the pin's own index keys.
+// hasOwn reports whether the pin has several claims, including an unexpired claim of the view's
+// owner. A scan then finds the pin under that claim's index keys, not under the pin's.
 func (s OwnerView) hasOwn(e Entry) bool {
 	own := e.Of(s.Owner)
 	return len(e.Claims) > 1 && own.Defined() && !own.ExpiredAt(s.Now)

@@ -107,8 +107,8 @@ func decodePin(b []byte) (api.Pin, error) {
 	p.Type = api.PinType(typ)
 	p.Mode = api.PinMode(mode)
 	p.UserAllocations = users
-	// The library returns local time, so peers in different time zones would print the pin
-	// differently.
+	// ipfs-cluster's decoder returns local times. Convert them to UTC, so that peers in different
+	// time zones print the pin alike.
 	if !p.ExpireAt.IsZero() {
 		p.ExpireAt = p.ExpireAt.UTC()
 	}

@@ -81,8 +81,8 @@ func (m *Machine) writeCommitted(e entryID) error {
 
 // makeDurable makes the state up to an applied entry survive a crash, even without a leader.
 func (m *Machine) makeDurable(e entryID) error {
-	// During Replay the file committedName is not written: it names a later entry, which is needed
-	// again after a second crash.
+	// Replay must not overwrite the file committedName. The file names the last entry to replay,
+	// which is needed again after a second crash.
 	if m.replaying || m.writeCommitted(e) == nil {
 		return nil
 	}
@@ -92,10 +92,10 @@ func (m *Machine) makeDurable(e entryID) error {
 	return err
 }
 
-// Replay applies the entries that the state has lost in a crash, up to the last change of a value
-// that is needed without a leader. It applies nothing unless the log has an entry with the recorded
-// index and term. The state must include the snapshot, which ends at the given index. Call Replay
-// before raft starts.
+// Replay applies the log entries that the state has lost in a crash, up to the entry that the file
+// committedName names (see the top of this file). It applies nothing unless the log has an entry
+// with that index and term. The parameter snapshot is the last index of raft's snapshot, which the
+// state must already include. Call Replay before raft starts.
 func (m *Machine) Replay(log raft.LogStore, snapshot uint64) error {
 	goal := m.readCommitted()
 	done := max(m.Applied(), snapshot)

@@ -160,7 +160,8 @@ type keyRange struct {
 
 func (r keyRange) key() []byte { return r.Key()[r.prefix:] }
 
-// openIndex opens the other ranges that an index scan reads: the pins and the viewer's claims.
+// openIndex opens the additional iterators that a scan of an index needs: one over the pins and,
+// for an OwnerView, one over the index keys of its owner's claims.
 func (c *cursor) openIndex(bounds *pebble.IterOptions) (err error) {
 	// A cloned iterator sees the same state as the original, so all ranges are consistent.
 	clone := func(bounds *pebble.IterOptions) (*pebble.Iterator, error) {

@@ -73,7 +73,7 @@ func (a *application) commit() error {
 		}
 		switch s.key[0] {
 		case keyValue:
-			// Leave out ByKey, because no watch, sum or space tracks it.
+			// The reserved key ByKey only annotates events, so watches, sums and spaces ignore it.
 			if key := string(s.key[1:]); key != ByKey {
 				values = append(values, key)
 			}
@@ -114,7 +114,7 @@ func (a *application) commit() error {
 		}
 	}
 	a.count = count
-	// The applied index is set last, so that callers waiting for it see the changes.
+	// setApplied comes last, so that callers waiting for the applied index see these changes.
 	a.dirty.add(cids)
 	a.watches.changed(values)
 	a.spaces.changed(a.index, values)

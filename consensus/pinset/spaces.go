@@ -48,7 +48,8 @@ func (s *spaces) changedAll(index uint64) {
 	s.updated.Wake()
 }
 
-// LastLeased returns the last entry that may have changed a leased value. It takes no lock.
+// LastLeased returns the index of the last log entry that may have changed a value that peers read
+// under a lease. It takes no lock.
 func (m *Machine) LastLeased() uint64 { return m.spaces.leased.Load() }
 
 // NextValues waits until a value of a space may have changed after the given log index, and returns

@@ -92,8 +92,8 @@ func openStore(o Options) (*Store, error) {
 		},
 	}
 	database.Guard(po, "state in "+o.Dir, o.Logger, o.Fatal, o.Work)
-	// The directory is locked here, because Pebble leaves a goroutine behind when its own attempt
-	// fails.
+	// Lock the directory before opening Pebble, which leaks a goroutine if it fails to take the lock
+	// itself.
 	lock, err := pebble.LockDirectory(o.Dir, po.FS)
 	if err != nil {
 		return nil, fmt.Errorf("lock state in %s: %w", o.Dir, err)

@@ -18,8 +18,8 @@ import (
 // The sums are stored within the local index of claims (see local.go), under an owner name that
 // never occurs. Releases before 0.4 thus treat the sums as local, and leave them out of snapshots.
 const (
-	// prefixSums and the name of a group form the key of the group's sum. The sum is three numbers of
-	// 8 bytes, big endian.
+	// prefixSums, followed by a space.GroupOf name, is the key of that group's space.Sum. A sum is
+	// stored as three numbers of 8 bytes, big endian.
 	prefixSums = "o\x00\x01"
 	endOfSums  = "o\x00\x02"
 	// keySummed holds the log index up to which the sums are complete. It is absent in a new state.

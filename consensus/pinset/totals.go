@@ -157,8 +157,8 @@ func (m *Machine) countTotals(ctx context.Context) error {
 	return nil
 }
 
-// beginCount returns an iterator over the pins to count. From then on, t.groups holds only the
-// changes that the iterator does not see.
+// beginCount returns an iterator over the pins to count. It empties the running totals, which then
+// collect only the later changes that the iterator does not see.
 func (t *runningTotals) beginCount(db *database.DB) (_ *pebble.Iterator, resets int, _ error) {
 	t.writing.Lock()
 	defer t.writing.Unlock()

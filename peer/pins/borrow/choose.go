@@ -10,7 +10,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// Lends reports whether a member can be asked for a loan. The member's size must be known.
+// Lends reports whether a member can be asked for a loan: it must be alive, not be an edge, and
+// have a known storage size.
 func Lends(m placement.Member) bool {
 	return m.Presence == placement.Alive && !m.Edge && m.Size > 0
 }

@@ -1,8 +1,8 @@
-// This file can be deleted with support for release 0.4.
+// This file can be deleted when support for release 0.4 ends.
 //
 // Members of that release send orders and replies in gob, and name no Content-Type. A lender
-// answers in the form of the request. A borrower sends its first order after the response's header,
-// so it can use the form of the response.
+// replies in the encoding that the HTTP request's header names. A borrower sends its first order
+// after it has read the response's header, and uses the encoding that this header names.
 
 package borrow
 
@@ -23,13 +23,15 @@ func messagesFor(header http.Header, in io.Reader, out io.Writer) messages {
 	return gobMessages{gob.NewDecoder(in), gob.NewEncoder(out)}
 }
 
-// gobMessages implements messages for release 0.4. gob knows the fields of order by their names.
+// gobMessages implements the interface messages for release 0.4. gob matches fields by name, so the
+// fields of the type order must keep their names.
 type gobMessages struct {
 	in  *gob.Decoder
 	out *gob.Encoder
 }
 
-// gobReply is a reply whose error has no code.
+// gobReply is a reply as release 0.4 encodes it. Its error is a text, an HTTP status and the flag
+// Full, instead of an httperr.Packed.
 type gobReply struct {
 	Data      []byte
 	Missing   bool

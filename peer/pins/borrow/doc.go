@@ -9,7 +9,8 @@
 //     for it.
 //   - A loan is all the space that one request borrows. It belongs to a pins.Write.
 //   - The upload is the blocks that the request has stored since its last commit. They are all on
-//     one member, and move together when that is full.
+//     one member, and move together when that member is full.
+//   - A commit writes the request's pins to the cluster's log. Its outcome is success or failure.
 //   - To hold content is to fetch, sync and measure all its blocks, and to keep them until the
 //     outcome of its commit is known.
 //   - A session is the connection to one lender. The borrower sends orders, and gets a reply to

@@ -26,8 +26,8 @@ type Options struct {
 	Transport http.RoundTripper
 	Cluster   func(context.Context) (placement.Cluster, error)
 	Alive     func(peer.ID) bool
-	// MayBorrow reports whether the content may be stored on other members only. If not, a full peer
-	// refuses it.
+	// MayBorrow reports whether the content may be stored without a copy on this peer. If not, this
+	// peer refuses the content when it is full.
 	MayBorrow func(context.Context) (bool, error)
 	// OverQuota returns the error for content whose bytes exceed an owner's quota.
 	OverQuota func(consensus.Owner, uint64) *consensus.QuotaError
@@ -117,7 +117,8 @@ func (l *Loan) candidates(ctx context.Context, likely []peer.ID, full error) ([]
 	return append(asked, others...), nil
 }
 
-// checkMayBorrow returns the given out-of-room error if this peer must hold the content itself.
+// checkMayBorrow returns full, this peer's out-of-room error, if the upload has no lender yet and
+// Options.MayBorrow forbids borrowing.
 func (l *Loan) checkMayBorrow(ctx context.Context, full error) error {
 	if l.upload.lender != nil {
 		return nil
@@ -174,8 +175,8 @@ func (l *Loan) hold(ctx context.Context, id peer.ID, pin api.Pin,
 	return Size{r.Bytes, r.Estimated}, err
 }
 
-// sessionWith returns the session with a member. It stays open until End, because other members may
-// still fetch blocks from there.
+// sessionWith returns the session with a lender, and opens it if needed. The session stays open
+// until End, because other members may still fetch blocks from that lender.
 func (l *Loan) sessionWith(id peer.ID) (*session, error) {
 	if l.ended {
 		return nil, errors.New("the request has ended")
@@ -211,7 +212,8 @@ func (l *Loan) End() {
 	defer l.mu.Unlock()
 	for _, s := range l.sessions {
 		if !l.inDoubt {
-			// If this order is lost, the lender keeps the content until it learns the commit's outcome.
+			// If the lender misses this order, it keeps the held content until it learns the outcome of
+			// the request's commit.
 			_, _ = s.ask(l.request, order{Verb: verbEnd})
 		}
 		s.close()

@@ -20,10 +20,11 @@ import (
 type Space interface {
 	Put(context.Context, []block.Block) error
 	Get(context.Context, cid.Cid) (block.Block, error)
-	// Whole reports whether all blocks below a CID are there.
+	// Whole reports whether the lender has all blocks below a CID.
 	Whole(context.Context, api.Cid) (bool, error)
-	// Hold fetches the missing blocks of a pin, syncs all of them, and returns their size. The
-	// owner of the context pays for them. patience, unless 0, shortens the wait for a block.
+	// Hold fetches the missing blocks of a pin, syncs all its blocks, and returns their size. They
+	// count toward the quota of the consensus.Owner in ctx. patience, unless 0, shortens the wait for
+	// a block.
 	Hold(ctx context.Context, pin api.Pin, patience time.Duration) (Size, error)
 	// End ends the loan. If settled is false, the borrower may still commit a pin of held content.
 	End(ctx context.Context, settled bool)

@@ -116,7 +116,7 @@ func (l *Loan) move(ctx context.Context, more []block.Block, full error) error {
 	u := &l.upload
 	asked := chooseLenders(cluster, u.bytes+sizeOf(more), append(slices.Clip(u.tried), l.o.ID))
 	if u.lender != nil {
-		slices.Reverse(asked) // the upload has filled a lender, so try the one with most room first
+		slices.Reverse(asked) // the present lender is full, so ask the member with most room first
 	}
 	err = full
 	for _, id := range asked {

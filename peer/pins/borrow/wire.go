@@ -42,7 +42,7 @@ const (
 	verbGet  verb = "get"  // return the block Cids[0]
 	verbHold verb = "hold" // fetch and keep the content below Cids[0]
 	verbHas  verb = "has"  // report whether blocks below Cids[0] are missing
-	verbEnd  verb = "end"  // the borrower knows the outcome of all its commits
+	verbEnd  verb = "end"  // end the loan; the borrower knows the outcome of all its commits
 )
 
 // order is one request of a borrower to its lender.

@@ -1,4 +1,4 @@
-// This file can be deleted with support for release 0.4.
+// This file can be deleted when support for release 0.4 ends.
 //
 // Members of that release have a protocol each for awaits, surveys and changes. The messages are
 // those of our kept streams, with other framing.
@@ -25,7 +25,8 @@ import (
 )
 
 const (
-	// oldAwaitProtocol carries many awaits on a stream. A number precedes each request and its reply.
+	// oldAwaitProtocol carries many awaits on a stream. Each request begins with a number, which its
+	// reply repeats.
 	oldAwaitProtocol = "/underlay/await/2"
 	// oldSurveyProtocol carries one survey and its report on a stream.
 	oldSurveyProtocol = "/underlay/survey/2"
@@ -59,7 +60,7 @@ func sendOld(ctx context.Context, s network.Stream, request []byte) error {
 	return err
 }
 
-// awaitOld uses a stream for one await.
+// awaitOld sends one await to a member of release 0.4 on the stream s, and reads the reply.
 func awaitOld(ctx context.Context, s network.Stream,
 	r reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -87,8 +88,8 @@ func readOldReply(in kept.Source) (reconcile.AwaitReply, error) {
 }
 
 // saysFull reports whether the error text of a member of release 0.4 means that the member has no
-// room. That release sends no flag for a full disk. It also searches this peer's errors for the
-// same two phrases.
+// room. That release sends no flag for a full disk. Its members likewise search this peer's error
+// texts for the two phrases below.
 func saysFull(text string) bool {
 	return strings.Contains(text, "there is no room for more blocks") ||
 		strings.Contains(text, "no space left on device")

@@ -5,6 +5,10 @@
 //   - A *change* is the status of a pin on a member after an attempt to fetch it.
 //   - The *origin* of these three identifies the client's request in logs and traces.
 //   - A *substitute* is a further holder that a pin gets because one of its holders is failing.
+//   - A *receipt* is a committed pin with its log index, for a wait for that pin's copies.
+//   - A member's *description* is the part of a status that is the same for all pins, such as the
+//     member's name.
+//   - A *kept stream* is a libp2p stream that stays open for many calls, see package kept.
 //
 // Promise: a member that fails, is slow or has left never blocks an answer about the others; its
 // part of the answer is an error. Memory does not grow with the number of pins.
@@ -49,7 +53,7 @@ type Options struct {
 	Host   host.Host // the libp2p host of the cluster's private network
 	Pinset *consensus.Consensus
 	Local  Local
-	// LastKnown describes a member without asking it.
+	// LastKnown returns the last known description of a member, without sending it a request.
 	LastKnown func(context.Context, peer.ID) api.PinInfoShort
 	// Alive reports whether a member answers.
 	Alive func(peer.ID) bool

@@ -20,8 +20,8 @@ type LastCopies struct {
 	Example api.Cid
 }
 
-// LastCopies finds the pins that a member may have, and that no other holder confirms. The copies
-// of the leaving members do not count.
+// LastCopies finds the pins of which the member id may have the only copy, because no other member
+// reports them as pinned. Copies on the members in leaving do not count.
 func (h *Holdings) LastCopies(ctx context.Context, id peer.ID,
 	leaving []peer.ID) (LastCopies, error) {
 	ignored := append(api.PeersToStrings(leaving), id.String())

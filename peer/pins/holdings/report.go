@@ -50,7 +50,8 @@ func (r *report) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Pro
 		idle = api.TrackerStatusRemote
 	}
 	switch {
-	// A failed report is an error only for a holder. Other members have the status "remote" anyway.
+	// If the report has failed, only a holder of the pin gets an error status. A member that is no
+	// holder has the status "remote" with or without a report.
 	case r.err != nil && idle != api.TrackerStatusRemote:
 		status.Status = api.TrackerStatusClusterError
 		status.TS = time.Now()

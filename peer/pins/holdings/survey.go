@@ -80,8 +80,8 @@ func (h *Holdings) StatusOf(ctx context.Context, pins []api.Pin,
 	return infos, nil
 }
 
-// Summarize returns the summary of each CID's pin. need is how many copies make a pin safe. Members
-// that fail or take more than two seconds count as away.
+// Summarize returns the pinstatus.Summary of each CID's pin. need is how many copies make a pin
+// safe. Members that fail or take longer than summaryTimeout count as unreachable.
 func (h *Holdings) Summarize(ctx context.Context, cids []api.Cid,
 	need int) ([]pinstatus.Summary, error) {
 	found := make([]pinstatus.Summary, len(cids))
@@ -136,7 +136,8 @@ func (h *Holdings) Unpinned(ctx context.Context, c api.Cid) (pinstatus.Status, e
 	return pinstatus.Status{GlobalPinInfo: info}, nil
 }
 
-// describe describes a member without asking it.
+// describe returns the description of a member. For another member it returns the last known
+// description, and sends no request.
 func (h *Holdings) describe(ctx context.Context, id peer.ID) api.PinInfoShort {
 	if id == h.o.Host.ID() {
 		return h.o.Local.Self()

@@ -67,7 +67,8 @@ func (h *Holdings) WaitForCopies(ctx context.Context, r Receipt, need int) (err 
 	}
 }
 
-// errChanged reports that a pin's holders have changed: one was removed, or has a substitute.
+// errChanged reports that the awaited member is no longer a holder of the pin, or has got a
+// substitute.
 var errChanged = errors.New("it is no longer a holder")
 
 // substitutes lists the holders that have failed during one wait.
@@ -158,7 +159,7 @@ func countCopies(ctx context.Context, ids []peer.ID, held, need int,
 
 // wait waits until one member holds the pin, as long as the member makes progress. If the member is
 // down, full or failing, wait calls substituted to find a substitute. The error wraps errChanged if
-// one is found, or if the member is no longer a holder.
+// a substitute is found, or if the member is no longer a holder.
 func (h *Holdings) wait(ctx context.Context, id peer.ID, r Receipt, substituted func() bool) error {
 	req := reconcile.AwaitRequest{Cid: r.Pin.Cid, Index: r.Index, Timeout: awaitRound}
 	blocks := -1
@@ -187,8 +188,8 @@ func (h *Holdings) wait(ctx context.Context, id peer.ID, r Receipt, substituted 
 		if failing && substituted() {
 			return fmt.Errorf("peer %s: %w", id, errChanged)
 		}
-		// A full disk ends the wait only after half an awaitRound without progress, because the error may
-		// be from an earlier fetch.
+		// A member's report of a full disk may stem from an earlier fetch. It therefore ends the wait
+		// only after half an awaitRound without progress.
 		if idle > h.o.Stalled() || reply.Full && idle > awaitRound/2 {
 			if failure == nil {
 				return fmt.Errorf("peer %s makes no progress after %d blocks", id, reply.Blocks)
