@@ -242,7 +242,8 @@ func (r *run) check(ctx context.Context, v *vault.Vault, how vault.Check) error 
 	}
 	return r.save(ctx, func(now *stored) {
 		now.Check, now.Checked = &result, last
-		// Drop only the names that were in Unnoted when this attempt began. Keep later additions.
+		// Unnoted lists the damaged files that could not be marked in the destination. Drop only the
+		// entries from before this attempt, and keep those added since.
 		now.Unnoted = slices.DeleteFunc(now.Unnoted,
 			func(name string) bool { return slices.Contains(r.before.Unnoted, name) })
 		now.addUnnoted(v.Unnoted())

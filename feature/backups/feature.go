@@ -1,5 +1,5 @@
 // Package backups saves the state and all content of the cluster to a directory or a bucket, on a
-// schedule and on request, and restores them. Package vault has the format and the work on it.
+// schedule and on request, and restores them. Package vault reads and writes the files.
 //
 // Its nouns:
 //
@@ -12,11 +12,19 @@
 //     they have them all.
 //   - A snapshot's rank is a string that sorts it after the earlier snapshots of its destination.
 //   - A witness is a member that has reported whether it can reach a destination. Its report is a
-//     sighting.
+//     sighting. A location is a destination's address with its S3 access key.
+//   - A folder is an opened destination, see package folder. A vault reads and writes the snapshots
+//     in a folder. Its catalog is a local index of the blocks in the destination's packs.
+//   - A root is a pin or a file tree in a snapshot. A problem is a damaged file or missing content.
+//     A snapshot is complete if all its content can be restored at once.
+//   - An archived file is in an S3 archive storage class, and is unreadable until it is thawed.
+//   - A snapshot is authenticated if it proves that its author had the cluster's secret. A partial
+//     restore brings back only a part of a snapshot, such as one bucket.
 //
 // Promise: the cluster runs one job at a time. The job is a replicated record, so it resumes after
-// a restart, or on another member. A cluster writes snapshots only after one that its own state
-// knows. After a restore the members read from the destination until the holders have the content.
+// a restart, or on another member. A cluster adds a snapshot to a destination only if its
+// ledger knows the latest one there. After a restore the members read from the destination until
+// the holders have the content.
 //
 // Not promised: that a directory is safe. It may be on the same disk as the peer's data.
 //
@@ -58,7 +66,8 @@ type Options struct {
 // Accounts has the methods of package accounts that backups need.
 type Accounts interface {
 	peer.Accounts
-	// Administrator returns the name of the admin credential in a saved value, or "" if it has none.
+	// Administrator returns the name of the admin credential in a replicated value from a backup, or
+	// "" if the value is no such credential.
 	Administrator(key string, data []byte) string
 }
 
@@ -75,7 +84,8 @@ type Settings struct {
 	// Every is the interval of scheduled backups. CheckEvery is the interval at which each pack is
 	// verified. Zero disables either.
 	Every, CheckEvery time.Duration
-	// These limit the bytes per second of scheduled and of requested jobs. Zero means no limit.
+	// ScheduledRate and RequestedRate limit the bytes per second of scheduled and of requested jobs.
+	// Zero means no limit.
 	ScheduledRate, RequestedRate uint64
 	Keep                         vault.Retention
 }
@@ -97,7 +107,7 @@ type Backups struct {
 	// arbitrary addresses.
 	web, restricted *http.Client
 
-	looks     atomic.Int32 // the number of running listings of destinations, see sight
+	looks     atomic.Int32 // the number of destination listings in progress, see maxLooks
 	sightings *link.Question[*snapshotQuery, sighting]
 	listings  *link.Question[*fileRequest, fileListing]
 	pieces    *link.Question[*fileRequest, []byte]

@@ -22,8 +22,8 @@ const (
 	// members about a source. Between these limits, the pause is a fiftieth of the source's age.
 	firstAsk = 100 * time.Millisecond
 	lastAsk  = 5 * time.Second
-	// manyUnfinished is a threshold: a peer with this many unfinished pins has too many to list in
-	// its backlog.
+	// manyUnfinished is the number of queued, pinning or failed pins from which a peer counts as
+	// having too many for its backlog (its list of the pins that it should hold and does not).
 	manyUnfinished = 1 << 15
 )
 
@@ -108,7 +108,8 @@ func (b *Backups) recordDamage(ctx context.Context, answers []link.Answer[need])
 	return err
 }
 
-// summarize names the members that need a source, and returns the answer with the most problems.
+// summarize merges the members' answers about a source. It returns a text that names the members
+// that still need the source, the first reported error, and the answer with the most damage.
 func summarize(answers []link.Answer[need]) (waiting, failure string, worst need) {
 	var reasons []string
 	for _, a := range answers {
@@ -176,7 +177,7 @@ func (b *Backups) lacks(ctx context.Context, seen supplyView, partial bool) (str
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	if whole, _ := b.peer.Files().Whole(ctx); !whole { // after an error, the files count as incomplete
+	if whole, _ := b.peer.Files().Whole(ctx); !whole { // an error counts as an incomplete file tree
 		return "is fetching files", nil
 	}
 	return "", nil
@@ -202,7 +203,8 @@ func (b *Backups) unfinished(ctx context.Context) (cids []cid.Cid, known bool, e
 		}
 		return cids, true, nil
 	}
-	// The backlog is unknown, either because the peer is busy or because too many pins are failing.
+	// The peer could not list its unfinished pins, either because it is busy or because too many pins
+	// are failing.
 	v := self.Unfinished()
 	if v.Scanning || v.Queued+v.Pinning+v.Failed < manyUnfinished {
 		return nil, false, nil

@@ -39,7 +39,7 @@ func locationOf(ctx context.Context, p wire.BackupPlace) location {
 	return location{p.From, folder.Access(p.S3), access.DialsAnywhere(ctx)}
 }
 
-// isSetting reports whether a location is the destination in the settings.
+// isSetting reports whether a location is the configured destination, backup.to.
 func (b *Backups) isSetting(at location) bool {
 	return at.From == "" || samePlace(at.From, b.o.Settings().To)
 }

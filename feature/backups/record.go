@@ -119,8 +119,8 @@ func (r *stored) sourceByID(id string) *source {
 	return nil
 }
 
-// read returns both records as of one moment, including all acknowledged changes unless ctx allows
-// stale reads.
+// read returns the ledger and the sources as of one moment, including all acknowledged changes
+// unless ctx allows stale reads.
 func (b *Backups) read(ctx context.Context) (stored, error) {
 	l, err := b.ledger.Get(ctx, ledgerID)
 	for ctx = consensus.WithStale(ctx); err == nil; {
@@ -143,7 +143,8 @@ func (b *Backups) change(ctx context.Context, edit func(*stored) error) error {
 }
 
 // decide calls edit on the ledger and the sources, and returns the operations that commit the
-// result. They write a changed record, and only check the revision of an unchanged one.
+// result. The operations write each changed record, and only check the revision of an unchanged
+// record.
 func (b *Backups) decide(ctx context.Context, edit func(*stored) error) ([]pinset.Op, error) {
 	l, err := b.ledger.Get(ctx, ledgerID)
 	if err != nil {
@@ -223,8 +224,9 @@ func (b *Backups) hasRotated(ctx context.Context, l ledger) bool {
 	return l.Latest != nil && b.isOld(ctx, l.Secret)
 }
 
-// isOld reports whether a fingerprint (mark) belongs to an earlier secret of the cluster. Release
-// 0.4 stores no mark. Once the upgrade is finished, an empty mark counts as the first secret.
+// isOld reports whether mark is the fingerprint of an earlier secret of the cluster. Release 0.4
+// stores no fingerprint. Once the upgrade from 0.4 is finished, an empty mark stands for the
+// cluster's first secret.
 func (b *Backups) isOld(ctx context.Context, mark string) bool {
 	secrets := b.peer.Secrets()
 	if mark != "" {

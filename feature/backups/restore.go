@@ -59,7 +59,7 @@ func (r *run) restoreOnce(ctx context.Context, v *vault.Vault, j *job) error {
 	}
 	result := &restored{done.Values, done.Pins, done.Removed, done.Warning}
 	return r.save(ctx, func(now *stored) {
-		// The result is committed together with the changes to the source and the ledger.
+		// Store the restore's result in the same commit that marks its source as Committed.
 		now.Job.Restored = result
 		if s := now.sourceByID(j.ID); s != nil {
 			s.Committed = true

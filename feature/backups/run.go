@@ -19,7 +19,7 @@ const (
 	slowedFor = time.Minute
 	// shownProblems is the maximum number of problems in the record of a job.
 	shownProblems = 20
-	// problemsFile has all problems of the last job on this peer.
+	// problemsFile is the name of the local file that lists all problems of this peer's last job.
 	problemsFile = "problems.ndjson"
 )
 
@@ -27,7 +27,7 @@ const (
 type run struct {
 	*Backups
 	before   ledger         // the ledger at the start of the attempt
-	problems *jobs.Problems // the file of problems; set when Work begins
+	problems *jobs.Problems // the file that lists the job's problems; set when Work begins
 
 	saving sync.Mutex                // serializes the calls of save
 	slowed atomic.Pointer[time.Time] // when the destination last asked to slow down
@@ -99,7 +99,8 @@ func (r *run) Work(ctx context.Context, problems *jobs.Problems) error {
 	default:
 		return fmt.Errorf("this release knows no job of the kind %q", r.job.Kind)
 	}
-	// Skip the review of the snapshots, because the destination would throttle that too.
+	// The job has failed while the destination was throttling it. Do not list the snapshots to update
+	// the ledger, because those requests would be throttled too.
 	if err != nil && r.slowedLately() {
 		return err
 	}

@@ -23,7 +23,7 @@ import (
 // errBusy reports that another job is running.
 var errBusy = errors.New("another job is running")
 
-// checkRequest refuses a request with a field that its kind would ignore.
+// checkRequest refuses a request with a field that the requested kind of job does not use.
 func checkRequest(r wire.BackupRequest) error {
 	used := wire.BackupRequest{Kind: r.Kind}
 	switch r.Kind {

@@ -51,7 +51,8 @@ func mergeVitals(o *wire.Overview) *wire.BackupVitals {
 	return &merged
 }
 
-// explainFilling names a restore as the cause of missing copies, while the holders are filling.
+// explainFilling makes the cluster overview name a restore as the cause of missing copies, while
+// the holders are still fetching the restored content.
 func explainFilling(o *wire.Overview) {
 	if o.Backup == nil || !o.Backup.Filling {
 		return

@@ -36,14 +36,14 @@ type supply struct {
 	cancel context.CancelFunc
 
 	committed chan struct{}
-	commit    func()        // closes the channel committed, once
+	commit    func()        // closes the channel s.committed; may be called repeatedly
 	tried     chan struct{} // closed after the first attempt to open the snapshot
 	moved     chan struct{} // signalled when the supply gets a new location
 	reads     syncs.Gate    // tracks the running reads, so that closing waits for them
 
 	mu   sync.Mutex
 	seen supplyView
-	at   location // source.Where, but with the latest access key
+	at   location // the source's location, with the latest S3 access key
 }
 
 // supplyView is a copy of a supply's state at one moment.
@@ -52,7 +52,7 @@ type supplyView struct {
 	failure  error         // the error from opening the source, or from the last failed block read
 	stuck    cid.Cid
 	lost     int   // the number of pins and file trees with damaged blocks
-	harms    int64 // the value of reader.Harms when the damage was last assessed
+	harms    int64 // the reader's count of damage found, as of the last update of lost
 	problems []vault.Problem
 }
 
@@ -76,7 +76,8 @@ func (s *supply) fail(err error, stuck cid.Cid) {
 	s.seen.failure, s.seen.stuck = err, stuck
 }
 
-// move sets the location, and thus the access key, with which the supply reconnects.
+// move gives the supply a new location, and thus a new S3 access key, for reopening the
+// destination.
 func (s *supply) move(at location) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -149,7 +150,8 @@ func (s *supply) open(ready func()) (err error) {
 	for s.ctx.Err() == nil {
 		s.retryPins()
 		s.awaitChange(reader, f)
-		// The pause lets more damage reports arrive, so that one call of admit handles them all.
+		// Pause before reassessing the damage with admit, so that one call covers all damage that reads
+		// find meanwhile.
 		for syncs.Sleep(s.ctx, reopenAfter) && s.admit(reader) != nil {
 			s.fail(errors.New("cannot find the content of a damaged pack"), cid.Undef)
 		}
@@ -202,7 +204,8 @@ func (s *supply) reconnect(reader *vault.Reader, f *renewable, stuck cid.Cid) {
 	s.retryPins()
 }
 
-// admit makes the reader serve the restored content, and records its problems.
+// admit makes the reader serve the blocks of the restored roots, and records the problems that the
+// reader reports.
 func (s *supply) admit(reader *vault.Reader) error {
 	wanted := func(vault.Root) (bool, error) { return true, nil }
 	if s.Partial {

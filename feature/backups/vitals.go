@@ -9,8 +9,8 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// Vitals sums up the backups as far as this peer knows them, and needs no leader. It returns nil if
-// the records are unreadable.
+// Vitals returns this peer's report on the backups from its own copy of the state, so it needs no
+// leader. It returns nil if the records are unreadable.
 func (b *Backups) Vitals(ctx context.Context) *wire.BackupVitals {
 	s, err := b.Status(consensus.WithStale(ctx))
 	if err != nil {

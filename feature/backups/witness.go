@@ -123,11 +123,11 @@ func missingError(place string) error {
 		"peer; mount it there, and let the peer's service read it", place))
 }
 
-// witness is a member that has looked at a location.
+// witness is a member's ID and name, with its report on a destination.
 type witness = link.Answer[sighting]
 
 // witnesses returns the members that can read a location, and those that did not respond. The
-// readers are sorted by their latest matching snapshot, newest first. This peer wins a tie.
+// former are sorted by their latest matching snapshot, newest first. This peer wins a tie.
 func (b *Backups) witnesses(ctx context.Context,
 	q snapshotQuery) (able, silent []witness, err error) {
 	all, err := b.sightings.All(ctx, &q)
@@ -182,7 +182,8 @@ func silenceError(has string, silent []witness) error {
 		"%s does not answer, and no other peer %s; start it", silent[0].Label(), has))
 }
 
-// readers returns the members that see the latest snapshot whose ID begins with a prefix.
+// readers returns the members that can read the requested snapshot. That is the latest one whose ID
+// begins with q.Snapshot.
 func (b *Backups) readers(ctx context.Context, q snapshotQuery) ([]witness, error) {
 	able, silent, err := b.witnesses(ctx, q)
 	if err != nil {

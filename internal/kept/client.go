@@ -36,7 +36,8 @@ type client struct {
 	trustedUntil time.Time
 	// retired is set once the stream takes no new calls. The stream ends after its last call.
 	retired bool
-	// reserved is the number of calls that are open, or that wait because maxCalls are open.
+	// reserved is the number of calls that are open, or that wait because the stream has reached its
+	// limit of open calls.
 	reserved int
 	last     uint64
 	// open has the calls that wait for their last frame, by call number.
@@ -105,8 +106,8 @@ func (c *client) receive(f frame) error {
 	return nil
 }
 
-// reserve reports whether the stream takes another call. After true, the caller must call begin.
-// After false, the stream takes no more calls, and ends after its last open one.
+// reserve tries to reserve the stream for one more call. If it returns true, the caller must call
+// begin. If it returns false, the stream takes no more calls, and ends after its last open call.
 func (c *client) reserve() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

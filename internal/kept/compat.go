@@ -1,6 +1,6 @@
 package kept
 
-// This file can be deleted with support for release 0.4, together with the fields named old.
+// When support for release 0.4 ends, delete this file and the fields Method.old and Feed.old.
 //
 // Members of 0.4 have no kept streams. A new stream therefore offers two protocols, and the other
 // peer chooses. Nothing remembers that choice, because any restart may change a peer's release.

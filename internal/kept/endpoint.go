@@ -50,7 +50,8 @@ type Endpoint struct {
 	clients map[route]*client // the streams that take new calls
 }
 
-// route selects the kept stream of a call.
+// route is the key that selects a call's kept stream: the other peer, and whether the request is
+// large.
 type route struct {
 	to peer.ID
 	// large is set for requests above largeRequest, which have a stream of their own.

@@ -28,7 +28,7 @@ var errFlushed = errors.New("the last frame is written")
 // posted during a write form the next batch.
 type outbox struct {
 	stream network.Stream
-	// wake tells run that frames have been queued.
+	// wake tells the writing goroutine that frames have been queued.
 	wake chan struct{}
 	// ctx is cancelled when the stream ends.
 	ctx context.Context

@@ -29,24 +29,26 @@ type Check func(conn network.Conn, known bool) bool
 // check. A copy of a peer, such as one on a cloned disk, has the same identity, so only its
 // connection distinguishes it. A connection that has failed is checked again for its next stream.
 type Admission struct {
-	host.Host // the wrapped host, which checks nothing
+	host.Host // the wrapped host, whose own streams skip the admission check
 
 	check Check
 	// ready is closed when SetCheck has been called.
 	ready chan struct{}
-	// running merges concurrent checks of one connection, by the connection's ID.
+	// running lets concurrent streams share one admission check of their connection. Its keys are
+	// connection IDs.
 	running singleflight.Group
 
 	mu       sync.Mutex
 	admitted map[peer.ID][]network.Conn
 }
 
-// NewAdmission wraps a host. Its streams wait for SetCheck.
+// NewAdmission wraps a host. The wrapper's streams block until SetCheck has been called.
 func NewAdmission(h host.Host) *Admission {
 	return &Admission{Host: h, ready: make(chan struct{}), admitted: map[peer.ID][]network.Conn{}}
 }
 
-// SetCheck sets the check, which must return within seconds. It must be called once.
+// SetCheck sets the function that admits connections. That function must return within seconds.
+// SetCheck must be called exactly once.
 func (a *Admission) SetCheck(check Check) {
 	a.check = check
 	close(a.ready)
@@ -71,8 +73,8 @@ func (a *Admission) NewStream(ctx context.Context, id peer.ID,
 		return s, err
 	}
 	_ = s.Reset()
-	// libp2p would choose the refused connection again. Try the peer's other connections, so that a
-	// copy of a peer cannot make the original unreachable.
+	// The stream's connection was not admitted, and libp2p would choose it again. Try the peer's other
+	// connections, so that a copy of a peer cannot make the original unreachable.
 	conns := a.Network().ConnsToPeer(id)
 	i := slices.IndexFunc(conns, func(c network.Conn) bool { return c != s.Conn() && a.admits(c) })
 	if i < 0 {

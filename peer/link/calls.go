@@ -35,7 +35,8 @@ type Calls struct {
 
 	incoming  chan net.Conn
 	transport *http.Transport
-	// cluster counts the bytes of the questions that are sent and served through ForClusterRPC.
+	// cluster counts the bytes of the questions that replace IPFS Cluster's RPC calls, see
+	// ForClusterRPC.
 	cluster *metrics.BandwidthCounter
 
 	// gate tracks the incoming streams that wait for Accept, so that Close can abort them.
@@ -74,7 +75,7 @@ func (c *Calls) handle(s network.Stream) {
 	}
 }
 
-// deliver hands a connection to Accept.
+// deliver passes an incoming connection to the HTTP server, which waits in Accept.
 func (c *Calls) deliver(ctx context.Context, conn net.Conn) error {
 	select {
 	case c.incoming <- conn:

@@ -7,7 +7,10 @@
 //   - A *question* is a call with a typed request and a typed *answer*. Members use questions for
 //     all rare messages; the frequent ones use the streams of package kept.
 //   - A *survey* is a question to all members whose answers are cached.
-//   - A connection is *admitted* once the process behind it may act as its peer.
+//   - A connection is *admitted* once the process behind it may act as its peer. A *clone*
+//     is a second process with a peer's ID, for example on a copied disk.
+//   - An *earlier secret* is one that the cluster used before its secret was changed.
+//   - A *forwarded request* is a client's request that one member passes on to another.
 //
 // Promise: requests and responses stream in both directions, and end on both peers when the client
 // gives up. Only members are served. Requests carry their account, their trace and their identity.

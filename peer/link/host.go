@@ -61,8 +61,8 @@ func OpenHost(o HostOptions) (host.Host, error) {
 		return nil, fmt.Errorf("listen for cluster peers on %s: %w", o.Listen, err)
 	}
 	for _, addr := range addrs[1:] {
-		// Add the further addresses one by one. Given all at once, libp2p would report success even if
-		// the port is taken for only one of IPv4 and IPv6.
+		// Add the remaining listen addresses one by one. Given all at once, libp2p would report success
+		// even if the port is taken for only one of IPv4 and IPv6.
 		err := h.Network().(*swarm.Swarm).AddListenAddr(addr)
 		if err != nil && !errors.Is(err, syscall.EAFNOSUPPORT) {
 			return nil, errors.Join(fmt.Errorf("listen for cluster peers on %s: %w", o.Listen, err), h.Close())

@@ -110,7 +110,7 @@ type Answer[A any] struct {
 	Err   error
 }
 
-// Label returns the member's name, or its ID without one.
+// Label returns the member's name, or its ID if it has no name.
 func (a Answer[A]) Label() string { return cmp.Or(a.Name, a.ID.String()) }
 
 // All asks all members concurrently, and sorts their answers by name. It fails only if this peer

@@ -11,8 +11,8 @@ import (
 )
 
 // Secrets are the pre-shared keys of the private network. This peer connects with the current one.
-// It admits any peer with the current secret. A peer with an earlier secret must be a member. A
-// Secrets is safe for concurrent use.
+// It accepts connections from any peer with the current secret. A peer with an earlier secret must
+// be a member. A Secrets is safe for concurrent use.
 type Secrets struct {
 	// all has the current secret, followed by the earlier ones.
 	all    atomic.Pointer[[][]byte]

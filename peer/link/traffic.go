@@ -8,16 +8,18 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 )
 
-// MoveClusterTraffic adjusts a host's traffic statistics in place. It moves the bytes that
-// ForClusterRPC has counted from the entry of callProtocol to the entry of the given protocol. The
-// latter entry is created even if there was no traffic.
+// MoveClusterTraffic adjusts a host's traffic statistics in place. It moves the bytes of the
+// questions that replace IPFS Cluster's RPC calls (see ForClusterRPC) from the entry of
+// callProtocol to the entry of the given protocol. The latter entry is created even if there was no
+// traffic.
 func (c *Calls) MoveClusterTraffic(all map[protocol.ID]metrics.Stats, to protocol.ID) {
 	share := c.cluster.GetBandwidthTotals()
 	sum := all[to]
 	all[to] = metrics.Stats{TotalIn: sum.TotalIn + share.TotalIn,
 		TotalOut: sum.TotalOut + share.TotalOut, RateIn: sum.RateIn + share.RateIn,
 		RateOut: sum.RateOut + share.RateOut}
-	// The host's statistics are older than the bytes to subtract, so clamp the differences at 0.
+	// The host's statistics were read before the counter that is subtracted here, so a difference
+	// could be negative. Clamp it at 0.
 	if rest, ok := all[callProtocol]; ok {
 		all[callProtocol] = metrics.Stats{TotalIn: max(0, rest.TotalIn-share.TotalIn),
 			TotalOut: max(0, rest.TotalOut-share.TotalOut), RateIn: max(0, rest.RateIn-share.RateIn),

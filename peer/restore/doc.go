@@ -6,6 +6,11 @@
 // restore that has not ended. A late value is one that the backup lacks, and that a client has
 // written during the restore.
 //
+// "The file" is the backup file, which has the values and then the pins. A saved value or pin is
+// the backup's, and a current one is the cluster's. The merge walks both in key order and commits
+// the differences. Here a resource is a record that can own claims, such as a bucket or a name.
+// Force is the request's permission to replace existing pins and values.
+//
 // Promise: a restore makes all checks before its first change. It reverts no lock, denial,
 // revocation or sequence number that the cluster knows. After an error it may be repeated. Its
 // memory does not grow with the number of pins or objects, because it merges sorted streams. It

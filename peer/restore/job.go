@@ -34,7 +34,8 @@ type Request struct {
 
 	// DryRun makes all checks, changes nothing, and returns the plan.
 	DryRun bool
-	// Only selects a single part or pin, which may be restored into a cluster that is in use.
+	// The field Only selects a single part or pin, which may be restored into a cluster that is in
+	// use.
 	Only wire.RestorePart
 	// Checked is called once, after all checks and before the first change. It may be nil. A dry run
 	// does not call it.
@@ -62,13 +63,14 @@ type Secrets interface {
 	Accept(ctx context.Context, proof []byte) (ours bool, err error)
 }
 
-// Cluster has the parts of a peer that a restore needs.
+// Cluster has the components of a peer that a restore needs.
 type Cluster struct {
 	State   *consensus.Consensus
 	Pins    *pins.Pinset
 	Secrets Secrets
 	Now     func() time.Time // the cluster's time, from all members' clocks
-	// Keepers are the keepers that are not registered as resources, such as that of the denylist.
+	// Keepers lists the keepers that are not registered as a pins.Resource, such as the denylist's
+	// keeper.
 	Keepers []Keeper
 	// Revealer returns a function that decrypts a backup's confidential values. Each pass over the
 	// backup file needs a new function.
@@ -103,15 +105,17 @@ type job struct {
 	Request
 	Cluster
 
-	// The method check sets the following fields.
+	// The following fields are set by job.check, before the restore changes anything.
 
 	// began is the index of the last log entry that this peer had applied before the restore.
 	began uint64
-	// reached is the last key that an earlier attempt has committed in the spaces with Rules.Atomic.
+	// reached is the last key that an interrupted attempt has committed in the spaces whose rules set
+	// Atomic. Without force, this attempt skips their values up to that key.
 	reached string
 	unseal  Unseal
 	rules   []Rules
-	// held has the claim owners that any Rules.Held lists. Their claims are kept until job.finish.
+	// held has the owners whose claims the keepers' rules keep until all values are restored, see
+	// Rules.Held.
 	held map[string]bool
 	// part is the part that Request.Only selects. It is nil if the request selects a pin or nothing.
 	part *Part
@@ -120,7 +124,8 @@ type job struct {
 
 	// Only the goroutine that commits uses the following fields.
 
-	// settled has the keys that the merge must skip, because a Change.Also has already written them.
+	// settled has the keys that the merge must skip, because a keeper's rule has already written them
+	// together with an earlier key, see Change.Also.
 	settled map[string]bool
 	inUse   map[string]bool // the owners whose claims stay because of writes during the restore
 	// unread has the first few error messages about unreadable records, for the result's warning.
@@ -139,8 +144,8 @@ func (j *job) keepsResources() bool {
 // apply makes all changes.
 func (j *job) apply(ctx context.Context) error {
 	onlyPins := j.Summary.Stock || j.pin != nil
-	// Write the mark before calling Request.Checked. If a resumed restore then finds no mark, the
-	// earlier attempt must have run to its end.
+	// Write the mark before telling the caller that the checks have passed (Request.Checked). If the
+	// caller later resumes the restore and no mark exists, the earlier attempt must have finished.
 	if !onlyPins {
 		if err := j.mark(ctx); err != nil {
 			return err
@@ -238,7 +243,7 @@ func (j *job) merge(ctx context.Context, queue func(commit) error) error {
 	}}
 	switch {
 	case j.PinsOnly:
-	// Only the values about the placement of pins are restored. They are not encrypted.
+	// Only the values that say which peers keep the pins are restored. They need no decryption.
 	case j.keepsResources():
 		visitor.Value = values.add
 	default:
@@ -269,7 +274,7 @@ func (j *job) revealing(f func(backup.Value) error) func(backup.Value) error {
 // savedValues implements Source.Values.
 func (j *job) savedValues(spaces []string, f func(key string, data []byte) error) error {
 	end := slices.MaxFunc(spaces, compareSpaces) + "/" + endOfKeys
-	// refused keeps the error of f, because backup.Read would add a line number to it.
+	// refused keeps the callback's error apart, because backup.Read would add a line number to it.
 	var refused error
 	_, err := backup.Read(j.Open(), backup.Visitor{
 		Pin: func(backup.Pin) error { return errStopped },

@@ -27,7 +27,8 @@ const endOfMarks = "\x7f"
 // mark is the record of an unfinished restore.
 type mark struct {
 	Began time.Time `json:"began"`
-	// Reached is the last key that the restore has committed in the spaces with Rules.Atomic.
+	// Reached is the last key that the restore has committed in the spaces whose rules set Atomic. A
+	// repeated restore without force skips their values up to that key.
 	Reached string `json:"reached,omitempty"`
 }
 
@@ -43,15 +44,15 @@ func (j *job) markID() string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(request)))
 }
 
-// findMark reads the mark of an earlier attempt of this request, and sets j.reached to that
-// attempt's progress. It sets j.Resumed if the mark is younger than markLifetime.
+// findMark reads the mark of an earlier attempt of this request, and copies that attempt's progress
+// (mark.Reached) to j.reached. It sets j.Resumed if the mark is younger than markLifetime.
 func (j *job) findMark(ctx context.Context) error {
 	found, err := j.marks().Get(consensus.WithStale(ctx), j.markID())
 	if err != nil {
 		return fmt.Errorf("look for an interrupted restore: %w", err)
 	}
 	j.reached = found.Value.Reached
-	// A resumed restore without a mark means that the earlier attempt has restored everything.
+	// If a resumed restore finds no mark, the earlier attempt has finished and removed it.
 	if j.Resumed && found.Revision == 0 {
 		j.reached = endOfMarks
 	}

@@ -53,8 +53,8 @@ type Unseal = func(key string, sealed []byte) ([]byte, error)
 // Rules tell a restore how to treat one Keeper's values. All fields are optional.
 type Rules struct {
 	// Spaces lists the spaces that these rules cover. Decide is called in key order for each of their
-	// keys that the backup or the cluster has, and may change Change.Result. It reads this peer's
-	// applied state. The commit is compare-and-swap, so Decide may be called again for a key.
+	// keys that the backup or the cluster has, and may change Change.Result. Decide reads this peer's
+	// copy of the state. The commit is compare-and-swap, so Decide may be called again for a key.
 	Spaces []string
 	Decide func(context.Context, *Change) error
 	// Atomic commits all values of Spaces in one log entry, if they fit. A repeated restore without
@@ -66,9 +66,11 @@ type Rules struct {
 	// claims that no record needs.
 	Held []string
 	// Needs reports whether one of the keeper's records needs a claim that the backup lacks. It is
-	// called after all values are restored, and not for claims whose pins.Kind is Counted.
+	// called after all values are restored, and not for resources that count the uses of their claims
+	// (pins.Kind.Counted), such as buckets.
 	Needs func(context.Context, pinset.Claim) bool
-	// Part is set by the Keeper that has found Source.Only in the backup.
+	// Part is the part that the request selects (Source.Only). Only the Keeper that has found it in
+	// the backup sets it.
 	Part *Part
 	// Finish is called when all values and pins are restored.
 	Finish func(context.Context) error
@@ -84,7 +86,7 @@ type Part struct {
 	Exists bool
 	// Keys and Prefixes select the part's values, both in the backup and in the cluster.
 	Keys, Prefixes []string
-	// Claims is the common prefix of the owners of the part's claims on pins.
+	// Claims selects the part's claims on pins: the names of their owners begin with this prefix.
 	Claims string
 }
 
@@ -101,7 +103,8 @@ type Change struct {
 	// Written is the revision of the current value if it was written during the restore, and otherwise
 	// 0.
 	Written uint64
-	// Result is the value to store. It defaults to Saved, or to Current if IsLate is true.
+	// Result is the value to store. It defaults to the backup's value, or to the cluster's value if
+	// that is late (see IsLate).
 	Result Value
 	// Also has operations to commit together with the result. Their keys must sort after Key. The rest
 	// of the restore skips those keys.
@@ -128,8 +131,9 @@ func (c *Change) IsLate() bool { return c.Written != 0 && !c.Saved.Exists }
 // Remove deletes the value.
 func (c *Change) Remove() { c.Result, c.resultChosen = Value{}, true }
 
-// Hold keeps an owner's claims until all values are restored. The restore then drops those that no
-// record needs. It is for resources with pins.Kind.Counted, such as buckets.
+// Hold keeps an owner's claims until all values are restored. The restore then drops the claims
+// that no record needs. Hold is for resources that count the uses of their claims
+// (pins.Kind.Counted), such as buckets.
 func (c *Change) Hold(owner string) { c.holds = owner }
 
 // Set makes the restore store data as the key's value.

@@ -19,7 +19,7 @@ const (
 // endOfKeys is greater than every key, because keys are UTF-8.
 const endOfKeys = "\xff"
 
-// errStopped ends a listing early.
+// errStopped is returned by a callback to end an iteration early.
 var errStopped = errors.New("the listing was stopped")
 
 func spaceOf(key string) string {
@@ -34,7 +34,7 @@ func compareSpaces(a, b string) int { return strings.Compare(a+"/", b+"/") }
 type stream[T any] struct {
 	keyOf func(T) string
 	next  func() (T, bool)
-	stop  func() // must be called to release the listing
+	stop  func() // ends the iteration over the cluster's items; must be called
 
 	begun, more bool
 	head        T

@@ -18,7 +18,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// item is a key that the backup or the cluster has, with its value in the backup.
+// item is a key from the backup or the cluster, together with the backup's value for it, if any.
 type item struct {
 	key   string
 	saved Value
@@ -52,7 +52,7 @@ func (j *job) mergeValues(ctx context.Context, queue func(commit) error) *valueM
 // keyRange selects the keys with from <= key < to.
 type keyRange struct{ from, to string }
 
-// ranges returns the keys that the restore may change, in order.
+// ranges returns the ranges of keys that the restore may change, in order.
 func (j *job) ranges() (all []keyRange) {
 	if j.part == nil {
 		return []keyRange{{"", endOfKeys}}
