@@ -18,13 +18,13 @@ type Credentials struct {
 	*cli.Globals
 	Kind client.Credentials
 	Noun string // the singular noun for the kind, such as "token"
-	// Heads are the headings of the list's first columns, and Cells returns their contents. The first
-	// column identifies the credential in commands.
+	// Heads are the headings of the first columns that ls prints, and Cells returns their contents.
+	// The first column identifies the credential in commands.
 	Heads []string
 	Cells func(client.Grant) []string
 }
 
-// Column is a further column at the end of a list.
+// Column is an extra column at the end of the table that the command ls prints.
 type Column struct {
 	Head string
 	Cell func(client.Grant) string

@@ -2,7 +2,8 @@
 // backups in "underlay status".
 //
 // A snapshot is a backup with content in a destination, and a state file is one without content. A
-// job is a backup, a check, a prune or a restore that a peer runs.
+// job is a backup, a check, a prune or a restore that a peer runs. A destination is the folder or
+// bucket that has the snapshots. A plan lists the changes that a restore would make.
 package backupscli
 
 import (

@@ -17,7 +17,8 @@ import (
 )
 
 // runJob runs a job, shows its progress, and prints its problems. It returns an error unless the
-// job succeeds. The set printed has the warnings that were already shown, and runJob adds to it.
+// job succeeds. The argument printed is the set of warnings that were already shown, and runJob
+// adds to it.
 func runJob(ctx context.Context, s *cli.Session, r wire.BackupRequest,
 	printed map[string]bool) (wire.BackupJob, error) {
 	j, err := s.API.RunBackupJob(ctx, r, func(j wire.BackupJob) {
@@ -242,7 +243,7 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 		s.Note("%s", fillingText(*f))
 	}
 	// Only problems about missing content matter here. They have a CID and sort first, so even a
-	// truncated last.Problems includes one.
+	// truncated list of problems includes one, if any exists.
 	lacking := func(p wire.BackupProblem) bool { return p.Cid != "" }
 	if last.Filling != nil || slices.ContainsFunc(last.Problems, lacking) {
 		return errors.New("the snapshot lacks some content; the rest is restored")

@@ -8,11 +8,11 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// backupFields are the fields of the backups in the JSON of "underlay status".
+// backupFields are the fields about backups in the JSON of "underlay status".
 type backupFields struct {
 	Backup struct {
 		wire.BackupVitals
-		// Age is the seconds since the last complete backup; null: there is none.
+		// Age is the number of seconds since the last complete backup, or nil if there is no such backup.
 		Age *int64 `json:"age"`
 	} `json:"backup"`
 }

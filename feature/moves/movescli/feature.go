@@ -1,7 +1,8 @@
 // Package movescli has the commands adopt, export and moves.
 //
-// A move is an adoption or an export that a peer runs. A place is a folder on that peer's machine,
-// or the URL of a bucket.
+// A move is an adoption or an export that a peer runs. An adoption takes over content from
+// elsewhere, such as a kubo repository. A list is a text that names the CIDs or CAR files to adopt.
+// A place is a folder on the machine of the peer that runs the move, or the URL of a bucket.
 package movescli
 
 import (

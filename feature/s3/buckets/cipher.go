@@ -31,7 +31,7 @@ type contentKey struct {
 	block  cipher.Block
 }
 
-// newKey returns a random key.
+// newKey returns a random encryption key.
 func (s *Store) newKey() (contentKey, error) {
 	raw := make([]byte, keyBytes)
 	_, _ = rand.Read(raw) // rand.Read never returns an error
@@ -46,7 +46,7 @@ func (s *Store) sealKey(raw []byte) (contentKey, error) {
 	return contentKey{base64.RawStdEncoding.EncodeToString(s.o.Sealer.Seal(keyPlace, raw)), block}, nil
 }
 
-// unsealKey returns the bytes of the key of private content.
+// unsealKey returns the raw encryption key of private content.
 func (s *Store) unsealKey(c Content) ([]byte, error) {
 	sealed, err := base64.RawStdEncoding.DecodeString(c.SealedKey)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 // batch is the number of records that a bulk change commits together.
 const batch = 250
 
-// change collects the parts of one commit.
+// change collects the record operations and the claim updates of one commit.
 type change struct {
 	*Bucket
 	uses []records.Use
@@ -31,7 +31,7 @@ type change struct {
 
 func (c *change) add(op pinset.Op) { c.ops = append(c.ops, op) }
 
-// use adds the given use to the commit, once for each CID of the content.
+// use adds u, a change of a claim's uses, to the commit, once for each CID of the content.
 func (c *change) use(content Content, u records.Use) {
 	for id, err := range content.cids() {
 		if err != nil {
@@ -46,7 +46,7 @@ func (c *change) use(content Content, u records.Use) {
 // maxPinName is the longest name of a pin that kubo's clients accept.
 const maxPinName = 255
 
-// claim adds one use of content. The first use names the pin.
+// claim adds one use of content. The first use also sets the name of the pin.
 func (c *change) claim(content Content, key string) {
 	c.use(content, records.Use{Name: c.pinName(content, key)})
 }
@@ -63,8 +63,8 @@ func (b *Bucket) pinName(content Content, key string) string {
 
 func (c *change) release(content Content) { c.use(content, records.Use{Release: true}) }
 
-// transact runs the step store, unless it is nil, and commits the change that the callback decide
-// fills in. The callback may be called several times.
+// transact calls store, unless it is nil, to store blocks. It then commits the change that the
+// callback decide fills in. The callback may be called several times.
 func (b *Bucket) transact(ctx context.Context, store pins.Store,
 	decide func(context.Context, *change) error) error {
 	ctx = b.asOwner(ctx)
@@ -117,7 +117,7 @@ func (b *Bucket) commit(ctx context.Context, store pins.Store,
 		if mayRequire {
 			c.add(b.s.buckets.Require(c.record()))
 		}
-		// If the bucket is being removed, the repair after the commit must cancel that removal.
+		// If the bucket is being removed, repairIfUnguarded must cancel the removal after the commit.
 		c.unguarded = !mayRequire || c.Closing
 		return nil
 	})

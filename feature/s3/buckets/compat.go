@@ -14,23 +14,24 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// recheckFor is how long an unguarded write is still expected after a change of its bucket's kind,
-// or after the upgrade has finished. Nothing enforces this limit.
+// recheckFor is how long a write that ignores its bucket's new settings may still arrive. It counts
+// from the change of kind, or from the end of the upgrade. Nothing enforces this limit.
 const recheckFor = 3 * time.Hour
 
-// repairIfUnguarded handles changes of the bucket's settings that raced with an unguarded write. It
-// cancels an announced removal, tells the leader of a new kind or a new website, and undoes the
-// write if the bucket was removed.
+// repairIfUnguarded handles changes of the bucket's settings that raced with a write whose commit
+// did not check them. It cancels an announced removal, tells the leader of a new kind or a new
+// website, and undoes the write if the bucket was removed.
 func (c *change) repairIfUnguarded(ctx context.Context) error {
 	if !c.unguarded {
 		return nil
 	}
 	ctx = consensus.AsSideEffect(ctx)
 	now, err := c.reload(ctx)
-	if err == nil && now.Closing { // any change of the settings cancels the removal
+	if err == nil && now.Closing { // even an empty Change cancels the bucket's removal
 		err = now.Change(ctx, func(*Settings) error { return nil })
 	}
-	// If the kind has changed, the leader's pass may have missed this write, so ask for a new pass.
+	// If the bucket's kind changed during this write, the leader may have missed the new version while
+	// rewriting the bucket. Ask the leader to check all keys again.
 	if err == nil && now.Kind != c.Kind {
 		err = c.renewKindNote(ctx)
 	}
@@ -57,9 +58,9 @@ func (b *Bucket) announceRemoval(ctx context.Context) error {
 	return b.checkEmpty(ctx)
 }
 
-// recheckKind looks for versions of the wrong kind, left by unguarded writes that failed before
-// their repair. It does so only within recheckFor of a change of the bucket's kind, and only if
-// such writes were still possible at that change.
+// recheckKind looks for versions of the wrong kind, left by writes that raced with a change of kind
+// and failed before repairIfUnguarded. It does so only within recheckFor of a change of the
+// bucket's kind, and only if such races were still possible at that change.
 func (b *Bucket) recheckKind(ctx context.Context) error {
 	at, finished := capability.FinishedAt(ctx, b.s.o.State, capability.Finishing)
 	if b.s.o.Now().Sub(b.Turned) >= recheckFor || finished && b.Turned.Sub(at) >= recheckFor {

@@ -46,7 +46,8 @@ func (s *Store) Confidential(ctx context.Context, key string) (bool, error) {
 	return last.confidential || isObject && last.id != id, nil
 }
 
-// askedBucket caches a decoded record for Confidential, which a backup calls for each object.
+// askedBucket caches the bucket record that Store.Confidential decoded last, because a backup calls
+// that method for each object.
 type askedBucket struct {
 	record       []byte
 	id           string

@@ -16,7 +16,7 @@ type Deletion struct {
 	Key, Version string
 	When         Condition
 
-	Result  Object // the deleted version, or the new marker
+	Result  Object // the deleted version, or the new delete marker
 	Refused error
 }
 

@@ -35,7 +35,7 @@ type Documents interface {
 // Action is the name of an operation in policies.
 type Action string
 
-// The actions that other APIs than S3 offer.
+// The actions that are also available through APIs other than S3.
 const (
 	ListBucket          Action = "s3:ListBucket"
 	DeleteBucket        Action = "s3:DeleteBucket"
@@ -48,7 +48,7 @@ const (
 	SetCopies           Action = "s3:PutReplicationConfiguration"
 )
 
-// Act is an action with its arguments.
+// Act is a policy Action with the object or the listing that it applies to.
 type Act struct {
 	Action Action
 	Key    string // the object's key; empty for an action on the bucket

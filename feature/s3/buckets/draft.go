@@ -31,7 +31,8 @@ type drafts struct {
 	byBucket map[string]*draft
 }
 
-// take removes a draft, and returns it or an empty one. The caller keeps or discards it.
+// take removes and returns a bucket's draft, or returns an empty draft. The caller must pass the
+// result to keep, or discard it.
 func (all *drafts) take(bucket string) *draft {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -69,8 +70,9 @@ func (d *draft) discard() {
 	}
 }
 
-// update returns the step that brings a draft up to date. shown is the CID that the website shows.
-// Only that folder is certain to be stored, so a draft with another root is rebuilt from scratch.
+// update returns the store step that brings a draft up to date. shown is the CID that the website
+// shows. Only that folder is certain to be stored, so a draft with another root is rebuilt from
+// scratch.
 func (b *Bucket) update(d *draft, shown, errorKey string) pins.Store {
 	return func(ctx context.Context, w pins.Write, to ipld.DAGService) ([]api.Cid, error) {
 		keys, known := b.changedKeys(d)
@@ -121,7 +123,7 @@ func (b *Bucket) changedKeys(d *draft) (keys []string, known bool) {
 		}
 	}
 	follow(b.keyPrefix("o/"), "")
-	// The list is incomplete if the record of a long key has changed but its links have not. That
-	// happens when release 0.3 deletes such a key.
+	// The list of keys is incomplete if the record of a long key has changed but its links have not.
+	// That happens when release 0.3 deletes such a key.
 	return keys, unlinked == 0
 }

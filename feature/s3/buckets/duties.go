@@ -30,8 +30,8 @@ const (
 	minBackoff, backoffFactor = 5 * time.Second, 20
 )
 
-// The work for a note returns these errors to keep the note. The retry comes at once for errMore,
-// after the next quietPeriod for errLater, and after the backoff for errNoRoom.
+// A note's handler returns one of these errors to keep the note for a retry. The retry comes at
+// once for errMore, after the next quietPeriod for errLater, and after the backoff for errNoRoom.
 var (
 	errMore   = errors.New("the work goes on after that for other buckets")
 	errLater  = errors.New("the work has to wait")
@@ -52,13 +52,14 @@ func (s *Store) Duties() []duty.Duty {
 	}
 }
 
-// onNotes returns the duty that calls work for each due note of a kind, and then deletes the note.
+// onNotes returns the duty that calls work for each due note whose key has the prefix kind, and
+// then deletes the note.
 func (s *Store) onNotes(name, kind string, work func(*Bucket, context.Context) error) duty.Duty {
 	w := &noteWorker{s: s, kind: kind, work: work}
 	return duty.Duty{Name: name, Every: quietPeriod / 2, Space: space.Bucket, Do: w.round}
 }
 
-// noteWorker works on the notes of one kind.
+// noteWorker handles the notes with one key prefix, such as siteNotes.
 type noteWorker struct {
 	s       *Store
 	kind    string
@@ -125,7 +126,7 @@ func (w *noteWorker) finish(ctx context.Context, note pinset.Value) error {
 }
 
 // tidy visits each bucket that has records. It applies the lifecycle rules, retries a refused
-// publication of the website, and sweeps the remains of an interrupted removal.
+// publication of the website, and deletes the records left by an interrupted removal of the bucket.
 func (s *Store) tidy(ctx context.Context) (more bool, err error) {
 	const all = space.Object + "/"
 	for from := all; ; {
@@ -143,8 +144,8 @@ func (s *Store) tidy(ctx context.Context) (more bool, err error) {
 	}
 }
 
-// tidy does the hourly cleanup of one bucket, which may have been removed. The handle needs only
-// its name and its ID.
+// tidy does the hourly cleanup of one bucket, which may have been removed. Of b's fields, it needs
+// only the name and the ID.
 func (b *Bucket) tidy(ctx context.Context) error {
 	now, err := b.reload(ctx)
 	if errors.Is(err, ErrNoBucket) {

@@ -2,10 +2,10 @@ package buckets
 
 import "net/http"
 
-// Error is a refusal. Nothing was changed.
+// Error is the reason why a request was refused. Nothing was changed.
 type Error string
 
-// The refusals.
+// The reasons for refusing a request.
 const (
 	ErrNoBucket  Error = "there is no such bucket"
 	ErrNoKey     Error = "there is no such object"
@@ -43,7 +43,7 @@ func (e Error) HTTPStatus() int {
 		return http.StatusNotFound
 	case ErrExists, ErrNotEmpty, ErrLocked, ErrNeedsIPFS, ErrIsWebsite, ErrBlocked, ErrChanging:
 		return http.StatusConflict
-	case ErrWentPrivate: // clients repeat the request
+	case ErrWentPrivate: // a 503 makes clients retry the request
 		return http.StatusServiceUnavailable
 	}
 	return http.StatusBadRequest

@@ -27,7 +27,7 @@ type Rule struct {
 	// exempt, and EarlierKept is their number.
 	EarlierDays int `json:"earlier_days,omitempty"`
 	EarlierKept int `json:"earlier_kept,omitempty"`
-	// Markers removes delete markers without an earlier version.
+	// Markers, if true, removes each delete marker whose key has no earlier version.
 	Markers    bool `json:"markers,omitempty"`
 	UploadDays int  `json:"upload_days,omitempty"` // aborts unfinished uploads
 }
@@ -69,7 +69,8 @@ func (b *Bucket) Expiry(o Object) (earliest time.Time, rule string) {
 	return earliest, rule
 }
 
-// ExpireSoon makes the leader apply the rules now instead of in its next round.
+// ExpireSoon makes the leader apply the bucket's lifecycle rules now, instead of in its hourly
+// cleanup.
 func (b *Bucket) ExpireSoon(ctx context.Context) error {
 	return records.Commit(ctx, b.s.o.State, b.note(ruleNotes))
 }

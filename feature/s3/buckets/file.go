@@ -42,7 +42,7 @@ type piece struct {
 type tree struct {
 	batch  *ipld.Batch
 	key    contentKey
-	levels [][]piece // the pieces that have no parent yet, by level; level 0 has the leaves
+	levels [][]piece // the nodes that have no parent yet, by level; level 0 has the leaves
 }
 
 func newTree(ctx context.Context, to Target) *tree {
@@ -62,7 +62,7 @@ func (t *tree) add(ctx context.Context, level int, p piece) error {
 	return nil
 }
 
-// close creates the parent node for the pieces of a level.
+// close creates the parent node for the parentless nodes at one level of the tree.
 func (t *tree) close(ctx context.Context, level int) error {
 	file, node := unixfs.NewFSNode(unixfs.TFile), new(merkledag.ProtoNode)
 	if err := node.SetCidBuilder(merkledag.V1CidPrefix()); err != nil {

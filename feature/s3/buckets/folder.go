@@ -24,8 +24,8 @@ type folders struct {
 	open []ufsio.Directory // the unfinished folder for each name in path
 }
 
-// leave stores the innermost open folder, and links it into its parent. It replaces a file with the
-// same name.
+// leave stores the innermost open folder, and links it into its parent. The folder replaces any
+// file with the same name.
 func (f *folders) leave(ctx context.Context) (ipld.Node, error) {
 	n := len(f.open) - 1
 	node, err := f.dag.store(ctx, f.open[n])
@@ -118,8 +118,8 @@ func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission, errorKe
 	return nil
 }
 
-// asFolder returns the step that stores the current objects as a folder. It reads no content. The
-// permission, unless nil, must allow reading each object. errorKey is the key of the error
+// asFolder returns the store step that stores the current objects as a folder. It reads no content.
+// The permission, unless nil, must allow reading each object. errorKey is the key of the error
 // document, or empty.
 func (b *Bucket) asFolder(root *api.Cid, may Permission, errorKey string) pins.Store {
 	return func(ctx context.Context, _ pins.Write, to ipld.DAGService) ([]api.Cid, error) {

@@ -96,7 +96,8 @@ func countByCid(parts map[string]api.Cid) map[api.Cid]int {
 	return counts
 }
 
-// claimsIfCharged returns the claims on a pin, or none unless it counts toward the account's quota.
+// claimsIfCharged returns the claims on a pin if the pin counts toward the account's quota, and
+// otherwise nil.
 func (s *Store) claimsIfCharged(ctx context.Context, id api.Cid,
 	account string) ([]pinset.Claim, error) {
 	charges, err := s.o.State.Counted(ctx, id)

@@ -49,7 +49,7 @@ func (b *Bucket) links() records.Table[struct{}] {
 	return records.NewTable[struct{}](b.s.o.State, "")
 }
 
-// rangeOfLink returns the prefix of the range that a link leads to.
+// rangeOfLink returns the key prefix of the records that a link leads to.
 func (b *Bucket) rangeOfLink(link string) string { return b.keyPrefix("l/" + digest(link) + "/") }
 
 // recordKey returns the key of an object's record, and the links that lead there.
@@ -86,7 +86,8 @@ func (c *change) deleteHead(ctx context.Context, o Object) error {
 	at, links := c.recordKey(o.Key)
 	c.add(pinset.DelValueOp(at).IfRevision(o.revision))
 	for i := len(links) - 1; i >= 0; i-- {
-		// Read the link before its range: a long key added meanwhile then changes the link's revision.
+		// Read the link before the records that it leads to. A long key that is added meanwhile then
+		// changes the link's revision, which fails the commit.
 		link, err := c.objects().Get(ctx, links[i])
 		if err != nil {
 			return err

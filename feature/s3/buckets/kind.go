@@ -109,8 +109,9 @@ func (b *Bucket) checkVersions(ctx context.Context) error {
 	return nil
 }
 
-// followKind refuses changed settings that conflict with the bucket's kind, and updates HadPrivate
-// and Turned. If the kind has changed, it returns the operation that asks the leader for a pass.
+// followKind refuses changed settings that conflict with the bucket's kind, and updates
+// Settings.HadPrivate and Settings.Turned. If the kind has changed, it returns the operation that
+// asks the leader for a pass.
 func (b *Bucket) followKind(ctx context.Context, before Settings) ([]pinset.Op, error) {
 	switch {
 	case b.Restricted && !b.IsPrivate():

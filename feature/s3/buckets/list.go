@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Query selects a page of a list.
+// Query selects one page of a listing of objects.
 type Query struct {
 	Prefix string
 	// Delimiter, as in S3, separates folders: a key that contains it after Prefix is listed as a
@@ -21,7 +21,7 @@ type Query struct {
 	Versions            bool // also lists earlier versions and delete markers
 }
 
-// Page is a part of a list, ordered by the bytes of the keys.
+// Page is one page of a listing of objects, ordered by the bytes of the keys.
 type Page struct {
 	Objects []Object
 	Folders []string
@@ -50,7 +50,8 @@ func (q Query) start() string {
 	return max(q.Prefix, q.After+nextKey)
 }
 
-// List returns a page. A folder costs one seek, however many objects it has.
+// List returns one page of a listing. It skips over each folder (S3's common prefix) with one seek,
+// however many objects the folder has.
 func (b *Bucket) List(ctx context.Context, q Query) (p Page, err error) {
 	for from := q.start(); from != "" && q.Limit > 0; {
 		objects := b.selected(ctx, q, from)

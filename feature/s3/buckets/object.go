@@ -198,7 +198,7 @@ func (b *Bucket) find(ctx context.Context, key, id string) (head, o Object, err 
 			return head, Object{}, ErrNoKey
 		case id == "" || id == head.Version():
 			return head, head, nil
-		case head.revision == seen: // the head is unchanged since the last try, so the version is missing
+		case head.revision == seen: // no write raced with the failed lookup, so the version is missing
 			return head, Object{}, ErrNoVersion
 		}
 		o, err = b.read(ctx, key, b.earlierAt(key, head.stampOf(id)))

@@ -49,7 +49,8 @@ func (b *Bucket) SealPortable(o Object) (_ []byte, err error) {
 	return b.s.o.Sealer.SealPortable(portablePlace, plain)
 }
 
-// OpenPortable is the inverse of SealPortable. The content of its object is valid in this cluster.
+// OpenPortable is the inverse of SealPortable. It seals the object's encryption key again, for this
+// cluster.
 func (s *Store) OpenPortable(sealed []byte) (p Portable, err error) {
 	plain, err := s.o.Sealer.OpenPortable(portablePlace, sealed)
 	if err != nil {

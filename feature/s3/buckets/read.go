@@ -22,7 +22,7 @@ const (
 	// readAhead is the number of leaves that are fetched together, after the first leaf that this
 	// peer lacks.
 	readAhead = 8
-	// fetchTimeout bounds the wait for those fetched leaves.
+	// fetchTimeout bounds the wait for one batch of up to readAhead leaves.
 	fetchTimeout = time.Minute
 )
 
@@ -31,12 +31,12 @@ type reader struct {
 	ctx        context.Context
 	end        context.CancelFunc
 	dag        ipld.NodeGetter
-	todo       []piece // a stack of the pieces still to read; the next piece is last
+	todo       []piece // a stack of the DAG nodes still to read; the next one is last
 	skip, left int64   // bytes to skip before the range; bytes left in the range
 	key        contentKey
 	ready      []portion
 	buffer     []byte // a pooled buffer for the current leaf, if it was read locally
-	remote     bool   // true once a leaf was not read into buffer, as when this peer lacks it
+	remote     bool   // true once a leaf bypassed buffer, as one fetched from another peer does
 }
 
 // newReader returns a reader of concatenated files, which must share one encryption key or have
@@ -92,7 +92,8 @@ func (r *reader) get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 	return r.dag.Get(ctx, c)
 }
 
-// next returns the next leaf, and the part of it within the range. It reads only inner nodes.
+// next returns the next leaf, and the bounds of the requested bytes within it. It reads only inner
+// nodes.
 func (r *reader) next() (leaf piece, from, to int64, err error) {
 	for len(r.todo) > 0 {
 		p := r.todo[len(r.todo)-1]

@@ -7,7 +7,8 @@ import (
 )
 
 // readers returns who can read the objects, the widest audience first. Everybody can still read a
-// private bucket through IPFS while shown reports a change of kind or uncollected blocks.
+// private bucket through IPFS while the argument shown reports a running change of kind, or old
+// unencrypted blocks.
 func (b *Bucket) readers(shown wire.Bucket) (all []wire.Readers, err error) {
 	if b.Site.On {
 		all = append(all, wire.Readers{Who: wire.ReadersEverybody, Through: wire.ThroughWebsite})

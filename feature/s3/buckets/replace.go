@@ -22,11 +22,12 @@ func (b *Bucket) replacements() records.Table[Content] {
 	return records.NewTable[Content](b.s.o.State, b.keyPrefix("k/new/"))
 }
 
-// replacementID returns the ID of the replacement for some content. Records with the same content
-// share one replacement only if they pass the same variant.
+// replacementID returns the ID of the replacement for some content. variant keeps replacements of
+// the same content apart: it is the upload's ID for a part, and for a version whether it is
+// imported as a CAR file.
 func replacementID(of Content, variant string) string { return of.Cid + "/" + variant }
 
-// original is content that gets a replacement.
+// original is content that must be rewritten, because its bucket has changed kind.
 type original struct {
 	Content
 	id      string // the replacement's ID, see replacementID
@@ -99,7 +100,7 @@ func (b *Bucket) withRoomFor(ctx context.Context, of original) (*consensus.Owner
 	if err != nil {
 		return nil, err
 	}
-	// The extra bytes allow for the counter that encryption adds to each leaf.
+	// The extra bytes allow for the AES-CTR counter that encryption adds to each leaf.
 	pins, bytes := uint64(1), of.DAGSize+of.DAGSize/1000+100
 	if of.imports {
 		pins, bytes = 2*pins, 2*bytes

@@ -103,13 +103,13 @@ func (r *restoring) selects(name string) bool { return r.only == "" || r.only ==
 // hasLock reports whether object lock is on, so that a version may be locked at any moment.
 func (s Settings) hasLock() bool { return s.Documents[ObjectLock] != "" }
 
-// continues reports whether the current and the saved settings have the same bucket ID and account.
+// continues reports whether s and the settings from a backup have the same bucket ID and account.
 func (s Settings) continues(saved Settings) bool {
 	return s.ID == saved.ID && s.Account == saved.Account
 }
 
-// part returns the restore.Part for restoring a single bucket. The part includes earlier and later
-// buckets of that name, whose records the restore removes.
+// part returns the restore.Part for restoring a single bucket. It also covers other buckets that
+// have had the same name, whose records the restore removes.
 func (r *restoring) part(ctx context.Context, data []byte) (*restore.Part, error) {
 	saved, err := r.s.buckets.Codec.Decode(data)
 	if err != nil {
@@ -159,7 +159,7 @@ func (s *Store) findKindChange(ctx context.Context, key string, data []byte,
 	}
 	if isNote {
 		if _, err := s.o.State.Value(ctx, key); !errors.Is(err, state.ErrNotFound) {
-			return err // nil if the kind note still exists: the change of kind is still running
+			return err // err is nil if the kind note exists, so the change of kind is still running
 		}
 	} else if saved, _ := s.buckets.Codec.Decode(data); saved.IsPrivate() == now.IsPrivate() {
 		return nil
@@ -228,7 +228,8 @@ func (r *restoring) isUndone(c *restore.Change) bool {
 }
 
 // follow rereads a bucket's current record, which may have changed since the restore began. It
-// updates r.before, r.gone and r.locks for that bucket.
+// remembers the bucket's settings and whether the restore removes it, and starts tracking its
+// locked versions if it now has object lock.
 func (r *restoring) follow(name string, c *restore.Change) {
 	now, unreadable := r.s.buckets.Codec.Decode(c.Current.Data)
 	if unreadable != nil { // the bucket's current record is missing or damaged

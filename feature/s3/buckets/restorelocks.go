@@ -44,11 +44,11 @@ func (l Lock) equals(other Lock) bool {
 // for locked versions that have parts or a long key.
 type lockScan struct {
 	*Bucket
-	// needed has the links that lead to locked versions, and the key prefixes of those versions'
-	// layouts.
+	// needed has the links that lead to locked versions, and the key prefixes of the records that list
+	// those versions' parts.
 	needed map[string]bool
-	// stems covers the long keys with locked versions. For the record prefix behind each of their
-	// links, it has the common beginning of the object keys there.
+	// stems maps the record prefix that a link leads to, to the common beginning of the object keys
+	// under that prefix. It has only the links that lead to locked versions.
 	stems map[string]string
 }
 
@@ -62,7 +62,8 @@ func (b *Bucket) newLockScan() *lockScan {
 	return &lockScan{Bucket: b, needed: make(map[string]bool), stems: make(map[string]string)}
 }
 
-// rescan finds the locks that were set on a key after the first scan. The receiver may be nil.
+// rescan finds the locks that were set on an object's versions after scanLocks ran. The receiver
+// may be nil.
 func (s *lockScan) rescan(ctx context.Context, rest string, c *restore.Change) error {
 	key, isHead := strings.CutPrefix(rest, "o/")
 	if s == nil || !isHead || !c.Current.Exists || c.Written == 0 && len(key) < stemBytes {
@@ -134,8 +135,8 @@ func (b *Bucket) decodeLocked(data []byte) (o Object, locked bool) {
 	return o, err == nil && o.Lock.protects(b.s.o.Now())
 }
 
-// decide keeps the locked versions, and the records that they need. rest is the key without the
-// bucket's prefix.
+// decide keeps the locked versions, and the records that they need. rest is the record's key
+// without the bucket's prefix.
 func (s *lockScan) decide(ctx context.Context, rest string, c *restore.Change) error {
 	if err := s.rescan(ctx, rest, c); err != nil {
 		return err
@@ -162,7 +163,7 @@ func (s *lockScan) decide(ctx context.Context, rest string, c *restore.Change) e
 	return nil
 }
 
-// decideInPlace keeps a locked version that need not move to another record.
+// decideInPlace protects a locked version from the restore, without moving it to another record.
 func (s *lockScan) decideInPlace(c *restore.Change) error {
 	now, locked := s.decodeLocked(c.Current.Data)
 	if !locked {

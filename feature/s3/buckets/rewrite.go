@@ -25,7 +25,8 @@ import (
 const (
 	// rewriters is the number of keys that are rewritten at a time.
 	rewriters = 16
-	// These bound the pause after a failed pass. A longer pass gets a longer pause.
+	// firstRetry and lastRetry bound the pause after a failed pass. The pause grows with the duration
+	// of that pass.
 	firstRetry, lastRetry = 10 * time.Second, time.Hour
 )
 
@@ -35,7 +36,8 @@ type pass struct {
 	Note    uint64 `json:"note"`            // the revision of the bucket's note when the pass began
 	From    string `json:"from,omitempty"`  // the next key
 	Again   bool   `json:"again,omitempty"` // an earlier pass has reached the last key
-	// Versions and Bytes count the content under the keys before From, which the pass has visited.
+	// Versions and Bytes count the content that the pass has visited, which is that of the keys before
+	// From.
 	Versions uint64 `json:"versions,omitempty"`
 	Bytes    uint64 `json:"bytes,omitempty"`
 	// Problem is the text of one of the errors in this pass, if any.
@@ -46,7 +48,7 @@ type pass struct {
 	Retry time.Time `json:"retry,omitzero"`
 }
 
-// passID is the ID of the only pass of a bucket.
+// passID is the ID of a bucket's single record of type pass.
 const passID = "pass"
 
 func (b *Bucket) passes() records.Table[pass] {
@@ -190,7 +192,7 @@ func (b *Bucket) continuePass(ctx context.Context, p *pass) (ended bool, err err
 	return true, nil
 }
 
-// versions yields all versions of the key of a head.
+// versions yields all versions of an object, given its latest version.
 func (b *Bucket) versions(ctx context.Context, head Object) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		if yield(head, nil) {

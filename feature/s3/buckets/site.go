@@ -114,11 +114,11 @@ func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 	})
 }
 
-// publish builds a folder of the objects, and makes it the current version of the given name. A
-// name that is up but not yet the bucket's website is refused, unless it already shows that folder,
-// as it may after an interrupted request.
+// publish builds a folder of the objects, and makes it the current version of the given name. It
+// refuses a name that is being served but is not yet the bucket's website, unless it already shows
+// that folder, as it may after an interrupted request.
 //
-// Building the folder takes time. If the name was up and is taken down meanwhile, it stays down.
+// Building the folder takes time. If the name is taken down meanwhile, it stays down.
 func (b *Bucket) publish(ctx context.Context, as wire.Name, errorKey string) (wire.Name, error) {
 	d := b.s.drafts.take(b.ID)
 	release, err := b.s.o.Pins.Stage(ctx, b.update(d, as.Current().Cid, errorKey))
@@ -152,7 +152,7 @@ func (b *Bucket) publish(ctx context.Context, as wire.Name, errorKey string) (wi
 	return name, nil
 }
 
-// Unpublish takes the bucket's name down. The name keeps its versions.
+// Unpublish takes the bucket's website down. The published name keeps its versions.
 func (b *Bucket) Unpublish(ctx context.Context) error {
 	if err := b.takeDown(ctx); err != nil {
 		return err
@@ -174,7 +174,8 @@ func (b *Bucket) takeDown(ctx context.Context) error {
 	return err
 }
 
-// isLost reports whether err says that the name was removed or given away.
+// isLost reports whether err says that a website's name was removed, or handed over to another
+// account.
 func isLost(err error) bool {
 	return err != nil && (fault.Status(err) == http.StatusNotFound ||
 		fault.Status(err) == http.StatusForbidden)
@@ -202,11 +203,11 @@ func (b *Bucket) republish(ctx context.Context) error {
 
 // siteRefusal says why a bucket's website could not be updated. The zero value means success.
 type siteRefusal struct {
-	problem string // for the bucket's owner
+	problem string // the message for the bucket's owner
 	retry   error  // errLater or errNoRoom; nil: a retry does not help
 }
 
-// updateName publishes the current objects under the bucket's name.
+// updateName publishes the current objects as a new version of the bucket's website.
 func (b *Bucket) updateName(ctx context.Context) (siteRefusal, error) {
 	name, err := b.Website(ctx)
 	switch {
@@ -221,7 +222,8 @@ func (b *Bucket) updateName(ctx context.Context) (siteRefusal, error) {
 	return b.addVersion(ctx, name)
 }
 
-// addVersion publishes the current objects under a name that was up.
+// addVersion publishes the current objects under a name that was not taken down when the caller
+// read it.
 func (b *Bucket) addVersion(ctx context.Context, name wire.Name) (siteRefusal, error) {
 	_, err := b.publish(ctx, name, errorKeyIn(b.Documents[SiteConfig]))
 	_, overQuota := errors.AsType[*consensus.QuotaError](err)

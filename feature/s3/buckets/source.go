@@ -9,10 +9,10 @@ import (
 	"github.com/underlay/underlay/peer/pins"
 )
 
-// Source stores the content of an object or a part.
+// Source is a function that stores the content of an object, or of a part of an upload.
 type Source func(context.Context, Target) (Content, error)
 
-// Target is where a Source stores content, and with which key.
+// Target is where a Source stores content, and with which encryption key.
 type Target struct {
 	bucket *Bucket
 	dag    ipld.DAGService
@@ -20,7 +20,8 @@ type Target struct {
 }
 
 // Same returns a Source for content that the cluster already has. It reuses the blocks and their
-// key. If the content is private and the target is not, or the reverse, it stores the bytes again.
+// encryption key. If the content is private and the target is not, or the reverse, it stores the
+// bytes again.
 func Same(c Content) Source {
 	return func(ctx context.Context, to Target) (Content, error) {
 		if c.IsPrivate() == (to.key.block != nil) {
@@ -30,7 +31,7 @@ func Same(c Content) Source {
 	}
 }
 
-// rewrite stores the bytes of content again, with the key of the target.
+// rewrite stores the bytes of content again, with the target's encryption key, if it has one.
 func rewrite(ctx context.Context, to Target, c Content) (Content, error) {
 	r, err := to.bucket.Open(ctx, c, 0, c.Size)
 	if err != nil {
@@ -56,7 +57,7 @@ func (b *Bucket) storeStep(from Source, key contentKey, c *Content, isCAR bool) 
 		if err != nil {
 			return nil, err
 		}
-		c.Imported = "" // a copied object must not inherit the original's imported root
+		c.Imported = "" // a copy must not inherit the root of the original's CAR import
 		file, err := api.DecodeCid(c.Cid)
 		if err != nil {
 			return nil, err

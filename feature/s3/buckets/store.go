@@ -36,7 +36,8 @@ type Options struct {
 	Owner     func(account string) consensus.Owner // returns an account with its quota
 	Now       func() time.Time                     // the cluster's time, from all members' clocks
 	Documents Documents
-	// CheckCopies returns an error unless the cluster can give existing content these copies.
+	// CheckCopies returns an error unless the cluster can keep this number of copies of existing
+	// content.
 	CheckCopies func(context.Context, replication.Copies) error
 	Sealer      Sealer
 	DefaultKind Kind // the kind of a bucket created without one; may be empty
@@ -52,7 +53,7 @@ type Store struct {
 	// rewriteSlice is how long the leader rewrites one bucket before it saves its progress and turns
 	// to other buckets.
 	rewriteSlice time.Duration
-	extraPins    uint64             // maxExtraPins, or less in tests
+	extraPins    uint64             // the constant maxExtraPins; tests lower it
 	preparing    singleflight.Group // merges concurrent calls of prepare for the same replacement
 	lastAsked    atomic.Pointer[askedBucket]
 }
@@ -103,22 +104,22 @@ type Retain struct {
 	Days  int    `json:"days,omitempty"`
 }
 
-// Bucket is a handle for one request. Its reads see every change that was acknowledged before it
-// was looked up, and do not ask the leader again.
+// Bucket is a bucket as it was looked up for one request. Its reads see every change that was
+// acknowledged before the lookup, and do not ask the leader again.
 type Bucket struct {
 	Settings
 	Name string
 
 	s        *Store
 	revision uint64
-	payer    *consensus.Owner // if not nil, pays in place of the bucket's account, with a raised quota
+	payer    *consensus.Owner // if not nil, the bucket's account with a temporarily raised quota
 }
 
 func (s *Store) bucketOf(r records.Record[Settings]) *Bucket {
 	return &Bucket{Settings: r.Value, Name: r.ID, s: s, revision: r.Revision}
 }
 
-// record returns the bucket's record as the handle has read it.
+// record returns the bucket's record as it was when b was loaded, with that revision.
 func (b *Bucket) record() records.Record[Settings] {
 	return records.Record[Settings]{ID: b.Name, Value: b.Settings, Revision: b.revision}
 }
@@ -295,8 +296,8 @@ func (b *Bucket) Give(ctx context.Context, account string) error {
 	return nil
 }
 
-// asOwner returns a context for work on behalf of the bucket's account, charged to its quota. A
-// context that has no owner still has none afterwards.
+// asOwner returns a context for work on behalf of the bucket's account, charged to its quota. If
+// ctx has no consensus.Owner, asOwner returns ctx unchanged.
 func (b *Bucket) asOwner(ctx context.Context) context.Context {
 	if consensus.CheckOwner(ctx) != nil {
 		return ctx

@@ -278,16 +278,16 @@ func (b *Bucket) Complete(ctx context.Context, u Upload, parts []Part,
 		for i := 0; i < len(extents); i += batch {
 			c.add(b.layouts(u.ID).Put(numbered(int32(i)), layout{extents[i:min(i+batch, len(extents))]}))
 		}
-		// An object with a single part shares that part's pin. Relabel makes the quota count the pin as
-		// an object's.
+		// An object with a single part shares that part's pin. Relabel makes the quota count that pin as
+		// a finished object, and no longer as a part.
 		c.use(whole, records.Use{Relabel: true})
 		return c.endUpload(ctx, u)
 	})
 }
 
 // Completed returns the latest version of a key if this upload created it, and otherwise
-// ErrNoUpload. It waits for the holders, which the request that completed the upload may not have
-// done.
+// ErrNoUpload. It waits until enough peers hold the content, because the request that completed the
+// upload may have ended before that.
 func (b *Bucket) Completed(ctx context.Context, key, upload string) (Object, error) {
 	o, err := b.head(ctx, key)
 	if err != nil {

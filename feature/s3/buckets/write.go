@@ -118,7 +118,8 @@ func (c *change) discardNull(ctx context.Context, key string, head Object) error
 	return c.discard(ctx, null)
 }
 
-// discard releases a version. The caller replaces or deletes the head of its key.
+// discard releases the content of a version, and deletes its records. But the caller replaces
+// or deletes the head of its key.
 func (c *change) discard(ctx context.Context, o Object) error {
 	c.release(o.Content)
 	if !o.Latest && o.revision != 0 {
@@ -153,7 +154,7 @@ func (b *Bucket) Edit(ctx context.Context, key, id string, edit func(*Object) er
 	})
 }
 
-// replaceVersion stores a changed version in its place.
+// replaceVersion overwrites the record of a version with the changed version o.
 func (c *change) replaceVersion(head, o Object) {
 	if o.Latest {
 		head = o

@@ -109,7 +109,8 @@ func limitOfKey(key client.Grant) string {
 	return "-"
 }
 
-// askKind asks for the kind of a key's new buckets. Without a terminal it returns none.
+// askKind asks the user which kind of buckets an S3 key should create. Without a terminal it
+// returns "".
 func askKind(s *cli.Session) (kind string, err error) {
 	in, ok := s.Terminal()
 	if !ok {

@@ -9,7 +9,7 @@ import (
 	"github.com/underlay/underlay/cli"
 )
 
-// bucketFields are the fields of the buckets in the JSON of "underlay status".
+// bucketFields are the fields about buckets in the JSON of "underlay status".
 type bucketFields struct {
 	Buckets []string `json:"buckets,omitempty"` // their names
 	exposedBuckets
