@@ -56,7 +56,8 @@ func (a API) UnpinPath(ctx context.Context, path string) (api.Pin, error) {
 // peer is added too, and takes part once it runs; the result's Error field then says why it could
 // not be reached.
 func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
-	// Commit the audit log entry with a no-op, because a change of raft's membership cannot carry one.
+	// A change of raft's membership cannot carry an audit log entry, so commit that entry separately,
+	// with a no-op.
 	consensus.Describe(ctx, "add the member %s", id)
 	if _, err := a.peer.consensus.Commit(ctx, consensus.NoOp()); err != nil {
 		return nil, err

@@ -62,8 +62,9 @@ const (
 	savedKeyPlace = "backup key"
 )
 
-// backupSealer returns a function that encrypts the confidential values of one backup. Each backup
-// has its own key, because one key may safely seal only a few billion values.
+// backupSealer returns a function that encrypts the values of one backup for which
+// Pinset.IsConfidential is true. Each backup has its own key, because one key may safely seal only
+// a few billion values.
 func (p *Peer) backupSealer(ctx context.Context) func(backup.Value) (backup.Value, error) {
 	var own *seal.Sealer
 	return func(v backup.Value) (saved backup.Value, err error) {

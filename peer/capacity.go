@@ -10,9 +10,9 @@ import (
 func (p *Peer) capacity(ctx context.Context) members.Capacity {
 	s := members.Capacity{Queue: p.reconciler.Queued(), Stuck: p.reconciler.AnyStuck(),
 		Fetching: p.isFetching(p.ID()), Tags: p.tags(), Edge: p.opts.Edge}
-	// An unwanted block passes through three stages: in a surplus pin, unpinned but not yet measured,
-	// and measured as garbage. Read them in that order, so that a block is not missed when it
-	// advances.
+	// A block that this peer gives up is first pinned until its new holders confirm (SurplusFor), then
+	// unpinned but not yet counted as garbage (Unmeasured), and finally counted (Garbage). Call the
+	// three methods in that order, so that a block that advances meanwhile is not missed.
 	s.Unmeasured = max(p.reconciler.SurplusFor(), p.keeper.Unmeasured())
 	garbage := p.keeper.Garbage()
 	repo, err := p.connector.RepoStat(ctx)
@@ -28,7 +28,7 @@ func (p *Peer) capacity(ctx context.Context) members.Capacity {
 
 func (p *Peer) tags() map[string]string {
 	if len(p.opts.Tags) == 0 {
-		// IPFS Cluster gives a peer without configured tags this tag too.
+		// Use the same default tag as IPFS Cluster.
 		return map[string]string{"group": "default"}
 	}
 	return p.opts.Tags

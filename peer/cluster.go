@@ -74,8 +74,9 @@ func (a API) Peers(ctx context.Context, f func(api.ID) error) error {
 
 // RepoGC collects garbage on the nodes of all members.
 func (a API) RepoGC(ctx context.Context) (api.GlobalRepoGC, error) {
-	// Calling done tells the resources, such as buckets, that all members have collected garbage. If
-	// Collecting fails, the collection still runs, and the error is logged.
+	// Calling done records that all members have collected garbage, so that buckets can clear their
+	// marks for leftover unencrypted blocks. If Collecting fails, the collection still runs, and the
+	// error is logged.
 	done, recordErr := a.peer.pinset.Collecting(ctx)
 	answers, err := askAll(ctx, a.peer, a.peer.questions.collect, struct{}{})
 	complete := err == nil

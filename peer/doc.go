@@ -9,8 +9,19 @@
 // Not promised: HTTP for clients. Package proxy serves the private APIs on top of this package, and
 // package gateway the public one.
 //
-// Vocabulary: the node is the embedded IPFS node. The host is the libp2p host of the private
-// network. A peer is a member of the cluster. Node and host have different identities.
+// The package uses these nouns:
+//
+//   - A peer is a member of the cluster. Its node is the embedded IPFS node. Its host is the libp2p
+//     host of the private network. Node and host have different identities.
+//   - A part is a component that Open opens, such as the node or the consensus.
+//   - The first members found a cluster. A storing member is any member that is not an edge.
+//   - A greeting is the periodic message in which a peer tells another one its state.
+//   - The address book is the replicated list of peers, with one record for each.
+//   - A duty is periodic work that only the leader does. A collection is a garbage collection.
+//   - A restored peer runs on a copy of a disk. It reads its data, but does not join the cluster.
+//   - The members replace a restored or damaged peer: they remove its ID, and admit its successor,
+//     which is the same disk under a new ID.
+//   - A value is an entry of the replicated state other than a pin.
 //
 // Start reading at open.go, which opens the parts in order, on a directory of package datadir.
 // peer.go runs them, parts.go hands them out, and api.go and cluster.go implement the REST API.

@@ -102,7 +102,7 @@ func memory() wire.MemoryVitals {
 func resident() uint64 {
 	text, err := os.ReadFile("/proc/self/statm")
 	if fields := strings.Fields(string(text)); err == nil && len(fields) > 1 {
-		// If the field is not a number, pages is 0, which means an unknown size.
+		// If this field from /proc is not a number, pages is 0, which means an unknown size.
 		pages, _ := strconv.ParseUint(fields[1], 10, 64)
 		return pages * uint64(os.Getpagesize())
 	}
@@ -123,7 +123,7 @@ func (p *Peer) IsSpare(ctx context.Context) (bool, error) {
 func (p *Peer) Caution(ctx context.Context) string {
 	names, err := p.members.MemberNames(ctx)
 	if err != nil {
-		// Outside a cluster there is no warning. Ready reports that state.
+		// A peer that is in no cluster returns no warning, because Peer.Ready reports that problem.
 		return ""
 	}
 	spares, err := p.consensus.Spares(ctx)
@@ -145,8 +145,8 @@ func (p *Peer) Caution(ctx context.Context) string {
 		votes := slices.Contains(voters, id)
 		switch {
 		case votes && len(voters) > 3 && len(voters)%2 == 0 && !p.members.Alive(id):
-			// If the number of voters is even, a silent voter has probably been replaced, but not yet
-			// removed.
+			// An even number of voters suggests that this unresponsive voter's replacement already votes,
+			// and that the old member has not been removed yet.
 			why = append(why, name+" does not answer")
 		case !votes && !slices.Contains(spares, id):
 			why = append(why, name+" has no vote yet")

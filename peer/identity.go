@@ -31,7 +31,7 @@ import (
 // prepares it to join them at the next Open.
 var ErrReplaced = errors.New("the other members have replaced this peer with a new member")
 
-// The reasons why a peer waits for its replacement.
+// These errors say why a peer waits for the other members to replace its ID with a new one.
 var (
 	errRestored   = errors.New("this peer runs on a restored disk" + awaitsMajority)
 	errUnreadable = errors.New("the consensus data of this peer is damaged" + awaitsMajority)
@@ -64,7 +64,7 @@ func replaceIdentity(ctx context.Context, o Options, damage error) (err error) {
 		"with a new one", "error", damage)
 	waiting := func(why error) { o.State.Set(peerstate.State{Phase: peerstate.Starting, Why: why}) }
 	if err := retire(ctx, o, dir, old, known, waiting); err != nil {
-		// Put err last, so that the message ends with the advice in err.
+		// Put err last, so that the joined message ends with its advice for the operator.
 		return errors.Join(damage, err)
 	}
 	return succeed(dir, o.Logger)
@@ -130,7 +130,7 @@ func (p *Peer) endConsensus(err error) {
 	case errors.Is(err, consensus.ErrForeign):
 		select {
 		case p.foreign <- err:
-		default: // an earlier ErrForeign is still pending
+		default: // the channel already holds an ErrForeign, which awaitForeign will read
 		}
 	case p.opts.Fatal != nil:
 		p.opts.Fatal(err)
@@ -191,6 +191,7 @@ func Recover(root string, logger *slog.Logger) (id peer.ID, err error) {
 	if err := consensus.Recover(dir.Cluster(), identity.ID, logger); err != nil {
 		return identity.ID, err
 	}
-	// Even a copied disk now counts as the original, because no member with newer log entries is left.
+	// Clear the mark that says that this disk is a copy. A copy is now safe to use, because no member
+	// with newer log entries is left.
 	return identity.ID, dir.MarkOriginal()
 }

@@ -56,7 +56,8 @@ func (p *Peer) openMembers(context.Context) error {
 	p.host.SetCheck(p.members.Admits)
 	p.secrets.Join(p.consensus, p.members)
 	p.secrets.Network.SetMemberCheck(func(id peer.ID) bool {
-		// Only members may connect with an earlier secret. Outside a cluster Peers fails, so none may.
+		// Only members may connect with a previous cluster secret. If this peer is in no cluster, Peers
+		// fails and the list is empty, so every peer with a previous secret is refused.
 		members, _ := p.consensus.Peers(context.Background())
 		return slices.Contains(members, id)
 	})
@@ -119,7 +120,7 @@ func (p *Peer) whyOutside() error {
 		return errRestored
 	}
 	why := p.waiting.Load()
-	// No reason is stored yet while the peer is still being opened.
+	// why is nil while the peer is being opened, because setWaiting has not been called yet.
 	if why == nil || p.consensus.CaughtUp() {
 		return nil
 	}
@@ -157,7 +158,8 @@ func (p *Peer) openOutages(context.Context) (err error) {
 	return err
 }
 
-// Outages lists the absences of members that this peer remembers.
+// Outages lists the periods, as logged by this peer, in which a member was absent or there was no
+// leader.
 func (p *Peer) Outages(context.Context) ([]wire.Outage, error) { return p.outages.All(), nil }
 
 // watchOutages records absent members until ctx ends.

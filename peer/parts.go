@@ -85,8 +85,8 @@ func (p *Peer) Keys(ctx context.Context, renames bool) (keystore.Keystore, crypt
 	return ring.Keystore, ring.Self, nil
 }
 
-// MeansSelf reports whether a key's name is an alias of the IPNS key "self", see
-// [ipns.Service.MeansSelf].
+// MeansSelf reports whether a command's key option is an alias of the cluster's IPNS key "self",
+// see [ipns.Service.MeansSelf].
 func (p *Peer) MeansSelf(ctx context.Context, key string) bool {
 	return p.ipns.MeansSelf(ctx, key)
 }

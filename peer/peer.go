@@ -85,7 +85,9 @@ type Peer struct {
 	restored bool
 	// startedEmpty is set if the peer had no cluster data when it was opened.
 	startedEmpty bool
-	foreign      chan error // passes a consensus.ErrForeign to awaitForeign
+	// foreign passes a consensus.ErrForeign to awaitForeign. That error means that this peer has
+	// applied changes that the cluster has lost.
+	foreign chan error
 
 	waiting atomic.Pointer[error] // why this peer is in no cluster yet
 

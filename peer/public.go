@@ -52,12 +52,13 @@ func (p *Peer) servePublic(ctx context.Context) error {
 	return g.Wait()
 }
 
-// selectAnnounced sets the content that kubo announces daily. It first waits until this peer knows
-// the members, the pins and the files.
+// selectAnnounced chooses the content that kubo announces daily in the DHT. It first waits until
+// this peer knows the members, the pins and the files.
 func (p *Peer) selectAnnounced(ctx context.Context) error {
 	select {
 	case <-p.consensus.Ready(ctx):
-		// If the files cannot be fetched now, their missing blocks are announced in a later daily round.
+		// If the files cannot be fetched now, their missing blocks are included in one of kubo's later
+		// daily announcements.
 		_ = p.files.CatchUp(ctx)
 	case <-ctx.Done():
 	}

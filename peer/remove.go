@@ -41,7 +41,8 @@ func (p *Peer) openRemovals(context.Context) error {
 // Its health checks fail meanwhile, and pass again if it is still a member afterwards.
 const removalTime = 30 * time.Second
 
-// withdraw fails this peer's health checks, and returns how long load balancers need to notice.
+// withdraw makes this peer's health checks fail, and returns how long load balancers need to notice
+// the failure.
 func (p *Peer) withdraw(context.Context, struct{}) (time.Duration, error) {
 	delay := p.tuning.Load().DrainDelay
 	if delay > 0 && p.opts.State != nil {

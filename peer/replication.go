@@ -17,7 +17,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// Replication returns the cluster's default number of copies, and the pace of its transfers.
+// Replication returns the cluster's default number of copies, and the rate limits for transfers of
+// pins.
 func (p *Peer) Replication(ctx context.Context) (wire.Replication, error) {
 	rules, err := p.pinset.Policy().For(ctx, "")
 	if err != nil {
@@ -31,7 +32,8 @@ func (p *Peer) Replication(ctx context.Context) (wire.Replication, error) {
 		BalanceRate: pace.BalanceRate, DrainRate: pace.DrainRate}, nil
 }
 
-// ChangeReplication atomically changes the default number of copies and the pace of transfers.
+// ChangeReplication atomically changes the default number of copies and the rate limits for
+// transfers of pins.
 func (p *Peer) ChangeReplication(ctx context.Context, change wire.ReplicationChange) error {
 	var copies replication.Copies
 	if change.Copies != nil {

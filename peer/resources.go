@@ -42,7 +42,8 @@ func (p *Peer) HandOver(ctx context.Context, from string,
 	return counts, nil
 }
 
-// fileTrees are the trees of `ipfs files`. Every peer keeps them, without claims.
+// fileTrees are the trees of `ipfs files`. Every storing member keeps them, although they have no
+// claims on pins.
 type fileTrees struct{ *files.Files }
 
 func (fileTrees) Kind() pins.Kind { return pins.Kind{Name: "files", One: "a file tree"} }
@@ -55,7 +56,8 @@ func (t fileTrees) Roots(ctx context.Context, f func(pins.Root) error) error {
 	})
 }
 
-// Restoring implements restore.Keeper. Its rules only count the file trees for a dry run's report.
+// Restoring implements restore.Keeper. The returned rules do not affect the restore. They only make
+// the report of a dry run count the file trees.
 func (fileTrees) Restoring(context.Context, restore.Source) (restore.Rules, error) {
 	return restore.Describing(func(string, []byte) (kind, name string) { return "file trees", "" },
 		space.Files), nil

@@ -25,7 +25,8 @@ type Sites interface {
 // requests.
 func (p *Peer) UseSites(sites Sites) { p.sites = sites }
 
-// followName commits a new IPNS record, see Sites.
+// followName commits ops, which store a new IPNS record. If UseSites was called, it commits them
+// through Sites.Follow, which also records the name's new version.
 func (p *Peer) followName(ctx context.Context, name boxoipns.Name, to path.Path,
 	ops []pinset.Op) error {
 	if p.sites == nil {
@@ -34,7 +35,8 @@ func (p *Peer) followName(ctx context.Context, name boxoipns.Name, to path.Path,
 	return p.sites.Follow(ctx, name, to, ops)
 }
 
-// lookUpName returns a published name, see Sites.
+// lookUpName finds a published name by its label, host name or key. It fails unless UseSites was
+// called.
 func (p *Peer) lookUpName(ctx context.Context, address string) (wire.Name, error) {
 	if p.sites == nil {
 		return wire.Name{}, errors.New("this peer has no published names")

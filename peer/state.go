@@ -58,7 +58,8 @@ func (f phaseFacts) nextPhase(before peerstate.Phase) peerstate.Phase {
 	return peerstate.CatchingUp
 }
 
-// errNeverCaughtUp explains why a member with an incomplete state refuses requests.
+// errNeverCaughtUp explains why a member refuses requests if it has never caught up with a leader
+// on this disk.
 var errNeverCaughtUp = fmt.Errorf("%w, and this peer has not caught up with it on this disk; most "+
 	"of its peers must run and reach each other", consensus.ErrNoLeader)
 

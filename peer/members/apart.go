@@ -79,7 +79,8 @@ func (p *Membership) outsiders(members []peer.ID) (others []neighbour, refusing 
 	return others, refusing
 }
 
-// contents returns the number of pins in the cluster, and whether the cluster is empty.
+// contents returns the number of pins in the cluster. vacant is set if this peer is the only
+// member, and could leave the cluster without losing data.
 func (p *Membership) contents(ctx context.Context) (pins uint64, vacant bool) {
 	// If the pins cannot be counted, their number is reported as 0.
 	pins, _ = p.o.Consensus.Len(ctx)

@@ -156,8 +156,8 @@ func (p *Membership) announce(ctx context.Context) error {
 		return nil
 	}
 	for {
-		// A new cluster is marked as upgraded before the record is written. Otherwise it would briefly
-		// report that it can be rolled back to the previous release.
+		// Finish the upgrade of a newly founded cluster before writing this peer's record. Otherwise the
+		// cluster would briefly report that it can be rolled back to the previous release.
 		err := errors.Join(p.finishNewCluster(ctx), p.Announce(ctx))
 		pause := announceInterval
 		if err != nil && ctx.Err() == nil {

@@ -22,7 +22,8 @@ type contact struct {
 	attempted time.Time
 	// failure is the error of this peer's latest attempt to greet the other peer, or nil.
 	failure error
-	// urgent makes this peer greet at once, because it needs the other peer's vote to found a cluster.
+	// urgent makes this peer greet at once, because founding needs the other peer's vote for the first
+	// members.
 	urgent bool
 
 	// rejection is set while the other peer's latest greeting shows an incompatible release.

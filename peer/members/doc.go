@@ -18,6 +18,15 @@
 //   - A process is one run of a peer. A twin is a second live process with the same ID, which
 //     results from a copied data directory.
 //   - A peer is rejected if its release is incompatible, and removed if an operator removed it.
+//   - The first members found a cluster. Before that, each peer casts a vote for who they are.
+//   - Cluster data is raft's log and state on a peer's disk. The applied state is this peer's copy
+//     of the replicated state, which may lag behind the leader's.
+//   - A cluster is empty if it has one member, no pins, and only its initial data.
+//   - A handshake is an attempt to learn the ID of the peer at an address.
+//   - A member is silent if it does not answer, or has stopped greeting.
+//   - An outage is a period in which a member was absent, or the cluster had no leader.
+//   - The block exchange is the protocol with which the members' nodes fetch each other's blocks.
+//   - Finishing an upgrade ends the period in which members may return to the previous release.
 //
 // Start reading at contact.go and follow.go, which have the state and the loop for each other peer.
 // founding.go agrees on the first members, join.go admits later ones, and book.go has the address

@@ -51,8 +51,8 @@ func (p *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool)
 			return nil, err
 		case draining && r.Revision == 0:
 			r.Value.Since = p.Now()
-		// There is no drain to cancel. Writing and deleting the departure changes nothing, but makes the
-		// commit conflict if a drain exists that this peer has not applied yet.
+		// This peer knows of no drain to cancel, but its state may be stale. Writing and deleting the
+		// drain's entry changes nothing, but makes the commit conflict if such an entry exists.
 		case !draining && r.Revision == 0:
 			return []pinset.Op{table.Set(r), pinset.DelValueOp(table.Prefix + r.ID)}, nil
 		case !draining:
@@ -75,9 +75,9 @@ func (p *Membership) recordHeir(ctx context.Context, id, heir peer.ID) error {
 	return nil
 }
 
-// ForgetDeparted deletes the departure marks of former members, so that a peer is not draining when
-// it is added again. It keeps a mark that names an heir while the former member is in listed, the
-// peers that pins still name as holders.
+// ForgetDeparted deletes the entries that mark former members as giving up their pins, so that a
+// peer is not draining when it is added again. The parameter listed has the peers that pins still
+// name as holders. For those peers, it keeps an entry that names the new ID that inherits the pins.
 func (p *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error {
 	table := p.departures()
 	all, err := table.All(consensus.WithStale(ctx))

@@ -23,10 +23,10 @@ const (
 	// that peer. A random delay of up to greetJitter keeps both from greeting at the same moment.
 	greetInterval = 1500 * time.Millisecond
 	greetJitter   = 500 * time.Millisecond
-	// refreshInterval is how often, at least, this peer begins an exchange of greetings with each
-	// peer. Only replying is not enough: if this peer is a refused twin, it learns so only from a
-	// reply. The interval also separates dials to a node that is connected or has long been
-	// unreachable.
+	// refreshInterval is the longest pause before this peer greets a peer, even one that keeps
+	// greeting first. This peer must send greetings of its own, because only a reply can tell it that
+	// it is a refused twin. It is also the pause between dials to a node that is connected or has long
+	// been unreachable.
 	refreshInterval = 15 * time.Second
 	// retryInterval is the pause after a failed dial, handshake or greeting.
 	retryInterval = 500 * time.Millisecond
@@ -66,7 +66,7 @@ func (p *Membership) followAll(ctx context.Context) error {
 // peersToFollow lists the other members, the peers in the address book that are not removed, and
 // the neighbours. Before founding, it includes the proposed first members.
 func (p *Membership) peersToFollow(ctx context.Context, book map[peer.ID]member) []peer.ID {
-	// Outside a cluster Peers fails, and the list starts without members.
+	// If this peer is in no cluster, Peers fails, and there are no members to follow.
 	ids, _ := p.o.Consensus.Peers(ctx)
 	if !p.o.Consensus.HasState() {
 		ids = append(ids, p.o.Ballot.Vote()...)
@@ -157,8 +157,8 @@ func (p *Membership) greetSoon(ids []peer.ID) {
 func (p *Membership) dialRecorded(ctx context.Context, id peer.ID) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	// If the address book is unreadable, only addresses from greetings are dialled. followAll returns
-	// the read error.
+	// If the address book is unreadable, only addresses from greetings are dialled. The error can be
+	// ignored here, because followAll reads the book too and returns it.
 	book, _ := p.addressBook(ctx)
 	_ = ipfs.ConnectNow(ctx, p.o.Host, peer.AddrInfo{ID: id, Addrs: book[id].Addrs})
 }
@@ -213,5 +213,5 @@ func (d *dialer) start(target string, interval time.Duration, dial func()) bool 
 	return true
 }
 
-// wait blocks until the running dial has ended. The group's functions never return an error.
+// wait blocks until the running dial has ended. Wait's error is always nil.
 func (d *dialer) wait() { _ = d.running.Wait() }

@@ -24,8 +24,8 @@ func (o Options) founders(all []neighbour) ([]peer.ID, error) {
 	edges := map[peer.ID]bool{self: o.Edge}
 	var silent []string
 	var refused error
-	// The expected number of peers is certain if it is configured, or once this peer has recognized
-	// its own address among the discovered ones.
+	// The number of first members is certain if Options.Expect sets it. Otherwise it is derived from
+	// the discovered addresses, and is certain once this peer has found its own among them.
 	countIsCertain := o.Expect > 0
 	for _, n := range all {
 		switch {

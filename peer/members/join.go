@@ -54,7 +54,8 @@ func (p *Membership) stayMember(ctx context.Context) error {
 	var joined time.Time
 	p.recallRemoval(ctx)
 	for {
-		// Outside a cluster Peers fails. Without known members, this peer may join any cluster.
+		// Outside a cluster Peers fails. The list of known members is then empty, which lets this peer
+		// join any cluster.
 		known, _ := p.o.Consensus.Peers(ctx)
 		if err := p.checkSplit(ctx, known); err != nil {
 			return err
@@ -97,7 +98,8 @@ func (p *Membership) stayMember(ctx context.Context) error {
 // restart, it may not reach any member that could tell it again.
 func (p *Membership) recallRemoval(ctx context.Context) {
 	self := p.o.Host.ID()
-	// If the address book is unreadable, no removal is found. followAll returns the read error.
+	// If the address book is unreadable, this peer is not marked as removed. The error can be ignored
+	// here, because followAll reads the book too and returns it.
 	book, _ := p.addressBook(ctx)
 	if book[self].Removed && !p.o.Consensus.IsMember(self) {
 		p.setExclusion(Refusal{Refused: "according to its own record"}.asError(self))
@@ -113,8 +115,8 @@ func (p *Membership) setExclusion(why error) {
 	if errors.Is(why, ErrRemoved) && !p.isRemoved() {
 		p.o.Logger.Error("waiting for an operator to add this peer again", "error", why)
 	}
-	// Store the exclusion before calling Waiting. Otherwise a concurrent foundOrWait could miss the
-	// exclusion, and overwrite it by passing another reason to Waiting.
+	// Store why this peer is not admitted before passing it to Options.Waiting. Otherwise a concurrent
+	// foundOrWait could miss the stored reason, and pass its own reason to Waiting instead.
 	p.exclusion.Store(&why)
 	if why != nil || p.o.Consensus.HasState() {
 		p.o.Waiting(why)
@@ -131,8 +133,8 @@ func (p *Membership) reportWaiting(why error) {
 }
 
 // clusterToJoin returns the peer that this peer should ask for admission, or "". The parameter
-// known has the members of this peer's last cluster. Greetings from before joined, the time of its
-// last admission, are ignored.
+// known has the members of this peer's last cluster. The parameter joined is when this peer was
+// last admitted; older greetings are ignored.
 func (p *Membership) clusterToJoin(known []peer.ID, joined time.Time) peer.ID {
 	self := p.o.Host.ID()
 	if all, _ := p.neighbours(); len(known) == 0 && !triedAll(self, all) {

@@ -42,8 +42,8 @@ type links struct {
 // less often. A node that is only starting is thus not reported.
 const unreachableAfter = 10 * time.Second
 
-// newLinks prepares this peer's node for connections to the other peers' nodes. The block exchange
-// falls back on h, the host of the private network.
+// newLinks prepares this peer's node for connections to the other peers' nodes. If two nodes cannot
+// reach each other, they exchange blocks through h, the host of the private network.
 func newLinks(node *core.IpfsNode, h host.Host) (*links, error) {
 	blocks, err := ipfs.Members(node)
 	if err != nil {

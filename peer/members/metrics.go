@@ -51,7 +51,8 @@ func (p *Membership) LatestMetrics(ctx context.Context, name string) []api.Metri
 	return found
 }
 
-// pingMetric is IPFS Cluster's metric that shows that a member is alive. Its value names the node.
+// pingMetric is the name of IPFS Cluster's liveness metric. The metric's value identifies the
+// member's IPFS node.
 const pingMetric = "ping"
 
 // metrics converts a greeting to the metrics of IPFS Cluster.

@@ -122,7 +122,8 @@ func (p *Membership) withDepartures(ctx context.Context,
 // counts those bytes as used until the holder's next greeting.
 func (p *Membership) Promise(holders []peer.ID, bytes uint64) {
 	for _, id := range holders {
-		// This peer needs no estimate for itself, because it reads its own capacity directly.
+		// Do not add the new pin's bytes for this peer itself: it reads its own capacity directly, and
+		// not from a greeting.
 		if id != p.o.Host.ID() {
 			p.contacts.update(id, func(c *contact) { c.promised += bytes })
 		}

@@ -69,7 +69,7 @@ func (p *Membership) liveProcesses(id peer.ID) (alive []liveProcess, silent []ne
 	defer cancel()
 	conns := p.o.Host.Network().ConnsToPeer(id)
 	answers := syncs.Parallel(conns, func(conn network.Conn) liveProcess {
-		// A connection that does not answer yields the zero liveProcess, which counts as silent.
+		// After an error, process is the zero value, and the loop below lists the connection as silent.
 		process, _ := processBehind(ctx, p.o.Host, conn)
 		return process
 	})

@@ -21,7 +21,8 @@ import (
 // other stream. Both sides keep running, so the rejected peer takes part again as soon as it is
 // upgraded.
 
-// releasePoll is the pause between two attempts to learn the release behind a new connection.
+// releasePoll is the pause between two attempts to learn the release of the process at the other
+// end of a new connection.
 const releasePoll = 50 * time.Millisecond
 
 // errRelease reports a peer whose release cannot be in this cluster.
@@ -48,8 +49,8 @@ func (p *Membership) checkRelease(ctx context.Context, name string, n capability
 // checkGreeting returns errRelease for the greeting of a rejected peer, and records the rejection.
 func (p *Membership) checkGreeting(ctx context.Context, id peer.ID, hello Hello) error {
 	n := hello.capability()
-	// Accept the greeting of a non-member that runs the previous release. If this peer's own cluster
-	// is empty, it can then leave it and join the sender's cluster.
+	// Accept the greeting of a non-member that runs the previous release. This lets a peer whose own
+	// cluster is empty find the sender's cluster, and join it.
 	if n >= capability.Current || n >= capability.Previous && !p.o.Consensus.IsMember(id) {
 		return nil
 	}
@@ -89,8 +90,8 @@ type rejection struct {
 	reason  error
 	// rejected is when the latest greeting of the rejected process arrived.
 	rejected time.Time
-	// firstCall is when the rejected process first sent this peer a greeting that was not a reply. It
-	// starts the shortReplyPeriod.
+	// firstCall is when the rejected process first began an exchange of greetings with this peer.
+	// shortReplyPeriod is measured from this time.
 	firstCall time.Time
 }
 

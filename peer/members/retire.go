@@ -39,7 +39,8 @@ func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 			return Refusal{}, err
 		}
 	case repeated, p.o.Consensus.IsMember(in.Successor):
-	// A caller without a record is still valid if it is a member, as after "peers add".
+	// A caller without a record is refused only if it is not a member either. The command "peers add"
+	// creates members that have no record yet.
 	case !p.o.Consensus.IsMember(caller):
 		return Refusal{}, errors.New("the caller was never a member of this cluster")
 	}

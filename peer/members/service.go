@@ -41,14 +41,15 @@ type Hello struct {
 	Vacant bool   // the sender's cluster is empty, and has no other member
 	// Addrs are the addresses of the sender, and of the peers that it knows, on the private network.
 	Addrs []api.Multiaddr
-	// Twin tells the receiver that another process has its ID. It is nil if the sender knows of none.
+	// Twin tells the receiver that another process has the receiver's ID. It is nil if the sender
+	// knows of no such process.
 	Twin *Twin
 	// OnlyJoins says that the sender is never among the first members.
 	OnlyJoins bool
 
 	Capability capability.Number
-	// Privacy is always true. Peers of release 0.4 assume that a greeting without it is from release
-	// 0.3.
+	// Privacy is always true, and is sent only for peers of release 0.4. They assume that a greeting
+	// without this field is from release 0.3.
 	Privacy bool
 }
 

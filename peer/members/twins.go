@@ -53,8 +53,8 @@ type refusedTwin struct {
 	refused time.Time
 }
 
-// notice returns the Twin with which a greeting tells the accepted process about its refused twin.
-// It returns nil if no twin was refused within greetingTTL.
+// notice returns the value for Hello.Twin, which tells the accepted process that its twin was
+// refused. It returns nil if no twin was refused within greetingTTL.
 func (t refusedTwin) notice() *Twin {
 	if time.Since(t.refused) >= greetingTTL {
 		return nil
@@ -95,8 +95,9 @@ func (p *Membership) noteOwnTwin(notice *Twin) {
 // The connection of a refused twin stays open, because a greeting must tell the twin to stop.
 func (p *Membership) Admits(conn network.Conn, admittedBefore bool) bool {
 	var recorded []ma.Multiaddr
-	// A twin may connect while the original is not connected: after this peer's start, or while the
-	// original reconnects. In those cases, look for the original at its recorded addresses too.
+	// A twin may connect while the earlier process with its ID has no connection: just after this
+	// peer's start, or while that process reconnects. In those cases, also look for the earlier
+	// process at the addresses in the address book.
 	if id := conn.RemotePeer(); !admittedBefore || p.contacts.get(id).twin.notice() != nil {
 		// If the address book is unreadable, only the open connections are searched for a twin.
 		book, _ := p.addressBook(context.Background())
@@ -156,7 +157,7 @@ func (p *Membership) earlierTwin(id peer.ID, name string) *Twin {
 			continue
 		}
 		p.refuseTwin(id, process, first)
-		// Keep the connection of the greeting's sender, because the reply must tell it to stop.
+		// Keep the connection of the greeting's sender, because the reply must tell that twin to stop.
 		if process.name != name {
 			_ = process.conn.Close()
 		}

@@ -146,8 +146,9 @@ func (p *Membership) FinishDueUpgrade(ctx context.Context, now time.Time) error 
 	return nil
 }
 
-// finishNewCluster marks a new cluster as upgraded, unless a member runs the previous release. Only
-// the peer that proposed the first members does so, because only it knows that the cluster is new.
+// finishNewCluster finishes the upgrade of a newly founded cluster at once, unless a member runs
+// the previous release. Only the peer that proposed the first members does so, because only it
+// knows that the cluster is new.
 func (p *Membership) finishNewCluster(ctx context.Context) error {
 	if !p.proposed.Load() {
 		return nil

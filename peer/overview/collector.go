@@ -7,11 +7,12 @@
 //
 // Vitals are one member's report on itself. An alert is one problem with its remedy, and the
 // verdict sums up the overview. The margin is how many more peers may fail. A caution is the reason
-// why no disk may be replaced now. A section adds a feature's state and alerts.
+// why no disk may be replaced now. A section adds a feature's state and alerts. A draft is an
+// unfinished overview. The member states say which members answer, and which are edges.
 //
 // A count sums up the status of all pins. It is derived from the totals, which are the numbers of
-// pins by their holders, and from each member's backlog, which lists the pins that it lacks. A
-// recount is the slow fallback, which reads every pin on every member.
+// pins for each set of holders, and from each member's backlog, which lists the pins that it lacks.
+// A recount is the slow fallback, which reads every pin on every member.
 //
 // Start reading at [Collector].
 package overview
@@ -36,17 +37,18 @@ import (
 // maxAge is how long an overview is cached.
 const maxAge = time.Second
 
-// Self is this peer.
+// Self is the peer on which the Collector runs.
 type Self interface {
 	// Vitals returns the state of the peer. It does not wait for other peers.
 	Vitals(ctx context.Context) (wire.Vitals, error)
 	// Caution names the new members that still lack a vote or their pins, or returns "".
 	Caution(ctx context.Context) string
-	// Cluster describes the members without asking them.
+	// Cluster returns this peer's current knowledge of the members. It sends them no request.
 	Cluster(ctx context.Context) (placement.Cluster, error)
 	// Voters lists the members with a vote.
 	Voters() []peer.ID
-	// Replication returns the cluster's default number of copies, and the pace of its transfers.
+	// Replication returns the cluster's default number of copies, and the rate limits for transfers of
+	// pins.
 	Replication(ctx context.Context) (wire.Replication, error)
 }
 

@@ -153,8 +153,8 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 			return derivedCount{}, err
 		}
 		if e.Revision == 0 || e.Revision > totals.Index {
-			// Skip a pin that was removed or changed after the totals were read: its part in them is
-			// unknown.
+			// Skip a pin that was removed or changed after the totals were read, because it is unknown under
+			// which holders the totals counted it.
 			continue
 		}
 		status := idleStatus(e.Pin, reports)

@@ -71,7 +71,7 @@ func (c *recounter) recent(ctx context.Context, states []memberState) *count {
 }
 
 // request asks for another recount without waiting for it. It returns the last result, or nil if
-// that has expired or was counted with other members.
+// that has expired or was counted with different member states.
 func (c *recounter) request(states []memberState) *count {
 	c.mu.Lock()
 	defer c.mu.Unlock()

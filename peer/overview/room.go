@@ -50,8 +50,8 @@ func usable(spaces []uint64, copies int) uint64 {
 		sum += space
 	}
 	for largest := len(spaces) - 1; spaces[largest] > sum/uint64(copies); largest-- {
-		// The largest member has room for more than one copy of all content, but may hold only one. Leave
-		// it out, and spread the other copies over the remaining members.
+		// The member with the most free space could fit more than one copy of all content, but may hold
+		// only one copy. Assign it that copy, and spread the other copies over the remaining members.
 		sum -= spaces[largest]
 		copies--
 	}

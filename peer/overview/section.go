@@ -52,7 +52,7 @@ func (o *draft) explainSections() {
 	}
 }
 
-// mostNamed is the maximum number of names that one alert lists.
+// mostNamed is the maximum length of a list in an alert's text, see Names.
 const mostNamed = 10
 
 // Names returns a sorted, comma-separated list for an alert's text. It has the names that the
