@@ -59,7 +59,8 @@ func ExitCode(err error) int {
 	if err == nil {
 		return ExitOK
 	}
-	// The HTTP status of a renewal limit would map to ExitUnreachable, although the peer has answered.
+	// The peer refuses to renew a certificate too soon. The HTTP status of that refusal would map to
+	// ExitUnreachable, although the peer has answered.
 	if client.CodeOf(err) == wire.CodeRenewalLimit {
 		return ExitFailed
 	}
@@ -218,7 +219,8 @@ func IsStatus(err error, status int) bool {
 // About prefixes an error with the name of the thing it concerns, unless the message already begins
 // with that name.
 //
-// Foreign text of the user: only the name is compared, and no word of the message.
+// Foreign text of the user: the check looks for the name that the user gave, and does not depend on
+// the error's wording.
 func About(name string, err error) error {
 	if strings.HasPrefix(err.Error(), name+" ") {
 		return err

@@ -50,7 +50,7 @@ func (s *Session) gatewayURL(ctx context.Context) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, linkTimeout)
 	defer cancel()
-	// If the request fails, the overview is empty and the gateway stays unknown.
+	// If the request fails, its result lists no peers, and the gateway's URL stays unknown.
 	seen, _ := s.API.Overview(ctx)
 	asked, _ := seen.Peer(seen.Asked)
 	return s.linkTo(asked.Gateway)
@@ -129,7 +129,7 @@ func ownAddress(ssh []string, port string) string {
 	if len(ssh) == 4 {
 		hosts = append(hosts, ssh[2])
 	}
-	all, _ := net.InterfaceAddrs() // on an error, only the SSH address is tried
+	all, _ := net.InterfaceAddrs() // on an error, only the SSH server's address is tried
 	for _, a := range all {
 		if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() {
 			hosts = append(hosts, n.IP.String())

@@ -24,7 +24,7 @@ type Session struct {
 	changes bool // the command changes the cluster
 	out     *sink
 	table   *table            // the table that is being printed, or nil
-	links   map[string]string // the cached results of linkTo, by reported gateway URL
+	links   map[string]string // maps a peer's gateway URL to the one for the user's browser
 }
 
 // NewSession returns a session with a client of the peer. It shows no progress.
@@ -85,7 +85,7 @@ const (
 
 // serverSays reports whether an error response has the given message of net/http.
 //
-// Foreign text of net/http: its own responses have no code.
+// Foreign text of net/http: the error responses of net/http itself have no error code to compare.
 func serverSays(answer *client.Error, message string) bool {
 	return answer != nil && answer.Message == message
 }

@@ -230,7 +230,7 @@ func readSettings(lookup func(string) (string, bool)) (settingsFile, error) {
 		err = nil
 	}
 	if mistakes := textfile.YAMLMistakes(raw, err != nil); mistakes != nil {
-		err = mistakes // these messages are more specific than the YAML decoder's error
+		err = mistakes // YAMLMistakes is more specific than the YAML decoder's error
 	}
 	if err != nil {
 		return file, Usagef("%s: %w", path, err)

@@ -22,7 +22,8 @@ func (s *Session) ContentPath(ctx context.Context, arg string) (string, error) {
 	if fault != nil && strings.Contains(arg, "/") { // the argument may have the form CID/file
 		p, fault = parse.Path("/ipfs/" + arg)
 	}
-	// Look for a published name first: /ipns/my-site could also mean the DNSLink of my.site.
+	// Look for a published name first: IPFS would read /ipns/my-site as the encoded DNSLink domain
+	// my.site.
 	if fault == nil && p.Mutable() {
 		if found, err := s.pathAt(ctx, arg); found != "" || err != nil {
 			return found, err
@@ -47,9 +48,9 @@ func (s *Session) ContentPath(ctx context.Context, arg string) (string, error) {
 }
 
 // pathNamed looks up name among the published names and the pins, and returns the content path of
-// below inside the match, or "". If both match, the published name wins, because the pin may be its
-// earlier version. The pin wins, however, if name is only a custom domain or an IPNS name, or if
-// the published name was made by `ipfs name publish`.
+// the match with the subpath below appended, or "". If both match, the published name wins, because
+// the pin may be its earlier version. The pin wins, however, if name is only a custom domain or an
+// IPNS name, or if the published name was made by `ipfs name publish`.
 func (s *Session) pathNamed(ctx context.Context, name, below string) (string, error) {
 	n, err := s.published(ctx, name)
 	if err != nil {
@@ -70,8 +71,9 @@ func (s *Session) pathNamed(ctx context.Context, name, below string) (string, er
 	return inName, err
 }
 
-// checkNotName refuses an argument of several words that was parsed as the given path, but is also
-// the name of a pin with different content. It checks only commands that change the cluster.
+// checkNotName refuses an ambiguous argument: arg was parsed as path, but is also the name of a pin
+// with different content. It checks only arguments with spaces, in commands that change the
+// cluster.
 func (s *Session) checkNotName(ctx context.Context, arg, path string) error {
 	if !s.changes || len(strings.Fields(arg)) < 2 {
 		return nil

@@ -24,7 +24,7 @@ func (s *Session) Upload(ctx context.Context, content files.Directory, total uin
 	wrapped := query.Get("wrap-with-directory") == "true"
 	err = s.API.Add(ctx, content, query, meter(s.Progress, total), func(added api.AddedOutput) error {
 		if !added.Cid.Defined() {
-			return nil // an output without a CID only reports progress
+			return nil // a message without a CID only reports progress
 		}
 		root := added.Name == "" || !wrapped && !strings.Contains(added.Name, "/")
 		if root {

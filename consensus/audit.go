@@ -19,7 +19,7 @@ import (
 const (
 	// AuditPrefix is the key prefix of audit log entries. The entry's time follows it.
 	AuditPrefix = space.Audit + "/"
-	// FrequentSuffix ends the keys of the entries of frequent actions.
+	// FrequentSuffix ends the key of each audit entry for a high-volume action, see Action.Frequent.
 	FrequentSuffix = "-frequent"
 
 	// maxAuditText is the maximum length in bytes of a client-supplied text in an audit entry.

@@ -25,7 +25,7 @@ const (
 	minVoters = 3
 	// statsTimeout bounds the request for one member's log position.
 	statsTimeout = time.Second
-	// nodeEdge is the type of members that do not count towards minVoters.
+	// nodeEdge is autopilot's node type for edges, which do not count toward the minimum of voters.
 	nodeEdge autopilot.NodeType = "edge"
 )
 
@@ -36,7 +36,7 @@ type autopilotDelegate struct {
 
 	mu       sync.Mutex
 	lastSeen map[raft.ServerID]time.Time // when a member last responded
-	returned map[raft.ServerID]time.Time // when a member's last absence ended
+	returned map[raft.ServerID]time.Time // when a member responded again after a long silence
 	lastPoll time.Time                   // when the last poll of the members finished
 	removing map[raft.ServerID]bool      // removals in progress
 }
@@ -168,7 +168,7 @@ func (d *autopilotDelegate) FetchServerStats(ctx context.Context,
 		if answers[i] == nil {
 			continue
 		}
-		// A silence of up to half of Stabilization does not count as an absence.
+		// Record the member's return only if it was silent for more than half of Stabilization.
 		if before.Sub(d.lastSeen[id]) > d.c.opts.Stabilization/2 {
 			d.returned[id] = d.lastPoll
 		}

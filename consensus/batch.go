@@ -107,8 +107,8 @@ func (b *batcher) close(ctx context.Context) {
 }
 
 // window assigns sequence numbers to entries. It blocks while the oldest unfinished entry is
-// ClientWindow numbers behind, because the state machine would otherwise forget that entry's
-// outcome.
+// pinset.ClientWindow numbers behind the next one, because the state machine would otherwise forget
+// that entry's outcome.
 type window struct {
 	mu     sync.Mutex
 	ended  *sync.Cond
@@ -227,7 +227,8 @@ func (c *Consensus) submit(ctx context.Context, atomic bool,
 	c.lease.Announce(ctx, ops)
 	began := time.Now()
 	done, err := c.enqueue(ctx, atomic, ops)
-	// A call refused with errStaleLimit has changed nothing, so it is charged and queued again.
+	// errStaleLimit means that the call's quota check used an outdated number of interim pins. The
+	// call has changed nothing, so it is charged and queued again.
 	for err == nil && slices.Contains(done.Errs, errStaleLimit) {
 		if err = c.machine.WaitApplied(ctx, done.Index); err != nil {
 			return Commit{}, fmt.Errorf("read the current usage: %w", err)

@@ -47,8 +47,8 @@ func firstMembers(peers []peer.ID) raft.Configuration {
 	return conf
 }
 
-// storeFirst stores the configuration as the first log entry. The caller must hold the guard, so
-// that nothing else reaches raft.
+// storeFirst stores the configuration as the first log entry. The caller must run it within
+// guard.exclusively, so that nothing else reaches raft.
 //
 // Upstream: raft's BootstrapCluster refuses a peer that has a term (HasExistingState). A vote
 // request from another founding member is enough to set one. If that member died before it sent the
@@ -62,8 +62,8 @@ func (c *Consensus) storeFirst(conf raft.Configuration) error {
 	if err := c.raft.BootstrapCluster(conf).Error(); !errors.Is(err, raft.ErrCantBootstrap) {
 		return err
 	}
-	// The peer has a term or a log. raft has handled all calls that the guard has passed to it, so no
-	// log entry can arrive after this check.
+	// raft refused to bootstrap, so this peer has a term or a log. raft has handled all calls that the
+	// guard has passed to it, so no log entry can arrive after this check.
 	if c.HasState() {
 		return ErrHasState
 	}

@@ -109,7 +109,8 @@ func (o Owner) atLeast(usage pinset.Account) Owner {
 }
 
 // noteUnsettled adds operations that mark a pin's charges of unknown size as provisional. It does
-// so only if the bill's operation i would settle those charges at 0 bytes.
+// so only if the bill's operation i would make the state machine record a size of 0 for those
+// charges.
 func (c *Consensus) noteUnsettled(b *bill, i int, change pinChange) error {
 	if !change.op.Recounts() {
 		return nil
@@ -165,7 +166,7 @@ type pinChange struct {
 	account     string
 	old         pinset.Entry
 	counted     []pinset.Counted
-	own         pinset.Counted // the account's charge; zero if there is none
+	own         pinset.Counted // the account's charge for old; zero if there is none
 	provisional bool           // the account's charge is marked as provisional
 	endsInterim bool           // the pin was interim, and now counts toward MaxPins
 }

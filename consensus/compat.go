@@ -34,8 +34,9 @@ type ValueReader interface {
 	Value(ctx context.Context, key string) (pinset.Value, error)
 }
 
-// finishRevision returns the log entry that has finished the upgrade, as far as this peer has
-// applied the log. It returns 0 if there is none, or if the read fails.
+// finishRevision returns the index of the log entry that marked the cluster's upgrade as finished
+// (see FinishKey), from this peer's applied state. It returns 0 if there is none, or if the read
+// fails.
 func finishRevision(ctx context.Context, s ValueReader) uint64 {
 	finish, err := s.Value(WithStale(ctx), FinishKey)
 	if err != nil {
@@ -77,7 +78,7 @@ const (
 const (
 	codeOK        = iota
 	codeNotLeader // the peer does not lead, nothing was changed
-	codeUnknown   // something may have been changed
+	codeUnknown   // the call failed, but may have taken effect
 	codeForgotten // the entry's outcome is no longer known
 	codeInvalid   // the entry or request is invalid
 	codeClosed    // the peer is stopping, nothing was changed
@@ -151,7 +152,7 @@ func (c *Consensus) serveOldService() error {
 
 func (c *Consensus) stopOldService() { c.host.RemoveStreamHandler(oldProtocol) }
 
-// ProposeFor serves methods.propose.
+// ProposeFor appends a log entry that a member of release 0.4 has forwarded.
 func (s *oldService) ProposeFor(ctx context.Context, in oldForwarded, out *oldReply) error {
 	from, _ := rpc.GetRequestSender(ctx) // every remote call has a sender
 	done, err := s.c.appendForwarded(ctx, from, in)
@@ -162,7 +163,7 @@ func (s *oldService) ProposeFor(ctx context.Context, in oldForwarded, out *oldRe
 	return nil
 }
 
-// ReadIndex serves methods.readIndex.
+// ReadIndex returns the log index that a barrier must wait for, to a caller of release 0.4.
 func (s *oldService) ReadIndex(ctx context.Context, in struct{}, out *oldReply) error {
 	from, _ := rpc.GetRequestSender(ctx) // every remote call has a sender
 	r, err := s.c.readIndexAsLeader(ctx, from, in)
@@ -170,13 +171,13 @@ func (s *oldService) ReadIndex(ctx context.Context, in struct{}, out *oldReply) 
 	return nil
 }
 
-// AddPeer serves methods.changeMember.
+// AddPeer adds a member, for a caller of release 0.4.
 func (s *oldService) AddPeer(_ context.Context, id string, out *oldReply) error {
 	*out = s.changeMember(memberChange{ID: id})
 	return nil
 }
 
-// RmPeer serves methods.changeMember.
+// RmPeer removes a member, for a caller of release 0.4.
 func (s *oldService) RmPeer(_ context.Context, id string, out *oldReply) error {
 	*out = s.changeMember(memberChange{ID: id, Remove: true})
 	return nil
@@ -187,13 +188,13 @@ func (s *oldService) changeMember(change memberChange) oldReply {
 	return oldReply{Code: codeOf(err), Message: httperr.Pack(err).Message}
 }
 
-// Leases serves methods.leases.
+// Leases returns the remaining time of the members' leases, to a caller of release 0.4.
 func (s *oldService) Leases(ctx context.Context, ids []peer.ID, out *[]time.Duration) (err error) {
 	*out, err = s.c.leasesAsLeader(ctx, "", ids)
 	return err
 }
 
-// Stats serves methods.position.
+// Stats returns this peer's log position, to a caller of release 0.4.
 func (s *oldService) Stats(ctx context.Context, in struct{}, out *oldReply) error {
 	p, err := s.c.ownPosition(ctx, "", in)
 	*out = oldReply{Code: codeOf(err), LastContactMs: p.LastContactMs, LastTerm: p.LastTerm,
@@ -201,18 +202,18 @@ func (s *oldService) Stats(ctx context.Context, in struct{}, out *oldReply) erro
 	return nil
 }
 
-// HasRoom serves methods.hasRoom.
+// HasRoom tells a caller of release 0.4 whether this peer has the free space to lead.
 func (s *oldService) HasRoom(_ context.Context, _ struct{}, out *bool) error {
 	*out = s.c.disk.hasRoom()
 	return nil
 }
 
-// Confirm serves methods.confirm.
+// Confirm waits until this peer has applied the entry at index, for a caller of release 0.4.
 func (s *oldService) Confirm(ctx context.Context, index uint64, _ *struct{}) error {
 	return s.c.confirmEntry(ctx, index)
 }
 
-// Expect serves methods.expect.
+// Expect notes that a published name is about to change, for a caller of release 0.4.
 func (s *oldService) Expect(context.Context, struct{}, *struct{}) error {
 	s.c.lease.Expect()
 	return nil

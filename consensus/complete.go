@@ -20,7 +20,8 @@ import (
 // incompleteFile is the file in Options.Dir that marks the state as incomplete.
 const incompleteFile = "incomplete"
 
-// renewState swaps a damaged state for an empty one, and marks an empty one as incomplete.
+// renewState replaces a damaged state database with an empty one. If the state starts empty for any
+// reason, renewState writes the file that marks it as not yet caught up.
 func renewState(dir string, log *slog.Logger) error {
 	if err := database.Renew(dir, log); err != nil {
 		return err

@@ -30,7 +30,8 @@ const (
 const (
 	// drainTimeout bounds how long Close waits for entries in flight.
 	drainTimeout = 2 * time.Second
-	// stepTimeout bounds each further step of Close.
+	// stepTimeout bounds Close's wait for running calls and background work, and its wait for raft's
+	// network handlers.
 	stepTimeout = 5 * time.Second
 )
 
@@ -141,7 +142,8 @@ func (c *Consensus) startRaft() error {
 	transport.hangs, transport.abstains = c.disk.hangs, c.disk.abstains
 	conf := raft.DefaultConfig()
 	conf.LocalID = raft.ServerID(c.id.String())
-	// A frozen peer takes an ID that no voter has, so that raft never campaigns.
+	// A peer that is opened only for stale reads takes an ID that no voter has, so that raft never
+	// campaigns.
 	if c.opts.Frozen {
 		conf.LocalID += " (frozen)"
 	}
@@ -149,7 +151,8 @@ func (c *Consensus) startRaft() error {
 	conf.LeaderLeaseTimeout = c.opts.Heartbeat / 2
 	conf.HeartbeatTimeout = c.opts.Heartbeat
 	conf.ElectionTimeout = c.opts.Heartbeat
-	// CommitTimeout only matters if a notice of a commit is lost, see notice.go.
+	// After CommitTimeout, an idle raft leader sends its commit index to the followers. That matters
+	// only if a notice was lost.
 	conf.CommitTimeout = c.opts.Heartbeat / 4
 	conf.MaxAppendEntries = 512
 	conf.BatchApplyCh = true

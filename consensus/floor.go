@@ -25,13 +25,13 @@ import (
 const (
 	// termStep is the granularity, in milliseconds, of the terms that peers derive from the clock.
 	// Peers that derive a term at about the same time usually get the same one, so an election needs
-	// at most one extra round.
+	// at most one extra campaign.
 	termStep = 1000
 	// termEra is the number of terms in one era. A term that is derived from the clock is era*termEra
 	// plus a timestamp in milliseconds, and termEra exceeds any such timestamp.
 	termEra = 10_000_000_000_000
-	// termSkew is how many milliseconds a term may be ahead of the clock before termOf begins a new
-	// era.
+	// termSkew is how many milliseconds a term may be ahead of the clock before termOf skips to the
+	// next multiple of termEra.
 	termSkew = 60_000
 )
 
@@ -69,13 +69,15 @@ func (g *guard) noteTerm(term uint64) {
 	}
 }
 
-// raiseTerm raises this peer's term to at least its floor and deposedBy. It passes raft a vote
-// request with no candidate and an empty log, so raft adopts the request's term and refuses the
-// vote. raft ignores the request if it knows a leader.
+// raiseTerm raises this peer's term to at least its floor, and to the highest term that a follower
+// has reported in a refusal (deposedBy). It passes raft a vote request with no candidate and an
+// empty log, so raft adopts the request's term and refuses the vote. raft ignores the request if it
+// knows a leader.
 func (g *guard) raiseTerm() {
 	now, term := g.raft.CurrentTerm(), g.deposedBy.Load()
 	if now < g.floor {
-		// The floor stays a lower bound, because the clock may have been set back since the start.
+		// The term from the clock can be below g.floor, if the clock was set back after this peer
+		// started.
 		term = max(term, g.floor, termOf(time.Now(), g.floor))
 	}
 	if now >= term {
@@ -88,8 +90,8 @@ func (g *guard) raiseTerm() {
 }
 
 // RequestVote implements raft.Transport. It sends no request for a term below this peer's floor or
-// below deposedBy. Instead it signals the guard's goroutine to raise the term. Raising the term
-// here could block, and keep raft from shutting down.
+// below one that a follower has reported (deposedBy). Instead it signals the guard's goroutine to
+// raise the term. Raising the term here could block, and keep raft from shutting down.
 func (g *guard) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if g.belowFloor(req) {

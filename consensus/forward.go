@@ -13,7 +13,8 @@ import (
 )
 
 // This file lists the calls that members make to each other besides those of raft. They travel on
-// kept streams. The names and the messages are a protocol between releases.
+// libp2p streams that stay open, see package kept. The names and the messages are a protocol
+// between releases.
 
 const forwardProtocol = "/underlay/consensus/2"
 
@@ -24,7 +25,7 @@ var (
 	errStopping  = httperr.WithCode(httperr.NoLeader, ErrClosed)
 )
 
-// invalid marks the refusal of a request that no retry can make succeed.
+// invalid gives err the code httperr.Invalid, which tells the caller that a retry cannot succeed.
 func invalid(err error) error { return httperr.WithCode(httperr.Invalid, err) }
 
 // methods are the calls of one member to another.
@@ -40,8 +41,8 @@ type methods struct {
 	// These methods are called on any member.
 	position *kept.Method[struct{}, logPosition]
 	hasRoom  *kept.Method[struct{}, bool]     // whether the member has the free space to lead
-	confirm  *kept.Method[uint64, struct{}]   // see lease.Lease.Confirm
-	expect   *kept.Method[struct{}, struct{}] // see lease.Lease.Expect
+	confirm  *kept.Method[uint64, struct{}]   // waits until the member has applied an entry
+	expect   *kept.Method[struct{}, struct{}] // announces a change of a published name
 }
 
 // serveMembers sets c.methods, and starts to serve the other members. stopCalls stops serving them.

@@ -41,7 +41,8 @@ type guard struct {
 	raft      progress      // raft's term and commit index; set by serve
 	floor     uint64        // the lowest term in which this peer votes
 	deposedBy atomic.Uint64 // highest term in a follower's refusal, see noteTerm
-	// termTooLow is signalled when this peer campaigns in a term below floor or deposedBy.
+	// termTooLow is signalled when this peer campaigns in a term below its floor, or below one that a
+	// follower has reported.
 	termTooLow chan struct{}
 	// agreedTerm is the latest term whose leader is known to have all of this peer's committed
 	// entries.
@@ -180,9 +181,9 @@ func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 // RequestPreVote implements raft.WithPreVote.
 //
 // Upstream: raft's dispatchLogs makes a leader step down when its log refuses entries, and nothing
-// keeps it from campaigning. It is the first to do so, and would win and step down again and again.
-// Here it abstains, but only for a while: it may have room again, and be the only reachable voter
-// with all committed entries.
+// keeps it from campaigning. The former leader campaigns first, and would win and step down again
+// and again. Here it does not campaign for a while. The ban ends because the peer may have disk
+// space again, and be the only reachable voter with all committed entries.
 func (g *guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if g.abstains() {
@@ -202,7 +203,8 @@ func (g *guard) SetHeartbeatHandler(handle func(raft.RPC)) {
 	})
 }
 
-// intercept handles a call, directly or through raft. It returns false to leave the call to raft.
+// intercept checks an incoming RPC. It returns true if it has taken care of the response, and false
+// if the caller must still pass the RPC to raft.
 func (g *guard) intercept(rpc raft.RPC) bool {
 	switch req := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:
@@ -231,7 +233,7 @@ func (g *guard) intercept(rpc raft.RPC) bool {
 		// Drain the skipped snapshot, because raft would mistake its bytes for the next call.
 		_, err := io.Copy(io.Discard, rpc.Reader)
 		if err == nil && req.Term > now {
-			// Refuse the snapshot until raft has learned its term from the next heartbeat.
+			// Refuse the snapshot until raft has learned the sender's newer term from the next heartbeat.
 			err = errNewTerm
 		}
 		if err != nil {

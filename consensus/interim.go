@@ -58,7 +58,7 @@ func isInterimGuard(op pinset.Op) bool { return strings.HasPrefix(op.Value.Key, 
 type accountUsage struct {
 	pinset.Account
 	interim  InterimPins
-	revision uint64 // revision of the account's value under interimKeys
+	revision uint64 // changes whenever the account loses interim pins, see interimKeys
 }
 
 // usageOf reads an account's usage and its interim pins from this peer's applied state.

@@ -48,7 +48,7 @@ func (c *Consensus) leasesAsLeader(_ context.Context, _ peer.ID,
 	return c.grants.Remaining(term, members), nil
 }
 
-// confirmEntry waits until this peer's reads under its lease include the log entry at index.
+// confirmEntry waits until this peer's local reads of leased values reflect the log entry at index.
 func (c *Consensus) confirmEntry(ctx context.Context, index uint64) error {
 	if !c.gate.Enter() {
 		return errStopping
@@ -93,7 +93,8 @@ func (c leasing) Confirm(ctx context.Context, member peer.ID, index uint64) erro
 	return err
 }
 
-// Expect ignores failures, because the call only speeds up the member's next reads.
+// Expect tells a member that a published name is about to change. It ignores failures, because the
+// call only helps the member to see that change sooner.
 func (c leasing) Expect(ctx context.Context, member peer.ID) {
 	_, _ = callMember(ctx, c.Consensus, c.methods.expect, member, c.closing, struct{}{})
 }

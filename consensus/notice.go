@@ -17,7 +17,7 @@ import (
 // notices tracks the state of each follower, as seen from the leader's appends.
 type notices struct {
 	// proposing counts the proposals in progress. While there are any, no notices are sent, because
-	// their appends carry the commit index.
+	// the appends for those proposals carry the commit index.
 	proposing atomic.Int64
 
 	mu        sync.Mutex
@@ -76,7 +76,7 @@ func (n *notices) lastAcknowledged(id raft.ServerID, term uint64) uint64 {
 
 // announce sends a notice to each follower that has not yet learned that its entries are committed.
 // It does not wait for the responses. It cannot race with Close, because its callers are raft's
-// goroutines or have entered Consensus.gate.
+// goroutines or have entered Consensus.gate, and Close waits for both.
 func (g *guard) announce() {
 	n := &g.notices
 	if n.proposing.Load() > 0 {
@@ -84,8 +84,8 @@ func (g *guard) announce() {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	// Read the commit index before the term. If the term then equals that of a follower's last append,
-	// the index refers to the same log as that follower's entries.
+	// Read the commit index before the term. If a follower's last append has that term, no other
+	// leader has taken over in between, so the index is valid for that follower's log.
 	commit := g.raft.CommitIndex()
 	term := g.raft.CurrentTerm()
 	for id, f := range n.followers {

@@ -52,8 +52,8 @@ func EachPage(ctx context.Context, pins PinReader, size int, keep func(api.Pin) 
 // Every selects all pins, for EachPage.
 func Every(api.Pin) bool { return true }
 
-// appliedState reads this peer's applied state, which may lag behind the cluster. Consensus has
-// these methods, and pinset.Machine documents them.
+// appliedState reads this peer's applied state, which may lag behind the cluster. Consensus embeds
+// this interface, and pinset.Machine documents them.
 type appliedState interface {
 	Applied() uint64
 	WaitApplied(ctx context.Context, index uint64) error
@@ -94,8 +94,8 @@ func (c *Consensus) Pins(ctx context.Context) (PinReader, error) {
 	return c.machine.Store, nil
 }
 
-// VisiblePins is Pins as ctx's owner sees the pinset. Pins on which the owner has a claim have the
-// options of that claim.
+// VisiblePins is like Pins, but has only the pins that ctx's owner may see. Pins on which the owner
+// has a claim have the options of that claim.
 func (c *Consensus) VisiblePins(ctx context.Context) (PinReader, error) {
 	if err := CheckOwner(ctx); err != nil {
 		return nil, fmt.Errorf("read pinset: %w", err)
@@ -109,7 +109,8 @@ func (c *Consensus) VisiblePins(ctx context.Context) (PinReader, error) {
 		Now:  c.opts.Now()}, nil
 }
 
-// EventsAfter is a non-blocking Events. It skips changes that this peer no longer keeps.
+// EventsAfter returns up to limit pin events after a position, without waiting for new ones. It
+// skips events that this peer no longer keeps.
 func (c *Consensus) EventsAfter(ctx context.Context, after pinset.Position,
 	limit int) ([]pinset.Event, error) {
 	oldest, err := c.machine.OldestEvent()

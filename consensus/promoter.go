@@ -55,8 +55,8 @@ func (c *Consensus) handOverVote(successors []peer.ID) {
 	}
 }
 
-// nextStep chooses the next promotions or demotion. It also marks as spares the members that are
-// demoted or passed over.
+// nextStep chooses which members get a vote next, or which one loses its vote. It marks as spares
+// the demoted member, and the stable new members that are not needed as voters.
 func (s *succession) nextStep(ctx context.Context, conf *autopilot.Config,
 	state *autopilot.State) (voters.Step, error) {
 	c := s.d.c
@@ -74,8 +74,8 @@ func (s *succession) nextStep(ctx context.Context, conf *autopilot.Config,
 		member := voters.Member{ID: m.id, Zone: m.Zone, Voter: m.voter, Leader: m.id == c.id,
 			Draining: slices.Contains(draining, m.id), Barred: m.Edge || m.Removed || s.waits(all, m),
 			Health: s.health(m, conf.ServerStabilizationTime)}
-		// Non-voters use autopilot's stabilization time, which is waived on a new leader so that it fills
-		// vacancies immediately.
+		// Autopilot decides how long a non-voter must be healthy. It waives that time just after an
+		// election, so that the new leader can replace missing voters immediately.
 		if !m.voter {
 			member.Health = s.health(m, state.ServerStabilizationTime(conf))
 		}
@@ -89,8 +89,8 @@ func (s *succession) nextStep(ctx context.Context, conf *autopilot.Config,
 	return step, c.markSpares(ctx, s.newSpares(all, step))
 }
 
-// newSpares returns the members that become spares in a step: those that lose their vote, and
-// stable new ones that neither get a vote nor wait for one.
+// newSpares returns the members that become spares through the given change of voters: those that
+// lose their vote, and stable new ones that neither get a vote nor wait for one.
 func (s *succession) newSpares(all []candidate, step voters.Step) (ids []peer.ID) {
 	for _, m := range all {
 		passedOver := m.isNew() && !slices.Contains(step.Promote, m.id) && !s.waits(all, m) &&

@@ -25,7 +25,8 @@ const (
 	slowEntry = 2 * time.Second
 )
 
-// errForgotten is the error in logs and traces when proposal.forgotten is set.
+// errForgotten appears in logs and traces for an entry that is too old for the state machine to
+// remember whether it was applied.
 var errForgotten = errors.New("its outcome is forgotten")
 
 // proposal is the outcome of an entry that the leader has appended and applied.
@@ -128,7 +129,7 @@ func (c *Consensus) appendTraced(from peer.ID, entry []byte, step tracedStep) (p
 		level = slog.LevelWarn
 		message = "lost an entry"
 	case err != nil:
-		message = "entry not taken" // logged at debug level: the proposer retries or reports it
+		message = "entry not taken" // debug level, because the proposer retries or reports err
 	case took > slowEntry:
 		level = slog.LevelWarn
 		message = "entry applied late"

@@ -121,8 +121,8 @@ type maintenanceKey struct{}
 const ByCluster = "cluster"
 
 // WithMaintenance returns a context for changes that the cluster makes on its own, such as
-// assigning new holders. Commits under it do not call protect, so charges of unknown size stay
-// unsettled.
+// assigning new holders. Unlike other commits, these do not settle the charges of pins of unknown
+// size, so a quota can still remove such pins.
 func WithMaintenance(ctx context.Context) context.Context {
 	return context.WithValue(ctx, maintenanceKey{}, true)
 }
@@ -160,7 +160,8 @@ func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
 	return nil
 }
 
-// protectPinned is protect for the pins among the operations.
+// protectPinned keeps the quotas of other accounts from removing the CIDs that ops pin, see
+// protect.
 func (c *Consensus) protectPinned(ctx context.Context, ops []pinset.Op) error {
 	if ctx.Value(maintenanceKey{}) != nil {
 		return nil
@@ -175,7 +176,8 @@ func (c *Consensus) protectPinned(ctx context.Context, ops []pinset.Op) error {
 }
 
 // explainQuotaErrors replaces the quota errors among the results with a detailed QuotaError. An
-// atomic call gets errStaleLimit instead if interim pins may have caused the refusal.
+// atomic call instead gets errStaleLimit, which causes a retry, if interim pins may have caused the
+// refusal.
 func (c *Consensus) explainQuotaErrors(ctx context.Context, account Owner, b *bill, atomic bool,
 	done Commit) {
 	for i, err := range done.Errs {
@@ -191,8 +193,8 @@ func (c *Consensus) explainQuotaErrors(ctx context.Context, account Owner, b *bi
 		if !errors.Is(err, ErrOverPins) {
 			continue
 		}
-		// If the usage cannot be read, the result stays the QuotaError, whose usage includes interim
-		// pins.
+		// Report the usage without interim pins. If that read fails, the QuotaError keeps the usage that
+		// includes them.
 		if usage, err := c.usageOf(ctx, account.Name, nil); err == nil {
 			full.Usage = usage.Account
 			if atomic && ctx.Value(interimKey{}) == nil && b.mayFitNow(account, usage) {

@@ -67,7 +67,8 @@ func (rs requests) begin(name string) tracedStep {
 	return w
 }
 
-// receive starts a tracedStep for requests that another peer has packed.
+// receive decodes the request contexts that another peer has sent with an entry, and starts a span
+// for each traced request.
 func receive(packed []string, tracer trace.Tracer, name string) tracedStep {
 	w := tracedStep{of: make(requests, len(packed))}
 	for i, p := range packed {

@@ -38,7 +38,8 @@ type Stats struct {
 	Voters, NonVoters         int
 	Pins                      uint64 // number of pins in this peer's applied state
 
-	// These count the operations that were submitted on this peer: all of them, and by outcome.
+	// Proposed counts the operations that were submitted on this peer. The other three count them by
+	// outcome.
 	Proposed, Committed, Refused, Failed uint64
 	// QueuedOps and QueuedBytes measure the operations that are waiting for a log entry.
 	QueuedOps, QueuedBytes int

@@ -22,7 +22,7 @@ type stores struct {
 	terms     *terms // raft's term and vote, which the logStore holds
 	snapshots raft.SnapshotStore
 
-	incomplete bool // the state was marked incomplete when opened; see complete.go
+	incomplete bool // the state started empty, and had not caught up when opened
 }
 
 // logStore holds raft's entries, its term and its vote.

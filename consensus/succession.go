@@ -84,10 +84,10 @@ func (s *succession) hasReplaced(all []candidate, fresh candidate) bool {
 	return slices.ContainsFunc(all, func(old candidate) bool { return s.replaced(all, old, fresh) })
 }
 
-// waits reports whether a member must not get a vote yet. The heir of a voter waits, see
-// inherits. So does the replacement of a spare until that spare is removed, because only a member
-// without a vote is recognized as a replacement. That second wait is skipped with fewer than
-// minVoters voters, since the removal might never come.
+// waits reports whether a member must not get a vote yet. The heir of a voter waits. A member that
+// has replaced a spare waits too, until that spare is removed: with a vote it would no longer be
+// recognized as the replacement. That second wait is skipped with fewer than minVoters voters,
+// since the removal might never come.
 func (s *succession) waits(all []candidate, fresh candidate) bool {
 	if fresh.voter {
 		return false
@@ -105,8 +105,9 @@ func (s *succession) waits(all []candidate, fresh candidate) bool {
 	return votes >= minVoters && s.hasReplaced(all, fresh)
 }
 
-// FilterFailedServerRemovals implements autopilot.Promoter. It adds replaceable members to those
-// that were unreachable for too long. Autopilot still makes sure that enough voters remain.
+// FilterFailedServerRemovals implements autopilot.Promoter. The parameter failed lists the members
+// to remove because they were unreachable for too long. The method adds the members that are gone
+// for good and have a stable heir. Autopilot still makes sure that enough voters remain.
 func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *autopilot.State,
 	failed *autopilot.FailedServers) *autopilot.FailedServers {
 	ctx, cancel := context.WithTimeout(s.d.c.ctx, passTimeout)
@@ -116,7 +117,8 @@ func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *a
 	waiting := make(map[peer.ID]string)
 	all, err := s.candidates(ctx, state)
 	if err != nil {
-		// Add no removals. CalculatePromotionsAndDemotions makes the same call, and logs its error.
+		// Return autopilot's list unchanged. CalculatePromotionsAndDemotions also calls candidates, and
+		// logs the error.
 		return failed
 	}
 	for _, old := range all {

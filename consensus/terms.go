@@ -31,7 +31,7 @@ type terms struct {
 	raft.StableStore
 	changing chan struct{} // a lock, held while the term rises or a heartbeat is handled
 	current  atomic.Uint64
-	vote     uint64 // term of the vote being stored; Set writes it after the candidate
+	vote     uint64 // the term of a vote, held back until Set has stored the vote's candidate
 }
 
 func newTerms(s raft.StableStore) (*terms, error) {
@@ -67,7 +67,8 @@ func (t *terms) Set(key, value []byte) error {
 func (t *terms) set(value uint64) error {
 	switch current := t.current.Load(); {
 	case value == current:
-		// Return without taking the lock: a heartbeat sets the current term while holding it.
+		// Do not take the lock t.changing: raft stores the unchanged term while it handles a heartbeat,
+		// and the lock is already held then.
 		return nil
 	case value < current:
 		return fmt.Errorf("raft would go back from term %d to %d", current, value)

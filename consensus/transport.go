@@ -81,11 +81,12 @@ func (s *streams) handle(st network.Stream) {
 	select {
 	case s.incoming <- c:
 	case <-s.ctx.Done():
-		_ = c.Close() // the streams were cut before raft accepted this one
+		_ = c.Close() // the transport shut down before raft accepted this stream
 	}
 }
 
-// wrap registers a stream. After cut it resets the stream and returns nil.
+// wrap registers a stream. After the method cut has shut the transport down, it resets the stream
+// and returns nil.
 func (s *streams) wrap(st network.Stream, incoming bool) *conn {
 	c := &conn{Stream: st, layer: s, incoming: incoming}
 	s.mu.Lock()
@@ -101,7 +102,8 @@ func (s *streams) wrap(st network.Stream, incoming bool) *conn {
 	return c
 }
 
-// Accept implements net.Listener. After cut it waits until Close.
+// Accept implements net.Listener. After the method cut has reset all streams, Accept blocks until
+// Close.
 func (s *streams) Accept() (net.Conn, error) {
 	select {
 	case c := <-s.incoming:
@@ -156,8 +158,8 @@ func (s *streams) dial(id peer.ID, timeout time.Duration) (net.Conn, error) {
 }
 
 // awaitPeer waits until a disconnected peer connects to this one. It returns false if the timer
-// hold fires or cut is called first. It returns false immediately for a connected peer, because
-// that peer has refused the stream.
+// hold fires or the transport shuts down first. It returns false immediately for a connected peer,
+// because that peer has refused the stream.
 func (s *streams) awaitPeer(id peer.ID, connected <-chan struct{}, hold <-chan time.Time) bool {
 	if s.host.Network().Connectedness(id) == network.Connected {
 		return false

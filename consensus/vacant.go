@@ -21,8 +21,9 @@ var ErrOccupied = errors.New("the cluster is in use")
 const maxInitial = 100
 
 // Vacant returns nil if this peer can leave its cluster without loss: the peer is the only member,
-// and the cluster has no pins and only initial values, see package space. Otherwise it returns
-// ErrOccupied with the reason. It reads this peer's applied state.
+// and the cluster has no pins and only the values that a new cluster sets automatically, see
+// package space. Otherwise it returns ErrOccupied with the reason. It reads this peer's applied
+// state.
 func (c *Consensus) Vacant(ctx context.Context) error {
 	if err := soleMember(raft.Configuration{Servers: c.servers()}, c.id); err != nil {
 		return err
