@@ -19,8 +19,8 @@ import (
 // a release before 0.3 read these records as unusable credentials.
 const accountKeys = prefix + "account/"
 
-// newAccount is the ID prefix of an account that is created under a name of its own. Any other
-// account has the ID of its first credential: "token ID" or "user NAME".
+// newAccount is the prefix of random account IDs, which an account gets if a request creates it by
+// name. Other accounts have the ID of their first credential, such as "token ID" or "user NAME".
 const newAccount = "account "
 
 // account owns pins, names and keys. Credentials act for it, and it outlives them. Its exported
@@ -31,9 +31,9 @@ type account struct {
 	Issuer string `json:"issuer,omitempty"`
 	Tenure string `json:"tenure,omitempty"` // see TenureOf
 	limits
-	id       string // the owner ID in claims; the operator's is [consensus.ByCluster]
-	revision uint64 // the revision at which the limits were stored
-	// stored is false for an account without a record, which only its credentials imply.
+	id       string // the owner in claims on pins; [consensus.ByCluster] for the operator
+	revision uint64 // the revision at which the quota was stored
+	// stored is false if the account has no record, and is known only because credentials refer to it.
 	stored bool
 }
 

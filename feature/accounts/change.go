@@ -41,8 +41,8 @@ func (r *Registry) change(ctx context.Context, decide func(*edit) error) error {
 		if err := decide(e); err != nil {
 			return err
 		}
-		// The check that the credentials are unchanged must precede the edit's operations, because those
-		// would make it fail.
+		// The first operation checks that the credentials are unchanged. It must come first, because the
+		// edit's own writes would make that check fail.
 		ops := append([]pinset.Op{r.requireUnchanged(ctx, b)}, e.ops...)
 		done, err := r.values.CommitAtomic(ctx, ops...)
 		if err != nil {

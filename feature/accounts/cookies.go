@@ -56,8 +56,8 @@ func RemovePlanted(w http.ResponseWriter, r *http.Request) {
 	for _, domain := range cookieDomains(host) {
 		for _, path := range cookiePaths(r.URL.EscapedPath()) {
 			// Some browsers do not distinguish a cookie with Domain=host from the genuine host-only cookie.
-			// A cookie with Domain=host and Path=/ is therefore removed only if the first cleanup did not
-			// help.
+			// A cookie with Domain=host and Path=/ is therefore removed only on the reload, after the other
+			// planted cookies have been removed in vain.
 			genuine := domain == "" || domain == host && !r.URL.Query().Has(clearedParameter)
 			if !genuine || path != "/" {
 				http.SetCookie(w, &http.Cookie{Name: sessionCookie, Domain: domain, Path: path, MaxAge: -1})

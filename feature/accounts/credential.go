@@ -88,7 +88,7 @@ type snapshot struct {
 	unreadable map[string]bool // the keys of the records that this build cannot read
 
 	unchanged      pinset.Op // fails a commit if any record has changed since this snapshot
-	changeRevision uint64    // the revision of the value under changeKey
+	changeRevision uint64    // detects concurrent changes in release 0.4, see changeKey
 }
 
 // newSnapshot decodes credentials and accounts. It returns an error for each one that this build

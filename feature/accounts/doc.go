@@ -12,6 +12,15 @@
 // Connect, a claim is a provider's statement about a person, and not a claim on a pin. A planted
 // cookie is one that another page has set under the name of the console's cookie.
 //
+// Other terms:
+//   - A session is a browser's sign-in to the console, which a cookie proves.
+//   - The provider is the OpenID Connect server, and the issuer is its URL. UserInfo is its
+//     endpoint for claims. Dex, Entra, Keycloak and Okta are such providers.
+//   - An edit is the set of changes to credentials and accounts that one commit makes.
+//   - Tenancy is the mode in which accounts are tenants. The tenancy record says who turned it on.
+//   - A kubo authorization, or kubo user, is an entry of kubo's setting API.Authorizations.
+//   - A stale read uses this peer's own state, and does not ask the leader.
+//
 // Promise: once a credential exists, every request needs one with the right scope. Once a
 // revocation is acknowledged, all peers refuse the credential and soon cancel its running requests.
 // Endless requests, such as streams, are also cancelled when it expires. No secret is stored in

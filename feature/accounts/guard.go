@@ -167,7 +167,7 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 			return
 		}
 		who, fault := g.admit(r, need)
-		// The tenancy is checked only after admit, which brings the registry up to date.
+		// Whether accounts are tenants is checked after admit, because admit updates the registry.
 		if fault == nil && row.Shared && g.registry.tenants() {
 			need = access.Admin
 			if !who.May(r.URL.Path, need) {

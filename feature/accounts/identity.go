@@ -22,7 +22,7 @@ type Identity struct {
 	Session bool // the caller has signed in through the console, and can sign out
 	Stale   bool // the caller was checked against cached credentials, for lack of a leader
 
-	credential *credential // the token or user
+	credential *credential // the caller's stored credential, or nil
 	kubo       *kuboUser   // the matching kubo authorization; nil unless Kind is KindKubo
 	person     string      // the name of the user or token for change histories, see PersonOf
 }

@@ -78,7 +78,8 @@ func (p *passwords) mark(user string, hash []byte, password string) string {
 	return string(mac.Sum(nil))
 }
 
-// group returns a user name's rate-limiting group. Clients cannot choose it.
+// group maps a user name to one of 256 groups for rate limiting. It uses a keyed hash, so clients
+// cannot predict the group of a name.
 func (p *passwords) group(user string) byte { return p.mark(user, nil, "")[0] }
 
 // matches compares a password with a hash, which is nil for an unknown user.

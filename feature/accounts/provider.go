@@ -160,8 +160,8 @@ func exchange(ctx context.Context, conf *oauth2.Config, code string, l login) (*
 	denied, _ := errors.AsType[*oauth2.RetrieveError](first)
 	if second == nil || denied != nil && (denied.ErrorCode == invalidClient ||
 		denied.ErrorCode == invalidRequest) {
-		// These two error codes suggest that the provider rejects a client secret in the header, so the
-		// second attempt's result counts.
+		// The retry with the client secret in the body has succeeded, or the first error suggests that
+		// the provider rejects a secret in the header. Either way the retry's result counts.
 		return token, second
 	}
 	return nil, first

@@ -22,7 +22,7 @@ import (
 // Values is the replicated state.
 type Values interface {
 	records.Leased
-	// UsageWithInterim returns the pins and bytes of an account.
+	// UsageWithInterim returns the number of pins and bytes that an account uses.
 	UsageWithInterim(ctx context.Context, account string) (pinset.Account, error)
 }
 
@@ -90,8 +90,9 @@ func (r *Registry) update(ctx context.Context) error {
 // cached returns the credentials that this peer has applied. They may be outdated.
 func (r *Registry) cached() *snapshot { return r.known.Load() }
 
-// exist reports whether this peer has applied any credential. It does not wait for Serve, because
-// the first credential must end open access immediately. It also returns true after a failed read.
+// exist reports whether this peer has applied any credential. It reads the state itself and does
+// not wait for Serve to update the cache, because the first credential must end anonymous access
+// immediately. It also returns true after a failed read.
 func (r *Registry) exist() bool {
 	if r.cached().exists {
 		return true
@@ -105,8 +106,8 @@ func (r *Registry) current(ctx context.Context) (*snapshot, error) {
 	return r.readAfter(ctx, r.values.Lease().Ensure)
 }
 
-// refresh is like current, but always queries the leader. Later stale reads of other values are
-// then up to date too.
+// refresh is like current, but always queries the leader. This brings the peer's whole state up to
+// date, so that other values can then be read locally too.
 func (r *Registry) refresh(ctx context.Context) (*snapshot, error) {
 	return r.readAfter(ctx, r.values.Lease().Renew)
 }

@@ -14,7 +14,7 @@ func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*accou
 	if named != "" {
 		return b.accountNamed(named)
 	}
-	// Only an account whose ID begins with kind may be taken over. A new account would get the ID id.
+	// kind is the ID prefix of the accounts that c may take over. id is the ID for a new account.
 	kind, id := KindToken+" ", c.String()
 	switch a := b.accounts[cmp.Or(c.Account, id)]; {
 	case a != nil && c.Account == "" && strings.HasPrefix(a.id, KindUser+" ") && a.Name != c.Name:
@@ -31,8 +31,9 @@ func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*accou
 }
 
 // abandoned returns the accounts that a new credential could take over. They have the credential's
-// name, an ID that begins with kind, and no valid credential. If no such account exists, it also
-// accepts accounts whose credentials serve other purposes, see hasRival.
+// name, an ID that begins with kind, and no valid credential. If no such account exists, abandoned
+// also returns accounts with valid credentials, provided that none serves the same purpose as c;
+// see hasRival.
 func (b *snapshot) abandoned(c *credential, kind string, now time.Time) []*account {
 	namesakesBut := func(taken map[string]bool) []*account {
 		return b.accountsWhere(func(a *account) bool {

@@ -27,7 +27,7 @@ func (g *Guard) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 	}
 	return restore.Rules{Spaces: []string{space.Access}, Atomic: true,
 		Decide: restoreRule(here, from.Force),
-		// An empty change waits until all members use the restored credentials.
+		// Commit an empty edit, because that returns only once no member trusts its old credentials.
 		Finish: func(ctx context.Context) error {
 			return g.registry.change(ctx, func(*edit) error { return nil })
 		}}, nil
@@ -35,8 +35,8 @@ func (g *Guard) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 
 // restoreRule returns the function that decides whether to restore each saved value. A saved
 // credential is skipped if its account has a random ID and still exists, because the credential may
-// have been revoked. A forced restore skips all saved credentials if the cluster has any
-// credential.
+// have been revoked since the backup. A forced restore skips all saved credentials if the cluster
+// has any credential.
 func restoreRule(here []pinset.Value, force bool) func(context.Context, *restore.Change) error {
 	closed := force &&
 		slices.ContainsFunc(here, func(v pinset.Value) bool { return isCredential(v.Key) })

@@ -21,7 +21,7 @@ type s3Terms struct {
 	NoDelete    bool   `json:"no_delete,omitempty"`
 }
 
-// version returns the format of a credential with these terms.
+// version returns the record version in which an S3 key with these options is stored.
 func (t s3Terms) version() int {
 	if t.Kind == wire.Private || t.ObjectsOnly {
 		return strictVersion

@@ -145,7 +145,7 @@ func (g *Guard) sessions(r *http.Request) (valid []Identity, fault *refusal) {
 			valid = append(valid, Identity{Kind: KindSettings, Scopes: access.Admin, Session: true})
 		}
 	}
-	// Without cookies that hold an issued token, there is no need to ask the leader.
+	// Only issued tokens are checked against the leader, and no cookie holds one.
 	if len(tokens) == 0 {
 		return valid, nil
 	}

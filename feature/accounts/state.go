@@ -30,8 +30,9 @@ func (g *Guard) checkState(r *http.Request, row access.Row) *refusal {
 	return g.confirmOpen(r, row, need)
 }
 
-// knowledgeFor returns what a request needs this peer to know: only its own status, or also the
-// cluster's rules. It never demands a leader, because handlers report a missing one themselves.
+// knowledgeFor returns what this peer must know to serve a request: only the peer's own status, or
+// also the cluster's credentials and denials. It never demands a leader, because handlers report a
+// missing one themselves.
 func (g *Guard) knowledgeFor(r *http.Request, row access.Row) peerstate.Need {
 	var self bool
 	switch {
@@ -56,8 +57,8 @@ func (g *Guard) confirmOpen(r *http.Request, row access.Row, need peerstate.Need
 	s := g.state.Now()
 	hasRules := !s.Refuses(peerstate.Rules)
 	if row.Needs == access.Read || hasRules && onlyInspects(r) {
-		// Querying the leader would only delay the response in two cases: during an election, and for a
-		// status request when this peer already knows the cluster's rules.
+		// Skip the query to the leader where it would just delay the response: during an election, and
+		// for a status request when this peer already knows the credentials and denials.
 		if s.Phase != peerstate.Electing && !(hasRules && need == peerstate.Self) {
 			ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
 			defer cancel()
@@ -94,7 +95,7 @@ func causeOf(err error) error {
 func onlyInspects(r *http.Request) bool {
 	command, isCommand := strings.CutPrefix(r.URL.Path, access.CommandPath)
 	switch {
-	// A request that selects another member is never counted as an inspection.
+	// A request that is addressed to another member never counts as one that only inspects.
 	case member.Named(r) != "", r.URL.Query().Has(member.Parameter):
 		return false
 	case !isCommand:
@@ -117,7 +118,7 @@ func (g *Guard) serveAnybody(next http.Handler, w http.ResponseWriter, r *http.R
 	}
 	ctx, end := g.registry.track(r.Context(), &inFlight{anybody: true})
 	defer func() {
-		// exist reloads the credentials, which cancels this request if the first one has appeared.
+		// exist reloads the credentials. That cancels this request if the cluster now has a credential.
 		g.registry.exist()
 		if end() {
 			panic(http.ErrAbortHandler)

@@ -61,8 +61,8 @@ func (r *run) readCluster(ctx context.Context) error {
 	return err
 }
 
-// connectCluster connects to the nodes of an IPFS Cluster. It maps each old peer to the member that
-// has adopted its repository.
+// connectCluster connects to the nodes of an IPFS Cluster. It returns a map from that cluster's
+// peers to the members of this cluster that have adopted their repositories.
 func (r *run) connectCluster(ctx context.Context, source *server) (map[string]peer.ID, error) {
 	earlier, err := r.all(ctx)
 	if err != nil {

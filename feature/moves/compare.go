@@ -19,8 +19,8 @@ import (
 // errAbsent is the usual reason why the cluster lacks an item of a repository.
 var errAbsent = errors.New("it is not in the cluster; adopt the repository again to get it")
 
-// compare returns the pins, keys and files of the repository that the cluster lacks. It adds the
-// pins that the cluster has to r.seen.
+// compare returns the pins, keys and files of the repository that the cluster lacks. It collects
+// the repository's other pins in r.seen, so that reportUnheld checks their holders.
 func (r *run) compare(ctx context.Context) ([]problem, error) {
 	state, err := r.repo.State()
 	if err != nil {
@@ -43,7 +43,7 @@ func (r *run) compare(ctx context.Context) ([]problem, error) {
 }
 
 // findPin reports whether the cluster pins a CID. A direct pin counts only if the parameter direct
-// is true. Any pin that it finds is added to r.seen.
+// is true. Any pin that it finds is collected in r.seen, so that reportUnheld checks its holders.
 func (r *run) findPin(ctx context.Context, c cid.Cid, direct bool) bool {
 	pin, err := r.o.State.Local().Get(ctx, api.NewCid(c))
 	if err != nil {

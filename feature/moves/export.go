@@ -20,7 +20,8 @@ import (
 	"github.com/underlay/underlay/feature/s3"
 )
 
-// listPattern matches export lists. Each selection has its own list, so exports can share a folder.
+// listPattern matches export lists. Exports with different filters write differently named lists,
+// so they can share a folder.
 const listPattern = "pins*.ndjson"
 
 // These suffixes follow the CID in the file names of a direct pin, and of an incomplete file tree.

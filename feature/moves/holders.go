@@ -51,10 +51,11 @@ func (r *run) awaitHolders(ctx context.Context) (err error) {
 	}
 }
 
-// holderWatch follows the progress of holders.
+// holderWatch detects whether the holders of pins are still fetching blocks, or have stalled.
 type holderWatch struct {
 	r *run
-	// best is the highest progress seen for each pin. A holder's own count restarts when it retries.
+	// best is the highest progress seen for each pin. The maximum is kept because a holder's count of
+	// fetched blocks restarts when it retries.
 	best     map[api.Cid]uint64
 	retried  map[api.Cid]bool
 	advanced time.Time
@@ -87,7 +88,8 @@ func (w *holderWatch) poll(ctx context.Context, pins []api.Cid) ([]api.Cid, erro
 // idle returns the time since the last progress.
 func (w *holderWatch) idle() time.Duration { return time.Since(w.advanced) }
 
-// fetched measures the progress of a pin's holders. A complete copy outweighs any number of blocks.
+// fetched returns a number that grows as a pin's holders fetch its blocks. One more complete copy
+// raises it more than any number of blocks.
 func fetched(s pinstatus.Summary) uint64 {
 	total := uint64(s.Held()) << 48
 	for _, h := range s.Holders {

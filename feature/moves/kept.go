@@ -26,8 +26,9 @@ import (
 // export begin with it.
 const treesKind = "files"
 
-// leaveToOwner reports whether an entry's content still has the owner that it had in the exporting
-// cluster. If so, it increments the given counter, and makes the move wait for the holders.
+// leaveToOwner reports whether this cluster already keeps an entry's content for the owner that it
+// had in the exporting cluster, as after a restore. Such content needs no new pin. leaveToOwner
+// then increments the given counter, and has the move check that the content is complete.
 func (r *run) leaveToOwner(ctx context.Context, c cid.Cid, e pinlist.Entry,
 	field *int) (bool, error) {
 	claimed, err := r.isClaimed(ctx, c, e)
@@ -145,8 +146,8 @@ func (r *run) spread(ctx context.Context, c cid.Cid) error {
 	return errors.Join(err, r.checkComplete(ctx, api.PinCid(api.NewCid(c))))
 }
 
-// needsRecord reports whether an entry is an earlier version or a part of a private object. Only
-// the bucket's record has the key that decrypts such content.
+// needsRecord reports whether an entry is an earlier version of a private S3 object, or a part of
+// such an object. Only the bucket's record has the key that decrypts that content.
 func needsRecord(e pinlist.Entry) bool {
 	return e.KeptBy != nil && strings.HasPrefix(e.KeptBy.Claim, consensus.ForBucket) &&
 		strings.HasPrefix(e.Name, consensus.PrivatePin) && !s3.IsConcealed(e.PinOptions)

@@ -62,7 +62,8 @@ func (r *run) adoptRepo(ctx context.Context) (err error) {
 	return r.awaitHolders(ctx)
 }
 
-// serveRepo hands the repository to the store, except in a dry run.
+// serveRepo makes this peer's block store serve the repository's blocks in place. A dry run only
+// checks that this is possible.
 func (r *run) serveRepo() error {
 	if r.repo.Private() && r.o.Public {
 		return errors.New("the repository has a swarm.key, and this cluster would give its " +

@@ -5,11 +5,23 @@
 // package jobs, and a run is one attempt at it. A problem is an item that the move has skipped. The
 // patience of a move is how long it waits for a failing source or for missing blocks.
 //
-// To take an item is to adopt it. An entry is one item of a list of pins. A release copies the
-// blocks out of an adopted kubo repository, so that it can be deleted. A pin is unsafe while too
-// few peers hold it. A lender is a member that stores blocks for this peer when it lacks space. A
-// deferred step runs after the whole source is read. A note is a remark for the user in the move's
-// record.
+// Other terms:
+//   - An item is one thing that a move handles, such as a pin, a CAR file or a key. To take an item
+//     is to adopt it.
+//   - A list is a file that names pins or CAR files, and an entry is one item of it. An export
+//     writes a list beside its CAR files. Its selection is the content that it exports.
+//   - A repository is the data directory of a kubo node. A release copies the blocks out of an
+//     adopted repository, so that it can be deleted.
+//   - A dry run predicts the problems of a move, and stores and commits nothing.
+//   - A note is a remark for the user in the move's record.
+//   - A pin is unsafe while too few peers hold it, and pending while the move waits for them.
+//   - To protect blocks is to keep garbage collection from removing them.
+//   - A round is a group of consecutive items whose blocks an adoption protects together, until
+//     their pins are committed and held.
+//   - A lender is a member that stores blocks for this peer when this peer lacks space.
+//   - A split DAG is spread over several CAR files. A rootless CAR file names no root CID.
+//   - A deferred step runs after the whole source is read, for example to pin a split DAG.
+//   - A file tree is a tree of `ipfs files`. The cluster keeps it without a claim.
 //
 // Promise: every step is idempotent. A move therefore keeps no position: after a stop or a crash it
 // starts over and skips finished items. Its record is replicated, so any peer can show and stop it.
@@ -115,8 +127,8 @@ func newMoves(o parts) *Moves {
 }
 
 // Start begins a move on this peer, for the account in ctx. If a move with the same request is
-// still running, Start returns that move. The parameter anywhere lets the move connect to addresses
-// that are otherwise forbidden.
+// still running, Start returns that move. If anywhere is true, the move may connect to any network
+// address, even one that peers are otherwise forbidden to dial.
 func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
 	anywhere bool) (wire.MoveStatus, error) {
 	if err := consensus.CheckOwner(ctx); err != nil {

@@ -18,7 +18,8 @@ const connectLimit = 10 * time.Second
 // maxNodes bounds the addresses of nodes in the record of a move.
 const maxNodes = 64
 
-// addNode lets all members connect to a node, if its address is allowed.
+// addNode adds the address of a source's IPFS node to the move's record, so that all members
+// connect to it. It fails for an address that the move may not dial.
 func (r *run) addNode(ctx context.Context, address string) error {
 	addr, err := ma.NewMultiaddr(address)
 	if err != nil {

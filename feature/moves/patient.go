@@ -26,7 +26,8 @@ type server struct {
 	failures  int  // a gateway's failures, not counting 429 and 503
 }
 
-// extraTries is the maximum number of retries of a gateway, and of resumptions of a download.
+// extraTries limits how often a failed gateway request is retried, and how often an interrupted
+// download is resumed.
 const extraTries = 2
 
 // retry repeats f while the server's errors are temporary, for at most the move's patience.

@@ -37,7 +37,8 @@ func (r *run) fetchAndPin(ctx context.Context, pin api.Pin) error {
 	return r.pinWith(ctx, pin, func() error { return r.downloadAndPin(ctx, pin) })
 }
 
-// pinRemote is fetchAndPin, with the download in the background.
+// pinRemote pins content that is not on this peer. Unlike fetchAndPin, it leaves any download from
+// a gateway to a background worker.
 func (r *run) pinRemote(ctx context.Context, pin api.Pin) error {
 	return r.pinWith(ctx, pin, func() error {
 		r.work.Go(func() error { return r.downloadAndPin(ctx, pin) })
@@ -134,8 +135,8 @@ func encodedSize(pin api.Pin) (int, error) {
 	return len(raw), err
 }
 
-// skips reports whether a pin is a duplicate or has expired, and counts the latter. The caller
-// holds r.pinning.
+// skips reports whether a pin is a duplicate or has expired. It counts the expired pins. The caller
+// must hold the mutex r.pinning.
 func (r *run) skips(pin api.Pin) bool {
 	if !pin.ExpireAt.IsZero() && pin.ExpireAt.Before(r.o.Now()) {
 		r.expired++
@@ -175,8 +176,8 @@ func (r *run) pin(ctx context.Context, pin api.Pin) (added bool, err error) {
 	return true, ctx.Err()
 }
 
-// addPending makes the move wait for the holders of a pin. The caller holds r.pinning, or all work
-// has ended.
+// addPending makes the move wait for the holders of a pin. The caller must hold the mutex
+// r.pinning, unless all workers have ended.
 func (r *run) addPending(c api.Cid) {
 	if !r.awaited[c] {
 		r.awaited[c] = true
@@ -184,7 +185,8 @@ func (r *run) addPending(c api.Cid) {
 	}
 }
 
-// flush commits the batch. The caller holds r.pinning, or all work has ended.
+// flush commits the pins that were collected since the last commit. The caller must hold the mutex
+// r.pinning, unless all workers have ended.
 func (r *run) flush(ctx context.Context) error {
 	if len(r.batch) == 0 {
 		return nil
@@ -215,7 +217,8 @@ func (r *run) flush(ctx context.Context) error {
 	return nil
 }
 
-// noteExisting adds a note about the adoption's effect on an existing pin.
+// noteExisting adds a note for the user if the result of a commit says that an existing pin has
+// gained options, or has stayed recursive or permanent.
 func (r *run) noteExisting(result error) {
 	switch {
 	case errors.Is(result, pins.ErrCompleted):

@@ -22,8 +22,8 @@ func (r *run) update(f func(*move)) {
 	f(&r.record)
 }
 
-// count increments a counter in r.record. For an item that already existed, it also increments the
-// counter Known.
+// count increments the given counter in the move's record. If known is true, the cluster already
+// had the item, and the record's count of such items is incremented too.
 func (r *run) count(field *int, known bool) {
 	r.update(func(m *move) {
 		*field++

@@ -47,8 +47,8 @@ func (r *run) readFolder(ctx context.Context) error {
 			e := pinlist.Entry{CAR: name}
 			if isExported(name) {
 				unlisted = append(unlisted, name)
-				// If the folder has export lists, an unlisted CAR file was left by another export. Its
-				// original owner is unknown, so any existing claim on its CID is taken to be that owner's.
+				// If the folder has export lists, an unlisted CAR file was left by another export. The file's
+				// original owner is unknown, so any existing claim on its CID makes a new pin unnecessary.
 				if len(taken) > 0 {
 					e.KeptBy = &pinlist.Keeper{Claim: consensus.Anybody}
 				}

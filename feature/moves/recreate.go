@@ -30,7 +30,7 @@ func (r *run) storeObject(ctx context.Context, c cid.Cid, e pinlist.Entry) error
 			return err
 		}
 		r.count(&r.record.Pins, found != s3.Absent)
-		// An existing object may come from a restore, so wait until its holders have the blocks.
+		// An existing S3 object may have been restored without its blocks, so wait for its holders.
 		if found != s3.Absent {
 			r.awaitLater(c)
 		}

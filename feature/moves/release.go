@@ -63,8 +63,8 @@ func (r *run) release(ctx context.Context, adopted bool) error {
 	return nil
 }
 
-// copyBlocks copies the repository's blocks into this peer's store. It adds the pins that still
-// lack blocks to r.seen.
+// copyBlocks copies the repository's blocks into this peer's store. It collects the pins that still
+// lack blocks in r.seen, so that reportUnheld checks their holders.
 func (r *run) copyBlocks(ctx context.Context) error {
 	if r.dry {
 		return r.repo.Each(ctx, func(hash multihash.Multihash) error {
@@ -77,7 +77,7 @@ func (r *run) copyBlocks(ctx context.Context) error {
 		})
 	}
 	damaged := func(hash multihash.Multihash) {
-		// The only possible error is a cancelled ctx, which Release notices itself.
+		// report can fail here only if ctx is cancelled, which the call of Release below notices too.
 		_ = r.report(ctx, "block "+cid.NewCidV1(cid.Raw, hash).String(), "",
 			errors.New("it is damaged; if a pin needs it, the peer asks other nodes for it"))
 	}
@@ -123,7 +123,9 @@ func (r *run) isFullAdoption(old records.Record[move]) bool {
 	return sameRepo && withState && m.State == wire.MoveDone && m.Refused == 0
 }
 
-// reportUnheld lists the pins in r.seen that have no complete copy.
+// reportUnheld reports a problem for each pin that no member holds completely. It checks only the
+// pins that the release has collected in r.seen: those of the repository, and those that lack
+// blocks on this peer.
 func (r *run) reportUnheld(ctx context.Context) error {
 	r.pending = slices.Collect(maps.Keys(r.seen))
 	return r.eachUnsafe(ctx, func(c api.Cid, s pinstatus.Summary) error {

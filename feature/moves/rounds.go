@@ -36,8 +36,8 @@ const (
 type rounds struct {
 	life context.Context // the context of the whole adoption
 
-	beginning sync.Mutex     // held while an item joins a round, or one round follows another
-	running   sync.WaitGroup // the items of the current round
+	beginning sync.Mutex     // held while an item joins a round, or a new round begins
+	running   sync.WaitGroup // counts the current round's unfinished items
 	current   *round         // nil before the first item
 	items     uint64         // the number of items so far, in all rounds
 	waiting   []protection   // protects the pins of earlier rounds that still lack holders
@@ -46,10 +46,10 @@ type rounds struct {
 
 // round is a part of an adoption whose blocks are protected together, here or on a lender.
 type round struct {
-	// ctx is the context in which the round's items store their blocks.
+	// ctx must be used to store and read the round's blocks, because they may be on a lender.
 	ctx context.Context
-	// write lets the round borrow space from a lender. Local blocks are protected separately (see
-	// unprotect), because the borrowed space may be needed for longer.
+	// write lets the round store blocks on a lender. The protection of this peer's own blocks ends
+	// separately, with unprotect, because the lender may have to keep its blocks for longer.
 	write        pins.Write
 	unprotect    func()
 	budget       uint64      // the bytes that the round may store
@@ -58,7 +58,7 @@ type round struct {
 
 	mu       sync.Mutex
 	roots    []api.Cid        // the roots that the round's items pin
-	deferred map[carRoot]bool // the roots that only deferred steps pin
+	deferred map[carRoot]bool // the root CIDs that deferred steps will pin later
 	rootless bool             // the round has stored a CAR file without a root
 }
 
@@ -155,8 +155,8 @@ func (r *run) joinRound(ctx context.Context) (*round, error) {
 	return all.current, nil
 }
 
-// isFull reports whether a round has used its budget. It assumes that each running item has the
-// average size.
+// isFull reports whether a round has used its budget. The budget is a number of bytes. Items may
+// still be storing blocks, so each counts with at least the adoption's average item size.
 func (r *run) isFull(d *round) bool {
 	var bytes uint64
 	r.update(func(m *move) { bytes = m.Bytes })
@@ -164,8 +164,8 @@ func (r *run) isFull(d *round) bool {
 	return max(bytes-d.bytes, expected) > d.budget || d.starved.Load()
 }
 
-// nextRound ends the current round and begins a new one. A round that cannot end yet continues with
-// a new budget.
+// nextRound ends the current round and begins a new one. If canEnd is false, the current round
+// continues instead, with a new budget of bytes.
 func (r *run) nextRound(ctx context.Context) error {
 	all := r.rounds
 	if d := all.current; d != nil && r.canEnd(d) {
@@ -205,7 +205,8 @@ func (r *run) canEnd(d *round) bool {
 	return true
 }
 
-// endRound commits the pins of a round, waits for their holders, and ends its protection.
+// endRound commits the pins of a round and waits for their holders. It then stops protecting the
+// round's blocks from garbage collection, except for unsafe pins and roots that are not pinned yet.
 func (r *run) endRound(ctx context.Context, d *round) error {
 	r.pinning.Lock()
 	err := r.flush(d.ctx)

@@ -60,8 +60,8 @@ type run struct {
 	batchSize int // the encoded bytes of the pins in the batch
 	flushed   time.Time
 	expired   int              // the number of pins that were skipped because they had expired
-	seen      map[api.Cid]bool // the CIDs handled so far; true for a recursive pin
-	fetching  map[api.Cid]bool // the CIDs admitted for download; true for a recursive pin
+	seen      map[api.Cid]bool // the pins that this run has handled; true for a recursive pin
+	fetching  map[api.Cid]bool // the CIDs to download from gateways; true for a recursive pin
 	pending   []api.Cid        // the committed pins whose holders the move still waits for
 	awaited   map[api.Cid]bool // all pins ever added to the field pending, to avoid duplicates
 }
@@ -151,7 +151,7 @@ func (r *run) readSource(ctx context.Context, source func(context.Context) error
 	if err := r.withWorkers(ctx, source); err != nil {
 		return err
 	}
-	// Without a round and without deferred steps, no CAR file was read, and nothing is left to do.
+	// If no round has begun and no step is deferred, no CAR file was read, so nothing is left to do.
 	if len(r.deferred) == 0 && r.rounds != nil && r.rounds.current == nil {
 		return nil
 	}

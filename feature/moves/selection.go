@@ -30,9 +30,9 @@ type selection struct {
 
 	entries  []*pinlist.Entry
 	objects  map[reference]bool // the account and CID of each current object in a bucket
-	versions map[reference]bool // the name versions whose claims addClaims skips
-	plain    map[string]int     // the number of plain pins, by the kind of resource that owns them
-	private  bool               // an earlier version or a part of a private object is selected
+	versions map[reference]bool // versions of published names that addClaims must not list
+	plain    map[string]int     // counts entries that an adoption only pins, by resource kind
+	private  bool               // an old version or a part of a private S3 object is selected
 }
 
 // reference is a CID and its owner.
@@ -44,8 +44,8 @@ func (r *run) selected(ctx context.Context) ([]*pinlist.Entry, error) {
 	q := r.request
 	s := &selection{run: r, account: q.Account, objects: make(map[reference]bool),
 		versions: make(map[reference]bool), plain: make(map[string]int)}
-	// A failed lookup matters only if nothing is selected, because a removed account may still have
-	// content under its ID.
+	// An unknown account is an error only if no content is selected, because a removed account may
+	// still have content under its ID.
 	lookupErr := s.lookUpAccount(ctx)
 	if err := s.addAll(ctx); err != nil {
 		return nil, err
@@ -184,7 +184,7 @@ func (s *selection) addClaims(saved backup.Pin) error {
 			Name: pin.Name, Mode: pin.Mode, Metadata: pin.Metadata, ExpireAt: pin.ExpireAt},
 			KeptBy: &pinlist.Keeper{Kind: kind.Name, Claim: cmp.Or(claim.Owner, consensus.ByCluster)}}
 		if kind.Counted {
-			e.Metadata = nil // the metadata of such a claim is only its reference count
+			e.Metadata = nil // a counted claim's metadata is only a reference count
 		}
 		if saved.Type == api.MetaType {
 			e.Mode = api.PinModeRecursive
@@ -198,7 +198,7 @@ func (s *selection) addClaims(saved backup.Pin) error {
 		case ofBucket:
 			s.plain["earlier versions and parts of uploads in buckets"]++
 		case consensus.IsResource(claim.Owner):
-			// A resource kind from a later release has no Name here, so its singular noun is used.
+			// kind.Name is empty for a resource kind from a later release; kind.One is its singular noun.
 			s.plain[cmp.Or(kind.Name, kind.One)]++
 		}
 	}

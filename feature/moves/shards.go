@@ -30,11 +30,12 @@ type shards struct {
 	mu    sync.Mutex
 	roots map[carRoot]bool // all roots that the files have named
 
-	// verdicts caches the results of checkLateRoot. Only the deferred steps use it, so it has no lock.
+	// verdicts caches whether each deferred root may be pinned, see checkLateRoot. Only the deferred
+	// steps use the map, and they run one at a time, so it has no lock.
 	verdicts map[carRoot]error
 }
 
-// carRoot is a root of a CAR file, with the depth of its pin.
+// carRoot is a root CID of a CAR file, and whether its pin is direct or recursive.
 type carRoot struct {
 	cid    cid.Cid
 	direct bool
@@ -49,7 +50,7 @@ func (c carRoot) pin() api.Pin {
 	return api.PinCid(api.NewCid(c.cid))
 }
 
-// add notes a root, and reports whether it is new.
+// add records that a CAR file names the pin's CID as a root. It reports whether that root is new.
 func (s *shards) add(pin api.Pin) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
