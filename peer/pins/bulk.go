@@ -13,7 +13,7 @@ import (
 )
 
 // ChangePins makes many changes, in one log entry as far as possible, and returns their errors in
-// the same order. The effect is the same as calling API.Pin and API.Unpin one by one. Only the CID
+// the same order. The effect is the same as calling Pin and Unpin one by one. Only the CID
 // and the options of a pin count. Changes of the same CID take effect one after the other.
 // ChangePins does not wait for blocks.
 func (p *Pinset) ChangePins(ctx context.Context, changes []pinset.Op) []error {
@@ -26,7 +26,7 @@ func (p *Pinset) ChangePins(ctx context.Context, changes []pinset.Op) []error {
 		isRepeated := seen[change.Pin.Cid]
 		seen[change.Pin.Cid] = true
 		op, err := p.prepareChange(ctx, change)
-		// Commit this change separately: the state may be stale, or its CID is repeated.
+		// Commit this change separately if its CID is repeated, or if it failed, perhaps on stale state.
 		if err != nil || isRepeated {
 			single = append(single, i)
 			continue

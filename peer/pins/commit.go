@@ -106,15 +106,16 @@ func (p *Pinset) decideEntry(ctx context.Context, w Write, entry pinset.Entry,
 		return entry, err
 	}
 	if replication.CopiesOf(pin.PinOptions) != (replication.Copies{}) {
-		// The request names a number of copies, so mergeAdd needs the old claim's effective number.
+		// The request names a number of copies. To compare it, mergeAdd needs the old claim with the
+		// default copies filled in.
 		mine = entry.Of(who.Name)
 	}
 	return p.claimFor(ctx, w, entry, who.Name, p.mergeAdd(ctx, w, pin, mine, held))
 }
 
 // RepinAt changes the options of a pin that has the given revision. With another revision the error
-// is consensus.ErrConflict. RepinAt never adds a claim, but changes the one that
-// consensus.Owner.Edits selects.
+// is consensus.ErrConflict. RepinAt never adds a claim, but changes the caller's claim, or else the
+// pin's only claim; see consensus.Owner.Edits.
 func (p *Pinset) RepinAt(ctx context.Context, c api.Cid, opts api.PinOptions,
 	revision uint64) (api.Pin, error) {
 	entry, err := p.entryAtRevision(ctx, c, revision)

@@ -7,7 +7,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// These results of Adopt match ErrPinned.
+// Adopt reports these errors for single pins. Both wrap ErrPinned.
 var (
 	// ErrCompleted reports an existing pin that gets a name or options that it lacked.
 	ErrCompleted = fmt.Errorf("%w, and completed", ErrPinned)
@@ -22,7 +22,7 @@ var (
 // fewer copies.
 func completedPin(old, pin, current api.Pin) (next api.Pin, changed bool) {
 	next = old
-	// A pin that is named after its CID, as the files of an export are, counts as unnamed.
+	// A pin whose name is just its CID counts as unnamed. Exported files have such names.
 	unnamed := old.Name == "" || old.Name == old.Cid.String()
 	if unnamed {
 		next.Name = cmp.Or(pin.Name, old.Name)
@@ -57,9 +57,10 @@ func deepenedPin(old, pin, current api.Pin) api.Pin {
 	return next
 }
 
-// greaterCopies returns the minimum and maximum copies of the adopted pin if they raise the minimum
-// in effect, which is that of current. Otherwise it returns the copies that the existing pin, old,
-// has requested. The maximum never falls.
+// greaterCopies returns the minimum and maximum copies for an existing claim when pin is adopted.
+// old is the claim as requested, and current is old with the default copies filled in. If pin has a
+// higher minimum than current, pin's copies apply, but the maximum never falls. Otherwise old's
+// copies apply.
 func greaterCopies(old, pin, current api.Pin) (low, high int) {
 	switch wanted := pin.ReplicationFactorMin; {
 	case current.ReplicationFactorMin <= 0: // the content is already pinned on every peer

@@ -6,8 +6,8 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// Confidential is a Resource with records that must be unreadable without the cluster's secret,
-// including their keys.
+// Confidential is a Resource with records whose keys and data must both be unreadable without the
+// cluster's secret.
 type Confidential interface {
 	// Confidential reports whether the record under a key is confidential. Backups encrypt such
 	// records.

@@ -20,7 +20,7 @@ func (p *Pinset) copiesFor(ctx context.Context, w Write, owner string,
 		return replication.Copies{}, 0, err
 	}
 	asked, usual := replication.CopiesOf(o), rules.DefaultOf(owner)
-	if asked == (replication.Copies{}) { // defaults are not checked against the cluster's size
+	if asked == (replication.Copies{}) { // the default may exceed the number of members
 		return usual, pinset.DefaultCopies, nil
 	}
 	copies := replication.Copies{Min: cmp.Or(asked.Min, usual.Min), Max: cmp.Or(asked.Max, usual.Max)}

@@ -70,7 +70,7 @@ func (p *Pinset) weigh(ctx context.Context, w Write, pin api.Pin) (uint64, error
 	return p.o.Node.Weigh(ctx, pin)
 }
 
-// These are the values for the argument stored of commitContent.
+// These constants name the values of commitContent's parameter "stored".
 const (
 	allStored     = true  // the write has stored every block of its pins
 	mayLackBlocks = false // the write may lack blocks, which must then be fetched
@@ -89,7 +89,7 @@ func (p *Pinset) commitContent(ctx context.Context, w Write, pins []api.Pin, sto
 	if len(pins) == 0 {
 		return nil, commit(ctx, w)
 	}
-	// Fetched blocks must not overflow to a lender, because a local pin needs local blocks.
+	// Never divert fetched blocks to a lender, because a local pin needs its blocks on this peer.
 	ctx = blocks.WithoutOverflow(ctx)
 	for _, pin := range pins {
 		defer p.o.Node.Hold(pin.Cid.Cid)()
@@ -173,7 +173,7 @@ func (p *Pinset) withLocalPins(ctx context.Context, all gatheredPins,
 			bases = append(bases, g.base)
 		}
 	}
-	// The CID locks keep the local pins from being removed until this peer has applied the commit.
+	// Lock the CIDs, so that their local pins are not removed before this peer applies the commit.
 	defer p.o.Node.LockAll(slices.Concat(here, bases))()
 	for _, c := range here {
 		if err := p.checkBaseInPinset(ctx, all[c].base); err != nil {

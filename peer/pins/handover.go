@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// handOverPage is the number of pins that a hand-over reads, and changes in one log entry, at most.
+// handOverPage is the maximum number of pins that a hand-over reads and changes per log entry.
 const handOverPage = 64
 
 // HandOver gives all claims of an account to another account, and returns the number of pins
@@ -38,7 +38,7 @@ func (p *Pinset) HandOver(ctx context.Context, from string,
 // content of that resource, so no other pins are read.
 func (p *Pinset) HandOverClaims(ctx context.Context, owner string, to consensus.Owner,
 	roots func(context.Context, func(Root) error) error) error {
-	// Pins waits until this peer has applied all acknowledged claims.
+	// The result is unused: the call waits until this peer has applied all acknowledged claims.
 	if _, err := p.o.Consensus.Pins(ctx); err != nil {
 		return err
 	}

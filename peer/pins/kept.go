@@ -23,7 +23,7 @@ type Kept struct {
 
 // EachKept lists everything that garbage collection keeps, as of one moment. It calls f once for
 // each pin, ordered by the bytes of their CIDs, and then for the roots of resources without claims.
-// Those may repeat a CID. Unreadable records do not end the list, see Kept.Err.
+// These roots may repeat a CID. Unreadable records do not end the list, see Kept.Err.
 //
 // A collection also spares the blocks of running uploads, which the list leaves out.
 func (p *Pinset) EachKept(ctx context.Context, f func(Kept) error) error {

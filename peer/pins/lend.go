@@ -23,7 +23,8 @@ type lentSpace struct {
 	releases []func()
 }
 
-// Lend begins a loan to another member. Its blocks are protected like those of a local upload.
+// Lend begins a loan to another member. The blocks of the loan are protected from garbage
+// collection like those of a local upload.
 func (p *Pinset) Lend() borrow.Space {
 	return &lentSpace{p: p, releases: []func(){p.o.Node.ProtectNew()}}
 }

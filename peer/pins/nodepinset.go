@@ -125,9 +125,10 @@ func (p NodePinset) Unpin(ctx context.Context, c cid.Cid) error {
 	return nil
 }
 
-// Update pins the CID to with all options of the pin from. If unpin is set, it removes the old pin
-// in the same commit. The error is state.ErrNotFound if the old pin is missing or has expired, and
-// consensus.ErrConflict if either pin has changed meanwhile. See PinAndCommit for the result await.
+// Update pins the CID "to" with all options of the pin of "from". If unpin is set, it removes the
+// old pin in the same commit. The error is state.ErrNotFound if the old pin is missing or has
+// expired, and consensus.ErrConflict if either pin has changed meanwhile. See PinAndCommit for the
+// result await.
 func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 	unpin bool) (await func(context.Context) error, err error) {
 	old, err := p.currentEntry(ctx, api.NewCid(from))
@@ -136,7 +137,7 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 	}
 	pin, err := p.inheritedPin(ctx, old)
 	who := consensus.OwnerOf(ctx)
-	// An expired pin counts as missing, because its successor would expire at once.
+	// An expired pin counts as missing, because the new pin would inherit its expiry.
 	if err == nil && (!who.Sees(old) || pin.ExpiredAt(p.o.Now())) {
 		err = state.ErrNotFound
 	}

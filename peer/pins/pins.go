@@ -2,14 +2,19 @@
 //
 // Promise: changes are compare-and-swap on the pin's revision, so no concurrent change is lost. The
 // log entry contains the holders and the times, so all members agree on them. The blocks of a pin
-// stay on this peer until its outcome is known.
+// stay on this peer until the outcome of its commit is known.
 //
 // Not promised: that members follow the pinset. Package reconcile ensures that, and package
 // mover transfers pins to other holders.
 //
 // Nouns:
 //
-//   - A claim is one owner's demand for a CID. A pin exists while it has claims.
+//   - A claim is one owner's demand for a CID. A pin exists while it has claims. A pin's
+//     entry is the pin with all its claims; see [pinset.Entry].
+//   - The owner of ctx is the account that a call acts for; see [consensus.OwnerOf].
+//   - A value, or record, is a key with data in the replicated state, apart from the pins.
+//   - A [Resource] is a kind of thing that accounts own, such as buckets. Its roots are the
+//     references from its records to content.
 //   - A holder is a member that must store the content of a pin.
 //   - A write is one request that stores or fetches content, and commits claims on it; see [Write].
 //   - To gather a pin is to bring all its blocks onto one member before the commit.
@@ -23,7 +28,16 @@
 //     number of its owner's uses.
 //   - A pin is in doubt while the outcome of its commit is unknown.
 //   - A charge counts a pin toward an account's quota. It is unsettled until the pin is measured,
-//     and provisional if it was settled without a size.
+//     and provisional if it was settled without a size. To measure a pin is to find its size.
+//   - A pin update is a new pin that inherits the options of the pin named in its field PinUpdate.
+//   - To adopt a pin is to import it from another system; see [Pinset.Adopt].
+//   - A hand-over moves claims and records from one account, the giver, to another, the receiver.
+//   - A removal is a set of unpins that can be undone together. Its title record stores the
+//     [Removal], and further records store the removed claims.
+//   - A repair makes counted claims match their resources' records. It divides the claims into
+//     partitions by a hash of their CIDs, and a tally compares one claim's use count with its roots.
+//   - Sharded content was added by release 0.1 as several pins: a root, shards, and their list.
+//   - The reconciler makes this peer's local pins follow the pinset; see package reconcile.
 //
 // Start reading at write.go, gather.go and commitClaim in commit.go; claim.go has the rules.
 // nodepinset.go serves kubo's commands, upload.go the REST API, and keep.go the features.
@@ -73,13 +87,13 @@ type Options struct {
 	MemberBlocks exchange.Fetcher
 	// EarlyHolders selects the holders that fetch an upload while it runs.
 	EarlyHolders func(holders []peer.ID) []peer.ID
-	// SizeOn returns the LocalSize of another member.
+	// SizeOn asks another member for the size of a pin; see Pinset.LocalSize.
 	SizeOn func(ctx context.Context, member peer.ID, c api.Cid) (uint64, error)
 
 	Policy  *replication.Policy
 	Cluster func(context.Context) (placement.Cluster, error)
 	Alive   func(peer.ID) bool // reports whether a member answers
-	// Promise counts the bytes of a pin against the room of its new holders.
+	// Promise reserves room for a pin's bytes on its new holders.
 	Promise func(holders []peer.ID, bytes uint64)
 	Now     func() time.Time // the cluster's time, from all members' clocks
 
@@ -98,7 +112,8 @@ type Pinset struct {
 // New returns the pinset. Serve must run while it is used.
 func New(o Options) *Pinset { return &Pinset{o: o} }
 
-// Serve measures pins for quotas and releases blocks until ctx ends.
+// Serve runs until ctx ends. It measures pins for quotas, and releases the holds on in-doubt pins
+// once they are resolved.
 func (p *Pinset) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return p.settleSizes(ctx) })

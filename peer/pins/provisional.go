@@ -65,7 +65,7 @@ func (p *Pinset) correctCharge(ctx context.Context, open consensus.Provisional,
 		return nil
 	case bytes <= paid:
 		return records.Commit(ctx, p.o.Consensus, open.Done())
-	case tooLarge: // a counted claim is never removed for a quota, so let it exceed the quota
+	case tooLarge: // a counted claim stays even if it exceeds the quota, so raise this charge's limit
 		usage.MaxBytes = usage.Bytes + bytes
 	}
 	drop, add := entry.Op().Recharging(open.Account)
@@ -101,7 +101,8 @@ func exceedsPaid(c pinset.Claim, account string, paid uint64) bool {
 	return c.Account == account && (paid == 0 || c.Pin.Mode == api.PinModeRecursive)
 }
 
-// unpaidClaims selects the claims that an account loses if a pin exceeds its quota.
+// unpaidClaims selects the claims that an account loses if a pin exceeds the account's quota. paid
+// is the number of bytes charged so far.
 func (p *Pinset) unpaidClaims(account string, paid uint64) func(pinset.Claim) bool {
 	return func(c pinset.Claim) bool {
 		return exceedsPaid(c, account, paid) && !p.KindOf(c).Counted
@@ -120,7 +121,8 @@ func (p *Pinset) refuseClaims(ctx context.Context, entry pinset.Entry,
 	return nil
 }
 
-// refusalOps returns the operations that tell resources which of their claims a quota has refused.
+// refusalOps returns operations that write a marker for each resource whose claim is removed for
+// exceeding a quota.
 func refusalOps(claims []pinset.Claim, refused func(pinset.Claim) bool) (ops []pinset.Op) {
 	for _, c := range claims {
 		if refused(c) && consensus.IsResource(c.Owner) {

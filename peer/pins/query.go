@@ -20,7 +20,7 @@ import (
 // maxChunk is the largest number of pins in one scan.
 const maxChunk = 1000
 
-// Scanner scans pins in the order of an index.
+// Scanner lists pins in the order of an index, such as by CID, name or date.
 type Scanner interface {
 	// ScanPins calls f with the pins of a query. next is the cursor after them, or empty at the end.
 	// It sees all changes that were acknowledged before the call.
@@ -84,7 +84,7 @@ func EachMatch[T any](ctx context.Context, from Scanner, q Query,
 	}
 	index.Limit = maxChunk
 	if q.Limit > 0 {
-		index.Limit = min(q.Limit+1, maxChunk) // an extra pin shows whether another page follows
+		index.Limit = min(q.Limit+1, maxChunk) // one extra pin shows whether more results follow
 	}
 	for {
 		var chunk []api.Pin
@@ -118,7 +118,8 @@ func EachMatch[T any](ctx context.Context, from Scanner, q Query,
 			}
 			taken, last = taken+1, chunk[i]
 		}
-		// Scanning for a match beyond a full page could take long, so do it only if Stop is set.
+		// When Limit is reached, finding out whether another match follows could take long. Keep
+		// scanning for that match only if Stop bounds the search.
 		full := q.Limit > 0 && taken == q.Limit
 		if s.Next == "" || q.Stop == nil && full || q.Stop != nil && q.Stop(s.Scanned) {
 			return s, nil

@@ -18,16 +18,17 @@ import (
 )
 
 const (
-	// minSizePause is the minimum interval between two rounds that measure pins.
+	// minSizePause is the minimum interval between two passes over the unmeasured pins.
 	minSizePause = time.Second
-	// sizePauseFactor is the pause after a round of measuring, as a multiple of the round's duration.
+	// sizePauseFactor is the pause after a pass over the unmeasured pins, as a multiple of the
+	// duration of that pass.
 	sizePauseFactor = 10
 	// sizeBatch is the number of pins that are measured together.
 	sizeBatch = 256
 )
 
 // settleSizes measures pins that count toward a quota but were committed with an unknown size,
-// until ctx ends. The next round retries failed measurements.
+// until ctx ends. Failed measurements are retried after a pause.
 func (p *Pinset) settleSizes(ctx context.Context) error {
 	for {
 		began := time.Now()
@@ -74,7 +75,7 @@ func (p *Pinset) settleBatch(ctx context.Context, cids []api.Cid) error {
 			return err
 		}
 		bytes, whole, err := p.measure(ctx, entry.Pin, fetching)
-		// A pin whose measurement fails is skipped, and measured again in the next round.
+		// A pin whose measurement fails is skipped, and settleSizes retries it later.
 		if err == nil && (whole || bytes > most) {
 			ops, claims = append(ops, pinset.SettleOp(c, bytes)), append(claims, entry.Claims)
 		}

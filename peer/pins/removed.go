@@ -19,9 +19,9 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// Keys of removals among the replicated values. The title of a removal is under removedSpace+ID,
-// and each pin under removedSpace+ID/CID/REVISION, so that the removal can be undone. IDs sort
-// latest first.
+// Keys of removals among the replicated values. The title record of a removal is under
+// removedSpace+ID, and each pin under removedSpace+ID/CID/REVISION, so that the removal can be
+// undone. IDs sort latest first.
 const (
 	removedSpace = "removed/"
 	// undoPeriod is how long a removal can be undone.
@@ -35,7 +35,7 @@ const (
 	maxCountedPins = 200
 )
 
-// removedPin is the stored form of a pin.
+// removedPin is the record of the claims that a removal has taken from one pin.
 type removedPin struct {
 	Cid    api.Cid        `json:"cid"`
 	Claims []pinset.Claim `json:"claims"`
@@ -125,7 +125,7 @@ func (p *Pinset) Removals(ctx context.Context, limit int) (latest []Removal, err
 			return latest, err
 		}
 		id, _, isPin := strings.Cut(strings.TrimPrefix(found[0].Key, removedSpace), "/")
-		from = removedSpace + id + "0" // skips the removal's pins, as "0" sorts after "/"
+		from = removedSpace + id + "0" // skips all keys under ID+"/", as "0" sorts after "/"
 		if isPin {
 			continue // pin records without a title record belong to a removal that is being deleted
 		}

@@ -22,7 +22,8 @@ const (
 	repairBatch = 64
 	// repairRounds bounds the retries for claims that change during a repair.
 	repairRounds = 5
-	// repairPartitions is the number of checksums that compare the claims with the records.
+	// repairPartitions is the number of partitions. Each has one checksum, which shows whether its
+	// claims match the resources' records.
 	repairPartitions = 1 << 16
 	// repairTallies bounds the claims and roots that a repair keeps in memory.
 	repairTallies = 200_000
@@ -42,7 +43,7 @@ type tally struct {
 	root     Root   // any one reference to the CID from the resource's records
 }
 
-// Repairs configure a Repair.
+// Repairs are the options of Pinset.Repair.
 type Repairs struct {
 	// HasQuota reports whether an account has a quota.
 	HasQuota func(ctx context.Context, account string) (bool, error)
@@ -66,7 +67,7 @@ type RootsByOwner interface {
 		unreadable func(prefix string, err error)) error
 }
 
-// repair is a running Repair.
+// repair is the state of one call of Pinset.Repair.
 type repair struct {
 	*Pinset
 	Repairs
@@ -81,8 +82,8 @@ type repair struct {
 // record becomes an ordinary pin of its account, so that its content is kept and can be unpinned.
 //
 // It compares checksums first, and looks at single claims only in the partitions that differ.
-// Writes may run meanwhile. They change a record and its claim together, so a mismatch is not due
-// to a write if the pin did not change while the records were read.
+// Writes may run meanwhile. A write changes a record and its claim together, so Repair skips and
+// rechecks a claim that has changed since it was compared with the records.
 func (p *Pinset) Repair(ctx context.Context, how Repairs) error {
 	ctx = withoutQuota(ctx)
 	r := repair{Pinset: p, Repairs: how, seed: maphash.MakeSeed(), limited: make(map[string]bool),
@@ -119,7 +120,7 @@ func (r repair) partitionOf(c api.Cid) int {
 	return int(maphash.String(r.seed, c.KeyString()) % repairPartitions)
 }
 
-// repairPartitions repairs the claims in some partitions.
+// repairPartitions repairs the claims whose CIDs hash to the given partitions.
 func (r repair) repairPartitions(ctx context.Context, partitions map[int]bool) error {
 	selected := func(id claimID) bool { return partitions[r.partitionOf(id.cid)] }
 	var suspects map[claimID]bool
@@ -289,7 +290,7 @@ func (r repair) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tal
 	return entry.Counting(charges), nil
 }
 
-// asAccountPin replaces the claim of a resource with one of the resource's account.
+// asAccountPin replaces the claim of a resource with a claim of the account that owns the resource.
 func (r repair) asAccountPin(ctx context.Context, e pinset.Entry, owner string,
 	charges []pinset.Counted) (pinset.Entry, error) {
 	ofResource := func(c pinset.Claim) bool { return c.Owner == owner }

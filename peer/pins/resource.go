@@ -41,8 +41,9 @@ type Resource interface {
 type Kind struct {
 	Name string // the plural name of the resource, such as "buckets"
 	One  string // the singular for messages, such as "a bucket"
-	// ClaimPrefix is the prefix of its claims' owners, see consensus.ClaimPrefix. It is empty if the
-	// resource makes no claims. Only then may the resource keep content without a claim.
+	// ClaimPrefix begins the owner name of each of the resource's claims, see consensus.ClaimPrefix.
+	// It is empty if the resource makes no claims. Only then may the resource keep content without a
+	// claim.
 	ClaimPrefix string
 	// Counted means that the resource's claims are made with CommitUses or Keep, and have one use for
 	// each root. An exceeded quota never removes such a claim, and a restore repairs it.
@@ -80,8 +81,8 @@ func (p *Pinset) Register(r Resource) error {
 }
 
 // Resources returns all kinds of resources in the order of a hand-over. That is the reverse order
-// of registration, because a resource may build on an earlier one. The pins come last, because they
-// carry the claims of all other resources.
+// of registration, because a resource may build on an earlier one. The accounts' pins come last,
+// because their hand-over also moves the claims of all other resources.
 func (p *Pinset) Resources() []Resource {
 	all := slices.Clone(p.resources)
 	slices.Reverse(all)
@@ -123,7 +124,8 @@ func (unknownResource) Needs(_ context.Context, c pinset.Claim) error {
 		"%s is pinned for %q, which only a later release knows; upgrade this peer", c.Pin.Cid, c.Owner))
 }
 
-// accountPins are the pins that accounts have made directly.
+// accountPins is the Resource for the claims that accounts own themselves, rather than through a
+// bucket or another resource.
 type accountPins struct{ *Pinset }
 
 func (accountPins) Kind() Kind { return Kind{Name: "pins", One: "a pin"} }

@@ -18,8 +18,9 @@ import (
 // earlier batches reduce the members' room for later batches.
 type Restore struct {
 	p *Pinset
-	// members has the capacity that each member first reported, with the bytes that the restore has
-	// assigned to it in Coming. Later reports are ignored, because they omit the blocks in transit.
+	// members has the capacity that each member first reported. The field Coming includes the bytes
+	// that the restore has assigned to the member. Later reports are ignored, because they omit the
+	// blocks in transit.
 	members map[peer.ID]placement.Member
 	holders map[string][]peer.ID // the holders of each family's first restored version, by family
 }

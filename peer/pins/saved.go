@@ -31,10 +31,11 @@ func (p *Pinset) eachEntry(ctx context.Context, f func(pinset.Entry) error) erro
 }
 
 // eachCounted is like eachEntry, but also passes each pin's charges. Unless ctx is from
-// consensus.AtOneMoment, an entry may have changed since its page was read.
+// consensus.AtOneMoment, an entry may be outdated when f gets it, because pins are read in batches.
 func (p *Pinset) eachCounted(ctx context.Context,
 	f func(pinset.Entry, []pinset.Counted) error) error {
-	// Pins checks that ctx has an owner, and waits for all acknowledged changes.
+	// The result is unused: the call checks that ctx has an owner, and waits for all acknowledged
+	// changes.
 	if _, err := p.o.Consensus.Pins(ctx); err != nil {
 		return err
 	}
@@ -82,8 +83,9 @@ type Stays func(ctx context.Context, c pinset.Claim, revision uint64, saved bool
 func nothingStays(context.Context, pinset.Claim, uint64, bool) bool { return false }
 
 // Commit commits pins as stored in a backup, and removes others, in one log entry. It keeps the
-// current claims that stay selects. A pin that has no claims in the backup gets a claim of the
-// operator, and keeps its other current claims. Removing a missing pin is not an error.
+// current claims for which the callback stay returns true. A pin that has no claims in the backup
+// gets a claim of the operator, and keeps its other current claims. Removing a missing pin is not
+// an error.
 //
 // Pins that no member holds get new holders, maybe fewer than they ask for; the mover adds the
 // others when it can. Commit does not wait for blocks.

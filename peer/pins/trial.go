@@ -19,9 +19,11 @@ import (
 // failed trial fills the member's disk.
 const maxTrials = 2
 
-// correctRoom returns c with the members' room corrected by the results of this write's fetches.
-// bytes is the size of the pin. It also makes the request prefer the members that have the blocks.
-// g may be nil.
+// correctRoom returns c with each member's reported room corrected: a lender or a member that
+// passed a trial has room, and a member that failed a trial has none.
+//
+// bytes is the size of the pin. correctRoom also makes the request prefer the members that have the
+// blocks. g may be nil.
 func (g *gatheredPin) correctRoom(c placement.Cluster, request *placement.Write, self peer.ID,
 	bytes uint64) placement.Cluster {
 	if g == nil {

@@ -97,7 +97,7 @@ func (p *Pinset) awaitAll(ctx context.Context, owner string, gathered gatheredPi
 			waits = append(waits, p.awaitHolders(entry.Pin, entry.Of(owner), index, source))
 		}
 		if !entry.Pin.Defined() || !p.o.Reconciler.Wants(entry.Pin) {
-			p.o.Reconciler.Hint(c.Cid) // the reconciler removes the unwanted local pin
+			p.o.Reconciler.Hint(c.Cid) // this peer need not hold the content, so remove its local pin
 		}
 	}
 	return func(ctx context.Context) error {
@@ -108,14 +108,14 @@ func (p *Pinset) awaitAll(ctx context.Context, owner string, gathered gatheredPi
 	}
 }
 
-// useChange is the sum of a commit's uses of one CID.
+// useChange is the net change that one commit makes to the use count of one CID.
 type useChange struct {
 	cid                 api.Cid
 	delta               int // the change of the use count
 	name                string
 	relabeled, uploaded bool
 	previous            api.Cid // the content's earlier version; see records.Use
-	copiesOf            string  // see records.Use.CopiesOf
+	copiesOf            string  // the owner whose number of copies a new claim takes, if any
 }
 
 // sumUses returns one change for each CID. Decrements come first, so that they free quota for the
@@ -162,7 +162,8 @@ func (p *Pinset) claimUses(ctx context.Context, w Write, owner string,
 		if err != nil {
 			return nil, err
 		}
-		// Remove the upload's temporary claim after adding the use, so that the pin keeps its holders.
+		// Remove the short-lived claim that protected the uploaded content. Do so after adding the use,
+		// so that the pin keeps its holders.
 		if change.uploaded {
 			rest := next.Without(temporaryClaimOf(consensus.OwnerOf(ctx).Name, p.o.Now()))
 			next = p.trimHolders(ctx, w, rest)

@@ -17,8 +17,8 @@ import (
 
 // WriteOptions say what a Write does for the blocks of its request.
 type WriteOptions struct {
-	// Protect keeps the blocks from garbage collection until End. Without it the caller protects
-	// them, as kubo's commands do with the node's pin lock.
+	// Protect protects the blocks from garbage collection until Write.End. Otherwise the caller must
+	// protect them, as kubo's commands do with the node's pin lock.
 	Protect bool
 
 	// Borrow sends the blocks to another member if this peer has no room for them. Owner and Pin
@@ -27,16 +27,16 @@ type WriteOptions struct {
 	Owner  string
 	Pin    api.PinOptions
 
-	// Announce lets the future holders fetch a large upload while it runs. These holders are the
-	// field Holders if Placed is set, and are otherwise chosen as for a pin with the default options.
+	// Announce lets the future holders fetch a large upload while it runs. If Placed is set, the field
+	// Holders lists them. Otherwise they are chosen as for a pin with the default options.
 	Announce bool
 	Placed   bool
 	Holders  []peer.ID
 }
 
 // Write is one request that stores or fetches content, and commits claims on it. Every step that
-// depends on the request's state takes the Write as an argument. Copies of a Write share its loan,
-// its announcements and its protection, and may be used from any goroutine.
+// depends on the request's state takes the Write as an argument. Copies of a Write share the state
+// that its WriteOptions set up, and may be used from any goroutine.
 //
 // The zero Write is for a change that stores no blocks. It need not be ended.
 type Write struct {
@@ -47,7 +47,7 @@ type Write struct {
 	loan      *borrow.Loan     // nil without WriteOptions.Borrow
 	upload    *prefetch.Upload // nil without WriteOptions.Announce
 
-	// gathered is the content of the running commit. It is set only in the copy that commitContent
+	// gathered has the pins that are being committed. It is set only in the copy that commitContent
 	// passes to its callback, and only if the write has a loan.
 	gathered gatheredPins
 	// restoring makes the write accept fewer holders than a claim asks for. Package mover adds the
@@ -89,8 +89,9 @@ func writeOf(ctx context.Context) Write {
 	return w
 }
 
-// End ends the announcements, the protection and the loan. Committed content stays, on this peer
-// or on its lender, until enough holders have it. End may be called twice.
+// End stops announcing blocks to future holders, stops protecting the blocks from garbage
+// collection, and ends the loan. Committed content stays, on this peer or on its lender, until
+// enough holders have it. End may be called twice.
 func (w Write) End() {
 	if w.upload != nil {
 		w.upload.End()

@@ -75,7 +75,7 @@ func (o *addOptions) add(ctx context.Context, s *cli.Session, args []string) err
 	}
 	last, err := os.Stat(args[len(args)-1])
 	dir := o.wrap || err == nil && last.IsDir()
-	// Buffer the output: the peer reports each file at once, but may still refuse the pins.
+	// Buffer the output: the peer reports each file immediately, but may refuse to pin it later.
 	var lines bytes.Buffer
 	heldBack := s.PrintingTo(&lines)
 	roots, err := o.upload(ctx, s, args, query, func(added api.AddedOutput, root bool) error {
@@ -85,7 +85,7 @@ func (o *addOptions) add(ctx context.Context, s *cli.Session, args []string) err
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:
 		return stoppedAdd(ctx, s, roots)
 	case err != nil && len(roots) > 1: // the add failed, but some of its roots may be pinned
-		// A failed lookup only omits the warning; the add's own error is returned.
+		// If pinnedAmong fails, skip the warning. The add's own error is returned in any case.
 		if pinned, _ := pinnedAmong(ctx, s, roots); pinned != "" {
 			s.Warn("pinned, but perhaps on too few peers: %s", pinned)
 		}

@@ -62,7 +62,7 @@ func fillOf(p wire.PeerOverview) string {
 
 // describeDrain returns a sentence about a draining member.
 func describeDrain(o wire.Overview, p wire.PeerOverview) string {
-	drain, _ := o.Drain(p.ID) // the leader may not have counted its pins yet
+	drain, _ := o.Drain(p.ID) // zero until the leader has counted the member's pins
 	return cli.Printable(p.Label()) + " is " + human.Drain(drain)
 }
 

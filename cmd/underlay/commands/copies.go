@@ -47,7 +47,7 @@ func copiesCommand(g *cli.Globals) *cobra.Command {
 				return bucketCopies(ctx, s, cli.BucketName(bucket), wanted)
 			case name != "":
 				return nameCopies(ctx, s, name, wanted)
-			// An empty flag value must not change the default of the whole cluster.
+			// Refuse an empty --bucket or --name, which would otherwise change the cluster's default.
 			case flags.Changed("bucket") || flags.Changed("name"):
 				return cli.Usagef("the name after --bucket or --name is empty")
 			case slices.Contains(args, cli.FollowDefault):

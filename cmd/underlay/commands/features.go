@@ -1,5 +1,9 @@
-// Package commands has the core's commands that use a peer's API, and the list of the features that
-// add theirs. Package cli is their toolkit.
+// Package commands has the built-in commands that use a peer's API, and lists the features that add
+// further commands. Package cli has the helpers that all commands share.
+//
+// A feature is a part of the program in a folder below feature/, and the core is the rest. The
+// overview is the summary of the cluster that "underlay status" prints. The roots of an add are
+// the top-level CIDs that it creates.
 //
 // Related commands share a file. Start reading at features.go.
 package commands

@@ -21,7 +21,7 @@ import (
 // counts are out of date.
 const maxRecountedPins = 10_000
 
-// overview is the output of status without arguments.
+// overview is the output of "underlay status" without arguments.
 type overview struct {
 	clusterFields
 	healthFields
@@ -153,7 +153,8 @@ func withOwnCount(ctx context.Context, s *cli.Session, seen wire.Overview) (wire
 	if err != nil {
 		return wire.Overview{}, err
 	}
-	// The first overview had no counts of copies, so fetch it again to get the alert about copies.
+	// The peer had not counted the pins' copies yet, so its overview lacks any alert about them.
+	// Fetch the overview again.
 	if seen.Copies == nil {
 		seen, err = s.API.Overview(ctx)
 		if err != nil {

@@ -150,7 +150,7 @@ func pinUpdateCommand(g *cli.Globals) *cobra.Command {
 		if err := s.ResolveCIDs(ctx, args[:1]); err != nil {
 			return err
 		}
-		// If the old pin cannot be read, the request to pin the update reports the error.
+		// Ignore an error in reading the old pin, because the request for the new pin reports it.
 		if old, err := s.API.Allocation(ctx, args[0]); err == nil {
 			args[0] = old.Cid.String()
 		}

@@ -21,7 +21,7 @@ import (
 	"github.com/underlay/underlay/internal/weburl"
 )
 
-// change is a line of a bulk request.
+// change is one JSON line of a request that pins or unpins many CIDs.
 type change struct {
 	Op  string `json:"op"`
 	Cid string `json:"cid"`
@@ -45,7 +45,7 @@ func changeMany(ctx context.Context, s *cli.Session, op string, query url.Values
 	body, writer := io.Pipe()
 	var found findings
 	read := make(chan error, 1)
-	go func() { // the goroutine ends with the list, or when it writes to the closed request body
+	go func() { // ends at the end of the input, or when a write finds the request body closed
 		defer writer.Close()
 		var err error
 		found, err = writeChanges(writer, list, template)
@@ -107,7 +107,7 @@ func checkDocument(in io.Reader) (io.Reader, error) {
 	return &read, err
 }
 
-// findings has the errors of a list's invalid entries, and the notes from parsing the list.
+// findings has the errors and the notes for the user that result from parsing a list of pins.
 type findings struct {
 	faults []client.BulkResult
 	notes  []string

@@ -90,7 +90,7 @@ func (o balanceOptions) change(arg string) (change wire.ReplicationChange, err e
 	return change, err
 }
 
-// parseRate returns nil for an empty text.
+// parseRate parses a flag's value as bytes per second. It returns nil for an empty text.
 func parseRate(flag, text string) (*uint64, error) {
 	if text == "" {
 		return nil, nil

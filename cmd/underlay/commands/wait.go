@@ -48,7 +48,7 @@ func awaitHolders(ctx context.Context, s *cli.Session, cids []string) error {
 	})
 }
 
-// awaitGone returns when no peer protects the content.
+// awaitGone returns when every peer reports that it no longer pins the CIDs.
 func awaitGone(ctx context.Context, s *cli.Session, cids []string) error {
 	removed := make(map[string]bool)
 	for _, c := range cids {
@@ -68,8 +68,8 @@ func awaitGone(ctx context.Context, s *cli.Session, cids []string) error {
 	})
 }
 
-// await polls the status of the pins until each has reached its goal. measure returns a pin's
-// current and wanted counts, which are equal at the goal.
+// await polls the status of the pins until each has reached its goal. For one pin, the callback
+// measure returns how many peers have reached the goal, and how many must reach it.
 func await(ctx context.Context, s *cli.Session, what string, cids []string,
 	measure func(client.PinStatus) (have, want int, err error)) error {
 	slices.Sort(cids)

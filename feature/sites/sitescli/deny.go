@@ -71,7 +71,7 @@ func denyAddCommand(g *cli.Globals) *cobra.Command {
 		if err := deny(args); err != nil {
 			return err
 		}
-		if content { // the paths are already denied, in case these lookups are slow or fail
+		if content { // the paths were denied first, because finding their CIDs may be slow or fail
 			cids, err := contentOf(ctx, s, denied)
 			return errors.Join(deny(cids), err)
 		}
@@ -84,7 +84,8 @@ func denyAddCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// contentOf returns additional rules for the CIDs of the pages at denied paths.
+// contentOf returns additional rules for the CID at each denied path, and for the CID of its
+// index.html.
 func contentOf(ctx context.Context, s *cli.Session, denied []string) (rules []string,
 	failed error) {
 	for _, rule := range denied {

@@ -17,7 +17,8 @@ const trailWait = 5 * time.Second
 
 // trail is the result of resolving a rule's path in the cluster, without searching the network.
 type trail struct {
-	// forms are equivalent paths: the rule itself, and the remaining path from each resolved CID.
+	// forms are paths to the same content: the rule's own path, and for each CID resolved on the way,
+	// that CID followed by the rest of the path.
 	forms []string
 	// missing is true if the path certainly does not exist, and false if it exists or that is unknown.
 	missing bool
@@ -60,7 +61,8 @@ func splitRule(rule string) (root string, below []string) {
 	return strings.Join(parts[:end], "/"), parts[end:]
 }
 
-// isDeniedBy reports whether a rule covers any form of the path. Hashed rules never match.
+// isDeniedBy reports whether a rule covers any of the equivalent paths in t.forms. A rule that has
+// only the hash of a path never matches.
 func (t trail) isDeniedBy(r wire.DenyRule) bool {
 	rule := withoutCodec(r.Rule)
 	return slices.ContainsFunc(t.forms, func(form string) bool {
@@ -80,7 +82,7 @@ func withoutCodec(path string) string {
 	return strings.Join(append([]string{"/ipfs", c.Hash().HexString()}, below...), "/")
 }
 
-// warnMissing warns about the rules whose paths lead nowhere, and returns the others.
+// warnMissing warns about the rules whose paths do not exist, and returns the other rules.
 func warnMissing(ctx context.Context, s *cli.Session, rules []string) []string {
 	ctx, cancel := context.WithTimeout(ctx, trailWait)
 	defer cancel()

@@ -106,7 +106,7 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 	if !o.replace && !o.preview {
 		change.Over = cmp.Or(existing.Current().Cid, existing.Current().Path, wire.OverNothing)
 	}
-	// Send the SPA setting only if it changes, because setting it may need more rights.
+	// Send the single-page application setting only if it changes, because that may need more rights.
 	if o.flags.Changed("spa") && o.spa != existing.SPA {
 		change.SPA = &o.spa
 	}

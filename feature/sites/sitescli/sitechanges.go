@@ -91,7 +91,7 @@ func outlineOf(ctx context.Context, site *siteFiles, params api.AddParams) (*out
 		known: make(map[cid.Cid]bool)}
 	keep := blockSink{take: func(node ipld.Node) (err error) {
 		c := node.Cid()
-		// Keep each inner node's current bytes, because the adder may still change the node.
+		// Save the bytes of each non-leaf node now, because the adder may change the node later.
 		if o.nodes[c] = nil; c.Type() != cid.Raw {
 			o.nodes[c], err = blocks.NewBlockWithCid(node.RawData(), c)
 		}
@@ -107,8 +107,8 @@ func outlineOf(ctx context.Context, site *siteFiles, params api.AddParams) (*out
 	return o, err
 }
 
-// notePaths records the CID of each path that an adder reports. It runs until either channel is
-// closed and added is empty, because the adder does not always close added.
+// notePaths records the CID of each path that an adder reports. The adder does not always close the
+// channel "added", so notePaths also returns when "ended" is closed and no report is left.
 func (o *outline) notePaths(added <-chan api.AddedOutput, ended <-chan struct{}) {
 	for {
 		select {
@@ -219,7 +219,7 @@ func (o *outline) writeNew(ctx context.Context, w io.Writer, site *siteFiles,
 		return out.Put(ctx, node.Cid().KeyString(), node.RawData())
 	}}
 	_, err = adder.New(write, params, nil).FromFiles(ctx, (&siteFiles{root: changed}).content())
-	if err == nil && leaves.Len() > 0 { // missing leaves mean that a file changed after the first read
+	if err == nil && leaves.Len() > 0 { // a file has changed since its CIDs were computed
 		return errNoBase
 	}
 	return err

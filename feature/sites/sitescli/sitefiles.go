@@ -153,7 +153,7 @@ func (s *siteFiles) report(to *cli.Session) {
 	}
 }
 
-// content returns the files for one pass of an adder.
+// content returns the site's files as input for an adder. The result can be read only once.
 func (s *siteFiles) content() files.Directory {
 	return files.NewSliceDirectory([]files.DirEntry{s.root.open()})
 }

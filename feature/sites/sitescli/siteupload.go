@@ -50,7 +50,7 @@ func (o *publishOptions) upload(ctx context.Context, s *cli.Session, path, name 
 			"uploaded: publishing needs the scopes add and pin, or publish:%s", name)}
 	}
 	if info, err := os.Stat(path); err == nil && !info.IsDir() && !info.Mode().IsRegular() {
-		pipe, err := openPipe(path) // a pipe can be read only once, so skip the comparison
+		pipe, err := openPipe(path) // a pipe can be read only once, so upload all of it
 		if err != nil {
 			return "", err
 		}
@@ -133,8 +133,8 @@ func sendVersion(ctx context.Context, s *cli.Session, content files.Directory, s
 	return roots[len(roots)-1].Cid.String(), nil
 }
 
-// dropUpload removes the temporary pin of an upload. It leaves a pin that outlasts uploadLifetime,
-// because that one comes from the user's earlier pin of the same content.
+// dropUpload removes the temporary pin of an upload. It keeps a pin that lasts longer than
+// uploadLifetime, because the user had then pinned the same content before.
 func dropUpload(ctx context.Context, s *cli.Session, name string, change wire.NameRequest) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dropTimeout)
 	defer cancel()
