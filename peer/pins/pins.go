@@ -35,7 +35,7 @@
 //   - A removal is a set of unpins that can be undone together. Its title record stores the
 //     [Removal], and further records store the removed claims.
 //   - A repair makes counted claims match their resources' records. It divides the claims into
-//     partitions by a hash of their CIDs, and a tally compares one claim's use count with its roots.
+//     partitions by a hash of their CIDs, and a tally compares a claim's use count with its roots.
 //   - Sharded content was added by release 0.1 as several pins: a root, shards, and their list.
 //   - The reconciler makes this peer's local pins follow the pinset; see package reconcile.
 //
