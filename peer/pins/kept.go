@@ -10,7 +10,8 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Kept is content that garbage collection keeps, or a report of unreadable records.
+// Kept describes one root that garbage collection keeps. If Err is set, it reports a failure
+// instead.
 type Kept struct {
 	Cid    api.Cid
 	Direct bool   // only the block of Cid is kept, and no block below it

@@ -204,7 +204,8 @@ func (b *Bucket) republish(ctx context.Context) error {
 // siteRefusal says why a bucket's website could not be updated. The zero value means success.
 type siteRefusal struct {
 	problem string // the message for the bucket's owner
-	retry   error  // errLater or errNoRoom; nil: a retry does not help
+	// retry says why the update must wait: errLater or errNoRoom. It is nil if waiting does not help.
+	retry error
 }
 
 // updateName publishes the current objects as a new version of the bucket's website.
