@@ -14,6 +14,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
@@ -73,8 +74,11 @@ func (p *Peer) listenToMembers(context.Context) error {
 }
 
 // MemberNames returns the names of the members, this peer included. Outside a cluster a peer knows
-// only itself.
+// only itself. It fails on a removed peer, whose list of members is outdated.
 func (p *Peer) MemberNames(ctx context.Context) (map[peer.ID]string, error) {
+	if why := p.whyRemoved(); why != nil {
+		return nil, httperr.With(http.StatusServiceUnavailable, why)
+	}
 	return p.members.MemberNames(ctx)
 }
 

@@ -40,7 +40,9 @@ type phaseFacts struct {
 // nextPhase returns the peer's phase, given its previous one.
 func (f phaseFacts) nextPhase(before peerstate.Phase) peerstate.Phase {
 	switch {
-	case f.removed, !f.complete && !f.leader:
+	case f.removed:
+		return peerstate.Removed
+	case !f.complete && !f.leader:
 		return peerstate.Joining
 	case !f.complete:
 		return peerstate.CatchingUp
@@ -102,7 +104,7 @@ func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) er
 func (p *Peer) setState(f phaseFacts) {
 	before := p.opts.State.Now().Phase
 	now := peerstate.State{Phase: f.nextPhase(before)}
-	if now.Phase == peerstate.Joining || now.Phase == peerstate.Restored {
+	if f.removed || now.Phase == peerstate.Joining || now.Phase == peerstate.Restored {
 		now.Why = p.whyOutside()
 	}
 	if now.Phase == peerstate.Joining && now.Why == nil && f.leaderless {

@@ -21,7 +21,7 @@ func TestPhaseAfter(t *testing.T) {
 		"it has served without a majority": {phaseFacts{complete: true, leader: true},
 			peerstate.NoMajority, peerstate.NoMajority},
 		"it is removed": {phaseFacts{removed: true, complete: true, caughtUp: true, leaderless: true},
-			peerstate.NoMajority, peerstate.Joining},
+			peerstate.NoMajority, peerstate.Removed},
 		"an election begins": {phaseFacts{complete: true, caughtUp: true},
 			peerstate.Ready, peerstate.Electing},
 	} {

@@ -25,7 +25,8 @@ type Phase int
 // The phases.
 const (
 	Starting   Phase = iota // the data directory is not open yet
-	Joining                 // was removed, or has no leader and has never caught up on this disk
+	Joining                 // has never caught up on this disk, and has no leader
+	Removed                 // an operator has removed it from its cluster
 	CatchingUp              // may have missed changes, and expects to get them soon
 	Restored                // runs on a copied disk, and no majority can replace it
 	NoMajority              // has known no leader for longer than an election takes
@@ -74,6 +75,8 @@ func (s *State) Public() error {
 		reason = "starting: this peer is not open yet"
 	case Joining:
 		reason = "starting: this peer has not joined its cluster yet"
+	case Removed:
+		reason = "this peer was removed from its cluster"
 	case CatchingUp:
 		reason = "starting: this peer is catching up with the cluster"
 	case Restored:

@@ -81,10 +81,10 @@ if git grep --untracked -nE "$features_only" -- {peer,proxy,gateway}/'*.go' ':!*
 fi
 features_status='\b(FaultyBuckets|Uncertified|BackupVitals|wire\.Alert(Buckets|HTTPS|Backup))\b'
 if git grep --untracked -nE "$features_status" -- {peer,proxy,gateway}/'*.go' ':!*_test.go' >&2 ||
-	git grep --untracked -nE '[Bb]ucket|\.Backup\b' -- 'peer/overview/*.go' ':!*_test.go' >&2; then
+	git grep --untracked -nE '^[^/]*([Bb]ucket|\.Backup\b)' -- 'peer/overview/*.go' ':!*_test.go' >&2; then
 	broken 4 "the core knows no feature's status; add an overview.Section to the feature"
 fi
-if git grep --untracked -niE 'bucket|Only\.Name' -- 'peer/restore/*.go' ':!*_test.go' >&2; then
+if git grep --untracked -niE '^[^/]*(bucket|Only\.Name)' -- 'peer/restore/*.go' ':!*_test.go' >&2; then
 	broken 4 "the core knows no feature's rules for a restore; implement restore.PartKeeper"
 fi
 

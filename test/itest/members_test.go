@@ -30,20 +30,31 @@ func TestJoinAndRemove(t *testing.T) {
 	t.Logf("voter after %s", time.Since(began))
 
 	c.must(c.Peers[2].Do("DELETE", "/peers/"+fourth.ID))
-	c.StopRemoved(fourth)
+	c.expectRemoved(fourth, cid)
+	c.Stop(fourth)
 	c.Restart(fourth)
-	c.awaitRemoved(fourth) // it cannot join again by itself
-	c.must(fourth.Fetch("/healthz"))
-	Eventually(t, 10*time.Second, func() error {
-		if _, err := fourth.Fetch("/ipfs/" + cid); !isStatus(err, http.StatusServiceUnavailable) {
-			return fmt.Errorf("the removed peer serves content by its outdated rules: %v", err)
-		}
-		return nil
-	})
+	c.expectRemoved(fourth, cid) // it cannot join again by itself
 
 	c.must(c.Peers[0].post("/peers", `{"peer_id":"`+fourth.ID+`"}`))
 	c.AwaitReady(fourth)
 	c.must(fourth.Fetch("/ipfs/" + cid))
+}
+
+// expectRemoved checks that a peer is alive, and gives its removal as the reason for refusing
+// content and reports about the cluster.
+func (c *Cluster) expectRemoved(p *Peer, cid string) {
+	c.t.Helper()
+	c.awaitRemoved(p)
+	c.must(p.Fetch("/healthz"))
+	for _, url := range []string{p.Gateway + "/readyz", p.Gateway + "/ipfs/" + cid, "/overview"} {
+		Eventually(c.t, 10*time.Second, func() error {
+			_, err := p.Do(http.MethodGet, url)
+			if !isStatus(err, http.StatusServiceUnavailable) {
+				return fmt.Errorf("%s on a removed peer: %v, want 503", url, err)
+			}
+			return contains(err.Error(), "was removed from its cluster")
+		})
+	}
 }
 
 // Peers that restart at new addresses find each other, although all settings have the old ones. The
