@@ -114,7 +114,7 @@ func (l *Log) open() (*wal.WAL, error) {
 func (l *Log) files() *segment.Filer {
 	below := l.opts.vfs
 	if below == nil {
-		below = fs.New()
+		below = zeroedFiles{fs.New()}
 	}
 	return segment.NewFiler(l.opts.Dir, countedFiles{below, l.opts.Work})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/internal/database"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // open finds the packs, opens or rebuilds the index, and reconciles the two.
@@ -214,7 +215,7 @@ func (s *Store) recoverPack(p *pack, size int64, clean bool) error {
 		}
 		size = last
 	}
-	if err := syncData(file); err != nil { // so that the next start can skip it
+	if err := disk.SyncData(file); err != nil { // so that the next start can skip it
 		return fmt.Errorf("sync pack %s: %w", path, err)
 	}
 	p.end = max(size, int64(len(header)))

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/underlay/underlay/internal/database"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // Sync returns when every block that was put before is on the disk. Concurrent callers share one
@@ -125,5 +126,5 @@ func (s *Store) syncFile(path string) error {
 		return err
 	}
 	s.opts.Work.CountSync()
-	return errors.Join(syncData(f), f.Close())
+	return errors.Join(disk.SyncData(f), f.Close())
 }

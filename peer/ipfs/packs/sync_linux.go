@@ -6,15 +6,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncData syncs a file's content and length.
-func syncData(f *os.File) error {
-	for {
-		if err := unix.Fdatasync(int(f.Fd())); err != unix.EINTR {
-			return os.NewSyscallError("fdatasync "+f.Name(), err)
-		}
-	}
-}
-
 // startWriting asks the kernel to write a part of a file to the disk, and does not wait for that.
 func startWriting(path string, from, length int64) {
 	if f, err := os.Open(path); err == nil {
