@@ -134,6 +134,9 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 	return c, nil
 }
 
+// maxAppendEntries is the number of entries that one append may carry.
+const maxAppendEntries = 512
+
 // startRaft starts raft with its transport, guard and leader watch.
 func (c *Consensus) startRaft() error {
 	logger := newRaftLogger(c.log)
@@ -154,7 +157,7 @@ func (c *Consensus) startRaft() error {
 	// After CommitTimeout, an idle raft leader sends its commit index to the followers. That matters
 	// only if a notice was lost.
 	conf.CommitTimeout = c.opts.Heartbeat / 4
-	conf.MaxAppendEntries = 512
+	conf.MaxAppendEntries = maxAppendEntries
 	conf.BatchApplyCh = true
 	conf.SnapshotThreshold = c.opts.SnapshotEntries
 	conf.SnapshotInterval = c.opts.SnapshotInterval
@@ -185,13 +188,13 @@ func (c *Consensus) startRaft() error {
 
 // newRaft is raft.NewRaft with its panic converted to an error. Upstream: NewRaft panics when it
 // cannot read an entry of the log.
-func (c *Consensus) newRaft(conf *raft.Config, t raft.Transport) (r *raft.Raft, err error) {
+func (c *Consensus) newRaft(conf *raft.Config, t *guard) (r *raft.Raft, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%v", p)
 		}
 	}()
-	log := observedLog{c.stores.log, c.disk, c.opts.Observe.Log}
+	log := observedLog{c.stores.log, c.disk, c.opts.Observe.Log, t.sendEarly}
 	snapshots := observedSnapshots{c.stores.snapshots, c.opts.Observe.Snapshot,
 		c.counters.snapshotBytes.Store}
 	return raft.NewRaft(conf, c.machine, log, c.stores.terms, snapshots, t)

@@ -76,8 +76,9 @@ func newGuard(t *raft.NetworkTransport, s *stores, o Options) *guard {
 		floor:      termOf(time.Now(), s.terms.current.Load()),
 		termTooLow: make(chan struct{}, 1),
 		rpcs:       make(chan raft.RPC), passing: make(chan struct{}, 1),
-		notices: notices{followers: make(map[raft.ServerID]*follower)},
-		stop:    make(chan struct{}), hangs: func() bool { return false },
+		notices: notices{followers: make(map[raft.ServerID]*follower),
+			early: make(map[raft.ServerID]*sentAppend)},
+		stop: make(chan struct{}), hangs: func() bool { return false },
 		abstains: func() bool { return false },
 	}
 }
@@ -161,18 +162,18 @@ func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	if g.hangs() {
 		return errHangs
 	}
-	seq := g.acks.nextSeq()
-	err := g.NetworkTransport.AppendEntries(id, target, req, resp)
-	g.notices.reached(id, err == nil)
-	if err == nil && resp.Term > req.Term {
+	sent := g.sendOnce(id, target, req)
+	*resp = sent.resp
+	g.notices.reached(id, sent.err == nil)
+	if sent.err == nil && resp.Term > req.Term {
 		g.noteTerm(resp.Term)
 	}
-	if err != nil || !resp.Success {
-		return err
+	if sent.err != nil || !resp.Success {
+		return sent.err
 	}
-	g.acks.ack(id, req.Term, seq)
+	g.acks.ack(id, req.Term, sent.seq)
 	if !isHeartbeat(req) {
-		g.notices.acknowledged(id, target, *req)
+		g.notices.acknowledged(id, target, sent.req)
 	}
 	g.announce()
 	return nil

@@ -22,6 +22,7 @@ type notices struct {
 
 	mu        sync.Mutex
 	followers map[raft.ServerID]*follower
+	early     map[raft.ServerID]*sentAppend // the early appends that raft has yet to make
 }
 
 // follower records the leader's last successful append to one member.

@@ -6,11 +6,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// observedLog measures writes to raft's log.
+// observedLog measures writes to raft's log, and announces each before it begins.
 type observedLog struct {
 	logStore
 	disk    *diskWatch
 	observe func(seconds float64)
+	before  func([]*raft.Log)
 }
 
 var _ raft.MonotonicLogStore = observedLog{}
@@ -26,6 +27,7 @@ func (l observedLog) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Lo
 
 // StoreLogs implements raft.LogStore.
 func (l observedLog) StoreLogs(entries []*raft.Log) error {
+	l.before(entries)
 	began := time.Now()
 	end := l.disk.write()
 	err := l.logStore.StoreLogs(entries)
