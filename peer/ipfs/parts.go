@@ -105,6 +105,11 @@ func (r nodeRepo) Datastore() repo.Datastore {
 	return withoutFilestore{Wrapped{r.all}}
 }
 
+// syncBlocks returns when all stored blocks are on the disk.
+func (r nodeRepo) syncBlocks(ctx context.Context) error {
+	return r.all.Sync(ctx, blockstore.BlockPrefix)
+}
+
 // replaceParts is registered with kubo and changes every node that kubo builds; only Open builds
 // any. The node gets localPinner instead of kubo's pinner, and an exchange that asks members' nodes
 // before the wider network.
@@ -116,9 +121,7 @@ func replaceParts(info core.FXNodeInfo) ([]fx.Option, error) {
 }
 
 func replacePinner(_ pin.Pinner, life fx.Lifecycle, own nodeRepo, dag ipld.DAGService) pin.Pinner {
-	p := newLocalPinner(newPinTable(own.pins), dag, func(ctx context.Context) error {
-		return own.Datastore().Sync(ctx, blockstore.BlockPrefix)
-	})
+	p := newLocalPinner(newPinTable(own.pins), dag, own.syncBlocks)
 	// Stop hooks run in reverse order, so this one runs before the repository closes.
 	life.Append(fx.StartStopHook(func() { own.hideBootstrap.Store(true) }, p.Close))
 	return p
@@ -131,8 +134,9 @@ func replaceBlocks(base node.BaseBlocks, own nodeRepo) node.BaseBlocks {
 }
 
 func replaceExchange(wider boxoexchange.Interface, life fx.Lifecycle, h host.Host,
-	store blockstore.Blockstore) boxoexchange.Interface {
+	store blockstore.Blockstore, own nodeRepo) boxoexchange.Interface {
 	x := exchange.New(h, store, wider)
+	x.SyncBlocks = own.syncBlocks
 	life.Append(fx.StopHook(x.Close))
 	return x
 }

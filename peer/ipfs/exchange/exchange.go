@@ -33,6 +33,9 @@ type Exchange struct {
 	pace   *rate.Limiter // limits new sessions in the wider network
 	blocks blockstore.Blockstore
 	server *server
+
+	// SyncBlocks, unless nil, syncs the store to the disk. Set it before Admit.
+	SyncBlocks func(context.Context) error
 }
 
 var _ exchange.SessionExchange = (*Exchange)(nil)

@@ -74,10 +74,18 @@ func readOffer(in *bufio.Reader, r request) (blocks.Block, error) {
 	return verify(r.cid, a.data)
 }
 
-// storeOffers stores offered blocks as kept blocks, since a pin will soon ask for them. After an
-// error that pin fetches them, and reports the error if it persists.
+// storeOffers stores offered blocks as kept blocks, since a pin will soon ask for them. It also
+// starts to sync them, so that the disk works while the pin is committed. After an error the pin
+// fetches or syncs them again, and reports the error if it persists.
 func (x *Exchange) storeOffers(ctx context.Context, offered []blocks.Block) {
-	if x.blocks.PutMany(ctx, offered) == nil {
-		_ = x.wider.NotifyNewBlocks(ctx, offered...) // fails only when the node closes
+	if x.blocks.PutMany(ctx, offered) != nil {
+		return
 	}
+	if x.SyncBlocks != nil && x.server.syncing.CompareAndSwap(false, true) {
+		x.server.running.Go(func() {
+			defer x.server.syncing.Store(false)
+			_ = x.SyncBlocks(ctx)
+		})
+	}
+	_ = x.wider.NotifyNewBlocks(ctx, offered...) // fails only when the node closes
 }

@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"io"
 	"testing"
@@ -75,5 +76,32 @@ func TestRefusedOffersLeaveRequestsAlone(t *testing.T) {
 		if _, err := nodes[0].MembersOnly().GetBlock(t.Context(), b.Cid()); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// An offered block is synced before any pin asks for that.
+func TestOffersAreSyncedAtOnce(t *testing.T) {
+	from, at := newNode(t), newNode(t)
+	offered := makeBlocks(1, 100)[0]
+	synced := make(chan bool, 1)
+	at.SyncBlocks = func(ctx context.Context) error {
+		has, err := at.store.Has(ctx, offered.Cid())
+		select {
+		case synced <- has:
+		default:
+		}
+		return err
+	}
+	connect(t, from.host, at.host)
+	from.Admit(at.host.ID(), "")
+	at.Admit(from.host.ID(), "")
+	offerUntilStored(t, from, at, offered)
+	select {
+	case has := <-synced:
+		if !has {
+			t.Error("the sync began before the block was stored")
+		}
+	case <-time.After(time.Minute):
+		t.Error("the offered block was not synced")
 	}
 }

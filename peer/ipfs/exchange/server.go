@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ipfs/boxo/blockstore"
@@ -39,6 +40,7 @@ type server struct {
 	ending  context.Context                      // cancelled by close
 	end     context.CancelFunc
 	running syncs.Gate
+	syncing atomic.Bool // offered blocks are being synced
 
 	mu   sync.Mutex
 	open map[peer.ID][]network.Stream
