@@ -37,13 +37,14 @@ func (h *Holdings) Confirmed(ctx context.Context, pin api.Pin, index uint64) boo
 		return false
 	}
 	question := reconcile.AwaitRequest{Cid: pin.Cid, Index: index, Timeout: confirmRound}
-	held, _ := countCopies(ctx, others, 0, need, func(ctx context.Context, id peer.ID) error {
+	holds := func(ctx context.Context, id peer.ID) error {
 		reply, err := h.Await(ctx, id, question)
 		if err == nil && !reply.Held {
 			return errNoCopy
 		}
 		return err
-	})
+	}
+	held, _ := h.quickest.countCopies(ctx, others, 0, need, holds)
 	return held >= need
 }
 

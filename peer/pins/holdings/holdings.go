@@ -75,7 +75,8 @@ type Holdings struct {
 	await    *kept.Method[reconcile.AwaitRequest, reconcile.AwaitReply]
 	survey   *kept.Feed[surveyRequest]
 	changes  *kept.Feed[string] // the feed of status changes; a request carries only its origin
-	stopOld  func()             // stops serving the protocols of release 0.4
+	quickest ranking
+	stopOld  func() // stops serving the protocols of release 0.4
 }
 
 // Open starts to serve the other members. Close must be called, before the host closes.

@@ -125,36 +125,11 @@ func (h *Holdings) waitForHolders(ctx context.Context, r Receipt, need int,
 	holds := func(ctx context.Context, id peer.ID) error {
 		return h.wait(ctx, id, r, func() bool { return failing.find(ctx, r, id) })
 	}
-	held, failure := countCopies(ctx, holders, held, need, holds)
+	held, failure := h.quickest.countCopies(ctx, holders, held, need, holds)
 	if held < need {
 		return fmt.Errorf("%w: %d of %d for %s: %w", ErrTooFewHolders, held, need, r.Pin.Cid, failure)
 	}
 	return nil
-}
-
-// countCopies asks members concurrently until the needed number of them have a pin. held is the
-// number of copies already known. The callback holds returns nil if a member has the pin, or
-// errChanged to end the count. countCopies returns the number of copies, and the last failure.
-func countCopies(ctx context.Context, ids []peer.ID, held, need int,
-	holds func(context.Context, peer.ID) error) (_ int, failure error) {
-	var waiting sync.WaitGroup
-	defer waiting.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	outcomes := make(chan error, len(ids))
-	for _, id := range ids {
-		waiting.Go(func() {
-			outcomes <- request.Run(ctx, func() error { return holds(ctx, id) })
-		})
-	}
-	for left := len(ids); left > 0 && held < need && !errors.Is(failure, errChanged); left-- {
-		if err := <-outcomes; err != nil {
-			failure = err
-		} else {
-			held++
-		}
-	}
-	return held, failure
 }
 
 // wait waits until one member holds the pin, as long as the member makes progress. If the member is
