@@ -195,11 +195,12 @@ bench-grow: ## what requests and idle peers cost with 3, 6 and 12 peers (BENCH_R
 bench-drain: ## compare a drain with a plain copy between two peers (BENCH_ROUNDS=3)
 bench-size: ## compare a peer with millions of blocks with a plain kubo (BENCH_BLOCKS=200000,2000000; docs/benchmarks.md has more)
 bench-join: ## what it costs a peer to join a cluster with many pins (BENCH_PINS=100000)
-bench-grow bench-drain bench-size bench-join \
+bench-previous: ## compare small writes and idle peers with the previous release (BENCH_ROUNDS=5)
+bench-grow bench-drain bench-size bench-join bench-previous \
 bench-pins bench-rpc bench-names bench-files bench-gateway bench-observe: bench-%: build
 	go test -run '^$$' -bench '(?i)$*' -benchtime 1x -timeout 6h ./bench
 
-bench-s3: build ## compare S3 with three MinIO servers, and private buckets with those on IPFS (BENCH_ROUNDS=3)
+bench-s3: build ## compare S3 with three MinIO servers and the previous release, and private buckets with those on IPFS (BENCH_ROUNDS=5)
 	BUILT_PROGRAMS=underlay go test -exec 'unshare --net --map-root-user' -run '^$$' -bench S3 -benchtime 1x -timeout 1h ./test/s3test
 
 bench-backup: build ## compare backups with restic's, and measure them with a million objects (BENCH_ROUNDS=3 BENCH_OBJECTS=1000000)

@@ -27,7 +27,13 @@ type ours struct {
 // peer's node holds them.
 func startOurs(b *testing.B, existing []string) *side {
 	b.Helper()
-	o := &ours{b: b, cluster: itest.Start(b)}
+	return sideOf(b, itest.Start(b), existing)
+}
+
+// sideOf is startOurs for a cluster that runs already.
+func sideOf(b *testing.B, cluster *itest.Cluster, existing []string) *side {
+	b.Helper()
+	o := &ours{b: b, cluster: cluster}
 	o.side = &side{name: "underlay", control: o, startup: o.cluster.Startup, client: newClient()}
 	for _, p := range o.cluster.Peers {
 		o.side.hosts = append(o.side.hosts, &host{rest: p.REST, rpc: p.API, api: p.API,

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -81,8 +82,9 @@ func measureAdds(b *testing.B, s *side, t *table, clients, onStock, onOurs int) 
 	}
 	added := make(chan string, len(names))
 	began := s.mark(b)
-	r := load(b, s, clients, names, func(_ int, name string) error {
-		cid, err := s.add(s.balancer, bytes.NewReader(files[name]), "cid-version=1")
+	r := load(b, s, clients, names, func(host int, name string) error {
+		url := cmp.Or(s.balancer, s.hosts[host].api)
+		cid, err := s.add(url, bytes.NewReader(files[name]), "cid-version=1")
 		added <- cid
 		return err
 	})

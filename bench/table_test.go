@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 // table collects the figures of both sides. Rows are in the order of their first figures.
 type table struct {
+	other string // the name of the side that underlay is compared with
 	order []string
 	rows  map[string]*row
 }
@@ -15,7 +17,7 @@ type table struct {
 // row has a figure of each side for each round.
 type row struct {
 	what        string
-	stock, ours []float64
+	other, ours []float64
 	format      string
 	smaller     bool // a smaller figure is better
 }
@@ -29,11 +31,11 @@ func (t *table) add(s *side, what, format string, smaller bool, value float64) {
 		r = &row{what: what, format: format, smaller: smaller}
 		t.rows[what], t.order = r, append(t.order, what)
 	}
-	if s.name == "stock" {
-		r.stock = append(r.stock, value)
-	} else {
+	if s.name == "underlay" {
 		r.ours = append(r.ours, value)
+		return
 	}
+	t.other, r.other = s.name, append(r.other, value)
 }
 
 // addLoad adds the figures of a load that began at one mark, and was complete on all hosts at the
@@ -52,7 +54,8 @@ func (t *table) addLoad(s *side, what string, r loadResult, began, done mark) {
 // rounds' ratios, and "spread" their least and greatest.
 func (t *table) markdown() string {
 	var out strings.Builder
-	out.WriteString("| work | stock | underlay | times better | spread |\n|---|---|---|---|---|\n")
+	fmt.Fprintf(&out, "| work | %s | underlay | times better | spread |\n|---|---|---|---|---|\n",
+		cmp.Or(t.other, "stock"))
 	for _, what := range t.order {
 		out.WriteString(t.rows[what].markdown())
 	}
@@ -60,11 +63,11 @@ func (t *table) markdown() string {
 }
 
 func (r *row) markdown() string {
-	ratios := make([]float64, min(len(r.stock), len(r.ours)))
+	ratios := make([]float64, min(len(r.other), len(r.ours)))
 	for i := range ratios {
-		ratios[i] = r.ours[i] / r.stock[i]
+		ratios[i] = r.ours[i] / r.other[i]
 		if r.smaller {
-			ratios[i] = r.stock[i] / r.ours[i]
+			ratios[i] = r.other[i] / r.ours[i]
 		}
 	}
 	figure := func(values []float64) string {
@@ -75,12 +78,12 @@ func (r *row) markdown() string {
 	}
 	times, spread := "", ""
 	if len(ratios) > 0 {
-		times = fmt.Sprintf("%.1f", median(ratios))
+		times = fmt.Sprintf("%.2f", median(ratios))
 	}
 	if len(ratios) > 1 {
-		spread = fmt.Sprintf("%.1f..%.1f", slices.Min(ratios), slices.Max(ratios))
+		spread = fmt.Sprintf("%.2f..%.2f", slices.Min(ratios), slices.Max(ratios))
 	}
-	return fmt.Sprintf("| %s | %s | %s | %s | %s |\n", r.what, figure(r.stock), figure(r.ours),
+	return fmt.Sprintf("| %s | %s | %s | %s | %s |\n", r.what, figure(r.other), figure(r.ours),
 		times, spread)
 }
 

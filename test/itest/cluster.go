@@ -63,12 +63,18 @@ func Start(t testing.TB, args ...string) *Cluster {
 // the first start of the peers only.
 func startWithEnv(t testing.TB, env []string, args ...string) *Cluster {
 	t.Helper()
+	return startProgram(t, Underlay(t), env, args...)
+}
+
+// startProgram is startWithEnv with the given program.
+func startProgram(t testing.TB, program string, env []string, args ...string) *Cluster {
+	t.Helper()
 	c := &Cluster{t: t, Dir: t.TempDir(), acked: make(map[string]bool), ended: make(chan struct{})}
 	if i := slices.Index(args, "--dir"); i >= 0 {
 		c.Dir = args[i+1]
 	}
 	args = append([]string{"dev", "--dir", c.Dir, "--base-port", strconv.Itoa(FreePorts(t))}, args...)
-	c.dev = exec.Command(Underlay(t), args...)
+	c.dev = exec.Command(program, args...)
 	log, err := os.Create(filepath.Join(c.Dir, "dev.log"))
 	if err != nil {
 		t.Fatal(err)

@@ -2,6 +2,9 @@
 // release or open its data name it by its number.
 package releases
 
+// Previous is the number of the latest past release.
+const Previous = "0.4"
+
 // Commit returns the commit of a past release, such as "0.3", and false for any other text.
 func Commit(number string) (string, bool) {
 	commit, ok := commits()[number]

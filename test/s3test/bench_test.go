@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/releases"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -23,21 +24,23 @@ type benchBucket struct {
 	sent          map[string]int // the requests so far, by the name of the load
 }
 
-// BenchmarkS3 compares three peers with three MinIO servers, and private buckets with buckets on
-// IPFS. The buckets take turns for BENCH_ROUNDS rounds. Run it with -benchtime 1x, in an empty
-// network namespace.
+// BenchmarkS3 compares three peers of this and of the previous release with three MinIO servers,
+// and private buckets with buckets on IPFS. The buckets take turns for BENCH_ROUNDS rounds. Run it
+// with -benchtime 1x, in an empty network namespace.
 func BenchmarkS3(b *testing.B) {
-	rounds := max(1, testkit.EnvInt(b, "BENCH_ROUNDS", 3))
+	rounds := max(1, testkit.EnvInt(b, "BENCH_ROUNDS", 5))
 	prepareNamespace(b)
 	minio := &benchBucket{server: startMinIO(b), title: "MinIO", bucket: "bench",
 		sent: make(map[string]int)}
 	itest.Eventually(b, time.Minute, func() error {
 		return minio.do(0, benchRequest{method: http.MethodPut, path: "/bench"}, nil)
 	})
-	c := startBenchCluster(b)
+	c := newBenchCluster(b, itest.Start(b))
+	previous := newBenchCluster(b, itest.StartRelease(b, releases.Previous)).bucket(b,
+		"release "+releases.Previous, minio)
 	onIPFS, two := c.bucket(b, "on IPFS", minio), c.bucket(b, "two copies", minio)
 	c.underlay(b, "copies", "2", "--bucket", two.bucket)
-	all := []*benchBucket{minio, onIPFS, c.privateBucket(b, onIPFS)}
+	all := []*benchBucket{minio, previous, onIPFS, c.privateBucket(b, onIPFS)}
 	table := "| work | bucket | rate | CPU ms | against | ratio | spread |\n" +
 		"|---|---|---|---|---|---|---|\n"
 	for _, l := range benchLoads() {
@@ -99,8 +102,8 @@ type benchCluster struct {
 	server *server
 }
 
-func startBenchCluster(b *testing.B) benchCluster {
-	c := benchCluster{cluster: start(b, "")}
+func newBenchCluster(b *testing.B, peers *itest.Cluster) benchCluster {
+	c := benchCluster{cluster: behindBalancer(b, peers)}
 	c.user = c.newUser(b)
 	c.server = newServer(b, c.user.key.ID, c.user.key.Secret)
 	for _, p := range c.Peers {
@@ -130,7 +133,7 @@ func (c benchCluster) privateBucket(b *testing.B, against *benchBucket) *benchBu
 // BenchmarkS3Memory prints the peak of a peer's anonymous memory while it stores and then serves an
 // object, for two sizes and both kinds of bucket.
 func BenchmarkS3Memory(b *testing.B) {
-	c, noise := startBenchCluster(b), testkit.RandomBytes(noiseBytes)
+	c, noise := newBenchCluster(b, itest.Start(b)), testkit.RandomBytes(noiseBytes)
 	buckets := []*benchBucket{c.bucket(b, "on IPFS", nil), c.privateBucket(b, nil)}
 	table := "| object | bucket | peak of PUT, MiB | peak of GET, MiB |\n|---|---|---|---|\n"
 	for _, mib := range []int64{largeBytes >> 20, 10 * largeBytes >> 20} {

@@ -42,7 +42,13 @@ func start(t testing.TB, settings string, args ...string) *cluster {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "settings.yaml")
 	check(t, os.WriteFile(file, []byte(settings), 0o600))
-	c := &cluster{Cluster: itest.Start(t, append(args, "--config", file)...)}
+	return behindBalancer(t, itest.Start(t, append(args, "--config", file)...))
+}
+
+// behindBalancer puts a balancer in front of running peers.
+func behindBalancer(t testing.TB, peers *itest.Cluster) *cluster {
+	t.Helper()
+	c := &cluster{Cluster: peers}
 	c.api, c.url = must(client.New(client.Options{URL: c.Peers[0].API}))(t), c.balance(t, false)
 	t.Cleanup(c.api.Close)
 	return c

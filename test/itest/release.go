@@ -1,0 +1,48 @@
+package itest
+
+import (
+	"fmt"
+	"os/exec"
+	"testing"
+
+	"github.com/underlay/underlay/test/releases"
+	"github.com/underlay/underlay/test/testkit"
+)
+
+// StartRelease is Start with the program of a past release, such as "0.3".
+func StartRelease(t testing.TB, release string, args ...string) *Cluster {
+	t.Helper()
+	return startProgram(t, releaseProgram(t, release), nil, args...)
+}
+
+// commitOf returns the commit of a past release, such as "0.3".
+func commitOf(t testing.TB, release string) string {
+	t.Helper()
+	commit, ok := releases.Commit(release)
+	if !ok {
+		t.Fatalf("test/releases has no release %q", release)
+	}
+	return commit
+}
+
+// releaseProgram returns the program of a past release. It builds it once from the Git history, and
+// keeps it in the user's cache directory. It skips the test if the history lacks the release.
+func releaseProgram(t testing.TB, release string) string {
+	t.Helper()
+	commit := commitOf(t, release)
+	path, err := testkit.Kept("underlay-"+commit, func(out string) error {
+		if exec.Command("git", "-C", root(), "cat-file", "-e", commit+"^{commit}").Run() != nil {
+			t.Skipf("the Git history lacks release %s (%s); run git fetch --unshallow", release, commit)
+		}
+		dir := t.TempDir()
+		if msg, err := exec.Command("sh", "-c", `git -C "$0" archive "$1" | tar -x -C "$2"`, root(),
+			commit, dir).CombinedOutput(); err != nil {
+			return fmt.Errorf("check out %s: %w: %s", commit, err, msg)
+		}
+		return compile(dir, underlayPkg, out)
+	})
+	if err != nil {
+		t.Fatalf("build release %s: %v", release, err)
+	}
+	return path
+}
