@@ -134,8 +134,13 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 	return c, nil
 }
 
-// maxAppendEntries is the number of entries that one append may carry.
-const maxAppendEntries = 512
+const (
+	// maxAppendEntries is the number of entries that one append may carry.
+	maxAppendEntries = 512
+	// cachedEntries is how many of the latest entries stay in memory, so that raft need not read them
+	// back to send and apply them. It is small, because an entry may have megabytes.
+	cachedEntries = 16
+)
 
 // startRaft starts raft with its transport, guard and leader watch.
 func (c *Consensus) startRaft() error {
@@ -194,7 +199,11 @@ func (c *Consensus) newRaft(conf *raft.Config, t *guard) (r *raft.Raft, err erro
 			err = fmt.Errorf("%v", p)
 		}
 	}()
-	log := observedLog{c.stores.log, c.disk, c.opts.Observe.Log, t.sendEarly}
+	log, err := raft.NewLogCache(cachedEntries,
+		observedLog{c.stores.log, c.disk, c.opts.Observe.Log, t.sendEarly})
+	if err != nil {
+		return nil, err
+	}
 	snapshots := observedSnapshots{c.stores.snapshots, c.opts.Observe.Snapshot,
 		c.counters.snapshotBytes.Store}
 	return raft.NewRaft(conf, c.machine, log, c.stores.terms, snapshots, t)
