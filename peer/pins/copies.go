@@ -15,7 +15,7 @@ import (
 // second result says whether that number is the default or was requested.
 func (p *Pinset) copiesFor(ctx context.Context, w Write, owner string,
 	o api.PinOptions) (replication.Copies, pinset.Copies, error) {
-	rules, err := p.o.Policy.For(consensus.WithStale(ctx), owner)
+	rules, err := p.o.Policy.For(ctx, owner)
 	if err != nil {
 		return replication.Copies{}, 0, err
 	}
@@ -47,7 +47,7 @@ func (p *Pinset) requestedPin(ctx context.Context, c pinset.Claim) (api.Pin, err
 	if !c.Pin.Defined() {
 		return api.Pin{}, nil
 	}
-	rules, err := p.o.Policy.For(consensus.WithStale(ctx), c.Owner)
+	rules, err := p.o.Policy.For(ctx, c.Owner)
 	if err != nil {
 		return api.Pin{}, err
 	}

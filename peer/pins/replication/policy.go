@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
@@ -107,6 +108,7 @@ type Policy struct {
 	owners      records.Table[Copies] // by the owner of claims
 	pace        records.Table[Pace]
 	lastSetting records.Table[Setting] // the last one that all members had
+	cached      atomic.Pointer[cachedRules]
 }
 
 // New returns the policy of a peer with these copies in its settings.
@@ -119,9 +121,10 @@ func New(state records.State, setting Copies) *Policy {
 	}
 }
 
-// For returns the rules for the claims of one owner.
+// For returns the rules for the claims of one owner, from this peer's state, which may lag.
 func (p *Policy) For(ctx context.Context, owner string) (Rules, error) {
-	rules, err := p.withoutOwners(ctx)
+	ctx = consensus.WithStale(consensus.WithoutMoment(ctx))
+	rules, err := p.cachedDefault(ctx)
 	if err != nil || !consensus.IsResource(owner) {
 		return rules, err
 	}
@@ -150,6 +153,29 @@ func (p *Policy) All(ctx context.Context) (Rules, error) {
 		rules.Owners[r.ID] = r.Value
 	}
 	return rules, nil
+}
+
+// cachedDefault is withoutOwners for every write. It reads the record only after the policy has
+// changed.
+func (p *Policy) cachedDefault(ctx context.Context) (Rules, error) {
+	at, err := records.LastChange(p.state, space.Policy, 0)
+	if err != nil {
+		return Rules{}, fmt.Errorf("read the default number of copies: %w", err)
+	}
+	if last := p.cached.Load(); last != nil && last.at == at {
+		return last.rules, nil
+	}
+	rules, err := p.withoutOwners(ctx)
+	if err == nil {
+		p.cached.Store(&cachedRules{at, rules})
+	}
+	return rules, err
+}
+
+// cachedRules are rules without owners, read after the change of the policy at a log index.
+type cachedRules struct {
+	at    uint64
+	rules Rules
 }
 
 func (p *Policy) withoutOwners(ctx context.Context) (Rules, error) {

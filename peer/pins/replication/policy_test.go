@@ -7,6 +7,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit/lone"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -110,5 +111,35 @@ func TestImpossibleCopiesChangeNothing(t *testing.T) {
 	}
 	if pace, err := p.Pace(ctx); err != nil || pace != DefaultPace() {
 		t.Errorf("got the pace %+v, %v; want the default", pace, err)
+	}
+}
+
+// countedState counts the reads of single values.
+type countedState struct {
+	records.State
+	reads int
+}
+
+func (s *countedState) Value(ctx context.Context, key string) (pinset.Value, error) {
+	s.reads++
+	return s.State.Value(ctx, key)
+}
+
+// Writes read the default once after each change, and never use an outdated one.
+func TestDefaultIsReadOncePerChange(t *testing.T) {
+	ctx, changer := openPolicy(t)
+	state := &countedState{State: changer.state}
+	p := New(state, exactly(-1))
+	for changes, copies := range []int{2, 3, -1} {
+		check(t, changer.Change(ctx, exactly(copies), func(*Pace) {}))
+		check(t, state.Barrier(ctx))
+		for range 3 {
+			rules, err := p.For(ctx, "")
+			check(t, err)
+			if rules.Default != exactly(copies) || state.reads != changes+1 {
+				t.Errorf("got %v after %d reads, want %d after %d", rules.Default, state.reads, copies,
+					changes+1)
+			}
+		}
 	}
 }
