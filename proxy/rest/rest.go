@@ -81,16 +81,24 @@ func New(o Options) http.Handler {
 		if route.Handle != nil {
 			method, path, _ := strings.Cut(route.Pattern, " ")
 			handle := a.selectPeer(path, route.Handle)
-			router.Methods(method).Path(path).Handler(withPathValues(a.answer(handle)))
+			router.MatcherFunc(beginsLike(method, path)).Path(path).
+				Handler(withPathValues(a.answer(handle)))
 		}
 	}
-	unrouted := a.answer(unrouted(router))
-	router.NotFoundHandler = unrouted
-	router.MethodNotAllowedHandler = unrouted
+	router.NotFoundHandler = a.answer(unrouted(router))
 	return access.WithCORS(o.HTTPHeaders, cors.Options{
 		ExposedHeaders: []string{"Content-Type", "X-Stream-Output", "X-Chunked-Output",
 			"X-Content-Length"},
 	}, a.check(proxy.WithConsistency(withoutSlash(router))))
+}
+
+// beginsLike matches requests with a route's method, and with its path up to the first parameter.
+// It spares most routes their regular expression, which the router tries for one after the other.
+func beginsLike(method, path string) mux.MatcherFunc {
+	fixed, _, _ := strings.Cut(path, "{")
+	return func(r *http.Request, _ *mux.RouteMatch) bool {
+		return r.Method == method && strings.HasPrefix(r.URL.Path, fixed)
+	}
 }
 
 // handlers implements the routes.
@@ -181,8 +189,7 @@ func (a *handlers) routes() []access.Route {
 	}
 }
 
-// unrouted handles requests without a route: 405 if the path has other methods, otherwise 404. The
-// router itself recognises a wrong method only on some paths.
+// unrouted handles requests without a route: 405 if the path has other methods, otherwise 404.
 func unrouted(router *mux.Router) fault.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		var allowed []string
