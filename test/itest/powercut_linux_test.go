@@ -166,16 +166,23 @@ func TestPowerCuts(t *testing.T) {
 	seed := testkit.Seed(t)
 	for n := range uint64(clusters) {
 		t.Run(fmt.Sprint("cluster ", n+1), func(t *testing.T) {
-			dir := t.TempDir()
-			disks := make(map[string]*disk)
-			for _, name := range []string{"peer1", "peer2", "peer3"} {
-				disks[name] = newDisk(t, filepath.Join(dir, name+".image"),
-					filepath.Join(dir, name, "data"), diskSize)
-			}
+			c, disks := startOnDisks(t)
 			row := faultRow{start: pinsAndFiles, faults: []fault{powerCut(disks)}, rounds: cuts, epochs: 1}
-			row.play(t, Start(t, "--dir", dir), seed+n)
+			row.play(t, c, seed+n)
 		})
 	}
+}
+
+// startOnDisks starts three peers, each with its data on a disk that has the peer's name.
+func startOnDisks(t *testing.T) (*Cluster, map[string]*disk) {
+	t.Helper()
+	dir := t.TempDir()
+	disks := make(map[string]*disk)
+	for _, name := range []string{"peer1", "peer2", "peer3"} {
+		disks[name] = newDisk(t, filepath.Join(dir, name+".image"), filepath.Join(dir, name, "data"),
+			diskSize)
+	}
+	return Start(t, "--dir", dir), disks
 }
 
 // powerCut strikes one peer and all peers in turn, after a random number of writes.
