@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -122,16 +123,12 @@ func freeBytes(dir string) (int64, error) {
 // watchDisk checks the disk periodically until the consensus closes. A leader whose disk is full
 // hands over the leadership.
 func (c *Consensus) watchDisk() {
-	tick := time.NewTicker(diskInterval)
-	defer tick.Stop()
 	for {
 		c.disk.check()
 		if leader, _ := c.leaders.refresh(); leader == c.id && !c.disk.hasRoom() {
 			c.handOverForSpace()
 		}
-		select {
-		case <-tick.C:
-		case <-c.closing:
+		if !syncs.Tick(c.ctx, diskInterval) {
 			return
 		}
 	}

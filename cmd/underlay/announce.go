@@ -53,7 +53,7 @@ func (d *daemon) reannounce() {
 // keepAnnounced updates the run file until ctx ends, because a new member learns the cluster's
 // first secret only after it has joined.
 func (d *daemon) keepAnnounced(ctx context.Context) error {
-	for syncs.Sleep(ctx, time.Second) {
+	for syncs.Tick(ctx, time.Second) {
 		d.reannounce()
 	}
 	return nil

@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -31,7 +33,7 @@ const (
 func paceGC(ctx context.Context, limit int64) {
 	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/stack:bytes"},
 		{Name: "/gc/heap/live:bytes"}}
-	tick := time.NewTicker(time.Second)
+	tick := time.NewTimer(syncs.UntilTick(time.Second))
 	defer tick.Stop()
 	defer debug.SetGCPercent(defaultPercent)
 	var before uint64
@@ -50,6 +52,7 @@ func paceGC(ctx context.Context, limit int64) {
 		select {
 		case <-tick.C:
 			ticked = true
+			tick.Reset(syncs.UntilTick(time.Second))
 		case <-collected: // at once, because a high GOGC on a grown heap would overshoot
 			collected, ticked = afterCollection(), false
 		case <-ctx.Done():

@@ -76,7 +76,7 @@ func (r *Registry) track(ctx context.Context, q *inFlight) (_ context.Context, e
 
 // expire cancels endless requests with an expired credential, until ctx ends.
 func (r *Registry) expire(ctx context.Context) error {
-	for syncs.Sleep(ctx, cutEvery) {
+	for syncs.Tick(ctx, cutEvery) {
 		r.running.cut(r.cached(), r.peers.Now())
 	}
 	return nil

@@ -44,7 +44,7 @@ func (b *Backups) schedule(ctx context.Context) error {
 	s := &scheduler{Backups: b}
 	failures := logging.Throttle{Logger: b.o.Logger, Fails: "cannot start or resume a backup job",
 		Works: "backup jobs start again"}
-	for syncs.Sleep(ctx, tick) {
+	for syncs.Tick(ctx, tick) {
 		if b.peer.Ready() != nil {
 			// Restart the timer for stalled jobs, because no job can save progress without a leader.
 			s.changed = time.Now()

@@ -158,7 +158,7 @@ func (p *Policy) follow(ctx context.Context, isNew bool) (stop func()) {
 	for _, d := range p.dirs {
 		running.Go(func() {
 			poll(func() []*list { return d.result.Load().lists },
-				func() (bool, time.Duration) { return d.scan(false), scanEvery })
+				func() (bool, time.Duration) { return d.scan(false), syncs.UntilTick(scanEvery) })
 		})
 	}
 	for _, s := range p.fetched {

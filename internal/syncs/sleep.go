@@ -16,3 +16,20 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 		return false
 	}
 }
+
+// Tick is Sleep for loops that also run while a peer is idle. It sleeps for [UntilTick].
+func Tick(ctx context.Context, d time.Duration) bool { return Sleep(ctx, UntilTick(d)) }
+
+// UntilTick adjusts a pause by at most half a second, so that it ends on a whole second. All
+// periodic loops then share one wake-up of the process, which costs more than most of their checks.
+// A pause below one second stays as it is.
+func UntilTick(d time.Duration) time.Duration {
+	if d < time.Second {
+		return d
+	}
+	return time.Until(NearestTick(time.Now().Add(d)))
+}
+
+// NearestTick rounds t to a whole second. Unlike [time.Time.Round], it keeps the reading of the
+// monotonic clock.
+func NearestTick(t time.Time) time.Time { return t.Add(t.Round(time.Second).Sub(t.Round(0))) }

@@ -20,3 +20,20 @@ func TestSleepEndsWithItsContext(t *testing.T) {
 		}
 	})
 }
+
+func TestUntilTick(t *testing.T) {
+	const ms = time.Millisecond
+	for name, c := range map[string]struct{ pastTick, pause, want time.Duration }{
+		"on a tick":              {0, 5000 * ms, 5000 * ms},
+		"after short work":       {3 * ms, 1000 * ms, 997 * ms},
+		"just before a tick":     {999 * ms, 1000 * ms, 1001 * ms},
+		"a pause below a second": {300 * ms, 900 * ms, 900 * ms},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(c.pastTick) // virtual time begins on a whole second
+			if got := UntilTick(c.pause); got != c.want {
+				t.Errorf("%s: %v, want %v", name, got, c.want)
+			}
+		})
+	}
+}

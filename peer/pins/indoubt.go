@@ -48,7 +48,7 @@ func (p *Pinset) recheckLocalPin(pin api.Pin, err error) {
 // resolveInDoubt resolves in-doubt pins until ctx ends. After inDoubtTimeout, the current pinset
 // shows whether a pin was committed.
 func (p *Pinset) resolveInDoubt(ctx context.Context) error {
-	for syncs.Sleep(ctx, resolveInterval) {
+	for syncs.Tick(ctx, resolveInterval) {
 		p.resolveOlder(ctx, time.Now().Add(-inDoubtTimeout))
 	}
 	return nil

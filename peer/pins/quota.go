@@ -36,7 +36,7 @@ func (p *Pinset) settleSizes(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			p.o.Logger.Debug("could not measure some pins; retrying", "error", err)
 		}
-		if !syncs.Sleep(ctx, max(minSizePause, sizePauseFactor*time.Since(began))) {
+		if !syncs.Tick(ctx, max(minSizePause, sizePauseFactor*time.Since(began))) {
 			return nil
 		}
 	}

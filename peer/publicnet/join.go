@@ -78,7 +78,7 @@ func addressesOf(node *core.IpfsNode, ids []peer.ID) (found []peer.AddrInfo) {
 func (s *Service) stayJoined(ctx context.Context) {
 	var dialed, asked, saved time.Time
 	savedNodes := 0
-	for wait := time.Second; syncs.Sleep(ctx, wait); wait = lookEvery {
+	for wait := time.Second; syncs.Tick(ctx, wait); wait = lookEvery {
 		var err error
 		known, connected := outsiders(s.o.Node)
 		if connected == 0 || connected < minNodes && time.Since(dialed) > fewEvery {

@@ -129,7 +129,7 @@ func (s *Service) myTrees(ctx context.Context, trees map[string]cid.Cid, isNew b
 func (s *Service) watch(ctx context.Context, absent chan<- struct{}) {
 	var trees map[string]cid.Cid
 	var members []peer.ID
-	for syncs.Sleep(ctx, watchEvery) {
+	for syncs.Tick(ctx, watchEvery) {
 		if now, err := s.o.Stores(ctx); err == nil {
 			left := slices.ContainsFunc(members, func(id peer.ID) bool { return !slices.Contains(now, id) })
 			members = now

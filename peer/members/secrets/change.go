@@ -118,7 +118,7 @@ func (s *Secrets) follow() error {
 func (s *Secrets) offer(ctx context.Context) error {
 	fails := logging.Throttle{Logger: s.o.Logger, Fails: "the cluster has not adopted the new " +
 		"cluster.secret of this peer yet; retrying", Works: "the cluster has the new secret"}
-	for syncs.Sleep(ctx, offerPause) {
+	for syncs.Tick(ctx, offerPause) {
 		if now := s.now.Load(); now.Offered {
 			audited := consensus.WithAction(ctx, &consensus.Action{
 				What: "adopt a changed cluster.secret from the settings of a peer"})

@@ -66,7 +66,7 @@ func (l *Lists) Serve(ctx context.Context) error {
 	failing := logging.Throttle{Logger: l.Logger,
 		Fails: "cannot queue the purge for a changed denylist; retrying",
 		Works: "the purge for a changed denylist is queued"}
-	for syncs.Sleep(ctx, time.Second) {
+	for syncs.Tick(ctx, time.Second) {
 		l.mu.Lock()
 		tags := l.tags
 		l.tags = nil

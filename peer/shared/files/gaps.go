@@ -50,7 +50,7 @@ func (f *Files) serveGaps(ctx context.Context) {
 		}
 		// A walk reads the whole tree, so rest longer after a long round.
 		rest := min(4*time.Since(began), walkEvery)
-		if !syncs.Sleep(ctx, max(syncs.Backoff(firstPoll, lastPoll, polls), rest)) {
+		if !syncs.Tick(ctx, max(syncs.Backoff(firstPoll, lastPoll, polls), rest)) {
 			return
 		}
 	}
