@@ -239,6 +239,12 @@ func (c *Consensus) Status() Status {
 
 // Leads reports whether this peer is the leader, as far as it knows.
 func (c *Consensus) Leads() bool {
-	leader, _ := c.leaders.refresh()
-	return leader == c.id
+	leads, _ := c.Elected()
+	return leads
+}
+
+// Elected is Leads, with a channel that closes when the cluster gets or loses a leader.
+func (c *Consensus) Elected() (leads bool, changed <-chan struct{}) {
+	leader, changed := c.leaders.refresh()
+	return leader == c.id, changed
 }

@@ -70,6 +70,7 @@ type appliedState interface {
 	Totals() (_ pinset.Totals, counted bool)
 	KeepTotals(context.Context) error
 	NextValues(ctx context.Context, space string, seen uint64) (uint64, error)
+	NextValuesIn(ctx context.Context, spaces []string, seen uint64) (uint64, error)
 	Sums(prefix string) (map[string]space.Sum, error)
 	WatchValues(prefix string) *pinset.Watch
 	Removed(seen uint64) (cids []api.Cid, now uint64, ok bool)

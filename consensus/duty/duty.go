@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// checkInterval is how often a member checks whether it has become the leader.
+	// checkInterval is how often an elected member checks whether it may begin to work.
 	checkInterval = time.Second
 	// firstRetry is the pause after a failure. It doubles with each further failure, up to lastRetry.
 	firstRetry = time.Second
@@ -32,15 +32,17 @@ const (
 // Duty is one kind of work. Do and Every are required.
 type Duty struct {
 	Name string // for the log
-	// Every is the pause between two runs.
+	// Every is the pause between two runs. It is rounded, see [syncs.UntilTick].
 	Every time.Duration
 	// First is the pause before the first run of a new leader.
 	First time.Duration
 	// Paced duties bound their own load, so a long run does not lengthen the pause after it.
 	Paced bool
-	// Space, if set, names the values that the duty works on. When nothing is left to do, the duty
-	// sleeps until one of them changes.
-	Space string
+	// Spaces, if set, name the values that the duty works on. When nothing is left to do, the duty
+	// rests until one of them changes.
+	Spaces []string
+	// LongestRest, if set, ends a rest even without a change in Spaces.
+	LongestRest time.Duration
 	// Begin is called when this member becomes the leader; may be nil.
 	Begin func()
 	// Do does the work that is due. more reports whether work is left.
@@ -49,8 +51,11 @@ type Duty struct {
 
 // State is the part of the consensus that duties need.
 type State interface {
+	// Elected reports whether this member is the leader. changed closes when that may have changed.
+	Elected() (leads bool, changed <-chan struct{})
+	// Leads reports whether this member may do the leader's work now. It implies Elected.
 	Leads() bool
-	NextValues(ctx context.Context, space string, seen uint64) (uint64, error)
+	NextValuesIn(ctx context.Context, spaces []string, seen uint64) (uint64, error)
 }
 
 // Serve runs duties until ctx ends. They act for the operator.
@@ -68,55 +73,84 @@ type runner struct {
 	state  State
 	logger *slog.Logger
 
-	seen     uint64 // the last change to Space that was fully processed
+	seen     uint64 // the last processed change in Spaces; 0 while work is left
 	failures int    // failed runs in a row
 }
 
+// serve works during each of this member's terms as the leader, and sleeps between them.
 func (r *runner) serve(ctx context.Context) error {
-	var due time.Time // zero while another member leads
-	for syncs.Sleep(ctx, min(checkInterval, r.Every)) {
-		switch {
-		case !r.state.Leads():
-			due = time.Time{}
-			continue
-		case due.IsZero():
-			due = time.Now().Add(r.First)
-			r.seen = 0
-			r.failures = 0
-			if r.Begin != nil {
-				r.Begin()
-			}
+	for ctx.Err() == nil {
+		elected, changed := r.state.Elected()
+		term, end := context.WithCancel(ctx)
+		var working errgroup.Group
+		if elected {
+			working.Go(func() error {
+				defer end()
+				return r.lead(ctx, term)
+			})
 		}
-		if time.Now().Before(due) {
-			continue
+		select {
+		case <-changed:
+		case <-term.Done():
 		}
-		wait, err := r.run(ctx)
-		if ctx.Err() != nil || errors.Is(err, consensus.ErrClosed) {
-			return nil
+		end()
+		if errors.Is(working.Wait(), consensus.ErrClosed) {
+			break
 		}
-		due = time.Now().Add(wait)
 	}
 	return nil
 }
 
-// run does the work that is due, and returns the pause before the next run.
-func (r *runner) run(ctx context.Context) (time.Duration, error) {
-	began, changed := time.Now(), uint64(0)
-	if r.Space != "" {
-		// A cancelled context makes NextValues return immediately.
-		past, cancel := context.WithCancel(ctx)
-		cancel()
-		now, err := r.state.NextValues(past, r.Space, r.seen)
-		if errors.Is(err, context.Canceled) {
-			return 0, nil
-		}
-		if err != nil {
-			return 0, err
-		}
-		changed = now
+// lead repeats the work until term ends, or this member may no longer work. The work gets ctx, so
+// the end of the term does not interrupt it.
+func (r *runner) lead(ctx, term context.Context) error {
+	if !syncs.Tick(term, min(checkInterval, r.Every)) || !r.state.Leads() {
+		return nil
 	}
+	r.seen, r.failures = 0, 0
+	if r.Begin != nil {
+		r.Begin()
+	}
+	for pause := r.First; ; {
+		due := time.Now().Add(syncs.UntilTick(pause))
+		changed, err := r.rest(term)
+		if err != nil {
+			return err
+		}
+		if !syncs.Sleep(term, time.Until(due)) || term.Err() != nil || !r.state.Leads() {
+			return nil
+		}
+		pause, err = r.run(ctx, changed)
+		if errors.Is(err, consensus.ErrClosed) {
+			return err
+		}
+	}
+}
+
+// rest waits for an unprocessed change in Spaces, and returns the index of the last change. Without
+// Spaces, it returns immediately.
+func (r *runner) rest(term context.Context) (changed uint64, err error) {
+	if len(r.Spaces) == 0 {
+		return 0, nil
+	}
+	if r.LongestRest > 0 {
+		var cancel context.CancelFunc
+		term, cancel = context.WithTimeout(term, syncs.UntilTick(r.LongestRest))
+		defer cancel()
+	}
+	changed, err = r.state.NextValuesIn(term, r.Spaces, r.seen)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return r.seen, nil
+	}
+	return changed, err
+}
+
+// run does the work that is due after the given change, and returns the pause before the next run.
+func (r *runner) run(ctx context.Context, changed uint64) (time.Duration, error) {
+	began := time.Now()
 	more, err := r.Do(ctx)
 	if err != nil {
+		r.seen = 0 // so that no rest delays the retry
 		retry := syncs.Backoff(firstRetry, lastRetry, r.failures)
 		r.failures++
 		level := slog.LevelDebug
@@ -128,8 +162,9 @@ func (r *runner) run(ctx context.Context) (time.Duration, error) {
 		return retry, err
 	}
 	r.failures = 0
-	if !more {
-		r.seen = changed
+	r.seen = changed
+	if more {
+		r.seen = 0
 	}
 	if r.Paced {
 		return r.Every, nil

@@ -8,22 +8,51 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // office lets a test decide who leads, and which change of the values is the last.
 type office struct {
-	leads atomic.Bool
-	last  atomic.Uint64
+	leads  atomic.Bool
+	barred atomic.Bool // an elected member may not work yet
+	last   atomic.Uint64
+	calls  atomic.Int64 // of all methods of State
+
+	elections, changes syncs.Broadcast
 }
 
-func (o *office) Leads() bool { return o.leads.Load() }
+func (o *office) elect(leads bool) {
+	o.leads.Store(leads)
+	o.elections.Wake()
+}
 
-func (o *office) NextValues(ctx context.Context, _ string, seen uint64) (uint64, error) {
-	if last := o.last.Load(); last > seen {
-		return last, nil
+func (o *office) change(index uint64) {
+	o.last.Store(index)
+	o.changes.Wake()
+}
+
+func (o *office) Elected() (bool, <-chan struct{}) {
+	o.calls.Add(1)
+	changed := o.elections.Next()
+	return o.leads.Load(), changed
+}
+
+func (o *office) Leads() bool {
+	o.calls.Add(1)
+	return o.leads.Load() && !o.barred.Load()
+}
+
+func (o *office) NextValuesIn(ctx context.Context, _ []string, seen uint64) (uint64, error) {
+	o.calls.Add(1)
+	for changed := o.changes.Next(); o.last.Load() <= seen; changed = o.changes.Next() {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		}
 	}
-	<-ctx.Done()
-	return 0, ctx.Err()
+	return o.last.Load(), nil
 }
 
 // run serves one duty in virtual time, until the function ends.
@@ -62,15 +91,15 @@ func TestOnlyTheLeaderWorks(t *testing.T) {
 		}
 		wait(time.Hour)
 		check("a follower", 0)
-		o.leads.Store(true)
+		o.elect(true)
 		wait(time.Minute)
 		check("during the first pause", 0)
 		wait(30 * time.Second)
 		check("later", 3)
-		o.leads.Store(false)
+		o.elect(false)
 		wait(time.Hour)
 		check("out of office", 3)
-		o.leads.Store(true)
+		o.elect(true)
 		wait(2 * time.Second)
 		check("in office again", 3)
 		if terms.Load() != 2 {
@@ -90,7 +119,7 @@ func TestFailuresAreRepeated(t *testing.T) {
 		return false, nil
 	}}
 	run(t, d, func(o *office) {
-		o.leads.Store(true)
+		o.elect(true)
 		wait(time.Hour)
 		if runs.Load() < 60 || runs.Load() > 70 {
 			t.Errorf("%d attempts in an hour, want one a minute and a few at first", runs.Load())
@@ -109,15 +138,15 @@ func TestFailuresAreRepeated(t *testing.T) {
 func TestDutyRests(t *testing.T) {
 	var runs atomic.Int64
 	var finished atomic.Bool
-	d := Duty{Name: "test", Every: time.Second, Space: "test",
+	d := Duty{Name: "test", Every: time.Second, Spaces: []string{"test"},
 		Do: func(context.Context) (bool, error) { runs.Add(1); return !finished.Load(), nil }}
 	run(t, d, func(o *office) {
-		o.leads.Store(true)
+		o.elect(true)
 		wait(time.Minute)
 		if runs.Load() != 0 {
 			t.Errorf("%d runs without any value", runs.Load())
 		}
-		o.last.Store(7)
+		o.change(7)
 		wait(time.Minute)
 		if runs.Load() < 25 {
 			t.Errorf("%d runs in a minute while work is left", runs.Load())
@@ -129,10 +158,60 @@ func TestDutyRests(t *testing.T) {
 		if runs.Load() != done {
 			t.Errorf("%d runs without a change", runs.Load()-done)
 		}
-		o.last.Store(8)
+		o.change(8)
 		wait(3 * time.Second)
 		if runs.Load() != done+1 {
 			t.Errorf("%d runs after a change, want 1", runs.Load()-done)
 		}
 	})
+}
+
+// Neither a follower nor a resting leader polls.
+func TestIdleDutiesSleep(t *testing.T) {
+	d := Duty{Name: "test", Every: time.Second / 10, Spaces: []string{"test"},
+		Do: func(context.Context) (bool, error) { return false, nil }}
+	run(t, d, func(o *office) {
+		o.change(1)
+		for _, leads := range []bool{false, true, false} {
+			o.elect(leads)
+			wait(time.Minute)
+			before := o.calls.Load()
+			wait(time.Hour)
+			if calls := o.calls.Load() - before; calls != 0 {
+				t.Errorf("leads=%v: %d calls in an idle hour", leads, calls)
+			}
+		}
+	})
+}
+
+// Each reason for work ends a rest within a second.
+func TestRestEnds(t *testing.T) {
+	for name, cause := range map[string]func(*office){
+		"a change":                          func(o *office) { o.change(2) },
+		"the longest rest is over":          func(*office) { wait(30 * time.Second) },
+		"a new term, without a visible gap": func(o *office) { o.elect(true) },
+		"the member may work at last": func(o *office) {
+			o.barred.Store(true)
+			o.change(2)
+			wait(time.Hour)
+			o.barred.Store(false)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var runs atomic.Int64
+			d := Duty{Name: "test", Every: time.Second, Spaces: []string{"test"},
+				LongestRest: time.Minute,
+				Do:          func(context.Context) (bool, error) { runs.Add(1); return false, nil }}
+			run(t, d, func(o *office) {
+				o.change(1)
+				o.elect(true)
+				wait(30 * time.Second)
+				before := runs.Load()
+				cause(o)
+				if wait(time.Second); before != 1 || runs.Load() != 2 {
+					t.Errorf("%d runs, and then %d; want 1 and 2", before, runs.Load())
+				}
+			})
+		})
+	}
 }

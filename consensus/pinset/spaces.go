@@ -2,6 +2,7 @@ package pinset
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,14 +13,17 @@ import (
 
 // spaces records when the values of each space last changed. Callers can wait for the next change.
 type spaces struct {
-	mu      sync.Mutex
-	all     uint64            // log index at which the whole state was last loaded
-	last    map[string]uint64 // log index of the last change in each space
-	updated syncs.Broadcast
+	mu   sync.Mutex
+	all  uint64            // log index at which the whole state was last loaded
+	last map[string]uint64 // log index of the last change in each space
+	// waiting has a channel for each waiting caller, with the spaces whose changes wake that caller.
+	waiting map[chan struct{}][]string
 	leased  atomic.Uint64 // log index of the last change in any space that is read under a lease
 }
 
-func newSpaces() *spaces { return &spaces{last: make(map[string]uint64)} }
+func newSpaces() *spaces {
+	return &spaces{last: make(map[string]uint64), waiting: make(map[chan struct{}][]string)}
+}
 
 // changed records that the log entry at index has changed the values of the given keys.
 func (s *spaces) changed(index uint64, keys []string) {
@@ -35,7 +39,11 @@ func (s *spaces) changed(index uint64, keys []string) {
 		}
 		s.last[name] = index
 	}
-	s.updated.Wake()
+	for wake, names := range s.waiting {
+		if slices.ContainsFunc(names, func(name string) bool { return s.last[name] == index }) {
+			syncs.Notify(wake)
+		}
+	}
 }
 
 // changedAll records that a snapshot of entry index replaced the whole state.
@@ -45,7 +53,34 @@ func (s *spaces) changedAll(index uint64) {
 	s.all = index
 	s.leased.Store(index)
 	s.last = make(map[string]uint64)
-	s.updated.Wake()
+	for wake := range s.waiting {
+		syncs.Notify(wake)
+	}
+}
+
+// lastChange returns the log index of the last change in any of the named spaces.
+func (s *spaces) lastChange(names []string) uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	index := s.all
+	for _, name := range names {
+		index = max(index, s.last[name])
+	}
+	return index
+}
+
+// subscribe returns a channel that gets a token after each change in the named spaces, until stop
+// is called.
+func (s *spaces) subscribe(names []string) (_ <-chan struct{}, stop func()) {
+	wake := make(chan struct{}, 1)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waiting[wake] = slices.Clone(names)
+	return wake, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.waiting, wake)
+	}
 }
 
 // LastLeased returns the index of the last log entry that may have changed a value that peers read
@@ -57,16 +92,22 @@ func (m *Machine) LastLeased() uint64 { return m.spaces.leased.Load() }
 // 0, returns immediately unless nothing was ever applied. Any number of callers may wait. It fails
 // with ErrClosed or ctx's error.
 func (m *Machine) NextValues(ctx context.Context, space string, seen uint64) (uint64, error) {
-	s := m.spaces
+	return m.NextValuesIn(ctx, []string{space}, seen)
+}
+
+// NextValuesIn is NextValues for a change in any of several spaces.
+func (m *Machine) NextValuesIn(ctx context.Context, spaces []string, seen uint64) (uint64, error) {
+	var changed <-chan struct{}
+	if ctx.Err() == nil { // many requests pass a cancelled context, and never wait
+		var stop func()
+		changed, stop = m.spaces.subscribe(spaces)
+		defer stop()
+	}
 	for {
-		s.mu.Lock()
-		now := max(s.last[space], s.all)
-		grew := s.updated.Next()
-		s.mu.Unlock()
-		if now > seen {
+		if now := m.spaces.lastChange(spaces); now > seen {
 			return now, nil
 		}
-		if err := m.await(ctx, grew); err != nil {
+		if err := m.await(ctx, changed); err != nil {
 			return 0, err
 		}
 	}

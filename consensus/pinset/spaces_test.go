@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 )
 
 // Only changes of its own space and restores wake a caller of NextValues.
@@ -48,4 +49,27 @@ func TestNextValues(t *testing.T) {
 	if _, err := m.NextValues(ended, "files", 9); !errors.Is(err, context.Canceled) {
 		t.Errorf("got error %v, want that of the context", err)
 	}
+}
+
+// A change in any of its spaces wakes a caller that is already waiting.
+func TestNextValuesInSeveralSpaces(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := testMachine(t, t.TempDir())
+		for seen, key := range []string{"files", "key/one"} {
+			found := make(chan uint64)
+			go func() {
+				n, _ := m.NextValuesIn(t.Context(), []string{"files", "key"}, uint64(seen))
+				found <- n
+			}()
+			synctest.Wait()
+			index := uint64(seen + 1)
+			m.Apply(command(t, index, 1, index, SetValueOp(key, nil)))
+			if n := <-found; n != index {
+				t.Errorf("%s changed at %d, want %d", key, n, index)
+			}
+		}
+		if left := len(m.spaces.waiting); left != 0 {
+			t.Errorf("%d subscriptions are left", left)
+		}
+	})
 }

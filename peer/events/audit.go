@@ -158,7 +158,8 @@ func unpins(e pinset.Event) bool {
 
 // Trimming returns the duty that deletes old entries.
 func (l *AuditLog) Trimming() duty.Duty {
-	return duty.Duty{Name: "trim the audit log", Every: time.Minute, Space: space.Audit, Do: l.trim}
+	return duty.Duty{Name: "trim the audit log", Every: time.Minute,
+		Spaces: []string{space.Audit}, Do: l.trim}
 }
 
 // trim decodes no entry, so unreadable ones age out like the others.

@@ -56,7 +56,8 @@ func (s *Store) Duties() []duty.Duty {
 // then deletes the note.
 func (s *Store) onNotes(name, kind string, work func(*Bucket, context.Context) error) duty.Duty {
 	w := &noteWorker{s: s, kind: kind, work: work}
-	return duty.Duty{Name: name, Every: quietPeriod / 2, Space: space.Bucket, Do: w.round}
+	return duty.Duty{Name: name, Every: quietPeriod / 2,
+		Spaces: []string{space.Bucket}, Do: w.round}
 }
 
 // noteWorker handles the notes with one key prefix, such as siteNotes.
@@ -74,7 +75,8 @@ type sighting struct {
 }
 
 func (s sighting) isDue(now time.Time) bool {
-	return now.Sub(s.changed) >= quietPeriod || now.Sub(s.first) >= maxDelay
+	// The time is rounded, because two pauses between rounds may add up to slightly less.
+	return now.Sub(s.changed).Round(quietPeriod/100) >= quietPeriod || now.Sub(s.first) >= maxDelay
 }
 
 func (w *noteWorker) round(ctx context.Context) (more bool, err error) {

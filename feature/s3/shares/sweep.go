@@ -15,8 +15,8 @@ const sweptAtOnce = 250
 
 // Duty returns the leader's removal of the links that have ended.
 func (s *Store) Duty() duty.Duty {
-	return duty.Duty{Name: "remove ended share links", Every: time.Minute, Space: space.Share,
-		Do: s.sweep}
+	return duty.Duty{Name: "remove ended share links", Every: time.Minute,
+		Spaces: []string{space.Share}, Do: s.sweep}
 }
 
 // sweep removes the ended links. It keeps those that it cannot judge, and reports them.

@@ -29,7 +29,8 @@ type hostRecord = records.Record[record]
 // Duties returns the leader's work: one duty reacts to new requests, the other runs on a timer.
 func (c *Certs) Duties() []duty.Duty {
 	return []duty.Duty{
-		{Name: "order certificates", Every: pollEvery, Space: space.Cert, Do: c.startDue},
+		{Name: "order certificates", Every: pollEvery,
+			Spaces: []string{space.Cert}, Do: c.startDue},
 		{Name: "renew certificates", Every: 5 * time.Second, Do: c.startDue},
 	}
 }

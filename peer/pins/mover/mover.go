@@ -11,14 +11,15 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
 	// lookInterval is the longest pause after a step.
 	lookInterval = time.Second
-	// idleInterval is how soon an idle leader notices new work, such as a drain.
-	idleInterval = 200 * time.Millisecond
+	// reactInterval is how soon an idle leader notices a drain or a new policy.
+	reactInterval = 200 * time.Millisecond
 )
 
 // Mover changes the holders of pins. Its methods may be called from any goroutine.
@@ -65,8 +66,8 @@ func (m *Mover) reset() {
 
 // Duty returns the duty that runs the mover while leads returns true.
 func (m *Mover) Duty(leads func() bool) duty.Duty {
-	return duty.Duty{Name: "change the holders of pins", Every: idleInterval, Paced: true,
-		Begin: m.reset,
+	return duty.Duty{Name: "change the holders of pins", Every: reactInterval, Paced: true,
+		Spaces: []string{space.Member, space.Policy}, LongestRest: lookInterval, Begin: m.reset,
 		Do: func(ctx context.Context) (more bool, err error) {
 			for leads() {
 				pause, err := m.Step(ctx)

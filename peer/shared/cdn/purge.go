@@ -67,7 +67,8 @@ func (p *Purger) Duties() (all []duty.Duty) {
 	for name := range p.targets {
 		do := func(ctx context.Context) (bool, error) { return p.purge(ctx, name) }
 		all = append(all, // a slow CDN must not lengthen the pause before the next takedown
-			duty.Duty{Name: "purge " + name, Every: 100 * time.Millisecond, Paced: true, Do: do})
+			duty.Duty{Name: "purge " + name, Every: 100 * time.Millisecond, Paced: true,
+				Spaces: []string{space.Deny, space.Purge}, Do: do})
 	}
 	return all
 }

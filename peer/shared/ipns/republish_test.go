@@ -29,6 +29,12 @@ type office struct {
 
 func (o office) Leads() bool { return o.leads() }
 
+func (office) Elected() (bool, <-chan struct{}) { return true, nil }
+
+func (office) NextValuesIn(context.Context, []string, uint64) (uint64, error) {
+	return 0, errors.ErrUnsupported // these duties have no spaces
+}
+
 func always() bool { return true }
 
 // serve runs the duty of a peer until the test ends.
