@@ -150,6 +150,7 @@ func (c *Consensus) readIndexAsLeader(_ context.Context, asking peer.ID,
 	index := c.machine.Applied()
 	since := c.guard.acks.nextSeq()
 	for {
+		c.guard.notices.hurry()
 		if err := c.raft.VerifyLeader().Error(); err != nil {
 			return readIndex{}, errNotLeader
 		}

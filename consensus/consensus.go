@@ -294,6 +294,7 @@ func (c *Consensus) stopRaft() error {
 	c.machine.Stop()
 	cut := c.streams.cut(ctx)
 	c.leaders.close()
+	c.guard.notices.hurry() // raft waits for the heartbeats that are held back
 	return errors.Join(cut, withAction("stop raft", c.raft.Shutdown().Error()))
 }
 

@@ -76,7 +76,7 @@ func newGuard(t *raft.NetworkTransport, s *stores, o Options) *guard {
 		floor:      termOf(time.Now(), s.terms.current.Load()),
 		termTooLow: make(chan struct{}, 1),
 		rpcs:       make(chan raft.RPC), passing: make(chan struct{}, 1),
-		notices: notices{followers: make(map[raft.ServerID]*follower),
+		notices: notices{heartbeat: o.Heartbeat, followers: make(map[raft.ServerID]*follower),
 			early: make(map[raft.ServerID]*sentAppend)},
 		stop: make(chan struct{}), hangs: func() bool { return false },
 		abstains: func() bool { return false },
@@ -159,8 +159,14 @@ func (g *guard) pass(rpc raft.RPC) {
 // never reaches checkLeaderLease.
 func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	g.notices.holdHeartbeat(id, req)
 	if g.hangs() {
 		return errHangs
+	}
+	if g.notices.isRepetition(id, req) {
+		// This response is not recorded in acks, so it confirms no read.
+		*resp = raft.AppendEntriesResponse{Term: req.Term, LastLog: req.PrevLogEntry, Success: true}
+		return nil
 	}
 	sent := g.sendOnce(id, target, req)
 	*resp = sent.resp

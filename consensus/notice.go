@@ -3,8 +3,11 @@ package consensus
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // Upstream: followers learn of a commit only with the next append, because raft's heartbeats carry
@@ -16,6 +19,7 @@ import (
 
 // notices tracks the state of each follower, as seen from the leader's appends.
 type notices struct {
+	heartbeat time.Duration // Options.Heartbeat
 	// proposing counts the proposals in progress. While there are any, no notices are sent, because
 	// the appends for those proposals carry the commit index.
 	proposing atomic.Int64
@@ -23,6 +27,8 @@ type notices struct {
 	mu        sync.Mutex
 	followers map[raft.ServerID]*follower
 	early     map[raft.ServerID]*sentAppend // the early appends that raft has yet to make
+	hurriedAt time.Time                     // the last call of hurry
+	hurried   syncs.Broadcast               // releases the heartbeats that are held back
 }
 
 // follower records the leader's last successful append to one member.
@@ -32,6 +38,12 @@ type follower struct {
 	// that the member knows.
 	notice raft.AppendEntriesRequest
 	lost   bool // the last append to the member got no response
+	// replied is when the member last responded to an append or a heartbeat.
+	replied time.Time
+	// confirmed is the commit index of raft's last successful append, and confirmedAt is when the
+	// member acknowledged it. confirmedAt is zero if the member may have restarted since.
+	confirmed   uint64
+	confirmedAt time.Time
 }
 
 // isHeartbeat reports whether an append carries no information about the log.
@@ -48,6 +60,9 @@ func (n *notices) reached(id raft.ServerID, ok bool) {
 		f.lost = !ok
 		if f.lost {
 			f.notice.LeaderCommitIndex = 0
+			f.confirmedAt = time.Time{}
+		} else {
+			f.replied = time.Now()
 		}
 	}
 }
@@ -62,7 +77,9 @@ func (n *notices) acknowledged(id raft.ServerID, target raft.ServerAddress,
 	req.LeaderCommitIndex = min(req.LeaderCommitIndex, req.PrevLogEntry)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.followers[id] = &follower{target: target, notice: req}
+	now := time.Now()
+	n.followers[id] = &follower{target: target, notice: req, replied: now,
+		confirmed: req.LeaderCommitIndex, confirmedAt: now}
 }
 
 // lastAcknowledged returns the last entry that a member has acknowledged in a term, or 0.

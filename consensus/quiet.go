@@ -1,0 +1,75 @@
+package consensus
+
+import (
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Upstream: an idle raft leader sends each follower about seven heartbeats and three empty appends
+// per Heartbeat, each at a random time. Every message wakes both processes. raft's options cannot
+// reduce them: the heartbeats follow from the election timeout, and the timer of the empty appends
+// also retries failed ones.
+//
+// The leader therefore holds heartbeats back until the next *pulse*, which all followers share, and
+// answers an empty append itself if it has no news. The followers' timeouts stay the same, so they
+// notice a lost leader no later.
+
+const (
+	// pulses is the number of pulses per Heartbeat. The leader's lease lasts for two of them.
+	pulses = 4
+	// repeatBeats is after how many Heartbeats an empty append is sent although it has no news.
+	repeatBeats = 5
+)
+
+// holdHeartbeat delays a heartbeat until the first pulse after the member's last response. It
+// returns immediately for any other append.
+func (n *notices) holdHeartbeat(id raft.ServerID, req *raft.AppendEntriesRequest) {
+	if !isHeartbeat(req) {
+		return
+	}
+	hurried := n.hurried.Next()
+	if wait := n.untilPulse(id, req.Term); wait > 0 {
+		select {
+		case <-time.After(wait):
+		case <-hurried:
+		}
+	}
+}
+
+// untilPulse returns how long a heartbeat of the given term can wait. It cannot wait if the member
+// is not known to follow, or if hurry was called within the last Heartbeat.
+func (n *notices) untilPulse(id raft.ServerID, term uint64) time.Duration {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	f := n.followers[id]
+	if f == nil || f.lost || f.notice.Term != term || time.Since(n.hurriedAt) < n.heartbeat {
+		return 0
+	}
+	pulse := n.heartbeat / pulses
+	return pulse - f.replied.Sub(f.replied.Truncate(pulse)) - time.Since(f.replied)
+}
+
+// hurry releases the heartbeats that are held back, and holds none back for one Heartbeat. Call it
+// before waiting for responses to heartbeats.
+func (n *notices) hurry() {
+	n.mu.Lock()
+	n.hurriedAt = time.Now()
+	n.mu.Unlock()
+	n.hurried.Wake()
+}
+
+// isRepetition reports whether an append need not be sent, because the member has acknowledged the
+// same state. raft counts the append as contact with the member, so that member must have responded
+// within the last pulse. An isolated leader thus still steps down before another one is elected.
+func (n *notices) isRepetition(id raft.ServerID, req *raft.AppendEntriesRequest) bool {
+	if len(req.Entries) > 0 || isHeartbeat(req) {
+		return false
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	f := n.followers[id]
+	return f != nil && f.notice.Term == req.Term && f.notice.PrevLogEntry == req.PrevLogEntry &&
+		f.confirmed == req.LeaderCommitIndex && time.Since(f.replied) < n.heartbeat/pulses &&
+		time.Since(f.confirmedAt) < repeatBeats*n.heartbeat
+}

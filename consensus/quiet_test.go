@@ -1,0 +1,114 @@
+package consensus
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/underlay/underlay/consensus/pinset"
+)
+
+// idleCluster returns three peers in virtual time, with a Heartbeat of one second.
+func idleCluster(t *testing.T) (leader *member, followers []*member) {
+	t.Helper()
+	tc := startClusterOn(t, simulatedHosts(t, 3), func(o *Options) { o.Heartbeat = time.Second })
+	leader, followers = tc.leader()
+	mustCommit(t, leader, pinset.PinOp(plainPin(1)))
+	time.Sleep(2 * time.Second)
+	return leader, followers
+}
+
+// An idle leader sends few messages, and stays the leader.
+func TestIdleLeaderIsQuiet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const seconds = 60
+		leader, followers := idleCluster(t)
+		term, first := leader.raft.CurrentTerm(), leader.guard.acks.nextSeq()
+		time.Sleep(seconds * time.Second)
+		sent := float64(leader.guard.acks.nextSeq()-first) / seconds / float64(len(followers))
+		if sent < pulses || sent > pulses+0.5 {
+			t.Errorf("%.1f messages a second to each follower, want about %d", sent, pulses)
+		}
+		if !leader.Leads() || leader.raft.CurrentTerm() != term {
+			t.Error("the idle leader was deposed")
+		}
+	})
+}
+
+// No read waits for a pulse, at whichever moment between two pulses it begins.
+func TestReadsReleaseHeartbeats(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader, _ := idleCluster(t)
+		for range 25 {
+			time.Sleep(2*time.Second + 10*time.Millisecond)
+			began := time.Now()
+			if err := leader.Barrier(limit(t)); err != nil {
+				t.Fatal(err)
+			}
+			if took := time.Since(began); took > 10*time.Millisecond {
+				t.Errorf("a read took %s", took)
+			}
+		}
+	})
+}
+
+// The leader sends each append that may tell a member something, or may show that it is gone.
+func TestOnlyRepetitionsAreNotSent(t *testing.T) {
+	type request = raft.AppendEntriesRequest
+	later := func(d time.Duration, replies bool) func(*notices, *request) {
+		return func(n *notices, _ *request) {
+			if time.Sleep(d); replies {
+				n.reached("member", true)
+			}
+		}
+	}
+	for name, c := range map[string]struct {
+		change func(*notices, *request)
+		sent   bool
+	}{
+		"the same again":             {later(time.Second, true), false},
+		"the same after a long time": {later(repeatBeats*time.Second, true), true},
+		"a heartbeat is overdue":     {later(time.Second/pulses, false), true},
+		"a heartbeat":                {func(_ *notices, r *request) { *r = request{Term: 2} }, true},
+		"an entry":                   {func(_ *notices, r *request) { r.Entries = []*raft.Log{{}} }, true},
+		"another term":               {func(_ *notices, r *request) { r.Term++ }, true},
+		"another position":           {func(_ *notices, r *request) { r.PrevLogEntry-- }, true},
+		"a commit whose notice may be lost": {func(n *notices, r *request) {
+			r.LeaderCommitIndex++
+			n.followers["member"].notice.LeaderCommitIndex++
+		}, true},
+		"the member may have restarted": {func(n *notices, _ *request) {
+			n.reached("member", false)
+			n.reached("member", true)
+		}, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := &notices{heartbeat: time.Second, followers: make(map[raft.ServerID]*follower)}
+			req := request{Term: 2, PrevLogEntry: 9, PrevLogTerm: 2, LeaderCommitIndex: 8}
+			n.acknowledged("member", "address", req)
+			c.change(n, &req)
+			if sent := !n.isRepetition("member", &req); sent != c.sent {
+				t.Errorf("%s: sent is %v", name, sent)
+			}
+		})
+	}
+}
+
+// A follower that restarts in an idle cluster does not wait for one of the rare repetitions.
+func TestRestartInIdleCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, followers := idleCluster(t)
+		for range 5 {
+			time.Sleep(time.Second)
+			followers[0].stop()
+			followers[0].start()
+			began := time.Now()
+			<-followers[0].Ready(t.Context())
+			if took := time.Since(began); took > 2*time.Second {
+				t.Errorf("the follower was ready after %s", took)
+			}
+		}
+	})
+}
