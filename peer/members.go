@@ -102,6 +102,7 @@ func (o leadership) Leads() bool { return o.State.Leads() && o.membership.KnowsT
 func (p *Peer) setWaiting(why error) {
 	p.waiting.Store(&why)
 	if errors.Is(why, members.ErrRemoved) {
+		p.removal.Wake()
 		// Closing the node's network always returns nil, and is safe to repeat.
 		_ = p.node.PeerHost.Network().Close()
 	}
@@ -170,7 +171,7 @@ func (p *Peer) Outages(context.Context) ([]wire.Outage, error) { return p.outage
 func (p *Peer) watchOutages(ctx context.Context) error {
 	unsaved := logging.Throttle{Logger: p.logger, Fails: "cannot save the outage log",
 		Works: "the outage log is saved again"}
-	for syncs.Sleep(ctx, outageInterval) {
+	for syncs.Tick(ctx, outageInterval) {
 		members, err := p.consensus.Peers(ctx)
 		if err != nil {
 			// Outside a cluster there are no members whose absence could be recorded.

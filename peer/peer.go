@@ -20,6 +20,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/link"
@@ -90,6 +91,7 @@ type Peer struct {
 	foreign chan error
 
 	waiting atomic.Pointer[error] // why this peer is in no cluster yet
+	removal syncs.Broadcast       // wakes FollowState when an operator has removed this peer
 
 	// closers close the open parts. They are listed in the order in which the parts were opened.
 	closers   []closer

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// stateInterval is how often a peer determines its state.
+	// stateInterval is how often a peer that is not ready determines its state.
 	stateInterval = 100 * time.Millisecond
 	// leastPatience is the shortest wait for a leader before a peer assumes that there is no majority.
 	leastPatience = 5 * time.Second
@@ -70,12 +70,13 @@ var errNeverCaughtUp = fmt.Errorf("%w, and this peer has not caught up with it o
 // that this peer has applied. It is called once, after the peer has caught up and before it is
 // ready.
 func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) error) error {
-	tick := time.NewTicker(stateInterval)
-	defer tick.Stop()
 	catchesUp := p.consensus.Ready(ctx)
 	// waited is the time without a leader. It counts ticks and not elapsed time, so that a suspension
 	// of the process does not add to it.
 	for waited := time.Duration(0); ; {
+		// Only these two events end the phase Ready. Subscribe before reading the facts.
+		_, leaderChanged := p.consensus.Elected()
+		removed := p.removal.Next()
 		f := phaseFacts{removed: p.whyRemoved() != nil, restored: p.restored,
 			complete: p.consensus.Complete(), caughtUp: p.consensus.CaughtUp(),
 			leader: p.consensus.Status().Leader != ""}
@@ -90,9 +91,15 @@ func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) er
 			catchesUp = nil
 		}
 		p.setState(f)
+		var tick <-chan time.Time
+		if p.opts.State.Now().Phase != peerstate.Ready {
+			tick = time.After(stateInterval)
+		}
 		select {
-		case <-tick.C:
+		case <-tick:
 			waited += stateInterval
+		case <-leaderChanged:
+		case <-removed:
 		case <-catchesUp:
 		case <-ctx.Done():
 			return nil

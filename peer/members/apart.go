@@ -96,11 +96,13 @@ func (p *Membership) checkSplit(ctx context.Context, members []peer.ID) error {
 	}
 	others, refusing := p.outsiders(members)
 	latest := split{refusedSince: p.split.Load().refusedSince}
-	pins, vacant := p.contents(ctx)
-	own := clusterSize{len(members), vacant, pins, slices.Min(members)}
+	own := clusterSize{members: len(members), first: slices.Min(members)}
+	if len(others) > 0 {
+		own.pins, own.vacant = p.contents(ctx)
+	}
 	for _, other := range others {
 		shouldJoin := own.shouldJoin(sizeOf(other.hello))
-		if shouldJoin && vacant && other.hello.HasLeader && !p.o.Stays {
+		if shouldJoin && own.vacant && other.hello.HasLeader && !p.o.Stays {
 			p.o.Logger.Info("this cluster is empty; joining another peer's cluster instead", "peer",
 				other.hello.Name, "addr", other.addr)
 			return ErrJoinsOther

@@ -165,7 +165,7 @@ func (p *Membership) announce(ctx context.Context) error {
 			// Retry soon, because a new member is not ready until its record is written.
 			pause = bookInterval
 		}
-		if !syncs.Sleep(ctx, pause) {
+		if !syncs.Tick(ctx, pause) {
 			return nil
 		}
 	}

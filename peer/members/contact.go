@@ -68,16 +68,13 @@ func (t *contacts) update(id peer.ID, change func(*contact)) {
 	t.byID[id] = c
 }
 
-// storeGreeting stores an accepted greeting, and reports whether its sender is a different process
-// than the sender of the previous greeting.
-func (t *contacts) storeGreeting(id peer.ID, hello Hello) (newProcess bool) {
+// storeGreeting stores an accepted greeting.
+func (t *contacts) storeGreeting(id peer.ID, hello Hello) {
 	t.update(id, func(c *contact) {
-		newProcess = c.Process != hello.Process
 		c.greeting = greeting{Hello: hello, received: time.Now()}
 		c.awaitedSince = time.Time{}
 		c.rejection = rejection{}
 	})
-	return newProcess
 }
 
 // setFollowed records for which peers Membership.follow runs a loop.

@@ -104,7 +104,7 @@ func (p *Membership) discover(ctx context.Context) error {
 // awaitNextDiscovery waits until discovery is due, and returns false when ctx ends. It waits only
 // briefly while there is no leader, because all members may have moved to new addresses.
 func (p *Membership) awaitNextDiscovery(ctx context.Context) bool {
-	for began := time.Now(); syncs.Sleep(ctx, discoverInterval); {
+	for began := time.Now(); syncs.Tick(ctx, discoverInterval); {
 		settled := p.hasLeader() || p.isRemoved()
 		if !settled || time.Since(began) >= discoverIntervalSettled {
 			return true
@@ -117,28 +117,38 @@ func (p *Membership) awaitNextDiscovery(ctx context.Context) bool {
 // because addresses are reused. It returns ErrTwin if the address has a twin of this peer that
 // started first.
 func (p *Membership) watchAddr(ctx context.Context, addr string) error {
-	for last := (handshake{}); last.id != p.o.Host.ID(); {
-		if last.id == "" || last.err != nil || !p.Connected(last.id) {
-			id, err := p.connectToAddr(ctx, addr)
-			if ctx.Err() != nil {
-				return nil
-			}
-			if errors.Is(err, ErrTwin) {
-				return err
-			}
-			p.logHandshake(addr, last.err, err)
-			last = handshake{cmp.Or(id, last.id), err}
-			p.addresses.store(addr, last)
-			if err == nil {
-				p.noteNewPeers()
-			}
+	for last := (handshake{}); ; {
+		id, err := p.connectToAddr(ctx, addr)
+		if ctx.Err() != nil {
+			return nil
 		}
-		if !syncs.Sleep(ctx, retryInterval) {
+		if errors.Is(err, ErrTwin) {
+			return err
+		}
+		p.logHandshake(addr, last.err, err)
+		last = handshake{cmp.Or(id, last.id), err}
+		p.addresses.store(addr, last)
+		if err == nil {
+			p.noteNewPeers()
+		}
+		// This peer's own address needs no watching.
+		if last.id == p.o.Host.ID() || !syncs.Sleep(ctx, retryInterval) ||
+			err == nil && !p.awaitDisconnect(ctx, id) {
 			return nil
 		}
 	}
-	// The loop ends when this peer finds itself at the address, which needs no watching.
-	return nil
+}
+
+// awaitDisconnect waits until no connection to a peer is left. It returns false when ctx ends.
+func (p *Membership) awaitDisconnect(ctx context.Context, id peer.ID) bool {
+	for closed := p.disconnected.Next(); p.Connected(id); closed = p.disconnected.Next() {
+		select {
+		case <-closed:
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
 }
 
 // connectToAddr connects to the peer at host:port, and returns its ID. That may be this peer's own.

@@ -3,15 +3,14 @@ package members
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
@@ -19,10 +18,11 @@ import (
 // connects the two nodes. No other code greets. docs/design/members.md draws the states.
 
 const (
-	// greetInterval is how long this peer waits after another peer's latest greeting before it greets
-	// that peer. A random delay of up to greetJitter keeps both from greeting at the same moment.
-	greetInterval = 1500 * time.Millisecond
-	greetJitter   = 500 * time.Millisecond
+	// greetInterval is how long the peer with the lower ID waits after the latest greeting before it
+	// greets again. It thus begins most exchanges, and keeps using one stream. The peer with the
+	// higher ID greets only if that greeting is late by greetGrace.
+	greetInterval = 2 * time.Second
+	greetGrace    = 500 * time.Millisecond
 	// refreshInterval is the longest pause before this peer greets a peer, even one that keeps
 	// greeting first. This peer must send greetings of its own, because only a reply can tell it that
 	// it is a refused twin. It is also the pause between dials to a node that is connected or has long
@@ -39,25 +39,25 @@ const (
 // followAll runs a loop for each peer that peersToFollow lists, until ctx ends. An error means that
 // this peer must stop.
 func (p *Membership) followAll(ctx context.Context) error {
-	wake := func(_ network.Network, conn network.Conn) { p.contacts.wake(conn.RemotePeer()) }
-	notifiee := &network.NotifyBundle{ConnectedF: wake, DisconnectedF: wake}
-	p.o.Host.Network().Notify(notifiee)
-	defer p.o.Host.Network().StopNotify(notifiee)
-
 	loops, ctx := newLoopSet(ctx, p.follow)
+	var book map[peer.ID]member
+	var readAt uint64 // the applied index before book was read
 	for {
-		book, err := p.addressBook(ctx)
-		if err != nil && ctx.Err() == nil {
-			return errors.Join(err, loops.stop())
-		}
-		for id, record := range book {
-			logging.NameMember(p.o.Logger, id.String(), record.Name)
+		if applied := p.o.Consensus.Applied(); book == nil || applied != readAt {
+			var err error
+			if book, err = p.addressBook(ctx); err != nil && ctx.Err() == nil {
+				return errors.Join(err, loops.stop())
+			}
+			readAt = applied
+			for id, record := range book {
+				logging.NameMember(p.o.Logger, id.String(), record.Name)
+			}
 		}
 		p.banRemovedNodes(book)
 		ids := p.peersToFollow(ctx, book)
 		p.contacts.setFollowed(ids)
 		loops.runFor(ids)
-		if !sleep(ctx, bookInterval, p.newPeers) {
+		if !sleep(ctx, syncs.UntilTick(bookInterval), p.newPeers) {
 			return loops.stop()
 		}
 	}
@@ -98,7 +98,7 @@ func (p *Membership) follow(ctx context.Context, id peer.ID) error {
 				return err
 			}
 			c := p.contacts.get(id)
-			pause = min(c.untilGreeting()+rand.N(greetJitter), p.dialNodeIfDue(ctx, id, c, nodeDials))
+			pause = min(c.untilGreeting(p.greetsFirst(id)), p.dialNodeIfDue(ctx, id, c, nodeDials))
 		} else {
 			peerDials.start("", retryInterval, func() { p.dialRecorded(ctx, id) })
 		}
@@ -108,22 +108,29 @@ func (p *Membership) follow(ctx context.Context, id peer.ID) error {
 	}
 }
 
+// greetsFirst reports whether this peer begins the regular exchanges with another one.
+func (p *Membership) greetsFirst(id peer.ID) bool { return p.o.Host.ID() < id }
+
 // untilGreeting returns the time until this peer must greet the contact. It is negative if the
-// greeting is overdue.
-func (c contact) untilGreeting() time.Duration {
+// greeting is overdue. first is the result of greetsFirst.
+func (c contact) untilGreeting(first bool) time.Duration {
 	switch {
 	case c.urgent:
 		return 0
 	case c.failure != nil:
 		return time.Until(c.attempted.Add(retryInterval))
 	}
-	return min(time.Until(c.received.Add(greetInterval)), time.Until(c.attempted.Add(refreshInterval)))
+	due := c.received.Add(greetInterval + greetGrace)
+	if first {
+		due = syncs.NearestTick(c.received.Add(greetInterval))
+	}
+	return min(time.Until(due), time.Until(syncs.NearestTick(c.attempted.Add(refreshInterval))))
 }
 
 // greetIfDue greets a peer if that is due, and stores the result in its contact.
 func (p *Membership) greetIfDue(ctx context.Context, id peer.ID) error {
 	before := p.contacts.get(id)
-	if before.untilGreeting() > 0 {
+	if before.untilGreeting(p.greetsFirst(id)) > 0 {
 		return nil
 	}
 	p.contacts.update(id, func(c *contact) {

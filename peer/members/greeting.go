@@ -94,11 +94,10 @@ func (p *Membership) acceptGreeting(ctx context.Context, from peer.ID, hello Hel
 	p.noteOwnTwin(hello.Twin)
 	p.links.noteProcess(from, hello)
 	storeAddrs(p.o.Host, hello)
-	if p.contacts.storeGreeting(from, hello) {
-		// The sender is a new process. Wake its follow loop, which connects this peer's node to the
-		// sender's node.
-		p.contacts.wake(from)
-	}
+	p.contacts.storeGreeting(from, hello)
+	// Wake the sender's follow loop. It postpones this peer's own greeting, and connects the nodes if
+	// the sender is a new process.
+	p.contacts.wake(from)
 	if p.o.Consensus.HasState() {
 		return nil
 	}

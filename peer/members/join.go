@@ -88,7 +88,7 @@ func (p *Membership) stayMember(ctx context.Context) error {
 			p.o.Logger.Info("not a member yet; will ask again", "via", via, "error", why)
 		}
 		p.setExclusion(why)
-		if !syncs.Sleep(ctx, joinInterval) {
+		if !syncs.Tick(ctx, joinInterval) {
 			return nil
 		}
 	}
@@ -137,9 +137,11 @@ func (p *Membership) reportWaiting(why error) {
 // last admitted; older greetings are ignored.
 func (p *Membership) clusterToJoin(known []peer.ID, joined time.Time) peer.ID {
 	self := p.o.Host.ID()
-	if all, _ := p.neighbours(); len(known) == 0 && !triedAll(self, all) {
+	if len(known) == 0 {
 		// Wait until all addresses have been tried, because a larger cluster may be at one of them.
-		return ""
+		if all, _ := p.neighbours(); !triedAll(self, all) {
+			return ""
+		}
 	}
 	candidates := make(map[peer.ID]Hello)
 	for _, id := range p.contacts.followedIDs() {

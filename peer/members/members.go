@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members/genesis"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -83,6 +84,8 @@ type Membership struct {
 	addresses addresses
 	// newPeers wakes followAll when a peer has been found.
 	newPeers chan struct{}
+	// disconnected wakes its waiters when a connection to any peer has closed.
+	disconnected syncs.Broadcast
 
 	split     atomic.Pointer[split]
 	exclusion atomic.Pointer[error] // why a cluster does not admit this peer; see stayMember
@@ -123,6 +126,16 @@ func (p *Membership) Listen() (end func() error, err error) {
 // Serve finds the other peers and founds or rejoins the cluster. It stays connected to all members
 // until ctx ends. An error means that this peer must stop.
 func (p *Membership) Serve(ctx context.Context) error {
+	notifiee := &network.NotifyBundle{
+		ConnectedF: func(_ network.Network, conn network.Conn) { p.contacts.wake(conn.RemotePeer()) },
+		DisconnectedF: func(_ network.Network, conn network.Conn) {
+			p.contacts.wake(conn.RemotePeer())
+			p.disconnected.Wake()
+		},
+	}
+	p.o.Host.Network().Notify(notifiee)
+	defer p.o.Host.Network().StopNotify(notifiee)
+
 	g, ctx := errgroup.WithContext(ctx)
 	for _, serve := range []func(context.Context) error{
 		p.discover, p.followAll, p.foundOrWait, p.stayMember, p.announce,

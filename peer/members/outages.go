@@ -111,7 +111,7 @@ func (l *OutageLog) Note(now time.Time, away []string) error {
 		since, known := l.since[who]
 		if !known {
 			l.since[who] = now
-		} else if now.Sub(since) >= OutageGrace {
+		} else if now.Sub(since).Round(time.Second) >= OutageGrace { // ticks are not exact
 			delete(l.since, who)
 			l.add(outage{Peer: who, From: since})
 			changed = true

@@ -1,0 +1,30 @@
+package members
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// One peer of a pair greets on the shared tick. The other one greets only if that greeting is late,
+// and long before it would count as silent.
+func TestGreetingIsDue(t *testing.T) {
+	const ms = time.Millisecond
+	for name, c := range map[string]struct {
+		first            bool
+		attemptAge, want time.Duration
+	}{
+		"the lower ID":                      {true, 0, 1990 * ms},
+		"the higher ID":                     {false, 0, 2500 * ms},
+		"the higher ID, before its refresh": {false, refreshInterval - time.Second, 990 * ms},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(10 * ms) // a round trip in virtual time
+			other := contact{greeting: greeting{received: time.Now()},
+				attempted: time.Now().Add(-c.attemptAge)}
+			if got := other.untilGreeting(c.first); got != c.want {
+				t.Errorf("%s: due in %v, want %v", name, got, c.want)
+			}
+		})
+	}
+}
