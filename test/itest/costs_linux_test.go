@@ -29,7 +29,7 @@ type budget struct {
 func budgets() []budget {
 	return []budget{
 		// The costs are syncs, messages, database reads, database writes, allocations, bytes written.
-		{"idle", cost{0, 22, 17, 0, 3200, 6000}, nil, 0},
+		{"idle", cost{0, 9.5, 9, 0, 1500, 3200}, nil, 0},
 		{"pin", cost{3, 10, 23, 6, 2100, 4800}, (*costWork).pin, 1},
 		{"add", cost{6, 14, 38, 10, 3600, 28000}, (*costWork).add, 1},
 		{"S3 PUT", cost{6, 19.5, 50, 9, 4000, 32000}, (*costWork).put, 1},
