@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
+	"github.com/underlay/underlay/internal/blockhash"
 	store "github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
@@ -32,7 +33,7 @@ func (r *run) walk(ctx context.Context, pin api.Pin,
 func (r *run) block(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	if r.dry && r.repo != nil {
 		data, err := r.repo.Get(c.Hash())
-		if err == nil && dags.Matches(c, data) {
+		if err == nil && blockhash.Matches(ctx, c, data) {
 			return blocks.NewBlockWithCid(data, c)
 		}
 	}

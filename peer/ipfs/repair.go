@@ -12,6 +12,7 @@ import (
 	"github.com/multiformats/go-multihash"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
@@ -89,9 +90,12 @@ func (k *Keeper) fetchMissing(ctx context.Context) error {
 	}
 	g, fetching := errgroup.WithContext(exchange.WithoutGateways(ctx))
 	g.SetLimit(repairWorkers)
+	var hashing blockhash.Group
 	for _, b := range wanted {
 		g.Go(func() error {
-			ctx, cancel := context.WithTimeout(fetching, repairTimeout)
+			ctx, leave := hashing.Join(fetching)
+			defer leave()
+			ctx, cancel := context.WithTimeout(ctx, repairTimeout)
 			defer cancel()
 			block, err := k.node.Exchange.GetBlock(ctx, cid.NewCidV1(b.Codec, b.Hash))
 			if err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -126,7 +127,10 @@ func (c *copier) fetch(ctx context.Context) error {
 	}
 	wanted := c.wanted
 	c.wanted = nil
+	var hashing blockhash.Group // for the blocks that come from other members
 	results := syncs.Parallel(wanted, func(s step) result {
+		ctx, leave := hashing.Join(ctx)
+		defer leave()
 		data, err := c.Block(ctx, s.cid)
 		return result{data, err}
 	})

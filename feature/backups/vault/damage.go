@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // verify reads a pack into a buffer, and compares it with its list. It returns the sorted offsets
@@ -43,17 +43,22 @@ func (v *Vault) verify(ctx context.Context, name string, buffer []byte,
 // have taken blocks or links out of it. It is not truthful then.
 func (l list) compare(data []byte) (damaged []uint32, truthful bool) {
 	end := len(carHeader)
+	var present []blockhash.Block // of the first entries; the pack may be truncated
 	for _, e := range l.entries {
 		var length [binary.MaxVarintLen64]byte
 		end += binary.PutUvarint(length[:], uint64(e.cid.ByteLen())+uint64(e.length)) + e.cid.ByteLen()
 		if int(e.offset) != end {
 			return nil, false
 		}
-		switch end += int(e.length); {
-		case end > len(data):
-		case !dags.Matches(e.cid, data[e.offset:end]):
+		if end += int(e.length); end <= len(data) {
+			present = append(present, blockhash.Block{Cid: e.cid, Data: data[e.offset:end]})
+		}
+	}
+	for i, intact := range blockhash.MatchAll(present) {
+		switch e := l.entries[i]; {
+		case !intact:
 			damaged = append(damaged, e.offset)
-		case !slices.Equal(e.links, linksOf(e.cid, data[e.offset:end])):
+		case !slices.Equal(e.links, linksOf(e.cid, present[i].Data)):
 			return nil, false
 		}
 	}

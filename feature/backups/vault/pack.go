@@ -7,6 +7,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
 
+	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
@@ -44,7 +45,8 @@ func (p *openPack) list() list { return list{int64(len(p.data)), p.entries} }
 // scanPack rebuilds the list of a pack. It leaves out damaged blocks, and ends where it cannot find
 // the next one.
 func scanPack(data []byte) list {
-	l := list{size: int64(len(data))}
+	var found []blockhash.Block
+	var offsets []int
 	for at := len(carHeader); at < len(data); {
 		length, n := binary.Uvarint(data[at:])
 		if n <= 0 || length > uint64(len(data)-at-n) {
@@ -56,9 +58,14 @@ func scanPack(data []byte) list {
 		if err != nil {
 			continue
 		}
-		if block := data[start+n : at]; dags.Matches(c, block) {
+		found = append(found, blockhash.Block{Cid: c, Data: data[start+n : at]})
+		offsets = append(offsets, start+n)
+	}
+	l := list{size: int64(len(data))}
+	for i, intact := range blockhash.MatchAll(found) {
+		if b := found[i]; intact {
 			l.entries = append(l.entries,
-				entry{c, uint32(start + n), uint32(len(block)), linksOf(c, block)})
+				entry{b.Cid, uint32(offsets[i]), uint32(len(b.Data)), linksOf(b.Cid, b.Data)})
 		}
 	}
 	return l

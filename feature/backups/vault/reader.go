@@ -14,8 +14,8 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/ipfs/go-cid"
 
+	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/internal/syncs"
-	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // Blocks are read together with their neighbours, which a walk wants next. A request to S3 costs
@@ -158,7 +158,7 @@ func (r *Reader) Get(ctx context.Context, block cid.Cid) ([]byte, error) {
 			return nil, err
 		}
 		data, err := r.read(ctx, at)
-		if err == nil && dags.Matches(block, data) {
+		if err == nil && blockhash.Matches(ctx, block, data) {
 			return data, nil
 		}
 		if err != nil && !isLost(err) {

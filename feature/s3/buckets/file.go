@@ -19,6 +19,7 @@ import (
 	pool "github.com/libp2p/go-buffer-pool"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
 	"github.com/underlay/underlay/peer/pins"
@@ -40,13 +41,19 @@ type piece struct {
 // tree builds a balanced file of leaves. Unlike boxo's builder it also takes leaves that are
 // already stored, so that joining parts reads no content.
 type tree struct {
-	batch  *ipld.Batch
-	key    contentKey
-	levels [][]piece // the nodes that have no parent yet, by level; level 0 has the leaves
+	to       Target
+	levels   [][]piece // the nodes that have no parent yet, by level; level 0 has the leaves
+	unstored []ipld.Node
 }
 
-func newTree(ctx context.Context, to Target) *tree {
-	return &tree{batch: ipld.NewBatch(ctx, to.dag), key: to.key}
+// flush stores the new nodes.
+func (t *tree) flush(ctx context.Context) error {
+	nodes := t.unstored
+	t.unstored = nil
+	if err := ctx.Err(); err != nil || len(nodes) == 0 {
+		return err
+	}
+	return t.to.dag.AddMany(ctx, nodes)
 }
 
 func (t *tree) add(ctx context.Context, level int, p piece) error {
@@ -81,25 +88,42 @@ func (t *tree) close(ctx context.Context, level int) error {
 		return err
 	}
 	node.SetData(data)
-	if err := t.batch.Add(ctx, node); err != nil {
-		return err
+	if t.unstored = append(t.unstored, node); len(t.unstored) >= maxLinks { // only in a join
+		if err := t.flush(ctx); err != nil {
+			return err
+		}
 	}
 	t.levels[level] = t.levels[level][:0]
 	parent := piece{node.Cid(), int64(file.FileSize()), below + uint64(len(node.RawData()))}
 	return t.add(ctx, level+1, parent)
 }
 
-func (t *tree) addLeaf(ctx context.Context, data []byte) error {
-	leaf := merkledag.NewRawNode(t.key.leaf(data))
-	if err := t.batch.Add(ctx, leaf); err != nil {
-		return err
+// addLeaves hashes the next chunks of the file together, and stores them. It owns their buffers.
+func (t *tree) addLeaves(ctx context.Context, chunks ...[]byte) error {
+	leaves := make([][]byte, len(chunks))
+	for i, data := range chunks {
+		leaves[i] = t.to.key.leaf(data)
+		if t.to.key.block != nil { // encryption has copied the data
+			pool.Put(data)
+		}
 	}
-	return t.add(ctx, 0, piece{leaf.Cid(), int64(len(data)), uint64(len(leaf.RawData()))})
+	for i, digest := range blockhash.Sums(leaves) {
+		leaf, err := blocks.NewBlockWithCid(leaves[i], blockhash.RawCID(digest))
+		if err != nil {
+			return err
+		}
+		t.unstored = append(t.unstored, &merkledag.RawNode{Block: leaf})
+		p := piece{leaf.Cid(), int64(len(chunks[i])), uint64(len(leaves[i]))}
+		if err := t.add(ctx, 0, p); err != nil {
+			return err
+		}
+	}
+	return t.flush(ctx)
 }
 
 func (t *tree) finish(ctx context.Context) (Content, error) {
 	if len(t.levels) == 0 {
-		if err := t.addLeaf(ctx, []byte{}); err != nil {
+		if err := t.addLeaves(ctx, []byte{}); err != nil {
 			return Content{}, err
 		}
 	}
@@ -109,12 +133,12 @@ func (t *tree) finish(ctx context.Context) (Content, error) {
 			return Content{}, err
 		}
 	}
-	if err := t.batch.Commit(); err != nil {
+	if err := t.flush(ctx); err != nil {
 		return Content{}, err
 	}
 	root := t.levels[level][0]
 	return Content{Cid: root.cid.String(), Size: root.size, DAGSize: root.dagSize,
-		SealedKey: t.key.sealed}, nil
+		SealedKey: t.to.key.sealed}, nil
 }
 
 // stickyReader remembers the first error of a reader. The chunker drops an error that comes with
@@ -135,26 +159,18 @@ func (s *stickyReader) Read(p []byte) (n int, _ error) {
 // FromReader returns a Source that stores the bytes of r. Their MD5 is the ETag.
 func FromReader(r io.Reader) Source {
 	return func(ctx context.Context, to Target) (Content, error) {
-		in, sum, t := &stickyReader{Reader: r}, md5.New(), newTree(ctx, to)
-		var storing errgroup.Group // hashes each leaf while the next one is read
-		for leaves := chunk.NewSizeSplitter(in, leafBytes); in.err == nil; {
-			data, err := leaves.NextBytes()
-			if err != nil {
+		in, sum, t := &stickyReader{Reader: r}, md5.New(), &tree{to: to}
+		var storing errgroup.Group // hashes and stores some leaves while the next ones are read
+		for splitter := chunk.NewSizeSplitter(in, leafBytes); in.err == nil; {
+			chunks := nextChunks(splitter, sum)
+			if storing.Wait() != nil || in.err != nil && in.err != io.EOF {
 				break
 			}
-			sum.Write(data)
-			if storing.Wait() != nil {
-				break
-			}
-			if in.err == io.EOF && len(t.levels) == 0 {
-				return oneLeaf(ctx, to, data, sum)
+			if len(chunks) == 1 && len(t.levels) == 0 {
+				return oneLeaf(ctx, to, chunks[0], sum)
 			}
 			storing.Go(func() error {
-				// Encryption copies the data, so the buffer can go back to the chunker's pool.
-				if to.key.block != nil {
-					defer pool.Put(data)
-				}
-				return request.Run(ctx, func() error { return t.addLeaf(ctx, data) })
+				return request.Run(ctx, func() error { return t.addLeaves(ctx, chunks...) })
 			})
 		}
 		if err := storing.Wait(); err != nil {
@@ -172,7 +188,21 @@ func FromReader(r io.Reader) Source {
 	}
 }
 
-// oneLeaf stores a small file without the goroutines of a batch.
+// nextChunks reads as many chunks as can be hashed together, and writes them to sum. It returns
+// fewer at the end of the file, or after an error.
+func nextChunks(from chunk.Splitter, sum hash.Hash) (chunks [][]byte) {
+	for len(chunks) < blockhash.Lanes {
+		data, err := from.NextBytes()
+		if err != nil {
+			break
+		}
+		sum.Write(data)
+		chunks = append(chunks, data)
+	}
+	return chunks
+}
+
+// oneLeaf stores a small file without a further goroutine.
 func oneLeaf(ctx context.Context, to Target, data []byte, sum hash.Hash) (Content, error) {
 	leaf := merkledag.NewRawNode(to.key.leaf(data))
 	if err := to.dag.Add(ctx, leaf); err != nil {

@@ -3,6 +3,7 @@ package buckets
 import (
 	"bytes"
 	"context"
+	"crypto/md5"
 	"crypto/rand"
 	"fmt"
 	"io"
@@ -17,10 +18,10 @@ import (
 	dagtest "github.com/ipfs/boxo/ipld/merkledag/test"
 	"github.com/ipfs/boxo/ipld/unixfs/importer/balanced"
 	"github.com/ipfs/boxo/ipld/unixfs/importer/helpers"
-	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core/coreunix"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/blockhash"
 )
 
 // TestTree compares files of tiny leaves with boxo's, at each size where the depth changes.
@@ -29,9 +30,9 @@ func TestTree(t *testing.T) {
 	for _, leaves := range []int{0, 1, 2, maxLinks, maxLinks + 1, maxLinks*maxLinks + 1} {
 		dag, data := dagtest.Mock(), make([]byte, 2*leaves)
 		_, _ = rand.Read(data[max(0, len(data)-1000):])
-		ours := &tree{batch: ipld.NewBatch(consensus.AsOperator(t.Context()), dag)}
-		for leaf := range slices.Chunk(data, 2) {
-			check(t, ours.addLeaf(consensus.AsOperator(t.Context()), leaf))
+		ours := &tree{to: Target{dag: dag}}
+		for some := range slices.Chunk(slices.Collect(slices.Chunk(data, 2)), blockhash.Lanes) {
+			check(t, ours.addLeaves(consensus.AsOperator(t.Context()), some...))
 		}
 		got, err := ours.finish(consensus.AsOperator(t.Context()))
 		check(t, err)
@@ -52,6 +53,29 @@ func TestTree(t *testing.T) {
 			t.Errorf("%d leaves: got other bytes from %d to %d, %v", leaves, from, to, err)
 		}
 		check(t, r.Close())
+	}
+}
+
+// TestFromReader compares files with boxo's, at the sizes around those of a batch of leaves.
+func TestFromReader(t *testing.T) {
+	t.Parallel()
+	const batch = blockhash.Lanes * leafBytes
+	data := make([]byte, batch+3*leafBytes+1)
+	_, _ = rand.Read(data)
+	for _, size := range []int{0, leafBytes, leafBytes + 1, batch, batch + 1, len(data)} {
+		ctx, dag := t.Context(), dagtest.Mock()
+		got, err := FromReader(bytes.NewReader(data[:size]))(ctx, Target{dag: dag})
+		check(t, err)
+		theirs, err := (&helpers.DagBuilderParams{Maxlinks: helpers.DefaultLinksPerBlock, RawLeaves: true,
+			CidBuilder: merkledag.V1CidPrefix(), Dagserv: dagtest.Mock()}).
+			New(chunk.NewSizeSplitter(bytes.NewReader(data[:size]), leafBytes))
+		check(t, err)
+		want, err := balanced.Layout(theirs)
+		check(t, err)
+		if got.Cid != want.Cid().String() || got.ETag != fmt.Sprintf("%x", md5.Sum(data[:size])) {
+			t.Errorf("%d bytes: got %+v, want %s with their MD5", size, got, want.Cid())
+		}
+		check(t, merkledag.FetchGraph(ctx, want.Cid(), dag))
 	}
 }
 

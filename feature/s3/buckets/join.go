@@ -29,7 +29,7 @@ func (b *Bucket) join(ctx context.Context, to Target, files []Content) (_ Conten
 	if !aligned && size <= maxRecut && to.key.block == nil {
 		return FromReader(r)(ctx, to)
 	}
-	t := newTree(ctx, to)
+	t := &tree{to: to}
 	for r.left > 0 {
 		leaf, _, _, err := r.next()
 		if err != nil {

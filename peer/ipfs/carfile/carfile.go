@@ -24,6 +24,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/ipld/go-car/v2"
 
+	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
@@ -80,7 +81,17 @@ func Open(r io.Reader) (*File, error) {
 func (f *File) Import(ctx context.Context, store func(block.Block) error) (Totals, error) {
 	var totals Totals
 	for ctx.Err() == nil {
-		b, err := f.next(ctx)
+		batch, err := f.nextBatch(ctx)
+		for _, b := range batch {
+			if err := ctx.Err(); err != nil {
+				return totals, err
+			}
+			if err := store(b); err != nil {
+				return totals, err
+			}
+			totals.Blocks++
+			totals.Bytes += uint64(len(b.RawData()))
+		}
 		if err == io.EOF {
 			return totals, nil
 		}
@@ -90,43 +101,71 @@ func (f *File) Import(ctx context.Context, store func(block.Block) error) (Total
 		if err != nil {
 			return totals, &BlockError{Number: totals.Blocks + 1, Err: err}
 		}
-		if err := store(b); err != nil {
-			return totals, err
-		}
-		totals.Blocks++
-		totals.Bytes += uint64(len(b.RawData()))
 	}
 	return totals, ctx.Err()
 }
 
-// next returns the next block, or io.EOF after the last one.
-func (f *File) next(ctx context.Context) (block.Block, error) {
+// batchBytes ends a batch of blocks that are hashed together.
+const batchBytes = 8 << 20
+
+// nextBatch returns the next blocks that match their CIDs, and the error that follows them, if any.
+// It reads ahead only after large blocks.
+func (f *File) nextBatch(ctx context.Context) (batch []block.Block, err error) {
+	var read []blockhash.Block
+	for bytes := 0; len(read) < blockhash.Lanes && bytes < batchBytes; {
+		var b blockhash.Block
+		if b, err = f.next(ctx); err != nil {
+			break
+		}
+		read = append(read, b)
+		bytes += len(b.Data)
+		if len(b.Data) < blockhash.MinBytes {
+			break
+		}
+	}
+	for i, matches := range blockhash.MatchAll(read) {
+		if !matches {
+			return batch, mismatch(read[i])
+		}
+		b, err := block.NewBlockWithCid(read[i].Data, read[i].Cid)
+		if err != nil {
+			return batch, err
+		}
+		batch = append(batch, b)
+	}
+	return batch, err
+}
+
+// mismatch explains why a block does not match its CID.
+func mismatch(b blockhash.Block) error {
+	sum, err := b.Cid.Prefix().Sum(b.Data)
+	if err != nil {
+		return fmt.Errorf("hash %s: %w", b.Cid, err)
+	}
+	return fmt.Errorf("mismatch between the CID %s and its content, which has %s", b.Cid, sum)
+}
+
+// next returns the next block without checking its hash, or io.EOF after the last one.
+func (f *File) next(ctx context.Context) (none blockhash.Block, _ error) {
 	first, err := f.source.peek()
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	if first == 0 { // no section has this length
-		return nil, f.skipPadding(ctx)
+		return none, f.skipPadding(ctx)
 	}
 	c, content, size, err := f.blocks.NextReader()
 	if err != nil {
-		return nil, truncated(err)
+		return none, truncated(err)
 	}
 	if err := blocks.CheckSize(c, int(min(size, math.MaxInt32))); err != nil {
-		return nil, err
+		return none, err
 	}
 	data, err := readData(content, int(size))
 	if err != nil {
-		return nil, truncated(err)
+		return none, truncated(err)
 	}
-	sum, err := c.Prefix().Sum(data)
-	if err != nil {
-		return nil, fmt.Errorf("hash %s: %w", c, err)
-	}
-	if !sum.Equals(c) {
-		return nil, fmt.Errorf("mismatch between the CID %s and its content, which has %s", c, sum)
-	}
-	return block.NewBlockWithCid(data, c)
+	return blockhash.Block{Cid: c, Data: data}, nil
 }
 
 // usualSize covers the blocks that today's programs write.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"runtime"
 	"slices"
@@ -16,6 +17,8 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/ipld/go-car/v2"
 	"github.com/ipld/go-car/v2/storage"
+
+	"github.com/underlay/underlay/internal/blockhash"
 )
 
 // carOf returns a CAR file of version 1 with a block for each text. Its root is the block "one".
@@ -100,8 +103,24 @@ func importCases(t *testing.T) []importCase {
 	}
 }
 
+// largeCases have blocks that are hashed together.
+func largeCases(t *testing.T) []importCase {
+	var texts []string
+	for i := range blockhash.Lanes + 5 {
+		texts = append(texts, fmt.Sprintf("%0*d.", blockhash.MinBytes, i))
+	}
+	all := carOf(t, texts...)
+	return []importCase{
+		{name: "large blocks", file: bytes.NewReader(all), stored: texts},
+		{name: "wrong hash among large blocks", stored: texts[:7], badBlock: 8,
+			file: bytes.NewReader(bytes.Replace(all, []byte("00000007."), []byte("00000007!"), 1))},
+		{name: "ends inside a large block", file: bytes.NewReader(all[:len(all)-1]),
+			stored: texts[:len(texts)-1], badBlock: len(texts), cause: io.ErrUnexpectedEOF},
+	}
+}
+
 func TestImport(t *testing.T) {
-	for _, c := range importCases(t) {
+	for _, c := range append(importCases(t), largeCases(t)...) {
 		t.Run(c.name, func(t *testing.T) {
 			file, err := Open(c.file)
 			if err != nil {

@@ -42,12 +42,6 @@ func Links(node ipld.Node) (targets []cid.Cid) {
 // IsInline reports whether a CID contains its block.
 func IsInline(c cid.Cid) bool { return c.Prefix().MhType == multihash.IDENTITY }
 
-// Matches reports whether data is the block of a CID.
-func Matches(c cid.Cid, data []byte) bool {
-	sum, err := c.Prefix().Sum(data)
-	return err == nil && sum.Equals(c)
-}
-
 // DecodeLinks returns the links in a block.
 func DecodeLinks(b blocks.Block) (links []cid.Cid, err error) {
 	switch b.Cid().Type() {

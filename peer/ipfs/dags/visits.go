@@ -10,6 +10,8 @@ import (
 	"sync"
 
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/blockhash"
 )
 
 // recentVisits is the number of visits that stay in memory.
@@ -147,7 +149,7 @@ func (v *Visits) Walk(ctx context.Context, root cid.Cid,
 }
 
 // WalkTogether is Walk with concurrent visits, at most so many. Their context ends at the first
-// error. It returns when all have ended.
+// error, and lets them hash their blocks together. It returns when all have ended.
 func (v *Visits) WalkTogether(ctx context.Context, root cid.Cid, most int,
 	visit func(context.Context, cid.Cid) ([]cid.Cid, error)) error {
 	type result struct {
@@ -158,9 +160,12 @@ func (v *Visits) WalkTogether(ctx context.Context, root cid.Cid, most int,
 	tasks, results := make(chan cid.Cid), make(chan result, most)
 	var workers sync.WaitGroup
 	defer func() { cancel(); close(tasks); workers.Wait() }()
+	var hashing blockhash.Group
 	work := func() {
 		for c := range tasks {
-			links, err := visit(ctx, c)
+			joined, leave := hashing.Join(ctx)
+			links, err := visit(joined, c)
+			leave()
 			results <- result{links, err}
 		}
 	}

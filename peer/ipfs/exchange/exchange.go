@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/time/rate"
 
+	"github.com/underlay/underlay/internal/blockhash"
 	ipfsblocks "github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
@@ -115,12 +116,8 @@ func (x *Exchange) NewSession(ctx context.Context) exchange.Fetcher {
 var errMismatch = errors.New("the content does not hash to the CID")
 
 // verify checks received data against the CID and returns the block.
-func verify(c cid.Cid, data []byte) (blocks.Block, error) {
-	sum, err := c.Prefix().Sum(data)
-	if err != nil {
-		return nil, fmt.Errorf("hash block %s: %w", c, err)
-	}
-	if !sum.Equals(c) {
+func verify(ctx context.Context, c cid.Cid, data []byte) (blocks.Block, error) {
+	if !blockhash.Matches(ctx, c, data) {
 		return nil, fmt.Errorf("block %s: %w", c, errMismatch)
 	}
 	return blocks.NewBlockWithCid(data, c)

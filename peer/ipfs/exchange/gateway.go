@@ -246,5 +246,5 @@ func (g *gateway) download(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	if err != nil {
 		return nil, fmt.Errorf("read block %s: %w", c, err)
 	}
-	return verify(c, data)
+	return verify(ctx, c, data)
 }

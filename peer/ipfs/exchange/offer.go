@@ -71,7 +71,7 @@ func readOffer(in *bufio.Reader, r request) (blocks.Block, error) {
 	if len(a.data) > MaxOffer {
 		return nil, fmt.Errorf("%w: an offer of %d bytes", errMalformed, len(a.data))
 	}
-	return verify(r.cid, a.data)
+	return verify(context.Background(), r.cid, a.data)
 }
 
 // storeOffers stores offered blocks as kept blocks, since a pin will soon ask for them. It also

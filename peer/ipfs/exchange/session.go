@@ -11,6 +11,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
+	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/internal/syncs"
 	store "github.com/underlay/underlay/peer/ipfs/blocks"
 )
@@ -123,9 +124,16 @@ func (s *session) fetch(ctx context.Context, cids []cid.Cid,
 		workers sync.WaitGroup
 		next    atomic.Int64
 		mu      sync.Mutex
+		hashing blockhash.Group
 	)
 	for range min(window, len(cids)) {
 		workers.Go(func() {
+			ctx := ctx
+			if isBulk(ctx) { // otherwise a reader waits for the first block
+				var leave func()
+				ctx, leave = hashing.Join(ctx)
+				defer leave()
+			}
 			for ctx.Err() == nil {
 				i := int(next.Add(1)) - 1
 				if i >= len(cids) {
@@ -167,7 +175,7 @@ func (s *session) askMembers(ctx context.Context, c cid.Cid) blocks.Block {
 	asked := make(chan reply, 1)
 	first.ask(ctx, request{kindGet, c}, asked)
 	r, received, answered := first.await(ctx, asked, patience)
-	if block := s.accept(c, r); block != nil || ctx.Err() != nil {
+	if block := s.accept(ctx, c, r); block != nil || ctx.Err() != nil {
 		return block
 	}
 	if survey == nil {
@@ -201,7 +209,7 @@ func (s *session) fromAny(ctx context.Context, c cid.Cid, first *link, silent ma
 			return nil
 		}
 		delete(silent, r.from)
-		block := s.accept(c, r)
+		block := s.accept(ctx, c, r)
 		if r.err == nil && r.kind == answerPresent {
 			block = s.get(ctx, c, r.from)
 		}
@@ -244,18 +252,18 @@ func (s *session) get(ctx context.Context, c cid.Cid, l *link) blocks.Block {
 	if !answered && ctx.Err() == nil {
 		l.markLate(received)
 	}
-	return s.accept(c, r)
+	return s.accept(ctx, c, r)
 }
 
 // accept returns the block of a reply, or nil if it has none.
-func (s *session) accept(c cid.Cid, r reply) blocks.Block {
+func (s *session) accept(ctx context.Context, c cid.Cid, r reply) blocks.Block {
 	if r.kind == answerTooLarge {
 		s.tooLarge.Store(c, true)
 	}
 	if r.err != nil || r.kind != answerBlock {
 		return nil
 	}
-	block, err := verify(c, r.data)
+	block, err := verify(ctx, c, r.data)
 	if err != nil {
 		r.from.distrust(err)
 		return nil

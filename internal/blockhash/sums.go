@@ -1,0 +1,100 @@
+package blockhash
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"slices"
+	"strings"
+
+	"github.com/ipfs/go-cid"
+	"github.com/multiformats/go-multihash"
+)
+
+const (
+	// Lanes is the number of blocks that are hashed at once. Callers should collect so many.
+	Lanes = 16
+	// MinBytes is the size of the smallest block that is worth waiting for others.
+	MinBytes = 16 << 10
+	// minLanes is the number of full lanes from which the vector code beats the standard library.
+	minLanes = 3
+)
+
+// Digest is a SHA-256 hash.
+type Digest = [sha256.Size]byte
+
+// Sums returns the SHA-256 of each message.
+func Sums(messages [][]byte) []Digest { return sums(messages, useLanes()) }
+
+func sums(messages [][]byte, inLanes bool) []Digest {
+	digests, order := make([]Digest, len(messages)), make([]int, len(messages))
+	for i := range order {
+		order[i] = i
+	}
+	// All lanes take as long as the longest message, so those of similar length go together.
+	slices.SortFunc(order, func(a, b int) int {
+		return cmp.Compare(len(messages[b]), len(messages[a]))
+	})
+	for len(order) > 0 {
+		next, bytes := order[:min(Lanes, len(order))], 0
+		var together [Lanes][]byte
+		for lane, i := range next {
+			together[lane] = messages[i]
+			bytes += len(messages[i])
+		}
+		if !inLanes || bytes < minLanes*max(len(together[0]), sha256.BlockSize) {
+			digests[next[0]] = sha256.Sum256(together[0])
+			order = order[1:]
+			continue
+		}
+		results := sumLanes(together[:len(next)])
+		for lane, i := range next {
+			digests[i] = results[lane]
+		}
+		order = order[len(next):]
+	}
+	return digests
+}
+
+// RawCID returns the CID of a raw block with a digest.
+func RawCID(d Digest) cid.Cid {
+	return cid.NewCidV1(cid.Raw, append([]byte{multihash.SHA2_256, sha256.Size}, d[:]...))
+}
+
+// Block is data with the CID that it should have.
+type Block struct {
+	Cid  cid.Cid
+	Data []byte
+}
+
+// matches checks one block, with any hash function.
+func (b Block) matches() bool {
+	sum, err := b.Cid.Prefix().Sum(b.Data)
+	return err == nil && sum.Equals(b.Cid)
+}
+
+// fitsLane reports whether the CID ends in a whole SHA-256 digest.
+func (b Block) fitsLane() bool {
+	p := b.Cid.Prefix()
+	return p.MhType == multihash.SHA2_256 && p.MhLength == sha256.Size
+}
+
+// MatchAll reports for each block whether its data hashes to its CID. It does not if the hash
+// function is unknown.
+func MatchAll(blocks []Block) []bool {
+	matches, messages := make([]bool, len(blocks)), make([][]byte, 0, len(blocks))
+	for _, b := range blocks {
+		if b.fitsLane() {
+			messages = append(messages, b.Data)
+		}
+	}
+	digests := Sums(messages)
+	for i, b := range blocks {
+		if !b.fitsLane() {
+			matches[i] = b.matches()
+			continue
+		}
+		matches[i] = strings.HasSuffix(b.Cid.KeyString(), string(digests[0][:]))
+		digests = digests[1:]
+	}
+	return matches
+}
