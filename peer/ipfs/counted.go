@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/dags"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
 // fetchWorkers is the number of blocks that a fetch waits for at the same time, as in kubo.
@@ -27,14 +28,16 @@ type countedFetch struct {
 
 // visit gets a block, and returns its links.
 func (f countedFetch) visit(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
-	if f.store != nil && c.Type() == cid.Raw {
+	if f.store != nil && (c.Type() == cid.Raw || f.store.IsLeaf(c)) {
 		if size, err := f.store.Stored(c.Hash()); err == nil {
 			f.count(size)
 			return nil, nil
 		}
 	}
 	f.gap.check(ctx, c)
-	node, err := f.session.Get(ctx, c)
+	fetching, release := exchange.OnlyToStore(ctx)
+	defer release()
+	node, err := f.session.Get(fetching, c)
 	if err != nil {
 		return nil, err
 	}

@@ -137,6 +137,9 @@ func replaceExchange(wider boxoexchange.Interface, life fx.Lifecycle, h host.Hos
 	store blockstore.Blockstore, own nodeRepo) boxoexchange.Interface {
 	x := exchange.New(h, store, wider)
 	x.SyncBlocks = own.syncBlocks
+	if own.blocks != nil { // a custom datastore may keep the data that it is given
+		x.ReuseBuffers()
+	}
 	life.Append(fx.StopHook(x.Close))
 	return x
 }

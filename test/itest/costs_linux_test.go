@@ -88,6 +88,7 @@ func TestCosts(t *testing.T) {
 	}
 	w.must(nil, table.Flush())
 	t.Log("\n" + text.String())
+	w.checkLargeWrites(m)
 }
 
 // costWork is a filled cluster with the operations of the budgets.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/exchange"
@@ -94,6 +95,9 @@ func (x *Exchange) NotifyNewBlocks(ctx context.Context, fresh ...blocks.Block) e
 	}
 	if w := ipfsblocks.WriteOf(ctx); w != nil {
 		w.NoteStored(fresh)
+	}
+	if slices.ContainsFunc(fresh, func(b blocks.Block) bool { return x.isScratch(ctx, b) }) {
+		return nil // it is the only block of its context
 	}
 	return x.wider.NotifyNewBlocks(ctx, fresh...)
 }

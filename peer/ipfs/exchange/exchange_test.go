@@ -241,7 +241,7 @@ func TestBounds(t *testing.T) {
 		w := bufio.NewWriter(s)
 		// An error appears in the answer.
 		_ = errors.Join(writeRequest(w, request{kindHas, makeBlocks(1, 10)[0].Cid()}), w.Flush())
-		_, err = readAnswer(bufio.NewReader(s), kindHas)
+		_, err = readAnswer(bufio.NewReader(s), kindHas, false)
 		if (err == nil) != (i < maxStreams) {
 			t.Errorf("stream %d: %v", i+1, err)
 		}

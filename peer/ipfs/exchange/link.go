@@ -42,8 +42,9 @@ type reply struct {
 // question is an open request. Its channel has room for the reply.
 type question struct {
 	request
-	cost  int64
-	reply chan<- reply
+	cost   int64
+	pooled bool // a large block goes into a buffer from the pool
+	reply  chan<- reply
 }
 
 // link sends requests to one member over one stream, which it opens when needed.
@@ -102,7 +103,7 @@ func (l *link) markLate(received int64) {
 // ask sends a request when the limit on open requests allows it. Like await, it gives up on a
 // silent member. The channel gets one reply, which may be an error, and must have room for it.
 func (l *link) ask(ctx context.Context, r request, to chan<- reply) {
-	q := question{request: r, cost: flightCost, reply: to}
+	q := question{request: r, cost: flightCost, pooled: ctx.Value(scratchKey{}) != nil, reply: to}
 	if r.kind == kindGet {
 		q.cost = min(max(l.size.Load(), flightCost), flightBytes)
 	}

@@ -17,6 +17,7 @@ type members struct {
 	host     host.Host
 	reserve  atomic.Pointer[Reserve] // nil: there is none
 	gateways atomic.Pointer[gatewayList]
+	reuses   atomic.Bool // see Exchange.ReuseBuffers
 
 	mu       sync.Mutex
 	fallback host.Host // see Exchange.UseFallback; may be nil
@@ -47,8 +48,6 @@ type bulkKey struct{}
 // Bulk marks a context for large fetches that are not urgent.
 func Bulk(ctx context.Context) context.Context { return context.WithValue(ctx, bulkKey{}, true) }
 
-func isBulk(ctx context.Context) bool { return ctx.Value(bulkKey{}) != nil }
-
 // route returns the first route with a connection, or the preferred one.
 func (m member) route() route {
 	i := slices.IndexFunc(m.routes, func(r route) bool { return r.prompt.connected() })
@@ -57,7 +56,7 @@ func (m member) route() route {
 
 // link returns the link for requests with this context.
 func (m member) link(ctx context.Context) *link {
-	if isBulk(ctx) {
+	if ctx.Value(bulkKey{}) != nil {
 		return m.route().bulk
 	}
 	return m.route().prompt

@@ -64,7 +64,7 @@ func writeOffer(w *bufio.Writer, block blocks.Block) error {
 
 // readOffer reads and verifies the block that follows a request of kindOffer.
 func readOffer(in *bufio.Reader, r request) (blocks.Block, error) {
-	a, err := readAnswer(in, kindGet)
+	a, err := readAnswer(in, kindGet, false)
 	if err != nil {
 		return nil, noEOF(err)
 	}

@@ -169,7 +169,7 @@ func (p *pipe) readOne(in *bufio.Reader) error {
 	if err := p.allowForSize(in); err != nil {
 		return err
 	}
-	a, err := readAnswer(in, q.kind)
+	a, err := readAnswer(in, q.kind, q.pooled)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/internal/syncs"
 	store "github.com/underlay/underlay/peer/ipfs/blocks"
 )
@@ -124,16 +123,9 @@ func (s *session) fetch(ctx context.Context, cids []cid.Cid,
 		workers sync.WaitGroup
 		next    atomic.Int64
 		mu      sync.Mutex
-		hashing blockhash.Group
 	)
 	for range min(window, len(cids)) {
 		workers.Go(func() {
-			ctx := ctx
-			if isBulk(ctx) { // otherwise a reader waits for the first block
-				var leave func()
-				ctx, leave = hashing.Join(ctx)
-				defer leave()
-			}
 			for ctx.Err() == nil {
 				i := int(next.Add(1)) - 1
 				if i >= len(cids) {
@@ -267,6 +259,9 @@ func (s *session) accept(ctx context.Context, c cid.Cid, r reply) blocks.Block {
 	if err != nil {
 		r.from.distrust(err)
 		return nil
+	}
+	if scratch := s.scratchOf(ctx); scratch != nil && len(r.data) >= minScratch {
+		scratch.block = block
 	}
 	s.preferred.Store(r.from)
 	return block

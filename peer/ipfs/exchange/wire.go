@@ -97,12 +97,17 @@ func writeAnswer(w *bufio.Writer, a answer) error {
 		uint32(len(a.data)))); err != nil {
 		return err
 	}
+	if len(a.data) > w.Size() { // so that neither side copies a part of it through its buffer
+		if err := w.Flush(); err != nil {
+			return err
+		}
+	}
 	_, err := w.Write(a.data)
 	return err
 }
 
-// readAnswer reads the answer to a request of the given kind.
-func readAnswer(r *bufio.Reader, to byte) (answer, error) {
+// readAnswer reads the answer to a request of the given kind. pooled is passed to newBuffer.
+func readAnswer(r *bufio.Reader, to byte, pooled bool) (answer, error) {
 	kind, err := r.ReadByte()
 	if err != nil {
 		return answer{}, err
@@ -123,7 +128,7 @@ func readAnswer(r *bufio.Reader, to byte) (answer, error) {
 	if length > blocks.MaxSize {
 		return answer{}, fmt.Errorf("%w: a block of %d bytes", errMalformed, length)
 	}
-	data := make([]byte, length)
+	data := newBuffer(int(length), pooled)
 	if _, err := io.ReadFull(r, data); err != nil {
 		return answer{}, noEOF(err)
 	}

@@ -30,7 +30,7 @@ func TestMessagesComeBackAsTheyWent(t *testing.T) {
 		if err != nil || got != want {
 			t.Errorf("request %+v, %v", got, err)
 		}
-		a, err := readAnswer(in, want.kind)
+		a, err := readAnswer(in, want.kind, true)
 		if err != nil || a.kind != answers[i].kind || !bytes.Equal(a.data, answers[i].data) {
 			t.Errorf("answer %+v, %v", a, err)
 		}
@@ -63,7 +63,8 @@ func TestMalformedMessagesAreRefused(t *testing.T) {
 		{"block too large", "\x02\xff\x00\x00\x00", kindGet},
 		{"cut off", "\x02\x00\x00\x00\x05abc", kindGet},
 	} {
-		if _, err := readAnswer(bufio.NewReader(bytes.NewBufferString(r.raw)), r.to); err == nil ||
+		in := bufio.NewReader(bytes.NewBufferString(r.raw))
+		if _, err := readAnswer(in, r.to, false); err == nil ||
 			errors.Is(err, io.EOF) {
 			t.Errorf("answer, %s: %v", r.name, err)
 		}
@@ -92,7 +93,7 @@ func FuzzRead(f *testing.F) {
 				t.Errorf("%+v became %+v, %v", r, again, err)
 			}
 		}
-		a, err := readAnswer(bufio.NewReader(bytes.NewReader(raw)), to)
+		a, err := readAnswer(bufio.NewReader(bytes.NewReader(raw)), to, true)
 		if err == nil && len(a.data) > len(raw) {
 			t.Errorf("%d bytes from %d", len(a.data), len(raw))
 		}

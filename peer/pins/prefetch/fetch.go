@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
+	"sync"
 
+	boxoexchange "github.com/ipfs/boxo/exchange"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 	"github.com/underlay/underlay/peer/link"
@@ -20,6 +22,8 @@ const (
 	Path = "/ahead"
 	// maxList bounds the bytes of one list.
 	maxList = 1 << 20
+	// fetchWorkers is the number of blocks in memory. Half of them arrive while the others are hashed.
+	fetchWorkers = 2 * blockhash.Lanes
 )
 
 // Send makes a member fetch blocks, and returns once it has those that any member could send.
@@ -75,15 +79,37 @@ func (p *Prefetcher) fetch(ctx context.Context, cids []cid.Cid) error {
 	if crowded {
 		return fmt.Errorf("fetch blocks of an upload: %w", blocks.ErrFull)
 	}
-	absent := slices.DeleteFunc(cids, func(c cid.Cid) bool {
-		here, err := p.Blocks.Has(ctx, c)
-		return here && err == nil
-	})
-	found, err := p.Members.NewSession(ctx).GetBlocks(ctx, absent)
-	if err != nil {
-		return fmt.Errorf("fetch blocks of an upload: %w", err)
+	absent := make(chan cid.Cid, len(cids))
+	for _, c := range cids {
+		if here, err := p.Blocks.Has(ctx, c); !here || err != nil {
+			absent <- c
+		}
 	}
-	for range found { // they are stored already
+	close(absent)
+	members := p.Members.NewSession(ctx)
+	var workers sync.WaitGroup
+	var hashing blockhash.Group
+	for range min(fetchWorkers, len(absent)) {
+		ctx, leave := hashing.Join(ctx)
+		workers.Go(func() {
+			defer leave()
+			for c := range absent {
+				if ctx.Err() == nil {
+					p.copyBlock(ctx, members, c)
+				}
+			}
+		})
 	}
+	workers.Wait()
 	return nil
+}
+
+// copyBlock stores a block from a member. It ignores a failure, because the fetch of the pin gets
+// a missing block, or reports why it cannot.
+func (p *Prefetcher) copyBlock(ctx context.Context, members boxoexchange.Fetcher, c cid.Cid) {
+	ctx, release := exchange.OnlyToStore(ctx)
+	defer release()
+	if block, err := members.GetBlock(ctx, c); err == nil {
+		_ = p.Blocks.Put(ctx, block)
+	}
 }

@@ -21,7 +21,7 @@ import (
 // Options configure a Prefetcher.
 type Options struct {
 	Blocks  blockstore.Blockstore
-	Members exchange.SessionExchange      // gets blocks from other members only, and stores them
+	Members exchange.SessionExchange      // gets blocks from other members only
 	Offer   func(blocks.Block, []peer.ID) // see exchange.Exchange.Offer
 	// Transport sends requests to the member whose ID is the host of the URL.
 	Transport http.RoundTripper

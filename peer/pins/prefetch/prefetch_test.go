@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -161,23 +162,18 @@ func TestUploadNeverWaits(t *testing.T) {
 // members stands for the other peers. They have every block.
 type members struct {
 	exchange.SessionExchange
-	store   blockstore.Blockstore
 	all     []blocks.Block
+	mu      sync.Mutex
 	fetched []cid.Cid
 }
 
 func (m *members) NewSession(context.Context) exchange.Fetcher { return m }
 
-func (m *members) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
-	found := make(chan blocks.Block, len(cids))
-	defer close(found)
-	for _, b := range m.all {
-		if slices.Contains(cids, b.Cid()) {
-			m.fetched = append(m.fetched, b.Cid())
-			found <- b
-		}
-	}
-	return found, m.store.PutMany(ctx, m.all)
+func (m *members) GetBlock(_ context.Context, c cid.Cid) (blocks.Block, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.fetched = append(m.fetched, c)
+	return m.all[slices.IndexFunc(m.all, func(b blocks.Block) bool { return b.Cid() == c })], nil
 }
 
 func TestAnnouncedBlocksAreFetched(t *testing.T) {
@@ -209,13 +205,18 @@ func TestAnnouncedBlocksAreFetched(t *testing.T) {
 			if err := here.Put(t.Context(), all[1]); err != nil {
 				t.Fatal(err)
 			}
-			m := &members{store: here, all: all}
+			m := &members{all: all}
 			w := httptest.NewRecorder()
 			New(Options{Blocks: here, Members: m, NearlyFull: test.crowded}).ServeHTTP(w,
 				httptest.NewRequest(http.MethodPost, Path, test.list))
 			if w.Code != test.status || len(m.fetched) != test.fetched ||
 				slices.Contains(m.fetched, all[1].Cid()) {
 				t.Errorf("status %d, want %d; fetched %v", w.Code, test.status, m.fetched)
+			}
+			for _, c := range m.fetched {
+				if stored, err := here.Has(t.Context(), c); !stored {
+					t.Errorf("block %s is not stored: %v", c, err)
+				}
 			}
 		})
 	}

@@ -22,6 +22,8 @@ const (
 	large = 8 << 20
 	// backlog bounds the block lists queued for one peer. Excess lists are dropped.
 	backlog = 1024
+	// joinedList is the size in bytes from which no further queued lists are appended to a list.
+	joinedList = 8 << 10
 	// retryPause is the pause after a peer has failed or refused a list.
 	retryPause = time.Second
 	// lastBlocks is the number of small blocks that an upload remembers. Its root is among the last.
@@ -129,10 +131,15 @@ func (u *Upload) choose() error {
 }
 
 // announce sends block lists to one peer, waiting until it has fetched one before sending the next.
+// It joins the lists that were queued meanwhile, so that a peer that lags fetches without pauses.
 func (u *Upload) announce(id peer.ID, lists <-chan []byte) error {
 	for {
 		select {
 		case list := <-lists:
+			list = slices.Clip(list) // other peers get the same list
+			for len(lists) > 0 && len(list) < joinedList {
+				list = append(list, <-lists...)
+			}
 			_, err := link.Post(u.ctx, u.o.Transport, id, Path, list)
 			if err != nil { // the holder fetches these blocks after the commit
 				syncs.Sleep(u.ctx, retryPause)

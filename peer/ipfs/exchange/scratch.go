@@ -1,0 +1,59 @@
+package exchange
+
+import (
+	"context"
+
+	blocks "github.com/ipfs/go-block-format"
+	pool "github.com/libp2p/go-buffer-pool"
+)
+
+// minScratch is the size of the smallest block that is received in a reused buffer.
+const minScratch = 64 << 10
+
+// scratch is the reused buffer of a block that is fetched only to be stored.
+type scratch struct {
+	block blocks.Block // nil: no member has sent a large block
+}
+
+type scratchKey struct{}
+
+// ReuseBuffers makes [OnlyToStore] effective. The exchange's store must keep no reference to the
+// data of a block. ReuseBuffers is called once, before Admit.
+func (x *Exchange) ReuseBuffers() { x.members.reuses.Store(true) }
+
+// OnlyToStore returns the context for one call of GetBlock, whose caller stores the block and then
+// calls release. A large block from a member is invalid from then on, because its buffer is reused.
+// The wider network's exchange is not notified of that block, since it would pass the data on.
+func OnlyToStore(ctx context.Context) (_ context.Context, release func()) {
+	s := new(scratch)
+	return context.WithValue(ctx, scratchKey{}, s), func() {
+		if s.block != nil {
+			pool.Put(s.block.RawData())
+			s.block = nil
+		}
+	}
+}
+
+// scratchOf returns the scratch for a block that is fetched with ctx, or nil.
+func (m *members) scratchOf(ctx context.Context) *scratch {
+	if !m.reuses.Load() {
+		return nil
+	}
+	s, _ := ctx.Value(scratchKey{}).(*scratch)
+	return s
+}
+
+// isScratch reports whether the data of a block that was fetched with ctx is about to be reused.
+func (m *members) isScratch(ctx context.Context, b blocks.Block) bool {
+	s := m.scratchOf(ctx)
+	return s != nil && s.block != nil && s.block.Cid() == b.Cid()
+}
+
+// newBuffer returns a buffer for a block. A pooled one need not be cleared and collected, but its
+// capacity is up to twice its length.
+func newBuffer(length int, pooled bool) []byte {
+	if pooled && length >= minScratch {
+		return pool.Get(length)
+	}
+	return make([]byte, length)
+}
