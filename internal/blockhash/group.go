@@ -57,7 +57,7 @@ func (g *Group) closeIfComplete() {
 // blocks of other workers.
 func Matches(ctx context.Context, c cid.Cid, data []byte) bool {
 	b := Block{c, data}
-	if len(data) >= MinBytes && b.fitsLane() && useLanes() {
+	if len(data) >= MinBytes && b.fitsLane() && UsesLanes() {
 		if g, joined := ctx.Value(groupKey{}).(*Group); joined {
 			return g.matches(b)
 		}

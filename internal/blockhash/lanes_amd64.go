@@ -20,10 +20,10 @@ const (
 // hasLanes reports whether the processor and the operating system can run compress.
 func hasLanes() bool { return cpu.X86.HasAVX512F && cpu.X86.HasAVX512BW }
 
-// useLanes reports whether compress is available, and the standard library has no SHA instructions.
-func useLanes() bool {
-	return hasLanes() && (!cpuid.CPU.Has(cpuid.SHA) ||
-		slices.Contains(strings.Split(os.Getenv("GODEBUG"), ","), "cpu.sha=off"))
+// hasSHA reports whether the standard library uses SHA instructions.
+func hasSHA() bool {
+	return cpuid.CPU.Has(cpuid.SHA) &&
+		!slices.Contains(strings.Split(os.Getenv("GODEBUG"), ","), "cpu.sha=off")
 }
 
 // compress hashes so many chunks of 64 bytes from each address, at least one. The state has the

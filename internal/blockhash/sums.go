@@ -22,8 +22,11 @@ const (
 // Digest is a SHA-256 hash.
 type Digest = [sha256.Size]byte
 
+// UsesLanes reports whether this processor hashes many blocks faster than it does one by one.
+func UsesLanes() bool { return hasLanes() && !hasSHA() }
+
 // Sums returns the SHA-256 of each message.
-func Sums(messages [][]byte) []Digest { return sums(messages, useLanes()) }
+func Sums(messages [][]byte) []Digest { return sums(messages, UsesLanes()) }
 
 func sums(messages [][]byte, inLanes bool) []Digest {
 	digests, order := make([]Digest, len(messages)), make([]int, len(messages))
@@ -55,9 +58,9 @@ func sums(messages [][]byte, inLanes bool) []Digest {
 	return digests
 }
 
-// RawCID returns the CID of a raw block with a digest.
-func RawCID(d Digest) cid.Cid {
-	return cid.NewCidV1(cid.Raw, append([]byte{multihash.SHA2_256, sha256.Size}, d[:]...))
+// Multihash returns a digest in the form that a CID has.
+func Multihash(d Digest) multihash.Multihash {
+	return append([]byte{multihash.SHA2_256, sha256.Size}, d[:]...)
 }
 
 // Block is data with the CID that it should have.

@@ -110,7 +110,8 @@ func TestMatchAll(t *testing.T) {
 	}
 	digest := sha256.Sum256(nil)
 	unknown, _ := multihash.Encode(digest[:], 0x3fffff) // never fails
-	blocks = append(blocks, Block{Cid: cid.NewCidV1(cid.Raw, unknown)}, Block{Cid: RawCID(digest)})
+	blocks = append(blocks, Block{Cid: cid.NewCidV1(cid.Raw, unknown)},
+		Block{Cid: cid.NewCidV1(cid.Raw, Multihash(digest))})
 	if got, want := MatchAll(blocks), append(want, false, true); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	chunk "github.com/ipfs/boxo/chunker"
 	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
 
 	wire "github.com/underlay/underlay/api"
@@ -156,21 +157,27 @@ func addParams(q url.Values, now time.Time) (api.AddParams, error) {
 	if _, err := chunk.FromString(bytes.NewReader(nil), p.Chunker); err != nil {
 		return p, badRequest("parameter chunker invalid: %w", err)
 	}
+	_, err = prefixOf(p)
+	return p, err
+}
+
+// prefixOf returns the form of the CIDs of an upload.
+func prefixOf(p api.AddParams) (cid.Prefix, error) {
 	prefix, err := merkledag.PrefixForCidVersion(p.CidVersion)
 	if err != nil {
-		return p, badRequest("parameter cid-version invalid: %w", err)
+		return prefix, badRequest("parameter cid-version invalid: %w", err)
 	}
 	code, known := multihash.Names[strings.ToLower(p.HashFun)]
 	if !known {
-		return p, badRequest("parameter hash invalid: %q is not a known hash function", p.HashFun)
+		return prefix, badRequest("parameter hash invalid: %q is not a known hash function", p.HashFun)
 	}
 	prefix.MhType = code
 	prefix.MhLength = -1
 	if _, err := prefix.Sum(nil); err != nil {
-		return p, badRequest("parameter hash invalid: %q in CID version %d: %w", p.HashFun,
+		return prefix, badRequest("parameter hash invalid: %q in CID version %d: %w", p.HashFun,
 			p.CidVersion, err)
 	}
-	return p, nil
+	return prefix, nil
 }
 
 // Adder adds files like POST /add, for code in the same process. It is safe for concurrent use.

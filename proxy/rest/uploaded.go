@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/adder"
+	"github.com/ipfs-cluster/ipfs-cluster/adder/ipfsadd"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/files"
 	"github.com/ipfs/go-cid"
@@ -42,8 +43,6 @@ type uploaded struct {
 	unheld   []cid.Cid      // the pins that lacked blocks before the first such file
 	rootless []wire.Added   // those files
 }
-
-var _ adder.ClusterDAGService = (*uploaded)(nil)
 
 // newUpload parses the options of an upload and chooses its holders.
 func newUpload(ctx context.Context, cluster Cluster, options url.Values) (*uploaded, error) {
@@ -108,34 +107,55 @@ func (u *uploaded) storeFiles(ctx context.Context, dir files.Directory,
 	return u.pin(ctx)
 }
 
-// runAdder calls take with each output of the adder, and returns the last of its roots. The adder
-// closes its channel, unless ctx has ended before its start.
+// runAdder calls take with each output of the adder, and returns the last of its roots.
 func (u *uploaded) runAdder(ctx context.Context, dir files.Directory,
 	take func(api.AddedOutput)) (last api.Cid, err error) {
 	made := make(chan api.AddedOutput, buffer)
-	done := make(chan struct{})
 	go func() {
-		defer close(done)
+		defer close(made)
 		err = request.Run(ctx, func() (err error) {
-			last, err = adder.New(u, u.params, made).FromFiles(ctx, dir)
+			last, err = u.addEntries(ctx, dir, made)
 			return err
 		})
 	}()
-	for {
-		select {
-		case o, open := <-made:
-			if open {
-				take(o)
-				continue
-			}
-			<-done
-		case <-done:
-			for range len(made) {
-				take(<-made)
-			}
-		}
+	for o := range made {
+		take(o)
+	}
+	return last, err
+}
+
+// addEntries stores each entry of a folder as a root, or the folder itself for the option Wrap.
+func (u *uploaded) addEntries(ctx context.Context, dir files.Directory,
+	made chan api.AddedOutput) (last api.Cid, _ error) {
+	p := u.params
+	prefix, err := prefixOf(p)
+	if err != nil {
 		return last, err
 	}
+	importer, err := ipfsadd.NewAdder(ctx, u, func() []peer.ID { return u.holders })
+	if err != nil {
+		return last, err
+	}
+	ahead := newForecast(p, prefix)
+	importer.CidBuilder, importer.Chunker = foreseenBuilder{prefix, ahead}, p.Chunker
+	importer.RawLeaves, importer.Trickle = p.RawLeaves, p.Layout == "trickle"
+	importer.Out, importer.Progress = made, p.Progress
+	if p.Wrap {
+		dir = files.NewMapDirectory(map[string]files.Node{"": dir})
+	}
+	entries := dir.Entries()
+	for ctx.Err() == nil && entries.Next() {
+		importer.OutputPrefix = entries.Name()
+		root, err := importer.AddAllAndPin(ctx, ahead.watch(entries.Node())) // it pins nothing
+		if err != nil {
+			return last, err
+		}
+		last = api.NewCid(root.Cid())
+	}
+	if err := cmp.Or(entries.Err(), ctx.Err()); err != nil || last.Defined() {
+		return last, err
+	}
+	return last, errNoFile
 }
 
 // setRoots sets the distinct roots and their names, from the top-level entries of the upload. A
@@ -187,21 +207,6 @@ func (n fixedNode) RawData() []byte { return n.raw }
 
 // Cid implements blocks.Block.
 func (n fixedNode) Cid() cid.Cid { return n.cid }
-
-// Allocations implements adder.ClusterDAGService.
-func (u *uploaded) Allocations() []peer.ID { return u.holders }
-
-// Finalize implements adder.ClusterDAGService. It pins nothing, because the adder passes only the
-// last root. storeFiles pins all roots afterwards.
-func (u *uploaded) Finalize(_ context.Context, root api.Cid) (api.Cid, error) {
-	if !root.Defined() {
-		return root, errNoFile
-	}
-	return root, nil
-}
-
-// Close lets garbage collections remove unpinned blocks. It may be called twice.
-func (u *uploaded) Close() error { u.write.End(); return nil }
 
 // flush waits until all blocks are stored.
 func (u *uploaded) flush() error {

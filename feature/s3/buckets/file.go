@@ -108,7 +108,8 @@ func (t *tree) addLeaves(ctx context.Context, chunks ...[]byte) error {
 		}
 	}
 	for i, digest := range blockhash.Sums(leaves) {
-		leaf, err := blocks.NewBlockWithCid(leaves[i], blockhash.RawCID(digest))
+		c := cid.NewCidV1(cid.Raw, blockhash.Multihash(digest))
+		leaf, err := blocks.NewBlockWithCid(leaves[i], c)
 		if err != nil {
 			return err
 		}

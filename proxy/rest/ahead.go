@@ -1,0 +1,175 @@
+package rest
+
+import (
+	"bytes"
+	"encoding/binary"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	chunk "github.com/ipfs/boxo/chunker"
+	"github.com/ipfs/boxo/files"
+	"github.com/ipfs/boxo/ipld/unixfs"
+	"github.com/ipfs/go-cid"
+	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/blockhash"
+)
+
+// Boxo's importer hashes each leaf before it reads the next one, so it cannot use package
+// blockhash. This file therefore reads ahead, builds the leaves that the importer is expected to
+// build, and hashes them together. The importer gets such a digest only for the very same bytes, so
+// a wrong forecast costs time and never changes a CID.
+
+// maxAhead bounds the bytes that one upload reads ahead.
+const maxAhead = 8 << 20
+
+// forecast has the next leaves of an upload. Only the importer's goroutine uses it.
+type forecast struct {
+	chunkBytes int    // 0: the leaves cannot be foreseen, or that gains nothing
+	head, tail []byte // surround the chunk in a leaf
+
+	buffers [][]byte // one for each leaf, reused
+	digests []blockhash.Digest
+	leaves  [][]byte // those with digests
+}
+
+func newForecast(p api.AddParams, prefix cid.Prefix) *forecast {
+	size, _ := strconv.Atoi(strings.TrimPrefix(p.Chunker, "size-")) // 0 for other chunkers
+	if p.Chunker == "" || p.Chunker == "default" {
+		size = int(chunk.DefaultBlockSize)
+	}
+	if size < blockhash.MinBytes || prefix.MhType != multihash.SHA2_256 || !blockhash.UsesLanes() {
+		return new(forecast)
+	}
+	f := &forecast{chunkBytes: size}
+	if p.RawLeaves {
+		return f
+	}
+	// The leaf is dag-pb with the field Data. That is UnixFS with a type, data and a file size.
+	const dataOfNode, kind, data, fileSize = 1<<3 | 2, 1 << 3, 2<<3 | 2, 3 << 3 // protobuf's tags
+	leafKind := unixfs.TFile
+	if p.Layout == "trickle" {
+		leafKind = unixfs.TRaw
+	}
+	inner := binary.AppendUvarint([]byte{kind, byte(leafKind), data}, uint64(size))
+	f.tail = binary.AppendUvarint([]byte{fileSize}, uint64(size))
+	f.head = append(binary.AppendUvarint([]byte{dataOfNode}, uint64(len(inner)+size+len(f.tail))),
+		inner...)
+	return f
+}
+
+// readAhead replaces the forecast by the next leaves of a file. It returns their chunks, which are
+// valid until its next call, and the error that follows them, if any.
+func (f *forecast) readAhead(file io.Reader) (chunks [][]byte, err error) {
+	f.leaves = nil
+	for i := 0; i < min(blockhash.Lanes, maxAhead/f.chunkBytes) && err == nil; i++ {
+		if i == len(f.buffers) {
+			f.buffers = append(f.buffers, slices.Concat(f.head, make([]byte, f.chunkBytes), f.tail))
+		}
+		content, filled := f.buffers[i][len(f.head):][:f.chunkBytes], 0
+		for filled < len(content) && err == nil { // io.ReadFull would change the error
+			var n int
+			n, err = file.Read(content[filled:])
+			filled += n
+		}
+		chunks = append(chunks, content[:filled])
+		if filled == len(content) {
+			f.leaves = append(f.leaves, f.buffers[i])
+		}
+	}
+	f.digests = blockhash.Sums(f.leaves)
+	return chunks, err
+}
+
+// foreseenBuilder is a cid.Builder that takes digests from a forecast.
+type foreseenBuilder struct {
+	cid.Prefix
+	from *forecast
+}
+
+// Sum implements cid.Builder.
+func (b foreseenBuilder) Sum(data []byte) (cid.Cid, error) {
+	i := slices.IndexFunc(b.from.leaves, func(leaf []byte) bool { return bytes.Equal(leaf, data) })
+	if i < 0 {
+		return b.Prefix.Sum(data)
+	}
+	hash := blockhash.Multihash(b.from.digests[i])
+	if b.Version == 0 {
+		return cid.NewCidV0(hash), nil
+	}
+	return cid.NewCidV1(b.Codec, hash), nil
+}
+
+// WithCodec implements cid.Builder.
+func (b foreseenBuilder) WithCodec(codec uint64) cid.Builder {
+	return foreseenBuilder{b.Prefix.WithCodec(codec).(cid.Prefix), b.from}
+}
+
+// watch returns a node whose files are read through the forecast.
+func (f *forecast) watch(node files.Node) files.Node {
+	if f.chunkBytes == 0 {
+		return node
+	}
+	switch node := node.(type) {
+	case files.Directory:
+		return foreseenDirectory{node, f}
+	case *files.Symlink: // the importer knows it by its type
+	case files.File:
+		return &foreseenFile{File: node, forecast: f, direct: f.chunkBytes}
+	}
+	return node
+}
+
+type foreseenDirectory struct {
+	files.Directory
+	forecast *forecast
+}
+
+// Entries implements files.Directory.
+func (d foreseenDirectory) Entries() files.DirIterator {
+	return foreseenEntries{d.Directory.Entries(), d.forecast}
+}
+
+type foreseenEntries struct {
+	files.DirIterator
+	forecast *forecast
+}
+
+// Node implements files.DirIterator.
+func (e foreseenEntries) Node() files.Node { return e.forecast.watch(e.DirIterator.Node()) }
+
+// foreseenFile is a file that is read ahead from its second chunk on, so that a small one costs
+// nothing.
+type foreseenFile struct {
+	files.File
+	forecast *forecast
+	direct   int      // the unread bytes of the first chunk
+	chunks   [][]byte // read ahead
+	err      error    // follows chunks
+}
+
+// Read implements io.Reader.
+func (f *foreseenFile) Read(p []byte) (int, error) {
+	if f.direct > 0 {
+		n, err := f.File.Read(p[:min(len(p), f.direct)])
+		f.direct -= n
+		return n, err
+	}
+	if len(f.chunks) == 0 && f.err == nil {
+		f.chunks, f.err = f.forecast.readAhead(f.File)
+	}
+	if len(f.chunks) == 0 {
+		return 0, f.err
+	}
+	n := copy(p, f.chunks[0])
+	if f.chunks[0] = f.chunks[0][n:]; len(f.chunks[0]) == 0 {
+		f.chunks = f.chunks[1:]
+	}
+	if len(f.chunks) == 0 {
+		return n, f.err
+	}
+	return n, nil
+}
