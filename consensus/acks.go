@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -39,8 +40,9 @@ func (a *leaderAcks) ack(id raft.ServerID, term, seq uint64) {
 }
 
 // majority reports whether a majority of the voters have acknowledged an append of the given term
-// with a sequence number above since. This peer, whose ID is self, always counts as one of them.
-func (a *leaderAcks) majority(servers []raft.Server, self raft.ServerID, term, since uint64) bool {
+// with a sequence number above since. The voters in inTerm count without an acknowledgement.
+func (a *leaderAcks) majority(servers []raft.Server, term, since uint64,
+	inTerm ...raft.ServerID) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	voters, agreed := 0, 0
@@ -49,7 +51,8 @@ func (a *leaderAcks) majority(servers []raft.Server, self raft.ServerID, term, s
 			continue
 		}
 		voters++
-		if last := a.acked[s.ID]; s.ID == self || last.term == term && last.seq > since {
+		last := a.acked[s.ID]
+		if slices.Contains(inTerm, s.ID) || last.term == term && last.seq > since {
 			agreed++
 		}
 	}

@@ -12,7 +12,7 @@ func TestMajorityCountsOnlyLaterQuestions(t *testing.T) {
 	r := newLeaderAcks()
 	early := r.nextSeq()
 	since := r.nextSeq()
-	majority := func() bool { return r.majority(servers, "self", 3, since) }
+	majority := func() bool { return r.majority(servers, 3, since, "self") }
 	for _, step := range []struct {
 		name string
 		do   func()
@@ -31,10 +31,10 @@ func TestMajorityCountsOnlyLaterQuestions(t *testing.T) {
 			t.Errorf("%s: %t, want %t", step.name, !step.want, step.want)
 		}
 	}
-	if !r.majority(servers[:1], "self", 3, since) {
+	if !r.majority(servers[:1], 3, since, "self") {
 		t.Error("a cluster of one needs no answer")
 	}
-	if r.majority(servers[1:3], "self", 3, since) {
+	if r.majority(servers[1:3], 3, since, "self") {
 		t.Error("a nonvoter counts itself")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"runtime"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -73,21 +74,21 @@ func (c *Consensus) barrier(ctx context.Context) error {
 // awaitRound waits for a round, but at most CommitTimeout. The limit is needed because the round
 // starts only after the previous one, which may itself wait CommitTimeout for a leader.
 func (c *Consensus) awaitRound(ctx context.Context, r *round) error {
-	outer := ctx
-	ctx, cancel := context.WithTimeout(ctx, c.opts.CommitTimeout)
-	defer cancel()
+	timeout := time.NewTimer(c.opts.CommitTimeout)
+	defer timeout.Stop()
 	select {
 	case <-r.done:
 		return r.err
 	case <-ctx.Done():
+	case <-timeout.C:
 	}
 	switch leader, _ := c.leaders.refresh(); {
 	case c.isClosing():
 		return ErrClosed
-	case errors.Is(outer.Err(), context.Canceled), outer.Err() != nil && leader != "":
-		return outer.Err()
+	case errors.Is(ctx.Err(), context.Canceled), ctx.Err() != nil && leader != "":
+		return ctx.Err()
 	}
-	return c.noLeader(ctx.Err())
+	return c.noLeader(context.DeadlineExceeded)
 }
 
 func (c *Consensus) joinRound() (*round, error) {
@@ -122,7 +123,8 @@ func (c *Consensus) runRounds() {
 		}
 		c.rounds.mu.Unlock()
 		ctx, cancel := context.WithTimeout(c.ctx, c.opts.CommitTimeout)
-		r.reply, r.err = askLeader(ctx, c, c.methods.readIndex, struct{}{})
+		// The term must be read after the last caller has joined the round; see confirmLeadership.
+		r.reply, r.err = askLeader(ctx, c, c.methods.readIndex, c.raft.CurrentTerm())
 		cancel()
 		close(r.done)
 	}
@@ -130,10 +132,10 @@ func (c *Consensus) runRounds() {
 
 // readIndexAsLeader returns this leader's applied index, after making sure that the index covers
 // every acknowledged operation. This leader applies operations before it acknowledges them. A raft
-// barrier, once per term, applies the operations of earlier leaders. Responses from a majority
-// prove that there is no later leader. The reply also grants the asking member a lease.
+// barrier, once per term, applies the operations of earlier leaders. The reply also grants the
+// asking member a lease. askingTerm is that member's term after its reads began, or 0 if unknown.
 func (c *Consensus) readIndexAsLeader(_ context.Context, asking peer.ID,
-	_ struct{}) (readIndex, error) {
+	askingTerm uint64) (readIndex, error) {
 	if !c.gate.Enter() {
 		return readIndex{}, errStopping
 	}
@@ -148,25 +150,41 @@ func (c *Consensus) readIndexAsLeader(_ context.Context, asking peer.ID,
 	}
 	c.grants.Record(term, asking)
 	index := c.machine.Applied()
-	since := c.guard.acks.nextSeq()
-	for {
-		c.guard.notices.hurry()
-		if err := c.raft.VerifyLeader().Error(); err != nil {
-			return readIndex{}, errNotLeader
-		}
-		// If this peer lost and regained the leadership meanwhile, another leader may have acknowledged
-		// operations in between.
-		if c.raft.CurrentTerm() != term {
-			return readIndex{}, errNotLeader
-		}
-		if c.guard.acks.majority(c.servers(), raft.ServerID(c.id.String()), term, since) {
-			break
-		}
+	inTerm := []raft.ServerID{raft.ServerID(c.id.String())}
+	if askingTerm == term && asking != c.id {
+		inTerm = append(inTerm, raft.ServerID(asking.String()))
+	}
+	if err := c.confirmLeadership(term, inTerm); err != nil {
+		return readIndex{}, err
 	}
 	if asking == c.id {
 		return readIndex{index: index}, nil
 	}
 	return readIndex{index: index, term: term}, nil
+}
+
+// confirmLeadership returns errNotLeader unless this peer leads in term, and no later leader
+// existed when a read began. The proof is a majority of voters that were still in that term after
+// the read began, because a later leader needs the vote of one of them.
+//
+// inTerm lists the members for which that is known already. The others are sent heartbeats, but
+// only if the listed members are no majority.
+func (c *Consensus) confirmLeadership(term uint64, inTerm []raft.ServerID) error {
+	since := c.guard.acks.nextSeq()
+	for {
+		// If this peer lost and regained the leadership meanwhile, another leader may have acknowledged
+		// operations in between.
+		if now, leads := c.leadingTerm(); !leads || now != term {
+			return errNotLeader
+		}
+		if c.guard.acks.majority(c.servers(), term, since, inTerm...) {
+			return nil
+		}
+		c.guard.notices.hurry()
+		if err := c.raft.VerifyLeader().Error(); err != nil {
+			return errNotLeader
+		}
+	}
 }
 
 type staleKey struct{}

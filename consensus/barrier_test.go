@@ -7,6 +7,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/test/testkit/sim"
 )
 
 // A barrier that waits behind another one ends at its own timeout, not after a second round.
@@ -40,5 +44,43 @@ func TestBarrierReportsMissingLeader(t *testing.T) {
 	if err := m.Barrier(ctx); !errors.Is(err, ErrNoLeader) ||
 		!errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("barrier: %v", err)
+	}
+}
+
+// A leader that reaches nobody returns a read index only if it and the asking voter are a majority
+// in its term.
+func TestAskingVoterConfirmsTheLeader(t *testing.T) {
+	for name, row := range map[string]struct {
+		voters    int
+		asking    string
+		termAhead int // of the leader's
+		want      error
+	}{
+		"a follower":          {3, "follower", 0, nil},
+		"in an earlier term":  {3, "follower", -1, errNotLeader},
+		"in a later term":     {3, "follower", 1, errNotLeader},
+		"the leader itself":   {3, "leader", 0, errNotLeader},
+		"a peer without vote": {3, "stranger", 0, errNotLeader},
+		"two of five":         {5, "follower", 0, errNotLeader},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, row.voters, func(t *testing.T, w *world) {
+				leader := w.peers[0]
+				w.elect(t, leader)
+				if err := leader.up().Barrier(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				for _, p := range w.peers[1:] {
+					defer w.net.SetLink(leader.id, p.id, w.net.GetLink(leader.id, p.id))
+					w.net.SetLink(leader.id, p.id, sim.Link{Blocked: true})
+				}
+				asking := map[string]peer.ID{"leader": leader.id, "follower": w.peers[1].id,
+					"stranger": testPeer(99)}[row.asking]
+				term := uint64(int64(leader.up().raft.CurrentTerm()) + int64(row.termAhead))
+				if _, err := leader.up().readIndexAsLeader(t.Context(), asking, term); err != row.want {
+					t.Errorf("got %v, want %v", err, row.want)
+				}
+			})
+		})
 	}
 }

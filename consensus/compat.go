@@ -164,9 +164,9 @@ func (s *oldService) ProposeFor(ctx context.Context, in oldForwarded, out *oldRe
 }
 
 // ReadIndex returns the log index that a barrier must wait for, to a caller of release 0.4.
-func (s *oldService) ReadIndex(ctx context.Context, in struct{}, out *oldReply) error {
+func (s *oldService) ReadIndex(ctx context.Context, _ struct{}, out *oldReply) error {
 	from, _ := rpc.GetRequestSender(ctx) // every remote call has a sender
-	r, err := s.c.readIndexAsLeader(ctx, from, in)
+	r, err := s.c.readIndexAsLeader(ctx, from, 0)
 	*out = oldReply{Code: codeOf(err), Index: r.index, Term: r.term}
 	return nil
 }
@@ -228,8 +228,8 @@ func (c *Consensus) fallBackToOldService() {
 			return proposal{index: r.Index, packed: r.Packed, forgotten: r.Code == codeForgotten}, err
 		})
 	m.readIndex.FallBack(oldProtocol,
-		func(ctx context.Context, s network.Stream, in struct{}) (readIndex, error) {
-			r, err := callCoded(ctx, s, "ReadIndex", in)
+		func(ctx context.Context, s network.Stream, _ uint64) (readIndex, error) {
+			r, err := callCoded(ctx, s, "ReadIndex", struct{}{})
 			return readIndex{index: r.Index, term: r.Term}, err
 		})
 	m.changeMember.FallBack(oldProtocol,

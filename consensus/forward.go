@@ -34,7 +34,7 @@ type methods struct {
 
 	// These methods are called on the leader.
 	propose      *kept.Method[forwarded, proposal]
-	readIndex    *kept.Method[struct{}, readIndex]
+	readIndex    *kept.Method[uint64, readIndex] // takes the caller's term
 	changeMember *kept.Method[memberChange, struct{}]
 	leases       *kept.Method[[]peer.ID, []time.Duration]
 
@@ -49,9 +49,10 @@ type methods struct {
 func (c *Consensus) serveMembers() error {
 	e, empty := kept.NewEndpoint(context.Background(), c.host, forwardProtocol), kept.Empty()
 	c.methods = methods{
-		endpoint:  e,
-		propose:   kept.NewMethod(e, "propose", forwardedCodec(), proposalCodec(), c.appendForwarded),
-		readIndex: kept.NewMethod(e, "read index", empty, readIndexCodec(), c.readIndexAsLeader),
+		endpoint: e,
+		propose:  kept.NewMethod(e, "propose", forwardedCodec(), proposalCodec(), c.appendForwarded),
+		readIndex: kept.NewMethod(e, "read index", termCodec(), readIndexCodec(),
+			c.readIndexAsLeader),
 		changeMember: kept.NewMethod(e, "change member", kept.JSON[memberChange](), empty,
 			func(_ context.Context, _ peer.ID, change memberChange) (struct{}, error) {
 				return struct{}{}, c.changeMemberAsLeader(change)
@@ -142,6 +143,13 @@ func proposalCodec() kept.Codec[proposal] {
 			return proposal{index: f.Number("log index"), packed: f.Bytes("results", kept.MaxMessage),
 				forgotten: f.Number("forgotten") != 0}
 		},
+	}
+}
+
+func termCodec() kept.Codec[uint64] {
+	return kept.Codec[uint64]{
+		Append: binary.AppendUvarint,
+		Read:   func(f *kept.Fields) uint64 { return f.Number("term") },
 	}
 }
 

@@ -67,7 +67,7 @@ func testRefusalsKeepTheirKind(t *testing.T, over wire) {
 			encodeCall(t, pinset.PinOp(plainPin(1))))}
 	}
 	_, proposing := from.methods.propose.Call(ctx, other, entry(1))
-	_, reading := from.methods.readIndex.Call(ctx, other, struct{}{})
+	_, reading := from.methods.readIndex.Call(ctx, other, from.raft.CurrentTerm())
 	_, adding := from.methods.changeMember.Call(ctx, other, memberChange{ID: testPeer(1).String()})
 	for i, err := range []error{proposing, reading, adding} {
 		if httperr.CodeOf(err) != httperr.NoLeader {
@@ -84,7 +84,7 @@ func testRefusalsKeepTheirKind(t *testing.T, over wire) {
 			t.Errorf("entry %d: %+v, %v", seq, done, err)
 		}
 	}
-	index, err := from.methods.readIndex.Call(ctx, leader.id, struct{}{})
+	index, err := from.methods.readIndex.Call(ctx, leader.id, from.raft.CurrentTerm())
 	if want := (readIndex{leader.Applied(), leader.raft.CurrentTerm()}); index != want {
 		t.Errorf("the read index is %+v, %v, want %+v", index, err, want)
 	}
