@@ -50,7 +50,8 @@ func (g *Guard) S3Key(ctx context.Context, id string) (S3Key, error) {
 		return S3Key{}, unavailable(err)
 	}
 	c := b.find(s3Keys + id)
-	if c == nil || c.expired(g.now()) || !c.Scopes.Allows(access.Read) {
+	// The cluster's time is computed from all members' clocks, so ask for it only if it matters.
+	if c == nil || !c.Expires.IsZero() && c.expired(g.now()) || !c.Scopes.Allows(access.Read) {
 		return S3Key{}, refuse(http.StatusForbidden, "the key is unknown, expired or revoked")
 	}
 	secret, err := g.s3.Sealer.Open(c.key, c.Sealed)

@@ -3,10 +3,13 @@ package s3
 import (
 	"cmp"
 	"context"
+	"crypto/hmac"
+	"crypto/sha256"
 	"net/http"
 	"slices"
 	"strings"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/versity/versitygw/auth"
 
 	"github.com/underlay/underlay/consensus"
@@ -26,7 +29,43 @@ func principal(account string) string {
 // iam implements the part of auth.IAMService that requests need.
 type iam struct {
 	auth.IAMService
-	guard *accounts.Guard
+	guard       *accounts.Guard
+	signingKeys *lru.Cache[signingScope, []byte]
+}
+
+var _ auth.SigningKeyProvider = iam{}
+
+// maxSigningKeys bounds the number of cached signing keys.
+const maxSigningKeys = 1024
+
+// signingScope has all inputs of a signing key.
+type signingScope struct{ secret, date, region, service string }
+
+// DeriveSigningKey returns the account of an access key, and the key that its version 4 signatures
+// use on one day. Deriving that key takes four HMACs, and checking a signature only one, so it is
+// cached. The access key is looked up each time, so a revocation applies at once.
+func (a iam) DeriveSigningKey(id, sessionToken, date, region, service string) ([]byte, auth.Account,
+	error) {
+	if sessionToken != "" || strings.HasPrefix(id, "ASIA") { // the marks of temporary credentials
+		return nil, auth.Account{}, auth.ErrInvalidSessionToken
+	}
+	account, err := a.GetUserAccount(id)
+	if err != nil {
+		return nil, auth.Account{}, err
+	}
+	if key, ok := a.signingKeys.Get(signingScope{account.Secret, date, region, service}); ok {
+		return key, account, nil
+	}
+	key := []byte("AWS4" + account.Secret)
+	for _, part := range []string{date, region, service, "aws4_request"} {
+		mac := hmac.New(sha256.New, key)
+		mac.Write([]byte(part))
+		key = mac.Sum(nil)
+	}
+	// The library's strings may point into buffers that it reuses.
+	a.signingKeys.Add(signingScope{account.Secret, strings.Clone(date), strings.Clone(region),
+		strings.Clone(service)}, key)
+	return key, account, nil
 }
 
 // GetUserAccount returns the account of an access key. The key's ID is passed along in the

@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -27,11 +26,13 @@ func grantsOf(acl []byte) (string, error) {
 // parsedACL returns the grants that are in effect.
 func parsedACL(b *buckets.Bucket) (auth.ACL, error) {
 	acl := auth.ACL{Owner: principal(b.Account)}
-	if err := json.Unmarshal([]byte(cmp.Or(b.Documents[docGrants], "[]")), &acl.Grantees); err != nil {
-		return auth.ACL{}, err
-	}
-	if accessBlockOf(b.Settings).IgnorePublicAcls {
-		acl.Grantees = slices.DeleteFunc(acl.Grantees, isPublicGrant)
+	if grants := b.Documents[docGrants]; grants != "" {
+		if err := json.Unmarshal([]byte(grants), &acl.Grantees); err != nil {
+			return auth.ACL{}, err
+		}
+		if accessBlockOf(b.Settings).IgnorePublicAcls {
+			acl.Grantees = slices.DeleteFunc(acl.Grantees, isPublicGrant)
+		}
 	}
 	acl.Grantees = slices.Insert(acl.Grantees, 0, auth.Grantee{Access: acl.Owner,
 		Permission: auth.PermissionFullControl, Type: types.TypeCanonicalUser})

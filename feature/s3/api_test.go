@@ -42,6 +42,7 @@ func TestAPI(t *testing.T) {
 		"grants":             testGrants,
 		"grantees":           testGrantees,
 		"signature-v2":       testSignatureV2,
+		"signing-keys":       testSigningKeys,
 		"links":              testLinks,
 		"forms":              testForms,
 		"regions":            testRegions,

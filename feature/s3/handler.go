@@ -47,13 +47,14 @@ type HandlerOptions struct {
 
 // Handler serves the S3 API.
 type Handler struct {
-	o        HandlerOptions
-	home     string                     // the region of requests that name none
-	router                              // of that region
-	routers  *lru.Cache[string, router] // of other regions
-	building sync.Mutex                 // held while one of those is built
-	limiter  fiber.Handler
-	noRoot   middlewares.RootUserConfig // credentials that nobody knows
+	o           HandlerOptions
+	home        string                     // the region of requests that name none
+	router                                 // of that region
+	routers     *lru.Cache[string, router] // of other regions
+	building    sync.Mutex                 // held while one of those is built
+	signingKeys *lru.Cache[signingScope, []byte]
+	limiter     fiber.Handler
+	noRoot      middlewares.RootUserConfig // credentials that nobody knows
 }
 
 // NewHandler returns the handler.
@@ -63,13 +64,14 @@ func NewHandler(o HandlerOptions) (h *Handler, err error) {
 		limiter: middlewares.RateLimiter(maxRequests, nil, nil),
 		noRoot:  middlewares.RootUserConfig{Access: rand.Text(), Secret: rand.Text()}}
 	h.routers, _ = lru.New[string, router](maxRegions) // fails only if the size is 0
+	h.signingKeys, _ = lru.New[signingScope, []byte](maxSigningKeys)
 	if h.router, err = h.newRouter(h.home); err != nil {
 		return nil, err
 	}
 	return h, nil
 }
 
-func (h *Handler) iam() iam { return iam{guard: h.o.Accounts} }
+func (h *Handler) iam() iam { return iam{guard: h.o.Accounts, signingKeys: h.signingKeys} }
 
 // hostBucket returns the bucket in the host name of a request, if it has one. It ignores case, as
 // the library does when it routes the request.
@@ -142,12 +144,13 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // setHeader sets a response header, unless the value is empty. Some clients match names
 // case-sensitively.
 func (c *call) setHeader(name, value string) {
-	name = http.CanonicalHeaderKey(name)
 	switch {
-	case name == "Etag":
+	case strings.EqualFold(name, "ETag"):
 		name = "ETag"
-	case strings.HasPrefix(name, "X-Amz-"):
+	case isAmz(name):
 		name = strings.ToLower(name)
+	default:
+		name = http.CanonicalHeaderKey(name)
 	}
 	if value != "" || strings.HasPrefix(name, "x-amz-meta-") {
 		c.header[name] = []string{value}

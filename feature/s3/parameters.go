@@ -27,9 +27,14 @@ const (
 	signatureParts = " Algorithm Credential Date Expires Security-Token Signature Signedheaders "
 )
 
+// isAmz reports whether a name begins with x-amz-, in any case.
+func isAmz(name string) bool {
+	return len(name) >= len(amzPrefix) && strings.EqualFold(name[:len(amzPrefix)], amzPrefix)
+}
+
 // amzName returns the header for a parameter or field, or "" if it does not begin with x-amz-.
 func amzName(name string) (header string, signs bool) {
-	if len(name) < len(amzPrefix) || !strings.EqualFold(name[:len(amzPrefix)], amzPrefix) {
+	if !isAmz(name) {
 		return "", false
 	}
 	header = http.CanonicalHeaderKey(name)
