@@ -21,6 +21,11 @@ import (
 // members.
 func (c *Consensus) Lease() *lease.Lease { return c.lease }
 
+// LastLeased returns the last applied log entry that may have changed a leased value. It covers all
+// entries that a finished Barrier or WaitApplied has waited for. Reads may see a later entry a
+// moment before LastLeased reports it.
+func (c *Consensus) LastLeased() uint64 { return c.machine.LastLeased() }
+
 // settle waits until no member can read, under its lease, a value that the commit has replaced.
 func (c *Consensus) settle(ctx context.Context, done Commit, ops []pinset.Op) error {
 	if !slices.Contains(done.Errs, nil) { // every operation has failed, so no value has changed
@@ -63,8 +68,6 @@ type leasing struct{ *Consensus }
 // Barrier asks the leader even if ctx allows stale reads, because only the leader can grant a
 // lease.
 func (c leasing) Barrier(ctx context.Context) error { return c.barrier(ctx) }
-
-func (c leasing) LastLeased() uint64 { return c.machine.LastLeased() }
 
 func (c leasing) HasLeader() bool {
 	leader, _ := c.leaders.refresh()

@@ -1,5 +1,5 @@
 // Package lease lets a peer read some replicated values without a round trip to the leader.
-// Package space marks these values as leased: credentials, names and denials.
+// Package space marks these values as leased: credentials, names, denials and bucket settings.
 //
 // A peer asks the leader, applies all earlier changes, and then trusts its state for [Duration]. A
 // change of a leased value is acknowledged once every member with a lease has applied it, or its
@@ -153,7 +153,7 @@ func within(since, now time.Time, d time.Duration) bool {
 	return passed < d && shown < d && shown >= 0
 }
 
-// Ensure returns nil once this peer has every acknowledged change of the credentials. It fails like
+// Ensure returns nil once this peer has every acknowledged change of a leased value. It fails like
 // Renew.
 func (l *Lease) Ensure(ctx context.Context) error {
 	if l.holds() {

@@ -148,9 +148,15 @@ func (o Op) Urgent() bool {
 	return o.Removes() || o.Value.Key != "" && space.Of(o.Value.Key).Urgent
 }
 
-// Leased reports whether the operation changes or requires a value that peers read under a lease.
-// The commit of such an operation returns only when all peers know that value.
-func (o Op) Leased() bool { return o.Value.Key != "" && space.Of(o.Value.Key).Leased }
+// Leased reports whether the operation changes a value that peers read under a lease, or requires a
+// value of a leased space. The commit of such an operation returns only when all peers know that
+// value. Requiring a bucket's settings does not count, because every write to the bucket does so.
+func (o Op) Leased() bool {
+	if o.IsRequirement() {
+		return space.Of(o.Value.Key).Leased
+	}
+	return o.Value.Key != "" && space.IsLeased(o.Value.Key)
+}
 
 // hasRevision reports whether operations of this kind can have a condition.
 func (k OpKind) hasRevision() bool { return k != OpSetMember && k != OpDelMember }

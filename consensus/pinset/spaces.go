@@ -34,7 +34,7 @@ func (s *spaces) changed(index uint64, keys []string) {
 	defer s.mu.Unlock()
 	for _, key := range keys {
 		name, _, _ := strings.Cut(key, "/")
-		if s.last[name] != index && space.Of(name).Leased {
+		if space.IsLeased(key) {
 			s.leased.Store(index)
 		}
 		s.last[name] = index

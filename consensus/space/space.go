@@ -1,11 +1,14 @@
 // Package space lists all kinds of replicated values. The part of a key before its first slash is
 // the space of the value.
 //
-// A new kind of value is a new line in [All]. Backups, restores, crashes and empty clusters handle
-// it according to that line.
+// A new kind of value is a new line in the list of [All]. Backups, restores, crashes and empty
+// clusters handle it according to that line.
 package space
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Space is one kind of replicated value.
 type Space struct {
@@ -14,6 +17,7 @@ type Space struct {
 	// leader. After a crash it replays its own log up to their last change. Each change costs a sync.
 	Replayed bool
 	// Leased values are read without asking the leader, so their changes wait; see package lease.
+	// [IsLeased] also covers leased values in other spaces.
 	Leased bool
 	// Overwritten values are replaced by a restore even without force, because every cluster in use
 	// has some.
@@ -65,49 +69,57 @@ const (
 	Share     = "share"      // links to private objects
 )
 
-// All returns all spaces.
-func All() []Space {
-	return []Space{
-		{Name: Access, Replayed: true, Leased: true, Overwritten: true},
-		{Name: Address, Replayed: true, Leased: true},
-		{Name: Audit, Overwritten: true, Initial: true},
-		{Name: Backup, Overwritten: true, Initial: true, Unsaved: true, Sealed: true, Urgent: true},
-		{Name: Bucket},
-		{Name: By, Overwritten: true, Initial: true, Unsaved: true},
-		{Name: Cert, Replayed: true, Overwritten: true, Initial: true, Sealed: true},
-		{Name: Deny, Replayed: true, Leased: true, Urgent: true},
-		{Name: Files},
-		{Name: IPNS, Leased: true},
-		{Name: Key, Sealed: true},
-		{Name: Member, Overwritten: true, Initial: true, Unsaved: true, Urgent: true},
-		{Name: Move, Overwritten: true, Unsaved: true, Sealed: true},
-		{Name: Name, Replayed: true, Leased: true, Urgent: true},
-		{Name: NameLog, Overwritten: true},
-		{Name: NameOwner},
-		{Name: Node, Overwritten: true},
-		{Name: Object, Summed: true},
-		{Name: Policy, Overwritten: true, Initial: true, Urgent: true},
-		{Name: PSA},
-		{Name: Public, Overwritten: true, Initial: true},
-		{Name: Purge, Overwritten: true, Unsaved: true},
-		{Name: Quota, Overwritten: true},
-		{Name: Record, Leased: true},
-		{Name: Removed, Overwritten: true},
-		{Name: Restore, Overwritten: true, Initial: true, Unsaved: true},
-		{Name: Secret, Overwritten: true, Initial: true, Unsaved: true},
-		{Name: Self, Overwritten: true, Initial: true, Sealed: true}, // even a listing creates it
-		{Name: Setting, Sealed: true},
-		{Name: Share, Overwritten: true, Unsaved: true, Urgent: true}, // no restore undoes a revocation
-	}
+// BucketSettings is the key prefix of the records with the buckets' settings. They are leased,
+// although the rest of their space is not.
+const BucketSettings = Bucket + "/named/"
+
+// all lists the spaces. It is never modified.
+var all = [...]Space{
+	{Name: Access, Replayed: true, Leased: true, Overwritten: true},
+	{Name: Address, Replayed: true, Leased: true},
+	{Name: Audit, Overwritten: true, Initial: true},
+	{Name: Backup, Overwritten: true, Initial: true, Unsaved: true, Sealed: true, Urgent: true},
+	{Name: Bucket},
+	{Name: By, Overwritten: true, Initial: true, Unsaved: true},
+	{Name: Cert, Replayed: true, Overwritten: true, Initial: true, Sealed: true},
+	{Name: Deny, Replayed: true, Leased: true, Urgent: true},
+	{Name: Files},
+	{Name: IPNS, Leased: true},
+	{Name: Key, Sealed: true},
+	{Name: Member, Overwritten: true, Initial: true, Unsaved: true, Urgent: true},
+	{Name: Move, Overwritten: true, Unsaved: true, Sealed: true},
+	{Name: Name, Replayed: true, Leased: true, Urgent: true},
+	{Name: NameLog, Overwritten: true},
+	{Name: NameOwner},
+	{Name: Node, Overwritten: true},
+	{Name: Object, Summed: true},
+	{Name: Policy, Overwritten: true, Initial: true, Urgent: true},
+	{Name: PSA},
+	{Name: Public, Overwritten: true, Initial: true},
+	{Name: Purge, Overwritten: true, Unsaved: true},
+	{Name: Quota, Overwritten: true},
+	{Name: Record, Leased: true},
+	{Name: Removed, Overwritten: true},
+	{Name: Restore, Overwritten: true, Initial: true, Unsaved: true},
+	{Name: Secret, Overwritten: true, Initial: true, Unsaved: true},
+	{Name: Self, Overwritten: true, Initial: true, Sealed: true}, // even a listing creates it
+	{Name: Setting, Sealed: true},
+	{Name: Share, Overwritten: true, Unsaved: true, Urgent: true}, // no restore undoes a revocation
 }
+
+// All returns all spaces.
+func All() []Space { return slices.Clone(all[:]) }
 
 // Of returns the space of a key. A later release may have added it; then only its name is known.
 func Of(key string) Space {
 	name, _, _ := strings.Cut(key, "/")
-	for _, s := range All() {
+	for _, s := range &all {
 		if s.Name == name {
 			return s
 		}
 	}
 	return Space{Name: name}
 }
+
+// IsLeased reports whether peers read the value of a key under their lease.
+func IsLeased(key string) bool { return strings.HasPrefix(key, BucketSettings) || Of(key).Leased }

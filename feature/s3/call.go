@@ -95,19 +95,23 @@ func (c *call) admit(bucket string) (err error) {
 	return nil
 }
 
-// bucket returns a bucket that the request's key may use. Only the first call queries the leader.
+// bucket returns a bucket that the request's key may use. Only the first call may query the leader.
 func (c *call) bucket(name string) (*buckets.Bucket, error) {
 	if err := c.admit(name); err != nil {
 		return nil, c.translate(err, name)
 	}
-	ctx := c.ctx
-	if c.firstBucket != nil {
-		if c.firstBucket.Name == name {
-			return c.firstBucket, nil
-		}
-		ctx = consensus.WithStale(ctx)
+	var b *buckets.Bucket
+	var err error
+	switch {
+	case c.firstBucket != nil && c.firstBucket.Name == name:
+		return c.firstBucket, nil
+	case c.firstBucket != nil:
+		b, err = c.o.Buckets.Bucket(consensus.WithStale(c.ctx), name)
+	case c.isSimpleWrite():
+		b, err = c.o.Buckets.ForWrite(c.ctx, name)
+	default:
+		b, err = c.o.Buckets.ForRequest(c.ctx, name)
 	}
-	b, err := c.o.Buckets.Bucket(ctx, name)
 	if err != nil {
 		return nil, c.translate(err, name)
 	}
@@ -116,6 +120,17 @@ func (c *call) bucket(name string) (*buckets.Bucket, error) {
 		c.logKeyUnlessPrivate(b)
 	}
 	return b, nil
+}
+
+// isSimpleWrite reports whether the request stores or deletes the latest version of one key, and
+// reads no other record of an object. The library checks no object lock for such a request, because
+// buckets with locks have versioning.
+func (c *call) isSimpleWrite() bool {
+	if c.r.Method != http.MethodPut && c.r.Method != http.MethodDelete || c.routed == nil {
+		return false
+	}
+	return c.operation() == c.r.Method+" object" && !c.fast.QueryArgs().Has("versionId") &&
+		c.routed.Get("X-Amz-Copy-Source") == ""
 }
 
 // withBucket runs an operation on a bucket, and translates its error.

@@ -77,7 +77,7 @@ func (c *call) complete(b *buckets.Bucket,
 		parts[i].Checksum = shownChecksum(u, p)
 	}
 	u.Object.ETag, u.Object.Checksum = strings.Trim(tag, `"`), sum
-	return b.Complete(c.ctx, u, parts, c.mayReplace)
+	return b.Complete(c.ctx, u, parts, c.condition())
 }
 
 // namedParts returns the stored parts that a request names.

@@ -37,7 +37,7 @@ const (
 	testToken  = "admin-token-of-more-than-32-characters"
 )
 
-// server is the S3 API of a real peer that is alone.
+// server is the S3 API of a real peer.
 type server struct {
 	*Service
 	peer     *peer.Peer
@@ -55,7 +55,14 @@ func check(t testing.TB, err error) {
 }
 
 func startServer(t *testing.T) *server {
-	p, logger := peertest.Start(t, nil), slog.New(slog.DiscardHandler)
+	s := serverOf(t, peertest.Start(t, nil))
+	s.addKeys(t)
+	return s
+}
+
+// serverOf serves the S3 API of a peer.
+func serverOf(t *testing.T, p *peer.Peer) *server {
+	logger := slog.New(slog.DiscardHandler)
 	guard, err := accounts.Open(p, accounts.Options{Logger: logger,
 		PasswordCost: bcrypt.MinCost,
 		Terms:        accounts.Terms{AdminToken: testToken}})
@@ -68,11 +75,13 @@ func startServer(t *testing.T) *server {
 	check(t, err)
 	web := httptest.NewServer(service.Handler())
 	t.Cleanup(web.Close)
-	s := &server{Service: service, peer: p, names: names, url: web.URL,
+	return &server{Service: service, peer: p, names: names, url: web.URL,
 		accounts: guard.Wrap(guard.Feature().Handler, accounts.Private)}
+}
+
+func (s *server) addKeys(t *testing.T) {
 	s.ann = s.newKey(t, `{"id": "ann", "secret": "the secret of ann"}`)
 	s.bob = s.newKey(t, `{"id": "bob", "secret": "the secret of bob"}`)
-	return s
 }
 
 // newKey creates a key. An imported key gets an account whose principal is the key's ID.

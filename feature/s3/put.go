@@ -89,6 +89,14 @@ func matchesWeakly(list string, o buckets.Object) bool {
 	return matches(strings.ReplaceAll(list, `W/"`, `"`), o)
 }
 
+// condition returns the conditions of a write, or nil if it has none.
+func (c *call) condition() buckets.Condition {
+	if c.r.Header.Get("If-Match") == "" && c.r.Header.Get("If-None-Match") == "" {
+		return nil
+	}
+	return c.mayReplace
+}
+
 // mayReplace checks the conditions of a write.
 func (c *call) mayReplace(o buckets.Object) error {
 	switch match := c.r.Header.Get("If-Match"); {
@@ -105,7 +113,7 @@ func (c *call) mayReplace(o buckets.Object) error {
 // put stores an object, and names its CID in the response.
 func (c *call) put(b *buckets.Bucket, o buckets.Object, from buckets.Source) (
 	buckets.Object, error) {
-	o, err := b.Put(c.ctx, o, from, c.mayReplace)
+	o, err := b.Put(c.ctx, o, from, c.condition())
 	if err != nil {
 		return o, err
 	}

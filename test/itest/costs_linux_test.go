@@ -32,8 +32,8 @@ func budgets() []budget {
 		{"idle", cost{0, 9.5, 9, 0, 1500, 3200}, nil, 0},
 		{"pin", cost{3, 10, 23, 6, 2100, 4800}, (*costWork).pin, 1},
 		{"add", cost{6, 14, 38, 10, 3600, 28000}, (*costWork).add, 1},
-		{"S3 PUT", cost{6, 19.5, 50, 9, 4000, 32000}, (*costWork).put, 1},
-		{"S3 GET", cost{0, 6.3, 5, 0, 1200, 6700}, (*costWork).get, 5},
+		{"S3 PUT", cost{6, 12.5, 44, 9, 3300, 31000}, (*costWork).put, 1},
+		{"S3 GET", cost{0, 3.3, 2.5, 0, 850, 6000}, (*costWork).get, 5},
 		// Each peer also saves the new root, at most twice a second. Quick writes share that cost.
 		{"files write", cost{9, 20.5, 95, 12, 8000, 40000}, (*costWork).writeFile, 1},
 		{"publication", cost{6, 25, 40, 6, 8000, 21000}, (*costWork).publish, 1},

@@ -102,14 +102,22 @@ func (b *Bucket) commit(ctx context.Context, store pins.Store,
 	decide func(context.Context, *change) error) error {
 	var decided *change
 	err := b.transact(ctx, store, func(ctx context.Context, c *change) (err error) {
+		// Only the first decision may precede a barrier.
+		unconfirmed := b.mayLag && decided == nil
 		decided = c
 		c.Bucket, err = b.reload(ctx)
 		if err != nil {
 			return err
 		}
-		mayRequire := consensus.MayRequire(ctx, b.s.o.State)
-		if err := decide(ctx, c); err != nil || len(c.ops) == 0 {
+		mayRequire := b.mayLag || consensus.MayRequire(ctx, b.s.o.State)
+		if err := decide(ctx, c); err != nil {
 			return err
+		}
+		if len(c.ops) == 0 && unconfirmed {
+			return errUnconfirmed
+		}
+		if len(c.ops) == 0 {
+			return nil
 		}
 		if c.Site.On {
 			c.add(b.note(siteNotes))

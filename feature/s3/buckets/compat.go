@@ -18,6 +18,12 @@ import (
 // from the change of kind, or from the end of the upgrade. Nothing enforces this limit.
 const recheckFor = 3 * time.Hour
 
+// settingsAreLeased reports whether every change of a bucket's record waits for the leases. Members
+// of release 0.4 do not wait. A peer that has applied the end of the upgrade has all their changes.
+func (s *Store) settingsAreLeased(ctx context.Context) bool {
+	return consensus.MayRequire(ctx, s.o.State)
+}
+
 // repairIfUnguarded handles changes of the bucket's settings that raced with a write whose commit
 // did not check them. It cancels an announced removal, tells the leader of a new kind or a new
 // website, and undoes the write if the bucket was removed.

@@ -49,7 +49,9 @@ type Store struct {
 	buckets records.Table[Settings]
 	// checked caches the errors in each bucket's documents, by bucket name.
 	checked *lru.Cache[string, checkedDocuments]
-	drafts  drafts
+	// recent caches the buckets of recent requests, by name.
+	recent *lru.Cache[string, *cachedBucket]
+	drafts drafts
 	// rewriteSlice is how long the leader rewrites one bucket before it saves its progress and turns
 	// to other buckets.
 	rewriteSlice time.Duration
@@ -61,9 +63,10 @@ type Store struct {
 // New returns the store.
 func New(o Options) *Store {
 	checked, _ := lru.New[string, checkedDocuments](maxChecked) // fails only if the size is 0
-	return &Store{o: o, checked: checked, rewriteSlice: time.Second, extraPins: maxExtraPins,
-		buckets: records.Table[Settings]{State: o.State, Prefix: space.Bucket + "/named/",
-			Codec: settingsCodec()}}
+	recent, _ := lru.New[string, *cachedBucket](maxRecent)
+	return &Store{o: o, checked: checked, recent: recent, rewriteSlice: time.Second,
+		extraPins: maxExtraPins, buckets: records.Table[Settings]{State: o.State,
+			Prefix: space.BucketSettings, Codec: settingsCodec()}}
 }
 
 // The states of versioning. It is empty until it is first enabled.
@@ -105,13 +108,15 @@ type Retain struct {
 }
 
 // Bucket is a bucket as it was looked up for one request. Its reads see every change that was
-// acknowledged before the lookup, and do not ask the leader again.
+// acknowledged before the lookup, and do not ask the leader again. [Store.ForWrite] is the
+// exception.
 type Bucket struct {
 	Settings
 	Name string
 
 	s        *Store
 	revision uint64
+	mayLag   bool             // true if the lookup has not asked the leader; see Store.ForWrite
 	payer    *consensus.Owner // if not nil, the bucket's account with a temporarily raised quota
 }
 
@@ -222,7 +227,11 @@ func validName(name string) bool {
 
 // reload returns the bucket as this peer knows it now.
 func (b *Bucket) reload(ctx context.Context) (*Bucket, error) {
-	now, err := b.s.Bucket(consensus.WithStale(ctx), b.Name)
+	lookUp := b.s.Bucket
+	if b.mayLag { // the cache suffices, because each commit of a write compares the bucket's revision
+		lookUp = b.s.cached
+	}
+	now, err := lookUp(consensus.WithStale(ctx), b.Name)
 	if err != nil {
 		return nil, err
 	}

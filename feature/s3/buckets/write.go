@@ -2,6 +2,7 @@ package buckets
 
 import (
 	"context"
+	"fmt"
 	"maps"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -30,15 +31,7 @@ func (b *Bucket) Put(ctx context.Context, o Object, from Source, when Condition)
 // put is like Put, but takes the encryption key, and further changes for the same commit.
 func (b *Bucket) put(ctx context.Context, o Object, from Source, key contentKey, when Condition,
 	also func(context.Context, *change) error) (stored Object, err error) {
-	allowed := func(ctx context.Context) (Object, error) {
-		head, err := b.head(ctx, o.Key)
-		if err != nil {
-			return Object{}, err
-		}
-		return head, when.check(head)
-	}
-	// Check the condition early, before the client sends the content.
-	if _, err := allowed(ctx); err != nil {
+	if err := b.checkEarly(ctx, o.Key, when); err != nil {
 		return o, err
 	}
 	store := b.storeStep(from, key, &o.Content, o.isCAR())
@@ -49,7 +42,7 @@ func (b *Bucket) put(ctx context.Context, o Object, from Source, key contentKey,
 		if err := also(ctx, c); err != nil {
 			return err
 		}
-		head, err := allowed(ctx)
+		head, err := b.headIf(ctx, o.Key, when)
 		if err != nil {
 			return err
 		}
@@ -57,6 +50,32 @@ func (b *Bucket) put(ctx context.Context, o Object, from Source, key contentKey,
 		return err
 	})
 	return stored, err
+}
+
+// headIf returns the latest version of a key, and the error of a condition on it.
+func (b *Bucket) headIf(ctx context.Context, key string, when Condition) (Object, error) {
+	head, err := b.head(ctx, key)
+	if err != nil {
+		return Object{}, err
+	}
+	return head, when.check(head)
+}
+
+// checkEarly refuses a write with a bad key or a failed condition before the client sends the
+// content.
+func (b *Bucket) checkEarly(ctx context.Context, key string, when Condition) error {
+	if err := checkKey(key); err != nil || when == nil {
+		return err
+	}
+	_, refusal := b.headIf(ctx, key, when)
+	if refusal == nil || !b.mayLag {
+		return refusal
+	}
+	if err := b.s.o.State.Barrier(ctx); err != nil {
+		return fmt.Errorf("check the condition of a write to %s: %w", b.Name, err)
+	}
+	_, refusal = b.headIf(ctx, key, when)
+	return refusal
 }
 
 // CidMeta is the metadata key that reports an object's CID to clients. A value that a client has

@@ -1,0 +1,62 @@
+package buckets
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit/peertest"
+)
+
+// Requests decode a bucket's record once, until it changes. They share no modifiable settings.
+func TestRequestsShareTheDecodedBucket(t *testing.T) {
+	t.Parallel()
+	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	peertest.AwaitFinish(t, s.o.State)
+	made := s.Make(t, "shared", Settings{})
+	decoded, decode := 0, s.buckets.Codec.Decode
+	s.buckets.Codec.Decode = func(data []byte) (Settings, error) {
+		decoded++
+		return decode(data)
+	}
+	for _, key := range []string{"a", "b"} {
+		b, err := s.ForWrite(ctx, made.Name)
+		check(t, err)
+		put(t, b, Object{Key: key}, key)
+		refused := errors.New("refused")
+		err = b.Change(ctx, func(s *Settings) error {
+			s.Documents["tags"] = "uncommitted"
+			return refused
+		})
+		if !errors.Is(err, refused) {
+			t.Fatalf("got %v, want the error of the edit", err)
+		}
+	}
+	b, err := s.ForRequest(ctx, made.Name)
+	check(t, err)
+	if decoded != 1 || len(b.Documents) != 0 {
+		t.Errorf("decoded the record %d times, and got %v; want once, and none", decoded, b.Documents)
+	}
+	check(t, made.SetKind(ctx, Private))
+	b, err = s.ForRequest(ctx, made.Name)
+	check(t, err)
+	if !b.IsPrivate() {
+		t.Error("a request got the settings from before a change")
+	}
+}
+
+// Members of release 0.4 change buckets without waiting for leases, so writes ask the leader.
+func TestWritesAskTheLeaderDuringAnUpgrade(t *testing.T) {
+	t.Parallel()
+	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	peertest.AwaitFinish(t, s.o.State)
+	s.Make(t, "bucket", Settings{})
+	for _, finished := range []bool{false, true} {
+		peertest.SetFinished(t, s.o.State, finished)
+		b, err := s.ForWrite(ctx, "bucket")
+		check(t, err)
+		if b.mayLag != finished {
+			t.Errorf("finished: %t; skipped the barrier: %t", finished, b.mayLag)
+		}
+	}
+}
