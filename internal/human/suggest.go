@@ -28,9 +28,11 @@ func Misspelled(name string, candidates []string) string {
 	if slices.Contains(candidates, name) {
 		return ""
 	}
-	found := ""
+	found, name := "", plain(name)
 	for _, c := range candidates {
-		if d := distance(plain(name), plain(c)); d == 0 || d == 1 && len(c) > 5 {
+		other := plain(c)
+		oneLetter := len(c) > 5 && max(len(name)-len(other), len(other)-len(name)) <= 1
+		if other == name || oneLetter && distance(name, other) == 1 {
 			found = c
 		}
 	}
@@ -39,7 +41,12 @@ func Misspelled(name string, candidates []string) string {
 
 // plain removes separators and converts to lower case.
 func plain(name string) string {
-	return strings.NewReplacer("_", "", "-", "", " ", "").Replace(strings.ToLower(name))
+	return strings.Map(func(r rune) rune {
+		if r == '_' || r == '-' || r == ' ' {
+			return -1
+		}
+		return r
+	}, strings.ToLower(name))
 }
 
 // distance returns the number of bytes to insert, delete or change to get from a to b.
