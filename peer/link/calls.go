@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/host"
@@ -18,11 +19,21 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// callProtocol carries HTTP between members, one request per stream.
+// callProtocol carries HTTP between members. Each stream is one HTTP connection.
 const callProtocol = "/underlay/http/1"
 
 // callDialTimeout bounds the wait until the other peer accepts a request.
 const callDialTimeout = 5 * time.Second
+
+const (
+	// reuseWithin is how long a stream takes another request after its latest response. It is short,
+	// because the member of an idle stream may have stopped answering since.
+	reuseWithin = time.Second
+	// idleStreams bounds the idle streams to one member.
+	idleStreams = 8
+	// requestBuffer is the size of a stream's write buffer. A request that fits is one message.
+	requestBuffer = 32 << 10
+)
 
 // ErrClosed reports a request during Close.
 var ErrClosed = errors.New("the peer is closing")
@@ -51,11 +62,11 @@ func NewCalls(h host.Host, members func(context.Context) ([]peer.ID, error)) *Ca
 	c := &Calls{host: h, members: members, incoming: make(chan net.Conn), gate: NewGate(),
 		cluster: metrics.NewBandwidthCounter()}
 	c.transport = &http.Transport{
-		DialContext: c.dial,
-		// Open a stream for each request. That is cheap, and an idle stream could lead to a process that
-		// has ended since.
-		DisableKeepAlives:  true,
-		DisableCompression: true,
+		DialContext:         c.dial,
+		IdleConnTimeout:     reuseWithin,
+		MaxIdleConnsPerHost: idleStreams,
+		WriteBufferSize:     requestBuffer,
+		DisableCompression:  true,
 	}
 	h.SetStreamHandler(callProtocol, c.handle)
 	return c
@@ -65,14 +76,18 @@ func NewCalls(h host.Host, members func(context.Context) ([]peer.ID, error)) *Ca
 // of peers that are not members.
 func (c *Calls) handle(s network.Stream) {
 	if c.gate.Run(context.Background(), func(ctx context.Context) error {
-		members, err := c.members(ctx)
-		if err != nil || !slices.Contains(members, s.Conn().RemotePeer()) {
+		if !c.isFromMember(s) {
 			return consensus.ErrNotMember
 		}
-		return c.deliver(ctx, &callConn{s, s.Close})
+		return c.deliver(ctx, &servedConn{callConn: callConn{s, s.Close}, calls: c})
 	}) != nil {
 		_ = s.Reset()
 	}
+}
+
+func (c *Calls) isFromMember(s network.Stream) bool {
+	members, err := c.members(context.Background())
+	return err == nil && slices.Contains(members, s.Conn().RemotePeer())
 }
 
 // deliver passes an incoming connection to the HTTP server, which waits in Accept.
@@ -133,13 +148,28 @@ func (c *Calls) Accept() (net.Conn, error) {
 func (c *Calls) Close() error {
 	c.host.RemoveStreamHandler(callProtocol)
 	c.gate.Close()
+	c.transport.CloseIdleConnections()
 	return nil
 }
 
 // Transport sends requests to the member whose ID is the host of the URL, which may be this peer.
-// Each request has its own stream.
+// A request has a stream to itself while it runs.
 func (c *Calls) Transport() http.RoundTripper {
-	return request.Transport{RoundTripper: accountTransport{c.transport}}
+	return request.Transport{RoundTripper: accountTransport{closeAfterUpload{c.transport}}}
+}
+
+// closeAfterUpload keeps a stream from being reused after a request with a streamed body. A server
+// would read the rest of that body before it refuses the request, and so wait for a slow client.
+type closeAfterUpload struct{ http.RoundTripper }
+
+// RoundTrip implements http.RoundTripper.
+func (t closeAfterUpload) RoundTrip(req *http.Request) (*http.Response, error) {
+	if req.Body != nil && req.Body != http.NoBody && req.GetBody == nil {
+		closing := *req
+		closing.Close = true
+		req = &closing
+	}
+	return t.RoundTripper.RoundTrip(req)
 }
 
 // Addr implements net.Listener.
@@ -160,6 +190,29 @@ func (c *callConn) LocalAddr() net.Addr { return callAddr(c.Conn().LocalPeer()) 
 
 // RemoteAddr implements net.Conn.
 func (c *callConn) RemoteAddr() net.Addr { return callAddr(c.Conn().RemotePeer()) }
+
+// servedConn is an incoming stream. It checks the membership of its peer again for each further
+// request, so that a removed peer cannot keep using it.
+type servedConn struct {
+	callConn
+	calls    *Calls
+	answered atomic.Bool // bytes were written since the latest check
+}
+
+// Write implements net.Conn.
+func (c *servedConn) Write(p []byte) (int, error) {
+	c.answered.Store(true)
+	return c.Stream.Write(p)
+}
+
+// Read implements net.Conn.
+func (c *servedConn) Read(p []byte) (int, error) {
+	n, err := c.Stream.Read(p)
+	if n > 0 && c.answered.Swap(false) && !c.calls.isFromMember(c.Stream) {
+		return 0, errors.Join(consensus.ErrNotMember, c.Reset())
+	}
+	return n, err
+}
 
 // callAddr is a peer ID as a network address.
 type callAddr peer.ID

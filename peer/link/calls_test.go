@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,6 +19,8 @@ import (
 type callRig struct {
 	from, to *Calls
 	server   *http.Server
+	member   atomic.Bool  // the first host is a member
+	streams  atomic.Int32 // accepted by the server
 }
 
 // newCallRig serves handler on one host to another, whose ID is among the members if member says
@@ -30,16 +33,24 @@ func newCallRig(t *testing.T, member bool, handler http.Handler) *callRig {
 		peer.AddrInfo{ID: there.ID(), Addrs: there.Addrs()}); err != nil {
 		t.Fatal(err)
 	}
-	members := []peer.ID{there.ID()}
-	if member {
-		members = append(members, here.ID())
-	}
+	r := &callRig{}
+	r.member.Store(member)
 	open := func(h host.Host) *Calls {
-		c := NewCalls(h, func(context.Context) ([]peer.ID, error) { return members, nil })
+		c := NewCalls(h, func(context.Context) ([]peer.ID, error) {
+			if r.member.Load() {
+				return []peer.ID{there.ID(), here.ID()}, nil
+			}
+			return []peer.ID{there.ID()}, nil
+		})
 		t.Cleanup(func() { _ = c.Close() }) // it returns nil
 		return c
 	}
-	r := &callRig{from: open(here), to: open(there), server: &http.Server{Handler: handler}}
+	r.from, r.to = open(here), open(there)
+	r.server = &http.Server{Handler: handler, ConnState: func(_ net.Conn, state http.ConnState) {
+		if state == http.StateNew {
+			r.streams.Add(1)
+		}
+	}}
 	served := make(chan error, 1)
 	go func() { served <- r.server.Serve(r.to) }()
 	t.Cleanup(func() {
@@ -151,6 +162,43 @@ func TestCallsOfStrangersAreRefused(t *testing.T) {
 		t.Errorf("a stranger gets status %d", resp.StatusCode)
 	} else if ctx.Err() != nil {
 		t.Errorf("a stranger waits: %v", err)
+	}
+}
+
+// Requests that follow each other share a stream. An upload ends it, and so does the removal of the
+// calling peer.
+func TestCallsReuseStreams(t *testing.T) {
+	r := newCallRig(t, true, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		_, _ = io.WriteString(w, "served")
+	}))
+	r.from.transport.IdleConnTimeout = patience // the machine may be slow
+	call := func(body io.Reader) error {
+		resp, err := r.from.Transport().RoundTrip(r.request(t.Context(), t, body))
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		_, err = io.ReadAll(resp.Body)
+		return err
+	}
+	for _, step := range []struct {
+		name    string
+		body    io.Reader
+		streams int32
+	}{
+		{"the first request", nil, 1},
+		{"a body in memory", strings.NewReader("question"), 1},
+		{"an upload", io.MultiReader(strings.NewReader("upload")), 1},
+		{"the request after an upload", nil, 2},
+	} {
+		if err := call(step.body); err != nil || r.streams.Load() != step.streams {
+			t.Errorf("%s: %d streams so far, %v", step.name, r.streams.Load(), err)
+		}
+	}
+	r.member.Store(false)
+	if call(nil) == nil {
+		t.Error("a removed peer is served on its earlier stream")
 	}
 }
 
