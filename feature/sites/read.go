@@ -160,11 +160,10 @@ func (s *Sites) byID(ctx context.Context, id ipns.Name) (name, error) {
 			return s.load(ctx, key)
 		}
 	}
-	all, err := s.o.Keys.All(ctx)
+	key, err := s.o.Keys.ByID(ctx, id)
 	if err != nil {
 		return name{}, err
 	}
-	key := all[id]
 	key.Name = id
 	return s.load(ctx, key)
 }

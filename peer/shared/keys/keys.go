@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/keystore"
 	"github.com/libp2p/go-libp2p/core/crypto"
 
@@ -25,7 +27,12 @@ type Keys struct {
 	values records.State
 	places records.Table[Key]    // by the full key of their value
 	owners records.Table[string] // by the ID of a key
+	// seenAt has the places at which keys were read last. ByID checks them before it trusts them.
+	seenAt *lru.Cache[ipns.Name, string]
 }
+
+// seenKeys bounds Keys.seenAt.
+const seenKeys = 1024
 
 // New returns the keys stored in values. sealer seals and opens them.
 func New(values records.State, sealer records.Sealer) *Keys {
@@ -38,8 +45,9 @@ func New(values records.State, sealer records.Sealer) *Keys {
 			}
 			return keyOf("", private)
 		}}
+	seenAt, _ := lru.New[ipns.Name, string](seenKeys) // it fails only for a size below 1
 	return &Keys{values, records.Table[Key]{State: values, Codec: codec, Sealer: sealer},
-		ownersIn(values)}
+		ownersIn(values), seenAt}
 }
 
 // Keyring is one request's view of the keystore, and the key called self.
@@ -90,7 +98,11 @@ func (k *Keys) self(ctx context.Context, place string) (crypto.PrivKey, error) {
 
 // get returns the record at place, from this peer's applied state.
 func (k *Keys) get(ctx context.Context, place string) (records.Record[Key], error) {
-	return k.places.Get(consensus.WithStale(ctx), place)
+	r, err := k.places.Get(consensus.WithStale(ctx), place)
+	if err == nil && r.Revision != 0 {
+		k.seenAt.Add(r.Value.Name, place)
+	}
+	return r, err
 }
 
 // create returns the operation that stores a key at place, if that is unused.

@@ -48,6 +48,14 @@ func placeOf(called string) string {
 	return names + called
 }
 
+// calledAt is the inverse of placeOf.
+func calledAt(place string) string {
+	if place == selfPlace {
+		return selfName
+	}
+	return strings.TrimPrefix(place, names)
+}
+
 // ByName returns the key with a name in the keystore, or the zero Key.
 func (k *Keys) ByName(ctx context.Context, called string) (Key, error) {
 	r, err := k.get(ctx, placeOf(called))
@@ -58,6 +66,18 @@ func (k *Keys) ByName(ctx context.Context, called string) (Key, error) {
 		r.Value.Called = called
 	}
 	return r.Value, nil
+}
+
+// ByID returns the key of an IPNS name, or the zero Key. If the key has several names in the
+// keystore, it returns any of them. It reads all keys, unless this peer has recently read that one.
+func (k *Keys) ByID(ctx context.Context, id ipns.Name) (Key, error) {
+	if place, seen := k.seenAt.Get(id); seen {
+		if key, err := k.ByName(ctx, calledAt(place)); err == nil && key.Name == id {
+			return key, nil
+		}
+	}
+	all, err := k.All(ctx)
+	return all[id], err
 }
 
 // Find is ByName, but prefers a tenant's own keys.

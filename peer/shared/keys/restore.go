@@ -23,13 +23,6 @@ func (*Keys) Restoring(context.Context, restore.Source) (restore.Rules, error) {
 	}, space.Key, space.Self, space.NameOwner), nil
 }
 
-func calledAt(place string) string {
-	if place == selfPlace {
-		return selfName
-	}
-	return strings.TrimPrefix(place, names)
-}
-
 // Values returns the keys of the values that store a key and its owner.
 func (k Key) Values() []string {
 	if k.Private == nil {
