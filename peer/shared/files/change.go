@@ -8,6 +8,7 @@ import (
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -179,7 +180,7 @@ func (s *system) discard(w *writer, err error) (commit func(context.Context) err
 // is audited if the root differs from the one before it.
 func (s *system) finish(ctx context.Context, w *writer,
 	before cid.Cid) (commit func(context.Context) error) {
-	node, err := w.root.GetDirectory().GetNode()
+	node, err := s.storeRoot(ctx, w)
 	s.mu.Lock()
 	err = cmp.Or(w.lost, err)
 	s.mu.Unlock()
@@ -190,6 +191,21 @@ func (s *system) finish(ctx context.Context, w *writer,
 		return s.discard(w, err)
 	}
 	return s.advance(ctx, w, before, node.Cid())
+}
+
+// storeRoot stores the changed directories of the writer's root, and returns the top one. Unless an
+// upload uses the root, it then forgets them, because closing the root would encode them all again.
+// The caller has the turn.
+func (s *system) storeRoot(ctx context.Context, w *writer) (ipld.Node, error) {
+	s.mu.Lock()
+	used := w.uses > 0
+	s.mu.Unlock()
+	if !used {
+		if err := w.root.FlushMemFree(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return w.root.GetDirectory().GetNode()
 }
 
 // advance makes next the writer's root. The caller has the turn and the pin lock.

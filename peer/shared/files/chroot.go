@@ -8,6 +8,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // SetRoot replaces the whole tree with a directory, and returns the previous root. It needs no
@@ -22,7 +23,7 @@ func (f *Files) SetRoot(ctx context.Context, next cid.Cid) (old cid.Cid, err err
 	if err != nil {
 		return cid.Undef, fmt.Errorf("read the new root %s of the files: %w", next, err)
 	}
-	if !isDirectory(node) {
+	if !dags.IsDirectory(node) {
 		return cid.Undef, fmt.Errorf("the new root %s of the files is not a directory", next)
 	}
 	f.Prepare(ctx, next)

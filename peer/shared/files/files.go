@@ -22,7 +22,6 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // Options configure the files of a peer.
@@ -83,6 +82,8 @@ type Files struct {
 
 	wake chan struct{} // signalled when a caller waits for the follower
 	late chan struct{} // one token per replication that continues after a majority has the blocks
+	// quickest has the other voters that stored the latest change first, see askVoters.
+	quickest atomic.Pointer[[]peer.ID]
 }
 
 var (
@@ -103,7 +104,7 @@ func Open(o Options) (*Files, error) {
 		trees: records.Table[treeRecord]{State: o.Consensus, Prefix: treeKeys,
 			Codec: records.JSON[treeRecord](0)},
 		wake: make(chan struct{}, 1), late: make(chan struct{}, maxLate),
-		blocks: &store{o.Node.Blockstore, dags.LocalDAG(o.Node.Blockstore), members}}
+		blocks: &store{o.Node.Blockstore, members}}
 	f.kuboRoot, err = readKuboRoot(o.Node.Repo.Datastore())
 	if err != nil {
 		return nil, fmt.Errorf("read the root of the node's own files: %w", err)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -48,7 +49,7 @@ func TestLateBlocksAreFetched(t *testing.T) {
 			r, ctx := newRig(t), consensus.AsOperator(t.Context())
 			follower, inner := r.another(), folderOf(t, "file", leaf("late"))
 			nodes := []ipld.Node{folderOf(t, "folder", inner), inner, leaf("late")}
-			must(t, r.blocks.here.AddMany(ctx, nodes[:row.early]))
+			must(t, dags.LocalDAG(r.blocks).AddMany(ctx, nodes[:row.early]))
 			r.restore(ctx, "", nodes[0].Cid())
 			must(t, follower.followAll(ctx))
 			want := "folder"
@@ -61,7 +62,7 @@ func TestLateBlocksAreFetched(t *testing.T) {
 				must(t, follower.Close())
 				follower = open(t, follower.opts)
 			}
-			must(t, r.blocks.here.AddMany(ctx, nodes))
+			must(t, dags.LocalDAG(r.blocks).AddMany(ctx, nodes))
 			if whole, err := follower.Whole(ctx); whole || err != nil {
 				t.Errorf("the follower lets the only holder leave: %t, %v", whole, err)
 			}
@@ -85,7 +86,8 @@ func TestLostTreeIsReplaced(t *testing.T) {
 			r, ctx := newRig(t), consensus.WithOwner(t.Context(), owner)
 			lost, large := folderOf(t, "lost", leaf("lost")), leaf(strings.Repeat("x", 1000))
 			saved, tooLarge := folderOf(t, "saved", leaf("saved")), folderOf(t, "large", large)
-			must(t, r.blocks.here.AddMany(ctx, []ipld.Node{saved, leaf("saved"), tooLarge, large}))
+			must(t, dags.LocalDAG(r.blocks).AddMany(ctx,
+				[]ipld.Node{saved, leaf("saved"), tooLarge, large}))
 			r.restore(consensus.AsOperator(ctx), owner.Name, lost.Cid())
 			if owner.MaxBytes == 0 { // each row waits for the lost root only once
 				if _, _, err := r.Begin(ctx); !strings.Contains(fmt.Sprint(err), "files/chroot") {

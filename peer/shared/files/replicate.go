@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -27,6 +28,8 @@ const (
 	// reachLimit bounds the attempts to reach a peer, and reachRound is the pause between them.
 	reachLimit = 15 * time.Second
 	reachRound = 100 * time.Millisecond
+	// reserveDelay is how long a change waits for the quickest voters before it asks the others too.
+	reserveDelay = 10 * time.Millisecond
 	// lateLimit is how long the other peers may continue after a majority is done, and maxLate is how
 	// many changes may have late peers at a time. After that they fetch the blocks themselves.
 	lateLimit = 5 * time.Second
@@ -36,6 +39,9 @@ const (
 // ErrTooFew reports a change whose blocks did not reach a majority. It is not committed.
 var ErrTooFew = httperr.With(http.StatusServiceUnavailable,
 	errors.New("too few peers could store the blocks of the change"))
+
+// errNotAsked is the outcome of a voter that a change did not need.
+var errNotAsked = errors.New("it was not asked")
 
 // replicate returns when the new blocks of next, compared with base, are on the disks of a
 // majority of the voters. It leaves out blocks that no member has.
@@ -54,10 +60,10 @@ func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 	defer s.held.expect(base.Revision, added)() // on this peer too, even if the change fails
 	sending, cancel := context.WithCancel(ctx)
 	others, need := holdersBeside(s.opts.ID, voters)
-	outcomes := make(chan error, len(others))
-	for _, id := range others {
-		s.running.Go(func() { outcomes <- s.sendLists(sending, id, base.Revision, lists) })
-	}
+	outcomes, done := s.askVoters(others, need, func(id peer.ID) error {
+		return s.sendLists(sending, id, base.Revision, lists)
+	})
+	defer done()
 	if err := <-synced; err != nil {
 		cancel()
 		return fmt.Errorf("sync the blocks of the change: %w", err)
@@ -67,6 +73,44 @@ func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 		return err
 	}
 	return s.awaitHeld(cancel, outcomes, need)
+}
+
+// askVoters calls send for the voters in the background, and returns one outcome for each. A change
+// needs only some of them, so it begins with those that were quickest last time. It asks the others
+// after reserveDelay, unless done is called before. A voter that is not asked fetches the tree
+// later, for many changes at once.
+func (s *system) askVoters(voters []peer.ID, need int,
+	send func(peer.ID) error) (_ <-chan error, done func()) {
+	first := voters
+	if known := s.quickest.Load(); known != nil {
+		still := slices.DeleteFunc(slices.Clone(*known),
+			func(id peer.ID) bool { return !slices.Contains(voters, id) })
+		if len(still) >= need {
+			first = still
+		}
+	}
+	waiting, stopWaiting := context.WithCancel(context.Background())
+	outcomes, holders := make(chan error, len(voters)), make(chan peer.ID, len(voters))
+	for _, id := range voters {
+		s.running.Go(func() {
+			err := errNotAsked
+			if slices.Contains(first, id) || syncs.Sleep(waiting, reserveDelay) {
+				err = send(id)
+			}
+			if err == nil {
+				holders <- id
+			}
+			outcomes <- err
+		})
+	}
+	return outcomes, func() {
+		stopWaiting()
+		quickest := make([]peer.ID, min(need, len(holders)))
+		for i := range quickest {
+			quickest[i] = <-holders
+		}
+		s.quickest.Store(&quickest)
+	}
 }
 
 // newBlocks lists the blocks of one DAG that another one lacks, and fetches them from other

@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"github.com/ipfs/boxo/blockstore"
-	"github.com/ipfs/boxo/ipld/merkledag"
-	"github.com/ipfs/boxo/ipld/unixfs"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -24,11 +22,10 @@ var errUnsure = errors.New("not all peers could be asked for a block")
 // store reads the blocks of this peer, and then those of the members. It never asks other nodes.
 type store struct {
 	blockstore.GCBlockstore
-	here    ipld.DAGService
 	members *exchange.Exchange
 }
 
-// links returns the links of a local block. A block in an unknown codec has none.
+// links returns the links of a local block.
 func (s *store) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	if c.Type() == cid.Raw {
 		has, err := s.Has(ctx, c)
@@ -37,11 +34,11 @@ func (s *store) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 		}
 		return nil, err
 	}
-	node, err := s.here.Get(ctx, c)
+	block, err := s.Get(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	return dags.Links(node), nil
+	return dags.DecodeLinks(block)
 }
 
 // linksAnywhere is links for a block that may have to be fetched from a member. Its errors are
@@ -65,27 +62,10 @@ func (s *store) linksAnywhere(ctx context.Context, source *exchange.Source, quor
 // forStoring returns the context for storing blocks. A full peer still accepts directories, because
 // removing a file changes them.
 func forStoring(ctx context.Context, all ...blocks.Block) context.Context {
-	if slices.ContainsFunc(all, func(b blocks.Block) bool { return !isDirectory(b) }) {
+	if slices.ContainsFunc(all, func(b blocks.Block) bool { return !dags.IsDirectory(b) }) {
 		return ctx
 	}
 	return stored.WithOverdraft(ctx)
-}
-
-// isDirectory reports whether a block is a directory or a shard of one.
-func isDirectory(b blocks.Block) bool {
-	if b.Cid().Type() != cid.DagProtobuf {
-		return false
-	}
-	node, decoded := b.(*merkledag.ProtoNode)
-	if !decoded {
-		var err error
-		node, err = merkledag.DecodeProtobuf(b.RawData())
-		if err != nil {
-			return false
-		}
-	}
-	entry, err := unixfs.FSNodeFromBytes(node.Data())
-	return err == nil && entry.IsDir()
 }
 
 // fetch gets a block from the members. The error satisfies ipld.IsNotFound when quorum members,
