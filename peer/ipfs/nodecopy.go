@@ -14,8 +14,8 @@ func CopyNode(node *core.IpfsNode) *core.IpfsNode {
 	var made core.IpfsNode
 	from, to := reflect.ValueOf(node).Elem(), reflect.ValueOf(&made).Elem()
 	for i := range from.NumField() {
-		if from.Type().Field(i).IsExported() {
-			to.Field(i).Set(from.Field(i))
+		if field := to.Field(i); field.CanSet() {
+			field.Set(from.Field(i))
 		}
 	}
 	made.Context() // the first call sets it, which would be a race between requests

@@ -17,8 +17,8 @@ import (
 
 // kubo serves kubo's own commands on any node.
 type kubo struct {
-	settings *core.IpfsNode // has the configuration of the HTTP API
-	repo     string         // directory of its repository
+	handler  http.Handler // has no node; each request brings one, see withEnvironment
+	repo     string       // directory of the node's repository
 	listener net.Listener
 	log      *commands.ReqLog // for diag/cmds
 }
@@ -34,7 +34,14 @@ func newKubo(o Options) (kubo, error) {
 	conf.API.Authorizations = nil
 	settings := ipfs.CopyNode(o.Node)
 	settings.Repo = fixedRepo{o.Node.Repo, &conf}
-	return kubo{settings: settings, repo: o.Repo, listener: o.Listener, log: &commands.ReqLog{}}, nil
+	patchCommands()
+	k := kubo{repo: o.Repo, listener: o.Listener, log: &commands.ReqLog{}}
+	k.handler, err = corehttp.MakeHandler(settings, o.Listener, corehttp.CheckVersionOption(),
+		corehttp.CommandsOption(*k.context(nil)))
+	if err != nil {
+		return kubo{}, fmt.Errorf("serve RPC API: %w", err)
+	}
+	return k, nil
 }
 
 // fixedRepo is a repository with a fixed configuration.
@@ -52,18 +59,13 @@ func (k kubo) commands(node *core.IpfsNode) (http.Handler, error) {
 	if _, err := env.GetAPI(); err != nil { // fills a cache that has no lock
 		return nil, err
 	}
-	return k.serve(env)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { k.serve(w, r, env) }), nil
 }
 
 // onNodeOf serves all commands on a node that it makes for each request, after kubo's checks.
 func (k kubo) onNodeOf(node func(*http.Request) (*core.IpfsNode, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		h, err := k.serve(k.context(func() (*core.IpfsNode, error) { return node(r) }))
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusInternalServerError)
-			return
-		}
-		h.ServeHTTP(w, r)
+		k.serve(w, r, k.context(func() (*core.IpfsNode, error) { return node(r) }))
 	})
 }
 
@@ -73,19 +75,13 @@ func (k kubo) at(repo string, node *core.IpfsNode) http.Handler {
 	return k.onNodeOf(func(*http.Request) (*core.IpfsNode, error) { return node, nil })
 }
 
-func (k kubo) context(node func() (*core.IpfsNode, error)) commands.Context {
-	return commands.Context{ConfigRoot: k.repo, ReqLog: k.log, ConstructNode: node}
+func (k kubo) context(node func() (*core.IpfsNode, error)) *commands.Context {
+	return &commands.Context{ConfigRoot: k.repo, ReqLog: k.log, ConstructNode: node}
 }
 
-func (k kubo) serve(env commands.Context) (http.Handler, error) {
-	h, err := corehttp.MakeHandler(k.settings, k.listener, corehttp.CheckVersionOption(),
-		corehttp.CommandsOption(env))
-	if err != nil {
-		return nil, err
-	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		h.ServeHTTP(w, k.sameOrigin(r))
-	}), nil
+// serve runs the command of a request in an environment, which supplies its node.
+func (k kubo) serve(w http.ResponseWriter, r *http.Request, env *commands.Context) {
+	k.handler.ServeHTTP(w, withEnvironment(k.sameOrigin(r), env))
 }
 
 // sameOrigin lets a page on loopback use the API that has served it. Kubo allows such pages only on

@@ -23,13 +23,37 @@ var patchCommands = sync.OnceFunc(func() {
 		}
 		parent.Subcommands[name] = &changed
 	}
-	patch(corecommands.Root, "add", withBoundWrites(corecommands.AddCmd.Run))
+	patch(corecommands.Root, "add", withAddStore(corecommands.AddCmd.Run))
 	patch(corecommands.KeyCmd, "import", importKey)
 	patch(corecommands.LogCmd, "tail", corecommands.LogCmd.Subcommands["tail"].Run)
 	patch(corecommands.RepoCmd, "gc", corecommands.RepoCmd.Subcommands["gc"].Run)
 	patch(corecommands.FilesCmd, "chroot", refuseChroot)
 	corecommands.FilesCmd.Subcommands["chroot"].NoRemote = false
+	useRequestEnvironment(corecommands.Root)
 })
+
+// useRequestEnvironment makes a command and its subcommands run in the environment that
+// withEnvironment has set. Kubo's handler has only one, and is costly to build for each request.
+func useRequestEnvironment(command *cmds.Command) {
+	if usual := command.Run; usual != nil {
+		command.Run = func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
+			if own := req.Context.Value(environmentKey{}); own != nil {
+				env = own
+			}
+			return usual(req, res, env)
+		}
+	}
+	for _, sub := range command.Subcommands {
+		useRequestEnvironment(sub)
+	}
+}
+
+type environmentKey struct{}
+
+// withEnvironment sets the environment of a request's command.
+func withEnvironment(r *http.Request, env cmds.Environment) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), environmentKey{}, env))
+}
 
 type runKey struct{}
 

@@ -78,7 +78,6 @@ func New(o Options) (*API, error) {
 		}
 		*on.handler = mark(ipfsblocks.ForVisitor, removesBlocks, commands)
 	}
-	patchCommands()
 	own = withKeys(kubo, nodes, o.Keys, own)
 	files := &filesAPI{files: o.Files, kubo: kubo, node: nodes.own, all: nodes.cluster}
 	settings := settingsAPI{kubo: kubo, node: nodes.own, own: own, settings: o.Settings,

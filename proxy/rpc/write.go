@@ -4,13 +4,6 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/ipfs/boxo/blockstore"
-	blocks "github.com/ipfs/go-block-format"
-	cmds "github.com/ipfs/go-ipfs-cmds"
-	"github.com/ipfs/kubo/commands"
-	"github.com/ipfs/kubo/core"
-
-	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins"
 )
 
@@ -35,42 +28,4 @@ func withWrite(writes Writes, next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, r)
 	})
-}
-
-// withBoundWrites runs a command on a node whose writes all belong to the request. An add stores
-// some directories with context.TODO, which lacks the request's pins.Write.
-func withBoundWrites(run cmds.Function) cmds.Function {
-	return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
-		usual, ok := env.(*commands.Context)
-		if !ok {
-			return run(req, res, env)
-		}
-		bound := func() (*core.IpfsNode, error) {
-			node, err := usual.GetNode()
-			if err != nil {
-				return nil, err
-			}
-			node = ipfs.CopyNode(node)
-			node.BaseBlocks = boundStore{node.BaseBlocks, req.Context}
-			node.Blockstore = blockstore.NewGCBlockstore(boundStore{node.Blockstore, req.Context},
-				node.Blockstore)
-			return node, nil
-		}
-		return run(req, res, &commands.Context{ConfigRoot: usual.ConfigRoot, ReqLog: usual.ReqLog,
-			Plugins: usual.Plugins, ConstructNode: bound})
-	}
-}
-
-// boundStore is a blockstore that uses its own context for writes outside a request.
-type boundStore struct {
-	blockstore.Blockstore
-	ctx context.Context
-}
-
-// Put implements blockstore.Blockstore.
-func (s boundStore) Put(ctx context.Context, b blocks.Block) error {
-	if _, ofRequest := acksOf(ctx); !ofRequest {
-		ctx = s.ctx
-	}
-	return s.Blockstore.Put(ctx, b)
 }
