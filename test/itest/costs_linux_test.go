@@ -35,8 +35,10 @@ func budgets() []budget {
 		{"S3 PUT", cost{6, 12.5, 44, 9, 3300, 31000}, (*costWork).put, 1},
 		{"S3 GET", cost{0, 3.3, 2.5, 0, 850, 6000}, (*costWork).get, 5},
 		// Each peer also saves the new root, at most twice a second. Quick writes share that cost.
-		{"files write", cost{9, 20.5, 95, 12, 8000, 40000}, (*costWork).writeFile, 1},
-		{"publication", cost{6, 25, 40, 6, 8000, 21000}, (*costWork).publish, 1},
+		{"files write", cost{9, 17, 85, 12, 6000, 36000}, (*costWork).writeFile, 1},
+		{"files mkdir", cost{9, 15, 60, 9, 4500, 15000}, (*costWork).mkdir, 1},
+		{"new key and name", cost{9, 41, 62, 9, 7000, 28000}, (*costWork).publishFirst, 1},
+		{"publication", cost{6, 25, 38, 6, 6200, 21000}, (*costWork).publish, 1},
 		{"cached gateway request", cost{0, 0.2, 0.5, 0, 60, 5600}, (*costWork).visit, 50},
 	}
 }
@@ -44,6 +46,8 @@ func budgets() []budget {
 const (
 	// costPins is the size of the pinset, so that costs which grow with it show.
 	costPins = 3000
+	// costKeys is the number of keys, for the same reason.
+	costKeys = 50
 	// costBytes is the size of each file and object.
 	costBytes = 4 << 10
 )
@@ -118,6 +122,9 @@ func startCostWork(t *testing.T) *costWork {
 	w.must(nil, w.s3(p, "PUT /costs", nil))
 	w.must(nil, w.put(p, 0))
 	w.must(p.RPC("key/gen", "costs"))
+	for i := range costKeys {
+		w.must(p.RPC("key/gen", fmt.Sprint("filler-", i)))
+	}
 	w.page = p.mustAdd(t, randomContent(0, costBytes), "cid-version=1")
 	return w
 }
@@ -151,8 +158,23 @@ func (w *costWork) writeFile(p *Peer, n int) error {
 	return p.WriteFile("/costs", randomContent(uint64(n), costBytes))
 }
 
-func (w *costWork) publish(p *Peer, n int) error {
-	_, err := p.RPC("name/publish", "/ipfs/"+InlineCID(fmt.Sprint("version ", n)), "key=costs",
+func (w *costWork) mkdir(p *Peer, n int) error {
+	_, err := p.RPC("files/mkdir", fmt.Sprint("/folder-", n))
+	return err
+}
+
+func (w *costWork) publishFirst(p *Peer, n int) error {
+	key := fmt.Sprint("key-", n)
+	if _, err := p.RPC("key/gen", key); err != nil {
+		return err
+	}
+	return w.publishWith(p, key, n)
+}
+
+func (w *costWork) publish(p *Peer, n int) error { return w.publishWith(p, "costs", n) }
+
+func (w *costWork) publishWith(p *Peer, key string, n int) error {
+	_, err := p.RPC("name/publish", "/ipfs/"+InlineCID(fmt.Sprint("version ", n)), "key="+key,
 		"resolve=false", "allow-offline=true")
 	return err
 }
