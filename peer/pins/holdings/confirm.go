@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/peer/quickest"
 )
 
 // confirmRound is how long Confirmed waits for a holder to complete its copy.
@@ -44,7 +45,7 @@ func (h *Holdings) Confirmed(ctx context.Context, pin api.Pin, index uint64) boo
 		}
 		return err
 	}
-	held, _ := h.quickest.countCopies(ctx, others, 0, need, holds)
+	held, _ := h.ranking.Send(ctx, quickest.Request{Members: others, Need: need, Ask: holds})
 	return held >= need
 }
 

@@ -35,6 +35,7 @@ import (
 	"github.com/underlay/underlay/internal/kept"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/peer/quickest"
 )
 
 const holdingsProtocol = "/underlay/holdings/1"
@@ -75,7 +76,7 @@ type Holdings struct {
 	await    *kept.Method[reconcile.AwaitRequest, reconcile.AwaitReply]
 	survey   *kept.Feed[surveyRequest]
 	changes  *kept.Feed[string] // the feed of status changes; a request carries only its origin
-	quickest ranking
+	ranking  quickest.Ranking
 	stopOld  func() // stops serving the protocols of release 0.4
 }
 

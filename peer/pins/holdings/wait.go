@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/peer/quickest"
 )
 
 const (
@@ -122,12 +123,14 @@ func (h *Holdings) waitForHolders(ctx context.Context, r Receipt, need int,
 		held = 1
 		holders = slices.DeleteFunc(holders, func(id peer.ID) bool { return id == h.o.Host.ID() })
 	}
-	holds := func(ctx context.Context, id peer.ID) error {
-		return h.wait(ctx, id, r, func() bool { return failing.find(ctx, r, id) })
-	}
-	held, failure := h.quickest.countCopies(ctx, holders, held, need, holds)
-	if held < need {
-		return fmt.Errorf("%w: %d of %d for %s: %w", ErrTooFewHolders, held, need, r.Pin.Cid, failure)
+	others, failures := h.ranking.Send(ctx, quickest.Request{Members: holders, Need: need - held,
+		Ask: func(ctx context.Context, id peer.ID) error {
+			return h.wait(ctx, id, r, func() bool { return failing.find(ctx, r, id) })
+		},
+		GiveUp: func(all []error) bool { return errors.Is(all[len(all)-1], errChanged) }})
+	if held += others; held < need {
+		return fmt.Errorf("%w: %d of %d for %s: %w", ErrTooFewHolders, held, need, r.Pin.Cid,
+			failures[len(failures)-1])
 	}
 	return nil
 }

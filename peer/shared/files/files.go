@@ -22,6 +22,7 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/quickest"
 )
 
 // Options configure the files of a peer.
@@ -81,9 +82,8 @@ type Files struct {
 	systems map[string]*system // by ID
 
 	wake chan struct{} // signalled when a caller waits for the follower
-	late chan struct{} // one token per replication that continues after a majority has the blocks
-	// quickest has the other voters that stored the latest change first, see askVoters.
-	quickest atomic.Pointer[[]peer.ID]
+	// ranking has the other voters that stored the latest changes first.
+	ranking quickest.Ranking
 }
 
 var (
@@ -103,7 +103,7 @@ func Open(o Options) (*Files, error) {
 	f := &Files{opts: o, systems: make(map[string]*system), patience: blockPatience,
 		trees: records.Table[treeRecord]{State: o.Consensus, Prefix: treeKeys,
 			Codec: records.JSON[treeRecord](0)},
-		wake: make(chan struct{}, 1), late: make(chan struct{}, maxLate),
+		wake:   make(chan struct{}, 1),
 		blocks: &store{o.Node.Blockstore, members}}
 	f.kuboRoot, err = readKuboRoot(o.Node.Repo.Datastore())
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/quickest"
 )
 
 const (
@@ -28,27 +28,19 @@ const (
 	// reachLimit bounds the attempts to reach a peer, and reachRound is the pause between them.
 	reachLimit = 15 * time.Second
 	reachRound = 100 * time.Millisecond
-	// reserveDelay is how long a change waits for the quickest voters before it asks the others too.
-	reserveDelay = 10 * time.Millisecond
-	// lateLimit is how long the other peers may continue after a majority is done, and maxLate is how
-	// many changes may have late peers at a time. After that they fetch the blocks themselves.
-	lateLimit = 5 * time.Second
-	maxLate   = 16
 )
 
 // ErrTooFew reports a change whose blocks did not reach a majority. It is not committed.
 var ErrTooFew = httperr.With(http.StatusServiceUnavailable,
 	errors.New("too few peers could store the blocks of the change"))
 
-// errNotAsked is the outcome of a voter that a change did not need.
-var errNotAsked = errors.New("it was not asked")
-
 // replicate returns when the new blocks of next, compared with base, are on the disks of a
-// majority of the voters. It leaves out blocks that no member has.
+// majority of the voters. It leaves out blocks that no member has. The other peers fetch the tree
+// later, for many changes at once.
 func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 	voters := s.opts.Consensus.Voters()
 	synced := make(chan error, 1)
-	s.running.Go(func() { synced <- s.opts.Sync(ctx) })
+	s.running.Go(func() { synced <- s.syncBlocks(ctx) })
 	added, err := s.newBlocks(ctx, base.Root, next)
 	if err != nil {
 		return errors.Join(err, <-synced)
@@ -58,59 +50,27 @@ func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 		return errors.Join(err, <-synced)
 	}
 	defer s.held.expect(base.Revision, added)() // on this peer too, even if the change fails
-	sending, cancel := context.WithCancel(ctx)
 	others, need := holdersBeside(s.opts.ID, voters)
-	outcomes, done := s.askVoters(others, need, func(id peer.ID) error {
-		return s.sendLists(sending, id, base.Revision, lists)
-	})
-	defer done()
+	held, failures := s.ranking.Send(ctx, quickest.Request{Members: others, Need: need,
+		Ask: func(ctx context.Context, id peer.ID) error {
+			return s.sendLists(ctx, id, base.Revision, lists)
+		},
+		GiveUp: func(failures []error) bool { return len(others)-len(failures) < need }})
 	if err := <-synced; err != nil {
-		cancel()
-		return fmt.Errorf("sync the blocks of the change: %w", err)
-	}
-	if err := s.reached(ctx, Synced); err != nil {
-		cancel()
 		return err
 	}
-	return s.awaitHeld(cancel, outcomes, need)
+	if held < need {
+		return fmt.Errorf("%w: %w", ErrTooFew, errors.Join(failures...))
+	}
+	return nil
 }
 
-// askVoters calls send for the voters in the background, and returns one outcome for each. A change
-// needs only some of them, so it begins with those that were quickest last time. It asks the others
-// after reserveDelay, unless done is called before. A voter that is not asked fetches the tree
-// later, for many changes at once.
-func (s *system) askVoters(voters []peer.ID, need int,
-	send func(peer.ID) error) (_ <-chan error, done func()) {
-	first := voters
-	if known := s.quickest.Load(); known != nil {
-		still := slices.DeleteFunc(slices.Clone(*known),
-			func(id peer.ID) bool { return !slices.Contains(voters, id) })
-		if len(still) >= need {
-			first = still
-		}
+// syncBlocks returns when the blocks of a change are on this peer's disk.
+func (s *system) syncBlocks(ctx context.Context) error {
+	if err := s.opts.Sync(ctx); err != nil {
+		return fmt.Errorf("sync the blocks of the change: %w", err)
 	}
-	waiting, stopWaiting := context.WithCancel(context.Background())
-	outcomes, holders := make(chan error, len(voters)), make(chan peer.ID, len(voters))
-	for _, id := range voters {
-		s.running.Go(func() {
-			err := errNotAsked
-			if slices.Contains(first, id) || syncs.Sleep(waiting, reserveDelay) {
-				err = send(id)
-			}
-			if err == nil {
-				holders <- id
-			}
-			outcomes <- err
-		})
-	}
-	return outcomes, func() {
-		stopWaiting()
-		quickest := make([]peer.ID, min(need, len(holders)))
-		for i := range quickest {
-			quickest[i] = <-holders
-		}
-		s.quickest.Store(&quickest)
-	}
+	return s.reached(ctx, Synced)
 }
 
 // newBlocks lists the blocks of one DAG that another one lacks, and fetches them from other
@@ -131,45 +91,6 @@ func (s *system) fetching(ctx context.Context) *difference {
 		new: func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 			return s.blocks.linksAnywhere(ctx, source, quorum, c)
 		}}
-}
-
-// awaitHeld waits for need successful outcomes. The other peers may continue for a while.
-func (s *system) awaitHeld(cancel context.CancelFunc, outcomes <-chan error, need int) error {
-	left := cap(outcomes)
-	var failures []error
-	for need > 0 && left >= need {
-		err := <-outcomes
-		left--
-		if err == nil {
-			need--
-		} else {
-			failures = append(failures, err)
-		}
-	}
-	if need > 0 || left == 0 {
-		cancel()
-	} else {
-		s.cancelLater(cancel)
-	}
-	if need > 0 {
-		return fmt.Errorf("%w: %w", ErrTooFew, errors.Join(failures...))
-	}
-	return nil
-}
-
-// cancelLater cancels after lateLimit, or immediately if too many changes have late peers.
-func (s *system) cancelLater(cancel context.CancelFunc) {
-	select {
-	case s.late <- struct{}{}:
-	default:
-		cancel()
-		return
-	}
-	s.running.Go(func() {
-		defer func() { <-s.late }()
-		defer cancel()
-		syncs.Sleep(s.ctx, lateLimit)
-	})
 }
 
 // lists encodes blocks as lists of about size bytes, with the content of the first blocks.

@@ -2,95 +2,21 @@ package files
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
-
-// With five voters a change needs two other peers. It fails as soon as too many have failed, and
-// lets late peers continue after a success.
-func TestChangeWaitsForAMajority(t *testing.T) {
-	s, down := newRig(t).system(""), errors.New("peer is down")
-	for name, c := range map[string]struct {
-		outcomes  []error // so far; the remaining peers have not responded
-		want      error
-		cancelled bool
-	}{
-		"two hold, two are late": {[]error{nil, nil}, nil, false},
-		"the last two hold":      {[]error{down, down, nil, nil}, nil, true},
-		"one holds":              {[]error{nil, down, down, down}, ErrTooFew, true},
-		"three fail":             {[]error{down, down, down}, ErrTooFew, true},
-	} {
-		outcomes := make(chan error, 4)
-		for _, err := range c.outcomes {
-			outcomes <- err
-		}
-		sending, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
-		err := s.awaitHeld(cancel, outcomes, 2)
-		if !errors.Is(err, c.want) || (sending.Err() != nil) != c.cancelled {
-			t.Errorf("%s: got %v, sending ended with %v", name, err, sending.Err())
-		}
-	}
-}
-
-// A change asks only the voters that were quickest last time. It asks all when they are unknown,
-// slow, or no longer voters.
-func TestChangeAsksTheQuickestVoters(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const short, long = reserveDelay / 10, 10 * reserveDelay
-		type delays = map[peer.ID]time.Duration
-		s := &system{Files: &Files{}}
-		for _, step := range []struct {
-			name   string
-			voters delays
-			asked  []peer.ID
-			took   time.Duration
-		}{
-			{"the first change", delays{"a": 2 * short, "b": short}, []peer.ID{"a", "b"}, short},
-			{"the next one", delays{"a": short, "b": short}, []peer.ID{"b"}, short},
-			{"b hangs", delays{"a": short, "b": long}, []peer.ID{"a", "b"}, reserveDelay + short},
-			{"b still hangs", delays{"a": short, "b": long}, []peer.ID{"a"}, short},
-			{"a has lost its vote", delays{"b": long, "c": short}, []peer.ID{"b", "c"}, short},
-		} {
-			var mu sync.Mutex
-			var asked []peer.ID
-			began := time.Now()
-			outcomes, done := s.askVoters(slices.Collect(maps.Keys(step.voters)), 1,
-				func(id peer.ID) error {
-					mu.Lock()
-					asked = append(asked, id)
-					mu.Unlock()
-					<-time.After(step.voters[id])
-					return nil
-				})
-			must(t, <-outcomes)
-			took := time.Since(began)
-			done()
-			s.running.Wait()
-			if slices.Sort(asked); !slices.Equal(asked, step.asked) || took != step.took {
-				t.Errorf("%s: asked %q, and took %v", step.name, asked, took)
-			}
-		}
-	})
-}
 
 // A change of any size reaches a member, in lists that it accepts.
 func TestLargeChangeHasSeveralLists(t *testing.T) {

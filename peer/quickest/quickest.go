@@ -1,0 +1,114 @@
+// Package quickest sends a request to no more members than it needs, such as one of two holders
+// that may confirm a copy. It prefers the members that have answered first before.
+//
+// Promise: a member that fails costs no time, and one that hangs delays a request by 25 ms.
+//
+// Not promised: that the other members hear of the request.
+package quickest
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/request"
+)
+
+const (
+	// askOthersAfter is how long a request waits for the quickest members before it asks all.
+	askOthersAfter = 25 * time.Millisecond
+	// raceEvery is the number of requests after which one asks all members at once, to find out
+	// which of them are the quickest now.
+	raceEvery = 32
+)
+
+// Request is a request to any of several members.
+type Request struct {
+	Members []peer.ID
+	Need    int // the number of members that must succeed
+	// Ask sends the request to one member. Its context ends when the outcome no longer matters.
+	Ask func(context.Context, peer.ID) error
+	// GiveUp, unless nil, is called after each failure, with all failures so far. If it returns true,
+	// the request does not wait for the remaining members.
+	GiveUp func(failures []error) bool
+}
+
+// Ranking orders the members by how recently they have succeeded in time to be counted. The zero
+// value is ready for use. Its methods may be called from any goroutine.
+type Ranking struct {
+	mu       sync.Mutex
+	requests int             // the number of requests so far
+	last     map[peer.ID]int // for each member, that number at its latest success
+}
+
+// Send asks members until enough have succeeded. It first asks only as many as are needed, and the
+// others when one of those fails or is slow. It returns after all calls of Ask have returned.
+func (r *Ranking) Send(ctx context.Context, q Request) (succeeded int, failures []error) {
+	if q.Need <= 0 {
+		return 0, nil
+	}
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	outcomes := make(chan outcome, len(q.Members))
+	ask := func(ids []peer.ID) {
+		for _, id := range ids {
+			asking.Go(func() {
+				outcomes <- outcome{id, request.Run(ctx, func() error { return q.Ask(ctx, id) })}
+			})
+		}
+	}
+	first, others := r.choose(q)
+	ask(first)
+	slow := time.NewTimer(askOthersAfter)
+	defer slow.Stop()
+	for succeeded < q.Need && succeeded+len(failures) < len(q.Members) {
+		select {
+		case <-slow.C:
+		case o := <-outcomes:
+			if o.err == nil {
+				succeeded++
+				r.noteSuccess(o.member)
+				continue
+			}
+			if failures = append(failures, o.err); q.GiveUp != nil && q.GiveUp(failures) {
+				return succeeded, failures
+			}
+		}
+		ask(others)
+		others = nil
+	}
+	return succeeded, failures
+}
+
+// outcome is the result of asking one member.
+type outcome struct {
+	member peer.ID
+	err    error
+}
+
+// choose returns the members that a new request asks at once, and the others.
+func (r *Ranking) choose(q Request) (first, others []peer.ID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.requests++
+	if r.requests%raceEvery == 1 || q.Need >= len(q.Members) {
+		return q.Members, nil
+	}
+	ids := slices.Clone(q.Members)
+	slices.SortStableFunc(ids, func(a, b peer.ID) int { return r.last[b] - r.last[a] })
+	return ids[:q.Need], ids[q.Need:]
+}
+
+func (r *Ranking) noteSuccess(id peer.ID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.last == nil {
+		r.last = make(map[peer.ID]int)
+	}
+	r.last[id] = r.requests
+}
