@@ -20,6 +20,20 @@ const (
 // hasLanes reports whether the processor and the operating system can run compress.
 func hasLanes() bool { return cpu.X86.HasAVX512F && cpu.X86.HasAVX512BW }
 
+// minLanes returns the number of full lanes from which compress beats the standard library, or 0 if
+// it never does. With SHA instructions that is only known for Intel's processors.
+func minLanes() int {
+	switch {
+	case !hasLanes():
+		return 0
+	case !hasSHA():
+		return 3
+	case cpuid.CPU.VendorID == cpuid.Intel:
+		return 8
+	}
+	return 0
+}
+
 // hasSHA reports whether the standard library uses SHA instructions.
 func hasSHA() bool {
 	return cpuid.CPU.Has(cpuid.SHA) &&

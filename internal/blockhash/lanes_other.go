@@ -4,6 +4,6 @@ package blockhash
 
 func hasLanes() bool { return false }
 
-func hasSHA() bool { return false }
+func minLanes() int { return 0 }
 
 func sumLanes([][]byte) [Lanes]Digest { panic("blockhash: this processor has no lanes") }

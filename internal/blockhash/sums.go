@@ -15,20 +15,19 @@ const (
 	Lanes = 16
 	// MinBytes is the size of the smallest block that is worth waiting for others.
 	MinBytes = 16 << 10
-	// minLanes is the number of full lanes from which the vector code beats the standard library.
-	minLanes = 3
 )
 
 // Digest is a SHA-256 hash.
 type Digest = [sha256.Size]byte
 
 // UsesLanes reports whether this processor hashes many blocks faster than it does one by one.
-func UsesLanes() bool { return hasLanes() && !hasSHA() }
+func UsesLanes() bool { return minLanes() > 0 }
 
 // Sums returns the SHA-256 of each message.
-func Sums(messages [][]byte) []Digest { return sums(messages, UsesLanes()) }
+func Sums(messages [][]byte) []Digest { return sums(messages, minLanes()) }
 
-func sums(messages [][]byte, inLanes bool) []Digest {
+// sums uses the vector code for messages that fill at least so many lanes, unless that is 0.
+func sums(messages [][]byte, least int) []Digest {
 	digests, order := make([]Digest, len(messages)), make([]int, len(messages))
 	for i := range order {
 		order[i] = i
@@ -44,7 +43,7 @@ func sums(messages [][]byte, inLanes bool) []Digest {
 			together[lane] = messages[i]
 			bytes += len(messages[i])
 		}
-		if !inLanes || bytes < minLanes*max(len(together[0]), sha256.BlockSize) {
+		if least == 0 || bytes < least*max(len(together[0]), sha256.BlockSize) {
 			digests[next[0]] = sha256.Sum256(together[0])
 			order = order[1:]
 			continue

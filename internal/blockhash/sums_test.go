@@ -28,9 +28,9 @@ func cut(from []byte, lengths ...int) (messages [][]byte) {
 // compare checks every path that this processor has against the standard library.
 func compare(t *testing.T, messages [][]byte) {
 	t.Helper()
-	paths := map[string][]Digest{"chosen": Sums(messages), "serial": sums(messages, false)}
+	paths := map[string][]Digest{"chosen": Sums(messages), "serial": sums(messages, 0)}
 	if hasLanes() {
-		paths["mixed"] = sums(messages, true)
+		paths["mixed"] = sums(messages, 3)
 		for some := range slices.Chunk(messages, Lanes) {
 			digests := sumLanes(some)
 			paths["lanes"] = append(paths["lanes"], digests[:len(some)]...)
@@ -120,7 +120,7 @@ func TestMatchAll(t *testing.T) {
 func BenchmarkSums(b *testing.B) {
 	const leafBytes = 256 << 10
 	leaves := slices.Collect(slices.Chunk(noise(16*Lanes*leafBytes), leafBytes))
-	for _, count := range []int{1, minLanes, Lanes} {
+	for _, count := range []int{1, 3, 7, 8, Lanes} {
 		b.Run(fmt.Sprint(count, " leaves"), func(b *testing.B) {
 			b.SetBytes(int64(count * leafBytes))
 			for i := 0; b.Loop(); i++ {
