@@ -2,17 +2,18 @@ package rpc
 
 import (
 	"context"
-	"slices"
-	"sync"
 
 	"github.com/ipfs/boxo/blockstore"
 	blocks "github.com/ipfs/go-block-format"
-	"github.com/ipfs/go-cid"
+	"github.com/ipfs/go-datastore"
 	cmds "github.com/ipfs/go-ipfs-cmds"
 	"github.com/ipfs/kubo/commands"
 	"github.com/ipfs/kubo/core"
+	"github.com/ipfs/kubo/repo"
 
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/dags"
+	"github.com/underlay/underlay/peer/pins/stack"
 )
 
 // This file gives each add a blockstore of its own. It binds all writes to the request, and skips
@@ -35,6 +36,9 @@ func withAddStore(run cmds.Function) cmds.Function {
 			node.BaseBlocks = addStore{node.BaseBlocks, req.Context, recent}
 			node.Blockstore = blockstore.NewGCBlockstore(
 				addStore{node.Blockstore, req.Context, recent}, recent)
+			if pins, _ := req.Options["pin"].(bool); pins {
+				node.Repo = syncedByPin{node.Repo}
+			}
 			return node, nil
 		}
 		return run(req, res, &commands.Context{ConfigRoot: usual.ConfigRoot, ReqLog: usual.ReqLog,
@@ -51,25 +55,19 @@ type addStore struct {
 
 // Put implements blockstore.Blockstore.
 func (s addStore) Put(ctx context.Context, b blocks.Block) error {
-	if s.recent.has(b.Cid()) {
-		return nil
-	}
 	// Kubo stores some directories with context.TODO, which lacks the request's pins.Write.
 	if _, ofRequest := acksOf(ctx); !ofRequest {
 		ctx = s.ctx
 	}
-	err := s.Blockstore.Put(ctx, b)
-	if err == nil {
-		s.recent.add(b.Cid())
-	}
-	return err
+	return s.recent.Once(b.Cid(), func() error { return s.Blockstore.Put(ctx, b) })
 }
 
 // PutMany implements blockstore.Blockstore. The last block of a file's last batch is its root.
 func (s addStore) PutMany(ctx context.Context, all []blocks.Block) error {
+	stack.Grow() // each batch has a new goroutine
 	err := s.Blockstore.PutMany(ctx, all)
 	if err == nil && len(all) > 0 {
-		s.recent.add(all[len(all)-1].Cid())
+		s.recent.Add(all[len(all)-1].Cid())
 	}
 	return err
 }
@@ -77,28 +75,30 @@ func (s addStore) PutMany(ctx context.Context, all []blocks.Block) error {
 // recentBlocks has the CIDs of the latest blocks that an add has stored under its pin lock.
 type recentBlocks struct {
 	blockstore.GCLocker
-	mu   sync.Mutex
-	cids [4]cid.Cid // the latest first
+	dags.Recent
 }
 
 // PinLock implements blockstore.GCLocker. An add locks once for each argument. The lock does not
 // protect the blocks of earlier arguments, so they are forgotten.
 func (r *recentBlocks) PinLock(ctx context.Context) blockstore.Unlocker {
-	r.mu.Lock()
-	clear(r.cids[:])
-	r.mu.Unlock()
+	stack.Grow() // each argument has a new goroutine
+	r.Clear()
 	return r.GCLocker.PinLock(ctx)
 }
 
-func (r *recentBlocks) has(c cid.Cid) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Contains(r.cids[:], c)
-}
+// syncedByPin is the repository of an add that pins its content. Kubo's adder syncs the blocks just
+// before the pin does. Beside other writes both syncs would reach the disk, so kubo's is skipped.
+type syncedByPin struct{ repo.Repo }
 
-func (r *recentBlocks) add(c cid.Cid) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	copy(r.cids[1:], r.cids[:])
-	r.cids[0] = c
+// Datastore implements repo.Repo.
+func (r syncedByPin) Datastore() repo.Datastore { return withoutBlockSync{r.Repo.Datastore()} }
+
+type withoutBlockSync struct{ repo.Datastore }
+
+// Sync implements datastore.Datastore.
+func (d withoutBlockSync) Sync(ctx context.Context, prefix datastore.Key) error {
+	if prefix == blockstore.BlockPrefix {
+		return nil
+	}
+	return d.Datastore.Sync(ctx, prefix)
 }
