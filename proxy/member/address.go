@@ -110,6 +110,9 @@ func Find(ctx context.Context, peers link.Members, name string) (peer.ID, error)
 	if err := parse.IDLength(name); err != nil {
 		return "", fault.With(http.StatusBadRequest, err)
 	}
+	if name == peers.ID().String() { // as in every forwarded request
+		return peers.ID(), nil
+	}
 	names, err := peers.MemberNames(ctx)
 	if err != nil {
 		return "", fmt.Errorf("look for peer %q: %w", name, err)

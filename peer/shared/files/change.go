@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/ipfs/dags"
+	"github.com/underlay/underlay/peer/pins/stack"
 )
 
 // writer holds this peer's changes to the tree. It is discarded when another peer replaces its
@@ -32,6 +35,8 @@ type writer struct {
 	joined bool               // root may have nodes of uploads, which hold no pin lock
 	end    context.CancelFunc // cancels the context of root
 	lost   error              // root's last failure to store or find a node
+
+	stored atomic.Pointer[dags.Recent] // see onceDAG
 }
 
 // checkBase fails the writer for good if another tree has replaced its base. A fence leaves the
@@ -82,11 +87,13 @@ func (f *Files) Begin(ctx context.Context) (
 	}
 	// The lock keeps collections from removing new blocks until the writer knows the new tree.
 	lock := s.opts.Node.Blockstore.PinLock(ctx)
+	w.stored.Store(new(dags.Recent))
 	over := context.AfterFunc(ctx, w.end)
 	before := w.next // only the holder of the turn changes it
 	return w.root, func() func(context.Context) error {
 		defer s.giveTurn()
 		defer lock.Unlock(ctx)
+		defer w.stored.Store(nil)
 		if !over() { // the operation was interrupted
 			return s.discard(w, ctx.Err())
 		}
@@ -118,14 +125,15 @@ func (s *system) ready(ctx context.Context) (*writer, error) {
 	}
 	rootCtx, cancel := context.WithCancel(s.ctx)
 	defer context.AfterFunc(ctx, cancel)()
-	root, err := s.openRoot(rootCtx, w.next, publishNothing, s.changing(func(err error) {
+	dag := s.changing(func(err error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		w.lost = err
 		if errors.Is(err, errSlow) {
 			cancel() // the operation must not wait for each further block
 		}
-	}))
+	})
+	root, err := s.openRoot(rootCtx, w.next, publishNothing, onceDAG{dag, &w.stored})
 	if err != nil {
 		cancel()
 		return nil, err
@@ -263,6 +271,7 @@ func (s *system) startCommit(w *writer) {
 	base, next, seq, audit := w.base, w.next, w.seq, w.audit
 	w.audit = nil
 	s.running.Go(func() {
+		stack.Grow()
 		// One commit has the changes of many requests, which Begin has admitted.
 		done, err := s.publish(consensus.AsOperator(s.ctx), base, next, audit...)
 		s.mu.Lock()

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // blockPatience bounds the wait of an operation for one block, because all other changes wait too.
@@ -77,4 +79,21 @@ func (d impatientDAG) GetMany(ctx context.Context, cids []cid.Cid) <-chan *ipld.
 		}
 	}()
 	return out
+}
+
+// onceDAG skips the repeated writes of an operation. For a new folder inside another, mfs writes
+// five directories about a dozen times.
+type onceDAG struct {
+	ipld.DAGService
+	// stored is nil unless the operation holds the pin lock, which keeps those blocks in the store.
+	stored *atomic.Pointer[dags.Recent]
+}
+
+// Add implements ipld.DAGService.
+func (d onceDAG) Add(ctx context.Context, node ipld.Node) error {
+	store := func() error { return d.DAGService.Add(ctx, node) }
+	if stored := d.stored.Load(); stored != nil && dags.IsDirectory(node) {
+		return stored.Once(node.Cid(), store)
+	}
+	return store()
 }
