@@ -81,7 +81,8 @@ func (x *Exchange) storeOffers(ctx context.Context, offered []blocks.Block) {
 	if x.blocks.PutMany(ctx, offered) != nil {
 		return
 	}
-	if x.SyncBlocks != nil && x.server.syncing.CompareAndSwap(false, true) {
+	// Offers queue up only on a busy peer, where the syncs of other pins soon cover them.
+	if len(offered) == 1 && x.SyncBlocks != nil && x.server.syncing.CompareAndSwap(false, true) {
 		x.server.running.Go(func() {
 			defer x.server.syncing.Store(false)
 			_ = x.SyncBlocks(ctx)
