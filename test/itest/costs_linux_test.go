@@ -30,13 +30,13 @@ func budgets() []budget {
 	return []budget{
 		// The costs are syncs, messages, database reads, database writes, allocations, bytes written.
 		{"idle", cost{0, 9.5, 9, 0, 1500, 3200}, nil, 0},
-		{"pin", cost{3, 10, 23, 6, 2100, 4800}, (*costWork).pin, 1},
-		{"add", cost{6, 14, 38, 10, 3600, 28000}, (*costWork).add, 1},
-		{"S3 PUT", cost{6, 12.5, 44, 9, 3300, 31000}, (*costWork).put, 1},
+		{"pin", cost{3, 10, 20, 6, 1800, 4800}, (*costWork).pin, 1},
+		{"add", cost{6, 12.5, 29, 10, 3000, 28000}, (*costWork).add, 1},
+		{"S3 PUT", cost{6, 12.5, 43, 9, 2900, 31000}, (*costWork).put, 1},
 		{"S3 GET", cost{0, 3.3, 2.5, 0, 850, 6000}, (*costWork).get, 5},
 		// Each peer also saves the new root, at most twice a second. Quick writes share that cost.
-		{"files write", cost{9, 17, 85, 12, 6000, 36000}, (*costWork).writeFile, 1},
-		{"files mkdir", cost{9, 15, 60, 9, 4500, 15000}, (*costWork).mkdir, 1},
+		{"files write", cost{9, 17, 76, 12, 5500, 36000}, (*costWork).writeFile, 1},
+		{"files mkdir", cost{9, 15, 51, 9, 4100, 15000}, (*costWork).mkdir, 1},
 		{"new key and name", cost{9, 41, 62, 9, 7000, 28000}, (*costWork).publishFirst, 1},
 		{"publication", cost{6, 25, 38, 6, 6200, 21000}, (*costWork).publish, 1},
 		{"cached gateway request", cost{0, 0.2, 0.5, 0, 60, 5600}, (*costWork).visit, 50},
