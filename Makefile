@@ -195,7 +195,7 @@ bench-grow: ## what requests and idle peers cost with 3, 6 and 12 peers (BENCH_R
 bench-drain: ## compare a drain with a plain copy between two peers (BENCH_ROUNDS=3)
 bench-size: ## compare a peer with millions of blocks with a plain kubo (BENCH_BLOCKS=200000,2000000; docs/benchmarks.md has more)
 bench-join: ## what it costs a peer to join a cluster with many pins (BENCH_PINS=100000)
-bench-previous: ## compare small writes and idle peers with the previous release (BENCH_ROUNDS=5)
+bench-previous: ## compare writes, failovers and idle peers with the previous release (BENCH_ROUNDS=5)
 bench-grow bench-drain bench-size bench-join bench-previous \
 bench-pins bench-rpc bench-names bench-files bench-gateway bench-observe: bench-%: build
 	go test -run '^$$' -bench '(?i)$*' -benchtime 1x -timeout 6h ./bench

@@ -11,8 +11,7 @@ import (
 	"github.com/underlay/underlay/test/releases"
 )
 
-// BenchmarkPrevious compares the small writes and the idle peers of this release with those of the
-// previous one.
+// BenchmarkPrevious compares this release with the previous one: idle peers, writes and failovers.
 func BenchmarkPrevious(b *testing.B) {
 	rounds := intSetting(b, roundsVariable, 5)
 	loadPlugins(b)
@@ -27,6 +26,10 @@ func BenchmarkPrevious(b *testing.B) {
 			measureIdle(b, sides, t)
 		}
 		takeTurns(b, sides, t, rounds, smallWrites())
+		takeTurns(b, sides, t, rounds, []measurement{
+			func(b *testing.B, s *side, t *table) { measureLargeAdd(b, s, t, 256) }})
+		// The timeouts of an election are random, so failovers need more rounds.
+		takeTurns(b, sides, t, 4*rounds, []measurement{measureLeaderKill})
 		fmt.Printf("\n### Against release %s, %d rounds\n\n%s\n", previous.name, rounds, t.markdown())
 	}
 	b.ReportMetric(0, "ns/op") // hides a meaningless figure

@@ -115,7 +115,7 @@ func measureLargeAdd(b *testing.B, s *side, t *table, mib int) {
 	b.Helper()
 	content := random(mib << 20)
 	began := s.mark(b)
-	cid, err := s.add(s.balancer, bytes.NewReader(content), "cid-version=1")
+	cid, err := s.add(cmp.Or(s.balancer, s.hosts[0].api), bytes.NewReader(content), "cid-version=1")
 	if err != nil {
 		b.Fatalf("%s: add %d MiB: %v", s.name, mib, err)
 	}

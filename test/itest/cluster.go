@@ -93,6 +93,9 @@ func startProgram(t testing.TB, program string, env []string, args ...string) *C
 	t.Cleanup(c.close)
 	c.readClusterFile()
 	c.Startup = time.Since(began)
+	for _, p := range c.Peers {
+		p.program = program
+	}
 	return c
 }
 
