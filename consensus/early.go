@@ -1,6 +1,8 @@
 package consensus
 
 import (
+	"slices"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -39,6 +41,10 @@ func (g *guard) sendEarly(entries []*raft.Log) {
 		// A follower's acknowledgement in the current term shows that this peer is that term's leader.
 		if f.lost || f.notice.Term != first.Term || first.Term != g.raft.CurrentTerm() ||
 			f.notice.PrevLogEntry != first.Index-1 {
+			continue
+		}
+		// A removed member may have acknowledged its own removal, and must get no later entry.
+		if !slices.ContainsFunc(serversOf(g.raft), func(s raft.Server) bool { return s.ID == id }) {
 			continue
 		}
 		a := &sentAppend{req: f.notice, done: make(chan struct{})}

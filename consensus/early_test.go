@@ -57,3 +57,25 @@ func TestEntryThatOnlyTheFollowersHave(t *testing.T) {
 		}
 	})
 }
+
+// A removed member gets no later entry, even if it has all earlier ones and is still connected.
+func TestRemovedMemberGetsNoEarlyAppend(t *testing.T) {
+	inWorld(t, 3, func(t *testing.T, w *world) {
+		leader := w.leader()
+		w.elect(t, leader)
+		removed := w.others(leader)[0]
+		if err := leader.up().RmPeer(limit(t), removed.up().id); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		removal := leader.disk.End().Index
+		w.commitSome(t, leader, 1)
+		time.Sleep(time.Second)
+		if last := removed.disk.End().Index; last > removal {
+			t.Errorf("the member was removed in entry %d, but has entry %d", removal, last)
+		}
+		if err := leader.up().AddPeer(limit(t), removed.up().id); err != nil { // for the final checks
+			t.Fatal(err)
+		}
+	})
+}

@@ -67,6 +67,7 @@ var (
 type progress interface {
 	CurrentTerm() uint64
 	CommitIndex() uint64
+	GetConfiguration() raft.ConfigurationFuture
 }
 
 func newGuard(t *raft.NetworkTransport, s *stores, o Options) *guard {

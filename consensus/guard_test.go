@@ -56,6 +56,8 @@ type standing struct{ term, committed uint64 }
 func (s standing) CurrentTerm() uint64 { return s.term }
 func (s standing) CommitIndex() uint64 { return s.committed }
 
+func (standing) GetConfiguration() raft.ConfigurationFuture { panic("only a leader needs it") }
+
 // testGuard returns the guard of a peer with a snapshot of entry 10 and the entries 11 to 14 of
 // term 3.
 func testGuard(t *testing.T) *guard {

@@ -21,9 +21,11 @@ type memberChange struct {
 }
 
 // servers returns raft's latest configuration, which may not be committed yet.
-func (c *Consensus) servers() []raft.Server {
+func (c *Consensus) servers() []raft.Server { return serversOf(c.raft) }
+
+func serversOf(r progress) []raft.Server {
 	// GetConfiguration reads from memory, and does not block.
-	f := c.raft.GetConfiguration()
+	f := r.GetConfiguration()
 	if f.Error() != nil {
 		return nil
 	}
