@@ -16,8 +16,9 @@ import (
 // notice a lost leader no later.
 
 const (
-	// pulses is the number of pulses per Heartbeat. The leader's lease lasts for two of them.
-	pulses = 4
+	// pulses is the number of pulses per Heartbeat. A pulse is as long as raft's own longest pause
+	// between heartbeats. With a longer one, a shorter stall would make the leader step down.
+	pulses = 5
 	// repeatBeats is after how many Heartbeats an empty append is sent although it has no news.
 	repeatBeats = 5
 )

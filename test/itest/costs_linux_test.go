@@ -29,7 +29,7 @@ type budget struct {
 func budgets() []budget {
 	return []budget{
 		// The costs are syncs, messages, database reads, database writes, allocations, bytes written.
-		{"idle", cost{0, 9.5, 9, 0, 1500, 3200}, nil, 0},
+		{"idle", cost{0, 11, 9, 0, 1550, 3500}, nil, 0},
 		{"pin", cost{3, 10, 20, 6, 1800, 4800}, (*costWork).pin, 1},
 		{"add", cost{6, 12.5, 29, 10, 3000, 28000}, (*costWork).add, 1},
 		{"S3 PUT", cost{6, 12.5, 43, 9, 2900, 31000}, (*costWork).put, 1},
