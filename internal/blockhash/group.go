@@ -38,6 +38,17 @@ func (g *Group) Join(ctx context.Context) (_ context.Context, leave func()) {
 	return context.WithValue(ctx, groupKey{}, g), func() { g.addWorkers(-1) }
 }
 
+// Alone takes the worker of ctx out of its group until rejoin is called, so that the others do not
+// wait while it does something slow. With the returned context it does not wait for them either.
+func Alone(ctx context.Context) (_ context.Context, rejoin func()) {
+	g, joined := ctx.Value(groupKey{}).(*Group)
+	if !joined {
+		return ctx, func() {}
+	}
+	g.addWorkers(-1)
+	return context.WithValue(ctx, groupKey{}, nil), func() { g.addWorkers(1) }
+}
+
 func (g *Group) addWorkers(n int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

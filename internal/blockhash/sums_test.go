@@ -60,7 +60,7 @@ func TestMixedLengths(t *testing.T) {
 	from, random := noise(1<<20), rand.New(rand.NewPCG(1, 2))
 	for range 200 {
 		lengths := make([]int, random.IntN(3*Lanes))
-		for i := range lengths { // around the powers of two, up to that of a leaf
+		for i := range lengths { // around the powers of two, up to a leaf's size
 			lengths[i] = max(0, 1<<random.IntN(19)+random.IntN(140)-70)
 		}
 		compare(t, cut(from, lengths...))

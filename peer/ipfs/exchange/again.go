@@ -33,6 +33,8 @@ const (
 // search returns a block from the wider network, or from a gateway or a member if that is sooner.
 func (s *session) search(ctx context.Context, network exchange.Fetcher,
 	c cid.Cid) (blocks.Block, error) {
+	s.searches.Add(1)
+	defer s.searches.Add(-1)
 	ctx, cancel := context.WithCancel(ctx)
 	var others sync.WaitGroup
 	var late, sent blocks.Block
@@ -66,6 +68,8 @@ func (s *session) search(ctx context.Context, network exchange.Fetcher,
 
 // searchAll is search for several blocks. It sends each to out once.
 func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- blocks.Block) {
+	s.searches.Add(1)
+	defer s.searches.Add(-1)
 	ctx, cancel := context.WithCancel(ctx)
 	var others sync.WaitGroup
 	defer others.Wait()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/exchange"
@@ -96,8 +95,8 @@ func (x *Exchange) NotifyNewBlocks(ctx context.Context, fresh ...blocks.Block) e
 	if w := ipfsblocks.WriteOf(ctx); w != nil {
 		w.NoteStored(fresh)
 	}
-	if slices.ContainsFunc(fresh, func(b blocks.Block) bool { return x.isScratch(ctx, b) }) {
-		return nil // it is the only block of its context
+	if len(fresh) == 1 && x.isScratch(ctx, fresh[0]) { // it is the only block of its context
+		return x.notifyOfScratch(ctx, fresh[0])
 	}
 	return x.wider.NotifyNewBlocks(ctx, fresh...)
 }

@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"bytes"
 	"context"
 
 	blocks "github.com/ipfs/go-block-format"
@@ -23,7 +24,6 @@ func (x *Exchange) ReuseBuffers() { x.members.reuses.Store(true) }
 
 // OnlyToStore returns the context for one call of GetBlock, whose caller stores the block and then
 // calls release. A large block from a member is invalid from then on, because its buffer is reused.
-// The wider network's exchange is not notified of that block, since it would pass the data on.
 func OnlyToStore(ctx context.Context) (_ context.Context, release func()) {
 	s := new(scratch)
 	return context.WithValue(ctx, scratchKey{}, s), func() {
@@ -47,6 +47,20 @@ func (m *members) scratchOf(ctx context.Context) *scratch {
 func (m *members) isScratch(ctx context.Context, b blocks.Block) bool {
 	s := m.scratchOf(ctx)
 	return s != nil && s.block != nil && s.block.Cid() == b.Cid()
+}
+
+// notifyOfScratch wakes the searches that wait for a block in a reused buffer. The wider network's
+// exchange passes the data on to them, so it gets a copy. Without a search it gets nothing, and
+// outside nodes find the block when they ask again.
+func (x *Exchange) notifyOfScratch(ctx context.Context, b blocks.Block) error {
+	if x.searches.Load() == 0 {
+		return nil
+	}
+	copied, err := blocks.NewBlockWithCid(bytes.Clone(b.RawData()), b.Cid())
+	if err != nil {
+		return err
+	}
+	return x.wider.NotifyNewBlocks(ctx, copied)
 }
 
 // newBuffer returns a buffer for a block. A pooled one need not be cleared and collected, but its

@@ -11,6 +11,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
+	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/internal/syncs"
 	store "github.com/underlay/underlay/peer/ipfs/blocks"
 )
@@ -89,6 +90,8 @@ func (s *session) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	if _, ok := s.tooLarge.Load(c); ok { // the wider network has even lower limits
 		return nil, store.TooLargeError{Cid: c}
 	}
+	ctx, rejoin := blockhash.Alone(ctx)
+	defer rejoin()
 	network, err := s.network(ctx)
 	if err != nil {
 		return nil, err
