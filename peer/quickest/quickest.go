@@ -1,7 +1,7 @@
 // Package quickest sends a request to no more members than it needs, such as one of two holders
 // that may confirm a copy. It prefers the members that have answered first before.
 //
-// Promise: a member that fails costs no time, and one that hangs delays a request by 25 ms.
+// Promise: a member that fails or hangs delays a request by at most 25 ms.
 //
 // Not promised: that the other members hear of the request.
 package quickest
