@@ -48,7 +48,8 @@ func networkCases() []testCase {
 		{"pubsub", []step{
 			rpc("pubsub/ls"), rpc("pubsub/peers", "arg=uZm9v"),
 			rpc("pubsub/pub", "arg=uZm9v").with(content("hello")),
-			rpc("pubsub/sub", "arg=uZm9v").cutAfter(300 * time.Millisecond),
+			// Another topic, because that message may still be on its way to the next peer.
+			rpc("pubsub/sub", "arg=uYmFy").cutAfter(300 * time.Millisecond),
 			rpc("pubsub/sub", "arg=foo").named("not encoded"),
 			rpc("pubsub/reset"), rpc("pubsub/reset", "peer="+strangerID).named("of a peer"),
 		}},
