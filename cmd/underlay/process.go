@@ -49,6 +49,11 @@ func runProcess(ctx context.Context, conf config.Config, load func() (config.Con
 	if err := os.Setenv("IPFS_PATH", filepath.Join(conf.DataDir, "ipfs")); err != nil {
 		return fmt.Errorf("set IPFS_PATH: %w", err)
 	}
+	// Large requests wait in temporary files. The system's directory for them may be small, in memory
+	// or read-only.
+	if err := os.Setenv("TMPDIR", conf.DataDir); err != nil {
+		return fmt.Errorf("set TMPDIR: %w", err)
+	}
 	defer tuneMemory(env.lookup)()
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)

@@ -2,55 +2,74 @@ package upload
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 )
 
-// backlogMemory is the part that is kept in memory. The rest goes to a file.
-const backlogMemory = 256 << 10
+const (
+	// backlogMemory is the part that is kept in memory. The rest goes to a file.
+	backlogMemory = 256 << 10
+	// maxOverflow is how much more is kept in memory if the file fails. Requests that free space, such
+	// as a long list of unpins, thus work on a full disk.
+	maxOverflow = 32 << 20
+)
 
 // Backlog is a buffer for bodies of any length. It uses memory first, and then an unnamed
 // temporary file.
 type Backlog struct {
-	memory bytes.Buffer
-	file   *os.File
-	size   int64
+	// The content is in memory, file and overflow, in this order.
+	memory   bytes.Buffer
+	file     *os.File
+	fileSize int64
+	fileErr  error // why the file takes no more content
+	overflow bytes.Buffer
 }
 
 // Write implements io.Writer.
 func (s *Backlog) Write(p []byte) (int, error) {
-	if s.file == nil && s.memory.Len()+len(p) > backlogMemory {
-		file, err := os.CreateTemp("", "underlay-body-")
-		if err != nil {
-			return 0, fmt.Errorf("buffer in a temporary file: %w", err)
-		}
-		s.file = file
-		if err := os.Remove(file.Name()); err != nil {
-			return 0, fmt.Errorf("buffer in a temporary file: %w", err)
-		}
+	if s.Size()+int64(len(p)) <= backlogMemory {
+		return s.memory.Write(p)
 	}
 	var n int
-	var err error
-	if s.file != nil {
-		n, err = s.file.Write(p)
-	} else {
-		n, err = s.memory.Write(p)
+	if s.fileErr == nil {
+		n, s.fileErr = s.writeFile(p)
+		s.fileSize += int64(n)
 	}
-	s.size += int64(n)
-	return n, err
+	if s.overflow.Len()+len(p[n:]) > maxOverflow {
+		return n, fmt.Errorf("buffer in a temporary file: %w", s.fileErr)
+	}
+	s.overflow.Write(p[n:])
+	return len(p), nil
+}
+
+func (s *Backlog) writeFile(p []byte) (int, error) {
+	if s.file == nil {
+		file, err := os.CreateTemp("", "underlay-body-")
+		if err != nil {
+			return 0, err
+		}
+		if err := os.Remove(file.Name()); err != nil {
+			return 0, errors.Join(err, file.Close())
+		}
+		s.file = file
+	}
+	return s.file.Write(p)
 }
 
 // Size returns the number of bytes.
-func (s *Backlog) Size() int64 { return s.size }
+func (s *Backlog) Size() int64 { return int64(s.memory.Len()+s.overflow.Len()) + s.fileSize }
 
 // Reader returns a new reader of everything written so far.
 func (s *Backlog) Reader() io.Reader {
 	memory := bytes.NewReader(s.memory.Bytes())
-	if s.file == nil {
+	if s.Size() == memory.Size() {
 		return memory
 	}
-	return io.MultiReader(memory, io.NewSectionReader(s.file, 0, s.size-memory.Size()))
+	// An empty section never reads its file, which may be nil.
+	return io.MultiReader(memory, io.NewSectionReader(s.file, 0, s.fileSize),
+		bytes.NewReader(s.overflow.Bytes()))
 }
 
 // WriteTo implements io.WriterTo.

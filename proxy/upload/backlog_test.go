@@ -2,6 +2,8 @@ package upload
 
 import (
 	"bytes"
+	"io"
+	"os"
 	"strings"
 	"testing"
 )
@@ -18,8 +20,8 @@ func TestBacklogKeepsEverything(t *testing.T) {
 				t.Fatalf("write: %d, %v", n, err)
 			}
 		}
-		if kept.memory.Len() > backlogMemory || kept.size != int64(want.Len()) {
-			t.Errorf("%d lines: %d bytes in memory, size %d", lines, kept.memory.Len(), kept.size)
+		if kept.memory.Len() > backlogMemory || kept.Size() != int64(want.Len()) {
+			t.Errorf("%d lines: %d bytes in memory, size %d", lines, kept.memory.Len(), kept.Size())
 		}
 		n, err := kept.WriteTo(&got)
 		if err != nil || n != int64(want.Len()) || !bytes.Equal(got.Bytes(), want.Bytes()) {
@@ -28,5 +30,37 @@ func TestBacklogKeepsEverything(t *testing.T) {
 		if err := kept.Close(); err != nil {
 			t.Errorf("close: %v", err)
 		}
+	}
+}
+
+// Without a usable disk, a backlog keeps a bounded amount in memory.
+func TestBacklogOnFullDisk(t *testing.T) {
+	for name, breakDisk := range map[string]func(*testing.T, *Backlog){
+		"no file": func(t *testing.T, _ *Backlog) { t.Setenv("TMPDIR", "/nonexistent") },
+		"no write": func(t *testing.T, kept *Backlog) {
+			readOnly, err := os.Open(os.DevNull)
+			if err != nil {
+				t.Fatal(err)
+			}
+			kept.file = readOnly
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var kept Backlog
+			defer kept.Close()
+			breakDisk(t, &kept)
+			var want, got bytes.Buffer
+			for _, part := range []string{"first", strings.Repeat("x", backlogMemory), "last"} {
+				if _, err := io.WriteString(io.MultiWriter(&kept, &want), part); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if _, err := kept.WriteTo(&got); err != nil || !bytes.Equal(got.Bytes(), want.Bytes()) {
+				t.Errorf("got %d bytes of %d, %v", got.Len(), want.Len(), err)
+			}
+			if _, err := kept.Write(make([]byte, maxOverflow)); err == nil {
+				t.Error("the memory has no bound")
+			}
+		})
 	}
 }
