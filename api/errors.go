@@ -23,6 +23,8 @@ const (
 	CodeRenewalLimit ErrorCode = "renewal_limit"
 	// CodeNoLeader: the peer has found no leader.
 	CodeNoLeader ErrorCode = "no_leader"
+	// CodeNotMember: the peer has not joined a cluster yet, or was removed from it.
+	CodeNotMember ErrorCode = "not_member"
 	// CodeCredentialUnchecked: the peer cannot check the credential, because it has found no leader.
 	CodeCredentialUnchecked ErrorCode = "credential_unchecked"
 	// CodeUnknownOutcome: the change was proposed, and may or may not have been committed.

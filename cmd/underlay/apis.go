@@ -53,7 +53,7 @@ func (d *daemon) readiness(ending context.Context) func() error {
 		if ending.Err() != nil {
 			return errEnding
 		}
-		if err := cmp.Or(d.state.Withdrawn(), d.peer.Ready()); err != nil {
+		if err := cmp.Or(d.peer.Ready(), d.state.Withdrawn()); err != nil {
 			return err
 		}
 		if s := d.state.Now(); s.Refuses(peerstate.Leader) {

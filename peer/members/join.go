@@ -11,8 +11,10 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -21,7 +23,8 @@ const joinInterval = time.Second
 
 // ErrRemoved reports that an operator has removed this peer from its cluster. The peer keeps asking
 // to join until an operator adds it again.
-var ErrRemoved = errors.New("this peer was removed from its cluster")
+var ErrRemoved = httperr.WithCode(wire.CodeNotMember,
+	errors.New("this peer was removed from its cluster"))
 
 // ErrReadmitted ends Serve when an operator has added a removed peer again. The caller must close
 // the peer and open it again.

@@ -243,7 +243,8 @@ func (c *Cluster) awaitRemoved(p *Peer) {
 	c.t.Helper()
 	Eventually(c.t, time.Minute, func() error {
 		err := health(p)
-		if err == nil || !strings.Contains(err.Error(), "underlay peers add") {
+		if err == nil || !strings.Contains(err.Error(), "underlay peers add") ||
+			!strings.Contains(err.Error(), "not_member") {
 			return fmt.Errorf("%s does not report its removal: %v", p.Name, err)
 		}
 		return nil
