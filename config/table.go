@@ -21,9 +21,10 @@ func (c *Config) processRows() []Setting {
 		live(&c.DrainDelay, "drain_delay", "0s", checkNotNegative,
 			"How long to keep serving after a stop signal, while /readyz and /health return 503; about 25s "+
 				"behind a load balancer."),
-		fixed(&c.Cloud, "cloud", "", oneOf("", "ec2"),
-			"ec2: announce the machine's public address, and stop cleanly before EC2 ends it; empty: no "+
-				"cloud."),
+		fixed(&c.Cloud, "cloud", "", oneOf("", "ec2", "kubernetes"),
+			"ec2: announce the machine's public address, and stop cleanly before EC2 ends it; "+
+				"kubernetes: only the pods numbered below cluster.bootstrap_expect found a cluster; "+
+				"empty: no cloud."),
 	}
 }
 

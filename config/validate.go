@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/internal/discover"
+	"github.com/underlay/underlay/internal/kubernetes"
 )
 
 // Validate returns all faults at once. The error joins a *[Fault] for each and has one line per
@@ -32,6 +33,7 @@ func (c Config) checkCombinations(fs *faults) {
 	cluster := c.Cluster
 	searches := slices.ContainsFunc(cluster.Peers,
 		func(place string) bool { return discover.KindOf(place) != "" })
+	_, namesPod := kubernetes.ParsePod(c.Name)
 	for _, rule := range []struct {
 		broken           bool
 		setting, problem string
@@ -62,6 +64,10 @@ func (c Config) checkCombinations(fs *faults) {
 				"because cluster.peers are not all host:port"},
 		{(cluster.BootstrapExpect > 1 || cluster.BootstrapExpect == -1) && len(cluster.Peers) == 0,
 			"cluster.bootstrap_expect", "needs cluster.peers to find the others"},
+		{c.Cloud == "kubernetes" && !namesPod,
+			"name", "must be the name of a pod of a StatefulSet, such as underlay-0, for cloud: kubernetes"},
+		{c.Cloud == "kubernetes" && cluster.BootstrapExpect == 0,
+			"cluster.bootstrap_expect", "must be set for cloud: kubernetes"},
 		{cluster.Edge && len(cluster.Peers) == 0,
 			"cluster.edge", "needs cluster.peers to find the members that hold the pins"},
 	} {

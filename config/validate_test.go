@@ -154,6 +154,9 @@ func TestValidate(t *testing.T) {
 		}, nil},
 		{"announce", func(c *Config) { c.Cluster.Announce = []string{"x"} },
 			[]string{"cluster.announce[0]: must be host:port, for example 127.0.0.1:9095 or [::1]:9095"}},
+		{"not a pod", func(c *Config) { c.Cloud, c.Name = "kubernetes", "laptop" }, []string{
+			"name: must be the name of a pod of a StatefulSet, such as underlay-0, for cloud: kubernetes",
+			"cluster.bootstrap_expect: must be set for cloud: kubernetes"}},
 		{"tags", func(c *Config) { c.Cluster.Tags = map[string]string{"zone": "a\tb"} },
 			[]string{"cluster.tags: must have names, and no control characters"}},
 		{"slot", func(c *Config) { c.Cluster.Slot = "a\n" }, []string{"cluster.slot: must not contain " +

@@ -20,6 +20,7 @@ import (
 	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/internal/aws"
 	"github.com/underlay/underlay/internal/discover"
+	"github.com/underlay/underlay/internal/kubernetes"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/reach"
@@ -27,6 +28,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
+	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/genesis"
 	"github.com/underlay/underlay/peer/shared/denylist"
 	"github.com/underlay/underlay/proxy/rpc"
@@ -44,7 +46,7 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		Listen:         c.Cluster.Listen,
 		Announce:       c.Cluster.Announce,
 		Secret:         secret,
-		Expect:         c.Cluster.BootstrapExpect,
+		Expect:         expectedFounders(c),
 		Tuning:         tuning(c),
 		ReplicationMin: c.Cluster.ReplicationMin,
 		ReplicationMax: c.Cluster.ReplicationMax,
@@ -83,6 +85,16 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		return fmt.Errorf("open peer: %w", err)
 	}
 	return nil
+}
+
+// expectedFounders returns cluster.bootstrap_expect, except in the later pods of a StatefulSet. All
+// pods have the same settings, so several new ones could otherwise found a second cluster.
+func expectedFounders(c config.Config) int {
+	pod, _ := kubernetes.ParsePod(c.Name) // validated when loaded
+	if c.Cloud == "kubernetes" && pod.Number >= c.Cluster.BootstrapExpect {
+		return members.NeverFound
+	}
+	return c.Cluster.BootstrapExpect
 }
 
 // openCloud returns nil unless a setting needs AWS.
@@ -256,7 +268,7 @@ func (d *daemon) gatewayListenerOptions(c config.Config) gateway.Options {
 		ShutdownTimeout: c.ShutdownTimeout / 2,
 		Logger:          d.log(logging.Gateway),
 		Observe: func(h http.Handler) http.Handler {
-			return d.meter.Gateway(d.requests("gateway", true, h))
+			return d.meter.Gateway(d.requests("gateway", true, d.shedClients(h)))
 		},
 	}
 }

@@ -39,8 +39,8 @@ func (d *daemon) startServers(ctx context.Context) *apiServers {
 		if l == nil {
 			return
 		}
-		server := proxy.NewServer(l, secure, d.requests(name, public, h), d.conf.ShutdownTimeout/2,
-			d.log(logging.HTTP))
+		server := proxy.NewServer(l, secure, d.requests(name, public, d.shedClients(h)),
+			d.conf.ShutdownTimeout/2, d.log(logging.HTTP))
 		s.all = append(s.all, server)
 		s.serves = append(s.serves, begin(ctx, server.Serve))
 	}
@@ -54,6 +54,17 @@ func (d *daemon) startServers(ctx context.Context) *apiServers {
 		accounts.Dialect(accounts.Pinning).Unavailable))
 	start(d.listeners.s3, "s3", true, d.s3Listener(&s.s3))
 	return s
+}
+
+// shedClients closes each connection after its response while the peer leaves the cluster. A
+// balancer of TCP connections, such as a Kubernetes service, would otherwise keep a client here.
+func (d *daemon) shedClients(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if d.state.IsLeaving() {
+			w.Header().Set("Connection", "close")
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // onceOpen passes requests to *next once the peer is open. Until then it answers health checks, and

@@ -138,6 +138,9 @@ func (t *Tracker) Withdrawn() error {
 	return nil
 }
 
+// IsLeaving reports whether the peer is about to be removed from its cluster, or has been.
+func (t *Tracker) IsLeaving() bool { return t.Withdrawn() != nil || t.Now().Phase == Removed }
+
 // holdFor bounds how long a request waits for a phase that is about to end.
 const holdFor = 3 * time.Second
 
