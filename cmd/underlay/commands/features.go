@@ -41,6 +41,7 @@ func addCoreCommands(root *cobra.Command, g *cli.Globals) {
 		catCommand(g), pinCommand(g), peersCommand(g), copiesCommand(g), balanceCommand(g),
 		idCommand(g), healthCommand(g), gcCommand(g), eventsCommand(g), auditCommand(g),
 		cdnCommand(g), secretCommand(g), upgradeCommand(g))
+	cli.AddToGroup(root, cli.GroupRun, kubernetesCommand(g))
 	cli.AddToGroup(root, cli.GroupRepair, checkCommand(g), verifyCommand(g), diagCommand(g))
 }
 
