@@ -1,0 +1,40 @@
+{{- $name := include "underlay.name" . -}}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-gateway
+  {{- include "underlay.metadata" . | nindent 2 }}
+spec:
+  selector: {{- include "underlay.selector" . | nindent 4 }}
+  ports:
+    - {name: gateway, port: 8080, targetPort: gateway}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-api
+  {{- include "underlay.metadata" . | nindent 2 }}
+spec:
+  selector: {{- include "underlay.selector" . | nindent 4 }}
+  ports:
+    - {name: api, port: 9095, targetPort: api}
+    - {name: rest, port: 9094, targetPort: rest}
+    - {name: pinning, port: 9097, targetPort: pinning}
+    - {name: s3, port: 9098, targetPort: s3}
+    # Without an ingress, printed links have the host of the API.
+    - {name: gateway, port: 8080, targetPort: gateway}
+---
+# The peers and Prometheus find all pods here, ready or not.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-peers
+  {{- include "underlay.metadata" . | nindent 2 }}
+    app.kubernetes.io/component: peers
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "underlay.selector" . | nindent 4 }}
+  ports:
+    - {name: cluster, port: 9096, targetPort: cluster}
+    - {name: api, port: 9095, targetPort: api}

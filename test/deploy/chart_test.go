@@ -1,0 +1,180 @@
+package deploy
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/test/testkit"
+)
+
+// This file checks the Helm chart without a cluster. Package test/kubetest runs it.
+
+const (
+	chart = "deploy/kubernetes"
+	// allValues turns on every optional part of the chart.
+	allValues = "peers=4,copies=3,existingSecret=own,image.pullSecret=pull,volume.class=fast," +
+		"backup.to=s3://bucket/prefix,backup.endpoint=https://s3.test,backup.existingSecret=bucket," +
+		"ingress.enabled=true,ingress.hosts={a.test,*.a.test},ingress.tlsSecret=tls," +
+		"ingress.className=nginx,swarm.enabled=true,swarm.domain=peers.test," +
+		"serviceMonitor.enabled=true,serviceMonitor.labels.release=prometheus"
+)
+
+func helm(t *testing.T) string { return tool(t, "helm", "conda-forge has kubernetes-helm") }
+
+// chartObject has the parts of a Kubernetes object that the tests read.
+type chartObject struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Spec     struct {
+		Template struct {
+			Metadata struct{ Annotations map[string]string }
+			Spec     struct {
+				Containers []struct {
+					Image string
+					Env   []struct{ Name, Value string }
+				}
+			}
+		}
+	}
+}
+
+// renderChart returns the objects of a chart by KIND/NAME.
+func renderChart(t *testing.T, args ...string) map[string]chartObject {
+	t.Helper()
+	rendered := run(t, helm(t), append([]string{"template", "underlay"}, args...)...)
+	objects := make(map[string]chartObject)
+	for documents := yaml.NewDecoder(strings.NewReader(rendered)); ; {
+		var o chartObject
+		err := documents.Decode(&o)
+		if errors.Is(err, io.EOF) {
+			return objects
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		objects[o.Kind+"/"+o.Metadata.Name] = o
+	}
+}
+
+// podSettings loads the settings of the first pod, on a node without a zone.
+func podSettings(t *testing.T, args ...string) config.Config {
+	t.Helper()
+	pod := renderChart(t, append(args, chart)...)["StatefulSet/underlay"].Spec.Template
+	fromKubernetes := map[string]string{"UNDERLAY_NAME": "underlay-0", "NODE": "one",
+		"UNDERLAY_BACKUP_S3_KEY": "key", "UNDERLAY_BACKUP_S3_SECRET": "secret"}
+	env := make(map[string]string)
+	for _, v := range pod.Spec.Containers[0].Env {
+		env[v.Name] = fromKubernetes[v.Name] + regexp.MustCompile(`\$\(\w+\)`).ReplaceAllStringFunc(
+			v.Value, func(reference string) string { return env[strings.Trim(reference, "$()")] })
+		if unknown := config.UnknownVariables([]string{v.Name + "=x"}); len(unknown) > 0 {
+			t.Error(unknown)
+		}
+	}
+	dir := testkit.TempTree(t, pod.Metadata.Annotations)
+	conf, err := config.Load(config.LoadOptions{File: filepath.Join(dir, "underlay/settings"),
+		Getenv: func(name string) (string, bool) { return env[name], env[name] != "" }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return conf
+}
+
+func TestChartObjects(t *testing.T) {
+	const always = "PodDisruptionBudget/underlay Role/underlay RoleBinding/underlay " +
+		"Service/underlay-api Service/underlay-gateway Service/underlay-peers " +
+		"ServiceAccount/underlay StatefulSet/underlay "
+	for values, kinds := range map[string]string{
+		"peers=3": always + "Secret/underlay",
+		allValues: always + "Ingress/underlay ServiceMonitor/underlay Service/underlay-0-swarm " +
+			"Service/underlay-1-swarm Service/underlay-2-swarm Service/underlay-3-swarm",
+	} {
+		run(t, helm(t), "lint", "--strict", chart, "--set", values)
+		got := slices.Sorted(maps.Keys(renderChart(t, chart, "--set", values)))
+		if want := slices.Sorted(strings.FieldsSeq(kinds)); !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", values, got, want)
+		}
+	}
+}
+
+// TestChartSettings checks that the program accepts the pod's settings, with all values in effect.
+func TestChartSettings(t *testing.T) {
+	plain := podSettings(t)
+	// Helm reads the numbers of JSON, and of a file, as floating point.
+	full := podSettings(t, "--set", allValues, "--set-json", `settings={"public_network": false,
+		"drain_delay": "3s", "gateway": {"max_file_size": 5000000000, "trusted_proxies": []},
+		"log": {"levle": null}, "lgo": {"level": null}, "api": null,
+		"ipfs": {"Addresses": {"NoAnnounce": []}}}`)
+	for name, tt := range map[string]struct {
+		got  any
+		want string
+	}{
+		"default copies":          {plain.Cluster.ReplicationMin, "2"},
+		"copies":                  {full.Cluster.ReplicationMax, "3"},
+		"all copies":              {podSettings(t, "--set", "copies=all").Cluster.ReplicationMin, "-1"},
+		"as many copies as peers": {podSettings(t, "--set", "copies=3").Cluster.ReplicationMin, "-1"},
+		"tags":                    {plain.Cluster.Tags, "map[node:one zone:]"},
+		"buckets":                 {plain.S3.Buckets, "private"},
+		"links":                   {full.Gateway.PublicURL, "https://a.test"},
+		"backups":                 {full.Backup.To, "s3://bucket/prefix"},
+		"metrics":                 {full.API.MetricsTokenFile, "/etc/underlay/secrets/metrics-token"},
+		"false":                   {full.PublicNetwork, "false"},
+		"changed default":         {full.DrainDelay, "3s"},
+		"emptied default":         {full.Gateway.TrustedProxies, "[]"},
+		"large number":            {full.Gateway.MaxFileSize, "5000000000"},
+		"kubo's settings": {full.IPFS, `{"Addresses":{"AppendAnnounce":[` +
+			`"/dns/underlay-0.peers.test/tcp/4001"],"NoAnnounce":[]}}`},
+	} {
+		if got := fmt.Sprint(tt.got); got != tt.want {
+			t.Errorf("%s: got %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+func TestChartRefusals(t *testing.T) {
+	for values, want := range map[string]string{
+		"replicas=5":                           "replicas",
+		"peers=2":                              "peers",
+		"copies=0":                             "copies",
+		"copies=4":                             "must not exceed peers",
+		"volume.size=20GB":                     "size",
+		"backup.to=/mnt/backups":               "s3://",
+		"backup.existingSecret=bucket":         "need backup.to",
+		"ingress.enabled=true":                 "ingress.hosts",
+		"settings.cloud=ec2":                   "the chart sets it",
+		"settings.cluster.bootstrap_expect=5":  "the chart sets it",
+		"settings.cluster.tags.rack=1":         "its zone and its node",
+		"settings.backup.s3_secret=x":          "use backup.existingSecret",
+		`settings.cluster\.secret=x`:           "nested",
+		"settings.gateway=on":                  "gateway",
+		allValues + ",settings.api.tls_cert=x": "plain HTTP",
+		allValues + ",settings.ipfs.Addresses.AppendAnnounce={x}": "swarm.domain",
+	} {
+		out, err := exec.CommandContext(t.Context(), helm(t), "template", filepath.Join(root, chart),
+			"--set", values).CombinedOutput()
+		if err == nil || !strings.Contains(string(out), want) {
+			t.Errorf("%s: got %v, %.300s; want a refusal with %q", values, err, out, want)
+		}
+	}
+}
+
+// TestReleasedChart checks that the chart of a release uses the image of that release.
+func TestReleasedChart(t *testing.T) {
+	helm(t)
+	dir := t.TempDir()
+	run(t, "deploy/package/chart.sh", dir, "v1.2.3", "registry.test/underlay")
+	set := renderChart(t, filepath.Join(dir, "underlay-1.2.3.tgz"))["StatefulSet/underlay"]
+	if got := set.Spec.Template.Spec.Containers[0].Image; got != "registry.test/underlay:1.2.3" {
+		t.Errorf("got the image %s", got)
+	}
+}
