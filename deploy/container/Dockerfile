@@ -11,9 +11,10 @@ FROM debian:bookworm-slim
 RUN apt-get update \
     && apt-get install -y --no-install-recommends ca-certificates curl \
     && rm -rf /var/lib/apt/lists/* \
-    && useradd --system --user-group --home-dir /var/lib/underlay --create-home underlay
+    && useradd --system --uid 999 --user-group --home-dir /var/lib/underlay --create-home underlay
 COPY --from=build /underlay /usr/bin/underlay
-USER underlay
+# Kubernetes accepts only a number as proof that the user is not root.
+USER 999:999
 # The published port decides who can reach the gateway.
 ENV HOME=/var/lib/underlay UNDERLAY_DATA_DIR=/var/lib/underlay UNDERLAY_GATEWAY_LISTEN=0.0.0.0:8080
 VOLUME /var/lib/underlay

@@ -6,7 +6,7 @@ x-peer: &peer
   image: underlay
   pull_policy: never
   depends_on: {secrets: {condition: service_completed_successfully}}
-  restart: on-failure
+  restart: unless-stopped
   stop_grace_period: 90s
   mem_limit: 4g
   healthcheck: # passes while the peer takes part in the cluster

@@ -56,17 +56,26 @@ func TestDockerfile(t *testing.T) {
 		"/healthz") {
 		t.Errorf("got health check %s, want /healthz of the gateway", health)
 	}
-	if user := instructions(t, "USER"); !slices.Equal(user, []string{"underlay"}) {
-		t.Errorf("got users %q, want only underlay", user)
+	// The volumes of earlier images belong to these numbers.
+	if user := instructions(t, "USER"); !slices.Equal(user, []string{"999:999"}) {
+		t.Errorf("got users %q, want only 999:999", user)
 	}
 }
 
-// TestGoVersion checks that the Makefile and the README name the toolchain of go.mod. `go install`
-// ignores that line.
+// TestSecretsAreIgnored checks that the secrets beside the compose file reach neither a commit nor
+// a build.
+func TestSecretsAreIgnored(t *testing.T) {
+	for _, file := range []string{"deploy/container/secret", "deploy/container/admin-token"} {
+		run(t, "git", "check-ignore", file)
+		run(t, "grep", "-x", "/"+file, ".dockerignore")
+	}
+}
+
+// TestGoVersion checks that the Makefile and the workflow name the toolchain of go.mod.
 func TestGoVersion(t *testing.T) {
-	found := run(t, "grep", "-ohE", `(^toolchain|GOTOOLCHAIN ?:?=) ?go[0-9.]+`, "go.mod", "Makefile",
-		"README.md")
-	versions := regexp.MustCompile(`go[0-9.]+`).FindAllString(found, -1)
+	found := run(t, "grep", "-ohE", `(^toolchain go|GOTOOLCHAIN := go|golang:)[0-9.]+`, "go.mod",
+		"Makefile", ".github/workflows/check.yml")
+	versions := regexp.MustCompile(`[0-9.]+`).FindAllString(found, -1)
 	if len(versions) != 3 || len(slices.Compact(versions)) != 1 {
 		t.Errorf("got\n%swant one version in all three files", found)
 	}
@@ -90,6 +99,9 @@ func TestCompose(t *testing.T) {
 			}
 		}
 	}
-	run(t, tool(t, "docker-compose", "see docs.docker.com/compose/install"), "-f",
-		"deploy/container/compose.yaml", "config", "--quiet")
+	services := run(t, tool(t, "docker-compose", "see docs.docker.com/compose/install"), "-f",
+		"deploy/container/compose.yaml", "config", "peer1", "peer2", "peer3")
+	if strings.Count(services, "\n    restart: unless-stopped") != 3 {
+		t.Errorf("want three peers that start again after a reboot, got\n%s", services)
+	}
 }
