@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/docs"
 )
 
 // destination is the directory for backups in backup.md.
@@ -30,15 +32,15 @@ func TestManual(t *testing.T) {
 	for _, h := range append(m.hosts, m.laptop) {
 		h.await("systemctl is-active ssh", "active")
 	}
-	m.readme(readPage(t, "README.md"))
-	m.start(readPage(t, "docs/start.md"))
-	alerts := readPage(t, "docs/operate/alerts.md")
+	m.readme(docs.ReadPage(t, "README.md"))
+	m.start(docs.ReadPage(t, "docs/start.md"))
+	alerts := docs.ReadPage(t, "docs/operate/alerts.md")
 	m.prometheus(alerts) // from here on the API needs a token
-	backup := readPage(t, "docs/operate/backup.md")
+	backup := docs.ReadPage(t, "docs/operate/backup.md")
 	m.otherDirectory(backup)
 	m.backups(backup)
 	m.runBook(alerts) // some of its commands need backups
-	m.upgrade(readPage(t, "docs/operate/upgrade.md"))
+	m.upgrade(docs.ReadPage(t, "docs/operate/upgrade.md"))
 	m.foreignData(backup)
 	m.lostMajority(backup)
 	m.restore(backup)
@@ -55,40 +57,40 @@ func (m *manual) whole() {
 
 // readme installs the package, and does the main job: it adds a file through one peer's API, and
 // reads it through another peer's gateway.
-func (m *manual) readme(p *page) {
+func (m *manual) readme(p *docs.Page) {
 	h := m.laptop
-	p.skip("it needs the source or the Internet", "go install", "docker build", "make build",
+	p.Skip("it needs the source or the Internet", "make package", "docker build", "make build",
 		"make dev")
-	apt, _, _ := strings.Cut(p.take("apt install"), "\nsudo dnf")
-	h.sh(apt)
-	interrupt := h.terminal(p.take("underlay dev"))
+	apt, _, _ := strings.Cut(p.Take("apt install"), "\nsudo dnf")
+	h.sh(strings.Replace(apt, "./bin/", "./", 1))
+	interrupt := h.terminal(p.Take("underlay dev"))
 	h.await("sudo journalctl -u terminal", "gateway http")
 	installed := strings.NewReplacer("bin/underlay", "underlay")
-	if out := h.sh(installed.Replace(p.take("hello.txt"))); !strings.Contains(out, "Hello\n") {
+	if out := h.sh(installed.Replace(p.Take("hello.txt"))); !strings.Contains(out, "Hello\n") {
 		m.t.Errorf("the gateway does not serve the added file:\n%s", out)
 	}
-	for _, item := range p.rest() {
+	for _, item := range p.Rest() {
 		h.sh(installed.Replace(item))
 	}
 	h.await("curl -fsSL http://127.0.0.1:8080/ipns/holiday/", "Holiday")
 	interrupt()
 }
 
-func (m *manual) start(p *page) {
-	p.skip("the test has done so", "make package", "underlay dev")
-	secret := strings.TrimSpace(m.laptop.sh(p.take("openssl rand")))
+func (m *manual) start(p *docs.Page) {
+	p.Skip("the test has done so", "make package", "underlay dev")
+	secret := strings.TrimSpace(m.laptop.sh(p.Take("openssl rand")))
 	for _, h := range m.hosts {
-		h.sh(p.take("apt install"))
-		h.typing(secret, p.take("tee /etc/underlay/secret"))
-		h.add("/etc/underlay/underlay.yaml", p.take("cluster:"))
-		h.sh(p.take("systemctl enable"))
+		h.sh(p.Take("apt install"))
+		h.typing(secret, p.Take("tee /etc/underlay/secret"))
+		h.add("/etc/underlay/underlay.yaml", p.Take("cluster:"))
+		h.sh(p.Take("systemctl enable"))
 	}
 	h := m.hosts[0]
 	m.whole()
-	p.skip("it is output", "Nothing is pinned", "ROLE")
+	p.Skip("it is output", "Nothing is pinned", "ROLE")
 	h.sh("echo a picture >picture.jpg")
-	tunnel := p.take("ssh -N")
-	for _, item := range p.rest() {
+	tunnel := p.Take("ssh -N")
+	for _, item := range p.Rest() {
 		h.sh(item)
 	}
 	m.cid = strings.TrimSpace(h.sh("underlay pin ls --quiet"))
@@ -100,14 +102,14 @@ func (m *manual) start(p *page) {
 	interrupt()
 }
 
-func (m *manual) prometheus(p *page) {
-	tokens := strings.Fields(m.laptop.sh(p.take("openssl rand")))
-	m.hosts[0].sh(p.take("rpc() {") + "\nrpc id") // still without a token
+func (m *manual) prometheus(p *docs.Page) {
+	tokens := strings.Fields(m.laptop.sh(p.Take("openssl rand")))
+	m.hosts[0].sh(p.Take("rpc() {") + "\nrpc id") // still without a token
 	for _, h := range m.hosts {
-		h.typing(tokens[0], p.take("tee /etc/underlay/metrics-token"))
-		h.typing(tokens[1], p.take("tee /etc/underlay/admin-token"))
-		h.add("/etc/underlay/underlay.yaml", p.take("api:"))
-		h.sh(p.take("systemctl restart underlay"))
+		h.typing(tokens[0], p.Take("tee /etc/underlay/metrics-token"))
+		h.typing(tokens[1], p.Take("tee /etc/underlay/admin-token"))
+		h.add("/etc/underlay/underlay.yaml", p.Take("api:"))
+		h.sh(p.Take("systemctl restart underlay"))
 	}
 	m.whole()
 	m.hosts[0].fails("underlay status", "token")
@@ -115,45 +117,45 @@ func (m *manual) prometheus(p *page) {
 	h := m.laptop
 	h.await("curl -fsSL -u :"+tokens[1]+" http://10.0.0.1:9095/ui/", "host-1")
 	h.sh("sudo systemctl unmask prometheus")
-	h.typing(tokens[0], p.take("scp "))
-	h.sh(p.take("promtool test"))
-	h.sh(p.take("restart prometheus"))
+	h.typing(tokens[0], p.Take("scp "))
+	h.sh(p.Take("promtool test"))
+	h.sh(p.Take("restart prometheus"))
 	h.await("curl -fsS 'http://127.0.0.1:9090/api/v1/query?query=sum(up)'", `"3"`)
 	h.await("curl -fsS http://127.0.0.1:9090/api/v1/rules", "#no-leader")
 	h.sh("sudo systemctl stop prometheus")
 }
 
-func (m *manual) runBook(p *page) {
+func (m *manual) runBook(p *docs.Page) {
 	h := m.hosts[0]
-	p.skip("it is a message or a span", "entry applied late", "lost an entry", "wait until applied",
+	p.Skip("it is a message or a span", "entry applied late", "lost an entry", "wait until applied",
 		"wait for holders")
-	p.skip("it is in another package", "iostat", "aws s3api")
-	h.edit(p.take("systemctl edit"), p.take("OTEL_"))
+	p.Skip("it is in another package", "iostat", "aws s3api")
+	h.edit(p.Take("systemctl edit"), p.Take("OTEL_"))
 	h.await("systemctl show -p Environment underlay", "OTEL_TRACES_EXPORTER=otlp")
 	h.sh(undoEdit)
 
 	spare := strings.TrimSpace(h.sh("echo spare | sudo underlay add --quiet -"))
-	h.sh(strings.Replace(p.take("pin rm"), "CID", spare, 1))
+	h.sh(strings.Replace(p.Take("pin rm"), "CID", spare, 1))
 	// Without the public network, these two can only report its absence.
-	h.fails(strings.Replace(p.take("check CID"), "CID", m.cid, 1), "public")
-	h.fails(p.take("rpc() {")+"\n"+p.take("provide/stat"), "stats not available")
-	h.fails(strings.Replace(p.take("certs renew"), "HOST", "example.org", 1), "orders no certificates")
-	h.fails(p.take("backups stop"), "no job is running")
+	h.fails(strings.Replace(p.Take("check CID"), "CID", m.cid, 1), "public")
+	h.fails(p.Take("rpc() {")+"\n"+p.Take("provide/stat"), "stats not available")
+	h.fails(strings.Replace(p.Take("certs renew"), "HOST", "example.org", 1), "orders no certificates")
+	h.fails(p.Take("backups stop"), "no job is running")
 
 	h.sh("mkdir site\necho hello >site/index.html\nsudo underlay publish site")
 	node := m.hosts[1].sh("sudo underlay id --json | jq -j .ipfs.id")
 	fill := strings.NewReplacer("/dns4/node.example.org", "/ip4/10.0.0.2", "12D3KooW...", node,
 		"check NAME", "check site", "--cancel NAME", "--cancel host-3", "PLACE", destination,
 		"rpc log/tail", "export -f rpc; timeout 3 bash -c 'rpc log/tail' || [ $? = 124 ]")
-	for _, item := range p.rest() {
+	for _, item := range p.Rest() {
 		if strings.Contains(item, "rpc ") {
-			item = p.take("rpc() {") + "\n" + item
+			item = p.Take("rpc() {") + "\n" + item
 		}
 		h.sh(fill.Replace(item))
 	}
 }
 
-func (m *manual) upgrade(p *page) {
+func (m *manual) upgrade(p *docs.Page) {
 	h := m.hosts[0]
 	const pid = "systemctl show --value -p MainPID underlay"
 	h.sh(`dpkg-deb -R underlay_*.deb next
@@ -161,86 +163,87 @@ func (m *manual) upgrade(p *page) {
 		dpkg-deb --root-owner-group -Znone -b next underlay_99_amd64.deb`)
 	for _, version := range []string{"99", "0.*"} { // up, and back
 		before := h.sh(pid)
-		h.typing("y", strings.Replace(p.take("apt install"), "VERSION", version, 1))
+		h.typing("y", strings.Replace(p.Take("apt install"), "VERSION", version, 1))
 		if h.sh(pid) == before {
 			m.t.Errorf("installing the version %s did not restart the peer", version)
 		}
 		m.whole()
 	}
-	h.sh(p.take("systemctl stop"))
-	h.sh(p.take("systemctl start"))
+	h.sh(p.Take("systemctl stop"))
+	h.sh(p.Take("systemctl start"))
 	m.whole()
-	for _, item := range p.rest() {
+	p.Skip("it is output", "incompatible release", "is installed; a rollback")
+	for _, item := range p.Rest() {
 		h.sh(item)
 	}
 }
 
 // otherDirectory makes a backup in a directory where the packaged service may not write by default.
-func (m *manual) otherDirectory(p *page) {
+func (m *manual) otherDirectory(p *docs.Page) {
 	h := m.hosts[1]
 	h.sh("sudo install -d -o underlay /srv/cluster")
 	h.add("/etc/underlay/underlay.env", "UNDERLAY_BACKUP_TO=/srv/cluster")
-	h.edit(p.take("systemctl edit underlay"), "[Service]\nReadWritePaths=/srv/cluster")
-	h.sh(p.take("systemctl restart underlay"))
+	h.edit(p.Take("systemctl edit underlay"), "[Service]\nReadWritePaths=/srv/cluster")
+	h.sh(p.Take("systemctl restart underlay"))
 	m.whole()
-	h.sh(p.take("underlay backups"))
+	h.sh(p.Take("underlay backups"))
 	h.await("sudo underlay backups /srv/cluster", "complete")
 	h.sh(undoEdit + "\nsudo rm /etc/underlay/underlay.env")
-	h.sh(p.take("systemctl restart underlay"))
+	h.sh(p.Take("systemctl restart underlay"))
 	m.whole()
 }
 
-func (m *manual) backups(p *page) {
+func (m *manual) backups(p *docs.Page) {
 	h := m.hosts[0]
-	h.sh(p.take("install -d -o underlay"))
-	h.add("/etc/underlay/underlay.yaml", p.take("to: "+destination))
-	p.skip("these machines reach no bucket", "UNDERLAY_BACKUP_TO")
-	h.sh(p.take("systemctl restart underlay"))
+	h.sh(p.Take("install -d -o underlay"))
+	h.add("/etc/underlay/underlay.yaml", p.Take("to: "+destination))
+	p.Skip("these machines reach no bucket", "UNDERLAY_BACKUP_TO")
+	h.sh(p.Take("systemctl restart underlay"))
 	m.whole()
 	for _, command := range []string{"underlay backups", "backups prune", "backups check"} {
-		h.sh(p.take(command))
+		h.sh(p.Take(command))
 	}
 
-	h.sh(p.take("backup pins.backup"))
-	h.add("/etc/underlay/backup.env", p.take("BACKUP_TO=/var"))
-	h.sh(p.take("underlay-backup.timer"))
-	h.sh(p.take("start underlay-backup"))
+	h.sh(p.Take("backup pins.backup"))
+	h.add("/etc/underlay/backup.env", p.Take("BACKUP_TO=/var"))
+	h.sh(p.Take("underlay-backup.timer"))
+	h.sh(p.Take("start underlay-backup"))
 	h.await("sudo ls /var/lib/underlay-backups", ".backup")
 
 	h.sh("sudo install -d -o underlay /srv/backups")
 	h.add("/etc/underlay/backup.env", "BACKUP_TO=/srv/backups")
-	h.edit(p.take("systemctl edit underlay-backup"), p.take("ReadWritePaths"))
-	h.sh(p.take("start underlay-backup"))
+	h.edit(p.Take("systemctl edit underlay-backup"), p.Take("ReadWritePaths"))
+	h.sh(p.Take("start underlay-backup"))
 	h.await("sudo ls /srv/backups", ".backup")
 }
 
 // foreignData gets a pin back that only a copy of the consensus data has.
-func (m *manual) foreignData(p *page) {
+func (m *manual) foreignData(p *docs.Page) {
 	h := m.hosts[0]
 	h.sh(`sudo systemctl stop underlay
 		sudo cp -a /var/lib/underlay/cluster /var/lib/underlay/cluster.foreign-TIME
 		sudo systemctl start underlay`)
 	m.whole()
 	h.sh("sudo underlay pin rm " + m.cid)
-	h.sh(p.take("mkdir /tmp/old"))
+	h.sh(p.Take("mkdir /tmp/old"))
 	m.hosts[1].await("sudo underlay pin ls", m.cid)
 	m.whole()
 }
 
 // lostMajority stops two peers, and recovers with the third. Then the two take the part of other
 // survivors.
-func (m *manual) lostMajority(p *page) {
+func (m *manual) lostMajority(p *docs.Page) {
 	h, others := m.hosts[0], m.hosts[1:]
 	for _, other := range others {
 		other.sh("sudo systemctl stop underlay")
 	}
 	h.await("! sudo underlay health", "Applied")
-	if out := h.sh("set +e\n" + p.take("underlay health")); !strings.Contains(out, "Applied") {
+	if out := h.sh("set +e\n" + p.Take("underlay health")); !strings.Contains(out, "Applied") {
 		m.t.Errorf("step 1 does not print the applied entry:\n%s", out)
 	}
-	h.typing("recover", p.take("recover-majority --data-dir"))
+	h.typing("recover", p.Take("recover-majority --data-dir"))
 	for _, other := range others {
-		other.sh(p.take("cluster.old"))
+		other.sh(p.Take("cluster.old"))
 	}
 	m.whole()
 	others[0].await("sudo underlay pin ls", m.cid)
@@ -259,22 +262,23 @@ func (m *manual) loseAll() {
 }
 
 // restore restores the latest snapshot into a new cluster, and the file into another one.
-func (m *manual) restore(p *page) {
+func (m *manual) restore(p *docs.Page) {
 	h := m.hosts[0]
 	h.sh("sudo underlay pin ls --json >export.json")
 	cid := strings.TrimSpace(h.sh("echo saved | sudo underlay add -q -"))
-	h.sh(p.take("underlay backups"))
+	h.sh(p.Take("underlay backups"))
 	m.loseAll()
-	m.hosts[1].sh(p.take("underlay restore")) // that host lacks the directory
+	m.hosts[1].sh(p.Take("underlay restore")) // that host lacks the directory
 	m.hosts[2].await("curl -s http://127.0.0.1:8080/ipfs/"+cid, "saved")
-	h.await("! "+p.take("backups stop"), "no job is running") // the first try may end the restore
+	h.await("! "+p.Take("backups stop"), "no job is running") // the first try may end the restore
 	m.loseAll()
-	h.sh(p.take("restore pins.backup"))
+	h.sh(p.Take("restore pins.backup"))
 	m.hosts[2].await("sudo underlay pin ls", m.cid)
-	p.skip("these hosts have lost no content", "restore --pin CID")
-	p.skip("it is only the name of a tool", "state export", "ipfs files", "rsync")
-	h.sh("sudo underlay add picture.jpg") // else verify waits for its blocks
-	for _, item := range p.rest() {
+	p.Skip("these hosts have lost no content", "restore --pin CID")
+	p.Skip("it is only the name of a tool", "state export", "ipfs files", "ipfs repo gc", "rsync")
+	h.sh("sudo underlay add picture.jpg")    // else verify waits for its blocks
+	h.sh("sudo underlay backup --take-over") // the destination is still that of the lost cluster
+	for _, item := range p.Rest() {
 		h.sh(item)
 	}
 }

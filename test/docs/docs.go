@@ -1,5 +1,6 @@
 // Package docs checks the documentation. Its tests check links and examples of settings. Tests of
-// other packages use Generated for pages with generated tables.
+// other packages use Generated for pages with generated tables, and Page to run the commands of
+// a page.
 package docs
 
 import (

@@ -13,8 +13,6 @@ import (
 	"testing"
 )
 
-const root = "../.."
-
 var (
 	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	mention = regexp.MustCompile(`\bdocs/[\w/-]+\.(?:md|yaml|svg)(?:#[\w-]+)?`)
