@@ -75,7 +75,7 @@ CLIENTS := ^Test(PagesInABrowser|ClientExamples|PinningServiceCompliance|Suite|T
 FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|UpgradeRollbackAndFinish|NewMixedCluster|Week)$$
 RULES := ./test/docs ./test/lint
 # These have targets of their own.
-ELSEWHERE := ./test/itest ./test/deploy ./test/boottest ./bench
+ELSEWHERE := ./test/itest ./test/deploy ./test/boottest ./test/kubetest ./bench
 UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(OBJECTS) $(WEEK) $(RULES) $(ELSEWHERE),$(patsubst $(shell go list -m)/%,./%,$(shell go list ./...)))
 # Tests mostly wait, so more of them run in parallel than there are CPUs. Many more would cost time, because waiting peers work too.
 PARALLEL = -parallel $$(($(CORES) + 5))
@@ -228,6 +228,10 @@ deploy-check: package ## check templates, user data, scripts, units and packages
 
 test-boot: package ## boot machines with the user data of deploy/aws, and break them (root; BOOT=TEST runs one)
 	UNDERLAY_BOOT=1 UNDERLAY_BOOT_PREVIOUS=$(PREVIOUS) go test -v -count 1 -timeout 90m -run '$(BOOT)' ./test/boottest
+
+test-kubernetes: ## build the image, and run it and the Helm chart on three real Kubernetes nodes (root)
+	unshare --mount test/kubetest/images.sh bin/images
+	go test -v -count 1 -timeout 60m -exec $(CURDIR)/test/kubetest/cluster.sh ./test/kubetest
 
 fmt: ## format the source
 	gofmt -w $$(git ls-files '*.go')

@@ -44,11 +44,14 @@ func TestTemplatesLint(t *testing.T) {
 	run(t, lint, "--include-checks", "W", "--", "deploy/aws/network.yaml", "deploy/aws/cluster.yaml")
 }
 
+// TestWorkflows runs actionlint, which also checks their scripts if shellcheck is installed.
+func TestWorkflows(t *testing.T) { run(t, tool(t, "actionlint", "conda-forge has it")) }
+
 // TestScripts runs shellcheck on all shell scripts and on the script in the user data.
 func TestScripts(t *testing.T) {
 	shellcheck := tool(t, "shellcheck", "apt-get install shellcheck")
 	var scripts []string
-	for _, folder := range []string{"deploy", "internal/tools", ".ci"} {
+	for _, folder := range []string{"deploy", "internal/tools", "test/kubetest", ".ci"} {
 		err := filepath.WalkDir(filepath.Join(root, folder), func(path string, d os.DirEntry,
 			err error) error {
 			if err != nil || d.IsDir() {

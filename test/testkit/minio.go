@@ -18,10 +18,15 @@ type MinIO struct{ Endpoint, Key, Secret string }
 // StartMinIO runs MinIO on loopback until the test ends. Without the program the test is skipped.
 func StartMinIO(t testing.TB) MinIO {
 	t.Helper()
+	return StartMinIOAt(t, FreeAddr(t))
+}
+
+// StartMinIOAt is StartMinIO for a given host:port.
+func StartMinIOAt(t testing.TB, address string) MinIO {
+	t.Helper()
 	if _, err := exec.LookPath("minio"); err != nil {
 		t.Skip("needs MinIO's program minio (conda-forge: minio-server)")
 	}
-	address := FreeAddr(t)
 	m := MinIO{"http://" + address, "root-of-minio", "secret-of-minio"}
 	server := exec.CommandContext(t.Context(), "minio", "server", "--quiet", "--address", address,
 		t.TempDir())

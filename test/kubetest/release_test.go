@@ -1,0 +1,127 @@
+package kubetest
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/docs"
+	"github.com/underlay/underlay/test/itest"
+)
+
+const (
+	underlay = "kubectl exec underlay-0 -- underlay "
+	change   = "helm upgrade underlay deploy/kubernetes --reset-then-reuse-values "
+	registry = "registry.test"
+)
+
+// release is an installation of the chart, with the page that its operator follows.
+type release struct {
+	shell
+	page   *docs.Page
+	writer *writer
+	peers  int // the number that the cluster should have now
+}
+
+// follow runs the page's first block that contains a text. The pairs of old and new texts fill in
+// its placeholders.
+func (r *release) follow(text string, oldNew ...string) string {
+	r.t.Helper()
+	return r.run(strings.NewReplacer(oldNew...).Replace(r.page.Take(text)))
+}
+
+// disturb runs an action under the writer, and then checks all content. It returns the errors of
+// the failed requests.
+func (r *release) disturb(name string, action func()) []error {
+	r.t.Helper()
+	began := time.Now()
+	requests, failures := r.writer.during(func() {
+		action()
+		r.awaitWhole()
+	})
+	r.t.Logf("FIGURE %s: %s, %d of %d requests failed", name, time.Since(began).Round(time.Second),
+		len(failures), requests)
+	r.checkContent()
+	return failures
+}
+
+// unnoticed is disturb for an action during which no request may fail.
+func (r *release) unnoticed(name string, action func()) {
+	r.t.Helper()
+	if failures := r.disturb(name, action); len(failures) > 0 {
+		r.t.Errorf("%s: %v", name, errors.Join(failures[:min(5, len(failures))]...))
+	}
+}
+
+// checkContent reads every acknowledged file, and checks that it is pinned. It collects the garbage
+// first, so that no cache hides a lost copy.
+func (r *release) checkContent() {
+	r.t.Helper()
+	r.run(underlay + "gc --quiet")
+	pins := r.run(underlay + "pin ls --quiet")
+	for _, f := range r.writer.files {
+		if err := r.writer.read(f); err != nil {
+			r.t.Fatalf("file %d: %v", f.number, err)
+		}
+		if !strings.Contains(pins, f.cid) {
+			r.t.Fatalf("file %d, %s, is not pinned", f.number, f.cid)
+		}
+	}
+}
+
+// awaitWhole waits until all pods are ready, all are voters of one cluster, and no copy is missing.
+func (r *release) awaitWhole() (o wire.Overview) {
+	r.t.Helper()
+	r.await(`kubectl get statefulset underlay -o json | jq -c '[.metadata.generation -
+		.status.observedGeneration, (.status | .replicas, .readyReplicas, .updatedReplicas)]'`,
+		fmt.Sprintf("[0,%d,%[1]d,%[1]d]", r.peers))
+	// After an installation, DNS may still have the address of an earlier service, or none.
+	r.await("curl -fsS -m 5 "+gatewayURL+"/readyz", "ok")
+	itest.Eventually(r.t, patience, func() error {
+		answer, err := r.try(r.overview("."))
+		if err != nil {
+			return err
+		}
+		o = wire.Overview{}
+		if err := json.Unmarshal([]byte(answer), &o); err != nil {
+			return err
+		}
+		isWhole := len(o.Peers) == r.peers && o.Copies != nil && *o.Copies == wire.Copies{}
+		for _, p := range o.Peers {
+			isWhole = isWhole && p.Answers() && p.Consensus.Voter && !p.Draining
+		}
+		if !isWhole {
+			return fmt.Errorf("want %d healthy peers, got %s", r.peers, answer)
+		}
+		return nil
+	})
+	return o
+}
+
+// overview returns a script that prints the cluster's overview through a filter of jq.
+func (r *release) overview(filter string) string {
+	return fmt.Sprintf("curl -fsS -m 20 -u :%s %s/overview | jq -c '%s'",
+		r.writer.token, apiURL, filter)
+}
+
+// field returns a field of a pod, such as .spec.nodeName.
+func (r *release) field(pod, path string) string {
+	r.t.Helper()
+	return r.run("kubectl get pod " + pod + " -o jsonpath='{" + path + "}'")
+}
+
+// explainFailure logs the state of the pods if the test has failed.
+func (r *release) explainFailure() {
+	if !r.t.Failed() {
+		return
+	}
+	for _, script := range []string{"kubectl get pods -o wide", underlay + "status",
+		"kubectl events --types Warning | tail -n 30",
+		"kubectl logs --prefix --tail 30 -l app.kubernetes.io/name=underlay"} {
+		out, err := r.try(script)
+		r.t.Log(out, err)
+	}
+}
