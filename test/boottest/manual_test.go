@@ -277,7 +277,7 @@ func (m *manual) restore(p *docs.Page) {
 	p.Skip("these hosts have lost no content", "restore --pin CID")
 	p.Skip("it is only the name of a tool", "state export", "ipfs files", "ipfs repo gc", "rsync")
 	h.sh("sudo underlay add picture.jpg")    // else verify waits for its blocks
-	h.sh("sudo underlay backup --take-over") // the destination is still that of the lost cluster
+	h.sh("sudo underlay backup --take-over") // the destination still belongs to the lost cluster
 	for _, item := range p.Rest() {
 		h.sh(item)
 	}
