@@ -90,6 +90,30 @@ func TestLargeUploadIsAnnounced(t *testing.T) {
 	})
 }
 
+// An upload goes on while its holders are chosen. They must learn of those blocks too.
+func TestBlocksDuringTheChoiceAreAnnounced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var got []cid.Cid
+		p := New(Options{Transport: transport(func(r *http.Request) (*http.Response, error) {
+			cids, err := readList(r.Body)
+			got = append(got, cids...)
+			return answer(http.StatusNoContent), err
+		})})
+		chosen := make(chan []peer.ID)
+		u := p.Begin(t.Context(), func(context.Context) ([]peer.ID, error) { return <-chosen, nil })
+		all := makeBlocks(10)
+		for _, b := range all {
+			store(u, b)
+		}
+		chosen <- []peer.ID{"a"}
+		synctest.Wait()
+		u.End()
+		if want := []cid.Cid{all[8].Cid(), all[9].Cid()}; !slices.Equal(got, want) {
+			t.Errorf("the holder learns of %v, want %v", got, want)
+		}
+	})
+}
+
 // Only the root goes to the holders, once, and only if it is small.
 func TestSmallRootIsOffered(t *testing.T) {
 	var offered []cid.Cid

@@ -42,6 +42,8 @@ type Upload struct {
 	mu      sync.Mutex
 	stored  int // bytes
 	holders map[peer.ID]chan []byte
+	// pending lists the blocks that are stored while the holders are being chosen.
+	pending []byte
 	small   []blocks.Block // the latest ones, oldest first
 }
 
@@ -98,7 +100,15 @@ func (u *Upload) NoteStored(fresh []blocks.Block) {
 	if u.stored < large && u.stored+size >= large && u.ctx.Err() == nil {
 		u.start(u.choose)
 	}
+	if u.stored >= large && u.holders == nil && len(u.pending) < joinedList {
+		u.pending = append(u.pending, list...)
+	}
 	u.stored += size
+	u.queue(list)
+}
+
+// queue passes a list of blocks to the announcements of all holders. The caller holds u.mu.
+func (u *Upload) queue(list []byte) {
 	for _, lists := range u.holders {
 		select {
 		case lists <- list:
@@ -127,6 +137,9 @@ func (u *Upload) choose() error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.holders = holders
+	if len(u.pending) > 0 {
+		u.queue(u.pending)
+	}
 	return nil
 }
 
