@@ -85,7 +85,7 @@ func (p *Peer) tryBody(method, url, token string) (status int, body string, err 
 	if err != nil {
 		return 0, "", err
 	}
-	answer, err := readAnswer(resp)
+	answer, err := ReadAnswer(resp)
 	if refused, ok := errors.AsType[*StatusError](err); ok {
 		return refused.Code, refused.Body, nil
 	}

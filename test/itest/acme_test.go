@@ -66,7 +66,7 @@ func startPebble(t *testing.T, lifetime time.Duration) *pebble {
 		if err != nil {
 			return err
 		}
-		root, err := readAnswer(resp)
+		root, err := ReadAnswer(resp)
 		a.roots.AppendCertsFromPEM(root)
 		return err
 	})
@@ -130,7 +130,7 @@ func (a *pebble) visit(p *Peer, url string) (*http.Response, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	body, err := readAnswer(resp)
+	body, err := ReadAnswer(resp)
 	return resp, string(body), err
 }
 

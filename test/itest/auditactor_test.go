@@ -70,7 +70,7 @@ func (a *actor) do(ctx context.Context, request string) (credential string, err 
 		_, err = a.send(http.MethodPost, a.API+first, strings.NewReader(second),
 			"application/x-www-form-urlencoded")
 	case "upload":
-		form, contentType := fileForm([]byte(request))
+		form, contentType := FileForm([]byte(request))
 		_, err = a.send(http.MethodPost, a.API+first, form, contentType)
 	case "s3":
 		return key, a.sendS3(ctx, first, second, body)
@@ -118,7 +118,7 @@ func sendAsIs(req *http.Request) error {
 	if err != nil {
 		return err
 	}
-	_, err = readAnswer(resp)
+	_, err = ReadAnswer(resp)
 	return err
 }
 

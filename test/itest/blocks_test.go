@@ -2,11 +2,9 @@ package itest
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"strings"
 	"testing"
@@ -16,15 +14,6 @@ import (
 
 	"github.com/underlay/underlay/test/testkit"
 )
-
-// randomContent returns bytes that only this seed gives.
-func randomContent(seed uint64, size int) []byte {
-	content := make([]byte, size)
-	var key [32]byte
-	binary.LittleEndian.PutUint64(key[:], seed)
-	_, _ = rand.NewChaCha8(key).Read(content) // never fails
-	return content
-}
 
 // received returns the number of blocks that the peer's node got over bitswap. Blocks from members
 // come over another protocol.
@@ -64,7 +53,7 @@ func TestUnpinnedContentOfAnotherPeer(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	for i, size := range []int{1, 5_000, 3 << 20} {
-		content := randomContent(uint64(i), size)
+		content := RandomContent(uint64(i), size)
 		cid := c.Peers[0].mustAdd(t, content, "pin=false&cid-version=1")
 		began := time.Now()
 		got, err := c.Peers[1].RPC("cat", cid)
@@ -97,7 +86,7 @@ func TestHolderGoesInTheMiddle(t *testing.T) {
 	} {
 		t.Run(r.how, func(t *testing.T) {
 			c := Start(t, "--peers", "4") // a majority remains
-			content := randomContent(uint64(100+i), size)
+			content := RandomContent(uint64(100+i), size)
 			var cid string
 			for _, p := range c.Peers[:2] {
 				var err error
@@ -143,7 +132,7 @@ func TestPeerThatWasAwayCatchesUp(t *testing.T) {
 		if i == 0 {
 			size = large
 		}
-		cid := c.add(c.Peers[i%2], randomContent(uint64(1000+i), size), "cid-version=1")
+		cid := c.add(c.Peers[i%2], RandomContent(uint64(1000+i), size), "cid-version=1")
 		cids = append(cids, cid)
 	}
 	c.RestartReady(away)
@@ -164,7 +153,7 @@ func TestPeerThatWasAwayCatchesUp(t *testing.T) {
 
 // pin/ls on any peer includes the indirect pins below a pin of another peer.
 func testListsHaveWhatOthersHold(t *testing.T, c *Cluster) {
-	holder, content := c.Peers[1], randomContent(300, 3_000_000) // three blocks and their root
+	holder, content := c.Peers[1], RandomContent(300, 3_000_000) // three blocks and their root
 	c.must(nil, holder.restAdd("cid-version=1&replication=1&name=far&user-allocations="+holder.ID,
 		content))
 	var pin api.Pin

@@ -25,7 +25,7 @@ func (p *Peer) bulk(lines io.Reader) ([]bulkAnswer, error) {
 	if err != nil {
 		return nil, err
 	}
-	body, err := readAnswer(resp)
+	body, err := ReadAnswer(resp)
 	if err != nil {
 		return nil, err
 	}

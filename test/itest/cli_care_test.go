@@ -45,7 +45,7 @@ func (u *commandLine) sparesOtherFiles() {
 
 // seesRepair damages a block of a running peer. verify and status report its repair.
 func (u *commandLine) seesRepair(c *Cluster, p *Peer) {
-	content := randomContent(77, 5000)
+	content := RandomContent(77, 5000)
 	cid := c.add(p, content, "cid-version=1")
 	Eventually(u.t, time.Minute, func() error { return p.PinnedOn(cid, 3) })
 	packs, _ := filepath.Glob(filepath.Join(p.dir, "data", "ipfs", "packs", "*.car"))

@@ -123,19 +123,19 @@ func (p *Peer) putDAG(query, node string) (string, error) {
 
 // Upload sends one file to a command of the RPC API, as `curl -F` does, and returns the answer.
 func (p *Peer) Upload(command string, content []byte) ([]byte, error) {
-	body, contentType := fileForm(content)
+	body, contentType := FileForm(content)
 	return p.send(http.MethodPost, p.API+"/api/v0/"+command, body, contentType)
 }
 
 // restAdd adds and pins a file through the REST API.
 func (p *Peer) restAdd(query string, content []byte) error {
-	body, contentType := fileForm(content)
+	body, contentType := FileForm(content)
 	_, err := p.send(http.MethodPost, p.REST+"/add?"+query, body, contentType)
 	return err
 }
 
-// fileForm returns a form with one file.
-func fileForm(content []byte) (body *bytes.Buffer, contentType string) {
+// FileForm returns a form with one file.
+func FileForm(content []byte) (body *bytes.Buffer, contentType string) {
 	body = new(bytes.Buffer) // writing to it never fails
 	form := multipart.NewWriter(body)
 	part, _ := form.CreateFormFile("file", "file")
@@ -182,7 +182,7 @@ func (p *Peer) callNode(node, command string, args ...string) (body, answeredBy 
 	if err != nil {
 		return "", "", err
 	}
-	answer, err := readAnswer(resp)
+	answer, err := ReadAnswer(resp)
 	return string(answer), resp.Header.Get(peerHeader), err
 }
 
@@ -233,7 +233,7 @@ func (p *Peer) send(method, url string, body io.Reader, contentType string) ([]b
 	if err != nil {
 		return nil, err
 	}
-	return readAnswer(resp)
+	return ReadAnswer(resp)
 }
 
 // StatusError is an answer with an error status.
@@ -260,9 +260,9 @@ func isStatus(err error, code int) bool {
 	return ok && status == code
 }
 
-// readAnswer returns the body of a successful answer. Kubo reports an error after the first byte in
+// ReadAnswer returns the body of a successful answer. Kubo reports an error after the first byte in
 // the trailer, which counts as a failure.
-func readAnswer(resp *http.Response) ([]byte, error) {
+func ReadAnswer(resp *http.Response) ([]byte, error) {
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
 	if err == nil && resp.StatusCode >= 300 {

@@ -46,7 +46,7 @@ func (w *costWork) checkLargeWrites(m *costMeter) {
 		within := false
 		for round := 0; round < 6 && !within; round++ {
 			seed++
-			content := randomContent(seed, largeCostMiB<<20)
+			content := RandomContent(seed, largeCostMiB<<20)
 			before := w.readLargeCounts(m)
 			w.must(nil, row.do(content))
 			within = true

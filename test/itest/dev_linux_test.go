@@ -31,7 +31,7 @@ func TestDevOnACrowdedDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	content := randomContent(1, 1<<20)
+	content := RandomContent(1, 1<<20)
 
 	c := Start(t, "--peers", "1", "--dir", filepath.Join(d.dir, "default"))
 	c.add(c.Peers[0], content, "")

@@ -71,7 +71,7 @@ func textField(answer []byte, name string, err error) (string, error) {
 
 func restDoor(query string) func(*Peer, []byte) (string, error) {
 	return func(p *Peer, content []byte) (string, error) {
-		body, contentType := fileForm(content)
+		body, contentType := FileForm(content)
 		answer, err := p.send(http.MethodPost, "/add?"+query, body, contentType)
 		return textField(answer, "cid", err)
 	}

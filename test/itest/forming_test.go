@@ -120,7 +120,7 @@ func (p *Peer) pose(q question) (*http.Response, []byte, error) {
 	var body io.Reader = strings.NewReader(q.body)
 	contentType := "application/json"
 	if q.body == "file" {
-		body, contentType = fileForm([]byte("content of a file"))
+		body, contentType = FileForm([]byte("content of a file"))
 	}
 	req, err := http.NewRequestWithContext(ctx, q.method, q.url, body)
 	if err != nil {

@@ -14,7 +14,7 @@ func TestGatewayStreamsFromAnotherPeer(t *testing.T) {
 	c := Start(t)
 	var firsts, wholes []time.Duration
 	for i := range 5 {
-		content := randomContent(uint64(i), 20<<20)
+		content := RandomContent(uint64(i), 20<<20)
 		cid := c.Peers[0].mustAdd(t, content, "pin=false&cid-version=1")
 		began := time.Now()
 		res, err := http.Get(c.Peers[2].Gateway + "/ipfs/" + cid)

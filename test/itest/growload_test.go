@@ -30,7 +30,7 @@ type libraryFile struct {
 	size int
 }
 
-func (f libraryFile) content() []byte { return randomContent(f.seed, f.size) }
+func (f libraryFile) content() []byte { return RandomContent(f.seed, f.size) }
 
 // open lets clients use a peer.
 func (l *library) open(p *Peer) {

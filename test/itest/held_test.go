@@ -70,7 +70,7 @@ func TestGatewayAsksTheClusterFirst(t *testing.T) {
 	c := Start(t, "--config", settingsFile(t, "cluster: {replication_min: 1, replication_max: 1}\n"))
 	var cids []string
 	for n := range 40 {
-		cids = append(cids, c.addOnOne(randomContent(uint64(n), 4096+n*10_000)))
+		cids = append(cids, c.addOnOne(RandomContent(uint64(n), 4096+n*10_000)))
 	}
 	before := c.bitswapMessages()
 	var times []time.Duration
@@ -88,7 +88,7 @@ func TestGatewayAsksTheClusterFirst(t *testing.T) {
 	if p50 > 500*time.Millisecond {
 		t.Errorf("median time to the first byte: %s, want at most 500 ms", p50)
 	}
-	fresh := c.addOnOne(randomContent(uint64(len(cids)), 5000))
+	fresh := c.addOnOne(RandomContent(uint64(len(cids)), 5000))
 	for _, p := range c.Peers { // blocks of any member count as cached
 		for path, want := range map[string]int{"/ipfs/" + fresh: http.StatusOK,
 			"/ipfs/" + missingCID: http.StatusPreconditionFailed} {
@@ -154,7 +154,7 @@ func TestGatewayServesOnlyWhatIsPinned(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "cluster: {replication_min: 1, replication_max: "+
 		"1}\ngateway: {pinned_only: true}\n"))
-	tree, err := c.Peers[0].AddTree(map[string][]byte{"docs/large": randomContent(1, 3<<20),
+	tree, err := c.Peers[0].AddTree(map[string][]byte{"docs/large": RandomContent(1, 3<<20),
 		"docs/note": []byte("a note\n")})
 	if err != nil {
 		t.Fatal(err)
@@ -190,7 +190,7 @@ func TestGatewayServesOnlyWhatIsPinned(t *testing.T) {
 // expectGoneWhenUnpinned checks that the gateways stop serving content after unpin and collection.
 func (c *Cluster) expectGoneWhenUnpinned() {
 	c.t.Helper()
-	cid := c.addOnOne(randomContent(99, 1000))
+	cid := c.addOnOne(RandomContent(99, 1000))
 	c.Unpinned(cid)
 	c.must(c.Peers[1].RPC("pin/rm", cid))
 	c.must(c.Peers[1].RPC("repo/gc"))

@@ -93,7 +93,7 @@ func addThroughAnother(t *testing.T, c *Cluster, b *Peer) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer, err := readAnswer(resp)
+	answer, err := ReadAnswer(resp)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -224,7 +224,7 @@ func TestRepoStatIsThatOfOneNode(t *testing.T) {
 			t.Fatal(err)
 		}
 		missing = resp.Header.Get(unreachableHeader)
-		body, err := readAnswer(resp)
+		body, err := ReadAnswer(resp)
 		if err == nil {
 			err = json.Unmarshal(body, &s)
 		}

@@ -42,7 +42,7 @@ func (p *Peer) beginAdd(t *testing.T, route string, content []byte) *slowAdd {
 		var added struct{ Hash, CID string }
 		if err == nil {
 			var answer []byte
-			if answer, err = readAnswer(resp); err == nil {
+			if answer, err = ReadAnswer(resp); err == nil {
 				err = json.Unmarshal(answer, &added)
 			}
 		}
@@ -137,7 +137,7 @@ func TestPeersFetchDuringAnAdd(t *testing.T) {
 // meanwhile.
 func (c *Cluster) expectFetchDuringAdd(t *testing.T, route string, n int) {
 	t.Helper()
-	content := randomContent(uint64(n), slowSize)
+	content := RandomContent(uint64(n), slowSize)
 	add := c.Peers[0].beginAdd(t, route, content[:slowSize-1])
 	for _, p := range c.Peers[1:] {
 		Eventually(t, time.Minute, func() error { return p.stores((n-1)*slowSize + slowSize*3/4) })
@@ -158,7 +158,7 @@ func TestCancelledAddLeavesNoPin(t *testing.T) {
 	t.Parallel()
 	c := startWithRoom(t, "")
 	start := c.startBlocks()
-	add := c.Peers[0].beginAdd(t, addRoutes[0], randomContent(2, slowSize))
+	add := c.Peers[0].beginAdd(t, addRoutes[0], RandomContent(2, slowSize))
 	c.awaitHelper(t)
 	add.cancel()
 	for _, p := range c.Peers {
@@ -173,7 +173,7 @@ func TestCancelledAddLeavesNoPin(t *testing.T) {
 func TestOnlyHoldersFetchDuringAnAdd(t *testing.T) {
 	t.Parallel()
 	c := startWithRoom(t, "cluster: {replication_min: 2, replication_max: 2}\n")
-	content := randomContent(3, slowSize)
+	content := RandomContent(3, slowSize)
 	add := c.Peers[0].beginAdd(t, addRoutes[0], content[:slowSize-1])
 	helper, other := c.awaitHelper(t)
 	cid := add.end(content[slowSize-1:])

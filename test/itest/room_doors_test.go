@@ -86,7 +86,7 @@ func carOf(content []byte) (file []byte, root string) {
 }
 
 func (d roomDoors) addStream(content []byte) (string, error) {
-	body, contentType := fileForm(content)
+	body, contentType := FileForm(content)
 	req, err := http.NewRequest(http.MethodPost, d.tight.API+"/api/v0/add", io.MultiReader(body))
 	if err != nil {
 		return "", err

@@ -135,7 +135,7 @@ func (p *Peer) page(url string) (names []string, next string, err error) {
 		return nil, "", err
 	}
 	next = resp.Header.Get("X-Underlay-Next")
-	body, err := readAnswer(resp)
+	body, err := ReadAnswer(resp)
 	if err != nil {
 		return nil, "", err
 	}

@@ -27,7 +27,7 @@ func cutRequest(t testing.TB, url string) {
 	}
 	resp, err := newClient().Do(req)
 	if err == nil {
-		_, err = readAnswer(resp)
+		_, err = ReadAnswer(resp)
 	}
 	if !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("%s: %v, want no answer within a second", url, err)
@@ -60,7 +60,7 @@ func testAddOfManyFilesThroughBalancer(t *testing.T, c *Cluster) {
 		if err != nil {
 			t.Fatalf("%q: %v", query, err)
 		}
-		answer, err := readAnswer(resp)
+		answer, err := ReadAnswer(resp)
 		if want := 50; err != nil || !strings.Contains(query, "silent") &&
 			strings.Count(string(answer), `"Hash"`) < want {
 			t.Errorf("add?%s of %d files: %d bytes of answer, %v", query, want, len(answer), err)
@@ -105,7 +105,7 @@ func testCollectionsDuringUploads(t *testing.T, c *Cluster) {
 
 // beginSlowUpload returns when the peer has stored a part of an upload. end sends the rest.
 func (p *Peer) beginSlowUpload(t *testing.T, route string, seed uint64) (end func() (root string)) {
-	content, root := randomContent(seed, 500_000), ""
+	content, root := RandomContent(seed, 500_000), ""
 	if !strings.Contains(route, "chunker") {
 		d := dagShape{seed: seed, roots: 1, branches: 1, leaves: 500, size: 1000}
 		top, err := d.root(0)

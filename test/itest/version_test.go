@@ -14,7 +14,7 @@ import (
 func TestVersionThroughAPeerThatMustHoldIt(t *testing.T) {
 	t.Parallel()
 	c := startSharing(t, 3)
-	old, err := c.Peers[0].AddTree(map[string][]byte{"large": randomContent(4646, 3<<20)})
+	old, err := c.Peers[0].AddTree(map[string][]byte{"large": RandomContent(4646, 3<<20)})
 	if err != nil {
 		t.Fatal(err)
 	}

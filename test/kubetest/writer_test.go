@@ -3,19 +3,17 @@ package kubetest
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"mime/multipart"
 	"net/http"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/test/itest"
 )
 
 const (
@@ -42,15 +40,8 @@ type file struct {
 
 // content returns a file's bytes. Every eighth file has the same first block.
 func (f file) content() []byte {
-	data := make([]byte, blockSize+64<<10)
-	fill := func(part []byte, seed int) {
-		var key [32]byte
-		binary.PutVarint(key[:], int64(seed))
-		_, _ = rand.NewChaCha8(key).Read(part) // it never fails
-	}
-	fill(data[:blockSize], -(f.number % 8))
-	fill(data[blockSize:], f.number)
-	return data
+	shared := itest.RandomContent(uint64(f.number%8), blockSize)
+	return append(shared, itest.RandomContent(uint64(8+f.number), 64<<10)...)
 }
 
 // during writes and reads until action returns. It returns the errors of the failed requests.
@@ -81,13 +72,9 @@ func (w *writer) during(action func()) (requests int, failures []error) {
 func (w *writer) add() error {
 	w.sent++
 	f := file{number: w.sent}
-	var body bytes.Buffer
-	form := multipart.NewWriter(&body)
-	if err := errors.Join(form.WriteField("file", string(f.content())), form.Close()); err != nil {
-		return err
-	}
-	answer, err := w.send(http.MethodPost, apiURL+"/api/v0/add", &body, http.Header{
-		"Authorization": {"Bearer " + w.token}, "Content-Type": {form.FormDataContentType()}})
+	body, contentType := itest.FileForm(f.content())
+	answer, err := w.send(http.MethodPost, apiURL+"/api/v0/add", body, http.Header{
+		"Authorization": {"Bearer " + w.token}, "Content-Type": {contentType}})
 	if err != nil {
 		return err
 	}
@@ -122,14 +109,9 @@ func (w *writer) send(method, url string, body io.Reader, header http.Header) ([
 	if err != nil {
 		return nil, err
 	}
-	defer response.Body.Close()
-	answer, err := io.ReadAll(response.Body)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", url, err)
+	answer, err := itest.ReadAnswer(response)
+	if err == nil && response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s: got %s, want 200", url, response.Status)
 	}
-	late := response.Trailer.Get("X-Stream-Error")
-	if response.StatusCode != http.StatusOK || late != "" {
-		return nil, fmt.Errorf("%s: %s: %.300s%s", url, response.Status, answer, late)
-	}
-	return answer, nil
+	return answer, err
 }
