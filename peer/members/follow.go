@@ -53,7 +53,7 @@ func (p *Membership) followAll(ctx context.Context) error {
 				logging.NameMember(p.o.Logger, id.String(), record.Name)
 			}
 		}
-		p.banRemovedNodes(book)
+		p.admitNodes(book)
 		ids := p.peersToFollow(ctx, book)
 		p.contacts.setFollowed(ids)
 		loops.runFor(ids)

@@ -22,10 +22,10 @@ import (
 // blocks, such as those in its peering list, and ignores a node that connected before it was
 // listed.
 //
-// Only peers with the cluster secret can greet, and a greeting names their node. These nodes may
-// therefore use the cluster's own block exchange, see package exchange. The exchange uses the
-// private network between nodes that cannot reach each other. The node of a removed peer is banned,
-// because that peer still knows the secret.
+// Only peers with the cluster secret can greet or write a record, and both name their node. These
+// nodes may therefore use the cluster's own block exchange, see package exchange. The exchange uses
+// the private network between nodes that cannot reach each other. The node of a removed peer is
+// banned, because that peer still knows the secret.
 type links struct {
 	node   *core.IpfsNode
 	blocks *exchange.Exchange
@@ -74,6 +74,17 @@ func (l *links) noteProcess(id peer.ID, other Hello) {
 	}
 	// If closing fails, the old connection to the node just stays open.
 	_ = l.node.PeerHost.Network().ClosePeer(other.Node)
+}
+
+// admitRecorded admits a member's node before its first greeting. The log may arrive sooner than
+// that greeting, and a restarted peer would then ask the public network for its missed pins.
+func (l *links) admitRecorded(node peer.ID, record member) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.banned[node] && !l.blocks.Admitted(node) {
+		l.blocks.SetEdge(node, record.Edge)
+		l.blocks.Admit(node, record.ID)
+	}
 }
 
 // setBanned excludes the node of a removed peer from the block exchange, or admits it again.

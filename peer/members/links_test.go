@@ -73,8 +73,8 @@ func TestLinksAreToTheProcessThatIsThere(t *testing.T) {
 	}
 }
 
-// A node gets blocks only while its peer is a member: after its first greeting, and before an
-// operator removes it.
+// A node gets blocks only while its peer is a member: after its first greeting or its record, and
+// before an operator removes it.
 func TestBlocksAreForMembers(t *testing.T) {
 	l, err := newLinks(newNode(t), newHost(t))
 	if err != nil {
@@ -94,8 +94,13 @@ func TestBlocksAreForMembers(t *testing.T) {
 	expect("when it is removed", false)
 	l.noteProcess("", Hello{Node: node, Process: "second"})
 	expect("after another greeting", false)
+	l.admitRecorded(node, member{})
+	expect("with the record of a removed peer", false)
 	l.setBanned("", node, false)
 	expect("when it is let in again", true)
+	node = testID(t)
+	l.admitRecorded(node, member{})
+	expect("with a record, but before a greeting", true)
 }
 
 // A node that stays out of reach is reported until it is connected.

@@ -34,12 +34,12 @@ func (p *Membership) nodeOf(id peer.ID, book map[peer.ID]member) peer.ID {
 	return cmp.Or(book[id].Node, p.contacts.get(id).Node)
 }
 
-// banRemovedNodes excludes the nodes of removed peers from the block exchange, and lifts the bans
-// of all other nodes.
-func (p *Membership) banRemovedNodes(book map[peer.ID]member) {
+// admitNodes admits the recorded nodes to the block exchange, and bans those of removed peers.
+func (p *Membership) admitNodes(book map[peer.ID]member) {
 	for node, owner := range p.nodeOwners(book) {
 		if owner.ID != p.o.Host.ID() {
 			p.links.setBanned(owner.ID, node, owner.Removed)
+			p.links.admitRecorded(node, owner)
 		}
 	}
 }
