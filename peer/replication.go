@@ -20,7 +20,7 @@ import (
 // Replication returns the cluster's default number of copies, and the rate limits for transfers of
 // pins.
 func (p *Peer) Replication(ctx context.Context) (wire.Replication, error) {
-	rules, err := p.pinset.Policy().For(ctx, "")
+	rules, err := p.pinset.Policy().Default(ctx)
 	if err != nil {
 		return wire.Replication{}, err
 	}

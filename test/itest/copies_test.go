@@ -219,3 +219,16 @@ func TestRemovalSparesTheLastCopy(t *testing.T) {
 	c.shell().must("peers", "rm", "--force", c.Peers[2].Name)
 	c.KillAll(c.Peers[2])
 }
+
+// The response to a change of the default has the new number, through a follower too.
+func TestChangeOfCopiesIsShownAtOnce(t *testing.T) {
+	t.Parallel()
+	c := Start(t)
+	u := c.shell()
+	for i := range 6 {
+		p, want := c.Peers[i%3], []string{"2", "all"}[i%2]
+		if got := u.must("copies", want, "--quiet", "--api", p.API); strings.TrimSpace(got) != want {
+			t.Errorf("copies %s through %s prints %q", want, p.Name, got)
+		}
+	}
+}

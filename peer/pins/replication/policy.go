@@ -140,7 +140,7 @@ func (p *Policy) For(ctx context.Context, owner string) (Rules, error) {
 
 // All returns the rules for all claims.
 func (p *Policy) All(ctx context.Context) (Rules, error) {
-	rules, err := p.withoutOwners(ctx)
+	rules, err := p.Default(ctx)
 	if err != nil {
 		return Rules{}, err
 	}
@@ -155,7 +155,7 @@ func (p *Policy) All(ctx context.Context) (Rules, error) {
 	return rules, nil
 }
 
-// cachedDefault is withoutOwners for every write. It reads the record only after the policy has
+// cachedDefault is Default for every write. It reads the record only after the policy has
 // changed.
 func (p *Policy) cachedDefault(ctx context.Context) (Rules, error) {
 	at, err := records.LastChange(p.state, space.Policy, 0)
@@ -165,7 +165,7 @@ func (p *Policy) cachedDefault(ctx context.Context) (Rules, error) {
 	if last := p.cached.Load(); last != nil && last.at == at {
 		return last.rules, nil
 	}
-	rules, err := p.withoutOwners(ctx)
+	rules, err := p.Default(ctx)
 	if err == nil {
 		p.cached.Store(&cachedRules{at, rules})
 	}
@@ -178,7 +178,8 @@ type cachedRules struct {
 	rules Rules
 }
 
-func (p *Policy) withoutOwners(ctx context.Context) (Rules, error) {
+// Default returns the rules without the numbers of single resources.
+func (p *Policy) Default(ctx context.Context) (Rules, error) {
 	r, err := p.defaults.Get(ctx, "")
 	if err != nil {
 		return Rules{}, fmt.Errorf("read the default number of copies: %w", err)
