@@ -34,7 +34,7 @@ type Name struct {
 	KeepFor time.Duration `json:"keep_for,omitempty"`
 	// Copies is the name's own number of copies, for all its versions; nil: the cluster's default.
 	Copies *CopyRange `json:"copies,omitempty"`
-	// SPA marks a single-page app. Its index.html also serves the pages that have no file.
+	// SPA marks a single-page app. Its 200.html or index.html serves the pages that have no file.
 	SPA bool `json:"spa,omitempty"`
 	// Editors are the accounts that the name is shared with. Tenants see none.
 	Editors []string `json:"editors,omitempty"`

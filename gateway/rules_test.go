@@ -138,6 +138,44 @@ func TestSinglePageApp(t *testing.T) {
 	s.expectWith(t, asPage(), "shop.test/", "Download all")
 }
 
+func TestFallbackPageOfABuild(t *testing.T) {
+	s := newShop(t)
+	s.publish(t, folder(texts("index.html 200.html")), version{SPA: true})
+	s.expectWith(t, asPage(), "shop.test/", "<index.html>")
+	s.expectWith(t, asPage(), "shop.test/item/7", "200 OK", "<200.html>")
+	s.expectWith(t, asScript(), "shop.test/item/start.js", "404 Not")
+	s.publish(t, folder(texts("200.html")), version{SPA: true})
+	s.expectWith(t, asPage(), "shop.test/", "<200.html>")
+	s.publish(t, folder(texts("index.html 200.html")), version{})
+	s.expectWith(t, asPage(), "shop.test/item/7", "404 Not")
+}
+
+func TestPercentEncodedNames(t *testing.T) {
+	const page = "<caf%c3%a9/index.html>"
+	s := newShop(t)
+	id := s.publish(t, folder(texts("caf%c3%a9/index.html caf%c3%a9/ö.txt caf%c3%a9/A%c3%bc.txt "+
+		"%C3%9Cber%20uns.html ä.txt %c3%a4.txt a%2fb.txt x,%c3%a9/404.html")), version{})
+	for at, want := range map[string]string{
+		"/caf%C3%A9/": page, "/caf%c3%a9/": page, "/caf%25c3%25a9/": page,
+		"/café": "Location: /caf%C3%A9/\n", "/café/ö.txt": "ö.txt>", "/café/Aü.txt": "A%c3%bc.txt>",
+		"/Über%20uns": "uns.html>", "/Über%20uns/": "Location: /%C3%9Cber%20uns\n",
+		"/ä.txt": "<ä.txt>", "/café/ß": "404 Not", "/a/b.txt": "404 Not",
+		"/x,é/none": "<x,%c3%a9/404.html>",
+	} {
+		s.expect(t, "shop.test"+at, want)
+	}
+	s.expect(t, id+".ipfs.localhost/café/", "404 Not")
+	for _, rule := range []string{"/ipns/my-shop/café/ö.txt", "/ipfs/" + id + "/caf%c3%a9/ö.txt"} {
+		deny(t, s.policy, rule)
+		for _, dir := range []string{"shop.test/café/", "shop.test/caf%25c3%25a9/"} {
+			s.expect(t, dir+"ö.txt", "410 Gone")
+			s.expect(t, dir+"?download=zip", "index.html", "!ö.txt")
+		}
+	}
+	deny(t, s.policy, "/ipfs/"+id+"/café")
+	s.expect(t, id+".ipfs.localhost/caf%25c3%25a9/", "410 Gone")
+}
+
 func TestHashedFilesOfEarlierVersions(t *testing.T) {
 	const script, style, font = "assets/a-B4x9Qk2m.js", "assets/b-Cq8_z-1k.css", "f/c.3fa9c01d.woff2"
 	const retired, hidden = "assets/d-D1rT7uWe.js", "old/e-BtY6mN0p.js"

@@ -66,7 +66,7 @@ func (s *Sites) Check(ctx context.Context, address string,
 	if slices.ContainsFunc(warnings, func(w wire.Warning) bool { return w.Kind == wire.WarnEmpty }) {
 		return warnings, nil
 	}
-	return append(warnings, s.compare(ctx, c.of.Site, v)...), nil
+	return append(warnings, s.compare(ctx, c.of.Site, v, after.SPA)...), nil
 }
 
 func (s *Sites) canRead(ctx context.Context, v keys.SiteVersion) bool {
@@ -75,8 +75,10 @@ func (s *Sites) canRead(ctx context.Context, v keys.SiteVersion) bool {
 	return s.root(ctx, v) != nil
 }
 
-// compare warns if a folder does not look like the next version of a name's current folder.
-func (s *Sites) compare(ctx context.Context, n keys.Site, next keys.SiteVersion) []wire.Warning {
+// compare warns if a folder does not look like the next version of a name's current folder. spa
+// says whether it will be served as a single-page app.
+func (s *Sites) compare(ctx context.Context, n keys.Site, next keys.SiteVersion,
+	spa bool) []wire.Warning {
 	current := n.Current()
 	if current.Path != "" || sameCID(current.Cid, next.Cid) {
 		return nil
@@ -89,7 +91,7 @@ func (s *Sites) compare(ctx context.Context, n keys.Site, next keys.SiteVersion)
 		return nil
 	}
 	if !lacks(ctx, from, homeFile) && lacks(ctx, to, homeFile) &&
-		lacks(ctx, to, website.RedirectsFile) {
+		lacks(ctx, to, website.RedirectsFile) && (!spa || lacks(ctx, to, website.FallbackPage)) {
 		return []wire.Warning{{Kind: wire.WarnNoHomePage, Breaks: true, Text: fmt.Sprintf("the folder "+
 			"has no %s, so a list of its files replaces the website %s", homeFile, n.Label)}}
 	}

@@ -88,6 +88,7 @@ func TestCheckOfContent(t *testing.T) {
 			request: wire.NameRequest{SPA: new(true)}},
 		"an app with a catch-all rule": {
 			files: siteFiles{"index.html": appPage, "_redirects": "/* /index.html 200"}},
+		"a fallback page":     {files: siteFiles{"index.html": "Hi", "200.html": appPage}, want: "spa"},
 		"an app with pages":   {files: siteFiles{"index.html": appPage, "a/index.html": appPage}},
 		"a script with prose": {files: siteFiles{"index.html": appPage + strings.Repeat("word ", 30)}},
 	} {

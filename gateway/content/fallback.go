@@ -16,7 +16,10 @@ func (v *visit) fallback(p place, missing error) error {
 	if !v.name.SPA || !v.isRoute() {
 		return v.notFound(p, missing)
 	}
-	app, err := v.open("index.html")
+	app, err := v.open(website.FallbackPage)
+	if isAbsent(err) {
+		app, err = v.open("index.html")
+	}
 	switch {
 	case err != nil && !isAbsent(err):
 		return err
@@ -90,9 +93,9 @@ func (v *visit) refuseByRule(rule website.Match) error {
 // notFoundPage returns the 404.html nearest to the requested path, so that each language can have
 // its own.
 func (v *visit) notFoundPage() (page place, found bool, err error) {
-	reached, _ := v.walk(v.below) // folders beyond its end have no page
-	for n := min(len(reached.roots)-len(v.root)+1, len(v.below)); n >= 0; n-- {
-		if page, err = v.open(append(v.below[:n:n], "404.html")...); !isAbsent(err) {
+	reached, _ := v.walkStored(v.below) // folders beyond its end have no page
+	for n := min(v.depthOf(reached), len(v.below)); n >= 0; n-- {
+		if page, err = v.open(append(reached.below[:n:n], "404.html")...); !isAbsent(err) {
 			return page, err == nil, err
 		}
 	}

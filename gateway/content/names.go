@@ -34,7 +34,7 @@ type Name struct {
 	Addresses []string          // its label, key and hosts; denying one denies all
 	Files     map[string]string // file names of single-file versions, by CID
 	Preview   bool              // the address belongs to a preview
-	SPA       bool              // index.html also serves the pages that have no file
+	SPA       bool              // 200.html or index.html serves the pages that have no file
 	Earlier   []Earlier         // versions that were replaced and are not denied, latest first
 }
 

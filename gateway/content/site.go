@@ -122,7 +122,7 @@ func (v *visit) find(below []string) (place, error) {
 // isCleanURL reports whether p is the page about.html for the path about.
 func isCleanURL(below []string, p place) bool {
 	return p.Kind == hot.File && len(below) > 0 &&
-		strings.Join(p.below, "/") == strings.Join(below, "/")+".html"
+		decodedPath(p.below) == decodedPath(below)+".html"
 }
 
 func (v *visit) index(dir place) (place, error) {
@@ -140,7 +140,7 @@ func (v *visit) show(p place) error {
 		return v.serveFile(p, p.header())
 	case v.wantsZIP():
 		return v.zip(p)
-	case !v.hasSlash() && v.query.Get("go-get") != "1" && slices.Equal(p.below, v.below):
+	case !v.hasSlash() && v.query.Get("go-get") != "1" && decodedPath(p.below) == decodedPath(v.below):
 		return v.addSlash()
 	}
 	index, err := v.index(p)

@@ -46,8 +46,17 @@ func (p place) header() http.Header {
 }
 
 // allowed returns an error if a path is denied below the root or below any address of the name.
+// A rule for a decoded path covers the percent-encoded one; see walkStored.
 func (v *visit) allowed(below []string) error {
 	rest := strings.Join(append([]string{""}, below...), "/")
+	err := v.checkPath(rest)
+	if err == nil && strings.Contains(rest, "%") {
+		return v.checkPath(decodedPath(below))
+	}
+	return err
+}
+
+func (v *visit) checkPath(rest string) error {
 	for _, address := range v.aliases {
 		if err := v.o.Policy.Check("/ipns/" + address + rest); err != nil {
 			return err
@@ -59,9 +68,9 @@ func (v *visit) allowed(below []string) error {
 // open returns the content at a path below the root.
 func (v *visit) open(below ...string) (place, error) {
 	began := time.Now()
-	p, err := v.walk(below)
+	p, err := v.walkStored(below)
 	if err == nil {
-		err = v.allowed(below)
+		err = v.allowed(p.below)
 	}
 	if err == nil {
 		p.Node, err = v.o.Cache.Node(v.ctx, p.cid(), true)

@@ -43,6 +43,10 @@ func parseHeaders(text []byte, found *mistakes) *Headers {
 	pathLine := 0     // the latest line with a path
 	var pathErr error // its mistake, which covers the headers below it
 	eachLine(text, Published, found, func(n int, line string) error {
+		line, doubtful := cutComment(line)
+		if doubtful {
+			found.add(n, errComment)
+		}
 		if isPath(line) {
 			if n == pathLine+1 && pathLine > 0 && pathErr == nil {
 				found.add(pathLine, errors.New("this path has no headers; repeat them below each path"))
@@ -63,6 +67,30 @@ func parseHeaders(text []byte, found *mistakes) *Headers {
 	})
 	return all
 }
+
+// cutComment removes the comment at the end of a line. It begins with a # between spaces, outside
+// quotes. doubtful reports a word such as #note or #fff, which may be a comment or a value.
+func cutComment(line string) (rest string, doubtful bool) {
+	quoted := false
+	for i, c := range line {
+		quoted = quoted != (c == '"')
+		if c != '#' || quoted {
+			continue
+		}
+		before, after := strings.TrimSpace(line[:i]), line[i+1:]
+		switch {
+		case len(before) == i: // inside a word
+		case after == "" || after != strings.TrimLeftFunc(after, unicode.IsSpace):
+			return before, doubtful
+		case !strings.HasSuffix(before, ":"):
+			doubtful = true
+		}
+	}
+	return line, doubtful
+}
+
+var errComment = errors.New("the text from # on counts as a part of this line; if it is a " +
+	"comment, put a space after the #")
 
 // isPath reports whether a line is meant as a path, even as an invalid one.
 func isPath(line string) bool {

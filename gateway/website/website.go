@@ -25,6 +25,10 @@ const (
 	HeadersFile   = "_headers"
 )
 
+// FallbackPage is the page that some builds have for the routes of a single-page app. Their
+// index.html works only as the home page.
+const FallbackPage = "200.html"
+
 const (
 	// MaxSize is the maximum size in bytes of a file with rules under a published name.
 	MaxSize = 2 << 20
@@ -51,7 +55,7 @@ func (d Dialect) MaxSize() int {
 	return MaxSize
 }
 
-// Mistake is a line of a file that has no effect.
+// Mistake is a line of a file that has no effect, or probably not the intended one.
 type Mistake struct {
 	File   string
 	Line   int // from 1; 0: the whole file

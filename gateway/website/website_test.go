@@ -178,6 +178,9 @@ func TestHeadersOfPaths(t *testing.T) {
 		{caching, "/b", false, "map[Cache-Control:[no-cache]]"},
 		{caching, "/a/b", false, "map[Cache-Control:[max-age=9, immutable]]"},
 		{"/*\n X-A: 1\n/a\n X-A: 2", "/a/", false, "map[X-A:[1 2]]"},
+		{"/* # all\n X-A: 1 # one\n X-B: 2\t# two\n ! X-B # no", "/", false, "map[X-A:[1]]"},
+		{"/a # one page\n X-A: \"a # b\" # c", "/a", false, `map[X-A:["a # b"]]`},
+		{"/*\n X-A: #fff, #aaa, </a#b>, no #5", "/", false, "map[X-A:[#fff, #aaa, </a#b>, no #5]]"},
 		{"/*/*.js\n X-A: 1", "/a/b/c.js", false, "map[X-A:[1]]"},
 		{"/*/*.js\n X-A: 1", "/c.js", false, "map[]"},
 		{"/:id/*\n Link: </:splat/:id>", "/1/a\r\n>", false, "map[Link:[</a%0D%0A%3E/1>]]"},
@@ -186,6 +189,14 @@ func TestHeadersOfPaths(t *testing.T) {
 		rules, _ := ParseHeaders([]byte(c.rules))
 		if got := fmt.Sprint(rules.For(c.path, c.shared)); got != c.want {
 			t.Errorf("%q, %.40s: %.80s, want %s", c.rules, c.path, got, c.want)
+		}
+	}
+}
+
+func TestDoubtfulCommentsGetAWarning(t *testing.T) {
+	for value, want := range map[string]int{"1 #note": 1, "1 # note #2": 0, "#fff": 0, `"a #b"`: 0} {
+		if got := Check(HeadersFile, []byte("/*\n X-A: "+value)); len(got) != want {
+			t.Errorf("%s: got %v, want %d warnings", value, got, want)
 		}
 	}
 }

@@ -36,7 +36,7 @@ type Site struct {
 	Warnings []SiteWarning `json:"warnings,omitempty"` // about the current version
 	// Back is the end of the latest takedown. Versions that were replaced by then stay offline.
 	Back time.Time `json:"back,omitzero"`
-	// SPA marks a single-page app. Its index.html also serves the pages that have no file.
+	// SPA marks a single-page app. Its 200.html or index.html serves the pages that have no file.
 	SPA bool `json:"spa,omitempty"`
 	// Editors may change the content, besides the owner.
 	Editors []SiteEditor `json:"editors,omitempty"`

@@ -1,0 +1,71 @@
+package content
+
+import (
+	"errors"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Exports of WordPress store the page /café/ in a folder named caf%c3%a9. A published name serves
+// such files and folders under their decoded names too.
+
+var (
+	percentEscape = regexp.MustCompile(`%[0-9A-F]{2}`)
+	alwaysEscaped = regexp.MustCompile(`[^!-~]+`) // programs differ in the punctuation that they escape
+)
+
+// encodedForms returns the names under which an export may have stored a name.
+func encodedForms(name string) (forms []string) {
+	for _, upper := range []string{alwaysEscaped.ReplaceAllStringFunc(name, url.PathEscape),
+		url.PathEscape(name)} {
+		for _, form := range []string{percentEscape.ReplaceAllStringFunc(upper, strings.ToLower), upper} {
+			if form != name && !slices.Contains(forms, form) {
+				forms = append(forms, form)
+			}
+		}
+	}
+	return forms
+}
+
+// walkStored is walk, but under a published name it tries the encoded forms of a missing name. The
+// place has the names as they are stored.
+func (v *visit) walkStored(below []string) (place, error) {
+	for {
+		p, err := v.walk(below)
+		missing := v.depthOf(p)
+		if !errors.Is(err, errNoLink) || !v.isPublished() || missing < 0 || p.inside {
+			return p, err
+		}
+		forms := encodedForms(below[missing])
+		var failed error
+		found := slices.IndexFunc(forms, func(form string) bool {
+			_, failed = v.step(p.cid(), []string{form})
+			return !errors.Is(failed, errNoLink)
+		})
+		if found < 0 {
+			return p, err
+		}
+		if failed != nil {
+			return p, failed
+		}
+		below = slices.Clone(below)
+		below[missing] = forms[found]
+	}
+}
+
+// depthOf returns the number of names below the root that a walk has found.
+func (v *visit) depthOf(p place) int { return len(p.roots) - len(v.root) + 1 }
+
+// decodedPath joins the decoded forms of stored names, each after a slash.
+func decodedPath(below []string) string {
+	var path strings.Builder
+	for _, name := range below {
+		if decoded, err := url.PathUnescape(name); err == nil && !strings.Contains(decoded, "/") {
+			name = decoded
+		}
+		path.WriteString("/" + name)
+	}
+	return path.String()
+}
