@@ -153,7 +153,7 @@ func (t *table) continues(row, next string) bool {
 // record returns the fields of a row. It returns nil for a rule, and for the header of a further
 // page.
 func (t *table) record(row string) ([]field, error) {
-	if strings.Trim(row, "|-=+:,; \t") == "" {
+	if strings.Trim(plainSpaces(row), "|-=+:,; \t") == "" {
 		return nil, nil
 	}
 	cells, err := t.cells(row)

@@ -81,6 +81,10 @@ var jsonPart = regexp.MustCompile(`^(?:"[^"]*"\s*:|[\]}],?$|[\[{]$)`)
 func (t *text) readLine(raw string) error {
 	line, number := strings.TrimSpace(raw), t.in.number
 	isJSON := t.table == nil && line != "" && isOneOf(line[0], "{[")
+	// A line keeps its no-break spaces unless they hide its CID, because a name may contain them.
+	if plainSpaces(line) != line && slices.ContainsFunc(wordsOf(line), hidesContent) {
+		line = plainSpaces(line)
+	}
 	switch {
 	case strings.ContainsRune(line, 0):
 		return fmt.Errorf("line %d is binary, or UTF-16 without a byte-order mark; save the list as "+
@@ -187,4 +191,15 @@ func hasContent(line string) bool {
 // wordsOf returns the words or cells of a line.
 func wordsOf(line string) []string {
 	return strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t,;|", r) })
+}
+
+// plainSpaces replaces the no-break spaces of spreadsheets and web pages with ordinary ones.
+func plainSpaces(text string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(text, "\u00a0", " "), "\u202f", " ")
+}
+
+// hidesContent reports whether a no-break space joins a CID or an address to the text beside it.
+func hidesContent(word string) bool {
+	plain := plainSpaces(word)
+	return plain != word && slices.ContainsFunc(wordsOf(plain), isContent)
 }

@@ -160,10 +160,9 @@ func setExpiry(it *item, f field) error {
 		return fmt.Errorf("%s: %.40q is rounded, and counts from an unknown time; use the output of "+
 			"\"pin ls --json\", or write the date", f.label, f.text)
 	}
-	at, ok := timeOf(f.word())
-	if !ok {
-		return fmt.Errorf("%s: %.40q is not a time such as 2030-12-31 or 2030-12-31T23:00:00Z",
-			f.label, f.text)
+	at, err := timeOf(f.word())
+	if err != nil {
+		return fmt.Errorf("%s: %.40q %w", f.label, f.text, err)
 	}
 	it.ExpireAt = at
 	return nil
@@ -171,30 +170,12 @@ func setExpiry(it *item, f field) error {
 
 // setTimestamp drops a date that it cannot read, because no content depends on it.
 func setTimestamp(it *item, f field) error {
-	at, ok := timeOf(f.word())
-	if !ok {
+	at, err := timeOf(f.word())
+	if err != nil {
 		return errDropped
 	}
 	it.Timestamp = at
 	return nil
-}
-
-// timeOf reads a date, or the seconds or milliseconds since 1970. Smaller numbers may be the days
-// of a spreadsheet.
-func timeOf(text string) (at time.Time, ok bool) {
-	switch n, err := strconv.ParseInt(text, 10, 64); {
-	case err != nil:
-		at, err = human.ParseTime(text)
-		if at.Unix() <= 0 { // IPFS Cluster writes both the year 1 and 1970 for no time
-			at = time.Time{}
-		}
-		return at, err == nil
-	case 1e9 <= n && n < 1e10:
-		return time.Unix(n, 0).UTC(), true
-	case 1e12 <= n && n < 1e13:
-		return time.UnixMilli(n).UTC(), true
-	}
-	return time.Time{}, false
 }
 
 // setMetadata reads an object, which a table has as JSON in a cell.
