@@ -50,10 +50,10 @@ func TestOverviewOfTransfers(t *testing.T) {
 		wire.PeerOverview{Draining: true, Vitals: wire.Vitals{ID: "q", Name: "peer2",
 			Consensus: wire.ConsensusVitals{Spare: true}}},
 		wire.PeerOverview{Vitals: wire.Vitals{ID: "r", Name: "peer3", Edge: true,
-			Disk: wire.DiskVitals{Free: 7 << 40}}})
+			Disk: wire.DiskVitals{Used: 7 << 40}}})
 	page := text(get(newConsole(t, f), "/ui/").Body.String())
-	if strings.Contains(page, "7.0 TiB free") {
-		t.Errorf("the disk of an edge counts as free space: %s", page)
+	if strings.Contains(page, "Disk space used 7.0 TiB") {
+		t.Errorf("the disk of an edge counts as used space: %s", page)
 	}
 	for _, want := range []string{"draining: 3 pins and 2.0 KiB left, about 2s at 1.0 KiB/s",
 		"It is draining, 4 pins and 3.0 KiB left; no other peer that answers has room for 1 pin.",

@@ -31,10 +31,10 @@ func (pg *overviewPages) routes() []route {
 
 // overviewData is the input of the template for the overview.
 type overviewData struct {
-	Used, Free uint64              // disk space on all peers but the edges
-	Actions    map[string][]action // the buttons for each kind of alert
-	Moved      bar                 // the progress of the transfers between members
-	Fetching   []fetchedPin        // some of the pins that peers are fetching
+	Used     uint64              // disk space on all peers but the edges
+	Actions  map[string][]action // the buttons for each kind of alert
+	Moved    bar                 // the progress of the transfers between members
+	Fetching []fetchedPin        // some of the pins that peers are fetching
 }
 
 // action is a link or button beside an alert of the overview. A button sends a POST request.
@@ -78,7 +78,6 @@ func (pg *overviewPages) overviewPage(c *call) error {
 	for _, p := range c.cluster.Peers {
 		if !p.Edge {
 			d.Used += p.Disk.Used
-			d.Free += p.Disk.Free
 		}
 	}
 	if t := c.cluster.Transfers; t != nil {

@@ -17,8 +17,16 @@ func MayLose(m *wire.Margin) string {
 	if m.Peers == 0 {
 		peers = "no peer"
 	}
-	return fmt.Sprintf("%s may be lost right now (the votes allow %d, the copies %d)", peers,
-		m.Voters, m.Content)
+	return peers + " may be lost right now; " + FurtherLoss(*m)
+}
+
+// FurtherLoss says how many lost peers the cluster would no longer tolerate.
+func FurtherLoss(m wire.Margin) string {
+	if m.Voters == m.Content {
+		return fmt.Sprintf("losing %d can stop writes and destroy content", m.Voters+1)
+	}
+	return fmt.Sprintf("losing %d can stop writes, losing %d can destroy content", m.Voters+1,
+		m.Content+1)
 }
 
 // Room describes how much new content fits into the cluster.
@@ -30,7 +38,7 @@ func Room(r wire.Room) string {
 	case r.Copies.Max == 1:
 		copies = "1 copy"
 	}
-	return Size(r.Free) + " with " + copies
+	return Size(r.Free) + " of new content, with " + copies
 }
 
 // Fill returns the used share of a peer's space, or "-" if it is unknown.

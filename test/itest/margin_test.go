@@ -57,13 +57,13 @@ func TestStatusFollowsCopies(t *testing.T) {
 	c.must(first.Do(http.MethodDelete, nowhere))
 
 	single := c.addOn([]byte("on one peer"), second)
-	c.awaitStatus("no peer may be lost right now (the votes allow 1, the copies 0)")
+	c.awaitStatus("no peer may be lost right now", "losing 2 can stop writes, losing 1 can destroy")
 	c.awaitCaution("") // no wait would give it a second copy
 	c.must(first.Do(http.MethodDelete, "/pins/"+single))
 	c.Unpinned(single)
 
 	c.Pause(third)
-	c.awaitStatus("peer3 is down", "no peer may be lost right now (the votes allow 0, the copies 0)")
+	c.awaitStatus("peer3 is down", "no peer may be lost right now", "losing 1 can stop writes and")
 	c.awaitCaution("do not replace another disk yet: no peer but peer2 has a copy of 1 pin")
 	first.expectSilent(t)
 	c.Resume(third)

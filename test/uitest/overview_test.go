@@ -33,7 +33,7 @@ func TestOverview(t *testing.T) {
 
 	t.Run("weight", func(t *testing.T) { checkWeight(b.In(t), url) })
 	shot{"overview", url, "3 of 3 peers answer"}.check(b)
-	says(b, live, "#may-lose", "votes allow 1, copies 2")
+	says(b, live, "#may-lose", "losing 2 can stop writes, losing 3 can destroy content")
 	t.Run("keyboard", func(t *testing.T) { skipToContent(b.In(t), url) })
 	step(b, "a peer hangs", c, seesHang)
 	step(b, "health", c, seesHealth) // by now the peers have samples
