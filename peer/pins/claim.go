@@ -109,15 +109,14 @@ func (p *Pinset) inheritedPin(ctx context.Context, from pinset.Entry) (api.Pin, 
 // options that the add omits, and never has an earlier expiry or fewer copies. The pin of any other
 // request is returned unchanged.
 //
-// The pin in the parameter held combines the claims of all owners, if this owner may see them. If
-// the write has a DefaultName, an owner's first claim inherits the name and the metadata of that
-// combined pin.
+// The pin in the parameter held combines the claims of all owners, if this owner may see them; see
+// Write.Inherits.
 func (p *Pinset) mergeAdd(ctx context.Context, w Write, pin, before, held api.Pin) api.Pin {
 	if !consensus.IsAdd(ctx) {
 		return pin
 	}
 	if !before.Defined() || before.ExpiredAt(p.o.Now()) {
-		if w.DefaultName == "" || !held.Defined() {
+		if !w.Inherits || !held.Defined() {
 			pin.Name = cmp.Or(pin.Name, w.DefaultName)
 			return pin
 		}

@@ -42,6 +42,8 @@ type WriteOptions struct {
 type Write struct {
 	// DefaultName is the name for an added pin that would otherwise have none; see mergeAdd.
 	DefaultName string
+	// Inherits gives an owner's first claim the name and the metadata of an existing pin.
+	Inherits bool
 
 	unprotect func()           // nil without WriteOptions.Protect
 	loan      *borrow.Loan     // nil without WriteOptions.Borrow

@@ -41,6 +41,9 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if u.nameRoots, err = boolParam(r, "name-roots"); err != nil {
+		return err
+	}
 	store := func(ctx context.Context, emit func(wire.Added) error) error {
 		if u.params.NoPin && a.Announcements != nil {
 			ctx = a.Announcements.Unpinned(ctx)
@@ -195,7 +198,7 @@ func (a *Adder) Add(ctx context.Context, options url.Values, form *multipart.Rea
 	if err != nil {
 		return err
 	}
-	u.nameRoots = true
+	u.nameRoots, u.inherits = true, true
 	return u.store(ctx, form, func(o wire.Added) error {
 		stored(o.AddedOutput)
 		return nil

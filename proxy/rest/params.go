@@ -26,7 +26,7 @@ func parameters() []string {
 		"pin-update", "pins-only", "progress", "raw-leaves",
 		"recursive", "repair", "replication", "replication-max", "replication-min", "rule", "shard",
 		"shard-size", "since", "stream-channels", "type",
-		"no-pins", "user-allocations", "wrap-with-directory",
+		"name-roots", "no-pins", "user-allocations", "wrap-with-directory",
 	}
 }
 

@@ -33,6 +33,7 @@ type uploaded struct {
 	base      api.Cid // the pin whose blocks the upload may leave out; undefined: none
 	holders   []peer.ID
 	nameRoots bool // unnamed pins get the names of their files and folders
+	inherits  bool // see pins.Write.Inherits
 
 	blocks *ipld.Batch
 	write  pins.Write
@@ -240,8 +241,11 @@ func (u *uploaded) pin(ctx context.Context) error {
 
 func (u *uploaded) pinRoot(ctx context.Context, c api.Cid) (func(context.Context) error, error) {
 	write := u.write
-	if u.nameRoots {
-		write.DefaultName = u.names[c]
+	write.Inherits = u.inherits
+	name := strings.ToValidUTF8(u.names[c], "\ufffd")
+	// The adder reports the CID as the name of an unnamed file.
+	if u.nameRoots && name != c.String() && len(name) <= maxName {
+		write.DefaultName = name
 	}
 	if u.base.Defined() {
 		return u.cluster.PinChanged(ctx, write, c, u.base, u.params.PinOptions)
