@@ -150,6 +150,7 @@ func (h *hosts) restoreOne(p *Peer) {
 // restoreAll takes all disks back. The newest snapshot returns last, with changes that the others
 // have replaced by then.
 func (h *hosts) restoreAll() {
+	h.listCurrentAddresses()
 	newest := h.Peers[h.random.IntN(3)]
 	older := h.others(newest)
 	for _, p := range older {
@@ -173,6 +174,20 @@ func (h *hosts) restoreAll() {
 	h.Restart(newest)
 	h.awaitWhole()
 	h.checkInvariants()
+}
+
+// listCurrentAddresses updates cluster.peers after moveTwo, as the manual demands. A peer that has
+// set its consensus data aside knows no other addresses.
+func (h *hosts) listCurrentAddresses() {
+	var addrs []any
+	for _, p := range h.Peers {
+		changeSettings(h.t, p, func(settings map[string]any) {
+			addrs = append(addrs, settings["cluster"].(map[string]any)["listen"])
+		})
+	}
+	for _, p := range h.Peers {
+		changeSettings(h.t, p, func(settings map[string]any) { set(settings, "cluster", "peers", addrs) })
+	}
 }
 
 func (h *hosts) moveTwo(*Peer) {
