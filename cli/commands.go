@@ -20,13 +20,6 @@ type Environment struct {
 	Program string
 }
 
-// The groups of commands in the help.
-const (
-	GroupUse    = "use"
-	GroupRun    = "run"
-	GroupRepair = "repair"
-)
-
 // Globals has the flags that all commands share. Its methods connect a command to a peer.
 type Globals struct {
 	api, token, auth string
@@ -42,14 +35,11 @@ type Globals struct {
 // the help and the argument checks for commands that the root already has, so call it last.
 func Complete(root *cobra.Command, env Environment, features ...Feature) {
 	g := &Globals{env: env}
-	root.AddGroup(
-		&cobra.Group{ID: GroupUse, Title: "Use a cluster:"},
-		&cobra.Group{ID: GroupRun, Title: "Run peers:"},
-		&cobra.Group{ID: GroupRepair, Title: "Back up and repair:"})
+	root.AddGroup(groups()...)
 	for _, f := range features {
 		f.AddCommands(root, g)
 	}
-	AddToGroup(root, GroupUse, useCommand(g))
+	AddToGroup(root, GroupRun, useCommand(g))
 	root.AddCommand(manCommand(g))
 	flags := root.PersistentFlags()
 	flags.StringVar(&g.api, "api", "", "`URL` of the peer's API; \"underlay help\" explains the "+
@@ -70,16 +60,8 @@ func Complete(root *cobra.Command, env Environment, features ...Feature) {
 		"api", "json", "quiet", "help", "version")
 	CommandGroup(root)
 	checkUsage(root)
-	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { showHelp(cmd.OutOrStdout(), cmd) })
+	installHelp(root)
 	root.SetFlagErrorFunc(unknownFlag)
-}
-
-// AddToGroup adds commands to root, under one of the headings of its help.
-func AddToGroup(root *cobra.Command, group string, commands ...*cobra.Command) {
-	for _, cmd := range commands {
-		cmd.GroupID = group
-		root.AddCommand(cmd)
-	}
 }
 
 // Action implements a command that talks to a peer.

@@ -18,6 +18,7 @@ const helpWidth = 80
 // The keys of cobra annotations that control a command's help.
 const (
 	usesPeer   = "uses a peer" // marks a command whose help lists the global flags
+	everyday   = "everyday"    // marks a command that the short help lists
 	mainFlags  = "main flags"  // the comma-separated flags that the help lists first
 	otherFlags = "other flags" // a text that the help shows instead of the remaining flags
 )
@@ -36,14 +37,24 @@ func ShowFirst(cmd *cobra.Command, others string, names ...string) {
 	annotate(cmd, otherFlags, others)
 }
 
-// showHelp prints the help of a command.
-func showHelp(w io.Writer, cmd *cobra.Command) {
+// installHelp replaces cobra's help for root and all its subcommands.
+func installHelp(root *cobra.Command) {
+	root.InitDefaultHelpCmd()
+	help, _, _ := root.Find([]string{"help"}) // it exists now
+	all := help.Flags().Bool("all", false, "list all commands, not only the everyday ones")
+	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
+		showHelp(cmd.OutOrStdout(), cmd, *all || cmd != root)
+	})
+}
+
+// showHelp prints the help of a command, with all its subcommands or only the everyday ones.
+func showHelp(w io.Writer, cmd *cobra.Command, all bool) {
 	fmt.Fprintf(w, "%s\n\nUsage:\n  %s\n", wrap(description(cmd), ""), usageLine(cmd))
 	if cmd.HasExample() {
 		fmt.Fprintf(w, "\nExamples:\n%s\n", cmd.Example)
 	}
 	if cmd.HasAvailableSubCommands() {
-		showCommands(w, cmd)
+		showCommands(w, cmd, all)
 	}
 	showFlags(w, cmd)
 	if cmd.HasAvailableSubCommands() {
@@ -54,29 +65,18 @@ func showHelp(w io.Writer, cmd *cobra.Command) {
 func description(cmd *cobra.Command) string { return cmp.Or(cmd.Long, cmd.Short+".") }
 
 func usageLine(cmd *cobra.Command) string {
-	if cmd.HasAvailableSubCommands() {
-		return cmd.CommandPath() + " COMMAND"
+	switch withCommand := cmd.CommandPath() + " COMMAND"; {
+	case onlyGroups(cmd):
+		return withCommand
+	case cmd.HasAvailableSubCommands():
+		return cmd.UseLine() + "\n  " + withCommand
 	}
 	return cmd.UseLine()
 }
 
-// showCommands lists the subcommands by group.
-func showCommands(w io.Writer, cmd *cobra.Command) {
-	groups := cmd.Groups()
-	if len(groups) == 0 {
-		groups = []*cobra.Group{{Title: "Commands:"}}
-	} else {
-		groups = append(slices.Clip(groups), &cobra.Group{Title: "Other:"})
-	}
-	for _, group := range groups {
-		fmt.Fprintf(w, "\n%s\n", group.Title)
-		for _, sub := range cmd.Commands() {
-			if sub.GroupID == group.ID && (sub.IsAvailableCommand() || sub.Name() == "help") {
-				name := fmt.Sprintf("  %-*s ", sub.NamePadding(), sub.Name())
-				fmt.Fprintln(w, name+strings.TrimLeft(wrap(sub.Short, strings.Repeat(" ", len(name))), " "))
-			}
-		}
-	}
+// onlyGroups reports whether a command does nothing without a subcommand.
+func onlyGroups(cmd *cobra.Command) bool {
+	return cmd.HasAvailableSubCommands() && cmd.Annotations[usesPeer] == ""
 }
 
 // showFlags prints a command's flags: first those named in ShowFirst, and last the global ones.

@@ -39,7 +39,7 @@ func writeCommands(w io.Writer, parent *cobra.Command) {
 		if !cmd.IsAvailableCommand() {
 			continue
 		}
-		if cmd.HasAvailableSubCommands() {
+		if onlyGroups(cmd) {
 			writeCommands(w, cmd)
 			continue
 		}
@@ -55,6 +55,7 @@ func writeCommands(w io.Writer, parent *cobra.Command) {
 		if cmd.Example != "" {
 			fmt.Fprintf(w, ".PP\n.nf\n%s\n.fi\n", roff(cmd.Example))
 		}
+		writeCommands(w, cmd)
 	}
 }
 

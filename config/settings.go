@@ -1,6 +1,8 @@
 package config
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
 	"reflect"
@@ -124,6 +126,22 @@ func (c Config) WriteYAML(w io.Writer) error {
 		return fmt.Errorf("write settings: %w", err)
 	}
 	if err := e.Close(); err != nil {
+		return fmt.Errorf("write settings: %w", err)
+	}
+	return nil
+}
+
+// WriteJSON writes the settings of WriteYAML as one JSON object, on one line.
+func (c Config) WriteJSON(w io.Writer) error {
+	var text bytes.Buffer
+	if err := c.WriteYAML(&text); err != nil {
+		return err
+	}
+	var settings map[string]any
+	if err := yaml.Unmarshal(text.Bytes(), &settings); err != nil {
+		return fmt.Errorf("convert settings to JSON: %w", err)
+	}
+	if err := json.NewEncoder(w).Encode(settings); err != nil {
 		return fmt.Errorf("write settings: %w", err)
 	}
 	return nil

@@ -2,6 +2,8 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -72,5 +74,28 @@ func TestConfigWarnsOfEveryMissingFile(t *testing.T) {
 		if !warning.Match(errs.Bytes()) {
 			t.Errorf("%s: got %q, want a warning about the missing file", s.Path, &errs)
 		}
+	}
+}
+
+func TestConfigFormats(t *testing.T) {
+	secret := newSecret()
+	printed := func(flags ...string) string {
+		var out bytes.Buffer
+		run(t.Context(), append([]string{"config", "--name=007", "--cluster-secret", secret}, flags...),
+			environment{stdout: &out, stderr: io.Discard,
+				lookup: func(name string) (string, bool) { return "/home", name == "HOME" }})
+		return out.String()
+	}
+	var got struct {
+		Name    string
+		Cluster struct{ Voters int }
+	}
+	text := printed("--format=json")
+	if err := json.Unmarshal([]byte(text), &got); err != nil || got.Name != "007" ||
+		got.Cluster.Voters != 5 || strings.Contains(text, secret) {
+		t.Errorf("got %+v, %v from %s", got, err, text)
+	}
+	if printed("--json") != printed() || printed("--format=xml") != "" {
+		t.Error("--json changes the output, or an unknown format is accepted")
 	}
 }

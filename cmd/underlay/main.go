@@ -75,8 +75,8 @@ func run(ctx context.Context, args []string, env environment) int {
 	root.SetArgs(args)
 	root.SetOut(env.stdout)
 	root.SetErr(env.stderr)
-	cli.AddToGroup(root, cli.GroupRun, daemonCommand(env), devCommand(env), configCommand(env),
-		awsCommand(env))
+	cli.AddEveryday(root, cli.GroupRun, daemonCommand(env), devCommand(env), configCommand(env))
+	cli.AddToGroup(root, cli.GroupRun, awsCommand(env))
 	cli.AddToGroup(root, cli.GroupRepair, recoverCommand(env))
 	root.AddCommand(versionCommand(env))
 	cli.Complete(root, cli.Environment{Lookup: env.lookup, Stdin: env.stdin, Stdout: env.stdout,
@@ -111,17 +111,29 @@ func daemonCommand(env environment) *cobra.Command {
 
 func configCommand(env environment) *cobra.Command {
 	var load func() (config.Config, error)
+	var format string
 	cmd := &cobra.Command{
 		Use:   "config",
 		Short: "Print the settings in effect, without secrets",
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			write := config.Config.WriteYAML
+			switch {
+			case format == "json":
+				write = config.Config.WriteJSON
+			case format != "yaml":
+				return cli.Usagef("--format must be yaml or json, not %q", format)
+			case cmd.Flags().Changed("json"): // existing scripts pass --json, and read YAML
+				defer env.warn("this is YAML; for JSON, use --format=json")
+			}
 			env.warnOfVariables()
 			conf, err := load()
-			printed := conf.WriteYAML(env.stdout)
+			printed := write(conf, env.stdout)
 			return errors.Join(printed, wrongSettings(errors.Join(err, env.checkFiles(conf))))
 		},
 	}
 	load = withConfig(cmd, env)
+	cmd.Flags().StringVar(&format, "format", "yaml", "print in this `format`: yaml or json")
+	cli.ShowFirst(cmd, "", "config", "format")
 	return cmd
 }
 

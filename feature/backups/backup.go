@@ -32,7 +32,7 @@ func (r *run) backUp(ctx context.Context, v *vault.Vault) error {
 	made, err := r.saveSnapshot(ctx, v)
 	if errors.Is(err, folder.ErrFull) {
 		return fmt.Errorf("%w; make room there or keep fewer snapshots. The next backup resumes with "+
-			"the packs of this one, unless \"underlay backups prune\" removes them", err)
+			"the packs of this one, unless \"underlay backup prune\" removes them", err)
 	}
 	if err != nil {
 		return err

@@ -20,7 +20,7 @@ func (b *Backups) StartBackup(ctx context.Context) error {
 	}
 	if errors.Is(err, errBusy) {
 		err = fault.Errorf(http.StatusConflict,
-			"%w; wait until it ends, or stop it with \"underlay backups stop\"", err)
+			"%w; wait until it ends, or stop it with \"underlay backup stop\"", err)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot start a backup: %w", err)

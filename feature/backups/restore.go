@@ -141,7 +141,7 @@ func (b *Backups) restoreState(ctx context.Context, v *vault.Vault, from []vault
 	snapshot := from[0]
 	state, err := v.State(ctx, snapshot, !how.DryRun)
 	if err != nil {
-		return wire.Restored{}, fmt.Errorf("snapshot %s is unusable: %w; \"underlay backups\" lists "+
+		return wire.Restored{}, fmt.Errorf("snapshot %s is unusable: %w; \"underlay backup ls\" lists "+
 			"others for --snapshot", snapshot.ID, err)
 	}
 	defer state.Close()

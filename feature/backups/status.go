@@ -61,7 +61,7 @@ func explainFilling(o *wire.Overview) {
 	for i := range o.Alerts {
 		if a := &o.Alerts[i]; a.Kind == wire.AlertCopies {
 			a.Text += " The holders are still filling up after a restore."
-			a.Repair = "Wait, and keep the backup readable. \"underlay backups\" names the peers that " +
+			a.Repair = "Wait, and keep the backup readable. \"underlay backup ls\" names the peers that " +
 				"still need it. Start those that are down, and make room on the full ones."
 		}
 	}
@@ -79,8 +79,8 @@ func alertsOf(o *wire.Overview) (found []wire.Alert) {
 	}
 	if b.Unreadable {
 		add("The backup of a restore is damaged or archived, or a member cannot read it.",
-			"\"underlay backups PLACE\" has the reason. Make the backup readable again, or give up "+
-				"its remaining content with \"underlay backups stop\".")
+			"\"underlay backup ls PLACE\" has the reason. Make the backup readable again, or give up "+
+				"its remaining content with \"underlay backup stop\".")
 	}
 	if !b.Destination {
 		return found
@@ -95,11 +95,11 @@ func alertsOf(o *wire.Overview) (found []wire.Alert) {
 			"cause.")
 	// An incomplete backup raises no alert while the next scheduled backup is not yet overdue.
 	case b.Incomplete && (b.Every == 0 || overdue(*b, o.At)):
-		add("The latest backup is incomplete. "+last, "\"underlay backups\" says why. Start the "+
+		add("The latest backup is incomplete. "+last, "\"underlay backup ls\" says why. Start the "+
 			"peers that are down, and run \"underlay backup\", which names any missing content.")
 	case overdue(*b, o.At):
-		add("Backups are overdue. "+last, "Start the peers that have backup.to. \"underlay backups\" "+
-			"shows the running job; if it is stuck, run \"underlay backups stop\" and \"underlay backup\".")
+		add("Backups are overdue. "+last, "Start the peers that have backup.to. \"underlay backup ls\" "+
+			"shows the running job; if it is stuck, run \"underlay backup stop\" and \"underlay backup\".")
 	}
 	if b.OldSecret {
 		add("The backups still need the old secret.", "Keep it until \"underlay backup\" has made a "+
@@ -108,7 +108,7 @@ func alertsOf(o *wire.Overview) (found []wire.Alert) {
 	if b.Lost > 0 {
 		add("The last check found damage in the backups: "+human.Plural(b.Lost, "item")+" cannot be "+
 			"restored.", "Run \"underlay backup\", which saves the damaged content again. \"underlay "+
-			"backups check\" names the damage, or ends this alert.")
+			"backup check\" names the damage, or ends this alert.")
 	}
 	return found
 }

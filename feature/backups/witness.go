@@ -197,7 +197,7 @@ func (b *Backups) readers(ctx context.Context, q snapshotQuery) ([]witness, erro
 		return nil, missingError(best.Place)
 	case best.Latest == "" && q.Snapshot != "":
 		return nil, httperr.With(http.StatusNotFound, fmt.Errorf(
-			"%s has no snapshot %s; \"underlay backups\" lists the others", best.Place, q.Snapshot))
+			"%s has no snapshot %s; \"underlay backup ls\" lists the others", best.Place, q.Snapshot))
 	case best.Latest == "":
 		return nil, httperr.With(http.StatusNotFound, fmt.Errorf(
 			"%s has no snapshot; name the place that has the folder \"snapshots\"", best.Place))

@@ -51,13 +51,15 @@ func (r request) returnsTo(n keys.Site) (keys.SiteVersion, error) {
 	if r.Return == wire.ReturnPrevious {
 		v, ok := previousVersion(n)
 		if !ok {
-			return v, invalid("%s has no earlier version; \"underlay names log\" lists them", n.Label)
+			return v, invalid("%s has no earlier version; \"underlay names history --versions\" lists them",
+				n.Label)
 		}
 		return v, nil
 	}
 	v, ok := findVersion(n, r.Return)
 	if !ok {
-		return v, invalid("%s has no such version; \"underlay names log\" lists them", n.Label)
+		return v, invalid("%s has no such version; \"underlay names history --versions\" lists them",
+			n.Label)
 	}
 	return v, nil
 }

@@ -217,7 +217,7 @@ func testImportOfStockExport(t *testing.T, c *Cluster) {
 		}
 	}
 	if out, err := underlay(t, "restore", "--api", c.Peers[0].API, file); err == nil ||
-		!strings.Contains(out, "underlay import") {
-		t.Errorf("restore of a stock export: %v, want an error about underlay import: %s", err, out)
+		!strings.Contains(out, "underlay adopt") {
+		t.Errorf("restore of a stock export: %v, want an error about underlay adopt: %s", err, out)
 	}
 }

@@ -27,11 +27,11 @@ func testCommandLineCompletion(t *testing.T, c *Cluster) {
 __ltrim_colon_completions() { :; }
 source <(underlay completion bash) || exit 1
 complete_line() { COMP_LINE="$*"; COMP_POINT=${#COMP_LINE}; COMP_TYPE=9; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); COMPREPLY=(); __start_underlay; printf '%s\n' "${COMPREPLY[@]}"; }
-complete_line underlay pin u; complete_line underlay peers rm pee; complete_line underlay add --repl`
+complete_line underlay pin u; complete_line underlay peers rm pee; complete_line underlay add --cop`
 	const zsh = `autoload -Uz compinit && compinit -u -D && source <(underlay completion zsh) || exit 1
-print -l ${_comps[underlay]}; underlay __complete pin u; underlay __complete peers rm pee; underlay __complete add --repl`
+print -l ${_comps[underlay]}; underlay __complete pin u; underlay __complete peers rm pee; underlay __complete add --cop`
 	const fish = `underlay completion fish | source; or exit 1
-complete -C 'underlay pin u'; complete -C 'underlay peers rm pee'; complete -C 'underlay add --repl'`
+complete -C 'underlay pin u'; complete -C 'underlay peers rm pee'; complete -C 'underlay add --cop'`
 	for shell, script := range map[string]string{"bash": bash, "zsh": zsh, "fish": fish} {
 		t.Run(shell, func(t *testing.T) {
 			path, err := exec.LookPath(shell)
@@ -44,7 +44,7 @@ complete -C 'underlay pin u'; complete -C 'underlay peers rm pee'; complete -C '
 			if err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}
-			for _, want := range []string{"update", "peer1", "peer2", "peer3", "--replication-min"} {
+			for _, want := range []string{"update", "peer1", "peer2", "peer3", "--copies"} {
 				if !strings.Contains(string(out), want) {
 					t.Errorf("%s does not complete %s: %s", shell, want, out)
 				}

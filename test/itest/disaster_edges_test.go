@@ -80,7 +80,7 @@ func TestRestoreOfADamagedPin(t *testing.T) {
 	s.must(nil, os.Rename(pack, pack+".away"))
 	s.loseAll()
 	s.found(1)
-	s.user(p).fails("restore --wait", both.Hash, filepath.Base(pack), "backups stop")
+	s.user(p).fails("restore --wait", both.Hash, filepath.Base(pack), "backup stop")
 	s.collectAll()
 	s.expectServed(p, both.Hash+"/intact", content)
 	s.must(nil, os.Rename(pack+".away", pack))

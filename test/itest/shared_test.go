@@ -49,6 +49,7 @@ func TestAddsAndReadsOnASharedCluster(t *testing.T) {
 		{"WriteHereReadThere", testWriteHereReadThere},
 		{"UnpinnedBlocksAreThoseOfTheCluster", testUnpinnedBlocksAreThoseOfTheCluster},
 		{"AddOfManyFilesThroughBalancer", testAddOfManyFilesThroughBalancer},
+		{"AddNamesItsPins", testAddNamesItsPins},
 		{"LateFailures", testLateFailures},
 		{"TreeThroughStockClients", testTreeThroughStockClients},
 		{"CollectionsDuringUploads", testCollectionsDuringUploads},

@@ -40,9 +40,9 @@ func addCommand(g *cli.Globals) *cobra.Command {
 		Short:      "Add and pin files and directories",
 		Long: "Add files and directories to the cluster, and pin them. With - the command adds " +
 			"standard input. It prints the CIDs when the pins are committed and enough peers hold " +
-			"the blocks (cluster.ack_replicas).",
+			"the blocks (cluster.ack_replicas). A pin without a name gets that of its file.",
 		Example: "  underlay add --cid-version=1 picture.jpg\n" +
-			"  underlay add --recursive --name=website --replication=2 --wait public/\n" +
+			"  underlay add --recursive --name=website --copies=2 --wait public/\n" +
 			"  tar c directory | underlay add -q -",
 	}
 	flags := cmd.Flags()
@@ -64,7 +64,7 @@ func addCommand(g *cli.Globals) *cobra.Command {
 	flags.String("format", "", "read input in this `format`: unixfs, or car to import "+
 		"the blocks of CAR files")
 	flags.StringVar(&o.stdinName, "stdin-name", "", "file `name` for standard input, with --wrap")
-	cli.ShowFirst(cmd, "", "name", "wait", "replication", "expire-in")
+	cli.ShowFirst(cmd, "", "name", "wait", "copies", "expire-in")
 	return g.Changing(cmd, o.add)
 }
 
@@ -182,6 +182,7 @@ func (o *addOptions) query(ctx context.Context, s *cli.Session) (url.Values, err
 	}
 	forward(query, o.flags, "hidden", "local", "no-pin", "raw-leaves", "chunker", "hash", "layout",
 		"format")
+	query.Set("name-roots", "true")
 	query.Set("recursive", strconv.FormatBool(o.recursive))
 	query.Set("wrap-with-directory", strconv.FormatBool(o.wrap))
 	version := o.cidVersion

@@ -37,12 +37,16 @@ func features() []cli.Feature {
 func All() []cli.Feature { return append(features(), cli.Feature{AddCommands: addCoreCommands}) }
 
 func addCoreCommands(root *cobra.Command, g *cli.Globals) {
-	cli.AddToGroup(root, cli.GroupUse, statusCommand(g), addCommand(g), lsCommand(g), getCommand(g),
-		catCommand(g), pinCommand(g), peersCommand(g), copiesCommand(g), balanceCommand(g),
-		idCommand(g), healthCommand(g), gcCommand(g), eventsCommand(g), auditCommand(g),
-		cdnCommand(g), secretCommand(g), upgradeCommand(g))
-	cli.AddToGroup(root, cli.GroupRun, kubernetesCommand(g))
-	cli.AddToGroup(root, cli.GroupRepair, checkCommand(g), verifyCommand(g), diagCommand(g))
+	cli.AddEveryday(root, cli.GroupRun, statusCommand(g), peersCommand(g), copiesCommand(g))
+	cli.AddToGroup(root, cli.GroupRun, balanceCommand(g), secretCommand(g), upgradeCommand(g),
+		kubernetesCommand(g))
+	cli.AddEveryday(root, cli.GroupStore, addCommand(g), lsCommand(g), getCommand(g), catCommand(g),
+		pinCommand(g))
+	cli.AddToGroup(root, cli.GroupStore, gcCommand(g), eventsCommand(g))
+	cli.AddToGroup(root, cli.GroupPublish, cdnCommand(g), checkCommand(g))
+	cli.AddToGroup(root, cli.GroupAccess, auditCommand(g))
+	cli.AddToGroup(root, cli.GroupRepair, idCommand(g), healthCommand(g), verifyCommand(g),
+		diagCommand(g))
 }
 
 // featureStatuses returns the features' parts of "underlay status".

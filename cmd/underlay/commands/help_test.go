@@ -1,6 +1,9 @@
 package commands
 
 import (
+	"fmt"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -53,4 +56,50 @@ func TestHelpFitsTheTerminal(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestHelpListsEverydayCommandsFirst(t *testing.T) {
+	short, _, _ := command(t, nil, "--help")
+	all, _, _ := command(t, nil, "help", "--all")
+	for name, want := range map[string][2]bool{"add": {true, true}, "adopt": {true, true},
+		"gc": {false, true}, "completion": {false, true}, "backups": {}, "import": {}} {
+		row := "\n  " + name + " "
+		if got := [2]bool{strings.Contains(short, row), strings.Contains(all, row)}; got != want {
+			t.Errorf("the short and the full help list %s: %v, want %v", name, got, want)
+		}
+	}
+	if !strings.Contains(short, "underlay help --all") {
+		t.Errorf("the help does not say how to list the rest:\n%s", short)
+	}
+}
+
+// A hidden spelling sends the same request as the one in the help.
+func TestHiddenSpellings(t *testing.T) {
+	requestsOf := func(line string) (requests string) {
+		command(t, func(w http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			requests += fmt.Sprintf("%s %s %s\n", r.Method, r.URL, body)
+			w.WriteHeader(http.StatusForbidden)
+		}, strings.Fields(line)...)
+		return requests
+	}
+	const pin = "pin add bafkqaalb "
+	for shown, hidden := range map[string]string{
+		"backup ls":                     "backups",
+		"backup ls /mnt/a":              "backups /mnt/a",
+		"backup check":                  "backups check",
+		"backup prune --dry-run":        "backups prune --dry-run",
+		"backup stop":                   "backups stop",
+		"adopt --dry-run /mnt/kubo":     "import --dry-run /mnt/kubo",
+		"names history --versions shop": "names log shop",
+		pin + "--copies 2-3":            pin + "--replication-min 2 --replication-max 3",
+		pin + "--copies all":            pin + "--replication-min -1 --replication-max -1",
+	} {
+		if got, want := requestsOf(hidden), requestsOf(shown); got != want || want == "" {
+			t.Errorf("%s sends %q, but %s sends %q", hidden, got, shown, want)
+		}
+	}
+	if got := requestsOf(pin + "--copies 2 --replication 3"); got != "" {
+		t.Errorf("both spellings together send %q", got)
+	}
 }

@@ -33,7 +33,7 @@ func pinAddCommand(g *cli.Globals) *cobra.Command {
 		Long: "Pin content by CID, or by a path such as /ipfs/CID/directory/file. The command returns " +
 			"when the pin is committed; the peers then fetch the blocks. With - it reads CIDs from " +
 			"standard input, one per line, and pins them in batches.",
-		Example: "  underlay pin add --name=website --replication=2 bafybei...\n" +
+		Example: "  underlay pin add --name=website --copies=2 bafybei...\n" +
 			"  underlay pin add --wait --timeout=5m /ipfs/bafybei.../docs\n" +
 			"  underlay pin ls -q --prefix=old- | underlay pin add --name=kept -",
 	}
@@ -41,7 +41,7 @@ func pinAddCommand(g *cli.Globals) *cobra.Command {
 	cmd.Flags().BoolVar(&direct, "direct", false, "pin only this block, without the blocks that it "+
 		"links to")
 	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)
-	cli.ShowFirst(cmd, "", "name", "wait", "replication", "expire-in")
+	cli.ShowFirst(cmd, "", "name", "wait", "copies", "expire-in")
 	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		query, err := o.query(ctx, s)
 		if err != nil {

@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 )
@@ -20,16 +22,28 @@ type pinOptions struct {
 	name     string
 	on, meta []string
 	expireIn time.Duration
+	copies   *wire.CopyRange // nil without --copies
+}
+
+// replicationFlags returns IPFS Cluster's spellings of --copies, which are also the parameters of
+// the API.
+func replicationFlags() []string {
+	return []string{"replication", "replication-min", "replication-max"}
 }
 
 func pinFlags(g *cli.Globals, cmd *cobra.Command) *pinOptions {
 	flags := cmd.Flags()
 	o := &pinOptions{flags: flags}
 	flags.StringVarP(&o.name, "name", "n", "", "`name` of the pin")
-	flags.Int("replication", 0, "make this `number` of copies; -1: one on each "+
-		"peer (default: the cluster's setting)")
-	flags.Int("replication-min", 0, "minimum `number` of copies, if it differs")
-	flags.Int("replication-max", 0, "maximum `number` of copies, if it differs")
+	flags.Func("copies", "keep this `number` of copies, such as 2, 2-3 or all (default: the "+
+		"cluster's)", func(s string) (err error) {
+		o.copies, err = parseCopiesArgument([]string{s})
+		return err
+	})
+	for _, name := range replicationFlags() {
+		flags.Int(name, 0, "")
+		flags.Lookup(name).Hidden = true
+	}
 	flags.StringSliceVar(&o.on, "on", nil, "`peers` that hold the copies, by name or ID; repeatable")
 	flags.Func("expire-in", "unpin after this `time`, such as 72h or 30d",
 		func(s string) (err error) {
@@ -53,7 +67,14 @@ func forward(query url.Values, flags *pflag.FlagSet, names ...string) {
 // query returns the options as parameters of the API.
 func (o *pinOptions) query(ctx context.Context, s *cli.Session) (url.Values, error) {
 	q := url.Values{}
-	forward(q, o.flags, "name", "replication", "replication-min", "replication-max")
+	forward(q, o.flags, append(replicationFlags(), "name")...)
+	if o.copies != nil {
+		if slices.ContainsFunc(replicationFlags(), q.Has) {
+			return nil, cli.Usagef("--copies and --replication mean the same; use only --copies")
+		}
+		q.Set("replication-min", strconv.Itoa(o.copies.Min))
+		q.Set("replication-max", strconv.Itoa(o.copies.Max))
+	}
 	if o.expireIn != 0 {
 		q.Set("expire-in", o.expireIn.String())
 	}
@@ -75,7 +96,7 @@ func (o *pinOptions) query(ctx context.Context, s *cli.Session) (url.Values, err
 	if len(ids) > 0 {
 		q.Set("user-allocations", strings.Join(ids, ","))
 		// Ask for one copy per listed peer, because the cluster's default may be all peers.
-		if !q.Has("replication") && !q.Has("replication-min") && !q.Has("replication-max") {
+		if !slices.ContainsFunc(replicationFlags(), q.Has) {
 			q.Set("replication", strconv.Itoa(len(ids)))
 		}
 	}

@@ -14,7 +14,8 @@ import (
 func Feature() cli.Feature {
 	return cli.Feature{
 		AddCommands: func(root *cobra.Command, g *cli.Globals) {
-			cli.AddToGroup(root, cli.GroupUse, tokenCommand(g), userCommand(g), accountCommand(g))
+			cli.AddEveryday(root, cli.GroupAccess, tokenCommand(g), userCommand(g))
+			cli.AddToGroup(root, cli.GroupAccess, accountCommand(g))
 		},
 	}
 }

@@ -26,9 +26,9 @@ func backupCommand(g *cli.Globals) *cobra.Command {
 	whole := wire.BackupRequest{Kind: wire.JobBackup}
 	cmd := &cobra.Command{
 		Use:   "backup [FILE|DIRECTORY|s3://BUCKET/PREFIX]",
-		Short: "Back up the cluster with its content; with an argument, save no content",
+		Short: "Back up the cluster, or list and check its backups",
 		Long: "Without an argument, back up the state and all content to the destination of the " +
-			"setting backup.to. Only new blocks are written.\n\nWith an argument, save NO content: " +
+			"setting backup.to. Only new blocks are written.\n\nWith a file, save NO content: " +
 			"only the pins, keys, names and settings go to a file, or to standard output with -. That " +
 			"file cannot bring back content that the peers have lost. In a directory or bucket, its " +
 			"name has the time and this host's name. A name that ends with .zst is compressed. An " +
@@ -39,6 +39,7 @@ func backupCommand(g *cli.Globals) *cobra.Command {
 			"  underlay backup pins.backup                        # no content\n" +
 			"  underlay backup --keep=168 /var/backups/underlay   # no content",
 	}
+	cmd.AddCommand(listCommand(g), checkCommand(g), pruneCommand(g), stopJobCommand(g))
 	cmd.Flags().IntVar(&keep, "keep", 0, "`number` of this host's files to keep in the directory "+
 		"(default: all); in a bucket, use lifecycle rules")
 	cmd.Flags().BoolVar(&whole.TakeOver, "take-over", false,

@@ -16,17 +16,20 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-func backupsCommand(g *cli.Globals) *cobra.Command {
-	cmd := g.Reading(&cobra.Command{
-		Use:   "backups [PLACE]",
-		Short: "List, check and prune the backups with content",
+func listCommand(g *cli.Globals) *cobra.Command {
+	return g.Reading(&cobra.Command{
+		Use:   "ls [PLACE]",
+		Short: "List the backups with content",
 		Long: "List the snapshots in the destination of the setting backup.to, or in another place: a " +
 			"directory on a peer's machine, or s3://BUCKET/PREFIX with the usual AWS variables. Roots are " +
 			"pins and trees of files. STATE shows whether a snapshot is complete, as far as the " +
-			"destination's listing and earlier findings tell; \"backups check\" reads the content.",
-		Example: "  underlay backups\n  underlay backups /mnt/backups/cluster",
+			"destination's listing and earlier findings tell; \"backup check\" reads the content.",
+		Example: "  underlay backup ls\n  underlay backup ls /mnt/backups/cluster",
 	}, listSnapshots)
-	check := g.Changing(&cobra.Command{
+}
+
+func checkCommand(g *cli.Globals) *cobra.Command {
+	return g.Changing(&cobra.Command{
 		Use:   "check [PLACE]",
 		Short: "Read all snapshots and packs, and name what is damaged",
 		Long: "Read all snapshots and their packs, and compare every block with its CID. The command " +
@@ -40,8 +43,6 @@ func backupsCommand(g *cli.Globals) *cobra.Command {
 		}
 		return showJob(ctx, s, wire.BackupRequest{Kind: wire.JobCheck, BackupPlace: at})
 	})
-	cmd.AddCommand(check, pruneCommand(g), stopJobCommand(g))
-	return cmd
 }
 
 func pruneCommand(g *cli.Globals) *cobra.Command {

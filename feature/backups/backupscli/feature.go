@@ -1,5 +1,5 @@
-// Package backupscli has the commands backup, backups, restore and import, and the lines about
-// backups in "underlay status".
+// Package backupscli has the commands backup and restore, and the lines about backups in
+// "underlay status".
 //
 // A snapshot is a backup with content in a destination, and a state file is one without content. A
 // job is a backup, a check, a prune or a restore that a peer runs. A destination is the folder or
@@ -16,8 +16,8 @@ import (
 func Feature() cli.Feature {
 	return cli.Feature{
 		AddCommands: func(root *cobra.Command, g *cli.Globals) {
-			cli.AddToGroup(root, cli.GroupRepair, backupCommand(g), backupsCommand(g),
-				restoreCommand(g), importCommand(g))
+			cli.AddEveryday(root, cli.GroupBackUp, backupCommand(g), restoreCommand(g))
+			root.AddCommand(backupsCommand(g), importCommand(g))
 		},
 		Status:         backupStatus,
 		AfterNewSecret: backUpWithNewSecret,

@@ -40,10 +40,10 @@ func runJob(ctx context.Context, s *cli.Session, r wire.BackupRequest,
 	s.Progress.Hide()
 	switch {
 	case err != nil && j.Peer != "":
-		s.Note("the %s continues; \"underlay backups\" shows it, and \"underlay backups stop\" "+
+		s.Note("the %s continues; \"underlay backup ls\" shows it, and \"underlay backup stop\" "+
 			"stops it", j.Kind)
 	case err != nil && ctx.Err() != nil && !r.DryRun:
-		s.Note("the %s has probably not begun; \"underlay backups\" shows it if it runs", r.Kind)
+		s.Note("the %s has probably not begun; \"underlay backup ls\" shows it if it runs", r.Kind)
 	}
 	if err != nil {
 		return j, err
@@ -55,7 +55,7 @@ func runJob(ctx context.Context, s *cli.Session, r wire.BackupRequest,
 		}
 	}
 	if more := j.ProblemCount - len(j.Problems); more > 0 {
-		s.Warn("and %d more; \"underlay backups check\" names all", more)
+		s.Warn("and %d more; \"underlay backup check\" names all", more)
 	}
 	switch j.State {
 	case wire.JobFailed:
@@ -105,7 +105,7 @@ func jobProgress(j wire.BackupJob) string {
 func fillingText(f wire.Filling) string {
 	if f.Settled() {
 		return fmt.Sprintf("damage has cost blocks of %s; the peers serve the other blocks from there "+
-			"until \"underlay backups stop\"", human.Plural(f.Lost, "root"))
+			"until \"underlay backup stop\"", human.Plural(f.Lost, "root"))
 	}
 	return cli.Printable(cmp.Or(f.Error, f.Waiting, "asking the members"))
 }
@@ -180,7 +180,7 @@ func checkText(c wire.BackupCheck, bytes uint64) string {
 	}
 	switch {
 	case c.Damaged == 0 && c.Incomplete > 0:
-		return text + snapshotsAre(c.Incomplete) + " incomplete; \"underlay backups\" says why"
+		return text + snapshotsAre(c.Incomplete) + " incomplete; \"underlay backup ls\" says why"
 	case c.Damaged == 0:
 		return text + "no damage"
 	case c.Lost == 0:
@@ -237,7 +237,7 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 	}
 	if !r.Wait {
 		s.Note("the gateway serves now, and the holders fill up; keep the destination until " +
-			"\"underlay backups\" no longer says so")
+			"\"underlay backup ls\" no longer says so")
 	}
 	if f := last.Filling; f != nil {
 		s.Note("%s", fillingText(*f))

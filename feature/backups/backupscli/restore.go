@@ -13,7 +13,6 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
-	"github.com/underlay/underlay/feature/moves/movescli"
 	"github.com/underlay/underlay/peer/pins/backup"
 )
 
@@ -102,21 +101,6 @@ func (f *restoreFlags) check(cmd *cobra.Command) error {
 	return nil
 }
 
-func importCommand(g *cli.Globals) *cobra.Command {
-	return g.Changing(&cobra.Command{
-		Use:   "import FILE",
-		Short: "Import pins from \"ipfs-cluster-service state export\"",
-		Long: "Import the pins in a file from \"ipfs-cluster-service state export\". Existing pins " +
-			"stay, but take the options of the file if it has them too. Any other list of pins is " +
-			"read as by \"underlay adopt\".",
-	}, func(ctx context.Context, s *cli.Session, args []string) error {
-		if list, ok := movescli.ReadAdoptableList(args[0]); ok {
-			return movescli.AdoptList(ctx, s, list)
-		}
-		return sendBackup(ctx, s, args[0], restoreFlags{}, true)
-	})
-}
-
 // sendBackup restores a backup or imports an IPFS Cluster export. It refuses a file of the other
 // kind, because a restore replaces pins, whereas an import adds to them.
 func sendBackup(ctx context.Context, s *cli.Session, path string, how restoreFlags,
@@ -137,7 +121,7 @@ func sendBackup(ctx context.Context, s *cli.Session, path string, how restoreFla
 		return cli.Usagef("%s is a backup of underlay; use \"underlay restore\"", path)
 	case !stock && summary.Stock:
 		return cli.Usagef("%s is not a backup of underlay; for an export of IPFS Cluster, use "+
-			"\"underlay import\"", path)
+			"\"underlay adopt\"", path)
 	}
 	// Seek fails for a pipe, which cannot be read a second time for the restore.
 	if _, err := file.Seek(0, io.SeekStart); err != nil {

@@ -105,7 +105,7 @@ func Choose(all []Snapshot, prefix string) (int, error) {
 		switch {
 		case !strings.HasPrefix(s.ID, prefix):
 		case s.Error != "":
-			return i, fmt.Errorf("%s; \"underlay backups\" lists other snapshots", s.Error)
+			return i, fmt.Errorf("%s; \"underlay backup ls\" lists other snapshots", s.Error)
 		default:
 			return i, nil
 		}

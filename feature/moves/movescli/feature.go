@@ -15,7 +15,8 @@ import (
 func Feature() cli.Feature {
 	return cli.Feature{
 		AddCommands: func(root *cobra.Command, g *cli.Globals) {
-			cli.AddToGroup(root, cli.GroupRepair, adoptCommand(g), exportCommand(g), movesCommand(g))
+			cli.AddEveryday(root, cli.GroupMove, AdoptCommand(g), exportCommand(g))
+			cli.AddToGroup(root, cli.GroupMove, movesCommand(g))
 		},
 	}
 }

@@ -16,15 +16,14 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
-	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/internal/aws"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/textfile"
-	"github.com/underlay/underlay/peer/pins/backup"
 )
 
-func adoptCommand(g *cli.Globals) *cobra.Command {
+// AdoptCommand returns the command adopt.
+func AdoptCommand(g *cli.Globals) *cobra.Command {
 	var r wire.MoveRequest
 	cmd := &cobra.Command{
 		Use:   "adopt SOURCE...",
@@ -132,32 +131,6 @@ func readList(in io.Reader) (string, error) {
 		raw, err = textfile.Decode(raw)
 	}
 	return string(raw), err
-}
-
-// ReadAdoptableList returns the text of a file that should be adopted as a list. ok is false for a
-// backup, for a complete export of IPFS Cluster, and for a file that is empty, too large or not
-// readable as text.
-func ReadAdoptableList(path string) (list string, ok bool) {
-	file, err := folder.OpenRegular(path)
-	if err != nil {
-		return "", false
-	}
-	defer file.Close()
-	list, err = readList(file)
-	if err != nil || backup.HasHeader(strings.NewReader(list)) {
-		return "", false
-	}
-	_, err = backup.Read(strings.NewReader(list), backup.Visitor{})
-	return list, err != nil
-}
-
-// AdoptList adopts a list, and waits for the result.
-func AdoptList(ctx context.Context, s *cli.Session, list string) error {
-	m, err := s.API.StartMove(ctx, wire.MoveRequest{List: list})
-	if err != nil {
-		return err
-	}
-	return followMove(ctx, s, m.ID)
 }
 
 // hasRelativePaths reports whether a list refers to files by relative paths.

@@ -3,7 +3,6 @@ package movescli
 import (
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -11,24 +10,7 @@ import (
 
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/runfile"
-	"github.com/underlay/underlay/test/testkit"
 )
-
-func TestImportAdoptsOtherLists(t *testing.T) {
-	for text, want := range map[string]bool{
-		"cid,name\nbafkqaalb,x": true,
-		`{"cid":"bafkqaalb"}`:   true,
-		`{"underlay_backup":2}`: false,
-		"\x1f\x8b\x08":          false,
-		`{"cid":"bafkqaalb","type":"pin","max_depth":-1,"replication_factor_min":-1,` +
-			`"replication_factor_max":-1}`: false,
-	} {
-		dir := testkit.TempTree(t, map[string]string{"list": text})
-		if _, got := ReadAdoptableList(filepath.Join(dir, "list")); got != want {
-			t.Errorf("%q: got %t", text, got)
-		}
-	}
-}
 
 func TestEndpointForBuckets(t *testing.T) {
 	const own, all = "https://s3.example", "https://all.example"

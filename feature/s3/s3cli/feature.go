@@ -14,7 +14,7 @@ import (
 func Feature() cli.Feature {
 	return cli.Feature{
 		AddCommands: func(root *cobra.Command, g *cli.Globals) {
-			cli.AddToGroup(root, cli.GroupUse, s3Command(g))
+			cli.AddEveryday(root, cli.GroupStore, s3Command(g))
 		},
 		Status: s3Status,
 	}

@@ -18,8 +18,8 @@ import (
 func Feature() cli.Feature {
 	return cli.Feature{
 		AddCommands: func(root *cobra.Command, g *cli.Globals) {
-			cli.AddToGroup(root, cli.GroupUse, publishCommand(g), namesCommand(g), denyCommand(g),
-				certsCommand(g))
+			cli.AddEveryday(root, cli.GroupPublish, publishCommand(g), namesCommand(g))
+			cli.AddToGroup(root, cli.GroupPublish, denyCommand(g), certsCommand(g))
 		},
 	}
 }

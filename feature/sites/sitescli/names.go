@@ -84,74 +84,6 @@ func notesOn(n wire.Name, accounts wire.AccountNames) string {
 	return strings.Join(notes, "; ")
 }
 
-func namesLogCommand(g *cli.Globals) *cobra.Command {
-	return g.Reading(&cobra.Command{
-		Use:   "log NAME",
-		Short: "List the versions of a name, latest first",
-	}, func(ctx context.Context, s *cli.Session, args []string) error {
-		n, err := s.API.Name(ctx, args[0])
-		if err != nil {
-			return cli.About(args[0], err)
-		}
-		accounts := s.AccountNames(ctx)
-		header := []string{"CID", "PUBLISHED", "BY", "STATE"}
-		hasNotes := func(v wire.Version) bool { return notesOnVersion(v, accounts) != "" }
-		if slices.ContainsFunc(n.Versions, hasNotes) {
-			header = append(header, "NOTES")
-		}
-		s.BeginTable(header...)
-		for _, v := range n.Versions {
-			state := ""
-			switch {
-			case v.Denied:
-				state = "denied"
-			case v.Preview:
-				state = "preview at " + s.AddressOfVersion(n, v)
-			case v == n.Current() && n.Gone == nil:
-				state = "current"
-			}
-			cells := []string{cmp.Or(v.Path, v.Cid), human.Ago(v.At, time.Now()),
-				cli.AccountCell(accounts, v.By), state, notesOnVersion(v, accounts)}
-			s.Row(v, v.Cid, cells[:len(header)]...)
-		}
-		return nil
-	})
-}
-
-// notesOnVersion names the person who has published a version, and who has made it current later.
-func notesOnVersion(v wire.Version, accounts wire.AccountNames) string {
-	var notes []string
-	if v.Person != "" {
-		notes = append(notes, "published by "+v.Person)
-	}
-	if made := v.MadeCurrent; !made.At.IsZero() {
-		notes = append(notes, fmt.Sprintf("put live by %s %s", accounts.Author(made.By, made.Person),
-			human.Ago(made.At, time.Now())))
-	}
-	return strings.Join(notes, "; ")
-}
-
-func namesHistoryCommand(g *cli.Globals) *cobra.Command {
-	return g.Reading(&cobra.Command{
-		Use:   "history [NAME]",
-		Short: "List who changed what, latest first",
-	}, func(ctx context.Context, s *cli.Session, args []string) error {
-		changes, err := s.API.NameHistory(ctx, append(args, "")[0])
-		if err != nil {
-			return err
-		}
-		s.BeginTable("WHEN", "WHO", "WHAT", "CID")
-		accounts := s.AccountNames(ctx)
-		for _, c := range changes {
-			what := cli.Printable(c.Action(accounts) + " " + c.Title)
-			s.Row(c, c.Did+" "+cli.Printable(c.Title), human.Ago(c.At, time.Now()),
-				cli.AccountCell(accounts, c.By), cli.WithPerson(what, c.Author(accounts), accounts.Of(c.By)),
-				c.Cid)
-		}
-		return nil
-	})
-}
-
 func namesCheckCommand(g *cli.Globals) *cobra.Command {
 	return g.Changing(&cobra.Command{
 		Use:   "check NAME",
@@ -236,7 +168,7 @@ func namesRollbackCommand(g *cli.Globals) *cobra.Command {
 		Use:   "rollback NAME [CID]",
 		Short: "Go back to an earlier version",
 		Long: "Make an earlier version current again, by default the one before the current. " +
-			"\"underlay names log\" lists them.",
+			"\"underlay names history --versions\" lists them.",
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
 		done := func(n wire.Name) string {
 			for _, b := range bucketsOf(ctx, s, n) {
@@ -282,8 +214,8 @@ func namesSetCommand(g *cli.Globals) *cobra.Command {
 	flags.IntVar(&keep, "keep", 0, "keep this `number` of versions; 0 is the default, 10")
 	flags.StringVar(&keepFor, "keep-for", "",
 		"keep versions for this `time`, such as 90d; 0: forever")
-	flags.BoolVar(&spa, "spa", false, "serve index.html for pages that have no file, as a "+
-		"single-page app needs; --spa=false ends that")
+	flags.BoolVar(&spa, "spa", false, "serve 200.html or index.html for pages that have no file, "+
+		"as a single-page app needs; --spa=false ends that")
 	done := func(n wire.Name) string {
 		text := "changed " + n.Label
 		if n.SPA {

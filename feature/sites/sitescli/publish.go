@@ -50,8 +50,8 @@ func publishCommand(g *cli.Globals) *cobra.Command {
 		"publishes meanwhile")
 	flags.BoolVarP(&o.hidden, "hidden", "H", false, "include all hidden files, even .env and .git; "+
 		".well-known is always included")
-	flags.BoolVar(&o.spa, "spa", false, "serve index.html for pages that have no file, as a "+
-		"single-page app needs; lasts until --spa=false")
+	flags.BoolVar(&o.spa, "spa", false, "serve 200.html or index.html for pages that have no file, "+
+		"as a single-page app needs; lasts until --spa=false")
 	flags.BoolVarP(&o.yes, "yes", "y", false, "do not ask before a version that may break the website")
 	cli.ShowFirst(cmd, "", "name", "spa", "preview")
 	return g.Changing(cmd, o.publish)
@@ -126,7 +126,7 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 	if o.preview {
 		address = s.AddressOfVersion(n, n.Versions[0])
 	} else if n.URL == "" && n.LocalURL == "" && len(n.Hosts) > 0 {
-		s.Note("its own address is %s", n.Hosts[0])
+		s.Note("visitors can also use %s, if \"underlay names check %s\" succeeds", n.Hosts[0], n.Label)
 	}
 	return s.Result(n, address, address)
 }
