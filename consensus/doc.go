@@ -43,5 +43,5 @@
 //
 // Start with consensus.go (Open, Close and their parts), then pins.go for reads and batch.go for
 // the path of a write. Package pinset is the state machine, package raftstore raft's storage.
-// docs/design/consensus.md has the invariants and the state after a crash at each point.
+// consensus/DESIGN.md has the invariants and the state after a crash at each point.
 package consensus

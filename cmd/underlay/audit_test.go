@@ -10,7 +10,7 @@ import (
 )
 
 // auditException lists routes and commands that store no audit entry, although they need more than
-// the scope read. They have the names of docs/reference/access-matrix.md. GET routes need no
+// the scope read. They have the names of testdata/access-matrix.md. GET routes need no
 // exception, because they change nothing.
 type auditException struct {
 	reason string

@@ -23,7 +23,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-var updateMatrix = flag.Bool("update-matrix", false, "write docs/reference/access-matrix.md")
+var updateMatrix = flag.Bool("update-matrix", false, "write testdata/access-matrix.md")
 
 // matrix sends requests to a guard whose handler always succeeds.
 type matrix struct {
@@ -182,7 +182,7 @@ func examplePath(pattern string) string {
 }
 
 // The test sends each route and command with each scope, without a credential, and with invalid
-// ones. docs/reference/access-matrix.md has the results. -update-matrix writes it.
+// ones. testdata/access-matrix.md has the results. -update-matrix writes it.
 func TestAccessMatrix(t *testing.T) {
 	d := openDaemon(t)
 	m := newMatrix(t, d.routes())
@@ -221,7 +221,7 @@ func TestAccessMatrix(t *testing.T) {
 		}
 		page.WriteString(row + " " + says.On + " | " + says.Does + " |\n")
 	}
-	docs.Generated(t, "../../docs/reference/access-matrix.md", page.String(), *updateMatrix,
+	docs.Generated(t, "testdata/access-matrix.md", page.String(), *updateMatrix,
 		"go test ./cmd/underlay -run TestAccessMatrix -update-matrix")
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // This file runs one loop for each other peer. The loop connects to the peer, greets it, and
-// connects the two nodes. No other code greets. docs/design/members.md draws the states.
+// connects the two nodes. No other code greets. peer/members/DESIGN.md draws the states.
 
 const (
 	// greetInterval is how long the peer with the lower ID waits after the latest greeting before it

@@ -180,7 +180,7 @@ func abridge(text string) string {
 // methods, queries and path elements.
 func badRequestsOfAllRoutes(t *testing.T) []badRequest {
 	t.Helper()
-	raw, err := os.ReadFile(filepath.Join(root(), "docs", "reference", "access-matrix.md"))
+	raw, err := os.ReadFile(filepath.Join(root(), "cmd/underlay/testdata/access-matrix.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

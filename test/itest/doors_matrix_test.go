@@ -9,17 +9,17 @@ import (
 	"time"
 )
 
-// row is a line of docs/reference/access-matrix.md: a request, and the scopes that allow it.
+// row is a line of access-matrix.md: a request, and the scopes that allow it.
 type row struct {
 	name, method, path string
 	allowed            map[string]bool // by scopes, as elements of a JSON list
 }
 
-// accessMatrix reads docs/reference/access-matrix.md. Addresses in its requests are those of p.
+// accessMatrix reads access-matrix.md. Addresses in its requests are those of p.
 func accessMatrix(t *testing.T, p *Peer) (rows []row) {
 	t.Helper()
 	port := p.API[strings.LastIndex(p.API, ":")+1:]
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "access-matrix.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "cmd/underlay/testdata/access-matrix.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 // The gateway's port serves no route of the private APIs and no debug information.
 func TestPrivateRoutesAreNotOnTheGateway(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/reference/access-matrix.md")
+	page, err := os.ReadFile("../../cmd/underlay/testdata/access-matrix.md")
 	if err != nil {
 		t.Fatal(err)
 	}

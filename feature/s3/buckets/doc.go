@@ -27,5 +27,5 @@
 // Not promised: that a listing is a snapshot, or that the caller may use a bucket. Package s3
 // authorizes its clients, and [Store.OwnBucket] with [Bucket.Permission] all others.
 //
-// Start reading at [Bucket.Put]. docs/design/s3.md has the layout of the records.
+// Start reading at [Bucket.Put]. feature/s3/DESIGN.md has the layout of the records.
 package buckets
