@@ -37,8 +37,9 @@ var (
 	errUnreadable = errors.New("the consensus data of this peer is damaged" + awaitsMajority)
 )
 
-const awaitsMajority = ", and waits for a majority of the other members to replace it; if they " +
-	"are lost, see \"A majority is lost for good\" in docs/operate/backup.md"
+const awaitsMajority = ", and waits for a majority of the other members to replace it; " +
+	"cluster.peers must have the current address of one; if they are lost, see " +
+	"\"A majority is lost for good\" in docs/operate/repair.md"
 
 // replaceIdentity gives the data directory a new identity as soon as the other members have removed
 // the old one.

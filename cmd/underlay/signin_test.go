@@ -28,7 +28,8 @@ import (
 	"github.com/underlay/underlay/test/testkit/oidctest"
 )
 
-// recipes returns the settings on the page about the sign-in, by heading.
+// recipes returns the settings on the page about the sign-in, by provider. A row of its table
+// replaces values of the example.
 func recipes(t *testing.T) map[string]config.OIDC {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "operate", "sign-in.md"))
@@ -36,20 +37,24 @@ func recipes(t *testing.T) map[string]config.OIDC {
 		t.Fatal(err)
 	}
 	all := make(map[string]config.OIDC)
-	example := regexp.MustCompile(`(?m)^ {4}access:\n(?: {4}.*\n)+`)
-	for _, section := range regexp.MustCompile(`(?m)^#+ `).Split(string(page), -1) {
-		heading, _, _ := strings.Cut(section, "\n")
-		settings := example.FindString(section)
-		if settings == "" {
-			continue
+	example := regexp.MustCompile(`(?m)^ +access:\n(?: .*\n)+`).FindString(string(page))
+	_, table, _ := strings.Cut(string(page), "|---|\n")
+	table, _, _ = strings.Cut(table, "\n\n")
+	for row := range strings.Lines(table) {
+		cells := strings.Split(row, "|")
+		provider, settings := strings.TrimSpace(cells[1]), example
+		for i, key := range []string{"issuer", "groups_claim", "groups"} {
+			if value := strings.Trim(cells[i+2], " `"); value != "" {
+				settings = regexp.MustCompile(key+": .*").ReplaceAllString(settings, key+": "+value)
+			}
 		}
 		dir := testkit.TempTree(t, map[string]string{"underlay.yaml": settings})
 		conf, err := config.Load(config.LoadOptions{File: filepath.Join(dir, "underlay.yaml"),
 			Getenv: func(name string) (string, bool) { return dir, name == "HOME" }})
 		if err != nil {
-			t.Fatalf("%s: %v", heading, err)
+			t.Fatalf("%s: %v", provider, err)
 		}
-		all[heading] = conf.Access.OIDC
+		all[provider] = conf.Access.OIDC
 	}
 	return all
 }
@@ -155,38 +160,38 @@ func staff(operators, editors string, more ...visitor) []visitor {
 
 // Each recipe admits the right people at a provider that behaves as its vendor describes.
 func TestSignInRecipes(t *testing.T) {
-	const groupID = "aaaaaaaa-0000-1111-2222-bbbbbbbbbbbb"
+	const groupID = "OBJECT-ID-1"
 	named, many := staff("operators", "editors"), strings.Fields(strings.Repeat("x ", 200))
 	tests := map[string]struct {
 		product  oidctest.Product
 		visitors []visitor
 	}{
-		"Dex":                         {oidctest.Dex(), named},
-		"Org authorization server":    {oidctest.OktaOrg(), named},
-		"Custom authorization server": {oidctest.OktaCustom(), named},
-		"App roles":                   {oidctest.Entra("roles"), named},
-		"Group IDs": {oidctest.Entra("groups"), staff(groupID, "cccccccc-0000-1111-2222-dddddddddddd",
+		"Dex":                 {oidctest.Dex(), named},
+		"Okta, org server":    {oidctest.OktaOrg(), named},
+		"Okta, custom server": {oidctest.OktaCustom(), named},
+		"Entra, app roles":    {oidctest.Entra("roles"), named},
+		"Entra, groups": {oidctest.Entra("groups"), staff(groupID, "OBJECT-ID-2",
 			inGroups("more than 200 groups", append(many, groupID)...))},
-		"A whole Workspace": {oidctest.Google(), []visitor{
+		"Google, a Workspace": {oidctest.Google(), []visitor{
 			{oidctest.Person{Domain: "example.org"}, editorScopes},
 			{oidctest.Person{Domain: "example.net"}, `has "example.net"`},
 			{oidctest.Person{Email: "eve@example.org"}, `no claim "hd"`}}},
-		"Single addresses": {oidctest.Google(), []visitor{
+		"Google, addresses": {oidctest.Google(), []visitor{
 			{oidctest.Person{Email: "ann@example.org", Domain: "example.org"}, operatorScopes},
 			{oidctest.Person{Email: "eve@example.org", Domain: "example.org"}, `has "eve@example.org"`},
 			{oidctest.Person{Email: "ann@example.org", Unverified: true}, "not verified"}}},
-		"Group paths": {oidctest.Keycloak("groups"), staff("/operators", "/web/editors",
+		"Keycloak, groups": {oidctest.Keycloak("groups"), staff("/operators", "/web/editors",
 			inGroups(`has "/interns/operators"`, "/interns/operators"))},
-		"Realm roles":  {oidctest.Keycloak("realm_access", "roles"), named},
-		"Client roles": {oidctest.Keycloak("resource_access", "underlay", "roles"), named},
+		"Keycloak, realm roles":  {oidctest.Keycloak("realm_access", "roles"), named},
+		"Keycloak, client roles": {oidctest.Keycloak("resource_access", "underlay", "roles"), named},
 	}
 	all := recipes(t)
 	if len(all) != len(tests) {
 		t.Errorf("the page has %d recipes, and this test %d", len(all), len(tests))
 	}
-	for heading, c := range tests {
-		t.Run(heading, func(t *testing.T) {
-			conf := all[heading]
+	for provider, c := range tests {
+		t.Run(provider, func(t *testing.T) {
+			conf := all[provider]
 			issuer, err := url.Parse(conf.Issuer)
 			if err != nil || conf.Issuer == "" {
 				t.Fatalf("the recipe has the issuer %q: %v", conf.Issuer, err)

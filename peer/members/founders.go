@@ -44,7 +44,7 @@ func (o Options) founders(all []neighbour) ([]peer.ID, error) {
 		case n.hello.HasState:
 			return nil, fmt.Errorf("%w: waiting for the cluster of %s to find a leader and admit this "+
 				"peer; it needs \"underlay recover-majority\" only if most of its members have lost "+
-				"their data (see docs/operate/backup.md)", errWaiting, n.addr)
+				"their data (see docs/operate/repair.md)", errWaiting, n.addr)
 		case !n.hello.OnlyJoins:
 			ids = append(ids, n.id)
 			edges[n.id] = n.hello.Capacity.Edge

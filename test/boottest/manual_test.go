@@ -33,16 +33,18 @@ func TestManual(t *testing.T) {
 		h.await("systemctl is-active ssh", "active")
 	}
 	m.readme(docs.ReadPage(t, "README.md"))
-	m.start(docs.ReadPage(t, "docs/start.md"))
+	m.start(docs.ReadPage(t, "docs/start.md")) // from here on the API needs a token
 	alerts := docs.ReadPage(t, "docs/operate/alerts.md")
-	m.prometheus(alerts) // from here on the API needs a token
+	m.prometheus(alerts)
 	backup := docs.ReadPage(t, "docs/operate/backup.md")
 	m.otherDirectory(backup)
 	m.backups(backup)
 	m.runBook(alerts) // some of its commands need backups
 	m.upgrade(docs.ReadPage(t, "docs/operate/upgrade.md"))
-	m.foreignData(backup)
-	m.lostMajority(backup)
+	repair := docs.ReadPage(t, "docs/operate/repair.md")
+	m.foreignData(repair)
+	m.lostMajority(repair)
+	m.otherRepairs(repair)
 	m.restore(backup)
 }
 
@@ -72,7 +74,6 @@ func (m *manual) readme(p *docs.Page) {
 	for _, item := range p.Rest() {
 		h.sh(installed.Replace(item))
 	}
-	h.await("curl -fsSL http://127.0.0.1:8080/ipns/holiday/", "Holiday")
 	interrupt()
 }
 
@@ -87,37 +88,45 @@ func (m *manual) start(p *docs.Page) {
 	}
 	h := m.hosts[0]
 	m.whole()
-	p.Skip("it is output", "Nothing is pinned", "ROLE")
 	h.sh("echo a picture >picture.jpg")
-	tunnel := p.Take("ssh -N")
-	for _, item := range p.Rest() {
-		h.sh(item)
-	}
+	h.sh(p.Take("underlay status"))
+	h.sh(p.Take("underlay add"))
 	m.cid = strings.TrimSpace(h.sh("underlay pin ls --quiet"))
 	m.laptop.await("curl -fsS http://10.0.0.2:8080/ipfs/"+m.cid, "a picture")
 
-	interrupt := m.laptop.terminal(tunnel)
+	interrupt := m.laptop.terminal(p.Take("ssh -N"))
 	m.laptop.await("curl -fsSL http://127.0.0.1:9095/ui/", "host-1")
 	m.laptop.await("curl -fsS http://127.0.0.1:8080/ipfs/"+m.cid, "a picture")
 	interrupt()
+	m.openAPIs(p)
+	for _, item := range p.Rest() {
+		h.sh(item)
+	}
 }
 
-func (m *manual) prometheus(p *docs.Page) {
-	tokens := strings.Fields(m.laptop.sh(p.Take("openssl rand")))
-	m.hosts[0].sh(p.Take("rpc() {") + "\nrpc id") // still without a token
+func (m *manual) openAPIs(p *docs.Page) {
+	token := m.giveToken(p, "admin")
+	m.hosts[0].fails("underlay status", "token")
+	m.hosts[0].sh(p.Take("export UNDERLAY_TOKEN") + "\nunderlay status")
+	m.laptop.await("curl -fsSL -u :"+token+" http://10.0.0.1:9095/ui/", "host-1")
+}
+
+// giveToken generates the admin token or the metrics token, and restarts all peers with it.
+func (m *manual) giveToken(p *docs.Page, kind string) string {
+	token := strings.TrimSpace(m.laptop.sh(p.Take("openssl rand")))
 	for _, h := range m.hosts {
-		h.typing(tokens[0], p.Take("tee /etc/underlay/metrics-token"))
-		h.typing(tokens[1], p.Take("tee /etc/underlay/admin-token"))
-		h.add("/etc/underlay/underlay.yaml", p.Take("api:"))
+		h.typing(token, p.Take("tee /etc/underlay/"+kind+"-token"))
+		h.add("/etc/underlay/underlay.yaml", p.Take("api."+kind+"_token_file"))
 		h.sh(p.Take("systemctl restart underlay"))
 	}
 	m.whole()
-	m.hosts[0].fails("underlay status", "token")
+	return token
+}
 
-	h := m.laptop
-	h.await("curl -fsSL -u :"+tokens[1]+" http://10.0.0.1:9095/ui/", "host-1")
+func (m *manual) prometheus(p *docs.Page) {
+	token, h := m.giveToken(p, "metrics"), m.laptop
 	h.sh("sudo systemctl unmask prometheus")
-	h.typing(tokens[0], p.Take("scp "))
+	h.typing(token, p.Take("scp "))
 	h.sh(p.Take("promtool test"))
 	h.sh(p.Take("restart prometheus"))
 	h.await("curl -fsS 'http://127.0.0.1:9090/api/v1/query?query=sum(up)'", `"3"`)
@@ -127,25 +136,22 @@ func (m *manual) prometheus(p *docs.Page) {
 
 func (m *manual) runBook(p *docs.Page) {
 	h := m.hosts[0]
-	p.Skip("it is a message or a span", "entry applied late", "lost an entry", "wait until applied",
-		"wait for holders")
-	p.Skip("it is in another package", "iostat", "aws s3api")
+	p.Skip("it is in another package", "iostat")
 	h.edit(p.Take("systemctl edit"), p.Take("OTEL_"))
 	h.await("systemctl show -p Environment underlay", "OTEL_TRACES_EXPORTER=otlp")
 	h.sh(undoEdit)
 
 	spare := strings.TrimSpace(h.sh("echo spare | sudo underlay add --quiet -"))
 	h.sh(strings.Replace(p.Take("pin rm"), "CID", spare, 1))
-	// Without the public network, these two can only report its absence.
+	// Without the public network, these can only report its absence.
 	h.fails(strings.Replace(p.Take("check CID"), "CID", m.cid, 1), "public")
+	h.fails(p.Take("peers bootstrap"), "public")
 	h.fails(p.Take("rpc() {")+"\n"+p.Take("provide/stat"), "stats not available")
 	h.fails(strings.Replace(p.Take("certs renew"), "HOST", "example.org", 1), "orders no certificates")
-	h.fails(p.Take("backups stop"), "no job is running")
+	h.fails(p.Take("backup stop"), "no job is running")
 
 	h.sh("mkdir site\necho hello >site/index.html\nsudo underlay publish site")
-	node := m.hosts[1].sh("sudo underlay id --json | jq -j .ipfs.id")
-	fill := strings.NewReplacer("/dns4/node.example.org", "/ip4/10.0.0.2", "12D3KooW...", node,
-		"check NAME", "check site", "--cancel NAME", "--cancel host-3", "PLACE", destination,
+	fill := strings.NewReplacer("check NAME", "check site", "--cancel NAME", "--cancel host-3",
 		"rpc log/tail", "export -f rpc; timeout 3 bash -c 'rpc log/tail' || [ $? = 124 ]")
 	for _, item := range p.Rest() {
 		if strings.Contains(item, "rpc ") {
@@ -186,8 +192,8 @@ func (m *manual) otherDirectory(p *docs.Page) {
 	h.edit(p.Take("systemctl edit underlay"), "[Service]\nReadWritePaths=/srv/cluster")
 	h.sh(p.Take("systemctl restart underlay"))
 	m.whole()
-	h.sh(p.Take("underlay backups"))
-	h.await("sudo underlay backups /srv/cluster", "complete")
+	h.sh(p.Take("underlay backup ls"))
+	h.await("sudo underlay backup ls /srv/cluster", "complete")
 	h.sh(undoEdit + "\nsudo rm /etc/underlay/underlay.env")
 	h.sh(p.Take("systemctl restart underlay"))
 	m.whole()
@@ -200,7 +206,7 @@ func (m *manual) backups(p *docs.Page) {
 	p.Skip("these machines reach no bucket", "UNDERLAY_BACKUP_TO")
 	h.sh(p.Take("systemctl restart underlay"))
 	m.whole()
-	for _, command := range []string{"underlay backups", "backups prune", "backups check"} {
+	for _, command := range []string{"underlay backup ls", "backup check"} {
 		h.sh(p.Take(command))
 	}
 
@@ -212,7 +218,7 @@ func (m *manual) backups(p *docs.Page) {
 
 	h.sh("sudo install -d -o underlay /srv/backups")
 	h.add("/etc/underlay/backup.env", "BACKUP_TO=/srv/backups")
-	h.edit(p.Take("systemctl edit underlay-backup"), p.Take("ReadWritePaths"))
+	h.edit(p.Take("systemctl edit underlay-backup"), "[Service]\nReadWritePaths=/srv/backups")
 	h.sh(p.Take("start underlay-backup"))
 	h.await("sudo ls /srv/backups", ".backup")
 }
@@ -249,6 +255,15 @@ func (m *manual) lostMajority(p *docs.Page) {
 	others[0].await("sudo underlay pin ls", m.cid)
 }
 
+func (m *manual) otherRepairs(p *docs.Page) {
+	p.Skip("these hosts have lost no content", "restore --pin CID")
+	p.Skip("it is only the name of a tool", "ipfs files", "rsync")
+	fill := strings.NewReplacer("SMALLER", "10.0.0.1", "LARGER", "10.0.0.2")
+	for _, item := range p.Rest() {
+		m.hosts[0].sh("export UNDERLAY_TOKEN=$(sudo cat /etc/underlay/admin-token)\n" + fill.Replace(item))
+	}
+}
+
 // loseAll replaces the cluster with an empty one.
 func (m *manual) loseAll() {
 	for _, h := range m.hosts {
@@ -266,17 +281,16 @@ func (m *manual) restore(p *docs.Page) {
 	h := m.hosts[0]
 	h.sh("sudo underlay pin ls --json >export.json")
 	cid := strings.TrimSpace(h.sh("echo saved | sudo underlay add -q -"))
-	h.sh(p.Take("underlay backups"))
+	h.sh(p.Take("underlay backup ls"))
 	m.loseAll()
 	m.hosts[1].sh(p.Take("underlay restore")) // that host lacks the directory
 	m.hosts[2].await("curl -s http://127.0.0.1:8080/ipfs/"+cid, "saved")
-	h.await("! "+p.Take("backups stop"), "no job is running") // the first try may end the restore
+	h.await("! sudo underlay backup stop", "no job is running") // the first try may end the restore
 	m.loseAll()
 	h.sh(p.Take("restore pins.backup"))
 	m.hosts[2].await("sudo underlay pin ls", m.cid)
-	p.Skip("these hosts have lost no content", "restore --pin CID")
-	p.Skip("it is only the name of a tool", "state export", "ipfs files", "ipfs repo gc", "rsync")
-	h.sh("sudo underlay add picture.jpg")    // else verify waits for its blocks
+	p.Skip("it is only the name of a tool", "ipfs files")
+	h.sh("sudo underlay add picture.jpg")    // the state file has no content
 	h.sh("sudo underlay backup --take-over") // the destination still belongs to the lost cluster
 	for _, item := range p.Rest() {
 		h.sh(item)

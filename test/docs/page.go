@@ -17,6 +17,37 @@ type Page struct {
 	name  string
 	items []string
 	taken map[string]bool
+	steps []Step
+}
+
+// Step is an indented block, with the output that the page shows below it.
+type Step struct{ Block, Output string }
+
+var (
+	// output matches a fenced block with the output of commands.
+	output = regexp.MustCompile("(?ms)^```text\n(.*?)^```$")
+	// varying matches the parts of an output that differ between runs: omissions, words with a digit,
+	// and the spaces that align columns.
+	varying = regexp.MustCompile(`\s*\.\.\.\s*|[\w.-]*\d(?:[.-]?\w)*|\s+`)
+)
+
+// Matches reports whether a text contains the step's output.
+func (s Step) Matches(text string) bool {
+	want := strings.TrimSpace(s.Output)
+	pattern, end := "(?s)", 0
+	for _, at := range varying.FindAllStringIndex(want, -1) {
+		pattern += regexp.QuoteMeta(want[end:at[0]])
+		switch strings.TrimSpace(want[at[0]:at[1]]) {
+		case "":
+			pattern += `\s+`
+		case "...":
+			pattern += `.*`
+		default:
+			pattern += `[\w.-]+`
+		}
+		end = at[1]
+	}
+	return regexp.MustCompile(pattern + regexp.QuoteMeta(want[end:])).MatchString(text)
 }
 
 // ReadPage reads a page, by its path in the repository. The test must be in a folder of test/.
@@ -32,11 +63,24 @@ func ReadPage(t *testing.T, name string) *Page {
 // ParsePage finds the blocks and commands in a text. Messages call the text by the given name.
 func ParsePage(t *testing.T, name, text string) *Page {
 	p := &Page{t: t, name: name, taken: make(map[string]bool)}
+	outputs := output.FindAllStringSubmatch(text, -1)
+	for i, part := range output.Split(text, -1) {
+		p.parse(part)
+		if i < len(outputs) && len(p.steps) > 0 {
+			p.steps[len(p.steps)-1].Output += outputs[i][1]
+		}
+	}
+	return p
+}
+
+// parse adds the items of a text that shows no output.
+func (p *Page) parse(text string) {
 	span, command := regexp.MustCompile("`([^`]+)`"), regexp.MustCompile(`^[a-z][a-z-]* `)
 	for paragraph := range strings.SplitSeq(text, "\n\n") {
 		if indent := len(paragraph) - len(strings.TrimLeft(paragraph, " ")); indent >= 4 {
 			block := strings.ReplaceAll(paragraph[indent:], "\n"+paragraph[:indent], "\n")
 			p.items = append(p.items, strings.TrimSpace(block))
+			p.steps = append(p.steps, Step{Block: strings.TrimSpace(block)})
 			continue
 		}
 		for _, found := range span.FindAllStringSubmatch(paragraph, -1) {
@@ -45,8 +89,10 @@ func ParsePage(t *testing.T, name, text string) *Page {
 			}
 		}
 	}
-	return p
 }
+
+// Steps returns the indented blocks in their order.
+func (p *Page) Steps() []Step { return p.steps }
 
 // Take returns the first item that contains text, and removes it from the rest.
 func (p *Page) Take(text string) string {

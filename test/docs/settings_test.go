@@ -12,7 +12,8 @@ import (
 
 var (
 	block   = regexp.MustCompile(`(?m)(?:^ {4}.*\n)+`)
-	section = regexp.MustCompile(`^(?:access|api|cluster|fetch|gateway|ipfs|log|psa|storage):`)
+	section = regexp.MustCompile(
+		`^(?:access|api|backup|cluster|fetch|gateway|ipfs|log|name|psa|s3|storage)[.:]`)
 )
 
 // TestSettings loads every example of settings in the pages.

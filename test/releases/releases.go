@@ -11,7 +11,7 @@ func Commit(number string) (string, bool) {
 	return commit, ok
 }
 
-// commits has the same rows as the table of releases in docs/concepts.md.
+// commits has the same rows as the table of releases in CONTRIBUTING.md.
 func commits() map[string]string {
 	return map[string]string{"0.1": "c2083a9", "0.2": "9726211", "0.3": "7bb47a7b",
 		"0.4": "b87e3a3d"}

@@ -19,11 +19,11 @@ func find(t *testing.T, file, pattern string) [][]string {
 
 func TestManualNamesTheSameCommits(t *testing.T) {
 	listed := make(map[string]string)
-	for _, row := range find(t, "docs/concepts.md", `^\| (\d+\.\d+) \| ([0-9a-f]{7,}) \|`) {
+	for _, row := range find(t, "CONTRIBUTING.md", `^\| (\d+\.\d+) \| ([0-9a-f]{7,}) \|`) {
 		listed[row[1]] = row[2]
 	}
 	if !maps.Equal(listed, commits()) {
-		t.Errorf("docs/concepts.md has the releases %v, want %v", listed, commits())
+		t.Errorf("CONTRIBUTING.md has the releases %v, want %v", listed, commits())
 	}
 }
 
