@@ -189,6 +189,7 @@ func slips() map[string]shape {
 		"comment row":  {"name,cid\n#1,@a\n\"#2\",@a\n# x, y", "fault: like a comment|@a #2"},
 		"more cells":   {"cid,name\n@a,x, y\n@b,z,", "fault: more cells|@b z"},
 		"local expiry": {"cid,expires\n@a,01/02/2090\n@b,47000", "fault: day or the month|fault: format"},
+		"local date":   {"cid,created\n@a,01/02/2020", "@a|note: day or the month"},
 
 		"bad options": {`{"cid":"@a","replication_factor_min":"two"}{"cid":"@a","mode":"x"}` +
 			`{"cid":"@a","origins":"x"}`, "fault: whole number|fault: neither|fault: list in brackets"},

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -171,8 +172,12 @@ func setExpiry(it *item, f field) error {
 // setTimestamp drops a date that it cannot read, because no content depends on it.
 func setTimestamp(it *item, f field) error {
 	at, err := timeOf(f.word())
-	if err != nil {
+	if errors.Is(err, errNoTime) {
 		return errDropped
+	}
+	if err != nil {
+		it.notes.count("dropped the date of %s, because it "+err.Error(), it.Entry)
+		return nil
 	}
 	it.Timestamp = at
 	return nil

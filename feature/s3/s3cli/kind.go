@@ -13,10 +13,10 @@ import (
 )
 
 const notRecalled = "going private cannot recall what has been public: other nodes and caches " +
-	"keep what they have fetched, and whoever knows a CID can read it there. Snapshots, versions " +
-	"of its website and other pins of the same content stay public here too, and earlier backups " +
-	"and events keep the names of the objects. Those backups no longer restore this bucket, so " +
-	"take a new one afterwards"
+	"keep what they have fetched, and whoever knows a CID can read it there. Bucket snapshots, " +
+	"versions of its website and other pins of the same content stay public here too, and " +
+	"earlier backups and events keep the names of the objects. Those backups no longer restore " +
+	"this bucket, so take a new one afterwards"
 
 const untilCollected = `the gateway serves the old blocks until an administrator runs ` +
 	`"underlay gc" while all peers are up`
