@@ -34,8 +34,8 @@ func (p *Pinset) copiesFor(ctx context.Context, w Write, owner string,
 		}
 		if asked.Min > len(members) {
 			return replication.Copies{}, 0,
-				badPin("replication-min is %d, and the cluster has %d peers that store pins", asked.Min,
-					len(members))
+				badPin("the pin needs %d copies (replication-min), and the cluster has %d peers that store pins",
+					asked.Min, len(members))
 		}
 	}
 	return copies, pinset.OwnCopies, nil

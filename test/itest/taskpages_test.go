@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// The commands of the task pages work in their order, and print what the pages show. The pages that
+// The commands of the task pages work in their order, and print the shown output. The pages that
 // need several hosts are in TestGrowPage, test/boottest and test/kubetest.
 func TestTaskPages(t *testing.T) {
 	t.Parallel()
