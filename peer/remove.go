@@ -101,6 +101,10 @@ func (r *removals) announce(id peer.ID) (done func()) {
 func (a API) PeerRemove(ctx context.Context, id peer.ID, force bool) error {
 	p := a.peer
 	defer p.removals.announce(id)()
+	// A follower may not have applied the member's addition or its drain yet.
+	if err := p.consensus.Barrier(ctx); err != nil {
+		return fmt.Errorf("remove peer %s: %w", id, err)
+	}
 	if !force && p.consensus.IsMember(id) && p.members.Connected(id) {
 		if err := p.awaitWithdrawal(ctx, id); err != nil {
 			return err

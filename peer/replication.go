@@ -79,6 +79,9 @@ func (p *Peer) CheckCopies(ctx context.Context, c replication.Copies) error {
 	if err := c.Check(); err != nil {
 		return err
 	}
+	if err := p.consensus.Barrier(ctx); err != nil { // a drain may just have begun or ended
+		return fmt.Errorf("count the peers that store pins: %w", err)
+	}
 	cluster, err := p.members.Cluster(ctx)
 	if err != nil {
 		return err

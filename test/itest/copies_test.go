@@ -232,3 +232,19 @@ func TestChangeOfCopiesIsShownAtOnce(t *testing.T) {
 		}
 	}
 }
+
+// A follower's next request sees the start or the end of a drain that it has just acknowledged.
+func TestDrainCountsAtOnce(t *testing.T) {
+	t.Parallel()
+	c := Start(t)
+	for i := range 12 {
+		p, draining := c.Peers[i%3], i%2 == 0
+		c.must(p.Do([]string{http.MethodPost, http.MethodDelete}[i%2],
+			p.API+"/peers/"+c.Peers[0].ID+"/drain"))
+		_, err := p.send(http.MethodPost, p.API+"/replication",
+			strings.NewReader(`{"copies":{"min":3,"max":3}}`), "application/json")
+		if (err != nil) != draining {
+			t.Errorf("three copies through %s, with draining %v: %v", p.Name, draining, err)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -57,7 +58,9 @@ func TestNoTemporaryDirectory(t *testing.T) {
 func TestLeavingPeerClosesConnections(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "drain_delay: 4s\n"))
-	p := c.Peers[2]
+	p := c.leader()
+	// A follower learns of the drain only after it has acknowledged it.
+	via := c.Peers[(slices.Index(c.Peers, p)+1)%len(c.Peers)]
 	cid := c.add(p, []byte("hello"), "")
 	client := http.Client{Timeout: 15 * time.Second}
 	check := func(closes, refuses bool) (err error) {
@@ -78,10 +81,10 @@ func TestLeavingPeerClosesConnections(t *testing.T) {
 		return err
 	}
 	c.must(nil, check(false, false))
-	c.must(c.Peers[0].Do(http.MethodPost, c.Peers[0].API+"/peers/"+p.ID+"/drain"))
+	c.must(via.Do(http.MethodPost, via.API+"/peers/"+p.ID+"/drain"))
 	var removing errgroup.Group
 	removing.Go(func() error {
-		_, err := c.Peers[0].Do(http.MethodDelete, c.Peers[0].API+"/peers/"+p.ID)
+		_, err := via.Do(http.MethodDelete, via.API+"/peers/"+p.ID)
 		return err
 	})
 	Eventually(t, time.Minute, func() error { return check(true, false) })
