@@ -61,14 +61,14 @@ func (c *Consensus) barrier(ctx context.Context) error {
 	if err := c.awaitRound(ctx, r); err != nil {
 		return err
 	}
-	// Wait until this peer's log matches the replying leader's. Until then its state may hold foreign
-	// entries.
-	for c.guard.agreedTerm.Load() < r.reply.term && c.raft.State() != raft.Leader {
-		if err := c.pause(ctx, nil); err != nil {
-			return err
-		}
+	err = c.awaitAgreement(ctx, r.reply.term)
+	if err == nil {
+		err = c.WaitApplied(ctx, r.reply.index)
 	}
-	return c.machine.WaitApplied(ctx, r.reply.index)
+	if errors.Is(err, errLeaderLost) {
+		return c.noLeader(err)
+	}
+	return err
 }
 
 // awaitRound waits for a round, but at most CommitTimeout. The limit is needed because the round

@@ -3,6 +3,8 @@ package consensus
 import (
 	"context"
 	"errors"
+	"fmt"
+	"math"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -79,6 +82,55 @@ func TestAskingVoterConfirmsTheLeader(t *testing.T) {
 				term := uint64(int64(leader.up().raft.CurrentTerm()) + int64(row.termAhead))
 				if _, err := leader.up().readIndexAsLeader(t.Context(), asking, term); err != row.want {
 					t.Errorf("got %v, want %v", err, row.want)
+				}
+			})
+		})
+	}
+}
+
+// A follower may learn an index and then get no more entries. Its reads and writes end all the same.
+func TestNoWaitOutlastsTheLeader(t *testing.T) {
+	for name, lose := range map[string]func(context.Context, *world, peer.ID) error{
+		"removed": func(ctx context.Context, w *world, id peer.ID) error {
+			return w.peers[0].up().RmPeer(ctx, id)
+		},
+		"cut off": func(_ context.Context, w *world, id peer.ID) error {
+			for _, p := range w.peers {
+				w.net.SetLink(p.id, id, sim.Link{Blocked: true})
+			}
+			return nil
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, 3, func(t *testing.T, w *world) {
+				w.elect(t, w.peers[0])
+				ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 2*time.Minute)
+				defer cancel()
+				follower := w.peers[1].up()
+				var clients sync.WaitGroup
+				clients.Go(func() { _ = follower.WaitApplied(ctx, math.MaxUint64) }) // must give up
+				for n := range 16 {
+					clients.Go(func() {
+						for follower.Barrier(ctx) == nil {
+						}
+					})
+					clients.Go(func() {
+						for {
+							done, err := follower.CommitOnLeader(ctx, pinset.DelValueOp(fmt.Sprint("test/", n)))
+							if err != nil || follower.WaitApplied(ctx, done.Index) != nil {
+								return
+							}
+						}
+					})
+					w.commitSome(t, w.peers[0], 1)
+				}
+				err := lose(ctx, w, w.peers[1].id)
+				if clients.Wait(); err != nil || ctx.Err() != nil {
+					t.Errorf("the fault: %v; the requests: %v", err, ctx.Err())
+				}
+				w.calmNetwork()
+				if err := w.peers[0].up().AddPeer(AsOperator(t.Context()), w.peers[1].id); err != nil {
+					t.Error(err)
 				}
 			})
 		})

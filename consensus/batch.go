@@ -230,7 +230,7 @@ func (c *Consensus) submit(ctx context.Context, atomic bool,
 	// errStaleLimit means that the call's quota check used an outdated number of interim pins. The
 	// call has changed nothing, so it is charged and queued again.
 	for err == nil && slices.Contains(done.Errs, errStaleLimit) {
-		if err = c.machine.WaitApplied(ctx, done.Index); err != nil {
+		if err = c.WaitApplied(ctx, done.Index); err != nil {
 			return Commit{}, fmt.Errorf("read the current usage: %w", err)
 		}
 		done, err = c.enqueue(ctx, atomic, ops)

@@ -56,7 +56,6 @@ func Every(api.Pin) bool { return true }
 // this interface, and pinset.Machine documents them.
 type appliedState interface {
 	Applied() uint64
-	WaitApplied(ctx context.Context, index uint64) error
 	Len(context.Context) (uint64, error)
 	Entries(ctx context.Context, after api.Cid, limit int) ([]pinset.Entry, error)
 	ExpiredPins(ctx context.Context, now time.Time, limit int) ([]api.Cid, error)

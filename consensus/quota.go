@@ -186,7 +186,7 @@ func (c *Consensus) explainQuotaErrors(ctx context.Context, account Owner, b *bi
 		}
 		// Wait for the entry, so that the error shows the current usage. If the wait fails, it shows an
 		// older usage.
-		_ = c.machine.WaitApplied(ctx, done.Index)
+		_ = c.WaitApplied(ctx, done.Index)
 		full := c.OverBytes(account, b.ops[i].Bytes)
 		full.err = err
 		done.Errs[i] = full

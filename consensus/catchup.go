@@ -1,0 +1,55 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+)
+
+// errLeaderLost is a timeout and not ErrNoLeader, because the caller may have committed a change.
+var errLeaderLost = fmt.Errorf("this peer has lost contact with the leader%.0w",
+	context.DeadlineExceeded)
+
+// WaitApplied waits until this peer has applied the log up to an index. It fails with ErrClosed or
+// ctx's error, and times out if this peer has no leader.
+func (c *Consensus) WaitApplied(ctx context.Context, index uint64) error {
+	if c.machine.Applied() >= index {
+		return nil
+	}
+	return c.whileLeaderIsKnown(ctx,
+		func(ctx context.Context) error { return c.machine.WaitApplied(ctx, index) })
+}
+
+// awaitAgreement waits until this peer's log matches that of the leader of a term. Until then its
+// state may hold foreign entries.
+func (c *Consensus) awaitAgreement(ctx context.Context, term uint64) error {
+	agrees := func() bool { return c.guard.agreedTerm.Load() >= term || c.raft.State() == raft.Leader }
+	if agrees() {
+		return nil
+	}
+	return c.whileLeaderIsKnown(ctx, func(ctx context.Context) (err error) {
+		for err == nil && !agrees() {
+			err = c.pause(ctx, nil)
+		}
+		return err
+	})
+}
+
+// whileLeaderIsKnown calls wait for CommitTimeout at a time, and gives up if no leader is known
+// afterwards. Catching up may take long, but a peer that is removed or cut off would wait forever.
+func (c *Consensus) whileLeaderIsKnown(ctx context.Context,
+	wait func(context.Context) error) error {
+	for {
+		limited, cancel := context.WithTimeout(ctx, c.opts.CommitTimeout)
+		err := wait(limited)
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+			return err
+		}
+		if leader, _ := c.leaders.refresh(); leader == "" {
+			return errLeaderLost
+		}
+	}
+}
