@@ -357,11 +357,15 @@ func (w *world) step(m *Mover) {
 	w.pass(max(pause, time.Millisecond))
 }
 
-// settle runs a mover until it has committed nothing for longer than a member takes to be lost.
+// longestQuiet is how long a mover with work may commit nothing. It waits until a member is lost,
+// or until a move of lost content has stalled, and then until its next round.
+const longestQuiet = max(lostAfter, stalledAfter) + blockedPause + 10*time.Second
+
+// settle runs a mover until it has committed nothing for longestQuiet.
 func (w *world) settle(m *Mover) {
 	w.t.Helper()
 	limit := w.now.Add(time.Hour)
-	for commits, since := -1, w.now; w.now.Sub(since) < lostAfter+blockedPause+10*time.Second; {
+	for commits, since := -1, w.now; w.now.Sub(since) < longestQuiet; {
 		if commits != w.commits {
 			commits, since = w.commits, w.now
 		}
