@@ -93,6 +93,7 @@ func TestHiddenSpellings(t *testing.T) {
 		"adopt --dry-run /mnt/kubo":     "import --dry-run /mnt/kubo",
 		"names history --versions shop": "names log shop",
 		pin + "--copies 2-3":            pin + "--replication-min 2 --replication-max 3",
+		pin + "--copies default":        pin + "--replication 0",
 		pin + "--copies all":            pin + "--replication-min -1 --replication-max -1",
 	} {
 		if got, want := requestsOf(hidden), requestsOf(shown); got != want || want == "" {

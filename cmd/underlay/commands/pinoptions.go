@@ -72,8 +72,10 @@ func (o *pinOptions) query(ctx context.Context, s *cli.Session) (url.Values, err
 		if slices.ContainsFunc(replicationFlags(), q.Has) {
 			return nil, cli.Usagef("--copies and --replication mean the same; use only --copies")
 		}
-		q.Set("replication-min", strconv.Itoa(o.copies.Min))
-		q.Set("replication-max", strconv.Itoa(o.copies.Max))
+		if *o.copies != (wire.CopyRange{}) { // "default" is the same as no flag
+			q.Set("replication-min", strconv.Itoa(o.copies.Min))
+			q.Set("replication-max", strconv.Itoa(o.copies.Max))
+		}
 	}
 	if o.expireIn != 0 {
 		q.Set("expire-in", o.expireIn.String())
