@@ -59,6 +59,10 @@ func TestNoBreakSpaces(t *testing.T) {
 			}
 		}
 	}
+	const car = "https://example.org/ipfs/@a/old\u00a0site.car"
+	if got := summary(strings.NewReader(expand(car))); !strings.Contains(got[0], expand(car)) {
+		t.Errorf("a URL has lost its no-break space: %q", got)
+	}
 	const named = "@a a\u00a0b"
 	if got := summary(strings.NewReader(expand(named))); got[0] != expand(named) {
 		t.Errorf("a name has lost its no-break space: %q", got)

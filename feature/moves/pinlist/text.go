@@ -200,6 +200,9 @@ func plainSpaces(text string) string {
 
 // hidesContent reports whether a no-break space joins a CID or an address to the text beside it.
 func hidesContent(word string) bool {
+	if strings.Contains(word, "://") && locatesCAR(word) {
+		return false // the space is a part of the URL
+	}
 	plain := plainSpaces(word)
 	return plain != word && slices.ContainsFunc(wordsOf(plain), isContent)
 }
