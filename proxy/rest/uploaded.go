@@ -241,7 +241,7 @@ func (u *uploaded) pin(ctx context.Context) error {
 
 func (u *uploaded) pinRoot(ctx context.Context, c api.Cid) (func(context.Context) error, error) {
 	write := u.write
-	write.Inherits = u.inherits
+	write.Inherits = u.inherits && u.names[c] != "" // the roots of a CAR file have no names
 	name := strings.ToValidUTF8(u.names[c], "\ufffd")
 	// The adder reports the CID as the name of an unnamed file.
 	if u.nameRoots && name != c.String() && len(name) <= maxName {
