@@ -13,14 +13,19 @@ import (
 
 var (
 	percentEscape = regexp.MustCompile(`%[0-9A-F]{2}`)
-	alwaysEscaped = regexp.MustCompile(`[^!-~]+`) // programs differ in the punctuation that they escape
+	// Programs differ in the punctuation that they escape.
+	alwaysEscaped = regexp.MustCompile(`[^!-~]+`)
 )
 
 // encodedForms returns the names under which an export may have stored a name.
 func encodedForms(name string) (forms []string) {
-	for _, upper := range []string{alwaysEscaped.ReplaceAllStringFunc(name, url.PathEscape),
-		url.PathEscape(name)} {
-		for _, form := range []string{percentEscape.ReplaceAllStringFunc(upper, strings.ToLower), upper} {
+	escaped := url.PathEscape(name)
+	if escaped == name {
+		return nil
+	}
+	for _, upper := range []string{alwaysEscaped.ReplaceAllStringFunc(name, url.PathEscape), escaped} {
+		lower := percentEscape.ReplaceAllStringFunc(upper, strings.ToLower)
+		for _, form := range []string{lower, upper} {
 			if form != name && !slices.Contains(forms, form) {
 				forms = append(forms, form)
 			}
