@@ -33,9 +33,8 @@ func (p *Pinset) copiesFor(ctx context.Context, w Write, owner string,
 			return replication.Copies{}, 0, err
 		}
 		if asked.Min > len(members) {
-			return replication.Copies{}, 0,
-				badPin("the pin needs %d copies (replication-min), and the cluster has %d peers that store pins",
-					asked.Min, len(members))
+			return replication.Copies{}, 0, badPin("the pin needs %d copies (replication-min), and the "+
+				"cluster has %d peers that store pins", asked.Min, len(members))
 		}
 	}
 	return copies, pinset.OwnCopies, nil

@@ -86,7 +86,7 @@ func listVersions(ctx context.Context, s *cli.Session, args []string) error {
 	return nil
 }
 
-// notesOnVersion names the person who has published a version, and who has made it current later.
+// notesOnVersion says who published a version, and who put it live later.
 func notesOnVersion(v wire.Version, accounts wire.AccountNames) string {
 	var notes []string
 	if v.Person != "" {
