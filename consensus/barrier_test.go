@@ -88,7 +88,7 @@ func TestAskingVoterConfirmsTheLeader(t *testing.T) {
 	}
 }
 
-// A follower may learn an index and then get no more entries. Its reads and writes end all the same.
+// A follower may learn an index and then get no more entries. Its requests must still end.
 func TestNoWaitOutlastsTheLeader(t *testing.T) {
 	for name, lose := range map[string]func(context.Context, *world, peer.ID) error{
 		"removed": func(ctx context.Context, w *world, id peer.ID) error {

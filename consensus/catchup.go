@@ -22,7 +22,7 @@ func (c *Consensus) WaitApplied(ctx context.Context, index uint64) error {
 		func(ctx context.Context) error { return c.machine.WaitApplied(ctx, index) })
 }
 
-// awaitAgreement waits until this peer's log matches that of the leader of a term. Until then its
+// awaitAgreement waits until this peer's log matches the leader's log in a term. Until then its
 // state may hold foreign entries.
 func (c *Consensus) awaitAgreement(ctx context.Context, term uint64) error {
 	agrees := func() bool { return c.guard.agreedTerm.Load() >= term || c.raft.State() == raft.Leader }
