@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // The kinds of cost.
@@ -72,18 +74,35 @@ type costMeter struct {
 	perSecond cost // caused by timers
 }
 
+// scrape returns the metrics and the kernel's counters of each peer. It asks all peers at once,
+// because fewer timers disturb a shorter sample.
+func (m *costMeter) scrape() []string {
+	m.t.Helper()
+	counters := make([]string, len(m.Peers))
+	var all errgroup.Group
+	for i, p := range m.Peers {
+		all.Go(func() error {
+			metrics, err := p.Do(http.MethodGet, p.API+"/metrics?only=costs")
+			if err != nil {
+				return err
+			}
+			io, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", p.PID))
+			counters[i] = string(metrics) + string(io)
+			return err
+		})
+	}
+	m.must(nil, all.Wait())
+	return counters
+}
+
 func (m *costMeter) read() costReading {
 	m.t.Helper()
 	m.scrapes++
 	r := costReading{at: time.Now(), scrapes: m.scrapes}
 	var indexes []float64
-	for _, p := range m.Peers {
-		metrics, err := p.Do(http.MethodGet, p.API+"/metrics?only=costs")
-		m.must(nil, err)
-		io, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", p.PID))
-		m.must(nil, err)
+	for _, counters := range m.scrape() {
 		// wchar counts the bytes of writes. write_bytes would count newly dirtied pages instead.
-		for line := range strings.Lines(string(metrics) + string(io)) {
+		for line := range strings.Lines(counters) {
 			series, text, _ := strings.Cut(strings.TrimSpace(line), " ")
 			value, _ := strconv.ParseFloat(text, 64) // 0 in comments
 			switch name, labels, _ := strings.Cut(series, "{"); name {
@@ -202,7 +221,7 @@ func (m *costMeter) calibrate(idle cost) {
 
 const (
 	leastRounds = 3
-	mostRounds  = 15
+	mostRounds  = 30
 )
 
 // operation returns the cost of an operation, on average over the peers that may receive it. Each
@@ -219,12 +238,12 @@ func (m *costMeter) operation(row budget, do func(*Peer)) (mean cost) {
 	for round := 1; round <= mostRounds; round++ {
 		mean = cost{}
 		for i, p := range m.Peers {
+			before := m.beginSample(p, last)
 			for range row.batch {
 				do(p)
 			}
-			next := m.settle()
-			samples[i] = append(samples[i], m.between(last, next))
-			last = next
+			last = m.settle()
+			samples[i] = append(samples[i], m.between(before, last))
 			mean = mean.plus(1/float64(len(m.Peers)*row.batch), typical(samples[i]))
 		}
 		if mean = mean.rounded(); round >= leastRounds && mean.within(row.most) {
@@ -232,6 +251,18 @@ func (m *costMeter) operation(row budget, do func(*Peer)) (mean cost) {
 		}
 	}
 	return mean
+}
+
+// beginSample returns the first reading of a sample through a peer. It renews the peer's lease
+// first, by listing the tokens. An operation renews a lease that is older than a second, so on a
+// slow machine every sample would otherwise include a renewal.
+func (m *costMeter) beginSample(p *Peer, last costReading) costReading {
+	m.t.Helper()
+	m.must(p.Do(http.MethodGet, "/access/tokens"))
+	r := m.read()
+	// Syncs and writes since the last sample are deferred work, which must be counted.
+	r.cost[costSyncs], r.cost[costWrites] = last.cost[costSyncs], last.cost[costWrites]
+	return r
 }
 
 // typical returns the cost of an undisturbed sample. Timers only add to a count, so that is the
