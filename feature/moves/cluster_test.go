@@ -52,8 +52,13 @@ func adoptCluster(t *testing.T, r *rig) {
 	if broken.State != wire.MoveFailed || !r.isPinned(t, first) {
 		t.Errorf("the move is %s, want it to fail and keep the first pin", broken.State)
 	}
+	const ownCopies = "their own number of copies"
+	if strings.Contains(fmt.Sprint(broken.Notes), ownCopies) {
+		t.Errorf("a pin with the default number of copies causes the notes %q", broken.Notes)
+	}
 	done := r.expect(t, as("ann:right@"), counts{pins: 2, known: 1, refused: 1})
 	contains(t, done.Notes, "the node of unreachable: it has no TCP address")
+	contains(t, done.Notes, ownCopies)
 	if r.isPinned(t, shard) {
 		t.Error("a shard has a pin of its own")
 	}

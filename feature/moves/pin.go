@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/jobs"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 const (
@@ -203,6 +204,7 @@ func (r *run) flush(ctx context.Context) error {
 		known := errors.Is(refused[i], pins.ErrPinned)
 		if known || refused[i] == nil {
 			r.noteExisting(refused[i])
+			r.noteOwnCopies(pin)
 			r.count(&r.record.Pins, known)
 			r.addPending(pin.Cid)
 			continue
@@ -226,5 +228,13 @@ func (r *run) noteExisting(result error) {
 	case errors.Is(result, pins.ErrKeepsMore):
 		r.note("some existing pins stay recursive or permanent, although they are direct or expire " +
 			"at the source; to change that, unpin them and repeat the move")
+	}
+}
+
+// noteOwnCopies adds a note for the user if a pin does not ask for the cluster's number of copies.
+func (r *run) noteOwnCopies(pin api.Pin) {
+	if replication.CopiesOf(pin.PinOptions) != (replication.Copies{}) {
+		r.note("some pins have their own number of copies at the source, which \"underlay copies\" " +
+			"does not change; \"underlay pin ls\" shows it")
 	}
 }

@@ -128,7 +128,8 @@ func (s *server) getPage(ctx context.Context, before time.Time,
 		return nil
 	})
 	if err == nil && page.Count == nil {
-		err = fmt.Errorf("%s does not answer like a pinning service", redacted(s.run.request.From))
+		err = fmt.Errorf("%s does not answer like a pinning service; for an IPFS Cluster, add "+
+			"--kind cluster", redacted(s.run.request.From))
 	}
 	return page, err
 }

@@ -88,7 +88,7 @@ func refuseFailingServices(t *testing.T, r *rig) {
 		body, want string
 	}{
 		{401, `{"error":{"reason":"UNAUTHORIZED","details":"token expired"}}`, ": token expired"},
-		{200, `{"status":"ok"}`, "does not answer like a pinning service"},
+		{200, `{"status":"ok"}`, "like a pinning service; for an IPFS Cluster, add --kind cluster"},
 		{200, `<html>`, "read the answer"},
 		{200, `{"count":1,"results":[{"created":"lately"}]}`, `created: "lately"`},
 	} {

@@ -34,6 +34,8 @@ func Move(m wire.MoveStatus) string {
 		parts = append(parts, "paused while "+m.PeerName+" is down")
 	case parts == nil && m.Kind == wire.MoveRepo && m.State == wire.MoveDone:
 		return "only blocks"
+	case parts == nil && (m.State == wire.MoveFailed || m.State == wire.MoveStopped):
+		return "nothing moved"
 	case parts == nil:
 		return "no pins"
 	}
