@@ -97,3 +97,13 @@ func TestMissingCopiesMentionTheRestore(t *testing.T) {
 		}
 	}
 }
+
+// A restore is refused once the cluster has pins.
+func TestOnlyAnEmptyClusterSuggestsARestore(t *testing.T) {
+	o := withBackups(time.Now(), 0, &wire.BackupVitals{Destination: true, Every: 3600})
+	for o.Pins = range 2 {
+		if got := human.Backup(o); strings.Contains(got, "underlay restore") != (o.Pins == 0) {
+			t.Errorf("with %d pins: got %q", o.Pins, got)
+		}
+	}
+}

@@ -37,6 +37,8 @@ func lastBackup(o wire.Overview) string {
 		return text + ". The latest one is incomplete."
 	case b.Every == 0:
 		return text + ". There is no schedule; \"underlay backup\" makes one."
+	case b.Complete.IsZero() && o.Pins > 0:
+		return text + " yet."
 	case b.Complete.IsZero():
 		return text + " yet. The first one starts when the cluster has content. " +
 			"\"underlay restore\" brings back an earlier cluster."

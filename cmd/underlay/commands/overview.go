@@ -257,9 +257,10 @@ func (o overview) printPeers(s *cli.Session) {
 	if len(o.Alerts) > 0 {
 		s.Printf("")
 	}
-	for _, a := range o.Alerts {
+	for i, a := range o.Alerts {
 		s.Printf("! %s", cli.Printable(a.Text))
-		if a.Repair != "" {
+		sharedWithNext := i+1 < len(o.Alerts) && o.Alerts[i+1].Repair == a.Repair
+		if a.Repair != "" && !sharedWithNext {
 			s.Printf("  %s", cli.Printable(a.Repair))
 		}
 	}

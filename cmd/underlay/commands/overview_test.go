@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -25,5 +26,19 @@ func TestStatusWithFeatures(t *testing.T) {
 		if !regexp.MustCompile(pattern).MatchString(stdout) {
 			t.Errorf("%s: %s%s", flag, stdout, stderr)
 		}
+	}
+}
+
+func TestStatusPrintsASharedRemedyOnce(t *testing.T) {
+	peer := func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, map[string]string{
+			"/buckets": `[]`,
+			"/overview": `{"counts":{},"alerts":[{"text":"a","repair":"x"},{"text":"b","repair":"x"},` +
+				`{"text":"c","repair":"y"},{"text":"d"}]}`,
+		}[r.URL.Path])
+	}
+	stdout, stderr, _ := command(t, peer, "status")
+	if want := "\n\n! a\n! b\n  x\n! c\n  y\n! d\n"; !strings.HasSuffix(stdout, want) {
+		t.Errorf("got %q and %q, want the end %q", stdout, stderr, want)
 	}
 }
