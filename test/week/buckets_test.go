@@ -24,13 +24,13 @@ func newBuckets(a *account) feature { return &buckets{a, make(map[string]*bucket
 func (f *buckets) steps() []step {
 	in := func(do func(*bucket)) func() { return func() { do(f.anyBucket()) } }
 	return []step{{12, in(f.put)}, {4, in(f.copy)}, {12, in(f.delete)}, {5, in(f.multipart)},
-		{1, in(f.expire)}, {1, in(f.snapshot)}, {1, in(f.give)}, {1, in(f.remove)}}
+		{1, in(f.expire)}, {1, in(f.snapshot)}, {1, in(f.give)}, {1, in(f.abortAndRemove)}}
 }
 
 // anyBucket keeps the account at two to four buckets, and returns one.
 func (f *buckets) anyBucket() *bucket {
 	if len(f.owned) > 4 {
-		f.remove(f.owned[sorted(f.owned)[0]])
+		f.abortAndRemove(f.owned[sorted(f.owned)[0]])
 	}
 	if len(f.owned) < 2 {
 		b := f.createBucket("bucket", f.chance(50))
@@ -212,6 +212,15 @@ func (f *buckets) give(b *bucket) {
 	featureOf[*buckets](f.partner()).owned[b.name] = b
 	f.account.check(0)
 	f.partner().check(0)
+}
+
+// abortAndRemove removes a bucket while faults may strike. It aborts the uploads first, because an
+// interrupted removal keeps their parts until the hourly tidying. The end of the week checks that a
+// complete removal frees them.
+func (f *buckets) abortAndRemove(b *bucket) {
+	clear(b.uploads)
+	f.abortOthers(b)
+	f.remove(b)
 }
 
 func (f *buckets) remove(b *bucket) {
