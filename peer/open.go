@@ -277,6 +277,7 @@ func (p *Peer) openPins(context.Context) error {
 		Holdings: p.holdings, Cluster: p.members.Cluster, Alive: p.members.Alive, Now: p.Now,
 		Promise: p.members.Promise, Policy: replication.New(p.consensus, p.opts.copies()),
 		AckReplicas: func() int { return p.tuning.Load().AckReplicas }, Logger: p.logger,
+		AckTimeout: func() time.Duration { return p.tuning.Load().AckTimeout },
 	})
 	p.Handle("POST "+borrow.Path, borrow.Handler(p.pinset.Lend))
 	return nil

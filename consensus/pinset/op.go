@@ -119,6 +119,9 @@ func (o Op) IfRevision(n uint64) Op {
 	return o
 }
 
+// ConflictsWith reports whether o is conditional on another revision than n.
+func (o Op) ConflictsWith(n uint64) bool { return o.hasCondition && o.revision != n }
+
 // WithCharge returns o, which must be OpPin, with a charge: a new pin counts toward that account's
 // quota. Its result is ErrOverPins or ErrOverBytes if it exceeds the account's quota.
 func (o Op) WithCharge(c Charge) Op {

@@ -16,6 +16,9 @@ type Use struct {
 	// Uploaded removes the caller's claim on the content if it expires within an hour anyway: it only
 	// protected an upload.
 	Uploaded bool
+	// Supersedes says that readers will get this content instead of other content, although the
+	// commit may release none. Previous implies it.
+	Supersedes bool
 	// Previous, if defined, is the preceding version of this content. The two share most of their
 	// blocks, so they stay with the same holders.
 	Previous api.Cid

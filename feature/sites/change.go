@@ -135,6 +135,7 @@ func (s *Sites) Remove(ctx context.Context, address string) error {
 
 // Follow commits an IPNS record that one of kubo's commands has made, together with the version
 // that it adds. ops store the record. The error is consensus.ErrConflict if one is outdated.
+// Like kubo, it does not wait for the content, unless the name releases an earlier version for it.
 func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 	ops []pinset.Op) error {
 	n, err := s.byID(ctx, id)
@@ -148,6 +149,9 @@ func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 	v := versionAt(to)
 	stamp := s.stamp(ctx)
 	v.At, v.By, v.Person = stamp.At, stamp.By, stamp.Person
+	if content, err := api.DecodeCid(v.Cid); err == nil && s.releasesContent(n.Site, v) {
+		c.gained = []pins.Gain{{Cid: content, Previous: n.shown()}}
+	}
 	c.edit = func(ctx context.Context, n *keys.Site) error {
 		if to.String() == n.Target() {
 			return nil
@@ -160,6 +164,20 @@ func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 	}
 	_, err = s.commit(ctx, c)
 	return err
+}
+
+// releasesContent reports whether a new version makes a name stop pinning an earlier one.
+func (s *Sites) releasesContent(n keys.Site, v keys.SiteVersion) bool {
+	after := clone(n)
+	addVersion(&after, v)
+	trim(&after, s.now())
+	kept := contentOf(after)
+	for c := range contentOf(n) {
+		if !kept[c] {
+			return true
+		}
+	}
+	return false
 }
 
 // begin finds the name for a change, and checks that the owner of ctx may change its content.

@@ -3,11 +3,13 @@ package sites
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"reflect"
 	"slices"
 
+	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/path"
 
 	wire "github.com/underlay/underlay/api"
@@ -56,8 +58,10 @@ func (s *Sites) commit(ctx context.Context, c change) (keys.Site, error) {
 	}
 	var st *step // the last attempt
 	decide := func(ctx context.Context) ([]records.Use, []pinset.Op, error) {
-		if st != nil && c.record != nil { // only the caller can make a newer record
-			return nil, nil, consensus.ErrConflict
+		if st != nil {
+			if err := s.checkRevisions(ctx, c.record); err != nil {
+				return nil, nil, err
+			}
 		}
 		next, err := s.attempt(ctx, c, owner.Name)
 		if err != nil {
@@ -78,6 +82,21 @@ func (s *Sites) commit(ctx context.Context, c change) (keys.Site, error) {
 		return st.after, nil
 	}
 	return st.after, await(ctx)
+}
+
+// checkRevisions returns consensus.ErrConflict if an operation of the caller's own IPNS record is
+// outdated. Only the caller can make a newer record.
+func (s *Sites) checkRevisions(ctx context.Context, record []pinset.Op) error {
+	for _, op := range record {
+		now, err := s.o.State.Value(ctx, op.Value.Key)
+		if err != nil && !errors.Is(err, state.ErrNotFound) {
+			return err
+		}
+		if op.ConflictsWith(now.Revision) {
+			return consensus.ErrConflict
+		}
+	}
+	return nil
 }
 
 // ownerAfter returns the account that owns a name after a change, and pays for its versions.

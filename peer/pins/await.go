@@ -67,9 +67,7 @@ func (p *Pinset) substitute(ctx context.Context, c api.Cid, need int, source pee
 		if !e.Pin.Defined() || e.Pin.IsPinEverywhere() {
 			return e, errNoSubstitute
 		}
-		request := p.holderRequestFor(e, need, []peer.ID{source})
-		request.failing = failing
-		next, err := p.withHolders(ctx, Write{}, e, e.Pin, request)
+		next, err := p.withSubstitutes(ctx, Write{}, e, need, source, failing)
 		if err != nil {
 			return e, err
 		}

@@ -27,8 +27,11 @@ type gatheredPin struct {
 	// chosen because this peer has no room.
 	lentForBase bool
 
-	passedTrial []peer.ID // members that fetched the content in a trial, and thus have room
-	failedTrial []peer.ID // members that failed to fetch the content in a trial
+	passedTrial []peer.ID // members that fetched and synced the content in a trial
+	full        []peer.ID // members that failed a trial for lack of room
+	failed      []peer.ID // members that failed a trial for another reason
+	trialErr    error     // the failure of a trial; a lack of room only if there was no other
+	promised    []peer.ID // members on which an earlier attempt to commit has reserved room
 }
 
 // gatheredPins are the pins of one commit.
@@ -127,11 +130,11 @@ func (p *Pinset) gatherAndCommit(ctx context.Context, w Write, pins []api.Pin, s
 			return all, err
 		}
 		// This peer is needed as a holder, so it must fetch the content itself.
-		if trial.holder == p.o.ID {
+		if trial.lentForBase && slices.Contains(trial.candidates, p.o.ID) {
 			trial.pin.PinUpdate = api.CidUndef
 			all[trial.pin.Cid], err = p.gather(ctx, w, trial.pin, stored)
 		} else {
-			err = trial.run(ctx, w.loan)
+			err = trial.run(ctx, w.loan, p.o.AckTimeout())
 		}
 		if err != nil {
 			return nil, err

@@ -88,12 +88,22 @@ func (p *Pinset) withHolders(ctx context.Context, w Write, e pinset.Entry, befor
 	if err := gathered.checkNewHolders(cluster, step.Add, p.o.ID, e.Bytes); err != nil {
 		return e, err
 	}
-	p.o.Promise(slices.DeleteFunc(slices.Clone(step.Add), func(id peer.ID) bool {
+	growing := slices.DeleteFunc(slices.Clone(step.Add), func(id peer.ID) bool {
 		// A holder of the earlier version has most blocks already.
 		return e.Family != "" && slices.Contains(request.Prefer, id)
-	}), e.Bytes)
+	})
+	p.o.Promise(gathered.unpromised(growing), e.Bytes)
 	e.Pin.Allocations = step.Done(pin.Holders)
 	return e, nil
+}
+
+// withSubstitutes returns an entry with the needed number of holders apart from the failing ones.
+// source is the member that has the blocks.
+func (p *Pinset) withSubstitutes(ctx context.Context, w Write, e pinset.Entry, need int,
+	source peer.ID, failing []peer.ID) (pinset.Entry, error) {
+	request := p.holderRequestFor(e, need, []peer.ID{source})
+	request.failing = failing
+	return p.withHolders(ctx, w, e, e.Pin, request)
 }
 
 // fullAndLacking lists the holders of a pin that are full and do not have its blocks.

@@ -21,16 +21,19 @@ type lentSpace struct {
 	p        *Pinset
 	held     []gatheredPin
 	releases []func()
+	uploaded bool // the borrower has sent blocks, which one of the releases protects
 }
 
 // Lend begins a loan to another member. The blocks of the loan are protected from garbage
 // collection like those of a local upload.
-func (p *Pinset) Lend() borrow.Space {
-	return &lentSpace{p: p, releases: []func(){p.o.Node.ProtectNew()}}
-}
+func (p *Pinset) Lend() borrow.Space { return &lentSpace{p: p} }
 
 // Put implements borrow.Space.
 func (s *lentSpace) Put(ctx context.Context, all []blocks.Block) error {
+	if !s.uploaded {
+		s.uploaded = true
+		s.releases = append(s.releases, s.p.o.Node.ProtectNew())
+	}
 	nodes := make([]ipld.Node, len(all))
 	for i, b := range all {
 		nodes[i] = &merkledag.RawNode{Block: b}
@@ -73,6 +76,10 @@ func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
 	}
 	size, err = s.measure(ctx, pin, base)
 	if err != nil {
+		return borrow.Size{}, err
+	}
+	// A borrower that has left commits nothing on this copy, so the copy is not in doubt.
+	if err := ctx.Err(); err != nil {
 		return borrow.Size{}, err
 	}
 	s.held = append(s.held, gatheredPin{pin: pin, base: base})

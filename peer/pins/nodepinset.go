@@ -161,9 +161,9 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 	return p.commitUpdate(ctx, writeOf(ctx), ops, entry, pin)
 }
 
-// commitUpdate commits the given operations together with the caller's claim on a pin. entry is the
+// commitUpdate commits the given unpins together with the caller's claim on a pin. entry is the
 // pin's current entry. See PinAndCommit for the result await.
-func (p *Pinset) commitUpdate(ctx context.Context, w Write, ops []pinset.Op, entry pinset.Entry,
+func (p *Pinset) commitUpdate(ctx context.Context, w Write, unpins []pinset.Op, entry pinset.Entry,
 	pin api.Pin) (await func(context.Context) error, err error) {
 	who := consensus.OwnerOf(ctx)
 	wanted := pinset.Strictest(pin, entry.Pin)
@@ -173,11 +173,14 @@ func (p *Pinset) commitUpdate(ctx context.Context, w Write, ops []pinset.Op, ent
 	var done committedEntry
 	commit := func(ctx context.Context, w Write) error {
 		next, err := p.claim(ctx, w, entry, who.ClaimOf(who.Name), pin)
+		if err == nil && len(unpins) > 0 {
+			next, err = p.secureSuccessor(ctx, w, next, who.Name)
+		}
 		if err != nil {
 			return err
 		}
 		result, err := p.o.Consensus.CommitAtomic(ctx,
-			w.gathered.withLentSizes(append(ops, next.Op())...)...)
+			w.gathered.withLentSizes(append(unpins, next.Op())...)...)
 		if err == nil {
 			err = result.Err()
 		}

@@ -2,7 +2,8 @@
 //
 // Promise: changes are compare-and-swap on the pin's revision, so no concurrent change is lost. The
 // log entry contains the holders and the times, so all members agree on them. The blocks of a pin
-// stay on this peer until the outcome of its commit is known.
+// stay on this peer until the outcome of its commit is known. Content is replaced only when its
+// successor has the copies that an acknowledgement needs.
 //
 // Not promised: that members follow the pinset. Package reconcile ensures that, and package
 // mover transfers pins to other holders.
@@ -20,7 +21,9 @@
 //   - To gather a pin is to bring all its blocks onto one member before the commit.
 //   - A lender is another member that stores the blocks of a write, within the write's loan; see
 //     package borrow.
-//   - A trial lets a holder that seems too small fetch the content before the commit.
+//   - A successor is content that replaces other content in one commit, as in an overwrite.
+//   - In a trial, a holder fetches content before the commit: a successor, or content for which the
+//     holder seems too small.
 //   - A hold protects the blocks below a CID from garbage collection, until it is released.
 //   - A base is the local pin of an earlier version, whose blocks a fetch may skip. The versions of
 //     some content are a family, and share their holders.
@@ -98,7 +101,9 @@ type Options struct {
 	Now     func() time.Time // the cluster's time, from all members' clocks
 
 	AckReplicas func() int // how many holders must have a pin before it is acknowledged
-	Logger      *slog.Logger
+	// AckTimeout is how long a write waits for a holder that makes no progress.
+	AckTimeout func() time.Duration
+	Logger     *slog.Logger
 }
 
 // Pinset changes pins on behalf of the owner of each call's context, see consensus.OwnerOf. Its

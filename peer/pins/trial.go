@@ -1,10 +1,11 @@
 package pins
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -12,15 +13,16 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// This file keeps a write from committing holders on which its content does not fit. A holder that
-// seems too small gets a trial: it fetches the content before the commit.
+// In a trial, a holder fetches and syncs content before the commit. A new holder gets one if it
+// seems too small: its report may be outdated, or it may have most of the blocks already. The
+// holders of a successor get one too; see successor.go.
 
 // maxTrials is the number of members that may fail the trial for one pin. It is small, because a
 // failed trial fills the member's disk.
 const maxTrials = 2
 
 // correctRoom returns c with each member's reported room corrected: a lender or a member that
-// passed a trial has room, and a member that failed a trial has none.
+// passed a trial has room, and a member that failed a trial is full or counts as away.
 //
 // bytes is the size of the pin. correctRoom also makes the request prefer the members that have the
 // blocks. g may be nil.
@@ -35,13 +37,15 @@ func (g *gatheredPin) correctRoom(c placement.Cluster, request *placement.Write,
 	request.Prefer = slices.Concat(g.passedTrial, request.Prefer)
 	c.Members = slices.Clone(c.Members)
 	for i, m := range c.Members {
-		hopeless := m.Size > 0 && m.Size < bytes || len(g.failedTrial) >= maxTrials && m.Room < bytes
+		hopeless := m.Size > 0 && m.Size < bytes || len(g.full) >= maxTrials && m.Room < bytes
 		switch {
 		case m.ID == g.lender || slices.Contains(g.passedTrial, m.ID):
 			c.Members[i].Room = max(1, m.Room)
+		case slices.Contains(g.failed, m.ID):
+			c.Members[i].Presence = max(m.Presence, placement.Away)
 		// This peer has the blocks, or has room to fetch them.
 		case m.ID == self && (g.lender == "" || g.lentForBase):
-		case m.ID == self || hopeless || slices.Contains(g.failedTrial, m.ID):
+		case m.ID == self || hopeless || slices.Contains(g.full, m.ID):
 			c.Members[i].Room = 0
 		}
 	}
@@ -61,38 +65,58 @@ func (g *gatheredPin) checkNewHolders(c placement.Cluster, added []peer.ID, self
 	for _, id := range added {
 		m, _ := c.Member(id)
 		if id == self && g.lentForBase {
-			return &trialNeeded{g, id}
+			return &trialNeeded{g, []peer.ID{id}}
 		}
 		hasBlocks := id == self || id == g.lender || slices.Contains(g.passedTrial, id)
 		if !hasBlocks && borrow.Lends(m) && m.Room < m.Coming+bytes+roomMargin(m) {
-			return &trialNeeded{g, id}
+			return &trialNeeded{g, []peer.ID{id}}
 		}
 	}
 	return nil
 }
 
-// trialNeeded is the error that interrupts a commit, because a new holder reports too little room
-// for a pin. The report may be outdated, or the holder may have most of the blocks already.
+// unpromised returns the members on which the write has not reserved room yet, and notes them as
+// reserved. A commit is decided again after each trial. g may be nil.
+func (g *gatheredPin) unpromised(ids []peer.ID) []peer.ID {
+	if g == nil {
+		return ids
+	}
+	ids = slices.DeleteFunc(ids, func(id peer.ID) bool { return slices.Contains(g.promised, id) })
+	g.promised = append(g.promised, ids...)
+	return ids
+}
+
+// trialNeeded is the error that interrupts a commit until one of the candidates has passed a trial,
+// or all have failed. The trial runs outside the locks of CIDs.
 type trialNeeded struct {
 	*gatheredPin
-	holder peer.ID
+	candidates []peer.ID // the best first
 }
 
 // Error implements error.
 func (t *trialNeeded) Error() string {
-	return fmt.Sprintf("peer %s may have no room for %s", t.holder, t.pin.Cid)
+	return fmt.Sprintf("one of the peers %v must fetch %s first", t.candidates, t.pin.Cid)
 }
 
-// run makes the holder fetch the content, and records whether it could.
-func (t *trialNeeded) run(ctx context.Context, loan *borrow.Loan) error {
-	_, err := loan.Hold(ctx, t.holder, t.pin)
+// run makes a candidate fetch the content, and records the results. timeout bounds a candidate's
+// wait for a block.
+func (t *trialNeeded) run(ctx context.Context, loan *borrow.Loan, timeout time.Duration) error {
+	for _, result := range loan.Replicate(ctx, t.candidates, t.pin, timeout) {
+		t.noteTrial(result.Member, result.Err)
+	}
+	return ctx.Err()
+}
+
+// noteTrial records the result of a member's trial.
+func (g *gatheredPin) noteTrial(id peer.ID, err error) {
 	switch {
 	case err == nil:
-		t.passedTrial = append(t.passedTrial, t.holder)
-	case borrow.IsFull(err), errors.Is(err, borrow.ErrLost):
-		t.failedTrial = append(t.failedTrial, t.holder)
+		g.passedTrial = append(g.passedTrial, id)
+	case borrow.IsFull(err):
+		g.full = append(g.full, id)
+		g.trialErr = cmp.Or(g.trialErr, err)
 	default:
-		return err
+		g.failed = append(g.failed, id)
+		g.trialErr = err
 	}
-	return nil
 }

@@ -31,7 +31,8 @@ type Gain struct {
 // CommitUses commits the operations that decide returns, together with an owner's claims on the
 // content whose use count changes, atomically. The owner has one claim on a CID, whatever the
 // count. CommitUses first fetches and pins the gained content on this peer, or on another member if
-// this peer has no room.
+// this peer has no room. If the commit replaces content, the holders that an acknowledgement needs
+// fetch the gained content first too.
 //
 // Its errors are those of consensus.Transact. await waits for the holders that an acknowledgement
 // needs.
@@ -59,17 +60,7 @@ func (p *Pinset) commitUses(ctx context.Context, w Write, owner string, gained [
 	}
 	var done consensus.Commit
 	commit := func(ctx context.Context, w Write) (err error) {
-		done, err = p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
-			uses, ops, err := decide(ctx)
-			if err != nil {
-				return nil, err
-			}
-			claimed, err := p.claimUses(ctx, w, owner, uses)
-			if err != nil {
-				return nil, err
-			}
-			return w.gathered.withLentSizes(append(ops, claimed...)...), nil
-		})
+		done, err = p.transactUses(ctx, w, owner, decide)
 		if err != nil {
 			return err
 		}
@@ -80,6 +71,30 @@ func (p *Pinset) commitUses(ctx context.Context, w Write, owner string, gained [
 		return nil, err
 	}
 	return p.awaitAll(ctx, owner, gathered, done.Index), nil
+}
+
+// transactUses commits the operations that decide returns, and the claims for their uses.
+func (p *Pinset) transactUses(ctx context.Context, w Write, owner string,
+	decide Decide) (consensus.Commit, error) {
+	var trial *trialNeeded
+	done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
+		uses, ops, err := decide(ctx)
+		if err != nil {
+			return nil, err
+		}
+		claimed, err := p.claimUses(ctx, w, owner, uses)
+		if errors.As(err, &trial) {
+			return nil, nil // an error would cost a barrier, which a trial does not need
+		}
+		if err != nil {
+			return nil, err
+		}
+		return w.gathered.withLentSizes(append(ops, claimed...)...), nil
+	})
+	if trial != nil {
+		return consensus.Commit{}, trial
+	}
+	return done, err
 }
 
 // awaitAll returns the function that waits for the holders of gathered content. It also waits for
@@ -150,6 +165,7 @@ func sumUses(uses []records.Use) []*useChange {
 // claimUses returns the operations on the pins whose use count changes for an owner.
 func (p *Pinset) claimUses(ctx context.Context, w Write, owner string,
 	uses []records.Use) (ops []pinset.Op, err error) {
+	replaces := replacesContent(uses)
 	for _, change := range sumUses(uses) {
 		if change.delta == 0 && !change.relabeled {
 			continue
@@ -167,6 +183,12 @@ func (p *Pinset) claimUses(ctx context.Context, w Write, owner string,
 		if change.uploaded {
 			rest := next.Without(temporaryClaimOf(consensus.OwnerOf(ctx).Name, p.o.Now()))
 			next = p.trimHolders(ctx, w, rest)
+		}
+		if replaces {
+			next, err = p.secureSuccessor(ctx, w, next, owner)
+			if err != nil {
+				return nil, err
+			}
 		}
 		if !next.Pin.Defined() && !entry.Pin.Defined() {
 			continue

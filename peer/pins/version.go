@@ -69,7 +69,7 @@ func (p *Pinset) askEarlierHolder(ctx context.Context, loan *borrow.Loan,
 	case errors.Is(err, consensus.ErrOverBytes):
 		return false, err
 	case borrow.IsFull(err):
-		g.failedTrial = append(g.failedTrial, holder)
+		g.noteTrial(holder, err)
 	}
 	return false, ctx.Err()
 }

@@ -99,9 +99,21 @@ func (r *Ranking) choose(q Request) (first, others []peer.ID) {
 	if r.requests%raceEvery == 1 || q.Need >= len(q.Members) {
 		return q.Members, nil
 	}
-	ids := slices.Clone(q.Members)
-	slices.SortStableFunc(ids, func(a, b peer.ID) int { return r.last[b] - r.last[a] })
+	ids := r.sorted(q.Members)
 	return ids[:q.Need], ids[q.Need:]
+}
+
+// Sorted returns the members in the order in which Send prefers them.
+func (r *Ranking) Sorted(ids []peer.ID) []peer.ID {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.sorted(ids)
+}
+
+func (r *Ranking) sorted(ids []peer.ID) []peer.ID {
+	ids = slices.Clone(ids)
+	slices.SortStableFunc(ids, func(a, b peer.ID) int { return r.last[b] - r.last[a] })
+	return ids
 }
 
 func (r *Ranking) noteSuccess(id peer.ID) {

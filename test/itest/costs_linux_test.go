@@ -33,6 +33,8 @@ func budgets() []budget {
 		{"pin", cost{3, 10, 20, 6, 1800, 4800}, (*costWork).pin, 1},
 		{"add", cost{6, 12.5, 29, 10, 3000, 28000}, (*costWork).add, 1},
 		{"S3 PUT", cost{6, 12.5, 43, 9, 2900, 31000}, (*costWork).put, 1},
+		// A second holder syncs the content before the commit, and the old pin is removed.
+		{"S3 overwrite", cost{6, 23, 64, 15, 4300, 33500}, (*costWork).overwrite, 1},
 		{"S3 GET", cost{0, 3.3, 2.5, 0, 850, 6000}, (*costWork).get, 5},
 		// Each peer also saves the new root, at most twice a second. Quick writes share that cost.
 		{"files write", cost{9, 17, 76, 12, 5500, 36000}, (*costWork).writeFile, 1},
@@ -141,6 +143,10 @@ func (w *costWork) add(p *Peer, n int) error {
 
 func (w *costWork) put(p *Peer, n int) error {
 	return w.s3(p, fmt.Sprint("PUT /costs/", n), RandomContent(uint64(n), costBytes))
+}
+
+func (w *costWork) overwrite(p *Peer, n int) error {
+	return w.s3(p, "PUT /costs/0", RandomContent(uint64(n), costBytes))
 }
 
 func (w *costWork) get(p *Peer, _ int) error { return w.s3(p, "GET /costs/0", nil) }

@@ -143,8 +143,8 @@ func pinUpdateCommand(g *cli.Globals) *cobra.Command {
 		ValidArgsFunction: g.Completing(offerPins),
 	}
 	cmd.Flags().StringVarP(&name, "name", "n", "", "`name` of the new pin (default: OLD's)")
-	cmd.Flags().BoolVar(&unpin, "unpin", false, "then unpin OLD; with --wait, after all holders "+
-		"have NEW")
+	cmd.Flags().BoolVar(&unpin, "unpin", false, "unpin OLD when two holders have NEW; with --wait, "+
+		"when all have")
 	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)
 	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		if err := s.ResolveCIDs(ctx, args[:1]); err != nil {
@@ -168,9 +168,13 @@ func pinUpdateCommand(g *cli.Globals) *cobra.Command {
 		if err == nil && wait {
 			err = awaitHolders(ctx, s, cids)
 		}
-		if err == nil && unpin && cids[0] != args[0] {
-			_, err = unpinEach(ctx, s, args[:1])
+		if err != nil || !unpin || cids[0] == args[0] {
+			return err
 		}
+		if err := awaitSecondCopy(ctx, s, cids); err != nil {
+			return fmt.Errorf("%s stays pinned: %w", args[0], err)
+		}
+		_, err = unpinEach(ctx, s, args[:1])
 		return err
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -39,12 +40,25 @@ func isGone(info client.PinStatus) bool {
 // awaitHolders returns when the pins have all their holders. Errors do not end the wait, because
 // the peers retry forever.
 func awaitHolders(ctx context.Context, s *cli.Session, cids []string) error {
+	return awaitCopies(ctx, s, cids, math.MaxInt)
+}
+
+// awaitSecondCopy returns when the pins survive the loss of a disk, or have their only copy. It
+// prints no result.
+func awaitSecondCopy(ctx context.Context, s *cli.Session, cids []string) error {
+	quiet := *s
+	quiet.JSON = false
+	return awaitCopies(ctx, &quiet, cids, 2)
+}
+
+// awaitCopies returns when each pin has all its holders, or enough of them.
+func awaitCopies(ctx context.Context, s *cli.Session, cids []string, enough int) error {
 	return await(ctx, s, "pinning", cids, func(info client.PinStatus) (have, want int, err error) {
 		if isGone(info) {
 			return 0, 0, fmt.Errorf("%s: %w: the pin has been removed", info.Cid, cli.ErrNotFound)
 		}
 		sum := summarize(info)
-		return sum.Held(), sum.Wanted(), nil
+		return sum.Held(), min(sum.Wanted(), enough), nil
 	})
 }
 

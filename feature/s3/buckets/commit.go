@@ -51,6 +51,11 @@ func (c *change) claim(content Content, key string) {
 	c.use(content, records.Use{Name: c.pinName(content, key)})
 }
 
+// claimSuccessor is claim for content that takes the place of other content which stays for now.
+func (c *change) claimSuccessor(content Content, key string) {
+	c.use(content, records.Use{Name: c.pinName(content, key), Supersedes: true})
+}
+
 // pinName names the pin of content. Other accounts may see it, so it never names a private
 // object.
 func (b *Bucket) pinName(content Content, key string) string {

@@ -78,7 +78,7 @@ func (b *Bucket) storeReplacement(ctx context.Context, of original, key contentK
 			if err := c.checkNotExposed(content); err != nil {
 				return err
 			}
-			c.claim(content, of.name)
+			c.claimSuccessor(content, of.name)
 			c.add(c.replacements().Put(of.id, content).IfRevision(0))
 			return nil
 		})

@@ -116,7 +116,11 @@ func (c *change) push(ctx context.Context, head, o Object) (Object, error) {
 		c.noteIfOtherKind(head)
 	}
 	c.noteIfOtherKind(o)
-	c.claim(o.Content, o.Key)
+	if head.Exists() {
+		c.claimSuccessor(o.Content, o.Key)
+	} else {
+		c.claim(o.Content, o.Key)
+	}
 	c.setHead(o, head.revision)
 	o.Latest = true
 	return o, nil

@@ -1,7 +1,8 @@
 // Package borrow lets a request use the disk of another member when this peer has no room for its
 // content. The request stays on this peer, with its credential, signature and audit entry. Only
 // blocks travel, so a loan works for every API, and may begin in the middle of an upload. A
-// request for a new version also borrows the disk of a member that has the earlier one.
+// request for a new version also borrows the disk of a member that has the earlier one, and
+// has future holders fetch the content before its commit; see [Loan.Replicate].
 //
 // Nouns:
 //

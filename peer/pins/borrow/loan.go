@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"sync"
@@ -41,6 +42,7 @@ type Loan struct {
 
 	mu       sync.Mutex // locked during each order to a lender
 	sessions map[peer.ID]*session
+	replicas []*session // the sessions of Replicate
 	upload   upload
 	inDoubt  bool // true if a commit of the request has an unknown outcome
 	ended    bool
@@ -166,25 +168,33 @@ func (l *Loan) hold(ctx context.Context, id peer.ID, pin api.Pin,
 		return Size{}, err
 	}
 	payer := consensus.PayerOf(ctx)
-	r, err := s.ask(ctx, order{Verb: verbHold, Cids: []cid.Cid{pin.Cid.Cid},
-		Direct: pin.MaxDepth == 0, Previous: pin.PinUpdate.Bytes(), Account: payer.Name,
-		MaxBytes: payer.MaxBytes, Patience: patience})
+	o := holdOrder(pin, patience)
+	o.Account, o.MaxBytes = payer.Name, payer.MaxBytes
+	r, err := s.ask(ctx, o)
 	if r.OverBytes > 0 {
 		return Size{}, l.o.OverQuota(payer, r.OverBytes)
 	}
 	return Size{r.Bytes, r.Estimated}, err
 }
 
+// holdOrder returns the order to hold the content of a pin, without a quota.
+func holdOrder(pin api.Pin, patience time.Duration) order {
+	return order{Verb: verbHold, Cids: []cid.Cid{pin.Cid.Cid}, Direct: pin.MaxDepth == 0,
+		Previous: pin.PinUpdate.Bytes(), Patience: patience}
+}
+
+var errEnded = errors.New("the request has ended")
+
 // sessionWith returns the session with a lender, and opens it if needed. The session stays open
 // until End, because other members may still fetch blocks from that lender.
 func (l *Loan) sessionWith(id peer.ID) (*session, error) {
 	if l.ended {
-		return nil, errors.New("the request has ended")
+		return nil, errEnded
 	}
 	if s := l.sessions[id]; s != nil {
 		return s, nil
 	}
-	s, err := dial(l.request, l.o, id)
+	s, err := l.dial(l.request, id)
 	if err != nil {
 		return nil, err
 	}
@@ -210,7 +220,7 @@ func (l *Loan) NoteCommit(inDoubt bool) {
 func (l *Loan) End() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, s := range l.sessions {
+	for _, s := range slices.AppendSeq(l.replicas, maps.Values(l.sessions)) {
 		if !l.inDoubt {
 			// If the lender misses this order, it keeps the held content until it learns the outcome of
 			// the request's commit.
@@ -218,5 +228,5 @@ func (l *Loan) End() {
 		}
 		s.close()
 	}
-	l.sessions, l.upload, l.ended = nil, upload{}, true
+	l.sessions, l.replicas, l.upload, l.ended = nil, nil, upload{}, true
 }

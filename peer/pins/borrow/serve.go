@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
 // Space is the part of a lender's disk that one borrower uses. It gets one call at a time.
@@ -116,6 +117,9 @@ func hold(ctx context.Context, space Space, o order) (reply, error) {
 	}
 	opts.PinUpdate, _ = api.CastCid(o.Previous) // the CID stays undefined without an earlier version
 	ctx = consensus.WithOwner(ctx, consensus.Owner{Name: o.Account, MaxBytes: o.MaxBytes})
+	if o.NoGateways {
+		ctx = exchange.WithoutGateways(ctx)
+	}
 	size, err := space.Hold(ctx, api.PinWithOpts(api.NewCid(o.Cids[0]), opts), o.Patience)
 	return reply{Bytes: size.Bytes, Estimated: size.Estimated}, err
 }

@@ -29,13 +29,15 @@ type session struct {
 	close    func()
 }
 
-// dial opens a session, which ends with ctx at the latest. The caller calls its close.
-func dial(ctx context.Context, o Options, lender peer.ID) (*session, error) {
-	ctx, cancel := context.WithCancel(ctx)
+// dial opens a session, unless the context "opening" ends first. The session ends with the request
+// at the latest. The caller calls its close.
+func (l *Loan) dial(opening context.Context, lender peer.ID) (*session, error) {
+	ctx, cancel := context.WithCancel(l.request)
+	defer context.AfterFunc(opening, cancel)()
 	body, orders := io.Pipe()
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		for syncs.Sleep(ctx, watchEvery) && o.Alive(lender) {
+		for syncs.Sleep(ctx, watchEvery) && l.o.Alive(lender) {
 		}
 		cancel()
 		_ = body.CloseWithError(ctx.Err()) // CloseWithError always returns nil
@@ -44,7 +46,7 @@ func dial(ctx context.Context, o Options, lender peer.ID) (*session, error) {
 		cancel()
 		watching.Wait()
 	}}
-	resp, err := s.request(ctx, o.Transport, body)
+	resp, err := s.request(ctx, l.o.Transport, body)
 	if err != nil {
 		s.close()
 		return nil, s.lost(err)

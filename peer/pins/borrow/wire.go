@@ -57,6 +57,8 @@ type order struct {
 	Account  string        `json:"account,omitempty"`
 	MaxBytes uint64        `json:"max_bytes,omitempty"`
 	Patience time.Duration `json:"patience,omitempty"` // see Space.Hold
+	// NoGateways keeps the CIDs of the held content, which may be private, from other gateways.
+	NoGateways bool `json:"no_gateways,omitempty"`
 }
 
 // reply is the lender's result of one order.

@@ -50,8 +50,9 @@ func TestOrdersOnBothWires(t *testing.T) {
 			lender := &refusingDisk{disk: newDisk(2)}
 			server := httptest.NewServer(Handler(func() Space { return lender }))
 			defer server.Close()
-			s, err := dial(t.Context(), Options{Transport: toServer{server, old},
-				Alive: func(peer.ID) bool { return true }}, "lender")
+			loan := Begin(t.Context(), Options{Transport: toServer{server, old},
+				Alive: func(peer.ID) bool { return true }})
+			s, err := loan.dial(t.Context(), "lender")
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -68,6 +68,9 @@ func (h *Holdings) WaitForCopies(ctx context.Context, r Receipt, need int) (err 
 	}
 }
 
+// QuickestFirst orders holders by how recently each was among the first to confirm a copy.
+func (h *Holdings) QuickestFirst(holders []peer.ID) []peer.ID { return h.ranking.Sorted(holders) }
+
 // errChanged reports that the awaited member is no longer a holder of the pin, or has got a
 // substitute.
 var errChanged = errors.New("it is no longer a holder")
