@@ -252,7 +252,7 @@ func (p *Peer) openReconciler(context.Context) error {
 	})
 	p.localPins.CollectOnlyIf(p.reconciler.Checked)
 	p.localPins.ProtectAlso(p.reconciler.Awaited)
-	p.localPins.WhenDamaged(p.reconciler.Hint)
+	p.localPins.WhenDamaged(p.reconciler.Rescan)
 	return nil
 }
 
@@ -294,6 +294,7 @@ func (p *Peer) openFiles(context.Context) (err error) {
 		ID: p.ID(), Node: p.node, Consensus: p.consensus, Sync: p.localPins.SyncBlocks,
 		Transport: p.Transport(), Edge: p.opts.Edge, HeldElsewhere: p.filesHeldElsewhere,
 		Alive: p.members.Alive, Stores: p.Stores, Hold: p.localPins.HoldAll,
+		Losses: p.localPins.Losses, HasTree: p.localPins.HasTree,
 		Logger: p.logger, Reached: p.opts.FilesReached,
 	})
 	if err != nil {

@@ -130,6 +130,7 @@ func (p *Peer) Serve(ctx context.Context) error {
 	g.Go(func() error { return p.keeper.WatchRoom(ctx, p.reconciler.RetryFull) })
 	g.Go(func() error {
 		return p.keeper.Serve(ctx, ipfs.Upkeep{DropUnwanted: p.DropUnwanted, Shared: p.sharesStorage,
+			CheckFiles:  p.files.Check,
 			VerifyEvery: func() time.Duration { return p.tuning.Load().VerifyEvery }})
 	})
 	return g.Wait()

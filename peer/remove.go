@@ -30,7 +30,11 @@ type removals struct {
 
 func (p *Peer) openRemovals(context.Context) error {
 	r := &p.removals
-	r.running = link.NewQuestion(p, "/node/removals", link.QuestionTimeout, r.list)
+	r.running = link.NewQuestion(p, "/node/removals", link.QuestionTimeout,
+		func(context.Context, struct{}) ([]peer.ID, error) {
+			p.keeper.FindLost() // the caller is about to rely on this peer's copies
+			return r.list(), nil
+		})
 	r.withFiles = link.NewQuestion(p, "/node/files/whole", link.QuestionTimeout,
 		func(ctx context.Context, _ struct{}) (bool, error) { return p.files.Whole(ctx) })
 	r.withdraw = link.NewQuestion(p, "/node/withdraw", link.QuestionTimeout, p.withdraw)
@@ -77,10 +81,10 @@ func (p *Peer) awaitWithdrawal(ctx context.Context, id peer.ID) error {
 	return ctx.Err()
 }
 
-func (r *removals) list(context.Context, struct{}) ([]peer.ID, error) {
+func (r *removals) list() []peer.ID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Clone(r.ids), nil
+	return slices.Clone(r.ids)
 }
 
 func (r *removals) announce(id peer.ID) (done func()) {

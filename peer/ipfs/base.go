@@ -40,7 +40,7 @@ func (p *LocalPins) Base(ctx context.Context, wanted api.Pin, previous api.Cid) 
 
 // mayLack reports whether a pin is damaged, or the store has lost any blocks.
 func (p *LocalPins) mayLack(c cid.Cid) (bool, error) {
-	if _, damaged := p.damaged.Load(c); damaged || p.store == nil {
+	if damaged := p.proofs.state(c, p.Losses()) == PartialCopy; damaged || p.store == nil {
 		return damaged, nil
 	}
 	untrusted, err := p.store.Untrusted() // first, because its losses then become missing blocks

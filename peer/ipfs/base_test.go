@@ -134,11 +134,11 @@ func TestOnlyACompletePinIsABase(t *testing.T) {
 			return pins.PinLocally(t.Context(), base)
 		},
 		"damaged": func(pins *LocalPins, base, _ api.Pin) error {
-			pins.damaged.Store(base.Cid.Cid, true)
+			pins.proofs.setPartial(base.Cid.Cid)
 			return nil
 		},
 		"the new version is damaged": func(pins *LocalPins, _, next api.Pin) error {
-			pins.damaged.Store(next.Cid.Cid, true)
+			pins.proofs.setPartial(next.Cid.Cid)
 			return nil
 		},
 		"some block is lost": func(pins *LocalPins, _, _ api.Pin) error {

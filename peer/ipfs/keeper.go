@@ -69,6 +69,13 @@ func (k *Keeper) Space() (Space, error) {
 	}, err
 }
 
+// FindLost looks for lost packs now. A failure counts as a loss, and Serve logs it.
+func (k *Keeper) FindLost() {
+	if k.store != nil {
+		_ = k.store.FindLost()
+	}
+}
+
 // NearlyFull reports whether pins and files have nearly filled the space.
 func (k *Keeper) NearlyFull() (bool, error) {
 	if k.store == nil {
@@ -94,6 +101,8 @@ const (
 type Upkeep struct {
 	// DropUnwanted removes local pins that the pinset no longer wants.
 	DropUnwanted func(context.Context) error
+	// CheckFiles looks up the blocks of the files, once after each loss.
+	CheckFiles func(context.Context) error
 	// Shared reports whether the members share the storage, so that their use of it matters.
 	Shared func(context.Context) bool
 	// VerifyEvery returns the period in which all blocks are verified once.
@@ -111,6 +120,8 @@ func (k *Keeper) Serve(ctx context.Context, u Upkeep) error {
 	full := relief.Open()
 	defer relief.Close()
 	makeRoom := func() error { return k.makeRoom(ctx, u.DropUnwanted) }
+	atOnce := make(chan struct{}, 1)
+	atOnce <- struct{}{}
 	tasks := []struct {
 		pause time.Duration
 		now   <-chan struct{} // ends the pause early; may be nil
@@ -122,6 +133,7 @@ func (k *Keeper) Serve(ctx context.Context, u Upkeep) error {
 			}
 			return k.tidy(ctx, u)
 		}},
+		{checkEvery, atOnce, func() error { return k.checkCopies(ctx, u.CheckFiles) }},
 		{checkEvery, nil, func() error { return k.CheckPins(ctx, u.DropUnwanted) }},
 		{checkEvery, nil, func() error { return k.repair(ctx) }},
 		{checkEvery, nil, func() error { return k.store.Merge(ctx) }},
@@ -143,7 +155,7 @@ func (k *Keeper) every(ctx context.Context, pause time.Duration, now <-chan stru
 	last := ""
 	tick := time.NewTicker(pause)
 	defer tick.Stop()
-	for {
+	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
 			return

@@ -27,6 +27,15 @@ func newKeeper(t testing.TB, node *core.IpfsNode) (*Keeper, *LocalPins) {
 	return NewKeeper(node, pins, slog.New(slog.NewTextHandler(t.Output(), nil))), pins
 }
 
+func noFiles(context.Context) error { return nil }
+
+func checkCopies(t testing.TB, k *Keeper) {
+	t.Helper()
+	if err := k.checkCopies(t.Context(), noFiles); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func (tr tree) cids() []cid.Cid { return []cid.Cid{tr.root.Cid(), tr.left.Cid(), tr.right.Cid()} }
 
 // expect fails the test unless the node has all blocks of a tree, or none.
@@ -141,6 +150,7 @@ func TestAddMakesRoom(t *testing.T) {
 	served := make(chan error, 1)
 	go func() {
 		served <- k.Serve(ctx, Upkeep{DropUnwanted: func(context.Context) error { return nil },
+			CheckFiles:  noFiles,
 			Shared:      func(context.Context) bool { return false },
 			VerifyEvery: func() time.Duration { return time.Hour }})
 	}()
@@ -218,7 +228,7 @@ func TestLostBlockIsForgottenWithItsPin(t *testing.T) {
 	node := newNode(t)
 	k, pins := newKeeper(t, node)
 	lost := merkledag.NewRawNode([]byte("lost"))
-	if err := errors.Join(node.DAG.Add(t.Context(), lost),
+	if err := errors.Join(k.store.MarkTrusted(), node.DAG.Add(t.Context(), lost),
 		pins.PinLocally(t.Context(), pinOf(lost, -1))); err != nil {
 		t.Fatal(err)
 	}
@@ -262,14 +272,17 @@ func TestDamagedPinsAreNotHeld(t *testing.T) {
 		t.Fatal(err)
 	}
 	found := cid.NewSet()
-	pins.WhenDamaged(found.Add)
-	if err := pins.FindDamaged(ctx, func(cid.Cid) {}); err != nil || found.Len() != 2 ||
+	if err := pins.FindDamaged(ctx, found.Add); err != nil || found.Len() != 2 ||
 		!found.Has(above.Cid()) || !found.Has(tr.root.Cid()) {
 		t.Errorf("got the damaged pins %v, %v", found.Keys(), err)
 	}
 	if status, err := pins.Status(ctx, above.Cid()); status != api.IPFSPinStatusRecursive {
 		t.Errorf("collections do not spare the damaged pin: %v, %v", status, err)
 	}
+	if pins.PinLocally(ctx, pinOf(above, -1)) == nil {
+		t.Error("a pin is pinned again without its lost block")
+	}
+	must(t, node.DAG.Add(ctx, tr.left))
 	if err := pins.PinLocally(ctx, pinOf(above, -1)); err != nil {
 		t.Fatal(err)
 	}

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -29,6 +27,7 @@ import (
 
 // Uploads, fetches, unpins, transfers, collections and crashes follow each other in any order, and
 // also happen inside a collection. No needed block is ever absent, and in the end no other is left.
+// Visitors fill the cache, and disks lose blocks. No pin counts as a copy while it lacks one.
 func TestCollectorModel(t *testing.T) {
 	t.Parallel()
 	first, count := testkit.Seeds(t, 4, 200)
@@ -149,6 +148,12 @@ func (m *model) step() {
 	switch n := m.random.IntN(300); {
 	case n == 0:
 		m.crash()
+	case n == 1:
+		m.pinCachedAndCrash()
+	case n < 4:
+		m.loseBlocks()
+	case n < 10:
+		m.fillCache()
 	case n < 45:
 		m.collect()
 	case n < 55:
@@ -281,39 +286,6 @@ func (m *model) removeBlock() {
 	}
 }
 
-// crash goes on with the files as they are, and now and then without the index.
-func (m *model) crash() {
-	if m.custom { // kubo's stores have their own tests
-		return
-	}
-	must(m.T, m.pins.SyncBlocks(m.Context())) // as the files do before their commit
-	dir, rebuild := filepath.Join(m.TempDir(), "ipfs"), m.random.IntN(2) == 0
-	must(m.T, filepath.WalkDir(m.dir, func(path string, e fs.DirEntry, err error) error {
-		to := dir + path[len(m.dir):]
-		if index, _ := filepath.Match("index-*", filepath.Base(path)); index && rebuild {
-			return fs.SkipDir
-		} else if err == nil && e.IsDir() {
-			return os.Mkdir(to, 0o700)
-		}
-		content, err := os.ReadFile(path)
-		if errors.Is(err, fs.ErrNotExist) { // a database has just removed it
-			return nil
-		}
-		return errors.Join(err, os.WriteFile(to, content, 0o600))
-	}))
-	closeNode(m.T, m.node)
-	m.dir, m.requests = dir, nil
-	m.open()
-	must(m.T, m.pins.Each(m.Context(), func(c cid.Cid, _ api.IPFSPinStatus) error {
-		m.pinset[c] = true // a pin that has come back must be whole too
-		return nil
-	}))
-	m.check()
-	for root := range m.pinset {
-		m.pin(root) // as the reconciler does
-	}
-}
-
 // needed returns the hashes of the blocks that must be stored.
 func (m *model) needed() map[string]bool {
 	hashes := make(map[string]bool)
@@ -339,6 +311,9 @@ func (m *model) check() {
 	for hash := range m.needed() {
 		if !m.has(hash) {
 			m.Fatalf("the needed block %q is absent", m.data[hash])
+		}
+		if m.cached(hash) {
+			m.Fatalf("the needed block %q is only cached", m.data[hash])
 		}
 	}
 }

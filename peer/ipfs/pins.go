@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"sync"
 	"time"
@@ -59,8 +60,8 @@ type LocalPins struct {
 	guard   *protection
 	named   reach.Rule // restricts which origins the node dials
 	locks   cidLocks
-	damaged sync.Map      // has the CIDs of local pins that lack blocks, see FindDamaged
-	refetch func(cid.Cid) // may be nil
+	proofs  *proofs
+	refetch func() // see WhenDamaged
 
 	protected  []Roots
 	mayCollect func() error // may be nil
@@ -79,10 +80,15 @@ func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 		return nil, fmt.Errorf("the node's blocks are in a %T, which protects no request",
 			node.Blockstore)
 	}
-	return &LocalPins{
+	p := &LocalPins{
 		node: node, pinner: local, store: guard.store, guard: guard, named: named,
-		local: dags.LocalDAG(node.Blockstore),
-	}, nil
+		local: dags.LocalDAG(node.Blockstore), proofs: newProofs(), refetch: func() {},
+	}
+	stop := func(cid.Cid, api.IPFSPinStatus) error { return fs.SkipAll }
+	if p.Each(context.Background(), stop) == nil { // a node without pins has none to check
+		p.proofs.setAll(p.Losses())
+	}
+	return p, nil
 }
 
 // Adopted returns the node's adopted repositories, or nil if it uses another store.
@@ -119,15 +125,6 @@ func statusOf(mode pin.Mode) api.IPFSPinStatus {
 	default:
 		return api.IPFSPinStatusUnpinned
 	}
-}
-
-// Has reports whether the node has a local pin that fulfils the given one, without known damage.
-func (p *LocalPins) Has(ctx context.Context, wanted api.Pin) (bool, error) {
-	if _, damaged := p.damaged.Load(wanted.Cid.Cid); damaged {
-		return false, nil
-	}
-	status, err := p.Status(ctx, wanted.Cid.Cid)
-	return err == nil && status == statusOf(wantedMode(wanted)), err
 }
 
 func wantedMode(wanted api.Pin) pin.Mode {
@@ -253,16 +250,13 @@ func watchProgress(ctx context.Context, progress *merkledag.ProgressTracker,
 	return err
 }
 
-// PinLocally pins locally stored blocks. The caller holds the CID's lock.
-func (p *LocalPins) PinLocally(ctx context.Context, wanted api.Pin) error {
-	p.damaged.Delete(wanted.Cid.Cid)
-	return p.pinner.PinWithMode(ctx, wanted.Cid.Cid, wantedMode(wanted), "")
-}
-
 // Unpin removes the local pin if there is one. The caller holds the CID's lock.
 func (p *LocalPins) Unpin(ctx context.Context, c cid.Cid) error {
-	p.damaged.Delete(c)
-	return p.pinner.table.remove(ctx, c)
+	if err := p.pinner.table.remove(ctx, c); err != nil {
+		return err
+	}
+	p.proofs.forget(c)
+	return nil
 }
 
 // Each calls f for every recursive and direct local pin until f fails.

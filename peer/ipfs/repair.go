@@ -2,13 +2,10 @@ package ipfs
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
-	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/multiformats/go-multihash"
 	"golang.org/x/sync/errgroup"
 
@@ -26,7 +23,7 @@ const (
 	repairTimeout = 20 * time.Second
 )
 
-// repairBatch bounds the number of blocks repaired in one run.
+// repairBatch bounds the number of blocks that are listed for a repair at a time.
 const repairBatch = 4096
 
 // retrySchedule delays a task of the keeper after each failure, by up to an hour.
@@ -57,10 +54,9 @@ func (k *Keeper) repair(ctx context.Context) error {
 	if missing == 0 || missing <= last.left && !last.due() && !k.urgent.Swap(false) {
 		return nil
 	}
-	before := last.left
-	err := k.fetchMissing(ctx)
+	repaired, err := k.fetchBatches(ctx)
 	last.left = k.store.Stats().Missing
-	if repaired := missing - last.left; repaired > 0 {
+	if repaired > 0 {
 		k.log.Info("fetched damaged blocks again", "blocks", repaired, "left", last.left)
 		last.retrySchedule = retrySchedule{}
 		return err
@@ -75,13 +71,23 @@ func (k *Keeper) repair(ctx context.Context) error {
 	if err == nil && first && last.left > 0 {
 		k.log.Error("pinned blocks are damaged here and no other peer sends them", "blocks", last.left)
 	}
-	if last.left > 0 && (first || last.left != before) {
-		err = errors.Join(err, k.pins.FindDamaged(ctx, func(cid.Cid) {}))
-	}
 	return err
 }
 
-// fetchMissing fetches the missing blocks from other nodes. A block may be private, so no gateway
+// fetchBatches fetches one batch of missing blocks after the other, while they make progress.
+func (k *Keeper) fetchBatches(ctx context.Context) (repaired int64, err error) {
+	before := k.store.Stats().Repaired
+	for {
+		err := k.fetchMissing(ctx)
+		now := k.store.Stats().Repaired - before
+		if err != nil || now == repaired {
+			return now, err
+		}
+		repaired = now
+	}
+}
+
+// fetchMissing fetches a batch of blocks from other nodes. A block may be private, so no gateway
 // is asked. The fetch of a damaged public pin asks them later.
 func (k *Keeper) fetchMissing(ctx context.Context) error {
 	wanted, err := k.store.Missing(repairBatch)
@@ -93,6 +99,9 @@ func (k *Keeper) fetchMissing(ctx context.Context) error {
 	var hashing blockhash.Group
 	for _, b := range wanted {
 		g.Go(func() error {
+			if _, err := k.store.Store.Stored(b.Hash); err == nil { // the fetch of its pin was faster
+				return nil
+			}
 			ctx, leave := hashing.Join(fetching)
 			defer leave()
 			ctx, cancel := context.WithTimeout(ctx, repairTimeout)
@@ -121,55 +130,4 @@ func (k *Keeper) forgetUnreferenced(ctx context.Context) error {
 		Spared: func(hash multihash.Multihash) bool {
 			return needed.has(hash) && !dags.IsInline(cid.NewCidV1(cid.Raw, hash))
 		}})
-}
-
-// WhenDamaged sets the function that fetches a damaged pin again. Call it before any other use.
-func (p *LocalPins) WhenDamaged(refetch func(cid.Cid)) { p.refetch = refetch }
-
-// FindDamaged calls found for each local pin that lacks a block. Has returns false for it until it
-// is pinned again. It stays in the table, so that collections keep its other blocks.
-func (p *LocalPins) FindDamaged(ctx context.Context, found func(cid.Cid)) error {
-	whole := p.newVisits() // roots of complete subtrees
-	defer whole.Close()
-	return p.Each(ctx, func(root cid.Cid, mode api.IPFSPinStatus) error {
-		err := p.checkStored(ctx, root, mode, whole)
-		if !ipld.IsNotFound(err) {
-			return err
-		}
-		if _, known := p.damaged.Swap(root, true); !known && p.refetch != nil {
-			p.refetch(root)
-		}
-		found(root)
-		return nil
-	})
-}
-
-// checkStored returns nil if all blocks of a local pin are stored. It skips the subtrees in whole,
-// and adds those of a complete pin.
-func (p *LocalPins) checkStored(ctx context.Context, root cid.Cid, mode api.IPFSPinStatus,
-	whole *dags.Visits) error {
-	seen := p.newVisits()
-	defer seen.Close()
-	all := func(cid.Cid) bool { return true }
-	err := dags.Walk(ctx, root, all, func(c cid.Cid) ([]cid.Cid, error) {
-		if c.Type() == cid.Raw || mode == api.IPFSPinStatusDirect {
-			_, err := p.node.Blockstore.GetSize(ctx, c)
-			return nil, err
-		}
-		if known, err := whole.Has(c); known || err != nil {
-			return nil, err
-		}
-		if added, err := seen.Add(c); !added {
-			return nil, err
-		}
-		node, err := p.local.Get(ctx, c)
-		if err != nil {
-			return nil, err
-		}
-		return dags.Links(node), nil
-	})
-	if err != nil {
-		return err
-	}
-	return whole.AddAll(seen)
 }

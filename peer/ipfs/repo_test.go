@@ -25,7 +25,8 @@ func TestOpenAgainKeepsIdentityAndBlocks(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "ipfs")
 	first := openNode(t, dir)
 	tr := addTree(t, first, "kept")
-	pins := newPins(t, first)
+	k, pins := newKeeper(t, first)
+	checkCopies(t, k)
 	if err := pins.PinLocally(t.Context(), pinOf(tr.root, 0)); err != nil {
 		t.Fatal(err)
 	}

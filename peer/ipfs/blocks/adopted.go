@@ -70,11 +70,17 @@ func openAdopted(o Options, to *packs.Store) *Adopted {
 		_, _ = a.get(b.Hash) // records a damaged copy again after a restart
 	}
 	if err != nil {
-		a.lost.Store(true)
+		a.lose()
 		a.log.Error("an adopted repository is unreadable; adopt it again, or release it", "list", a.file,
 			"error", err)
 	}
 	return a
+}
+
+// lose records that a repository is gone with its blocks.
+func (a *Adopted) lose() {
+	a.lost.Store(true)
+	a.to.NoteLoss()
 }
 
 func (a *Adopted) close() (err error) {
@@ -123,7 +129,7 @@ func (a *Adopted) Release(ctx context.Context, dir string, copied func(bytes int
 	damaged func(multihash.Multihash)) error {
 	repo, _ := a.Repo(dir)
 	if repo == nil || !kuborepo.Is(dir) {
-		defer a.lost.Store(true)
+		defer a.lose()
 	} else if err := repo.Each(ctx, func(hash multihash.Multihash) error {
 		if _, err := a.to.Size(packs.Kept, hash); !errors.Is(err, packs.ErrNotFound) {
 			return err
@@ -158,6 +164,7 @@ func (a *Adopted) read(repo *kuborepo.Repo, hash multihash.Multihash) ([]byte, e
 		return data, err
 	}
 	a.damaged.Store(copyIn{repo.Dir, string(hash)}, true)
+	a.to.NoteLoss()
 	a.log.Warn("an adopted block is damaged", "repository", repo.Dir, "block", hash.B58String())
 	if err := a.to.MarkMissing(cid.Raw, hash); err != nil {
 		return nil, err

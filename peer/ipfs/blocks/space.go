@@ -123,9 +123,13 @@ func (s *space) admit(class packs.Class, bytes int64) error {
 			return err
 		}
 		if exact {
-			freed, err := s.store.Evict(context.Background(), missing)
-			if err != nil {
-				return err
+			var freed int64
+			if !s.store.CacheLocked() {
+				if freed, err = s.store.Evict(context.Background(), missing); err != nil {
+					return err
+				}
+			} else if class == packs.Kept && s.mayEvictLater(missing) {
+				return nil
 			}
 			if freed == 0 {
 				s.spent -= bytes
@@ -139,6 +143,13 @@ func (s *space) admit(class packs.Class, bytes int64) error {
 		s.spent = bytes
 		exact = true
 	}
+}
+
+// mayEvictLater reports whether kept blocks may exceed the limits by so many bytes while the cache
+// is locked. The first write after that evicts as many cached bytes.
+func (s *space) mayEvictLater(missing int64) bool {
+	volume, err := disk.Measure(s.dir)
+	return err == nil && missing <= s.stats.Cached && volume.Free-s.spent > minFree/4
 }
 
 // mayOverdraw reports whether the overdraft of a full store has room left.

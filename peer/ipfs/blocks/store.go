@@ -153,8 +153,18 @@ func look[T any](s *Store, hash multihash.Multihash, packed func() (T, error),
 	return v, err
 }
 
-// Has reports whether the block is stored locally.
+// Has reports whether the block is stored locally. For a write with an overflow, a block that must
+// stay cached is not: the write would skip it, and pin it in the cache.
 func (s *Store) Has(ctx context.Context, key datastore.Key) (bool, error) {
+	if overflowOf(ctx) != nil {
+		has, err := s.Has(WithoutOverflow(ctx), key)
+		if errors.Is(err, syscall.ENOSPC) {
+			return false, nil
+		}
+		if has || err != nil {
+			return has, err
+		}
+	}
 	_, err := s.GetSize(ctx, key)
 	if errors.Is(err, datastore.ErrNotFound) {
 		return false, nil
@@ -214,7 +224,9 @@ func (s *Store) Delete(ctx context.Context, key datastore.Key) error {
 }
 
 // Sync returns when every block that was put before is on the disk.
-func (s *Store) Sync(context.Context, datastore.Key) error { return s.Store.Sync() }
+func (s *Store) Sync(context.Context, datastore.Key) error {
+	return errors.Join(s.Store.Sync(), s.Reachable())
+}
 
 // CollectGarbage frees the space of removed blocks.
 func (s *Store) CollectGarbage(ctx context.Context) error {

@@ -14,6 +14,7 @@
 // Not promised: a rebuilt index forgets deletions whose space was not reclaimed. Such blocks come
 // back and stay until the next collection.
 //
-// Start reading at store.go; put.go writes, get.go reads, open.go recovers, census.go numbers the
-// blocks for a walk, sweep.go removes garbage, and reclaim.go frees its space.
+// Start reading at store.go; put.go writes, get.go reads, recover.go recovers, loss.go counts
+// losses, census.go numbers the blocks for a walk, sweep.go removes garbage, and reclaim.go frees
+// its space.
 package packs

@@ -172,7 +172,7 @@ func (s *Store) markDamaged(hash multihash.Multihash, at place,
 			return nil
 		}
 		p := s.packs[at.pack]
-		known = p != nil && int64(at.offset)+int64(at.length) > p.end // lost before a sync
+		known = p != nil && at.end() > p.end // lost before a sync
 		return b.markDamaged(hash, now)
 	})
 	if !known && !moved && err == nil {
@@ -200,11 +200,15 @@ func (s *Store) MarkTrusted() error {
 	return s.read(func(db *database.DB) error { return db.Delete([]byte{keyUntrusted}, pebble.Sync) })
 }
 
-// MarkMissing records a missing block, as if its copy were damaged.
+// MarkMissing records a missing block, as if its copy were damaged. That is a new loss, unless the
+// index is untrusted: its rebuild has counted as the loss of all such blocks.
 func (s *Store) MarkMissing(codec uint64, hash multihash.Multihash) error {
 	return s.edit(func(b batch) error {
 		if _, err := lookUp(b.db, hash); !errors.Is(err, ErrNotFound) {
 			return err
+		}
+		if counted, err := hasFlag(b.db, keyUntrusted); !counted || err != nil {
+			s.NoteLoss()
 		}
 		return b.markDamaged(hash, place{class: Kept, codec: codec, used: s.generation.Load()})
 	})
@@ -223,6 +227,9 @@ func (s *Store) Missing(limit int) (all []MissingBlock, err error) {
 		return nil, err
 	}
 	defer release()
+	s.mu.Lock()
+	written := s.written
+	s.mu.Unlock()
 	it, err := x.db.NewIter(keySpace(keyBad))
 	if err != nil {
 		return nil, err
@@ -236,7 +243,9 @@ func (s *Store) Missing(limit int) (all []MissingBlock, err error) {
 			return nil, errors.Join(err, it.Close())
 		}
 	}
-	if len(all) < limit {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(all) < limit && s.written == written { // otherwise the list may be outdated
 		s.counts.missing.Store(int64(len(all)))
 	}
 	return all, it.Close()

@@ -200,6 +200,7 @@ func (s *Store) indexPack(db *database.DB, p *pack) error {
 	}
 	p.end = info.Size()
 	p.synced = info.Size()
+	blocks = slices.DeleteFunc(blocks, func(f found) bool { return f.at.end() > p.end }) // cut off
 	for chunk := range slices.Chunk(blocks, 4096) {
 		b := db.NewBatch()
 		for _, f := range chunk {
@@ -257,6 +258,8 @@ func (s *Store) replaceIndex(old *index, cause error) error {
 	s.access.Lock()
 	s.index = x
 	s.access.Unlock()
+	s.counts.missing.Store(0)
+	s.doubtIndex()
 	s.background.Go(func() {
 		old.users.Wait()
 		_ = old.db.Close() // it is damaged and no longer in use

@@ -14,7 +14,6 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/internal/database"
-	"github.com/underlay/underlay/internal/disk"
 )
 
 // open finds the packs, opens or rebuilds the index, and reconciles the two.
@@ -106,6 +105,43 @@ func (s *Store) compare(sizes map[uint32]int64) error {
 	if err != nil {
 		return err
 	}
+	_, checked := records[checkedPack]
+	delete(records, checkedPack)
+	if err := db.Delete(packKey(checkedPack), pebble.NoSync); err != nil {
+		return err
+	}
+	if err := s.applyRecords(records, sizes); err != nil {
+		return err
+	}
+	next, _, err := getValue(db, keyNext, 4)
+	if err != nil {
+		return err
+	}
+	generation, _, err := getValue(db, keyGeneration, 4)
+	if err != nil {
+		return err
+	}
+	clean, err := hasFlag(db, keyClean)
+	if err != nil {
+		return err
+	}
+	s.next = max(s.next, binary.BigEndian.Uint32(next))
+	s.generation.Store(binary.BigEndian.Uint32(generation))
+	if err := s.recoverPacks(sizes, clean); err != nil {
+		return err
+	}
+	if !clean || !checked {
+		s.doubtIndex()
+	}
+	if clean {
+		s.resume(sizes)
+		return s.index.db.Delete([]byte{keyClean}, pebble.Sync)
+	}
+	return nil
+}
+
+// applyRecords gives the packs their records, and marks the blocks of lost and shortened ones.
+func (s *Store) applyRecords(records map[uint32]packRecord, sizes map[uint32]int64) error {
 	left := make(map[uint32]int64)
 	for number, a := range records {
 		s.next = max(s.next, number+1)
@@ -123,37 +159,7 @@ func (s *Store) compare(sizes map[uint32]int64) error {
 		}
 		p.packRecord = a
 	}
-	if err := s.markLost(left); err != nil {
-		return err
-	}
-	next, _, err := getValue(db, keyNext, 4)
-	if err != nil {
-		return err
-	}
-	generation, _, err := getValue(db, keyGeneration, 4)
-	if err != nil {
-		return err
-	}
-	clean, err := hasFlag(db, keyClean)
-	if err != nil {
-		return err
-	}
-	s.next = max(s.next, binary.BigEndian.Uint32(next))
-	s.generation.Store(binary.BigEndian.Uint32(generation))
-	for number, size := range sizes {
-		p := s.packs[number]
-		if p == nil { // the rebuild of the index could not open it
-			continue
-		}
-		if err := s.recoverPack(p, size, clean); err != nil {
-			return err
-		}
-	}
-	if clean {
-		s.resume(sizes)
-		return db.Delete([]byte{keyClean}, pebble.Sync)
-	}
-	return nil
+	return s.markLost(left)
 }
 
 func (s *Store) reportLost(number uint32, cause error) {
@@ -179,7 +185,7 @@ func (s *Store) markLost(left map[uint32]int64) error {
 	}
 	err := eachPlace(db, func(hash multihash.Multihash, at place) error {
 		size, ok := left[at.pack]
-		if !ok || at.damaged || int64(at.offset)+int64(at.length) <= size {
+		if !ok || at.damaged || at.end() <= size {
 			return nil
 		}
 		return b.markDamaged(hash, at)
@@ -188,68 +194,6 @@ func (s *Store) markLost(left map[uint32]int64) error {
 		return err
 	}
 	return b.commit()
-}
-
-// recoverPack reads the part of a pack that may be unindexed or unsynced after a crash.
-func (s *Store) recoverPack(p *pack, size int64, clean bool) error {
-	path := s.path(p.number, p.class)
-	if size == p.end && (clean || p.synced >= p.end) {
-		return nil
-	}
-	file, err := os.OpenFile(path, os.O_RDWR, 0)
-	if gone(err) {
-		return s.losePack(p.number, err)
-	}
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	from := max(min(p.synced, p.end), int64(len(header)))
-	blocks, last, err := scanSections(zeroFilling{file}, from, size)
-	if err != nil {
-		return fmt.Errorf("read pack %s: %w", path, err)
-	}
-	if last < size && last >= p.synced { // an interrupted write
-		if err := file.Truncate(last); err != nil {
-			return err
-		}
-		size = last
-	}
-	if err := disk.SyncData(file); err != nil { // so that the next start can skip it
-		return fmt.Errorf("sync pack %s: %w", path, err)
-	}
-	p.end = max(size, int64(len(header)))
-	p.synced = size
-	return s.recover(p, blocks)
-}
-
-// recover adds blocks of a pack to the index, unless the index has another copy.
-func (s *Store) recover(p *pack, blocks []found) error {
-	b := s.index.db.NewBatch()
-	defer b.Close()
-	for _, f := range blocks {
-		f.at.pack = p.number
-		f.at.class = p.class
-		known, err := lookUp(s.index.db, f.hash)
-		switch {
-		case errors.Is(err, ErrNotFound):
-			p.live += weight(f.hash, f.at.length)
-		case err != nil:
-			return err
-		case !known.damaged:
-			continue
-		}
-		if err := b.Set(blockKey(f.hash), f.at.encode(), nil); err != nil {
-			return err
-		}
-		if err := b.Delete(badKey(f.hash), nil); err != nil {
-			return err
-		}
-	}
-	if err := b.Set(packKey(p.number), p.encode(), nil); err != nil {
-		return err
-	}
-	return b.Commit(pebble.NoSync)
 }
 
 // resume continues with the last pack of each class, if its list is complete.

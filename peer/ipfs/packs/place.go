@@ -86,6 +86,9 @@ func decodePlace(b []byte) (p place, err error) {
 	return p, nil
 }
 
+// end returns the offset after the data.
+func (p place) end() int64 { return int64(p.offset) + int64(p.length) }
+
 // sameCopy reports whether both places are the same stored copy.
 func (p place) sameCopy(q place) bool { return p.pack == q.pack && p.offset == q.offset }
 

@@ -232,6 +232,7 @@ func (b batch) markDamaged(hash multihash.Multihash, at place) error {
 		return b.forget(hash, at)
 	}
 	at.damaged = true
+	b.store.losing = b.store.losing || at.pack != 0
 	b.store.counts.missing.Add(1)
 	if err := b.Set(blockKey(hash), at.encode(), nil); err != nil {
 		return err
@@ -239,7 +240,8 @@ func (b batch) markDamaged(hash multihash.Multihash, at place) error {
 	return b.Set(badKey(hash), nil, nil)
 }
 
-// commit makes the appended blocks readable. It does not sync.
+// commit makes the appended blocks readable. It syncs only the marks of damaged blocks, which no
+// lookup would find again after a crash.
 func (b batch) commit() error {
 	s := b.store
 	if b.Empty() {
@@ -264,5 +266,10 @@ func (b batch) commit() error {
 		}
 	}
 	s.written++
+	if s.losing {
+		s.losing = false
+		defer s.losses.listed.Add(1)
+		return b.Commit(pebble.Sync)
+	}
 	return b.Commit(pebble.NoSync)
 }

@@ -46,7 +46,7 @@ func (s *Store) DeleteUnused(hash multihash.Multihash, generation uint32) error 
 // waste exceeds share, and removes these packs, starting with those that have the least to copy. It
 // returns the number of freed bytes.
 func (s *Store) Reclaim(ctx context.Context, share float64) (freed int64, err error) {
-	wasteful := func(p *pack) bool { return float64(p.live) < float64(p.end)*(1-share) }
+	wasteful := func(p *pack) bool { return p.wastes(share) }
 	s.mu.Lock()
 	for _, w := range s.writers {
 		if w != nil && wasteful(w.pack) {
@@ -67,6 +67,9 @@ func (s *Store) Reclaim(ctx context.Context, share float64) (freed int64, err er
 	}
 	return freed, err
 }
+
+// wastes reports whether removed blocks take more than a share of a pack.
+func (p *pack) wastes(share float64) bool { return float64(p.live) < float64(p.end)*(1-share) }
 
 // manySmall is the number of small packs per class that Merge tolerates.
 const manySmall = 8

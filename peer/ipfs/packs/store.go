@@ -68,6 +68,7 @@ type Store struct {
 	fresh   bool // the directory has a new entry that may not be synced
 	written uint64
 	copies  copies
+	losing  bool // the current batch marks a stored copy as damaged
 
 	syncing sync.Mutex // held by the caller that syncs
 	synced  uint64     // changes up to this number are on the disk
@@ -75,6 +76,7 @@ type Store struct {
 
 	generation atomic.Uint32
 	counts     counts
+	losses     lossState
 	background sync.WaitGroup
 }
 
@@ -141,6 +143,11 @@ func (s *Store) markClean(db *database.DB) error {
 	defer b.Close()
 	for _, p := range s.packs {
 		if err := b.Set(packKey(p.number), p.encode(), nil); err != nil {
+			return err
+		}
+	}
+	if whole := s.losses.whole.Load(); whole != nil && *whole == s.losses.now() {
+		if err := b.Set(packKey(checkedPack), packRecord{}.encode(), nil); err != nil {
 			return err
 		}
 	}

@@ -5,8 +5,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -188,55 +186,5 @@ func (s *Store) verifyBlock(ctx context.Context, hash multihash.Multihash, at pl
 	if errors.Is(err, errDamaged) {
 		_, err = s.markDamaged(hash, at, err)
 	}
-	return err
-}
-
-// FindLost finds packs whose files are gone. Reads of open files do not notice that.
-func (s *Store) FindLost() error {
-	s.mu.Lock()
-	var synced []*pack // Sync handles the others
-	for _, p := range s.packs {
-		if p.synced >= p.end {
-			synced = append(synced, p)
-		}
-	}
-	s.mu.Unlock()
-	entries, err := os.ReadDir(s.opts.Dir)
-	if err != nil {
-		return fmt.Errorf("look for lost packs: %w", err)
-	}
-	if len(entries) == 0 {
-		return fmt.Errorf("look for lost packs: %s is empty; mount its volume and start again",
-			s.opts.Dir)
-	}
-	here := make(map[string]bool, len(entries))
-	for _, e := range entries {
-		here[e.Name()] = true
-	}
-	for _, p := range synced {
-		if !here[packName(p.number, p.class)] {
-			err = errors.Join(err, s.losePack(p.number, os.ErrNotExist))
-		}
-	}
-	return err
-}
-
-// losePack marks all blocks of a pack as lost, because its file is missing.
-func (s *Store) losePack(number uint32, cause error) error {
-	s.mu.Lock()
-	p := s.packs[number]
-	if p == nil { // it was removed properly, or another call has noticed
-		s.mu.Unlock()
-		return nil
-	}
-	if w := s.writers[p.class]; w != nil && w.pack == p {
-		s.abandon(w)
-	}
-	delete(s.packs, number)
-	delete(s.dirty, p)
-	s.files.Remove(number)
-	err := s.markLost(map[uint32]int64{number: 0})
-	s.mu.Unlock()
-	s.reportLost(number, cause)
 	return err
 }

@@ -45,7 +45,8 @@ func (h *Holdings) LastCopies(ctx context.Context, id peer.ID,
 	return found, err
 }
 
-// mayHave reports whether a member has a copy of a pin. If that is unknown, it reports true.
+// mayHave reports whether a member has a copy of a pin, even one that has lost blocks. If that is
+// unknown, it reports true.
 func (h *Holdings) mayHave(ctx context.Context, id peer.ID, s pinstatus.Status) (bool, error) {
 	switch s.PeerMap[id.String()].Status {
 	case api.TrackerStatusPinned, api.TrackerStatusClusterError:
@@ -57,7 +58,8 @@ func (h *Holdings) mayHave(ctx context.Context, id peer.ID, s pinstatus.Status) 
 			err = errors.New(reply.Error)
 		}
 		return !reply.Gone && !reply.Lacks || reply.Surplus, err
-	case api.TrackerStatusPinQueued, api.TrackerStatusPinning, api.TrackerStatusUnexpectedlyUnpinned:
+	case api.TrackerStatusPinQueued, api.TrackerStatusPinning, api.TrackerStatusUnexpectedlyUnpinned,
+		api.TrackerStatusPinError:
 		reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: s.Cid,
 			Timeout: time.Millisecond})
 		return reply.Held || reply.Unchecked || reply.Surplus, err

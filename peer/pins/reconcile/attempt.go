@@ -144,7 +144,7 @@ func (a *attempt) decide(ctx context.Context) (missing api.Pin, err error) {
 
 // pinIfWhole pins locally, or returns the pin if blocks are missing.
 func (a *attempt) pinIfWhole(ctx context.Context, pin api.Pin) (missing api.Pin, err error) {
-	held, err := a.pins.Has(ctx, pin)
+	held, err := a.pins.Prove(ctx, pin)
 	if held || err != nil {
 		return api.Pin{}, err
 	}

@@ -26,7 +26,7 @@ type AwaitReply struct {
 	// Surplus reports that other members should hold the pin, but the peer still has a copy.
 	Surplus bool
 	// Unchecked reports that the peer may have all blocks, but cannot confirm that yet, as after a
-	// crash.
+	// crash. It also reports a copy that has lost blocks, whose others may be nowhere else.
 	Unchecked bool
 	// Lacks reports that the peer has applied the index, does not hold the pin yet, and is not
 	// checking a copy of it.
@@ -56,6 +56,7 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 			if err != nil || reply.Held || reply.Gone {
 				return reply, err
 			}
+			r.hintUnproven(ctx, c)
 		}
 		r.queue.promote(c)
 		select {
@@ -66,6 +67,17 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 			}
 			return r.timedOut(ctx, c), nil
 		}
+	}
+}
+
+// hintUnproven queues a local pin that does not count, so that a waiter need not wait for the check
+// of all pins. A failed pin keeps its pause.
+func (r *Reconciler) hintUnproven(ctx context.Context, c cid.Cid) {
+	if _, known := r.operation(c); known || r.edge || r.pins.AllChecked() && !r.scanning.Load() {
+		return
+	}
+	if pinned, _ := r.isPinned(ctx, c); pinned { // lookUp reports a failure
+		r.Hint(c)
 	}
 }
 
@@ -83,9 +95,12 @@ func (r *Reconciler) timedOut(ctx context.Context, c cid.Cid) AwaitReply {
 	return reply
 }
 
-// unchecked reports whether this node may have all blocks of a pin that it does not hold yet. An
-// edge checks no copies.
+// unchecked reports whether this node may have all blocks of a pin that it does not hold yet, or
+// the remains of a whole copy. An edge checks no copies.
 func (r *Reconciler) unchecked(ctx context.Context, c cid.Cid) bool {
+	if status, _ := r.pins.Status(ctx, c); status == api.IPFSPinStatusRecursive && !r.edge {
+		return true
+	}
 	if op, _ := r.operation(c); r.edge || op.incomplete || op.err != nil {
 		return false
 	}

@@ -16,7 +16,7 @@ const maxBacklog = 2 * maxFresh
 
 // Backlog lists the pins that a peer should hold and does not. Members send it to each other.
 type Backlog struct {
-	// Known is false during a scan, and if there are too many pins to list.
+	// Known is false during a scan, while copies are unchecked, and if there are too many pins.
 	Known bool `json:"known"`
 	// Pins has the bytes of their CIDs, by their status.
 	Pins map[int][][]byte `json:"pins,omitempty"`
@@ -25,7 +25,7 @@ type Backlog struct {
 // Backlog returns this peer's backlog. Its cost does not depend on the size of the pinset.
 // unhandled must have been read from the feed just before the call.
 func (r *Reconciler) Backlog(ctx context.Context, unhandled pinset.Changes) (Backlog, error) {
-	if unhandled.All || r.scansDone.Load() <= r.scansAsked.Load() {
+	if unhandled.All || !r.pins.AllChecked() || r.scansDone.Load() <= r.scansAsked.Load() {
 		return Backlog{}, nil
 	}
 	cids, few := r.inDoubt(unhandled.CIDs)

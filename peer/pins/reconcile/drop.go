@@ -74,7 +74,7 @@ func (r *Reconciler) Awaited(ctx context.Context, keep func(cid.Cid, ipfs.Extent
 		if op, _ := r.operation(pin.Cid.Cid); !r.Wants(pin) || op.full() {
 			return nil
 		}
-		if held, err := r.pins.Has(ctx, pin); held || err != nil {
+		if state, err := r.pins.State(ctx, pin); state != ipfs.NoCopy || err != nil {
 			return err
 		}
 		if pin.MaxDepth == 0 {

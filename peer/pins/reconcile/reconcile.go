@@ -184,8 +184,7 @@ func (r *Reconciler) follow(ctx context.Context) error {
 			return fmt.Errorf("follow the pinset: %w", err)
 		}
 		if changes.All {
-			r.scansAsked.Add(1)
-			syncs.Notify(r.rescan)
+			r.Rescan()
 		}
 		for _, c := range changes.CIDs { // first, so that a removed version finds its successor
 			r.markQueued(c.Cid)
@@ -211,6 +210,12 @@ func (r *Reconciler) wanted(ctx context.Context, c cid.Cid) (pin api.Pin, wanted
 		return pin, false, fmt.Errorf("read pin %s: %w", c, err)
 	}
 	return pin, r.Wants(pin), nil
+}
+
+// Rescan queues a comparison of all local pins with the pinset. It never blocks.
+func (r *Reconciler) Rescan() {
+	r.scansAsked.Add(1)
+	syncs.Notify(r.rescan)
 }
 
 // Hint queues a check of c. It never blocks.

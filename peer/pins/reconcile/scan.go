@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/ipfs"
 )
 
 const (
@@ -102,10 +103,12 @@ func (r *Reconciler) differs(ctx context.Context, pin api.Pin) (bool, error) {
 	if r.heldElsewhere(pin) {
 		return r.hasCopy(ctx, pin.Cid.Cid)
 	}
-	held, err := r.pins.Has(ctx, pin)
+	state, err := r.pins.State(ctx, pin)
 	if err != nil {
 		return false, err
 	}
+	// The keeper looks up the unchecked copies, and asks for another scan if some are partial.
+	held := state == ipfs.ProvenCopy || state == ipfs.UncheckedCopy
 	return held != r.Wants(pin), nil
 }
 

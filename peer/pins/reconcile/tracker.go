@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/ipfs"
 )
 
 var errUnexpectedlyUnpinned = errors.New("the node does not pin this, but the pinset wants it to")
@@ -57,17 +58,17 @@ func (r *Reconciler) stateOf(ctx context.Context, pin api.Pin) (op operation, se
 	if r.edge {
 		return operation{status: api.TrackerStatusRemote}, true
 	}
-	held, err := r.pins.Has(ctx, pin)
+	local, err := r.pins.State(ctx, pin)
 	switch {
 	case err != nil:
 		return operation{status: api.TrackerStatusClusterError, err: err}, true
-	case held:
+	case local == ipfs.ProvenCopy:
 		return operation{status: api.TrackerStatusPinned}, true
 	}
 	if op, busy := r.operation(pin.Cid.Cid); busy {
 		return op, false
 	}
-	if r.scanning.Load() { // the scan may not have reached it yet
+	if r.scanning.Load() || local != ipfs.NoCopy { // the scan or the keeper has yet to reach it
 		return operation{status: api.TrackerStatusPinQueued}, true
 	}
 	return operation{status: api.TrackerStatusUnexpectedlyUnpinned, err: errUnexpectedlyUnpinned}, true

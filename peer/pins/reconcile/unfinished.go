@@ -12,6 +12,7 @@ import (
 
 // Unfinished counts the outstanding work on this peer. During a scan the count may be too low.
 func (r *Reconciler) Unfinished() wire.PinVitals {
+	unchecked := !r.pins.AllChecked()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	by := r.unsettled.by
@@ -19,7 +20,7 @@ func (r *Reconciler) Unfinished() wire.PinVitals {
 		Queued:   by[api.TrackerStatusPinQueued],
 		Pinning:  by[api.TrackerStatusPinning],
 		Failed:   by[api.TrackerStatusPinError] + by[api.TrackerStatusUnpinError],
-		Scanning: r.scanning.Load(),
+		Scanning: unchecked || r.scanning.Load(),
 	}
 }
 

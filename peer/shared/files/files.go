@@ -22,6 +22,7 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 	"github.com/underlay/underlay/peer/quickest"
 )
 
@@ -32,6 +33,9 @@ type Options struct {
 	Consensus *consensus.Consensus
 	Hold      func(context.Context, cid.Cid) (release func()) // see ipfs.LocalPins.HoldAll
 	Sync      func(context.Context) error                     // syncs all stored blocks to the disk
+	// Losses and HasTree are the methods of ipfs.LocalPins.
+	Losses  func() packs.Losses
+	HasTree func(context.Context, cid.Cid) bool
 	// Transport sends requests to the member whose ID is the host of the URL. Each member serves
 	// Files there, see ServeHTTP.
 	Transport http.RoundTripper
@@ -77,6 +81,9 @@ type Files struct {
 	ctx     context.Context // ends with Close
 	end     context.CancelFunc
 	running sync.WaitGroup // work that outlives its call
+
+	checking sync.Mutex
+	checked  packs.Losses // as of the last Check
 
 	opening sync.Mutex
 	systems map[string]*system // by ID

@@ -19,6 +19,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 	"github.com/underlay/underlay/test/testkit/lone"
@@ -53,6 +54,9 @@ func newRig(t *testing.T) rig {
 
 func open(t *testing.T, o Options) rig {
 	t.Helper()
+	pins, err := ipfs.NewLocalPins(o.Node, reach.Networks(nil))
+	must(t, err)
+	o.Losses, o.HasTree = pins.Losses, pins.HasTree
 	f, err := Open(o)
 	must(t, err)
 	t.Cleanup(func() { must(t, f.Close()) })

@@ -192,6 +192,9 @@ func (f *Files) Whole(ctx context.Context) (bool, error) {
 	if err := f.CatchUp(ctx); err != nil {
 		return false, err
 	}
+	if err := f.Check(ctx); err != nil {
+		return false, err
+	}
 	whole := true
 	err := f.each(func(s *system, _ tree) error {
 		whole = whole && !s.held.isPartial() && !s.mayFillGap(ctx)

@@ -14,8 +14,9 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
-// A gap is a block of a held tree that no member had. It may arrive later, as after a restore.
-// Following skips the unchanged parts of a tree, so this file fetches such blocks.
+// A gap is a block of a held tree that no member had, or that this peer has lost. It may arrive
+// later, as after a restore. Following skips the unchanged parts of a tree, so this file fetches
+// such blocks.
 
 const (
 	// maxGaps bounds the gaps of a tree that a peer polls. A walk finds the others.
@@ -54,6 +55,30 @@ func (f *Files) serveGaps(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// Check looks up the blocks of the held trees, once after each loss in the store. A tree that has
+// lost blocks gets a gap, so that it is fetched again, and does not count as whole until then.
+func (f *Files) Check(ctx context.Context) error {
+	f.checking.Lock()
+	defer f.checking.Unlock()
+	losses := f.opts.Losses()
+	if losses == f.checked {
+		return nil
+	}
+	for _, s := range f.opened() {
+		if root := s.held.now().Root; root == emptyTree().Root || f.opts.HasTree(ctx, root) {
+			continue
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := s.held.addRootGap(ctx); err != nil {
+			return err
+		}
+	}
+	f.checked = losses
+	return nil
 }
 
 // mayFillGap reports whether this peer or a member has one of the gaps by now.

@@ -3,6 +3,8 @@ package files
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -114,5 +116,31 @@ func TestLostTreeIsReplaced(t *testing.T) {
 			}
 			r.expect(ctx, "")
 		})
+	}
+}
+
+// A peer that has lost its blocks does not confirm the files until it has fetched them again.
+func TestLostBlocksAreGaps(t *testing.T) {
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	follower := r.another()
+	must(t, r.put(ctx, "file", "content"))
+	must(t, follower.followAll(ctx))
+	must(t, follower.Check(ctx))
+	packs, err := filepath.Glob(filepath.Join(follower.opts.Node.Repo.Path(), "packs", "*.car"))
+	must(t, err)
+	for _, path := range packs {
+		must(t, os.Remove(path))
+	}
+	await := func(want bool, what string) {
+		testkit.Eventually(t, time.Minute, what, func() bool {
+			whole, err := follower.Whole(ctx)
+			return whole == want && err == nil
+		})
+	}
+	await(false, "the follower notices its loss")
+	follower.serve(ctx)
+	await(true, "the follower has the tree again")
+	if !follower.opts.HasTree(ctx, follower.HeldRoots()[""]) {
+		t.Error("the confirmed tree lacks blocks")
 	}
 }

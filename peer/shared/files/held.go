@@ -212,6 +212,22 @@ func (h *held) replaceGaps(ctx context.Context, gaps []cid.Cid, version int) err
 	return nil
 }
 
+// addRootGap records that the tree has unknown gaps. Its root stands for them, as in load.
+func (h *held) addRootGap(ctx context.Context) error {
+	h.saving.Lock()
+	defer h.saving.Unlock()
+	t, known, _ := h.withGaps()
+	gaps := joinGaps([]cid.Cid{t.Root}, known)
+	if err := h.save(ctx, t, gaps); err != nil {
+		return err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.gaps = gaps
+	h.version++
+	return nil
+}
+
 // setPartial protects the local blocks of a later tree, until a tree is complete.
 func (h *held) setPartial(p partial) {
 	h.mu.Lock()

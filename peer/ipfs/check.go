@@ -1,0 +1,151 @@
+package ipfs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/dags"
+	"github.com/underlay/underlay/peer/ipfs/packs"
+)
+
+// This file looks up the blocks of pins after a loss. That needs neither a leader nor other nodes.
+
+// checkCopies leaves no copy unchecked, and then unlocks the cache. See Upkeep for checkFiles.
+func (k *Keeper) checkCopies(ctx context.Context, checkFiles func(context.Context) error) error {
+	losses := k.store.Losses()
+	if err := k.pins.checkAll(ctx, losses); err != nil {
+		return fmt.Errorf("look up the blocks of the local pins: %w", err)
+	}
+	err := checkFiles(ctx)
+	if ctx.Err() == nil {
+		_, partial := k.pins.proofs.summary()
+		k.store.MarkChecked(losses, partial == 0 && err == nil)
+	}
+	return err
+}
+
+// errRepaired ends a check of all pins, because all lost blocks are stored again.
+var errRepaired = errors.New("no block is missing any more")
+
+// checkAll looks up the blocks of all pins, unless it has done so after the same losses.
+func (p *LocalPins) checkAll(ctx context.Context, losses packs.Losses) error {
+	checked, _ := p.proofs.summary()
+	if checked == losses {
+		return nil
+	}
+	repaired := func() bool { return checked.Unlisted == losses.Unlisted && p.store.Intact() }
+	if err := p.findPartial(ctx, repaired, func(cid.Cid) {}); err != nil {
+		return err
+	}
+	if err := p.SyncBlocks(ctx); err != nil { // the repaired and the formerly cached blocks
+		return err
+	}
+	p.proofs.setAll(losses)
+	return nil
+}
+
+// WhenDamaged sets the function that fetches the partial copies again. It must not block. Call
+// WhenDamaged before any other use.
+func (p *LocalPins) WhenDamaged(refetch func()) { p.refetch = refetch }
+
+// FindDamaged calls found for each local pin that lacks a block. Has returns false for it until it
+// is pinned again. It stays in the table, so that collections keep its other blocks.
+func (p *LocalPins) FindDamaged(ctx context.Context, found func(cid.Cid)) error {
+	return p.findPartial(ctx, func() bool { return false }, found)
+}
+
+// findPartial is FindDamaged, but skips the remaining pins once repaired returns true.
+func (p *LocalPins) findPartial(ctx context.Context, repaired func() bool,
+	found func(cid.Cid)) error {
+	whole := p.newVisits() // roots of complete subtrees
+	defer whole.Close()
+	err := p.Each(ctx, func(root cid.Cid, mode api.IPFSPinStatus) error {
+		if repaired() {
+			return errRepaired
+		}
+		// An unreadable block counts as missing. The fetch of its pin reports the error.
+		if p.checkStored(ctx, root, mode == api.IPFSPinStatusDirect, whole) == nil || ctx.Err() != nil {
+			return ctx.Err()
+		}
+		defer p.Lock(root)()
+		now, err := p.Status(ctx, root)
+		if err == nil && now != api.IPFSPinStatusUnpinned {
+			p.proofs.setPartial(root)
+			found(root)
+		}
+		return err
+	})
+	if _, partial := p.proofs.summary(); partial > 0 {
+		p.refetch()
+	}
+	if errors.Is(err, errRepaired) {
+		return nil
+	}
+	return err
+}
+
+// HasTree reports whether all blocks at and below a root are on the disk. It is for content without
+// a local pin, and remembers nothing.
+func (p *LocalPins) HasTree(ctx context.Context, root cid.Cid) bool {
+	return p.checkStored(ctx, root, false, nil) == nil && p.SyncBlocks(ctx) == nil
+}
+
+// checkStored returns nil if all blocks of a pin are stored. It takes them out of the cache, and so
+// goes on after a missing one. Unless whole is nil, it skips the subtrees in whole, and adds those
+// of a complete pin.
+func (p *LocalPins) checkStored(ctx context.Context, root cid.Cid, direct bool,
+	whole *dags.Visits) error {
+	ctx = blocks.ForVisitor(ctx) // so that a lookup is no use
+	seen := p.newVisits()
+	defer seen.Close()
+	var missed error
+	unknown := func(c cid.Cid) bool {
+		known, err := seen.Has(c)
+		if !known && err == nil && whole != nil {
+			known, err = whole.Has(c)
+		}
+		missed = cmp.Or(missed, err)
+		return !known
+	}
+	err := dags.Walk(ctx, root, unknown, func(c cid.Cid) ([]cid.Cid, error) {
+		links, err := p.storedLinks(ctx, c, direct)
+		if missed = cmp.Or(missed, err); len(links) == 0 {
+			return nil, nil
+		}
+		_, err = seen.Add(c)
+		return links, err
+	})
+	if err = cmp.Or(err, missed); err != nil || whole == nil {
+		return err
+	}
+	return whole.AddAll(seen)
+}
+
+// storedLinks keeps a stored block, and returns its links unless direct is set. It reads no known
+// leaf.
+func (p *LocalPins) storedLinks(ctx context.Context, c cid.Cid, direct bool) ([]cid.Cid, error) {
+	leaf, err := false, packs.ErrNotFound
+	if p.store != nil {
+		leaf, err = p.store.Keep(c.Hash())
+	}
+	if errors.Is(err, packs.ErrNotFound) { // it may be inline, adopted, or in another format
+		_, err = p.node.Blockstore.GetSize(ctx, c)
+	}
+	if err != nil || direct || c.Type() == cid.Raw || leaf && c.Type() == cid.DagProtobuf {
+		return nil, err
+	}
+	node, err := p.local.Get(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	if p.store != nil {
+		err = p.store.NoteLeaf(c.Hash(), node.RawData())
+	}
+	return dags.Links(node), err
+}

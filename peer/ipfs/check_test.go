@@ -1,0 +1,93 @@
+package ipfs
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/ipfs/boxo/exchange/offline"
+	pin "github.com/ipfs/boxo/pinning/pinner"
+	block "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+)
+
+func expectState(t *testing.T, pins *LocalPins, tr tree, want CopyState) {
+	t.Helper()
+	if got, err := pins.State(t.Context(), pinOf(tr.root, -1)); got != want || err != nil {
+		t.Fatalf("the copy has the state %d, %v, want %d", got, err, want)
+	}
+}
+
+// Release 0.5 may leave a pin in the cache. A full store evicts nothing until that is healed, and
+// takes writes meanwhile.
+func TestPinInTheCacheIsHealed(t *testing.T) {
+	dir, ctx := filepath.Join(t.TempDir(), "ipfs"), t.Context()
+	node, tr, visitor := openNode(t, dir), makeTree(t, "cached"), blocks.ForVisitor(ctx)
+	large := func(n byte) block.Block { return block.NewBlock(bytes.Repeat([]byte{n}, 1<<20)) }
+	must(t, node.DAG.AddMany(visitor, tr.nodes()))
+	must(t, node.Blockstore.PutMany(visitor, []block.Block{large(1), large(2), large(3)}))
+	must(t, node.Pinning.PinWithMode(ctx, tr.root.Cid(), pin.Recursive, ""))
+	closeNode(t, node)
+	// A pack without a list takes no more blocks, so it can be evicted.
+	must(t, os.Remove(filepath.Join(dir, blocks.Dir, "cache-00000001.car.list")))
+
+	node = openNode(t, dir)
+	k, pins := newKeeper(t, node)
+	k.Limit(blocks.Limits{Max: k.store.Stats().Used()})
+	must(t, node.Blockstore.Put(visitor, large(4)))
+	must(t, node.Blockstore.Put(ctx, large(5)))
+	expectState(t, pins, tr, UncheckedCopy)
+	checkCopies(t, k)
+	expectState(t, pins, tr, ProvenCopy)
+	must(t, node.Blockstore.Put(visitor, large(6)))
+	if stored(t, node, large(1).Cid())[0] {
+		t.Error("the cache is still locked")
+	}
+	expect(t, node, tr, true, "pinned")
+}
+
+// Damage that a read finds makes all pins unchecked, and then only its own pin partial. An upload
+// that has lost a block gets no pin.
+func TestDamageFoundByARead(t *testing.T) {
+	dir, ctx := filepath.Join(t.TempDir(), "ipfs"), t.Context()
+	node := openNode(t, dir)
+	k, pins := newKeeper(t, node)
+	whole, damaged := addTree(t, node, "whole"), addTree(t, node, "damaged")
+	must(t, pins.PinLocally(ctx, pinOf(whole.root, -1)))
+	must(t, pins.PinLocally(ctx, pinOf(damaged.root, -1)))
+	path := filepath.Join(dir, blocks.Dir, "kept-00000002.car")
+	data, err := os.ReadFile(path)
+	must(t, err)
+	data[bytes.Index(data, damaged.left.RawData())]++
+	must(t, os.WriteFile(path, data, 0o600))
+	if _, err := node.Blockstore.Get(ctx, damaged.left.Cid()); err == nil {
+		t.Fatal("the block is intact")
+	}
+	expectState(t, pins, damaged, UncheckedCopy)
+	if held, err := pins.Prove(ctx, pinOf(whole.root, -1)); !held {
+		t.Errorf("a whole pin waits for the check of all pins: %v", err)
+	}
+	checkCopies(t, k)
+	expectState(t, pins, whole, ProvenCopy)
+	expectState(t, pins, damaged, PartialCopy)
+	if pins.PinLocally(ctx, pinOf(damaged.left, -1)) == nil {
+		t.Error("a damaged block has got a new pin")
+	}
+}
+
+func TestRepairDoesNotPauseBetweenBatches(t *testing.T) {
+	source, node := newNode(t), newNode(t)
+	k, _ := newKeeper(t, node)
+	for _, b := range rawBlocks(repairBatch + 1) {
+		must(t, source.Blockstore.Put(t.Context(), b))
+		must(t, k.store.MarkMissing(cid.Raw, b.Cid().Hash()))
+	}
+	node.Exchange = offline.Exchange(source.Blockstore)
+	must(t, k.repair(t.Context()))
+	if left := k.store.Stats().Missing; left > 0 {
+		t.Errorf("%d blocks wait for the next run", left)
+	}
+}

@@ -1,0 +1,191 @@
+package packs
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/multiformats/go-multihash"
+)
+
+const (
+	// searchEvery is the least time between two searches for lost packs by Losses.
+	searchEvery = time.Second
+	// maxSearched is the number of packs above which a search is too slow for the callers of Losses.
+	maxSearched = 4096
+	// checkedPack is the number of no pack. Close leaves an empty record for it if all pins are
+	// whole. Every release removes such a record when it opens the store. The record therefore also
+	// shows that no release before 0.6, which may leave pinned blocks in the cache, has run since.
+	checkedPack = 0
+)
+
+// Losses counts the events since the start at which kept blocks may have been lost. The result of
+// a lookup is valid as long as the counts are the same as before it.
+type Losses struct {
+	Listed   uint64 // Missing lists the lost blocks
+	Unlisted uint64 // only the pins can tell which blocks are lost, as after a crash
+}
+
+// lossState tracks the losses of a store. A count grows after lookups have begun to show its loss.
+type lossState struct {
+	listed, unlisted atomic.Uint64
+	whole            atomic.Pointer[Losses] // as of which all pins are whole; nil: some are not
+	checked          atomic.Uint64          // the unlisted losses that MarkChecked has covered
+	cacheLockedUntil atomic.Uint64          // the value of checked that allows evictions again
+	unreachable      atomic.Pointer[error]  // the failure of the last search
+
+	searching sync.Mutex
+	searched  time.Time
+}
+
+func (l *lossState) now() Losses { return Losses{l.listed.Load(), l.unlisted.Load()} }
+
+// Losses returns the losses so far. It first looks for lost packs, if that is due.
+func (s *Store) Losses() Losses {
+	s.losses.searching.Lock()
+	defer s.losses.searching.Unlock()
+	if time.Since(s.losses.searched) > searchEvery {
+		s.mu.Lock()
+		few := len(s.packs) <= maxSearched
+		s.mu.Unlock()
+		if few {
+			_ = s.FindLost() // a failure counts as a loss, see Reachable
+		}
+		s.losses.searched = time.Now()
+	}
+	return s.losses.now()
+}
+
+// NoteLoss records that unknown blocks may be lost.
+func (s *Store) NoteLoss() { s.losses.unlisted.Add(1) }
+
+// doubtIndex records that the index may lack kept blocks, or have them as cached. The caller holds
+// mu.
+func (s *Store) doubtIndex() {
+	loss := s.losses.unlisted.Add(1)
+	for _, p := range s.packs {
+		if p.class == Cached {
+			s.losses.cacheLockedUntil.Store(loss)
+		}
+	}
+}
+
+// CacheLocked reports whether pinned blocks may be in the cache. Evict must not be called then.
+func (s *Store) CacheLocked() bool {
+	return s.losses.checked.Load() < s.losses.cacheLockedUntil.Load()
+}
+
+// MarkChecked records that Keep was called for all pinned blocks after some losses, which unlocks
+// the cache. If the pins are whole and Close follows without a loss, the next start needs no check.
+func (s *Store) MarkChecked(after Losses, whole bool) {
+	s.losses.checked.Store(after.Unlisted)
+	if whole {
+		s.losses.whole.Store(&after)
+	} else {
+		s.losses.whole.Store(nil)
+	}
+}
+
+// Intact reports whether the store has all blocks that running requests have stored or found.
+func (s *Store) Intact() bool {
+	return s.counts.missing.Load() == 0 && s.counts.rebuilds.Load() == 0 && s.Reachable() == nil
+}
+
+// Reachable returns the failure of the last search for lost packs, as when their volume is gone.
+func (s *Store) Reachable() error {
+	if failure := s.losses.unreachable.Load(); failure != nil {
+		return *failure
+	}
+	return nil
+}
+
+// Keep returns nil if the index has a block as kept, and ErrNotFound if it is absent or damaged. It
+// copies a cached block to a pack of kept blocks. leaf is as in IsLeaf. A lookup is no use of the
+// block.
+func (s *Store) Keep(hash multihash.Multihash) (leaf bool, err error) {
+	if err := s.Reachable(); err != nil {
+		return false, err
+	}
+	at, err := s.find(hash)
+	switch {
+	case err != nil:
+	case at.damaged:
+		err = ErrNotFound
+	case at.class == Cached:
+		_, err = s.Get(Kept, hash)
+	}
+	return at.leaf, err
+}
+
+// FindLost finds packs whose files are gone or too short. Reads of open files do not notice that.
+func (s *Store) FindLost() error {
+	_, release, err := s.acquire()
+	if err != nil {
+		return err
+	}
+	defer release()
+	for _, p := range s.allPacks() {
+		if err := s.checkFile(p); err != nil {
+			failure := fmt.Errorf("look for lost packs: %w", err)
+			if s.losses.unreachable.Swap(&failure) == nil {
+				s.NoteLoss()
+			}
+			return failure
+		}
+	}
+	s.losses.unreachable.Store(nil)
+	return nil
+}
+
+func (s *Store) checkFile(p sizedPack) error {
+	info, err := os.Stat(s.path(p.number, p.class))
+	if err == nil && max(info.Size(), int64(len(header))) < p.size {
+		return s.shortenPack(p.pack, info.Size())
+	}
+	if !gone(err) {
+		return err
+	}
+	if entries, err := os.ReadDir(s.opts.Dir); len(entries) == 0 {
+		return errors.Join(fmt.Errorf("%s is empty; mount its volume and start again", s.opts.Dir), err)
+	}
+	return s.losePack(p.number, err)
+}
+
+// shortenPack marks the blocks of a pack as lost that end after its file.
+func (s *Store) shortenPack(p *pack, size int64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	end := max(size, int64(len(header)))
+	if err := s.markLost(map[uint32]int64{p.number: end}); err != nil {
+		return err
+	}
+	s.reportLost(p.number, fmt.Errorf("%d bytes are missing at its end", p.end-size))
+	p.end, p.synced = end, min(p.synced, size)
+	if w := s.writers[p.class]; w != nil && w.pack == p {
+		s.abandon(w)
+	}
+	return nil
+}
+
+// losePack marks all blocks of a pack as lost, because its file is missing.
+func (s *Store) losePack(number uint32, cause error) error {
+	s.mu.Lock()
+	p := s.packs[number]
+	if p == nil { // it was removed properly, or another call has noticed
+		s.mu.Unlock()
+		return nil
+	}
+	if w := s.writers[p.class]; w != nil && w.pack == p {
+		s.abandon(w)
+	}
+	delete(s.packs, number)
+	delete(s.dirty, p)
+	s.files.Remove(number)
+	err := s.markLost(map[uint32]int64{number: 0})
+	s.mu.Unlock()
+	s.reportLost(number, cause)
+	return err
+}

@@ -1,0 +1,169 @@
+package ipfs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/peer/ipfs/packs"
+)
+
+// This file decides whether a local pin counts as a copy. Its blocks were stored when it entered
+// the table. After each loss in the store, it counts only when they have been looked up again.
+
+// CopyState describes a node's copy of a pin.
+type CopyState int
+
+// Only a proven copy counts. Collections keep the blocks of unchecked and partial ones too.
+const (
+	NoCopy        CopyState = iota // there is no local pin in the wanted mode
+	UncheckedCopy                  // the store may have lost blocks since the last lookup
+	PartialCopy                    // the last lookup has missed a block
+	ProvenCopy                     // all blocks are on the disk
+)
+
+// proofs remembers the results of lookups.
+type proofs struct {
+	mu      sync.Mutex
+	all     packs.Losses             // as of which all pins but the partial ones are whole
+	single  map[cid.Cid]packs.Losses // the pins that were proven after later losses
+	partial map[cid.Cid]bool
+}
+
+func newProofs() *proofs {
+	return &proofs{single: make(map[cid.Cid]packs.Losses), partial: make(map[cid.Cid]bool)}
+}
+
+// state returns the state of a local pin after some losses.
+func (p *proofs) state(c cid.Cid, losses packs.Losses) CopyState {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch proven, ok := p.single[c]; {
+	case p.partial[c]:
+		return PartialCopy
+	case p.all == losses, ok && proven == losses:
+		return ProvenCopy
+	}
+	return UncheckedCopy
+}
+
+// setProven records that a pin was whole after some losses. The caller holds the CID's lock.
+func (p *proofs) setProven(c cid.Cid, losses packs.Losses) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.partial, c)
+	if p.all != losses {
+		p.single[c] = losses
+	}
+}
+
+// setPartial records that a pin misses a block. The caller holds the CID's lock.
+func (p *proofs) setPartial(c cid.Cid) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.partial[c] = true
+}
+
+func (p *proofs) forget(c cid.Cid) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.partial, c)
+	delete(p.single, c)
+}
+
+// setAll records that all pins were looked up after some losses.
+func (p *proofs) setAll(losses packs.Losses) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.all, p.single = losses, make(map[cid.Cid]packs.Losses)
+}
+
+// summary returns the argument of the last setAll, and the number of partial pins.
+func (p *proofs) summary() (checked packs.Losses, partial int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.all, len(p.partial)
+}
+
+// Losses returns the losses of the node's store. Another store than the packs reports none.
+func (p *LocalPins) Losses() packs.Losses {
+	if p.store == nil {
+		return packs.Losses{}
+	}
+	return p.store.Losses()
+}
+
+// AllChecked reports whether no copy is unchecked.
+func (p *LocalPins) AllChecked() bool {
+	checked, _ := p.proofs.summary()
+	return checked == p.Losses()
+}
+
+// State returns the state of the node's copy of a pin. It looks up no block.
+func (p *LocalPins) State(ctx context.Context, wanted api.Pin) (CopyState, error) {
+	status, err := p.Status(ctx, wanted.Cid.Cid)
+	if err != nil || status != statusOf(wantedMode(wanted)) {
+		return NoCopy, err
+	}
+	return p.proofs.state(wanted.Cid.Cid, p.Losses()), nil
+}
+
+// Has reports whether the node has a proven copy of a pin. Every count of copies rests on it.
+func (p *LocalPins) Has(ctx context.Context, wanted api.Pin) (bool, error) {
+	state, err := p.State(ctx, wanted)
+	return state == ProvenCopy, err
+}
+
+// Prove is Has, but first looks up the blocks of an unchecked copy. The caller holds the CID's
+// lock, and fetches a copy that is not whole.
+func (p *LocalPins) Prove(ctx context.Context, wanted api.Pin) (bool, error) {
+	state, err := p.State(ctx, wanted)
+	if state != UncheckedCopy {
+		return state == ProvenCopy, err
+	}
+	if p.PinLocally(ctx, wanted) != nil { // the fetch reports a lasting failure
+		p.proofs.setPartial(wanted.Cid.Cid)
+		return false, ctx.Err()
+	}
+	return true, nil
+}
+
+// PinLocally pins locally stored blocks. If the store may have lost some of them, it looks them up,
+// and fails unless all are there. The caller holds the CID's lock.
+func (p *LocalPins) PinLocally(ctx context.Context, wanted api.Pin) error {
+	c, losses := wanted.Cid.Cid, p.Losses()
+	if p.proofs.state(c, losses) != ProvenCopy || p.store != nil && !p.store.Intact() {
+		if err := p.lookUp(ctx, wanted); err != nil {
+			return err
+		}
+	}
+	if err := p.pinner.PinWithMode(ctx, c, wantedMode(wanted), ""); err != nil {
+		return err
+	}
+	// The check of all pins after such a loss may have read the table too early.
+	if now := p.Losses(); now != losses {
+		losses = now
+		p.proofs.setPartial(c)
+		if err := errors.Join(p.lookUp(ctx, wanted), p.SyncBlocks(ctx)); err != nil {
+			p.refetch()
+			return err
+		}
+	}
+	p.proofs.setProven(c, losses)
+	return nil
+}
+
+// lookUp returns nil if all blocks of a pin are stored.
+func (p *LocalPins) lookUp(ctx context.Context, wanted api.Pin) error {
+	if err := p.checkStored(ctx, wanted.Cid.Cid, wanted.MaxDepth == 0, nil); err != nil {
+		return httperr.With(http.StatusServiceUnavailable,
+			fmt.Errorf("this peer has lost blocks of %s; try again: %w", wanted.Cid, err))
+	}
+	return nil
+}
