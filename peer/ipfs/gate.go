@@ -1,11 +1,15 @@
 package ipfs
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 
+	"github.com/ipfs/go-datastore"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/node/libp2p"
+	"github.com/libp2p/go-libp2p-kad-dht/amino"
 	"github.com/libp2p/go-libp2p/core/connmgr"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
@@ -15,6 +19,12 @@ import (
 
 	golibp2p "github.com/libp2p/go-libp2p"
 )
+
+// forgetPublicPeers deletes the peers that kubo and the public DHT have saved, and would dial.
+func forgetPublicPeers(ctx context.Context, store datastore.Datastore) error {
+	routingTable := datastore.NewKey("/kad-dht/routing-table" + string(amino.ProtocolID))
+	return errors.Join(store.Delete(ctx, core.TempBootstrapPeersKey), store.Delete(ctx, routingTable))
+}
 
 // privateGater makes a private node refuse connections from the public network. Public peers
 // remember its address after it has left. Members' nodes and peers under Peering may connect from

@@ -95,7 +95,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 	}
 	if !o.Public {
 		build.Host = withCoalescedTLS(gater.host)
-		if err := r.Datastore().Delete(ctx, core.TempBootstrapPeersKey); err != nil {
+		if err := forgetPublicPeers(ctx, r.Datastore()); err != nil {
 			return nil, fmt.Errorf("forget the peers of the public IPFS network: %w", err)
 		}
 	}
