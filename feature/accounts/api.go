@@ -71,7 +71,7 @@ func newAPI(g *Guard) http.Handler {
 			continue
 		}
 		mux.Handle(route.Pattern, answer(func(w http.ResponseWriter, r *http.Request) error {
-			r.Body = http.MaxBytesReader(w, r.Body, maxBody)
+			r.Body = http.MaxBytesReader(nil, r.Body, maxBody)
 			w.Header().Set("Cache-Control", "no-store")
 			if err := fault.CheckURL(r); err != nil {
 				return err

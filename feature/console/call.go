@@ -173,7 +173,7 @@ func withForm(handle handler) handler { return withFormUpTo(maxForm, handle) }
 
 func withFormUpTo(limit int64, handle handler) handler {
 	return func(c *call) error {
-		c.r.Body = http.MaxBytesReader(c.w, c.r.Body, limit)
+		c.r.Body = http.MaxBytesReader(nil, c.r.Body, limit)
 		err := c.r.ParseForm()
 		if _, tooLong := errors.AsType[*http.MaxBytesError](err); tooLong {
 			return err

@@ -48,7 +48,7 @@ func startMove(c *call) error {
 }
 
 func readMove(c *call) (m wire.MoveRequest, err error) {
-	c.r.Body = http.MaxBytesReader(c.w, c.r.Body, wire.MoveListBytes)
+	c.r.Body = http.MaxBytesReader(nil, c.r.Body, wire.MoveListBytes)
 	if err := c.r.ParseMultipartForm(wire.MoveListBytes); err != nil {
 		return m, badRequest("cannot read the form: %w", err)
 	}

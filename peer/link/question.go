@@ -142,7 +142,7 @@ func (q *Question[Q, A]) allBut(ctx context.Context, skip peer.ID, in Q) ([]Answ
 // serve answers another member.
 func (q *Question[Q, A]) serve(w http.ResponseWriter, r *http.Request) {
 	var in Q
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxQuestion))
+	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxQuestion))
 	if inURL[Q]() {
 		body, err = parameters(r)
 	}

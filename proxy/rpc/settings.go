@@ -71,7 +71,7 @@ func (s settingsAPI) read(w http.ResponseWriter, r *http.Request) {
 // change runs the command on a scratch repository, commits its changes, and sends its output
 // when the other peers have them.
 func (s settingsAPI) change(w http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxSettings))
+	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxSettings))
 	if err != nil {
 		writeFailure(w, fmt.Errorf("read the request: %w", err))
 		return

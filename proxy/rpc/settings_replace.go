@@ -24,7 +24,7 @@ func routeReplace(peers link.Members, next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxSettings))
+		body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxSettings))
 		if err != nil {
 			writeFailure(w, err)
 			return

@@ -16,6 +16,19 @@ import (
 // There are two exceptions. A file compat.go may match the sentences of earlier releases. A comment
 // "Foreign text of OWNER: reason" allows a function or a statement to match another program's.
 func TestNoBranchOnErrorText(t *testing.T) {
+	eachSource(t, func(path string, s source) {
+		if filepath.Base(path) == "compat.go" {
+			return
+		}
+		for _, line := range s.textBranches() {
+			t.Errorf("%s:%d branches on the text of an error; give the error a code or a type, or "+
+				`add a comment "Foreign text of OWNER: reason"`, path, line)
+		}
+	})
+}
+
+// eachSource calls check for each Go file of the program, without the tests.
+func eachSource(t *testing.T, check func(path string, s source)) {
 	const root = "../.."
 	checked := 0
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
@@ -24,15 +37,11 @@ func TestNoBranchOnErrorText(t *testing.T) {
 			return err
 		case d.IsDir() && path != root && skippedFolder.MatchString(d.Name()):
 			return fs.SkipDir
-		case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") ||
-			d.Name() == "compat.go":
+		case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 			return nil
 		}
 		checked++
-		for _, line := range parseSource(t, path).textBranches() {
-			t.Errorf("%s:%d branches on the text of an error; give the error a code or a type, or "+
-				`add a comment "Foreign text of OWNER: reason"`, strings.TrimPrefix(path, root+"/"), line)
-		}
+		check(strings.TrimPrefix(path, root+"/"), parseSource(t, path))
 		return nil
 	})
 	if err != nil || checked == 0 {

@@ -42,7 +42,7 @@ func (p *Prefetcher) Send(ctx context.Context, to peer.ID, cids []cid.Cid) error
 
 // ServeHTTP fetches the blocks that a member announces, and responds when no more arrive.
 func (p *Prefetcher) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	cids, err := readList(http.MaxBytesReader(w, r.Body, maxList))
+	cids, err := readList(http.MaxBytesReader(nil, r.Body, maxList))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return

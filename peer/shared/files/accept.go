@@ -32,7 +32,7 @@ func (f *Files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
 		defer context.AfterFunc(f.ctx, cancel)()
-		err = f.system(id).accept(ctx, base, http.MaxBytesReader(w, r.Body, maxListBytes))
+		err = f.system(id).accept(ctx, base, http.MaxBytesReader(nil, r.Body, maxListBytes))
 	}
 	switch {
 	case errors.Is(err, syscall.ENOSPC):
