@@ -26,9 +26,11 @@ func keepsPublicGateway(conf config.Config) bool {
 		!exists(filepath.Join(conf.DataDir, localGatewayFile))
 }
 
-// hasPeer reports whether a data directory has been used before.
+// hasPeer reports whether a peer has run in a data directory. It looks for files that every release
+// creates, because an operator may prepare folders, links, keys and identities beforehand.
 func hasPeer(dir string) bool {
-	return exists(filepath.Join(dir, "ipfs")) || exists(filepath.Join(dir, "cluster"))
+	return exists(filepath.Join(dir, "cluster", "log", "meta")) ||
+		exists(filepath.Join(dir, "ipfs", "underlay-pins", "LOCK"))
 }
 
 // exists also returns true on errors, which keep the peer from starting anyway.

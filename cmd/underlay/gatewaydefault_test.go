@@ -15,6 +15,7 @@ import (
 // versions, with a warning. Settings always win.
 func TestDefaultGatewayAddress(t *testing.T) {
 	const local, mine = "127.0.0.1:8080", "127.0.0.1:9999"
+	const raft, pins = "cluster/log/meta", "ipfs/underlay-pins/LOCK"
 	for name, c := range map[string]struct {
 		before     []string // files of the data directory
 		file, flag string
@@ -25,24 +26,20 @@ func TestDefaultGatewayAddress(t *testing.T) {
 		"new, with an operator's file": {[]string{"denylists/own.deny"}, "", "", local, false},
 		"new, opened": {nil, "gateway: {listen: 0.0.0.0:8080}", "",
 			publicGateway, false},
-		"of an earlier version": {[]string{"cluster/identity.json", "ipfs/config"}, "", "",
-			publicGateway, true},
-		"of an interrupted first start": {[]string{"cluster/identity.json"}, "", "", publicGateway, true},
-		"earlier, with a file": {[]string{"ipfs/config"}, "gateway: {listen: " + mine + "}", "",
-			mine, false},
-		"earlier, with a flag": {[]string{"ipfs/config"}, "", mine, mine, false},
+		"prepared folders": {[]string{"ipfs/swarm.key", "ipfs/packs/x", "ipfs/underlay-pins/x",
+			"cluster/log/x"}, "", "", local, false},
+		"prepared identities": {[]string{"cluster/identity.json", "cluster/secret", "ipfs/config"}, "",
+			"", local, false},
+		"of an earlier version":     {[]string{raft, pins}, "", "", publicGateway, true},
+		"earlier, without its node": {[]string{raft}, "", "", publicGateway, true},
+		"earlier, without its log":  {[]string{pins}, "", "", publicGateway, true},
+		"earlier, with a file":      {[]string{raft}, "gateway: {listen: " + mine + "}", "", mine, false},
+		"earlier, with a flag":      {[]string{raft}, "", mine, mine, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			data, file := filepath.Join(dir, "data"), filepath.Join(dir, "underlay.yaml")
-			for _, path := range c.before {
-				if err := os.MkdirAll(filepath.Dir(filepath.Join(data, path)), 0o700); err != nil {
-					t.Fatal(err)
-				}
-				if err := os.WriteFile(filepath.Join(data, path), nil, 0o600); err != nil {
-					t.Fatal(err)
-				}
-			}
+			createFiles(t, data, c.before...)
 			if err := os.WriteFile(file, []byte(c.file), 0o600); err != nil {
 				t.Fatal(err)
 			}
@@ -68,10 +65,21 @@ func TestDefaultGatewayAddress(t *testing.T) {
 					t.Errorf("start %d: the gateway is on %s, want %s; log: %s", start, conf.Gateway.Listen,
 						c.want, &log)
 				}
-				if err := os.MkdirAll(filepath.Join(data, "ipfs"), 0o700); err != nil { // as the peer does
-					t.Fatal(err)
-				}
+				createFiles(t, data, raft, pins) // as the peer does
 			}
 		})
+	}
+}
+
+// createFiles creates empty files below a directory.
+func createFiles(t *testing.T, dir string, paths ...string) {
+	for _, path := range paths {
+		path = filepath.Join(dir, path)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
