@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -27,41 +28,31 @@ func (s *Service) create(ctx context.Context, pin Pin) (request, error) {
 	return made, nil
 }
 
-// replace replaces a request atomically. It returns errNoRequest for an unknown ID.
+// replace replaces a request atomically. It returns errNoRequest for an unknown ID. The request's
+// account pays for the new claim, even if an administrator makes it.
 func (s *Service) replace(ctx context.Context, id requestID, pin Pin) (request, error) {
-	ctx, err := s.paidByAccountOf(ctx, id)
-	if err != nil {
-		return request{}, fmt.Errorf("replace request %s: %w", id, err)
-	}
 	var made request
-	err = s.change(ctx, func(d *draft) error {
+	build := func(d *draft) error {
 		old, err := s.findOwn(d.ctx, id)
 		if err != nil {
 			return err
+		}
+		if old.account != consensus.Anybody {
+			if err := pins.CheckPayer(d.ctx, s.owner(old.account)); err != nil {
+				return err
+			}
 		}
 		made = request{newRequestID(time.Now()), old.account, pin}
 		if err := d.remove(old, pin.Cid); err != nil {
 			return err
 		}
 		return d.add(made)
-	})
+	}
+	err := pins.FollowPayer(ctx, func(ctx context.Context) error { return s.change(ctx, build) })
 	if err != nil {
 		return made, fmt.Errorf("replace request %s: %w", id, err)
 	}
 	return made, nil
-}
-
-// paidByAccountOf returns a context whose new claims count toward the quota of a request's account,
-// even if an administrator makes them.
-func (s *Service) paidByAccountOf(ctx context.Context, id requestID) (context.Context, error) {
-	r, err := s.findOwn(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-	if r.account == consensus.OwnerOf(ctx).Name || r.account == consensus.Anybody {
-		return ctx, nil
-	}
-	return consensus.WithPayer(ctx, s.owner(r.account)), nil
 }
 
 // remove deletes a request and its claim. It returns errNoRequest for an unknown ID.

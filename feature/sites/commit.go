@@ -128,6 +128,10 @@ func (s *Sites) attempt(ctx context.Context, c change, owner string) (*step, err
 	}
 	st := &step{change: c, before: before, after: clone(before.Site)}
 	st.after.Account = owner
+	// The hand-over of an account changes only the owner of the key, and not the name's record.
+	if consensus.MayRequire(ctx, s.o.State) {
+		st.add(s.o.Keys.RequireOwner(before.owner))
+	}
 	if err := c.edit(ctx, &st.after); err != nil {
 		return nil, err
 	}
@@ -152,6 +156,8 @@ func (s *Sites) attempt(ctx context.Context, c change, owner string) (*step, err
 // checkStillAllowed refuses a change that the name, as it is now, no longer allows.
 func (c change) checkStillAllowed(ctx context.Context, now name) error {
 	switch {
+	case c.record != nil && now.Account != c.of.Account:
+		return consensus.ErrConflict // the caller checks its rights again
 	case c.record != nil: // the record's operations have their own conditions
 	case c.onlyIfUp && (now.Gone != nil || !now.exists()):
 		return ErrNotUp

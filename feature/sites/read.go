@@ -26,6 +26,8 @@ type name struct {
 	// stored lacks versions published by members of a release before 0.3, which write only IPNS
 	// records.
 	stored records.Record[keys.Site]
+	// owner is the record from which Account was read.
+	owner records.Record[string]
 }
 
 func (n name) exists() bool { return len(n.Versions) > 0 }
@@ -184,7 +186,7 @@ func (s *Sites) load(ctx context.Context, key keys.Key) (name, error) {
 	if err != nil {
 		return name{}, err
 	}
-	n := name{Site: clone(stored.Value), key: key, stored: stored}
+	n := name{Site: clone(stored.Value), key: key, stored: stored, owner: owner}
 	n.IPNS = stored.ID
 	n.Account = owner.Value
 	n.Plain = n.Plain || stored.Revision == 0

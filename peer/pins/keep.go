@@ -14,7 +14,8 @@ import (
 type Store = func(context.Context, Write, ipld.DAGService) ([]api.Cid, error)
 
 // Keep stores content with store, and commits a change with CommitUses. It returns when enough
-// peers hold the content. store may be nil if the change has no new content.
+// peers hold the content. store may be nil if the change has no new content. It runs once, even if
+// decide names another payer with CheckPayer.
 func (p *Pinset) Keep(ctx context.Context, owner string, store Store, decide Decide) error {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return err
@@ -28,21 +29,25 @@ func (p *Pinset) Keep(ctx context.Context, owner string, store Store, decide Dec
 
 func (p *Pinset) storeAndCommit(ctx context.Context, owner string, store Store,
 	decide Decide) (await func(context.Context) error, err error) {
-	if store == nil {
-		return p.CommitUses(ctx, owner, nil, decide)
+	var w Write
+	var gained []Gain
+	if store != nil {
+		ctx, w = p.BeginWrite(ctx,
+			WriteOptions{Protect: true, Borrow: true, Owner: owner, Announce: true})
+		defer w.End()
+		roots, err := store(ctx, w, p.o.DAG)
+		if err != nil {
+			return nil, err
+		}
+		for _, root := range roots {
+			gained = append(gained, Gain{Cid: root})
+		}
 	}
-	ctx, w := p.BeginWrite(ctx,
-		WriteOptions{Protect: true, Borrow: true, Owner: owner, Announce: true})
-	defer w.End()
-	roots, err := store(ctx, w, p.o.DAG)
-	if err != nil {
-		return nil, err
-	}
-	gained := make([]Gain, len(roots))
-	for i, root := range roots {
-		gained[i].Cid = root
-	}
-	return p.commitUses(ctx, w, owner, gained, decide)
+	err = FollowPayer(ctx, func(ctx context.Context) (err error) {
+		await, err = p.commitUses(ctx, w, owner, gained, decide)
+		return err
+	})
+	return await, err
 }
 
 // Stage stores content without a pin. store must return one root, whose blocks are protected from

@@ -72,16 +72,14 @@ func (c *change) release(content Content) { c.use(content, records.Use{Release: 
 // callback decide fills in. The callback may be called several times.
 func (b *Bucket) transact(ctx context.Context, store pins.Store,
 	decide func(context.Context, *change) error) error {
-	ctx = b.asOwner(ctx)
-	owner := consensus.OwnerOf(ctx)
-	return b.s.o.Pins.Keep(ctx, consensus.ForBucket+b.ID, store,
+	return b.s.o.Pins.Keep(b.asOwner(ctx), consensus.ForBucket+b.ID, store,
 		func(ctx context.Context) ([]records.Use, []pinset.Op, error) {
 			c := &change{Bucket: b}
 			if err := decide(ctx, c); err != nil {
 				return nil, nil, err
 			}
-			if c.endsParts && owner.MaxPins > 0 {
-				c.add(consensus.EndInterimOp(owner.Name))
+			if payer := consensus.PayerOf(ctx); c.endsParts && payer.MaxPins > 0 {
+				c.add(consensus.EndInterimOp(payer.Name))
 			}
 			return c.uses, c.ops, c.err
 		})
@@ -102,7 +100,7 @@ func (b *Bucket) awaitHolders(ctx context.Context, content Content) error {
 }
 
 // commit is like transact, but decide sees the bucket's latest settings, and the change takes
-// effect only while the bucket exists with those settings.
+// effect only while the bucket exists with those settings. The account in them pays for it.
 func (b *Bucket) commit(ctx context.Context, store pins.Store,
 	decide func(context.Context, *change) error) error {
 	var decided *change
@@ -112,6 +110,9 @@ func (b *Bucket) commit(ctx context.Context, store pins.Store,
 		decided = c
 		c.Bucket, err = b.reload(ctx)
 		if err != nil {
+			return err
+		}
+		if err := pins.CheckPayer(ctx, b.s.o.Owner(c.Account)); err != nil {
 			return err
 		}
 		mayRequire := b.mayLag || consensus.MayRequire(ctx, b.s.o.State)

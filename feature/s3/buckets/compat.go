@@ -26,7 +26,7 @@ func (s *Store) settingsAreLeased(ctx context.Context) bool {
 
 // repairIfUnguarded handles changes of the bucket's settings that raced with a write whose commit
 // did not check them. It cancels an announced removal, tells the leader of a new kind or a new
-// website, and undoes the write if the bucket was removed.
+// website, charges a new owner, and undoes the write if the bucket was removed.
 func (c *change) repairIfUnguarded(ctx context.Context) error {
 	if !c.unguarded {
 		return nil
@@ -40,6 +40,9 @@ func (c *change) repairIfUnguarded(ctx context.Context) error {
 	// rewriting the bucket. Ask the leader to check all keys again.
 	if err == nil && now.Kind != c.Kind {
 		err = c.renewKindNote(ctx)
+	}
+	if err == nil && now.Account != c.Account {
+		err = now.handOverClaims(ctx, c.s.o.Owner(now.Account))
 	}
 	switch {
 	case errors.Is(err, ErrNoBucket):

@@ -154,7 +154,7 @@ func (b *Bucket) dropReplacements(ctx context.Context) error {
 		return err
 	}
 	for some := range slices.Chunk(left, batch) {
-		err := b.transact(ctx, nil, func(ctx context.Context, c *change) error {
+		err := b.commit(ctx, nil, func(ctx context.Context, c *change) error {
 			for _, listed := range some {
 				r, err := c.replacements().Get(ctx, listed.ID)
 				if err != nil {

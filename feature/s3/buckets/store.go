@@ -296,9 +296,13 @@ func (b *Bucket) Give(ctx context.Context, account string) error {
 	if err != nil {
 		return err
 	}
+	return b.handOverClaims(ctx, to)
+}
+
+// handOverClaims charges the bucket's content to an account, even beyond its quota.
+func (b *Bucket) handOverClaims(ctx context.Context, to consensus.Owner) error {
 	unlimited := consensus.WithOwner(ctx, consensus.Owner{Name: consensus.OwnerOf(ctx).Name})
-	err = b.s.o.Pins.HandOverClaims(unlimited, consensus.ForBucket+b.ID, to, b.movingRoots)
-	if err != nil {
+	if err := b.s.o.Pins.HandOverClaims(unlimited, b.claimant(), to, b.movingRoots); err != nil {
 		return fmt.Errorf("hand over the objects of %s: %w; repeat the request to move the rest",
 			b.Name, err)
 	}

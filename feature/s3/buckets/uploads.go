@@ -239,8 +239,7 @@ func (c *change) endUpload(ctx context.Context, u Upload) error {
 // Abort ends an upload without an object.
 func (b *Bucket) Abort(ctx context.Context, u Upload) error {
 	ctx = b.onObject(ctx, "abort an upload of", u.Key)
-	return b.transact(ctx, nil, func(ctx context.Context,
-		c *change) error {
+	return b.commit(ctx, nil, func(ctx context.Context, c *change) error {
 		return c.endUpload(ctx, u)
 	})
 }

@@ -89,6 +89,11 @@ func (k *Keys) SetOwner(name ipns.Name, account string) pinset.Op {
 	return k.owners.Put(name.Peer().String(), account)
 }
 
+// RequireOwner returns the requirement that a result of Owner is still current.
+func (k *Keys) RequireOwner(owner records.Record[string]) pinset.Op {
+	return k.owners.Require(owner)
+}
+
 // own is SetOwner for the owner of ctx.
 func (k *Keys) own(ctx context.Context, name ipns.Name) pinset.Op {
 	return k.SetOwner(name, consensus.OwnerOf(ctx).Name)

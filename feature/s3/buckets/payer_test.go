@@ -1,0 +1,137 @@
+package buckets
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit/peertest"
+)
+
+// gift is a bucket as a request has looked it up before its hand-over. It has an object, and an
+// upload whose part has the same content.
+type gift struct {
+	*Bucket
+	t      *testing.T
+	ctx    context.Context
+	object Object
+	upload Upload
+	part   Part
+	give   func()
+}
+
+func withQuota(id string) consensus.Owner {
+	return consensus.Owner{Name: id, MaxPins: 10, MaxBytes: 1000}
+}
+
+// newGift prepares the hand-over of a bucket, alone or with its whole account.
+func newGift(t *testing.T, s *Store, name string, wholeAccount bool) gift {
+	g := gift{t: t, ctx: consensus.AsOperator(t.Context())}
+	check(t, s.Create(consensus.WithOwner(g.ctx, withQuota("giver "+name)), name, Settings{}))
+	b, err := s.Bucket(g.ctx, name)
+	check(t, err)
+	g.object = put(t, b, Object{Key: "old"}, "old "+name)
+	g.upload, err = b.Begin(g.ctx, Object{Key: "upload"}, "")
+	check(t, err)
+	g.part, err = b.PutPart(g.ctx, g.upload, 1, Same(g.object.Content))
+	check(t, err)
+	g.Bucket = new(*b)
+	g.give = func() {
+		heir := withQuota("heir " + name)
+		_, err := s.HandOver(g.ctx, g.Account, heir)
+		check(t, err)
+		if wholeAccount {
+			_, err = s.o.Pins.HandOver(g.ctx, g.Account, heir)
+		} else {
+			err = s.o.Pins.HandOverClaims(g.ctx, b.claimant(), heir, b.movingRoots)
+		}
+		check(t, err)
+	}
+	return g
+}
+
+// body returns content whose bucket is handed over while it is stored.
+func (g gift) body(text string) Source {
+	from := FromReader(strings.NewReader(text))
+	return func(ctx context.Context, to Target) (Content, error) {
+		g.give()
+		return from(ctx, to)
+	}
+}
+
+// expectHeirPays checks that all claims of the bucket count for the new owner alone.
+func (g gift) expectHeirPays() {
+	entries, err := g.s.o.State.Entries(g.ctx, api.CidUndef, 999)
+	check(g.t, err)
+	heir := "heir " + g.Name
+	for _, entry := range entries {
+		claim := entry.ClaimOf(g.claimant())
+		if !claim.Pin.Defined() {
+			continue
+		}
+		charges, err := g.s.o.State.Counted(g.ctx, entry.Cid)
+		check(g.t, err)
+		if claim.Account != heir || len(charges) != 1 || charges[0].Account != heir {
+			g.t.Errorf("%s belongs to %q, with the charges %+v", claim.Pin.Name, claim.Account, charges)
+		}
+	}
+	for account, pays := range map[string]bool{g.Account: false, heir: true} {
+		if used, err := g.s.o.State.Usage(g.ctx, account); err != nil || (used.Bytes > 0) != pays {
+			g.t.Errorf("%s uses %+v, %v", account, used, err)
+		}
+	}
+}
+
+func errorOf(_ any, err error) error { return err }
+
+func writesDuringHandOver() map[string]func(gift) error {
+	return map[string]func(gift) error{
+		"put": func(g gift) error {
+			return errorOf(g.Put(g.ctx, Object{Key: "new"}, g.body(g.Name), nil))
+		},
+		"overwrite": func(g gift) error {
+			return errorOf(g.Put(g.ctx, Object{Key: "old"}, g.body(g.Name), nil))
+		},
+		"part": func(g gift) error { return errorOf(g.PutPart(g.ctx, g.upload, 2, g.body(g.Name))) },
+		"copy": func(g gift) error {
+			g.give()
+			return errorOf(g.Put(g.ctx, Object{Key: "new"}, Same(g.object.Content), nil))
+		},
+		"complete": func(g gift) error {
+			g.give()
+			return errorOf(g.Complete(g.ctx, g.upload, []Part{g.part}, nil))
+		},
+		"abort":   func(g gift) error { g.give(); return g.Abort(g.ctx, g.upload) },
+		"delete":  func(g gift) error { g.give(); return g.Delete(g.ctx, &Deletion{Key: "old"}) },
+		"decided": func(g gift) error { return errorOf(racedWrite(g.t, g.Bucket, g.give)) },
+		"beyond-the-quota": func(g gift) error {
+			_, err := g.Put(g.ctx, Object{Key: "new"}, g.body(strings.Repeat("x", 999)), nil)
+			if !errors.Is(err, consensus.ErrOverBytes) {
+				g.t.Errorf("got %v, want a refusal by the heir's quota", err)
+			}
+			return nil
+		},
+	}
+}
+
+// A write that began before the hand-over of its bucket is charged to the new owner.
+func TestWritesDuringHandOver(t *testing.T) {
+	t.Parallel()
+	s := OpenStore(t)
+	s.o.Owner = withQuota
+	peertest.AwaitFinish(t, s.o.State)
+	for _, way := range []string{"bucket", "account", "unguarded"} {
+		peertest.SetFinished(t, s.o.State, way != "unguarded")
+		for name, write := range writesDuringHandOver() {
+			t.Run(way+"-"+name, func(t *testing.T) {
+				g := newGift(t, s, way+"-"+name, way == "account")
+				check(t, write(g))
+				g.expectHeirPays()
+			})
+		}
+	}
+}
