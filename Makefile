@@ -19,7 +19,7 @@ DEV_FLAGS ?=
 BASE ?= $(shell git rev-parse -q --verify '@{upstream}' 2>/dev/null || git rev-parse -q --verify main || echo HEAD)
 FUZZ ?= 10 60
 # The release from which test-boot upgrades: a number in test/releases, a commit, or empty for none.
-PREVIOUS ?= 0.4
+PREVIOUS ?= 0.5
 BOOT ?=
 VULNDB ?= https://vuln.go.dev
 
@@ -72,7 +72,7 @@ OBJECTS := ./test/s3test
 WEEK := ./test/week
 CLIENTS := ^Test(PagesInABrowser|ClientExamples|PinningServiceCompliance|Suite|Tools|MinIO)$$
 # Cluster tests with repeated faults, attacks or the previous release.
-FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|UpgradeRollbackAndFinish|NewMixedCluster|Week)$$
+FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|UpgradeAndRollback|NewMixedCluster|Week)$$
 RULES := ./test/docs ./test/lint
 # These have targets of their own.
 ELSEWHERE := ./test/itest ./test/deploy ./test/boottest ./test/kubetest ./bench

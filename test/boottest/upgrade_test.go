@@ -6,20 +6,23 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/releases"
 )
 
 // TestRollingUpgradeAndBack upgrades one slot after the other, and then goes back to the previous
 // release, while clients read and write. No request may fail.
 func TestRollingUpgradeAndBack(t *testing.T) {
 	need(t)
-	r := openRegion(t)
-	r.lenient = true
-	c := newClusterIn(t, r)
 	current, previous := os.Getenv(packageVar), os.Getenv(previousVar)
 	if previous == "" {
 		t.Skip("this clone lacks the commit of the previous release; name another one with " +
 			"PREVIOUS=NUMBER or PREVIOUS=COMMIT")
 	}
+	r := openRegion(t)
+	needsLenience, _ := releases.Commit("0.4")
+	r.lenient = strings.Contains(previous, needsLenience) // a package is named after its commit
+	c := newClusterIn(t, r)
 	c.release(previous)
 	for _, slot := range slots() {
 		c.launch(slot)

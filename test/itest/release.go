@@ -9,7 +9,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// StartRelease is Start with the program of a past release, such as "0.3".
+// StartRelease is Start with the program of a past release, such as "0.5".
 func StartRelease(t testing.TB, release string, args ...string) *Cluster {
 	t.Helper()
 	return startProgram(t, releaseProgram(t, release), nil, args...)
@@ -27,8 +27,12 @@ func commitOf(t testing.TB, release string) string {
 
 // releaseProgram returns the program of a past release. It builds it once from the Git history, and
 // keeps it in the user's cache directory. It skips the test if the history lacks the release.
+// A build takes minutes, so releases before the previous one run only in fault mode.
 func releaseProgram(t testing.TB, release string) string {
 	t.Helper()
+	if release != releases.Previous && !testkit.FaultMode() {
+		t.Skipf("builds release %s: only in fault mode (UNDERLAY_FAULT=1)", release)
+	}
 	commit := commitOf(t, release)
 	path, err := testkit.Kept("underlay-"+commit, func(out string) error {
 		if exec.Command("git", "-C", root(), "cat-file", "-e", commit+"^{commit}").Run() != nil {

@@ -15,9 +15,11 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	wire "github.com/underlay/underlay/api"
 )
 
-// TestStoredBefore starts peers with the data of each past release, and restores a backup of 0.4.
+// TestStoredBefore starts peers with the data of each past release, and restores their backups.
 // Every peer must give the answers of that release.
 func TestStoredBefore(t *testing.T) {
 	t.Parallel()
@@ -38,21 +40,29 @@ func TestStoredBefore(t *testing.T) {
 			}
 		})
 	}
-	// One archive has the cluster and its backup, because their blocks then compress to one copy.
-	archive := filepath.Join("testdata", "stored-by-"+commitOf(t, "0.4")+".tar.zst")
-	t.Run("0.4", func(t *testing.T) {
-		startStored(t, archive, 0).expectAnswers(t)
-	})
-	t.Run("backup of 0.4", func(t *testing.T) {
-		dir := t.TempDir()
-		unpack(t, archive, dir)
-		dir = filepath.Join(dir, "backup")
-		c := Start(t, "--dir", dir, "--peers", "1") // with the archive's secret
-		c.shell().says("restore "+filepath.Join(dir, "backups")+"/", "is not authenticated",
-			"Its administrators are: token ")
-		c.useStoredToken()
-		c.expectAnswers(t)
-	})
+	for release, warnings := range map[string][]string{"0.5": nil,
+		"0.4": {"is not authenticated", "Its administrators are: token "}} {
+		// One archive has the cluster and its backup, because their blocks then compress to one copy.
+		archive := filepath.Join("testdata", "stored-by-"+commitOf(t, release)+".tar.zst")
+		t.Run(release, func(t *testing.T) {
+			c := startStored(t, archive, 0)
+			c.expectAnswers(t)
+			if release == "0.4" {
+				c.awaitUpgrade(c.Peers[0], func(u wire.Upgrade) bool { return !u.RollbackUntil.IsZero() })
+				c.must(c.Peers[0].post("/upgrade/finish", ""))
+			}
+			c.awaitUpgrade(c.Peers[1], func(u wire.Upgrade) bool { return u.Finished })
+		})
+		t.Run("backup of "+release, func(t *testing.T) {
+			dir := t.TempDir()
+			unpack(t, archive, dir)
+			dir = filepath.Join(dir, "backup")
+			c := Start(t, "--dir", dir, "--peers", "1") // with the archive's secret
+			c.shell().says("restore "+filepath.Join(dir, "backups")+"/", warnings...)
+			c.useStoredToken()
+			c.expectAnswers(t)
+		})
+	}
 }
 
 // expectAnswers waits until each peer gives the answers in the cluster's directory.

@@ -13,24 +13,22 @@ import (
 	clusterconfig "github.com/ipfs-cluster/ipfs-cluster/config"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/releases"
 )
 
-// Peers of both releases found a cluster, whichever of them proposes it. It is not finished.
+// Peers of two releases found a cluster, whichever of them proposes it. It is finished only if both
+// have the same capability.
 func TestNewMixedCluster(t *testing.T) {
 	t.Parallel()
-	for oldAt, name := range []string{"0.4 proposes", "this release proposes"} {
-		t.Run(name, func(t *testing.T) {
+	for oldAt, proposer := range []string{"the old one proposes", "this release proposes"} {
+		t.Run(releases.Previous+", "+proposer, func(t *testing.T) {
 			t.Parallel()
-			program, c := releaseProgram(t, "0.4"), newCluster(t)
-			c.prepareInOrder(2)
-			old, upgraded := c.Peers[oldAt], c.Peers[1-oldAt]
-			old.program = program
-			t.Cleanup(c.close)
-			c.RestartReady(c.Peers...)
-			for _, p := range c.Peers {
-				c.add(p, []byte(p.Name), "")
-			}
+			c, _, upgraded := foundMixed(t, releases.Previous, oldAt)
+			c.awaitUpgrade(upgraded, func(u wire.Upgrade) bool { return u.Finished })
+		})
+		t.Run("0.4, "+proposer, func(t *testing.T) {
+			t.Parallel()
+			c, old, upgraded := foundMixed(t, "0.4", oldAt)
 			c.awaitUpgrade(upgraded, func(u wire.Upgrade) bool {
 				return slices.Equal(u.Waiting, []string{old.Name})
 			})
@@ -38,6 +36,20 @@ func TestNewMixedCluster(t *testing.T) {
 			c.awaitUpgrade(upgraded, func(u wire.Upgrade) bool { return !u.RollbackUntil.IsZero() })
 		})
 	}
+}
+
+// foundMixed founds a cluster of two peers, and adds through each. Peer oldAt runs a past release.
+func foundMixed(t *testing.T, release string, oldAt int) (c *Cluster, old, upgraded *Peer) {
+	program, c := releaseProgram(t, release), newCluster(t)
+	c.prepareInOrder(2)
+	old, upgraded = c.Peers[oldAt], c.Peers[1-oldAt]
+	old.program = program
+	t.Cleanup(c.close)
+	c.RestartReady(c.Peers...)
+	for _, p := range c.Peers {
+		c.add(p, []byte(p.Name), "")
+	}
+	return c, old, upgraded
 }
 
 // prepareInOrder prepares the first members of a cluster. The first peer has the lowest ID, so it
@@ -66,9 +78,6 @@ func (c *Cluster) prepareInOrder(n int) {
 // A peer that skips a release is left out, and both sides say why. It waits until the others
 // follow.
 func TestUpgradeFromAnOlderRelease(t *testing.T) {
-	if !testkit.FaultMode() {
-		t.Skip("builds release 0.3: only in fault mode (UNDERLAY_FAULT=1)")
-	}
 	t.Parallel()
 	const remedy = "upgrade all peers to 0.4 first, or stop all peers and upgrade them all at once"
 	program, c := releaseProgram(t, "0.3"), newCluster(t)

@@ -9,12 +9,13 @@ import (
 	"time"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/releases"
 )
 
-// upgradeStory is a cluster that moves between the previous release and this one.
+// upgradeStory is a cluster that moves between a past release and this one.
 type upgradeStory struct {
 	*site
-	old    string  // the program of the previous release
+	old    string  // the program of the past release
 	stores []*Peer // the members that are not edges
 	edge   *Peer
 	admin  *commandLine
@@ -27,44 +28,23 @@ type upgradeStory struct {
 	kept   []func(through *Peer) // each checks something that was written
 }
 
-// A cluster of release 0.4 is upgraded under load, used, rolled back, and upgraded again. Each
-// feature works through both releases and under either leader. After the finish, 0.4 is refused.
+// A cluster of the previous release is upgraded under load, used, rolled back, and upgraded again.
+// Each feature works through both releases and under either leader.
+func TestUpgradeAndRollback(t *testing.T) {
+	t.Parallel()
+	s := startUpgradeStory(t, releases.Previous)
+	s.upgradeAndRollBack(func(_, _ *Peer) {}, func() {})
+	s.upgradeAgain()
+	s.checkKept()
+}
+
+// Release 0.4 has a lower capability, so its upgrade also has a finish. After that, 0.4 is refused.
 func TestUpgradeRollbackAndFinish(t *testing.T) {
 	t.Parallel()
-	s := startUpgradeStory(t)
-	l := s.startLoad("upgrade", writer{"token", s.robot, true, 500 * time.Millisecond},
-		writer{"user", s.anna, false, 500 * time.Millisecond})
-	move := func(program string, peers ...*Peer) {
-		for _, p := range peers {
-			s.switchTo(p, program)
-			l.awaitAcks(4, 1)
-		}
-	}
-	leader := s.leader()
-	followers := s.others(leader)
-	move("", followers[0])
-	s.checkQuestions(s.add(leader, []byte("asked for"), ""))
-	s.addEdge()
-	s.useMixed(followers[0], leader)
-
-	move("", followers[1])
-	for s.leader() == leader { // it hands over when it stops
-		move(s.old, leader)
-	}
-	s.useMixed(followers[0], leader)
-
-	move("", leader)
-	firstWeek := s.awaitRollbackPeriod()
-	s.useAll()
-
-	move(s.old, s.Peers...)
-	s.useAll()
-	l.end()
-	l.expectNoFailures()
-
-	s.switchTo(s.stores[0], "")
-	backup := s.restoreThrough(s.stores[0], s.stores[1])
-	s.switchAll("", s.Peers[1:]...)
+	s := startUpgradeStory(t, "0.4")
+	var firstWeek time.Time
+	s.upgradeAndRollBack(s.expectNoFinish, func() { firstWeek = s.awaitRollbackPeriod() })
+	backup := s.upgradeAgain()
 	if week := s.awaitRollbackPeriod(); !week.After(firstWeek) {
 		t.Errorf("after the rollback the week ends at %s, and before it at %s", week, firstWeek)
 	}
@@ -73,8 +53,58 @@ func TestUpgradeRollbackAndFinish(t *testing.T) {
 	s.checkKept()
 }
 
-func startUpgradeStory(t *testing.T) *upgradeStory {
-	s := &upgradeStory{old: releaseProgram(t, "0.4"), site: newSite(t, 3)}
+// upgradeAndRollBack upgrades one peer after the other, and then rolls each back. No write may
+// fail. It calls whileMixed under a leader of each release, and whenUpgraded before the rollback.
+func (s *upgradeStory) upgradeAndRollBack(whileMixed func(upgraded, old *Peer),
+	whenUpgraded func()) {
+	l := s.startLoad("upgrade", writer{"token", s.robot, true, 500 * time.Millisecond},
+		writer{"user", s.anna, false, 500 * time.Millisecond})
+	leader := s.leader()
+	followers := s.others(leader)
+	s.switchTo(followers[0], "")
+	l.awaitAcks(4, 1)
+	s.checkQuestions(s.add(leader, []byte("asked for"), ""))
+	// The overwrites start only now, because checkQuestions collects their unpinned uploads.
+	awaitOverwrites, endOverwrites := s.startOverwrites()
+	move := func(program string, peers ...*Peer) {
+		for _, p := range peers {
+			s.switchTo(p, program)
+			l.awaitAcks(4, 1)
+			awaitOverwrites()
+		}
+	}
+	s.addEdge()
+	s.useMixed(followers[0], leader)
+	whileMixed(followers[0], leader)
+
+	move("", followers[1])
+	for s.leader() == leader { // it hands over when it stops
+		move(s.old, leader)
+	}
+	s.useMixed(followers[0], leader)
+	whileMixed(followers[0], leader)
+
+	move("", leader)
+	whenUpgraded()
+	s.useAll()
+
+	move(s.old, s.Peers...)
+	endOverwrites()
+	s.useAll()
+	l.end()
+	l.expectNoFailures()
+}
+
+// upgradeAgain upgrades one peer, restores its backup through an old peer, and upgrades the rest.
+func (s *upgradeStory) upgradeAgain() (backup []byte) {
+	s.switchTo(s.stores[0], "")
+	backup = s.restoreThrough(s.stores[0], s.stores[1])
+	s.switchAll("", s.Peers[1:]...)
+	return backup
+}
+
+func startUpgradeStory(t *testing.T, release string) *upgradeStory {
+	s := &upgradeStory{old: releaseProgram(t, release), site: newSite(t, 3)}
 	backups := t.TempDir()
 	for _, p := range s.Peers {
 		p.program = s.old
@@ -116,11 +146,15 @@ func (c *Cluster) switchAll(program string, peers ...*Peer) {
 	c.AwaitReady(c.running()...)
 }
 
-// useMixed uses a cluster with both releases, whose upgrade cannot be finished.
+// useMixed uses a cluster with both releases.
 func (s *upgradeStory) useMixed(upgraded, old *Peer) {
 	s.useAll()
 	s.backUp(upgraded)
 	s.changeCopies(old)
+}
+
+// expectNoFinish checks that an old member keeps the upgrade from being finished.
+func (s *upgradeStory) expectNoFinish(upgraded, old *Peer) {
 	_, err := upgraded.post("/upgrade/finish", "")
 	if !isStatus(err, http.StatusConflict) || !strings.Contains(err.Error(), old.Name) {
 		s.t.Errorf("a finish in a mixed cluster: %v, want 409 with %s", err, old.Name)
@@ -188,7 +222,7 @@ func (s *upgradeStory) finish(earlier []byte) {
 	}
 }
 
-// expectOldRefused rolls back a member, and starts a new peer of the previous release. Both log the
+// expectOldRefused rolls back a member, and starts a new peer of the old release. Both log the
 // reason, and the member gets no log entry.
 func (s *upgradeStory) expectOldRefused() {
 	const reason = "but the cluster has finished its upgrade to 0.5"
@@ -202,7 +236,7 @@ func (s *upgradeStory) expectOldRefused() {
 	s.awaitLog(reason, p, back, stranger)
 	s.add(p, []byte("without the old member"), "")
 	if health(back) == nil || health(stranger) == nil {
-		s.t.Error("a peer of the previous release is ready after the finish")
+		s.t.Error("a peer of the old release is ready after the finish")
 	}
 	s.admin.says("status", back.Name+" runs release 0.4, "+reason)
 	s.Stop(stranger)

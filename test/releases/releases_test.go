@@ -28,12 +28,12 @@ func TestManualNamesTheSameCommits(t *testing.T) {
 }
 
 // The boot tests skip their upgrade if PREVIOUS is neither a release nor a commit.
-func TestMakefileNamesARelease(t *testing.T) {
+func TestMakefileNamesThePreviousRelease(t *testing.T) {
 	lines := find(t, "Makefile", `^PREVIOUS \?= (.*)$`)
 	if len(lines) != 1 {
 		t.Fatalf("got %d defaults for PREVIOUS, want one", len(lines))
 	}
-	if _, ok := Commit(lines[0][1]); !ok {
-		t.Errorf("PREVIOUS is %q, want the number of a past release", lines[0][1])
+	if _, ok := Commit(Previous); !ok || lines[0][1] != Previous {
+		t.Errorf("PREVIOUS is %q, want the past release %s", lines[0][1], Previous)
 	}
 }
