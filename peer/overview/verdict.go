@@ -91,6 +91,12 @@ func (o draft) margin() *wire.Margin {
 		m.Voters = max(0, online-(voters/2+1))
 	}
 	m.Content = max(0, o.soundCopies()-1)
+	// The count leaves out pins without a proven copy. A scanning peer may have their only one.
+	for _, p := range o.Peers {
+		if p.Pins.Scanning && o.Copies != nil && o.Copies.Incomplete > 0 {
+			m.Content = 0
+		}
+	}
 	m.Peers = min(m.Voters, m.Content)
 	return &m
 }

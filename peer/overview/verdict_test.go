@@ -62,6 +62,14 @@ func TestADamagedPeerIsNoCopyToRelyOn(t *testing.T) {
 	}
 }
 
+func TestUncheckedOnlyCopyLeavesNoMargin(t *testing.T) {
+	o := unfinished(3, 0, 5, &wire.Copies{Incomplete: 1})
+	o.Peers[0].Pins.Scanning = true
+	if o.complete(); o.MayLose.Content != 0 || o.MayLose.Voters != 1 {
+		t.Errorf("the cluster may lose %+v", o.MayLose)
+	}
+}
+
 func TestVerdict(t *testing.T) {
 	for name, test := range map[string]struct {
 		of         draft
