@@ -92,6 +92,7 @@ type API struct {
 	RequireToken     bool
 	DialNetworks     []string
 	Hosts            []string
+	StallTimeout     time.Duration
 	// With TLSCert and TLSKey the listeners accept only HTTPS.
 	TLSCert     string
 	TLSKey      string

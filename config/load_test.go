@@ -40,7 +40,8 @@ func TestDefault(t *testing.T) {
 			DenylistInterval: time.Hour, Announce: true, DeniedStatus: 410,
 			CloudflareURL: "https://api.cloudflare.com/client/v4",
 		},
-		API:    API{Listen: "127.0.0.1:9095", RESTListen: "127.0.0.1:9094"},
+		API: API{Listen: "127.0.0.1:9095", RESTListen: "127.0.0.1:9094",
+			StallTimeout: time.Minute},
 		Access: Access{OIDC: OIDC{GroupsClaim: "groups"}},
 		PSA:    PSA{Listen: "127.0.0.1:9097"},
 		Cluster: Cluster{

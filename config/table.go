@@ -178,6 +178,8 @@ func (c *Config) apiRows() []Setting {
 		live(&c.API.Hosts, "api.hosts", "", each(wholeHostProblem),
 			"Host names of a proxy on this machine under which browsers reach private APIs on loopback. "+
 				"See docs/reference/access.md."),
+		fixed(&c.API.StallTimeout, "api.stall_timeout", "1m0s", checkPositive,
+			"Maximum time for which a client of the private APIs or of S3 may stop sending or reading."),
 		live(&c.API.TLSCert, "api.tls_cert", "", nil,
 			"Certificate of the private APIs, a PEM file that is reloaded when it changes; empty: no TLS."),
 		live(&c.API.TLSKey, "api.tls_key", "", nil, "Key of that certificate, a PEM file."),

@@ -233,6 +233,7 @@ func TestAccess(t *testing.T) {
 			c := Default(env(nil))
 			tt.api.Listen, tt.api.RESTListen = c.API.Listen, c.API.RESTListen
 			c.API = tt.api
+			c.API.StallTimeout = Default(nil).API.StallTimeout
 			wantLines(t, c.Validate(), tt.want...)
 		})
 	}

@@ -26,7 +26,6 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 	"github.com/underlay/underlay/peer/shared/cdn"
 	"github.com/underlay/underlay/peer/shared/denylist"
-	"github.com/underlay/underlay/proxy"
 )
 
 // daemon is a running peer with its gateway and APIs. serve fills it from top to bottom.
@@ -155,7 +154,6 @@ func (d *daemon) duties() []duty.Duty {
 // tasks returns everything that runs alongside the client-facing servers.
 func (d *daemon) tasks(ending context.Context) []task {
 	p := d.peer
-	calls, members := p.Calls()
 	manager := newNotifier(d.listeners.gateway.Addr(), p.Ready, d.logger)
 	manager.stopping = func() string {
 		return stopStatus(d.settings.drainDelay(), d.conf.ShutdownTimeout)
@@ -167,8 +165,7 @@ func (d *daemon) tasks(ending context.Context) []task {
 		func(ctx context.Context) error {
 			return duty.Serve(ctx, p.Leadership(), d.logger, d.duties()...)
 		},
-		proxy.NewServer(calls, nil, d.requests("members", false, d.guard.WrapMembers(members)),
-			d.conf.ShutdownTimeout/4, d.logger).Serve,
+		d.membersServer().Serve,
 		func(ctx context.Context) error { return manager.Serve(ctx, ending) },
 		func(ctx context.Context) error { return d.settings.Serve(ctx, d.hangups, d.prepareReload) },
 	}

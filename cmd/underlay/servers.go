@@ -14,6 +14,8 @@ import (
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/proxy"
+	"github.com/underlay/underlay/proxy/member"
+	"github.com/underlay/underlay/proxy/rest"
 )
 
 // apiServers serve the private APIs and S3. They start before the peer is open, because that may
@@ -39,8 +41,12 @@ func (d *daemon) startServers(ctx context.Context) *apiServers {
 		if l == nil {
 			return
 		}
+		stalls := httpserver.Stalls{Timeout: d.conf.API.StallTimeout}
+		if !public {
+			stalls.MayPause = rest.MayPause
+		}
 		server := proxy.NewServer(l, secure, d.requests(name, public, d.shedClients(h)),
-			d.conf.ShutdownTimeout/2, d.log(logging.HTTP))
+			d.conf.ShutdownTimeout/2, stalls, d.log(logging.HTTP))
 		s.all = append(s.all, server)
 		s.serves = append(s.serves, begin(ctx, server.Serve))
 	}
@@ -55,6 +61,19 @@ func (d *daemon) startServers(ctx context.Context) *apiServers {
 	start(d.listeners.s3, "s3", true, d.s3Listener(&s.s3))
 	return s
 }
+
+// membersServer serves the other members. The limits for clients apply only to the requests that
+// members forward for their clients.
+func (d *daemon) membersServer() *httpserver.Server {
+	calls, members := d.peer.Calls()
+	stalls := httpserver.Stalls{Timeout: d.conf.API.StallTimeout,
+		MayPause: func(r *http.Request) bool { return !isForwarded(r) }}
+	return proxy.NewServer(calls, nil, d.requests("members", false, d.guard.WrapMembers(members)),
+		d.conf.ShutdownTimeout/4, stalls, d.logger)
+}
+
+// isForwarded reports whether a member's request is a client's.
+func isForwarded(r *http.Request) bool { return member.Named(r) != "" }
 
 // shedClients closes each connection after its response while the peer leaves the cluster. A
 // balancer of TCP connections, such as a Kubernetes service, would otherwise keep a client here.

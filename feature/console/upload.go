@@ -15,7 +15,6 @@ import (
 
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
-	uploads "github.com/underlay/underlay/proxy/upload"
 )
 
 const (
@@ -67,7 +66,6 @@ func withUpload(handle handler) handler {
 		// Allow a response while the upload is still arriving. An error is harmless, because HTTP/2
 		// always allows that.
 		_ = http.NewResponseController(c.w).EnableFullDuplex()
-		c.r.Body = uploads.Guard(c.w, c.r.Body, uploads.Stall)
 		c.form = make(url.Values)
 		c.upload = &upload{onTopLevel: func(string) error { return nil }, tops: make(map[string]bool)}
 		if err := c.upload.readFields(c.r, c.form); err != nil {

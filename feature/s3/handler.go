@@ -21,7 +21,6 @@ import (
 	"github.com/underlay/underlay/internal/httpserver"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
-	"github.com/underlay/underlay/proxy/upload"
 )
 
 const (
@@ -102,7 +101,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusContinue)
 	}
 	c := &call{Handler: h, ctx: asVisitor(r.Context()), r: r, header: w.Header(), region: h.home,
-		body: body{from: upload.Guard(w, r.Body, upload.Stall), left: maxDocument}}
+		body: body{from: r.Body, left: maxDocument}}
 	c.ctx = c.audited(consensus.Anybody, accounts.KindAnybody) // until admit finds a key
 	err := c.convert()
 	if err == nil {

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -78,6 +79,10 @@ type conn struct {
 	seat    *seat      // nil: not counted
 	buffers *sync.Pool // of *[gatherLimit]byte
 
+	stallTimeout time.Duration // see Stalls
+	hasDeadline  atomic.Bool   // SetWriteDeadline has set one
+	received     atomic.Bool   // a body has made progress since send last looked
+
 	mu        sync.Mutex
 	gathering bool
 	buffer    *[gatherLimit]byte // nil: nothing is held
@@ -108,9 +113,10 @@ func (c *conn) releaseLocked(rest []byte) (err error) {
 		return nil
 	}
 	if len(rest) == 0 {
-		_, err = c.tcpConn.Write(c.buffer[:c.held])
+		_, err = c.writeNow(c.buffer[:c.held])
 	} else {
-		_, err = (&net.Buffers{c.buffer[:c.held], rest}).WriteTo(c.tcpConn)
+		both := net.Buffers{c.buffer[:c.held], rest}
+		err = c.send(func() (int64, error) { return both.WriteTo(c.tcpConn) })
 	}
 	c.buffers.Put(c.buffer)
 	c.buffer = nil
@@ -126,13 +132,26 @@ func (c *conn) Write(p []byte) (int, error) {
 	case held:
 		return len(p), nil
 	}
-	return c.tcpConn.Write(p)
+	return c.writeNow(p)
+}
+
+// writeNow writes p without buffering it.
+func (c *conn) writeNow(p []byte) (n int, err error) {
+	err = c.send(func() (int64, error) {
+		written, err := c.tcpConn.Write(p[n:])
+		n += written
+		return int64(written), err
+	})
+	return n, err
 }
 
 // ReadFrom implements io.ReaderFrom, which the server uses for in-kernel copies.
 func (c *conn) ReadFrom(r io.Reader) (int64, error) {
 	if err := c.release(); err != nil {
 		return 0, err
+	}
+	if c.stallTimeout > 0 { // an interrupted copy could not be continued
+		return io.Copy(struct{ io.Writer }{c}, r)
 	}
 	return c.tcpConn.ReadFrom(r)
 }
@@ -173,6 +192,7 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 			return err
 		}
 	}
+	c.hasDeadline.Store(!t.IsZero())
 	return c.tcpConn.SetWriteDeadline(t)
 }
 

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"time"
 )
 
 // Bounds limit the number of open connections. 0 means no limit.
@@ -23,7 +24,8 @@ type Bounds struct {
 type limiter struct {
 	net.Listener
 	Bounds
-	buffers sync.Pool // for its connections
+	buffers      sync.Pool     // for its connections
+	stallTimeout time.Duration // likewise
 
 	mu      sync.Mutex
 	open    int
@@ -41,11 +43,11 @@ type seat struct {
 	place   *list.Element // in waiting; nil while handlers run, and when it is being replaced
 }
 
-func newLimiter(l net.Listener, b Bounds) *limiter {
+func newLimiter(l net.Listener, b Bounds, stallTimeout time.Duration) *limiter {
 	if b.Key == nil {
 		b.Key = func(a netip.Addr) (netip.Addr, bool, bool) { return a, true, true }
 	}
-	return &limiter{Listener: l, Bounds: b, by: make(map[netip.Addr]int),
+	return &limiter{Listener: l, Bounds: b, stallTimeout: stallTimeout, by: make(map[netip.Addr]int),
 		buffers: sync.Pool{New: func() any { return new([gatherLimit]byte) }}}
 }
 
@@ -60,7 +62,7 @@ func (l *limiter) Accept() (net.Conn, error) {
 		if !ok {
 			return accepted, nil
 		}
-		c := &conn{tcpConn: tcp, buffers: &l.buffers}
+		c := &conn{tcpConn: tcp, buffers: &l.buffers, stallTimeout: l.stallTimeout}
 		surplus := l.admit(c)
 		if surplus != nil {
 			_ = surplus.Close() // its client is gone if this fails

@@ -141,7 +141,7 @@ func TestConnectionsThatAreNotCounted(t *testing.T) {
 
 func TestCountsReturnToZero(t *testing.T) {
 	l := listenLoopback(t)
-	c := newLimiter(l, Bounds{Total: 2, Each: 1})
+	c := newLimiter(l, Bounds{Total: 2, Each: 1}, 0)
 	defer l.Close()
 	for n := range 5 {
 		there := dialFrom(t, fmt.Sprintf("127.0.0.%d", n+2), l.Addr().String())

@@ -35,8 +35,7 @@ const (
 	streams = 128
 )
 
-// Options configure a server. Request bodies have no limits: they may have any size and take any
-// time.
+// Options configure a server. Request bodies may have any size.
 type Options struct {
 	Name       string // name of the server, for errors and logs
 	Handler    http.Handler
@@ -48,6 +47,7 @@ type Options struct {
 	IdleTimeout       time.Duration // longest wait of a connection for its next request
 	MaxHeaderBytes    int
 	WriteTimeout      time.Duration // for a response whose handler sets no deadline; 0: none
+	Stalls            Stalls
 	Connections       Bounds
 	Grace             time.Duration // time for running requests after Serve's context has ended
 	Logger            *slog.Logger
@@ -82,13 +82,13 @@ type Server struct {
 func New(l net.Listener, o Options) *Server {
 	s := &Server{name: o.Name, listener: listener{l}, conns: newConnections(), grace: o.Grace,
 		log: o.Logger, idle: make(chan struct{}, 1)}
-	s.accepts = newLimiter(s.listener, o.Connections)
+	s.accepts = newLimiter(s.listener, o.Connections, o.Stalls.Timeout)
 	if o.TLS != nil {
 		s.accepts = tls.NewListener(s.accepts, o.TLS)
 	}
 	s.base, s.cut = context.WithCancel(context.Background())
 	s.closing, s.close = context.WithCancel(context.Background())
-	handler := s.onConnection(resetUnfinished(readBeforeClose(o.Handler)))
+	handler := s.onConnection(resetUnfinished(readBeforeClose(o.Stalls.wrap(o.Handler))))
 	configure := func() *http.Server { return s.configure(o, handler) }
 	s.taken = &hijacked{configure: configure, conns: s.conns, http2: o.ClearHTTP2, tunnels: o.Tunnels,
 		servers: make(map[*http.Server]bool)}

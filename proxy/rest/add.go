@@ -30,7 +30,6 @@ import (
 func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 	body := &trackedBody{ReadCloser: r.Body}
 	if r.Body != http.NoBody {
-		body.ReadCloser = upload.Guard(w, r.Body, a.UploadStall)
 		r.Body = body
 	}
 	reader, err := r.MultipartReader()

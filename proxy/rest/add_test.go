@@ -61,26 +61,6 @@ func TestRESTAddThroughAProxyAnswersAtTheEnd(t *testing.T) {
 	}
 }
 
-// A stalled upload fails.
-func TestRESTStalledUploadFails(t *testing.T) {
-	for name, form := range map[string]string{"streams": "",
-		"answers at the end": "?stream-channels=false"} {
-		t.Run(name, func(t *testing.T) {
-			api := serve(t, newFake(), func(o *Options) {
-				o.UploadStall = 100 * time.Millisecond
-			})
-			s := proxytest.Send(t, api.URL+"/add"+form)
-			s.File("whole", "content")
-			s.File("stands", strings.Repeat("x", 300_000))
-			got := <-s.Answer // without an end of the upload
-			if got.Response == nil || !strings.Contains(got.Text+got.Trailer.Get(fault.StreamError),
-				"sent nothing for 100ms") {
-				t.Errorf("answer %+v", got)
-			}
-		})
-	}
-}
-
 // Empty, damaged and unsupported uploads get the status 400 and pin nothing.
 func TestRESTAddRefusesBadUploads(t *testing.T) {
 	const form = "multipart/form-data; boundary=x"

@@ -71,6 +71,12 @@ type listed struct {
 	Timestamp   json.RawMessage `json:"timestamp"`
 }
 
+// MayPause reports whether a client may pause for any time within the body of a request. A direct
+// client may keep POST /pins open for its next changes, which holds nothing in the meantime.
+func MayPause(r *http.Request) bool {
+	return r.Method == http.MethodPost && r.URL.Path == "/pins" && !access.ThroughProxy(r)
+}
+
 // bulk changes many pins, one per line of the request. It sends the result of a line as soon as its
 // change is committed, and keeps reading. A failed line changes nothing and does not end the
 // request. Behind a proxy it reads the whole request first, because some proxies stop forwarding a
@@ -83,7 +89,7 @@ func (a *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 	if access.ThroughProxy(r) {
 		var whole upload.Backlog
 		defer whole.Close()
-		if _, err := io.Copy(&whole, upload.Guard(w, r.Body, a.UploadStall)); err != nil {
+		if _, err := io.Copy(&whole, r.Body); err != nil {
 			return fmt.Errorf("read the changes: %w", err)
 		}
 		body = whole.Reader()

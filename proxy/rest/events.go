@@ -17,12 +17,8 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-const (
-	// heartbeatInterval is the interval of heartbeats. Proxies close silent streams.
-	heartbeatInterval = 15 * time.Second
-	// eventStall is how long a client may block a write.
-	eventStall = 30 * time.Second
-)
+// heartbeatInterval is the interval of heartbeats. Proxies close silent streams.
+const heartbeatInterval = 15 * time.Second
 
 // Events is the source of GET /events.
 type Events interface {
@@ -49,7 +45,6 @@ func (a *handlers) events(w http.ResponseWriter, r *http.Request) error {
 	texts := start(ctx, 0, func(ctx context.Context, emit func(string) error) error {
 		return a.follow(ctx, after, types, emit)
 	})
-	defer http.NewResponseController(w).SetWriteDeadline(time.Time{}) // for the next request
 	begun := sendEvents(w, texts.items, cancel)
 	switch err := texts.err; {
 	case begun && ctx.Err() == nil: // the client reconnects, and may then get an error status
@@ -146,15 +141,10 @@ func sendEvents(w http.ResponseWriter, texts <-chan string, cancel func()) (begu
 
 // sendText writes a text and flushes it.
 func sendText(w http.ResponseWriter, text string) error {
-	control := http.NewResponseController(w)
-	if err := control.SetWriteDeadline(time.Now().Add(eventStall)); err != nil &&
-		!errors.Is(err, http.ErrNotSupported) {
-		return err
-	}
 	if _, err := io.WriteString(w, text); err != nil {
 		return err
 	}
-	return control.Flush()
+	return http.NewResponseController(w).Flush()
 }
 
 // Audit is the cluster's audit log.

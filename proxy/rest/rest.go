@@ -14,7 +14,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/gorilla/mux"
 	"github.com/rs/cors"
@@ -28,7 +27,6 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
-	"github.com/underlay/underlay/proxy/upload"
 )
 
 // Options configure the REST API. All fields are required unless noted.
@@ -63,18 +61,13 @@ type Options struct {
 	// HTTPHeaders are kubo's API.HTTPHeaders, which select the sites whose pages may read responses.
 	// Without them no site may.
 	HTTPHeaders map[string][]string
-	UploadStall time.Duration // the longest pause within an upload; 0: upload.Stall
 	Logger      *slog.Logger
 }
 
 // New returns the REST API. It differs from IPFS Cluster's in a few ways: client errors get a 4xx
 // status, an invalid option pins nothing, /health fails while the peer is cut off, and pages of
-// other sites may neither read nor write. The server enforces size limits and timeouts, except for
-// stalled uploads.
+// other sites may neither read nor write. The server enforces size limits and timeouts.
 func New(o Options) http.Handler {
-	if o.UploadStall == 0 {
-		o.UploadStall = upload.Stall
-	}
 	a := &handlers{Options: o}
 	router := mux.NewRouter()
 	for _, route := range append(a.routes(), o.Routes...) {

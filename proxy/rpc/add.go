@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/ipfs/boxo/blockstore"
@@ -41,9 +42,31 @@ func withAddStore(run cmds.Function) cmds.Function {
 			}
 			return node, nil
 		}
-		return run(req, res, &commands.Context{ConfigRoot: usual.ConfigRoot, ReqLog: usual.ReqLog,
+		out := &drainingEmitter{ResponseEmitter: res}
+		req.Context, out.cancel = context.WithCancel(req.Context)
+		err := run(req, out, &commands.Context{ConfigRoot: usual.ConfigRoot, ReqLog: usual.ReqLog,
 			Plugins: usual.Plugins, ConstructNode: own})
+		return cmp.Or(out.err, err)
 	}
+}
+
+// drainingEmitter cancels an add whose output fails, and discards the remaining output. Kubo would
+// return at once, and leave its adder blocked on that output forever, with the pin lock.
+type drainingEmitter struct {
+	cmds.ResponseEmitter
+	cancel context.CancelFunc
+	err    error
+}
+
+// Emit implements cmds.ResponseEmitter.
+func (e *drainingEmitter) Emit(value any) error {
+	if e.err == nil {
+		e.err = e.ResponseEmitter.Emit(value)
+	}
+	if e.err != nil {
+		e.cancel()
+	}
+	return nil
 }
 
 // addStore is the blockstore of one add.

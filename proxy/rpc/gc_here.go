@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"net/http"
@@ -46,7 +47,9 @@ func collectHere(c Collector, next http.Handler) http.Handler {
 			}
 			return NoteFailure(ctx, err)
 		}
-		next.ServeHTTP(&rarelyFlushed{ResponseWriter: w}, withRun(r, run))
+		out := &rarelyFlushed{ResponseWriter: w, buffer: bufio.NewWriter(w)}
+		next.ServeHTTP(out, withRun(r, run))
+		_ = out.buffer.Flush() // the client is gone if this fails
 	}))
 }
 
@@ -54,13 +57,18 @@ func collectHere(c Collector, next http.Handler) http.Handler {
 // costs more than the removal of its block. The last few may wait until the collection has ended.
 type rarelyFlushed struct {
 	http.ResponseWriter
-	last time.Time
+	buffer *bufio.Writer
+	last   time.Time
 }
+
+// Write implements http.ResponseWriter.
+func (w *rarelyFlushed) Write(p []byte) (int, error) { return w.buffer.Write(p) }
 
 // Flush implements http.Flusher.
 func (w *rarelyFlushed) Flush() {
 	if time.Since(w.last) > 100*time.Millisecond {
 		w.last = time.Now()
+		_ = w.buffer.Flush()                                     // the next write fails too
 		_ = http.NewResponseController(w.ResponseWriter).Flush() // the client is gone if this fails
 	}
 }

@@ -19,17 +19,14 @@ func withAcks(next http.Handler) http.Handler {
 		defer pending.end()
 		r = r.WithContext(context.WithValue(r.Context(), acksKey{}, pending))
 		body := r.Body
-		if body != http.NoBody {
-			body = upload.Guard(w, r.Body, upload.Stall)
-			r.Body = body
-		}
+		traits := traitsOf(commandOf(r))
 		a := &heldResponse{
 			ResponseWriter: w, acks: pending, hold: !upload.Streams(r), upload: r.ContentLength != 0,
-			proxied: access.ThroughProxy(r), reads: traitsOf(commandOf(r)).reads,
+			proxied: access.ThroughProxy(r), reads: traits.reads,
 			connection: w.Header().Values("Connection"),
 		}
 		defer a.kept.Close()
-		if a.upload && !a.hold {
+		if (a.upload || traits.locks) && !a.hold {
 			a.relay = upload.NewRelay(w)
 			defer a.relay.Close()
 		}
@@ -60,7 +57,7 @@ type heldResponse struct {
 	status int  // set by the command; 0: none yet
 	sent   bool // the header is sent
 	kept   upload.Backlog
-	relay  *upload.Relay // relays output during an upload; otherwise nil
+	relay  *upload.Relay // nil if the command may wait for its client to read
 
 	proxied    bool     // the request came through a proxy
 	reads      bool     // the command only reads content

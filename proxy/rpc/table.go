@@ -16,6 +16,7 @@ type traits struct {
 	keys     bool   // uses the cluster's keys
 	dials    bool   // connects to an address in the request
 	items    bool   // reports errors for each argument; see requirePinset
+	locks    bool   // others wait for it, so its output must not wait for the client
 	flush    bool   // accepts flush=false; see flushed
 	upload   string // option that pins the stored blocks, on by default
 }
@@ -64,6 +65,8 @@ func traitsOf(command string) traits {
 	case "pin/update":
 		return traits{stores: true}
 
+	case "repo/gc":
+		return traits{locks: true}
 	case "refs/local", "repo/ls":
 		return traits{blocks: allBlocks}
 	case "block/rm", "pin/verify":

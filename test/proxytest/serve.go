@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/internal/httpserver"
 	"github.com/underlay/underlay/proxy"
 )
 
@@ -29,7 +30,8 @@ func Serve(t testing.TB, l net.Listener, handler http.Handler, grace time.Durati
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Serving{URL: "http://" + l.Addr().String(), Addr: l.Addr().String()}
-	server := proxy.NewServer(l, nil, handler, grace, slog.New(slog.DiscardHandler))
+	server := proxy.NewServer(l, nil, handler, grace, httpserver.Stalls{Timeout: time.Minute},
+		slog.New(slog.DiscardHandler))
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
