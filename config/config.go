@@ -93,6 +93,7 @@ type API struct {
 	DialNetworks     []string
 	Hosts            []string
 	StallTimeout     time.Duration
+	UploadMiB        int
 	// With TLSCert and TLSKey the listeners accept only HTTPS.
 	TLSCert     string
 	TLSKey      string

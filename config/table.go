@@ -180,6 +180,8 @@ func (c *Config) apiRows() []Setting {
 				"See docs/reference/access.md."),
 		fixed(&c.API.StallTimeout, "api.stall_timeout", "1m0s", checkPositive,
 			"Maximum time for which a client of the private APIs or of S3 may stop sending or reading."),
+		fixed(&c.API.UploadMiB, "api.upload_mib", "0", atLeast(0),
+			"Memory for all uploads, including those to S3, in MiB; 0: a third of the peer's limit."),
 		live(&c.API.TLSCert, "api.tls_cert", "", nil,
 			"Certificate of the private APIs, a PEM file that is reloaded when it changes; empty: no TLS."),
 		live(&c.API.TLSKey, "api.tls_key", "", nil, "Key of that certificate, a PEM file."),

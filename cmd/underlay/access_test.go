@@ -99,7 +99,7 @@ func TestPrivateListenersWithTLS(t *testing.T) {
 			t.Errorf("%s in the clear: %s", addr, clear.Status)
 		}
 	}
-	if status, err := upload(client, "https://"+conf.API.Listen,
+	if status, err := uploadForm(client, "https://"+conf.API.Listen,
 		strings.Repeat("content ", 1<<18)); err != nil || status != http.StatusOK {
 		t.Errorf("an upload over HTTP/2: %d, %v", status, err)
 	}
@@ -123,8 +123,8 @@ func TestPrivateListenersWithTLS(t *testing.T) {
 	client.CloseIdleConnections()
 }
 
-// upload adds a file of unknown length, and reads the whole answer.
-func upload(client *http.Client, api, content string) (status int, err error) {
+// uploadForm adds a file of unknown length, and reads the whole answer.
+func uploadForm(client *http.Client, api, content string) (status int, err error) {
 	const boundary = "boundary"
 	body := io.MultiReader(
 		strings.NewReader("--"+boundary+"\r\nContent-Disposition: form-data; name=\"file\"; "+

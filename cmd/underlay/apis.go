@@ -31,6 +31,7 @@ import (
 	"github.com/underlay/underlay/proxy/member"
 	"github.com/underlay/underlay/proxy/rest"
 	"github.com/underlay/underlay/proxy/rpc"
+	"github.com/underlay/underlay/proxy/upload"
 )
 
 // apis are a peer's private APIs, with the parts that they share.
@@ -39,6 +40,7 @@ type apis struct {
 	rpc      *rpc.API
 	rest     http.Handler
 	private  http.Handler // everything on the private listener, for authorized requests
+	uploads  *upload.Budget
 	expiry   *expiry
 	overview *overview.Collector
 	links    *link.Survey[wire.Links]
@@ -66,6 +68,7 @@ func (d *daemon) readiness(ending context.Context) func() error {
 // openCoreAPIs creates the parts of the private APIs that features build on.
 func (d *daemon) openCoreAPIs() (err error) {
 	p := d.peer
+	d.uploads = uploadBudget(d.conf.API)
 	d.rpc, err = rpc.New(d.rpcOptions())
 	if err != nil {
 		return err
@@ -190,8 +193,10 @@ func webUI(conf config.Config, p *peer.Peer) http.Handler {
 // connect gives the running servers their handlers. It returns the tasks of these servers and
 // of the gateway's HTTPS listener. The private APIs get health checks for load balancers.
 func (d *daemon) connect(s *apiServers) []task {
+	dialect := console.Dialect(accounts.Private)
 	guarded := func(h http.Handler) http.Handler {
-		return d.guard.Wrap(httpserver.Health(d.ready, h), console.Dialect(accounts.Private))
+		h = d.uploads.Admit(h, d.uploadCost, dialect)
+		return d.guard.Wrap(httpserver.Health(d.ready, h), dialect)
 	}
 	s.api = d.meter.Private(d.guard, console.FromRoot(guarded(d.private)))
 	s.rest = d.meter.Private(d.guard, guarded(d.rest))

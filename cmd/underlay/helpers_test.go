@@ -19,10 +19,13 @@ func serveOne(t *testing.T, edit func(*config.Config)) config.Config {
 }
 
 // openDaemon runs one peer until the test ends, and returns it once its features are open.
-func openDaemon(t *testing.T) *daemon {
+func openDaemon(t *testing.T, edits ...func(*config.Config)) *daemon {
 	t.Helper()
 	conf := threeConfigs(t)[0]
 	conf.Cluster.Peers = nil
+	for _, edit := range edits {
+		edit(&conf)
+	}
 	opened := make(chan *daemon, 1)
 	ended := serveUntilCleanup(t, conf, func(d *daemon) { opened <- d })
 	select {

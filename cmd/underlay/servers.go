@@ -66,6 +66,7 @@ func (d *daemon) startServers(ctx context.Context) *apiServers {
 // members forward for their clients.
 func (d *daemon) membersServer() *httpserver.Server {
 	calls, members := d.peer.Calls()
+	members = d.uploads.Admit(members, forwardedCost, accounts.Private)
 	stalls := httpserver.Stalls{Timeout: d.conf.API.StallTimeout,
 		MayPause: func(r *http.Request) bool { return !isForwarded(r) }}
 	return proxy.NewServer(calls, nil, d.requests("members", false, d.guard.WrapMembers(members)),

@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/proxy/upload"
 )
 
 // store implements backend.Backend. Its methods are the operations of S3 with the same names. Each
@@ -25,9 +26,11 @@ type store struct{ backend.BackendUnsupported }
 type call struct {
 	*Handler
 	ctx    context.Context
+	w      http.ResponseWriter
 	r      *http.Request
 	header http.Header // of the response; the library's headers replace these
 	body   body
+	share  *upload.Share // nil: the request stores no content
 	fast   fasthttp.RequestCtx
 	routed fiber.Ctx // valid while the library serves the request
 

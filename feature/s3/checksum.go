@@ -118,11 +118,14 @@ func (s checksummed) source(algorithm string, size int64) buckets.Source {
 	}
 }
 
-// allowContent raises the limit of the body to maxContent, and returns its size, or -1 if it is
-// unknown.
+// allowContent raises the limit of the body to maxContent, and waits for memory. It returns the
+// size of the content, or -1 if it is unknown.
 func (c *call) allowContent(b *buckets.Bucket, declared int64) (size int64, err error) {
 	c.body.left = maxContent + maxContent/64 // with the signatures of chunks
 	if err := b.Fits(declared); err != nil {
+		return 0, err
+	}
+	if err := c.reserveMemory(c.r.ContentLength); err != nil {
 		return 0, err
 	}
 	if c.r.Method == http.MethodPost || c.r.ContentLength < 0 && declared == 0 {

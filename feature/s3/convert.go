@@ -18,6 +18,7 @@ import (
 	"github.com/versity/versitygw/s3err"
 
 	"github.com/underlay/underlay/gateway/forwarded"
+	"github.com/underlay/underlay/proxy/upload"
 )
 
 // convert builds the library's request.
@@ -142,6 +143,8 @@ func (b *body) Read(p []byte) (int, error) {
 	b.left -= int64(n)
 	if b.left < 0 {
 		b.err = errTooLarge()
+	} else if errors.Is(err, upload.ErrBusy) {
+		b.err = errSlowDown(err)
 	} else if err != nil && err != io.EOF {
 		b.err = errIncomplete(err)
 	}

@@ -110,8 +110,15 @@ func (store) CopyObject(ctx context.Context, in s3response.CopyObjectInput) (
 		}
 		o.StaysPrivate = o.StaysPrivate || home == b && was.StaysPrivate // a rename publishes nothing
 		from := buckets.Same(was.Content)
+		rewrites := was.IsPrivate() != (b.IsPrivate() || o.StaysPrivate)
 		if sum := string(in.ChecksumAlgorithm); sum != "" && sum != was.Checksum.Algorithm {
 			from = copyOfRange(home, was.Content, 0, was.Size, sum)
+			rewrites = true
+		}
+		if rewrites {
+			if err := c.reserveMemory(was.Size); err != nil {
+				return err
+			}
 		}
 		o, err = c.put(b, o, from)
 		if err != nil {

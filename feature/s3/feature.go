@@ -10,6 +10,7 @@ import (
 	"github.com/underlay/underlay/feature/s3/shares"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/proxy/upload"
 )
 
 // Options configure S3. Accounts, Sites and Logger are required.
@@ -18,10 +19,11 @@ type Options struct {
 	Sites    *sites.Sites // for buckets that are websites
 	// Listens is false on a peer without an S3 listener, which still does its duties for buckets.
 	Listens bool
-	Region  string   // the only one that clients may sign for; empty: any
-	Domain  string   // its subdomains are buckets
-	Origins []string // of the websites that may use buckets without CORS rules
-	Proxies Proxies  // whose headers name the client for the conditions of policies
+	Region  string         // the only one that clients may sign for; empty: any
+	Domain  string         // its subdomains are buckets
+	Origins []string       // of the websites that may use buckets without CORS rules
+	Proxies Proxies        // whose headers name the client for the conditions of policies
+	Uploads *upload.Budget // nil: no limit
 	Logger  *slog.Logger
 	// DefaultKind is for new buckets if neither the request nor the key chooses; it may be empty.
 	DefaultKind buckets.Kind
@@ -47,7 +49,7 @@ func Open(p *peer.Peer, o Options) (*Service, error) {
 		return &Service{buckets: store, shares: links}, nil
 	}
 	handler, err := NewHandler(HandlerOptions{Buckets: store, Accounts: o.Accounts, Region: o.Region,
-		Domain: o.Domain, Origins: o.Origins, Proxies: o.Proxies, Logger: o.Logger})
+		Domain: o.Domain, Origins: o.Origins, Proxies: o.Proxies, Uploads: o.Uploads, Logger: o.Logger})
 	if err != nil {
 		return nil, err
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/underlay/underlay/internal/httpserver"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/upload"
 )
 
 const (
@@ -41,6 +42,7 @@ type HandlerOptions struct {
 	Domain   string   // its subdomains are buckets
 	Origins  []string // of the websites that may use buckets without CORS rules
 	Proxies  Proxies
+	Uploads  *upload.Budget
 	Logger   *slog.Logger
 }
 
@@ -100,9 +102,10 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength == 0 && strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
 		w.WriteHeader(http.StatusContinue)
 	}
-	c := &call{Handler: h, ctx: asVisitor(r.Context()), r: r, header: w.Header(), region: h.home,
-		body: body{from: r.Body, left: maxDocument}}
+	c := &call{Handler: h, ctx: asVisitor(r.Context()), w: w, r: r, header: w.Header(),
+		region: h.home, body: body{from: r.Body, left: maxDocument}}
 	c.ctx = c.audited(consensus.Anybody, accounts.KindAnybody) // until admit finds a key
+	defer c.releaseMemory()
 	err := c.convert()
 	if err == nil {
 		err = c.route()

@@ -111,6 +111,9 @@ func (store) UploadPartCopy(ctx context.Context, in *s3.UploadPartCopyInput) (
 		if err != nil {
 			return err
 		}
+		if err := c.reserveMemory(length); err != nil {
+			return err
+		}
 		if home == b && was.StaysPrivate { // a rename publishes nothing
 			if u, err = b.KeepPrivate(c.ctx, u); err != nil {
 				return err

@@ -2,8 +2,6 @@ package hot
 
 import (
 	"context"
-	"math"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,6 +10,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/gateway/limits"
+	"github.com/underlay/underlay/internal/memory"
 )
 
 const (
@@ -93,13 +92,7 @@ func New(o Options) *Cache {
 
 // defaultMemory returns a sixteenth of the process's memory limit, or of the machine's memory if
 // there is no limit, but at most 1 GiB.
-func defaultMemory() int64 {
-	limit := debug.SetMemoryLimit(-1) // reads the limit
-	if limit == math.MaxInt64 {
-		limit = physicalMemory()
-	}
-	return min(limit/16, 1<<30)
-}
+func defaultMemory() int64 { return min(memory.Limit()/16, 1<<30) }
 
 // Stats describe one part of a cache.
 type Stats struct{ Hits, Misses, Evictions, Bytes, Entries uint64 }

@@ -13,6 +13,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/adder/ipfsadd"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/files"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -181,9 +183,14 @@ func (u *uploaded) setRoots(top []api.AddedOutput, last api.Cid) {
 	}
 }
 
-// Add implements ipld.DAGService. The adder may change a directory while the batch stores it.
+// Add implements ipld.DAGService. The batch gets only the encoded bytes: a leaf has its content a
+// second time, and the adder may change a directory while the batch stores it.
 func (u *uploaded) Add(ctx context.Context, node ipld.Node) error {
-	return u.blocks.Add(ctx, fixedNode{Node: node, raw: node.RawData(), cid: node.Cid()})
+	block, err := blocks.NewBlockWithCid(node.RawData(), node.Cid())
+	if err != nil {
+		return err
+	}
+	return u.blocks.Add(ctx, &merkledag.RawNode{Block: block})
 }
 
 // AddMany implements ipld.DAGService.
@@ -195,19 +202,6 @@ func (u *uploaded) AddMany(ctx context.Context, nodes []ipld.Node) error {
 	}
 	return nil
 }
-
-// fixedNode is a node with the bytes that it had when it was added.
-type fixedNode struct {
-	ipld.Node
-	raw []byte
-	cid cid.Cid
-}
-
-// RawData implements blocks.Block.
-func (n fixedNode) RawData() []byte { return n.raw }
-
-// Cid implements blocks.Block.
-func (n fixedNode) Cid() cid.Cid { return n.cid }
 
 // flush waits until all blocks are stored.
 func (u *uploaded) flush() error {

@@ -20,6 +20,8 @@ type acks struct {
 	refuse int      // response status if the command fails; 0: the command's own
 	adds   bool     // the command is an add, which stores whole DAGs
 	files  bool     // the command uses the files
+
+	storing sync.RWMutex // read-locked while an add stores a batch; see pacedBody
 }
 
 type acksKey struct{}

@@ -8,11 +8,9 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-datastore"
 	cmds "github.com/ipfs/go-ipfs-cmds"
-	"github.com/ipfs/kubo/commands"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/repo"
 
-	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/pins/stack"
 )
@@ -23,29 +21,19 @@ import (
 // withAddStore runs the add command on a node with an addStore.
 func withAddStore(run cmds.Function) cmds.Function {
 	return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
-		usual, ok := env.(*commands.Context)
-		if !ok {
-			return run(req, res, env)
-		}
-		own := func() (*core.IpfsNode, error) {
-			node, err := usual.GetNode()
-			if err != nil {
-				return nil, err
-			}
+		env = onNodeCopy(env, func(node *core.IpfsNode) error {
 			recent := &recentBlocks{GCLocker: node.Blockstore}
-			node = ipfs.CopyNode(node)
 			node.BaseBlocks = addStore{node.BaseBlocks, req.Context, recent}
 			node.Blockstore = blockstore.NewGCBlockstore(
 				addStore{node.Blockstore, req.Context, recent}, recent)
 			if pins, _ := req.Options["pin"].(bool); pins {
 				node.Repo = syncedByPin{node.Repo}
 			}
-			return node, nil
-		}
+			return nil
+		})
 		out := &drainingEmitter{ResponseEmitter: res}
 		req.Context, out.cancel = context.WithCancel(req.Context)
-		err := run(req, out, &commands.Context{ConfigRoot: usual.ConfigRoot, ReqLog: usual.ReqLog,
-			Plugins: usual.Plugins, ConstructNode: own})
+		err := run(req, out, env)
 		return cmp.Or(out.err, err)
 	}
 }
@@ -88,6 +76,10 @@ func (s addStore) Put(ctx context.Context, b blocks.Block) error {
 // PutMany implements blockstore.Blockstore. The last block of a file's last batch is its root.
 func (s addStore) PutMany(ctx context.Context, all []blocks.Block) error {
 	stack.Grow() // each batch has a new goroutine
+	if request, ok := acksOf(s.ctx); ok {
+		request.storing.RLock()
+		defer request.storing.RUnlock()
+	}
 	err := s.Blockstore.PutMany(ctx, all)
 	if err == nil && len(all) > 0 {
 		s.recent.Add(all[len(all)-1].Cid())

@@ -24,6 +24,10 @@ var patchCommands = sync.OnceFunc(func() {
 		parent.Subcommands[name] = &changed
 	}
 	patch(corecommands.Root, "add", withAddStore(corecommands.AddCmd.Run))
+	block, dag := corecommands.BlockCmd, corecommands.Root.Subcommands["dag"]
+	patch(block, "put", withBoundedInputs(block.Subcommands["put"].Run))
+	patch(dag, "put", withBoundedInputs(dag.Subcommands["put"].Run))
+	patch(dag, "import", withSmallBatches(dag.Subcommands["import"].Run))
 	patch(corecommands.KeyCmd, "import", importKey)
 	patch(corecommands.LogCmd, "tail", corecommands.LogCmd.Subcommands["tail"].Run)
 	patch(corecommands.RepoCmd, "gc", corecommands.RepoCmd.Subcommands["gc"].Run)

@@ -19,6 +19,9 @@ func withAcks(next http.Handler) http.Handler {
 		defer pending.end()
 		r = r.WithContext(context.WithValue(r.Context(), acksKey{}, pending))
 		body := r.Body
+		if pending.adds && body != http.NoBody {
+			r.Body = &pacedBody{ReadCloser: body, storing: &pending.storing}
+		}
 		traits := traitsOf(commandOf(r))
 		a := &heldResponse{
 			ResponseWriter: w, acks: pending, hold: !upload.Streams(r), upload: r.ContentLength != 0,

@@ -1,9 +1,9 @@
-package hot
+package memory
 
 import "golang.org/x/sys/unix"
 
-// physicalMemory returns the machine's memory.
-func physicalMemory() int64 {
+// physical returns the machine's memory.
+func physical() int64 {
 	var info unix.Sysinfo_t
 	if err := unix.Sysinfo(&info); err != nil {
 		return 0

@@ -1,0 +1,152 @@
+package rpc
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+
+	"github.com/ipfs/boxo/files"
+	cmds "github.com/ipfs/go-ipfs-cmds"
+	"github.com/ipfs/kubo/commands"
+	kuboconfig "github.com/ipfs/kubo/config"
+	"github.com/ipfs/kubo/core"
+	"github.com/ipfs/kubo/core/commands/cmdutils"
+
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/proxy/upload"
+)
+
+// This file bounds the memory that kubo's commands take for an upload.
+
+const (
+	// maxAhead is how much an add reads while it stores earlier blocks.
+	maxAhead = 2 << 20
+	// importBatch is the default of Import.BatchMaxSize. Kubo's is 100 MiB.
+	importBatch = 8 << 20
+	// maxInput and maxBigInput bound the input for one block, without and with allow-big-block. They
+	// exceed the limits of blocks, because JSON is longer than the block that is made from it.
+	maxInput    = 16 << 20
+	maxBigInput = 128 << 20
+)
+
+// UploadCost returns the memory to reserve for a request with a long body.
+func UploadCost(r *http.Request) int64 {
+	if option(r, cmdutils.AllowBigBlockOptionName) {
+		return maxBigInput
+	}
+	return upload.UsualCost
+}
+
+// pacedBody is the body of an add, which stays at most maxAhead ahead of the store. While the store
+// is busy, kubo's adder would queue up to 16 MiB of leaves, each of them twice.
+type pacedBody struct {
+	io.ReadCloser
+	storing *sync.RWMutex
+	ahead   int // bytes read since the store was last idle
+}
+
+// Read implements io.Reader.
+func (b *pacedBody) Read(p []byte) (int, error) {
+	idle := b.storing.TryLock()
+	if !idle && b.ahead >= maxAhead {
+		b.storing.Lock()
+		idle = true
+	}
+	if idle {
+		b.ahead = 0
+		b.storing.Unlock()
+	}
+	n, err := b.ReadCloser.Read(p)
+	b.ahead += n
+	return n, err
+}
+
+// onNodeCopy returns an environment with a copy of env's node, which change adapts.
+func onNodeCopy(env cmds.Environment, change func(*core.IpfsNode) error) cmds.Environment {
+	usual, ok := env.(*commands.Context)
+	if !ok {
+		return env
+	}
+	return &commands.Context{ConfigRoot: usual.ConfigRoot, ReqLog: usual.ReqLog,
+		Plugins: usual.Plugins, ConstructNode: func() (*core.IpfsNode, error) {
+			node, err := usual.GetNode()
+			if err != nil {
+				return nil, err
+			}
+			node = ipfs.CopyNode(node)
+			return node, change(node)
+		}}
+}
+
+// withSmallBatches runs dag/import with importBatch, unless the settings have another size.
+func withSmallBatches(run cmds.Function) cmds.Function {
+	return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
+		return run(req, res, onNodeCopy(env, func(node *core.IpfsNode) error {
+			shared, err := node.Repo.Config()
+			if err != nil {
+				return err
+			}
+			conf := *shared
+			size := conf.Import.BatchMaxSize.WithDefault(importBatch)
+			conf.Import.BatchMaxSize = *kuboconfig.NewOptionalInteger(size)
+			node.Repo = fixedRepo{node.Repo, &conf}
+			return nil
+		}))
+	}
+}
+
+// withBoundedInputs runs a command that makes one block of each file. Kubo reads a file of any size
+// into memory before it checks the size of the block.
+func withBoundedInputs(run cmds.Function) cmds.Function {
+	return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
+		limit := maxInput
+		if big, _ := req.Options[cmdutils.AllowBigBlockOptionName].(bool); big {
+			limit = maxBigInput
+		}
+		if req.Files != nil {
+			req.Files = boundedDirectory{req.Files, limit}
+		}
+		return run(req, res, env)
+	}
+}
+
+type boundedDirectory struct {
+	files.Directory
+	limit int
+}
+
+// Entries implements files.Directory.
+func (d boundedDirectory) Entries() files.DirIterator {
+	return boundedEntries{d.Directory.Entries(), d.limit}
+}
+
+type boundedEntries struct {
+	files.DirIterator
+	limit int
+}
+
+// Node implements files.DirIterator.
+func (e boundedEntries) Node() files.Node {
+	node := e.DirIterator.Node()
+	if file, ok := node.(files.File); ok {
+		return &boundedFile{File: file, limit: e.limit}
+	}
+	return node
+}
+
+type boundedFile struct {
+	files.File
+	limit, read int
+}
+
+// Read implements io.Reader.
+func (f *boundedFile) Read(p []byte) (int, error) {
+	n, err := f.File.Read(p)
+	f.read += n
+	if f.read > f.limit {
+		return 0, fmt.Errorf("the input for one block is over %d MiB; a block may have 2 MiB, or "+
+			"32 MiB with --allow-big-block; use add for larger files", f.limit>>20)
+	}
+	return n, err
+}
