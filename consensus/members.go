@@ -57,6 +57,10 @@ func (c *Consensus) Voters() []peer.ID { return c.withSuffrage(raft.Voter) }
 
 func (c *Consensus) nonVoters() []peer.ID { return c.withSuffrage(raft.Nonvoter) }
 
+// LastMembers returns the members in raft's latest configuration. Unlike Peers, it also works after
+// the removal of this peer. It is empty if this peer has never been in a cluster.
+func (c *Consensus) LastMembers() []peer.ID { return append(c.Voters(), c.nonVoters()...) }
+
 func (c *Consensus) withSuffrage(suffrage raft.ServerSuffrage) []peer.ID {
 	var ids []peer.ID
 	for _, s := range c.servers() {

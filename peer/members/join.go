@@ -57,16 +57,16 @@ func (p *Membership) stayMember(ctx context.Context) error {
 	var joined time.Time
 	p.recallRemoval(ctx)
 	for {
-		// Outside a cluster Peers fails. The list of known members is then empty, which lets this peer
-		// join any cluster.
-		known, _ := p.o.Consensus.Peers(ctx)
-		if err := p.checkSplit(ctx, known); err != nil {
+		// Outside a cluster Peers fails, and there is no split to report.
+		members, _ := p.o.Consensus.Peers(ctx)
+		if err := p.checkSplit(ctx, members); err != nil {
 			return err
 		}
 		var why error
 		if reasons := p.contacts.recentRejections(); len(reasons) > 0 {
 			why = fmt.Errorf("%w: %w", errWaiting, reasons[0])
 		}
+		known := p.knownMembers()
 		via := p.clusterToJoin(known, joined)
 		if via != "" {
 			why = p.askToJoin(ctx, via)
@@ -83,7 +83,7 @@ func (p *Membership) stayMember(ctx context.Context) error {
 			if admitted && p.o.Consensus.Barrier(ctx) == nil {
 				return ErrReadmitted
 			}
-			why = *p.exclusion.Load()
+			why = p.explainRemoval(known, why)
 		case admitted:
 			joined = time.Now()
 			p.o.Logger.Info("joined the cluster", "via", via)
@@ -95,6 +95,30 @@ func (p *Membership) stayMember(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// knownMembers returns the peers by which this peer recognizes its cluster, even after its removal.
+// Only a new peer knows none, and may join any cluster. The list includes this peer, so that "peers
+// add" still works when all other members have been replaced.
+func (p *Membership) knownMembers() []peer.ID {
+	last := p.o.Consensus.LastMembers()
+	if len(last) == 0 {
+		return nil
+	}
+	return append(last, p.o.Host.ID())
+}
+
+// explainRemoval returns ErrRemoved with the current remedy. refusal is the result of the latest
+// request to join, if there was one.
+func (p *Membership) explainRemoval(known []peer.ID, refusal error) error {
+	if errors.Is(refusal, ErrRemoved) {
+		return refusal
+	}
+	if others, _ := p.outsiders(known); len(others) > 0 {
+		return fmt.Errorf("%w, and the peer at %s is in another cluster; to join that one, stop this "+
+			"peer, rename %s and start it again", ErrRemoved, others[0].addr, p.o.Dir)
+	}
+	return *p.exclusion.Load()
 }
 
 // recallRemoval marks this peer as removed if its own copy of the address book says so. After a

@@ -3,9 +3,11 @@ package itest
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 	"time"
 
@@ -86,4 +88,40 @@ func TestRestoreOfADamagedPin(t *testing.T) {
 	s.must(nil, os.Rename(pack+".away", pack))
 	s.awaitFilled(p)
 	s.must(nil, p.hasDAG(both.Hash))
+}
+
+// The machines of a cluster are lost, and a new one has their addresses and their secret. A peer
+// that was removed before stays out of it, also after a restart, until it follows its own advice.
+func TestRemovedPeerStaysOutOfANewCluster(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 2)
+	s.found(2)
+	removed := s.leader() // a leader always has its own removal in its log
+	member := s.others(removed)[0]
+	s.must(member.Do(http.MethodDelete, "/peers/"+removed.ID))
+	s.awaitRemoved(removed)
+	s.Kill(member)
+	s.Wipe(member)
+	changeSettings(t, member, func(all map[string]any) { set(all, "cluster", "peers", nil) })
+	s.RestartReady(member)
+
+	var dir string
+	rename := regexp.MustCompile(`another cluster.* rename (\S+)`)
+	for _, next := range []func(){func() {}, func() { s.must(nil, os.Rename(dir, dir+".old")) }} {
+		Eventually(t, time.Minute, func() error {
+			why := health(removed)
+			advice := rename.FindStringSubmatch(fmt.Sprint(why))
+			if advice == nil {
+				return fmt.Errorf("the removed peer says %v; the new cluster: %v", why, member.reaches(1))
+			}
+			dir = advice[1]
+			return member.reaches(1)
+		})
+		s.Stop(removed)
+		next()
+		s.Restart(removed)
+	}
+	s.AwaitReady(removed)
+	s.learnIDs()
+	s.awaitMembers()
 }
