@@ -65,6 +65,22 @@ func (r *run) backUp(ctx context.Context, v *vault.Vault) error {
 	if err != nil {
 		return fmt.Errorf("snapshot %s is saved, but the work after it failed: %w", made.ID, err)
 	}
+	return r.checkPurged(made)
+}
+
+// checkPurged fails if a requested purge has left removed content in a snapshot's packs. An
+// automatic purge only warns, because the next backup repeats it.
+func (r *run) checkPurged(made vault.Snapshot) error {
+	const why = "other blocks in them are readable neither there nor on a member; start the peers " +
+		"that are down, or run \"underlay backup check\""
+	if r.job.Purge && !made.Purged {
+		return fmt.Errorf("snapshot %s is saved, but it keeps packs with removed content: %s, and "+
+			"repeat the purge", made.ID, why)
+	}
+	if made.KeepsConcealed() {
+		r.warn("the snapshot keeps packs that may have content from before a bucket became private: %s",
+			why)
+	}
 	return nil
 }
 

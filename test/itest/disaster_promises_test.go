@@ -31,6 +31,7 @@ func TestBackupPromises(t *testing.T) {
 		"unmounted":          {1, waitsForTheDisk},
 		"warnings":           {1, warnsBeforeRestoring},
 		"copied disks":       {1, sparesTheOriginal},
+		"purge":              {3, purgesOrFails},
 		"stop":               {1, stopsBackup},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package itest
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -147,4 +148,33 @@ func TestAStuckRestoreGoesOn(t *testing.T) {
 		}
 		s.must(nil, p.hasDAG(cid))
 	}
+}
+
+// Removed content shares a pack with a block whose only holder is down. A purge takes that block
+// from the pack, and fails if it cannot.
+func purgesOrFails(s *site, p *Peer, d *destination) {
+	holder, neighbour := s.Peers[2], bytes.Repeat([]byte("neighbour"), 1000)
+	s.reconfigure(0, map[string]any{"keep_last": 1, "keep_daily": 0})
+	s.addOn(neighbour, holder)
+	removed, pack := s.addInOwnPack(d, []byte("a salary"))
+	s.must(p.RPC("pin/rm", removed))
+	s.Stop(holder)
+	s.AwaitReady(s.running()...)
+
+	file := filepath.Join(d.to, pack)
+	intact, err := os.ReadFile(file)
+	rotten := bytes.Replace(intact, neighbour, bytes.ToUpper(neighbour), 1)
+	s.must(nil, errors.Join(err, os.WriteFile(file, rotten, 0o600)))
+	s.user(p).fails("backup --purge", "keeps packs with removed content")
+
+	s.must(nil, os.WriteFile(file, intact, 0o600))
+	s.user(p).must("backup", "--purge")
+	for name := range d.files("packs") {
+		data, err := os.ReadFile(filepath.Join(d.to, name))
+		if err != nil || bytes.Contains(data, []byte("a salary")) {
+			s.t.Errorf("%s still has the removed content, %v", name, err)
+		}
+	}
+	s.expectIntact(p)
+	s.RestartReady(holder)
 }

@@ -121,6 +121,10 @@ func showJob(ctx context.Context, s *cli.Session, r wire.BackupRequest) error {
 	if made := j.Snapshot; made != nil {
 		short = made.ID
 		warnOfSecret(ctx, s)
+		if r.Purge {
+			s.Note("earlier snapshots keep removed content until they expire; \"underlay backup ls\" " +
+				"lists them")
+		}
 		lines = append(lines, fmt.Sprintf("saved snapshot %s to %s: %s, %s written, %s", made.ID,
 			cli.Printable(j.Place), human.Plural(made.Roots, "root"), human.Size(made.Written),
 			human.Snapshot(*made)))

@@ -132,6 +132,11 @@ func (c *copier) fetch(ctx context.Context) error {
 		ctx, leave := hashing.Join(ctx)
 		defer leave()
 		data, err := c.Block(ctx, s.cid)
+		if err != nil {
+			if saved, ok := c.salvage(ctx, s.cid); ok {
+				return result{data: saved}
+			}
+		}
 		return result{data, err}
 	})
 	below := make([][]cid.Cid, len(wanted))

@@ -168,6 +168,13 @@ func TestConcealedContentLeavesThePacks(t *testing.T) {
 			w.roots = roots
 		},
 		"on request": func(w *world, _ cid.Cid) { w.purge = true },
+		"while a holder is down": func(w *world, neighbour cid.Cid) {
+			w.concealed.Add("papers", Concealment{Done: true})
+			w.away[neighbour] = true
+		},
+		"on request, while a holder is down": func(w *world, neighbour cid.Cid) {
+			w.purge, w.away[neighbour] = true, true
+		},
 		"after a clock was ahead": func(w *world, _ cid.Cid) {
 			w.concealed.Add("papers", Concealment{Done: true})
 			w.clock.Add(-yearMillis)

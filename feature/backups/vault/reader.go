@@ -194,7 +194,7 @@ func (r *Reader) Unnoted() []string { return r.vault.Unnoted() }
 // read returns the bytes at a place. They are fewer if the pack ends early.
 func (r *Reader) read(ctx context.Context, at place) ([]byte, error) {
 	if !r.vault.o.Far && at.length > smallBlock {
-		return r.readRange(ctx, at)
+		return r.vault.readRange(ctx, at)
 	}
 	data := make([]byte, 0, at.length)
 	for len(data) < cap(data) {
@@ -221,15 +221,15 @@ func (r *Reader) window(ctx context.Context, at place) (_ []byte, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.data == nil {
-		w.data, err = r.readRange(ctx, at)
+		w.data, err = r.vault.readRange(ctx, at)
 	}
 	return w.data, err
 }
 
-func (r *Reader) readRange(ctx context.Context, at place) ([]byte, error) {
-	file := packFile(r.vault.catalog.nameOf(at.pack))
+func (v *Vault) readRange(ctx context.Context, at place) ([]byte, error) {
+	file := packFile(v.catalog.nameOf(at.pack))
 	data := make([]byte, at.length)
-	n, err := r.vault.o.Folder.ReadAt(ctx, file, data, int64(at.offset))
+	n, err := v.o.Folder.ReadAt(ctx, file, data, int64(at.offset))
 	if err != nil && err != io.EOF {
 		return nil, fmt.Errorf("read %s: %w", file, err)
 	}

@@ -5,6 +5,10 @@ import (
 	"context"
 	"maps"
 	"slices"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/blockhash"
 )
 
 // This file chooses the packs that a backup gives up. It writes their needed blocks again, so that
@@ -64,17 +68,33 @@ func (s *saving) purge(ctx context.Context, d *draft) error {
 	if err != nil || len(dirty) == 0 {
 		return err
 	}
+	s.purging = dirty
 	maps.Copy(s.rewrite, dirty)
 	if err := s.copyAndConfirm(ctx, d); err != nil {
 		return err
 	}
 	for name := range d.used {
-		if dirty[idOf(name)] { // no member had one of its blocks, so the next backup tries again
+		if dirty[idOf(name)] { // one of its blocks was readable neither there nor on a member
 			d.purged = false
 		}
 	}
 	return nil
 }
+
+// salvage reads a block that no member supplies from its pack, if a purge gives that pack up.
+// Otherwise the snapshot would need the pack, and keep the removed content in it.
+func (s *saving) salvage(ctx context.Context, block cid.Cid) (data []byte, ok bool) {
+	at, found, err := s.catalog.find(block)
+	if err != nil || !found || !s.purging[at.pack] {
+		return nil, false
+	}
+	data, err = s.readRange(ctx, at)
+	return data, err == nil && blockhash.Matches(ctx, block, data)
+}
+
+// KeepsConcealed reports whether a snapshot still needs packs that may have the old blocks of a
+// bucket that has become private.
+func (s Snapshot) KeepsConcealed() bool { return !s.Purged && len(s.Concealed.finished()) > 0 }
 
 // packsWithRemains returns those of some packs that have a block below none of the roots.
 func (s *saving) packsWithRemains(ctx context.Context, roots *Part,

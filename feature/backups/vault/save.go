@@ -62,6 +62,7 @@ type saving struct {
 	previousUsed usage    // nil if that is unknown
 
 	rewrite map[packID]bool // packs whose blocks are written again
+	purging map[packID]bool // those of them that a purge gives up
 	last    string          // the greatest name of a pack, or rank of a snapshot
 }
 
@@ -162,7 +163,7 @@ func (s *saving) begin(ctx context.Context) (err error) {
 	if len(s.previous.Parts) > 0 && !s.previous.Suspect() {
 		s.previousUsed, _ = s.usageOf(ctx, s.previous) // without it some packs only stay longer
 	}
-	s.rewrite = s.catalog.harmedPacks()
+	s.rewrite, s.purging = s.catalog.harmedPacks(), nil
 	maps.Copy(s.rewrite, s.catalog.sparsePacks(s.previous, s.previousUsed))
 	s.last = s.previous.Rank()
 	for _, p := range s.catalog.packs {
