@@ -145,6 +145,7 @@ const (
 	AlertRoom        = "room"        // the members together have little room for new content
 	AlertZones       = "zones"       // copies share a zone, or may, although the members have several
 	AlertUnplaced    = "unplaced"    // pins lack holders, and no member can take them
+	AlertAdds        = "adds"        // adds need every peer, or more peers than answer
 	AlertDrain       = "drain"       // a drain cannot finish
 	AlertSettings    = "settings"    // the members' settings name different numbers of copies
 	AlertUpgrade     = "upgrade"     // only from release 0.4: transfers wait for an upgrade

@@ -32,6 +32,11 @@ func (p *Peer) Replication(ctx context.Context) (wire.Replication, error) {
 		BalanceRate: pace.BalanceRate, DrainRate: pace.DrainRate}, nil
 }
 
+// CopyRules returns the default number of copies, and those of resources with their own.
+func (p *Peer) CopyRules(ctx context.Context) (replication.Rules, error) {
+	return p.pinset.Policy().All(ctx)
+}
+
 // ChangeReplication atomically changes the default number of copies and the rate limits for
 // transfers of pins.
 func (p *Peer) ChangeReplication(ctx context.Context, change wire.ReplicationChange) error {

@@ -8,25 +8,61 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-// MayLose says how many peers may be lost right now. m is nil if that is unknown.
-func MayLose(m *wire.Margin) string {
-	if m == nil {
+// MayLose says how many peers may be lost right now.
+func MayLose(o wire.Overview) string {
+	if o.MayLose == nil {
 		return "not known yet how many peers may be lost right now"
 	}
-	peers := Plural(m.Peers, "peer")
-	if m.Peers == 0 {
+	peers := Plural(o.MayLose.Peers, "peer")
+	if o.MayLose.Peers == 0 {
 		peers = "no peer"
 	}
-	return peers + " may be lost right now; " + FurtherLoss(*m)
+	return peers + " may be lost right now; " + FurtherLoss(o)
 }
 
-// FurtherLoss says how many lost peers the cluster would no longer tolerate.
-func FurtherLoss(m wire.Margin) string {
-	if m.Voters == m.Content {
-		return fmt.Sprintf("losing %d can stop writes and destroy content", m.Voters+1)
+// FurtherLoss says how many lost peers the cluster would no longer tolerate. o.MayLose must not be
+// nil.
+func FurtherLoss(o wire.Overview) string {
+	m, adds := o.MayLose, ""
+	if o.Room != nil && o.Room.Copies.Min > 0 {
+		if spare := SpareHolders(o, o.Room.Copies.Min); spare < 0 {
+			adds = "adds fail already, "
+		} else if spare < m.Voters {
+			adds = fmt.Sprintf("losing %d can stop adds, ", spare+1)
+		}
 	}
-	return fmt.Sprintf("losing %d can stop writes, losing %d can destroy content", m.Voters+1,
-		m.Content+1)
+	if m.Voters == m.Content {
+		return fmt.Sprintf("%slosing %d can stop writes and destroy content", adds, m.Voters+1)
+	}
+	return fmt.Sprintf("%slosing %d can stop writes, losing %d can destroy content", adds,
+		m.Voters+1, m.Content+1)
+}
+
+// SpareHolders returns how many more peers may fail while adds still find their minimum of holders.
+// It is negative if too few answer already. Draining peers count, because adds fall back on them.
+func SpareHolders(o wire.Overview, minimum int) int {
+	spare := -minimum
+	for _, p := range o.Peers {
+		if p.Answers() && !p.Edge {
+			spare++
+		}
+	}
+	return spare
+}
+
+// AddsAtRisk returns a clause that warns of a minimum of copies that needs every peer, or more
+// peers than answer. Otherwise it returns "".
+func AddsAtRisk(o wire.Overview, minimum int) string {
+	switch spare := SpareHolders(o, minimum); {
+	case minimum < 2 || spare > 0:
+		return ""
+	case spare == 0:
+		return fmt.Sprintf("the loss of one peer stops adds, because %d copies need every peer that "+
+			"can hold one now", minimum)
+	default:
+		return fmt.Sprintf("adds fail, because %d copies need as many peers, and only %d can hold "+
+			"one now", minimum, minimum+spare)
+	}
 }
 
 // Room describes how much new content fits into the cluster.

@@ -45,7 +45,7 @@ func (o draft) alerts(ofSections []wire.Alert) []wire.Alert {
 				"file, and reload the peer. Keep a copy for your backups."})
 	}
 	all = append(all, slices.Concat(o.roomAlerts(), o.transferAlerts(), o.zoneAlerts(),
-		o.settingAlerts(), ofSections, o.purgeAlerts())...)
+		o.addsAlerts(), o.settingAlerts(), ofSections, o.purgeAlerts())...)
 	if o.caution != "" {
 		all = append(all, wire.Alert{Kind: wire.AlertVote,
 			Text: strings.ToUpper(o.caution[:1]) + o.caution[1:] + "."})

@@ -32,6 +32,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // maxAge is how long an overview is cached.
@@ -47,9 +48,8 @@ type Self interface {
 	Cluster(ctx context.Context) (placement.Cluster, error)
 	// Voters lists the members with a vote.
 	Voters() []peer.ID
-	// Replication returns the cluster's default number of copies, and the rate limits for transfers of
-	// pins.
-	Replication(ctx context.Context) (wire.Replication, error)
+	// CopyRules returns the default number of copies, and those of resources with their own.
+	CopyRules(ctx context.Context) (replication.Rules, error)
 }
 
 // Collector creates overviews of the cluster. It is safe for concurrent use.
@@ -97,14 +97,17 @@ func (c *Collector) Overview(ctx context.Context) (wire.Overview, error) {
 	if err != nil {
 		return wire.Overview{}, err
 	}
-	replication, err := c.self.Replication(consensus.WithStale(ctx))
+	rules, err := c.self.CopyRules(consensus.WithStale(ctx))
 	if err != nil {
 		return wire.Overview{}, err
 	}
 	o := c.combine(answers)
 	o.addRoles(cluster, c.self.Voters())
 	o.sections = c.sections
-	o.copies = replication.Copies
+	o.copies = wire.CopyRange(rules.Default)
+	for _, own := range rules.Owners {
+		o.ownMinimum = max(o.ownMinimum, own.Min)
+	}
 	o.caution = c.self.Caution(ctx)
 	o.count = c.counter.count(ctx, statesOf(cluster, func(m placement.Member) bool {
 		p, asked := o.Peer(m.ID.String())
@@ -145,6 +148,8 @@ type draft struct {
 	wire.Overview
 	caution string         // names the new members that still lack a vote or their pins
 	copies  wire.CopyRange // the cluster's default number of copies
+	// ownMinimum is the highest minimum of the resources that have their own number of copies.
+	ownMinimum int
 	// count sums up the status of all pins. It is nil if they could not be counted in time.
 	count *count
 

@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/overview"
 	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/replication"
 	"github.com/underlay/underlay/test/proxytest"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -36,9 +37,9 @@ func (b *self) Cluster(context.Context) (placement.Cluster, error) {
 // Voters implements overview.Self.
 func (b *self) Voters() []peer.ID { return nil }
 
-// Replication implements overview.Self.
-func (b *self) Replication(context.Context) (wire.Replication, error) {
-	return wire.Replication{}, nil
+// CopyRules implements overview.Self.
+func (b *self) CopyRules(context.Context) (replication.Rules, error) {
+	return replication.Rules{}, nil
 }
 
 // noPins is an empty pinset.

@@ -41,6 +41,24 @@ func (o draft) transferAlerts() (found []wire.Alert) {
 	return found
 }
 
+// addsAlerts returns an alert if adds need every peer, or more peers than answer. Waiting may never
+// end that, so it must enter neither the caution nor the margin: rolling updates wait for those.
+func (o draft) addsAlerts() []wire.Alert {
+	scope, risk := "With the default number of copies", human.AddsAtRisk(o.Overview, o.copies.Min)
+	if risk == "" {
+		scope, risk = "For resources with their own number of copies",
+			human.AddsAtRisk(o.Overview, o.ownMinimum)
+	}
+	if risk == "" || o.Leader == "" {
+		return nil
+	}
+	repair := "Add a peer, or give \"underlay copies\" a range with a lower minimum, or \"all\"."
+	if len(o.down()) > 0 {
+		repair = "Start the peers that are down, or lower the minimum with \"underlay copies\"."
+	}
+	return []wire.Alert{{Kind: wire.AlertAdds, Text: scope + ", " + risk + ".", Repair: repair}}
+}
+
 // placesPins reports whether pins are assigned to chosen holders, and not all stored on every peer.
 func (o draft) placesPins() bool {
 	return o.sharesStorage() || slices.ContainsFunc(o.Peers, func(p wire.PeerOverview) bool {

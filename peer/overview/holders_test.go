@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
 )
 
 const gib = 1 << 30
@@ -125,6 +126,51 @@ func TestMayLose(t *testing.T) {
 		}
 		if o.MayLose == nil && o.Verdict.Grade == wire.Good {
 			t.Errorf("%s: an unknown margin is good", name)
+		}
+	}
+}
+
+// Adds need their minimum of holders. The margin never shows that, because updates wait for it.
+func TestAddsNeedTheirMinimum(t *testing.T) {
+	const stops, readable = "the loss of one peer stops adds", "stays readable, but adds can fail"
+	for name, row := range map[string]struct {
+		low, own            int
+		last                func(*wire.PeerOverview)
+		alert, next, safety string
+	}{
+		"every peer":       {low: -1, next: "2 peers can fail", safety: "; losing 3 can stop writes"},
+		"a low minimum":    {low: 3, next: "2 peers can fail", safety: "; losing 3 can stop writes"},
+		"one spare holder": {low: 4, next: "One peer can fail", safety: "losing 2 can stop adds"},
+		"no spare holder":  {low: 5, alert: stops, next: readable, safety: "losing 1 can stop adds"},
+		"a bucket":         {low: 2, own: 5, alert: "buckets or names, " + stops, next: readable},
+		"an edge": {low: 4, last: func(p *wire.PeerOverview) { withoutVote(p, true) },
+			alert: stops, next: readable},
+		"a drain": {low: 4, last: func(p *wire.PeerOverview) { p.Draining = true }, next: "One peer"},
+		"a peer is down": {low: 5, last: func(p *wire.PeerOverview) { p.Error = "no route" },
+			alert: "adds fail", next: "until more peers answer", safety: "adds fail already"},
+	} {
+		with := func(low, own int) draft {
+			return sharing(func(o *draft) {
+				clear(o.count.byCopies)
+				o.copies, o.ownMinimum = wire.CopyRange{Min: low, Max: low}, own
+				if row.last != nil {
+					row.last(&o.Peers[4])
+				}
+			})
+		}
+		o, alert := with(row.low, row.own), ""
+		for _, a := range o.Alerts {
+			if a.Kind == wire.AlertAdds {
+				alert = a.Text
+			}
+		}
+		safety := human.MayLose(o.Overview)
+		if (alert == "") != (row.alert == "") || !strings.Contains(alert, row.alert) ||
+			!strings.Contains(o.Verdict.Next, row.next) || !strings.Contains(safety, row.safety) {
+			t.Errorf("%s: alert %q, verdict %q, safety %q", name, alert, o.Verdict.Next, safety)
+		}
+		if want := with(2, 0).MayLose; *o.MayLose != *want {
+			t.Errorf("%s: the margin is %v, want %v", name, o.MayLose, want)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
@@ -126,10 +127,17 @@ func (o draft) nextFailureText() string {
 		return "How many peers can fail is unknown until the copies are counted."
 	case o.MayLose.Peers == 0:
 		return "No other peer may fail until the missing copies are back."
-	case o.MayLose.Peers == 1:
+	}
+	spare := human.SpareHolders(o.Overview, max(1, o.copies.Min, o.ownMinimum))
+	switch peers := min(o.MayLose.Peers, spare); {
+	case peers < 0:
+		return "Adds can fail until more peers answer."
+	case peers == 0:
+		return "If one more peer fails, everything stays readable, but adds can fail."
+	case peers == 1:
 		return "One peer can fail without an interruption."
 	default:
-		return fmt.Sprintf("%d peers can fail without an interruption.", o.MayLose.Peers)
+		return fmt.Sprintf("%d peers can fail without an interruption.", peers)
 	}
 }
 

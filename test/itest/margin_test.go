@@ -46,6 +46,7 @@ func TestStatusFollowsCopies(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--copies", "2")
 	first, second, third := c.Peers[0], c.Peers[1], c.Peers[2]
+	c.expectWarningOfAdds()
 	c.addOn([]byte("on two peers"), second, third)
 	c.awaitStatus("1: 1 held", "1 peer may be lost right now", "with 2 copies")
 	c.awaitCaution("")
@@ -76,6 +77,21 @@ func TestStatusFollowsCopies(t *testing.T) {
 	c.expectMetricOnLeader(`underlay_cluster_alerts{kind="drain"} 1`)
 	c.must(first.Do(http.MethodDelete, "/peers/"+first.ID+"/drain"))
 	c.awaitStatus("peer3 is drained")
+}
+
+// expectWarningOfAdds asks for as many copies as peers, and then for two again. Every view warns,
+// and the signals for rolling updates stay as they are.
+func (c *Cluster) expectWarningOfAdds() {
+	const warning, margin = "the loss of one peer stops adds", "losing 1 can stop adds"
+	u, p := newUser(c.t), c.Peers[0]
+	c.awaitStatus("1 peer may be lost right now")
+	c.must(nil, contains(u.run("", "--api", p.API, "copies", "3").stderr, warning))
+	c.awaitStatus(warning, margin)
+	page, err := p.Do(http.MethodGet, p.API+"/ui/")
+	c.must(nil, errors.Join(err, contains(string(page), warning), contains(string(page), margin)))
+	c.awaitCaution("")
+	c.expectMetricOnLeader("underlay_peers_may_lose 1\n")
+	u.must("--api", p.API, "copies", "2")
 }
 
 func (c *Cluster) expectMetricOnLeader(line string) {

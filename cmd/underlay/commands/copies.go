@@ -139,12 +139,26 @@ func showCopies(ctx context.Context, s *cli.Session, copies, wanted *wire.CopyRa
 		if err != nil {
 			return err
 		}
+		warnOfAdds(ctx, s, r.Copies)
 		text := cli.OwnCopies(&r.Copies)
 		return s.Result(copiesResult{r.Copies, true}, text, "Copies  "+text+", the cluster's default")
 	}
 	if wanted != nil && wanted.Min == 1 {
 		s.Note("with one copy, content is lost with the disk that holds it")
 	}
+	warnOfAdds(ctx, s, *copies)
 	text := cli.OwnCopies(copies)
 	return s.Result(copiesResult{CopyRange: *copies}, text, "Copies  "+text)
+}
+
+// warnOfAdds warns if adds with these copies cannot do without any peer. A caller who may not read
+// the overview gets no warning.
+func warnOfAdds(ctx context.Context, s *cli.Session, copies wire.CopyRange) {
+	if copies.Min < 2 {
+		return
+	}
+	o, err := s.API.Overview(ctx)
+	if risk := human.AddsAtRisk(o, copies.Min); err == nil && risk != "" {
+		s.Note("%s; add a peer, or choose \"all\" or a range with a lower minimum", risk)
+	}
 }
