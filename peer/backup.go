@@ -29,17 +29,25 @@ func (p *Peer) Backup(ctx context.Context) (write func(io.Writer) error, err err
 	if err != nil {
 		return nil, err
 	}
+	cluster, err := p.members.Cluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	used := make(map[string]uint64)
+	for _, m := range cluster.Members {
+		used[m.ID.String()] = m.Used
+	}
 	return func(w io.Writer) error {
 		return p.AtOneMoment(ctx, func(ctx context.Context) error {
-			return backup.Write(w, p.savedState(ctx, proof))
+			return backup.Write(w, p.savedState(ctx, proof, used))
 		})
 	}, nil
 }
 
 // savedState returns the content of a backup.
-func (p *Peer) savedState(ctx context.Context, proof []byte) backup.Source {
+func (p *Peer) savedState(ctx context.Context, proof []byte, used map[string]uint64) backup.Source {
 	return backup.Source{
-		Taken: time.Now(), Seal: proof,
+		Taken: time.Now(), Seal: proof, Used: used,
 		Values: func(f func(backup.Value) error) error {
 			save := p.backupSealer(ctx)
 			return p.pinset.EachValue(ctx, func(key string, data []byte) error {

@@ -11,16 +11,20 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
 // Restore commits the pins of one backup, in batches that must not run concurrently. The pins of
 // earlier batches reduce the members' room for later batches.
 type Restore struct {
-	p *Pinset
+	p     *Pinset
+	saved backup.Holders
+	// successors is chosen for the first batch, by the IDs of the saved holders.
+	successors map[peer.ID]successor
 	// members has the capacity that each member first reported. The field Coming includes the bytes
-	// that the restore has assigned to the member. Later reports are ignored, because they omit the
-	// blocks in transit.
+	// that the restore has assigned to the member or reserved on it. Later reports are ignored, because
+	// they omit the blocks in transit.
 	members map[peer.ID]placement.Member
 	holders map[string][]peer.ID // the holders of each family's first restored version, by family
 }
@@ -30,9 +34,11 @@ type Restore struct {
 // remembering them for all pins would take too much memory.
 const minVersionBytes = 1 << 20
 
-// BeginRestore returns a Restore, which need not be ended.
-func (p *Pinset) BeginRestore() *Restore {
-	return &Restore{p, make(map[peer.ID]placement.Member), make(map[string][]peer.ID)}
+// BeginRestore returns a Restore, which need not be ended. saved describes the holders of all
+// pins that it will commit. If that is empty, each pin gets its holders on its own.
+func (p *Pinset) BeginRestore(saved backup.Holders) *Restore {
+	return &Restore{p: p, saved: saved, members: make(map[peer.ID]placement.Member),
+		holders: make(map[string][]peer.ID)}
 }
 
 // placer chooses the holders for one attempt to commit restored pins.
@@ -42,6 +48,8 @@ type placer struct {
 	given   map[peer.ID]uint64   // the bytes that this commit attempt assigns to each member
 	earlier map[string][]peer.ID // the holders of each family in the batches committed so far
 	holders map[string][]peer.ID // the holders that this commit attempt chooses for each family
+
+	successors map[peer.ID]successor
 }
 
 func (r *Restore) newPlacer(ctx context.Context) (*placer, error) {
@@ -53,14 +61,23 @@ func (r *Restore) newPlacer(ctx context.Context) (*placer, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r.successors == nil {
+		r.successors = chooseSuccessors(r.saved, cluster)
+	}
 	for i := range cluster.Members {
 		m := &cluster.Members[i]
-		if first, known := r.members[m.ID]; known && first.Size == m.Size {
+		if first := r.members[m.ID]; first.Size > 0 {
 			m.Used, m.Room, m.Coming, m.Queue = first.Used, first.Room, first.Coming, first.Queue
+			continue
+		}
+		for _, s := range r.successors {
+			if s.id == m.ID {
+				m.Coming += s.load
+			}
 		}
 	}
 	return &placer{cluster, stores, make(map[peer.ID]uint64), r.holders,
-		make(map[string][]peer.ID)}, nil
+		make(map[string][]peer.ID), r.successors}, nil
 }
 
 // notePlaced records the holders that a placer has chosen, after its batch is committed.
@@ -83,24 +100,72 @@ func (pl *placer) hasUsableHolders(pin api.Pin) bool {
 
 func (pl *placer) isNotStoring(id peer.ID) bool { return !slices.Contains(pl.stores, id) }
 
+// release frees the space that is reserved for a saved pin. It returns that space by successor.
+func (pl *placer) release(pin backup.Pin) map[peer.ID]uint64 {
+	shares := make(map[peer.ID]uint64)
+	for _, id := range pin.Allocations {
+		s := pl.successors[id]
+		for i, m := range pl.cluster.Members {
+			if m.ID == s.id {
+				shares[m.ID] = s.share(pin.Bytes)
+				pl.cluster.Members[i].Coming -= min(m.Coming, shares[m.ID])
+			}
+		}
+	}
+	return shares
+}
+
+// withSuccessors returns the storing holders of a pin, and the successors of the others. Successors
+// are only fallbacks if they seem too full, or needlessly share a zone with another holder.
+func (pl *placer) withSuccessors(pin placement.Pin) (holders, fallbacks []peer.ID) {
+	holders = slices.DeleteFunc(slices.Clone(pin.Holders), pl.isNotStoring)
+	survivors := len(holders)
+	for _, id := range pin.Holders {
+		s := pl.successors[id]
+		m, _ := pl.cluster.Member(s.id)
+		if !m.Stores() || m.Room < pin.Size || slices.Contains(holders, m.ID) ||
+			len(holders) >= pin.Max {
+			continue
+		}
+		if m.Fits(s.share(pin.Size)) || slices.Contains(pl.family(pin.Key), m.ID) {
+			holders = append(holders, m.ID)
+		} else {
+			fallbacks = append(fallbacks, m.ID)
+		}
+	}
+	for len(holders) > survivors && placement.Crowded(placement.Pin{Holders: holders}, pl.cluster) {
+		last := len(holders) - 1
+		holders, fallbacks = holders[:last], append(fallbacks, holders[last])
+	}
+	return holders, fallbacks
+}
+
 // choose returns the holders for an entry. It replaces listed holders that are not storing members
-// with members that have room. If the pin fits nowhere, the member with the most room gets it
-// anyway. That member then reports the failure, whereas nobody would try to fetch a pin without a
-// holder.
+// with their successors, or else with members that have room. If the pin fits nowhere, the member
+// with the most room gets it anyway. That member then reports the failure, whereas nobody would try
+// to fetch a pin without a holder.
 func (pl *placer) choose(e pinset.Entry) ([]peer.ID, error) {
 	if e.Pin.IsPinEverywhere() {
 		return []peer.ID{}, nil // clients expect an empty list, not null
 	}
 	pin := placement.PinOf(e)
-	pin.Holders = slices.DeleteFunc(slices.Clone(pin.Holders), pl.isNotStoring)
 	pin.Min = max(1, pin.Min)
 	pin.Max = max(pin.Min, pin.Max)
+	holders, fallbacks := pl.withSuccessors(pin)
+	pin.Holders = holders
+	pin.Min = max(pin.Min, min(pin.Max, len(holders)+len(fallbacks)))
 	pin.Along.Add, pin.Lacks = pl.family(pin.Key), make(map[peer.ID]uint64)
 	for _, id := range pin.Along.Add {
 		// Assume that a version fits on its family's holders. If not, the mover finds another holder.
 		pin.Lacks[id] = 0
 	}
-	if holders := placement.Next(pin, pl.cluster).Begun(pin.Holders); len(holders) > 0 {
+	holders = placement.Next(pin, pl.cluster).Begun(holders)
+	for _, id := range fallbacks {
+		if len(holders) < pin.Min && !slices.Contains(holders, id) {
+			holders = append(holders, id)
+		}
+	}
+	if len(holders) > 0 {
 		return holders, nil
 	}
 	candidates := slices.DeleteFunc(slices.Clone(pl.cluster.Members),
@@ -122,17 +187,22 @@ func (pl *placer) family(key string) []peer.ID {
 	return pl.holders[key]
 }
 
-// count counts a new pin against the room of its holders. The versions of a family count once.
-func (pl *placer) count(e pinset.Entry) {
+// count counts a new pin against the room of its holders: on a successor with its share of the
+// reserved space, and elsewhere with its size, but only once for the versions of a family.
+func (pl *placer) count(e pinset.Entry, shares map[peer.ID]uint64) {
 	key := placement.PinOf(e).Key
 	counted := pl.family(key)
 	if counted == nil && (e.Family != "" || e.Bytes >= minVersionBytes) {
 		pl.holders[key] = e.Pin.Allocations
 	}
 	for i, m := range pl.cluster.Members {
-		if !m.Edge && !e.Pin.IsRemotePin(m.ID) && !slices.Contains(counted, m.ID) {
-			pl.cluster.Members[i].Coming += e.Bytes
-			pl.given[m.ID] += e.Bytes
+		bytes := shares[m.ID]
+		if bytes == 0 && !slices.Contains(counted, m.ID) {
+			bytes = e.Bytes
+		}
+		if !m.Edge && !e.Pin.IsRemotePin(m.ID) {
+			pl.cluster.Members[i].Coming += bytes
+			pl.given[m.ID] += bytes
 		}
 	}
 }

@@ -40,7 +40,7 @@ func lostPins(first, n int) (pins []backup.Pin) {
 	return pins
 }
 
-// Five peers with two copies are restored into other clusters, in several batches.
+// Without successors, pins with two copies spread over other clusters, in several batches.
 func TestRestoreIntoOtherMembers(t *testing.T) {
 	const pins = 600 // 6000 bytes a copy
 	r := start(t)
@@ -60,7 +60,7 @@ func TestRestoreIntoOtherMembers(t *testing.T) {
 		t.Run(fmt.Sprint(test.sizes), func(t *testing.T) {
 			members := r.withMembers(test.sizes...)
 			saved := lostPins(i*pins, pins)
-			ctx, restore := consensus.AsOperator(t.Context()), r.BeginRestore()
+			ctx, restore := consensus.AsOperator(t.Context()), r.BeginRestore(nil)
 			for batch := range slices.Chunk(saved, 100) {
 				if err := restore.Commit(ctx, batch, nil, nothingStays); err != nil {
 					t.Fatal(err)
@@ -85,7 +85,7 @@ func TestRestoreKeepsVersionsTogether(t *testing.T) {
 	for i := range saved {
 		saved[i].Family = []byte("site")
 	}
-	ctx, restore := consensus.AsOperator(t.Context()), r.BeginRestore()
+	ctx, restore := consensus.AsOperator(t.Context()), r.BeginRestore(nil)
 	for batch := range slices.Chunk(saved, 3) {
 		if err := restore.Commit(ctx, batch, nil, nothingStays); err != nil {
 			t.Fatal(err)

@@ -73,7 +73,7 @@ func backupPinOf(e pinset.Entry, counted []pinset.Counted) backup.Pin {
 
 // CommitPins runs a Restore of a single batch. It replaces the current claims.
 func (p *Pinset) CommitPins(ctx context.Context, pins []backup.Pin, remove []api.Cid) error {
-	return p.BeginRestore().Commit(ctx, pins, remove, nothingStays)
+	return p.BeginRestore(nil).Commit(ctx, pins, remove, nothingStays)
 }
 
 // Stays reports whether a restore keeps a current claim. revision is the revision of the claim's
@@ -139,7 +139,7 @@ func (p *Pinset) restoreOps(ctx context.Context, pin backup.Pin, place *placer,
 	if err != nil {
 		return nil, err
 	}
-	current := entry.Pin
+	current, shares := entry.Pin, place.release(pin)
 	kept := entry.Without(func(c pinset.Claim) bool {
 		saved := slices.ContainsFunc(pin.Claims, func(s backup.Claim) bool { return s.Owner == c.Owner })
 		return !stay(ctx, c, entry.Revision, saved)
@@ -165,7 +165,7 @@ func (p *Pinset) restoreOps(ctx context.Context, pin backup.Pin, place *placer,
 			return nil, fmt.Errorf("choose new holders for %s: %w", pin.Cid, err)
 		}
 		if !current.Defined() {
-			place.count(entry)
+			place.count(entry, shares)
 		}
 	}
 	if pin.Claims == nil {

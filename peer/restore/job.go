@@ -81,7 +81,7 @@ type Cluster struct {
 // the pins of an export from IPFS Cluster. After an error it may be repeated.
 func Run(ctx context.Context, c Cluster, r Request) (wire.Restored, error) {
 	j := &job{Request: r, Cluster: c, held: make(map[string]bool), settled: make(map[string]bool),
-		inUse: make(map[string]bool), pinBatches: c.Pins.BeginRestore()}
+		inUse: make(map[string]bool)}
 	if err := j.check(ctx); err != nil {
 		return wire.Restored{}, err
 	}
@@ -208,6 +208,11 @@ type commit func(context.Context) error
 
 // copy reads the file once, and commits its values and pins in order.
 func (j *job) copy(ctx context.Context) error {
+	holders, err := j.savedHolders()
+	if err != nil {
+		return err
+	}
+	j.pinBatches = j.Pins.BeginRestore(holders)
 	if j.pin != nil {
 		return j.copyPin(ctx)
 	}

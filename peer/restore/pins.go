@@ -57,7 +57,7 @@ func (j *job) stays(owner string) bool {
 	case j.keepsResources():
 		return consensus.IsResource(owner)
 	}
-	return j.held[owner] || j.part != nil && !strings.HasPrefix(owner, j.part.Claims)
+	return j.held[owner] || j.part != nil && !j.inPart(owner)
 }
 
 // keepsClaim implements pins.Stays: it reports whether the restore keeps a current claim. The
@@ -102,12 +102,32 @@ func withClaimsOf(p backup.Pin, selected func(owner string) bool) (_ backup.Pin,
 	return p, len(p.Claims) > 0
 }
 
+// inPart reports whether an owner's claims belong to the selected part, which must not be nil.
+func (j *job) inPart(owner string) bool { return strings.HasPrefix(owner, j.part.Claims) }
+
+// savedHolders describes the holders of the pins that the restore should keep together.
+func (j *job) savedHolders() (backup.Holders, error) {
+	switch {
+	case j.DryRun || j.pin != nil:
+		return nil, nil
+	case j.part == nil:
+		return j.Summary.Holders, nil
+	}
+	holders := make(backup.Holders)
+	_, err := backup.Read(j.Open(), backup.Visitor{Again: true, Pin: func(p backup.Pin) error {
+		if _, selected := withClaimsOf(p, j.inPart); selected {
+			holders.Add(p)
+		}
+		return nil
+	}})
+	return holders, err
+}
+
 // add merges the backup's next pin into the current batch.
 func (m *pinMerge) add(saved backup.Pin) error {
 	if m.part != nil {
 		var selected bool
-		saved, selected = withClaimsOf(saved,
-			func(owner string) bool { return strings.HasPrefix(owner, m.part.Claims) })
+		saved, selected = withClaimsOf(saved, m.inPart)
 		if !selected {
 			return nil
 		}

@@ -61,6 +61,8 @@ type header struct {
 	Version int       `json:"underlay_backup"`
 	Taken   time.Time `json:"taken"`
 	Seal    []byte    `json:"seal,omitempty"`
+	// Used is Source.Used. Releases before 0.6 neither write nor read it.
+	Used map[string]uint64 `json:"used,omitempty"`
 }
 
 // Value is a value that the peers share under a key.
@@ -98,6 +100,7 @@ type Summary struct {
 	Stock     bool      // written by stock IPFS Cluster, so it may be incomplete
 	Sorted    bool      // by the bytes of the CIDs
 	Taken     time.Time // zero for a stock export
+	Holders   Holders   // empty for a stock export, which has no sizes
 }
 
 // Source is the content of a new backup. Values and Pins call their argument for each item, in
@@ -105,6 +108,7 @@ type Summary struct {
 type Source struct {
 	Taken  time.Time
 	Seal   []byte
+	Used   map[string]uint64 // the measured use of each member in bytes, by its ID
 	Values func(func(Value) error) error
 	Pins   func(func(Pin) error) error
 }
@@ -115,7 +119,7 @@ func Write(w io.Writer, s Source) error {
 	sum := sha256.New()
 	lines := json.NewEncoder(io.MultiWriter(out, sum))
 	end := footer{Pins: new(0)}
-	err := lines.Encode(header{Version: version, Taken: s.Taken.UTC(), Seal: s.Seal})
+	err := lines.Encode(header{Version: version, Taken: s.Taken.UTC(), Seal: s.Seal, Used: s.Used})
 	if err == nil {
 		err = s.Values(func(v Value) error {
 			end.Values++
@@ -154,7 +158,7 @@ type Visitor struct {
 // Read passes the content of a backup or a stock export to v. The content is valid only if Read
 // returns without an error, because v also receives the valid part of a damaged file.
 func Read(r io.Reader, v Visitor) (Summary, error) {
-	in := reader{sum: sha256.New(), visitor: v, summary: Summary{Sorted: true},
+	in := reader{sum: sha256.New(), visitor: v, summary: Summary{Sorted: true, Holders: Holders{}},
 		convert: newConverter()}
 	lines := textfile.Lines(unpack(r))
 	for lines.Scan() {
@@ -181,6 +185,7 @@ type reader struct {
 	convert converter
 	last    string // bytes of the last pin's CID
 	ended   bool   // the footer has been read
+	used    map[string]uint64
 	summary Summary
 }
 
@@ -221,6 +226,7 @@ func (r *reader) header(line []byte) error {
 	}
 	r.summary.Taken = h.Taken
 	r.summary.Seal = h.Seal
+	r.used = h.Used
 	r.add(line)
 	return nil
 }
@@ -242,6 +248,9 @@ func (r *reader) finish(end footer) error {
 	}
 	if end.SHA256 != hex.EncodeToString(r.sum.Sum(nil)) {
 		return fmt.Errorf("%w: the checksum does not match", ErrDamaged)
+	}
+	for id, h := range r.summary.Holders {
+		h.Used = r.used[id.String()]
 	}
 	return nil
 }
@@ -281,6 +290,8 @@ func (r *reader) pin(line []byte) error {
 		if err := checkComplete(p.Pin); err != nil {
 			return err
 		}
+	} else {
+		r.summary.Holders.Add(p)
 	}
 	key := p.Cid.KeyString()
 	r.summary.Sorted = r.summary.Sorted && key > r.last
