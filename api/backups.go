@@ -104,7 +104,8 @@ type BackupRequest struct {
 	Only     RestorePart `json:"only,omitzero"`
 	// Unverified allows a snapshot that is stripped, forged, or authenticated with another secret.
 	Unverified bool `json:"unverified,omitempty"`
-	// Wait keeps the response open until the holders have the content.
+	// Wait keeps the response open until the content has its minimum of copies. If it cannot get
+	// them, the response ends with a failed job that says why.
 	Wait bool `json:"wait,omitempty"`
 }
 

@@ -44,6 +44,9 @@ func (p *Peer) transfers() *wire.Transfers {
 	return p.mover.Status()
 }
 
+// MoverExhausted is [mover.Mover.Exhausted]. Only the leader may call it.
+func (p *Peer) MoverExhausted(since time.Time) bool { return p.mover.Exhausted(since) }
+
 // Moved counts the changes of holders that this peer has made as the leader.
 func (p *Peer) Moved() mover.Totals { return p.mover.Totals() }
 

@@ -687,7 +687,7 @@ paths:
                 pins_only: { type: boolean }
                 only: { type: object, description: "One of name, bucket and pin.", additionalProperties: { type: string } }
                 unverified: { type: boolean, description: "Lets a restore use a snapshot that is stripped, forged, or of another secret." }
-                wait: { type: boolean, description: Makes a restore respond only when the holders have the content. }
+                wait: { type: boolean, description: "Makes a restore respond only when the content has its minimum of copies, or with a failed job if it cannot get them." }
       responses:
         "200":
           description: The job, a line for each change. The last line has its result, which may be a failure.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -35,10 +36,14 @@ type need struct {
 	Count    int             `json:"count,omitempty"`
 	Lost     int             `json:"lost,omitempty"`    // see source.Lost
 	Unnoted  []string        `json:"unnoted,omitempty"` // see ledger.Unnoted
+	// Full is set if the member lacks only pins that do not fit on its disk.
+	Full bool `json:"full,omitempty"`
 }
 
-// endSources removes each source once no member needs it. It returns when no source is left.
+// endSources removes each source once no member needs it, and its pins have enough holders or can
+// get no more. It returns when no source is left.
 func (b *Backups) endSources(ctx context.Context) error {
+	stalled := make(stalls)
 	for {
 		r, err := b.read(consensus.WithStale(ctx))
 		if err != nil || len(r.sources) == 0 {
@@ -49,7 +54,7 @@ func (b *Backups) endSources(ctx context.Context) error {
 			pause = min(pause, max(firstAsk, b.peer.Now().Sub(s.Since)/50))
 			restoring := r.running() && r.Job.ID == s.ID
 			if !restoring && b.state.Leads() {
-				if err := b.review(ctx, s); err != nil {
+				if err := b.review(ctx, s, r.jobByID(s.ID), stalled); err != nil {
 					return err
 				}
 			}
@@ -61,14 +66,25 @@ func (b *Backups) endSources(ctx context.Context) error {
 }
 
 // review asks the members whether they still need a source, and commits any change of its status.
-func (b *Backups) review(ctx context.Context, before source) error {
-	answers, err := b.needs.All(ctx, &before.ID)
+// restore is the source's job, or nil if the ledger no longer has it.
+func (b *Backups) review(ctx context.Context, before source, restore *job, stalled stalls) error {
+	// Ask the mover first, so that the answers include all its work.
+	exhausted := b.exhausted(stalled[before.ID])
+	answers, unplaced, err := b.askMembers(ctx, before.ID)
 	if err != nil {
 		return err
 	}
 	waiting, failure, worst := summarize(answers)
+	missing := cmp.Or(waiting, unplaced)
+	var short shortfall
+	if stalled.note(before.ID, missing, answers) && exhausted {
+		short = missingCopies(missing)
+	} else {
+		waiting = missing
+	}
 	ends := waiting == "" && worst.Lost == 0
-	if !ends && waiting == before.Waiting && failure == before.Error && worst.Lost == before.Lost {
+	if !ends && waiting == before.Waiting && failure == before.Error && worst.Lost == before.Lost &&
+		(restore == nil || short == restore.Shortfall) {
 		return nil
 	}
 	if worst.Count > 0 {
@@ -77,6 +93,7 @@ func (b *Backups) review(ctx context.Context, before source) error {
 		}
 	}
 	return b.change(ctx, func(r *stored) error {
+		r.setShortfall(before.ID, short)
 		if j := r.jobByID(before.ID); j != nil && worst.Count > j.ProblemCount {
 			j.Problems, j.ProblemCount = worst.Problems, worst.Count
 		}
@@ -153,10 +170,14 @@ func (b *Backups) needHere(ctx context.Context, id *string) (n need, err error) 
 		if n.Why, err = b.lacks(ctx, seen, s.Partial); seen.reader.Harms() != seen.harms {
 			n.Why = "has found damage"
 		}
+		n.Full = n.Why == noRoom
 		return err
 	})
 	return n, err
 }
+
+// noRoom is the reason of a member whose missing pins have all failed for lack of space.
+const noRoom = "has no room for some pins"
 
 // lacks returns the reason why this peer still needs the blocks of a source, or "".
 func (b *Backups) lacks(ctx context.Context, seen supplyView, partial bool) (string, error) {
@@ -164,13 +185,22 @@ func (b *Backups) lacks(ctx context.Context, seen supplyView, partial bool) (str
 	if err != nil {
 		return "", err
 	}
+	stuck, full := make(map[cid.Cid]bool), false
+	for _, c := range b.peer.API().Stuck(math.MaxInt) {
+		stuck[c.Cid] = true
+	}
 	for _, c := range unfinished {
-		if whole, err := seen.reader.Whole(c); whole || err != nil {
+		whole, err := seen.reader.Whole(c)
+		if whole && !stuck[c] || err != nil {
 			return "is fetching pins", err
 		}
+		full = full || whole
 	}
 	if !known {
 		return "is fetching pins", nil
+	}
+	if full {
+		return noRoom, nil
 	}
 	if partial || b.peer.Options().Edge { // an edge keeps no files
 		return "", nil

@@ -47,6 +47,7 @@ type job struct {
 	Restored     *restored       `json:"restored,omitempty"`
 	Problems     []vault.Problem `json:"problems,omitempty"`
 	ProblemCount int             `json:"problem_count,omitempty"`
+	Shortfall    shortfall       `json:"shortfall,omitzero"`
 }
 
 // advance copies the progress of a run into the stored job. It does not overwrite the field

@@ -183,14 +183,15 @@ func (b *Backups) watch(ctx context.Context, f func(stored) (done bool, err erro
 	}
 }
 
-// follow emits the progress of a job until it ends. If fill is set, it also waits until the holders
-// have fetched the content of a restore, or cannot fetch more.
+// follow emits the progress of a job until it ends. If fill is set, it also waits until the pins of
+// a restore have their copies, or cannot get more.
 func (b *Backups) follow(ctx context.Context, id string, fill bool,
 	emit func(wire.BackupJob) error) error {
 	var last wire.BackupJob
+	var short shortfall
 	return b.watch(ctx, func(r stored) (bool, error) {
 		if j := r.jobByID(id); j != nil {
-			last = j.shown()
+			last, short = j.shown(), j.Shortfall
 		} else if !last.Ended() || last.ID == "" {
 			return true, fmt.Errorf("job %s has ended, and later jobs have replaced its result", id)
 		}
@@ -198,7 +199,11 @@ func (b *Backups) follow(ctx context.Context, id string, fill bool,
 		if s := r.sourceByID(id); s != nil && fill && last.State == wire.JobDone {
 			last.Filling = new(s.shown())
 		}
-		return last.Ended() && (last.Filling == nil || last.Filling.Settled()), emit(last)
+		damaged := last.Filling != nil && last.Filling.Settled()
+		if fill && last.State == wire.JobDone && short.Error != "" && !damaged {
+			short.apply(&last)
+		}
+		return last.Ended() && (last.Filling == nil || damaged), emit(last)
 	})
 }
 
@@ -213,6 +218,10 @@ func (b *Backups) stop(ctx context.Context) error {
 			r.NotBefore = b.peer.Now().Add(cmp.Or(b.o.Settings().Every, lastRetry))
 			r.sources = slices.DeleteFunc(r.sources, func(s source) bool { return s.ID == r.Job.ID })
 		case len(r.sources) > 0:
+			for _, s := range r.sources {
+				r.setShortfall(s.ID, shortfall{Status: http.StatusConflict,
+					Error: "\"underlay backup stop\" has ended the restore before all copies were made"})
+			}
 			r.sources = nil
 		default:
 			return httperr.With(http.StatusConflict, errors.New("no job is running"))

@@ -47,7 +47,8 @@ func restoreCommand(g *cli.Globals) *cobra.Command {
 		"begins like this")
 	cmd.Flags().BoolVar(&r.Unverified, "unverified", false,
 		"restore a snapshot although its authentication is missing or fails")
-	cmd.Flags().BoolVar(&r.Wait, "wait", false, "return when the holders have all content")
+	cmd.Flags().BoolVar(&r.Wait, "wait", false,
+		"return when all content has its minimum of copies, or fail if it cannot get them")
 	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		if err := how.check(cmd); err != nil {
 			return err

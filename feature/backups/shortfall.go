@@ -1,0 +1,130 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/pins/backup"
+)
+
+// stallTimeout is how long no member must have fetched anything before the mover gets its last try.
+// Meanwhile the members free the blocks of failed pins, and report their space.
+const stallTimeout = 10 * time.Second
+
+// shortfall is the reason why a request cannot wait for the copies of a restore.
+type shortfall struct {
+	Error  string `json:"error"`
+	Status int    `json:"status"`
+}
+
+// apply makes a restore fail for the request that waits for its copies. The stored job stays done.
+func (s shortfall) apply(j *wire.BackupJob) {
+	j.State, j.Status, j.Filling = wire.JobFailed, s.Status, nil
+	j.Error = "the state is restored, but " + s.Error
+}
+
+// setShortfall records the shortfall of a restore, unless its source has ended meanwhile.
+func (r *stored) setShortfall(id string, s shortfall) {
+	if j := r.jobByID(id); j != nil && r.sourceByID(id) != nil {
+		j.Shortfall = s
+	}
+}
+
+// askMembers asks the members whether they still need a source. If none does, unplaced describes a
+// restored pin with too few holders, if there is one.
+func (b *Backups) askMembers(ctx context.Context, id string) (answers []link.Answer[need],
+	unplaced string, err error) {
+	answers, err = b.needs.All(ctx, &id)
+	if waiting, _, _ := summarize(answers); err != nil || waiting != "" {
+		return answers, "", err
+	}
+	if unplaced, err = b.unplaced(ctx, id); err != nil {
+		return nil, "", err
+	}
+	// Ask again, because the mover may have added a holder since the first answers.
+	answers, err = b.needs.All(ctx, &id)
+	return answers, unplaced, err
+}
+
+// unplaced describes the first pin of a source that has fewer holders than its minimum, or returns
+// "". It reads the pinset only if the totals leave that possible.
+func (b *Backups) unplaced(ctx context.Context, id string) (text string, err error) {
+	stores, err := b.peer.Stores(ctx)
+	if err != nil {
+		return "", err
+	}
+	holders := func(pin api.Pin) int {
+		return len(slices.DeleteFunc(slices.Clone(stores), pin.IsRemotePin))
+	}
+	short := func(pin api.Pin) bool {
+		return pin.Type != api.MetaType && holders(pin) < pin.ReplicationFactorMin
+	}
+	if totals, counted := b.state.Totals(); counted &&
+		!slices.ContainsFunc(totals.Groups, func(g pinset.Group) bool { return short(g.Like) }) {
+		return "", nil
+	}
+	all, err := b.reserve.current()
+	s := supplyOf(all, id)
+	if err != nil || s == nil {
+		return "", err
+	}
+	err = s.use(consensus.AsOperator(ctx), func(ctx context.Context, seen supplyView) error {
+		return b.peer.Pinset().EachSaved(ctx, func(p backup.Pin) error {
+			if !short(p.Pin) {
+				return nil
+			}
+			if whole, err := seen.reader.Whole(p.Cid.Cid); !whole || err != nil {
+				return err
+			}
+			text = fmt.Sprintf("pins such as %s need %d copies and have %s", p.Cid,
+				p.ReplicationFactorMin, human.Plural(holders(p.Pin), "holder"))
+			return errFound
+		})
+	})
+	if errors.Is(err, errFound) {
+		err = nil
+	}
+	return text, err
+}
+
+// stalls has the time since which a source has lacked copies that no member is fetching, by its ID.
+type stalls map[string]time.Time
+
+// note records the members' answers about a source, and reports whether it is stalled. missing
+// describes its missing copies, if any.
+func (s stalls) note(id, missing string, answers []link.Answer[need]) bool {
+	busy := slices.ContainsFunc(answers, func(a link.Answer[need]) bool {
+		return a.Err != nil || a.Value.Why != "" && !a.Value.Full
+	})
+	if missing == "" || busy {
+		delete(s, id)
+		return false
+	}
+	s[id] = cmp.Or(s[id], time.Now())
+	return true
+}
+
+// exhausted reports whether a stall that began at a time has outlasted the mover's last try.
+func (b *Backups) exhausted(since time.Time) bool {
+	return !since.IsZero() && time.Since(since) > stallTimeout &&
+		b.peer.MoverExhausted(since.Add(stallTimeout))
+}
+
+// missingCopies returns the shortfall for copies that no member can take.
+func missingCopies(missing string) shortfall {
+	return shortfall{Status: http.StatusInsufficientStorage, Error: "copies are missing: " + missing +
+		", and no other peer can take them; add a peer, make room, or lower the number of copies. " +
+		"The peers then go on by themselves, so keep the destination, and watch \"underlay status\""}
+}
