@@ -23,8 +23,8 @@ type Restore struct {
 	// successors is chosen for the first batch, by the IDs of the saved holders.
 	successors map[peer.ID]successor
 	// members has the capacity that each member first reported. The field Coming includes the bytes
-	// that the restore has assigned to the member or reserved on it. Later reports are ignored, because
-	// they omit the blocks in transit.
+	// that the restore has assigned to the member or reserved on it. Later reports are ignored,
+	// because they omit the blocks in transit.
 	members map[peer.ID]placement.Member
 	holders map[string][]peer.ID // the holders of each family's first restored version, by family
 }
