@@ -81,7 +81,7 @@ func (a *heldResponse) Write(p []byte) (int, error) {
 		return a.kept.Write(p)
 	}
 	a.sendHeader()
-	if a.relay != nil {
+	if a.relay != nil && (a.upload || a.status == http.StatusOK) { // a refusal keeps its length
 		return a.relay.Write(p)
 	}
 	return a.ResponseWriter.Write(p)
