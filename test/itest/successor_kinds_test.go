@@ -187,7 +187,9 @@ func (v versioned) readName() (string, error) {
 func (v versioned) createRequest() error {
 	made, err := v.RequestPin(v.unpinned(v.old), v.label)
 	v.c.must(nil, err)
-	Eventually(v.c.t, time.Minute, func() error { return v.PinnedOn(made.Pin.Cid, 2) })
+	Eventually(v.c.t, time.Minute, func() error {
+		return v.PinnedOn(made.Pin.Cid, len(v.c.running()))
+	})
 	return nil
 }
 

@@ -29,6 +29,7 @@ type disk struct {
 	blockstore.Blockstore
 	room   int
 	frozen atomic.Bool
+	hangs  bool      // a hold never ends
 	ended  chan bool // whether its loan was settled
 }
 
@@ -49,7 +50,14 @@ func (d *disk) Put(ctx context.Context, all []block.Block) error {
 }
 
 func (d *disk) Whole(ctx context.Context, c api.Cid) (bool, error) { return d.Has(ctx, c.Cid) }
-func (d *disk) Hold(context.Context, api.Pin, time.Duration) (Size, error) {
+func (d *disk) Hold(ctx context.Context, _ api.Pin, _ time.Duration) (Size, error) {
+	switch {
+	case d.hangs:
+		<-ctx.Done()
+		return Size{}, ctx.Err()
+	case d.room == 0:
+		return Size{}, blocks.ErrFull
+	}
 	return Size{Bytes: 1}, nil
 }
 func (d *disk) End(_ context.Context, settled bool) { d.ended <- settled }
