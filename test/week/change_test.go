@@ -13,6 +13,9 @@ type change[S any] struct {
 	apply  func(S) S // the effect of one successful attempt
 	send   func(peer) error
 	look   func(peer) (S, error)
+	// unanswered, unless nil, checks the state that an attempt with an unknown outcome has caused.
+	// It runs before the next attempt, which would hide a loss by sending the content again.
+	unanswered func(S)
 	// overQuota says that the change needs room in a quota that has none, so it may be refused.
 	overQuota bool
 }
@@ -24,7 +27,7 @@ func becomes[S any](after S) func(S) S { return func(S) S { return after } }
 // returns the new state, and whether the change took effect.
 //
 // An attempt with an unknown outcome may take effect at any time until a later one is acknowledged.
-// Even if it shows, its content may still lack copies. The change is therefore repeated until it
+// Even if it shows, a first version may still lack copies. The change is thus repeated until it
 // has a definite answer, as the manual tells clients to do. Each attempt may take effect once.
 func perform[S any](c caller, ch change[S]) (after S, done bool) {
 	b := belief[S]{state: ch.before, apply: ch.apply}
@@ -39,6 +42,9 @@ func perform[S any](c caller, ch change[S]) (after S, done bool) {
 		if want, ok := b.observe(o, seen); !ok {
 			c.failf("%s through %s (%s, error: %v): want one of %+v, but %s shows %+v", ch.what,
 				through, o, err, want, asked, seen)
+		}
+		if o == unknown && b.applied && ch.unanswered != nil {
+			ch.unanswered(b.state)
 		}
 		switch {
 		case o == acknowledged:

@@ -9,6 +9,8 @@
 //   - an acknowledged change shows at once through any peer, and a refused one does not;
 //   - a change with an unknown outcome happens wholly or not at all;
 //   - acknowledged content reads back, and gets all its copies again after a fault;
+//   - after the loss of a disk or its packs, the last acknowledged version or a later one reads
+//     back, and a peer reports no copy that it lacks;
 //   - each account's lists, claims and usage equal the model, and all peers give the same lists;
 //   - nothing is left after everything has been removed and collected;
 //   - pins that share blocks then drain within the necessary bytes, and peers report their fill.
@@ -17,5 +19,5 @@
 // depends on the speed of the machine, apart from one generous limit on every wait.
 //
 // Start reading at features_test.go, which lists the features. week_test.go has the shapes of the
-// clusters, change_test.go the rules for outcomes, and faults_test.go the faults.
+// clusters, change_test.go the rules for outcomes, faults_test.go and disks_test.go the faults.
 package week

@@ -3,7 +3,6 @@ package week
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -25,10 +24,8 @@ func kill(r *run) {
 	r.cluster.Restart(p)
 }
 
-// wipe kills a peer, and restarts it with an empty disk.
-func wipe(r *run) {
-	p := r.victim("wipe", 30)
-	r.cluster.Kill(p)
+// replaceDisk restarts a killed peer with an empty disk.
+func (r *run) replaceDisk(p *itest.Peer) {
 	r.outage(p)
 	r.cluster.Wipe(p)
 	r.cluster.Restart(p)
@@ -115,9 +112,7 @@ func shrinkDisks(r *run) {
 	}
 	r.awaitRoom(full, true)
 	r.awaitCopies(o, witness.cid)
-	o.insist("unpin "+witness.cid, func(p peer) error {
-		return allow(http.StatusNotFound, errorOf(p.api.Unpin(p.ctx, witness.cid)))
-	})
+	r.unpin(witness)
 }
 
 // addThroughNextDue makes the peer that will next look for pins to hand over a holder of a file.
@@ -183,8 +178,8 @@ func (r *run) awaitHandOver(cid string, full []*itest.Peer) {
 	})
 }
 
-// awaitWhole waits until all peers vote, and all content has its copies.
-func (r *run) awaitWhole() {
+// awaitVoters waits until all peers are ready, and vote.
+func (r *run) awaitVoters() {
 	o := r.operator
 	o.throughEachPeer(func() {
 		await(o, "a peer takes part", "a voter without a caution", func(p peer) (string, error) {
@@ -195,6 +190,12 @@ func (r *run) awaitWhole() {
 			return "a voter without a caution", p.api.Health(p.ctx)
 		})
 	})
+}
+
+// awaitWhole waits until all peers vote, and all content has its copies.
+func (r *run) awaitWhole() {
+	o := r.operator
+	r.awaitVoters()
 	pinned, _ := ask(o, "the pinset", pinnedCIDs)
 	for _, cid := range pinned {
 		r.awaitCopies(o, cid)

@@ -12,6 +12,7 @@ func features() []featureRow {
 		{"websites", newWebsites, nil},
 		{"conditional writes", newRaces, nil},
 		{"accounts", newAccounts, listUsage},
+		{"visitors", newVisitors, nil},
 		{"maintenance", newMaintenance, nil},
 	}
 }

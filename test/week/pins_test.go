@@ -24,7 +24,8 @@ type pins struct {
 func newPins(a *account) feature { return &pins{a, make(map[string]*content)} }
 
 func (f *pins) steps() []step {
-	return []step{{8, f.add}, {4, f.pin}, {4, f.rename}, {1, f.pinBriefly}, {10, f.unpinAny}}
+	return []step{{8, f.add}, {4, f.pin}, {4, f.rename}, {3, f.update}, {1, f.pinBriefly},
+		{10, f.unpinAny}}
 }
 
 func (f *pins) add() {
@@ -68,6 +69,23 @@ func (f *pins) claim(verb string, file *content, send func(peer) error) bool {
 		f.pinned[file.cid] = file
 	}
 	return has
+}
+
+// update replaces a pin by another one, in one commit.
+func (f *pins) update() {
+	from, _ := pick(f.worker, f.pinned)
+	to, ok := f.held()
+	if !ok || from == "" || f.pinned[to.cid] != nil {
+		return
+	}
+	_, done := perform(f.caller, change[bool]{what: "update-pin " + from + " " + to.cid,
+		apply: becomes(true), look: f.has(to.cid), overQuota: f.lacksRoom(to),
+		send: func(p peer) error { return errorOf(p.RPC("pin/update", from, to.cid)) }})
+	expect(f.caller, f.name+" has a claim on the updated "+from, !done, f.has(from))
+	if done {
+		delete(f.pinned, from)
+		f.pinned[to.cid] = to
+	}
 }
 
 // rename pins content again, which makes the cluster choose its holders again.

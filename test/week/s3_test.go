@@ -99,6 +99,13 @@ func (b *bucket) holdings() (all []holding) {
 	return all
 }
 
+func putObject(bucket, key string, data []byte) func(peer) error {
+	return func(p peer) error {
+		return errorOf(p.s3.PutObject(p.ctx,
+			&s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: bytes.NewReader(data)}))
+	}
+}
+
 func getObject(bucket, key string) func(peer) ([]byte, error) {
 	return func(p peer) ([]byte, error) {
 		out, err := p.s3.GetObject(p.ctx, &s3.GetObjectInput{Bucket: &bucket, Key: &key})
@@ -184,6 +191,11 @@ func (a *account) changeKey(b *bucket, key string, ch change[history]) (done boo
 		all, err := b.histories(p)
 		return all[key], err
 	}
+	ch.unanswered = func(now history) {
+		if ch.before.exists() && now.exists() {
+			a.expectBytes("after an unanswered "+ch.what, now[0].content, getObject(b.name, key))
+		}
+	}
 	b.keys[key], done = perform(a.caller, ch)
 	maps.DeleteFunc(b.keys, func(_ string, h history) bool { return len(h) == 0 })
 	return done
@@ -191,10 +203,7 @@ func (a *account) changeKey(b *bucket, key string, ch change[history]) (done boo
 
 func (a *account) putObject(b *bucket, key string, file *content) (done bool) {
 	return a.changeKey(b, key, change[history]{what: "put " + file.cid, overQuota: a.lacksRoom(file),
-		apply: b.push(versionOf(file)), send: func(p peer) error {
-			return errorOf(p.s3.PutObject(p.ctx, &s3.PutObjectInput{Bucket: &b.name, Key: &key,
-				Body: bytes.NewReader(file.data)}))
-		}})
+		apply: b.push(versionOf(file)), send: putObject(b.name, key, file.data)})
 }
 
 func (a *account) deleteObject(b *bucket, key string) {

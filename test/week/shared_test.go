@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"net/http"
 	"slices"
 	"time"
 
@@ -97,9 +96,7 @@ func (s *sharing) storeFolders(size int, keep func(p peer, folder string) error)
 		})
 		s.fileOf[last] = file
 	}
-	o.insist("unpin "+file.cid, func(p peer) error {
-		return allow(http.StatusNotFound, errorOf(p.api.Unpin(p.ctx, file.cid)))
-	})
+	s.unpin(file)
 	return last
 }
 

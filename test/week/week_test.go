@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -30,8 +31,11 @@ type shape struct {
 const everyPeer = -1
 
 func shapes() []shape {
-	crashes := []fault{freeze, wipe, kill}
-	all := []fault{freeze, wipe, kill, shrinkDisks}
+	crashes := []fault{freeze, wipe, kill, losePacks}
+	if testkit.FaultMode() {
+		crashes = append(crashes, killNewHolder)
+	}
+	all := append(slices.Clip(crashes), shrinkDisks)
 	return []shape{
 		{"three peers", 3, everyPeer, false, crashes, true},
 		{"five peers, two copies, small disks, tenants", 5, 2, true, all, true},
@@ -93,6 +97,7 @@ type run struct {
 	operator                 caller
 	workers                  []*worker
 
+	working   sync.RWMutex // each step of a worker holds it for reading
 	stepsMade atomic.Int64
 	down      atomic.Int64 // the index of the peer that is dead or frozen, or anyPeer
 	rush      atomic.Bool  // the workers make no pauses
@@ -129,6 +134,13 @@ func start(t *testing.T, s shape) *run {
 	r.anonymous, err = r.connect("", wire.S3Key{})
 	r.must(err)
 	r.operator = caller{r.newWorker(operator, 0), r.administrator}
+	var key wire.S3Key
+	r.operator.insist("create-s3-key operator", func(p peer) (err error) {
+		key, err = p.api.CreateS3Key(p.ctx, wire.S3KeyRequest{})
+		return err
+	})
+	r.operator.clients, err = r.connect(token, key)
+	r.must(err)
 	r.operator.insist(fmt.Sprint("tenants ", s.tenants), func(p peer) error {
 		return errorOf(p.api.SetTenants(p.ctx, s.tenants))
 	})

@@ -46,9 +46,15 @@ func (w *worker) work(stop context.Context) {
 				weighted = append(weighted, slices.Repeat([]step{s}, s.weight)...)
 			}
 		}
-		weighted[w.choices.IntN(len(weighted))].do()
-		w.stepsMade.Add(1)
+		w.take(weighted[w.choices.IntN(len(weighted))])
 	}
+}
+
+func (w *worker) take(s step) {
+	w.working.RLock()
+	defer w.working.RUnlock()
+	s.do()
+	w.stepsMade.Add(1)
 }
 
 func (w *worker) notef(format string, args ...any) {
