@@ -20,8 +20,8 @@ import (
 type Restore struct {
 	p     *Pinset
 	saved backup.Holders
-	// successors is chosen for the first batch, by the IDs of the saved holders.
-	successors map[peer.ID]successor
+	// targets is chosen for the first batch, by the IDs of the saved holders.
+	targets map[peer.ID]target
 	// members has the capacity that each member first reported. The field Coming includes the bytes
 	// that the restore has assigned to the member or reserved on it. Later reports are ignored,
 	// because they omit the blocks in transit.
@@ -49,7 +49,7 @@ type placer struct {
 	earlier map[string][]peer.ID // the holders of each family in the batches committed so far
 	holders map[string][]peer.ID // the holders that this commit attempt chooses for each family
 
-	successors map[peer.ID]successor
+	targets map[peer.ID]target
 }
 
 func (r *Restore) newPlacer(ctx context.Context) (*placer, error) {
@@ -61,8 +61,8 @@ func (r *Restore) newPlacer(ctx context.Context) (*placer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.successors == nil {
-		r.successors = chooseSuccessors(r.saved, cluster)
+	if r.targets == nil {
+		r.targets = chooseTargets(r.saved, cluster)
 	}
 	for i := range cluster.Members {
 		m := &cluster.Members[i]
@@ -70,14 +70,14 @@ func (r *Restore) newPlacer(ctx context.Context) (*placer, error) {
 			m.Used, m.Room, m.Coming, m.Queue = first.Used, first.Room, first.Coming, first.Queue
 			continue
 		}
-		for _, s := range r.successors {
+		for _, s := range r.targets {
 			if s.id == m.ID {
 				m.Coming += s.load
 			}
 		}
 	}
 	return &placer{cluster, stores, make(map[peer.ID]uint64), r.holders,
-		make(map[string][]peer.ID), r.successors}, nil
+		make(map[string][]peer.ID), r.targets}, nil
 }
 
 // notePlaced records the holders that a placer has chosen, after its batch is committed.
@@ -100,11 +100,11 @@ func (pl *placer) hasUsableHolders(pin api.Pin) bool {
 
 func (pl *placer) isNotStoring(id peer.ID) bool { return !slices.Contains(pl.stores, id) }
 
-// release frees the space that is reserved for a saved pin. It returns that space by successor.
+// release frees the space that is reserved for a saved pin. It returns that space by target.
 func (pl *placer) release(pin backup.Pin) map[peer.ID]uint64 {
 	shares := make(map[peer.ID]uint64)
 	for _, id := range pin.Allocations {
-		s := pl.successors[id]
+		s := pl.targets[id]
 		for i, m := range pl.cluster.Members {
 			if m.ID == s.id {
 				shares[m.ID] = s.share(pin.Bytes)
@@ -115,13 +115,13 @@ func (pl *placer) release(pin backup.Pin) map[peer.ID]uint64 {
 	return shares
 }
 
-// withSuccessors returns the storing holders of a pin, and the successors of the others. Successors
+// withTargets returns the storing holders of a pin, and the targets of the others. Targets
 // are only fallbacks if they seem too full, or needlessly share a zone with another holder.
-func (pl *placer) withSuccessors(pin placement.Pin) (holders, fallbacks []peer.ID) {
+func (pl *placer) withTargets(pin placement.Pin) (holders, fallbacks []peer.ID) {
 	holders = slices.DeleteFunc(slices.Clone(pin.Holders), pl.isNotStoring)
 	survivors := len(holders)
 	for _, id := range pin.Holders {
-		s := pl.successors[id]
+		s := pl.targets[id]
 		m, _ := pl.cluster.Member(s.id)
 		if !m.Stores() || m.Room < pin.Size || slices.Contains(holders, m.ID) ||
 			len(holders) >= pin.Max {
@@ -141,7 +141,7 @@ func (pl *placer) withSuccessors(pin placement.Pin) (holders, fallbacks []peer.I
 }
 
 // choose returns the holders for an entry. It replaces listed holders that are not storing members
-// with their successors, or else with members that have room. If the pin fits nowhere, the member
+// with their targets, or else with members that have room. If the pin fits nowhere, the member
 // with the most room gets it anyway. That member then reports the failure, whereas nobody would try
 // to fetch a pin without a holder.
 func (pl *placer) choose(e pinset.Entry) ([]peer.ID, error) {
@@ -151,7 +151,7 @@ func (pl *placer) choose(e pinset.Entry) ([]peer.ID, error) {
 	pin := placement.PinOf(e)
 	pin.Min = max(1, pin.Min)
 	pin.Max = max(pin.Min, pin.Max)
-	holders, fallbacks := pl.withSuccessors(pin)
+	holders, fallbacks := pl.withTargets(pin)
 	pin.Holders = holders
 	pin.Min = max(pin.Min, min(pin.Max, len(holders)+len(fallbacks)))
 	pin.Along.Add, pin.Lacks = pl.family(pin.Key), make(map[peer.ID]uint64)
@@ -187,7 +187,7 @@ func (pl *placer) family(key string) []peer.ID {
 	return pl.holders[key]
 }
 
-// count counts a new pin against the room of its holders: on a successor with its share of the
+// count counts a new pin against the room of its holders: on a target with its share of the
 // reserved space, and elsewhere with its size, but only once for the versions of a family.
 func (pl *placer) count(e pinset.Entry, shares map[peer.ID]uint64) {
 	key := placement.PinOf(e).Key

@@ -40,7 +40,7 @@ func lostPins(first, n int) (pins []backup.Pin) {
 	return pins
 }
 
-// Without successors, pins with two copies spread over other clusters, in several batches.
+// Without targets, pins with two copies spread over other clusters, in several batches.
 func TestRestoreIntoOtherMembers(t *testing.T) {
 	const pins = 600 // 6000 bytes a copy
 	r := start(t)

@@ -12,22 +12,22 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// successor is the member that gets the pins of a saved holder in a restore. Pins that shared
+// target is the member that gets the pins of a saved holder in a restore. Pins that shared
 // blocks on one disk thus share them again.
-type successor struct {
+type target struct {
 	id peer.ID
 	// load is the space that is reserved for those pins, and bytes the sum of their sizes.
 	load, bytes uint64
 }
 
 // share returns the part of the reserved space that belongs to a pin of this size.
-func (s successor) share(bytes uint64) uint64 {
+func (s target) share(bytes uint64) uint64 {
 	return uint64(float64(bytes) * float64(s.load) / float64(max(1, s.bytes)))
 }
 
-// chooseSuccessors returns a successor for each saved holder that no longer stores pins.
-func chooseSuccessors(saved backup.Holders, c placement.Cluster) map[peer.ID]successor {
-	all := make(map[peer.ID]successor)
+// chooseTargets returns a target for each saved holder that no longer stores pins.
+func chooseTargets(saved backup.Holders, c placement.Cluster) map[peer.ID]target {
+	all := make(map[peer.ID]target)
 	m := newMatching(saved, c)
 	if len(m.members) == 0 {
 		return all
@@ -50,7 +50,7 @@ func chooseSuccessors(saved backup.Holders, c placement.Cluster) map[peer.ID]suc
 			load = min(load, max(h.Largest, to.Room))
 		}
 		if to.ID != h.id {
-			all[h.id] = successor{to.ID, load, h.Bytes}
+			all[h.id] = target{to.ID, load, h.Bytes}
 		}
 	}
 	return all
