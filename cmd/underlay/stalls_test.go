@@ -47,6 +47,7 @@ func newStallRig(t *testing.T, timeout time.Duration) *stallRig {
 		"cert": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: issuer.Certificate().Raw})})
 	d := openDaemon(t, func(c *config.Config) {
 		c.API.StallTimeout = timeout
+		c.IPFS["Pubsub"] = map[string]any{"Enabled": true}
 		c.API.TLSCert, c.API.TLSKey = filepath.Join(dir, "cert"), filepath.Join(dir, "key")
 	})
 	issuer.Client().Timeout = time.Minute
@@ -102,16 +103,8 @@ func (r *stallRig) checkCollects() {
 	})
 }
 
-// stall sends a request, such as "GET /pins", and accepts no output. It returns the status, and a
-// function that waits until the peer has ended the response.
-func (r *stallRig) stall(request string, body []byte) (status string, await func() error) {
-	trust := r.client.Transport.(*http.Transport).TLSClientConfig.RootCAs
-	conn, err := tls.Dial("tcp", r.conf.API.Listen,
-		&tls.Config{RootCAs: trust, NextProtos: []string{"h2"}})
-	if err != nil {
-		return "", func() error { return err }
-	}
-	r.t.Cleanup(func() { _ = conn.Close() })
+// header returns the encoded header of a request.
+func (r *stallRig) header(request string, body []byte) []byte {
 	method, path, _ := strings.Cut(request, " ")
 	fields := []string{":method", method, ":scheme", "https", ":authority", r.conf.API.Listen,
 		":path", path}
@@ -123,17 +116,32 @@ func (r *stallRig) stall(request string, body []byte) (status string, await func
 	for pair := range slices.Chunk(fields, 2) {
 		_ = encoder.WriteField(hpack.HeaderField{Name: pair[0], Value: pair[1]}) // into a buffer
 	}
+	return head.Bytes()
+}
+
+// stall sends a request, such as "GET /pins", and accepts no output. It returns the status, and a
+// function that waits until the peer has ended the response. With resume, that function accepts the
+// output, and fails if the peer has cut it off.
+func (r *stallRig) stall(request string,
+	body []byte) (status string, await func(resume bool) error) {
+	trust := r.client.Transport.(*http.Transport).TLSClientConfig.RootCAs
+	conn, err := tls.Dial("tcp", r.conf.API.Listen,
+		&tls.Config{RootCAs: trust, NextProtos: []string{"h2"}})
+	if err != nil {
+		return "", func(bool) error { return err }
+	}
+	r.t.Cleanup(func() { _ = conn.Close() })
 	frames := http2.NewFramer(conn, conn)
 	frames.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
 	_, err = io.WriteString(conn, http2.ClientPreface)
 	err = errors.Join(err, conn.SetDeadline(time.Now().Add(2*time.Minute)),
 		frames.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize}),
-		frames.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: head.Bytes(),
+		frames.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: r.header(request, body),
 			EndHeaders: true, EndStream: body == nil}))
 	if body != nil {
 		err = errors.Join(err, frames.WriteData(1, true, body))
 	}
-	ended := false
+	ended, cut := false, false
 	readUntil := func(done func() bool) error {
 		for err == nil && !ended && !done() {
 			var frame http2.Frame
@@ -144,13 +152,21 @@ func (r *stallRig) stall(request string, body []byte) (status string, await func
 			case *http2.DataFrame:
 				ended = frame.StreamEnded()
 			case *http2.RSTStreamFrame:
-				ended = true
+				ended, cut = true, true
 			}
 		}
 		return err
 	}
 	_ = readUntil(func() bool { return status != "" }) // await returns the error
-	return status, func() error { return readUntil(func() bool { return false }) }
+	return status, func(resume bool) error {
+		if resume {
+			err = errors.Join(err, frames.WriteWindowUpdate(0, 1<<30), frames.WriteWindowUpdate(1, 1<<30))
+		}
+		if readUntil(func() bool { return false }) == nil && resume && cut {
+			return errors.New("the response is cut off")
+		}
+		return err
+	}
 }
 
 // streams returns the requests with long output, and their bodies.
@@ -173,16 +189,36 @@ func (r *stallRig) streams() map[string][]byte {
 	return all
 }
 
-// A client that reads nothing is cut off, and then holds nothing. Beside the known streams, the
-// test tries every GET route, and every command on content, pins or files, so new ones are covered.
+// isDownload reports whether a request is one of the commands whose client may pause.
+func isDownload(request string) bool {
+	command, _, _ := strings.Cut(strings.TrimPrefix(request, "POST "+access.CommandPath), "?")
+	return slices.Contains(strings.Fields(`block/get block/stat cat dag/export dag/get dag/resolve
+		dag/stat files/ls files/read files/stat get ls object/diff refs resolve`), command)
+}
+
+// A client that reads nothing is cut off, unless it downloads. It then holds nothing. Beside the
+// known streams, the test tries every GET route, and every command on content, pins or files, so
+// new ones are covered.
 func TestStalledReaders(t *testing.T) {
 	r := newStallRig(t, time.Second)
-	var all sync.WaitGroup
+	defer r.subscribe()()
+	var stalling, all sync.WaitGroup
+	defer all.Wait()
+	checked := make(chan struct{})
+	defer close(checked)
 	try := func(request string, body []byte, want string) {
+		stalling.Add(1)
 		all.Go(func() {
 			status, await := r.stall(request, body)
+			if isDownload(request) {
+				stalling.Done()
+				<-checked
+			} else {
+				defer stalling.Done()
+			}
+			err := await(isDownload(request))
 			// On an overloaded machine the timeout may come before the header.
-			if err := await(); err != nil || status != "" && !strings.HasPrefix(status, want) {
+			if err != nil || status != "" && !strings.HasPrefix(status, want) {
 				t.Errorf("%s: status %s, %v", request, status, err)
 			}
 		})
@@ -199,8 +235,29 @@ func TestStalledReaders(t *testing.T) {
 			try(request, nil, "")
 		}
 	}
-	all.Wait()
+	stalling.Wait()
 	r.checkCollects()
+}
+
+// subscribe opens two quiet subscriptions. The returned function publishes a message, which must
+// reach the client that reads, and end the other one.
+func (r *stallRig) subscribe() (publish func()) {
+	const topic = "?arg=udG9waWM"
+	r.run("files/ls", nil) // waits until the peer is ready
+	_, await := r.stall("POST /api/v0/pubsub/sub"+topic, nil)
+	resp, err := r.client.Post("https://"+r.conf.API.Listen+"/api/v0/pubsub/sub"+topic, "", nil)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return func() {
+		defer resp.Body.Close()
+		r.run("pubsub/pub"+topic, stallForm([]byte("news")))
+		var message struct{ Data string }
+		err := errors.Join(json.NewDecoder(resp.Body).Decode(&message), await(false))
+		if err != nil || message.Data != "ubmV3cw" {
+			r.t.Errorf("the subscription got %q: %v", message.Data, err)
+		}
+	}
 }
 
 // A collection does not wait for its client even before the timeout.

@@ -131,6 +131,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		content = bytes.NewReader(resp.Body())
 		c.setHeader("Content-Length", strconv.Itoa(len(resp.Body())))
 	}
+	if resp.IsBodyStream() && c.key.ID != "" {
+		httpserver.AllowPausedReader(w)
+	}
 	if length := resp.Header.ContentLength(); 0 < length && length <= maxGathered {
 		httpserver.Gather(r)
 	}

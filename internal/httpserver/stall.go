@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -29,6 +30,14 @@ type Stalls struct {
 	Timeout time.Duration
 	// MayPause reports whether the body of a request is exempt. It may be nil.
 	MayPause func(*http.Request) bool
+}
+
+// AllowPausedReader exempts a response from Stalls.Timeout. It is for authorized downloads, which
+// hold nothing that others wait for.
+func AllowPausedReader(w http.ResponseWriter) {
+	const never = 100 * 365 * 24 * time.Hour
+	// If this fails, the connection is closed or has no timeout.
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(never))
 }
 
 // wrap limits the pauses of request bodies, and of HTTP/2 responses, which have their own flow
@@ -158,8 +167,9 @@ func (b *bufferedBody) Read(p []byte) (int, error) {
 // timer, because each change of a deadline is a message to the connection's goroutine.
 type timedStream struct {
 	http.ResponseWriter
-	timeout time.Duration
-	timer   *time.Timer
+	timeout     time.Duration
+	timer       *time.Timer
+	hasDeadline atomic.Bool // SetWriteDeadline has set one
 
 	mu      sync.Mutex
 	writing bool
@@ -170,7 +180,7 @@ func newTimedStream(w http.ResponseWriter, timeout time.Duration) *timedStream {
 	s.timer = time.AfterFunc(timeout, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.writing {
+		if s.writing && !s.hasDeadline.Load() {
 			_ = http.NewResponseController(w).SetWriteDeadline(time.Unix(1, 0)) // never fails
 		}
 	})
@@ -208,11 +218,19 @@ func (s *timedStream) Flush() {
 	_ = http.NewResponseController(s.ResponseWriter).Flush() // the next write fails too
 }
 
+// SetWriteDeadline replaces the timeout with a deadline, for http.ResponseController.
+func (s *timedStream) SetWriteDeadline(t time.Time) error {
+	s.hasDeadline.Store(!t.IsZero())
+	return http.NewResponseController(s.ResponseWriter).SetWriteDeadline(t)
+}
+
 // Unwrap lets http.ResponseController reach the stream.
 func (s *timedStream) Unwrap() http.ResponseWriter { return s.ResponseWriter }
 
 // finish limits the time for the output that the server has buffered.
 func (s *timedStream) finish() {
 	s.timer.Stop()
-	_ = http.NewResponseController(s).SetWriteDeadline(time.Now().Add(s.timeout)) // never fails
+	if !s.hasDeadline.Load() {
+		_ = s.SetWriteDeadline(time.Now().Add(s.timeout)) // never fails
+	}
 }

@@ -141,6 +141,13 @@ func TestClientsThatMakeProgressGoOn(t *testing.T) {
 				slowly(timeout, func() {})
 				_, _ = io.Copy(io.Discard, body)
 			}},
+		"exempt reader": {handle: func(w http.ResponseWriter, r *http.Request, _ time.Duration) error {
+			AllowPausedReader(w)
+			return writeMuch(w, r, 0)
+		}, receive: func(body io.Reader, timeout time.Duration) {
+			slowly(timeout, func() {})
+			_, _ = io.Copy(io.Discard, body)
+		}},
 		"exempt body": {handle: readBody, exempt: true,
 			send: func(body io.WriteCloser, timeout time.Duration) {
 				slowly(timeout, func() {})

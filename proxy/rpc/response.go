@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/underlay/underlay/internal/httpserver"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/upload"
@@ -23,6 +24,9 @@ func withAcks(next http.Handler) http.Handler {
 			r.Body = &pacedBody{ReadCloser: body, storing: &pending.storing}
 		}
 		traits := traitsOf(commandOf(r))
+		if traits.reads {
+			httpserver.AllowPausedReader(w)
+		}
 		a := &heldResponse{
 			ResponseWriter: w, acks: pending, hold: !upload.Streams(r), upload: r.ContentLength != 0,
 			proxied: access.ThroughProxy(r), reads: traits.reads,

@@ -10,7 +10,7 @@ type traits struct {
 	blocks   blocksUse
 	files    filesUse
 	settings settingsUse
-	reads    bool   // only reads content, so it works on a full peer
+	reads    bool   // only reads content, so it works on a full peer, and its client may pause
 	stores   bool   // stores or fetches content, on another member if this peer is full
 	creates  bool   // stores new blocks, and pins them only with an option
 	keys     bool   // uses the cluster's keys

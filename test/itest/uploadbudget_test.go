@@ -1,6 +1,7 @@
 package itest
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -175,7 +176,7 @@ func TestSlowClients(t *testing.T) {
 			return hasParts(response, "", "has sent nothing for 3s")
 		})
 	})
-	t.Run("stalled downloads end", r.checkStalledDownloads)
+	t.Run("stalled downloads", r.checkStalledDownloads)
 }
 
 func (r *budgetRig) checkFullBudget(t *testing.T) {
@@ -217,25 +218,45 @@ func (r *budgetRig) checkStalledDownloads(t *testing.T) {
 	get, err := s3.NewPresignClient(r.s3).PresignGetObject(t.Context(),
 		&s3.GetObjectInput{Bucket: name, Key: name})
 	r.must(nil, err)
-	conns := make(map[string]net.Conn)
-	for url, method := range map[string]string{r.busy.API + cat: "POST", r.other.API + cat: "POST",
-		get.URL: "GET"} {
-		req, err := http.NewRequest(method, url, nil)
-		r.must(nil, err)
-		if method == "POST" {
-			req.Header.Set("Authorization", "Bearer "+adminToken)
-		}
-		conns[url], err = net.Dial("tcp", req.Host)
-		r.must(nil, err)
-		defer conns[url].Close()
-		r.must(nil, req.Write(conns[url]))
+	r.must(r.s3.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: name,
+		Policy: new(`{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*",
+			"Action": "s3:GetObject", "Resource": "arn:aws:s3:::budget/*"}]}`)}))
+	paused := make(map[string]*http.Response)
+	for url, method := range map[string]string{r.busy.API + cat: "POST", get.URL: "GET"} {
+		_, paused[url] = r.beginDownload(t, method, url)
 	}
-	for url, conn := range conns {
+	anonymous, _ := r.beginDownload(t, "GET", r.busy.S3+"/budget/budget")
+	forwarded, _ := r.beginDownload(t, "POST", r.other.API+cat)
+	for kind, conn := range map[string]net.Conn{"anonymous": anonymous, "forwarded": forwarded} {
 		Eventually(t, time.Minute, func() error {
 			if _, err := conn.Write(nil); err == nil {
-				return errors.New("the connection is still open: " + url)
+				return errors.New("the " + kind + " download is still open")
 			}
 			return nil
 		})
 	}
+	for url, resp := range paused {
+		if n, err := io.Copy(io.Discard, resp.Body); err != nil || n != int64(len(content)) {
+			t.Errorf("%s: got %d of %d bytes after a pause: %v", url, n, len(content), err)
+		}
+	}
+}
+
+// beginDownload reads only the header of a response.
+func (r *budgetRig) beginDownload(t *testing.T, method, url string) (net.Conn, *http.Response) {
+	req, err := http.NewRequest(method, url, nil)
+	r.must(nil, err)
+	if method == "POST" {
+		req.Header.Set("Authorization", "Bearer "+adminToken)
+	}
+	conn, err := net.Dial("tcp", req.Host)
+	r.must(nil, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	r.must(nil, req.Write(conn))
+	resp, err := http.ReadResponse(bufio.NewReader(conn), req)
+	r.must(nil, err)
+	if resp.StatusCode != http.StatusOK {
+		t.Fatalf("%s: status %d", url, resp.StatusCode)
+	}
+	return conn, resp
 }
