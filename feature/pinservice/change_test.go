@@ -181,6 +181,51 @@ func TestReplacement(t *testing.T) {
 	r.checkEmpty()
 }
 
+// The old pin outlasts a successor that cannot be served, until that is replaced by a good one.
+func TestReplacementByABadSuccessor(t *testing.T) {
+	for what, replaceBadly := range map[string]func(r *rig, bad api.Cid, replace func()){
+		"it loses its claim, as beyond a quota": func(r *rig, bad api.Cid, replace func()) {
+			replace()
+			if _, err := r.Commit(consensus.AsOperator(t.Context()), pinset.UnpinOp(bad)); err != nil {
+				t.Fatal(err)
+			}
+		},
+		"it was held, but has lost blocks": func(r *rig, bad api.Cid, replace func()) {
+			earlier := r.post(bad, "earlier")
+			r.settleAll()
+			r.cluster.becomes(bad, pinstatus.Holder{Status: api.TrackerStatusPinQueued})
+			replace()
+			r.delete(earlier.RequestID)
+		},
+	} {
+		r, old, bad, good := newRig(t), cidOf(t, 1), cidOf(t, 2), cidOf(t, 3)
+		current := r.post(old, "old")
+		replace := func(by api.Cid) {
+			current = want[PinStatus](t, r.ask("POST", "/pins/"+current.RequestID,
+				fmt.Sprintf(`{"cid":%q}`, by)), http.StatusAccepted)
+		}
+		expectOld := func(want bool) {
+			for range 3 { // one round for each note
+				if _, err := r.settle(consensus.AsOperator(t.Context())); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if got := r.pinned(old).Defined(); got != want {
+				t.Errorf("%s: the old pin exists: %t, want %t", what, got, want)
+			}
+		}
+		replaceBadly(r, bad, func() { replace(bad) })
+		expectOld(true)
+		r.cluster.becomes(good, pinstatus.Holder{Status: api.TrackerStatusPinning})
+		replace(good)
+		expectOld(true)
+		r.cluster.becomes(good, pinstatus.Holder{Status: api.TrackerStatusPinned})
+		expectOld(false)
+		r.delete(current.RequestID)
+		r.checkEmpty()
+	}
+}
+
 // A new request keeps a pin that waits for its successor. Without one, the pin ends if the
 // successor does.
 func TestReplacementIsTakenBack(t *testing.T) {

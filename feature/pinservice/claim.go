@@ -90,8 +90,9 @@ func (d *draft) finishOn(on *cidDraft) error {
 		return slices.ContainsFunc(on.ended, func(r request) bool { return r.owner() == c.Owner })
 	})
 	requested := slices.ContainsFunc(rest.Claims, isRequest)
-	switch succeeded := on.successor.Defined() && on.Pin.Defined(); {
-	case !requested && succeeded: // protects common blocks from garbage collection
+	switch {
+	// The note keeps this pin, and those that it has replaced, until the successor is held.
+	case !requested && on.successor.Defined():
 		d.ops = append(d.ops, pinset.SetValueOp(waitKey(on.Cid), []byte(on.successor.String())))
 	case !requested && waits.Revision != 0:
 		on.Entry = d.cluster.TrimHolders(d.ctx, rest)

@@ -18,6 +18,12 @@ type orphans struct {
 	cids map[api.Cid]bool
 }
 
+// isRequested reports whether a CID has a request, in any status.
+func (s *Service) isRequested(ctx context.Context, c api.Cid) (bool, error) {
+	requests, err := s.state.ValuesBetween(ctx, indexKeys(c), indexKeys(c)+"\x7f", 1)
+	return len(requests) > 0, err
+}
+
 // orphansNow returns the current orphans. The caller must not change them.
 func (s *Service) orphansNow(ctx context.Context) (map[api.Cid]bool, error) {
 	o := &s.orphans
@@ -28,11 +34,11 @@ func (s *Service) orphansNow(ctx context.Context) (map[api.Cid]bool, error) {
 		if pinned, err := s.state.Local().Has(ctx, c); err != nil || pinned {
 			return err
 		}
-		requests, err := s.state.ValuesBetween(ctx, indexKeys(c), indexKeys(c)+"\x7f", 1)
+		requested, err := s.isRequested(ctx, c)
 		if err != nil {
 			return err
 		}
-		if len(requests) > 0 {
+		if requested {
 			found[c] = true
 		}
 		return nil

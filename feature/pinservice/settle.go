@@ -3,6 +3,7 @@ package pinservice
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -79,10 +80,14 @@ func (s *Service) summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Su
 	return found, nil
 }
 
-// releaseReplaced removes the claims of replaced requests once the successor is held or gone.
+// releaseReplaced removes the claims of replaced requests, unless their successor is pending.
 func (s *Service) releaseReplaced(ctx context.Context, c api.Cid,
 	note pinset.Value) (done bool, err error) {
-	if next, err := s.notes.Get(ctx, string(note.Data)); err != nil || next.Revision != 0 {
+	successor, err := api.DecodeCid(string(note.Data))
+	if err != nil {
+		return false, fmt.Errorf("%w: note %s: %w", consensus.ErrCorrupt, note.Key, err)
+	}
+	if pending, err := s.isPending(ctx, successor); err != nil || pending {
 		return false, err
 	}
 	err = s.change(ctx, func(d *draft) error {
@@ -93,6 +98,28 @@ func (s *Service) releaseReplaced(ctx context.Context, c api.Cid,
 		return d.sweep(on)
 	})
 	return err == nil, err
+}
+
+// isPending reports whether a CID has a note, or is requested but not held for any request.
+func (s *Service) isPending(ctx context.Context, c api.Cid) (bool, error) {
+	// Read the requests first. A replacement removes one and adds the note in the same commit.
+	requested, err := s.isRequested(ctx, c)
+	if err != nil {
+		return false, err
+	}
+	note, err := s.notes.Get(ctx, c.String())
+	if err != nil || note.Revision != 0 || !requested {
+		return note.Revision != 0, err
+	}
+	entry, err := s.state.Local().Entry(ctx, c)
+	if err != nil || !slices.ContainsFunc(entry.Claims, isRequest) {
+		return true, err
+	}
+	found, err := s.summaries(ctx, []api.Cid{c})
+	if err != nil {
+		return false, err
+	}
+	return !found[0].Safe(), nil
 }
 
 // eachNote calls f with pages of notes and their CIDs.
