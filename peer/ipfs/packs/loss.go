@@ -22,6 +22,9 @@ const (
 	checkedPack = 0
 )
 
+// ErrUnreachable reports that the state of the packs is unknown, see Reachable.
+var ErrUnreachable = errors.New("cannot look for lost packs")
+
 // Losses counts the events since the start at which kept blocks may have been lost. The result of
 // a lookup is valid as long as the counts are the same as before it.
 type Losses struct {
@@ -127,65 +130,93 @@ func (s *Store) FindLost() error {
 		return err
 	}
 	defer release()
+	lost, err := s.checkFiles()
+	if err == nil && len(lost) > 0 {
+		err = s.losePacks(lost...)
+	}
+	if err != nil {
+		failure := fmt.Errorf("%w: %w", ErrUnreachable, err)
+		if s.losses.unreachable.Swap(&failure) == nil {
+			s.NoteLoss()
+		}
+		return failure
+	}
+	if s.losses.unreachable.Swap(nil) != nil {
+		s.NoteLoss() // so that the lookups that have failed meanwhile are repeated
+	}
+	return nil
+}
+
+// lostPack is a pack whose file is gone or too short.
+type lostPack struct {
+	number uint32
+	short  bool
+	size   int64 // of a short file
+	cause  error
+}
+
+func (s *Store) checkFiles() (lost []lostPack, _ error) {
 	for _, p := range s.allPacks() {
-		if err := s.checkFile(p); err != nil {
-			failure := fmt.Errorf("look for lost packs: %w", err)
-			if s.losses.unreachable.Swap(&failure) == nil {
-				s.NoteLoss()
-			}
-			return failure
+		switch info, err := os.Stat(s.path(p.number, p.class)); {
+		case gone(err):
+			lost = append(lost, lostPack{number: p.number, cause: err})
+		case err != nil:
+			return nil, err
+		case max(info.Size(), int64(len(header))) < p.size:
+			lost = append(lost, lostPack{number: p.number, short: true, size: info.Size(),
+				cause: fmt.Errorf("%d bytes are missing at its end", p.size-info.Size())})
 		}
 	}
-	s.losses.unreachable.Store(nil)
-	return nil
-}
-
-func (s *Store) checkFile(p sizedPack) error {
-	info, err := os.Stat(s.path(p.number, p.class))
-	if err == nil && max(info.Size(), int64(len(header))) < p.size {
-		return s.shortenPack(p.pack, info.Size())
-	}
-	if !gone(err) {
-		return err
+	if len(lost) == 0 {
+		return nil, nil
 	}
 	if entries, err := os.ReadDir(s.opts.Dir); len(entries) == 0 {
-		return errors.Join(fmt.Errorf("%s is empty; mount its volume and start again", s.opts.Dir), err)
+		return nil, errors.Join(
+			fmt.Errorf("%s is empty; mount its volume and start again", s.opts.Dir), err)
 	}
-	return s.losePack(p.number, err)
-}
-
-// shortenPack marks the blocks of a pack as lost that end after its file.
-func (s *Store) shortenPack(p *pack, size int64) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	end := max(size, int64(len(header)))
-	if err := s.markLost(map[uint32]int64{p.number: end}); err != nil {
-		return err
-	}
-	s.reportLost(p.number, fmt.Errorf("%d bytes are missing at its end", p.end-size))
-	p.end, p.synced = end, min(p.synced, size)
-	if w := s.writers[p.class]; w != nil && w.pack == p {
-		s.abandon(w)
-	}
-	return nil
+	return lost, nil
 }
 
 // losePack marks all blocks of a pack as lost, because its file is missing.
 func (s *Store) losePack(number uint32, cause error) error {
+	return s.losePacks(lostPack{number: number, cause: cause})
+}
+
+// losePacks marks the blocks as lost that are no longer in their files, in one scan of the index.
+func (s *Store) losePacks(lost ...lostPack) error {
 	s.mu.Lock()
-	p := s.packs[number]
-	if p == nil { // it was removed properly, or another call has noticed
-		s.mu.Unlock()
-		return nil
+	defer s.mu.Unlock()
+	left := make(map[uint32]int64)
+	for _, l := range lost {
+		p := s.packs[l.number]
+		if p == nil { // it was removed properly, or another call has noticed
+			continue
+		}
+		s.reportLost(l.number, l.cause)
+		if l.short {
+			left[l.number] = max(l.size, int64(len(header)))
+			continue
+		}
+		left[l.number] = 0
+		s.abandonWriterOf(p)
+		delete(s.packs, l.number)
+		delete(s.dirty, p)
+		s.files.Remove(l.number)
 	}
+	if err := s.markLost(left); err != nil {
+		return err
+	}
+	for _, l := range lost {
+		if p := s.packs[l.number]; p != nil {
+			p.end, p.synced = left[l.number], min(p.synced, l.size)
+			s.abandonWriterOf(p)
+		}
+	}
+	return nil
+}
+
+func (s *Store) abandonWriterOf(p *pack) {
 	if w := s.writers[p.class]; w != nil && w.pack == p {
 		s.abandon(w)
 	}
-	delete(s.packs, number)
-	delete(s.dirty, p)
-	s.files.Remove(number)
-	err := s.markLost(map[uint32]int64{number: 0})
-	s.mu.Unlock()
-	s.reportLost(number, cause)
-	return err
 }
