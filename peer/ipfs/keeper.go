@@ -69,7 +69,7 @@ func (k *Keeper) Space() (Space, error) {
 	}, err
 }
 
-// FindLost looks for lost packs now. A failure counts as a loss, and Serve logs it.
+// FindLost looks for lost packs and repositories. A failure counts as a loss, and Serve logs it.
 func (k *Keeper) FindLost() {
 	if k.store != nil {
 		_ = k.store.FindLost()

@@ -39,6 +39,10 @@ type Adopted struct {
 	used    atomic.Bool // there has been a repository since the start
 	lost    atomic.Bool // pinned blocks may have been lost with one
 	damaged sync.Map    // set of damaged blocks, keyed by copyIn
+	away    sync.Map    // set of the directories that have vanished
+	// unreadable is the set of blocks whose last read has failed, keyed by copyIn. The empty hash
+	// stands for all blocks of a repository that could not even be looked up.
+	unreadable sync.Map
 
 	mu    sync.RWMutex
 	repos map[string]*kuborepo.Repo // by directory; nil: it could not be opened
@@ -81,6 +85,37 @@ func openAdopted(o Options, to *packs.Store) *Adopted {
 func (a *Adopted) lose() {
 	a.lost.Store(true)
 	a.to.NoteLoss()
+}
+
+// noteOnce counts a loss if a key is new in a set.
+func (a *Adopted) noteOnce(set *sync.Map, key any) {
+	if _, known := set.LoadOrStore(key, true); !known {
+		a.to.NoteLoss()
+	}
+}
+
+// present reports whether a repository is in its place. Each absence is one loss.
+func (a *Adopted) present(dir string) bool {
+	if !kuborepo.Is(dir) {
+		a.noteOnce(&a.away, dir)
+		return false
+	}
+	a.away.Delete(dir)
+	return true
+}
+
+// FindLost finds lost packs, and adopted repositories that have vanished.
+func (s *Store) FindLost() error {
+	s.Adopted.mu.RLock()
+	repos := maps.Clone(s.Adopted.repos)
+	s.Adopted.mu.RUnlock()
+	for dir, repo := range repos {
+		if repo != nil && !s.Adopted.present(dir) {
+			s.Adopted.log.Error("an adopted repository is missing; put it back, or release it",
+				"repository", dir)
+		}
+	}
+	return s.Store.FindLost()
 }
 
 func (a *Adopted) close() (err error) {
@@ -160,6 +195,9 @@ func (a *Adopted) Release(ctx context.Context, dir string, copied func(bytes int
 // read returns a block after checking its hash. A damaged one is recorded as missing.
 func (a *Adopted) read(repo *kuborepo.Repo, hash multihash.Multihash) ([]byte, error) {
 	data, err := repo.Get(hash)
+	if err == nil {
+		a.unreadable.Delete(copyIn{repo.Dir, string(hash)})
+	}
 	if err != nil || blockfiles.Check(hash, data) == nil {
 		return data, err
 	}
@@ -175,7 +213,13 @@ func (a *Adopted) read(repo *kuborepo.Repo, hash multihash.Multihash) ([]byte, e
 func (a *Adopted) get(hash multihash.Multihash) ([]byte, error) { return inAny(a, hash, a.read) }
 
 func (a *Adopted) size(hash multihash.Multihash) (int, error) {
-	return inAny(a, hash, (*kuborepo.Repo).Size)
+	return inAny(a, hash, func(repo *kuborepo.Repo, hash multihash.Multihash) (int, error) {
+		if _, failed := a.unreadable.Load(copyIn{repo.Dir, string(hash)}); failed {
+			data, err := a.read(repo, hash)
+			return len(data), err
+		}
+		return repo.Size(hash)
+	})
 }
 
 // inAny asks one repository after the other. An unreadable block counts as absent, so that another
@@ -188,12 +232,20 @@ func inAny[T any](a *Adopted, hash multihash.Multihash,
 		if _, bad := a.damaged.Load(copyIn{dir, string(hash)}); bad || repo == nil {
 			continue
 		}
+		if _, away := a.away.Load(dir); away && !a.present(dir) { // its open files may still answer
+			continue
+		}
 		v, err := ask(repo, hash)
 		if err == nil {
 			return v, nil
 		}
 		if !errors.Is(err, datastore.ErrNotFound) {
 			a.log.Warn("cannot read an adopted block", "repository", dir, "error", err)
+			failed := copyIn{dir: dir}
+			if _, err := repo.Size(hash); err == nil { // otherwise each new block would be a loss
+				failed.hash = string(hash)
+			}
+			a.noteOnce(&a.unreadable, failed)
 		}
 	}
 	return none, datastore.ErrNotFound

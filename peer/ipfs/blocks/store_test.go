@@ -102,3 +102,25 @@ func TestFullStore(t *testing.T) {
 		}
 	}
 }
+
+// overflowing is a write with an overflow that must not be used.
+type overflowing struct{ Write }
+
+func (overflowing) Overflow() Overflow { return struct{ Overflow }{} }
+
+// A write must not skip a block that a full store cannot take out of its cache.
+func TestCachedBlockOfAFullStoreIsAbsentForAWrite(t *testing.T) {
+	dir := t.TempDir()
+	s := open(t, dir, Limits{})
+	key, data := content(t, 1, 1000)
+	must(t, s.Put(ForVisitor(t.Context()), key, data))
+	must(t, s.Close())
+	s = open(t, dir, Limits{Max: 1}) // its cache is locked, so the block stays
+	write := WithWrite(t.Context(), overflowing{})
+	if has, err := s.Has(write, key); has || err != nil {
+		t.Errorf("the write finds the block: %t, %v", has, err)
+	}
+	if got, err := s.Get(write, key); !bytes.Equal(got, data) {
+		t.Errorf("the write cannot read the block: %v", err)
+	}
+}
