@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"syscall"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
@@ -23,7 +24,11 @@ func (k *Keeper) checkCopies(ctx context.Context, checkFiles func(context.Contex
 		return fmt.Errorf("look up the blocks of the local pins: %w", err)
 	}
 	err := checkFiles(ctx)
-	if ctx.Err() == nil {
+	if err != nil && !errors.Is(err, syscall.ENOSPC) { // a full disk needs its evictions
+		return err
+	}
+	// Lookups fail while the packs are unreachable. The end of that time counts as a loss.
+	if ctx.Err() == nil && k.store.Reachable() == nil && k.store.Losses().Unlisted == losses.Unlisted {
 		_, partial := k.pins.proofs.summary()
 		k.store.MarkChecked(losses, partial == 0 && err == nil)
 	}
@@ -69,10 +74,11 @@ func (p *LocalPins) findPartial(ctx context.Context, repaired func() bool,
 		if repaired() {
 			return errRepaired
 		}
-		// An unreadable block counts as missing. The fetch of its pin reports the error.
-		if p.checkStored(ctx, root, mode == api.IPFSPinStatusDirect, whole) == nil || ctx.Err() != nil {
-			return ctx.Err()
+		err := p.checkStored(ctx, root, mode == api.IPFSPinStatusDirect, whole)
+		if err == nil || ctx.Err() != nil || failsAllLookups(err) {
+			return cmp.Or(ctx.Err(), err)
 		}
+		// An unreadable block counts as missing. The fetch of its pin reports the error.
 		defer p.Lock(root)()
 		now, err := p.Status(ctx, root)
 		if err == nil && now != api.IPFSPinStatusUnpinned {
@@ -88,6 +94,13 @@ func (p *LocalPins) findPartial(ctx context.Context, repaired func() bool,
 		return nil
 	}
 	return err
+}
+
+// failsAllLookups reports whether an error says nothing about the block. Other errors may last, and
+// must not keep the other pins unchecked.
+func failsAllLookups(err error) bool {
+	return errors.Is(err, packs.ErrUnreachable) || errors.Is(err, syscall.EMFILE) ||
+		errors.Is(err, syscall.ENFILE)
 }
 
 // HasTree reports whether all blocks at and below a root are on the disk. It is for content without

@@ -2,6 +2,8 @@ package ipfs
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,6 +14,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 func expectState(t *testing.T, pins *LocalPins, tr tree, want CopyState) {
@@ -89,5 +92,51 @@ func TestRepairDoesNotPauseBetweenBatches(t *testing.T) {
 	must(t, k.repair(t.Context()))
 	if left := k.store.Stats().Missing; left > 0 {
 		t.Errorf("%d blocks wait for the next run", left)
+	}
+}
+
+// Lookups that fail prove nothing. They make no pin partial, and leave the cache locked.
+func TestFailedCheckIsRepeated(t *testing.T) {
+	dir, ctx := filepath.Join(t.TempDir(), "ipfs"), t.Context()
+	node, tr, volume := openNode(t, dir), makeTree(t, "cached"), filepath.Join(dir, blocks.Dir)
+	must(t, node.DAG.AddMany(blocks.ForVisitor(ctx), tr.nodes()))
+	must(t, node.Pinning.PinWithMode(ctx, tr.root.Cid(), pin.Recursive, ""))
+	closeNode(t, node)
+	k, pins := newKeeper(t, openNode(t, dir))
+	pack := filepath.Join(volume, "cache-00000001.car")
+	duringOutage := func(f func()) {
+		must(t, errors.Join(os.Rename(pack, pack+".away"), os.Symlink(pack, pack)))
+		k.FindLost()
+		f()
+		must(t, os.Rename(pack+".away", pack))
+		k.FindLost()
+	}
+	duringOutage(func() {
+		err := pins.checkAll(ctx, pins.Losses())
+		if _, partial := pins.proofs.summary(); err == nil || partial > 0 {
+			t.Errorf("%d pins are partial, %v", partial, err)
+		}
+	})
+	for name, checkFiles := range map[string]func(context.Context) error{
+		"an outage": func(context.Context) error { duringOutage(func() {}); return nil },
+		"an error":  func(context.Context) error { return os.ErrPermission },
+	} {
+		if err := k.checkCopies(ctx, checkFiles); !k.store.CacheLocked() {
+			t.Errorf("a check with %s has unlocked the cache: %v", name, err)
+		}
+	}
+	checkCopies(t, k)
+	expectState(t, pins, tr, ProvenCopy)
+	if k.store.CacheLocked() {
+		t.Error("the cache is still locked")
+	}
+}
+
+func TestLaterProofOutlivesACheckOfAllPins(t *testing.T) {
+	p, c, later := newProofs(), makeTree(t, "pin").root.Cid(), packs.Losses{Listed: 2}
+	p.setProven(c, later)
+	p.setAll(packs.Losses{Listed: 1})
+	if state := p.state(c, later); state != ProvenCopy {
+		t.Errorf("the copy has the state %d", state)
 	}
 }

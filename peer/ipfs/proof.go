@@ -81,7 +81,13 @@ func (p *proofs) forget(c cid.Cid) {
 func (p *proofs) setAll(losses packs.Losses) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.all, p.single = losses, make(map[cid.Cid]packs.Losses)
+	later := make(map[cid.Cid]packs.Losses)
+	for c, proven := range p.single {
+		if proven.Listed > losses.Listed || proven.Unlisted > losses.Unlisted {
+			later[c] = proven
+		}
+	}
+	p.all, p.single = losses, later
 }
 
 // summary returns the argument of the last setAll, and the number of partial pins.
