@@ -205,7 +205,7 @@ func (b *Backups) lacks(ctx context.Context, seen supplyView, partial bool) (str
 	if partial || b.peer.Options().Edge { // an edge keeps no files
 		return "", nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, link.QuestionTimeout/2)
 	defer cancel()
 	if whole, _ := b.peer.Files().Whole(ctx); !whole { // an error counts as an incomplete file tree
 		return "is fetching files", nil

@@ -47,9 +47,9 @@ func newRig(t *testing.T) rig {
 	host, state := lone.OpenHost(t, t.TempDir())
 	<-state.Ready(t.Context())
 	return open(t, Options{ID: host.ID(), Node: ipfstest.New(t), Consensus: state,
-		Stores: state.Peers,
-		Hold:   func(context.Context, cid.Cid) func() { return func() {} },
-		Sync:   func(context.Context) error { return nil }, Logger: slog.New(slog.DiscardHandler)})
+		Stores: state.Peers, Alive: func(peer.ID) bool { return true },
+		Hold: func(context.Context, cid.Cid) func() { return func() {} },
+		Sync: func(context.Context) error { return nil }, Logger: slog.New(slog.DiscardHandler)})
 }
 
 func open(t *testing.T, o Options) rig {

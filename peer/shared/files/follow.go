@@ -197,7 +197,7 @@ func (f *Files) Whole(ctx context.Context) (bool, error) {
 	}
 	whole := true
 	err := f.each(func(s *system, _ tree) error {
-		whole = whole && !s.held.isPartial() && !s.mayFillGap(ctx)
+		whole = whole && !s.held.isPartial() && s.gapsAreNowhere(ctx)
 		return nil
 	})
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/syncs"
@@ -21,6 +23,8 @@ import (
 const (
 	// maxGaps bounds the gaps of a tree that a peer polls. A walk finds the others.
 	maxGaps = 256
+	// gapWorkers is the number of gaps that Whole asks for concurrently.
+	gapWorkers = 64
 	// The pause between two polls grows from firstPoll to lastPoll.
 	firstPoll = time.Second
 	lastPoll  = 15 * time.Second
@@ -92,6 +96,43 @@ func (s *system) mayFillGap(ctx context.Context) bool {
 		block, _, _ := source.Get(ctx, c)
 		return block != nil
 	})
+}
+
+// gapsAreNowhere reports whether all live members have answered that they lack all gaps.
+func (s *system) gapsAreNowhere(ctx context.Context) bool {
+	_, gaps, _ := s.held.withGaps()
+	if len(gaps) == 0 {
+		return true
+	}
+	stores, err := s.opts.Stores(ctx)
+	if err != nil {
+		return false
+	}
+	live := 1 // this peer
+	for _, id := range stores {
+		if id != s.opts.ID && s.opts.Alive(id) {
+			live++
+		}
+	}
+	source := s.blocks.members.NewSource()
+	asking, ctx := errgroup.WithContext(ctx)
+	asking.SetLimit(gapWorkers)
+	for _, c := range gaps {
+		asking.Go(func() error {
+			if here, err := s.blocks.Has(ctx, c); here || err != nil || ctx.Err() != nil {
+				return ErrBehind
+			}
+			_, err := fetch(ctx, source, live, c)
+			if errors.Is(err, errUnsure) { // a bulk request waits longer for a slow member
+				_, err = fetch(exchange.Bulk(ctx), source, live, c)
+			}
+			if !ipld.IsNotFound(err) {
+				return ErrBehind
+			}
+			return nil
+		})
+	}
+	return asking.Wait() == nil
 }
 
 // fillGaps walks the whole held tree, and fetches every block that a member has.

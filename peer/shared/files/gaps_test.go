@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
@@ -143,4 +144,24 @@ func TestLostBlocksAreGaps(t *testing.T) {
 	if !follower.opts.HasTree(ctx, follower.HeldRoots()[""]) {
 		t.Error("the confirmed tree lacks blocks")
 	}
+}
+
+// A tree with a gap is whole only if every live member has answered that it lacks the block.
+func TestGapNeedsTheAnswersOfLiveMembers(t *testing.T) {
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	follower := r.another()
+	r.restore(ctx, "", folderOf(t, "lost", leaf("lost")).Cid())
+	must(t, follower.followAll(ctx))
+	follower.opts.Stores = func(context.Context) ([]peer.ID, error) {
+		return []peer.ID{follower.opts.ID, "answering", "silent"}, nil
+	}
+	follower.opts.Alive = func(peer.ID) bool { return true }
+	if whole, _ := follower.Whole(ctx); whole {
+		t.Error("the tree is whole, although a live member may have its block")
+	}
+	follower.opts.Alive = func(id peer.ID) bool { return id != "silent" }
+	testkit.Eventually(t, time.Minute, "a dead member is not waited for", func() bool {
+		whole, _ := follower.Whole(ctx)
+		return whole
+	})
 }
