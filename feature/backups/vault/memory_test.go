@@ -29,7 +29,12 @@ func TestABackupKeepsNothingForEachBlock(t *testing.T) {
 	w.roots = []Root{{Cid: w.parent(all...).Cid()}}
 	_, before := testkit.LiveHeap()
 	check := func(when string) {
-		if _, now := testkit.LiveHeap(); now-before > budget {
+		_, now := testkit.LiveHeap()
+		// The other workers of a batch allocate during a measurement, and end soon.
+		for again := 0; again < 10 && now-before > budget; again++ {
+			_, now = testkit.LiveHeap()
+		}
+		if now-before > budget {
 			t.Errorf("%s, the backup keeps %d objects, want at most %d", when, now-before, budget)
 		}
 	}
