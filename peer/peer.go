@@ -171,7 +171,7 @@ func (p *Peer) Consensus() consensus.Status { return p.consensus.Status() }
 func (p *Peer) readyLag() time.Duration { return 3 * p.opts.Heartbeat }
 
 // Ready returns the reason why this peer is not ready, or nil. A ready peer has caught up, is in
-// contact with a leader, and has its record in the address book. Its disk answers, and it is not
+// contact with a leader, and has its record in the address book. Its disks answer, and it is not
 // alone in a cluster that it should leave.
 func (p *Peer) Ready() error {
 	switch status := p.consensus.Status(); {
@@ -184,5 +184,6 @@ func (p *Peer) Ready() error {
 	case status.LastContact > p.readyLag():
 		return fmt.Errorf("no message from the leader for %s", status.LastContact.Round(time.Millisecond))
 	}
-	return cmp.Or(p.members.Misplaced(), p.members.Recorded(context.Background()))
+	return cmp.Or(p.keeper.Reachable(), p.members.Misplaced(),
+		p.members.Recorded(context.Background()))
 }

@@ -88,6 +88,14 @@ func (k *Keeper) NearlyFull() (bool, error) {
 	return short.Least > 0, nil
 }
 
+// Reachable returns an error while the volume of the packs is gone, so that every write fails.
+func (k *Keeper) Reachable() error {
+	if k.store == nil {
+		return nil
+	}
+	return k.store.Reachable()
+}
+
 const (
 	// checkEvery is the interval between checks for low space and damaged blocks.
 	checkEvery = 5 * time.Second

@@ -131,7 +131,7 @@ func (o draft) alertsOf(p wire.PeerOverview) (found []wire.Alert) {
 	if p.Behind > maxLogLag {
 		add(wire.AlertBehind, "", "%s is %d log entries behind.", p.Label(), p.Behind)
 	}
-	if asked, ok := o.Peer(o.Asked); ok && p.Version != asked.Version {
+	if asked, ok := o.Peer(o.Asked); ok && asked.Answers() && p.Version != asked.Version {
 		add(wire.AlertVersion, "Install the same version on all peers.",
 			"%s runs version %s, but %s runs version %s.", p.Label(), p.Version, asked.Label(),
 			asked.Version)

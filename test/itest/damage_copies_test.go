@@ -144,6 +144,22 @@ func (c lostCopy) repairAndRemove(t *testing.T) {
 	Eventually(t, time.Minute, c.checkFilesHeld)
 }
 
+// A balancer must avoid a peer whose volume of packs is gone, because all its writes fail.
+func TestPeerWithoutItsVolumeIsNotReady(t *testing.T) {
+	t.Parallel()
+	c := Start(t, "--peers", "1")
+	p := c.Peers[0]
+	cid := p.mustAdd(t, RandomContent(8904, 1000), "")
+	packs := filepath.Join(p.dir, "data", "ipfs", "packs")
+	c.must(nil, os.Rename(packs, packs+".unmounted"))
+	Eventually(t, time.Minute, func() error {
+		return contains(fmt.Sprint(health(p)), "mount its volume")
+	})
+	c.must(nil, os.Rename(packs+".unmounted", packs))
+	c.AwaitReady(p)
+	Eventually(t, time.Minute, func() error { return p.PinnedOn(cid, 1) })
+}
+
 // The remains of the only copy keep their holder in the cluster.
 func TestPartialCopyBlocksItsRemoval(t *testing.T) {
 	t.Parallel()

@@ -144,7 +144,8 @@ func removeDrained(ctx context.Context, s *cli.Session, id string) error {
 	drain, err := awaitDrain(ctx, s, id)
 	if err != nil && !errors.Is(err, errTooFewOthers) {
 		noteDrains(s, []string{p.Label()})
-		return fmt.Errorf("it is not drained yet: %w; --force removes it anyway", err)
+		return fmt.Errorf("it is not drained yet: %w; look for peers that are down or full in "+
+			"\"underlay status\"; --force removes it anyway, with any last copies", err)
 	}
 	if err := s.API.RemovePeer(ctx, id); err != nil {
 		if !wasDraining {
