@@ -91,7 +91,7 @@ func (d *draft) finishOn(on *cidDraft) error {
 	})
 	requested := slices.ContainsFunc(rest.Claims, isRequest)
 	switch {
-	// The note keeps this pin, and those that it has replaced, until the successor is held.
+	// The note keeps this pin and its predecessors until the successor is held.
 	case !requested && on.successor.Defined():
 		d.ops = append(d.ops, pinset.SetValueOp(waitKey(on.Cid), []byte(on.successor.String())))
 	case !requested && waits.Revision != 0:

@@ -24,7 +24,7 @@ type clients struct {
 	count, size int
 	rate        int  // bytes a second
 	unknown     bool // they send no length
-	// The numbers of those that must fail.
+	// The expected numbers of failed uploads.
 	refused, evicted int
 }
 

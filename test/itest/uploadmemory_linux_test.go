@@ -18,7 +18,8 @@ import (
 func withMemoryLimit(t *testing.T, bytes int) (program string) {
 	t.Helper()
 	parent, limit := "/sys/fs/cgroup", "memory.max"
-	groups, _ := os.ReadFile("/proc/self/cgroup")                                   // without it, the next step fails
+	// Without this file, the next step fails.
+	groups, _ := os.ReadFile("/proc/self/cgroup")
 	if own := regexp.MustCompile(`:memory:(.*)`).FindSubmatch(groups); own != nil { // version 1
 		parent, limit = "/sys/fs/cgroup/memory"+string(own[1]), "memory.limit_in_bytes"
 	}
