@@ -142,7 +142,7 @@ func TestAddsNeedTheirMinimum(t *testing.T) {
 		"a low minimum":    {low: 3, next: "2 peers can fail", safety: "; losing 3 can stop writes"},
 		"one spare holder": {low: 4, next: "One peer can fail", safety: "losing 2 can stop adds"},
 		"no spare holder":  {low: 5, alert: stops, next: readable, safety: "losing 1 can stop adds"},
-		"a bucket":         {low: 2, own: 5, alert: "buckets or names, " + stops, next: readable},
+		"a bucket":         {low: 2, own: 5, alert: "own number of copies, " + stops, next: readable},
 		"an edge": {low: 4, last: func(p *wire.PeerOverview) { withoutVote(p, true) },
 			alert: stops, next: readable},
 		"a drain": {low: 4, last: func(p *wire.PeerOverview) { p.Draining = true }, next: "One peer"},
