@@ -12,7 +12,7 @@ import (
 // As sends all further requests of the test with a token, or without one if it is empty.
 func (c *Cluster) As(token string) {
 	for _, p := range c.Peers {
-		p.http = newClient()
+		p.http = p.newClient()
 		if token != "" {
 			p.http.Transport = bearing{p.http.Transport, token}
 		}

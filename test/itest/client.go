@@ -35,6 +35,13 @@ func newClient() *http.Client {
 	return &http.Client{Timeout: requestTimeout, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}
 }
 
+// newClient returns a client without credentials that reaches the peer.
+func (p *Peer) newClient() *http.Client {
+	client := newClient()
+	client.Transport.(*http.Transport).DialContext = p.dial
+	return client
+}
+
 // Add adds and pins a file through the RPC API, and returns its CID. query may have `pin=false`.
 func (p *Peer) Add(content []byte, query string) (string, error) {
 	answer, err := p.Upload("add?"+query, content)

@@ -2,9 +2,11 @@ package itest
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -50,6 +52,8 @@ type Peer struct {
 	running bool
 	paused  bool
 	cmd     *exec.Cmd // the process, if the test has started it; nil if `underlay dev` has
+	// dial connects to a peer in another network namespace. It is nil for all others.
+	dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Start runs `underlay dev` with further arguments until the test ends, and returns when all peers

@@ -18,20 +18,22 @@ import (
 
 // BenchmarkFarMember measures writes on three near peers with two copies of each pin: alone, with a
 // fourth holder 80 ms away, and with an edge there. The three clusters take turns, so that other
-// load affects them alike. It needs root and a network namespace of its own:
+// load affects them alike. It needs root:
 //
-//	unshare --net go test ./test/itest -run '^$' -bench FarMember -benchtime 1x
+//	go test ./test/itest -run '^$' -bench FarMember -benchtime 1x
 func BenchmarkFarMember(b *testing.B) {
 	const (
 		warmUp = 5
 		rounds = 100
 		size   = 100 << 10
 	)
-	far := farNetwork(b, 80*time.Millisecond)
+	n := newInternet(b)
+	near := n.addHost(uplink{})
+	far := n.addHost(uplink{line: lineQuality{roundTrip: 80 * time.Millisecond}})
 	writes := slices.Concat(
-		startNear(b, "").timedWrites("near only"),
-		startNear(b, far).timedWrites("far holder"),
-		startNear(b, far, "--edge").timedWrites("far edge"))
+		startNear(b, near, nil).timedWrites("near only"),
+		startNear(b, near, far).timedWrites("far holder"),
+		startNear(b, near, far, "--edge").timedWrites("far edge"))
 	for round := range warmUp + rounds*b.N {
 		for i := range writes {
 			w := &writes[(i+round)%len(writes)]
@@ -61,18 +63,18 @@ type timedWrite struct {
 	times []time.Duration
 }
 
-// startNear starts three near peers, and a fourth with the program far and its flags, if any.
-func startNear(b *testing.B, far string, flags ...string) *Cluster {
+// startNear starts three near peers, and a fourth on the host far with its flags, if any.
+func startNear(b *testing.B, near, far *netHost, flags ...string) *Cluster {
 	c := newCluster(b)
-	b.Cleanup(c.end) // the invariants need the API of the far peer, which is out of reach
+	b.Cleanup(c.end)
 	var contacts []string
 	for i := range 3 {
-		contacts = append(contacts, c.listenAt(c.prepare(fmt.Sprint("peer", i+1)), nearAddr))
+		contacts = append(contacts, c.listenAt(c.prepare(fmt.Sprint("peer", i+1)), near))
 	}
-	if far != "" {
+	if far != nil {
 		p := c.prepare("far")
-		c.listenAt(p, farAddr)
-		p.program, p.flags = far, flags
+		c.listenAt(p, far)
+		p.flags = flags
 	}
 	for _, p := range c.Peers {
 		changeSettings(b, p, func(s map[string]any) {
@@ -91,9 +93,11 @@ func startNear(b *testing.B, far string, flags ...string) *Cluster {
 	return c
 }
 
-// listenAt gives a prepared peer an S3 API, and makes it meet the others at an IP address. It
+// listenAt gives a prepared peer an S3 API, and moves it to a host that it shares with others. It
 // returns its address for them.
-func (c *Cluster) listenAt(p *Peer, ip string) string {
+func (c *Cluster) listenAt(p *Peer, h *netHost) string {
+	h.install(p)
+	ip := h.ip4()
 	api, err := url.Parse(p.API)
 	c.must(nil, err)
 	port, err := strconv.Atoi(api.Port())
@@ -116,7 +120,8 @@ func (c *Cluster) timedWrites(label string) []timedWrite {
 	c.Peers[0].postFor(c.t, "/access/s3keys", `{}`, &key)
 	var clients []*s3.Client
 	for _, p := range c.Peers[:3] {
-		clients = append(clients, s3Client(p.S3, key))
+		clients = append(clients, s3.New(s3Client(p.S3, key).Options(),
+			func(o *s3.Options) { o.HTTPClient = p.newClient() }))
 	}
 	ctx, bucket := c.t.Context(), new("timed")
 	c.must(clients[0].CreateBucket(ctx, &s3.CreateBucketInput{Bucket: bucket}))

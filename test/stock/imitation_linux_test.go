@@ -1,16 +1,12 @@
 package stock
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -128,8 +124,8 @@ func (n *imitation) newMachine(kind string) *machine {
 			add rule ip net in iifname != %q ip daddr %s dnat to %s.1
 			add rule ip net out ip saddr %[3]s.1 snat to %[2]s'`, name, m.ip, network))
 	}
-	m.http = &http.Client{Transport: &http.Transport{DialContext: m.dial, MaxIdleConnsPerHost: 16},
-		Timeout: 10 * time.Minute}
+	m.http = &http.Client{Timeout: 10 * time.Minute, Transport: &http.Transport{
+		DialContext: itest.Namespace(m.namespace()).Dial, MaxIdleConnsPerHost: 16}}
 	n.shell(strings.NewReplacer("NAME", name, "NET", network, "FILE", m.namespace()).Replace(`
 		touch FILE; unshare --net=FILE true
 		ip link add NAME type veth peer name eth0 netns FILE
@@ -147,28 +143,6 @@ func (n *imitation) newMachine(kind string) *machine {
 }
 
 func (m *machine) namespace() string { return m.dir + ".net" }
-
-// dial connects from inside the machine. The thread must survive, because programs end with the
-// thread that has started them.
-func (m *machine) dial(_ context.Context, network, address string) (net.Conn, error) {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	home, err := os.Open("/proc/thread-self/ns/net")
-	if err != nil {
-		return nil, err
-	}
-	defer home.Close()
-	inside, err := os.Open(m.namespace())
-	if err != nil {
-		return nil, err
-	}
-	defer inside.Close()
-	if err := unix.Setns(int(inside.Fd()), unix.CLONE_NEWNET); err != nil {
-		return nil, err
-	}
-	conn, err := net.Dial(network, address)
-	return conn, errors.Join(err, unix.Setns(int(home.Fd()), unix.CLONE_NEWNET))
-}
 
 // spawn starts a program on the machine.
 func (m *machine) spawn(log string, env []string, command ...string) *Process {

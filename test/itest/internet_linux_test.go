@@ -1,0 +1,240 @@
+package itest
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/underlay/underlay/test/testkit"
+)
+
+// internet is a network namespace that routes between hosts, each in a namespace of its own. The
+// addresses look public, but there is no route out, and the test's own namespace stays unchanged.
+type internet struct {
+	t       testing.TB
+	core    Namespace
+	hosts   []*netHost
+	forgets int // how often the firewall has forgotten its connections
+}
+
+// newInternet returns a network without hosts. Make all hosts before the cluster, so that they
+// outlive it.
+func newInternet(t testing.TB) *internet {
+	t.Helper()
+	testkit.Program(t, "nft", "nftables")
+	n := &internet{t: t}
+	n.core = n.newNamespace()
+	n.shell(n.core, `nft 'add table inet net
+		add chain inet net wall { type filter hook forward priority 0; }'`)
+	return n
+}
+
+// newNamespace returns a namespace that forwards packets, and lasts until the test ends.
+func (n *internet) newNamespace() Namespace {
+	n.t.Helper()
+	keeper := exec.Command("sleep", "infinity")
+	keeper.SysProcAttr = &unix.SysProcAttr{Cloneflags: unix.CLONE_NEWNET, Pdeathsig: unix.SIGKILL}
+	if err := keeper.Start(); err != nil {
+		n.t.Skipf("needs root for network namespaces: %v", err)
+	}
+	n.t.Cleanup(func() {
+		_ = keeper.Process.Kill() // fails if it has ended
+		_ = keeper.Wait()         // reports the signal
+	})
+	ns := Namespace(fmt.Sprintf("/proc/%d/ns/net", keeper.Process.Pid))
+	n.shell(ns, `ip link set lo up; cd /proc/sys/net; echo 1 >ipv4/ip_forward
+		[ ! -d ipv6 ] || { echo 1 >ipv6/conf/all/forwarding; echo 0 >ipv6/conf/default/accept_dad; }`)
+	return ns
+}
+
+// shell runs a script in a namespace.
+func (n *internet) shell(ns Namespace, format string, args ...any) {
+	n.t.Helper()
+	script := fmt.Sprintf(format, args...)
+	out, err := exec.Command("nsenter", "--net="+string(ns), "sh", "-ec", script).CombinedOutput()
+	if err != nil {
+		n.t.Fatalf("%s: %v: %s", script, err, out)
+	}
+}
+
+// forgetConnections silently drops all further packets of the open TCP connections, like a firewall
+// after its restart. New connections work at once.
+func (n *internet) forgetConnections() {
+	n.forgets++
+	n.shell(n.core, `nft 'flush chain inet net wall
+		add rule inet net wall tcp flags & (syn | ack) == syn ct mark set %d
+		add rule inet net wall meta l4proto tcp ct mark != %[1]d drop'`, n.forgets)
+}
+
+// uplink says how a host is connected. The zero value is a fast line with a public IPv4 address.
+type uplink struct {
+	router       routerKind
+	ipv6, noIPv4 bool // only without a router
+	line         lineQuality
+}
+
+// routerKind is the NAT in front of a host. All hosts behind one have the address 172.17.0.2.
+type routerKind int
+
+const (
+	noRouter         routerKind = iota
+	homeRouter                  // lets no connection in
+	forwardingRouter            // forwards the ports 9096 and 4001, but only from outside
+	dockerBridge                // forwards them from inside too (hairpin)
+)
+
+// netHost is a machine of an internet.
+type netHost struct {
+	uplink
+	net    *internet
+	number int
+	moves  int       // changes of its address
+	inside Namespace // runs the programs
+	outer  Namespace // has the public addresses
+}
+
+func (n *internet) addHost(u uplink) *netHost {
+	n.t.Helper()
+	h := &netHost{uplink: u, net: n, number: len(n.hosts) + 1, outer: n.newNamespace()}
+	n.hosts, h.inside = append(n.hosts, h), h.outer
+	device := fmt.Sprint("host", h.number)
+	if u.line == (lineQuality{}) {
+		n.shell(n.core, "ip link add %s type veth peer name eth0 netns %s", device, h.outer)
+	} else {
+		u.line.connect(n.t, openTunnel(n.t, n.core, device), openTunnel(n.t, h.outer, "eth0"))
+	}
+	if !u.noIPv4 {
+		n.plug(h.outer, h.ip4(), n.core, device, fmt.Sprintf("45.%d.0.254", h.number), 24)
+	}
+	if u.ipv6 {
+		n.plug(h.outer, h.ip6(), n.core, device, fmt.Sprintf("2a00:45:%d::fe", h.number), 64)
+	}
+	if u.router != noRouter {
+		h.addRouter()
+	}
+	return h
+}
+
+// plug gives addresses to both ends of a line, and a default route to the host.
+func (n *internet) plug(host Namespace, ip string, router Namespace, device, via string, bits int) {
+	n.shell(router, "ip link set %s up; ip address add %s/%d dev %[1]s", device, via, bits)
+	n.shell(host, "ip link set eth0 up; ip address add %s/%d dev eth0; ip route add default via %s",
+		ip, bits, via)
+}
+
+func (h *netHost) addRouter() {
+	n := h.net
+	h.inside = n.newNamespace()
+	n.shell(h.outer, `ip link add lan type veth peer name eth0 netns %s
+		nft 'add table ip nat; add chain ip nat in { type nat hook prerouting priority -100; }
+		add chain ip nat out { type nat hook postrouting priority 100; }
+		add chain ip nat own { type filter hook input priority 0; policy drop; }'`, h.inside)
+	n.plug(h.inside, "172.17.0.2", h.outer, "lan", "172.17.0.1", 16)
+	if h.router == homeRouter {
+		// Random ports keep two hosts from meeting by dialling each other at the same time.
+		n.shell(h.outer, "nft add rule ip nat out ip saddr 172.17.0.2 masquerade fully-random")
+		return
+	}
+	if h.router == forwardingRouter {
+		n.shell(h.outer, "nft add rule ip nat in iifname lan accept")
+	}
+	n.shell(h.outer, `nft 'add rule ip nat out ip saddr 172.17.0.2 masquerade
+		add rule ip nat in ip daddr 45.%d.0.0/24 meta l4proto { tcp, udp } %s'`, h.number,
+		"th dport { 9096, 4001 } dnat to 172.17.0.2")
+}
+
+func (h *netHost) ip4() string { return fmt.Sprintf("45.%d.0.%d", h.number, h.moves+1) }
+func (h *netHost) ip6() string { return fmt.Sprintf("2a00:45:%d::1", h.number) }
+
+// addrFor returns the public address at which another host dials this one's peer.
+func (h *netHost) addrFor(other *netHost) string {
+	if h.noIPv4 || other.noIPv4 && h.ipv6 {
+		return net.JoinHostPort(h.ip6(), "9096")
+	}
+	return net.JoinHostPort(h.ip4(), "9096")
+}
+
+// changeAddress replaces the public IPv4 address of a host.
+func (h *netHost) changeAddress() {
+	h.moves++
+	h.net.shell(h.outer, `ip -4 address flush dev eth0; ip address add %s/24 dev eth0
+		ip route replace default via 45.%d.0.254`, h.ip4(), h.number)
+}
+
+// install moves a prepared peer to the host, where it listens on the default ports for other peers.
+// From then on p.program runs there, and so do the requests of p.
+func (h *netHost) install(p *Peer) {
+	t := h.net.t
+	script := fmt.Sprintf("#!/bin/sh\nexec nsenter --net=%s %q \"$@\"\n", h.inside,
+		cmp.Or(p.program, Underlay(t)))
+	p.program, p.dial = filepath.Join(p.dir, "on-host"), h.inside.Dial
+	p.http = p.newClient()
+	// A file that this process writes could be busy when it runs, because forks inherit it.
+	write := exec.Command("install", os.Stdin.Name(), p.program)
+	write.Stdin = strings.NewReader(script)
+	if out, err := write.CombinedOutput(); err != nil {
+		t.Fatalf("write %s: %v: %s", p.program, err, out)
+	}
+	changeSettings(t, p, func(s map[string]any) {
+		delete(s["cluster"].(map[string]any), "listen")
+		s["ipfs"] = map[string]any{"Swarm": map[string]any{"DisableNatPortMap": true}}
+	})
+}
+
+// netCluster is a cluster with one peer on each host, in the same order.
+type netCluster struct {
+	*Cluster
+	net      *internet
+	founders int
+}
+
+// prepareOn prepares a peer for each uplink. The first ones found the cluster, and the others join.
+// cluster.peers lists the public addresses of the founders.
+func prepareOn(t testing.TB, founders int, uplinks ...uplink) *netCluster {
+	t.Helper()
+	n := newInternet(t)
+	for _, u := range uplinks {
+		n.addHost(u)
+	}
+	c := &netCluster{newCluster(t), n, founders}
+	for i, h := range n.hosts {
+		p := c.prepare(fmt.Sprint("peer", i+1))
+		h.install(p)
+		var addrs []string
+		for _, founder := range n.hosts[:founders] {
+			addrs = append(addrs, founder.addrFor(h))
+		}
+		changeSettings(t, p, func(s map[string]any) {
+			set(s, "cluster", "peers", addrs)
+			if i >= founders {
+				set(s, "cluster", "bootstrap_expect", -1)
+			}
+		})
+	}
+	t.Cleanup(c.close)
+	return c
+}
+
+// start starts the founders and then the others, and waits until all vote.
+func (c *netCluster) start() {
+	c.t.Helper()
+	c.RestartReady(c.Peers[:c.founders]...)
+	c.RestartReady(c.Peers[c.founders:]...)
+	for _, p := range c.Peers {
+		Eventually(c.t, 2*time.Minute, func() error {
+			s, err := p.consensus()
+			if p.ID = s.ID; err == nil && !s.Voter {
+				err = fmt.Errorf("%s has no vote: %+v", p.Name, s)
+			}
+			return err
+		})
+	}
+}
