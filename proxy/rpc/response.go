@@ -32,6 +32,8 @@ func withAcks(next http.Handler) http.Handler {
 			proxied: access.ThroughProxy(r), reads: traits.reads,
 			connection: w.Header().Values("Connection"),
 		}
+		a.items = a.proxied && failsAfterItems(r)
+		a.short.holding = a.items
 		defer a.kept.Close()
 		if (a.upload || traits.locks) && !a.hold {
 			a.relay = upload.NewRelay(w)
@@ -46,9 +48,10 @@ func withAcks(next http.Handler) http.Handler {
 	})
 }
 
-// heldResponse is the response to one command. It sends output immediately, with two exceptions:
+// heldResponse is the response to one command. It sends output immediately, with three exceptions:
 //
 //   - during an upload through a proxy; see upload.Streams;
+//   - behind a proxy, while the output is short and may end in an error; see failsAfterItems;
 //   - after the command has pinned something, because the client must not see a pin that is not yet
 //     acknowledged. Uploads are exempt: a client may wait for the output of one file before it
 //     sends the next.
@@ -63,11 +66,13 @@ type heldResponse struct {
 	upload bool // the request has a body
 	status int  // set by the command; 0: none yet
 	sent   bool // the header is sent
+	short  shortOutput
 	kept   upload.Backlog
 	relay  *upload.Relay // nil if the command may wait for its client to read
 
 	proxied    bool     // the request came through a proxy
 	reads      bool     // the command only reads content
+	items      bool     // a failure includes the errors in the output
 	connection []string // the original Connection header, which a draining server sets
 }
 
@@ -81,6 +86,13 @@ func (a *heldResponse) WriteHeader(status int) {
 // Write implements http.ResponseWriter.
 func (a *heldResponse) Write(p []byte) (int, error) {
 	a.WriteHeader(http.StatusOK)
+	if _, err := a.write(a.short.pass(p)); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+func (a *heldResponse) write(p []byte) (int, error) {
 	if a.keeps() {
 		return a.kept.Write(p)
 	}
@@ -110,7 +122,7 @@ func (a *heldResponse) Flush() {
 func (a *heldResponse) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
 func (a *heldResponse) keeps() bool {
-	return a.hold || a.kept.Size() > 0 || !a.upload && a.acks.pending()
+	return a.hold || a.short.holding || a.kept.Size() > 0 || !a.upload && a.acks.pending()
 }
 
 // failed reports whether the command itself responded with an error.
@@ -139,12 +151,18 @@ func (a *heldResponse) finish(body io.Reader, unacknowledged error) {
 	if a.relay != nil {
 		a.relay.Close()
 	}
+	if _, err := a.kept.Write(a.short.release()); err != nil {
+		unacknowledged = errors.Join(unacknowledged, err)
+	}
 	late := a.Header().Get(fault.StreamError)
 	status := a.acks.refusal()
 	if status == 0 && a.proxied {
 		status = http.StatusInternalServerError
 	}
 	text := late
+	if late != "" && a.items {
+		text = withItemErrors(late, a.kept.Reader())
+	}
 	if unacknowledged != nil {
 		status = fault.Status(unacknowledged)
 		text = unacknowledged.Error()

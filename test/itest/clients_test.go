@@ -15,7 +15,7 @@ import (
 // The examples for stock clients in docs/clients work through the balancer.
 func TestClientExamples(t *testing.T) {
 	t.Parallel()
-	c := Start(t)
+	c := Start(t, "--config", settingsFile(t, "ipfs: {Experimental: {FilestoreEnabled: true}}\n"))
 	b := c.Balance()
 	examples := filepath.Join(root(), "docs", "clients")
 
@@ -39,6 +39,7 @@ func TestClientExamples(t *testing.T) {
 			checkExample(t, c, cmd, "hello from "+client)
 		})
 	}
+	testItemErrors(t, c, packages)
 }
 
 // checkExample runs an example. It must show a pin, its content and the unpin, and leave no pin.

@@ -8,7 +8,7 @@ func globalCases() []testCase {
 				`"Hash":"(\w+)"`),
 			rpc("pin/ls", "arg=$c", "encoding=json"),
 			rpc("pin/ls", "arg=$c", "encoding=text"),
-			rpc("pin/ls", "arg=$c", "encoding=xml"),
+			rpc("pin/ls", "arg=$c", "encoding=xml").named("unencodable"),
 			rpc("pin/ls", "arg=$c", "encoding=protobuf"),
 			rpc("pin/ls", "arg=$c", "enc=text").named("alias"),
 			rpc("pin/add", "arg=$c", "encoding=text"),

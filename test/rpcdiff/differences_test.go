@@ -94,6 +94,8 @@ func differences() []apidiff.Difference {
 		{Test: "name", Step: "by self", Field: "body.Name", On: everywhere(), Ours: "varies", Why: self},
 		{Test: "safety content types", Step: "cut off", Field: "*", On: []string{throughLB},
 			Why: "behind a proxy the output of an upload is held back, and its failure is a status"},
+		{Test: "global encoding", Step: "unencodable", Field: "*", On: []string{throughLB},
+			Why: "behind a proxy, the failure of a short response is a status"},
 		{Test: "safety sizes", Step: "beyond a MiB", Field: "*", On: []string{throughLB},
 			Why: "nginx has its own limit on the size of a request"},
 	}
