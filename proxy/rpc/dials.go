@@ -1,6 +1,8 @@
 package rpc
 
 import (
+	"bufio"
+	"context"
 	"errors"
 	"net/http"
 	"slices"
@@ -16,35 +18,62 @@ import (
 func checkDials(rule reach.Rule, resolver reach.Resolver, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		command := commandOf(r)
-		if !traitsOf(command).dials || access.DialsAnywhere(r.Context()) {
+		if !traitsOf(command).dials {
 			next.ServeHTTP(w, r)
 			return
 		}
-		resolved, err := resolveArguments(rule, resolver, r)
+		r = moveBodyArgument(r)
+		if access.DialsAnywhere(r.Context()) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		query := r.URL.Query()
+		args, err := resolveAddresses(r.Context(), rule, resolver, query["arg"])
 		if err != nil {
 			writeFailure(w, err)
 			return
 		}
-		if command != "swarm/peering/add" { // keeps the name and resolves it for each connection
-			r = resolved
+		// Peering keeps the name and resolves it for each connection.
+		if command != "swarm/peering/add" && !slices.Equal(args, query["arg"]) {
+			query["arg"] = args
+			r = withQuery(r, query)
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
-// resolveArguments replaces the host names in addresses with allowed IP addresses, so that kubo
-// cannot resolve them to others. It leaves invalid arguments to kubo.
-func resolveArguments(rule reach.Rule, resolver reach.Resolver,
-	r *http.Request) (*http.Request, error) {
+// moveBodyArgument moves the argument of a command that dials from the body to the query. Kubo
+// reads one line of the body if the URL has no argument. It reports a missing argument if the body
+// is unreadable.
+func moveBodyArgument(r *http.Request) *http.Request {
+	if arguments(r) > 0 {
+		return r
+	}
 	query := r.URL.Query()
-	var args []string
-	for _, arg := range query["arg"] {
+	if form, err := r.MultipartReader(); err == nil {
+		if part, err := form.NextPart(); err == nil {
+			if lines := bufio.NewScanner(part); lines.Scan() && lines.Err() == nil {
+				query.Set("arg", lines.Text())
+			}
+		}
+	}
+	r = withQuery(r, query)
+	r.Header.Del("Content-Type")
+	r.Body, r.ContentLength, r.TransferEncoding = http.NoBody, 0, nil
+	return r
+}
+
+// resolveAddresses replaces the host names in addresses with allowed IP addresses, so that kubo
+// cannot resolve them to others. It leaves invalid arguments to kubo.
+func resolveAddresses(ctx context.Context, rule reach.Rule, resolver reach.Resolver,
+	given []string) (args []string, _ error) {
+	for _, arg := range given {
 		addr, err := ma.NewMultiaddr(arg)
 		if at, _ := peer.SplitAddr(addr); err != nil || at == nil {
 			args = append(args, arg)
 			continue
 		}
-		found, err := rule.Resolve(r.Context(), resolver, addr)
+		found, err := rule.Resolve(ctx, resolver, addr)
 		if err != nil {
 			return nil, err
 		}
@@ -52,12 +81,8 @@ func resolveArguments(rule reach.Rule, resolver reach.Resolver,
 			args = append(args, a.String())
 		}
 	}
-	if slices.Equal(args, query["arg"]) {
-		return r, nil
-	}
-	if len(args) == 0 {
+	if len(args) == 0 && len(given) > 0 {
 		return nil, errors.New("the name of the address resolves to nothing")
 	}
-	query["arg"] = args
-	return withQuery(r, query), nil
+	return args, nil
 }

@@ -78,13 +78,17 @@ func TestWhatClientsName(t *testing.T) {
 				{"ping?count=1&timeout=5s&arg=", `"admin"`, c.dials}, {"swarm/connect?timeout=5s&arg=",
 					`"admin"`, c.dials},
 			} {
-				l := listen(t)
+				l, token := listen(t), mustToken(t, p, ask.scopes)
 				status, err := p.Try(http.MethodPost, "/api/v0/"+ask.command+url.QueryEscape(l.address()),
-					mustToken(t, p, ask.scopes))
+					token)
 				if err != nil && !ask.allowed || (status == http.StatusForbidden) == ask.allowed ||
 					(l.calls.Load() > 0) != ask.allowed {
 					t.Errorf("%s with the scopes %s: status %d, %v, %d connections; allowed: want %t", ask.command,
 						ask.scopes, status, err, l.calls.Load(), ask.allowed)
+				}
+				_, err = p.As(token).Upload(strings.TrimSuffix(ask.command, "&arg="), []byte(l.address()))
+				if isStatus(err, http.StatusForbidden) == ask.allowed {
+					t.Errorf("%s in the body with the scopes %s: %v", ask.command, ask.scopes, err)
 				}
 			}
 			expectDial(t, p, c.dials)
