@@ -90,6 +90,7 @@ type API struct {
 	MetricsTokenFile string
 	TrustNetwork     bool
 	RequireToken     bool
+	BehindBalancer   bool
 	DialNetworks     []string
 	Hosts            []string
 	StallTimeout     time.Duration

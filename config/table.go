@@ -172,6 +172,9 @@ func (c *Config) apiRows() []Setting {
 		fixed(&c.API.RequireToken, "api.require_token", "false", nil,
 			"Require a credential on loopback too, for machines with several users. The peer keeps an "+
 				"admin token for its own user in the file admin-token of the data directory."),
+		fixed(&c.API.BehindBalancer, "api.behind_balancer", "false", nil,
+			"Assume that all clients but those on loopback come through a balancer. Set it for one that "+
+				"adds no header, such as a Kubernetes service. See docs/reference/rest.md."),
 		fixed(&c.API.DialNetworks, "api.dial_networks", "", each(prefixProblem),
 			"Addresses and prefixes, besides public ones, that the peer may connect to when a client names "+
 				"them. See docs/reference/access.md."),

@@ -28,7 +28,7 @@ func ExposeLateErrors(logger *slog.Logger, next http.Handler) http.Handler {
 			return
 		}
 		// For access.ThroughProxy in next, and in a member to which next forwards the request.
-		r.Header.Add("Via", "1.1 underlay")
+		r.Header.Add("Via", ownVia)
 		path := r.URL.Path // handlers change the URL
 		seen := &request.Recorder{ResponseWriter: w}
 		next.ServeHTTP(seen, r)

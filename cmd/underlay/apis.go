@@ -66,10 +66,10 @@ func (d *daemon) readiness(ending context.Context) func() error {
 }
 
 // openCoreAPIs creates the parts of the private APIs that features build on.
-func (d *daemon) openCoreAPIs() (err error) {
+func (d *daemon) openCoreAPIs(ending context.Context) (err error) {
 	p := d.peer
 	d.uploads = uploadBudget(d.conf.API)
-	d.rpc, err = rpc.New(d.rpcOptions())
+	d.rpc, err = rpc.New(d.rpcOptions(ending))
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func (d *daemon) restOptions(ending context.Context) rest.Options {
 	}
 }
 
-func (d *daemon) rpcOptions() rpc.Options {
+func (d *daemon) rpcOptions(ending context.Context) rpc.Options {
 	c := d.conf
 	p := d.peer
 	o := rpc.Options{
@@ -140,6 +140,8 @@ func (d *daemon) rpcOptions() rpc.Options {
 		Dials:    reach.Networks(config.Prefixes(c.API.DialNetworks)),
 		Listener: d.listeners.api,
 		Logger:   d.log(logging.API),
+
+		Agreement: p.API().Membership, Balanced: c.API.BehindBalancer, Ending: ending,
 	}
 	if d.logs != nil {
 		o.Logs = d.logs

@@ -45,7 +45,7 @@ func auditExceptions() []auditException {
 		{reason: "they change another service or the IPFS network, not the cluster", names: `
 			pin/remote/add, pin/remote/rm, bitswap/reprovide, dht/provide, dht/put, provide/clear,
 			provide/once, pubsub/pub, routing/provide, routing/reprovide`},
-		{reason: "they change one running peer, and must work without a leader", names: `
+		{reason: "they change running nodes only, and must work without a leader", names: `
 			diag/cmds/clear, diag/cmds/set-time, log/level, mount, name/pubsub/cancel, p2p/close,
 			p2p/forward, p2p/listen, p2p/stream/close, pubsub/reset, shutdown, swarm/connect,
 			swarm/disconnect, swarm/filters/add, swarm/filters/rm, swarm/peering/add,

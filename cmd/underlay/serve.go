@@ -115,7 +115,7 @@ func (d *daemon) openServices(ctx context.Context) (err error) {
 		return fmt.Errorf("read the node's settings: %w", err)
 	}
 	d.openPurges()
-	if err := d.openCoreAPIs(); err != nil {
+	if err := d.openCoreAPIs(ctx); err != nil {
 		return err
 	}
 	if err := d.openFeatures(); err != nil {

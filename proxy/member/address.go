@@ -39,7 +39,6 @@ func Address(peers link.Members, alone, cluster http.Handler, logger *slog.Logge
 		FlushInterval: -1, // immediately
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme = "http"
-			r.Out.URL.Host = r.In.Header.Get(Header)
 			// Pass the query on even if it is invalid, so that the other peer reports the error.
 			r.Out.URL.RawQuery = r.In.URL.RawQuery
 			r.Out.Host = r.In.Host
@@ -98,10 +97,15 @@ func (a *Addressed) Resolve(w http.ResponseWriter, r *http.Request) (peer.ID, bo
 
 // Send forwards the request to a peer and streams its response back.
 func (a *Addressed) Send(id peer.ID, w http.ResponseWriter, r *http.Request) {
+	a.send(route{id, id}, w, r)
+}
+
+func (a *Addressed) send(on route, w http.ResponseWriter, r *http.Request) {
 	// A command may respond before it has read all of its input. HTTP/2 always allows that.
 	_ = http.NewResponseController(w).EnableFullDuplex()
 	r = r.Clone(r.Context())
-	r.Header.Set(Header, id.String())
+	r.URL.Host = on.via.String()
+	r.Header.Set(Header, on.to.String())
 	a.forward.ServeHTTP(w, r)
 }
 

@@ -1,5 +1,6 @@
 // Package member lets the private APIs respond for the whole cluster. It forwards requests that
-// name a peer, and reports the peers that are missing from a response.
+// name a peer or belong to the [Agreed] member, and reports the peers that are missing from a
+// response.
 //
 // Members trust each other. The peer that a client connects to authorizes its requests.
 //

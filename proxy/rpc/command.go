@@ -42,6 +42,9 @@ func commandOf(r *http.Request) string {
 	return command
 }
 
+// commandIn returns the command of a request that kubo has parsed.
+func commandIn(req *cmds.Request) string { return strings.Join(req.Path, "/") }
+
 // commandAndArgument returns the command, and whether the path has an argument after it.
 func commandAndArgument(r *http.Request) (command string, argument bool) {
 	var names []string

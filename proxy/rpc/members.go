@@ -32,6 +32,10 @@ func serveMembers(o Options, forClients, own http.Handler) {
 	o.Peers.Handle("/", forClients)
 	o.Peers.Handle(tenantPath+"/", http.StripPrefix(tenantPath, forClients))
 	o.Peers.Handle(nodePath+"/", http.StripPrefix(nodePath, own))
+	part := outlastCaller(o.Ending, own)
+	o.Peers.Handle(ownFanOutPath+"/", http.StripPrefix(ownFanOutPath, part))
+	o.Peers.Handle(fanOutPath+"/",
+		http.StripPrefix(fanOutPath, checkDials(o.Dials, o.Node.DNSResolver, part)))
 	o.Peers.Handle(filesPath, o.Files)
 	o.Peers.Handle(prefetch.Path, o.Prefetch)
 }

@@ -13,14 +13,9 @@ import (
 // patchCommands lets this package implement some commands. Kubo still checks and parses their
 // requests, and encodes their output. The command tree is global, so this runs once per process.
 var patchCommands = sync.OnceFunc(func() {
-	patch := func(parent *cmds.Command, name string, usual cmds.Function) {
+	patch := func(parent *cmds.Command, name string, run cmds.Function) {
 		changed := *parent.Subcommands[name]
-		changed.Run = func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
-			if run, ok := req.Context.Value(runKey{}).(cmds.Function); ok {
-				return run(req, res, env)
-			}
-			return usual(req, res, env)
-		}
+		changed.Run = run
 		parent.Subcommands[name] = &changed
 	}
 	patch(corecommands.Root, "add", withAddStore(corecommands.AddCmd.Run))
@@ -29,26 +24,37 @@ var patchCommands = sync.OnceFunc(func() {
 	patch(dag, "put", withBoundedInputs(dag.Subcommands["put"].Run))
 	patch(dag, "import", withSmallBatches(dag.Subcommands["import"].Run))
 	patch(corecommands.KeyCmd, "import", importKey)
-	patch(corecommands.LogCmd, "tail", corecommands.LogCmd.Subcommands["tail"].Run)
-	patch(corecommands.RepoCmd, "gc", corecommands.RepoCmd.Subcommands["gc"].Run)
+	swarm, p2p := corecommands.SwarmCmd, corecommands.P2PCmd
+	peering := swarm.Subcommands["peering"]
+	patch(swarm, "disconnect", guardConnections(swarm.Subcommands["disconnect"].Run))
+	patch(peering, "rm", guardPeering(peering.Subcommands["rm"].Run))
+	patch(p2p, "listen", guardProtocols(p2p.Subcommands["listen"].Run))
 	patch(corecommands.FilesCmd, "chroot", refuseChroot)
 	corecommands.FilesCmd.Subcommands["chroot"].NoRemote = false
-	useRequestEnvironment(corecommands.Root)
+	useRequestEnvironment(corecommands.Root, make(map[*cmds.Command]bool))
 })
 
 // useRequestEnvironment makes a command and its subcommands run in the environment that
 // withEnvironment has set. Kubo's handler has only one, and is costly to build for each request.
-func useRequestEnvironment(command *cmds.Command) {
+// The commands also run inside the wrapper of their request, see withWrapper.
+func useRequestEnvironment(command *cmds.Command, done map[*cmds.Command]bool) {
+	if done[command] { // some commands have two names
+		return
+	}
+	done[command] = true
 	if usual := command.Run; usual != nil {
 		command.Run = func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
 			if own := req.Context.Value(environmentKey{}); own != nil {
 				env = own
 			}
+			if wrap, ok := req.Context.Value(runKey{}).(wrapper); ok {
+				return wrap(usual)(req, res, env)
+			}
 			return usual(req, res, env)
 		}
 	}
 	for _, sub := range command.Subcommands {
-		useRequestEnvironment(sub)
+		useRequestEnvironment(sub, done)
 	}
 }
 
@@ -61,9 +67,17 @@ func withEnvironment(r *http.Request, env cmds.Environment) *http.Request {
 
 type runKey struct{}
 
-// withRun makes run implement the command of a request. It affects only patched commands.
+// wrapper returns the implementation of a command, given its usual one.
+type wrapper func(usual cmds.Function) cmds.Function
+
+// withWrapper makes wrap supply the implementation of a request's command.
+func withWrapper(r *http.Request, wrap wrapper) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), runKey{}, wrap))
+}
+
+// withRun makes run implement the command of a request.
 func withRun(r *http.Request, run cmds.Function) *http.Request {
-	return r.WithContext(context.WithValue(r.Context(), runKey{}, run))
+	return withWrapper(r, func(cmds.Function) cmds.Function { return run })
 }
 
 // Logs is the source of the command log/tail.

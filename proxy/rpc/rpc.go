@@ -40,6 +40,12 @@ type Options struct {
 	Listener net.Listener   // for clients
 	Logger   *slog.Logger
 	Logs     Logs // for log/tail; nil: kubo's own
+	// Agreement names the member that serves id and pubsub for clients behind a balancer.
+	Agreement member.Agreement
+	// Balanced says that all clients on other machines come through a balancer.
+	Balanced bool
+	// Ending is cancelled when the peer begins to stop.
+	Ending context.Context
 	// Copies returns the usual number of holders of a pin; all peers if it is not positive.
 	Copies func(context.Context) (int, error)
 	// Stores lists the members that hold content, which are all but the edges.
@@ -96,14 +102,19 @@ func New(o Options) (*API, error) {
 		"":          common(own),
 	}
 	alone["stats/repo"] = alone["repo/stat"]
+	for _, command := range nodeLists() {
+		alone[command] = hideMembers(o.Node, alone[""])
+	}
 	whole := maps.Clone(alone)
+	whole["provide/once"] = common(provideAnywhere(kubo, nodes, o.Peers))
+	whole["routing/provide"] = whole["provide/once"]
 	whole["repo/gc"] = collectAll(o.Peers, own)
 	whole["repo/stat"] = statCluster(kubo, o, blocks)
 	whole["stats/repo"] = whole["repo/stat"]
 	whole[""] = common(byBlocks(own, withLinkCache(cluster)))
 	addressed := member.Address(o.Peers, alone, whole, o.Logger)
 	serveMembers(o, addressed, commandMux{"repo/stat": alone["repo/stat"], "": withLinkCache(members)})
-	routed := routeReplace(o.Peers, routeFiles(o.Files, addressed))
+	routed := routeNetwork(o, addressed, routeReplace(o.Peers, routeFiles(o.Files, addressed)))
 	return &API{Clients: checkInput(o, routed)}, nil
 }
 

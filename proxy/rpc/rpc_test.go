@@ -89,7 +89,7 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 		Size: ipfs.NewConnector(node, pins, dir).RepoStat, Prefetch: http.NotFoundHandler(),
 		Stores:   func(ctx context.Context) ([]peer.ID, error) { return member.Everyone(ctx, r.self) },
 		Copies:   func(context.Context) (int, error) { return -1, nil },
-		Listener: l, Logger: slog.New(slog.DiscardHandler),
+		Listener: l, Logger: slog.New(slog.DiscardHandler), Ending: t.Context(),
 	}
 	rpc, err := New(r.options)
 	if err != nil {

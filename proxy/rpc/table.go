@@ -109,6 +109,56 @@ func traitsOf(command string) traits {
 	return traits{}
 }
 
+// nodeRule selects the nodes for a command about a node's identity, connections or own work. It
+// applies to requests through a balancer; see ruleFor.
+type nodeRule int
+
+const (
+	noRule         nodeRule = iota // the command has the same effect through every peer
+	thisPeer                       // the peer that receives the request
+	everyMember                    // all reachable members
+	agreedMember                   // the agreed member; this peer if there is no leader
+	agreedOnly                     // the agreed member; a change of it ends the response
+	agreedForNames                 // like agreedMember if names use pubsub, otherwise this peer
+)
+
+// ruleOf is the table's column for the commands about a node.
+func ruleOf(command string) nodeRule {
+	switch command {
+	case "swarm/connect", "swarm/disconnect", "swarm/peering/add", "swarm/peering/rm",
+		"bitswap/wantlist":
+		return everyMember
+	case "id", "ping", "routing/findpeer", "swarm/addrs", "swarm/addrs/autonat", "swarm/addrs/listen",
+		"swarm/addrs/local", "swarm/peering/ls", "swarm/peers":
+		return agreedMember
+	case "pubsub/ls", "pubsub/peers", "pubsub/pub", "pubsub/reset", "pubsub/sub",
+		"name/pubsub/cancel", "name/pubsub/state", "name/pubsub/subs":
+		return agreedOnly
+	case "name/get", "name/publish", "name/put", "name/resolve", "routing/get", "routing/put":
+		return agreedForNames
+
+	// Their targets belong to one host.
+	case "mount", "p2p/close", "p2p/forward", "p2p/listen", "p2p/ls", "p2p/stream/close",
+		"p2p/stream/ls":
+		return thisPeer
+	// They describe or control one process.
+	case "diag/cmds", "diag/cmds/clear", "diag/cmds/set-time", "diag/healthy", "diag/profile",
+		"diag/sys", "log/level", "log/ls", "log/tail", "repo/version", "shutdown", "swarm/filters",
+		"swarm/resources", "version", "version/check", "version/deps":
+		return thisPeer
+	// Each node transfers and announces its own blocks.
+	case "bitswap/ledger", "bitswap/reprovide", "bitswap/stat", "provide/clear", "provide/stat",
+		"routing/reprovide", "stats/bitswap", "stats/bw", "stats/dht", "stats/provide",
+		"stats/reprovide":
+		return thisPeer
+	// Any node can search the network. Kubo has removed all commands of dht but query.
+	case "dht/findpeer", "dht/findprovs", "dht/get", "dht/provide", "dht/put", "dht/query",
+		"routing/findprovs":
+		return thisPeer
+	}
+	return noRule
+}
+
 // seesCluster reports whether the blocks of all peers are local to a request. Commands that write
 // must see this peer's blocks, and online commands fetch the others.
 func seesCluster(r *http.Request) bool {

@@ -124,6 +124,7 @@ func TestChartSettings(t *testing.T) {
 		"all copies":              {podSettings(t, "--set", "copies=all").Cluster.ReplicationMin, "-1"},
 		"as many copies as peers": {podSettings(t, "--set", "copies=3").Cluster.ReplicationMin, "-1"},
 		"tags":                    {plain.Cluster.Tags, "map[node:one zone:]"},
+		"balancer":                {plain.API.BehindBalancer, "true"},
 		"buckets":                 {plain.S3.Buckets, "private"},
 		"links":                   {full.Gateway.PublicURL, "https://a.test"},
 		"backups":                 {full.Backup.To, "s3://bucket/prefix"},

@@ -40,11 +40,13 @@ func TestAPeerIsAddressedThroughTheBalancer(t *testing.T) {
 	b := c.Balance()
 	seen, nodes := make(map[string]bool), make(map[string]bool)
 	for range 2 * len(c.Peers) {
-		id, answeredBy := nodeID(t, b, "")
+		id, _ := nodeID(t, b, "")
+		_, answeredBy, err := b.callNode("", "version")
+		c.must(nil, err)
 		seen[answeredBy], nodes[id] = true, true
 	}
-	if len(seen) != len(c.Peers) || len(nodes) != len(c.Peers) {
-		t.Errorf("requests without a selected peer were answered by %v, want all peers", seen)
+	if len(seen) != len(c.Peers) || len(nodes) != 1 {
+		t.Errorf("without a selected peer, %v answer as %v; want all peers as one node", seen, nodes)
 	}
 	for _, p := range c.Peers {
 		own, _ := nodeID(t, p, "")

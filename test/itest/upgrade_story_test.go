@@ -149,6 +149,7 @@ func (c *Cluster) switchAll(program string, peers ...*Peer) {
 // useMixed uses a cluster with both releases.
 func (s *upgradeStory) useMixed(upgraded, old *Peer) {
 	s.useAll()
+	s.useOneNode(upgraded)
 	s.backUp(upgraded)
 	s.changeCopies(old)
 }

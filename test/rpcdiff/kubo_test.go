@@ -26,7 +26,7 @@ func kuboTarget(t *testing.T, like, settings map[string]any) *target {
 	configureKubo(t, filepath.Join(h.Repo(), "config"), like, settings)
 	h.StartKubo()
 	h.AwaitKubo()
-	tg := &target{name: "kubo", front: newTurns(h.RPC())}
+	tg := &target{name: "kubo", front: newTurns(h.RPC()), repo: h.Repo()}
 	tg.addNode(t, h.RPC(), h.Repo())
 	return tg
 }

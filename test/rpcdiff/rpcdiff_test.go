@@ -46,12 +46,16 @@ func cases() []testCase {
 }
 
 // TestRPC runs one case after the other, each against all targets at the same time. nginx changes
-// only the transport, so its target gets the cases up to the first uploads.
+// only the transport, so its target gets the cases up to the first uploads, and the workflows.
 func TestRPC(t *testing.T) {
 	kubo, ours := startTargets(t)
 	known := differences()
 	firstWithoutLB := addNameCases()[0].name
+	behindLB := ours[len(ours)-1]
 	for _, c := range cases() {
+		if c.name == "shutdown" {
+			t.Run("workflows", func(t *testing.T) { checkWorkflows(t, kubo, behindLB) })
+		}
 		if c.name == firstWithoutLB {
 			ours = slices.DeleteFunc(ours, func(tg *target) bool { return tg.name == throughLB })
 		}
@@ -114,7 +118,8 @@ func startTargets(t *testing.T) (kubo *target, ours []*target) {
 // settingsFile writes a settings file for our peers with the given ipfs section.
 func settingsFile(t *testing.T, ipfs map[string]any) string {
 	t.Helper()
-	raw, err := yaml.Marshal(map[string]any{"ipfs": ipfs})
+	raw, err := yaml.Marshal(map[string]any{"ipfs": ipfs,
+		"api": map[string]any{"dial_networks": []string{"127.0.0.1"}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,6 +19,7 @@ import (
 type target struct {
 	name  string
 	front front
+	repo  string   // of a plain kubo
 	own   []string // pairs of a value that only this target has, and a name for it
 }
 

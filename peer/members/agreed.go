@@ -1,0 +1,53 @@
+package members
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
+)
+
+// agreement names the agreed member, whose node represents the cluster to clients behind a
+// balancer. Its space is in no backup, and release 0.5 ignores its key.
+type agreement struct {
+	Member peer.ID `json:"member"`
+}
+
+// agreementID is the ID of the only record.
+const agreementID = "agreed"
+
+func (p *Membership) agreements() records.Table[agreement] {
+	return records.NewTable[agreement](p.o.Consensus, space.Member+"/")
+}
+
+// Agreed returns the agreed member and the revision of its record, linearizably unless ctx allows
+// stale reads. The ID is empty if no member was chosen yet, or if the chosen one has left.
+func (p *Membership) Agreed(ctx context.Context) (id peer.ID, revision uint64, err error) {
+	r, err := p.agreements().Get(ctx, agreementID)
+	if err != nil {
+		return "", 0, fmt.Errorf("look up the agreed member: %w", err)
+	}
+	if !p.o.Consensus.IsMember(r.Value.Member) {
+		return "", r.Revision, nil
+	}
+	return r.Value.Member, r.Revision, nil
+}
+
+// BecomeAgreed makes this peer the agreed member. It does nothing if the record no longer has the
+// revision. The change is the cluster's own, whichever client's request has caused it.
+func (p *Membership) BecomeAgreed(ctx context.Context, revision uint64) error {
+	ctx = consensus.WithMaintenance(consensus.AsOperator(consensus.WithAction(ctx, nil)))
+	op := p.agreements().Put(agreementID, agreement{p.o.Host.ID()}).IfRevision(revision)
+	switch err := records.Commit(ctx, p.o.Consensus, op); {
+	case err == nil:
+		p.o.Logger.Info("this peer now serves id and pubsub for clients behind a balancer")
+	case !errors.Is(err, consensus.ErrConflict):
+		return fmt.Errorf("become the agreed member: %w", err)
+	}
+	return nil
+}
