@@ -23,7 +23,7 @@ func TimeLimit(tight time.Duration) time.Duration {
 // has only the peer's name and addresses, so other goroutines may use it while the peer restarts.
 func (p *Peer) As(token string) *Peer {
 	other := &Peer{Name: p.Name, Gateway: p.Gateway, API: p.API, REST: p.REST, PSA: p.PSA, S3: p.S3,
-		http: newClient()}
+		http: p.newClient()}
 	if token != "" {
 		other.http.Transport = bearing{other.http.Transport, token}
 	}
