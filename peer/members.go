@@ -47,8 +47,8 @@ func (p *Peer) openMembers(context.Context) error {
 		Node: p.node, Consensus: p.consensus, Dir: p.dir.Cluster(),
 		Ballot: ballot, Record: p.opts.Record, Damaged: p.dir.Damaged,
 		FoundingReached: p.opts.FoundingReached, Capacity: p.capacity,
-		Waiting: p.setWaiting,
-		Tags:    p.tags(), Copies: p.opts.copies(), Edge: p.opts.Edge, MaxVoters: p.opts.MaxVoters,
+		Waiting: p.setWaiting, Announces: len(p.opts.Announce) > 0,
+		Tags: p.tags(), Copies: p.opts.copies(), Edge: p.opts.Edge, MaxVoters: p.opts.MaxVoters,
 		Logger: p.logger,
 	})
 	if err != nil {

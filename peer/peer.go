@@ -174,6 +174,9 @@ func (p *Peer) readyLag() time.Duration { return 3 * p.opts.Heartbeat }
 // contact with a leader, and has its record in the address book. Its disks answer, and it is not
 // alone in a cluster that it should leave.
 func (p *Peer) Ready() error {
+	if why := p.opts.State.Now().Why; errors.Is(why, members.ErrCutOff) {
+		return why
+	}
 	switch status := p.consensus.Status(); {
 	case !p.consensus.CaughtUp(), p.whyRemoved() != nil:
 		return cmp.Or(p.whyOutside(), errors.New("catching up with the cluster"))

@@ -1,11 +1,13 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/peerstate"
 )
 
@@ -35,6 +37,8 @@ type phaseFacts struct {
 	leader bool
 	// leaderless is set if the peer has known no leader for at least leaderPatience.
 	leaderless bool
+	// cutOff is set if the peer is leaderless because it cannot connect to the leader.
+	cutOff error
 }
 
 // nextPhase returns the peer's phase, given its previous one.
@@ -71,6 +75,8 @@ var errNeverCaughtUp = fmt.Errorf("%w, and this peer has not caught up with it o
 // ready.
 func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) error) error {
 	catchesUp := p.consensus.Ready(ctx)
+	cutOffs := logging.Throttle{Logger: p.logger, Fails: "cannot reach the leader; retrying",
+		Works: "reached the leader"}
 	// waited is the time without a leader. It counts ticks and not elapsed time, so that a suspension
 	// of the process does not add to it.
 	for waited := time.Duration(0); ; {
@@ -84,6 +90,12 @@ func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) er
 			waited = 0
 		}
 		f.leaderless = waited >= leaderPatience(p.opts)
+		if f.leaderless {
+			f.cutOff = p.members.CutOff(ctx)
+		}
+		if f.cutOff != nil || f.leader {
+			cutOffs.Note(f.cutOff)
+		}
 		if f.caughtUp && catchesUp != nil {
 			if err := enforce(context.WithoutCancel(ctx)); err != nil {
 				return fmt.Errorf("enforce the cluster's rules: %w", err)
@@ -116,6 +128,9 @@ func (p *Peer) setState(f phaseFacts) {
 	}
 	if now.Phase == peerstate.Joining && now.Why == nil && f.leaderless {
 		now.Why = errNeverCaughtUp
+	}
+	if f.cutOff != nil && (now.Phase == peerstate.Joining || now.Phase == peerstate.NoMajority) {
+		now.Why = fmt.Errorf("%w; %w", cmp.Or(now.Why, consensus.ErrNoLeader), f.cutOff)
 	}
 	if now.Phase == peerstate.NoMajority && before == peerstate.CatchingUp {
 		p.logger.Warn("found no leader; serving content by the rules that this peer last knew")

@@ -12,10 +12,9 @@ import (
 // A member receives the address book from the leader. If both the member and the leader have new
 // addresses, they find each other through the addresses in a third member's greetings.
 
-// knownAddrs returns this host's addresses, and the addresses of the peers that have greeted it
+// knownAddrs returns this peer's addresses, and the addresses of the peers that have greeted it
 // recently. Each address ends with its peer's ID.
-func (t *contacts) knownAddrs(h host.Host) []api.Multiaddr {
-	self := peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}
+func (t *contacts) knownAddrs(self peer.AddrInfo) []api.Multiaddr {
 	// The conversion fails only for an empty peer ID, and a host always has an ID.
 	all, _ := peer.AddrInfoToP2pAddrs(&self)
 	for id, c := range t.all() {

@@ -178,6 +178,7 @@ func (p *Membership) Announce(ctx context.Context) error {
 		return err
 	}
 	self := p.self(ctx)
+	self.Addrs = p.keepObserved(book[self.ID].Addrs)
 	self.Upgraded = book[self.ID].currentSince()
 	if self.Upgraded.IsZero() {
 		self.Upgraded = p.Now().UTC().Truncate(time.Second)
@@ -232,8 +233,8 @@ func (p *Membership) SecretsOfMembers(ctx context.Context) (all []secrets.Member
 // self returns the current record of this peer.
 func (p *Membership) self(ctx context.Context) member {
 	return member{
-		ID: p.o.Host.ID(), Name: p.o.Name, Version: p.o.Version, Addrs: p.o.Host.Addrs(), Slot: p.o.Slot,
-		Machine: p.machine.name(ctx), Secret: link.Mark(p.o.Secrets.Current()),
+		ID: p.o.Host.ID(), Name: p.o.Name, Version: p.o.Version, Addrs: p.ownAddrs().Addrs,
+		Slot: p.o.Slot, Machine: p.machine.name(ctx), Secret: link.Mark(p.o.Secrets.Current()),
 		Tags: p.o.Tags, Copies: &p.o.Copies, Edge: p.o.Edge, Voters: p.o.MaxVoters,
 		Capability: capability.Current, Privacy: true, Node: p.o.Node.Identity,
 	}

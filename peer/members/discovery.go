@@ -216,6 +216,11 @@ func (p *Membership) neighbours() (all []neighbour, complete bool) {
 	for _, addr := range slices.Sorted(maps.Keys(handshakes)) {
 		h := handshakes[addr]
 		n := neighbour{addr: addr, id: h.id, err: h.err}
+		if h.id == "" && p.contacts.foundSelfAt(addr) {
+			// Only another peer's handshake proves that a silent address is this peer's own. With a wrong
+			// cluster.announce as the proof, both halves of a split network could found a cluster.
+			n.id, n.err = p.o.Host.ID(), nil
+		}
 		if h.id != "" && h.id != p.o.Host.ID() {
 			c := p.contacts.get(h.id)
 			n.hello = c.Hello

@@ -76,6 +76,7 @@ func (p *Membership) peersToFollow(ctx context.Context, book map[peer.ID]member)
 			ids = append(ids, id)
 		}
 	}
+	ids = append(ids, p.reportedMembers()...)
 	all, _ := p.neighbours()
 	for _, n := range all {
 		ids = append(ids, n.id)

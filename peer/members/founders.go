@@ -27,7 +27,7 @@ func (o Options) founders(all []neighbour) ([]peer.ID, error) {
 	var silent []string
 	var refused error
 	// The number of first members is certain if Options.Expect sets it. Otherwise it is derived from
-	// the discovered addresses, and is certain once this peer has found its own among them.
+	// the discovered addresses, and is certain once one of them is known to lead to this peer.
 	countIsCertain := o.Expect > 0
 	for _, n := range all {
 		switch {
@@ -41,6 +41,8 @@ func (o Options) founders(all []neighbour) ([]peer.ID, error) {
 			if errors.Is(n.err, link.ErrSecretDiffers) {
 				refused = fmt.Errorf("peer at %s: %w", n.addr, n.err)
 			}
+		case n.hello.HasLeader && slices.Contains(n.hello.Members, self):
+			return nil, fmt.Errorf("%w: waiting for the log from the leader of %s", errWaiting, n.addr)
 		case n.hello.HasState:
 			return nil, fmt.Errorf("%w: waiting for the cluster of %s to find a leader and admit this "+
 				"peer; it needs \"underlay recover-majority\" only if most of its members have lost "+
@@ -71,7 +73,8 @@ func (o Options) founders(all []neighbour) ([]peer.ID, error) {
 		noAnswer(silent))
 	if !countIsCertain {
 		err = fmt.Errorf("%w; this peer counts as one more, because it answers at no address of "+
-			"cluster.peers; if one is its own, check cluster.listen and the firewall", err)
+			"cluster.peers; if one is its own, check cluster.listen, the firewall and the forwarded port, "+
+			"and give all peers the same list, or set cluster.bootstrap_expect", err)
 	}
 	return nil, err
 }

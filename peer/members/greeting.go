@@ -42,7 +42,7 @@ func (p *Membership) ownHello(ctx context.Context) Hello {
 		NodeAddrs: ipfs.Addrs(p.o.Node),
 		HasState:  p.o.Consensus.HasState(), HasLeader: p.hasLeader(),
 		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offeredCapacity(ctx), Time: time.Now(),
-		Pins: pins, Vacant: vacant, Addrs: p.contacts.knownAddrs(p.o.Host),
+		Pins: pins, Vacant: vacant, Addrs: p.contacts.knownAddrs(p.ownAddrs()),
 		OnlyJoins: p.o.Expect == NeverFound, Capability: capability.Current, Privacy: true,
 	}
 }
@@ -55,7 +55,7 @@ func (p *Membership) greet(ctx context.Context, id peer.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	own, c := p.ownHello(ctx), p.contacts.get(id)
-	own.Twin = c.twin.notice()
+	own.Twin, own.Observed = c.twin.notice(), p.observe(id)
 	if c.rejection.reason != nil {
 		// Report no free space, so that the rejected peer assigns no pins to this peer.
 		own.Capacity.Room = 0
@@ -80,7 +80,7 @@ func (p *Membership) onHello(ctx context.Context, from peer.ID, hello Hello) (He
 		twin = p.contacts.get(from).twin.notice()
 	}
 	reply := p.ownHello(ctx)
-	reply.Twin = twin
+	reply.Twin, reply.Observed = twin, p.observe(from)
 	return reply, nil
 }
 

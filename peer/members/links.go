@@ -27,8 +27,9 @@ import (
 // the private network between nodes that cannot reach each other. The node of a removed peer is
 // banned, because that peer still knows the secret.
 type links struct {
-	node   *core.IpfsNode
-	blocks *exchange.Exchange
+	node    *core.IpfsNode
+	blocks  *exchange.Exchange
+	private host.Host // the host of the private network
 
 	mu sync.Mutex
 	// processes has the name of the process that last ran each node, by node ID.
@@ -50,7 +51,7 @@ func newLinks(node *core.IpfsNode, h host.Host) (*links, error) {
 		return nil, err
 	}
 	blocks.UseFallback(h)
-	return &links{node: node, blocks: blocks, processes: make(map[peer.ID]string),
+	return &links{node: node, blocks: blocks, private: h, processes: make(map[peer.ID]string),
 		banned: make(map[peer.ID]bool), failingSince: make(map[peer.ID]time.Time)}, nil
 }
 
@@ -111,6 +112,10 @@ func (l *links) connect(ctx context.Context, id peer.ID, other Hello) error {
 			info.Addrs = append(info.Addrs, addr)
 		}
 	}
+	if l.hasFailed(other.Node) {
+		// The node may be behind the same NAT as its peer.
+		info.Addrs = withForwarded(info.Addrs, remoteIP(l.private, id))
+	}
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	err := ipfs.Join(ctx, l.node, info)
@@ -122,6 +127,13 @@ func (l *links) connect(ctx context.Context, id peer.ID, other Hello) error {
 		l.failingSince[other.Node] = time.Now()
 	}
 	return err
+}
+
+// hasFailed reports whether the latest attempt to connect to a node has failed.
+func (l *links) hasFailed(node peer.ID) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !l.failingSince[node].IsZero()
 }
 
 // unreachable reports whether this peer's node has failed to connect to the node in a greeting for

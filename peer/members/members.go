@@ -45,6 +45,8 @@ type Options struct {
 	Expect int
 	// Stays keeps this peer in its own empty cluster when it finds another cluster, see ErrJoinsOther.
 	Stays bool
+	// Announces says that the addresses of Host are those of cluster.announce.
+	Announces bool
 
 	// Host is the libp2p host of the private network. Even refused twins can use its connections, so
 	// it carries only the calls of service.go, such as greetings.

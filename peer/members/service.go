@@ -41,6 +41,8 @@ type Hello struct {
 	Vacant bool   // the sender's cluster is empty, and has no other member
 	// Addrs are the addresses of the sender, and of the peers that it knows, on the private network.
 	Addrs []api.Multiaddr
+	// Observed says where the sender sees the receiver.
+	Observed Observation `json:",omitzero"`
 	// Twin tells the receiver that another process has the receiver's ID. It is nil if the sender
 	// knows of no such process.
 	Twin *Twin

@@ -74,6 +74,19 @@ func (n *internet) forgetConnections() {
 		add rule inet net wall meta l4proto tcp ct mark != %[1]d drop'`, n.forgets)
 }
 
+// split rejects all packets between some hosts and the others, until heal.
+func (n *internet) split(side ...*netHost) {
+	var devices []string
+	for _, h := range side {
+		devices = append(devices, h.device())
+	}
+	n.shell(n.core, `nft 'add rule inet net wall iifname { %s } oifname != { %[1]s } reject
+		add rule inet net wall iifname != { %[1]s } oifname { %[1]s } reject'`,
+		strings.Join(devices, ", "))
+}
+
+func (n *internet) heal() { n.shell(n.core, "nft flush chain inet net wall") }
+
 // uplink says how a host is connected. The zero value is a fast line with a public IPv4 address.
 type uplink struct {
 	router       routerKind
@@ -105,7 +118,7 @@ func (n *internet) addHost(u uplink) *netHost {
 	n.t.Helper()
 	h := &netHost{uplink: u, net: n, number: len(n.hosts) + 1, outer: n.newNamespace()}
 	n.hosts, h.inside = append(n.hosts, h), h.outer
-	device := fmt.Sprint("host", h.number)
+	device := h.device()
 	if u.line == (lineQuality{}) {
 		n.shell(n.core, "ip link add %s type veth peer name eth0 netns %s", device, h.outer)
 	} else {
@@ -150,6 +163,9 @@ func (h *netHost) addRouter() {
 		add rule ip nat in ip daddr 45.%d.0.0/24 meta l4proto { tcp, udp } %s'`, h.number,
 		"th dport { 9096, 4001 } dnat to 172.17.0.2")
 }
+
+// device names the end of the host's line in the core.
+func (h *netHost) device() string { return fmt.Sprint("host", h.number) }
 
 func (h *netHost) ip4() string { return fmt.Sprintf("45.%d.0.%d", h.number, h.moves+1) }
 func (h *netHost) ip6() string { return fmt.Sprintf("2a00:45:%d::1", h.number) }
