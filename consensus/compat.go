@@ -247,7 +247,7 @@ func (c *Consensus) fallBackToOldService() {
 			return logPosition{r.LastContactMs, r.LastTerm, r.LastIndex}, err
 		})
 	m.leases.FallBackToGorpc(oldProtocol, oldServiceName, "Leases")
-	m.hasRoom.FallBackToGorpc(oldProtocol, oldServiceName, "HasRoom")
+	m.canLead.FallBackToGorpc(oldProtocol, oldServiceName, "HasRoom")
 	m.confirm.FallBackToGorpc(oldProtocol, oldServiceName, "Confirm")
 	m.expect.FallBackToGorpc(oldProtocol, oldServiceName, "Expect")
 }

@@ -61,6 +61,8 @@ type Consensus struct {
 
 	succession  *succession
 	transfers   transfers
+	stepDowns   stepDowns
+	stopping    atomic.Bool                            // see BeginStop
 	accountName atomic.Pointer[func(id string) string] // maps an account's ID to its name
 	findInterim atomic.Pointer[InterimFinder]
 
@@ -131,6 +133,7 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 	c.background.Go(c.superviseMembers)
 	c.background.Go(c.speedUpElections)
 	c.background.Go(c.watchDisk)
+	c.background.Go(c.countStepDowns)
 	return c, nil
 }
 

@@ -1,12 +1,9 @@
 package consensus
 
 import (
-	"context"
 	"log/slog"
 	"sync/atomic"
 	"time"
-
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/syncs"
@@ -136,17 +133,10 @@ func (c *Consensus) watchDisk() {
 
 // handOverForSpace hands the leadership to a voter that has room, if there is one.
 func (c *Consensus) handOverForSpace() {
-	switch err := c.transfer(c.hasRoomAt); {
+	switch err := c.transfer(c.canLead); {
 	case err == nil:
 		c.log.Info("leadership handed over for lack of space")
 	case voterFailed(err):
 		c.log.Warn("handover for lack of space failed", "error", err)
 	}
-}
-
-func (c *Consensus) hasRoomAt(id peer.ID) bool {
-	ctx, cancel := context.WithTimeout(c.ctx, diskInterval)
-	defer cancel()
-	room, err := c.methods.hasRoom.Call(ctx, id, struct{}{})
-	return err == nil && room
 }

@@ -37,10 +37,11 @@ type methods struct {
 	readIndex    *kept.Method[uint64, readIndex] // takes the caller's term
 	changeMember *kept.Method[memberChange, struct{}]
 	leases       *kept.Method[[]peer.ID, []time.Duration]
+	moveLead     *kept.Method[peer.ID, uint64] // returns the term in which that member leads
 
 	// These methods are called on any member.
 	position *kept.Method[struct{}, logPosition]
-	hasRoom  *kept.Method[struct{}, bool]     // whether the member has the free space to lead
+	canLead  *kept.Method[struct{}, bool]     // see Unfit
 	confirm  *kept.Method[uint64, struct{}]   // waits until the member has applied an entry
 	expect   *kept.Method[struct{}, struct{}] // announces a change of a published name
 }
@@ -59,9 +60,11 @@ func (c *Consensus) serveMembers() error {
 			}),
 		leases: kept.NewMethod(e, "leases", kept.JSON[[]peer.ID](), kept.JSON[[]time.Duration](),
 			c.leasesAsLeader),
+		moveLead: kept.NewMethod(e, "move lead", kept.JSON[peer.ID](), kept.JSON[uint64](),
+			c.moveLeadAsLeader),
 		position: kept.NewMethod(e, "position", empty, kept.JSON[logPosition](), c.ownPosition),
-		hasRoom: kept.NewMethod(e, "has room", empty, kept.JSON[bool](),
-			func(context.Context, peer.ID, struct{}) (bool, error) { return c.disk.hasRoom(), nil }),
+		canLead: kept.NewMethod(e, "has room", empty, kept.JSON[bool](),
+			func(context.Context, peer.ID, struct{}) (bool, error) { return c.Unfit() == "", nil }),
 		confirm: kept.NewMethod(e, "confirm", kept.JSON[uint64](), empty,
 			func(ctx context.Context, _ peer.ID, index uint64) (struct{}, error) {
 				return struct{}{}, c.confirmEntry(ctx, index)

@@ -88,7 +88,7 @@ func testRefusalsKeepTheirKind(t *testing.T, over wire) {
 	if want := (readIndex{leader.Applied(), leader.raft.CurrentTerm()}); index != want {
 		t.Errorf("the read index is %+v, %v, want %+v", index, err, want)
 	}
-	if room, err := from.methods.hasRoom.Call(ctx, other, struct{}{}); !room {
+	if room, err := from.methods.canLead.Call(ctx, other, struct{}{}); !room {
 		t.Errorf("a follower has no room: %v", err)
 	}
 	for _, remove := range []bool{false, true} {

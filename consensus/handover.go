@@ -4,16 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // Handover transfers leadership to another voter. It does nothing if this peer does not lead or is
 // the only voter. It retries until ctx ends. Call it before Close, so that the cluster need not
-// wait for a timeout.
-func (c *Consensus) Handover(ctx context.Context) error {
+// wait for a timeout. The first attempt passes over the voters in avoid.
+func (c *Consensus) Handover(ctx context.Context, avoid ...peer.ID) error {
 	for c.raft.State() == raft.Leader && len(c.Voters()) > 1 {
-		err := c.transfer(anyVoter)
+		err := c.transfer(func(id peer.ID) bool { return !slices.Contains(avoid, id) })
+		avoid = nil
 		if err == nil || errors.Is(err, raft.ErrNotLeader) {
 			if !c.winsAgain(ctx) {
 				return nil
@@ -39,4 +46,65 @@ func (c *Consensus) winsAgain(ctx context.Context) bool {
 			return false
 		}
 	}
+}
+
+// moveBeats is for how many Heartbeats MoveLead retries, and minMoveTime is the least such time.
+// Writes wait during each attempt.
+const (
+	moveBeats   = 3
+	minMoveTime = 5 * time.Second
+)
+
+// MoveLead asks the leader to hand over to a voter. It returns the term in which that voter leads,
+// and does nothing if it leads already. Release 0.5 does not serve this request.
+func (c *Consensus) MoveLead(ctx context.Context, to peer.ID) (term uint64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, max(minMoveTime, moveBeats*c.opts.Heartbeat))
+	defer cancel()
+	term, err = askLeader(ctx, c, c.methods.moveLead, to)
+	if err != nil && c.Status().Leader != "" {
+		return 0, httperr.With(http.StatusServiceUnavailable, fmt.Errorf("peer %s has not taken the "+
+			"lead in time; check that it reaches the leader and has caught up", to))
+	}
+	return term, err
+}
+
+// moveLeadAsLeader succeeds only on the requested leader. Any other one attempts a transfer, and
+// fails, so that the caller repeats its request with the next leader.
+func (c *Consensus) moveLeadAsLeader(_ context.Context, _, to peer.ID) (term uint64, _ error) {
+	term = c.raft.CurrentTerm()
+	switch {
+	case !c.Leads():
+		return 0, errNotLeader
+	case to == c.id:
+		return term, nil
+	}
+	if err := c.transfer(func(id peer.ID) bool { return id == to && c.canLead(id) }); err != nil {
+		return 0, err
+	}
+	return 0, errNotLeader
+}
+
+// BeginStop tells the consensus that this peer will close soon, so that it is not given the lead.
+func (c *Consensus) BeginStop() { c.stopping.Store(true) }
+
+// Unfit returns the reason why this peer should not be given the lead now, or "". It can still win
+// an election.
+func (c *Consensus) Unfit() string {
+	switch {
+	case c.stopping.Load():
+		return "it is stopping"
+	case !c.disk.hasRoom():
+		return "its disk is full"
+	case c.disk.hangs():
+		return "its disk does not answer"
+	}
+	return ""
+}
+
+// canLead asks a member whether it may be given the lead, see Unfit.
+func (c *Consensus) canLead(id peer.ID) bool {
+	ctx, cancel := context.WithTimeout(c.ctx, max(time.Second, c.opts.Heartbeat))
+	defer cancel()
+	fit, err := c.methods.canLead.Call(ctx, id, struct{}{})
+	return err == nil && fit
 }

@@ -48,7 +48,7 @@ func (s *succession) CalculatePromotionsAndDemotions(conf *autopilot.Config,
 func (c *Consensus) handOverVote(successors []peer.ID) {
 	// Skip voters with a full disk, because they would hand the leadership back.
 	err := c.transfer(func(id peer.ID) bool {
-		return slices.Contains(successors, id) && c.hasRoomAt(id)
+		return slices.Contains(successors, id) && c.canLead(id)
 	})
 	if voterFailed(err) {
 		c.log.Warn("handover before giving up the vote failed", "error", err)

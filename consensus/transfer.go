@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -24,6 +25,8 @@ var errNoSuccessor = errors.New("no other voter is connected and able to take th
 // transfers remembers the transfers of leadership that have failed in one term.
 type transfers struct {
 	running sync.Mutex // held during an attempt to transfer the leadership
+	// attemptedIn is the term of the latest attempt.
+	attemptedIn atomic.Uint64
 
 	mu     sync.Mutex
 	term   uint64
@@ -87,6 +90,7 @@ func (c *Consensus) transferTo(id peer.ID) error {
 		return errNoSuccessor
 	}
 	to := id.String()
+	c.transfers.attemptedIn.Store(term)
 	err := c.raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to)).Error()
 	if err != nil {
 		c.transfers.noteFailure(id, term, c.raft.LastIndex())

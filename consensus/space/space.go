@@ -48,7 +48,7 @@ const (
 	Files     = "files"      // the roots of `ipfs files`
 	IPNS      = "ipns"       // IPNS records that the cluster has published
 	Key       = "key"        // private keys, by name
-	Member    = "member"     // drains, heirs, copies in settings, the agreed member, the upgrade
+	Member    = "member"     // drains, heirs, the upgrade, and other state of the members
 	Move      = "move"       // adoptions and exports
 	Name      = "name"       // published names with their versions
 	NameLog   = "name-log"   // the history of published names
