@@ -45,6 +45,11 @@ type PeerOverview struct {
 	Draining bool `json:"draining,omitempty"`
 	// Counts is nil while the pins are not counted.
 	Counts *PeerCounts `json:"counts,omitempty"`
+	// ReachedBy has the IDs of the members that reach this peer, if the responding peer does not.
+	ReachedBy []string `json:"reached_by,omitempty"`
+	// Essential reports that the loss of this peer stops writes, whatever [Overview.MayLose] says,
+	// because the other voters do not reach each other.
+	Essential bool `json:"essential,omitempty"`
 }
 
 // Answers reports whether the peer is responding.
@@ -151,6 +156,8 @@ const (
 	AlertUpgrade     = "upgrade"     // only from release 0.4: transfers wait for an upgrade
 	AlertBackup      = "backup"      // backups are old, failing, damaged, or unreadable for a restore
 	AlertPurge       = "purge"       // purges of the CDN fail or wait
+	AlertLinks       = "links"       // running members cannot reach each other
+	AlertElections   = "elections"   // late heartbeats cause many elections
 )
 
 // Verdict summarizes the state of the cluster in words.

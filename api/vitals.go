@@ -152,6 +152,10 @@ type ConsensusVitals struct {
 	// Waiting lists, on the leader, the new members that have caught up but have no vote, with the
 	// reasons.
 	Waiting map[string]string `json:"waiting,omitempty"`
+	// Chosen reports that the peer leads by an operator's command, so the lead does not move by itself.
+	Chosen bool `json:"chosen,omitempty"`
+	// StepDowns counts how often late heartbeats have cost the peer the lead in the last ten minutes.
+	StepDowns int `json:"step_downs,omitempty"`
 }
 
 // DiskVitals is the size of the node's repository, and how much it may grow.

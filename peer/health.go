@@ -26,14 +26,9 @@ import (
 
 // Vitals returns this peer's state for the overview. It calls no other peer, so it needs no leader.
 func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
-	status := p.consensus.Status()
 	v := wire.Vitals{
 		ID: p.ID().String(), Name: p.opts.Name, Version: p.opts.Version, Tags: p.opts.Tags,
 		Edge: p.opts.Edge, Started: p.started,
-		Consensus: wire.ConsensusVitals{
-			Term: status.Term, Voter: status.Voter, Applied: status.Applied,
-			LastContactMs: status.LastContact.Milliseconds(),
-		},
 		Memory:    memory(),
 		Pins:      p.reconciler.Unfinished(),
 		Transfers: p.transfers(),
@@ -43,17 +38,8 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 		Public:    p.publicVitals(),
 	}
 	v.CopiesSetting = new(wire.CopyRange(p.opts.copies()))
-	if status.Leader != "" {
-		v.Consensus.Leader = status.Leader.String()
-	}
-	if len(status.Waiting) > 0 {
-		v.Consensus.Waiting = make(map[string]string)
-	}
-	for id, why := range status.Waiting {
-		v.Consensus.Waiting[id.String()] = why
-	}
 	var err error
-	v.Consensus.Spare, err = p.IsSpare(ctx)
+	v.Consensus, err = p.consensusVitals(ctx)
 	if err != nil {
 		return v, err
 	}
@@ -80,6 +66,27 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 		Damaged: uint64(space.Missing), FullIn: int64(space.FullIn.Seconds()),
 	}
 	return v, nil
+}
+
+func (p *Peer) consensusVitals(ctx context.Context) (v wire.ConsensusVitals, err error) {
+	status := p.consensus.Status()
+	v = wire.ConsensusVitals{Term: status.Term, Voter: status.Voter, Applied: status.Applied,
+		LastContactMs: status.LastContact.Milliseconds(), StepDowns: p.consensus.StepDowns()}
+	if status.Leader != "" {
+		v.Leader = status.Leader.String()
+	}
+	if len(status.Waiting) > 0 {
+		v.Waiting = make(map[string]string)
+	}
+	for id, why := range status.Waiting {
+		v.Waiting[id.String()] = why
+	}
+	v.Chosen, err = p.lead.IsChosen(ctx)
+	if err != nil {
+		return v, err
+	}
+	v.Spare, err = p.IsSpare(ctx)
+	return v, err
 }
 
 // memory returns the resident memory reported by the kernel, matching the metrics and system tools.

@@ -17,9 +17,11 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/lead"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/genesis"
+	"github.com/underlay/underlay/peer/members/topology"
 )
 
 // openBallot reads this peer's vote for the first members.
@@ -54,6 +56,7 @@ func (p *Peer) openMembers(context.Context) error {
 	if err != nil {
 		return err
 	}
+	p.lead = lead.New(p.consensus, p.members, p.logger)
 	p.host.SetCheck(p.members.Admits)
 	p.secrets.Join(p.consensus, p.members)
 	p.secrets.Network.SetMemberCheck(func(id peer.ID) bool {
@@ -152,8 +155,17 @@ const handoverLimit = 3 * time.Second
 func (p *Peer) Yield(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, handoverLimit)
 	defer cancel()
-	return p.consensus.Handover(ctx)
+	return p.consensus.Handover(ctx, p.Topology(ctx).PoorSuccessors(p.ID())...)
 }
+
+// BeginStop tells the other members that this peer will close soon, and should not get the lead.
+func (p *Peer) BeginStop() { p.consensus.BeginStop() }
+
+// Lead returns the part that moves the lead.
+func (p *Peer) Lead() *lead.Selector { return p.lead }
+
+// Topology returns the links between the members. It calls no other peer.
+func (p *Peer) Topology(ctx context.Context) topology.Table { return p.members.Topology(ctx) }
 
 // outageInterval is how often to check for absent members.
 const outageInterval = time.Second

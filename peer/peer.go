@@ -23,6 +23,7 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/lead"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/secrets"
@@ -72,6 +73,7 @@ type Peer struct {
 	pinset     *pins.Pinset
 	mover      *mover.Mover
 	members    *members.Membership
+	lead       *lead.Selector
 	questions  questions
 	removals   removals
 	tuning     atomic.Pointer[Tuning]
@@ -141,7 +143,7 @@ func (p *Peer) Duties() []duty.Duty {
 	return []duty.Duty{
 		p.ipns.Republishing(), p.pinset.Expiring(), p.secrets.Settling(),
 		p.mover.Duty(p.consensus.Leads), p.adoptingCopies(), p.finishingUpgrade(),
-		p.Audit().Trimming(), p.ipns.RecordingNodes(), p.ipns.Delivering(),
+		p.Audit().Trimming(), p.ipns.RecordingNodes(), p.ipns.Delivering(), p.lead.Duty(),
 		files.RemotePinning(p.node, p.keys, p.files.Root, p.logger),
 	}
 }

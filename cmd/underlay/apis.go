@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/blockservice"
-	libp2p "github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
@@ -114,7 +113,7 @@ func (d *daemon) restOptions(ending context.Context) rest.Options {
 		Events: p.Events(), Audit: p.Audit(), Announcements: p.Public(),
 		Verify: p.Verify, Consensus: p.Consensus, IsSpare: p.IsSpare,
 		Overview: d.overview, Links: d.links, Denylist: d.denylist, Routes: d.features.restRoutes(),
-		Backups: p, Accounts: d.guard, Replicator: p, Upgrader: p,
+		Backups: p, Accounts: d.guard, Replicator: p, Upgrader: p, Lead: p.Lead(),
 		HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API),
 	}
 }
@@ -170,9 +169,6 @@ func (s vitals) Vitals(ctx context.Context) (wire.Vitals, error) {
 func (s vitals) Cluster(ctx context.Context) (placement.Cluster, error) {
 	return s.API().Membership.Cluster(ctx)
 }
-
-// Voters implements overview.Self.
-func (s vitals) Voters() []libp2p.ID { return s.Replicated().Voters() }
 
 // leadersOverview returns the latest overview if this peer leads, and otherwise the zero value.
 func (d *daemon) leadersOverview() wire.Overview {

@@ -89,6 +89,7 @@ func (pr *process) serve(ctx context.Context) (err error) {
 	defer joinClose(&err, "features", &d.features)
 	defer joinClose(&err, "gateway", d.gateway)
 	ending := ctx
+	defer context.AfterFunc(ending, d.peer.BeginStop)()
 	ctx, end := outlive(ctx, d.settings.drainDelay, d.gateway.Drain)
 	defer end()
 	d.ready = d.readiness(ending)

@@ -160,6 +160,25 @@ paths:
         "400": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
+  /leader/{peer}:
+    parameters:
+      - { name: peer, in: path, required: true, schema: { type: string }, description: A voter's ID. }
+    post:
+      operationId: chooseLeader
+      summary: Make a voter the leader. The lead does not move by itself until the next election.
+      responses:
+        "204": { description: The voter leads. }
+        "400": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
+  /leader:
+    delete:
+      operationId: releaseLeader
+      summary: Let the lead move by itself again.
+      responses:
+        "204": { description: The lead may move. }
+        "503": { $ref: "#/components/responses/Error" }
   /events:
     get:
       operationId: events
@@ -1889,7 +1908,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, unfetchable, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, unplaced, adds, drain, settings, upgrade, backup, purge] }
+              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, unfetchable, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, unplaced, adds, drain, settings, upgrade, backup, purge, links, elections] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }
@@ -1958,6 +1977,13 @@ components:
         tags: { type: object, additionalProperties: { type: string } }
         edge: { type: boolean, description: It neither votes nor holds pins. }
         draining: { type: boolean, description: It gives its pins to the others. }
+        reached_by:
+          type: array
+          items: { type: string }
+          description: The IDs of the members that reach it, if the responding peer does not.
+        essential:
+          type: boolean
+          description: Its loss stops writes, whatever `may_lose` says, because the other voters do not reach each other.
         copies_setting:
           type: object
           description: The number of copies in its settings, which may not be the one in use.
@@ -1983,6 +2009,8 @@ components:
             spare: { type: boolean, description: "It lacks a vote by design: there are enough voters, or it is an edge." }
             applied: { type: integer }
             last_contact_ms: { type: integer }
+            chosen: { type: boolean, description: It leads by an operator's command. }
+            step_downs: { type: integer, description: How often late heartbeats have cost it the lead in the last ten minutes. }
             waiting:
               type: object
               description: >-

@@ -16,6 +16,8 @@ func MayLose(o wire.Overview) string {
 	peers := Plural(o.MayLose.Peers, "peer")
 	if o.MayLose.Peers == 0 {
 		peers = "no peer"
+	} else if names := Essential(o); names != "" {
+		peers += " other than " + names
 	}
 	return peers + " may be lost right now; " + FurtherLoss(o)
 }
@@ -31,11 +33,27 @@ func FurtherLoss(o wire.Overview) string {
 			adds = fmt.Sprintf("losing %d can stop adds, ", spare+1)
 		}
 	}
+	if names := Essential(o); names != "" {
+		return fmt.Sprintf("%slosing %s stops writes, losing %d can destroy content", adds, names,
+			m.Content+1)
+	}
 	if m.Voters == m.Content {
 		return fmt.Sprintf("%slosing %d can stop writes and destroy content", adds, m.Voters+1)
 	}
 	return fmt.Sprintf("%slosing %d can stop writes, losing %d can destroy content", adds,
 		m.Voters+1, m.Content+1)
+}
+
+// Essential names the peers whose loss alone stops writes, because other voters do not reach each
+// other. It returns "" if there is none.
+func Essential(o wire.Overview) string {
+	var names []string
+	for _, p := range o.Peers {
+		if p.Essential {
+			names = append(names, p.Label())
+		}
+	}
+	return strings.Join(names, " or ")
 }
 
 // SpareHolders returns how many more peers may fail while adds still find their minimum of holders.

@@ -26,6 +26,8 @@ type contact struct {
 	// members.
 	urgent bool
 
+	roundTrips roundTrips
+
 	// rejection is set while the other peer's latest greeting shows an incompatible release.
 	rejection rejection
 	// twin is the latest process that was refused because it has the other peer's ID.

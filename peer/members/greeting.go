@@ -44,6 +44,7 @@ func (p *Membership) ownHello(ctx context.Context) Hello {
 		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offeredCapacity(ctx), Time: time.Now(),
 		Pins: pins, Vacant: vacant, Addrs: p.contacts.knownAddrs(p.ownAddrs()),
 		OnlyJoins: p.o.Expect == NeverFound, Capability: capability.Current, Privacy: true,
+		Links: p.ownLinks(members), Unfit: p.unfit(),
 	}
 }
 
@@ -60,8 +61,10 @@ func (p *Membership) greet(ctx context.Context, id peer.ID) error {
 		// Report no free space, so that the rejected peer assigns no pins to this peer.
 		own.Capacity.Room = 0
 	}
+	sent := time.Now()
 	reply, err := p.service.hello.Call(ctx, id, own)
 	if err == nil {
+		p.contacts.update(id, func(c *contact) { c.roundTrips.add(roundTrip{sent, time.Now()}) })
 		err = p.checkReplyForTwins(ctx, id, reply)
 	}
 	if err != nil {

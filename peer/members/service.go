@@ -11,6 +11,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/internal/kept"
+	"github.com/underlay/underlay/peer/members/topology"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
@@ -48,6 +49,11 @@ type Hello struct {
 	Twin *Twin
 	// OnlyJoins says that the sender is never among the first members.
 	OnlyJoins bool
+
+	// Links has the sender's link to each of its Members, in their order. Release 0.5 sends none.
+	Links []topology.Link `json:",omitempty"`
+	// Unfit is the reason why the sender should not lead now.
+	Unfit string `json:",omitempty"`
 
 	Capability capability.Number
 	// Privacy is always true, and is sent only for peers of release 0.4. They assume that a greeting

@@ -28,6 +28,10 @@ func (o draft) alerts(ofSections []wire.Alert) []wire.Alert {
 	}
 	var otherSecret []string
 	for _, p := range o.Peers {
+		if len(p.ReachedBy) > 0 {
+			all = append(all, o.outOfReachAlert(p))
+			continue
+		}
 		if !p.Answers() {
 			all = append(all, o.downAlert(p))
 			continue
@@ -44,8 +48,9 @@ func (o draft) alerts(ofSections []wire.Alert) []wire.Alert {
 			Repair: "Copy it from cluster/secret in a peer's data directory to cluster.secret or its " +
 				"file, and reload the peer. Keep a copy for your backups."})
 	}
-	all = append(all, slices.Concat(o.roomAlerts(), o.transferAlerts(), o.zoneAlerts(),
-		o.addsAlerts(), o.settingAlerts(), ofSections, o.purgeAlerts())...)
+	all = append(all, slices.Concat(o.linkAlerts(), o.electionAlerts(), o.roomAlerts(),
+		o.transferAlerts(), o.zoneAlerts(), o.addsAlerts(), o.settingAlerts(), ofSections,
+		o.purgeAlerts())...)
 	if o.caution != "" {
 		all = append(all, wire.Alert{Kind: wire.AlertVote,
 			Text: strings.ToUpper(o.caution[:1]) + o.caution[1:] + "."})
@@ -92,8 +97,7 @@ func (o draft) alertsOf(p wire.PeerOverview) (found []wire.Alert) {
 			Repair: repair})
 	}
 	if o.Leader != "" && p.Consensus.Leader == "" {
-		add(wire.AlertLeader, "Check the network between it and the leader.",
-			"%s has no connection to the leader.", p.Label())
+		add(wire.AlertLeader, o.leaderlessRepair(p), "%s has no connection to the leader.", p.Label())
 	}
 	for _, text := range p.Apart {
 		found = append(found, wire.Alert{Grave: true, Text: fmt.Sprintf("Peer %s: %s", p.Label(), text)})

@@ -31,6 +31,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/members/topology"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
@@ -46,8 +47,8 @@ type Self interface {
 	Caution(ctx context.Context) string
 	// Cluster returns this peer's current knowledge of the members. It sends them no request.
 	Cluster(ctx context.Context) (placement.Cluster, error)
-	// Voters lists the members with a vote.
-	Voters() []peer.ID
+	// Topology returns the members with their votes and their links. It sends them no request.
+	Topology(ctx context.Context) topology.Table
 	// CopyRules returns the default number of copies, and those of resources with their own.
 	CopyRules(ctx context.Context) (replication.Rules, error)
 }
@@ -102,7 +103,8 @@ func (c *Collector) Overview(ctx context.Context) (wire.Overview, error) {
 		return wire.Overview{}, err
 	}
 	o := c.combine(answers)
-	o.addRoles(cluster, c.self.Voters())
+	o.topology = c.self.Topology(ctx)
+	o.addRoles(cluster)
 	o.sections = c.sections
 	o.copies = wire.CopyRange(rules.Default)
 	for _, own := range rules.Owners {
@@ -151,14 +153,15 @@ type draft struct {
 	// ownMinimum is the highest minimum of the resources that have their own number of copies.
 	ownMinimum int
 	// count sums up the status of all pins. It is nil if they could not be counted in time.
-	count *count
+	count    *count
+	topology topology.Table
 
 	sections []Section
 }
 
 // addRoles marks the draining members. For members that do not answer, it also fills in their role
 // and zone from this peer's own knowledge.
-func (o *draft) addRoles(cluster placement.Cluster, voters []peer.ID) {
+func (o *draft) addRoles(cluster placement.Cluster) {
 	for _, m := range cluster.Members {
 		id := m.ID.String()
 		i := slices.IndexFunc(o.Peers, func(p wire.PeerOverview) bool { return p.ID == id })
@@ -172,7 +175,7 @@ func (o *draft) addRoles(cluster placement.Cluster, voters []peer.ID) {
 			continue
 		}
 		p.Edge = m.Edge
-		p.Consensus.Voter = slices.Contains(voters, m.ID)
+		p.Consensus.Voter = o.row(id).Voter
 		p.Consensus.Spare = p.Consensus.Spare && !p.Consensus.Voter
 		if p.Seen.IsZero() && m.Zone != "" {
 			p.Tags = map[string]string{"zone": m.Zone}
@@ -211,6 +214,7 @@ func (o *draft) complete() {
 		p.Behind = furthest - min(furthest, p.Consensus.Applied)
 		p.Waiting = leader.Consensus.Waiting[p.ID]
 	}
+	o.addTopology()
 	o.addCount()
 	o.Room = o.room()
 	ofSections := o.summarizeSections()

@@ -8,10 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
-
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/members/topology"
 	"github.com/underlay/underlay/peer/overview"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -35,7 +34,7 @@ func (b *self) Cluster(context.Context) (placement.Cluster, error) {
 }
 
 // Voters implements overview.Self.
-func (b *self) Voters() []peer.ID { return nil }
+func (b *self) Topology(context.Context) topology.Table { return nil }
 
 // CopyRules implements overview.Self.
 func (b *self) CopyRules(context.Context) (replication.Rules, error) {

@@ -53,7 +53,7 @@ func (o draft) addsAlerts() []wire.Alert {
 		return nil
 	}
 	repair := "Add a peer, or give \"underlay copies\" a range with a lower minimum, or \"all\"."
-	if len(o.down()) > 0 {
+	if o.Answering() < len(o.Peers) {
 		repair = "Start the peers that are down, or lower the minimum with \"underlay copies\"."
 	}
 	return []wire.Alert{{Kind: wire.AlertAdds, Text: scope + ", " + risk + ".", Repair: repair}}

@@ -2,6 +2,7 @@ package overview
 
 import (
 	"fmt"
+	"slices"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
@@ -22,27 +23,17 @@ func (o draft) verdict() wire.Verdict {
 
 // availabilityText returns the sentence that says whether all content can be read.
 func (o draft) availabilityText() string {
-	down, damaged := o.down(), o.damaged()
+	allAnswer, damaged := o.Answering() == len(o.Peers), o.damaged()
 	held := o.Copies != nil && o.Copies.Away+o.Copies.Incomplete == 0
 	switch {
-	case len(down) == 0 && o.Pins == 0:
+	case allAnswer && o.Pins == 0:
 		return "Everything works. Nothing is pinned yet."
 	case held && o.Pins > 0 && len(damaged) > 0 && o.soundCopies() == 0:
-		return pinstatus.Availability(down, o.Pins, o.Copies, damaged...)
-	case len(down) == 0 && held:
+		return pinstatus.Availability(o.Peers, o.Pins, o.Copies, damaged...)
+	case allAnswer && held:
 		return "Everything is available."
 	}
-	return pinstatus.Availability(down, o.Pins, o.Copies)
-}
-
-// down returns the names of the peers that do not answer.
-func (o draft) down() (names []string) {
-	for _, p := range o.Peers {
-		if !p.Answers() {
-			names = append(names, p.Label())
-		}
-	}
-	return names
+	return pinstatus.Availability(o.Peers, o.Pins, o.Copies)
 }
 
 // damaged returns the names of the storing peers that wait for the repair of blocks.
@@ -71,14 +62,14 @@ func (o draft) soundCopies() int {
 // noMarginText is the warning that one more failure would lose the quorum.
 const noMarginText = "If one more peer fails, nothing can be changed."
 
-// votes counts the voters, and those of them that answer.
+// votes counts the voters, and those of them that answer this peer or the leader.
 func (o draft) votes() (voters, online int) {
 	for _, p := range o.Peers {
 		if !p.Consensus.Voter {
 			continue
 		}
 		voters++
-		if p.Answers() {
+		if p.Answers() || slices.Contains(p.ReachedBy, o.Leader) {
 			online++
 		}
 	}
@@ -121,6 +112,8 @@ func (o draft) nextFailureText() string {
 		return noMarginText + " " + have(o.singleCopyPins()) + " only one reachable copy."
 	case margin <= 0:
 		return noMarginText
+	case human.Essential(o.Overview) != "":
+		return "If " + human.Essential(o.Overview) + " fails, nothing can be changed."
 	case o.singleCopyPins() > 0:
 		return have(o.singleCopyPins()) + " only one reachable copy."
 	case o.MayLose == nil:

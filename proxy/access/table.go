@@ -121,6 +121,8 @@ func clusterRows() []Route {
 			"DELETE /peers/{peer}",
 			"POST /peers/{peer}/drain",
 			"DELETE /peers/{peer}/drain",
+			"POST /leader/{peer}",
+			"DELETE /leader",
 		),
 		Row{Needs: Admin, On: "this peer", Local: true}.For(
 			"GET /debug/pprof/{name}",

@@ -145,10 +145,18 @@ func (a *handlers) peerAdd(r *http.Request) (any, error) {
 	return a.Cluster.PeerAdd(r.Context(), pid)
 }
 
-func (a *handlers) peerRemove(r *http.Request) error {
-	pid, err := peer.Decode(r.PathValue("peer"))
+func peerInPath(r *http.Request) (peer.ID, error) {
+	id, err := peer.Decode(r.PathValue("peer"))
 	if err != nil {
-		return badRequest("error decoding Peer ID: %w", err)
+		return "", badRequest("error decoding Peer ID: %w", err)
+	}
+	return id, nil
+}
+
+func (a *handlers) peerRemove(r *http.Request) error {
+	pid, err := peerInPath(r)
+	if err != nil {
+		return err
 	}
 	force, err := boolParam(r, "force")
 	if err != nil {

@@ -39,9 +39,9 @@ func (a *handlers) changeReplication(r *http.Request) (any, error) {
 
 // drain begins the drain of a member, or with DELETE ends it.
 func (a *handlers) drain(r *http.Request) error {
-	id, err := peer.Decode(r.PathValue("peer"))
+	id, err := peerInPath(r)
 	if err != nil {
-		return badRequest("error decoding Peer ID: %w", err)
+		return err
 	}
 	return a.Replicator.SetDraining(r.Context(), id, r.Method != http.MethodDelete)
 }

@@ -34,6 +34,7 @@ type Options struct {
 	Cluster       Cluster
 	Replicator    Replicator
 	Upgrader      Upgrader
+	Lead          Lead
 	Events        Events
 	Ending        context.Context // ends all event streams
 	Overview      *overview.Collector
@@ -141,6 +142,8 @@ func (a *handlers) routes() []access.Route {
 		{Pattern: "DELETE /peers/{peer}/drain", Handle: NoContent(a.drain)},
 		{Pattern: "GET /replication", Handle: Returns(a.replication)},
 		{Pattern: "POST /replication", Handle: Returns(a.changeReplication)},
+		{Pattern: "POST /leader/{peer}", Handle: NoContent(a.chooseLeader)},
+		{Pattern: "DELETE /leader", Handle: NoContent(a.releaseLeader)},
 		{Pattern: "POST /upgrade/finish", Handle: Returns(a.finishUpgrade)},
 		{Pattern: "POST /add", Handle: a.add},
 		{Pattern: "GET /allocations", Handle: a.allocations},

@@ -79,5 +79,6 @@ func TestCommandLineOnASharedCluster(t *testing.T) {
 		{"TimesInAllForms", testTimesInAllForms},
 		{"UnusableSettings", testUnusableSettings},
 		{"BadStarts", testBadStarts},
+		{"LeadByCommand", testLeadByCommand},
 	})
 }

@@ -16,7 +16,7 @@ func printCapacity(s *cli.Session, o wire.Overview) {
 	if o.Room == nil {
 		return
 	}
-	s.Printf("Safety  %s", human.MayLose(o))
+	s.Printf("Safety  %s", cli.Printable(human.MayLose(o)))
 	s.Printf("Room    %s", human.Room(*o.Room))
 	label := "Fill"
 	for _, line := range fillByZone(o) {

@@ -92,6 +92,10 @@ type peerOverview struct {
 	// Role is "edge" or "spare" for a member that has no vote by design.
 	Role     string `json:"role,omitempty"`
 	Draining bool   `json:"draining,omitempty"`
+	// Chosen, Essential and ReachedBy are those of the REST API's overview.
+	Chosen    bool     `json:"chosen,omitempty"`
+	Essential bool     `json:"essential,omitempty"`
+	ReachedBy []string `json:"reached_by,omitempty"`
 	// Public is absent if the peer does not join the public IPFS network.
 	Public *wire.PublicVitals `json:"public,omitempty"`
 }
@@ -172,7 +176,8 @@ func withOwnCount(ctx context.Context, s *cli.Session, seen wire.Overview) (wire
 func newPeerOverview(p client.PeerOverview, leads bool) peerOverview {
 	o := peerOverview{ID: p.ID, Name: p.Name, Version: p.Version, Leader: leads, Error: p.Error,
 		Waiting: p.Waiting, Repaired: p.Disk.Repaired, Pins: make(map[string]int),
-		Zone: p.Tags["zone"], Role: nonVotingRole(p), Draining: p.Draining, Public: p.Public}
+		Zone: p.Tags["zone"], Role: nonVotingRole(p), Draining: p.Draining, Public: p.Public,
+		Chosen: leads && p.Consensus.Chosen, Essential: p.Essential, ReachedBy: p.ReachedBy}
 	if p.Counts != nil {
 		maps.Copy(o.Pins, p.Counts.ByStatus)
 	}
@@ -189,13 +194,7 @@ func newPeerOverview(p client.PeerOverview, leads bool) peerOverview {
 
 // availability says whether all content is available, in the console's wording.
 func (o overview) availability() string {
-	var down []string
-	for _, p := range o.Peers {
-		if p.Error != "" {
-			down = append(down, cli.Printable(cmp.Or(p.Name, p.ID)))
-		}
-	}
-	text := pinstatus.Availability(down, uint64(o.Pins.Total), o.seen.Copies)
+	text := cli.Printable(pinstatus.Availability(o.seen.Peers, uint64(o.Pins.Total), o.seen.Copies))
 	if o.Pins.Fewer > 0 {
 		text += " Some copies of " + human.Plural(o.Pins.Fewer, "pin") + " are unreachable."
 	}
@@ -266,6 +265,14 @@ func (o overview) printPeers(s *cli.Session) {
 	}
 }
 
+// absence returns the state of a peer that does not answer, given the members that still reach it.
+func absence(reachedBy []string) string {
+	if len(reachedBy) > 0 {
+		return "unreachable"
+	}
+	return "down"
+}
+
 // cells returns the peer's row in the table.
 func (p peerOverview) cells() []string {
 	name := cmp.Or(p.Name, p.ID)
@@ -282,10 +289,13 @@ func (p peerOverview) cells() []string {
 		role = "learner"
 	}
 	if p.Error != "" {
-		return []string{name, role, "-", "-", "-", "-", "-", "down"}
+		return []string{name, role, "-", "-", "-", "-", "-", absence(p.ReachedBy)}
 	}
 	if p.Waiting != "" {
 		state = "up; no vote: " + p.Waiting
+	}
+	if p.Chosen {
+		state += "; leads by command"
 	}
 	if p.Draining {
 		state += "; draining"

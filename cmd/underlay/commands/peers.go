@@ -23,7 +23,7 @@ func peersCommand(g *cli.Globals) *cobra.Command {
 		Use:   "ls",
 		Short: "List the members",
 	}, listPeers), peersAddCommand(g), peersDrainCommand(g), peersRemoveCommand(g),
-		peersBootstrapCommand(g))
+		peersLeadCommand(g), peersBootstrapCommand(g))
 }
 
 func listPeers(ctx context.Context, s *cli.Session, _ []string) error {
@@ -48,7 +48,7 @@ func listPeers(ctx context.Context, s *cli.Session, _ []string) error {
 			role = "leader"
 		}
 		if id.Error != "" {
-			state = "down"
+			state = absence(p.ReachedBy)
 		}
 		if len(id.Addresses) > 0 {
 			address = id.Addresses[0].String()
@@ -63,8 +63,9 @@ func listPeers(ctx context.Context, s *cli.Session, _ []string) error {
 	}
 	for _, id := range ids {
 		if id.Error != "" && s.ForPeople() {
-			s.Printf("\n%s is down: %s", cli.Printable(cmp.Or(id.Peername, id.ID.String())),
-				cli.Printable(cli.ShortenDialError(id.Error)))
+			p, _ := seen.Peer(id.ID.String())
+			s.Printf("\n%s is %s: %s", cli.Printable(cmp.Or(id.Peername, id.ID.String())),
+				absence(p.ReachedBy), cli.Printable(cli.ShortenDialError(id.Error)))
 		}
 	}
 	return nil

@@ -89,8 +89,9 @@ func (to sink) alerts(all []wire.Alert) {
 		byKind[a.Kind]++
 	}
 	for _, kind := range []string{wire.AlertZones, wire.AlertUnplaced, wire.AlertDrain,
-		wire.AlertSettings, wire.AlertUpgrade, wire.AlertRoom, wire.AlertBackup} {
+		wire.AlertSettings, wire.AlertUpgrade, wire.AlertRoom, wire.AlertBackup, wire.AlertLinks} {
 		to.gauge("underlay_cluster_alerts", float64(byKind[kind]),
-			"Alerts of underlay status about holders, room and backups, by kind."+onLeader, "kind", kind)
+			"Alerts of underlay status about holders, room, backups and links, by kind."+onLeader,
+			"kind", kind)
 	}
 }

@@ -11,20 +11,9 @@ import (
 // Availability says which peers are down, and whether all content can be read. c is nil if the
 // copies have not been counted yet. damaged names the peers with damaged blocks, if some content
 // may have no other copy.
-func Availability(down []string, pins uint64, c *wire.Copies, damaged ...string) string {
-	begin := ""
-	back := "they are"
-	switch n := len(down); n {
-	case 0:
-		back = "the holders are"
-	case 1:
-		begin = down[0] + " is down. "
-		back = "it is"
-	case 2, 3:
-		begin = strings.Join(down[:n-1], ", ") + " and " + down[n-1] + " are down. "
-	default:
-		begin = fmt.Sprintf("%d peers are down. ", n)
-	}
+func Availability(peers []wire.PeerOverview, pins uint64, c *wire.Copies,
+	damaged ...string) string {
+	begin, back := describeAbsent(peers)
 	end := "."
 	if len(damaged) > 0 {
 		end = ", unless it needs a damaged block of " + strings.Join(damaged, " or ") + "."
@@ -43,4 +32,29 @@ func Availability(down []string, pins uint64, c *wire.Copies, damaged ...string)
 		return begin + "All content is still available" + end
 	}
 	return "All content is available" + end
+}
+
+// describeAbsent returns the sentence about the peers that do not answer, and the subject and verb
+// that refer to them.
+func describeAbsent(peers []wire.PeerOverview) (sentence, subject string) {
+	var names []string
+	state := "down. "
+	for _, p := range peers {
+		if !p.Answers() {
+			names = append(names, p.Label())
+		}
+		if len(p.ReachedBy) > 0 {
+			state = "unreachable. "
+		}
+	}
+	switch n := len(names); n {
+	case 0:
+		return "", "the holders are"
+	case 1:
+		return names[0] + " is " + state, "it is"
+	case 2, 3:
+		return strings.Join(names[:n-1], ", ") + " and " + names[n-1] + " are " + state, "they are"
+	default:
+		return fmt.Sprintf("%d peers are %s", n, state), "they are"
+	}
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
 )
 
 // summaryOf takes one letter for the status of each of the peers a, b and c.
@@ -68,7 +70,11 @@ func TestAvailability(t *testing.T) {
 	} {
 		var tally Tally
 		tally.Add(summaryOf(c.pin), 1)
-		if got := Availability(c.down, 1, &tally.Copies); got != c.want {
+		var peers []wire.PeerOverview
+		for _, name := range c.down {
+			peers = append(peers, wire.PeerOverview{Vitals: wire.Vitals{Name: name}, Error: "no route"})
+		}
+		if got := Availability(peers, 1, &tally.Copies); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.pin, got, c.want)
 		}
 	}

@@ -1,0 +1,94 @@
+package members
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/peer/members/topology"
+)
+
+// This file reports this peer's links to the other members, and collects their reports in a table.
+
+const (
+	// roundTripWindow is the period over which round trips are summarized.
+	roundTripWindow = time.Minute
+	// lostAfter is how long a member must be out of reach before its link counts as lost.
+	lostAfter = 10 * time.Second
+)
+
+// roundTrips summarizes how long this peer's recent greetings to another one took.
+type roundTrips struct {
+	samples         []roundTrip // the oldest first; use them only under the lock of contacts
+	fastest, median time.Duration
+}
+
+type roundTrip struct{ sent, answered time.Time }
+
+// add records a round trip, and forgets those from before the window.
+func (r *roundTrips) add(latest roundTrip) {
+	r.samples = append(slices.DeleteFunc(r.samples, func(s roundTrip) bool {
+		return latest.answered.Sub(s.answered) > roundTripWindow
+	}), latest)
+	times := make([]time.Duration, len(r.samples))
+	for i, s := range r.samples {
+		times[i] = s.answered.Sub(s.sent)
+	}
+	slices.Sort(times)
+	r.fastest, r.median = times[0], times[(len(times)-1)/2]
+}
+
+// ownLinks describes this peer's link to each of the given members, in their order.
+func (p *Membership) ownLinks(members []peer.ID) []topology.Link {
+	all := make([]topology.Link, len(members))
+	for i, id := range members {
+		switch c := p.contacts.get(id); {
+		case id == p.o.Host.ID():
+		case p.Alive(id):
+			all[i] = topology.Link{Up: true, Fastest: c.roundTrips.fastest, Median: c.roundTrips.median}
+		default:
+			all[i].Lost = min(time.Since(c.received), time.Since(p.life.Started)) > lostAfter
+		}
+	}
+	return all
+}
+
+// unfit returns the reason why this peer should not lead now, or "".
+func (p *Membership) unfit() string {
+	if p.o.Edge {
+		return "it is an edge"
+	}
+	return p.o.Consensus.Unfit()
+}
+
+// Topology returns the links between the members, from the latest greetings. It calls no other peer
+// and reads no record.
+func (p *Membership) Topology(ctx context.Context) topology.Table {
+	members, voters := p.sortedMembers(ctx), p.o.Consensus.Voters()
+	table := make(topology.Table, len(members))
+	for i, id := range members {
+		hello := p.contacts.get(id).Hello
+		if id == p.o.Host.ID() {
+			hello = Hello{Members: members, Links: p.ownLinks(members), Unfit: p.unfit()}
+		}
+		table[i] = topology.Member{ID: id, Voter: slices.Contains(voters, id)}
+		if p.Alive(id) {
+			table[i].Links, table[i].Unfit = hello.linksByID(), hello.Unfit
+		}
+	}
+	return table
+}
+
+// linksByID returns the links that a greeting reports, or nil if it has no such report.
+func (h Hello) linksByID() map[peer.ID]topology.Link {
+	if len(h.Links) == 0 || len(h.Links) != len(h.Members) {
+		return nil
+	}
+	byID := make(map[peer.ID]topology.Link, len(h.Links))
+	for i, id := range h.Members {
+		byID[id] = h.Links[i]
+	}
+	return byID
+}

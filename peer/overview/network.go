@@ -1,0 +1,115 @@
+package overview
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/members/topology"
+)
+
+// minStepDowns is the number of recent leadership timeouts that raises an alert.
+const minStepDowns = 5
+
+// linkRepair is the remedy for running members that cannot reach each other.
+const linkRepair = "One member of each pair must be able to dial the other. Open or forward the " +
+	"port of cluster.listen, and set cluster.announce to the address that the others can dial. A " +
+	"VPN works too."
+
+// addTopology marks the members that only other peers reach, and those that writes depend on.
+func (o *draft) addTopology() {
+	asked := o.row(o.Asked)
+	for i := range o.Peers {
+		p := &o.Peers[i]
+		row := o.row(p.ID)
+		p.Essential = o.topology.Essential(row)
+		if !p.Answers() && o.topology.Disconnected(asked, row) {
+			for _, m := range o.topology.ReachedBy(row) {
+				p.ReachedBy = append(p.ReachedBy, m.ID.String())
+			}
+		}
+	}
+}
+
+// row returns a member's row of the topology, or an empty one.
+func (o draft) row(id string) topology.Member {
+	for _, m := range o.topology {
+		if m.ID.String() == id {
+			return m
+		}
+	}
+	return topology.Member{}
+}
+
+// outOfReachAlert describes a member that answers other peers, but not the queried one.
+func (o draft) outOfReachAlert(p wire.PeerOverview) wire.Alert {
+	var others []string
+	for _, m := range o.Peers {
+		if slices.Contains(p.ReachedBy, m.ID) {
+			others = append(others, m.Label())
+		}
+	}
+	return wire.Alert{Kind: wire.AlertLinks, Peer: p.ID,
+		Text:   fmt.Sprintf("%s is running, but this peer does not know its state.", p.Label()),
+		Repair: "Run \"underlay status\" on a peer that reaches it: " + strings.Join(others, ", ") + "."}
+}
+
+// linkAlerts describes the pairs of members that cannot reach each other, and the consequences.
+// Waiting does not end them, so they never enter the caution or the margin.
+func (o draft) linkAlerts() (all []wire.Alert) {
+	var rows topology.Table
+	for _, p := range o.Peers {
+		row := o.row(p.ID)
+		for i, earlier := range rows {
+			if o.topology.Disconnected(earlier, row) {
+				all = append(all, wire.Alert{Kind: wire.AlertLinks, Repair: linkRepair,
+					Text: fmt.Sprintf("%s and %s cannot reach each other.", o.Peers[i].Label(), p.Label())})
+			}
+		}
+		rows = append(rows, row)
+	}
+	for _, p := range o.Peers {
+		if p.Essential {
+			all = append(all, wire.Alert{Kind: wire.AlertLinks, Peer: p.ID, Repair: linkRepair,
+				Text: fmt.Sprintf("The loss of %s stops writes, because no other voter would reach a "+
+					"majority.", p.Label())})
+		}
+	}
+	return all
+}
+
+// leaderlessRepair returns the remedy for a member that has no connection to the leader.
+func (o draft) leaderlessRepair(p wire.PeerOverview) string {
+	const check = "Check the network between it and the leader"
+	for _, m := range o.topology.BetterLeaders(o.row(o.Leader).ID) {
+		if better, found := o.Peer(m.ID.String()); found && m.Reaches(o.row(p.ID)) {
+			return fmt.Sprintf("%s, or run \"underlay peers lead %[2]s\" on %[2]s.", check,
+				better.Label())
+		}
+	}
+	return check + "."
+}
+
+// electionAlerts warns if leaders keep losing the lead to timeouts.
+func (o draft) electionAlerts() []wire.Alert {
+	stepDowns := 0
+	for _, p := range o.Peers {
+		if o.At.Sub(p.Seen) < consensus.StepDownWindow {
+			stepDowns += p.Consensus.StepDowns
+		}
+	}
+	if stepDowns < minStepDowns {
+		return nil
+	}
+	text := fmt.Sprintf("Late heartbeats have caused %d elections in the last %.0f minutes.",
+		stepDowns, consensus.StepDownWindow.Minutes())
+	if slowest := o.topology.SlowestRoundTrip().Round(time.Millisecond); slowest > 0 {
+		text += fmt.Sprintf(" Round trips between the voters take up to %s.", slowest)
+	}
+	return []wire.Alert{{Kind: wire.AlertElections, Text: text,
+		Repair: "If the network is slow or loses packets, raise cluster.heartbeat on all peers, such " +
+			"as from 1s to 5s, and restart them one by one. Otherwise check their load and their disks."}}
+}
