@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -122,10 +123,17 @@ func openSecrets(dir *datadir.Dir, o Options) (*secrets.Secrets, error) {
 
 // openLocalSettings reads this peer's local copy of the node's settings, which the node needs to
 // start.
-func (p *Peer) openLocalSettings(context.Context) error {
+func (p *Peer) openLocalSettings(ctx context.Context) error {
+	faults := func(c *kuboconfig.Config) []error { // called only on an open peer
+		errs := ipfs.CheckIsolation(p.node, c, p.members.UnfilterableAddrs(ctx))
+		if p.opts.CheckIPFS != nil {
+			errs = append(errs, p.opts.CheckIPFS(c)...)
+		}
+		return errs
+	}
 	p.localSettings = settings.OpenLocal(settings.LocalOptions{
 		File: p.dir.Settings(), Write: disk.WritePrivate, Public: p.opts.Public,
-		Own: p.opts.ConfigureIPFS, Faults: p.opts.CheckIPFS, Sealer: p.secrets, Logger: p.logger,
+		Own: p.opts.ConfigureIPFS, Faults: faults, Sealer: p.secrets, Logger: p.logger,
 	})
 	return nil
 }
@@ -237,7 +245,12 @@ func (p *Peer) openSettings(context.Context) error {
 	}
 	p.settings = settings.New(settings.Options{
 		Local: p.localSettings, Cluster: p.consensus, Scratch: p.dir.Scratch(),
-		Write: func(tree map[string]any) error { return ipfs.SetConfig(p.node.Repo, p.dir.IPFS(), tree) },
+		Write: func(tree map[string]any) error {
+			if err := ipfs.SetConfig(p.node.Repo, p.dir.IPFS(), tree); err != nil {
+				return err
+			}
+			return ipfs.ApplyFilters(p.node)
+		},
 	})
 	return nil
 }

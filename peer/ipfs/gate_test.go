@@ -89,7 +89,7 @@ func TestPrivateNodeRefusesStrangers(t *testing.T) {
 		test.RandPeerIDFatal(t)
 	members.Admit(member, "")
 	node.Peering.AddPeer(peer.AddrInfo{ID: peered})
-	g := &privateGater{ConnectionGater: filters}
+	g := &nodeGater{ConnectionGater: filters, refusesPublic: true}
 	g.node.Store(node)
 
 	const public, private = "/ip4/8.8.8.8/tcp/4001", "/ip4/10.0.0.7/tcp/4001"

@@ -74,7 +74,8 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 	if err != nil {
 		return nil, fmt.Errorf("read IPFS configuration: %w", err)
 	}
-	var gater privateGater
+	gater := nodeGater{refusesPublic: !o.Public}
+	*r.(nodeRepo).addresses = conf.Addresses
 	routing, err := routingOption(conf, func(dht libp2p.RoutingOption) libp2p.RoutingOption {
 		return skippingAway(recordingSent(dht, gater.isMember), gater.isAway)
 	})
@@ -86,7 +87,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 		Online:    true,
 		Permanent: true,
 		Routing:   routing,
-		Host:      withCoalescedTLS(r.(nodeRepo).gateway.host),
+		Host:      withCoalescedTLS(gater.install(r.(nodeRepo).gateway.host)),
 		ExtraOpts: map[string]bool{
 			"pubsub": conf.Pubsub.Enabled.WithDefault(false),
 			"ipnsps": conf.Ipns.UsePubsub.WithDefault(false),
@@ -94,7 +95,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 		ShutdownTimeout: o.CloseTimeout,
 	}
 	if !o.Public {
-		build.Host = withCoalescedTLS(gater.host)
+		build.Host = withCoalescedTLS(gater.install(libp2p.DefaultHostOption))
 		if err := forgetPublicPeers(ctx, r.Datastore()); err != nil {
 			return nil, fmt.Errorf("forget the peers of the public IPFS network: %w", err)
 		}

@@ -36,7 +36,8 @@ type nodeRepo struct {
 
 	announcing    *announcing
 	gateway       *gatewayAddr
-	hideBootstrap *atomic.Bool // hides the bootstrappers, see Config
+	hideBootstrap *atomic.Bool          // hides the bootstrappers, see Config
+	addresses     *kuboconfig.Addresses // as of the start of the node
 }
 
 func newNodeRepo(r repo.Repo, pins datastore.Batching, store *blocks.Store,
@@ -51,7 +52,7 @@ func newNodeRepo(r repo.Repo, pins datastore.Batching, store *blocks.Store,
 		})
 	}
 	return nodeRepo{r, pins, store, all, calls, new(watch), newAnnouncing(), new(gatewayAddr),
-		new(atomic.Bool)}
+		new(atomic.Bool), new(kuboconfig.Addresses)}
 }
 
 // Config implements repo.Repo. It hides the bootstrappers during the last phase of startup.

@@ -39,8 +39,8 @@ func (p *Membership) ownHello(ctx context.Context) Hello {
 	pins, vacant := p.contents(ctx)
 	return Hello{
 		Name: p.o.Name, Version: p.o.Version, Process: p.life.Process, Node: p.o.Node.Identity,
-		NodeAddrs: ipfs.Addrs(p.o.Node),
-		HasState:  p.o.Consensus.HasState(), HasLeader: p.hasLeader(),
+		NodeAddrs: ipfs.Addrs(p.o.Node), UnannouncedAddrs: ipfs.UnannouncedAddrs(p.o.Node),
+		HasState: p.o.Consensus.HasState(), HasLeader: p.hasLeader(), ExemptsMembers: true,
 		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offeredCapacity(ctx), Time: time.Now(),
 		Pins: pins, Vacant: vacant, Addrs: p.contacts.knownAddrs(p.ownAddrs()),
 		OnlyJoins: p.o.Expect == NeverFound, Capability: capability.Current, Privacy: true,

@@ -107,7 +107,7 @@ func (l *links) setBanned(id, node peer.ID, removed bool) {
 func (l *links) connect(ctx context.Context, id peer.ID, other Hello) error {
 	l.noteProcess(id, other)
 	info := peer.AddrInfo{ID: other.Node}
-	for _, a := range other.NodeAddrs {
+	for _, a := range other.allNodeAddrs() {
 		if addr, _ := peer.SplitAddr(a.Value()); addr != nil {
 			info.Addrs = append(info.Addrs, addr)
 		}

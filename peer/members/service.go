@@ -49,6 +49,11 @@ type Hello struct {
 	Twin *Twin
 	// OnlyJoins says that the sender is never among the first members.
 	OnlyJoins bool
+	// UnannouncedAddrs are further addresses of the sender's node, for members only.
+	UnannouncedAddrs []api.Multiaddr `codec:",omitempty"`
+	// ExemptsMembers says that the sender's node does not apply its address filters to members. It is
+	// false for release 0.5.
+	ExemptsMembers bool
 
 	// Links has the sender's link to each of its Members, in their order. Release 0.5 sends none.
 	Links []topology.Link `json:",omitempty"`

@@ -81,11 +81,10 @@ func (s settingsAPI) change(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var done *recording
-	node := s.node
-	if strings.HasPrefix(commandOf(r), "swarm/filters/") { // they change the running node too
-		s.node = ipfs.CopyNode(node)
+	if strings.HasPrefix(commandOf(r), "swarm/filters/") {
+		// The running node gets its filters from the committed settings, not from the command.
+		s.node = ipfs.CopyNode(s.node)
 		s.node.Filters = ma.NewFilters()
-		copyFilters(s.node.Filters, node.Filters)
 	}
 	changed, err := s.settings.Change(r.Context(), func(repo string) bool {
 		done = s.runOn(r, repo, body)
@@ -103,25 +102,10 @@ func (s settingsAPI) change(w http.ResponseWriter, r *http.Request) {
 		done.fail(w, err)
 		return
 	}
-	if s.node != node && !done.failed() {
-		copyFilters(node.Filters, s.node.Filters)
-	}
 	if changed {
 		_, _ = s.sync.Others(r.Context(), struct{}{})
 	}
 	done.Replay(w)
-}
-
-// copyFilters copies the denied addresses of from into to, and removes all others.
-func copyFilters(to, from *ma.Filters) {
-	for _, filter := range to.FiltersForAction(ma.ActionDeny) {
-		if _, ok := from.ActionForFilter(filter); !ok {
-			to.RemoveLiteral(filter)
-		}
-	}
-	for _, filter := range from.FiltersForAction(ma.ActionDeny) {
-		to.AddFilter(filter, ma.ActionDeny)
-	}
 }
 
 // runOn runs a command on a scratch repository. The output of applying a profile contains the whole

@@ -192,10 +192,6 @@ func TestFiltersAreSettings(t *testing.T) {
 			t.Errorf("%s: status %d, %d syncs: %s", command, reply.StatusCode,
 				rigs[1].settings.syncs(), reply.Text)
 		}
-		got := rigs[0].post("swarm/filters", nil).Text
-		if strings.Contains(got, "10.5") != (i == 0) {
-			t.Errorf("after %s the filters are %s", command, got)
-		}
 	}
 	rigs[0].settings.behave(func(s *fakeSettings) { s.late = consensus.ErrNoLeader })
 	rigs[0].post("swarm/filters/add", []string{"/ip4/10.6.0.0/ipcidr/16"})

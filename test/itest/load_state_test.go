@@ -87,7 +87,7 @@ func (l *settingsLoad) change(p *Peer, n int) error {
 		l.t.Errorf("bootstrap/add: %v", err)
 	}
 	_, _ = p.RPC("config", "Gateway.RootRedirect", strconv.Itoa(n)) // may fail and take effect
-	if _, err := p.RPC("config", "Addresses.NoAnnounce", `["/ip4/192.0.2.0/ipcidr/24"]`,
+	if _, err := p.RPC("config", "Addresses.Announce", `["/ip4/192.0.2.0/tcp/4001"]`,
 		"json=true"); err == nil {
 		l.t.Error("a change of Addresses, which each peer has for itself, succeeds")
 	}
@@ -109,9 +109,9 @@ func (l *settingsLoad) finish() {
 				l.t.Errorf("%s lacks the acknowledged bootstrap address %s", p.Name, address)
 			}
 		}
-		if conf, err := p.RPC("config", "Addresses.NoAnnounce"); err != nil ||
+		if conf, err := p.RPC("config", "Addresses.Announce"); err != nil ||
 			strings.Contains(conf, "192.0.2.0") {
-			l.t.Errorf("Addresses.NoAnnounce on %s: %s, %v, want no refused value", p.Name, conf, err)
+			l.t.Errorf("Addresses.Announce on %s: %s, %v, want no refused value", p.Name, conf, err)
 		}
 		gateway, _ := p.sharedSettings(l.t)["Gateway"].(map[string]any)
 		if value, _ := gateway["RootRedirect"].(string); !l.values[value] {

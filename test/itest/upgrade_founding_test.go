@@ -25,6 +25,7 @@ func TestNewMixedCluster(t *testing.T) {
 			t.Parallel()
 			c, _, upgraded := foundMixed(t, releases.Previous, oldAt)
 			c.awaitUpgrade(upgraded, func(u wire.Upgrade) bool { return u.Finished })
+			expectFiltersNeedUpgrade(t, upgraded)
 		})
 		t.Run("0.4, "+proposer, func(t *testing.T) {
 			t.Parallel()

@@ -56,6 +56,7 @@ func settingsCases() []testCase {
 			rpc("config/profile/apply").named("none"), rpc("config/profile").named("no command"),
 			rpc("config", "arg=Import", back, "json=true").named("back"),
 		}},
+		serverProfileCase(),
 		{"config replace", []step{
 			rpc("config/show").capture("c", `(?s)^(.*)$`).omit("body"),
 			rpc("config/replace").with(replacing(`"ResolveCacheSize":128`, `"ResolveCacheSize":64`)),
@@ -85,7 +86,7 @@ func refusedCases() []testCase {
 			rpc("config", "arg=Pubsub.Enabled", "arg=false", "bool=true").named("own"),
 			rpc("config", "arg=Routing.Type", "arg=auto").named("private"),
 			rpc("config", "arg=Pubsub.SeenMessagesStrategy", "arg=never").named("fatal"),
-			rpc("config/profile/apply", "arg=server").named("profile"),
+			rpc("config/profile/apply", "arg=randomports").named("profile"),
 		}},
 	}
 }

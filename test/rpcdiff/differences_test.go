@@ -59,7 +59,6 @@ func differences() []apidiff.Difference {
 		{Test: "swarm", Step: "swarm/peers", Field: "body.Peers", On: inCluster(), Why: own},
 		{Test: "swarm", Step: "verbose", Field: "body.Peers", On: inCluster(), Why: own},
 		{Test: "swarm", Step: "swarm/peering/ls", Field: "body.Peers", On: inCluster(), Why: own},
-		{Test: "swarm", Step: "one", Field: "body.Strings", On: inCluster(), Why: own},
 		{Test: "p2p", Step: "one", Field: "body.Listeners", On: inCluster(), Why: own},
 		{Test: "config", Step: "*", Field: "body*Addresses.Gateway", On: everywhere(),
 			Ours: "/ip4/127.0.0.1/tcp/", Why: own},

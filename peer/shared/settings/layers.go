@@ -12,9 +12,13 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// perPeer lists the settings that are specific to each peer.
+// perPeer lists the settings that are specific to each peer. Addresses.NoAnnounce is shared,
+// because the profile server sets it.
 func perPeer() []Path {
-	return []Path{{"Identity"}, {"Addresses"}, {"Datastore", "Spec"}, {"Mounts"}}
+	return []Path{
+		{"Identity"}, {"Datastore", "Spec"}, {"Mounts"}, {"Addresses", "API"}, {"Addresses", "Gateway"},
+		{"Addresses", "Swarm"}, {"Addresses", "Announce"}, {"Addresses", "AppendAnnounce"},
+	}
 }
 
 // private lists the settings that keep a node out of the public network. Settings that only name

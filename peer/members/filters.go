@@ -1,0 +1,32 @@
+package members
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	ma "github.com/multiformats/go-multiaddr"
+)
+
+// allNodeAddrs returns the addresses at which members dial the sender's node.
+func (h Hello) allNodeAddrs() []api.Multiaddr {
+	return slices.Concat(h.NodeAddrs, h.UnannouncedAddrs)
+}
+
+// UnfilterableAddrs returns the addresses of the members' nodes if one of those nodes applies its
+// address filters to members too. Members without a greeting since the start of this peer do not
+// count.
+func (p *Membership) UnfilterableAddrs(ctx context.Context) (addrs []ma.Multiaddr) {
+	_, greetings := p.memberGreetings(ctx)
+	if !slices.ContainsFunc(greetings, func(g greeting) bool {
+		return g.Node != "" && !g.ExemptsMembers
+	}) {
+		return nil
+	}
+	for _, g := range greetings {
+		for _, addr := range reachable(g.allNodeAddrs()) {
+			addrs = append(addrs, addr.Value())
+		}
+	}
+	return addrs
+}
