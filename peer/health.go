@@ -238,7 +238,9 @@ func (p *Peer) Stats() Stats {
 		Received: traffic.TotalIn, Sent: traffic.TotalOut,
 		Messages: p.bandwidth.Messages(), Work: p.work.Done(), Public: p.publicVitals(),
 	}
-	s.Disk, _ = disk.Measure(p.opts.Dir)
+	if volume, _ := disk.Measure(p.opts.Dir); !volume.Unsized {
+		s.Disk = volume
+	}
 	s.Space, _ = p.keeper.Space()
 	if repo, err := p.connector.RepoStat(ctx); err == nil {
 		// The size of the cached blocks is never negative, so the conversion is safe.

@@ -3,7 +3,10 @@
 package disk
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 
 	"golang.org/x/sys/unix"
 )
@@ -12,6 +15,9 @@ import (
 type Space struct {
 	Size, Free         int64  // bytes; Free excludes the reserve for root
 	Inodes, FreeInodes uint64 // both 0 if the file system has no fixed number
+	// Unsized means that the file system reports no size, as ramfs and some FUSE mounts do. Size and
+	// Free are then so large that no check of free space fails.
+	Unsized bool
 }
 
 // Measure returns the capacity of the file system that contains path.
@@ -24,8 +30,18 @@ func Measure(path string) (Space, error) {
 }
 
 func spaceOf(s *unix.Statfs_t) Space {
+	if s.Blocks == 0 {
+		const plenty = 1 << 50
+		return Space{Size: plenty, Free: plenty, Unsized: true}
+	}
 	return Space{Size: int64(s.Blocks) * unit(s), Free: int64(s.Bavail) * unit(s),
 		Inodes: uint64(s.Files), FreeInodes: uint64(s.Ffree)}
+}
+
+// Unreachable reports whether this user cannot enter one of the directories above a path.
+func Unreachable(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, fs.ErrPermission) || errors.Is(err, unix.ENOTDIR)
 }
 
 // Same reports whether two paths exist on one file system.

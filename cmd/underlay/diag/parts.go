@@ -119,6 +119,9 @@ func Disk(dir string) Part {
 		if err != nil {
 			return err
 		}
+		if at.Unsized {
+			at = disk.Space{} // as the file system reports it
+		}
 		fmt.Fprintf(w, "%s: %d bytes, %d free, %d of %d inodes free\n", dir, at.Size, at.Free,
 			at.FreeInodes, at.Inodes)
 		sizes := make(map[string]int64)

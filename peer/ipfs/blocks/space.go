@@ -24,11 +24,24 @@ type Limits struct {
 const (
 	// minFree always stays free, because freeing space needs some space.
 	minFree = 128 << 20
+	// unsizedMax replaces a share of a volume that reports no size. It is kubo's default limit.
+	unsizedMax = 10_000_000_000
 	// overdraft is how far a full store may grow through WithOverdraft writes.
 	overdraft = 16 << 20
 	// measureEvery is the number of stored bytes between two measurements of the store.
 	measureEvery = 16 << 20
 )
+
+const unsizedRemedy = "the volume reports no size, so the peer stores at most 10 GB; set " +
+	"storage.max to a size"
+
+// on returns the limits that apply on a volume.
+func (l Limits) on(volume disk.Space) Limits {
+	if volume.Unsized {
+		l.Max, l.Share = cmp.Or(l.Max, unsizedMax), 0
+	}
+	return l
+}
 
 // ErrFull reports that the store is full. It is a syscall.ENOSPC too.
 var ErrFull error = full{}
@@ -163,7 +176,10 @@ func (s *space) mayOverdraw() bool {
 
 // remedy names the limit that leaves no room for more bytes, and how to get room.
 func (s *space) remedy(bytes int64) string {
+	volume, _ := disk.Measure(s.dir) // the caller has just measured it
 	switch l := s.limit.Load(); {
+	case volume.Unsized && l.Max == 0:
+		return unsizedRemedy
 	case l.Max > 0 && s.stats.Used()+s.spent+bytes > l.Max:
 		return fmt.Sprintf("storage.max is %s; raise it, or remove pins", human.Size(uint64(l.Max)))
 	case l.Share > 0 && l.Share < 1:
@@ -181,7 +197,7 @@ func (s *space) missing(class packs.Class) (missing, total int64, err error) {
 	if err != nil {
 		return 0, 0, err
 	}
-	l := s.limit.Load()
+	l := s.limit.Load().on(volume)
 	total = volume.Size
 	reserve := int64(minFree)
 	if l.Share > 0 {

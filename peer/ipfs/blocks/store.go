@@ -58,6 +58,9 @@ func Open(o Options) (*Store, error) {
 		return nil, err
 	}
 	s.space.store = s.Store
+	if volume, err := disk.Measure(s.space.dir); err == nil && volume.Unsized && o.Limits.Max == 0 {
+		o.Logger.Warn(unsizedRemedy, "directory", s.space.dir)
+	}
 	s.older, err = blockfiles.Migrate(o.Repo, s.Store, o.Logger)
 	if err != nil {
 		return nil, errors.Join(err, s.Store.Close())
