@@ -16,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/runfile"
 	"github.com/underlay/underlay/internal/textfile"
@@ -213,7 +214,8 @@ func readSettings(lookup func(string) (string, bool)) (settingsFile, error) {
 	named, _ := lookup(envFile)
 	path := human.Home(cmp.Or(named, usualPath(lookup)), Variable(lookup, "HOME"))
 	info, err := os.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) && named == "" {
+	// Under sudo or in a container, the home directory may be that of another user.
+	if named == "" && (errors.Is(err, fs.ErrNotExist) || disk.Unreachable(filepath.Dir(path))) {
 		return settingsFile{}, nil
 	}
 	if err != nil {

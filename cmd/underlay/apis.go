@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -55,6 +56,9 @@ func (d *daemon) readiness(ending context.Context) func() error {
 			return errEnding
 		}
 		if err := cmp.Or(d.peer.Ready(), d.state.Withdrawn()); err != nil {
+			if d.loopback != "" {
+				return fmt.Errorf("%w; %s", err, d.loopback)
+			}
 			return err
 		}
 		if s := d.state.Now(); s.Refuses(peerstate.Leader) {

@@ -50,7 +50,8 @@ func recordGatewayDefault(conf config.Config, logger *slog.Logger) error {
 		return nil
 	}
 	if err := os.MkdirAll(conf.DataDir, 0o700); err != nil {
-		return fmt.Errorf("create data directory: %w", err)
+		return fmt.Errorf("create data directory: %w; set data_dir to a directory that this user can "+
+			"write", err)
 	}
 	return disk.WritePrivate(filepath.Join(conf.DataDir, localGatewayFile), nil)
 }

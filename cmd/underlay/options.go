@@ -214,10 +214,8 @@ func denylistDirs(c config.Config, lookup func(string) (string, bool)) []string 
 	if lookup == nil { // a test, which must not read the machine's lists
 		return dirs
 	}
-	if home, ok := lookup("XDG_CONFIG_HOME"); ok && home != "" {
-		dirs = append(dirs, filepath.Join(home, "ipfs", "denylists"))
-	} else if home, ok := lookup("HOME"); ok && home != "" {
-		dirs = append(dirs, filepath.Join(home, ".config", "ipfs", "denylists"))
+	if dir := userDenylistDir(lookup); dir != "" {
+		dirs = append(dirs, dir)
 	}
 	return append(dirs, "/etc/ipfs/denylists")
 }

@@ -65,6 +65,9 @@ func runProcess(ctx context.Context, conf config.Config, load func() (config.Con
 		Keep: recentLog})
 	logs.Capture()
 	logger := logs.Logger(logging.Main)
+	if err := errors.Join(checkSwarmKey(conf, logger), checkKuboDenylists(logger)); err != nil {
+		return err
+	}
 	tracer, stopTracing, err := startTracing(ctx, conf.Name, logger)
 	if err != nil {
 		return cli.UsageError{Err: err}

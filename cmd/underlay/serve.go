@@ -32,6 +32,7 @@ import (
 type daemon struct {
 	*process
 	conf      config.Config // as of startup, with the cluster's secret
+	loopback  string        // see loopbackAdvice
 	tokens    tokens
 	certs     *tlsfiles.Watched // nil: no TLS
 	listeners *listenerSet
@@ -77,6 +78,9 @@ func (pr *process) serve(ctx context.Context) (err error) {
 		return err
 	}
 	warnOfOpenSecrets(d.conf, d.logger)
+	if d.loopback = loopbackAdvice(ctx, d.conf.Cluster); d.loopback != "" {
+		d.logger.Warn("peers on other machines cannot dial this one", "reason", d.loopback)
+	}
 
 	d.gateway = gateway.New(d.listeners.gateway, d.gatewayListenerOptions(d.conf))
 	gatewayServes := begin(ctx, d.gateway.Serve)

@@ -40,7 +40,8 @@ type Dir struct {
 // Open locks a data directory, and creates it if needed. Close must be called.
 func Open(root string) (*Dir, error) {
 	if err := os.MkdirAll(root, 0o700); err != nil {
-		return nil, fmt.Errorf("create data directory %s: %w", root, err)
+		return nil, fmt.Errorf("create data directory %s: %w; set data_dir to a directory that this "+
+			"user can write", root, err)
 	}
 	lock := flock.New(filepath.Join(root, "lock"))
 	held, err := lock.TryLock()

@@ -119,8 +119,9 @@ func (o draft) alertsOf(p wire.PeerOverview) (found []wire.Alert) {
 	found = append(found, publicAlerts(p)...)
 	if len(p.Unmet) > 0 {
 		add(wire.AlertNodes, "Open port 4001 between their machines, or set ipfs.Addresses.Announce to "+
-			"addresses that the other peers reach.", "The IPFS node of %s cannot connect to that of %s; "+
-			"blocks take the private network.", p.Label(), strings.Join(p.Unmet, ", "))
+			"addresses that the other peers reach. If one has a swarm.key, all need the same.",
+			"The IPFS node of %s cannot connect to that of %s; blocks take the private network.",
+			p.Label(), strings.Join(p.Unmet, ", "))
 	}
 	for _, dir := range p.SetAside {
 		if strings.Contains(dir, wire.ForeignMark) {

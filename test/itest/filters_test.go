@@ -104,9 +104,9 @@ func listeningNode(t *testing.T, p *Peer) peer.AddrInfo {
 
 // meetStranger returns the errors of a connection from a new node to that of a peer, and of one in
 // the other direction.
-func meetStranger(t *testing.T, p *Peer) (in, out error) {
+func meetStranger(t *testing.T, p *Peer, options ...libp2p.Option) (in, out error) {
 	t.Helper()
-	stranger, err := libp2p.New(libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"))
+	stranger, err := libp2p.New(append(options, libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"))...)
 	if err != nil {
 		t.Fatal(err)
 	}
