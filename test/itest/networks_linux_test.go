@@ -39,13 +39,13 @@ func TestFaultsOnNetworks(t *testing.T) {
 		{name: "Docker bridges", uplinks: []uplink{docker, docker, docker}, founders: 1,
 			faults: []networkFault{allReturn, leaderReturns}},
 		{name: "a server and two homes", uplinks: []uplink{{}, home, home}, founders: 1,
-			faults: []networkFault{leaderReturns, leaderReturns}, leaders: []int{0}, apart: true},
+			faults: []networkFault{leaderReturns, leaderCrashes}, leaders: []int{0}, apart: true},
 		{name: "IPv4 and IPv6", uplinks: []uplink{{ipv6: true}, {}, {ipv6: true, noIPv4: true}},
-			founders: 1, faults: []networkFault{leaderReturns, leaderReturns}, leaders: []int{0},
+			founders: 1, faults: []networkFault{leaderReturns, leaderCrashes}, leaders: []int{0},
 			apart: true},
 		// The distant peer founds the cluster, so that it certainly has the lead once.
 		{name: "a distant voter", uplinks: []uplink{far, {}, {}}, founders: 1,
-			faults: []networkFault{leaderReturns, leaderReturns}, leaders: []int{1, 2}},
+			faults: []networkFault{leaderReturns, leaderCrashes}, leaders: []int{1, 2}},
 	} {
 		t.Run(row.name, row.play)
 	}
@@ -159,6 +159,9 @@ func leaderReturns(_ *trial, c *netCluster) {
 	c.Stop(leader)
 	c.Restart(leader)
 }
+
+// leaderCrashes leaves the choice of the next leader to an election.
+func leaderCrashes(r *trial, _ *netCluster) { leaderRestarts(r) }
 
 // allReturn kills all peers. The others must find each other before the first one is back.
 func allReturn(_ *trial, c *netCluster) {
