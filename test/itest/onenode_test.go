@@ -26,6 +26,7 @@ func TestOneNodeTowardsTheNetwork(t *testing.T) {
 			p.flags = append(p.flags, "--api-dial-networks", "127.0.0.1")
 		}
 	}
+	t.Cleanup(c.close)
 	c.RestartReady(c.Peers...)
 	c.learnIDs()
 	for _, p := range c.Peers {
