@@ -129,7 +129,8 @@ func ruleOf(command string) nodeRule {
 		"bitswap/wantlist":
 		return everyMember
 	case "id", "ping", "routing/findpeer", "swarm/addrs", "swarm/addrs/autonat", "swarm/addrs/listen",
-		"swarm/addrs/local", "swarm/peering/ls", "swarm/peers":
+		"swarm/addrs/local", "swarm/peering/ls", "swarm/peers",
+		"config", "config/show": // they show the identity and the addresses
 		return agreedMember
 	case "pubsub/ls", "pubsub/peers", "pubsub/pub", "pubsub/reset", "pubsub/sub",
 		"name/pubsub/cancel", "name/pubsub/state", "name/pubsub/subs":

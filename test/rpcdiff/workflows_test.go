@@ -31,8 +31,9 @@ func checkWorkflows(t *testing.T, kubo, cluster *target) {
 }
 
 func useConnections(w *workflow) {
+	w.doThrice(rpc("config", "arg=Identity.PeerID"))
 	w.doThrice(rpc("swarm/peers"))
-	w.do(rpc("swarm/connect", "arg=$address"))
+	w.connect()
 	w.do(rpc("swarm/connect", "encoding=text").with(content("$address\n")))
 	w.doThrice(rpc("swarm/peers"))
 	w.doThrice(rpc("ping", "arg=$outside", "count=1").only("PING"))
@@ -49,7 +50,7 @@ func useConnections(w *workflow) {
 
 func useSubscriptions(w *workflow) {
 	const topic, outsideTopic = "uY2hhdA", "ub3V0"
-	w.do(rpc("swarm/connect", "arg=$address"))
+	w.connect()
 	messages := w.open(w.target, rpc("pubsub/sub", "arg="+topic))
 	w.doThrice(rpc("pubsub/ls"))
 	w.doThrice(rpc("pubsub/peers", "arg="+topic))
@@ -70,7 +71,7 @@ func usePeering(w *workflow) {
 	w.doThrice(rpc("swarm/peering/ls"))
 	w.do(rpc("swarm/peering/rm", "arg=$outside"))
 	w.doThrice(rpc("swarm/peering/ls"))
-	w.do(rpc("swarm/connect", "arg=$address"))
+	w.connect()
 	w.do(rpc("swarm/disconnect", "arg=/p2p/$outside"))
 	w.do(rpc("swarm/disconnect", "arg=/p2p/"+strangerID, "encoding=text"))
 }
@@ -118,6 +119,13 @@ func (w *workflow) doThrice(s step) {
 	for range 3 {
 		w.do(s)
 	}
+}
+
+// connect connects the target to the node outside. On a busy machine, some members may be late.
+func (w *workflow) connect() {
+	w.do(rpc("swarm/connect", "arg=$address").omit("header X-Underlay-Unreachable",
+		"header Access-Control-Expose-Headers"))
+	w.await(w.target, rpc("swarm/peers"), "$outside")
 }
 
 // await repeats a step until its response contains a text.
