@@ -61,13 +61,19 @@ type link struct {
 	lateAt    atomic.Int64
 	lateSince atomic.Int64 // Unix time in nanoseconds at which it last became too slow
 
-	skipUntil atomic.Int64 // no requests before this Unix time in nanoseconds
+	failed atomic.Pointer[failure] // the latest failure, or nil
 
 	opening sync.Mutex // held while a stream is opened
 	mu      sync.Mutex
 	now     *pipe
 	closed  bool
 	running sync.WaitGroup
+}
+
+// failure makes a link skip its member for restTime, or until the failed connection is closed.
+type failure struct {
+	at   time.Time
+	conn network.Conn // nil if no stream was opened
 }
 
 func newLink(h host.Host, member peer.ID, patience time.Duration, speaks protocol.ID) *link {
@@ -86,9 +92,12 @@ func (l *link) connected() bool {
 	return l.host.Network().Connectedness(l.member) == network.Connected
 }
 
-func (l *link) resting() bool { return time.Now().UnixNano() < l.skipUntil.Load() }
+func (l *link) resting() bool {
+	f := l.failed.Load()
+	return f != nil && time.Since(f.at) < restTime && (f.conn == nil || !f.conn.IsClosed())
+}
 
-func (l *link) rest() { l.skipUntil.Store(time.Now().Add(restTime).UnixNano()) }
+func (l *link) rest(conn network.Conn) { l.failed.Store(&failure{time.Now(), conn}) }
 
 // late reports whether the member was too slow and has sent nothing since.
 func (l *link) late() bool { return l.lateAt.Load() == l.received.Load()+1 }
@@ -175,7 +184,7 @@ func (l *link) fail(p *pipe, err error) {
 	l.mu.Lock()
 	if l.now == p {
 		l.now = nil
-		l.rest()
+		l.rest(p.stream.Conn())
 		l.lateAt.Store(0)
 	}
 	l.mu.Unlock()
@@ -191,7 +200,7 @@ func (l *link) distrust(err error) {
 
 // revive clears earlier failures, because the member has restarted.
 func (l *link) revive() {
-	l.skipUntil.Store(0)
+	l.failed.Store(nil)
 	l.lateAt.Store(0)
 }
 
@@ -219,8 +228,8 @@ func (l *link) pipe(ctx context.Context) (*pipe, error) {
 	defer cancel()
 	stream, err := l.host.NewStream(timed, l.member, l.speaks)
 	if err != nil {
-		if ctx.Err() == nil {
-			l.rest()
+		if ctx.Err() == nil && l.connected() {
+			l.rest(nil)
 		}
 		return nil, fmt.Errorf("open stream: %w", err)
 	}

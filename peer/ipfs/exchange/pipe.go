@@ -142,8 +142,9 @@ func (h countingReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// stallBytes is the size of the largest block that must arrive within stallTimeout.
-const stallBytes = 4 << 20
+// stallBytes is the size of the largest block that must arrive within stallTimeout. That needs
+// 210 kbit/s, so four members can share a line of 1 Mbit/s.
+const stallBytes = 256 << 10
 
 // allowForSize extends the deadline if the next answer is a large block, so that it needs no faster
 // connection than the others.

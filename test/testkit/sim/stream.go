@@ -257,3 +257,10 @@ func (c conn) LocalPeer() peer.ID { return c.s.local }
 
 // RemotePeer implements network.Conn.
 func (c conn) RemotePeer() peer.ID { return c.s.remote }
+
+// IsClosed implements network.Conn. It reports whether the peers are disconnected now.
+func (c conn) IsClosed() bool {
+	c.s.net.mu.Lock()
+	defer c.s.net.mu.Unlock()
+	return !c.s.net.connected[pair{c.s.local, c.s.remote}]
+}
