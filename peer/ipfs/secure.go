@@ -17,10 +17,11 @@ import (
 	golibp2p "github.com/libp2p/go-libp2p"
 
 	"github.com/underlay/underlay/peer/coalesce"
+	"github.com/underlay/underlay/peer/liveness"
 )
 
 // withCoalescedTLS returns a host whose TLS connections send many records in one system call. A
-// leaf of a file takes 16 of them.
+// leaf of a file takes 16 of them. The host also records the activity of its connections.
 func withCoalescedTLS(build libp2p.HostOption) libp2p.HostOption {
 	replace := func(c *golibp2p.Config) error {
 		for i, s := range c.SecurityTransports {
@@ -31,7 +32,7 @@ func withCoalescedTLS(build libp2p.HostOption) libp2p.HostOption {
 		return nil
 	}
 	return func(id peer.ID, known peerstore.Peerstore, all ...golibp2p.Option) (host.Host, error) {
-		return build(id, known, append(all, replace)...)
+		return build(id, known, append(all, replace, liveness.RecordActivity)...)
 	}
 }
 

@@ -15,6 +15,8 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/security/noise"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+
+	"github.com/underlay/underlay/peer/liveness"
 )
 
 // HostOptions configure the host of the private network.
@@ -49,6 +51,7 @@ func OpenHost(o HostOptions) (host.Host, error) {
 		}),
 		libp2p.NoTransports,
 		libp2p.Transport(o.Secrets.transport),
+		libp2p.DefaultMuxers, liveness.RecordActivity,
 		libp2p.ConnectionGater(gater{o.Secrets}),
 		libp2p.Security(noise.ID, noise.New),
 		// Set no resource limits, because only peers with the cluster secret can connect.

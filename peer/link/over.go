@@ -32,6 +32,7 @@ func (o over) NewStream(ctx context.Context, _ peer.ID,
 		// those.
 		_ = s.SetDeadline(deadline)
 	}
+	defer context.AfterFunc(ctx, func() { _ = s.Reset() })()
 	chosen, err := multistream.SelectOneOf(protocols, s)
 	if err == nil {
 		err = s.SetProtocol(chosen)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -90,8 +91,13 @@ func (p *Membership) follow(ctx context.Context, id peer.ID) error {
 	peerDials, nodeDials := newDialer(), newDialer()
 	defer peerDials.wait()
 	defer nodeDials.wait()
+	var watching sync.WaitGroup
+	defer watching.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	watch := connWatch{Membership: p, id: id, nodeNetwork: p.o.Node.PeerHost.Network(),
+		addrs: p.recordedAddrs}
+	watching.Go(func() { watch.run(ctx) })
 	for {
 		pause := retryInterval
 		if p.Connected(id) {
@@ -165,10 +171,15 @@ func (p *Membership) greetSoon(ids []peer.ID) {
 func (p *Membership) dialRecorded(ctx context.Context, id peer.ID) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
+	_ = ipfs.ConnectNow(ctx, p.o.Host, p.recordedAddrs(ctx, id))
+}
+
+// recordedAddrs returns the addresses in a peer's record.
+func (p *Membership) recordedAddrs(ctx context.Context, id peer.ID) peer.AddrInfo {
 	// If the address book is unreadable, only addresses from greetings are dialled. The error can be
 	// ignored here, because followAll reads the book too and returns it.
 	book, _ := p.addressBook(ctx)
-	_ = ipfs.ConnectNow(ctx, p.o.Host, peer.AddrInfo{ID: id, Addrs: book[id].Addrs})
+	return peer.AddrInfo{ID: id, Addrs: book[id].Addrs}
 }
 
 // dialNodeIfDue connects this peer's node to the contact's node, unless it has tried recently. It

@@ -43,7 +43,7 @@ func (p *Membership) ownHello(ctx context.Context) Hello {
 		HasState: p.o.Consensus.HasState(), HasLeader: p.hasLeader(), ExemptsMembers: true,
 		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offeredCapacity(ctx), Time: time.Now(),
 		Pins: pins, Vacant: vacant, Addrs: p.contacts.knownAddrs(p.ownAddrs()),
-		OnlyJoins: p.o.Expect == NeverFound, Capability: capability.Current, Privacy: true,
+		OnlyJoins: p.o.Expect == NeverFound, Capability: capability.Current, Privacy: true, Pings: true,
 		Links: p.ownLinks(members), Unfit: p.unfit(),
 	}
 }

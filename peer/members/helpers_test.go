@@ -48,9 +48,9 @@ func newHost(t testing.TB) host.Host {
 	return hostWithKey(t, testKey(t))
 }
 
-func hostWithKey(t testing.TB, key crypto.PrivKey) host.Host {
+func hostWithKey(t testing.TB, key crypto.PrivKey, announce ...string) host.Host {
 	t.Helper()
-	h, err := link.OpenHost(link.HostOptions{Listen: "127.0.0.1:0", Key: key,
+	h, err := link.OpenHost(link.HostOptions{Listen: "127.0.0.1:0", Key: key, Announce: announce,
 		Secrets: testSecrets(), Bandwidth: metrics.NewBandwidthCounter()})
 	if err != nil {
 		t.Fatalf("open host: %v", err)

@@ -45,21 +45,32 @@ func processBehind(ctx context.Context, h host.Host, conn network.Conn) (livePro
 	return liveProcess{life.Process, life.startTime(), ipOf(conn.RemoteMultiaddr()), conn}, nil
 }
 
-// processAt returns the process that answers at the addresses of a peer. It calls from a temporary
-// host with a random ID, because a libp2p host never dials its own ID, or an ID that it is already
-// connected to.
+// processAt returns the process that answers at the addresses of a peer.
 func (p *Membership) processAt(ctx context.Context, at peer.AddrInfo) (liveProcess, error) {
+	var process liveProcess
+	err := p.withNewConn(ctx, at, func(ctx context.Context, h host.Host, c network.Conn) (err error) {
+		process, err = processBehind(ctx, h, c)
+		return err
+	})
+	return process, err
+}
+
+// withNewConn calls use with a new connection to a peer. It dials from a temporary host with a
+// random ID, because a libp2p host never dials its own ID, or an ID that it is already connected
+// to.
+func (p *Membership) withNewConn(ctx context.Context, at peer.AddrInfo,
+	use func(context.Context, host.Host, network.Conn) error) error {
 	caller, err := link.OpenCaller(libp2p.RandomIdentity, p.o.Secrets)
 	if err != nil {
-		return liveProcess{}, err
+		return err
 	}
 	defer caller.Close()
 	caller.Peerstore().AddAddrs(at.ID, at.Addrs, peerstore.TempAddrTTL)
-	conn, err := caller.Network().DialPeer(ctx, at.ID)
+	conn, err := caller.Network().DialPeer(network.WithDialPeerTimeout(ctx, attemptTimeout), at.ID)
 	if err != nil {
-		return liveProcess{}, err
+		return err
 	}
-	return processBehind(ctx, caller, conn)
+	return use(ctx, caller, conn)
 }
 
 // liveProcesses returns the process behind each connection to a peer, and the connections without

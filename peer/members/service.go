@@ -60,6 +60,9 @@ type Hello struct {
 	// Unfit is the reason why the sender should not lead now.
 	Unfit string `json:",omitempty"`
 
+	// Pings says that the sender pings quiet connections, and closes dead ones. Release 0.5 does not.
+	Pings bool
+
 	Capability capability.Number
 	// Privacy is always true, and is sent only for peers of release 0.4. They assume that a greeting
 	// without this field is from release 0.3.
