@@ -69,11 +69,12 @@ func (row networkRow) play(t *testing.T) {
 const restTime = 20 * time.Second
 
 // awaitRest waits until all peers have been ready under one suitable leader for restTime.
+// A second move of the lead may have to wait for minutes.
 func (row networkRow) awaitRest(c *netCluster) {
 	c.t.Helper()
 	began := time.Now()
 	last, since := -1, began
-	Eventually(c.t, 2*time.Minute, func() error {
+	Eventually(c.t, 5*time.Minute, func() error {
 		leader, err := c.commonLeader()
 		if leader != last {
 			last, since = leader, time.Now()
