@@ -25,6 +25,8 @@ const (
 	// restTime is how long a member is skipped after a failure.
 	restTime    = 5 * time.Second
 	openTimeout = time.Second
+	// maxSlack bounds the time that is added to the timeouts of a slow line.
+	maxSlack = 20 * time.Second
 )
 
 var (
@@ -57,6 +59,7 @@ type link struct {
 	flight   *semaphore.Weighted
 	size     atomic.Int64 // recent average size of a block, which estimates the cost of a request
 	received atomic.Int64 // number of times the member has sent data
+	slack    atomic.Int64 // a time.Duration, see noteGap
 	// lateAt equals received+1 while the member is too slow, and so gets no new requests.
 	lateAt    atomic.Int64
 	lateSince atomic.Int64 // Unix time in nanoseconds at which it last became too slow
@@ -99,6 +102,21 @@ func (l *link) resting() bool {
 
 func (l *link) rest(conn network.Conn) { l.failed.Store(&failure{time.Now(), conn}) }
 
+// noteGap records a wait between two parts of an answer, which shows how slow the line is. A lost
+// packet stalls a congested line for many such gaps, so the timeouts of bulk fetches grow with
+// them. Otherwise the line would fill with answers to requests that were given up and repeated.
+func (l *link) noteGap(gap time.Duration) {
+	if l.patience == bulkPatience {
+		l.slack.Store(max(int64(min(16*gap, maxSlack)), l.slack.Load()/16*15))
+	}
+}
+
+// withSlack extends a timeout according to the recent speed of the line.
+func (l *link) withSlack(d time.Duration) time.Duration { return d + time.Duration(l.slack.Load()) }
+
+// timeout returns how long the member may be silent now.
+func (l *link) timeout() time.Duration { return l.withSlack(l.patience) }
+
 // late reports whether the member was too slow and has sent nothing since.
 func (l *link) late() bool { return l.lateAt.Load() == l.received.Load()+1 }
 
@@ -135,7 +153,7 @@ func (l *link) acquire(ctx context.Context, cost int64) error {
 	}
 	for {
 		received := l.received.Load()
-		timed, cancel := context.WithTimeout(ctx, l.patience)
+		timed, cancel := context.WithTimeout(ctx, l.timeout())
 		err := l.flight.Acquire(timed, cost)
 		cancel()
 		if err == nil || ctx.Err() != nil {
@@ -149,12 +167,12 @@ func (l *link) acquire(ctx context.Context, cost int64) error {
 }
 
 // await waits for the reply to a request for a block, until the member has sent nothing for
-// patience. If there is no reply, it returns the value of l.received, for markLate.
+// the timeout. If there is no reply, it returns the value of l.received, for markLate.
 func (l *link) await(ctx context.Context, replies <-chan reply,
-	patience time.Duration) (r reply, received int64, answered bool) {
+	timeout func() time.Duration) (r reply, received int64, answered bool) {
 	for {
 		received = l.received.Load()
-		late := time.NewTimer(patience)
+		late := time.NewTimer(timeout())
 		select {
 		case r = <-replies:
 			late.Stop()

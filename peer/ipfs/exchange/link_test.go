@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"bufio"
+	"context"
 	"encoding/binary"
 	"slices"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
@@ -32,22 +34,30 @@ func TestMemberIsAskedAtOnceOnANewConnection(t *testing.T) {
 	}
 }
 
-// Two members share a line of 1 Mbit/s, so a block of 1 MiB takes 16 seconds.
+// Two members share a line of 1 Mbit/s, so a block of 1 MiB takes 16 seconds. A lost packet stalls
+// it while the queue drains. The block is sent only once.
 func TestLargeBlockArrivesOverASlowLine(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		block := makeBlocks(1, 1<<20)[0]
-		n := newSimulatedFake(t, sim.NewTestNetwork(t), func(s network.Stream) {
-			_, err := readRequest(bufio.NewReader(s))
+	for _, stall := range []time.Duration{0, 8 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			block := makeBlocks(1, 1<<20)[0]
 			raw := append(binary.BigEndian.AppendUint32([]byte{answerBlock}, 1<<20), block.RawData()...)
-			for part := range slices.Chunk(raw, 8<<10) {
-				if err == nil {
-					<-time.After(time.Second / 8)
-					_, err = s.Write(part)
+			n := newSimulatedFake(t, sim.NewTestNetwork(t), func(s network.Stream) {
+				_, err := readRequest(bufio.NewReader(s))
+				for i, part := range slices.Collect(slices.Chunk(raw, 64<<10)) {
+					gap := time.Second
+					if i == 8 {
+						gap += stall
+					}
+					if err == nil && syncs.Sleep(t.Context(), gap) {
+						_, err = s.Write(part)
+					}
 				}
+			})
+			ctx, cancel := context.WithTimeout(Bulk(t.Context()), time.Minute)
+			defer cancel()
+			if _, err := n.GetBlock(ctx, block.Cid()); err != nil {
+				t.Errorf("with a stall of %s: %v", stall, err)
 			}
 		})
-		if _, _, err := n.get(t, block.Cid()); err != nil {
-			t.Error(err)
-		}
-	})
+	}
 }

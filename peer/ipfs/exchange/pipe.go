@@ -3,10 +3,8 @@ package exchange
 import (
 	"bufio"
 	"fmt"
-	"io"
 	"runtime"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	block "github.com/ipfs/go-block-format"
@@ -22,6 +20,8 @@ type pipe struct {
 	stream network.Stream
 	wake   chan struct{} // has a token while there is something to send
 	ended  chan struct{}
+	// inAnswer is set after the first byte of an answer. Only the reading goroutine uses it.
+	inAnswer bool
 
 	mu     sync.Mutex
 	fresh  []question    // not sent yet
@@ -110,14 +110,14 @@ func (p *pipe) take() (batch []question, offers []block.Block, err error) {
 	p.sent = append(p.sent, batch...)
 	err = p.stream.SetWriteDeadline(time.Now().Add(stallTimeout))
 	if err == nil && idle && len(batch) > 0 {
-		err = p.stream.SetReadDeadline(time.Now().Add(stallTimeout))
+		err = p.stream.SetReadDeadline(time.Now().Add(p.link.withSlack(stallTimeout)))
 	}
 	return batch, offers, err
 }
 
 // read delivers answers. Each must arrive within stallTimeout of the previous one.
 func (p *pipe) read() {
-	in := bufio.NewReaderSize(countingReader{p.stream, &p.link.received}, bufferSize)
+	in := bufio.NewReaderSize(p, bufferSize)
 	for {
 		if err := p.readOne(in); err != nil {
 			p.link.fail(p, fmt.Errorf("receive: %w", err))
@@ -126,18 +126,16 @@ func (p *pipe) read() {
 	}
 }
 
-// countingReader counts the reads that return data, so that the sender of a large block does not
-// seem silent.
-type countingReader struct {
-	io.Reader
-	received *atomic.Int64
-}
-
-// Read implements io.Reader.
-func (h countingReader) Read(b []byte) (int, error) {
-	n, err := h.Reader.Read(b)
+// Read implements io.Reader. It counts the reads that return data, so that the sender of a large
+// block does not seem silent.
+func (p *pipe) Read(b []byte) (int, error) {
+	began := time.Now()
+	n, err := p.stream.Read(b)
 	if n > 0 {
-		h.received.Add(1)
+		p.link.received.Add(1)
+		if p.inAnswer {
+			p.link.noteGap(time.Since(began))
+		}
 	}
 	return n, err
 }
@@ -153,13 +151,16 @@ func (p *pipe) allowForSize(in *bufio.Reader) error {
 	if size <= stallBytes {
 		return nil
 	}
-	return p.stream.SetReadDeadline(time.Now().Add(stallTimeout / stallBytes * time.Duration(size)))
+	allowed := p.link.withSlack(stallTimeout / stallBytes * time.Duration(size))
+	return p.stream.SetReadDeadline(time.Now().Add(allowed))
 }
 
 func (p *pipe) readOne(in *bufio.Reader) error {
+	p.inAnswer = false
 	if _, err := in.Peek(1); err != nil {
 		return err
 	}
+	p.inAnswer = true
 	p.mu.Lock()
 	if len(p.sent) == 0 {
 		p.mu.Unlock()
@@ -182,7 +183,7 @@ func (p *pipe) readOne(in *bufio.Reader) error {
 	}
 	p.sent = p.sent[1:]
 	if len(p.sent) > 0 {
-		due = time.Now().Add(stallTimeout)
+		due = time.Now().Add(p.link.withSlack(stallTimeout))
 	}
 	err = p.stream.SetReadDeadline(due)
 	p.mu.Unlock()

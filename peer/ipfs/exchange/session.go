@@ -169,7 +169,7 @@ func (s *session) askMembers(ctx context.Context, c cid.Cid) blocks.Block {
 	}
 	asked := make(chan reply, 1)
 	first.ask(ctx, request{kindGet, c}, asked)
-	r, received, answered := first.await(ctx, asked, patience)
+	r, received, answered := first.await(ctx, asked, func() time.Duration { return patience })
 	if block := s.accept(ctx, c, r); block != nil || ctx.Err() != nil {
 		return block
 	}
@@ -190,7 +190,7 @@ func (s *session) askMembers(ctx context.Context, c cid.Cid) blocks.Block {
 // the links without a reply yet, and how often each has sent something.
 func (s *session) fromAny(ctx context.Context, c cid.Cid, first *link, silent map[*link]int64,
 	asked, survey <-chan reply) blocks.Block {
-	late := time.NewTicker(first.patience)
+	late := time.NewTimer(longestTimeout(silent))
 	defer late.Stop()
 	for len(silent) > 0 {
 		var r reply
@@ -199,6 +199,7 @@ func (s *session) fromAny(ctx context.Context, c cid.Cid, first *link, silent ma
 		case r = <-survey:
 		case <-late.C:
 			dropLate(silent)
+			late.Reset(longestTimeout(silent))
 			continue
 		case <-ctx.Done():
 			return nil
@@ -216,6 +217,14 @@ func (s *session) fromAny(ctx context.Context, c cid.Cid, first *link, silent ma
 		}
 	}
 	return nil
+}
+
+// longestTimeout returns how long the slowest of the links may be silent.
+func longestTimeout(silent map[*link]int64) (longest time.Duration) {
+	for l := range silent {
+		longest = max(longest, l.timeout())
+	}
+	return longest
 }
 
 // dropLate removes the links that have sent nothing since the last check, and marks them as late.
@@ -243,7 +252,7 @@ func (s *session) survey(ctx context.Context, c cid.Cid, links []*link) <-chan r
 func (s *session) get(ctx context.Context, c cid.Cid, l *link) blocks.Block {
 	replies := make(chan reply, 1)
 	l.ask(ctx, request{kindGet, c}, replies)
-	r, received, answered := l.await(ctx, replies, l.patience)
+	r, received, answered := l.await(ctx, replies, l.timeout)
 	if !answered && ctx.Err() == nil {
 		l.markLate(received)
 	}
