@@ -65,13 +65,15 @@ func (n *internet) shell(ns Namespace, format string, args ...any) {
 	}
 }
 
-// forgetConnections silently drops all further packets of the open TCP connections, like a firewall
-// after its restart. New connections work at once.
-func (n *internet) forgetConnections() {
+// forget silently drops the further packets of the open connections, like a firewall after its
+// restart. An expression of nftables may select the packets. New connections work at once; the
+// first packet of QUIC begins with the bits 1100.
+func (n *internet) forget(match string) {
 	n.forgets++
 	n.shell(n.core, `nft 'flush chain inet net wall
 		add rule inet net wall tcp flags & (syn | ack) == syn ct mark set %d
-		add rule inet net wall meta l4proto tcp ct mark != %[1]d drop'`, n.forgets)
+		add rule inet net wall udp length > 1200 @th,64,4 0xc ct mark set %[1]d
+		add rule inet net wall meta l4proto { tcp, udp } %s ct mark != %[1]d drop'`, n.forgets, match)
 }
 
 // split rejects all packets between some hosts and the others, until heal.

@@ -134,7 +134,7 @@ func (c *Cluster) awaitMesh() {
 }
 
 func firewallForgets(r *trial, c *netCluster) {
-	c.net.forgetConnections()
+	c.net.forget("")
 	r.expectReconnection("the firewall forgot its connections")
 }
 
