@@ -31,7 +31,10 @@ func TestOneNodeTowardsTheNetwork(t *testing.T) {
 	c.learnIDs()
 	for _, p := range c.Peers {
 		for _, other := range c.others(p) {
-			Eventually(t, time.Minute, func() error { return p.reads(other.nodeID(t), "swarm/peers") })
+			Eventually(t, time.Minute, func() error {
+				node := other.nodeID(t)
+				return errors.Join(p.reads(node, "swarm/peering/ls"), p.reads(node, "swarm/peers"))
+			})
 		}
 	}
 	c.Follower().balanced().nodeID(t) // makes a follower the agreed member
