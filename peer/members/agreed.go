@@ -38,16 +38,25 @@ func (p *Membership) Agreed(ctx context.Context) (id peer.ID, revision uint64, e
 	return r.Value.Member, r.Revision, nil
 }
 
-// BecomeAgreed makes this peer the agreed member. It does nothing if the record no longer has the
-// revision. The change is the cluster's own, whichever client's request has caused it.
-func (p *Membership) BecomeAgreed(ctx context.Context, revision uint64) error {
+// Nominees lists the members that this peer may make the agreed one. That is the peer itself,
+// unless it is an edge, whose node is far away and has no pins.
+func (p *Membership) Nominees(ctx context.Context) ([]peer.ID, error) {
+	if p.o.Edge {
+		return p.Stores(ctx)
+	}
+	return []peer.ID{p.o.Host.ID()}, nil
+}
+
+// Agree makes a member the agreed one. It does nothing if the record no longer has the revision.
+// The change is the cluster's own, whichever client's request has caused it.
+func (p *Membership) Agree(ctx context.Context, id peer.ID, revision uint64) error {
 	ctx = consensus.WithMaintenance(consensus.AsOperator(consensus.WithAction(ctx, nil)))
-	op := p.agreements().Put(agreementID, agreement{p.o.Host.ID()}).IfRevision(revision)
+	op := p.agreements().Put(agreementID, agreement{id}).IfRevision(revision)
 	switch err := records.Commit(ctx, p.o.Consensus, op); {
 	case err == nil:
-		p.o.Logger.Info("this peer now serves id and pubsub for clients behind a balancer")
+		p.o.Logger.Info("chose the member that serves id and pubsub behind a balancer", "peer", id)
 	case !errors.Is(err, consensus.ErrConflict):
-		return fmt.Errorf("become the agreed member: %w", err)
+		return fmt.Errorf("choose the agreed member: %w", err)
 	}
 	return nil
 }

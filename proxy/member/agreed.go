@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -21,12 +22,18 @@ import (
 type Agreement interface {
 	// Agreed returns the member, or "" if there is none, and the revision of the record.
 	Agreed(ctx context.Context) (id peer.ID, revision uint64, err error)
-	// BecomeAgreed makes this peer the agreed member, if the record still has the revision.
-	BecomeAgreed(ctx context.Context, revision uint64) error
+	// Nominees lists the members that this peer may make the agreed one, the preferred one first.
+	Nominees(ctx context.Context) ([]peer.ID, error)
+	// Agree makes a member the agreed one, if the record still has the revision.
+	Agree(ctx context.Context, id peer.ID, revision uint64) error
 }
 
 // leaderTimeout bounds each wait for the leader. It is longer than an election.
 const leaderTimeout = 5 * time.Second
+
+// probePath is a command that needs neither a block nor a leader. A member refuses it until it has
+// caught up.
+const probePath = "/api/v0/resolve?arg=/ipfs/bafkqaaa"
 
 // Agreed sends requests to the agreed member. Only requests choose or replace that member, so it
 // costs an idle cluster nothing.
@@ -92,8 +99,8 @@ func (a Agreed) lastKnown(ctx context.Context) peer.ID {
 	return id
 }
 
-// find returns the route to the agreed member. If no route exists, this peer takes over. That needs
-// the leader, so an isolated peer cannot replace a working member.
+// find returns the route to the agreed member. If no route exists, it replaces that member. That
+// needs the leader, so an isolated peer cannot replace a working member.
 func (a Agreed) find(ctx context.Context) (route, error) {
 	for {
 		limited, cancel := context.WithTimeout(ctx, leaderTimeout)
@@ -108,13 +115,25 @@ func (a Agreed) find(ctx context.Context) (route, error) {
 		if ctx.Err() != nil { // the probes were cancelled, so they prove no failure
 			return route{}, ctx.Err()
 		}
-		limited, cancel = context.WithTimeout(ctx, leaderTimeout)
-		err = a.Record.BecomeAgreed(limited, revision)
-		cancel()
-		if err != nil {
+		if err := a.replace(ctx, revision); err != nil {
 			return route{}, err
 		}
 	}
+}
+
+// replace makes the first reachable nominee the agreed member.
+func (a Agreed) replace(ctx context.Context, revision uint64) error {
+	ids, err := a.Record.Nominees(ctx)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(ids, func(id peer.ID) bool { return a.routeTo(ctx, id).via != "" })
+	if i < 0 {
+		return errors.New("no member that holds pins is reachable")
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	return a.Record.Agree(ctx, ids[i], revision)
 }
 
 // routeTo returns a working route to a member, the direct one if possible. The route has no next
@@ -138,7 +157,7 @@ func (a Agreed) probe(ctx context.Context, on route) bool {
 	ctx, cancel := context.WithTimeout(ctx, link.QuestionTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost,
-		"http://"+on.via.String()+"/api/v0/version", nil)
+		"http://"+on.via.String()+probePath, nil)
 	if err != nil {
 		return false
 	}

@@ -17,8 +17,9 @@ import (
 
 // memoryAgreement is one peer's view of the record.
 type memoryAgreement struct {
-	self, agreed peer.ID
-	leaderless   bool
+	nominees   []peer.ID
+	agreed     peer.ID
+	leaderless bool
 }
 
 func (m *memoryAgreement) Agreed(ctx context.Context) (peer.ID, uint64, error) {
@@ -28,8 +29,10 @@ func (m *memoryAgreement) Agreed(ctx context.Context) (peer.ID, uint64, error) {
 	return m.agreed, 1, nil
 }
 
-func (m *memoryAgreement) BecomeAgreed(context.Context, uint64) error {
-	m.agreed = m.self
+func (m *memoryAgreement) Nominees(context.Context) ([]peer.ID, error) { return m.nominees, nil }
+
+func (m *memoryAgreement) Agree(_ context.Context, id peer.ID, _ uint64) error {
+	m.agreed = id
 	return nil
 }
 
@@ -51,19 +54,20 @@ func (m cutMember) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestRoutesToTheAgreedMember(t *testing.T) {
 	const here, agreed, refused = "here", "agreed", "refused"
 	for name, c := range map[string]struct {
-		cut, down, leaderless bool
-		prefer, require       string
+		cut, down, leaderless, edge bool
+		prefer, require             string
 	}{
 		"reachable":              {prefer: agreed, require: agreed},
 		"behind another member":  {cut: true, prefer: agreed, require: agreed},
 		"down":                   {down: true, prefer: here, require: here},
+		"down, on an edge":       {down: true, edge: true, prefer: "third", require: "third"},
 		"without a leader":       {leaderless: true, prefer: here, require: agreed},
 		"down, without a leader": {down: true, leaderless: true, prefer: here, require: refused},
 	} {
 		t.Run(name, func(t *testing.T) {
 			network := proxytest.NewNetwork()
 			there, _ := joinNamed(t, network, agreed, "")
-			joinNamed(t, network, "third", "")
+			third, _ := joinNamed(t, network, "third", "")
 			var cut peer.ID
 			if c.cut {
 				cut = there.ID()
@@ -72,7 +76,11 @@ func TestRoutesToTheAgreedMember(t *testing.T) {
 				network.Reach(there, "")
 			}
 			self, peers := joinNamed(t, network, here, cut)
-			a := Agreed{peers, &memoryAgreement{self.ID(), there.ID(), c.leaderless}}
+			nominees := []peer.ID{self.ID()}
+			if c.edge {
+				nominees = []peer.ID{there.ID(), third.ID()}
+			}
+			a := Agreed{peers, &memoryAgreement{nominees, there.ID(), c.leaderless}}
 			servedBy := func(serve http.HandlerFunc) string {
 				w := httptest.NewRecorder()
 				serve(w, httptest.NewRequest(http.MethodPost, "/api/v0/id", nil))

@@ -58,7 +58,7 @@ spec:
             - {name: UNDERLAY_CONFIG, value: /etc/underlay/settings/underlay.yaml}
             - {name: UNDERLAY_DATA_DIR, value: /var/lib/underlay}
             # A service adds no header. Release 0.5 ignores this variable, but would refuse the key in its file.
-            - {name: UNDERLAY_API_BEHIND_BALANCER, value: 'true'}
+            - {name: UNDERLAY_API_BEHIND_BALANCER, value: {{ dig "api" "behind_balancer" true .Values.settings | quote }}}
             - name: UNDERLAY_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_REVISION
