@@ -20,8 +20,8 @@ const (
 // its end if an item has failed. Others, such as block/rm, report such errors in the output alone.
 func failsAfterItems(r *http.Request) bool {
 	switch commandOf(r) {
-	case "files/rm", "ping", "repo/gc", "repo/verify", "routing/findpeer", "routing/provide",
-		"stats/dht", "swarm/peering/rm":
+	case "files/rm", "ping", "provide/once", "repo/gc", "repo/verify", "routing/findpeer",
+		"routing/provide", "stats/dht", "swarm/peering/rm":
 		return true
 	case "pin/ls":
 		return arguments(r) > 0

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
@@ -11,20 +12,23 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/core"
 	kubonode "github.com/ipfs/kubo/core/node"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/routing"
 	"github.com/multiformats/go-multihash"
 
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/proxy/member"
 )
 
 // provideAnywhere serves routing/provide and provide/once for the blocks of all peers. A provider
 // record leads to the node that has sent it, so only a node that has a block may announce it.
 func provideAnywhere(k kubo, nodes nodes, peers link.Members) http.Handler {
 	own := nodes.own.Blockstore
-	queued := announcer{own, link.NewQuestion[blockArg, []byte](peers,
+	queued := announcer{own, peers, link.NewQuestion[blockArg, []byte](peers,
 		nodePath+"/api/v0/provide/once", link.QuestionTimeout, nil)}
-	immediate := announcer{own, link.NewQuestion[blockArg, []byte](peers,
+	immediate := announcer{own, peers, link.NewQuestion[blockArg, []byte](peers,
 		nodePath+"/api/v0/routing/provide", 0, nil)}
 	return k.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
 		node := ipfs.CopyNode(nodes.cluster)
@@ -37,9 +41,10 @@ func provideAnywhere(k kubo, nodes nodes, peers link.Members) http.Handler {
 	})
 }
 
-// announcer announces a block on this peer if it is here, and otherwise on the peers that have it.
+// announcer announces a block on this peer if it is here, and otherwise on a peer that has it.
 type announcer struct {
 	own       blockstore.Blockstore
+	peers     link.Members
 	elsewhere *link.Question[blockArg, []byte] // fails on a peer without the block
 }
 
@@ -51,15 +56,24 @@ func (a announcer) announce(ctx context.Context, c cid.Cid, here func() error) e
 	if has {
 		return here()
 	}
-	answers, err := a.elsewhere.Others(ctx, blockArg{api.NewCid(c)})
-	errs := []error{fmt.Errorf("no peer could announce block %s", c), err}
-	for _, answer := range answers {
-		if answer.Err == nil {
-			return nil
-		}
-		errs = append(errs, answer.Err)
+	ids, err := member.Others(ctx, a.peers)
+	if err != nil {
+		return err
 	}
-	return joinTexts(errs)
+	// The first success ends the wait, so that a distant or stalled member does not delay each block.
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	errs := syncs.Parallel(ids, func(id peer.ID) error {
+		_, err := a.elsewhere.Ask(ctx, id, blockArg{api.NewCid(c)})
+		if err == nil {
+			cancel()
+		}
+		return err
+	})
+	if slices.Contains(errs, nil) {
+		return nil
+	}
+	return joinTexts(slices.Insert(errs, 0, fmt.Errorf("no peer could announce block %s", c)))
 }
 
 // clusterProvider is the queue of announcements, for one request.

@@ -120,7 +120,8 @@ func testProvideElsewhere(t *testing.T, c *Cluster) {
 		if _, err := p.NodeRPC("block/stat", block, "offline=true"); err == nil {
 			t.Errorf("%s has copied the block", command)
 		}
-		if _, err := p.RPC(command, missingCID); !strings.Contains(fmt.Sprint(err), "not found") {
+		_, err := p.balanced().RPC(command, block, missingCID)
+		if !strings.Contains(fmt.Sprint(err), "not found") {
 			t.Errorf("%s of a missing block: %v", command, err)
 		}
 	}
