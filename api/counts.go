@@ -28,7 +28,7 @@ type PeerCounts struct {
 
 // Margin says how many more peers may be lost right now, whichever they are.
 type Margin struct {
-	Peers int `json:"peers"` // the smaller one of the other two
+	Peers int `json:"peers"` // the smaller one of the other two; 0 if a peer is essential
 	// Voters is how many may be lost before nothing can be changed.
 	Voters int `json:"voters"`
 	// Content is the fewest reachable copies of any pin, less one. A pin that no holder has completed

@@ -47,7 +47,7 @@ type PeerOverview struct {
 	Counts *PeerCounts `json:"counts,omitempty"`
 	// ReachedBy has the IDs of the members that reach this peer, if the responding peer does not.
 	ReachedBy []string `json:"reached_by,omitempty"`
-	// Essential reports that the loss of this peer stops writes, whatever [Overview.MayLose] says,
+	// Essential reports that the loss of this peer stops writes, whatever [Margin.Voters] says,
 	// because the other voters do not reach each other.
 	Essential bool `json:"essential,omitempty"`
 }

@@ -1983,7 +1983,7 @@ components:
           description: The IDs of the members that reach it, if the responding peer does not.
         essential:
           type: boolean
-          description: Its loss stops writes, whatever `may_lose` says, because the other voters do not reach each other.
+          description: Its loss stops writes, whatever `may_lose.voters` says, because the other voters do not reach each other.
         copies_setting:
           type: object
           description: The number of copies in its settings, which may not be the one in use.

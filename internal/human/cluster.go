@@ -16,8 +16,6 @@ func MayLose(o wire.Overview) string {
 	peers := Plural(o.MayLose.Peers, "peer")
 	if o.MayLose.Peers == 0 {
 		peers = "no peer"
-	} else if names := Essential(o); names != "" {
-		peers += " other than " + names
 	}
 	return peers + " may be lost right now; " + FurtherLoss(o)
 }

@@ -55,11 +55,12 @@ type Self interface {
 
 // Collector creates overviews of the cluster. It is safe for concurrent use.
 type Collector struct {
-	self    Self
-	peers   link.Members
-	survey  *link.Survey[wire.Vitals]
-	counter *counter
-	latest  atomic.Pointer[wire.Overview]
+	self     Self
+	peers    link.Members
+	survey   *link.Survey[wire.Vitals]
+	cautions *link.Question[struct{}, string]
+	counter  *counter
+	latest   atomic.Pointer[wire.Overview]
 
 	sections []Section
 
@@ -77,6 +78,8 @@ func New(self Self, peers link.Members, pins Pins, logger *slog.Logger) *Collect
 	c := &Collector{self: self, peers: peers, counter: newCounter(pins, peers, logger),
 		seen: make(map[peer.ID]lastReport)}
 	c.survey = link.NewSurvey(peers, "/node/vitals", maxAge, c.vitals)
+	c.cautions = link.NewQuestion(peers, "/node/caution", countTimeout,
+		func(ctx context.Context, _ struct{}) (string, error) { return c.ownCaution(ctx), nil })
 	return c
 }
 

@@ -58,7 +58,7 @@ func (o draft) outOfReachAlert(p wire.PeerOverview) wire.Alert {
 }
 
 // linkAlerts describes the pairs of members that cannot reach each other, and the consequences.
-// Waiting does not end them, so they never enter the caution or the margin.
+// Waiting does not end them, so they never enter the caution or the margin of voters.
 func (o draft) linkAlerts() (all []wire.Alert) {
 	var rows topology.Table
 	for _, p := range o.Peers {

@@ -50,7 +50,7 @@ func TestMembersThatCannotMeet(t *testing.T) {
 		of   draft
 		also string
 	}{
-		"on the server": {serverAndHomes(0, 0), "1 peer other than peer1 may be lost"},
+		"on the server": {serverAndHomes(0, 0), "no peer may be lost right now; losing peer1 stops"},
 		"at home":       {serverAndHomes(1, 0), "on a peer that reaches it: peer1."},
 		"a home leads":  {serverAndHomes(0, 1), `"underlay peers lead peer1"`},
 	} {

@@ -89,7 +89,9 @@ func (o draft) margin() *wire.Margin {
 			m.Content = 0
 		}
 	}
-	m.Peers = min(m.Voters, m.Content)
+	if human.Essential(o.Overview) == "" {
+		m.Peers = min(m.Voters, m.Content)
+	}
 	return &m
 }
 

@@ -2,6 +2,7 @@ package itest
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +17,13 @@ func TestNetworkStatusOfTwoHomes(t *testing.T) {
 	c := prepareOn(t, 1, uplink{}, uplink{router: homeRouter}, uplink{router: homeRouter})
 	c.start()
 	for _, p := range c.Peers {
+		c.add(p, []byte(p.Name), "replication-min=2&replication-max=2")
+	}
+	for _, p := range c.Peers {
 		Eventually(t, time.Minute, func() error {
+			if s, err := p.consensus(); err != nil || s.Caution != "" {
+				return fmt.Errorf("%s has the caution %q: %v", p.Name, s.Caution, err)
+			}
 			text, err := alertText(p)
 			return errors.Join(err, contains(text, "peer2 and peer3 cannot reach each other"),
 				contains(text, "The loss of peer1 stops writes"))

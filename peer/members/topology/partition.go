@@ -1,5 +1,7 @@
 package topology
 
+import "github.com/libp2p/go-libp2p/core/peer"
+
 // ReachedBy returns the other members that are connected to m.
 func (t Table) ReachedBy(m Member) Table {
 	return t.filter(func(other Member) bool { return other.Links[m.ID].Up })
@@ -19,6 +21,20 @@ func (t Table) Disconnected(a, b Member) bool {
 // CutOff returns the number of members that are disconnected from m.
 func (t Table) CutOff(m Member) int {
 	return t.count(func(other Member) bool { return t.Disconnected(m, other) })
+}
+
+// BetterObserver returns a member that is cut off from none, if the given one is cut off from some.
+// Otherwise it returns "".
+func (t Table) BetterObserver(than peer.ID) peer.ID {
+	if own, _ := t.Member(than); t.CutOff(own) == 0 {
+		return ""
+	}
+	for _, m := range t {
+		if m.Links != nil && t.CutOff(m) == 0 {
+			return m.ID
+		}
+	}
+	return ""
 }
 
 // Essential reports whether the loss of m would stop writes only because other voters are
