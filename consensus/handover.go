@@ -61,7 +61,7 @@ func (c *Consensus) MoveLead(ctx context.Context, to peer.ID) (term uint64, err 
 	ctx, cancel := context.WithTimeout(ctx, max(minMoveTime, moveBeats*c.opts.Heartbeat))
 	defer cancel()
 	term, err = askLeader(ctx, c, c.methods.moveLead, to)
-	if err != nil && c.Status().Leader != "" {
+	if errors.Is(err, context.DeadlineExceeded) && c.Status().Leader != "" {
 		return 0, httperr.With(http.StatusServiceUnavailable, fmt.Errorf("peer %s has not taken the "+
 			"lead in time; check that it reaches the leader and has caught up", to))
 	}

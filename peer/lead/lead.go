@@ -1,8 +1,8 @@
 // Package lead moves the leadership to a better placed voter, or to the one that an operator names.
 //
 // Promise: the lead moves by itself only for a clear gain that has lasted 15 seconds, and at most
-// once in three minutes. An operator's choice holds until the next election. Not promised: any
-// influence on elections after a failure.
+// once in three minutes, unless a restart has undone the move. An operator's choice holds until the
+// next election. Not promised: any influence on elections after a failure.
 //
 // Package topology decides which gain is clear. Start reading at [Selector.Duty].
 package lead
@@ -49,6 +49,19 @@ const (
 // move records the latest automatic move, so that the next leader keeps the cooldown.
 type move struct {
 	At time.Time `json:"at"`
+	// To and Process identify the voter that got the lead, and its run.
+	To      string `json:"to"`
+	Process string `json:"process"`
+}
+
+// delays reports whether the cooldown of this move applies to the next one. It does not if the next
+// one only returns the lead to the same voter after its restart, while a member is cut off.
+func (m move) delays(next move, gainsReach bool) bool {
+	if gainsReach && next.To == m.To && next.Process != m.Process {
+		return false
+	}
+	// A time far in the future comes from a wrong clock, and must not block moves until then.
+	return next.At.Sub(m.At).Abs() < cooldown
 }
 
 // choice records the term whose leader an operator has chosen, or 0.
@@ -117,18 +130,18 @@ func (s *Selector) moveIfAllowed(ctx context.Context, t topology.Table, to topol
 	if err != nil {
 		return fmt.Errorf("read when the lead last moved: %w", err)
 	}
-	// A time far in the future comes from a wrong clock, and must not block moves until then.
-	now := s.members.Now()
-	if now.Sub(last.Value.At).Abs() < cooldown {
+	own, _ := t.Member(s.self)
+	next, gainsReach := move{s.members.Now(), to.ID.String(), to.Process}, t.Reach(to) > t.Reach(own)
+	if last.Value.delays(next, gainsReach) {
 		return nil
 	}
-	last.Value.At = now
+	last.Value = next
 	err = records.Commit(consensus.WithMaintenance(ctx), s.consensus, s.moves.Set(last))
 	if err != nil {
 		return fmt.Errorf("record the move of the lead: %w", err)
 	}
 	why := "it is closer to a majority"
-	if own, _ := t.Member(s.self); t.Reach(to) > t.Reach(own) {
+	if gainsReach {
 		why = "it reaches more members"
 	}
 	s.logger.Info("moving the lead to a better placed voter", "peer", to.ID, "why", why)

@@ -135,6 +135,24 @@ func TestNextLeaderKeepsTheCooldown(t *testing.T) {
 	}
 }
 
+func TestOnlyARestartOfTheServerEndsTheCooldown(t *testing.T) {
+	last := move{time.Now(), "server", "first"}
+	for name, row := range map[string]struct {
+		to, process        string
+		gainsReach, delays bool
+	}{
+		"after its restart": {"server", "second", true, false},
+		"a flapping link":   {"server", "first", true, true},
+		"another voter":     {"other", "second", true, true},
+		"only for speed":    {"server", "second", false, true},
+	} {
+		next := move{last.At.Add(time.Minute), row.to, row.process}
+		if got := last.delays(next, row.gainsReach); got != row.delays {
+			t.Errorf("%s: delayed is %t", name, got)
+		}
+	}
+}
+
 func TestChoiceHolds(t *testing.T) {
 	for name, end := range map[string]func(*cluster){
 		"until an election": func(c *cluster) { c.term++ },

@@ -71,9 +71,10 @@ func (p *Membership) Topology(ctx context.Context) topology.Table {
 	for i, id := range members {
 		hello := p.contacts.get(id).Hello
 		if id == p.o.Host.ID() {
-			hello = Hello{Members: members, Links: p.ownLinks(members), Unfit: p.unfit()}
+			hello = Hello{Process: p.life.Process, Members: members, Links: p.ownLinks(members),
+				Unfit: p.unfit()}
 		}
-		table[i] = topology.Member{ID: id, Voter: slices.Contains(voters, id)}
+		table[i] = topology.Member{ID: id, Voter: slices.Contains(voters, id), Process: hello.Process}
 		if p.Alive(id) {
 			table[i].Links, table[i].Unfit = hello.linksByID(), hello.Unfit
 		}

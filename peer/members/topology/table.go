@@ -30,6 +30,8 @@ type Link struct {
 type Member struct {
 	ID    peer.ID
 	Voter bool
+	// Process changes with each start of the member.
+	Process string
 	// Links is the member's own report. It is nil if the member is out of reach, or runs release 0.5.
 	Links map[peer.ID]Link
 	// Unfit is the reason why the member should not lead now, or empty.
