@@ -78,9 +78,10 @@ func TestOnlyTheFirstProcessIsHeard(t *testing.T) {
 }
 
 // admitting returns the member's host behind the check. Each peer has these recorded addresses.
-func admitting(member *Membership, recorded []ma.Multiaddr) *link.Admission {
-	h := link.NewAdmission(member.o.Host)
-	h.SetCheck(func(conn network.Conn, _ bool) bool { return member.startedFirst(conn, recorded) })
+func admitting(p *Membership, recorded []ma.Multiaddr) *link.Admission {
+	h := link.NewAdmission(p.o.Host)
+	record := member{Addrs: recorded}
+	h.SetCheck(func(conn network.Conn, _ bool) bool { return p.startedFirst(conn, record) })
 	h.SetStreamHandler(nameProtocol, sendName("member"))
 	return h
 }

@@ -40,6 +40,8 @@ type member struct {
 	// Removed is set if an operator has removed the peer, which then cannot rejoin on its own.
 	Removed bool           `json:"removed,omitempty"`
 	Addrs   []ma.Multiaddr `json:"addrs"`
+	// Translated is set if Addrs has the address of a NAT, which other machines may share.
+	Translated bool `json:"translated,omitempty"`
 	// Tags and Copies are the peer's configured tags and number of copies. Releases before 0.4 omit
 	// them.
 	Tags   map[string]string   `json:"tags,omitempty"`
@@ -179,6 +181,7 @@ func (p *Membership) Announce(ctx context.Context) error {
 	}
 	self := p.self(ctx)
 	self.Addrs = p.keepObserved(book[self.ID].Addrs)
+	self.Translated = len(self.Addrs) > len(p.o.Host.Addrs())
 	self.Upgraded = book[self.ID].currentSince()
 	if self.Upgraded.IsZero() {
 		self.Upgraded = p.Now().UTC().Truncate(time.Second)

@@ -64,14 +64,13 @@ func (t *contacts) foundSelfAt(addr string) bool {
 }
 
 // observedIPs returns the IP addresses at which the followed peers last saw this one. pending is
-// set if there are such peers, and none of them has greeted yet.
+// set if one of them has not greeted yet.
 func (t *contacts) observedIPs() (ips []string, pending bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	pending = len(t.followed) > 0
 	for id := range t.followed {
 		c := t.byID[id]
-		pending = pending && !c.known()
+		pending = pending || !c.known()
 		if ip := c.Observed.IP; ip != "" && !slices.Contains(ips, ip) {
 			ips = append(ips, ip)
 		}
@@ -93,7 +92,7 @@ func (p *Membership) ownAddrs() peer.AddrInfo {
 }
 
 // keepObserved returns the addresses for this peer's record. After a restart the record keeps its
-// observed addresses until the first greeting, which may arrive later than the log.
+// observed addresses until all peers have greeted, because only some may be outside the NAT.
 func (p *Membership) keepObserved(recorded []ma.Multiaddr) []ma.Multiaddr {
 	_, pending := p.contacts.observedIPs()
 	own := p.ownAddrs().Addrs

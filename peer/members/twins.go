@@ -10,7 +10,6 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	ma "github.com/multiformats/go-multiaddr"
 )
 
 // This file has all rules about twins. A twin has the ID of a running peer, and would vote in that
@@ -94,24 +93,24 @@ func (p *Membership) noteOwnTwin(notice *Twin) {
 //
 // The connection of a refused twin stays open, because a greeting must tell the twin to stop.
 func (p *Membership) Admits(conn network.Conn, admittedBefore bool) bool {
-	var recorded []ma.Multiaddr
+	var record member
 	// A twin may connect while the earlier process with its ID has no connection: just after this
 	// peer's start, or while that process reconnects. In those cases, also look for the earlier
 	// process at the addresses in the address book.
 	if id := conn.RemotePeer(); !admittedBefore || p.contacts.get(id).twin.notice() != nil {
 		// If the address book is unreadable, only the open connections are searched for a twin.
 		book, _ := p.addressBook(context.Background())
-		recorded = book[id].Addrs
+		record = book[id]
 	}
-	return p.startedFirst(conn, recorded) && p.admitsRelease(conn)
+	return p.startedFirst(conn, record) && p.admitsRelease(conn)
 }
 
 // startedFirst reports whether the process behind a connection has no earlier twin. It looks for
-// twins on all connections, and at the given addresses.
-func (p *Membership) startedFirst(conn network.Conn, addrs []ma.Multiaddr) bool {
-	id := conn.RemotePeer()
+// twins on all connections, and at the addresses in the record.
+func (p *Membership) startedFirst(conn network.Conn, record member) bool {
+	id, addrs := conn.RemotePeer(), record.Addrs
 	var unconnected []liveProcess
-	if len(addrs) > 0 && !comesFrom(conn, addrs) {
+	if len(addrs) > 0 && (record.Translated || !comesFrom(conn, addrs)) {
 		ctx, cancel := context.WithTimeout(context.Background(), recordedAddrTimeout)
 		defer cancel()
 		if process, err := p.processAt(ctx, peer.AddrInfo{ID: id, Addrs: addrs}); err == nil {
