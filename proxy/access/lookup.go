@@ -135,9 +135,6 @@ func variant(command string, r *http.Request) string {
 			return "add?to-files"
 		}
 	case "ping":
-		if r.ContentLength != 0 && !r.URL.Query().Has("arg") { // the body may have an address
-			return "ping?address"
-		}
 		for _, arg := range r.URL.Query()["arg"] {
 			if strings.HasPrefix(arg, "/") && !strings.HasPrefix(arg, "/p2p/") &&
 				!strings.HasPrefix(arg, "/ipfs/") {

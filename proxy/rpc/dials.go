@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
 )
 
 // checkDials refuses commands that would connect to an address which the rule forbids.
@@ -22,7 +23,16 @@ func checkDials(rule reach.Rule, resolver reach.Resolver, next http.Handler) htt
 			next.ServeHTTP(w, r)
 			return
 		}
-		r = moveBodyArgument(r)
+		if arguments(r) == 0 {
+			r = moveBodyArgument(r)
+			// The guard sees only the URL, so it has taken this for a ping of an ID.
+			if command == "ping" && isAddress(r.URL.Query().Get("arg")) &&
+				!access.CallerOf(r.Context()).May(r.URL.Path, access.Admin) {
+				writeFailure(w, fault.Errorf(http.StatusForbidden,
+					"a ping of an address needs the scope admin; give only the ID"))
+				return
+			}
+		}
 		if access.DialsAnywhere(r.Context()) {
 			next.ServeHTTP(w, r)
 			return
@@ -46,9 +56,6 @@ func checkDials(rule reach.Rule, resolver reach.Resolver, next http.Handler) htt
 // reads one line of the body if the URL has no argument. It reports a missing argument if the body
 // is unreadable.
 func moveBodyArgument(r *http.Request) *http.Request {
-	if arguments(r) > 0 {
-		return r
-	}
 	query := r.URL.Query()
 	if form, err := r.MultipartReader(); err == nil {
 		if part, err := form.NextPart(); err == nil {

@@ -91,6 +91,10 @@ func TestWhatClientsName(t *testing.T) {
 					t.Errorf("%s in the body with the scopes %s: %v", ask.command, ask.scopes, err)
 				}
 			}
+			_, err := p.As(mustToken(t, p, `"read"`)).Upload("ping?timeout=1s", []byte(p.nodeID(t)))
+			if isStatus(err, http.StatusForbidden) {
+				t.Errorf("a reader may not ping an ID in the body: %v", err)
+			}
 			expectDial(t, p, c.dials)
 		})
 	}
