@@ -1,8 +1,8 @@
 // Package liveness finds the libp2p connections on which nothing arrives. It pings only quiet
 // connections, and takes any received byte for an answer.
 //
-// Promise: a connection that delivers bytes is never suspect, however long its queue is. Every
-// libp2p host answers the pings.
+// Promise: a connection that delivers 160 kbit/s is never suspect, however long its queue is.
+// Every libp2p host answers the pings.
 //
 // Not promised: that a suspect connection is dead. Its link may be congested, or the other process
 // paused. Package members decides that.
@@ -73,7 +73,7 @@ func (m *Monitor) PingQuiet(ctx context.Context, conns []network.Conn) {
 		w.cancel()
 		pinging, cancel := context.WithCancel(ctx)
 		w.pinged, w.cancel = time.Now(), cancel
-		w.noteSent(0)
+		w.noteSent()
 		m.running.Go(func() {
 			if ping(pinging, conn); pinging.Err() == nil {
 				w.noteReceived()
@@ -112,7 +112,10 @@ func (m *Monitor) Suspects() (suspects []Suspect) {
 	defer m.mu.Unlock()
 	for conn, w := range m.conns {
 		s := Suspect{conn, w.pinged, w.activity}
-		if s.Silent() && time.Since(w.pinged) >= suspectAfter {
+		// A side that only receives pings early. Its data arrives in whole encrypted frames of up to
+		// 64 KiB, so it must also wait as long as any other.
+		if s.Silent() && time.Since(w.pinged) >= suspectAfter &&
+			time.Since(w.times().received) >= QuietAfter+suspectAfter {
 			suspects = append(suspects, s)
 		}
 	}
@@ -121,9 +124,6 @@ func (m *Monitor) Suspects() (suspects []Suspect) {
 
 // Silent reports whether the connection is still open, and still has received nothing.
 func (s Suspect) Silent() bool { return s.times().received.Before(s.pinged) && !s.Conn.IsClosed() }
-
-// Backlogged reports whether the ping may be waiting behind other data on a slow link.
-func (s Suspect) Backlogged() bool { return time.Until(s.times().delivered) > suspectAfter }
 
 // Wait waits for the pings, after their context has ended.
 func (m *Monitor) Wait() { m.running.Wait() }

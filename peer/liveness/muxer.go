@@ -10,15 +10,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 )
 
-const (
-	// slowestRate is the assumed rate, in bytes per second, at which written bytes leave the buffers
-	// on the way to the other side: an eighth of 1 Mbit/s.
-	slowestRate = 16 << 10
-	// maxBacklog bounds the time that those buffers are assumed to hold.
-	maxBacklog = 40 * time.Second
-	// slowWrite is how long half of a send buffer of 4 MiB takes at slowestRate.
-	slowWrite = 2 << 20 / slowestRate * time.Second
-)
+// slowWrite is about how long half of a send buffer of 4 MiB takes at an eighth of 1 Mbit/s.
+const slowWrite = 2 * time.Minute
 
 // RecordActivity is a libp2p option that lets a Monitor see the traffic of a host's TCP
 // connections. It must follow the options that set the multiplexers.
@@ -82,7 +75,7 @@ func (c recordingConn) Read(b []byte) (int, error) {
 
 // Write implements net.Conn.
 func (c recordingConn) Write(b []byte) (int, error) {
-	c.activity.noteSent(len(b))
+	c.activity.noteSent()
 	return c.Conn.Write(b)
 }
 
@@ -104,14 +97,10 @@ type activity struct {
 	last times
 }
 
-type times struct {
-	received, sent time.Time
-	// delivered is when all sent bytes will have arrived, even at slowestRate.
-	delivered time.Time
-}
+type times struct{ received, sent time.Time }
 
 func newActivity(opened time.Time) *activity {
-	return &activity{last: times{opened, opened, opened}}
+	return &activity{last: times{opened, opened}}
 }
 
 // activityOf returns the activity of a connection. That of a QUIC connection shows only pings. They
@@ -135,10 +124,8 @@ func (a *activity) noteReceived() {
 	a.last.received = time.Now()
 }
 
-func (a *activity) noteSent(bytes int) {
+func (a *activity) noteSent() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	now := time.Now()
-	backlog := max(a.last.delivered.Sub(now), 0) + time.Duration(bytes)*time.Second/slowestRate
-	a.last.sent, a.last.delivered = now, now.Add(min(backlog, maxBacklog))
+	a.last.sent = time.Now()
 }

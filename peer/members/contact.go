@@ -25,8 +25,6 @@ type contact struct {
 	// urgent makes this peer greet at once, because founding needs the other peer's vote for the first
 	// members.
 	urgent bool
-	// closedDead is when this peer last closed a dead connection to the other peer.
-	closedDead time.Time
 
 	roundTrips roundTrips
 

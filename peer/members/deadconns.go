@@ -43,45 +43,40 @@ type connWatch struct {
 func (w *connWatch) run(ctx context.Context) {
 	defer w.monitor.Wait()
 	comparisons, ctx := newLoopSet(ctx, w.compareWith)
-	ballast, ctx := newLoopSet(ctx, w.holdBallast)
 	for pause := watchInterval; syncs.Tick(ctx, pause); {
 		w.monitor.PingQuiet(ctx, w.connsInUse())
 		controls := w.controls()
 		comparisons.runFor(controls)
-		ballast.runFor(w.needBallast())
 		if pause = watchInterval; len(controls) > 0 {
 			pause = controlPause // the peer may dial a better control at any moment
 		}
 	}
-	_, _ = comparisons.stop(), ballast.stop() // their loops return no errors
+	_ = comparisons.stop() // its loops return no errors
 }
 
 // connsInUse lists the connections to watch. Two peers that dial each other at once have a spare
 // connection without streams, which is left out while greetings arrive.
 func (w *connWatch) connsInUse() []network.Conn {
 	c, conns := w.contacts.get(w.id), w.o.Host.Network().ConnsToPeer(w.id)
+	if c.known() && !c.Pings {
+		// A peer of release 0.5 is silent while it receives data on a slow link.
+		return nil
+	}
 	if time.Since(c.received) < liveness.QuietAfter {
 		conns = slices.DeleteFunc(conns, func(c network.Conn) bool { return c.Stat().NumStreams == 0 })
 	}
 	return append(conns, w.nodeNetwork.ConnsToPeer(c.Node)...)
 }
 
-// suspects lists the connections whose silence has no known harmless reason.
-func (w *connWatch) suspects() []liveness.Suspect {
-	if w.contacts.get(w.id).Pings {
-		return w.monitor.Suspects()
-	}
-	return slices.DeleteFunc(w.monitor.Suspects(), liveness.Suspect.Backlogged)
-}
-
 // controls lists the connections with which the suspects are compared, if there are any suspects.
 // nil stands for a new connection.
 func (w *connWatch) controls() []network.Conn {
-	if len(w.suspects()) == 0 || !w.Connected(w.id) {
+	suspects := w.monitor.Suspects()
+	if len(suspects) == 0 || !w.Connected(w.id) {
 		return nil
 	}
 	conns := w.o.Host.Network().ConnsToPeer(w.id)
-	for _, s := range w.monitor.Suspects() {
+	for _, s := range suspects {
 		conns = slices.DeleteFunc(conns, func(c network.Conn) bool { return c == s.Conn })
 	}
 	if len(conns) == 0 {
@@ -111,7 +106,7 @@ func (w *connWatch) compareWith(ctx context.Context, control network.Conn) error
 // closeDead calls the peer on a control of the host h, and closes the suspects that stay silent
 // meanwhile. If a call fails, it closes none.
 func (w *connWatch) closeDead(ctx context.Context, h host.Host, control network.Conn) error {
-	suspects := w.suspects()
+	suspects := w.monitor.Suspects()
 	for range controlCalls {
 		calling, cancel := context.WithTimeout(ctx, lifeTimeout)
 		life, err := lifeBehind(calling, h, control)
@@ -133,9 +128,6 @@ func (w *connWatch) closeDead(ctx context.Context, h host.Host, control network.
 		if s.Silent() {
 			w.o.Logger.Info("closing a dead connection; the peer answers on another one",
 				"peer", w.id, "addr", s.Conn.RemoteMultiaddr())
-			if s.Conn.RemotePeer() == w.id {
-				w.contacts.update(w.id, func(c *contact) { c.closedDead = time.Now() })
-			}
 			// Close may wait a second for unsent bytes. It removes the connection even if it fails.
 			closing.Go(func() { _ = s.Conn.Close() })
 		}

@@ -26,7 +26,6 @@ func TestOnlyDeadConnectionsAreClosed(t *testing.T) {
 		play func(*watchedPair)
 	}{
 		"forgotten":             {false, forgottenLink},
-		"forgotten, with 0.5":   {true, forgottenLink},
 		"one direction":         {false, forgottenDirection},
 		"only the nodes":        {false, forgottenNodes},
 		"no answer anywhere":    {false, unreachableServer},
