@@ -13,12 +13,13 @@ import (
 // addresses, they find each other through the addresses in a third member's greetings.
 
 // knownAddrs returns this peer's addresses, and the addresses of the peers that have greeted it
-// recently. Each address ends with its peer's ID.
-func (t *contacts) knownAddrs(self peer.AddrInfo) []api.Multiaddr {
+// recently. Each address ends with its peer's ID. It omits the peers that the receiver reaches.
+func (t *contacts) knownAddrs(self peer.AddrInfo, receiver peer.ID) []api.Multiaddr {
 	// The conversion fails only for an empty peer ID, and a host always has an ID.
 	all, _ := peer.AddrInfoToP2pAddrs(&self)
+	reported := t.get(receiver).linksByID()
 	for id, c := range t.all() {
-		if time.Now().After(c.expiry()) {
+		if id == receiver || reported[id].Up || time.Now().After(c.expiry()) {
 			continue
 		}
 		for _, a := range c.Addrs {

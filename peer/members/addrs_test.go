@@ -11,8 +11,8 @@ import (
 func TestGreetingsCarryAddresses(t *testing.T) {
 	one, two, third := newHost(t), newHost(t), newHost(t)
 	var none, met contacts
-	met.storeGreeting(one.ID(), Hello{Addrs: none.knownAddrs(*host.InfoFromHost(one))})
-	storeAddrs(two, Hello{Addrs: met.knownAddrs(*host.InfoFromHost(third))})
+	met.storeGreeting(one.ID(), Hello{Addrs: none.knownAddrs(*host.InfoFromHost(one), "")})
+	storeAddrs(two, Hello{Addrs: met.knownAddrs(*host.InfoFromHost(third), "")})
 	for _, h := range []peer.ID{one.ID(), third.ID()} {
 		if err := two.Connect(t.Context(), peer.AddrInfo{ID: h}); err != nil {
 			t.Error(err)
@@ -24,9 +24,9 @@ func TestGreetingsCarryAddresses(t *testing.T) {
 func TestHearsayIsNotPassedOn(t *testing.T) {
 	one, two, third := newHost(t), newHost(t), newHost(t)
 	var none, met, last contacts
-	met.storeGreeting(one.ID(), Hello{Addrs: none.knownAddrs(*host.InfoFromHost(one))})
-	last.storeGreeting(two.ID(), Hello{Addrs: met.knownAddrs(*host.InfoFromHost(two))})
-	for _, a := range last.knownAddrs(*host.InfoFromHost(third)) {
+	met.storeGreeting(one.ID(), Hello{Addrs: none.knownAddrs(*host.InfoFromHost(one), "")})
+	last.storeGreeting(two.ID(), Hello{Addrs: met.knownAddrs(*host.InfoFromHost(two), "")})
+	for _, a := range last.knownAddrs(*host.InfoFromHost(third), "") {
 		if _, id := peer.SplitAddr(a.Value()); id == one.ID() {
 			t.Errorf("passed on %s", a)
 		}

@@ -42,10 +42,17 @@ func (p *Membership) ownHello(ctx context.Context) Hello {
 		NodeAddrs: ipfs.Addrs(p.o.Node), UnannouncedAddrs: ipfs.UnannouncedAddrs(p.o.Node),
 		HasState: p.o.Consensus.HasState(), HasLeader: p.hasLeader(), ExemptsMembers: true,
 		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offeredCapacity(ctx), Time: time.Now(),
-		Pins: pins, Vacant: vacant, Addrs: p.contacts.knownAddrs(p.ownAddrs()),
+		Pins: pins, Vacant: vacant,
 		OnlyJoins: p.o.Expect == NeverFound, Capability: capability.Current, Privacy: true, Pings: true,
 		Links: p.ownLinks(members), Unfit: p.unfit(),
 	}
+}
+
+// helloFor returns this peer's greeting, with the addresses that its receiver needs.
+func (p *Membership) helloFor(ctx context.Context, receiver peer.ID) Hello {
+	hello := p.ownHello(ctx)
+	hello.Addrs, hello.Observed = p.contacts.knownAddrs(p.ownAddrs(), receiver), p.observe(receiver)
+	return hello
 }
 
 func (p *Membership) hasLeader() bool { return p.o.Consensus.Status().Leader != "" }
@@ -55,8 +62,8 @@ func (p *Membership) hasLeader() bool { return p.o.Consensus.Status().Leader != 
 func (p *Membership) greet(ctx context.Context, id peer.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	own, c := p.ownHello(ctx), p.contacts.get(id)
-	own.Twin, own.Observed = c.twin.notice(), p.observe(id)
+	own, c := p.helloFor(ctx, id), p.contacts.get(id)
+	own.Twin = c.twin.notice()
 	if c.rejection.reason != nil {
 		// Report no free space, so that the rejected peer assigns no pins to this peer.
 		own.Capacity.Room = 0
@@ -82,8 +89,8 @@ func (p *Membership) onHello(ctx context.Context, from peer.ID, hello Hello) (He
 		}
 		twin = p.contacts.get(from).twin.notice()
 	}
-	reply := p.ownHello(ctx)
-	reply.Twin, reply.Observed = twin, p.observe(from)
+	reply := p.helloFor(ctx, from)
+	reply.Twin = twin
 	return reply, nil
 }
 

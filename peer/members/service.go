@@ -40,7 +40,8 @@ type Hello struct {
 	Time   time.Time
 	Pins   uint64 // the number of pins in the sender's cluster
 	Vacant bool   // the sender's cluster is empty, and has no other member
-	// Addrs are the addresses of the sender, and of the peers that it knows, on the private network.
+	// Addrs are the addresses on the private network of the sender, and of the peers that the
+	// receiver does not reach.
 	Addrs []api.Multiaddr
 	// Observed says where the sender sees the receiver.
 	Observed Observation `json:",omitzero"`
@@ -50,7 +51,7 @@ type Hello struct {
 	// OnlyJoins says that the sender is never among the first members.
 	OnlyJoins bool
 	// UnannouncedAddrs are further addresses of the sender's node, for members only.
-	UnannouncedAddrs []api.Multiaddr `codec:",omitempty"`
+	UnannouncedAddrs []api.Multiaddr `json:",omitempty"`
 	// ExemptsMembers says that the sender's node does not apply its address filters to members. It is
 	// false for release 0.5.
 	ExemptsMembers bool
