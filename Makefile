@@ -140,15 +140,16 @@ fuzz: ## run every fuzz target for so many seconds, all of them for no more than
 fault: ## run the long fault tests, for several hours; each fault-* target is one part (UNDERLAY_SEED=n replays)
 	@$(MAKE) --no-print-directory -j1 -k fault-clusters fault-outside fault-network fault-shapes fault-week fault-consensus fault-fuzz
 
+SHAPES := ^Test(FaultsOnNetworks|DeadConnections|SlowConnections|Network)
 FAULT := UNDERLAY_FAULT=1 go test -v -count 1
 fault-clusters: build ## the cluster tests with large inputs and many kills, upgrades and, as root, power cuts
-	$(FAULT) -parallel 1 -timeout 180m -skip '^TestFaults(FromOutside|OnNetworks)$$' ./test/itest
+	$(FAULT) -parallel 1 -timeout 180m -skip '^TestFaultsFromOutside$$|$(SHAPES)' ./test/itest
 fault-outside: build ## half an hour of faults of disks, networks and processes (root; UNDERLAY_FAULT_TIME=30m)
 	$(FAULT) -timeout 90m -run '^TestFaultsFromOutside$$' ./test/itest
 fault-network: build ## an imitation of the public IPFS network that loses each service in turn (root)
 	BUILT_PROGRAMS=underlay $(FAULT) -timeout 60m -run '^TestPublicNetwork' ./test/stock
 fault-shapes: build ## members behind NAT, in containers, far apart, and behind a firewall that forgets connections (root)
-	$(FAULT) -timeout 60m -run '^TestFaultsOnNetworks$$' ./test/itest
+	$(FAULT) -timeout 60m -run '$(SHAPES)' ./test/itest
 fault-week: build ## half an hour of all features at once, against a model (UNDERLAY_FAULT_TIME=30m)
 	$(FAULT) -parallel 1 -timeout 90m ./test/week
 fault-consensus: ## many more seeds for the simulations of the consensus, the mover, the collector and crashes of the block store, and the gateway's large inputs

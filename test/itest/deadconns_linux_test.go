@@ -20,9 +20,7 @@ const closedDead = "closing a dead connection"
 // startBehind starts two founders, and a third peer behind an uplink. Their nodes listen only on
 // the given transport.
 func startBehind(t *testing.T, third uplink, transport string) *netCluster {
-	if !testkit.FaultMode() {
-		t.Skip("takes minutes: run make fault")
-	}
+	skipUnlessLong(t)
 	t.Parallel()
 	c := prepareOn(t, 2, uplink{}, uplink{}, third)
 	for i, p := range c.Peers {

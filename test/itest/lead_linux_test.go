@@ -78,6 +78,6 @@ func alertText(p *Peer) (text string, _ error) {
 
 func skipUnlessLong(t *testing.T) {
 	if !testkit.FaultMode() {
-		t.Skip("takes minutes: only in fault mode (UNDERLAY_FAULT=1)")
+		t.Skip("takes minutes: run make fault-shapes")
 	}
 }

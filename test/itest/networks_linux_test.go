@@ -25,9 +25,7 @@ type networkFault func(*trial, *netCluster)
 // On each network, writes go on through every peer, the history is linearizable, and the lead comes
 // to rest after each fault.
 func TestFaultsOnNetworks(t *testing.T) {
-	if !testkit.FaultMode() {
-		t.Skip("takes minutes: run make fault-shapes")
-	}
+	skipUnlessLong(t)
 	nat, docker, home := uplink{router: forwardingRouter}, uplink{router: dockerBridge},
 		uplink{router: homeRouter}
 	far := uplink{line: lineQuality{roundTrip: 120 * time.Millisecond}}
