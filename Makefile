@@ -50,7 +50,7 @@ test test-more test-changed lint check:
 # The lanes of each goal, the longest first. The lanes of all given goals share the processors, and one line of totals.
 # A lane that does not wait for build starts before all others.
 LANES.test := lane-clusters lane-units
-LANES.test-more := lane-browsers lane-stock lane-faults lane-deploy lane-comparisons lane-race lane-fuzz
+LANES.test-more := lane-browsers lane-stock lane-faults lane-deploy lane-fuzz lane-comparisons lane-race
 LANES.lint := lane-linters lane-rules
 LANES.test-changed := $(LANES.lint) lane-changed-suites lane-changed-units
 LANES.check := $(LANES.lint) $(LANES.test) $(LANES.test-more)
@@ -102,7 +102,7 @@ lane-stock: build
 lane-deploy: build
 	@$(MAKE) -o build deploy-check
 lane-fuzz: build
-	internal/tools/fuzz.sh 2 600 3
+	internal/tools/fuzz.sh 2 600 6
 lane-linters:
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 	@! LC_ALL=C.UTF-8 git grep -nP "^(?!.*[\`\"']).{101}" -- '*.go' || { echo "wrap these lines at 100 columns"; exit 1; }
