@@ -19,7 +19,7 @@ import (
 const unreachableHeader = "X-Underlay-Unreachable"
 
 // nodeID returns the ID of the IPFS node that answers, and the ID of its peer.
-func nodeID(t *testing.T, through *Peer, node string) (id, answeredBy string) {
+func nodeID(t testing.TB, through *Peer, node string) (id, answeredBy string) {
 	t.Helper()
 	body, answeredBy, err := through.callNode(node, "id")
 	if err != nil {

@@ -1,7 +1,6 @@
 package itest
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -197,12 +196,9 @@ func (c *Cluster) agreedMember() *Peer {
 }
 
 func (p *Peer) nodeID(t testing.TB) string {
-	var node struct{ ID string }
-	got, err := p.RPC("id")
-	if err != nil || json.Unmarshal([]byte(got), &node) != nil {
-		t.Fatalf("id on %s: %s, %v", p.Name, got, err)
-	}
-	return node.ID
+	t.Helper()
+	id, _ := nodeID(t, p, "")
+	return id
 }
 
 // subscribe opens a subscription through a balancer.
