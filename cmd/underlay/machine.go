@@ -85,8 +85,8 @@ func userDenylistDir(lookup func(string) (string, bool)) string {
 	return ""
 }
 
-// loopbackAdvice says what to change if this peer's address is on loopback, probably by mistake, or
-// returns "". That is no error, because peers on one machine and behind tunnels work this way.
+// loopbackAdvice returns the remedy if this peer's address is on loopback, probably by mistake, and
+// otherwise "". That is no error, because peers on one machine and behind tunnels work this way.
 func loopbackAdvice(ctx context.Context, c config.Cluster) string {
 	if namesLoopback(c.Listen) {
 		return ""
