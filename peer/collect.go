@@ -39,8 +39,12 @@ type collections struct {
 }
 
 // Collect removes the unreferenced blocks of this peer's node, and passes each block's CID to the
-// callback. The caller must call DropUnwanted first.
+// callback. The caller must call DropUnwanted first. After a start, Collect waits for the first
+// scan of the pins, because a peer is ready before that scan ends.
 func (p *Peer) Collect(ctx context.Context, removed func(cid.Cid) error) error {
+	if err := p.reconciler.AwaitChecked(ctx); err != nil {
+		return err
+	}
 	began := time.Now()
 	defer func() {
 		p.collections.nanoseconds.Add(int64(time.Since(began)))

@@ -2,26 +2,49 @@ package peer
 
 import (
 	"context"
+	"net/http"
 	"testing"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins"
 )
+
+// A peer serves requests before its first scan of the pins has ended. A collection waits for it.
+func TestCollectionWaitsForTheFirstScan(t *testing.T) {
+	t.Parallel()
+	p, err := Open(t.Context(), testOptions(t.TempDir(), "127.0.0.1:0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ignore := func(cid.Cid) error { return nil }
+	collected := make(chan error, 1)
+	go func() { collected <- p.Collect(t.Context(), ignore) }()
+
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	err = p.Collect(ctx, ignore)
+	if status := httperr.Status(err); status != http.StatusServiceUnavailable || ctx.Err() == nil {
+		t.Errorf("without a scan: status %d, %v; want 503 after the timeout", status, err)
+	}
+	servePeer(t, p)
+	if err := <-collected; err != nil {
+		t.Errorf("the collection that began before the scan: %v", err)
+	}
+}
 
 // A collection runs while the content of an object or a website is stored, and keeps its blocks.
 func TestCollectionWhileContentIsStored(t *testing.T) {
 	t.Parallel()
 	r := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
 	r.awaitReady()
-	eventually(t, "the peer may collect", func() bool {
-		done, err := r.API().RepoGCLocal(consensus.AsOperator(t.Context()))
-		return err == nil && len(done.Keys) == 0
-	})
 	for name, run := range map[string]func(pins.Store) error{
 		"keep": func(store pins.Store) error {
 			return r.API().Keep(consensus.AsOperator(t.Context()), "bucket a", store,

@@ -136,12 +136,17 @@ func startPeer(t testing.TB, o Options) *running {
 	if err != nil {
 		t.Fatalf("open peer: %v", err)
 	}
+	return servePeer(t, p)
+}
+
+// servePeer serves an open peer, until stop or the end of the test.
+func servePeer(t testing.TB, p *Peer) *running {
 	ctx, cancel := context.WithCancel(consensus.AsOperator(context.Background()))
 	r := &running{Peer: p, t: t, cancel: cancel, served: make(chan error, 1)}
 	go func() {
 		serving, ctx := errgroup.WithContext(ctx)
 		serving.Go(func() error { return p.Serve(ctx) })
-		serving.Go(func() error { return duty.Serve(ctx, p.Leadership(), o.Logger, p.Duties()...) })
+		serving.Go(func() error { return duty.Serve(ctx, p.Leadership(), p.logger, p.Duties()...) })
 		r.served <- serving.Wait()
 	}()
 	t.Cleanup(r.stop)

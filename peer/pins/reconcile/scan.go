@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"sync"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
@@ -24,6 +28,8 @@ const (
 	maxFresh   = 16384
 	// manyMissing is the number of missing pins in a page from which their roots are fetched together.
 	manyMissing = 64
+	// checkTimeout bounds a request's wait for the first scan, which can take hours on a new peer.
+	checkTimeout = 20 * time.Second
 )
 
 // scanWhenAsked compares the pinset with the local pins, at the start and whenever any pin may have
@@ -136,13 +142,26 @@ func (r *Reconciler) eachPin(ctx context.Context, f func(api.Pin) error) error {
 }
 
 // ErrUnchecked reports that the local pins have not been compared with the pinset since the start.
-var ErrUnchecked = errors.New("local pins are still being compared with the pinset after the " +
-	"start; try again later")
+var ErrUnchecked = httperr.With(http.StatusServiceUnavailable,
+	errors.New("local pins are still being compared with the pinset after the start; try again later"))
 
 // Checked returns nil once the first scan is done and each difference it found has been attempted.
 // By then all complete pins are pinned again, even if a power cut removed entries from the local
 // pin table.
 func (r *Reconciler) Checked() error { return r.check.err() }
+
+// AwaitChecked waits until Checked returns nil. It returns ErrUnchecked after checkTimeout, or when
+// ctx ends.
+func (r *Reconciler) AwaitChecked(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	for r.Checked() != nil {
+		if !syncs.Sleep(ctx, 20*time.Millisecond) {
+			return ErrUnchecked
+		}
+	}
+	return nil
+}
 
 // Backfilling reports whether first attempts at the differences of the first scan are still
 // running. Failed attempts and later work do not count, because some clusters always have them.
