@@ -72,6 +72,9 @@ func Open(t testing.TB, more ...chromedp.ExecAllocatorOption) *Tab {
 		chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("allow-pre-commit-input", true), // or it drops input until a page is painted
 		chromedp.Flag("autoplay-policy", "no-user-gesture-required"),
+		// Fewer processes and no optimizing compilers save a sixth of the browser's processor time.
+		chromedp.Flag("process-per-site", true), chromedp.Flag("renderer-process-limit", "1"),
+		chromedp.Flag("in-process-gpu", true), chromedp.Flag("js-flags", "--no-turbofan --no-maglev"),
 		chromedp.WSURLReadTimeout(stepTimeout))
 	options = append(options, more...)
 	b := &Tab{T: t, record: new(record)}
