@@ -50,7 +50,7 @@ test test-more test-changed lint check:
 # The lanes of each goal, the longest first. The lanes of all given goals share the processors, and one line of totals.
 # A lane that does not wait for build starts before all others.
 LANES.test := lane-clusters lane-units
-LANES.test-more := lane-browsers lane-stock lane-faults lane-deploy lane-fuzz lane-comparisons lane-race
+LANES.test-more := lane-browsers lane-stock lane-faults lane-deploy lane-fuzz lane-race
 LANES.lint := lane-linters lane-rules
 LANES.test-changed := $(LANES.lint) lane-changed-suites lane-changed-units
 LANES.check := $(LANES.lint) $(LANES.test) $(LANES.test-more)
@@ -99,8 +99,10 @@ lane-comparisons: build
 lane-stock: build
 	@$(TEST_PROGRAMS) -p 2 $(STOCK) & \
 	$(TEST_PROGRAMS) -p 1 -run '$(CLIENTS)' ./test/itest $(OBJECTS); status=$$?; wait $$! && exit $$status
+# The comparisons share this lane. Alone at the end of a run, they would leave half of the processors idle.
 lane-deploy: build
-	@$(MAKE) -o build deploy-check
+	@$(MAKE) -o build lane-comparisons & \
+	$(MAKE) -o build deploy-check; status=$$?; wait $$! && exit $$status
 lane-fuzz: build
 	internal/tools/fuzz.sh 2 600 6
 lane-linters:
