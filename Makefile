@@ -47,10 +47,11 @@ check: lanes ## what CI runs: lint, test and test-more
 test test-more test-changed lint check:
 	@:
 
-# The lanes of each goal, the longest first. The lanes of all given goals share the processors, and one line of totals.
+# The lanes of each goal, in an order that puts waiting lanes beside busy ones.
+# The lanes of all given goals share the processors, and one line of totals.
 # A lane that does not wait for build starts before all others.
 LANES.test := lane-clusters lane-units
-LANES.test-more := lane-browsers lane-stock lane-faults lane-deploy lane-fuzz lane-race
+LANES.test-more := lane-stock lane-browsers lane-faults lane-deploy lane-race lane-fuzz
 LANES.lint := lane-linters lane-rules
 LANES.test-changed := $(LANES.lint) lane-changed-suites lane-changed-units
 LANES.check := $(LANES.lint) $(LANES.test) $(LANES.test-more)
