@@ -214,7 +214,7 @@ func readSettings(lookup func(string) (string, bool)) (settingsFile, error) {
 	named, _ := lookup(envFile)
 	path := human.Home(cmp.Or(named, usualPath(lookup)), Variable(lookup, "HOME"))
 	info, err := os.Stat(path)
-	// Under sudo or in a container, the home directory may be that of another user.
+	// Under sudo or in a container, the home directory may belong to another user.
 	if named == "" && (errors.Is(err, fs.ErrNotExist) || disk.Unreachable(filepath.Dir(path))) {
 		return settingsFile{}, nil
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/peer/liveness"
 )
 
-// This file closes dead connections, such as those that a firewall has forgotten. No timeout can
+// This file closes dead connections, for example after a firewall forgets them. No timeout can
 // tell them from slow ones. A connection is therefore dead only if it stays silent while its peer
 // answers several calls on another connection, the control. Congestion, or a pause of either
 // process, delays the control as well.

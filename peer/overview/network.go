@@ -19,7 +19,7 @@ const linkRepair = "One member of each pair must be able to dial the other. Open
 	"port of cluster.listen, and set cluster.announce to the address that the others can dial. A " +
 	"VPN works too."
 
-// addTopology marks the members that only other peers reach, and those that writes depend on.
+// addTopology marks a member if only other peers reach it, or if writes depend on it.
 func (o *draft) addTopology() {
 	asked := o.row(o.Asked)
 	for i := range o.Peers {

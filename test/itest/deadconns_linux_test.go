@@ -30,7 +30,7 @@ func startBehind(t *testing.T, third uplink, transport string) *netCluster {
 		// Unlike BBR, CUBIC fills a queue of any depth.
 		c.net.shell(c.net.hosts[i].inside, "ip route change $(ip route show default) congctl cubic")
 	}
-	// The firewall knows who has begun a connection only if it tracks it from the start.
+	// The firewall knows the direction of a connection only if it tracks it from the start.
 	c.net.shell(c.net.core, "nft add rule inet net wall ct state new counter")
 	c.start()
 	c.awaitNodePings()

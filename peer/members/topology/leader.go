@@ -44,8 +44,8 @@ func (t Table) BetterLeaders(than peer.ID) Table {
 	return better
 }
 
-// PoorSuccessors returns the members that a stopping leader should pass over: the unfit ones, and
-// those that are clearly worse than another successor. The leader's own links still count, because
+// PoorSuccessors returns the members that a stopping leader should pass over. Each is unfit, or
+// clearly worse placed than another successor. The leader's own links still count, because
 // most stops are restarts.
 func (t Table) PoorSuccessors(leader peer.ID) (ids []peer.ID) {
 	for _, m := range t {
