@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/peer/datadir"
 )
 
 // In release 0.1 gateway.listen defaulted to publicGateway, and its data directories keep
@@ -49,9 +49,8 @@ func recordGatewayDefault(conf config.Config, logger *slog.Logger) error {
 	if hasPeer(conf.DataDir) {
 		return nil
 	}
-	if err := os.MkdirAll(conf.DataDir, 0o700); err != nil {
-		return fmt.Errorf("create data directory: %w; set data_dir to a directory that this user can "+
-			"write", err)
+	if err := datadir.Create(conf.DataDir); err != nil {
+		return err
 	}
 	return disk.WritePrivate(filepath.Join(conf.DataDir, localGatewayFile), nil)
 }

@@ -37,11 +37,19 @@ type Dir struct {
 	lock *flock.Flock
 }
 
+// Create creates an empty data directory, unless it exists.
+func Create(root string) error {
+	if err := os.MkdirAll(root, 0o700); err != nil {
+		return fmt.Errorf("create data directory %s: %w; set data_dir to a directory that this "+
+			"user can write", root, err)
+	}
+	return nil
+}
+
 // Open locks a data directory, and creates it if needed. Close must be called.
 func Open(root string) (*Dir, error) {
-	if err := os.MkdirAll(root, 0o700); err != nil {
-		return nil, fmt.Errorf("create data directory %s: %w; set data_dir to a directory that this "+
-			"user can write", root, err)
+	if err := Create(root); err != nil {
+		return nil, err
 	}
 	lock := flock.New(filepath.Join(root, "lock"))
 	held, err := lock.TryLock()
