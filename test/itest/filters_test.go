@@ -102,8 +102,8 @@ func listeningNode(t *testing.T, p *Peer) peer.AddrInfo {
 		Addrs: []ma.Multiaddr{ma.StringCast(conf.Addresses.Swarm[0])}}
 }
 
-// meetStranger returns the errors of a connection from a new node to that of a peer, and of one in
-// the other direction.
+// meetStranger connects a new node and a peer's node in each direction, and returns the two
+// errors.
 func meetStranger(t *testing.T, p *Peer, options ...libp2p.Option) (in, out error) {
 	t.Helper()
 	stranger, err := libp2p.New(append(options, libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"))...)

@@ -13,7 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p"
 )
 
-// oddMachine is a set-up with which a peer must start, or say what to change.
+// oddMachine is an unusual set-up. A peer must start on it, or name the remedy.
 type oddMachine struct {
 	name  string
 	setup string // a shell script; it runs in the peer's directory, with its own mounts
