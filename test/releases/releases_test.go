@@ -29,7 +29,7 @@ func TestManualNamesTheSameCommits(t *testing.T) {
 
 // The boot tests skip their upgrade if PREVIOUS is neither a release nor a commit.
 func TestMakefileNamesThePreviousRelease(t *testing.T) {
-	lines := find(t, "Makefile", `^PREVIOUS \?= (.*)$`)
+	lines := find(t, "deploy/deploy.mk", `^PREVIOUS \?= (.*)$`)
 	if len(lines) != 1 {
 		t.Fatalf("got %d defaults for PREVIOUS, want one", len(lines))
 	}

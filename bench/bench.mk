@@ -1,0 +1,39 @@
+# The benchmarks. docs/benchmarks.md has their methods and figures.
+
+bench: build ## print the figures: start, memory, binary size, add of 256 MiB
+	go test -run '^$$' -bench . -skip BenchmarkAttack -benchtime 1x -timeout 15m ./test/itest
+
+bench-limits: build ## run the tests that have limits on time with those limits, one by one; needs a quiet machine
+	UNDERLAY_TIMED=1 $(TEST_PROGRAMS) -v -p 1 -parallel 1 ./test/itest ./test/uitest \
+		-run '^Test(FaultsWithTimeLimits|LongListOfManyFiles|LimitsOfInputs|Events|Overview|Office)$$'
+
+bench-attack: build ## print the latency of a good client before and during attacks on the gateway
+	UNDERLAY_FAULT=1 go test -run '^$$' -bench Attack -benchtime 1x -timeout 30m ./test/itest
+
+# Comparisons with other software. The values in parentheses are the defaults.
+bench-pins: ## compare pins with the stock three peers (BENCH_PINS=10000 BENCH_ROUNDS=3 BENCH_KILLS=5)
+bench-rpc: ## compare add, pin/add and cat through a balancer with the stock three peers (BENCH_ROUNDS=3)
+bench-names: ## compare keys and names with a plain single kubo (BENCH_ROUNDS=5)
+bench-files: ## compare the files commands through three peers with a plain single kubo (BENCH_ROUNDS=1)
+bench-gateway: ## compare the gateway with a bare net/http server, nginx and a plain kubo, and a website with nginx and Caddy (BENCH_ROUNDS=5)
+bench-observe: ## what it costs writes that the peers are scraped by Prometheus and traced (BENCH_ROUNDS=100)
+bench-grow: ## what requests and idle peers cost with 3, 6 and 12 peers (BENCH_ROUNDS=3)
+bench-drain: ## compare a drain with a plain copy between two peers (BENCH_ROUNDS=3)
+bench-size: ## compare a peer with millions of blocks with a plain kubo (BENCH_BLOCKS=200000,2000000; docs/benchmarks.md has more)
+bench-join: ## what it costs a peer to join a cluster with many pins (BENCH_PINS=100000)
+bench-previous: ## compare writes, failovers and idle peers with the previous release (BENCH_ROUNDS=5)
+bench-grow bench-drain bench-size bench-join bench-previous \
+bench-pins bench-rpc bench-names bench-files bench-gateway bench-observe: bench-%: build
+	go test -run '^$$' -bench '(?i)$*' -benchtime 1x -timeout 6h ./bench
+
+bench-s3: build ## compare S3 with three MinIO servers and the previous release, and private buckets with those on IPFS (BENCH_ROUNDS=5)
+	BUILT_PROGRAMS=underlay go test -exec 'unshare --net --map-root-user' -run '^$$' -bench S3 -benchtime 1x -timeout 1h ./test/s3test
+
+bench-backup: build ## compare backups with restic's, and measure them with a million objects (BENCH_ROUNDS=3 BENCH_OBJECTS=1000000)
+	BUILT_PROGRAMS=underlay go test -run '^$$' -bench Backup -benchtime 1x -timeout 2h ./test/s3test
+
+bench-network: build ## compare announcements with a plain kubo and five stock peers (root; BENCH_ROUNDS=5 BENCH_PINS=20000 BENCH_FILES=50000)
+	BUILT_PROGRAMS=underlay go test -run '^$$' -bench PublicNetwork -benchtime 1x -timeout 2h ./test/stock
+
+bench-console: build ## print how soon the console shows, with a million pins (BENCH_PINS=1000000 BENCH_ROUNDS=9)
+	go test -run '^$$' -bench Console -benchtime 1x -timeout 1h ./test/uitest
