@@ -28,7 +28,7 @@ type rebalanceLine struct {
 
 func (p *Peer) openMover(context.Context) error {
 	p.mover = mover.New(mover.NewLive(mover.LiveOptions{
-		Link: p, Consensus: p.consensus, Members: p.members, Policy: p.pinset.Policy(),
+		Link: p, Consensus: p.consensus, Members: p.members, Policy: p.pinset.Policy,
 		Holdings: p.holdings, Reconciler: p.reconciler, Node: p.localPins, Keeper: p.keeper,
 		LostAfter: func() time.Duration { return p.tuning.Load().RepinAfter },
 	}), p.logger)

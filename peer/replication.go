@@ -20,11 +20,11 @@ import (
 // Replication returns the cluster's default number of copies, and the rate limits for transfers of
 // pins.
 func (p *Peer) Replication(ctx context.Context) (wire.Replication, error) {
-	rules, err := p.pinset.Policy().Default(ctx)
+	rules, err := p.pinset.Policy.Default(ctx)
 	if err != nil {
 		return wire.Replication{}, err
 	}
-	pace, err := p.pinset.Policy().Pace(ctx)
+	pace, err := p.pinset.Policy.Pace(ctx)
 	if err != nil {
 		return wire.Replication{}, err
 	}
@@ -34,7 +34,7 @@ func (p *Peer) Replication(ctx context.Context) (wire.Replication, error) {
 
 // CopyRules returns the default number of copies, and those of resources with their own.
 func (p *Peer) CopyRules(ctx context.Context) (replication.Rules, error) {
-	return p.pinset.Policy().All(ctx)
+	return p.pinset.Policy.All(ctx)
 }
 
 // ChangeReplication atomically changes the default number of copies and the rate limits for
@@ -48,7 +48,7 @@ func (p *Peer) ChangeReplication(ctx context.Context, change wire.ReplicationCha
 		}
 	}
 	consensus.Describe(ctx, "set %s", describeChange(change))
-	return p.pinset.Policy().Change(ctx, copies, func(pace *replication.Pace) {
+	return p.pinset.Policy.Change(ctx, copies, func(pace *replication.Pace) {
 		setFrom(&pace.Balance, change.Balance)
 		setFrom(&pace.BalanceRate, change.BalanceRate)
 		setFrom(&pace.DrainRate, change.DrainRate)
@@ -111,7 +111,7 @@ func (p *Peer) SetDraining(ctx context.Context, id peer.ID, draining bool) error
 
 // DefaultCopies returns the default maximum number of holders of a pin; -1 means every peer.
 func (p *Peer) DefaultCopies(ctx context.Context) (int, error) {
-	rules, err := p.pinset.Policy().For(consensus.WithStale(ctx), "")
+	rules, err := p.pinset.Policy.For(consensus.WithStale(ctx), "")
 	return rules.Default.Max, err
 }
 
@@ -125,7 +125,7 @@ func (p *Peer) adoptingCopies() duty.Duty {
 // adoptCopies applies a change of the number of copies in the members' settings to the cluster's
 // default. It logs whether the change was adopted or overruled.
 func (p *Peer) adoptCopies(ctx context.Context) error {
-	outcome, err := p.pinset.Policy().Adopt(consensus.AsOperator(ctx), p.members.CommonSetting)
+	outcome, err := p.pinset.Policy.Adopt(consensus.AsOperator(ctx), p.members.CommonSetting)
 	if err != nil {
 		return err
 	}

@@ -74,7 +74,7 @@ func (r *run) foreseeRoom(ctx context.Context) error {
 	if !r.dry {
 		return nil
 	}
-	err := errors.Join(r.o.Pinset.CheckRoom(ctx, r.record.Bytes), r.checkQuota(ctx))
+	err := errors.Join(r.o.Pinset.Allocator.CheckRoom(ctx, r.record.Bytes), r.checkQuota(ctx))
 	return r.report(ctx, "the new content", "", err)
 }
 

@@ -185,7 +185,7 @@ func (r *run) nextRound(ctx context.Context) error {
 	d.starved.Store(false)
 	r.update(func(m *move) { d.bytes = m.Bytes })
 	return r.retry(ctx, func() error {
-		room, err := r.o.Pinset.MostRoom(ctx)
+		room, err := r.o.Pinset.Allocator.MostRoom(ctx)
 		d.budget = room / roundShare
 		return err
 	})

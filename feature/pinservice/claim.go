@@ -10,6 +10,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins"
 )
 
 func (r request) owner() string { return consensus.ForRequest + r.id.String() }
@@ -95,10 +96,10 @@ func (d *draft) finishOn(on *cidDraft) error {
 	case !requested && on.successor.Defined():
 		d.ops = append(d.ops, pinset.SetValueOp(waitKey(on.Cid), []byte(on.successor.String())))
 	case !requested && waits.Revision != 0:
-		on.Entry = d.cluster.TrimHolders(d.ctx, rest)
+		on.Entry = d.allocator.TrimHolders(d.ctx, pins.Write{}, rest)
 		d.ops = append(d.ops, d.notes.Delete(waits))
 	default:
-		on.Entry = d.cluster.TrimHolders(d.ctx, rest)
+		on.Entry = d.allocator.TrimHolders(d.ctx, pins.Write{}, rest)
 		if on.swept || len(on.made) > 0 && !on.knownToBeHeld() {
 			d.ops = append(d.ops, pinset.SetValueOp(waitKey(on.Cid), nil))
 		}
@@ -122,7 +123,7 @@ func (d *draft) claim(on *cidDraft, r request) (err error) {
 	if r.account != consensus.PayerOf(ctx).Name {
 		ctx = consensus.WithPayer(ctx, consensus.Owner{Name: r.account})
 	}
-	on.Entry, err = d.cluster.Claim(ctx, on.Entry, r.owner(), r.wanted())
+	on.Entry, err = d.allocator.Claim(ctx, pins.Write{}, on.Entry, r.owner(), r.wanted())
 	return err
 }
 

@@ -22,7 +22,7 @@ type Options struct {
 
 // Open returns the pinning service of a peer.
 func Open(p *peer.Peer, o Options) (*Service, error) {
-	return newService(p.Replicated(), p.API(), o), nil
+	return newService(p.Replicated(), p.API(), p.Pinset().Allocator, o), nil
 }
 
 // Feature describes the pinning service to the daemon.

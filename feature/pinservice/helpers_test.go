@@ -22,6 +22,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/lone"
@@ -47,7 +48,7 @@ func newRig(t testing.TB) *rig {
 		t.Fatal("the peer never got ready")
 	}
 	cluster := &fakeCluster{pins: c.Local(), states: make(map[api.Cid]pinstatus.Holder), id: h.ID()}
-	s := newService(c, cluster, Options{Logger: slog.New(slog.DiscardHandler),
+	s := newService(c, cluster, cluster, Options{Logger: slog.New(slog.DiscardHandler),
 		Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} }})
 	return &rig{Service: s, Consensus: c, t: t, cluster: cluster, handler: s.Handler()}
 }
@@ -64,14 +65,16 @@ type fakeCluster struct {
 	asked  int // CIDs
 }
 
-func (f *fakeCluster) Claim(_ context.Context, e pinset.Entry, owner string,
+func (f *fakeCluster) Claim(_ context.Context, _ pins.Write, e pinset.Entry, owner string,
 	pin api.Pin) (pinset.Entry, error) {
 	pin.ReplicationFactorMin, pin.ReplicationFactorMax = -1, -1
 	pin.Timestamp = time.Now()
 	return e.With(pinset.Claim{Owner: owner, Pin: pin}), nil
 }
 
-func (f *fakeCluster) TrimHolders(_ context.Context, e pinset.Entry) pinset.Entry { return e }
+func (f *fakeCluster) TrimHolders(_ context.Context, _ pins.Write, e pinset.Entry) pinset.Entry {
+	return e
+}
 
 func (f *fakeCluster) Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error) {
 	f.mu.Lock()

@@ -12,8 +12,9 @@ import (
 // After a forced restore a request has both its record and its claim, or neither.
 func TestRequestDuringARestore(t *testing.T) {
 	p, ctx := peertest.Start(t, nil), consensus.AsOperator(t.Context())
-	s := newService(p.Replicated(), p.API(), Options{Logger: slog.New(slog.DiscardHandler),
-		Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} }})
+	s := newService(p.Replicated(), p.API(), p.Pinset().Allocator, Options{
+		Logger: slog.New(slog.DiscardHandler),
+		Owner:  func(id string) consensus.Owner { return consensus.Owner{Name: id} }})
 	if err := p.Pinset().Register(s); err != nil {
 		t.Fatal(err)
 	}

@@ -28,17 +28,20 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// Cluster allocates pins and knows their status.
+// Allocator chooses the holders of pins; see pins.Allocator.
+type Allocator interface {
+	Claim(context.Context, pins.Write, pinset.Entry, string, api.Pin) (pinset.Entry, error)
+	TrimHolders(context.Context, pins.Write, pinset.Entry) pinset.Entry
+}
+
+// Cluster knows the status of pins.
 type Cluster interface {
-	// Claim adds the claim of an owner to an entry.
-	Claim(ctx context.Context, e pinset.Entry, owner string, pin api.Pin) (pinset.Entry, error)
-	// TrimHolders removes superfluous holders from an entry that has lost claims.
-	TrimHolders(ctx context.Context, e pinset.Entry) pinset.Entry
 	// Summaries returns the status of the pin of each CID.
 	Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error)
 	// Nodes returns the addresses of the members' IPFS nodes, with their peer IDs.
@@ -47,19 +50,20 @@ type Cluster interface {
 
 // Service is a pinning service. It is safe for concurrent use, and all peers may change its state.
 type Service struct {
-	state   *consensus.Consensus
-	cluster Cluster
-	logger  *slog.Logger
-	headers map[string][]string
-	owner   func(account string) consensus.Owner
-	notes   records.Table[[]byte] // by CID, see waitSpace
-	refused records.Table[[]byte] // by the owner of a claim, see consensus.RefusedKeys
-	orphans orphans
+	state     *consensus.Consensus
+	cluster   Cluster
+	allocator Allocator
+	logger    *slog.Logger
+	headers   map[string][]string
+	owner     func(account string) consensus.Owner
+	notes     records.Table[[]byte] // by CID, see waitSpace
+	refused   records.Table[[]byte] // by the owner of a claim, see consensus.RefusedKeys
+	orphans   orphans
 }
 
-func newService(state *consensus.Consensus, cluster Cluster, o Options) *Service {
+func newService(state *consensus.Consensus, cluster Cluster, a Allocator, o Options) *Service {
 	return &Service{state: state, cluster: cluster, logger: o.Logger, headers: o.HTTPHeaders,
-		owner: o.Owner,
+		allocator: a, owner: o.Owner,
 		notes: records.Table[[]byte]{State: state, Prefix: waitSpace, Codec: records.Bytes()},
 		refused: records.Table[[]byte]{State: state, Prefix: consensus.RefusedKeys,
 			Codec: records.Bytes()}}

@@ -35,7 +35,7 @@ func (p *Pinset) Adopt(ctx context.Context, w Write, pins []api.Pin,
 			if err != nil {
 				return nil, err
 			}
-			old, err := p.requestedPin(ctx, entry.ClaimOf(who))
+			old, err := p.Allocator.requestedPin(ctx, entry.ClaimOf(who))
 			if err != nil {
 				return nil, err
 			}
@@ -44,7 +44,7 @@ func (p *Pinset) Adopt(ctx context.Context, w Write, pins []api.Pin,
 				refused[i] = known
 				continue
 			}
-			entry, refused[i] = p.claimFor(ctx, w, entry, who, pin)
+			entry, refused[i] = p.Allocator.Claim(ctx, w, entry, who, pin)
 			// A shortage of peers affects all pins, so the whole call fails.
 			if errors.As(refused[i], new(tooFewPeers)) {
 				return nil, refused[i]

@@ -26,7 +26,7 @@ func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64,
 		if err != nil {
 			return err
 		}
-		need := p.copiesToAck(pin, claim, holders)
+		need := p.Allocator.copiesToAck(pin, claim, holders)
 		if !pin.IsPinEverywhere() {
 			receipt.Substitute = func(ctx context.Context, failing []peer.ID) bool {
 				return p.substitute(ctx, pin.Cid, need, source, failing) == nil
@@ -39,21 +39,21 @@ func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64,
 // copiesToAck returns how many holders must have a pin before a claim on it is acknowledged. The
 // number includes unreachable holders only if the claim's minimum of copies needs them. The claims
 // of other owners do not affect it.
-func (p *Pinset) copiesToAck(pin, claim api.Pin, holders []peer.ID) int {
+func (a *Allocator) copiesToAck(pin, claim api.Pin, holders []peer.ID) int {
 	if !claim.Defined() {
 		claim = pin
 	}
 	if claim.IsPinEverywhere() {
-		return p.o.AckReplicas()
+		return a.ackReplicas()
 	}
 	alive := 0
 	for _, id := range holders {
-		if p.o.Alive(id) {
+		if a.alive(id) {
 			alive++
 		}
 	}
 	copies := replication.CopiesOf(claim.PinOptions)
-	return min(p.o.AckReplicas(), max(1, copies.Min, min(copies.Max, alive)))
+	return min(a.ackReplicas(), max(1, copies.Min, min(copies.Max, alive)))
 }
 
 var errNoSubstitute = errors.New("no other member can hold the pin")
@@ -67,7 +67,7 @@ func (p *Pinset) substitute(ctx context.Context, c api.Cid, need int, source pee
 		if !e.Pin.Defined() || e.Pin.IsPinEverywhere() {
 			return e, errNoSubstitute
 		}
-		next, err := p.withSubstitutes(ctx, Write{}, e, need, source, failing)
+		next, err := p.Allocator.withSubstitutes(ctx, Write{}, e, need, source, failing)
 		if err != nil {
 			return e, err
 		}

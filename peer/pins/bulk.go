@@ -61,7 +61,8 @@ func (p *Pinset) prepareChange(ctx context.Context, change pinset.Op) (pinset.Op
 	case change.Removes():
 		entry, err = p.unpinUnsharded(ctx, entry)
 	default:
-		entry, err = p.decideEntry(ctx, Write{}, entry, p.withOptions(ctx, c, change.Pin.PinOptions))
+		decide := p.withOptions(ctx, c, change.Pin.PinOptions)
+		entry, err = p.Allocator.decideEntry(ctx, Write{}, entry, decide)
 	}
 	return entry.Op(), err
 }

@@ -5,39 +5,54 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/pins/holdings"
+	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
+
+// Allocator decides the next entry of a pin: its claims, copies, size and holders. It cannot
+// commit, so a transaction may repeat its calls. It reserves space on the holders that it adds.
+type Allocator struct {
+	self        peer.ID
+	local       consensus.PinReader
+	node        *ipfs.LocalPins
+	holdings    *holdings.Holdings
+	policy      *replication.Policy
+	cluster     func(context.Context) (placement.Cluster, error)
+	alive       func(peer.ID) bool
+	sizeOn      func(context.Context, peer.ID, api.Cid) (uint64, error)
+	reserve     func(holders []peer.ID, bytes uint64)
+	now         func() time.Time
+	ackReplicas func() int
+}
 
 // Claim returns an entry with a new claim and its holders, and commits nothing. owner is the owner
 // of ctx or one of its resources. Claim fills in omitted options, and refuses impossible ones. The
 // claim needs only as many connected peers as it asks for itself, and none if it asks for fewer
 // copies than the claim that it replaces.
-func (p *Pinset) Claim(ctx context.Context, e pinset.Entry, owner string,
+func (a *Allocator) Claim(ctx context.Context, w Write, e pinset.Entry, owner string,
 	wanted api.Pin) (pinset.Entry, error) {
-	return p.claimFor(ctx, Write{}, e, owner, wanted)
+	return a.claim(ctx, w, e, consensus.PayerOf(ctx).ClaimOf(owner), wanted)
 }
 
-// claimFor is like Claim, but runs as part of the given Write.
-func (p *Pinset) claimFor(ctx context.Context, w Write, e pinset.Entry, owner string,
+// claim is like Claim, but takes a prepared claim that names the owner and the paying account.
+func (a *Allocator) claim(ctx context.Context, w Write, e pinset.Entry, made pinset.Claim,
 	wanted api.Pin) (pinset.Entry, error) {
-	return p.claim(ctx, w, e, consensus.PayerOf(ctx).ClaimOf(owner), wanted)
-}
-
-// claim is like claimFor, but takes a prepared claim that names the owner and the paying account.
-func (p *Pinset) claim(ctx context.Context, w Write, e pinset.Entry, made pinset.Claim,
-	wanted api.Pin) (pinset.Entry, error) {
-	copies, origin, err := p.copiesFor(ctx, w, made.Owner, wanted.PinOptions)
+	copies, origin, err := a.copiesFor(ctx, w, made.Owner, wanted.PinOptions)
 	if err != nil {
 		return e, err
 	}
 	copies.SetIn(&wanted.PinOptions)
 	switch {
-	case !wanted.ExpireAt.IsZero() && wanted.ExpireAt.Before(p.o.Now()):
+	case !wanted.ExpireAt.IsZero() && wanted.ExpireAt.Before(a.now()):
 		return e, badPin("the pin of %s would expire in the past", wanted.Cid)
 	case e.Pin.Defined() && e.Pin.Type != wanted.Type:
 		return e, badPin("%s is pinned as %s; unpin it first", wanted.Cid, e.Pin.Type)
@@ -47,25 +62,25 @@ func (p *Pinset) claim(ctx context.Context, w Write, e pinset.Entry, made pinset
 	}
 	// A pin update inherits its preferred holders, so they are not checked again.
 	if !wanted.PinUpdate.Defined() {
-		if err := p.checkChosen(ctx, wanted.UserAllocations, e.Pin.UserAllocations); err != nil {
+		if err := a.checkChosen(ctx, wanted.UserAllocations, e.Pin.UserAllocations); err != nil {
 			return e, err
 		}
 	}
-	e, err = p.withFamily(ctx, e, wanted.PinUpdate)
+	e, err = a.withFamily(ctx, e, wanted.PinUpdate)
 	if err != nil {
 		return e, err
 	}
-	request := p.holderRequestFor(e, max(0, copies.Min), wanted.Allocations)
+	request := a.holderRequestFor(e, max(0, copies.Min), wanted.Allocations)
 	if w.upload != nil {
 		request.Prefer = slices.Concat(request.Prefer, w.upload.Holders())
 	}
 	request.chosen = wanted.UserAllocations
-	wanted.Timestamp, wanted.Allocations = p.o.Now(), nil
+	wanted.Timestamp, wanted.Allocations = a.now(), nil
 	made.Pin, made.Copies = wanted, origin
-	next, err := p.withHolders(ctx, w, e.With(made), e.Pin, request)
-	if err != nil && asksFewerCopies(wanted, e.WithoutExpired(p.o.Now()).Of(made.Owner)) {
+	next, err := a.withHolders(ctx, w, e.With(made), e.Pin, request)
+	if err != nil && asksFewerCopies(wanted, e.WithoutExpired(a.now()).Of(made.Owner)) {
 		request.Need = 0
-		next, err = p.withHolders(ctx, w, e.With(made), e.Pin, request)
+		next, err = a.withHolders(ctx, w, e.With(made), e.Pin, request)
 	}
 	if err != nil {
 		return e, err
@@ -95,7 +110,7 @@ func (p *Pinset) inheritedPin(ctx context.Context, from pinset.Entry) (api.Pin, 
 	if !source.Pin.Defined() && len(from.Claims) == 1 {
 		source = from.Claims[0]
 	}
-	asked, err := p.requestedPin(ctx, source)
+	asked, err := p.Allocator.requestedPin(ctx, source)
 	if err != nil {
 		return api.Pin{}, err
 	}
@@ -111,11 +126,11 @@ func (p *Pinset) inheritedPin(ctx context.Context, from pinset.Entry) (api.Pin, 
 //
 // The pin in the parameter held combines the claims of all owners, if this owner may see them; see
 // Write.Inherits.
-func (p *Pinset) mergeAdd(ctx context.Context, w Write, pin, before, held api.Pin) api.Pin {
+func (a *Allocator) mergeAdd(ctx context.Context, w Write, pin, before, held api.Pin) api.Pin {
 	if !consensus.IsAdd(ctx) {
 		return pin
 	}
-	if !before.Defined() || before.ExpiredAt(p.o.Now()) {
+	if !before.Defined() || before.ExpiredAt(a.now()) {
 		if !w.Inherits || !held.Defined() {
 			pin.Name = cmp.Or(pin.Name, w.DefaultName)
 			return pin

@@ -58,7 +58,7 @@ type committedEntry struct {
 func (p *Pinset) commitClaim(ctx context.Context, w Write, c api.Cid,
 	decide decision) (committedEntry, error) {
 	return p.updateEntry(ctx, w, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
-		return p.decideEntry(ctx, w, e, decide)
+		return p.Allocator.decideEntry(ctx, w, e, decide)
 	})
 }
 
@@ -90,14 +90,14 @@ func (p *Pinset) updateEntry(ctx context.Context, w Write, action string, c api.
 
 // decideEntry returns an entry in which the owner of ctx has the claim that decide returns. For a
 // request that adds content, that claim is merged with the owner's earlier one, see mergeAdd.
-func (p *Pinset) decideEntry(ctx context.Context, w Write, entry pinset.Entry,
+func (a *Allocator) decideEntry(ctx context.Context, w Write, entry pinset.Entry,
 	decide decision) (pinset.Entry, error) {
 	who := consensus.OwnerOf(ctx)
 	held := who.Mask(entry).Pin
 	if !who.Sees(entry) {
 		held = api.Pin{}
 	}
-	mine, err := p.requestedPin(ctx, entry.ClaimOf(who.Name))
+	mine, err := a.requestedPin(ctx, entry.ClaimOf(who.Name))
 	if err != nil {
 		return entry, err
 	}
@@ -110,7 +110,7 @@ func (p *Pinset) decideEntry(ctx context.Context, w Write, entry pinset.Entry,
 		// default copies filled in.
 		mine = entry.Of(who.Name)
 	}
-	return p.claimFor(ctx, w, entry, who.Name, p.mergeAdd(ctx, w, pin, mine, held))
+	return a.Claim(ctx, w, entry, who.Name, a.mergeAdd(ctx, w, pin, mine, held))
 }
 
 // RepinAt changes the options of a pin that has the given revision. With another revision the error
@@ -132,7 +132,7 @@ func (p *Pinset) RepinAt(ctx context.Context, c api.Cid, opts api.PinOptions,
 	default: // another owner's claim must not count against the caller's quota
 		ctx = consensus.WithPayer(ctx, consensus.Owner{Name: claim.Owner})
 	}
-	entry, err = p.claim(ctx, Write{}, entry, claim, api.PinWithOpts(c, opts))
+	entry, err = p.Allocator.claim(ctx, Write{}, entry, claim, api.PinWithOpts(c, opts))
 	if err != nil {
 		return api.Pin{}, err
 	}

@@ -13,9 +13,9 @@ import (
 
 // copiesFor returns the number of copies that an owner's claim gets with the given options. The
 // second result says whether that number is the default or was requested.
-func (p *Pinset) copiesFor(ctx context.Context, w Write, owner string,
+func (a *Allocator) copiesFor(ctx context.Context, w Write, owner string,
 	o api.PinOptions) (replication.Copies, pinset.Copies, error) {
-	rules, err := p.o.Policy.For(ctx, owner)
+	rules, err := a.policy.For(ctx, owner)
 	if err != nil {
 		return replication.Copies{}, 0, err
 	}
@@ -28,7 +28,7 @@ func (p *Pinset) copiesFor(ctx context.Context, w Write, owner string,
 		return replication.Copies{}, 0, err
 	}
 	if asked.Min > 1 && !w.restoring {
-		members, err := p.storingMembers(ctx)
+		members, err := a.storingMembers(ctx)
 		if err != nil {
 			return replication.Copies{}, 0, err
 		}
@@ -42,11 +42,11 @@ func (p *Pinset) copiesFor(ctx context.Context, w Write, owner string,
 
 // requestedPin returns the pin of a claim with the options that its owner has requested. The number
 // of copies is unset if the claim follows the default.
-func (p *Pinset) requestedPin(ctx context.Context, c pinset.Claim) (api.Pin, error) {
+func (a *Allocator) requestedPin(ctx context.Context, c pinset.Claim) (api.Pin, error) {
 	if !c.Pin.Defined() {
 		return api.Pin{}, nil
 	}
-	rules, err := p.o.Policy.For(ctx, c.Owner)
+	rules, err := a.policy.For(ctx, c.Owner)
 	if err != nil {
 		return api.Pin{}, err
 	}
@@ -66,7 +66,7 @@ func (p *Pinset) AskedCopies(ctx context.Context, c api.Cid) (low, high int, err
 	}
 	pin := entry.Pin
 	if claim, editable := consensus.OwnerOf(ctx).Edits(entry.Claims); editable {
-		pin, err = p.requestedPin(ctx, claim)
+		pin, err = p.Allocator.requestedPin(ctx, claim)
 		if err != nil {
 			return 0, 0, err
 		}
@@ -76,10 +76,11 @@ func (p *Pinset) AskedCopies(ctx context.Context, c api.Cid) (low, high int, err
 
 // mergedClaim merges two claims, keeping the stricter options. The result follows the default
 // copies only if both claims do. The first claim has no Pin if it is new.
-func (p *Pinset) mergedClaim(ctx context.Context, into, other pinset.Claim) (pinset.Claim, error) {
+func (a *Allocator) mergedClaim(ctx context.Context,
+	into, other pinset.Claim) (pinset.Claim, error) {
 	origin := pinset.DefaultCopies
 	for _, c := range []pinset.Claim{into, other} {
-		asked, err := p.requestedPin(ctx, c)
+		asked, err := a.requestedPin(ctx, c)
 		if err != nil {
 			return pinset.Claim{}, err
 		}
@@ -91,6 +92,3 @@ func (p *Pinset) mergedClaim(ctx context.Context, into, other pinset.Claim) (pin
 	into.Copies = origin
 	return into, nil
 }
-
-// Policy returns the cluster's rules for the number of copies.
-func (p *Pinset) Policy() *replication.Policy { return p.o.Policy }

@@ -9,18 +9,18 @@ import (
 )
 
 // storingMembers lists the members that are not edges.
-func (p *Pinset) storingMembers(ctx context.Context) ([]peer.ID, error) {
+func (a *Allocator) storingMembers(ctx context.Context) ([]peer.ID, error) {
 	everywhere := api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}
-	return p.o.Holdings.Holders(ctx, api.Pin{PinOptions: everywhere})
+	return a.holdings.Holders(ctx, api.Pin{PinOptions: everywhere})
 }
 
 // checkChosen returns an error if a request chooses an edge as a holder. It accepts an edge that
 // the pin had already chosen, so that the pin's other options can still be changed.
-func (p *Pinset) checkChosen(ctx context.Context, chosen, before []peer.ID) error {
+func (a *Allocator) checkChosen(ctx context.Context, chosen, before []peer.ID) error {
 	if len(chosen) == 0 {
 		return nil
 	}
-	cluster, err := p.o.Cluster(ctx)
+	cluster, err := a.cluster(ctx)
 	if err != nil {
 		return err
 	}

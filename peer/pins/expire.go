@@ -80,7 +80,7 @@ func (p *Pinset) expiryOps(ctx context.Context, cids []api.Cid,
 		switch {
 		case len(rest.Claims) == len(entry.Claims):
 		case entry.Pin.Type == api.DataType:
-			ops = append(ops, p.TrimHolders(ctx, rest).Op())
+			ops = append(ops, p.Allocator.TrimHolders(ctx, Write{}, rest).Op())
 		// An expired root of sharded content is removed with its shards.
 		case entry.Pin.Type == api.MetaType:
 			_, err := p.entryAtRevision(ctx, c, entry.Revision)

@@ -14,12 +14,12 @@ import (
 
 // CheckRoom returns an error if the members have no room for new content of the given size, in the
 // default number of copies. It assumes that the content can be spread over them in any way.
-func (p *Pinset) CheckRoom(ctx context.Context, bytes uint64) error {
-	wanted, _, err := p.copiesFor(ctx, Write{}, "", api.PinOptions{})
+func (a *Allocator) CheckRoom(ctx context.Context, bytes uint64) error {
+	wanted, _, err := a.copiesFor(ctx, Write{}, "", api.PinOptions{})
 	if err != nil {
 		return err
 	}
-	cluster, err := p.o.Cluster(ctx)
+	cluster, err := a.cluster(ctx)
 	if err != nil {
 		return err
 	}
@@ -48,8 +48,8 @@ func (p *Pinset) CheckRoom(ctx context.Context, bytes uint64) error {
 }
 
 // MostRoom returns the free bytes of the member with the most room.
-func (p *Pinset) MostRoom(ctx context.Context) (room uint64, _ error) {
-	cluster, err := p.o.Cluster(ctx)
+func (a *Allocator) MostRoom(ctx context.Context) (room uint64, _ error) {
+	cluster, err := a.cluster(ctx)
 	if err != nil {
 		return 0, err
 	}

@@ -66,11 +66,11 @@ func (all gatheredPins) withLentSizes(ops ...pinset.Op) []pinset.Op {
 }
 
 // weigh estimates the size in bytes of a pin that a write is committing. 0 means unknown.
-func (p *Pinset) weigh(ctx context.Context, w Write, pin api.Pin) (uint64, error) {
+func (a *Allocator) weigh(ctx context.Context, w Write, pin api.Pin) (uint64, error) {
 	if size, measured := w.gathered.lentSize(pin); measured {
 		return max(1, size.Bytes), nil
 	}
-	return p.o.Node.Weigh(ctx, pin)
+	return a.node.Weigh(ctx, pin)
 }
 
 // These constants name the values of commitContent's parameter "stored".

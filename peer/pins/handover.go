@@ -112,23 +112,23 @@ func (p *Pinset) sizesToCharge(ctx context.Context, cids []api.Cid, from string,
 			sizes[c] = max(sizes[c], charge.Bytes)
 		}
 		if sizes[c] == 0 && to.MaxBytes > 0 {
-			sizes[c] = p.sizeOnAnyHolder(ctx, entry.Pin)
+			sizes[c] = p.Allocator.sizeOnAnyHolder(ctx, entry.Pin)
 		}
 	}
 	return sizes, nil
 }
 
 // sizeOnAnyHolder returns the bytes of a pin, or 0 if no connected holder has all its blocks.
-func (p *Pinset) sizeOnAnyHolder(ctx context.Context, pin api.Pin) uint64 {
-	if bytes, known, err := p.o.Node.Size(ctx, pin, 0); known && err == nil {
+func (a *Allocator) sizeOnAnyHolder(ctx context.Context, pin api.Pin) uint64 {
+	if bytes, known, err := a.node.Size(ctx, pin, 0); known && err == nil {
 		return bytes
 	}
-	holders, _ := p.o.Holdings.Holders(ctx, pin) // on an error no other member is asked for the size
+	holders, _ := a.holdings.Holders(ctx, pin) // on an error no other member is asked for the size
 	for _, id := range holders {
-		if id == p.o.ID || !p.o.Alive(id) {
+		if id == a.self || !a.alive(id) {
 			continue
 		}
-		if bytes, err := p.o.SizeOn(ctx, id, pin.Cid); err == nil && bytes > 0 {
+		if bytes, err := a.sizeOn(ctx, id, pin.Cid); err == nil && bytes > 0 {
 			return bytes
 		}
 	}
@@ -169,7 +169,7 @@ func (p *Pinset) handOverOps(ctx context.Context, c api.Cid, bytes uint64, from 
 			claim = to.ClaimOf(to.Name)
 			claim.Pin = entry.Of(to.Name)
 			claim.Copies = entry.ClaimOf(to.Name).Copies
-			claim, err = p.mergedClaim(ctx, claim, old)
+			claim, err = p.Allocator.mergedClaim(ctx, claim, old)
 			if err != nil {
 				return nil, err
 			}

@@ -22,10 +22,10 @@ type holderRequest struct {
 // holderRequestFor returns a request for the needed number of holders, preferring the members that
 // have the blocks. If this peer has them and the entry has no family, the request marks this peer
 // as the receiver of the upload.
-func (p *Pinset) holderRequestFor(e pinset.Entry, need int, withBlocks []peer.ID) holderRequest {
+func (a *Allocator) holderRequestFor(e pinset.Entry, need int, withBlocks []peer.ID) holderRequest {
 	request := holderRequest{Write: placement.Write{Need: need}}
 	for _, id := range withBlocks {
-		if id == p.o.ID && e.Family == "" {
+		if id == a.self && e.Family == "" {
 			request.Here = id
 		} else {
 			request.Prefer = append(request.Prefer, id)
@@ -36,12 +36,12 @@ func (p *Pinset) holderRequestFor(e pinset.Entry, need int, withBlocks []peer.ID
 
 // withFamily records a new entry as the next version of an earlier pin, and adds the entry to that
 // pin's family. It leaves an existing entry unchanged.
-func (p *Pinset) withFamily(ctx context.Context, e pinset.Entry,
+func (a *Allocator) withFamily(ctx context.Context, e pinset.Entry,
 	updated api.Cid) (pinset.Entry, error) {
 	if e.Pin.Defined() || !updated.Defined() {
 		return e, nil
 	}
-	old, err := p.o.Consensus.Local().Entry(ctx, updated)
+	old, err := a.local.Entry(ctx, updated)
 	if err == nil && old.Pin.Defined() {
 		e.Previous = updated
 		e.Family = placement.PinOf(old).Key
@@ -51,13 +51,13 @@ func (p *Pinset) withFamily(ctx context.Context, e pinset.Entry,
 
 // withHolders returns an entry with the holders that placement.Next gives it. before is the pin
 // before the change.
-func (p *Pinset) withHolders(ctx context.Context, w Write, e pinset.Entry, before api.Pin,
+func (a *Allocator) withHolders(ctx context.Context, w Write, e pinset.Entry, before api.Pin,
 	request holderRequest) (pinset.Entry, error) {
 	if e.Pin.IsPinEverywhere() {
 		e.Pin.Allocations = []peer.ID{} // clients expect an empty list, not null
 		return e, nil
 	}
-	cluster, err := p.o.Cluster(ctx)
+	cluster, err := a.cluster(ctx)
 	if err != nil {
 		return e, err
 	}
@@ -68,51 +68,51 @@ func (p *Pinset) withHolders(ctx context.Context, w Write, e pinset.Entry, befor
 		e.Pin.Allocations = cluster.Stores()
 	}
 	if request.Need > 0 && (e.Bytes == 0 || before.Defined() && before.MaxDepth != e.Pin.MaxDepth) {
-		e.Bytes, err = p.weigh(ctx, w, e.Pin)
+		e.Bytes, err = a.weigh(ctx, w, e.Pin)
 		if err != nil {
 			return e, err
 		}
 	}
 	gathered := w.gathered[e.Cid]
-	cluster = gathered.correctRoom(cluster, &request.Write, p.o.ID, e.Bytes)
+	cluster = gathered.correctRoom(cluster, &request.Write, a.self, e.Bytes)
 	pin := placement.PinOf(e)
 	pin.Chosen = slices.Concat(request.chosen, pin.Chosen)
 	pin.Write = &request.Write
 	if request.Need > 0 {
-		pin.Failing = slices.Concat(request.failing, p.fullAndLacking(ctx, e.Pin, cluster))
+		pin.Failing = slices.Concat(request.failing, a.fullAndLacking(ctx, e.Pin, cluster))
 	}
 	step := placement.Next(pin, cluster)
 	if err := placement.CheckWrite(pin, cluster, step); err != nil {
 		return e, refusalOf(pin, cluster, fmt.Errorf("choose holders of %s: %w", e.Cid, err))
 	}
-	if err := gathered.checkNewHolders(cluster, step.Add, p.o.ID, e.Bytes); err != nil {
+	if err := gathered.checkNewHolders(cluster, step.Add, a.self, e.Bytes); err != nil {
 		return e, err
 	}
 	growing := slices.DeleteFunc(slices.Clone(step.Add), func(id peer.ID) bool {
 		// A holder of the earlier version has most blocks already.
 		return e.Family != "" && slices.Contains(request.Prefer, id)
 	})
-	p.o.Promise(gathered.unpromised(growing), e.Bytes)
+	a.reserve(gathered.unpromised(growing), e.Bytes)
 	e.Pin.Allocations = step.Done(pin.Holders)
 	return e, nil
 }
 
 // withSubstitutes returns an entry with the needed number of holders apart from the failing ones.
 // source is the member that has the blocks.
-func (p *Pinset) withSubstitutes(ctx context.Context, w Write, e pinset.Entry, need int,
+func (a *Allocator) withSubstitutes(ctx context.Context, w Write, e pinset.Entry, need int,
 	source peer.ID, failing []peer.ID) (pinset.Entry, error) {
-	request := p.holderRequestFor(e, need, []peer.ID{source})
+	request := a.holderRequestFor(e, need, []peer.ID{source})
 	request.failing = failing
-	return p.withHolders(ctx, w, e, e.Pin, request)
+	return a.withHolders(ctx, w, e, e.Pin, request)
 }
 
 // fullAndLacking lists the holders of a pin that are full and do not have its blocks.
-func (p *Pinset) fullAndLacking(ctx context.Context, pin api.Pin,
+func (a *Allocator) fullAndLacking(ctx context.Context, pin api.Pin,
 	cluster placement.Cluster) (ids []peer.ID) {
 	for _, id := range pin.Allocations {
 		m, _ := cluster.Member(id)
 		if m.Presence == placement.Alive && (m.Room == 0 || m.Stuck) &&
-			p.o.Holdings.Lacks(ctx, id, pin.Cid) {
+			a.holdings.Lacks(ctx, id, pin.Cid) {
 			ids = append(ids, id)
 		}
 	}
@@ -121,12 +121,7 @@ func (p *Pinset) fullAndLacking(ctx context.Context, pin api.Pin,
 
 // TrimHolders removes surplus holders from an entry that has lost claims. It keeps all holders if
 // the placement fails.
-func (p *Pinset) TrimHolders(ctx context.Context, e pinset.Entry) pinset.Entry {
-	return p.trimHolders(ctx, Write{}, e)
-}
-
-// trimHolders is like TrimHolders, but runs as part of the given Write.
-func (p *Pinset) trimHolders(ctx context.Context, w Write, e pinset.Entry) pinset.Entry {
+func (a *Allocator) TrimHolders(ctx context.Context, w Write, e pinset.Entry) pinset.Entry {
 	if !e.Pin.Defined() {
 		return e
 	}
@@ -136,7 +131,7 @@ func (p *Pinset) trimHolders(ctx context.Context, w Write, e pinset.Entry) pinse
 		before = api.PinWithOpts(e.Cid, api.PinOptions{ReplicationFactorMin: -1,
 			ReplicationFactorMax: -1})
 	}
-	trimmed, err := p.withHolders(ctx, w, e, before, holderRequest{})
+	trimmed, err := a.withHolders(ctx, w, e, before, holderRequest{})
 	if err != nil {
 		return e
 	}

@@ -172,9 +172,9 @@ func (p *Pinset) commitUpdate(ctx context.Context, w Write, unpins []pinset.Op, 
 	wanted.PinUpdate = pin.PinUpdate
 	var done committedEntry
 	commit := func(ctx context.Context, w Write) error {
-		next, err := p.claim(ctx, w, entry, who.ClaimOf(who.Name), pin)
+		next, err := p.Allocator.claim(ctx, w, entry, who.ClaimOf(who.Name), pin)
 		if err == nil && len(unpins) > 0 {
-			next, err = p.secureSuccessor(ctx, w, next, who.Name)
+			next, err = p.Allocator.secureSuccessor(ctx, w, next, who.Name)
 		}
 		if err != nil {
 			return err

@@ -109,13 +109,21 @@ type Options struct {
 // Pinset changes pins on behalf of the owner of each call's context, see consensus.OwnerOf. Its
 // methods may be called from any goroutine.
 type Pinset struct {
+	Allocator *Allocator
+	Policy    *replication.Policy
+
 	o         Options
 	inDoubt   inDoubtPins
 	resources []Resource // in the order of registration
 }
 
 // New returns the pinset. Serve must run while it is used.
-func New(o Options) *Pinset { return &Pinset{o: o} }
+func New(o Options) *Pinset {
+	allocator := &Allocator{self: o.ID, local: o.Consensus.Local(), node: o.Node,
+		holdings: o.Holdings, policy: o.Policy, cluster: o.Cluster, alive: o.Alive, sizeOn: o.SizeOn,
+		reserve: o.Promise, now: o.Now, ackReplicas: o.AckReplicas}
+	return &Pinset{Allocator: allocator, Policy: o.Policy, o: o}
+}
 
 // Serve runs until ctx ends. It measures pins for quotas, and releases the holds on in-doubt pins
 // once they are resolved.

@@ -112,7 +112,8 @@ func (p *Pinset) unpaidClaims(account string, paid uint64) func(pinset.Claim) bo
 // refuseClaims removes the selected claims, because the pin's size exceeds their account's quota.
 func (p *Pinset) refuseClaims(ctx context.Context, entry pinset.Entry,
 	refused func(pinset.Claim) bool, bytes uint64) error {
-	ops := append(refusalOps(entry.Claims, refused), p.TrimHolders(ctx, entry.Without(refused)).Op())
+	rest := p.Allocator.TrimHolders(ctx, Write{}, entry.Without(refused))
+	ops := append(refusalOps(entry.Claims, refused), rest.Op())
 	if err := records.Commit(ctx, p.o.Consensus, ops...); err != nil {
 		return err
 	}

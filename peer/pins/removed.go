@@ -239,11 +239,11 @@ func (p *Pinset) restoreClaim(ctx context.Context, c api.Cid, claim pinset.Claim
 		if e.Of(claim.Owner).Defined() {
 			return e, ErrPinned
 		}
-		asked, err := p.requestedPin(ctx, claim)
+		asked, err := p.Allocator.requestedPin(ctx, claim)
 		if err != nil {
 			return e, err
 		}
-		return p.claim(ctx, Write{}, e, claim, api.PinWithOpts(c, asked.PinOptions))
+		return p.Allocator.claim(ctx, Write{}, e, claim, api.PinWithOpts(c, asked.PinOptions))
 	})
 	if errors.Is(err, ErrPinned) {
 		return nil

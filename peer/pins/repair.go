@@ -271,7 +271,7 @@ func (r repair) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tal
 		}
 		payer := consensus.WithPayer(ctx, consensus.Owner{Name: t.root.Account})
 		change := useChange{name: t.root.Name, delta: t.roots - t.uses}
-		entry, err = r.addUses(payer, Write{restoring: true}, entry, owner, change)
+		entry, err = r.Allocator.addUses(payer, Write{restoring: true}, entry, owner, change)
 		if err != nil {
 			return nil, err
 		}
@@ -298,7 +298,7 @@ func (r repair) asAccountPin(ctx context.Context, e pinset.Entry, owner string,
 	old.Pin.Metadata = nil // the metadata has the use count, which an account's claim lacks
 	account := consensus.AccountOf(old)
 	claim := pinset.Claim{Owner: account, Pin: e.Of(account), Copies: e.ClaimOf(account).Copies}
-	claim, err := r.mergedClaim(ctx, claim, old)
+	claim, err := r.Allocator.mergedClaim(ctx, claim, old)
 	if err != nil {
 		return e, err
 	}
@@ -325,6 +325,6 @@ func (r repair) chargeRepaired(ctx context.Context, pin api.Pin, account string,
 	if !r.limited[account] {
 		return charges, nil
 	}
-	bytes := r.sizeOnAnyHolder(ctx, pin)
+	bytes := r.Allocator.sizeOnAnyHolder(ctx, pin)
 	return append(charges, pinset.Counted{Account: account, Bytes: bytes}), nil
 }

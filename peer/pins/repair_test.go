@@ -235,7 +235,7 @@ type kindOnly struct {
 func (k kindOnly) Kind() Kind { return k.kind }
 
 func TestRegisterRefusesFaultyKinds(t *testing.T) {
-	p := New(Options{})
+	p := &Pinset{}
 	if err := p.Register(&albums{}); err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/peer/pins/placement"
@@ -18,8 +19,9 @@ import (
 // Restore commits the pins of one backup, in batches that must not run concurrently. The pins of
 // earlier batches reduce the members' room for later batches.
 type Restore struct {
-	p     *Pinset
-	saved backup.Holders
+	state     *consensus.Consensus
+	allocator *Allocator
+	saved     backup.Holders
 	// targets is chosen for the first batch, by the IDs of the saved holders.
 	targets map[peer.ID]target
 	// members has the capacity that each member first reported. The field Coming includes the bytes
@@ -37,8 +39,8 @@ const minVersionBytes = 1 << 20
 // BeginRestore returns a Restore, which need not be ended. saved describes the holders of all
 // pins that it will commit. If that is empty, each pin gets its holders on its own.
 func (p *Pinset) BeginRestore(saved backup.Holders) *Restore {
-	return &Restore{p: p, saved: saved, members: make(map[peer.ID]placement.Member),
-		holders: make(map[string][]peer.ID)}
+	return &Restore{state: p.o.Consensus, allocator: p.Allocator, saved: saved,
+		members: make(map[peer.ID]placement.Member), holders: make(map[string][]peer.ID)}
 }
 
 // placer chooses the holders for one attempt to commit restored pins.
@@ -53,11 +55,11 @@ type placer struct {
 }
 
 func (r *Restore) newPlacer(ctx context.Context) (*placer, error) {
-	stores, err := r.p.storingMembers(ctx)
+	stores, err := r.allocator.storingMembers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	cluster, err := r.p.o.Cluster(ctx)
+	cluster, err := r.allocator.cluster(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +89,7 @@ func (r *Restore) notePlaced(by *placer) {
 	}
 	maps.Copy(r.holders, by.holders)
 	for id, bytes := range by.given {
-		r.p.o.Promise([]peer.ID{id}, bytes)
+		r.allocator.reserve([]peer.ID{id}, bytes)
 	}
 }
 

@@ -23,7 +23,7 @@ func (r *running) withMembers(sizes ...uint64) (members []placement.Member) {
 	for i, size := range sizes {
 		members = append(members, placement.Member{ID: pintest.Peer(100 + i), Size: size, Room: size})
 	}
-	r.o.Cluster = func(context.Context) (placement.Cluster, error) {
+	r.Allocator.cluster = func(context.Context) (placement.Cluster, error) {
 		return placement.Cluster{Members: slices.Clone(members), Band: placement.Band}, nil
 	}
 	return members
@@ -122,7 +122,7 @@ func (r *running) bytesByHolder(ctx context.Context, t *testing.T,
 func TestRepairWithFewerPeersThanCopies(t *testing.T) {
 	w := startWithAlbum(t)
 	w.withMembers(9000)
-	w.o.Policy = replication.New(w.o.Consensus, replication.Copies{Min: 2, Max: 2})
+	w.Allocator.policy = replication.New(w.o.Consensus, replication.Copies{Min: 2, Max: 2})
 	w.albums.roots = []Root{w.root}
 	if err := w.Repair(w.ctx, noQuota()); err != nil {
 		t.Fatal(err)

@@ -91,29 +91,28 @@ func nothingStays(context.Context, pinset.Claim, uint64, bool) bool { return fal
 // others when it can. Commit does not wait for blocks.
 func (r *Restore) Commit(ctx context.Context, pins []backup.Pin, remove []api.Cid,
 	stay Stays) error {
-	p := r.p
 	ctx = withoutQuota(ctx)
 	var place *placer
-	_, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, err error) {
+	_, err := r.state.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, err error) {
 		if place, err = r.newPlacer(ctx); err != nil {
 			return nil, err
 		}
 		ops = make([]pinset.Op, 0, len(pins)+len(remove))
 		for _, pin := range pins {
-			more, err := p.restoreOps(ctx, pin, place, stay)
+			more, err := r.restoreOps(ctx, pin, place, stay)
 			if err != nil {
 				return nil, err
 			}
 			ops = append(ops, more...)
 		}
 		for _, c := range remove {
-			entry, err := p.o.Consensus.Local().Entry(ctx, c)
+			entry, err := r.state.Local().Entry(ctx, c)
 			if err != nil {
 				return nil, err
 			}
 			rest := entry.Without(func(c pinset.Claim) bool { return !stay(ctx, c, entry.Revision, false) })
 			if entry.Pin.Defined() && (len(rest.Claims) < len(entry.Claims) || !rest.Pin.Defined()) {
-				ops = append(ops, p.TrimHolders(ctx, rest).Op())
+				ops = append(ops, r.allocator.TrimHolders(ctx, Write{}, rest).Op())
 			}
 		}
 		return ops, nil
@@ -133,9 +132,9 @@ func withoutQuota(ctx context.Context) context.Context {
 }
 
 // restoreOps returns the operations that commit a pin of a backup.
-func (p *Pinset) restoreOps(ctx context.Context, pin backup.Pin, place *placer,
+func (r *Restore) restoreOps(ctx context.Context, pin backup.Pin, place *placer,
 	stay Stays) ([]pinset.Op, error) {
-	entry, err := p.o.Consensus.Local().Entry(ctx, pin.Cid)
+	entry, err := r.state.Local().Entry(ctx, pin.Cid)
 	if err != nil {
 		return nil, err
 	}
@@ -157,10 +156,10 @@ func (p *Pinset) restoreOps(ctx context.Context, pin backup.Pin, place *placer,
 		}
 	}
 	if kept.Pin.Defined() { // a pin with a kept claim stays on its current holders
-		entry = p.TrimHolders(ctx, entry)
+		entry = r.allocator.TrimHolders(ctx, Write{}, entry)
 	} else {
 		entry.Layout = pinset.Layout{Bytes: pin.Bytes, Family: string(pin.Family)}
-		entry.Pin.Allocations, err = p.holdersOf(ctx, pin, entry, current, place)
+		entry.Pin.Allocations, err = r.holdersOf(ctx, pin, entry, current, place)
 		if err != nil {
 			return nil, fmt.Errorf("choose new holders for %s: %w", pin.Cid, err)
 		}
@@ -171,7 +170,7 @@ func (p *Pinset) restoreOps(ctx context.Context, pin backup.Pin, place *placer,
 	if pin.Claims == nil {
 		return []pinset.Op{entry.Op()}, nil
 	}
-	counted, err := p.chargesAfterRestore(ctx, pin, kept)
+	counted, err := r.chargesAfterRestore(ctx, pin, kept)
 	if err != nil {
 		return nil, err
 	}
@@ -180,11 +179,11 @@ func (p *Pinset) restoreOps(ctx context.Context, pin backup.Pin, place *placer,
 
 // chargesAfterRestore returns the current charges of the accounts whose claims are kept, and those
 // of the backup for all others.
-func (p *Pinset) chargesAfterRestore(ctx context.Context, pin backup.Pin,
+func (r *Restore) chargesAfterRestore(ctx context.Context, pin backup.Pin,
 	kept pinset.Entry) ([]pinset.Counted, error) {
 	var charges []pinset.Counted
 	if kept.Pin.Defined() {
-		current, err := p.o.Consensus.Counted(ctx, pin.Cid)
+		current, err := r.state.Counted(ctx, pin.Cid)
 		if err != nil {
 			return nil, err
 		}
@@ -208,20 +207,20 @@ func isCharged(charges []pinset.Counted, account string) bool {
 // holdersOf returns the holders of a restored pin: the backup's, if they are all storing members.
 // Otherwise it chooses holders, and prefers those of the current pin. An expired pin always keeps
 // the backup's holders.
-func (p *Pinset) holdersOf(ctx context.Context, pin backup.Pin, entry pinset.Entry,
+func (r *Restore) holdersOf(ctx context.Context, pin backup.Pin, entry pinset.Entry,
 	current api.Pin, place *placer) (holders []peer.ID, err error) {
-	if pin.ExpiredAt(p.o.Now()) || place.hasUsableHolders(pin.Pin) {
+	if pin.ExpiredAt(r.allocator.now()) || place.hasUsableHolders(pin.Pin) {
 		if pin.Claims != nil || len(entry.Claims) == 1 {
 			return pin.Allocations, nil
 		}
-		return p.TrimHolders(ctx, entry).Pin.Allocations, nil
+		return r.allocator.TrimHolders(ctx, Write{}, entry).Pin.Allocations, nil
 	}
 	entry.Pin.Allocations = pin.Allocations
 	if len(current.Allocations) > 0 { // prefer the current holders, which may have the content
 		entry.Pin.Allocations = current.Allocations
 	}
 	if entry.Bytes == 0 {
-		if entry.Bytes, err = p.o.Node.Weigh(ctx, entry.Pin); err != nil {
+		if entry.Bytes, err = r.allocator.node.Weigh(ctx, entry.Pin); err != nil {
 			return nil, err
 		}
 	}

@@ -27,25 +27,25 @@ func replacesContent(uses []records.Use) bool {
 // secureSuccessor returns a *trialNeeded until as many holders have synced a successor as the
 // acknowledgement of the owner's claim needs. It then returns the entry, with substitutes for the
 // holders that have failed. An entry whose content the write has not gathered needs no trial.
-func (p *Pinset) secureSuccessor(ctx context.Context, w Write, e pinset.Entry,
+func (a *Allocator) secureSuccessor(ctx context.Context, w Write, e pinset.Entry,
 	owner string) (pinset.Entry, error) {
 	g := w.gathered[e.Cid]
 	if g == nil || !e.Of(owner).Defined() {
 		return e, nil
 	}
-	source := w.gathered.source(e.Cid, p.o.ID)
-	holders, err := p.o.Holdings.Holders(ctx, e.Pin)
+	source := w.gathered.source(e.Cid, a.self)
+	holders, err := a.holdings.Holders(ctx, e.Pin)
 	if err != nil {
 		return e, err
 	}
-	need := max(1, min(p.copiesToAck(e.Pin, e.Of(owner), holders), len(holders)))
+	need := max(1, min(a.copiesToAck(e.Pin, e.Of(owner), holders), len(holders)))
 	synced, untried := g.sortHolders(holders, source)
 	if synced+len(untried) < need && !e.Pin.IsPinEverywhere() {
-		e, err = p.withSubstitutes(ctx, w, e, need, source, slices.Concat(g.full, g.failed))
+		e, err = a.withSubstitutes(ctx, w, e, need, source, slices.Concat(g.full, g.failed))
 		if err != nil {
 			return e, err
 		}
-		holders, err = p.o.Holdings.Holders(ctx, e.Pin)
+		holders, err = a.holdings.Holders(ctx, e.Pin)
 		if err != nil {
 			return e, err
 		}
@@ -55,7 +55,7 @@ func (p *Pinset) secureSuccessor(ctx context.Context, w Write, e pinset.Entry,
 	case synced >= need:
 		return e, nil
 	case synced+len(untried) >= need:
-		return e, &trialNeeded{g, p.o.Holdings.QuickestFirst(untried)}
+		return e, &trialNeeded{g, a.holdings.QuickestFirst(untried)}
 	}
 	return e, g.refuseSuccessor(need)
 }

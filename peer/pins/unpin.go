@@ -37,7 +37,7 @@ func (p *Pinset) unpinAndTrim(ctx context.Context, e pinset.Entry) (pinset.Entry
 	if err != nil {
 		return e, err
 	}
-	return p.TrimHolders(ctx, rest), nil
+	return p.Allocator.TrimHolders(ctx, Write{}, rest), nil
 }
 
 // withoutUnpinnedClaims decides which claims an unpin removes from an entry. If the owner of ctx

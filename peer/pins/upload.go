@@ -24,11 +24,11 @@ func (p *Pinset) BeginUpload(ctx context.Context,
 
 // Place chooses the holders of an upload before its CID is known. It refuses impossible options.
 func (p *Pinset) Place(ctx context.Context, o api.PinOptions) ([]peer.ID, error) {
-	copies, _, err := p.copiesFor(ctx, Write{}, "", o)
+	copies, _, err := p.Allocator.copiesFor(ctx, Write{}, "", o)
 	if err != nil {
 		return nil, err
 	}
-	if err := p.checkChosen(ctx, o.UserAllocations, nil); err != nil {
+	if err := p.Allocator.checkChosen(ctx, o.UserAllocations, nil); err != nil {
 		return nil, err
 	}
 	cluster, err := p.o.Cluster(ctx)

@@ -82,7 +82,7 @@ func (p *Pinset) transactUses(ctx context.Context, w Write, owner string,
 		if err != nil {
 			return nil, err
 		}
-		claimed, err := p.claimUses(ctx, w, owner, uses)
+		claimed, err := p.Allocator.claimUses(ctx, w, owner, uses)
 		if errors.As(err, &trial) {
 			return nil, nil // an error would cost a barrier, which a trial does not need
 		}
@@ -163,29 +163,29 @@ func sumUses(uses []records.Use) []*useChange {
 }
 
 // claimUses returns the operations on the pins whose use count changes for an owner.
-func (p *Pinset) claimUses(ctx context.Context, w Write, owner string,
+func (a *Allocator) claimUses(ctx context.Context, w Write, owner string,
 	uses []records.Use) (ops []pinset.Op, err error) {
 	replaces := replacesContent(uses)
 	for _, change := range sumUses(uses) {
 		if change.delta == 0 && !change.relabeled {
 			continue
 		}
-		entry, err := p.o.Consensus.Local().Entry(ctx, change.cid)
+		entry, err := a.local.Entry(ctx, change.cid)
 		if err != nil {
 			return nil, err
 		}
-		next, err := p.addUses(ctx, w, entry, owner, *change)
+		next, err := a.addUses(ctx, w, entry, owner, *change)
 		if err != nil {
 			return nil, err
 		}
 		// Remove the short-lived claim that protected the uploaded content. Do so after adding the use,
 		// so that the pin keeps its holders.
 		if change.uploaded {
-			rest := next.Without(temporaryClaimOf(consensus.OwnerOf(ctx).Name, p.o.Now()))
-			next = p.trimHolders(ctx, w, rest)
+			rest := next.Without(temporaryClaimOf(consensus.OwnerOf(ctx).Name, a.now()))
+			next = a.TrimHolders(ctx, w, rest)
 		}
 		if replaces {
-			next, err = p.secureSuccessor(ctx, w, next, owner)
+			next, err = a.secureSuccessor(ctx, w, next, owner)
 			if err != nil {
 				return nil, err
 			}
@@ -207,14 +207,14 @@ func temporaryClaimOf(owner string, now time.Time) func(pinset.Claim) bool {
 
 // addUses returns an entry in which the given owner's use count has changed by change.delta. Only
 // an increase needs holders to be chosen.
-func (p *Pinset) addUses(ctx context.Context, w Write, entry pinset.Entry, owner string,
+func (a *Allocator) addUses(ctx context.Context, w Write, entry pinset.Entry, owner string,
 	change useChange) (pinset.Entry, error) {
 	pin := entry.Of(owner)
 	name, delta := change.name, change.delta
 	count := records.Uses(pin) + delta
 	if count <= 0 {
 		rest := entry.Without(func(c pinset.Claim) bool { return c.Owner == owner })
-		return p.trimHolders(ctx, w, rest), nil
+		return a.TrimHolders(ctx, w, rest), nil
 	}
 	if !pin.Defined() {
 		pin = api.PinWithOpts(entry.Cid, api.PinOptions{Name: name})
@@ -232,33 +232,33 @@ func (p *Pinset) addUses(ctx context.Context, w Write, entry pinset.Entry, owner
 	claim := consensus.PayerOf(ctx).ClaimOf(owner)
 	claim.Pin = pin
 	if delta > 0 {
-		return p.claimUse(ctx, w, entry, claim, change)
+		return a.claimUse(ctx, w, entry, claim, change)
 	}
 	return entry.With(claim), nil
 }
 
 // claimUse is like Claim, for a new use of content. A new version prefers the holders of its
 // earlier version.
-func (p *Pinset) claimUse(ctx context.Context, w Write, entry pinset.Entry, claim pinset.Claim,
+func (a *Allocator) claimUse(ctx context.Context, w Write, entry pinset.Entry, claim pinset.Claim,
 	change useChange) (pinset.Entry, error) {
 	claim.Copies = entry.ClaimOf(claim.Owner).Copies
-	pin, err := p.requestedPin(ctx, claim)
+	pin, err := a.requestedPin(ctx, claim)
 	if err != nil {
 		return entry, err
 	}
 	if change.copiesOf != "" {
-		own, err := p.o.Policy.Own(ctx, change.copiesOf)
+		own, err := a.policy.Own(ctx, change.copiesOf)
 		if err != nil {
 			return entry, err
 		}
 		own.SetIn(&pin.PinOptions)
 	}
-	pin.Allocations = []peer.ID{p.o.ID}
+	pin.Allocations = []peer.ID{a.self}
 	if change.previous.Defined() && !change.previous.Equals(entry.Cid) {
 		entry.Previous = change.previous
 	}
 	if change.previous.Defined() && entry.Family == "" && len(entry.Pin.UserAllocations) == 0 {
-		previous, err := p.o.Consensus.Local().Entry(ctx, change.previous)
+		previous, err := a.local.Entry(ctx, change.previous)
 		if err != nil {
 			return entry, err
 		}
@@ -269,5 +269,5 @@ func (p *Pinset) claimUse(ctx context.Context, w Write, entry pinset.Entry, clai
 			pin.Allocations = previous.Pin.Allocations
 		}
 	}
-	return p.claim(ctx, w, entry, claim, pin)
+	return a.claim(ctx, w, entry, claim, pin)
 }

@@ -69,7 +69,7 @@ func (p *Pinset) BeginWrite(ctx context.Context, o WriteOptions) (context.Contex
 			Transport: p.o.Transport, Cluster: p.o.Cluster, Alive: p.o.Alive,
 			OverQuota: p.o.Consensus.OverBytes,
 			MayBorrow: func(ctx context.Context) (bool, error) {
-				return p.needNotHold(ctx, o.Owner, o.Pin)
+				return p.Allocator.needNotHold(ctx, o.Owner, o.Pin)
 			}})
 	}
 	if o.Announce {
@@ -138,15 +138,15 @@ func (w Write) noteCommit(err error) {
 
 // needNotHold reports whether an owner's pin with these options can be stored on other members
 // only.
-func (p *Pinset) needNotHold(ctx context.Context, owner string, o api.PinOptions) (bool, error) {
-	copies, _, err := p.copiesFor(ctx, Write{}, owner, o)
+func (a *Allocator) needNotHold(ctx context.Context, owner string, o api.PinOptions) (bool, error) {
+	copies, _, err := a.copiesFor(ctx, Write{}, owner, o)
 	if err != nil {
 		return false, err
 	}
-	cluster, err := p.o.Cluster(ctx)
+	cluster, err := a.cluster(ctx)
 	if err != nil {
 		return false, err
 	}
 	stores := cluster.Stores()
-	return copies.Min > 0 && copies.Min < len(stores) || !slices.Contains(stores, p.o.ID), nil
+	return copies.Min > 0 && copies.Min < len(stores) || !slices.Contains(stores, a.self), nil
 }
