@@ -2,7 +2,6 @@ package bench
 
 import (
 	"bytes"
-	"crypto/rand"
 	"testing"
 
 	blocks "github.com/ipfs/go-block-format"
@@ -21,7 +20,7 @@ const blockSize = 256
 func inlineCIDs(n int) []string {
 	cids := make([]string, n)
 	for i := range cids {
-		cids[i] = testkit.RawBlock(multihash.IDENTITY, random(34)).Cid().String()
+		cids[i] = testkit.RawBlock(multihash.IDENTITY, testkit.RandomBytes(34)).Cid().String()
 	}
 	return cids
 }
@@ -47,14 +46,8 @@ func (s *side) importBlocks(b *testing.B, n int) []string {
 func newArchive(n int) (car []byte, cids []string) {
 	var all []blocks.Block
 	for range n {
-		block := testkit.RawBlock(multihash.SHA2_256, random(blockSize))
+		block := testkit.RawBlock(multihash.SHA2_256, testkit.RandomBytes(blockSize))
 		all, cids = append(all, block), append(cids, block.Cid().String())
 	}
 	return testkit.CAR([]cid.Cid{all[0].Cid()}, all), cids
-}
-
-func random(n int) []byte {
-	buf := make([]byte, n)
-	rand.Read(buf) // never fails
-	return buf
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // filesSide is a plain kubo, or three peers that get the requests in turn.
@@ -52,7 +53,7 @@ type filesWork struct {
 }
 
 func filesWorks() []filesWork {
-	small, large := random(4<<10), random(10<<20)
+	small, large := testkit.RandomBytes(4<<10), testkit.RandomBytes(10<<20)
 	fresh := func(content []byte, n int) []byte { // returns content that no node has
 		out := bytes.Clone(content)
 		copy(out, fmt.Sprintf("%08d-%s", n, time.Now()))

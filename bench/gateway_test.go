@@ -60,8 +60,9 @@ func gatewayCells() (cells []gatewayCell) {
 // with nginx, and with a plain kubo. All caches are warm.
 func BenchmarkGateway(b *testing.B) {
 	for range b.N {
-		files := map[string][]byte{"4KiB": random(4 << 10), "1MiB": random(1 << 20),
-			"100MiB": random(100 << 20)}
+		files := map[string][]byte{"4KiB": testkit.RandomBytes(4 << 10),
+			"1MiB":   testkit.RandomBytes(1 << 20),
+			"100MiB": testkit.RandomBytes(100 << 20)}
 		compareServers(b, "Gateways", startWebServers(b, files), gatewayCells())
 	}
 	b.ReportMetric(0, "ns/op") // hides a meaningless figure

@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // idleTime is how long the cost of an idle cluster is measured.
@@ -102,7 +103,7 @@ func (c twoCopies) measureIdle(b *testing.B, note func(string, float64)) {
 func (c twoCopies) measureRequests(b *testing.B, note func(string, float64)) {
 	added := make(chan string, 2000)
 	add := func(host int, _ string) error {
-		cid, err := c.Peers[host].Add(random(4<<10), "cid-version=1")
+		cid, err := c.Peers[host].Add(testkit.RandomBytes(4<<10), "cid-version=1")
 		added <- cid
 		return err
 	}
@@ -159,7 +160,7 @@ func BenchmarkDrain(b *testing.B) {
 func (c twoCopies) plainCopy(b *testing.B, files, size int) float64 {
 	tree := make(map[string][]byte)
 	for i := range files {
-		tree[strconv.Itoa(i)] = random(size)
+		tree[strconv.Itoa(i)] = testkit.RandomBytes(size)
 	}
 	c.setCopies(b, 1)
 	defer c.setCopies(b, 2)
@@ -194,7 +195,7 @@ func (c twoCopies) plainCopy(b *testing.B, files, size int) float64 {
 // pin lists it.
 func (c twoCopies) drain(b *testing.B, files, size int) float64 {
 	load(b, c.side, 4, make([]string, files), func(host int, _ string) error {
-		_, err := c.Peers[host].Add(random(size), "cid-version=1")
+		_, err := c.Peers[host].Add(testkit.RandomBytes(size), "cid-version=1")
 		return err
 	})
 	leaving := c.Peers[2]

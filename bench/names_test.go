@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/test/stock"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // BenchmarkNames compares the keys and names of three peers with those of a plain kubo.
@@ -50,13 +51,13 @@ func (s *side) command(host int, command string, params ...string) ([]byte, erro
 func measureNames(b *testing.B, s *side, t *table, clients int) {
 	b.Helper()
 	const n = 120
-	cid, err := s.add(s.hosts[0].rpc, bytes.NewReader(random(100)), "cid-version=1")
+	cid, err := s.add(s.hosts[0].rpc, bytes.NewReader(testkit.RandomBytes(100)), "cid-version=1")
 	if err != nil {
 		b.Fatal(err)
 	}
 	keys := make([]string, n)
 	for i := range keys {
-		keys[i] = fmt.Sprintf("key-%x", random(8))
+		keys[i] = fmt.Sprintf("key-%x", testkit.RandomBytes(8))
 	}
 	measure := func(what string, keys []string, do func(host int, key string) error) {
 		r := load(b, s, clients, keys, do)

@@ -9,6 +9,7 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/releases"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // BenchmarkPrevious compares this release with the previous one: idle peers, writes and failovers.
@@ -64,7 +65,7 @@ func smallWrites() []measurement {
 
 // measureMkdir makes directories in a new directory, one after the other.
 func measureMkdir(b *testing.B, s *side, t *table) {
-	parent := fmt.Sprintf("/%x/", random(8))
+	parent := fmt.Sprintf("/%x/", testkit.RandomBytes(8))
 	paths := make([]string, 200)
 	for i := range paths {
 		paths[i] = fmt.Sprint(parent, i)
@@ -78,13 +79,13 @@ func measureMkdir(b *testing.B, s *side, t *table) {
 
 // measurePublish publishes one file under new keys, and removes the keys.
 func measurePublish(b *testing.B, s *side, t *table, clients int) {
-	cid, err := s.add(s.hosts[0].rpc, bytes.NewReader(random(100)), "cid-version=1")
+	cid, err := s.add(s.hosts[0].rpc, bytes.NewReader(testkit.RandomBytes(100)), "cid-version=1")
 	if err != nil {
 		b.Fatal(err)
 	}
 	keys := make([]string, 80)
 	for i := range keys {
-		keys[i] = fmt.Sprintf("key-%x", random(8))
+		keys[i] = fmt.Sprintf("key-%x", testkit.RandomBytes(8))
 	}
 	each := func(clients int, command string, params ...string) loadResult {
 		return load(b, s, clients, keys, func(host int, key string) error {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // sidesVariable limits BenchmarkRPC to some sides, such as "stock" or "stock,underlay".
@@ -78,7 +79,7 @@ func measureAdds(b *testing.B, s *side, t *table, clients, onStock, onOurs int) 
 	var names []string
 	for i := range s.count(onStock, onOurs) {
 		name := fmt.Sprint(i)
-		files[name], names = random(4096), append(names, name)
+		files[name], names = testkit.RandomBytes(4096), append(names, name)
 	}
 	added := make(chan string, len(names))
 	began := s.mark(b)
@@ -113,7 +114,7 @@ func measurePinAdds(b *testing.B, s *side, t *table, clients, onStock, onOurs in
 // measureLargeAdd adds a large file, then unpins it and collects garbage.
 func measureLargeAdd(b *testing.B, s *side, t *table, mib int) {
 	b.Helper()
-	content := random(mib << 20)
+	content := testkit.RandomBytes(mib << 20)
 	began := s.mark(b)
 	cid, err := s.add(cmp.Or(s.balancer, s.hosts[0].api), bytes.NewReader(content), "cid-version=1")
 	if err != nil {
@@ -145,7 +146,8 @@ func measureCat(b *testing.B, s *side, t *table) {
 	var first, whole []time.Duration
 	for i := range 15 {
 		holder, reader := i%len(s.hosts), (i+1)%len(s.hosts)
-		cid, err := s.add(s.hosts[holder].rpc, bytes.NewReader(random(size)), "cid-version=1&pin=false")
+		cid, err := s.add(s.hosts[holder].rpc, bytes.NewReader(testkit.RandomBytes(size)),
+			"cid-version=1&pin=false")
 		if err != nil {
 			b.Fatal(err)
 		}

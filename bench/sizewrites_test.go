@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const (
@@ -60,7 +62,7 @@ func (f *filled) writeDuring(urls []string, latencies [][]time.Duration, work fu
 		case <-tick.C:
 			g.TryGo(func() error {
 				i, began := n%len(urls), time.Now()
-				_, err := f.add(urls[i], bytes.NewReader(random(4<<10)), "cid-version=1")
+				_, err := f.add(urls[i], bytes.NewReader(testkit.RandomBytes(4<<10)), "cid-version=1")
 				mu.Lock()
 				defer mu.Unlock()
 				latencies[i] = append(latencies[i], time.Since(began))

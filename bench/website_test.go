@@ -75,10 +75,11 @@ func buildManual(b *testing.B) builtSite {
 		b.Skip("needs MkDocs (Debian: apt-get install mkdocs)")
 	}
 	docs, err := filepath.Abs("../docs")
-	check(b, err)
+	testkit.Must(b, err)
 	project := b.TempDir()
 	conf := filepath.Join(project, "mkdocs.yml")
-	check(b, os.WriteFile(conf, fmt.Appendf(nil, "site_name: underlay\ndocs_dir: %q\n", docs), 0o600))
+	testkit.Must(b,
+		os.WriteFile(conf, fmt.Appendf(nil, "site_name: underlay\ndocs_dir: %q\n", docs), 0o600))
 	run(b, "mkdocs", "build", "--quiet", "--config-file", conf)
 	s := builtSite{dir: filepath.Join(project, "site"), plain: make(map[string][]byte),
 		zipped: make(map[string][]byte)}
@@ -98,12 +99,12 @@ func (s *builtSite) add(b *testing.B, at string) {
 		file = filepath.Join(file, "index.html")
 	}
 	content, err := os.ReadFile(file)
-	check(b, err)
+	testkit.Must(b, err)
 	var zipped bytes.Buffer
 	w := gzip.NewWriter(&zipped)
 	_, _ = w.Write(content) // writes to a buffer cannot fail
 	_ = w.Close()
-	check(b, os.WriteFile(file+".gz", zipped.Bytes(), 0o644))
+	testkit.Must(b, os.WriteFile(file+".gz", zipped.Bytes(), 0o644))
 	s.paths = append(s.paths, at)
 	s.plain[at], s.zipped[at] = content, zipped.Bytes()
 	fmt.Printf("%s: %d bytes, compressed %d\n", at, len(content), zipped.Len())
@@ -115,10 +116,10 @@ func (s *builtSite) publish(b *testing.B, p *itest.Peer) string {
 	run(b, itest.Underlay(b), "--api", p.API, "publish", "--name", siteLabel, s.dir)
 	res, err := http.Post(p.REST+"/names/"+siteLabel, "application/json",
 		strings.NewReader(`{"hosts": ["`+siteDomain+`"]}`))
-	check(b, err)
+	testkit.Must(b, err)
 	defer res.Body.Close()
 	var n api.Name
-	check(b, json.NewDecoder(res.Body).Decode(&n))
+	testkit.Must(b, json.NewDecoder(res.Body).Decode(&n))
 	if !slices.Contains(n.Hosts, siteDomain) {
 		b.Fatalf("set the domain: %s", res.Status)
 	}
@@ -159,7 +160,7 @@ func startCaddy(b *testing.B, files string) webServer {
 	dir, address := b.TempDir(), testkit.FreeAddr(b)
 	host, port, _ := strings.Cut(address, ":")
 	conf := filepath.Join(dir, "Caddyfile")
-	check(b, os.WriteFile(conf, fmt.Appendf(nil, caddyConfig, port, host, files), 0o600))
+	testkit.Must(b, os.WriteFile(conf, fmt.Appendf(nil, caddyConfig, port, host, files), 0o600))
 	p := stock.Start(b, filepath.Join(dir, "log"),
 		[]string{"XDG_DATA_HOME=" + dir, "XDG_CONFIG_HOME=" + dir}, caddy, "run", "--config", conf)
 	p.StopAfter(b)
@@ -171,12 +172,5 @@ func run(b *testing.B, program string, args ...string) {
 	b.Helper()
 	if out, err := exec.CommandContext(b.Context(), program, args...).CombinedOutput(); err != nil {
 		b.Fatalf("%s %q: %v\n%s", program, args, err, out)
-	}
-}
-
-func check(b *testing.B, err error) {
-	b.Helper()
-	if err != nil {
-		b.Fatal(err)
 	}
 }

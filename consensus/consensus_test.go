@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // The cluster's main promise: after a barrier every peer shows everything that another one
@@ -63,7 +64,7 @@ func TestStateReadsAreLinearizable(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	done, err := tc.peers[0].Commit(limit(t), pinset.UnpinOp(testCid(1)))
+	done, err := tc.peers[0].Commit(limit(t), pinset.UnpinOp(pintest.Cid(1)))
 	if err != nil || !errors.Is(done.Errs[0], state.ErrNotFound) {
 		t.Errorf("unpin of an absent pin: %v, %v", done, err)
 	}
@@ -80,8 +81,8 @@ func TestConcurrentCallsShareEntries(t *testing.T) {
 			m := tc.peers[i%3]
 			for j := range calls {
 				n := i*calls + j
-				done, err := m.Commit(limit(t), pinset.UnpinOp(testCid(n)), pinset.PinOp(plainPin(n)),
-					pinset.UnpinOp(testCid(n)),
+				done, err := m.Commit(limit(t), pinset.UnpinOp(pintest.Cid(n)), pinset.PinOp(plainPin(n)),
+					pinset.UnpinOp(pintest.Cid(n)),
 					pinset.PinOp(plainPin(n)))
 				if err != nil {
 					t.Errorf("call %d: %v", n, err)
@@ -91,7 +92,7 @@ func TestConcurrentCallsShareEntries(t *testing.T) {
 					got, want) {
 					t.Errorf("call %d: not found %v, want %v", n, got, want)
 				}
-				if has, err := m.Local().Has(t.Context(), testCid(n)); !has || err != nil {
+				if has, err := m.Local().Has(t.Context(), pintest.Cid(n)); !has || err != nil {
 					t.Errorf("call %d is not visible after its return: %v", n, err)
 				}
 			}
@@ -266,7 +267,7 @@ func TestDistantFollowerGetsASnapshot(t *testing.T) {
 	if n := len(listPins(t, late.Local())); n != 200 {
 		t.Errorf("%d pins, want 200", n)
 	}
-	mustCommit(t, late, pinset.UnpinOp(testCid(3)))
+	mustCommit(t, late, pinset.UnpinOp(pintest.Cid(3)))
 }
 
 // A peer that has lost its state directory rebuilds the state from its snapshot and log.

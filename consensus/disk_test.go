@@ -8,6 +8,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // Peers with too little space refuse operations that make the state grow, hand over the leadership,
@@ -37,7 +38,7 @@ func TestFullDisk(t *testing.T) {
 			ErrDiskFull) {
 			t.Errorf("pin on a full follower: %v", err)
 		}
-		mustCommit(t, followers[0], pinset.UnpinOp(testCid(1)))
+		mustCommit(t, followers[0], pinset.UnpinOp(pintest.Cid(1)))
 		set(followers[0], 0)
 		mustCommit(t, followers[0], pinset.SetValueOp(space.Deny+"/a", []byte("taken down")))
 		mustCommit(t, leader, pinset.PinOp(plainPin(4)))
@@ -53,7 +54,7 @@ func TestFullDisk(t *testing.T) {
 			ErrDiskFull) {
 			t.Errorf("pin on a full leader: %v", err)
 		}
-		mustCommit(t, followers[0], pinset.PinOp(plainPin(7)), pinset.UnpinOp(testCid(2)),
+		mustCommit(t, followers[0], pinset.PinOp(plainPin(7)), pinset.UnpinOp(pintest.Cid(2)),
 			pinset.SetValueOp(space.Removed+"/a", []byte("for undo")))
 		set(leader, 1<<40)
 		eventually(t, func() bool { return leader.Status().State == "Leader" })

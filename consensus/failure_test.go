@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // The leader vanishes while all survivors write. No acknowledged pin may be lost, none refused, and
@@ -58,7 +59,7 @@ func TestLeaderDies(t *testing.T) {
 // mustPinAndUnpin pins two CIDs and unpins one. The result of the unpin shows whether an entry was
 // applied twice.
 func mustPinAndUnpin(t testing.TB, m *member, n int) {
-	for _, op := range []pinset.Op{pinset.PinOp(plainPin(n)), pinset.UnpinOp(testCid(n)),
+	for _, op := range []pinset.Op{pinset.PinOp(plainPin(n)), pinset.UnpinOp(pintest.Cid(n)),
 		pinset.PinOp(plainPin(n))} {
 		done, err := m.Commit(limit(t), op)
 		if err == nil {
@@ -147,7 +148,7 @@ func TestLostMajority(t *testing.T) {
 	}
 	mustCommit(t, followers[0], pinset.PinOp(plainPin(3)))
 	for _, n := range withdrawn {
-		if has, err := followers[0].Local().Has(t.Context(), testCid(n)); has || err != nil {
+		if has, err := followers[0].Local().Has(t.Context(), pintest.Cid(n)); has || err != nil {
 			t.Errorf("the withdrawn operation %d was applied: %v", n, err)
 		}
 	}
@@ -388,7 +389,7 @@ func TestClose(t *testing.T) {
 func checkClosed(t *testing.T, c *Consensus) {
 	t.Helper()
 	_, commitErr := c.Commit(AsOperator(t.Context()), pinset.PinOp(plainPin(2)))
-	_, getErr := c.Local().Get(t.Context(), testCid(1))
+	_, getErr := c.Local().Get(t.Context(), pintest.Cid(1))
 	for what, err := range map[string]error{
 		"commit": commitErr, "get": getErr, "barrier": c.Barrier(t.Context()),
 		"add peer":     c.AddPeer(AsOperator(t.Context()), testPeer(1)),

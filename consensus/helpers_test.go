@@ -21,8 +21,6 @@ func TestMain(m *testing.M) {
 			"github.com/cockroachdb/pebble/v2/vfs.(*diskHealthCheckingFS).startTickerLocked.func1"))
 }
 
-func testCid(n int) api.Cid { return pintest.Cid(n) }
-
 func testPeer(n int) peer.ID { return pintest.Peer(n) }
 
 func fullPin(t testing.TB) api.Pin { return pintest.Full(t) }

@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // An update of a pin is one step. Readers see the old pin or the new one. Of two updates that start
@@ -54,7 +55,7 @@ func TestUpdatesAreAtomic(t *testing.T) {
 			}
 		}
 		all := statePins(t, tc.peers[round%3])
-		if p := all[testCid((round+1)*10)]; len(all) != 1 || winner < 0 ||
+		if p := all[pintest.Cid((round+1)*10)]; len(all) != 1 || winner < 0 ||
 			p.Name != string(rune('a'+winner)) {
 			t.Fatalf("round %d: won by %d, got pins %+v", round, winner, all)
 		}
@@ -98,10 +99,10 @@ func TestStaleReadsNeedNoLeader(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if has, err := st.Has(ctx, testCid(1)); !has || err != nil {
+	if has, err := st.Has(ctx, pintest.Cid(1)); !has || err != nil {
 		t.Errorf("got %v, %v", has, err)
 	}
-	if _, err := m.Local().Get(ctx, testCid(2)); !errors.Is(err, state.ErrNotFound) {
+	if _, err := m.Local().Get(ctx, pintest.Cid(2)); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("an absent pin: %v", err)
 	}
 	m.stop()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // simClient calls random peers, one call at a time.
@@ -84,7 +85,7 @@ func (c *simClient) conditional(group int, s simSub) simSub {
 
 func (c *simClient) op(group int, s simSub) pinset.Op {
 	n := group*simSlots + s.slot
-	op := pinset.UnpinOp(testCid(n))
+	op := pinset.UnpinOp(pintest.Cid(n))
 	if !s.unpin {
 		p := plainPin(n)
 		p.Name, p.Metadata = s.name, map[string]string{"name": s.name}
@@ -191,7 +192,7 @@ func (c *simClient) get(l *life, limit time.Duration, group, slot int) bool {
 	if pins == nil {
 		return false
 	}
-	entry, err := pins.Entry(AsOperator(context.Background()), testCid(n))
+	entry, err := pins.Entry(AsOperator(context.Background()), pintest.Cid(n))
 	p, revision := entry.Pin, entry.Revision
 	if err != nil {
 		c.expect("read", err)
@@ -230,7 +231,7 @@ func (c *simClient) scan(l *life, limit time.Duration) bool {
 	for g := range simGroups {
 		var out simOutput
 		for slot := range simSlots {
-			cid := testCid(g*simSlots + slot)
+			cid := pintest.Cid(g*simSlots + slot)
 			out.names[slot], known[cid] = names[cid], true
 		}
 		c.w.hist.add(c.n, begin, simInput{group: g, slot: -1}, out)

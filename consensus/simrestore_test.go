@@ -16,6 +16,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -90,7 +91,7 @@ type restoring struct {
 	stats    restoreStats
 }
 
-// ackedPin is an acknowledged change: testCid(n) is pinned.
+// ackedPin is an acknowledged change: pintest.Cid(n) is pinned.
 type ackedPin struct {
 	n           int
 	index, term uint64
@@ -250,7 +251,7 @@ func (r *restoring) write(ctx context.Context, slot int, rng *rand.Rand) {
 	}
 }
 
-// pin pins testCid(n) and records an acknowledgement.
+// pin pins pintest.Cid(n) and records an acknowledgement.
 func (r *restoring) pin(ctx context.Context, l *life, n int) bool {
 	r.mu.Lock()
 	before := r.restores
@@ -353,7 +354,7 @@ func (r *restoring) finish() restoreStats {
 func (r *restoring) checkKept() {
 	l := r.slots[0].up()
 	for _, a := range r.acked {
-		has, err := l.Local().Has(context.Background(), testCid(a.n))
+		has, err := l.Local().Has(context.Background(), pintest.Cid(a.n))
 		switch {
 		case err != nil:
 			r.fault("read pin %d: %w", a.n, err)

@@ -55,7 +55,7 @@ func (r *restoring) outvoteTheThird() {
 	r.calmNetwork()
 }
 
-// mustPin pins testCid(n) through a peer, and retries until that is acknowledged.
+// mustPin pins pintest.Cid(n) through a peer, and retries until that is acknowledged.
 func (r *restoring) mustPin(p *simPeer, n int) {
 	r.await("the pin is acknowledged", func() bool {
 		return r.pin(AsOperator(context.Background()), p.up(), n)

@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/files"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // An incomplete CAR or TAR must not look complete.
 func TestBrokenOffResponses(t *testing.T) {
 	node := newNode(t, false, nil)
-	content := files.NewBytesFile(noise(3 << 20))
+	content := files.NewBytesFile(testkit.Noise(0, 3<<20))
 	root := add(t, node, content)
 	links, err := node.DAG.Get(t.Context(), root.RootCid())
 	if err != nil {
@@ -40,7 +42,7 @@ func TestBrokenOffResponses(t *testing.T) {
 func TestContentThatStopsIsCut(t *testing.T) {
 	t.Parallel()
 	node := newNode(t, true, nil) // online, so it keeps searching for missing blocks
-	root := add(t, node, files.NewBytesFile(noise(3<<20)))
+	root := add(t, node, files.NewBytesFile(testkit.Noise(0, 3<<20)))
 	fine := add(t, node, files.NewBytesFile([]byte("fine")))
 	file, err := node.DAG.Get(t.Context(), root.RootCid())
 	if err != nil {
@@ -82,7 +84,7 @@ func TestFirstBlockThatDoesNotCome(t *testing.T) {
 	t.Parallel()
 	for name, online := range map[string]bool{"looked for": true, "known to be missing": false} {
 		node := newNode(t, online, nil)
-		root := add(t, node, files.NewBytesFile(noise(3<<20)))
+		root := add(t, node, files.NewBytesFile(testkit.Noise(0, 3<<20)))
 		file, err := node.DAG.Get(t.Context(), root.RootCid())
 		if err != nil {
 			t.Fatal(err)

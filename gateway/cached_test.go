@@ -7,6 +7,8 @@ import (
 	"github.com/ipfs/boxo/exchange"
 	"github.com/ipfs/boxo/exchange/offline"
 	"github.com/ipfs/boxo/files"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Content of any member counts as cached on every member. Content that only the network has does
@@ -14,7 +16,7 @@ import (
 func TestOnlyIfCachedCoversTheCluster(t *testing.T) {
 	t.Parallel()
 	stranger, member, server := newNode(t, true, nil), newNode(t, false, nil), newNode(t, true, nil)
-	connect(t, stranger, server)
+	testkit.Connect(t, stranger.PeerHost, server.PeerHost)
 	tree, content := site()
 	held := add(t, member, tree).String() + "/docs/pixel.png"
 	own := add(t, server, files.NewBytesFile([]byte("own"))).String()

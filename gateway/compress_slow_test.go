@@ -13,6 +13,8 @@ import (
 	"github.com/ipfs/boxo/namesys"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // lateStore withholds one block until arrived is closed.
@@ -106,7 +108,7 @@ func TestSlowCompressionHidesNoFile(t *testing.T) {
 			}
 			finish()
 			stats := s.now.Load().cache.Stats
-			eventually(t, "the copy is made", func() bool {
+			testkit.Await(t, "the copy is made", func() bool {
 				return stats()["compressed"].Entries == row.copies
 			})
 			if decoded(t, s.awaitCompressed(t, "/app.js", row.coding)) != text {

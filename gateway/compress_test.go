@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/andybalholm/brotli"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // script returns a text of about 20 bytes a line.
@@ -65,7 +67,7 @@ func (s *shop) askShop(t *testing.T, method, path, codings string, header ...str
 // awaitCompressed requests a path until it comes in one of the codings.
 func (s *shop) awaitCompressed(t *testing.T, path, codings string) (got reply) {
 	t.Helper()
-	eventually(t, "the file is compressed", func() bool {
+	testkit.Await(t, "the file is compressed", func() bool {
 		got = s.askShop(t, "GET", path, codings)
 		return got.Header["Content-Encoding"] != nil
 	})
@@ -76,8 +78,9 @@ func TestTextOfANameIsCompressed(t *testing.T) {
 	const browser = "gzip, deflate, br, zstd"
 	text, long := script(500), script(40_000) // one block, and several
 	site := map[string]string{"index.html": text, "app.js": text, "long.js": long, "tiny.js": "1",
-		"picture.png": text, "noise.txt": string(noise(5000)), "data.json": text, "icon.svg": text,
-		"both.js": text, "both.js.br": zipped("br", text), "both.js.gz": zipped("gzip", text),
+		"picture.png": text, "noise.txt": string(testkit.Noise(0, 5000)), "data.json": text,
+		"icon.svg": text,
+		"both.js":  text, "both.js.br": zipped("br", text), "both.js.gz": zipped("gzip", text),
 		"one.js": text, "one.js.gz": zipped("gzip", text),
 		"stale.js": text, "stale.js.br": zipped("br", "old"), "stale.js.gz": "damaged",
 		"folder.js": text, "folder.js.br/file": text, "fixed.js": text,

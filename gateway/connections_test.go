@@ -13,12 +13,14 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/files"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A balancer that uses HTTP/2 gets the same answers as others, from the handler and from the cache.
 func TestHTTP2(t *testing.T) {
 	node := newNode(t, false, nil)
-	content := noise(3 << 20)
+	content := testkit.Noise(0, 3<<20)
 	p := add(t, node, files.NewBytesFile(content))
 	g := start(t, Options{Node: node})
 	transport := &http.Transport{Protocols: new(http.Protocols)}

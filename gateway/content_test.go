@@ -10,6 +10,8 @@ import (
 
 	"github.com/ipfs/boxo/files"
 	"github.com/ipfs/kubo/config"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const absent = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy"
@@ -162,8 +164,8 @@ func TestBadRequests(t *testing.T) {
 
 func TestContentComesFromAnotherPeer(t *testing.T) {
 	holder, server := newNode(t, true, nil), newNode(t, true, nil)
-	connect(t, holder, server)
-	want := noise(2 << 20)
+	testkit.Connect(t, holder.PeerHost, server.PeerHost)
+	want := testkit.Noise(0, 2<<20)
 	root := add(t, holder, files.NewBytesFile(want))
 	g := start(t, Options{Node: server})
 	if got := ask(t, "GET", g.url+root.String()); got.StatusCode != 200 ||
@@ -186,7 +188,7 @@ func TestMissingContentTimesOut(t *testing.T) {
 func TestNoFetchStaysLocal(t *testing.T) {
 	holder := newNode(t, true, nil)
 	server := newNode(t, true, func(c *config.Config) { c.Gateway.NoFetch = true })
-	connect(t, holder, server)
+	testkit.Connect(t, holder.PeerHost, server.PeerHost)
 	elsewhere := add(t, holder, files.NewBytesFile([]byte("elsewhere")))
 	here := add(t, server, files.NewBytesFile([]byte("here")))
 	g := start(t, Options{Node: server})

@@ -12,6 +12,8 @@ import (
 
 	"github.com/ipfs/boxo/files"
 	"go.uber.org/goleak"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestMissingNodeIsRefused(t *testing.T) {
@@ -48,12 +50,12 @@ func openDownload(t *testing.T, url string) (io.ReadCloser, byte) {
 func TestCancelFinishesResponsesInProgress(t *testing.T) {
 	t.Parallel()
 	node := newNode(t, false, nil)
-	want := noise(48 << 20)
+	want := testkit.Noise(0, 48<<20)
 	root := add(t, node, files.NewBytesFile(want))
 	g := start(t, Options{Node: node, ShutdownTimeout: time.Minute})
 	body, first := openDownload(t, g.url+root.String())
 	g.cancel()
-	eventually(t, "new connections are refused", func() bool { return refused(g.Addr()) })
+	testkit.Await(t, "new connections are refused", func() bool { return refused(g.Addr()) })
 	rest, err := io.ReadAll(body)
 	if err != nil || !bytes.Equal(append([]byte{first}, rest...), want) {
 		t.Errorf("download cut at %d of %d bytes: %v", len(rest)+1, len(want), err)
@@ -65,7 +67,7 @@ func TestCancelFinishesResponsesInProgress(t *testing.T) {
 
 func TestDrainIsBounded(t *testing.T) {
 	node := newNode(t, false, nil)
-	root := add(t, node, files.NewBytesFile(noise(48<<20)))
+	root := add(t, node, files.NewBytesFile(testkit.Noise(0, 48<<20)))
 	g := start(t, Options{Node: node, ShutdownTimeout: 50 * time.Millisecond})
 	body, _ := openDownload(t, g.url+root.String())
 	g.cancel()
@@ -79,10 +81,10 @@ func TestDrainIsBounded(t *testing.T) {
 
 func TestConcurrentRequestsAreLimited(t *testing.T) {
 	node := newNode(t, false, nil)
-	root := add(t, node, files.NewBytesFile(noise(48<<20)))
+	root := add(t, node, files.NewBytesFile(testkit.Noise(0, 48<<20)))
 	g := start(t, Options{Node: node, Limits: Limits{MaxConcurrentRequests: 1},
 		ShutdownTimeout: 50 * time.Millisecond})
-	eventually(t, "a second request is refused while the first is sent", func() bool {
+	testkit.Await(t, "a second request is refused while the first is sent", func() bool {
 		// On a slow machine the second request may come so late that this one gives way.
 		openDownload(t, g.url+root.String())
 		return ask(t, "HEAD", g.url+root.String()).StatusCode == 429

@@ -20,6 +20,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/gateway/forwarded"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // bounded returns the limits of the default settings.
@@ -156,10 +157,11 @@ func TestDeepDAG(t *testing.T) {
 // Content too large for its format is refused with 410, a range of it with 501.
 func TestSizeLimits(t *testing.T) {
 	node := newNode(t, false, nil)
-	large := add(t, node, files.NewBytesFile(noise(2<<20)))
-	small := add(t, node, files.NewBytesFile(noise(1<<10)))
+	large := add(t, node, files.NewBytesFile(testkit.Noise(0, 2<<20)))
+	small := add(t, node, files.NewBytesFile(testkit.Noise(0, 1<<10)))
 	lying := parent(t, node, unixfs.FolderPBData(), 1, liar(t, node, 6),
-		merkledag.NewRawNode(noise(1<<20)), merkledag.NewRawNode(noise(1 << 20)[1:]))
+		merkledag.NewRawNode(testkit.Noise(0, 1<<20)), merkledag.NewRawNode(testkit.Noise(0,
+			1<<20)[1:]))
 	limits := func(edit func(*Limits)) Options {
 		l := bounded()
 		edit(&l)

@@ -40,14 +40,15 @@ func hotPaths(t *testing.T, g hotGateway) map[string]string {
 	tree, _ := site()
 	root := add(t, g.node, tree).String()
 	named := add(t, g.node, files.NewMapDirectory(map[string]files.Node{
-		"page.html":  files.NewBytesFile([]byte("<html><body>a page</body></html>")),
-		"data.json":  files.NewBytesFile([]byte(`{"a":1}`)),
-		"no-type":    files.NewBytesFile(append([]byte("plain text, then "), noise(600<<10)...)),
+		"page.html": files.NewBytesFile([]byte("<html><body>a page</body></html>")),
+		"data.json": files.NewBytesFile([]byte(`{"a":1}`)),
+		"no-type": files.NewBytesFile(append([]byte("plain text, then "),
+			testkit.Noise(0, 600<<10)...)),
 		"empty":      files.NewBytesFile(nil),
 		"a b&c.txt":  files.NewBytesFile([]byte("name with signs")),
 		"_redirects": files.NewBytesFile([]byte("/old /page.html 200\n")),
 	})).String()
-	large := noise(testkit.Scaled(1<<20, 3<<20))
+	large := testkit.Noise(0, testkit.Scaled(1<<20, 3<<20))
 	return map[string]string{
 		"small":            add(t, g.node, files.NewBytesFile([]byte("small and plain\n"))).String(),
 		"large":            add(t, g.node, files.NewBytesFile(large)).String(),
@@ -175,7 +176,7 @@ func TestHotAnswersOnSubdomains(t *testing.T) {
 
 // A request for more last bytes than a file has returns the whole file.
 func TestMoreLastBytesThanAFileHas(t *testing.T) {
-	content := noise(300 << 10)
+	content := testkit.Noise(0, 300<<10)
 	node := newNode(t, false, nil)
 	p := add(t, node, files.NewBytesFile(content))
 	g := startHot(t, node, 0)

@@ -20,6 +20,8 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/config"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // counts are the values of all series, by name, labels, buckets and help text. A histogram's value
@@ -64,7 +66,7 @@ func expectCounts(t *testing.T, want counts, got func() counts) {
 			t.Logf("counted\n%v\nwant\n%v", got(), want)
 		}
 	}()
-	eventually(t, "the expected counts", func() bool { return maps.Equal(got(), want) })
+	testkit.Await(t, "the expected counts", func() bool { return maps.Equal(got(), want) })
 }
 
 // counted is a gateway and boxo's own handler for the same content.
@@ -84,7 +86,7 @@ func newCounted(t *testing.T) counted {
 	if err != nil {
 		t.Fatal(err)
 	}
-	damaged := add(t, node, files.NewBytesFile(noise(600<<10)))
+	damaged := add(t, node, files.NewBytesFile(testkit.Noise(0, 600<<10)))
 	parts, err := node.DAG.Get(t.Context(), damaged.RootCid())
 	if err != nil {
 		t.Fatal(err)

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/netip"
@@ -28,7 +27,6 @@ import (
 	"github.com/ipfs/kubo/core/coreiface/options"
 	"github.com/ipfs/kubo/core/node/libp2p"
 	"github.com/ipfs/kubo/repo"
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/underlay/underlay/gateway/policy"
@@ -66,15 +64,6 @@ func newNode(t testing.TB, online bool, edit func(*config.Config)) *core.IpfsNod
 		}
 	})
 	return node
-}
-
-// connect connects two online nodes.
-func connect(t *testing.T, a, b *core.IpfsNode) {
-	t.Helper()
-	if err := a.PeerHost.Connect(t.Context(),
-		peer.AddrInfo{ID: b.Identity, Addrs: b.PeerHost.Addrs()}); err != nil {
-		t.Fatalf("connect peers: %v", err)
-	}
 }
 
 // add stores a file tree and returns its path.
@@ -221,12 +210,6 @@ func askThrough(t *testing.T, transport *http.Transport, method, url string,
 	return reply{res, body}
 }
 
-// eventually polls until ok returns true.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	testkit.Eventually(t, 10*time.Second, what, ok)
-}
-
 func refused(addr net.Addr) bool {
 	c, err := net.DialTimeout("tcp", addr.String(), time.Second)
 	if err != nil {
@@ -234,14 +217,6 @@ func refused(addr net.Addr) bool {
 	}
 	c.Close()
 	return false
-}
-
-// noise returns n bytes that differ in every block and are the same in every run.
-func noise(n int) []byte {
-	var seed [32]byte
-	b := make([]byte, n)
-	rand.NewChaCha8(seed).Read(b)
-	return b
 }
 
 // site returns a directory tree with a page, a picture, a large file, and a directory without an
@@ -252,7 +227,7 @@ func site() (files.Node, map[string][]byte) {
 		"index.html":      []byte("<html><body>front page</body></html>"),
 		"docs/a note.txt": []byte("a note\n"),
 		"docs/pixel.png":  png,
-		"large.bin":       noise(3 << 20),
+		"large.bin":       testkit.Noise(0, 3<<20),
 	}
 	return files.NewMapDirectory(map[string]files.Node{
 		"index.html": files.NewBytesFile(content["index.html"]),

@@ -17,6 +17,8 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/config"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const accepts = "text/html,*/*;q=0.8"
@@ -144,7 +146,7 @@ func TestOwnPagesAreSettable(t *testing.T) {
 // With HeldOnly, the gateway gets blocks only from this node and Held.
 func TestHeldStaysInside(t *testing.T) {
 	stranger, member, server := newNode(t, true, nil), newNode(t, false, nil), newNode(t, true, nil)
-	connect(t, stranger, server)
+	testkit.Connect(t, stranger.PeerHost, server.PeerHost)
 	tree, content := site()
 	held := add(t, member, tree)
 	elsewhere := add(t, stranger, files.NewBytesFile([]byte("elsewhere")))

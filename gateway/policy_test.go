@@ -20,6 +20,7 @@ import (
 
 	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const (
@@ -139,7 +140,7 @@ func TestDeniedChild(t *testing.T) {
 // A file with a denied block ends before that block. Ranges without it are served.
 func TestDeniedBlockOfFile(t *testing.T) {
 	node := newNode(t, false, nil)
-	data := noise(3 << 20)
+	data := testkit.Noise(0, 3<<20)
 	file := add(t, node, files.NewBytesFile(data))
 	api, err := coreapi.NewCoreAPI(node)
 	if err != nil {
@@ -172,7 +173,7 @@ func TestDeniedBlockOfFile(t *testing.T) {
 func TestDeniedWhileSent(t *testing.T) {
 	t.Parallel()
 	node := newNode(t, false, nil)
-	data := noise(64 << 20) // more than all buffers hold while the client does not read
+	data := testkit.Noise(0, 64<<20) // more than all buffers hold while the client does not read
 	file := add(t, node, files.NewBytesFile(data))
 	p := policy.Open(policy.Options{})
 	g := start(t, Options{Node: node, Policy: p})
@@ -199,12 +200,12 @@ func TestDeniedWhileSent(t *testing.T) {
 // Content that was allowed when it was cached may be denied now.
 func TestDeniedAfterCaching(t *testing.T) {
 	node := newNode(t, false, nil)
-	data := noise(3 << 20)
+	data := testkit.Noise(0, 3<<20)
 	file := add(t, node, files.NewBytesFile(data))
 	p := policy.Open(policy.Options{})
 	metrics := prometheus.NewRegistry()
 	g := start(t, Options{Node: node, Policy: p, Metrics: metrics})
-	eventually(t, "two answers come from memory", func() bool {
+	testkit.Await(t, "two answers come from memory", func() bool {
 		if got := ask(t, "GET", g.url+file.String()); !bytes.Equal(got.body, data) {
 			t.Fatalf("before: %s, %d bytes", got.Status, len(got.body))
 		}
@@ -214,7 +215,7 @@ func TestDeniedAfterCaching(t *testing.T) {
 	if got := ask(t, "GET", g.url+file.String()); got.StatusCode != gone {
 		t.Errorf("the file: %s", got.Status)
 	}
-	another := add(t, node, files.NewBytesFile(noise(5<<20)))
+	another := add(t, node, files.NewBytesFile(testkit.Noise(0, 5<<20)))
 	other := g.url + another.String()
 	for range 3 {
 		if got := ask(t, "GET", other); got.StatusCode != http.StatusOK {
@@ -245,7 +246,7 @@ func lastBlock(t *testing.T, node *core.IpfsNode, file path.ImmutablePath) cid.C
 // A denied block is not fetched.
 func TestDeniedBlockStaysAway(t *testing.T) {
 	a, b := newNode(t, true, nil), newNode(t, true, nil)
-	connect(t, a, b)
+	testkit.Connect(t, a.PeerHost, b.PeerHost)
 	tree, content := site()
 	root := add(t, a, tree)
 	denied := under(t, a, root, "docs/pixel.png")

@@ -79,7 +79,7 @@ func TestRequestsOfKubo(t *testing.T) {
 // Other requests to the provider's host are still redirected, and still search the network.
 func TestVisitorsOfTheProvider(t *testing.T) {
 	node, far := newNode(t, true, nil), newNode(t, true, nil)
-	connect(t, node, far)
+	testkit.Connect(t, node.PeerHost, far.PeerHost)
 	remote := add(t, far, files.NewBytesFile([]byte("far away"))).String()
 	g := start(t, Options{Node: node, ProviderURL: "https://" + providerHost,
 		Hosts: map[string]Host{providerHost: noSite(gatewayconf.Subdomain)}})

@@ -21,6 +21,7 @@ import (
 	"github.com/ipfs/kubo/core"
 
 	"github.com/underlay/underlay/gateway/policy"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // folder returns a directory with texts at paths.
@@ -235,7 +236,7 @@ func TestVersionsOfASingleFile(t *testing.T) {
 
 func TestSharedFolderAndItsZIP(t *testing.T) {
 	s := newShop(t)
-	large := string(noise(600_000))
+	large := string(testkit.Noise(0, 600_000))
 	id := s.publish(t, folder(map[string]string{"Größe.pdf": large, "a/b.txt": "b", "a/empty": "",
 		"hall.jpg": "x", "secret": "secret", `..\up`: "up"}), version{})
 	s.expect(t, "shop.test/", "<title>My shop<", `src="/hall.jpg"`, `href="/a/"`, "585.9 KiB",

@@ -9,13 +9,15 @@ import (
 
 	"github.com/ipfs/boxo/files"
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // incomplete adds a file with a block that no peer has.
 func incomplete(t *testing.T, block int) (g *running, path string) {
 	t.Helper()
 	node := newNode(t, true, nil) // online, so it keeps searching for missing blocks
-	root := add(t, node, files.NewBytesFile(noise(3<<20)))
+	root := add(t, node, files.NewBytesFile(testkit.Noise(0, 3<<20)))
 	file, err := node.DAG.Get(t.Context(), root.RootCid())
 	if err != nil {
 		t.Fatal(err)
@@ -72,7 +74,7 @@ func TestStoppingEndsWithAStatus(t *testing.T) {
 		answered <- err
 	}()
 	wanted := node.Exchange.(interface{ GetWantlist() []cid.Cid })
-	eventually(t, "the request waits", func() bool { return len(wanted.GetWantlist()) > 0 })
+	testkit.Await(t, "the request waits", func() bool { return len(wanted.GetWantlist()) > 0 })
 	g.cancel()
 	if err := <-answered; err != nil {
 		t.Fatal(err)

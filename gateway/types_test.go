@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/files"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The type of a file follows from its name, or else from its first bytes, on every machine and for
@@ -13,7 +15,7 @@ import (
 func TestTypesOfFiles(t *testing.T) {
 	node := newNode(t, false, nil)
 	page := []byte("<!doctype html><title>app</title>")
-	picture := append([]byte("\x89PNG\r\n\x1a\n"), noise(600_000)...)
+	picture := append([]byte("\x89PNG\r\n\x1a\n"), testkit.Noise(0, 600_000)...)
 	root := add(t, node, files.NewMapDirectory(map[string]files.Node{
 		"_redirects": files.NewBytesFile([]byte("/* /index.html 200\n")),
 		"index.html": files.NewBytesFile(page),
@@ -75,7 +77,7 @@ func TestTypesOfFiles(t *testing.T) {
 func TestTypeOfFileWithoutBeginning(t *testing.T) {
 	t.Parallel()
 	node := newNode(t, true, nil)
-	root := add(t, node, files.NewBytesFile(noise(600_000)))
+	root := add(t, node, files.NewBytesFile(testkit.Noise(0, 600_000)))
 	file, err := node.DAG.Get(t.Context(), root.RootCid())
 	if err != nil {
 		t.Fatal(err)

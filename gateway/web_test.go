@@ -7,6 +7,8 @@ import (
 
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // These requests of browsers and programs are known to go wrong on gateways.
@@ -17,7 +19,8 @@ func TestRequestsOfTheWeb(t *testing.T) {
 		"a.wasm": "x", "gallery.php?img=a.png": page, "style.css?v=1": "a{}", "post-v1.1/index.html": "x",
 		"padded.mp3": strings.Repeat("\x00", 417),
 		"logo.foo":   `<svg xmlns="http://www.w3.org/2000/svg"/>`,
-		odd + "/a":   "within", "large": string(noise(600_000)), "_redirects": "/* /a.wasm 200",
+		odd + "/a":   "within", "large": string(testkit.Noise(0, 600_000)),
+		"_redirects": "/* /a.wasm 200",
 	}))
 	g := start(t, Options{Node: node})
 	at, own := "127.0.0.1"+root.String()+"/", root.RootCid().String()+".ipfs.localhost"

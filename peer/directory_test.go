@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The directory knows the blocks and public addresses of living members, but no private object.
@@ -65,7 +66,7 @@ func TestDirectory(t *testing.T) {
 	d = Directory{&Peer{opts: Options{Public: true}, node: a.node, consensus: a.consensus,
 		members: a.members}} // the nodes stay outside the public network
 	for node, want := range map[peer.ID]string{a.node.Identity: public, b.node.Identity: public,
-		testID(t): ""} {
+		testkit.PeerID(t): ""} {
 		if got := fmt.Sprint(d.Addrs(ctx, node)); got != "["+want+"]" {
 			t.Errorf("got the addresses %s, want [%s]", got, want)
 		}

@@ -3,7 +3,6 @@ package peer
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -15,10 +14,8 @@ import (
 
 	"github.com/ipfs/boxo/ipld/merkledag"
 	kuboconfig "github.com/ipfs/kubo/config"
-	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/metrics"
-	"github.com/libp2p/go-libp2p/core/peer"
 	manet "github.com/multiformats/go-multiaddr/net"
 	"golang.org/x/sync/errgroup"
 
@@ -41,28 +38,10 @@ func eventually(t testing.TB, what string, ok func() bool) {
 
 func testSecret(n byte) []byte { return bytes.Repeat([]byte{n}, 32) }
 
-func testKey(t testing.TB) crypto.PrivKey {
-	t.Helper()
-	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return key
-}
-
-func testID(t testing.TB) peer.ID {
-	t.Helper()
-	id, err := peer.IDFromPrivateKey(testKey(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return id
-}
-
 // newHost opens a host of the private network, and returns where it listens.
 func newHost(t testing.TB, secret []byte) (h host.Host, hostport string) {
 	t.Helper()
-	h, err := link.OpenHost(link.HostOptions{Listen: "127.0.0.1:0", Key: testKey(t),
+	h, err := link.OpenHost(link.HostOptions{Listen: "127.0.0.1:0", Key: testkit.Key(t),
 		Secrets: link.NewSecrets(secret), Bandwidth: metrics.NewBandwidthCounter()})
 	if err != nil {
 		t.Fatalf("open host: %v", err)

@@ -20,6 +20,7 @@ import (
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/pins/holdings"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -347,7 +348,7 @@ func TestOpenDialsNobody(t *testing.T) {
 	o := testOptions(filepath.Join(t.TempDir(), "one"), "127.0.0.1:0")
 	startPeer(t, o).stop()
 	known := fmt.Sprintf("/ip4/127.0.0.1/tcp/%d/p2p/%s\n",
-		silent.Addr().(*net.TCPAddr).Port, testID(t))
+		silent.Addr().(*net.TCPAddr).Port, testkit.PeerID(t))
 	if err := os.WriteFile(filepath.Join(o.Dir, "cluster", "peerstore"), []byte(known),
 		0o600); err != nil {
 		t.Fatal(err)

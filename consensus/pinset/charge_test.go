@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // teller applies calls one by one, each in its own entry.
@@ -86,12 +88,12 @@ func TestPinsCountForAnAccount(t *testing.T) {
 	b.gives(ErrOverPins, ofSize("a", 3, 0, 2, 100))
 	b.gives(nil, ofSize("b", 3, 1000, 0, 0))
 	b.has("b", 1, 1000)
-	if _, err := b.machine.Get(t.Context(), testCid(2)); err != nil {
+	if _, err := b.machine.Get(t.Context(), pintest.Cid(2)); err != nil {
 		t.Error(err)
 	}
-	b.gives(nil, UnpinOp(testCid(1)))
+	b.gives(nil, UnpinOp(pintest.Cid(1)))
 	b.has("a", 1, 40)
-	b.gives(state.ErrNotFound, UnpinOp(testCid(1)))
+	b.gives(state.ErrNotFound, UnpinOp(pintest.Cid(1)))
 	b.has("a", 1, 40)
 	b.gives(nil, ofSize("a", 4, 60, 2, 100))
 	b.has("a", 2, 100)
@@ -130,32 +132,32 @@ func TestPinsOfUnknownSize(t *testing.T) {
 	b.gives(nil, ofUnknownSize("a", 2, 9, 100))
 	b.gives(nil, ofUnknownSize("a", 3, 9, 100))
 	b.has("a", 3, 0)
-	b.unsettled(testCid(1), testCid(2), testCid(3))
-	b.gives(nil, SettleOp(testCid(1), 70))
-	b.gives(state.ErrNotFound, SettleOp(testCid(1), 5)) // another peer has settled it
+	b.unsettled(pintest.Cid(1), pintest.Cid(2), pintest.Cid(3))
+	b.gives(nil, SettleOp(pintest.Cid(1), 70))
+	b.gives(state.ErrNotFound, SettleOp(pintest.Cid(1), 5)) // another peer has settled it
 	b.has("a", 3, 70)
-	b.gives(ErrOverBytes, SettleOp(testCid(2), 31))
+	b.gives(ErrOverBytes, SettleOp(pintest.Cid(2), 31))
 	b.has("a", 2, 70)
-	if _, err := b.machine.Get(t.Context(), testCid(2)); !errors.Is(err, state.ErrNotFound) {
+	if _, err := b.machine.Get(t.Context(), pintest.Cid(2)); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("a pin that is too large: %v", err)
 	}
-	if cids, _, ok := b.machine.Removed(0); !ok || !slices.Equal(cids, []api.Cid{testCid(2)}) {
+	if cids, _, ok := b.machine.Removed(0); !ok || !slices.Equal(cids, []api.Cid{pintest.Cid(2)}) {
 		t.Errorf("removed are %v, %v", cids, ok)
 	}
-	b.gives(nil, SettleOp(testCid(3), 30))
+	b.gives(nil, SettleOp(pintest.Cid(3), 30))
 	b.unsettled()
 	b.gives(ErrOverBytes, ofUnknownSize("a", 4, 9, 100)) // the quota is used up
-	b.gives(nil, UnpinOp(testCid(1)))
+	b.gives(nil, UnpinOp(pintest.Cid(1)))
 	b.gives(nil, ofUnknownSize("a", 4, 9, 100))
 	b.gives(nil, ofSize("a", 4, 20, 9, 100)) // a second pin may bring the size
 	b.has("a", 2, 50)
 	b.unsettled()
 	b.gives(nil, ofUnknownSize("a", 5, 9, 100))
-	b.gives(nil, UnpinOp(testCid(5)))
+	b.gives(nil, UnpinOp(pintest.Cid(5)))
 	b.unsettled()
-	b.gives(state.ErrNotFound, SettleOp(testCid(5), 1))
+	b.gives(state.ErrNotFound, SettleOp(pintest.Cid(5), 1))
 	b.gives(nil, PinOp(plainPin(6)))
-	b.gives(state.ErrNotFound, SettleOp(testCid(6), 1))
+	b.gives(state.ErrNotFound, SettleOp(pintest.Cid(6), 1))
 }
 
 // A failed atomic call counts for no account. Within a call, earlier operations free quota for
@@ -163,12 +165,13 @@ func TestPinsOfUnknownSize(t *testing.T) {
 func TestAtomicCallsCountOnce(t *testing.T) {
 	b := newTeller(t)
 	b.gives(nil, ofSize("a", 1, 10, 1, 10))
-	errs := b.do(true, UnpinOp(testCid(1)), ofSize("a", 2, 11, 1, 10))
+	errs := b.do(true, UnpinOp(pintest.Cid(1)), ofSize("a", 2, 11, 1, 10))
 	if !errors.Is(errs[0], ErrNotApplied) || !errors.Is(errs[1], ErrOverBytes) {
 		t.Errorf("results are %v", errs)
 	}
 	b.has("a", 1, 10)
-	if err := errors.Join(b.do(true, UnpinOp(testCid(1)), ofSize("a", 2, 10, 1, 10))...); err != nil {
+	if err := errors.Join(b.do(true, UnpinOp(pintest.Cid(1)),
+		ofSize("a", 2, 10, 1, 10))...); err != nil {
 		t.Error(err)
 	}
 	b.has("a", 1, 10)
@@ -190,9 +193,9 @@ func TestAccountsAddUp(t *testing.T) {
 		case 1:
 			op = ofUnknownSize(name, n, maxPins, maxBytes)
 		case 2:
-			op = SettleOp(testCid(n), size)
+			op = SettleOp(pintest.Cid(n), size)
 		case 3:
-			op = UnpinOp(testCid(n))
+			op = UnpinOp(pintest.Cid(n))
 		default:
 			op = PinOp(plainPin(n))
 		}
@@ -258,7 +261,7 @@ func TestSnapshotWithWrongAccountsIsRefused(t *testing.T) {
 func goldenCharges(t testing.TB) []byte {
 	t.Helper()
 	call, err := EncodeCall(false, ofSize("token 1", 1, 300, 5, 6000).IfRevision(0),
-		ofUnknownSize("user a", 2, 0, 0), SettleOp(testCid(2), 300))
+		ofUnknownSize("user a", 2, 0, 0), SettleOp(pintest.Cid(2), 300))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -301,7 +304,7 @@ func BenchmarkPinAndUnpin(b *testing.B) {
 				if charge != nil {
 					pin = pin.WithCharge(*charge)
 				}
-				ops[0], ops[1] = append(ops[0], pin), append(ops[1], UnpinOp(testCid(n)))
+				ops[0], ops[1] = append(ops[0], pin), append(ops[1], UnpinOp(pintest.Cid(n)))
 			}
 			for i := range bodies {
 				var err error

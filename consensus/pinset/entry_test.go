@@ -14,6 +14,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 func TestPinKeepsEveryField(t *testing.T) {
@@ -137,11 +139,12 @@ func TestValueEntryGolden(t *testing.T) {
 // goldenEntry is an entry with operations of each kind on pins and members, in two calls.
 func goldenEntry(t testing.TB) []byte {
 	t.Helper()
-	one, err := EncodeCall(false, PinOp(fullPin(t)), UnpinOp(testCid(5)), PinOp(plainPin(6)))
+	one, err := EncodeCall(false, PinOp(fullPin(t)), UnpinOp(pintest.Cid(5)), PinOp(plainPin(6)))
 	if err != nil {
 		t.Fatal(err)
 	}
-	two, err := EncodeCall(true, PinOp(plainPin(7)).IfRevision(0), UnpinOp(testCid(8)).IfRevision(300),
+	two, err := EncodeCall(true, PinOp(plainPin(7)).IfRevision(0),
+		UnpinOp(pintest.Cid(8)).IfRevision(300),
 		SetMemberOp(testPeer(1), []byte("record")), DelMemberOp(testPeer(2)))
 	if err != nil {
 		t.Fatal(err)
@@ -166,8 +169,8 @@ func TestEntryGolden(t *testing.T) {
 	if p := e.calls[0].ops[0].Pin; !reflect.DeepEqual(p, fullPin(t)) {
 		t.Errorf("got %+v", p)
 	}
-	if ops := e.calls[0].ops; ops[1].Kind != OpUnpin || ops[1].Pin.Cid != testCid(5) ||
-		ops[2].Pin.Cid != testCid(6) {
+	if ops := e.calls[0].ops; ops[1].Kind != OpUnpin || ops[1].Pin.Cid != pintest.Cid(5) ||
+		ops[2].Pin.Cid != pintest.Cid(6) {
 		t.Errorf("got %+v", ops)
 	}
 	ops := e.calls[1].ops

@@ -16,8 +16,6 @@ import (
 
 func TestMain(m *testing.M) { pintest.VerifyNoLeaks(m) }
 
-func testCid(n int) api.Cid { return pintest.Cid(n) }
-
 func testPeer(n int) peer.ID { return pintest.Peer(n) }
 
 func fullPin(t testing.TB) api.Pin { return pintest.Full(t) }

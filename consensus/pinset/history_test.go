@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // told returns the events after a position in a short form.
@@ -35,11 +37,11 @@ func namedPin(n int, name string) Op {
 // position.
 func TestHistory(t *testing.T) {
 	m := testMachine(t, t.TempDir())
-	m.Apply(command(t, 1, 1, 1, namedPin(1, "one"), UnpinOp(testCid(9)), namedPin(2, "two"),
+	m.Apply(command(t, 1, 1, 1, namedPin(1, "one"), UnpinOp(pintest.Cid(9)), namedPin(2, "two"),
 		SetValueOp("k", nil)))
-	m.Apply(atomicCommand(t, true, 2, 1, 2, namedPin(3, "undone"), UnpinOp(testCid(9))))
+	m.Apply(atomicCommand(t, true, 2, 1, 2, namedPin(3, "undone"), UnpinOp(pintest.Cid(9))))
 	m.Apply(command(t, 3, 1, 1, namedPin(4, "repeated entry")))
-	m.Apply(command(t, 4, 1, 4, UnpinOp(testCid(1)), namedPin(2, "two again").IfRevision(1),
+	m.Apply(command(t, 4, 1, 4, UnpinOp(pintest.Cid(1)), namedPin(2, "two again").IfRevision(1),
 		namedPin(5, "refused").IfRevision(7)))
 	all := []string{"1-1 1 one", "1-2 1 two", "4-1 2 ", "4-2 1 two again"}
 	for after, rest := range map[Position]int{
@@ -126,11 +128,11 @@ func TestRemoved(t *testing.T) {
 	}
 	apply(PinOp(plainPin(1)), PinOp(plainPin(2)), SetValueOp("a", nil))
 	expect("nothing", true)
-	apply(UnpinOp(testCid(1)), UnpinOp(testCid(9)), DelValueOp("a"))
-	apply(UnpinOp(testCid(2)), PinOp(plainPin(2)))
-	expect("one, and one that was pinned again", true, testCid(1), testCid(2))
-	apply(UnpinOp(testCid(2)))
-	expect("another", true, testCid(2))
+	apply(UnpinOp(pintest.Cid(1)), UnpinOp(pintest.Cid(9)), DelValueOp("a"))
+	apply(UnpinOp(pintest.Cid(2)), PinOp(plainPin(2)))
+	expect("one, and one that was pinned again", true, pintest.Cid(1), pintest.Cid(2))
+	apply(UnpinOp(pintest.Cid(2)))
+	expect("another", true, pintest.Cid(2))
 	expect("nothing more", true)
 
 	source := filledMachine(t, t.TempDir(), 40)
@@ -145,7 +147,7 @@ func TestRemoved(t *testing.T) {
 	for first := 0; first < maxRemoved; first += 1000 {
 		pins, unpins := make([]Op, 1000), make([]Op, 1000)
 		for i := range pins {
-			pins[i], unpins[i] = PinOp(plainPin(100_000+first+i)), UnpinOp(testCid(100_000+first+i))
+			pins[i], unpins[i] = PinOp(plainPin(100_000+first+i)), UnpinOp(pintest.Cid(100_000+first+i))
 		}
 		apply(pins...)
 		apply(unpins...)

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // entryWith returns an entry with one claim for each origin. The first is the cluster's.
 func entryWith(layout Layout, origins ...Copies) Entry {
-	e := Entry{Cid: testCid(1), Layout: layout}
+	e := Entry{Cid: pintest.Cid(1), Layout: layout}
 	for i, origin := range origins {
 		e = e.With(Claim{Owner: []string{"", "ann", "bob"}[i], Pin: plainPin(1), Copies: origin})
 	}
@@ -19,7 +21,7 @@ func entryWith(layout Layout, origins ...Copies) Entry {
 }
 
 func TestLayoutAndOriginsAreStored(t *testing.T) {
-	full := Layout{Bytes: 1 << 40, Family: testCid(2).KeyString(), Previous: testCid(3)}
+	full := Layout{Bytes: 1 << 40, Family: pintest.Cid(2).KeyString(), Previous: pintest.Cid(3)}
 	for name, want := range map[string]Entry{
 		"nothing is known":         entryWith(Layout{}, UnknownCopies),
 		"only a layout":            entryWith(full, UnknownCopies),

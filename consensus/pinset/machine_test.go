@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // command returns a log entry.
@@ -55,7 +57,7 @@ func TestApplySeesItsOwnWrites(t *testing.T) {
 	for name, split := range map[string]bool{"one batch": false, "a batch for each entry": true} {
 		t.Run(name, func(t *testing.T) {
 			m := testMachine(t, t.TempDir())
-			a, b := testCid(1), testCid(2)
+			a, b := pintest.Cid(1), pintest.Cid(2)
 			logs := []*raft.Log{
 				command(t, 1, 1, 1, UnpinOp(a), PinOp(plainPin(1)), UnpinOp(a), UnpinOp(a), PinOp(plainPin(1))),
 				{Index: 2, Type: raft.LogCommand},
@@ -105,8 +107,9 @@ func TestFieldsDoNotLeakBetweenPins(t *testing.T) {
 	dir := t.TempDir()
 	m := testMachine(t, dir)
 	full, again := fullPin(t), plainPin(1000) // the same CID
-	want := map[api.Cid]api.Pin{full.Cid: again, testCid(1): plainPin(1), testCid(2): plainPin(2),
-		testCid(3): plainPin(3)}
+	want := map[api.Cid]api.Pin{full.Cid: again, pintest.Cid(1): plainPin(1),
+		pintest.Cid(2): plainPin(2),
+		pintest.Cid(3): plainPin(3)}
 	m.ApplyBatch([]*raft.Log{
 		command(t, 1, 1, 1, PinOp(full), PinOp(plainPin(1))),
 		command(t, 2, 1, 2, PinOp(plainPin(2))),
@@ -137,7 +140,7 @@ func TestRepeatedEntryIsAppliedOnce(t *testing.T) {
 	dir := t.TempDir()
 	m := testMachine(t, dir)
 	m.Apply(command(t, 1, 1, 1, PinOp(plainPin(1))))
-	unpin := command(t, 2, 1, 2, UnpinOp(testCid(1)), UnpinOp(testCid(9)))
+	unpin := command(t, 2, 1, 2, UnpinOp(pintest.Cid(1)), UnpinOp(pintest.Cid(9)))
 	first := m.Apply(unpin)
 	m.Apply(command(t, 3, 2, 1, PinOp(plainPin(1))))
 	again := *unpin
@@ -150,7 +153,7 @@ func TestRepeatedEntryIsAppliedOnce(t *testing.T) {
 			t.Errorf("got %+v, the first time %+v", r, first)
 		}
 	}
-	if has, err := m.Has(t.Context(), testCid(1)); !has || err != nil {
+	if has, err := m.Has(t.Context(), pintest.Cid(1)); !has || err != nil {
 		t.Errorf("the repeated unpin was applied: %v, %v", has, err)
 	}
 	if m.Applied() != 5 {
@@ -271,10 +274,10 @@ func TestReads(t *testing.T) {
 		m.Apply(command(t, uint64(n+1), 1, uint64(n+1), PinOp(plainPin(n))))
 	}
 	// Callers compare it by identity.
-	if _, err := m.Get(t.Context(), testCid(99)); err != state.ErrNotFound {
+	if _, err := m.Get(t.Context(), pintest.Cid(99)); err != state.ErrNotFound {
 		t.Errorf("Get of an absent pin: %v", err)
 	}
-	if has, err := m.Has(t.Context(), testCid(99)); has || err != nil {
+	if has, err := m.Has(t.Context(), pintest.Cid(99)); has || err != nil {
 		t.Errorf("Has of an absent pin: %v, %v", has, err)
 	}
 	pins := listPins(t, m)
@@ -305,7 +308,7 @@ func TestReads(t *testing.T) {
 	if err := <-errs; !errors.Is(err, ErrClosed) {
 		t.Errorf("list during close: %v", err)
 	}
-	if _, err := m.Get(t.Context(), testCid(1)); !errors.Is(err, ErrClosed) {
+	if _, err := m.Get(t.Context(), pintest.Cid(1)); !errors.Is(err, ErrClosed) {
 		t.Errorf("Get after close: %v", err)
 	}
 }
@@ -326,20 +329,21 @@ func TestChanges(t *testing.T) {
 		}
 		return set
 	}
-	m.Apply(command(t, 1, 1, 1, PinOp(plainPin(1)), UnpinOp(testCid(7)), PinOp(plainPin(2))))
-	m.Apply(command(t, 2, 1, 2, UnpinOp(testCid(1))))
-	if got, want := next(), (map[api.Cid]bool{testCid(1): true, testCid(2): true}); !maps.Equal(
+	m.Apply(command(t, 1, 1, 1, PinOp(plainPin(1)), UnpinOp(pintest.Cid(7)), PinOp(plainPin(2))))
+	m.Apply(command(t, 2, 1, 2, UnpinOp(pintest.Cid(1))))
+	if got, want := next(), (map[api.Cid]bool{pintest.Cid(1): true,
+		pintest.Cid(2): true}); !maps.Equal(
 		got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	m.Apply(command(t, 3, 1, 1, PinOp(plainPin(1)))) // repeated: no change
 	m.Apply(command(t, 4, 1, 3, PinOp(plainPin(3))))
-	if got, want := next(), (map[api.Cid]bool{testCid(3): true}); !maps.Equal(got, want) {
+	if got, want := next(), (map[api.Cid]bool{pintest.Cid(3): true}); !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	many := make([]api.Cid, maxDirty+1)
 	for i := range many {
-		many[i] = testCid(i)
+		many[i] = pintest.Cid(i)
 	}
 	m.dirty.add(many)
 	if ch, err := m.Next(t.Context()); err != nil || !ch.All || len(ch.CIDs) != 0 {

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // readAll describes the results of every kind of read, and returns their errors.
@@ -15,11 +17,11 @@ func readAll(ctx context.Context, m *Machine) (results string, errs []error) {
 		results += fmt.Sprintln(result)
 		errs = append(errs, err)
 	}
-	note(m.Has(ctx, testCid(2)))
-	note(m.Get(ctx, testCid(1)))
-	note(m.Entry(ctx, testCid(1)))
+	note(m.Has(ctx, pintest.Cid(2)))
+	note(m.Get(ctx, pintest.Cid(1)))
+	note(m.Entry(ctx, pintest.Cid(1)))
 	note(m.Entries(ctx, api.CidUndef, 10))
-	note(m.Counted(ctx, testCid(1)))
+	note(m.Counted(ctx, pintest.Cid(1)))
 	note(m.Len(ctx))
 	note(m.Value(ctx, "key/a"))
 	note(m.Values(ctx, "key/"))
@@ -48,7 +50,7 @@ func TestMoment(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer release()
-			b.do(true, UnpinOp(testCid(1)), PinOp(plainPin(2)), PinOp(plainPin(3)),
+			b.do(true, UnpinOp(pintest.Cid(1)), PinOp(plainPin(2)), PinOp(plainPin(3)),
 				SetValueOp("key/a", []byte("new")))
 			if got, errs := readAll(ctx, b.machine); got != before || errors.Join(errs...) != nil {
 				t.Errorf("the moment has\n%s\nwant\n%s\n%v", got, before, errs)

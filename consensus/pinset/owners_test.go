@@ -18,6 +18,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // Limits of the simulated owners.
@@ -112,7 +113,7 @@ func (s *ownersSim) commit(ops ...Op) error {
 // the latest one.
 func (s *ownersSim) change(p, n int, decide func(Entry) (Entry, *Charge)) error {
 	for {
-		e, err := s.peers[p].Entry(s.Context(), testCid(n))
+		e, err := s.peers[p].Entry(s.Context(), pintest.Cid(n))
 		if err != nil {
 			s.Fatal(err)
 		}
@@ -152,7 +153,7 @@ func (s *ownersSim) pin(owner string, p, n int) {
 			Known: true}
 	}
 	err := s.change(p, n, func(e Entry) (Entry, *Charge) {
-		claim.Pin = api.PinWithOpts(testCid(n),
+		claim.Pin = api.PinWithOpts(pintest.Cid(n),
 			api.PinOptions{Name: w.name, ReplicationFactorMin: w.copies, ReplicationFactorMax: w.copies})
 		if w.end != 0 {
 			claim.Pin.ExpireAt = time.Unix(w.end, 0).UTC()
@@ -209,13 +210,13 @@ func (s *ownersSim) unpin(owner string, p, n int) {
 // update moves an owner's claim from one CID to another in one step.
 func (s *ownersSim) update(owner string, from, to int) {
 	s.catchUp(1, len(s.log))
-	old, _ := s.peers[1].Entry(s.Context(), testCid(from))
-	next, _ := s.peers[1].Entry(s.Context(), testCid(to))
+	old, _ := s.peers[1].Entry(s.Context(), pintest.Cid(from))
+	next, _ := s.peers[1].Entry(s.Context(), pintest.Cid(to))
 	pin := old.Of(owner)
 	if from == to || !pin.Defined() {
 		return
 	}
-	pin.Cid = testCid(to)
+	pin.Cid = pintest.Cid(to)
 	claim := Claim{Owner: owner, Pin: pin}
 	add := next.With(claim)
 	if limited(owner) {
@@ -263,7 +264,7 @@ func (s *ownersSim) expire() {
 func (s *ownersSim) leave() {
 	gone, other := testPeer(s.random.IntN(3)), testPeer(s.random.IntN(3))
 	for n := range ownedCids {
-		e, err := s.peers[0].Entry(s.Context(), testCid(n))
+		e, err := s.peers[0].Entry(s.Context(), pintest.Cid(n))
 		if err != nil {
 			s.Fatal(err)
 		}
@@ -280,7 +281,7 @@ func (s *ownersSim) leave() {
 // check compares the leader's state with the promises.
 func (s *ownersSim) check() {
 	for n := range ownedCids {
-		e, err := s.peers[0].Entry(s.Context(), testCid(n))
+		e, err := s.peers[0].Entry(s.Context(), pintest.Cid(n))
 		if err != nil {
 			s.Fatal(err)
 		}

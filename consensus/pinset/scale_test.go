@@ -15,6 +15,8 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // BenchmarkScale measures a large pinset: the rate of applying, memory and disk, at 10k, 100k and
@@ -106,11 +108,11 @@ func (w *countingWriter) Write(b []byte) (int, error) {
 func readSome(b *testing.B, m *Machine, n int) time.Duration {
 	begin := time.Now()
 	for i := range 500 {
-		if _, err := m.Get(context.Background(), testCid(i*(n/500))); err != nil {
+		if _, err := m.Get(context.Background(), pintest.Cid(i*(n/500))); err != nil {
 			b.Error(err)
 		}
 		// Callers compare this error by identity.
-		if _, err := m.Get(context.Background(), testCid(n+i)); err != state.ErrNotFound {
+		if _, err := m.Get(context.Background(), pintest.Cid(n+i)); err != state.ErrNotFound {
 			b.Errorf("an absent pin: %v", err)
 		}
 	}

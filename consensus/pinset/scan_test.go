@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // scanNames returns the names that a query selects, page by page.
@@ -134,8 +136,8 @@ func TestCursorsSurviveChanges(t *testing.T) {
 			}
 		}
 		for n := range 100 {
-			if seen[testCid(n)] != 1 {
-				t.Errorf("%s: pin %d was seen %d times, want once", what, n, seen[testCid(n)])
+			if seen[pintest.Cid(n)] != 1 {
+				t.Errorf("%s: pin %d was seen %d times, want once", what, n, seen[pintest.Cid(n)])
 			}
 		}
 	}

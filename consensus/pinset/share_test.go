@@ -3,11 +3,13 @@ package pinset
 import (
 	"slices"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // A stored event names its source, and the accounts whose claims it has changed.
 func TestShares(t *testing.T) {
-	m, e := testMachine(t, t.TempDir()), Entry{Cid: testCid(1)}
+	m, e := testMachine(t, t.TempDir()), Entry{Cid: pintest.Cid(1)}
 	claim := func(owner, account, name string) Claim {
 		pin := plainPin(1)
 		pin.Name = name

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // An owner finds pins by the names and metadata of its own claims, in their order, page by page.
@@ -21,7 +23,7 @@ func TestScanFindsOwnNames(t *testing.T) {
 	owners := []string{"", "user a", "user b"}
 	index := uint64(0)
 	change := func(n int) {
-		e, err := m.Entry(t.Context(), testCid(n))
+		e, err := m.Entry(t.Context(), pintest.Cid(n))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -45,7 +47,7 @@ func TestScanFindsOwnNames(t *testing.T) {
 	for range 10 * pins {
 		change(random.IntN(pins))
 	}
-	sees := func(e Entry) bool { return !e.Pin.Cid.Equals(testCid(3)) }
+	sees := func(e Entry) bool { return !e.Pin.Cid.Equals(pintest.Cid(3)) }
 	for _, owner := range owners {
 		s := OwnerView{Store: m.Store, Owner: owner, Sees: sees}
 		for _, q := range []Query{{}, {NamePrefix: "a"}, {ByName: true}, {NamePrefix: "zz"},
@@ -68,7 +70,7 @@ func selected(t *testing.T, s OwnerView, q Query, pins int) (found []string) {
 	t.Helper()
 	var keys []string
 	for n := range pins {
-		p, err := s.Get(t.Context(), testCid(n))
+		p, err := s.Get(t.Context(), pintest.Cid(n))
 		if err == nil && q.selects(p) && (!q.ByName || p.Name != "") {
 			keys = append(keys, q.CursorAfter(p)+" "+describe(p))
 		}

@@ -13,6 +13,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // memorySink keeps a snapshot in memory.
@@ -49,7 +51,7 @@ func restoreBytes(m *Machine, b []byte) error { return m.Restore(io.NopCloser(by
 func filledMachine(t testing.TB, dir string, n int) *Machine {
 	t.Helper()
 	m := testMachine(t, dir)
-	m.Apply(command(t, 1, 1, 1, PinOp(fullPin(t)), UnpinOp(testCid(1))))
+	m.Apply(command(t, 1, 1, 1, PinOp(fullPin(t)), UnpinOp(pintest.Cid(1))))
 	for i := 2; i <= n; i++ {
 		m.Apply(command(t, uint64(i), 1, uint64(i), PinOp(plainPin(i))))
 	}
@@ -212,7 +214,7 @@ func TestSnapshotIsOneMoment(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer snap.Release()
-	m.Apply(command(t, 11, 1, 11, PinOp(plainPin(11)), UnpinOp(testCid(2))))
+	m.Apply(command(t, 11, 1, 11, PinOp(plainPin(11)), UnpinOp(pintest.Cid(2))))
 	var sink memorySink
 	if err := snap.Persist(&sink); err != nil {
 		t.Fatal(err)

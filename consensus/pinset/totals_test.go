@@ -13,6 +13,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // keepTotals runs KeepTotals until stop is called.
@@ -128,13 +129,13 @@ func TestUnhandledChanges(t *testing.T) {
 	for n := range 2 {
 		index := uint64(n + 1)
 		m.Apply(command(t, index, 1, index, PinOp(plainPin(n))))
-		if got := m.Unhandled().CIDs; !slices.Contains(got, testCid(n)) {
+		if got := m.Unhandled().CIDs; !slices.Contains(got, pintest.Cid(n)) {
 			t.Errorf("before Next: %v", got)
 		}
 		if _, err := m.Next(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := m.Unhandled().CIDs; !slices.Equal(got, []api.Cid{testCid(n)}) {
+		if got := m.Unhandled().CIDs; !slices.Equal(got, []api.Cid{pintest.Cid(n)}) {
 			t.Errorf("after Next: %v", got)
 		}
 	}

@@ -39,7 +39,7 @@ func moveThroughBucket(t *testing.T, r *rig) {
 
 	_, err := b.Put(ctx, buckets.Object{Key: "in/single.car"},
 		buckets.FromReader(bytes.NewReader(testkit.TextCAR("in a bucket"))), nil)
-	must(t, err)
+	testkit.Must(t, err)
 	r.expect(t, wire.MoveRequest{From: "s3://moving/in/single.car", S3: access}, counts{pins: 1})
 	if r.pinned(t, testkit.BlockCID("in a bucket")).Name != "single" {
 		t.Error("the pin is not named after its object")
@@ -49,17 +49,17 @@ func moveThroughBucket(t *testing.T, r *rig) {
 	r.expect(t, wire.MoveRequest{From: "s3://moving/in", Kind: wire.MoveFilebase, S3: access},
 		counts{pins: 1})
 	object, err := b.Get(ctx, "in/single.car", "")
-	must(t, err)
+	testkit.Must(t, err)
 	claims, err := r.peer.Pinset().Claims(ctx, api.NewCid(cid.MustParse(object.Cid)))
-	must(t, err)
+	testkit.Must(t, err)
 	if !slices.ContainsFunc(claims, func(c pinset.Claim) bool { return c.Pin.Name == object.Key }) {
 		t.Errorf("the object has the claims %+v, want one named after its key", claims)
 	}
 
 	// A large file goes in parts, each with a checksum.
 	large, err := folder.Open(ctx, "s3://moving/large", folder.Options{S3: access})
-	must(t, err)
-	must(t, large.Create(ctx, "file", func(w io.Writer) error {
+	testkit.Must(t, err)
+	testkit.Must(t, large.Create(ctx, "file", func(w io.Writer) error {
 		_, err := w.Write(make([]byte, 8<<20+1))
 		return err
 	}))

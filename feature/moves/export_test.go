@@ -21,11 +21,11 @@ import (
 func listed(t *testing.T, dir string) (entries []pinlist.Entry) {
 	t.Helper()
 	lists, err := filepath.Glob(filepath.Join(dir, listPattern))
-	must(t, err)
+	testkit.Must(t, err)
 	in, err := folder.Open(t.Context(), dir, folder.Options{})
-	must(t, err)
+	testkit.Must(t, err)
 	for _, list := range lists {
-		must(t, readExport(t.Context(), in, filepath.Base(list),
+		testkit.Must(t, readExport(t.Context(), in, filepath.Base(list),
 			func(e pinlist.Entry) error {
 				entries = append(entries, e)
 				return e.Err
@@ -43,7 +43,7 @@ func TestExportResumes(t *testing.T) {
 	first := r.expect(t, export, counts{pins: 2})
 	file, list := filepath.Join(dir, report+".car"), filepath.Join(dir, "pins.ndjson")
 	whole, err := os.ReadFile(file)
-	must(t, err)
+	testkit.Must(t, err)
 
 	for _, c := range []struct {
 		name      string
@@ -59,10 +59,10 @@ func TestExportResumes(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			for _, name := range c.removed {
-				must(t, os.Remove(name))
+				testkit.Must(t, os.Remove(name))
 			}
 			if c.truncated {
-				must(t, os.Truncate(file, 10))
+				testkit.Must(t, os.Truncate(file, 10))
 			}
 			again := r.expect(t, export, counts{pins: 2, known: c.known})
 			if (again.Bytes == 0) != (c.known == 2) || again.Bytes >= first.Bytes {
@@ -105,10 +105,10 @@ func TestExportAndAdopt(t *testing.T) {
 	direct, skipped := peertest.AddTree(t, from.peer, "direct")
 	options := api.PinOptions{Name: "report", Metadata: map[string]string{"year": "2026"}}
 	_, err := from.peer.Pinset().Pin(ctx, api.NewCid(tree.Cid()), options)
-	must(t, err)
+	testkit.Must(t, err)
 	_, err = from.peer.Pinset().Pin(ctx, api.NewCid(direct.Cid()),
 		api.PinOptions{Mode: api.PinModeDirect})
-	must(t, err)
+	testkit.Must(t, err)
 	page := from.addName(ctx, t, "shop")
 	from.addObject(ctx, t, "photos")
 	files := from.addFile(tenant(t, "token bob"), t, "letter")
@@ -140,7 +140,7 @@ func TestExportAndAdopt(t *testing.T) {
 	}
 
 	_, err = to.sites.Change(ctx, "taken", wire.NameRequest{Cid: page})
-	must(t, err)
+	testkit.Must(t, err)
 	from.addName(ctx, t, "taken")
 	other := t.TempDir()
 	from.expect(t, wire.MoveRequest{To: other, Label: "taken"}, counts{names: 1})
@@ -151,15 +151,15 @@ func TestExportAndAdopt(t *testing.T) {
 func (r *rig) readObject(t *testing.T, bucket string) string {
 	t.Helper()
 	b, err := r.s3.Buckets().Bucket(operator(t), bucket)
-	must(t, err)
+	testkit.Must(t, err)
 	object, err := b.Get(operator(t), "key", "")
-	must(t, err)
+	testkit.Must(t, err)
 	content, err := b.Open(operator(t), object.Content, 0, object.Size)
-	must(t, err)
+	testkit.Must(t, err)
 	defer content.Close()
 	var text strings.Builder
 	_, err = io.Copy(&text, content)
-	must(t, err)
+	testkit.Must(t, err)
 	return text.String()
 }
 

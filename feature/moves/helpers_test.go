@@ -51,19 +51,19 @@ func newIdleRigOn(t *testing.T, p *peer.Peer) *rig {
 	r, logger := &rig{peer: p}, slog.New(slog.DiscardHandler)
 	var err error
 	r.accounts, err = accounts.Open(r.peer, accounts.Options{Logger: logger})
-	must(t, err)
+	testkit.Must(t, err)
 	r.pinning, err = pinservice.Open(r.peer, pinservice.Options{Logger: logger})
-	must(t, err)
+	testkit.Must(t, err)
 	r.sites, err = sites.Open(r.peer, sites.Options{Account: accounts.OwnerNamed, Logger: logger})
-	must(t, err)
+	testkit.Must(t, err)
 	r.s3, err = s3.Open(r.peer, s3.Options{Accounts: r.accounts, Sites: r.sites, Listens: true,
 		Region: "us-east-1", Logger: logger})
-	must(t, err)
+	testkit.Must(t, err)
 	r.Moves, err = Open(r.peer, Options{Accounts: r.accounts, Sites: r.sites, S3: r.s3})
-	must(t, err)
-	must(t, r.peer.Pinset().Register(r.pinning.Feature().Resource))
-	must(t, r.peer.Pinset().Register(r.sites.Feature().Resource))
-	must(t, r.peer.Pinset().Register(r.s3.Feature().Resource))
+	testkit.Must(t, err)
+	testkit.Must(t, r.peer.Pinset().Register(r.pinning.Feature().Resource))
+	testkit.Must(t, r.peer.Pinset().Register(r.sites.Feature().Resource))
+	testkit.Must(t, r.peer.Pinset().Register(r.s3.Feature().Resource))
 	background(t, r.accounts.Feature().Serve)
 	return r
 }
@@ -92,18 +92,11 @@ func background(t *testing.T, serve func(context.Context) error) (stop func()) {
 
 func operator(t *testing.T) context.Context { return consensus.AsOperator(t.Context()) }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // start starts a move that may connect to the test's servers.
 func (r *rig) start(t *testing.T, q wire.MoveRequest) (id string) {
 	t.Helper()
 	status, err := r.Start(operator(t), q, true)
-	must(t, err)
+	testkit.Must(t, err)
 	return status.ID
 }
 
@@ -114,7 +107,7 @@ func (r *rig) await(t *testing.T, id string, ok func(wire.MoveStatus) bool) wire
 	testkit.Eventually(t, time.Minute, "the move gets there", func() bool {
 		var err error
 		status, err = r.Get(operator(t), id)
-		must(t, err)
+		testkit.Must(t, err)
 		return ok(status)
 	})
 	return status
@@ -169,7 +162,7 @@ func (r *rig) isPinned(t *testing.T, c string) bool {
 func (r *rig) hasBlock(t *testing.T, c string) bool {
 	t.Helper()
 	has, err := r.peer.Node().Blockstore.Has(t.Context(), cid.MustParse(c))
-	must(t, err)
+	testkit.Must(t, err)
 	return has
 }
 
@@ -184,7 +177,7 @@ func call(ctx context.Context, t *testing.T, h http.Handler, method, path, body 
 		t.Fatalf("%s %s: %d %s", method, path, response.Code, response.Body)
 	}
 	if into != nil {
-		must(t, json.Unmarshal(response.Body.Bytes(), into))
+		testkit.Must(t, json.Unmarshal(response.Body.Bytes(), into))
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/pins/backup"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // addEverything gives an owner every kind of content.
@@ -25,18 +26,18 @@ func (r *rig) addEverything(ctx context.Context, t *testing.T, name string) (all
 	all = []string{r.addPin(ctx, t, name), r.addRequest(ctx, t, name), r.addFile(ctx, t, name),
 		r.addName(ctx, t, name), r.addName(ctx, t, name+"-down"), r.addText(t, "second of "+name)}
 	_, err := r.sites.Change(ctx, name, wire.NameRequest{Cid: all[len(all)-1]})
-	must(t, err)
+	testkit.Must(t, err)
 	_, err = r.sites.Change(ctx, name+"-down", wire.NameRequest{Gone: new(true)})
-	must(t, err)
+	testkit.Must(t, err)
 	for _, kind := range []buckets.Kind{buckets.OnIPFS, buckets.Private} {
 		bucket := name + "-" + string(kind)
-		must(t, r.s3.Buckets().Create(ctx, bucket,
+		testkit.Must(t, r.s3.Buckets().Create(ctx, bucket,
 			buckets.Settings{Kind: kind, Versioning: buckets.Enabled}))
 		b := r.bucket(t, bucket)
 		upload, err := b.Begin(ctx, buckets.Object{Key: "large"}, name)
-		must(t, err)
+		testkit.Must(t, err)
 		part, err := b.PutPart(ctx, upload, 1, buckets.FromReader(strings.NewReader("in "+bucket)))
-		must(t, err)
+		testkit.Must(t, err)
 		all = append(all, part.Cid, put(ctx, t, b, "first "+bucket), put(ctx, t, b, "next "+bucket))
 	}
 	return all
@@ -44,7 +45,7 @@ func (r *rig) addEverything(ctx context.Context, t *testing.T, name string) (all
 
 func (r *rig) bucket(t *testing.T, name string) *buckets.Bucket {
 	b, err := r.s3.Buckets().Bucket(operator(t), name)
-	must(t, err)
+	testkit.Must(t, err)
 	return b
 }
 
@@ -52,21 +53,21 @@ func (r *rig) bucket(t *testing.T, name string) *buckets.Bucket {
 func (r *rig) restoredCopy(t *testing.T) *rig {
 	var file bytes.Buffer
 	write, err := r.peer.Backup(operator(t))
-	must(t, err)
-	must(t, write(&file))
+	testkit.Must(t, err)
+	testkit.Must(t, write(&file))
 	open := func() io.Reader { return bytes.NewReader(file.Bytes()) }
 	summary, err := backup.Read(open(), backup.Visitor{})
-	must(t, err)
+	testkit.Must(t, err)
 	to := newRig(t)
 	_, err = to.peer.Restore(operator(t),
 		peer.RestoreRequest{Open: open, Summary: summary, Accounts: to.accounts})
-	must(t, err)
+	testkit.Must(t, err)
 	return to
 }
 
 // holdings lists all claims, and the revisions of the records of names and objects.
 func (r *rig) holdings(t *testing.T) (all []string) {
-	must(t, r.peer.Pinset().EachSaved(operator(t), func(pin backup.Pin) error {
+	testkit.Must(t, r.peer.Pinset().EachSaved(operator(t), func(pin backup.Pin) error {
 		for _, claim := range pin.Claims {
 			all = append(all, pin.Cid.String()+" of "+claim.Owner)
 		}
@@ -74,7 +75,7 @@ func (r *rig) holdings(t *testing.T) (all []string) {
 	}))
 	for _, in := range []string{space.Name, space.Object, space.Files} {
 		values, err := r.o.State.Values(operator(t), in+"/")
-		must(t, err)
+		testkit.Must(t, err)
 		for _, v := range values {
 			all = append(all, fmt.Sprint(v.Key, " at ", v.Revision))
 		}
@@ -86,7 +87,7 @@ func (r *rig) holdings(t *testing.T) (all []string) {
 func (r *rig) adoptAsAdministrator(t *testing.T, dir string) wire.MoveStatus {
 	admin := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token admin"})
 	started, err := r.Start(admin, wire.MoveRequest{From: dir, Patience: "20s"}, true)
-	must(t, err)
+	testkit.Must(t, err)
 	return r.await(t, started.ID, wire.MoveStatus.Ended)
 }
 
@@ -119,17 +120,17 @@ func TestAdoptAfterRestore(t *testing.T) {
 	t.Run("list of an earlier release", func(t *testing.T) { fills(t, withoutKeepers(t, dir)) })
 	t.Run("files of an earlier export", func(t *testing.T) {
 		unlisted := t.TempDir()
-		must(t, os.CopyFS(unlisted, os.DirFS(dir)))
-		must(t, os.Truncate(filepath.Join(unlisted, "pins.ndjson"), 0))
+		testkit.Must(t, os.CopyFS(unlisted, os.DirFS(dir)))
+		testkit.Must(t, os.Truncate(filepath.Join(unlisted, "pins.ndjson"), 0))
 		fills(t, unlisted)
 	})
 	t.Run("later backup", func(t *testing.T) {
 		b := from.bucket(t, "tenant-"+string(buckets.OnIPFS))
 		put(ann, t, b, "after the export")
-		must(t, from.bucket(t, "operator-"+string(buckets.Private)).Delete(operator(t),
+		testkit.Must(t, from.bucket(t, "operator-"+string(buckets.Private)).Delete(operator(t),
 			&buckets.Deletion{Key: "key"}))
 		_, err := from.sites.Change(ann, "tenant", wire.NameRequest{Cid: from.addText(t, "third")})
-		must(t, err)
+		testkit.Must(t, err)
 		fills(t, dir)
 	})
 }
@@ -139,11 +140,11 @@ func withoutKeepers(t *testing.T, dir string) string {
 	var list bytes.Buffer
 	for _, e := range listed(t, dir) {
 		e.KeptBy = nil
-		must(t, json.NewEncoder(&list).Encode(e))
+		testkit.Must(t, json.NewEncoder(&list).Encode(e))
 	}
 	other := t.TempDir()
-	must(t, os.CopyFS(other, os.DirFS(dir)))
-	must(t, os.WriteFile(filepath.Join(other, "pins.ndjson"), list.Bytes(), 0o600))
+	testkit.Must(t, os.CopyFS(other, os.DirFS(dir)))
+	testkit.Must(t, os.WriteFile(filepath.Join(other, "pins.ndjson"), list.Bytes(), 0o600))
 	return other
 }
 

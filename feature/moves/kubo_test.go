@@ -25,26 +25,26 @@ func kuboRepo(t *testing.T, name string) (dir, leaf string) {
 	ctx := t.Context()
 	identity, err := kuboconfig.CreateIdentity(io.Discard,
 		[]options.KeyGenerateOption{options.Key.Type(options.Ed25519Key)})
-	must(t, err)
+	testkit.Must(t, err)
 	conf, err := kuboconfig.InitWithIdentity(identity)
-	must(t, err)
+	testkit.Must(t, err)
 	conf.Ipns.RecordLifetime = "72h"
 	dir = t.TempDir()
-	must(t, fsrepo.Init(dir, conf))
+	testkit.Must(t, fsrepo.Init(dir, conf))
 	repo, err := fsrepo.Open(dir)
-	must(t, err)
+	testkit.Must(t, err)
 
 	dag := dags.LocalDAG(blockstore.NewBlockstore(repo.Datastore()))
 	root, left, right := testkit.Tree(t, name)
 	folder, top := unixfs.EmptyDirNode(), unixfs.EmptyDirNode()
-	must(t, top.AddNodeLink(name, folder))
-	must(t, dag.AddMany(ctx, []ipld.Node{root, left, right, folder, top}))
-	must(t, repo.Datastore().Put(ctx, node.FilesRootDatastoreKey, top.Cid().Bytes()))
+	testkit.Must(t, top.AddNodeLink(name, folder))
+	testkit.Must(t, dag.AddMany(ctx, []ipld.Node{root, left, right, folder, top}))
+	testkit.Must(t, repo.Datastore().Put(ctx, node.FilesRootDatastoreKey, top.Cid().Bytes()))
 	pinner, err := dspinner.New(ctx, repo.Datastore(), dag)
-	must(t, err)
-	must(t, pinner.Pin(ctx, root, true, name))
-	must(t, pinner.Close())
-	must(t, repo.Close())
+	testkit.Must(t, err)
+	testkit.Must(t, pinner.Pin(ctx, root, true, name))
+	testkit.Must(t, pinner.Close())
+	testkit.Must(t, repo.Close())
 	return dir, right.Cid().String()
 }
 
@@ -66,7 +66,7 @@ func adoptRepository(t *testing.T, r *rig) {
 	want.known = 4
 	r.expect(t, wire.MoveRequest{From: dir}, want)
 	contains(t, r.expect(t, wire.MoveRequest{From: dir, Release: true}, counts{}).Notes, "may delete")
-	must(t, os.RemoveAll(dir))
+	testkit.Must(t, os.RemoveAll(dir))
 	if !r.hasBlock(t, leaf) {
 		t.Error("the release has not copied the blocks")
 	}

@@ -45,8 +45,8 @@ func (r *rig) addText(t *testing.T, text string) string {
 	t.Helper()
 	c := testkit.BlockCID(text)
 	block, err := blocks.NewBlockWithCid([]byte(text), cid.MustParse(c))
-	must(t, err)
-	must(t, r.peer.Node().Blocks.AddBlock(t.Context(), block))
+	testkit.Must(t, err)
+	testkit.Must(t, r.peer.Node().Blocks.AddBlock(t.Context(), block))
 	return c
 }
 
@@ -88,10 +88,10 @@ func listManyProblems(t *testing.T, r *rig) {
 	done := r.finish(t, wire.MoveRequest{List: strings.Repeat("a slip\n", slips)})
 	contains(t, done.Problems, "line 7", "is not a CID")
 	file, err := r.Problems(done)
-	must(t, err)
+	testkit.Must(t, err)
 	defer file.Close()
 	lines, err := io.ReadAll(file)
-	must(t, err)
+	testkit.Must(t, err)
 	if len(done.Problems) != maxListed || bytes.Count(lines, []byte("\n")) != slips {
 		t.Errorf("the record has %d problems, and the file has %s", len(done.Problems), lines)
 	}
@@ -154,7 +154,7 @@ func refusePrivateAddress(t *testing.T, r *rig) {
 	var asked atomic.Bool
 	url := serveHTTP(t, func(http.ResponseWriter, *http.Request) { asked.Store(true) })
 	started, err := r.Start(operator(t), wire.MoveRequest{From: url + "/list"}, false)
-	must(t, err)
+	testkit.Must(t, err)
 	contains(t, r.await(t, started.ID, wire.MoveStatus.Ended).Error, "api.dial_networks")
 	if asked.Load() {
 		t.Error("the peer has connected to a private address")
@@ -176,7 +176,7 @@ func adoptFolder(t *testing.T, r *rig) {
 		direct.Cid().String() + directSuffix: testkit.CAR([]cid.Cid{direct.Cid()},
 			[]blocks.Block{direct}),
 	})
-	must(t, os.Symlink("absent", filepath.Join(dir, "dangling.car")))
+	testkit.Must(t, os.Symlink("absent", filepath.Join(dir, "dangling.car")))
 	want := counts{pins: 4, refused: 3}
 	planned := r.expect(t, wire.MoveRequest{From: dir, DryRun: true}, want)
 	if r.hasBlock(t, split.Cid().String()) {

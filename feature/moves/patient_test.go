@@ -178,10 +178,10 @@ func surviveRestart(t *testing.T, r *rig) {
 		req *http.Request) {
 		fmt.Fprint(w, serviceResponse(req, cids))
 	}))
-	must(t, second.Listener.Close())
+	testkit.Must(t, second.Listener.Close())
 	var err error
 	second.Listener, err = net.Listen("tcp", first.Listener.Addr().String())
-	must(t, err)
+	testkit.Must(t, err)
 	second.Start()
 	defer second.Close()
 	if got := r.await(t, id, wire.MoveStatus.Ended); got.State != wire.MoveDone || got.Pins != 2 {

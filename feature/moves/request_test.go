@@ -60,8 +60,8 @@ func TestKindAndPlace(t *testing.T) {
 	r := newIdleRig(t)
 	dir, err := filepath.EvalSymlinks(testkit.TempTree(t,
 		map[string]string{"list": "", "repo/datastore_spec": ""}))
-	must(t, err)
-	must(t, os.Symlink("repo", filepath.Join(dir, "link")))
+	testkit.Must(t, err)
+	testkit.Must(t, os.Symlink("repo", filepath.Join(dir, "link")))
 	for _, c := range []struct {
 		request     request
 		kind, place string

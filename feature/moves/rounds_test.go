@@ -32,26 +32,27 @@ func TestRoundProtectsOnlyWhatIsNotPinned(t *testing.T) {
 	} {
 		leaf, adoption := merkledag.NewRawNode([]byte(name)), newRun(r.Moves, move{})
 		adoption.rounds = &rounds{life: ctx}
-		must(t, adoption.inRound(ctx, func(ctx context.Context) error {
+		testkit.Must(t, adoption.inRound(ctx, func(ctx context.Context) error {
 			return adoption.readCAR(ctx, bytes.NewReader(carOf(c.root(leaf.Cid()), leaf)), c.entry)
 		}))
 		attempts := 0
-		must(t, adoption.inRoundWithRoom(ctx, func(context.Context) error { // which ends the round
-			if attempts++; attempts == 1 {
-				return fatal{fmt.Errorf("store a block: %w", syscall.ENOSPC)}
-			}
-			return nil
-		}))
+		testkit.Must(t, adoption.inRoundWithRoom(ctx,
+			func(context.Context) error { // which ends the round
+				if attempts++; attempts == 1 {
+					return fatal{fmt.Errorf("store a block: %w", syscall.ENOSPC)}
+				}
+				return nil
+			}))
 		collected := func() bool {
 			adoption.rounds.current.starved.Store(true) // a collection's own walk counts as a use
-			must(t, adoption.inRound(ctx, func(context.Context) error { return nil }))
+			testkit.Must(t, adoption.inRound(ctx, func(context.Context) error { return nil }))
 			_, err := r.peer.API().RepoGCLocal(ctx)
-			must(t, err)
+			testkit.Must(t, err)
 			return !r.hasBlock(t, leaf.Cid().String())
 		}
 		if !c.stays {
 			_, err := r.peer.Pinset().Unpin(ctx, api.NewCid(leaf.Cid()))
-			must(t, err)
+			testkit.Must(t, err)
 			testkit.Eventually(t, roomPatience, name+" is collected", collected)
 		} else if collected() {
 			t.Errorf("%s was collected before its pin", name)

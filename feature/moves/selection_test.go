@@ -38,7 +38,7 @@ func (r *rig) addPin(ctx context.Context, t *testing.T, name string) string {
 	c := r.addText(t, "pin "+name)
 	options := api.PinOptions{Name: name, Metadata: map[string]string{"of": name}}
 	_, err := r.peer.Pinset().Pin(ctx, api.NewCid(cid.MustParse(c)), options)
-	must(t, err)
+	testkit.Must(t, err)
 	return c
 }
 
@@ -51,20 +51,20 @@ func (r *rig) addRequest(ctx context.Context, t *testing.T, name string) string 
 func (r *rig) addName(ctx context.Context, t *testing.T, label string) string {
 	c := r.addText(t, "page of "+label)
 	_, err := r.sites.Change(ctx, label, wire.NameRequest{Cid: c})
-	must(t, err)
+	testkit.Must(t, err)
 	return c
 }
 
 func (r *rig) addBucket(ctx context.Context, t *testing.T, name string) *buckets.Bucket {
-	must(t, r.s3.Buckets().Create(ctx, name, buckets.Settings{Versioning: buckets.Enabled}))
+	testkit.Must(t, r.s3.Buckets().Create(ctx, name, buckets.Settings{Versioning: buckets.Enabled}))
 	b, err := r.s3.Buckets().Bucket(ctx, name)
-	must(t, err)
+	testkit.Must(t, err)
 	return b
 }
 
 func put(ctx context.Context, t *testing.T, b *buckets.Bucket, text string) string {
 	o, err := b.Put(ctx, buckets.Object{Key: "key"}, buckets.FromReader(strings.NewReader(text)), nil)
-	must(t, err)
+	testkit.Must(t, err)
 	return o.Cid
 }
 
@@ -75,11 +75,11 @@ func (r *rig) addObject(ctx context.Context, t *testing.T, bucket string) string
 // addFile returns the root of the owner's file tree.
 func (r *rig) addFile(ctx context.Context, t *testing.T, name string) string {
 	tree, end, err := r.peer.Files().Begin(ctx)
-	must(t, err)
+	testkit.Must(t, err)
 	addErr := tree.GetDirectory().AddChild(name, merkledag.NewRawNode([]byte(name)))
 	root, rootErr := tree.GetDirectory().GetNode()
 	commit := end()
-	must(t, errors.Join(addErr, rootErr, commit(ctx)))
+	testkit.Must(t, errors.Join(addErr, rootErr, commit(ctx)))
 	return root.Cid().String()
 }
 
@@ -106,7 +106,7 @@ func (r *rig) addAccount(t *testing.T, name string) string {
 	call(operator(t), t, r.accounts.Feature().Handler, http.MethodPost, "/access/tokens",
 		fmt.Sprintf(`{"name":%q,"for":%[1]q,"scopes":["admin"]}`, name), nil)
 	owner, err := r.o.Account(operator(t), r.o.State, name)
-	must(t, err)
+	testkit.Must(t, err)
 	testkit.Eventually(t, time.Minute, "the peer knows the account", func() bool {
 		return r.accounts.HasAccount(owner.Name)
 	})
@@ -159,7 +159,7 @@ func entryOf(entries []pinlist.Entry, c string) pinlist.Entry {
 func TestExportHasEveryResource(t *testing.T) {
 	t.Parallel()
 	r, toys := newIdleRig(t), &albums{}
-	must(t, r.peer.Pinset().Register(toys))
+	testkit.Must(t, r.peer.Pinset().Register(toys))
 	kinds := map[string]func(context.Context, *testing.T, string) string{
 		"pin": r.addPin, "request": r.addRequest, "name": r.addName, "object": r.addObject,
 		"album": func(ctx context.Context, t *testing.T, name string) string {
@@ -248,16 +248,16 @@ func TestExportSaysWhatItLeavesOut(t *testing.T) {
 		{"paused", wire.NameRequest{Gone: new(true)}},
 	} {
 		_, err := r.sites.Change(ctx, change.label, change.NameRequest)
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	b := r.addBucket(ctx, t, "versioned")
 	want["earlier object"] = put(ctx, t, b, "object in other")
 	want["current object"] = put(ctx, t, b, "later")
 	r.addObject(tenant(t, "token bob"), t, "other") // the same content as the earlier object
 	upload, err := b.Begin(ctx, buckets.Object{Key: "large"}, "ann")
-	must(t, err)
+	testkit.Must(t, err)
 	part, err := b.PutPart(ctx, upload, 1, buckets.FromReader(strings.NewReader("part")))
-	must(t, err)
+	testkit.Must(t, err)
 	want["part of an upload"] = part.Cid
 
 	done := r.expectExport(t, wire.MoveRequest{Account: "token ann"}, want)
@@ -269,13 +269,13 @@ func TestExportSaysWhatItLeavesOut(t *testing.T) {
 func TestExportWithUnreadableRecords(t *testing.T) {
 	t.Parallel()
 	r, ctx := newIdleRig(t), operator(t)
-	must(t, r.peer.Pinset().Register(&albums{err: errors.New("an album is unreadable")}))
+	testkit.Must(t, r.peer.Pinset().Register(&albums{err: errors.New("an album is unreadable")}))
 	r.serve(t)
 	want := content{"pin": r.addPin(ctx, t, "sound"), "name": r.addName(ctx, t, "damaged")}
 	name, err := r.sites.Get(ctx, "damaged")
-	must(t, err)
+	testkit.Must(t, err)
 	damage := pinset.SetValueOp(space.Name+"/"+name.IPNS, []byte(`{"version":99}`))
-	must(t, records.Commit(ctx, r.o.State, damage))
+	testkit.Must(t, records.Commit(ctx, r.o.State, damage))
 
 	done := r.expectExport(t, wire.MoveRequest{}, want)
 	contains(t, done.Problems, "an album is unreadable", "the names")

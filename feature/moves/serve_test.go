@@ -29,7 +29,7 @@ func TestStop(t *testing.T) {
 	next := r.start(t, wire.MoveRequest{List: absent, Patience: "1s"})
 
 	_, err = r.Stop(operator(t), id)
-	must(t, err)
+	testkit.Must(t, err)
 	impatient := r.await(t, next, wire.MoveStatus.Ended)
 	if impatient.State != wire.MoveDone || impatient.Incomplete != 1 || impatient.Known != 1 {
 		t.Errorf("the next move is %+v, want it done with the known pin as incomplete", impatient)
@@ -83,21 +83,22 @@ func TestTidy(t *testing.T) {
 			*m = move{ID: id, State: wire.MoveDone, Started: time.Now().Add(time.Duration(i+1) * time.Hour)}
 			return nil
 		})
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	testkit.WriteTree(t, r.o.Dir,
 		map[string]string{"ended0.problems": "", "ended1.problems": "", "ended1.list": ""})
-	must(t, r.tidy(operator(t)))
-	must(t, r.tidy(operator(t))) // removes the files of the moves that the first call has deleted
+	testkit.Must(t, r.tidy(operator(t)))
+	// This removes the files of the moves that the first call has deleted.
+	testkit.Must(t, r.tidy(operator(t)))
 
 	all, err := r.List(operator(t))
-	must(t, err)
+	testkit.Must(t, err)
 	if len(all) != maxKeptMoves+1 || all[maxKeptMoves-1].ID != "ended1" ||
 		all[maxKeptMoves].ID != waiting {
 		t.Errorf("left are %d moves, want the latest %d and the waiting one", len(all), maxKeptMoves)
 	}
 	entries, err := os.ReadDir(r.o.Dir)
-	must(t, err)
+	testkit.Must(t, err)
 	left := fmt.Sprint(entries)
 	contains(t, left, "ended1.problems", waiting+".list")
 	if strings.Contains(left, "ended0") || strings.Contains(left, "ended1.list") {

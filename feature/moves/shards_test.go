@@ -65,7 +65,7 @@ func carOf(root cid.Cid, all ...blocks.Block) []byte {
 func above(t *testing.T, cids ...cid.Cid) *merkledag.ProtoNode {
 	parent := merkledag.NodeWithData(nil)
 	for i, c := range cids {
-		must(t, parent.AddRawLink(fmt.Sprintf("%04d", i), &ipld.Link{Cid: c}))
+		testkit.Must(t, parent.AddRawLink(fmt.Sprintf("%04d", i), &ipld.Link{Cid: c}))
 	}
 	return parent
 }
@@ -154,7 +154,7 @@ func damagedFiles(t *testing.T) []carFault {
 	weak := testkit.RawBlock(multihash.MD5, []byte("weak"))
 	garbage := testkit.RawBlock(multihash.SHA2_256, []byte("no protobuf"))
 	garbage, err := blocks.NewBlockWithCid(garbage.RawData(), cid.NewCidV0(garbage.Cid().Hash()))
-	must(t, err)
+	testkit.Must(t, err)
 	spare := testkit.RawBlock(multihash.SHA2_256, []byte("beside garbage"))
 	huge := testkit.RawBlock(multihash.SHA2_256, make([]byte, store.MaxSize+1))
 	return []carFault{
@@ -223,7 +223,7 @@ func TestFilesWithoutARootAreKept(t *testing.T) {
 			r.expect(t, q, want)
 		}
 		_, err := r.peer.API().RepoGCLocal(operator(t))
-		must(t, err)
+		testkit.Must(t, err)
 		if !r.hasBlock(t, leaf.Cid().String()) {
 			t.Errorf("a garbage collection has removed a block of %+v", q)
 		}
@@ -272,15 +272,15 @@ func repoWithBlock(t *testing.T, b blocks.Block) string {
 	ctx := t.Context()
 	dir, _ := kuboRepo(t, "beside a huge block")
 	repo, err := fsrepo.Open(dir)
-	must(t, err)
+	testkit.Must(t, err)
 	dag := dags.LocalDAG(blockstore.NewBlockstore(repo.Datastore()))
 	file, top := &merkledag.RawNode{Block: b}, unixfs.EmptyDirNode()
-	must(t, top.AddNodeLink("huge", file))
-	must(t, dag.AddMany(ctx, []ipld.Node{file, top}))
-	must(t, repo.Datastore().Put(ctx, node.FilesRootDatastoreKey, top.Cid().Bytes()))
+	testkit.Must(t, top.AddNodeLink("huge", file))
+	testkit.Must(t, dag.AddMany(ctx, []ipld.Node{file, top}))
+	testkit.Must(t, repo.Datastore().Put(ctx, node.FilesRootDatastoreKey, top.Cid().Bytes()))
 	pinner, err := dspinner.New(ctx, repo.Datastore(), dag)
-	must(t, err)
-	must(t, errors.Join(pinner.Pin(ctx, file, true, "huge"), pinner.Close(), repo.Close()))
+	testkit.Must(t, err)
+	testkit.Must(t, errors.Join(pinner.Pin(ctx, file, true, "huge"), pinner.Close(), repo.Close()))
 	return dir
 }
 
@@ -301,7 +301,7 @@ func TestDryRunFindsALackOfRoom(t *testing.T) {
 		q.From = tempFile(t, "two.car", testkit.TextCAR(says, says+" again"))
 		for _, q.DryRun = range []bool{true, false} {
 			started, err := r.Start(consensus.WithOwner(t.Context(), account), q, true)
-			must(t, err)
+			testkit.Must(t, err)
 			done := r.await(t, started.ID, wire.MoveStatus.Ended)
 			contains(t, fmt.Sprint(done.Error, done.Problems), says)
 		}

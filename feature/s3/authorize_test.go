@@ -8,6 +8,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // rule returns a statement about the resource that follows the name of the bucket.
@@ -28,10 +29,11 @@ func (c caller) setPolicy(statements ...string) {
 // storeUnchecked stores a document as an earlier release did.
 func (c caller) storeUnchecked(kind, document string) {
 	c.t.Helper()
-	check(c.t, c.stored().Change(consensus.AsOperator(c.t.Context()), func(s *buckets.Settings) error {
-		s.Documents[kind] = strings.ReplaceAll(document, "BUCKET", c.bucket)
-		return nil
-	}))
+	testkit.Must(c.t, c.stored().Change(consensus.AsOperator(c.t.Context()),
+		func(s *buckets.Settings) error {
+			s.Documents[kind] = strings.ReplaceAll(document, "BUCKET", c.bucket)
+			return nil
+		}))
 }
 
 func testLimitedKeys(c caller) {
@@ -104,7 +106,7 @@ func (c caller) checkOtherAPIs(want map[string]int) {
 	b := c.stored()
 	ctx := consensus.WithOwner(c.t.Context(), consensus.Owner{Name: b.Account, Confined: true})
 	may, err := b.Permission(httptest.NewRequestWithContext(ctx, "GET", "/", nil))
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	for key, status := range want {
 		err := may(buckets.Act{Action: buckets.GetObject, Key: key})
 		if (err == nil) != (status == 0) || err != nil && fault.Status(err) != status {

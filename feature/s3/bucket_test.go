@@ -3,6 +3,8 @@ package s3
 import (
 	"net/http"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func testBuckets(c caller) {
@@ -58,7 +60,7 @@ func testLifecycle(c caller) {
 	c.put("log", hello).is(200, `rule-id="old%20logs"`)
 	head := c.ask("HEAD /log")
 	written, err := http.ParseTime(head.header.Get("Last-Modified"))
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	head.is(200, `expiry-date="`+written.Add(48*time.Hour).Format("Mon, 02 Jan 2006 00:00:00 GMT"))
 	c.ask("DELETE ?lifecycle").is(204)
 	c.ask("HEAD /log").is(200, "!X-Amz-Expiration")

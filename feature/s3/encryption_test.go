@@ -5,6 +5,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const (
@@ -34,7 +35,7 @@ func (a answer) hidesCid() answer {
 func (c caller) storedObject(key string) buckets.Object {
 	c.t.Helper()
 	o, err := c.stored().Get(consensus.AsOperator(c.t.Context()), key, "")
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	return o
 }
 

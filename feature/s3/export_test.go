@@ -8,6 +8,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func testExport(c caller) {
@@ -20,7 +21,7 @@ func testExport(c caller) {
 	exporter, account := Exporter{c.Buckets()}, c.stored().Account
 	asAnn := consensus.WithOwner(c.t.Context(), consensus.Owner{Name: account, Confined: true})
 	var pin api.PinOptions
-	check(c.t, exporter.EachObject(asAnn, func(o Exported, err error) error {
+	testkit.Must(c.t, exporter.EachObject(asAnn, func(o Exported, err error) error {
 		if o.As.Name == "s3://export/a" && o.Account == account && o.Cid == helloCID {
 			pin = o.As
 		}
@@ -60,7 +61,7 @@ func testExport(c caller) {
 	c.ask("GET /b").shows(200, "newer")
 
 	c.private()
-	check(c.t, exporter.EachObject(asAnn, func(o Exported, err error) error {
+	testkit.Must(c.t, exporter.EachObject(asAnn, func(o Exported, err error) error {
 		if o.As.Name == "s3://adopted/b" {
 			pin = o.As
 		}

@@ -10,6 +10,8 @@ import (
 	"mime/multipart"
 	"strings"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // signedFields returns the fields that sign a form with the given conditions.
@@ -49,12 +51,12 @@ func (c caller) postForm(fields map[string]string, key, filename, content string
 	all := map[string]string{"key": key}
 	maps.Copy(all, fields)
 	for name, value := range all {
-		check(c.t, form.WriteField(name, value))
+		testkit.Must(c.t, form.WriteField(name, value))
 	}
 	file, err := form.CreateFormFile("file", filename)
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	fmt.Fprint(file, content)
-	check(c.t, form.Close())
+	testkit.Must(c.t, form.Close())
 	return c.anonymous().send("POST", body.String(),
 		append(headers, "Content-Type: "+form.FormDataContentType())...)
 }

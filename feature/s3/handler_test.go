@@ -9,6 +9,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/gateway/forwarded"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // through returns a caller that uses a listener with other options.
@@ -16,7 +17,7 @@ func (c caller) through(change func(*HandlerOptions)) caller {
 	options, other := c.Handler().o, *c.server
 	change(&options)
 	handler, err := NewHandler(options)
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	web := httptest.NewServer(handler)
 	c.t.Cleanup(web.Close)
 	other.url, c.server = web.URL, &other
@@ -95,7 +96,7 @@ func testProxies(c caller) {
 			consensus.Owner{Name: c.stored().Account, Confined: true}))
 		r.RemoteAddr = "127.0.0.1:1"
 		may, err := NewDocuments(proxies).Permission(r, c.stored())
-		check(c.t, err)
+		testkit.Must(c.t, err)
 		err = may(buckets.Act{Action: buckets.GetObject, Key: "a"})
 		if (err == nil) != (row.want == 200) {
 			c.t.Errorf("%v through another API: got %v", row, err)

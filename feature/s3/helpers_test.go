@@ -28,6 +28,7 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
@@ -47,13 +48,6 @@ type server struct {
 	ann, bob wire.S3Key // the keys of two ordinary accounts
 }
 
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func startServer(t *testing.T) *server {
 	s := serverOf(t, peertest.Start(t, nil))
 	s.addKeys(t)
@@ -66,13 +60,13 @@ func serverOf(t *testing.T, p *peer.Peer) *server {
 	guard, err := accounts.Open(p, accounts.Options{Logger: logger,
 		PasswordCost: bcrypt.MinCost,
 		Terms:        accounts.Terms{AdminToken: testToken}})
-	check(t, err)
+	testkit.Must(t, err)
 	names, err := sites.Open(p, sites.Options{Logger: logger})
-	check(t, err)
+	testkit.Must(t, err)
 	service, err := Open(p, Options{Accounts: guard, Sites: names, Listens: true,
 		Domain: strings.ToUpper(testDomain), // the case of the setting does not matter
 		Logger: logger})
-	check(t, err)
+	testkit.Must(t, err)
 	web := httptest.NewServer(service.Handler())
 	t.Cleanup(web.Close)
 	return &server{Service: service, peer: p, names: names, url: web.URL,
@@ -94,7 +88,7 @@ func (s *server) newKey(t *testing.T, request string) (key wire.S3Key) {
 	if w.Code != http.StatusCreated {
 		t.Fatalf("create a key: status %d: %s", w.Code, w.Body)
 	}
-	check(t, json.Unmarshal(w.Body.Bytes(), &key))
+	testkit.Must(t, json.Unmarshal(w.Body.Bytes(), &key))
 	return key
 }
 
@@ -125,7 +119,7 @@ func (c caller) withNewBucket(suffix string, headers ...string) caller {
 func (c caller) stored() *buckets.Bucket {
 	c.t.Helper()
 	b, err := c.Buckets().Bucket(consensus.AsOperator(c.t.Context()), c.bucket)
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	return b
 }
 
@@ -140,7 +134,7 @@ func (c caller) request(line, body string, headers ...string) *http.Request {
 	}
 	body = strings.ReplaceAll(body, "BUCKET", c.bucket)
 	r, err := http.NewRequestWithContext(c.t.Context(), method, c.url+path, strings.NewReader(body))
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	r.Header.Set("Accept-Encoding", "identity")
 	if strings.HasPrefix(body, "<") { // some documents need it
 		sum := md5.Sum([]byte(body))
@@ -172,7 +166,7 @@ func (c caller) send(line, body string, headers ...string) answer {
 	c.t.Helper()
 	r := c.request(line, body, headers...)
 	if c.key.ID != "" {
-		check(c.t, signerOfS3().SignHTTP(c.t.Context(), c.credentials(), r,
+		testkit.Must(c.t, signerOfS3().SignHTTP(c.t.Context(), c.credentials(), r,
 			r.Header.Get("X-Amz-Content-Sha256"), "s3", testRegion, time.Now()))
 	}
 	return c.roundTrip(r)
@@ -193,10 +187,10 @@ func (c caller) put(key, content string, headers ...string) answer {
 func (c caller) roundTrip(r *http.Request) answer {
 	c.t.Helper()
 	resp, err := http.DefaultTransport.RoundTrip(r)
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	return answer{c.t, r.Method + " " + r.URL.RequestURI(), resp.StatusCode, resp.Header, string(body)}
 }
 
@@ -214,7 +208,7 @@ type answer struct {
 func (a answer) is(status int, parts ...string) answer {
 	a.t.Helper()
 	var all bytes.Buffer
-	check(a.t, a.header.Write(&all))
+	testkit.Must(a.t, a.header.Write(&all))
 	all.WriteString(a.body)
 	if a.status != status {
 		a.t.Errorf("%s: got status %d, want %d: %.500s", a.request, a.status, status, a.body)

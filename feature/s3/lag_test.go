@@ -173,7 +173,7 @@ func (p *laggingPair) run(t *testing.T, races []lagRace) {
 		sender.server = p.member
 		sender.ask("HEAD") // fills the member's caches
 	}
-	check(t, p.member.peer.Replicated().Lease().Renew(consensus.AsOperator(t.Context())))
+	testkit.Must(t, p.member.peer.Replicated().Lease().Renew(consensus.AsOperator(t.Context())))
 
 	var running sync.WaitGroup
 	defer running.Wait()

@@ -14,6 +14,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The rights of keys. Each includes those before it.
@@ -89,9 +90,9 @@ func (c caller) sendAsLink(line, body string, headers ...string) answer {
 	r.URL.RawQuery += "&X-Amz-Expires=600"
 	link, _, err := signerOfS3().PresignHTTP(c.t.Context(), c.credentials(), r, "UNSIGNED-PAYLOAD",
 		"s3", testRegion, time.Now(), func(o *v4.SignerOptions) { o.DisableHeaderHoisting = true })
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	r.URL, err = url.Parse(link)
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	return c.roundTrip(r)
 }
 

@@ -51,7 +51,7 @@ func testObjects(c caller) {
 func testConditionalReads(c caller) {
 	c.put("a", hello)
 	written, err := http.ParseTime(c.ask("HEAD /a").header.Get("Last-Modified"))
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	at, before := written.Format(http.TimeFormat), written.Add(-time.Second).Format(http.TimeFormat)
 	for _, row := range []struct {
 		status  int

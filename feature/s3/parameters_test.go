@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // linkFrom presigns the line of a request, which must have a question mark.
@@ -15,7 +17,7 @@ func (c caller) linkFrom(region, line string) string {
 	r.Header = nil
 	signed, _, err := signerOfS3().PresignHTTP(c.t.Context(), c.credentials(), r, "UNSIGNED-PAYLOAD",
 		"s3", region, time.Now())
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	target, _, _ := strings.Cut(line, "?")
 	_, query, _ := strings.Cut(signed, "?")
 	return target + "?" + query

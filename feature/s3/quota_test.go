@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // withQuota returns a caller of a new account, with a new bucket of a kind.
@@ -18,7 +20,7 @@ func (c caller) withQuota(kind, limits string) caller {
 func (c caller) usesPins(want uint64) (bytes uint64) {
 	c.t.Helper()
 	used, err := c.peer.Replicated().Usage(c.asOwner(), c.key.Account)
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	if used.Pins != want {
 		c.t.Errorf("%s: got %d pins, want %d", c.bucket, used.Pins, want)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // showsReaders checks the readers that a bucket reports, and compares them with real requests for
@@ -13,7 +14,7 @@ import (
 func (c caller) showsReaders(want string) {
 	c.t.Helper()
 	shown, err := c.stored().ShownWithChange(c.asOwner())
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	if got := strings.Join(human.OtherReaders(shown), "; "); got != want {
 		c.t.Errorf("%s: got the readers %q, want %q", c.bucket, got, want)
 	}
@@ -78,6 +79,6 @@ func testReaders(c caller) {
 	site := c.withNewBucket("-site")
 	site.open(opening{website: true})
 	site.showsReaders("everybody on the website; everybody with a CID")
-	check(c.t, c.stored().SetKind(c.asOwner(), buckets.Private))
+	testkit.Must(c.t, c.stored().SetKind(c.asOwner(), buckets.Private))
 	c.showsReaders("everybody with a CID") // until its old blocks are collected
 }

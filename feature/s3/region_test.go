@@ -2,13 +2,15 @@ package s3
 
 import (
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // sendFrom is send with a signature for a region.
 func (c caller) sendFrom(region, line, body string, headers ...string) answer {
 	c.t.Helper()
 	r := c.request(line, body, headers...)
-	check(c.t, signerOfS3().SignHTTP(c.t.Context(), c.credentials(), r,
+	testkit.Must(c.t, signerOfS3().SignHTTP(c.t.Context(), c.credentials(), r,
 		r.Header.Get("X-Amz-Content-Sha256"), "s3", region, time.Now()))
 	return c.roundTrip(r)
 }

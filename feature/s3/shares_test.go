@@ -22,21 +22,21 @@ func (c caller) asOwner() context.Context {
 
 func (c caller) withPrivateBucket(suffix string) caller {
 	c = c.withNewBucket(suffix)
-	check(c.t, c.stored().SetKind(c.asOwner(), buckets.Private))
+	testkit.Must(c.t, c.stored().SetKind(c.asOwner(), buckets.Private))
 	return c
 }
 
 func (c caller) tryToShare(key string, lifetime time.Duration) (shares.Link, error) {
 	b, ctx := c.stored(), c.asOwner()
 	may, err := b.Permission(httptest.NewRequestWithContext(ctx, http.MethodPost, "/", nil))
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	return c.Shares().Create(ctx, b, may, key, lifetime)
 }
 
 func (c caller) share(key string) shares.Link {
 	c.t.Helper()
 	link, err := c.tryToShare(key, time.Hour)
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	return link
 }
 
@@ -85,7 +85,7 @@ func testShareContent(c caller) {
 func testShareEnds(c caller) {
 	for name, change := range map[string]func(caller, shares.Link){
 		"revoked": func(c caller, link shares.Link) {
-			check(c.t, c.Shares().Revoke(c.asOwner(), c.stored(), link.ID))
+			testkit.Must(c.t, c.Shares().Revoke(c.asOwner(), c.stored(), link.ID))
 		},
 		"deleted":     func(c caller, _ shares.Link) { c.ask("DELETE /a").is(204) },
 		"overwritten": func(c caller, _ shares.Link) { c.put("a", hello) },
@@ -98,7 +98,7 @@ func testShareEnds(c caller) {
 			c.ask("DELETE /a").is(204)
 		},
 		"given": func(c caller, _ shares.Link) {
-			check(c.t, c.stored().Give(consensus.AsOperator(c.t.Context()), c.bob.Account))
+			testkit.Must(c.t, c.stored().Give(consensus.AsOperator(c.t.Context()), c.bob.Account))
 		},
 		"removed": func(c caller, _ shares.Link) {
 			c.ask("DELETE /a").is(204)
@@ -106,7 +106,7 @@ func testShareEnds(c caller) {
 			c.withPrivateBucket("").put("a", hello)
 		},
 		"published": func(c caller, _ shares.Link) {
-			check(c.t, c.stored().SetKind(c.asOwner(), buckets.OnIPFS))
+			testkit.Must(c.t, c.stored().SetKind(c.asOwner(), buckets.OnIPFS))
 			c.rewriteObjects()
 		},
 	} {
@@ -123,7 +123,7 @@ func testShareEnds(c caller) {
 	c.put("a", hello)
 	lasting := c.share("a")
 	brief, err := c.tryToShare("a", time.Millisecond)
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	testkit.Eventually(c.t, time.Minute, "the link expires",
 		func() bool { return c.visit("GET", brief.Address).status == 404 })
 	if list, err := c.Shares().List(c.asOwner(), c.stored()); err != nil || len(list) != 1 {
@@ -150,9 +150,9 @@ func (c caller) expectSwept(link shares.Link, gone bool) {
 	c.t.Helper()
 	ctx := consensus.AsOperator(c.t.Context())
 	_, err := c.Shares().Duty().Do(ctx)
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	stored, err := c.peer.Replicated().Values(ctx, "share/"+link.ID)
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	_, token, _ := strings.Cut(link.Address, "=")
 	if (len(stored) == 0) != gone || !gone && strings.Contains(string(stored[0].Data), token) {
 		c.t.Errorf("%s: got %d records, want them gone: %t, and no token", c.bucket, len(stored), gone)

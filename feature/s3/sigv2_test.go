@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // signV2 signs the lines of a request's canonical form.
@@ -56,7 +58,7 @@ func testLinks(c caller) {
 			r := c.anonymous().request("GET /a?X-Amz-Expires=7200", "")
 			signed, _, err := signerOfS3().PresignHTTP(c.t.Context(), c.credentials(), r,
 				"UNSIGNED-PAYLOAD", "s3", testRegion, expires.Add(-2*time.Hour))
-			check(c.t, err)
+			testkit.Must(c.t, err)
 			_, query, _ := strings.Cut(signed, "?")
 			return query
 		},

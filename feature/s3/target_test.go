@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A link for a bucket's host name works for its own key only, whatever the target looks like.
@@ -19,10 +21,10 @@ func testLinkTargets(c caller) {
 	host := c.bucket + "." + testDomain
 	for _, more := range []string{"", "&x-amz-checksum-mode=ENABLED"} {
 		link, err := http.NewRequest(http.MethodGet, "http://"+host+"/a?X-Amz-Expires=600"+more, nil)
-		check(c.t, err)
+		testkit.Must(c.t, err)
 		signed, _, err := signerOfS3().PresignHTTP(c.t.Context(), c.credentials(), link,
 			unsignedPayload, "s3", testRegion, time.Now())
-		check(c.t, err)
+		testkit.Must(c.t, err)
 		_, query, _ := strings.Cut(signed, "?")
 		get := func(path, extra string) answer {
 			r := c.anonymous().request("GET", "", "Host: "+host)

@@ -1,6 +1,10 @@
 package s3
 
-import "time"
+import (
+	"time"
+
+	"github.com/underlay/underlay/test/testkit"
+)
 
 func (c caller) setVersioning(status string) answer {
 	c.t.Helper()
@@ -95,7 +99,7 @@ func testLocks(c caller) {
 	governed := "/governed?versionId=" + c.put("governed", hello).version()
 	head := c.ask("HEAD /governed").is(200, "Lock-Mode: GOVERNANCE")
 	written, err := time.Parse(time.RFC1123, head.header.Get("Last-Modified"))
-	check(c.t, err)
+	testkit.Must(c.t, err)
 	head.is(200, "Until-Date: "+written.AddDate(0, 0, 2).Format(time.RFC3339))
 	c.ask("DELETE " + governed).denied()
 	c.ask("DELETE "+governed, bypass).is(204)

@@ -7,6 +7,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func testWebsiteSettings(c caller) {
@@ -30,9 +31,9 @@ func testWebsiteSettings(c caller) {
 		configure(index, errorDocument).is(200)
 		var err error
 		name, err = c.stored().Website(ctx)
-		check(c.t, err)
+		testkit.Must(c.t, err)
 		root, err := c.peer.Node().DAG.Get(ctx, cid.MustParse(name.Current().Cid))
-		check(c.t, err)
+		testkit.Must(c.t, err)
 		if got := root.Tree("", 1); slices.Contains(got, "404.html") != (errorDocument != "") {
 			c.t.Errorf("with %q the website has the files %v", errorDocument, got)
 		}
@@ -41,7 +42,7 @@ func testWebsiteSettings(c caller) {
 	warns := func(preview bool) bool {
 		warnings, err := c.names.Check(ctx, name.Label,
 			wire.NameRequest{Cid: name.Current().Cid, Preview: preview})
-		check(c.t, err)
+		testkit.Must(c.t, err)
 		return len(warnings) == 1 && warnings[0].Kind == wire.WarnFollowsBucket && warnings[0].Breaks
 	}
 	if !warns(false) || warns(true) {

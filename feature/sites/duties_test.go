@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/weburl"
 	"github.com/underlay/underlay/peer/shared/cdn"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func (p publisher) tidy() {
@@ -47,7 +48,7 @@ func TestTidyRemovesPlainNamesWithoutAKey(t *testing.T) {
 	keys, _, err := p.Keys(p.admin, false)
 	p.check(err)
 	for _, name := range []string{"stays", "ends"} {
-		key := testKey(t)
+		key := testkit.Key(t)
 		p.check(keys.Put(name, key))
 		p.check(p.Node().Namesys.Publish(p.admin, key, p.path("/ipfs/"+p.content(name))))
 	}

@@ -9,6 +9,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
@@ -223,7 +224,7 @@ func TestSettingsOfAPlainName(t *testing.T) {
 	p.check(err)
 	settings := map[string]wire.NameRequest{"app": {SPA: new(true)}, "ours": {Share: "bob"}}
 	for label, r := range settings {
-		key := testKey(t)
+		key := testkit.Key(t)
 		p.check(keys.Put(label, key))
 		p.check(p.Node().Namesys.Publish(p.alice, key, p.path("/ipfs/"+p.content(label))))
 		p.change(p.alice, label, r)

@@ -13,7 +13,6 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/path"
-	"github.com/libp2p/go-libp2p/core/crypto"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
@@ -299,7 +298,7 @@ func TestNameOfKubosCommands(t *testing.T) {
 	first, second, third := p.content("first"), p.content("second"), p.content("third")
 	keys, _, err := p.Keys(p.alice, false)
 	p.check(err)
-	key := testKey(t)
+	key := testkit.Key(t)
 	p.check(keys.Put("site", key))
 	// An earlier release stores only the record.
 	stored, err := p.SharedKeys().ByName(p.admin, "site")
@@ -337,20 +336,11 @@ func TestNameOfATenantsKey(t *testing.T) {
 		ctx := consensus.WithOwner(p.admin, consensus.Owner{Name: account, Confined: true, Apart: true})
 		keys, _, err := p.Keys(ctx, false)
 		p.check(err)
-		key, content := testKey(t), p.content(account)
+		key, content := testkit.Key(t), p.content(account)
 		p.check(keys.Put("site", key))
 		p.check(p.Node().Namesys.Publish(ctx, key, p.path("/ipfs/"+content)))
 		if n, err := p.sites.Get(ctx, "site"); n.Label != "site" || n.Current().Cid != content {
 			t.Errorf("%s finds %+v, %v", account, n, err)
 		}
 	}
-}
-
-func testKey(t testing.TB) crypto.PrivKey {
-	t.Helper()
-	key, _, err := crypto.GenerateEd25519Key(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return key
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -21,6 +20,8 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	format "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const blockSize = 256 << 10
@@ -82,12 +83,6 @@ func file(t *testing.T, to blockservice.BlockService, content []byte, rawLeaves 
 	return root.Cid()
 }
 
-func noise(n int, seed byte) []byte {
-	b := make([]byte, n)
-	rand.NewChaCha8([32]byte{seed}).Read(b) // never fails
-	return b
-}
-
 // read returns length bytes of the file from an offset, and the time to the first of them.
 func read(t *testing.T, c *Cache, root cid.Cid, size, offset,
 	length int64) (got []byte, first time.Duration) {
@@ -111,7 +106,7 @@ func read(t *testing.T, c *Cache, root cid.Cid, size, offset,
 // round trips as the file has levels, and the rest takes fewer than one for each block.
 func TestFileFromElsewhereStreams(t *testing.T) {
 	const delay = 10 * time.Millisecond
-	content := noise(100<<20, 1)
+	content := testkit.Noise(1, 100<<20)
 	store := mdtest.Bserv()
 	root := file(t, store, content, true)
 	synctest.Test(t, func(t *testing.T) {
@@ -141,7 +136,7 @@ func TestFileFromElsewhereStreams(t *testing.T) {
 
 // A range reads only its own blocks and those above them.
 func TestRangeReadsWhatItNeeds(t *testing.T) {
-	content := noise(100<<20, 2)
+	content := testkit.Noise(2, 100<<20)
 	store := mdtest.Bserv()
 	root := file(t, store, content, true)
 	for _, r := range []struct{ offset, length, blocks int64 }{
@@ -167,7 +162,7 @@ func TestStreamReadsWhatWasStored(t *testing.T) {
 	for _, size := range []int{0, 1, blockSize - 1, blockSize, blockSize + 1, 3*blockSize + 7,
 		200*blockSize + 1} {
 		for _, raw := range []bool{true, false} {
-			content := noise(size, 3)
+			content := testkit.Noise(3, size)
 			root := file(t, store, content, raw)
 			for _, offset := range []int{0, 1, size / 2, size - 1, size} {
 				if offset < 0 || offset > size {
@@ -190,7 +185,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	c := newCache(source, memory)
 	var readers sync.WaitGroup
 	for i := range files {
-		content := noise(6<<20+i, byte(i))
+		content := testkit.Noise(uint64(i), 6<<20+i)
 		root := file(t, store, content, i%2 == 0)
 		for range 4 {
 			readers.Go(func() {
@@ -215,7 +210,7 @@ func TestMemoryIsBounded(t *testing.T) {
 // others.
 func TestFetchesAreShared(t *testing.T) {
 	store := mdtest.Bserv()
-	content := noise(1000, 4)
+	content := testkit.Noise(4, 1000)
 	root := file(t, store, content, true)
 	synctest.Test(t, func(t *testing.T) {
 		source := &elsewhere{inner: store, delay: time.Second}
@@ -310,7 +305,7 @@ func TestContradictoryNodes(t *testing.T) {
 func TestLocalReads(t *testing.T) {
 	store := mdtest.Bserv()
 	const size = 20 * blockSize
-	root := file(t, store, noise(size, 6), true)
+	root := file(t, store, testkit.Noise(6, size), true)
 	c := newCache(store, 0)
 	for _, want := range []int{0, size} {
 		got := 0

@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/internal/cachetag"
 	"github.com/underlay/underlay/internal/weburl"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestTagsOfAChange(t *testing.T) {
@@ -81,7 +82,7 @@ func TestChangesAtTheStart(t *testing.T) {
 					defer mu.Unlock()
 					got = append(got, tags...)
 				}})
-			eventually(t, "the rule is in force", func() bool { return p.denies(t, inForce) })
+			testkit.Await(t, "the rule is in force", func() bool { return p.denies(t, inForce) })
 		})
 		if slices.Sort(want); !slices.Equal(got, want) {
 			t.Errorf("%s reports %v, want %v", what, got, want)

@@ -55,11 +55,6 @@ func write(t *testing.T, file, content string) {
 	}
 }
 
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	testkit.Eventually(t, 20*time.Second, what, ok)
-}
-
 // Files are read at the start and while running, when they are new, changed or removed. A broken
 // file changes nothing.
 func TestDirectory(t *testing.T) {
@@ -76,15 +71,15 @@ func TestDirectory(t *testing.T) {
 		before := p.Generation()
 		write(t, filepath.Join(dir, "one.deny"), a+"\n")
 		write(t, filepath.Join(dir, "notes.txt"), b+"\n")
-		eventually(t, "the new file is in force", func() bool { return p.denies(t, a) })
+		testkit.Await(t, "the new file is in force", func() bool { return p.denies(t, a) })
 		if p.denies(t, b) || p.Generation() == before {
 			t.Error("a file of another name is read, or the generation is the old one")
 		}
 		write(t, filepath.Join(dir, "one.deny"), a+"\n"+b)
-		eventually(t, "the changed file is in force", func() bool { return p.denies(t, b) })
+		testkit.Await(t, "the changed file is in force", func() bool { return p.denies(t, b) })
 		write(t, filepath.Join(dir, "one.deny"), "<html>\n")
 		write(t, filepath.Join(dir, "two.deny"), "/ipfs/"+rawCID(t, "c").String()+"\n")
-		eventually(t, "the third file is in force", func() bool {
+		testkit.Await(t, "the third file is in force", func() bool {
 			return p.denies(t, "/ipfs/"+rawCID(t, "c").String())
 		})
 		if !p.denies(t, a) {
@@ -93,7 +88,7 @@ func TestDirectory(t *testing.T) {
 		if err := os.Remove(filepath.Join(dir, "one.deny")); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the file that is gone denies nothing", func() bool {
+		testkit.Await(t, "the file that is gone denies nothing", func() bool {
 			return !p.denies(t, a) && !p.denies(t, b)
 		})
 	})
@@ -112,14 +107,14 @@ func TestSourcesAreReplaced(t *testing.T) {
 	if err := p.SetEntries([]Entry{{Rule: c}}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the list is fetched", func() bool {
+	testkit.Await(t, "the list is fetched", func() bool {
 		list.mu.Lock()
 		defer list.mu.Unlock()
 		return list.sent > 0
 	})
 	p.Replace(Options{Dirs: []string{first}})
 	p.Replace(Options{Dirs: []string{second}, Status: 451})
-	eventually(t, "the second directory is in force", func() bool {
+	testkit.Await(t, "the second directory is in force", func() bool {
 		return p.denies(t, b) && !p.denies(t, a)
 	})
 	if got := p.Path(newPath(t, b)).Status; got != 451 {
@@ -129,7 +124,7 @@ func TestSourcesAreReplaced(t *testing.T) {
 		t.Error("the cluster's own entries are lost")
 	}
 	write(t, filepath.Join(second, "two.deny"), a+"\n")
-	eventually(t, "the second directory is followed", func() bool { return p.denies(t, a) })
+	testkit.Await(t, "the second directory is followed", func() bool { return p.denies(t, a) })
 }
 
 // server serves a list that a test changes.
@@ -186,8 +181,8 @@ func TestSubscription(t *testing.T) {
 		CopyDir: filepath.Join(t.TempDir(), "kept"), Client: s.Client()}
 	t.Run("fetched", func(t *testing.T) {
 		p := serve(t, o)
-		eventually(t, "the list is in force", func() bool { return p.denies(t, a) })
-		eventually(t, "it was asked for again", func() bool {
+		testkit.Await(t, "the list is in force", func() bool { return p.denies(t, a) })
+		testkit.Await(t, "it was asked for again", func() bool {
 			_, renewed := s.counts()
 			return renewed > 2
 		})
@@ -195,7 +190,7 @@ func TestSubscription(t *testing.T) {
 			t.Errorf("sent %d times", sent)
 		}
 		s.set(b+"\n", nil)
-		eventually(t, "the next list is in force", func() bool {
+		testkit.Await(t, "the next list is in force", func() bool {
 			return p.denies(t, b) && !p.denies(t, a)
 		})
 	})
@@ -205,7 +200,7 @@ func TestSubscription(t *testing.T) {
 		if !p.denies(t, b) {
 			t.Error("the list is not in force from the start")
 		}
-		eventually(t, "it was asked for", func() bool { _, now := s.counts(); return now > renewed })
+		testkit.Await(t, "it was asked for", func() bool { _, now := s.counts(); return now > renewed })
 		if sent, _ := s.counts(); sent != before {
 			t.Error("it was sent again")
 		}

@@ -14,6 +14,8 @@ import (
 	ufsio "github.com/ipfs/boxo/ipld/unixfs/io"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // trustedPins returns the pins of a node whose keeper has checked its new store.
@@ -84,7 +86,7 @@ func pinVersion(t *testing.T, pins *LocalPins, pin api.Pin, previous api.Cid) in
 
 func TestAVersionIsFetchedByDifference(t *testing.T) {
 	source, holder := newNode(t), newNode(t)
-	connect(t, source, holder)
+	testkit.Connect(t, source.PeerHost, holder.PeerHost)
 	// Holders are members. Bitswap can lose its only peer for good if 16 answers in a row are late.
 	for node, other := range map[*core.IpfsNode]*core.IpfsNode{source: holder, holder: source} {
 		members, err := Members(node)

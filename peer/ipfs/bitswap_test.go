@@ -6,13 +6,15 @@ import (
 	"time"
 
 	"github.com/ipfs/kubo/core"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // If a message fails on a stream of an earlier connection, bitswap sends it on a new one. It must
 // not forget the connected node, because then it would never ask that node again.
 func TestFetchAfterABrokenStream(t *testing.T) {
 	here, there := newNode(t), newNode(t)
-	connect(t, here, there)
+	testkit.Connect(t, here.PeerHost, there.PeerHost)
 	for _, name := range []string{"first", "second", "third"} {
 		tr := addTree(t, there, name)
 		if _, err := here.DAG.Get(within(t, 10*time.Second), tr.root.Cid()); err != nil {

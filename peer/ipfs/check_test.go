@@ -15,6 +15,7 @@ import (
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/packs"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func expectState(t *testing.T, pins *LocalPins, tr tree, want CopyState) {
@@ -30,22 +31,22 @@ func TestPinInTheCacheIsHealed(t *testing.T) {
 	dir, ctx := filepath.Join(t.TempDir(), "ipfs"), t.Context()
 	node, tr, visitor := openNode(t, dir), makeTree(t, "cached"), blocks.ForVisitor(ctx)
 	large := func(n byte) block.Block { return block.NewBlock(bytes.Repeat([]byte{n}, 1<<20)) }
-	must(t, node.DAG.AddMany(visitor, tr.nodes()))
-	must(t, node.Blockstore.PutMany(visitor, []block.Block{large(1), large(2), large(3)}))
-	must(t, node.Pinning.PinWithMode(ctx, tr.root.Cid(), pin.Recursive, ""))
+	testkit.Must(t, node.DAG.AddMany(visitor, tr.nodes()))
+	testkit.Must(t, node.Blockstore.PutMany(visitor, []block.Block{large(1), large(2), large(3)}))
+	testkit.Must(t, node.Pinning.PinWithMode(ctx, tr.root.Cid(), pin.Recursive, ""))
 	closeNode(t, node)
 	// A pack without a list takes no more blocks, so it can be evicted.
-	must(t, os.Remove(filepath.Join(dir, blocks.Dir, "cache-00000001.car.list")))
+	testkit.Must(t, os.Remove(filepath.Join(dir, blocks.Dir, "cache-00000001.car.list")))
 
 	node = openNode(t, dir)
 	k, pins := newKeeper(t, node)
 	k.Limit(blocks.Limits{Max: k.store.Stats().Used()})
-	must(t, node.Blockstore.Put(visitor, large(4)))
-	must(t, node.Blockstore.Put(ctx, large(5)))
+	testkit.Must(t, node.Blockstore.Put(visitor, large(4)))
+	testkit.Must(t, node.Blockstore.Put(ctx, large(5)))
 	expectState(t, pins, tr, UncheckedCopy)
 	checkCopies(t, k)
 	expectState(t, pins, tr, ProvenCopy)
-	must(t, node.Blockstore.Put(visitor, large(6)))
+	testkit.Must(t, node.Blockstore.Put(visitor, large(6)))
 	if stored(t, node, large(1).Cid())[0] {
 		t.Error("the cache is still locked")
 	}
@@ -59,13 +60,13 @@ func TestDamageFoundByARead(t *testing.T) {
 	node := openNode(t, dir)
 	k, pins := newKeeper(t, node)
 	whole, damaged := addTree(t, node, "whole"), addTree(t, node, "damaged")
-	must(t, pins.PinLocally(ctx, pinOf(whole.root, -1)))
-	must(t, pins.PinLocally(ctx, pinOf(damaged.root, -1)))
+	testkit.Must(t, pins.PinLocally(ctx, pinOf(whole.root, -1)))
+	testkit.Must(t, pins.PinLocally(ctx, pinOf(damaged.root, -1)))
 	path := filepath.Join(dir, blocks.Dir, "kept-00000002.car")
 	data, err := os.ReadFile(path)
-	must(t, err)
+	testkit.Must(t, err)
 	data[bytes.Index(data, damaged.left.RawData())]++
-	must(t, os.WriteFile(path, data, 0o600))
+	testkit.Must(t, os.WriteFile(path, data, 0o600))
 	if _, err := node.Blockstore.Get(ctx, damaged.left.Cid()); err == nil {
 		t.Fatal("the block is intact")
 	}
@@ -85,11 +86,11 @@ func TestRepairDoesNotPauseBetweenBatches(t *testing.T) {
 	source, node := newNode(t), newNode(t)
 	k, _ := newKeeper(t, node)
 	for _, b := range rawBlocks(repairBatch + 1) {
-		must(t, source.Blockstore.Put(t.Context(), b))
-		must(t, k.store.MarkMissing(cid.Raw, b.Cid().Hash()))
+		testkit.Must(t, source.Blockstore.Put(t.Context(), b))
+		testkit.Must(t, k.store.MarkMissing(cid.Raw, b.Cid().Hash()))
 	}
 	node.Exchange = offline.Exchange(source.Blockstore)
-	must(t, k.repair(t.Context()))
+	testkit.Must(t, k.repair(t.Context()))
 	if left := k.store.Stats().Missing; left > 0 {
 		t.Errorf("%d blocks wait for the next run", left)
 	}
@@ -99,16 +100,16 @@ func TestRepairDoesNotPauseBetweenBatches(t *testing.T) {
 func TestFailedCheckIsRepeated(t *testing.T) {
 	dir, ctx := filepath.Join(t.TempDir(), "ipfs"), t.Context()
 	node, tr, volume := openNode(t, dir), makeTree(t, "cached"), filepath.Join(dir, blocks.Dir)
-	must(t, node.DAG.AddMany(blocks.ForVisitor(ctx), tr.nodes()))
-	must(t, node.Pinning.PinWithMode(ctx, tr.root.Cid(), pin.Recursive, ""))
+	testkit.Must(t, node.DAG.AddMany(blocks.ForVisitor(ctx), tr.nodes()))
+	testkit.Must(t, node.Pinning.PinWithMode(ctx, tr.root.Cid(), pin.Recursive, ""))
 	closeNode(t, node)
 	k, pins := newKeeper(t, openNode(t, dir))
 	pack := filepath.Join(volume, "cache-00000001.car")
 	duringOutage := func(f func()) {
-		must(t, errors.Join(os.Rename(pack, pack+".away"), os.Symlink(pack, pack)))
+		testkit.Must(t, errors.Join(os.Rename(pack, pack+".away"), os.Symlink(pack, pack)))
 		k.FindLost()
 		f()
-		must(t, os.Rename(pack+".away", pack))
+		testkit.Must(t, os.Rename(pack+".away", pack))
 		k.FindLost()
 	}
 	duringOutage(func() {

@@ -35,22 +35,15 @@ func parentOf(t testing.TB, name string, children ...ipld.Node) *merkledag.Proto
 	t.Helper()
 	parent := merkledag.NodeWithData([]byte(name))
 	for i, child := range children {
-		must(t, parent.AddNodeLink(fmt.Sprint(i), child))
+		testkit.Must(t, parent.AddNodeLink(fmt.Sprint(i), child))
 	}
 	return parent
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // collect runs a collection, and returns the hashes of the removed blocks.
 func collect(t testing.TB, k *Keeper) (removed []string) {
 	t.Helper()
-	must(t, k.Collect(t.Context(), func(c cid.Cid, _ int) error {
+	testkit.Must(t, k.Collect(t.Context(), func(c cid.Cid, _ int) error {
 		removed = append(removed, c.Hash().B58String())
 		return nil
 	}))
@@ -95,17 +88,17 @@ func TestCollectionSparesWhatIsPinned(t *testing.T) {
 	var trees []tree
 	for i := range 2*walkReaders + 3 {
 		trees = append(trees, addTree(t, node, fmt.Sprint("pinned ", i)))
-		must(t, pins.PinLocally(t.Context(), pinOf(trees[i].root, api.PinModeRecursive)))
+		testkit.Must(t, pins.PinLocally(t.Context(), pinOf(trees[i].root, api.PinModeRecursive)))
 	}
 	deep, direct, garbage := addTree(t, node, "deep"), addTree(t, node, "direct"),
 		addTree(t, node, "garbage")
 	top := deep.root
 	for range 50 {
 		top = parentOf(t, "", top, top)
-		must(t, node.DAG.Add(t.Context(), top))
+		testkit.Must(t, node.DAG.Add(t.Context(), top))
 	}
-	must(t, pins.PinLocally(t.Context(), pinOf(top, api.PinModeRecursive)))
-	must(t, pins.PinLocally(t.Context(), pinOf(direct.root, api.PinModeDirect)))
+	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(top, api.PinModeRecursive)))
+	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(direct.root, api.PinModeDirect)))
 
 	reads := watchReads(pins)
 	var want []string
@@ -130,7 +123,7 @@ func TestCollectionLooksUpNoLeaves(t *testing.T) {
 	work := new(disk.Work)
 	node, err := Open(context.Background(), Options{Dir: filepath.Join(t.TempDir(), "ipfs"),
 		Arrange: arranged(), CloseTimeout: 10 * time.Second, Work: work})
-	must(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() { closeNode(t, node) })
 	k, pins := newKeeper(t, node)
 	var leaves []ipld.Node
@@ -139,8 +132,8 @@ func TestCollectionLooksUpNoLeaves(t *testing.T) {
 			merkledag.NewRawNode(fmt.Append(nil, i)))
 	}
 	root := parentOf(t, "root", leaves...)
-	must(t, node.DAG.AddMany(t.Context(), append(leaves, root)))
-	must(t, pins.PinLocally(t.Context(), pinOf(root, api.PinModeRecursive)))
+	testkit.Must(t, node.DAG.AddMany(t.Context(), append(leaves, root)))
+	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(root, api.PinModeRecursive)))
 	before := work.Done().Reads
 	removed := collect(t, k)
 	if reads := work.Done().Reads - before; len(removed) > 0 || reads == 0 || reads > 50 {
@@ -154,7 +147,7 @@ func TestWalksReadNoLeaves(t *testing.T) {
 	node := openNode(t, dir)
 	pinned, held, files := addTree(t, node, "pinned"), addTree(t, node, "held"),
 		addTree(t, node, "files")
-	must(t, newPins(t, node).PinLocally(t.Context(), pinOf(pinned.root, api.PinModeRecursive)))
+	testkit.Must(t, newPins(t, node).PinLocally(t.Context(), pinOf(pinned.root, api.PinModeRecursive)))
 	for _, first := range []int64{0, 6} {
 		k, pins := newKeeper(t, node)
 		defer pins.Hold(held.root.Cid())()
@@ -171,7 +164,7 @@ func TestWalksReadNoLeaves(t *testing.T) {
 		tidyNow(t, k, false)
 		expect(t, node, moved, false, "moved")
 		_, err := k.free(t.Context(), 1<<40, true)
-		must(t, err)
+		testkit.Must(t, err)
 		collect(t, k)
 		pins.local = dags.LocalDAG(reads)
 		if _, known, err := pins.Size(t.Context(), pinOf(pinned.root, api.PinModeRecursive), 0); !known {
@@ -181,7 +174,7 @@ func TestWalksReadNoLeaves(t *testing.T) {
 			t.Errorf("later walks have read %d leaves", got)
 		}
 		closeNode(t, node)
-		must(t, os.RemoveAll(filepath.Join(dir, blocks.Dir, "index-1")))
+		testkit.Must(t, os.RemoveAll(filepath.Join(dir, blocks.Dir, "index-1")))
 		if first == 0 {
 			node = openNode(t, dir)
 		}
@@ -194,8 +187,8 @@ func TestCollectionStopsAtAnUnreadableBlock(t *testing.T) {
 	k, pins := newKeeper(t, node)
 	pinned, garbage := addTree(t, node, "pinned"), addTree(t, node, "garbage")
 	top := parentOf(t, "top", pinned.root)
-	must(t, node.DAG.Add(t.Context(), top))
-	must(t, pins.PinLocally(t.Context(), pinOf(top, api.PinModeRecursive)))
+	testkit.Must(t, node.DAG.Add(t.Context(), top))
+	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(top, api.PinModeRecursive)))
 	defer pins.Hold(top.Cid())()                         // for a hold it may be absent
 	node.Blocks = blockservice.New(node.Blockstore, nil) // no other node answers
 	reads := watchReads(pins)
@@ -203,13 +196,13 @@ func TestCollectionStopsAtAnUnreadableBlock(t *testing.T) {
 		"the disk has failed": func() error { reads.failing = pinned.root.Cid(); return nil },
 		"it is lost here":     func() error { return k.store.Store.Delete(pinned.root.Cid().Hash()) },
 	} {
-		must(t, harm())
+		testkit.Must(t, harm())
 		err := k.Collect(t.Context(), nil)
 		if !errors.Is(err, gc.ErrCannotFetchAllLinks) || !strings.Contains(err.Error(), cause) {
 			t.Errorf("%s: got %v", cause, err)
 		}
 		reads.failing = cid.Undef
-		must(t, node.DAG.Add(t.Context(), pinned.root))
+		testkit.Must(t, node.DAG.Add(t.Context(), pinned.root))
 		expect(t, node, pinned, true, "pinned")
 		expect(t, node, garbage, true, "unpinned")
 	}
@@ -277,9 +270,9 @@ func TestUndecodableRootStopsNoCollection(t *testing.T) {
 	node := newNode(t)
 	k, pins := newKeeper(t, node)
 	noise, garbage := merkledag.NewRawNode([]byte("noise")), addTree(t, node, "garbage")
-	must(t, node.DAG.Add(t.Context(), noise))
+	testkit.Must(t, node.DAG.Add(t.Context(), noise))
 	short, err := multihash.Sum([]byte("noise"), multihash.SHA2_256, 4)
-	must(t, err)
+	testkit.Must(t, err)
 	for _, c := range []cid.Cid{cid.NewCidV0(noise.Cid().Hash()),
 		cid.NewCidV1(cid.DagCBOR, noise.Cid().Hash()), cid.NewCidV1(0x300001, noise.Cid().Hash()),
 		cid.NewCidV1(cid.DagProtobuf, short)} {
@@ -295,7 +288,7 @@ func TestHoldAllWaitsOnlyForGarbage(t *testing.T) {
 	node, ctx := newNode(t), t.Context()
 	k, pins := newKeeper(t, node)
 	garbage, pinned := addTree(t, node, "garbage"), addTree(t, node, "pinned")
-	must(t, pins.PinLocally(ctx, pinOf(pinned.root, api.PinModeRecursive)))
+	testkit.Must(t, pins.PinLocally(ctx, pinOf(pinned.root, api.PinModeRecursive)))
 	var linking sync.WaitGroup
 	pins.ProtectAlso(func(context.Context, func(cid.Cid, Extent) error) error {
 		linking.Go(func() {

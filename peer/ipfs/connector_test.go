@@ -17,6 +17,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	blockstore "github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // newConnector opens a node and a connector to it.
@@ -130,7 +131,7 @@ func TestConnectorDescribesItsNode(t *testing.T) {
 		t.Errorf("address is %s", got)
 	}
 	other := newNode(t)
-	connect(t, node, other)
+	testkit.Connect(t, node.PeerHost, other.PeerHost)
 	if peers, err := conn.SwarmPeers(t.Context()); err != nil ||
 		!slices.Contains(peers, other.Identity) {
 		t.Errorf("swarm peers %v, %v", peers, err)

@@ -28,10 +28,10 @@ func TestMemoryOfAFetchIsBounded(t *testing.T) {
 			links[files-1].Cid = rawBlocks(1)[0].Cid()
 		}
 		folder := new(merkledag.ProtoNode)
-		must(t, folder.SetLinks(links))
-		must(t, errors.Join(node.DAG.Add(t.Context(), folder), root.AddNodeLink("", folder)))
+		testkit.Must(t, folder.SetLinks(links))
+		testkit.Must(t, errors.Join(node.DAG.Add(t.Context(), folder), root.AddNodeLink("", folder)))
 	}
-	must(t, node.DAG.Add(t.Context(), root))
+	testkit.Must(t, node.DAG.Add(t.Context(), root))
 	pins, progress := newPins(t, node), new(merkledag.ProgressTracker)
 	enough := errors.New("only the last block is missing")
 	before, _ := testkit.LiveHeap()
@@ -55,12 +55,12 @@ func TestWalksEndDespiteManyPaths(t *testing.T) {
 	node := newNode(t)
 	pins, level := newPins(t, node), []ipld.Node{parentOf(t, "left"), parentOf(t, "right")}
 	for range levels {
-		must(t, node.DAG.AddMany(t.Context(), level))
+		testkit.Must(t, node.DAG.AddMany(t.Context(), level))
 		level = []ipld.Node{parentOf(t, "left", level...), parentOf(t, "right", level...)}
 	}
-	must(t, node.DAG.Add(t.Context(), level[0]))
+	testkit.Must(t, node.DAG.Add(t.Context(), level[0]))
 	pin, progress := pinOf(level[0], api.PinModeRecursive), new(merkledag.ProgressTracker)
-	must(t, pins.PinLocally(t.Context(), pin))
+	testkit.Must(t, pins.PinLocally(t.Context(), pin))
 	for name, walk := range map[string]func(context.Context) error{
 		"fetch": func(ctx context.Context) error {
 			return pins.FetchOnto(ctx, pin, api.CidUndef, progress, GiveUpWhenStalled)

@@ -14,6 +14,8 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	kuboconfig "github.com/ipfs/kubo/config"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestTCPIsDialledFirstInAPrivateNetwork(t *testing.T) {
@@ -53,7 +55,7 @@ func TestNodesOfOneMachineAreConnectedOverTCP(t *testing.T) {
 		return nil
 	}
 	here, there := openNode(t, t.TempDir()+"/here", both), openNode(t, t.TempDir()+"/there", both)
-	connect(t, here, there)
+	testkit.Connect(t, here.PeerHost, there.PeerHost)
 	for _, conn := range here.PeerHost.Network().ConnsToPeer(there.Identity) {
 		if addr := conn.RemoteMultiaddr().String(); !strings.Contains(addr, "/tcp/") ||
 			conn.ConnState().Security != "/tls/1.0.0" {

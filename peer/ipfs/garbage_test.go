@@ -12,13 +12,14 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // tidyNow tidies without the pause between two walks. It reports whether there was a walk.
 func tidyNow(t *testing.T, k *Keeper, shared bool) (walked bool) {
 	t.Helper()
 	k.garbage.next = time.Time{}
-	must(t, k.tidy(t.Context(), Upkeep{
+	testkit.Must(t, k.tidy(t.Context(), Upkeep{
 		DropUnwanted: func(context.Context) error { walked = true; return nil },
 		Shared:       func(context.Context) bool { return shared },
 	}))
@@ -36,13 +37,13 @@ func TestReleasedCopiesGoUnlessNeeded(t *testing.T) {
 	returned, held := addTree(t, node, "returned"), addTree(t, node, "held")
 	unrelated := addTree(t, node, "added without a pin")
 	top := parentOf(t, "top", moved.root, moved.root, shared.root, makeTree(t, "absent").root)
-	must(t, node.DAG.Add(ctx, top))
-	must(t, pins.PinLocally(ctx, pinOf(shared.root, api.PinModeRecursive)))
+	testkit.Must(t, node.DAG.Add(ctx, top))
+	testkit.Must(t, pins.PinLocally(ctx, pinOf(shared.root, api.PinModeRecursive)))
 	defer pins.Hold(held.root.Cid())()
 	for _, root := range []cid.Cid{top.Cid(), returned.root.Cid(), held.root.Cid()} {
 		k.Release(root, large)
 	}
-	must(t, pins.PinLocally(ctx, pinOf(returned.root, api.PinModeRecursive)))
+	testkit.Must(t, pins.PinLocally(ctx, pinOf(returned.root, api.PinModeRecursive)))
 	if got := k.Garbage(); got != 0 || k.Unmeasured() == 0 {
 		t.Errorf("before the walk the garbage is %d, unmeasured for %s", got, k.Unmeasured())
 	}
@@ -99,7 +100,7 @@ func TestWalksAreRare(t *testing.T) {
 	tidyNow(t, k, false)
 	expect(t, node, small, false, "small, after an hour")
 	for _, b := range rawBlocks(500) {
-		must(t, node.DAG.Add(t.Context(), b))
+		testkit.Must(t, node.DAG.Add(t.Context(), b))
 	}
 	if tidyNow(t, k, false) {
 		t.Error("growth causes a walk, although every member holds everything")
@@ -139,7 +140,7 @@ func TestChangesAreMeasured(t *testing.T) {
 		{"an unpin", func() error { return pins.Unpin(ctx, second.Cid()) }, 1},
 	} {
 		before := k.Garbage()
-		must(t, change.do())
+		testkit.Must(t, change.do())
 		if k.Unmeasured() == 0 || k.Garbage() != before {
 			t.Errorf("%s: it counts as measured, with %d bytes of garbage", change.name, k.Garbage())
 		}

@@ -14,7 +14,6 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
@@ -83,15 +82,6 @@ func nodeSettings(t testing.TB, node *core.IpfsNode) *kuboconfig.Config {
 		t.Fatalf("read configuration: %v", err)
 	}
 	return conf
-}
-
-// connect connects two nodes.
-func connect(t testing.TB, a, b *core.IpfsNode) {
-	t.Helper()
-	if err := a.PeerHost.Connect(t.Context(),
-		peer.AddrInfo{ID: b.Identity, Addrs: b.PeerHost.Addrs()}); err != nil {
-		t.Fatalf("connect nodes: %v", err)
-	}
 }
 
 // tree is a root with two leaves below it.

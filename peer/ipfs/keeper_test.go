@@ -167,7 +167,7 @@ func TestAddMakesRoom(t *testing.T) {
 // Content that only visitors have read is removed for space. Content that was pinned later stays.
 func TestVisitorsContentIsCached(t *testing.T) {
 	has, reads := newNode(t), newNode(t)
-	connect(t, has, reads)
+	testkit.Connect(t, has.PeerHost, reads.PeerHost)
 	k, pins := newKeeper(t, reads)
 	visited, kept := addTree(t, has, "visited"), addTree(t, has, "kept")
 	for _, tr := range []tree{visited, kept} {
@@ -214,7 +214,7 @@ func TestDamagedBlocksAreMended(t *testing.T) {
 	closeNode(t, node)
 	removePacks(t, dir)
 	node = openNode(t, dir)
-	connect(t, has, node)
+	testkit.Connect(t, has.PeerHost, node.PeerHost)
 	k, _ := newKeeper(t, node)
 	expect(t, node, tr, false, "lost")
 	if err := k.repair(within(t, time.Minute)); err != nil {
@@ -282,7 +282,7 @@ func TestDamagedPinsAreNotHeld(t *testing.T) {
 	if pins.PinLocally(ctx, pinOf(above, -1)) == nil {
 		t.Error("a pin is pinned again without its lost block")
 	}
-	must(t, node.DAG.Add(ctx, tr.left))
+	testkit.Must(t, node.DAG.Add(ctx, tr.left))
 	if err := pins.PinLocally(ctx, pinOf(above, -1)); err != nil {
 		t.Fatal(err)
 	}
@@ -333,7 +333,7 @@ func TestLostStoreIsMended(t *testing.T) {
 		t.Fatal(err)
 	}
 	node = openNode(t, dir)
-	connect(t, has, node)
+	testkit.Connect(t, has.PeerHost, node.PeerHost)
 	k, _ := newKeeper(t, node)
 	expect(t, node, tr, false, "lost")
 	inOrder := func(context.Context) error { return nil }

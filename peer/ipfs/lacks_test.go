@@ -7,6 +7,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestLacks(t *testing.T) {
@@ -18,8 +20,8 @@ func TestLacks(t *testing.T) {
 	held, garbage, absent := leaf(1), leaf(2), leaf(3)
 	file := parentOf(t, "file", held, held, held)
 	first, second := parentOf(t, "1", file, absent), parentOf(t, "2", file, absent, garbage)
-	must(t, node.DAG.AddMany(ctx, []ipld.Node{held, garbage, file, first, second}))
-	must(t, pins.PinLocally(ctx, pinOf(file, api.PinModeRecursive)))
+	testkit.Must(t, node.DAG.AddMany(ctx, []ipld.Node{held, garbage, file, first, second}))
+	testkit.Must(t, pins.PinLocally(ctx, pinOf(file, api.PinModeRecursive)))
 	k.Release(absent.Cid(), large)
 	tidyNow(t, k, true)
 	for name, c := range map[string]struct {

@@ -12,18 +12,19 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // This file has the faults of TestCollectorModel. Kubo's stores have their own tests.
 
 // kill goes on with the files as they are, without the writes that are still in memory.
 func (m *model) kill() {
-	must(m.T, m.pins.SyncBlocks(m.Context())) // as the files do before their commit
+	testkit.Must(m.T, m.pins.SyncBlocks(m.Context())) // as the files do before their commit
 	if m.random.IntN(2) == 0 {
-		must(m.T, m.pins.pinner.Flush(m.Context())) // the table is ahead of the index
+		testkit.Must(m.T, m.pins.pinner.Flush(m.Context())) // the table is ahead of the index
 	}
 	dir := filepath.Join(m.TempDir(), "ipfs")
-	must(m.T, filepath.WalkDir(m.dir, func(path string, e fs.DirEntry, err error) error {
+	testkit.Must(m.T, filepath.WalkDir(m.dir, func(path string, e fs.DirEntry, err error) error {
 		to := dir + path[len(m.dir):]
 		if err == nil && e.IsDir() {
 			return os.Mkdir(to, 0o700)
@@ -47,7 +48,7 @@ func (m *model) stopOrKill() { []func(){m.stop, m.kill}[m.random.IntN(2)]() }
 
 func (m *model) start() {
 	m.open()
-	must(m.T, m.pins.Each(m.Context(), func(c cid.Cid, _ api.IPFSPinStatus) error {
+	testkit.Must(m.T, m.pins.Each(m.Context(), func(c cid.Cid, _ api.IPFSPinStatus) error {
 		m.pinset[c] = true // a pin that has come back must be whole too
 		return nil
 	}))
@@ -56,10 +57,10 @@ func (m *model) start() {
 // spoil damages the store's matching files, each with the given probability.
 func (m *model) spoil(pattern string, probability float64, damage func(path string) error) {
 	paths, err := filepath.Glob(filepath.Join(m.dir, blocks.Dir, pattern))
-	must(m.T, err)
+	testkit.Must(m.T, err)
 	for _, path := range paths {
 		if m.random.Float64() < probability {
-			must(m.T, damage(path))
+			testkit.Must(m.T, damage(path))
 		}
 	}
 }
@@ -109,7 +110,7 @@ func (m *model) pinCachedAndCrash() {
 func (m *model) fillCache() {
 	m.keeper.Limit(blocks.Limits{Cache: 1})
 	defer m.keeper.Limit(blocks.Limits{})
-	must(m.T, m.node.Blockstore.Put(blocks.ForVisitor(m.Context()),
+	testkit.Must(m.T, m.node.Blockstore.Put(blocks.ForVisitor(m.Context()),
 		block.NewBlock(fmt.Append(nil, "visit ", m.random.Uint64()))))
 }
 
@@ -133,13 +134,13 @@ func (m *model) loseBlocks() {
 		}
 		m.requests = nil
 		m.spoil("*.car", 0.7, damage)
-		must(m.T, m.keeper.store.FindLost())
+		testkit.Must(m.T, m.keeper.store.FindLost())
 	} else {
 		m.stopOrKill()
 		m.spoil("*.car", 0.7, damage)
 		m.spoil("index-*", 0.3, os.RemoveAll)
 		if lost, ok := map[int]string{2: "", 3: blocks.Dir}[n]; ok {
-			must(m.T, os.RemoveAll(filepath.Join(m.dir, lost)))
+			testkit.Must(m.T, os.RemoveAll(filepath.Join(m.dir, lost)))
 		}
 		m.start()
 	}
@@ -172,7 +173,7 @@ func (m *model) checkCopies() { checkCopies(m.T, m.keeper) }
 
 func (m *model) counts(root cid.Cid) bool {
 	held, err := m.pins.Has(m.Context(), api.PinCid(api.NewCid(root)))
-	must(m.T, err)
+	testkit.Must(m.T, err)
 	return held
 }
 
@@ -196,6 +197,6 @@ func (m *model) cached(hash string) bool {
 		return false
 	}
 	cached, err := m.keeper.store.UnusedSince([]byte(hash), 0)
-	must(m.T, err)
+	testkit.Must(m.T, err)
 	return cached
 }

@@ -78,7 +78,7 @@ func newModel(t *testing.T, seed uint64) *model {
 	for i := range 30 {
 		folder := merkledag.NodeWithData(fmt.Append(nil, "folder ", i))
 		for n := range 1 + m.random.IntN(3) {
-			must(t, folder.AddRawLink(fmt.Sprint(n), &ipld.Link{Cid: m.any()}))
+			testkit.Must(t, folder.AddRawLink(fmt.Sprint(n), &ipld.Link{Cid: m.any()}))
 		}
 		m.invent(folder)
 		if i%3 == 0 { // the same bytes without links
@@ -242,17 +242,17 @@ func (m *model) put(ctx context.Context, c cid.Cid) {
 		c = cid.NewCidV1(cid.Raw, c.Hash())
 	}
 	b, err := block.NewBlockWithCid(m.data[string(c.Hash())], c)
-	must(m.T, errors.Join(err, m.node.Blockstore.Put(ctx, b)))
+	testkit.Must(m.T, errors.Join(err, m.node.Blockstore.Put(ctx, b)))
 }
 
 func (m *model) pin(root cid.Cid) {
-	must(m.T, m.pins.PinLocally(m.Context(), api.PinCid(api.NewCid(root))))
+	testkit.Must(m.T, m.pins.PinLocally(m.Context(), api.PinCid(api.NewCid(root))))
 	m.pinset[root] = true
 }
 
 func (m *model) unpin(root cid.Cid) {
 	delete(m.pinset, root)
-	must(m.T, m.pins.Unpin(m.Context(), root))
+	testkit.Must(m.T, m.pins.Unpin(m.Context(), root))
 }
 
 func (m *model) collect() {
@@ -266,7 +266,7 @@ func (m *model) collect() {
 		err = m.keeper.tidyAnd(m.Context(), func(packs.Garbage) error { return nil })
 	}
 	if !m.custom || !errors.Is(err, errBusy) {
-		must(m.T, err)
+		testkit.Must(m.T, err)
 	}
 }
 
@@ -282,7 +282,7 @@ func (m *model) removeBlock() {
 	}
 	m.meanwhile()
 	if err := m.node.Blockstore.DeleteBlock(m.Context(), c); !errors.Is(err, packs.ErrInUse) {
-		must(m.T, err)
+		testkit.Must(m.T, err)
 	}
 }
 
@@ -303,7 +303,7 @@ func (m *model) needed() map[string]bool {
 func (m *model) has(hash string) bool {
 	here, err := m.node.Blockstore.Has(blocks.ForVisitor(m.Context()),
 		cid.NewCidV1(cid.Raw, []byte(hash)))
-	must(m.T, err)
+	testkit.Must(m.T, err)
 	return here
 }
 

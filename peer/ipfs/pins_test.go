@@ -15,6 +15,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestPinChangesMode(t *testing.T) {
@@ -119,7 +121,7 @@ func TestEachListsEveryPinOnce(t *testing.T) {
 
 func TestFetchFromAnotherNode(t *testing.T) {
 	source, target := newNode(t), newNode(t)
-	connect(t, target, source)
+	testkit.Connect(t, target.PeerHost, source.PeerHost)
 	pins := newPins(t, target)
 	ctx := within(t, 20*time.Second)
 
@@ -155,7 +157,7 @@ func TestFetchFromAnotherNode(t *testing.T) {
 // A leaf that is here is not read, but counts as progress of the pin and the command.
 func TestFetchCountsLeavesThatAreHere(t *testing.T) {
 	source, target := newNode(t), newNode(t)
-	connect(t, target, source)
+	testkit.Connect(t, target.PeerHost, source.PeerHost)
 	root, leaves := new(merkledag.ProtoNode), rawBlocks(2)
 	for _, l := range leaves {
 		if err := errors.Join(root.AddNodeLink("", l), source.DAG.Add(t.Context(), l)); err != nil {
@@ -225,7 +227,7 @@ func TestFetchDialsAnOriginAgain(t *testing.T) {
 // An origin that does not answer delays nothing, because another node may have the content.
 func TestFetchDoesNotWaitForOrigins(t *testing.T) {
 	node, source := newNode(t), newNode(t)
-	connect(t, node, source)
+	testkit.Connect(t, node.PeerHost, source.PeerHost)
 	tr := addTree(t, source, "not at its origin")
 	pins := newPins(t, node)
 	pins.node = CopyNode(node)

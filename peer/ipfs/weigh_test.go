@@ -6,6 +6,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestWeigh(t *testing.T) {
@@ -23,8 +25,9 @@ func TestWeigh(t *testing.T) {
 	folder := parentOf(t, "folder", file, file)
 	partial := parentOf(t, "partial", parentOf(t, "absent", leaf, leaf, leaf))
 	unsized := parentOf(t, "unsized")
-	must(t, unsized.AddRawLink("", &ipld.Link{Cid: small.Cid()}))
-	must(t, node.DAG.AddMany(t.Context(), []ipld.Node{small, empty, file, folder, partial, unsized}))
+	testkit.Must(t, unsized.AddRawLink("", &ipld.Link{Cid: small.Cid()}))
+	testkit.Must(t,
+		node.DAG.AddMany(t.Context(), []ipld.Node{small, empty, file, folder, partial, unsized}))
 	for name, c := range map[string]struct {
 		root ipld.Node
 		mode api.PinMode

@@ -13,6 +13,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // callRig is two hosts that call each other, and what the second serves to the first.
@@ -232,7 +234,7 @@ func TestCallsEndUnacceptedOnClose(t *testing.T) {
 		_, err := r.to.transport.RoundTrip(req)
 		failed <- err
 	}()
-	eventually(t, "the stream has come", func() bool {
+	testkit.Await(t, "the stream has come", func() bool {
 		for _, conn := range lone.host.Network().Conns() {
 			for _, s := range conn.GetStreams() {
 				if s.Protocol() == callProtocol {

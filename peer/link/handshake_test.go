@@ -57,7 +57,7 @@ func hostport(t testing.TB, h host.Host) string {
 func TestIdentify(t *testing.T) {
 	h := newHost(t)
 	addr := hostport(t, h)
-	id, err := Identify(t.Context(), addr, testKey(t), NewSecrets(testSecret))
+	id, err := Identify(t.Context(), addr, testkit.Key(t), NewSecrets(testSecret))
 	if err != nil || id != h.ID() {
 		t.Errorf("learned %s, %v; want %s", id, err, h.ID())
 	}
@@ -66,7 +66,7 @@ func TestIdentify(t *testing.T) {
 // The test repeats the handshake, because another secret makes random data of the answer.
 func TestIdentifyWithAnotherSecret(t *testing.T) {
 	addr := hostport(t, newHost(t))
-	key := testKey(t)
+	key := testkit.Key(t)
 	for range 50 {
 		id, err := Identify(t.Context(), addr, key, NewSecrets(bytes.Repeat([]byte{2}, 32)))
 		if !errors.Is(err, ErrSecretDiffers) || id != "" {
@@ -101,7 +101,7 @@ func TestIdentifyFromSomethingElse(t *testing.T) {
 		{"no address", "127.0.0.1", false},
 	} {
 		t.Run(r.name, func(t *testing.T) {
-			_, err := Identify(t.Context(), r.addr, testKey(t), NewSecrets(testSecret))
+			_, err := Identify(t.Context(), r.addr, testkit.Key(t), NewSecrets(testSecret))
 			if err == nil || errors.Is(err, ErrSecretDiffers) != r.differs {
 				t.Errorf("error is %v; want that secrets differ: %t", err, r.differs)
 			}
@@ -113,7 +113,7 @@ func TestIdentifyGivesUpOnSilence(t *testing.T) {
 	addr := listen(t, func(c net.Conn) { _, _ = io.Copy(io.Discard, c) })
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if _, err := Identify(ctx, addr, testKey(t), NewSecrets(testSecret)); err == nil ||
+	if _, err := Identify(ctx, addr, testkit.Key(t), NewSecrets(testSecret)); err == nil ||
 		errors.Is(err, ErrSecretDiffers) {
 		t.Errorf("error is %v", err)
 	}
@@ -121,7 +121,7 @@ func TestIdentifyGivesUpOnSilence(t *testing.T) {
 
 func TestIdentifyNeedsAProperSecret(t *testing.T) {
 	addr := hostport(t, newHost(t))
-	if _, err := Identify(t.Context(), addr, testKey(t), NewSecrets([]byte("short"))); err == nil {
+	if _, err := Identify(t.Context(), addr, testkit.Key(t), NewSecrets([]byte("short"))); err == nil {
 		t.Error("a short secret is accepted")
 	}
 }

@@ -2,11 +2,9 @@ package link
 
 import (
 	"bytes"
-	"crypto/rand"
 	"testing"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/metrics"
 
@@ -18,23 +16,10 @@ const patience = 20 * time.Second
 
 var testSecret = bytes.Repeat([]byte{1}, 32)
 
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	testkit.Eventually(t, patience, what, ok)
-}
-
-func testKey(t testing.TB) crypto.PrivKey {
-	t.Helper()
-	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return key
-}
-
 func newHost(t testing.TB) host.Host {
 	t.Helper()
-	h, err := OpenHost(HostOptions{Listen: "127.0.0.1:0", Key: testKey(t), Secrets: NewSecrets(testSecret),
+	h, err := OpenHost(HostOptions{Listen: "127.0.0.1:0", Key: testkit.Key(t),
+		Secrets:   NewSecrets(testSecret),
 		Bandwidth: metrics.NewBandwidthCounter()})
 	if err != nil {
 		t.Fatalf("open host: %v", err)

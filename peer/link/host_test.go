@@ -79,7 +79,8 @@ func TestDialAddr(t *testing.T) {
 func TestHostListensOnBothFamilies(t *testing.T) {
 	port := strconv.Itoa(testkit.FreePort(t))
 	open := func() (host.Host, error) {
-		return OpenHost(HostOptions{Listen: "[::]:" + port, Key: testKey(t), Secrets: NewSecrets(testSecret),
+		return OpenHost(HostOptions{Listen: "[::]:" + port, Key: testkit.Key(t),
+			Secrets:   NewSecrets(testSecret),
 			Bandwidth: metrics.NewBandwidthCounter()})
 	}
 	h, err := open()
@@ -87,7 +88,8 @@ func TestHostListensOnBothFamilies(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, ip := range []string{"127.0.0.1", "::1"} {
-		id, err := Identify(t.Context(), net.JoinHostPort(ip, port), testKey(t), NewSecrets(testSecret))
+		id, err := Identify(t.Context(), net.JoinHostPort(ip, port), testkit.Key(t),
+			NewSecrets(testSecret))
 		if err != nil || id != h.ID() {
 			t.Errorf("the host at %s: %v, %v", ip, id, err)
 		}
@@ -110,7 +112,7 @@ func TestHostListensOnBothFamilies(t *testing.T) {
 
 func TestHostAnnouncesOnlyWhatItIsTold(t *testing.T) {
 	h, err := OpenHost(HostOptions{Listen: "127.0.0.1:0",
-		Announce: []string{"peer.example:1", "[2001:db8::7]:2"}, Key: testKey(t),
+		Announce: []string{"peer.example:1", "[2001:db8::7]:2"}, Key: testkit.Key(t),
 		Secrets: NewSecrets(testSecret), Bandwidth: metrics.NewBandwidthCounter()})
 	if err != nil {
 		t.Fatal(err)
@@ -139,7 +141,8 @@ func TestOpenHostNamesTheSettingAtFault(t *testing.T) {
 		{"taken port", taken.Addr().String(), "peer:1", taken.Addr().String()},
 	} {
 		t.Run(r.name, func(t *testing.T) {
-			h, err := OpenHost(HostOptions{Listen: r.listen, Announce: []string{r.announce}, Key: testKey(t),
+			h, err := OpenHost(HostOptions{Listen: r.listen, Announce: []string{r.announce},
+				Key:     testkit.Key(t),
 				Secrets: NewSecrets(testSecret), Bandwidth: metrics.NewBandwidthCounter()})
 			if err == nil {
 				h.Close()

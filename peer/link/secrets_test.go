@@ -9,12 +9,14 @@ import (
 	"github.com/libp2p/go-libp2p/core/metrics"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // hostWith opens a host with secrets that are numbers.
 func hostWith(t testing.TB, secrets *Secrets) host.Host {
 	t.Helper()
-	h, err := OpenHost(HostOptions{Listen: "127.0.0.1:0", Key: testKey(t), Secrets: secrets,
+	h, err := OpenHost(HostOptions{Listen: "127.0.0.1:0", Key: testkit.Key(t), Secrets: secrets,
 		Bandwidth: metrics.NewBandwidthCounter()})
 	if err != nil {
 		t.Fatal(err)
@@ -63,11 +65,11 @@ func TestSecretChangesWhileTheHostRuns(t *testing.T) {
 	}
 	secrets.Use(secretOf(2))
 	addr := hostport(t, h)
-	if _, err := Identify(t.Context(), addr, testKey(t), NewSecrets(secretOf(1))); !errors.Is(err,
+	if _, err := Identify(t.Context(), addr, testkit.Key(t), NewSecrets(secretOf(1))); !errors.Is(err,
 		ErrSecretDiffers) {
 		t.Errorf("after the change the earlier secret gives %v", err)
 	}
-	if id, err := Identify(t.Context(), addr, testKey(t), secrets); err != nil || id != h.ID() {
+	if id, err := Identify(t.Context(), addr, testkit.Key(t), secrets); err != nil || id != h.ID() {
 		t.Errorf("the current secret gives %s, %v", id, err)
 	}
 }

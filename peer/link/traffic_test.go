@@ -8,6 +8,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/metrics"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // rigMember implements Members for questions to one member.
@@ -47,7 +49,7 @@ func TestClusterTrafficIsListedApart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, "both members count the answer", func() bool {
+	testkit.Await(t, "both members count the answer", func() bool {
 		return traffic(r.from)[cluster].TotalIn >= size && traffic(r.to)[cluster].TotalOut >= size &&
 			traffic(r.from)[cluster].TotalOut > 0 && traffic(r.to)[cluster].TotalIn > 0
 	})

@@ -9,6 +9,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // nameProtocol stands for raft and all other streams. Its handlers send their name.
@@ -48,7 +49,7 @@ func TestOnlyTheFirstProcessIsHeard(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			member, key := newWatcher(t), testKey(t)
+			member, key := newWatcher(t), testkit.Key(t)
 			original := startProcess(t, key, "original", time.Minute, row.original)
 			clone := startProcess(t, key, "clone", 0, row.clone)
 			h := admitting(member, original.Addrs())

@@ -64,13 +64,13 @@ func TestRecordFormat(t *testing.T) {
 
 // Removing a peer's former identity must not exclude the node that it still has.
 func TestRemovedMemberYieldsItsNode(t *testing.T) {
-	node := testID(t)
+	node := testkit.PeerID(t)
 	for name, row := range map[string]struct{ recorded, greeted peer.ID }{
 		"the records name the node":    {recorded: node},
 		"only greetings do, as in 0.4": {greeted: node},
 	} {
-		old := member{ID: testID(t), Removed: true, Node: row.recorded}
-		now := member{ID: testID(t), Node: row.recorded}
+		old := member{ID: testkit.PeerID(t), Removed: true, Node: row.recorded}
+		now := member{ID: testkit.PeerID(t), Node: row.recorded}
 		p := new(Membership)
 		p.contacts.storeGreeting(old.ID, Hello{Node: row.greeted})
 		p.contacts.storeGreeting(now.ID, Hello{Node: row.greeted})

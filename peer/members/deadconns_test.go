@@ -41,7 +41,7 @@ func forgottenLink(p *watchedPair) {
 	p.awaitClosed(p.linkConn)
 	p.expectOpen(p.nodeConn)
 	p.dial(p.home.peer, p.link)
-	eventually(p.t, "the server calls the home on the new connection", func() bool {
+	testkit.Await(p.t, "the server calls the home on the new connection", func() bool {
 		ctx, cancel := context.WithTimeout(p.t.Context(), 2*time.Second)
 		defer cancel()
 		_, err := askLife(ctx, p.server.peer, p.home.peer.ID())
@@ -66,7 +66,8 @@ func forgottenNodes(p *watchedPair) {
 func unreachableServer(p *watchedPair) {
 	p.link.forget(math.MaxInt64)
 	p.nodes.forget(math.MaxInt64)
-	eventually(p.t, "a second control is dialled", func() bool { return p.link.accepted.Load() > 2 })
+	testkit.Await(p.t, "a second control is dialled",
+		func() bool { return p.link.accepted.Load() > 2 })
 	p.expectOpen(p.linkConn)
 	p.expectOpen(p.nodeConn)
 }
@@ -124,7 +125,7 @@ func newWatchedPair(t *testing.T, oldServer bool) *watchedPair {
 // newHostPair returns hosts that announce a closed port, so that only a relay leads to them.
 func newHostPair(t *testing.T) hostPair {
 	closed := testkit.FreeAddr(t)
-	h := hostPair{hostWithKey(t, testKey(t), closed), hostWithKey(t, testKey(t), closed)}
+	h := hostPair{hostWithKey(t, testkit.Key(t), closed), hostWithKey(t, testkit.Key(t), closed)}
 	listen(t, newService(h.peer, handlers{life: Life{}.report}))
 	return h
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // listed returns a neighbour for each address. It is unknown unless peers has the address.
@@ -25,7 +26,7 @@ func listed(addrs []string, peers map[string]neighbour) (all []neighbour) {
 
 func TestFounders(t *testing.T) {
 	h := newHost(t)
-	self, one, two := h.ID(), testID(t), testID(t)
+	self, one, two := h.ID(), testkit.PeerID(t), testkit.PeerID(t)
 	refused := fmt.Errorf("greet: %w", link.ErrSecretDiffers)
 	met := func(id peer.ID) neighbour {
 		return neighbour{id: id, hello: Hello{Node: "node of " + id}}
@@ -104,7 +105,7 @@ func TestFounders(t *testing.T) {
 // A peer that only joins is no first member, neither in its own proposal nor in that of another.
 func TestFoundersWithoutJoiners(t *testing.T) {
 	h := newHost(t)
-	one, two := testID(t), testID(t)
+	one, two := testkit.PeerID(t), testkit.PeerID(t)
 	founder := func(id peer.ID) neighbour { return neighbour{id: id, hello: Hello{Node: "node"}} }
 	joiner := neighbour{id: two, hello: Hello{Node: "node", OnlyJoins: true}}
 	for _, r := range []struct {
@@ -132,7 +133,7 @@ func TestFoundersWithoutJoiners(t *testing.T) {
 // Edges are first members only beside another peer, and only if they are needed.
 func TestFoundersWithEdges(t *testing.T) {
 	h := newHost(t)
-	one, two := testID(t), testID(t)
+	one, two := testkit.PeerID(t), testkit.PeerID(t)
 	met := func(id peer.ID, edge bool) neighbour {
 		return neighbour{id: id, hello: Hello{Node: "node", Capacity: Capacity{Edge: edge}}}
 	}

@@ -7,13 +7,15 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A peer joins a cluster with a leader that lacks it. Without a leader, the greeting may only be
 // out of date.
 func TestStranger(t *testing.T) {
 	h, connected := connectedHosts(t)
-	self, one, two := h.ID(), connected.ID(), testID(t)
+	self, one, two := h.ID(), connected.ID(), testkit.PeerID(t)
 	of := func(leader bool, members ...peer.ID) contact {
 		return contact{greeting: greeting{received: time.Now(),
 			Hello: Hello{HasState: true, HasLeader: leader, Members: members}}}
@@ -53,7 +55,7 @@ func TestStranger(t *testing.T) {
 
 // A peer joins no cluster without members of its own one.
 func TestStrangerOfAnotherCluster(t *testing.T) {
-	one, two, three := testID(t), testID(t), testID(t)
+	one, two, three := testkit.PeerID(t), testkit.PeerID(t), testkit.PeerID(t)
 	for _, c := range []struct {
 		name           string
 		known, members []peer.ID

@@ -14,6 +14,7 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
@@ -50,7 +51,7 @@ func TestLinksAreToTheProcessThatIsThere(t *testing.T) {
 		Addrs: here.PeerHost.Addrs()}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the other has connected by itself", func() bool { return l.connected(hello) })
+	testkit.Await(t, "the other has connected by itself", func() bool { return l.connected(hello) })
 
 	early := conn()
 	join()
@@ -80,7 +81,7 @@ func TestBlocksAreForMembers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node := testID(t)
+	node := testkit.PeerID(t)
 	expect := func(when string, want bool) {
 		t.Helper()
 		if got := l.blocks.Admitted(node); got != want {
@@ -98,7 +99,7 @@ func TestBlocksAreForMembers(t *testing.T) {
 	expect("with the record of a removed peer", false)
 	l.setBanned("", node, false)
 	expect("when it is let in again", true)
-	node = testID(t)
+	node = testkit.PeerID(t)
 	l.admitRecorded(node, member{})
 	expect("with a record, but before a greeting", true)
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestWithForwarded(t *testing.T) {
@@ -33,7 +35,7 @@ func TestWithForwarded(t *testing.T) {
 }
 
 func TestRecordKeepsObservedAddrsUntilAGreeting(t *testing.T) {
-	p, other := &Membership{o: Options{Host: newHost(t)}}, testID(t)
+	p, other := &Membership{o: Options{Host: newHost(t)}}, testkit.PeerID(t)
 	p.contacts.setFollowed([]peer.ID{other})
 	own, observed := p.o.Host.Addrs(), []ma.Multiaddr{ma.StringCast("/ip4/192.0.2.1/tcp/1")}
 	both := slices.Concat(own, observed)

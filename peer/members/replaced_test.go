@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A machine with an empty disk is recognised by its name. An address proves nothing, and neither
@@ -14,7 +15,7 @@ func TestReplaced(t *testing.T) {
 		others = `{"name":"b","addrs":["/ip4/127.0.0.1/tcp/9096","/ip4/192.0.2.2/tcp/9096"]}`
 		ec2    = `{"name":"ip-192-0-2-1.ec2.internal","addrs":["/ip4/192.0.2.1/tcp/9096"]}`
 	)
-	node := `"node":"` + testID(t).String() + `"}`
+	node := `"node":"` + testkit.PeerID(t).String() + `"}`
 	for _, c := range []struct {
 		name, old, fresh string
 		want             bool
@@ -36,7 +37,7 @@ func TestReplaced(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			record := func(text string) pinset.MemberRecord {
-				return pinset.MemberRecord{ID: testID(t), Record: []byte(text)}
+				return pinset.MemberRecord{ID: testkit.PeerID(t), Record: []byte(text)}
 			}
 			if got := Replaced(record(c.old), record(c.fresh),
 				[]pinset.MemberRecord{record(others)}); got != c.want {

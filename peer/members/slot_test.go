@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // fakeMachines is a cloud of one machine.
@@ -47,7 +48,7 @@ func TestSlotsOfRecords(t *testing.T) {
 		{"garbage", `{`, cloud, "", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			record := pinset.MemberRecord{ID: testID(t), Record: []byte(c.record)}
+			record := pinset.MemberRecord{ID: testkit.PeerID(t), Record: []byte(c.record)}
 			slot := ProfileOf(record).Slot
 			err := Gone(c.machines)(t.Context(), record)
 			if slot != c.slot || (err == nil) != c.gone {

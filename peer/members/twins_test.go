@@ -10,6 +10,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A busy machine or a long link makes a process slow. The later process must be refused at its
@@ -24,7 +26,7 @@ func TestSlowTwinsAreToldApart(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			member, key := newWatcher(t), testKey(t)
+			member, key := newWatcher(t), testkit.Key(t)
 			original := startProcess(t, key, "original", time.Minute, row.original)
 			clone := startProcess(t, key, "clone", 0, row.clone)
 			if original.greet(t, member) != nil {
@@ -40,11 +42,11 @@ func TestSlowTwinsAreToldApart(t *testing.T) {
 
 // The connection to a machine that has lost power stays open. The next process must get in.
 func TestRestartIsNoTwin(t *testing.T) {
-	member, key := newWatcher(t), testKey(t)
+	member, key := newWatcher(t), testkit.Key(t)
 	dead := startProcess(t, key, "dead", time.Minute, time.Hour)
 	dead.greet(t, member)
 	next := startProcess(t, key, "next", 0, 0)
-	eventually(t, "the dead connection is closed", func() bool {
+	testkit.Await(t, "the dead connection is closed", func() bool {
 		if next.greet(t, member) != nil {
 			t.Fatal("the restarted peer is refused")
 		}
@@ -88,7 +90,7 @@ func (p process) SetStreamHandler(id protocol.ID, handle network.StreamHandler) 
 func (p process) connect(t *testing.T, member *Membership) {
 	t.Helper()
 	h := member.o.Host
-	eventually(t, "the member sees the connection", func() bool {
+	testkit.Await(t, "the member sees the connection", func() bool {
 		_ = p.Connect(t.Context(), peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}) // checked below
 		for _, here := range p.Network().ConnsToPeer(h.ID()) {
 			for _, there := range h.Network().ConnsToPeer(p.ID()) {

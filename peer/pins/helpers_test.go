@@ -10,7 +10,6 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/core/test"
 
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -73,16 +72,6 @@ func (r *running) addTree(name string) (root, leaf *merkledag.ProtoNode) {
 		}
 	}
 	return root, leaf
-}
-
-// stranger is the ID of a peer that is nowhere.
-func stranger(t *testing.T) peer.ID {
-	t.Helper()
-	id, err := test.RandPeerID()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return id
 }
 
 // pinsOn returns n pins with one holder.

@@ -11,6 +11,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/holdings"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
@@ -20,7 +21,7 @@ func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 	root, leaf := r.addTree("for others")
 	pin := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: 1,
 		ReplicationFactorMax: 1})
-	pin.Allocations = append(pin.Allocations, stranger(t))
+	pin.Allocations = append(pin.Allocations, testkit.PeerID(t))
 	if err := r.o.Node.PinLocally(consensus.AsOperator(t.Context()), pin); err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +53,7 @@ func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 func TestAwaitHolders(t *testing.T) {
 	r := start(t)
 	root, _ := r.addTree("here")
-	stranger := stranger(t)
+	stranger := testkit.PeerID(t)
 	pin := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: 1,
 		ReplicationFactorMax: 1})
 	pin.Allocations = append(pin.Allocations, stranger)

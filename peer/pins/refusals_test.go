@@ -9,12 +9,13 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The APIs take the status of a refusal from its error.
 func TestRefusedPinsAreTheClientsFault(t *testing.T) {
 	r, ctx := start(t), consensus.AsOperator(t.Context())
-	some := pinsOn(t, 2, stranger(t))
+	some := pinsOn(t, 2, testkit.PeerID(t))
 	data, shard := some[0], some[1]
 	shard.Type, shard.MaxDepth = api.ShardType, 1
 	if _, err := r.o.Consensus.Commit(ctx, pinset.PinOp(data), pinset.PinOp(shard)); err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/prefetch"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // useOf returns the decision that adds one use of a CID.
@@ -103,7 +104,7 @@ func TestQuotaCountsTheSizeFromALender(t *testing.T) {
 			{borrow.Size{Bytes: 1001}, consensus.ErrOverBytes},
 			{borrow.Size{Bytes: 1001, Estimated: true}, nil},
 		} {
-			lent := gatheredPins{c: {pin: api.PinCid(c), lender: stranger(t), size: row.size}}
+			lent := gatheredPins{c: {pin: api.PinCid(c), lender: testkit.PeerID(t), size: row.size}}
 			if err := commit(ctx, Write{gathered: lent}, c); !errors.Is(err, row.want) {
 				t.Errorf("%s of %+v: got %v, want %v", name, row.size, err, row.want)
 			}

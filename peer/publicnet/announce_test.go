@@ -27,9 +27,9 @@ func folder(t *testing.T, s *Service, entries ...ipld.Node) ipld.Node {
 	t.Helper()
 	dir := unixfs.EmptyDirNode()
 	for i, entry := range entries {
-		must(t, dir.AddNodeLink(fmt.Sprint(i), entry))
+		testkit.Must(t, dir.AddNodeLink(fmt.Sprint(i), entry))
 	}
-	must(t, s.o.Node.DAG.AddMany(t.Context(), append(entries, dir)))
+	testkit.Must(t, s.o.Node.DAG.AddMany(t.Context(), append(entries, dir)))
 	return dir
 }
 
@@ -44,7 +44,7 @@ func rawFiles(name string, n int) (files []ipld.Node) {
 func provided(t *testing.T, at *core.IpfsNode, blocks ...ipld.Node) (n int) {
 	for _, b := range blocks {
 		found, err := at.DHT.LAN.ProviderStore().GetProviders(t.Context(), b.Cid().Hash())
-		must(t, err)
+		testkit.Must(t, err)
 		n += len(found)
 	}
 	return n
@@ -63,9 +63,9 @@ func TestAnnounceTrees(t *testing.T) {
 	background(t, s.serveLanes)
 	chunked, err := importer.BuildDagFromReader(s.o.Node.DAG,
 		chunk.NewSizeSplitter(bytes.NewReader([]byte("two parts")), 5))
-	must(t, err)
+	testkit.Must(t, err)
 	part, err := chunked.Links()[0].GetNode(t.Context(), s.o.Node.DAG)
-	must(t, err)
+	testkit.Must(t, err)
 	files := rawFiles("large", smallTree+1)
 	large, small := folder(t, s, files...), folder(t, s, chunked)
 	root := folder(t, s, large, small)
@@ -112,18 +112,18 @@ func TestResumeUnfinishedTree(t *testing.T) {
 	s.Pinned(root.Cid())
 	testkit.Eventually(t, time.Minute, "the tree is marked", func() bool {
 		restarted := &Service{o: s.o, strategy: s.strategy, backlog: newLane()}
-		must(t, restarted.resume(t.Context()))
+		testkit.Must(t, restarted.resume(t.Context()))
 		return restarted.backlog.len() == 1
 	})
 	stop()
 	outside := meet(t, s, false)
-	must(t, s.deliver(t.Context(), []cid.Cid{root.Cid(), inner.Cid()}))
+	testkit.Must(t, s.deliver(t.Context(), []cid.Cid{root.Cid(), inner.Cid()}))
 	background(t, s.serveLanes)
 	testkit.Eventually(t, time.Minute, "the file is announced", func() bool {
 		return provided(t, outside, file) == 1
 	})
 	awaitIdle(t, s)
-	must(t, s.resume(t.Context()))
+	testkit.Must(t, s.resume(t.Context()))
 	if n := s.backlog.len(); n > 0 {
 		t.Errorf("%d finished trees are still marked", n)
 	}

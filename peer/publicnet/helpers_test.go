@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
@@ -36,22 +37,15 @@ func newService(t *testing.T) *Service {
 	t.Helper()
 	node := ipfstest.New(t)
 	pins, err := ipfs.NewLocalPins(node, reach.Rule{})
-	must(t, err)
+	testkit.Must(t, err)
 	s, err := New(Options{Node: node, Pins: pins, Members: alone{},
 		Logger:  slog.New(slog.DiscardHandler),
 		Alive:   func(peer.ID) bool { return true },
 		Holders: func(context.Context, cid.Cid) ([]peer.ID, error) { return []peer.ID{self}, nil },
 		Trees:   func() map[string]cid.Cid { return nil }})
-	must(t, err)
+	testkit.Must(t, err)
 	s.strategy = strategy{roots: true, inside: true, files: true, unpinned: true, repeated: true}
 	return s
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // background runs f until stop is called, or the test ends.
@@ -70,15 +64,15 @@ func meet(t *testing.T, s *Service, member bool) *core.IpfsNode {
 	other := ipfstest.New(t)
 	if member {
 		members, err := ipfs.Members(s.o.Node)
-		must(t, err)
+		testkit.Must(t, err)
 		members.Admit(other.Identity, "")
 	}
-	must(t, s.o.Node.PeerHost.Connect(t.Context(),
+	testkit.Must(t, s.o.Node.PeerHost.Connect(t.Context(),
 		peer.AddrInfo{ID: other.Identity, Addrs: other.PeerHost.Addrs()}))
 	return other
 }
 
 func pinLocally(t *testing.T, s *Service, c cid.Cid) {
 	t.Helper()
-	must(t, s.o.Pins.PinLocally(t.Context(), api.PinCid(api.NewCid(c))))
+	testkit.Must(t, s.o.Pins.PinLocally(t.Context(), api.PinCid(api.NewCid(c))))
 }

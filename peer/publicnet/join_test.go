@@ -19,6 +19,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // memory is the stored public nodes.
@@ -54,7 +55,7 @@ func TestMembersRememberForEachOther(t *testing.T) {
 		public, texts = append(public, h.ID()), append(texts, text)
 	}
 	s := newService(t)
-	must(t, s.o.Node.Repo.Datastore().Put(t.Context(), core.TempBootstrapPeersKey, texts[1]))
+	testkit.Must(t, s.o.Node.Repo.Datastore().Put(t.Context(), core.TempBootstrapPeersKey, texts[1]))
 	s.o.Values = &memory{values: []pinset.Value{{Key: "public/damaged", Data: []byte("{")},
 		{Key: "public/another", Data: texts[0]}}}
 	if err := s.reconnect(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "damaged") {
@@ -76,19 +77,19 @@ func TestRememberKeepsEarlierNodes(t *testing.T) {
 			Addrs: []ma.Multiaddr{ma.StringCast("/ip4/45.1.0.1/tcp/4001")}})
 	}
 	earlier, err := json.Marshal(kuboconfig.BootstrapPeerStrings(nodes[1:3]))
-	must(t, err)
+	testkit.Must(t, err)
 	members, err := ipfs.Members(s.o.Node)
-	must(t, err)
+	testkit.Must(t, err)
 	members.Admit(nodes[2].ID, "")
 	values := &memory{values: []pinset.Value{{Key: "public/" + self.String(), Data: earlier},
 		{Key: "public/" + nodes[3].ID.String(), Data: earlier}}}
 	s.o.Values = values
-	must(t, s.remember(t.Context(), nodes[:1:1]))
+	testkit.Must(t, s.remember(t.Context(), nodes[:1:1]))
 	want := s.table().Put(self.String(), kuboconfig.BootstrapPeerStrings(nodes[:2]))
 	if !reflect.DeepEqual(values.committed, []pinset.Op{want}) {
 		t.Errorf("got the changes %v, want %v", values.committed, want)
 	}
-	must(t, s.remember(t.Context(), nodes))
+	testkit.Must(t, s.remember(t.Context(), nodes))
 	if len(values.committed) != 2 {
 		t.Errorf("got the changes %v; a full list must remove that of a former member", values.committed)
 	}

@@ -12,26 +12,27 @@ import (
 	"github.com/libp2p/go-libp2p/core/test"
 	ma "github.com/multiformats/go-multiaddr"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
 // savedRoutingTable returns everything that a DHT stores about its peers, which have one address.
 func savedRoutingTable(t *testing.T, at ma.Multiaddr) (saved []query.Entry) {
 	h, err := newHost()
-	must(t, err)
+	testkit.Must(t, err)
 	defer h.Close()
 	store := dssync.MutexWrap(datastore.NewMapDatastore())
 	d, err := dht.New(h, dht.Datastore(store), dht.DisableAutoRefresh())
-	must(t, err)
+	testkit.Must(t, err)
 	for range remembered {
 		id := test.RandPeerIDFatal(t)
 		h.Peerstore().AddAddr(id, at, peerstore.PermanentAddrTTL)
 		_, err := d.RoutingTable().TryAddPeer(id, true, false)
-		must(t, err)
+		testkit.Must(t, err)
 	}
-	must(t, d.Close())
+	testkit.Must(t, d.Close())
 	for entry, err := range datastore.QueryIter(t.Context(), store, query.Query{}) {
-		must(t, err)
+		testkit.Must(t, err)
 		saved = append(saved, entry)
 	}
 	if len(saved) == 0 {
@@ -48,7 +49,7 @@ func TestPrivateNodeForgetsTheRoutingTable(t *testing.T) {
 	t.Run("before the restart", func(t *testing.T) {
 		store := ipfstest.Open(t, dir).Repo.Datastore()
 		for _, entry := range saved {
-			must(t, store.Put(t.Context(), datastore.NewKey(entry.Key), entry.Value))
+			testkit.Must(t, store.Put(t.Context(), datastore.NewKey(entry.Key), entry.Value))
 		}
 	})
 	store := ipfstest.Open(t, dir).Repo.Datastore()

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/test"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/dhttest"
 )
 
@@ -68,7 +69,7 @@ func TestBadRepliesOfADHTServer(t *testing.T) {
 		t.Run(kind.String(), func(t *testing.T) { dhttest.EachBadReply(t, client, kind, request) })
 	}
 	honest := meet(t, s, false)
-	must(t, s.deliver(t.Context(), blocks))
+	testkit.Must(t, s.deliver(t.Context(), blocks))
 	if provided(t, honest, file) != 1 {
 		t.Error("an honest server has not got the record")
 	}

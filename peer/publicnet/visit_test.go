@@ -10,6 +10,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
@@ -22,7 +23,7 @@ func TestVisitNamesTheFailedStep(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		target, err := path.NewPath("/ipfs/" + root.Cid().String() + inside)
-		must(t, err)
+		testkit.Must(t, err)
 		got := visit(ctx, peer.AddrInfo{ID: node.Identity, Addrs: addrs}, target)
 		if got.Step != step || got.OK != ok {
 			t.Errorf("%s at %s: got %+v, want %t at the step %s", inside, addrs, got, ok, step)
@@ -37,6 +38,6 @@ func TestVisitNamesTheFailedStep(t *testing.T) {
 	expect(wire.StepAddress, false, "", other)
 	expect(wire.StepRelay, false, "",
 		ma.StringCast(other.String()+"/p2p/"+gone.Identity.String()+"/p2p-circuit"))
-	must(t, gone.PeerHost.Network().Close())
+	testkit.Must(t, gone.PeerHost.Network().Close())
 	expect(wire.StepPort, false, "", other)
 }

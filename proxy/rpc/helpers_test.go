@@ -18,8 +18,6 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/test/proxytest"
-	"github.com/underlay/underlay/test/testkit"
 )
 
 // mapPinset is a Pinset in a map. It fetches blocks before it commits a pin, as the real one does.
@@ -198,9 +196,4 @@ func newNode(t testing.TB,
 		}
 	})
 	return node, dir
-}
-
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	testkit.Eventually(t, proxytest.Patience, what, ok)
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/test/proxytest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestInputOfOneBlockIsBounded(t *testing.T) {
@@ -64,5 +65,5 @@ func TestAddWithoutAClientReleasesItsPinLock(t *testing.T) {
 	if err := req.Command.Run(req, brokenEmitter{}, env); !errors.Is(err, http.ErrAbortHandler) {
 		t.Fatalf("the add ends with %v", err)
 	}
-	eventually(t, "the pin lock is released", func() bool { return locks.held.Load() == 0 })
+	testkit.Await(t, "the pin lock is released", func() bool { return locks.held.Load() == 0 })
 }

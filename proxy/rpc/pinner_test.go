@@ -15,6 +15,8 @@ import (
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // step is an operation on both pinners. Both errors must contain says; "" means no error.
@@ -277,7 +279,7 @@ func TestStreamEndsWhenNobodyListens(t *testing.T) {
 	pins := p.cluster.RecursiveKeys(ctx, true)
 	<-pins
 	cancel()
-	eventually(t, "the channel closes", func() bool {
+	testkit.Await(t, "the channel closes", func() bool {
 		select {
 		case _, open := <-pins:
 			return !open

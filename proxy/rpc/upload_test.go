@@ -19,6 +19,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/test/proxytest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // send starts an add that the test feeds file by file.
@@ -36,7 +37,7 @@ func TestDirectClientSeesFilesWhileItSends(t *testing.T) {
 	if line := s.Line(); !strings.Contains(line, `"Name":"one"`) {
 		t.Errorf("the first line is %s", line)
 	}
-	eventually(t, "the first file is pinned", func() bool { return len(r.pinset.all()) == 1 })
+	testkit.Await(t, "the first file is pinned", func() bool { return len(r.pinset.all()) == 1 })
 	s.File("three", "third file") // which the client may send only when it has seen the first
 	if line := s.Line(); !strings.Contains(line, `"Name":"two"`) {
 		t.Errorf("the second line is %s", line)
@@ -110,7 +111,7 @@ func TestCutUploadPinsNothing(t *testing.T) {
 	if _, err := io.WriteString(part, strings.Repeat("c", 1_000_000)); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the first file is pinned", func() bool { return len(r.pinset.all()) == 1 })
+	testkit.Await(t, "the first file is pinned", func() bool { return len(r.pinset.all()) == 1 })
 	s.Pipe.CloseWithError(errors.New("cut"))
 	<-s.Answer
 	r.node.Blockstore.GCLock(t.Context()).Unlock(t.Context()) // waits for the end of the command

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/ed25519"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -115,7 +114,7 @@ func (f *Fixture) Rules() []Group {
 }
 
 func (f *Fixture) makeSite(m maker) (err error) {
-	f.largeBytes = noise(2500)
+	f.largeBytes = testkit.Noise(0, 2500)
 	if f.large, err = m.file(f.largeBytes, 1000); err != nil {
 		return err
 	}
@@ -198,7 +197,7 @@ func (f *Fixture) makeData(m maker) (err error) {
 
 // makeGap makes a file of three blocks. New leaves out the second.
 func (f *Fixture) makeGap(m maker) (err error) {
-	f.gapBytes = noise(15_000) // detecting the type reads the first 4096
+	f.gapBytes = testkit.Noise(0, 15_000) // detecting the type reads the first 4096
 	if f.gap, err = m.file(f.gapBytes, 5000); err != nil {
 		return err
 	}
@@ -244,13 +243,6 @@ func (f *Fixture) makeRecords() error {
 		f.Records[n.into.String()] = raw
 	}
 	return nil
-}
-
-// noise returns n random bytes, the same in every run.
-func noise(n int) []byte {
-	b := make([]byte, n)
-	rand.NewChaCha8([32]byte{}).Read(b) // never fails
-	return b
 }
 
 // Site returns the CID of a directory with index.html, docs/page and docs/a note.txt.

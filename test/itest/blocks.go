@@ -1,12 +1,10 @@
 package itest
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"strings"
 
 	"github.com/ipfs/go-cid"
@@ -144,13 +142,4 @@ func (c *Cluster) startBlocks() map[string]bool {
 		}
 	}
 	return all
-}
-
-// RandomContent returns bytes that only this seed gives.
-func RandomContent(seed uint64, size int) []byte {
-	content := make([]byte, size)
-	var key [32]byte
-	binary.LittleEndian.PutUint64(key[:], seed)
-	_, _ = rand.NewChaCha8(key).Read(content) // never fails
-	return content
 }

@@ -53,7 +53,7 @@ func TestUnpinnedContentOfAnotherPeer(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	for i, size := range []int{1, 5_000, 3 << 20} {
-		content := RandomContent(uint64(i), size)
+		content := testkit.Noise(uint64(i), size)
 		cid := c.Peers[0].mustAdd(t, content, "pin=false&cid-version=1")
 		began := time.Now()
 		got, err := c.Peers[1].RPC("cat", cid)
@@ -86,7 +86,7 @@ func TestHolderGoesInTheMiddle(t *testing.T) {
 	} {
 		t.Run(r.how, func(t *testing.T) {
 			c := Start(t, "--peers", "4") // a majority remains
-			content := RandomContent(uint64(100+i), size)
+			content := testkit.Noise(uint64(100+i), size)
 			var cid string
 			for _, p := range c.Peers[:2] {
 				var err error
@@ -132,7 +132,7 @@ func TestPeerThatWasAwayCatchesUp(t *testing.T) {
 		if i == 0 {
 			size = large
 		}
-		cid := c.add(c.Peers[i%2], RandomContent(uint64(1000+i), size), "cid-version=1")
+		cid := c.add(c.Peers[i%2], testkit.Noise(uint64(1000+i), size), "cid-version=1")
 		cids = append(cids, cid)
 	}
 	c.RestartReady(away)
@@ -153,7 +153,7 @@ func TestPeerThatWasAwayCatchesUp(t *testing.T) {
 
 // pin/ls on any peer includes the indirect pins below a pin of another peer.
 func testListsHaveWhatOthersHold(t *testing.T, c *Cluster) {
-	holder, content := c.Peers[1], RandomContent(300, 3_000_000) // three blocks and their root
+	holder, content := c.Peers[1], testkit.Noise(300, 3_000_000) // three blocks and their root
 	c.must(nil, holder.restAdd("cid-version=1&replication=1&name=far&user-allocations="+holder.ID,
 		content))
 	var pin api.Pin

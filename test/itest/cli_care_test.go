@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // expect runs a command, and checks its exit code and a part of its output.
@@ -45,7 +47,7 @@ func (u *commandLine) sparesOtherFiles() {
 
 // seesRepair damages a block of a running peer. verify and status report its repair.
 func (u *commandLine) seesRepair(c *Cluster, p *Peer) {
-	content := RandomContent(77, 5000)
+	content := testkit.Noise(77, 5000)
 	cid := c.add(p, content, "cid-version=1")
 	Eventually(u.t, time.Minute, func() error { return p.PinnedOn(cid, 3) })
 	packs, _ := filepath.Glob(filepath.Join(p.dir, "data", "ipfs", "packs", "*.car"))

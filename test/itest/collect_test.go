@@ -109,7 +109,7 @@ func TestCollectionWhilePeersFetch(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	start := c.startBlocks()
-	content := RandomContent(testkit.Seed(t), testkit.Scaled(24, 200)<<20)
+	content := testkit.Noise(testkit.Seed(t), testkit.Scaled(24, 200)<<20)
 	collectors := startCollecting(t, c.Peers[1:]...)
 	cid, err := c.Peers[0].Add(content, "cid-version=1&chunker=size-65536")
 	collectors.stop()

@@ -15,6 +15,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // startTwoCopies starts five peers that keep two copies of each pin.
@@ -98,7 +99,7 @@ func TestFullHoldersKeepTheirPins(t *testing.T) {
 	t.Parallel()
 	c := startTwoCopies(t, "30m")
 	asked, full := c.Peers[0], c.Peers[3:]
-	content := RandomContent(4401, 2<<20)
+	content := testkit.Noise(4401, 2<<20)
 	cid := c.addOn(content, full...)
 	limitStorage(t, "1MB", full...)
 	for _, p := range c.Peers {
@@ -132,7 +133,7 @@ func TestOnlyCopiesStayUntilOthersHaveThem(t *testing.T) {
 	t.Parallel()
 	c := startTwoCopies(t, "2s")
 	stay, away := c.Peers[:3], c.Peers[3:]
-	content := RandomContent(4402, 4<<20)
+	content := testkit.Noise(4402, 4<<20)
 	cid := c.addOn(content, away...)
 	c.awaitCopiesAlert(false)
 	c.KillAll(away...)
@@ -191,7 +192,7 @@ func TestRemovalSparesTheLastCopy(t *testing.T) {
 		t.Fatalf("the removal of the only holder: %v, want a 409 that names its pin", err)
 	}
 
-	double := c.addOn(RandomContent(4403, 2<<20), pair...)
+	double := c.addOn(testkit.Noise(4403, 2<<20), pair...)
 	limitStorage(t, "1MB", c.Peers[:3]...) // nobody can make a third copy
 	errs := make([]error, len(pair))
 	var removals sync.WaitGroup

@@ -7,6 +7,8 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // largeCostMiB is the size of each large write.
@@ -46,7 +48,7 @@ func (w *costWork) checkLargeWrites(m *costMeter) {
 		within := false
 		for round := 0; round < 6 && !within; round++ {
 			seed++
-			content := RandomContent(seed, largeCostMiB<<20)
+			content := testkit.Noise(seed, largeCostMiB<<20)
 			before := w.readLargeCounts(m)
 			w.must(nil, row.do(content))
 			within = true

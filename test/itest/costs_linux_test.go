@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // budget bounds the cost of an operation.
@@ -127,7 +128,7 @@ func startCostWork(t *testing.T) *costWork {
 	for i := range costKeys {
 		w.must(p.RPC("key/gen", fmt.Sprint("filler-", i)))
 	}
-	w.page = p.mustAdd(t, RandomContent(0, costBytes), "cid-version=1")
+	w.page = p.mustAdd(t, testkit.Noise(0, costBytes), "cid-version=1")
 	return w
 }
 
@@ -137,16 +138,16 @@ func (w *costWork) pin(p *Peer, n int) error {
 }
 
 func (w *costWork) add(p *Peer, n int) error {
-	_, err := p.Add(RandomContent(uint64(n), costBytes), "")
+	_, err := p.Add(testkit.Noise(uint64(n), costBytes), "")
 	return err
 }
 
 func (w *costWork) put(p *Peer, n int) error {
-	return w.s3(p, fmt.Sprint("PUT /costs/", n), RandomContent(uint64(n), costBytes))
+	return w.s3(p, fmt.Sprint("PUT /costs/", n), testkit.Noise(uint64(n), costBytes))
 }
 
 func (w *costWork) overwrite(p *Peer, n int) error {
-	return w.s3(p, "PUT /costs/0", RandomContent(uint64(n), costBytes))
+	return w.s3(p, "PUT /costs/0", testkit.Noise(uint64(n), costBytes))
 }
 
 func (w *costWork) get(p *Peer, _ int) error { return w.s3(p, "GET /costs/0", nil) }
@@ -161,7 +162,7 @@ func (w *costWork) s3(p *Peer, request string, body []byte) error {
 
 // writeFile replaces one file, so that its directory does not grow.
 func (w *costWork) writeFile(p *Peer, n int) error {
-	return p.WriteFile("/costs", RandomContent(uint64(n), costBytes))
+	return p.WriteFile("/costs", testkit.Noise(uint64(n), costBytes))
 }
 
 func (w *costWork) mkdir(p *Peer, n int) error {

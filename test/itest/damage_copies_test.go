@@ -71,10 +71,10 @@ func TestLostCopyDoesNotCount(t *testing.T) {
 }
 
 func startLostCopy(t *testing.T) lostCopy {
-	c := lostCopy{Cluster: Start(t, "--peers", "2"), content: RandomContent(8901, 1<<20)}
+	c := lostCopy{Cluster: Start(t, "--peers", "2"), content: testkit.Noise(8901, 1<<20)}
 	c.whole, c.victim = c.Peers[0], c.Peers[1]
 	c.cid = c.addOn(c.content, c.whole, c.victim)
-	c.must(nil, c.whole.WriteFile("/file", RandomContent(8902, 600<<10)))
+	c.must(nil, c.whole.WriteFile("/file", testkit.Noise(8902, 600<<10)))
 	Eventually(t, time.Minute, c.checkFilesHeld)
 	limitStorage(t, "1kB", c.victim)
 	return c
@@ -149,7 +149,7 @@ func TestPeerWithoutItsVolumeIsNotReady(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--peers", "1")
 	p := c.Peers[0]
-	cid := p.mustAdd(t, RandomContent(8904, 1000), "")
+	cid := p.mustAdd(t, testkit.Noise(8904, 1000), "")
 	packs := filepath.Join(p.dir, "data", "ipfs", "packs")
 	c.must(nil, os.Rename(packs, packs+".unmounted"))
 	Eventually(t, time.Minute, func() error {
@@ -165,7 +165,7 @@ func TestPartialCopyBlocksItsRemoval(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--peers", "2")
 	other, holder := c.Peers[0], c.Peers[1]
-	cid := c.addOn(RandomContent(8903, 1<<20), holder)
+	cid := c.addOn(testkit.Noise(8903, 1<<20), holder)
 	Eventually(t, time.Minute, other.collect) // it may have fetched blocks during the add
 	packs, err := filepath.Glob(filepath.Join(holder.dir, "data", "ipfs", "packs", "kept-*.car"))
 	c.must(nil, errors.Join(err, os.Truncate(packs[0], 600<<10)))

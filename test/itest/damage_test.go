@@ -25,7 +25,7 @@ func TestDamagedDisk(t *testing.T) {
 	victim, random := c.Peers[2], rand.New(rand.NewPCG(testkit.Seed(t), 0))
 	files := make(map[string][]byte)
 	for i := range testkit.Scaled(48, 1500) {
-		content := RandomContent(uint64(5000+i), []int{100, 5_000, 70_000, 1 << 20}[i%4])
+		content := testkit.Noise(uint64(5000+i), []int{100, 5_000, 70_000, 1 << 20}[i%4])
 		cid := c.add(c.Peers[i%3], content, "cid-version=1")
 		files[cid] = content
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A development cluster takes content on a workstation whose disk is 95% full. A limit in the
@@ -31,7 +33,7 @@ func TestDevOnACrowdedDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	content := RandomContent(1, 1<<20)
+	content := testkit.Noise(1, 1<<20)
 
 	c := Start(t, "--peers", "1", "--dir", filepath.Join(d.dir, "default"))
 	c.add(c.Peers[0], content, "")

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // startVisitors starts n clients that request one page at each interval, over kept connections. A
@@ -45,7 +47,7 @@ func visit(client *http.Client, url string, want []byte) error {
 func TestStopBehindABalancer(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "drain_delay: 5s\n"))
-	content := RandomContent(1, 4096)
+	content := testkit.Noise(1, 4096)
 	cid := c.add(c.Peers[0], content, "cid-version=1")
 	var gateways []string
 	for _, p := range c.Peers {
@@ -79,7 +81,7 @@ func TestRemovalBehindABalancer(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "drain_delay: 4s\n"))
 	leaving := c.Peers[2]
-	content := RandomContent(2, 4096)
+	content := testkit.Noise(2, 4096)
 	cid := c.addOn(content, leaving)
 	var gateways []string
 	for _, p := range c.Peers {

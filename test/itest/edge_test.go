@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // edgeCluster has two storing members, and a third member that the test turns into an edge.
@@ -31,8 +33,8 @@ func TestEdge(t *testing.T) {
 	c.stores, c.edge = c.Peers[:2], c.Peers[2]
 	token := mustToken(t, c.edge, `"admin"`)
 	c.As(token)
-	c.everywhere = c.add(c.edge, RandomContent(4610, 300<<10), "")
-	c.must(nil, c.edge.WriteFile("/before", RandomContent(4611, 300<<10)))
+	c.everywhere = c.add(c.edge, testkit.Noise(4610, 300<<10), "")
+	c.must(nil, c.edge.WriteFile("/before", testkit.Noise(4611, 300<<10)))
 	c.file = c.fileCID("/before")
 	Eventually(t, time.Minute, c.checkFilesHeld)
 
@@ -79,9 +81,9 @@ func (c edgeCluster) fileCID(path string) string {
 // pin that names it alone, and of a pin on every peer that has not fitted on the others.
 func (c edgeCluster) becomeEdgeWithOnlyCopy() {
 	t := c.t.(*testing.T)
-	only := c.addOn(RandomContent(4612, 4<<20), c.edge)
+	only := c.addOn(testkit.Noise(4612, 4<<20), c.edge)
 	limitStorage(t, "3MB", c.stores...)
-	unspread := c.edge.mustAdd(t, RandomContent(4613, 4<<20), "pin=false")
+	unspread := c.edge.mustAdd(t, testkit.Noise(4613, 4<<20), "pin=false")
 	c.must(c.edge.Do(http.MethodPost, "/pins/"+unspread))
 	Eventually(t, time.Minute, func() error { return c.edge.PinnedOn(unspread, 1) })
 
@@ -146,7 +148,7 @@ func (c edgeCluster) writeNear(t *testing.T, doors []edgeDoor) {
 	logged := len(c.edge.log(t))
 	var roots []string
 	for i, door := range doors {
-		root, err := door.write(c.stores[0], RandomContent(uint64(4620+i), 1<<10))
+		root, err := door.write(c.stores[0], testkit.Noise(uint64(4620+i), 1<<10))
 		if err != nil {
 			t.Errorf("%s: %v", door.name, err)
 			continue
@@ -170,7 +172,7 @@ func (c edgeCluster) writeThrough(t *testing.T, doors []edgeDoor) {
 	var roots []string
 	contents := make(map[string][]byte)
 	for i, door := range doors {
-		content := RandomContent(uint64(4650+i), 300<<10)
+		content := testkit.Noise(uint64(4650+i), 300<<10)
 		root, err := door.write(c.edge, content)
 		if err != nil {
 			t.Fatalf("%s: %v", door.name, err)
@@ -256,7 +258,7 @@ func (c edgeCluster) expectTotals(t *testing.T) {
 // expectBoundedCache reads more through the edge than fits on its disk.
 func (c edgeCluster) expectBoundedCache(t *testing.T) {
 	for i := range uint64(4) {
-		content := RandomContent(4680+i, 2<<20)
+		content := testkit.Noise(4680+i, 2<<20)
 		root := c.add(c.stores[0], content, "")
 		if got, err := c.edge.Fetch("/ipfs/" + root); err != nil || !bytes.Equal(got, content) {
 			t.Fatalf("the edge serves %d bytes, %v", len(got), err)

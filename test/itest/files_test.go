@@ -84,7 +84,7 @@ func TestCollectionsSpareFiles(t *testing.T) {
 	for i, p := range c.Peers {
 		writers.Go(func() {
 			for n := range testkit.Scaled(9, 150) {
-				content := RandomContent(uint64(1000*i+n), 1+n*40_000)
+				content := testkit.Noise(uint64(1000*i+n), 1+n*40_000)
 				path := fmt.Sprintf("/kept/%s/%d", p.Name, n)
 				var err error
 				if n%3 == 0 {
@@ -140,7 +140,7 @@ func TestPeerCatchesUpWithFiles(t *testing.T) {
 	c.Kill(away)
 	for n := range 5 {
 		if err := c.others(away)[n%2].WriteFile(fmt.Sprintf("/away/%d", n),
-			RandomContent(uint64(n), 600_000)); err != nil {
+			testkit.Noise(uint64(n), 600_000)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -31,13 +31,13 @@ func TestFullPeer(t *testing.T) {
 	files := make(map[string][]byte)
 	var order []string
 	for n := range 20 {
-		content := RandomContent(uint64(700+n), scale*4<<20)
+		content := testkit.Noise(uint64(700+n), scale*4<<20)
 		cid := c.Peers[0].mustAdd(t, content, "cid-version=1")
 		files[cid], order = content, append(order, cid)
 	}
 	Eventually(t, 30*time.Second, func() error {
 		// Larger than the space that a refused pin leaves free.
-		_, err := small.Add(RandomContent(1, (scale*4+1)<<20), "pin=false")
+		_, err := small.Add(testkit.Noise(1, (scale*4+1)<<20), "pin=false")
 		return asRefusal(err)
 	})
 	// Small writes would still fit into that space, each in the place of an earlier unpinned one.
@@ -81,15 +81,15 @@ func TestFullCluster(t *testing.T) {
 	alone := Start(t, "--peers=1", "--config", settingsFile(t, "storage: {max: 40MB}\n")).Peers[0]
 	var err error
 	for n := uint64(0); n < 10 && err == nil; n++ {
-		_, err = alone.Add(RandomContent(n, 8<<20), "cid-version=1")
+		_, err = alone.Add(testkit.Noise(n, 8<<20), "cid-version=1")
 	}
 	if err := asRefusal(err); err != nil {
 		t.Error(err)
 	}
-	if err := asRefusal(alone.restAdd("cid-version=1", RandomContent(50, 12<<20))); err != nil {
+	if err := asRefusal(alone.restAdd("cid-version=1", testkit.Noise(50, 12<<20))); err != nil {
 		t.Errorf("POST /add to a full peer: %v", err)
 	}
-	_, err = alone.Upload("files/write?arg=/new&create=true", RandomContent(100, 12<<20))
+	_, err = alone.Upload("files/write?arg=/new&create=true", testkit.Noise(100, 12<<20))
 	if err := asRefusal(err); err != nil {
 		t.Error(err)
 	}
@@ -107,7 +107,7 @@ func TestFilesFillTheCluster(t *testing.T) {
 	c := Start(t)
 	for n := range uint64(3) {
 		c.must(c.Peers[n].Upload(fmt.Sprintf("files/write?arg=/d/%d&create=true&parents=true", n),
-			RandomContent(n, 8<<20)))
+			testkit.Noise(n, 8<<20)))
 	}
 	Eventually(t, time.Minute, c.checkFilesHeld)
 	for _, p := range c.Peers {
@@ -116,7 +116,7 @@ func TestFilesFillTheCluster(t *testing.T) {
 	}
 	c.RestartReady(c.Peers...)
 	began := time.Now()
-	_, err := c.Peers[0].Upload("files/write?arg=/new&create=true", RandomContent(9, 1<<20))
+	_, err := c.Peers[0].Upload("files/write?arg=/new&create=true", testkit.Noise(9, 1<<20))
 	if err := asRefusal(err); err != nil || time.Since(began) > 15*time.Second {
 		t.Errorf("write after %s: %v", time.Since(began), err)
 	}
@@ -124,7 +124,7 @@ func TestFilesFillTheCluster(t *testing.T) {
 		c.must(c.Peers[1].RPC("files/rm", name))
 	}
 	Eventually(t, 2*time.Minute, func() error {
-		_, err := c.Peers[2].Upload("files/write?arg=/new&create=true", RandomContent(9, 1<<20))
+		_, err := c.Peers[2].Upload("files/write?arg=/new&create=true", testkit.Noise(9, 1<<20))
 		return err
 	})
 }
@@ -133,7 +133,7 @@ func TestFilesFillTheCluster(t *testing.T) {
 func TestRefusedBlocksAreNotMissing(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
-	large := c.Peers[0].mustAdd(t, RandomContent(1, 8<<20), "")
+	large := c.Peers[0].mustAdd(t, testkit.Noise(1, 8<<20), "")
 	Eventually(t, time.Minute, func() error { return c.Peers[0].PinnedOn(large, len(c.Peers)) })
 	leader := c.leader()
 	full, away := c.others(leader)[0], c.others(leader)[1]
@@ -141,7 +141,7 @@ func TestRefusedBlocksAreNotMissing(t *testing.T) {
 	full.env = append(full.env, "UNDERLAY_STORAGE_MAX=1MB")
 	c.RestartReady(full)
 	c.Stop(away)
-	_, err := leader.Upload("files/write?arg=/new&create=true", RandomContent(2, 600<<10))
+	_, err := leader.Upload("files/write?arg=/new&create=true", testkit.Noise(2, 600<<10))
 	if err == nil || !strings.Contains(err.Error(), "room") {
 		t.Errorf("write with one peer full and one away: %v, want the reason", err)
 	}
@@ -187,7 +187,7 @@ func (p *Peer) refusesWrites(t *testing.T) {
 		"dag/put?input-codec=raw&store-codec=raw"} {
 		var err error
 		for n := uint64(0); n < 40 && err == nil; n++ {
-			body := RandomContent(1000+n, 1<<20)
+			body := testkit.Noise(1000+n, 1<<20)
 			if strings.HasPrefix(command, "dag/import") {
 				body = dagShape{seed: n, roots: 1, branches: 1, leaves: 10, size: 100_000}.mustCAR(t)
 			}

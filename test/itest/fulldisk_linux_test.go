@@ -15,6 +15,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Another program takes all space, or all inodes, of all disks. The peers go on serving content,
@@ -30,7 +31,7 @@ func TestOthersFillTheDisks(t *testing.T) {
 	c := Start(t, "--dir", dir)
 	files := make(map[string][]byte)
 	for round, fill := range []func(*testing.T, string){fillSpace, fillInodes, fillSpace} {
-		content := RandomContent(uint64(round), 3<<20)
+		content := testkit.Noise(uint64(round), 3<<20)
 		cid := c.add(c.Peers[round], content, "cid-version=1")
 		files[cid] = content
 		Eventually(t, time.Minute, func() error { return c.Peers[0].PinnedOn(cid, len(c.Peers)) })
@@ -39,7 +40,7 @@ func TestOthersFillTheDisks(t *testing.T) {
 		}
 		for _, p := range c.Peers {
 			Eventually(t, 10*time.Second, func() error {
-				_, err := p.Add(RandomContent(uint64(100+round), 1<<20), "")
+				_, err := p.Add(testkit.Noise(uint64(100+round), 1<<20), "")
 				if !isStatus(err, http.StatusInsufficientStorage) {
 					return fmt.Errorf("add on a full disk: %v", err)
 				}
@@ -79,7 +80,7 @@ func TestExportSparesTheDisk(t *testing.T) {
 	dir := t.TempDir()
 	d := newDisk(t, filepath.Join(dir, "image"), filepath.Join(dir, "peer1", "data"), 300<<20)
 	c := Start(t, "--dir", dir, "--peers=1")
-	c.Peers[0].mustAdd(t, RandomContent(1, 20<<20), "")
+	c.Peers[0].mustAdd(t, testkit.Noise(1, 20<<20), "")
 	var space unix.Statfs_t
 	c.must(nil, unix.Statfs(d.dir, &space))
 	other := makeOther(t, d.dir, "bytes")

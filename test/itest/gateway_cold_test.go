@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The gateway streams an unpinned file of another peer. The first byte does not wait for the rest.
@@ -14,7 +16,7 @@ func TestGatewayStreamsFromAnotherPeer(t *testing.T) {
 	c := Start(t)
 	var firsts, wholes []time.Duration
 	for i := range 5 {
-		content := RandomContent(uint64(i), 20<<20)
+		content := testkit.Noise(uint64(i), 20<<20)
 		cid := c.Peers[0].mustAdd(t, content, "pin=false&cid-version=1")
 		began := time.Now()
 		res, err := http.Get(c.Peers[2].Gateway + "/ipfs/" + cid)

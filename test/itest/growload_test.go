@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // readInterval is the pace of each reader.
@@ -30,7 +32,7 @@ type libraryFile struct {
 	size int
 }
 
-func (f libraryFile) content() []byte { return RandomContent(f.seed, f.size) }
+func (f libraryFile) content() []byte { return testkit.Noise(f.seed, f.size) }
 
 // open lets clients use a peer.
 func (l *library) open(p *Peer) {

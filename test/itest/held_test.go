@@ -9,6 +9,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // bitswapMessages returns the number of bitswap messages that all peers have received. Each search
@@ -70,7 +72,7 @@ func TestGatewayAsksTheClusterFirst(t *testing.T) {
 	c := Start(t, "--config", settingsFile(t, "cluster: {replication_min: 1, replication_max: 1}\n"))
 	var cids []string
 	for n := range 40 {
-		cids = append(cids, c.addOnOne(RandomContent(uint64(n), 4096+n*10_000)))
+		cids = append(cids, c.addOnOne(testkit.Noise(uint64(n), 4096+n*10_000)))
 	}
 	before := c.bitswapMessages()
 	var times []time.Duration
@@ -88,7 +90,7 @@ func TestGatewayAsksTheClusterFirst(t *testing.T) {
 	if p50 > 500*time.Millisecond {
 		t.Errorf("median time to the first byte: %s, want at most 500 ms", p50)
 	}
-	fresh := c.addOnOne(RandomContent(uint64(len(cids)), 5000))
+	fresh := c.addOnOne(testkit.Noise(uint64(len(cids)), 5000))
 	for _, p := range c.Peers { // blocks of any member count as cached
 		for path, want := range map[string]int{"/ipfs/" + fresh: http.StatusOK,
 			"/ipfs/" + missingCID: http.StatusPreconditionFailed} {
@@ -154,7 +156,7 @@ func TestGatewayServesOnlyWhatIsPinned(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "cluster: {replication_min: 1, replication_max: "+
 		"1}\ngateway: {pinned_only: true}\n"))
-	tree, err := c.Peers[0].AddTree(map[string][]byte{"docs/large": RandomContent(1, 3<<20),
+	tree, err := c.Peers[0].AddTree(map[string][]byte{"docs/large": testkit.Noise(1, 3<<20),
 		"docs/note": []byte("a note\n")})
 	if err != nil {
 		t.Fatal(err)
@@ -190,7 +192,7 @@ func TestGatewayServesOnlyWhatIsPinned(t *testing.T) {
 // expectGoneWhenUnpinned checks that the gateways stop serving content after unpin and collection.
 func (c *Cluster) expectGoneWhenUnpinned() {
 	c.t.Helper()
-	cid := c.addOnOne(RandomContent(99, 1000))
+	cid := c.addOnOne(testkit.Noise(99, 1000))
 	c.Unpinned(cid)
 	c.must(c.Peers[1].RPC("pin/rm", cid))
 	c.must(c.Peers[1].RPC("repo/gc"))

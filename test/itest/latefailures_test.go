@@ -64,7 +64,7 @@ func brokenContent(t *testing.T, c *Cluster, p *Peer) map[string]string {
 	seed := testkit.Seed(t)
 	names := map[string]string{"STRANGER": "12D3KooWGzxzKZYveHXtpG6AsrUJBcWxHBFS2HsEoGTxrMLvKXtf"}
 	for name, leaf := range map[string]int{"HEADLESS": 0, "CUT": 39} {
-		names[name] = p.mustAdd(t, RandomContent(seed+uint64(leaf), 40<<10),
+		names[name] = p.mustAdd(t, testkit.Noise(seed+uint64(leaf), 40<<10),
 			"pin=false&cid-version=1&chunker=size-1024")
 		refs, err := p.RPC("refs", names[name], "encoding=text")
 		c.must(nil, err)
@@ -72,8 +72,8 @@ func brokenContent(t *testing.T, c *Cluster, p *Peer) map[string]string {
 		c.must(p.RPC("block/rm", names["ABSENT"]))
 	}
 	// The gateway has sent a part of an archive when it reaches the denied file.
-	denied := RandomContent(seed+1, 100)
-	folder, err := p.AddTree(map[string][]byte{"a": RandomContent(seed+2, 300<<10), "b": denied})
+	denied := testkit.Noise(seed+1, 100)
+	folder, err := p.AddTree(map[string][]byte{"a": testkit.Noise(seed+2, 300<<10), "b": denied})
 	c.must(nil, err)
 	names["FOLDER"] = folder
 	u, file := c.shell(), testkit.BlockCID(string(denied))

@@ -62,7 +62,7 @@ func TestMachinesThatEnd(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "drain_delay: 3s\n"))
 	machines := c.onMachines()
-	content := RandomContent(1, 4096)
+	content := testkit.Noise(1, 4096)
 	cid := c.add(c.Peers[0], content, "cid-version=1")
 	pin, err := c.Peers[0].Do(http.MethodGet, "/allocations/"+cid)
 	if err != nil {

@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // slowAdd is an add whose client has not sent the end of the file yet.
@@ -137,7 +139,7 @@ func TestPeersFetchDuringAnAdd(t *testing.T) {
 // meanwhile.
 func (c *Cluster) expectFetchDuringAdd(t *testing.T, route string, n int) {
 	t.Helper()
-	content := RandomContent(uint64(n), slowSize)
+	content := testkit.Noise(uint64(n), slowSize)
 	add := c.Peers[0].beginAdd(t, route, content[:slowSize-1])
 	for _, p := range c.Peers[1:] {
 		Eventually(t, time.Minute, func() error { return p.stores((n-1)*slowSize + slowSize*3/4) })
@@ -158,7 +160,7 @@ func TestCancelledAddLeavesNoPin(t *testing.T) {
 	t.Parallel()
 	c := startWithRoom(t, "")
 	start := c.startBlocks()
-	add := c.Peers[0].beginAdd(t, addRoutes[0], RandomContent(2, slowSize))
+	add := c.Peers[0].beginAdd(t, addRoutes[0], testkit.Noise(2, slowSize))
 	c.awaitHelper(t)
 	add.cancel()
 	for _, p := range c.Peers {
@@ -173,7 +175,7 @@ func TestCancelledAddLeavesNoPin(t *testing.T) {
 func TestOnlyHoldersFetchDuringAnAdd(t *testing.T) {
 	t.Parallel()
 	c := startWithRoom(t, "cluster: {replication_min: 2, replication_max: 2}\n")
-	content := RandomContent(3, slowSize)
+	content := testkit.Noise(3, slowSize)
 	add := c.Peers[0].beginAdd(t, addRoutes[0], content[:slowSize-1])
 	helper, other := c.awaitHelper(t)
 	cid := add.end(content[slowSize-1:])

@@ -42,7 +42,7 @@ type reloading struct {
 
 func startReloading(t *testing.T, c *Cluster) reloading {
 	t.Helper()
-	r := reloading{t, c.Peers[1], "", RandomContent(1, 4096), t.TempDir()}
+	r := reloading{t, c.Peers[1], "", testkit.Noise(1, 4096), t.TempDir()}
 	cid := c.add(r.p, r.content, "cid-version=1")
 	r.page = r.p.Gateway + "/ipfs/" + cid
 	return r

@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // startSharing starts peers that keep two copies of each pin.
@@ -79,7 +80,7 @@ func TestAnyPeerTakesUploads(t *testing.T) {
 			seed++
 			t.Run(state.name+"/"+door.name, func(t *testing.T) {
 				d.t, d.name = t, fmt.Sprint("door", seed)
-				d.check(door, RandomContent(seed, 900<<10))
+				d.check(door, testkit.Noise(seed, 900<<10))
 			})
 		}
 	}
@@ -109,8 +110,8 @@ func (c *Cluster) checkQuotaThrough(t *testing.T, full *Peer) {
 	defer c.As(admin)
 	_, token := full.makeLimited(t, `"max_bytes": 1000000`)
 	c.As(token)
-	full.mustAdd(t, RandomContent(4680, 600<<10), "")
-	_, err := full.Add(RandomContent(4681, 600<<10), "")
+	full.mustAdd(t, testkit.Noise(4680, 600<<10), "")
+	_, err := full.Add(testkit.Noise(4681, 600<<10), "")
 	if !isStatus(err, http.StatusInsufficientStorage) || !strings.Contains(err.Error(), "over quota") {
 		t.Errorf("an add beyond the quota: %v, want status 507 and the reason", err)
 	}
@@ -118,8 +119,8 @@ func (c *Cluster) checkQuotaThrough(t *testing.T, full *Peer) {
 
 // checkFilesThrough changes the files through a full peer, first with a leader that has room.
 func (c *Cluster) checkFilesThrough(t *testing.T, full, leader *Peer) {
-	content := RandomContent(4690, 600<<10)
-	copied := leader.mustAdd(t, RandomContent(4691, 600<<10), "")
+	content := testkit.Noise(4690, 600<<10)
+	copied := leader.mustAdd(t, testkit.Noise(4691, 600<<10), "")
 	c.must(nil, full.WriteFile("/written", content))
 	c.must(full.RPC("files/cp", "/ipfs/"+copied, "/copied"))
 	if got, err := full.ReadFile("/written"); err != nil || got != string(content) {
@@ -132,9 +133,9 @@ func (c *Cluster) checkFilesThrough(t *testing.T, full, leader *Peer) {
 			roomy = p
 		}
 	}
-	elsewhere := roomy.mustAdd(t, RandomContent(4692, 600<<10), "pin=false")
+	elsewhere := roomy.mustAdd(t, testkit.Noise(4692, 600<<10), "pin=false")
 	_, copyErr := full.RPC("files/cp", "/ipfs/"+elsewhere, "/refused")
-	for _, err := range []error{copyErr, full.WriteFile("/refused", RandomContent(4693, 600<<10))} {
+	for _, err := range []error{copyErr, full.WriteFile("/refused", testkit.Noise(4693, 600<<10))} {
 		if asRefusal(err) != nil || !strings.Contains(err.Error(), "files are on every peer") {
 			t.Errorf("a change with a full leader: %v, want status 507 and the reason", err)
 		}
@@ -159,7 +160,7 @@ func TestUploadsThatDoNotFit(t *testing.T) {
 		{"on one member", small, 8 * mib},
 		{"on the receiver only", c.Peers[3], 8 * mib},
 	} {
-		_, err := refused.through.Add(RandomContent(uint64(4700+i), refused.size), "")
+		_, err := refused.through.Add(testkit.Noise(uint64(4700+i), refused.size), "")
 		if err := asRefusal(err); err != nil {
 			t.Errorf("an upload that fits %s: %v", refused.name, err)
 		}
@@ -171,7 +172,7 @@ func TestUploadsThatDoNotFit(t *testing.T) {
 		}
 	}
 	Eventually(t, time.Minute, func() error { return small.knowsEmpty(sizes) })
-	content := RandomContent(4710, 5*mib)
+	content := testkit.Noise(4710, 5*mib)
 	cid := c.add(small, content, "")
 	if n, err := c.assignedTo(cid, c.Peers[:2]...); err != nil || n > 0 {
 		t.Errorf("%d holders are smaller than their pin, %v", n, err)

@@ -37,7 +37,7 @@ func TestGatewayLeftAlone(t *testing.T) {
 	began := time.Now()
 	rounds := testkit.Scaled(128<<20, 20<<30) / file
 	for n := range rounds {
-		visited := RandomContent(uint64(n), file)
+		visited := testkit.Noise(uint64(n), file)
 		cid, err := provider.Add(visited, "pin=false&cid-version=1")
 		if err != nil {
 			t.Fatalf("round %d: %v", n, err)
@@ -45,7 +45,7 @@ func TestGatewayLeftAlone(t *testing.T) {
 		if got, err := gateway.Fetch("/ipfs/" + cid); err != nil || !bytes.Equal(got, visited) {
 			t.Fatalf("round %d: the gateway sent %d bytes of %d: %v", n, len(got), file, err)
 		}
-		own := RandomContent(uint64(10_000+n), testkit.Scaled(1, 5)<<20)
+		own := testkit.Noise(uint64(10_000+n), testkit.Scaled(1, 5)<<20)
 		if cid, err = gateway.Add(own, "cid-version=1"); err != nil {
 			t.Fatalf("round %d: %v", n, err)
 		}

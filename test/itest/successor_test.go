@@ -79,7 +79,7 @@ func createVersions(c *Cluster, p *Peer, rows []replacement,
 	for i, row := range rows {
 		const size = 300 << 10 // several blocks, and too large to be pushed to the holders
 		v := versioned{Peer: p, c: c, key: key, label: fmt.Sprint("thing", i), timeout: timeout,
-			old: RandomContent(uint64(8900+i), size), new: RandomContent(uint64(8950+i), size)}
+			old: testkit.Noise(uint64(8900+i), size), new: testkit.Noise(uint64(8950+i), size)}
 		if err := row.create(v); err != nil {
 			c.t.Fatalf("%s: store the old version: %v", row.name, err)
 		}

@@ -105,7 +105,7 @@ func testCollectionsDuringUploads(t *testing.T, c *Cluster) {
 
 // beginSlowUpload returns when the peer has stored a part of an upload. end sends the rest.
 func (p *Peer) beginSlowUpload(t *testing.T, route string, seed uint64) (end func() (root string)) {
-	content, root := RandomContent(seed, 500_000), ""
+	content, root := testkit.Noise(seed, 500_000), ""
 	if !strings.Contains(route, "chunker") {
 		d := dagShape{seed: seed, roots: 1, branches: 1, leaves: 500, size: 1000}
 		top, err := d.root(0)

@@ -18,6 +18,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // uploadRoute is a way to upload content.
@@ -71,7 +72,7 @@ func newBudgetRig(t *testing.T) *budgetRig {
 		{"S3 object", "PUT", put.URL, slowDown},
 		{"S3 part", "PUT", part.URL, slowDown},
 	}
-	car, _ := carOf(RandomContent(1, 3<<19))
+	car, _ := carOf(testkit.Noise(1, 3<<19))
 	form, contentType := FileForm(car)
 	r.form, r.contentType = form.Bytes(), contentType
 	return r
@@ -203,7 +204,7 @@ func (r *budgetRig) checkFullBudget(t *testing.T) {
 	}
 	Eventually(t, time.Minute, func() error {
 		_, small := r.busy.Add([]byte("small"), "")
-		_, copied := r.other.Add(RandomContent(2, 2<<20), "") // waits for the copy on the busy peer
+		_, copied := r.other.Add(testkit.Noise(2, 2<<20), "") // waits for the copy on the busy peer
 		return errors.Join(small, copied)
 	})
 }

@@ -8,13 +8,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A peer lets a holder fetch a new version. If it must become a holder itself, it needs the room.
 func TestVersionThroughAPeerThatMustHoldIt(t *testing.T) {
 	t.Parallel()
 	c := startSharing(t, 3)
-	old, err := c.Peers[0].AddTree(map[string][]byte{"large": RandomContent(4646, 3<<20)})
+	old, err := c.Peers[0].AddTree(map[string][]byte{"large": testkit.Noise(4646, 3<<20)})
 	if err != nil {
 		t.Fatal(err)
 	}

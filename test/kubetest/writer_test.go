@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const (
@@ -40,8 +41,8 @@ type file struct {
 
 // content returns a file's bytes. Every eighth file has the same first block.
 func (f file) content() []byte {
-	shared := itest.RandomContent(uint64(f.number%8), blockSize)
-	return append(shared, itest.RandomContent(uint64(8+f.number), 64<<10)...)
+	shared := testkit.Noise(uint64(f.number%8), blockSize)
+	return append(shared, testkit.Noise(uint64(8+f.number), 64<<10)...)
 }
 
 // during writes and reads until action returns. It returns the errors of the failed requests.

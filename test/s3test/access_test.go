@@ -151,7 +151,7 @@ func (c *cluster) send(t *testing.T, method, link, rest string, hangUp bool) str
 	in := bufio.NewReader(conn)
 	answer := must(http.ReadResponse(in, nil))(t)
 	if hangUp { // after 100 Continue
-		check(t, conn.(*net.TCPConn).CloseWrite())
+		testkit.Must(t, conn.(*net.TCPConn).CloseWrite())
 		answer = must(http.ReadResponse(in, nil))(t)
 	}
 	return fmt.Sprintf("%d %s", answer.StatusCode, must(io.ReadAll(answer.Body))(t))

@@ -43,8 +43,8 @@ type fileSet struct{ count, size int }
 func (f fileSet) write(b *testing.B, dir string, nth int) {
 	for i := 0; i < f.count; i += nth {
 		path := filepath.Join(dir, fmt.Sprint(i/250), fmt.Sprint(i))
-		check(b, os.MkdirAll(filepath.Dir(path), 0o700))
-		check(b, os.WriteFile(path, testkit.RandomBytes(f.size), 0o600))
+		testkit.Must(b, os.MkdirAll(filepath.Dir(path), 0o700))
+		testkit.Must(b, os.WriteFile(path, testkit.RandomBytes(f.size), 0o600))
 	}
 }
 
@@ -108,7 +108,7 @@ func (r *race) run() {
 		var summary struct {
 			Added float64 `json:"data_added"`
 		}
-		check(b, json.Unmarshal(r.restic("backup", "--json", dir), &summary))
+		testkit.Must(b, json.Unmarshal(r.restic("backup", "--json", dir), &summary))
 		r.note("after a 1 % change, % written: restic", summary.Added*percent)
 	})
 	r.time("after a 1 % change, s: underlay", func() {

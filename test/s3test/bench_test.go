@@ -126,7 +126,7 @@ func (c benchCluster) privateBucket(b *testing.B, against *benchBucket) *benchBu
 			Rules: []types.ServerSideEncryptionRule{{
 				ApplyServerSideEncryptionByDefault: &types.ServerSideEncryptionByDefault{
 					SSEAlgorithm: types.ServerSideEncryptionAes256}}}}})
-	check(b, err)
+	testkit.Must(b, err)
 	return empty
 }
 
@@ -156,7 +156,7 @@ func (c benchCluster) peakMemory(b *testing.B, q benchRequest) (peak int) {
 		peak = max(peak, must(c.Peers[0].Memory())(b)["anonymous"]>>10)
 		select {
 		case err := <-done:
-			check(b, err)
+			testkit.Must(b, err)
 			return peak
 		case <-time.After(20 * time.Millisecond):
 		}

@@ -131,7 +131,7 @@ func (l load) run(b *testing.B, on *benchBucket) figure {
 			}
 		})
 	}
-	check(b, clients.Wait())
+	testkit.Must(b, clients.Wait())
 	took := time.Since(began)
 	on.sent[l.name] += int(next.Load())
 	on.settle(b)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // minioHost is the address of the MinIO servers, which refuse to form a cluster on 127.0.0.1.
@@ -45,7 +46,7 @@ func startMinIO(b *testing.B) *server {
 		cmd.Env = []string{"HOME=" + dir, "MINIO_ROOT_USER=" + rootKey,
 			"MINIO_ROOT_PASSWORD=" + rootSecret, "MINIO_UPDATE=off", "MINIO_BROWSER=off",
 			"MINIO_ROOTDRIVE_THRESHOLD_SIZE=1KiB"} // allows drives on the root file system
-		check(b, cmd.Start())
+		testkit.Must(b, cmd.Start())
 		b.Cleanup(func() { _ = cmd.Wait() }) // it was killed
 		s.pids = append(s.pids, cmd.Process.Pid)
 	}

@@ -27,6 +27,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const region = "us-east-1"
@@ -41,7 +42,7 @@ type cluster struct {
 func start(t testing.TB, settings string, args ...string) *cluster {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "settings.yaml")
-	check(t, os.WriteFile(file, []byte(settings), 0o600))
+	testkit.Must(t, os.WriteFile(file, []byte(settings), 0o600))
 	return behindBalancer(t, itest.Start(t, append(args, "--config", file)...))
 }
 
@@ -103,16 +104,9 @@ func (m metadata) WriteHeader(status int) {
 	m.ResponseWriter.WriteHeader(status)
 }
 
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // must returns the result of a call that has to succeed: must(f())(t).
 func must[T any](v T, err error) func(testing.TB) T {
-	return func(t testing.TB) T { t.Helper(); check(t, err); return v }
+	return func(t testing.TB) T { t.Helper(); testkit.Must(t, err); return v }
 }
 
 // refused checks the code of a call's error: refused(f())(t, "NoSuchKey").
@@ -159,7 +153,7 @@ type user struct {
 func (c *cluster) newUser(t testing.TB, args ...string) (u user) {
 	t.Helper()
 	out := c.createKey(t, append([]string{"--json"}, args...)...)
-	check(t, json.Unmarshal([]byte(out), &u.key))
+	testkit.Must(t, json.Unmarshal([]byte(out), &u.key))
 	return u.at(c.url)
 }
 

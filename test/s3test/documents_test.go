@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // statement returns a statement for everybody, with further elements.
@@ -139,7 +140,7 @@ func (c *cluster) plant(t *testing.T, edits map[string]string) {
 	}
 	summary := must(read(backup.Visitor{}))(t)
 	var edited bytes.Buffer
-	check(t, backup.Write(&edited, backup.Source{Taken: summary.Taken, Seal: summary.Seal,
+	testkit.Must(t, backup.Write(&edited, backup.Source{Taken: summary.Taken, Seal: summary.Seal,
 		Values: func(write func(backup.Value) error) error {
 			_, err := read(backup.Visitor{Value: func(v backup.Value) error {
 				if edit, ok := edits[strings.TrimPrefix(v.Key, "bucket/named/")]; ok {
@@ -153,7 +154,7 @@ func (c *cluster) plant(t *testing.T, edits map[string]string) {
 			_, err := read(backup.Visitor{Pin: write})
 			return err
 		}}))
-	check(t, os.WriteFile(file, edited.Bytes(), 0o600))
+	testkit.Must(t, os.WriteFile(file, edited.Bytes(), 0o600))
 	c.underlay(t, "restore", "--force", file)
 }
 

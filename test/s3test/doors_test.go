@@ -28,6 +28,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // marked is an object whose key, headers and content are recognizable.
@@ -175,11 +176,11 @@ func (v visitor) bitswap() (all string) {
 	ctx, stop := context.WithCancel(v.t.Context())
 	daemon := exec.CommandContext(ctx, itest.Kubo(v.t), "daemon", "--routing=none")
 	daemon.Env = env
-	check(v.t, daemon.Start())
+	testkit.Must(v.t, daemon.Start())
 	defer func() { stop(); _ = daemon.Wait() }() // it is killed
 	for _, p := range v.Peers {
 		var node struct{ Addresses []string }
-		check(v.t, json.Unmarshal([]byte(must(p.NodeRPC("id"))(v.t)), &node))
+		testkit.Must(v.t, json.Unmarshal([]byte(must(p.NodeRPC("id"))(v.t)), &node))
 		itest.Eventually(v.t, time.Minute, func() error {
 			if _, err := os.Stat(filepath.Join(env[0][len("IPFS_PATH="):], "api")); err != nil {
 				return err
@@ -210,7 +211,7 @@ func (v visitor) events(last string) (all string) {
 
 // files returns the files below a directory whose paths match a pattern, with their names.
 func (v visitor) files(dir, pattern string) (all string) {
-	check(v.t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+	testkit.Must(v.t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() && regexp.MustCompile(pattern).MatchString(path) {
 			content, _ := os.ReadFile(path) // a peer may have removed it
 			all += path + string(content)

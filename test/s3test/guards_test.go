@@ -13,6 +13,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // TestGuards checks on one peer that every restriction is applied or refused.
@@ -65,7 +67,7 @@ func (c *cluster) ask(t *testing.T, u user, line, body string, headers ...string
 		r.Header.Set("Content-MD5", base64.StdEncoding.EncodeToString(sum[:]))
 	}
 	key := aws.Credentials{AccessKeyID: u.key.ID, SecretAccessKey: u.key.Secret}
-	check(t, v4.NewSigner().SignHTTP(t.Context(), key, r, payload, "s3", region, time.Now()))
+	testkit.Must(t, v4.NewSigner().SignHTTP(t.Context(), key, r, payload, "s3", region, time.Now()))
 	return exchange(t, r)
 }
 
@@ -90,10 +92,10 @@ func form(t *testing.T, fields map[string]string, filename string) (body, header
 	var text strings.Builder
 	w := formdata.NewWriter(&text)
 	for name, value := range fields {
-		check(t, w.WriteField(name, value))
+		testkit.Must(t, w.WriteField(name, value))
 	}
 	must(io.WriteString(must(w.CreateFormFile("file", filename))(t), "content"))(t)
-	check(t, w.Close())
+	testkit.Must(t, w.Close())
 	return text.String(), "Content-Type: " + w.FormDataContentType()
 }
 

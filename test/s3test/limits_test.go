@@ -44,7 +44,7 @@ func TestLimits(t *testing.T) {
 		return err
 	})
 
-	check(t, syscall.Kill(p.PID, syscall.SIGTERM))
+	testkit.Must(t, syscall.Kill(p.PID, syscall.SIGTERM))
 	itest.Eventually(t, time.Minute, func() error {
 		if status := must(p.Try("GET", p.S3+"/readyz", ""))(t); status != http.StatusServiceUnavailable {
 			return fmt.Errorf("status %d while the peer drains", status)

@@ -36,7 +36,7 @@ func startModel(t *testing.T, program string) target {
 		t.TempDir())
 	cmd.Env = []string{"HOME=" + dir, "MINIO_ROOT_USER=" + rootKey,
 		"MINIO_ROOT_PASSWORD=" + rootSecret, "MINIO_UPDATE=off", "MINIO_BROWSER=off"}
-	check(t, cmd.Start())
+	testkit.Must(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // it was killed
 	itest.Eventually(t, time.Minute, func() error {
 		response, err := http.Get(model.url + "/minio/health/cluster")

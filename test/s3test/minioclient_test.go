@@ -9,14 +9,15 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // shellWithMC returns a function that runs a script in a folder of its own. There mc has an alias
 // for a server.
 func shellWithMC(t *testing.T, alias string, s target, env ...string) func(string) (string, error) {
 	dir := t.TempDir()
-	check(t, os.Symlink(programOfMinIO(t, "mc"), filepath.Join(dir, "mc")))
-	check(t, os.Symlink(itest.Underlay(t), filepath.Join(dir, "underlay")))
+	testkit.Must(t, os.Symlink(programOfMinIO(t, "mc"), filepath.Join(dir, "mc")))
+	testkit.Must(t, os.Symlink(itest.Underlay(t), filepath.Join(dir, "underlay")))
 	env = append(env, "HOME="+dir, "PATH="+dir+":"+os.Getenv("PATH"))
 	shell := func(script string) (string, error) {
 		return run(t, env, "bash", "-euo", "pipefail", "-c", "cd; "+script)

@@ -21,6 +21,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/apidiff"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The names of our targets.
@@ -79,7 +80,7 @@ func (s target) play(t *testing.T, name string, probes []probe) (answers []apidi
 		r.Close = true // MinIO closes some connections without notice
 		response := must(http.DefaultTransport.RoundTrip(r))(t)
 		body := string(must(io.ReadAll(response.Body))(t))
-		check(t, response.Body.Close())
+		testkit.Must(t, response.Body.Close())
 		leaves := leavesOf(body)
 		upload = cmp.Or(leaves["InitiateMultipartUploadResult/UploadId"], upload)
 		if response.Request.Method == http.MethodPut {
@@ -120,11 +121,11 @@ func (s target) request(t *testing.T, p probe, bucket string,
 			r.Header.Set("Content-Md5", base64.StdEncoding.EncodeToString(sum[:]))
 		}
 		r.Header.Set("X-Amz-Content-Sha256", payload)
-		check(t, signer.SignHTTP(t.Context(), key, r, payload, "s3", where, time.Now()))
+		testkit.Must(t, signer.SignHTTP(t.Context(), key, r, payload, "s3", where, time.Now()))
 	case byLink:
 		r.URL.RawQuery += "&X-Amz-Expires=600"
 		link, _, err := signer.PresignHTTP(t.Context(), key, r, payload, "s3", where, time.Now())
-		check(t, err)
+		testkit.Must(t, err)
 		_, r.URL.RawQuery, _ = strings.Cut(link, "?")
 	}
 	r.Header.Set("Accept-Encoding", "identity")
@@ -147,11 +148,11 @@ func (s target) form(t *testing.T, p probe, bucket, key string) *http.Request {
 	w := formdata.NewWriter(&body)
 	for _, values := range []map[string]string{signed.Values, fields} {
 		for name, value := range values {
-			check(t, w.WriteField(name, value))
+			testkit.Must(t, w.WriteField(name, value))
 		}
 	}
 	fmt.Fprint(must(w.CreateFormFile("file", "name"))(t), p.body)
-	check(t, w.Close())
+	testkit.Must(t, w.Close())
 	return newRequest(t, s.url, "POST /"+bucket, body.String(),
 		"Content-Type: "+w.FormDataContentType())
 }

@@ -26,10 +26,10 @@ func forms(t *testing.T, c *cluster, u user) {
 		var body strings.Builder
 		w := formdata.NewWriter(&body)
 		for name, value := range fields {
-			check(t, w.WriteField(name, value))
+			testkit.Must(t, w.WriteField(name, value))
 		}
 		must(must(w.CreateFormFile("file", filename))(t).Write([]byte(content)))(t)
-		check(t, w.Close())
+		testkit.Must(t, w.Close())
 		return c.send(t, "POST", c.url+"/forms", fmt.Sprintf(
 			"Content-Type: %s\r\nContent-Length: %d\r\n\r\n%s", w.FormDataContentType(), body.Len(),
 			body.String()), false)

@@ -12,6 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // scene is a cluster with a user, for one test.
@@ -86,7 +88,7 @@ func (s scene) versions(b *string) string {
 			&s3.GetObjectInput{Bucket: b, Key: v.Key, VersionId: v.VersionId}))(s)
 		var content bytes.Buffer
 		must(content.ReadFrom(out.Body))(s)
-		check(s, out.Body.Close())
+		testkit.Must(s, out.Body.Close())
 		text := strings.ReplaceAll(content.String(), *b+" ", "")
 		if until := out.ObjectLockRetainUntilDate; until != nil {
 			text += fmt.Sprint("+", until.Year()-2100)

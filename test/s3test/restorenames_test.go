@@ -17,6 +17,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // publish makes a text the current version of a name, and returns the name.
@@ -28,7 +29,8 @@ func (s scene) publish(label, text string) wire.Name {
 // record returns the sequence number and the target of a name.
 func (s scene) record(name string) (uint64, string) {
 	var found struct{ Extra []byte }
-	check(s, json.Unmarshal([]byte(must(s.Peers[0].RPC("routing/get", "/ipns/"+name))(s)), &found))
+	testkit.Must(s,
+		json.Unmarshal([]byte(must(s.Peers[0].RPC("routing/get", "/ipns/"+name))(s)), &found))
 	rec := must(ipns.UnmarshalRecord(found.Extra))(s)
 	return must(rec.Sequence())(s), must(rec.Value())(s).String()
 }
@@ -114,7 +116,7 @@ func forwardNames() []forward {
 // forwardStoredRecord is about the record of a client, whose key the cluster does not have.
 func forwardStoredRecord(s scene) (func(), func(scene)) {
 	key, _, err := crypto.GenerateEd25519Key(nil)
-	check(s, err)
+	testkit.Must(s, err)
 	name := ipns.NameFromPeer(must(peer.IDFromPrivateKey(key))(s)).String()
 	put := func(sequence uint64) {
 		rec := must(ipns.NewRecord(key, must(path.NewPath(emptyFolder))(s), sequence,

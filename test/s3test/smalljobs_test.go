@@ -93,7 +93,7 @@ func preload(b *testing.B, c *cluster, bucket string, objects int) {
 			return preloadSome(ctx, p, settings.ID, from, min(objects, from+preloadBatch))
 		})
 	}
-	check(b, loading.Wait())
+	testkit.Must(b, loading.Wait())
 }
 
 func preloadSome(ctx context.Context, p *peer.Peer, bucketID string, from, to int) error {
@@ -166,7 +166,7 @@ func timeWithMemory(b *testing.B, s *server, p *itest.Peer, what string, job fun
 		for {
 			select {
 			case err := <-done:
-				check(b, err)
+				testkit.Must(b, err)
 				return
 			case <-time.After(50 * time.Millisecond):
 				peak = max(peak, mib())

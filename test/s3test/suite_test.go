@@ -16,6 +16,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const rootKey, rootSecret = "suite", "secret-of-the-suite"
@@ -92,8 +93,9 @@ func TestSuite(t *testing.T) {
 
 func passSuite(t *testing.T, kind string) {
 	c, dir := start(t, fmt.Sprintf("s3: {region: %s, buckets: %s}", region, kind)), t.TempDir()
-	check(t, manage(c.Peers[0].API, "create-user", "-a", rootKey, "-s", rootSecret, "-r", "admin"))
-	check(t, os.Symlink(must(os.Executable())(t), filepath.Join(dir, "versitygw")))
+	testkit.Must(t,
+		manage(c.Peers[0].API, "create-user", "-a", rootKey, "-s", rootSecret, "-r", "admin"))
+	testkit.Must(t, os.Symlink(must(os.Executable())(t), filepath.Join(dir, "versitygw")))
 	t.Chdir(dir)
 	out := must(run(t, []string{"API=" + c.Peers[0].API}, "./versitygw", "test", c.balance(t, true),
 		cmp.Or(os.Getenv("S3_SUITE"), sample)))(t)

@@ -82,7 +82,7 @@ func backUpWhileKilled(t *testing.T, c *cluster) {
 		}
 	}
 	t.Logf("the backup still ran after the kill: %t", len(done) == 0)
-	check(t, <-done)
+	testkit.Must(t, <-done)
 	must(restic("check", "--read-data"))(t)
 	must(restic("backup", "--exclude", "dropped", dir))(t)
 	must(restic("forget", "--keep-last", "1", "--prune"))(t)

@@ -57,7 +57,7 @@ func versionsElsewhere(t *testing.T, c *cluster, _ user) {
 			var next struct{ Hash string }
 			added := must(outsider.PutBlock(testkit.RandomBytes(100)))(t)
 			patched := must(outsider.RPC("object/patch/add-link", old, "added", added))(t)
-			check(t, json.Unmarshal([]byte(patched), &next))
+			testkit.Must(t, json.Unmarshal([]byte(patched), &next))
 			replace(t, outsider, old, next.Hash)
 			if strings.Contains(must(outsider.NodeRPC("refs/local"))(t), unchanged) {
 				t.Error("the peer without a copy has fetched the unchanged file")

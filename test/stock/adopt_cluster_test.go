@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A stock cluster moves member by member while a client reads. Two hosts hand over their disks. The
@@ -49,12 +50,12 @@ func TestAdoptCluster(t *testing.T) {
 		} else {
 			op.fails("never adopted", "adopt", "--release", h.Repo())
 		}
-		check(t, os.RemoveAll(h.Repo()))
+		testkit.Must(t, os.RemoveAll(h.Repo()))
 	}
 	stop()
 	for i, want := range pins {
 		got, err := op.on.Allocation(cids[i])
-		check(t, err)
+		testkit.Must(t, err)
 		if got.Name != want.Name || !maps.Equal(got.Metadata, want.Metadata) ||
 			got.ExpireAt.Unix() != want.ExpireAt.Unix() || got.Timestamp.Unix() != want.Timestamp.Unix() ||
 			got.ReplicationFactorMax != 1 || i < 2 && got.Allocations[0].String() != c.Peers[i].ID {
@@ -91,7 +92,7 @@ func pinOnly(t *testing.T, with *itest.Peer, h *Host, name string) (pin api.Pin)
 		if err != nil {
 			return err
 		}
-		check(t, json.Unmarshal(answer, &pin))
+		testkit.Must(t, json.Unmarshal(answer, &pin))
 		if pin.Allocations[0].String() != h.ID { // its metrics have not arrived yet
 			_, err = with.Do(http.MethodDelete, h.REST()+"/pins/"+c)
 			return fmt.Errorf("another host holds the pin; its removal: %v", err)

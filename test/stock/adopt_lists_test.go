@@ -30,7 +30,7 @@ func textBlock(text string) blocks.Block {
 func (o operator) add(text string) string {
 	o.t.Helper()
 	c, err := o.on.Add([]byte(text), "cid-version=1")
-	check(o.t, err)
+	testkit.Must(o.t, err)
 	return c
 }
 
@@ -39,7 +39,7 @@ func (o operator) expectPin(c, name string) {
 	if pin, err := o.on.Allocation(c); err != nil || pin.Name != name {
 		o.t.Errorf("got the pin %v, %v; want the name %q", pin, err, name)
 	}
-	check(o.t, o.on.PinnedOn(c, 1))
+	testkit.Must(o.t, o.on.PinnedOn(c, 1))
 }
 
 // Content moves between two clusters. Their nodes meet only in the story of the service.
@@ -65,7 +65,7 @@ func TestMovesBetweenClusters(t *testing.T) {
 	}))
 	defer inside.Close()
 	_, token, err := to.Peers[0].MakeToken("operator", `"admin"`)
-	check(t, err)
+	testkit.Must(t, err)
 	to.As(token)
 	admin := operator{t, to.Peers[0], []string{"UNDERLAY_TOKEN=" + token}}
 	admin.fails("api.dial_networks", "adopt", inside.URL+"/list?signature=hidden")
@@ -78,8 +78,8 @@ func exportStory(t *testing.T, from, to operator) {
 	dir := filepath.Join(t.TempDir(), "out")
 	report := from.add(strings.Repeat("a long report ", 50_000))
 	_, err := from.on.Do(http.MethodPost, "/pins/"+report+"?name=report&meta-year=2026")
-	check(t, err)
-	check(t, from.on.WriteFile("/note", []byte("a note")))
+	testkit.Must(t, err)
+	testkit.Must(t, from.on.WriteFile("/note", []byte("a note")))
 	from.must("publish", "--name=prices", writeFile(t, t.TempDir(), "prices.txt", []byte("cheap")))
 	from.move("2 pins, 1 name", "export", "--dry-run", dir)
 	from.move("1 pin", "export", "--name=rep", dir)
@@ -89,11 +89,11 @@ func exportStory(t *testing.T, from, to operator) {
 	from.move("2 pins, 1 name, 2 of them there already", "export", "--account=cluster", dir)
 	from.move("2 pins, 1 name, 3 of them there already", "export", dir)
 	for _, lists := range []string{"kept", "removed"} {
-		check(t, os.Truncate(filepath.Join(dir, report+".car"), 1000))
+		testkit.Must(t, os.Truncate(filepath.Join(dir, report+".car"), 1000))
 		to.fails("is truncated", "adopt", "--dry-run", filepath.Join(dir, report+".car"))
 		if all, _ := filepath.Glob(filepath.Join(dir, "*.ndjson")); lists == "removed" {
 			for _, list := range all {
-				check(t, os.Remove(list))
+				testkit.Must(t, os.Remove(list))
 			}
 		}
 		from.move("2 pins, 1 name, 2 of them there already", "export", dir)
@@ -169,7 +169,7 @@ func bucketStory(t *testing.T, from, to operator) {
 	store := s3.New(s3.Options{BaseEndpoint: &at, UsePathStyle: true, Region: "us-east-1",
 		Credentials: credentials.NewStaticCredentialsProvider("a", "b", "")})
 	_, err := store.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new("moving")})
-	check(t, err)
+	testkit.Must(t, err)
 	twoParts := make([]byte, 9<<20)
 	_, _ = rand.Read(twoParts) // never fails
 	large, photo := from.add(string(twoParts)), from.add("a photo")
@@ -178,13 +178,13 @@ func bucketStory(t *testing.T, from, to operator) {
 	from.with(env...).move("1 pin, 1 of them there already", "export", "--name=l", "s3://moving/out/")
 	_, err = store.PutObject(t.Context(), &s3.PutObjectInput{Bucket: new("moving"),
 		Key: new("my/photo.jpg"), Metadata: map[string]string{"cid": photo}})
-	check(t, err)
+	testkit.Must(t, err)
 	to.with(env...).move("1 pin", "adopt", "s3://moving/out")
 	to.with(env...).move("1 pin, 1 of them there already", "adopt", "s3://moving/out/"+large+".car")
 	to.with(env...).move("1 pin", "adopt", "s3://moving/my", "--gateway", from.on.Gateway)
 	_, err = store.PutObject(t.Context(), &s3.PutObjectInput{Bucket: new("moving"),
 		Key: new("filebase/site.car"), Metadata: map[string]string{"cid": itest.InlineCID("site")}})
-	check(t, err)
+	testkit.Must(t, err)
 	to.with(env...).move("1 pin", "adopt", "--kind=filebase", "s3://moving/filebase")
 	to.expectPin(itest.InlineCID("site"), "filebase/site.car")
 	to.expectPin(large, "large")
@@ -194,9 +194,9 @@ func bucketStory(t *testing.T, from, to operator) {
 func serviceStory(t *testing.T, from, to operator) {
 	c := from.add("at a service")
 	_, err := from.on.RequestPin(c, "requested")
-	check(t, err)
+	testkit.Must(t, err)
 	_, err = to.on.RPC("pin/remote/service/add", "old", from.on.PSA, "any")
-	check(t, err)
+	testkit.Must(t, err)
 	if m := to.move("", "adopt", "old"); len(m.Problems) > 0 {
 		t.Errorf("got %+v", m)
 	}
@@ -227,7 +227,7 @@ func longListStory(t *testing.T, _, to operator) {
 		fmt.Fprintln(&list, itest.InlineCID(fmt.Sprint(i)), "recursive pin", i)
 	}
 	file := filepath.Join(t.TempDir(), "list")
-	check(t, os.WriteFile(file, list.Bytes(), 0o600))
+	testkit.Must(t, os.WriteFile(file, list.Bytes(), 0o600))
 	want := fmt.Sprint(pins, " pins")
 	measure(t, to.on, want, func() { to.move(want, "adopt", file) })
 }
@@ -235,12 +235,12 @@ func longListStory(t *testing.T, _, to operator) {
 // Policies.MFS keeps one pin of the current files at a service.
 func policyStory(t *testing.T, service, ours operator) {
 	_, err := ours.on.RPC("pin/remote/service/add", "backup", service.on.PSA, "any")
-	check(t, err)
+	testkit.Must(t, err)
 	_, err = ours.on.RPC("config", "Pinning.RemoteServices.backup.Policies.MFS",
 		`{"Enable":true,"RepinInterval":"1s"}`, "json=true")
-	check(t, err)
+	testkit.Must(t, err)
 	_, err = ours.on.RPC("pin/remote/service/add", "broken", service.on.PSA+"/absent", "other")
-	check(t, err)
+	testkit.Must(t, err)
 	for interval, valid := range map[string]bool{"banana": false, "1s": true} {
 		_, err = ours.on.RPC("config", "Pinning.RemoteServices.broken.Policies.MFS",
 			`{"Enable":true,"RepinInterval":"`+interval+`"}`, "json=true")
@@ -249,9 +249,9 @@ func policyStory(t *testing.T, service, ours operator) {
 		}
 	}
 	for _, name := range []string{"/first", "/second"} {
-		check(t, ours.on.WriteFile(name, []byte(name)))
+		testkit.Must(t, ours.on.WriteFile(name, []byte(name)))
 		root, err := ours.on.FilesRoot()
-		check(t, err)
+		testkit.Must(t, err)
 		itest.Eventually(t, 2*time.Minute, func() error {
 			got, err := service.on.Do(http.MethodGet,
 				service.on.PSA+"/pins?name=policy/&match=partial&status=queued,pinning,pinned,failed")

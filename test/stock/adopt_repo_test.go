@@ -64,14 +64,14 @@ func (r repo) blockFile(c cid.Cid) string {
 func (r repo) fill(pins, blocksEach, blockBytes int) (roots []string) {
 	t, ctx := r.t, r.t.Context()
 	db, err := levelds.NewDatastore(filepath.Join(r.dir, "datastore"), &levelds.Options{NoSync: true})
-	check(t, err)
+	testkit.Must(t, err)
 	defer db.Close()
 	pinner, err := dspinner.New(ctx, db, nil)
-	check(t, err)
+	testkit.Must(t, err)
 	pinner.SetAutosync(false)
 	put := func(node ipld.Node) ipld.Node {
-		check(t, os.MkdirAll(filepath.Dir(r.blockFile(node.Cid())), 0o700))
-		check(t, os.WriteFile(r.blockFile(node.Cid()), node.RawData(), 0o600))
+		testkit.Must(t, os.MkdirAll(filepath.Dir(r.blockFile(node.Cid())), 0o700))
+		testkit.Must(t, os.WriteFile(r.blockFile(node.Cid()), node.RawData(), 0o600))
 		return node
 	}
 	for i := range pins {
@@ -79,19 +79,19 @@ func (r repo) fill(pins, blocksEach, blockBytes int) (roots []string) {
 		for j := 1; j < blocksEach; j++ {
 			data := make([]byte, blockBytes)
 			copy(data, fmt.Sprint(i, j))
-			check(t, dir.AddNodeLink(fmt.Sprint(j), put(merkledag.NewRawNode(data))))
+			testkit.Must(t, dir.AddNodeLink(fmt.Sprint(j), put(merkledag.NewRawNode(data))))
 		}
-		check(t, pinner.PinWithMode(ctx, put(dir).Cid(), pin.Recursive, fmt.Sprint("folder ", i)))
+		testkit.Must(t, pinner.PinWithMode(ctx, put(dir).Cid(), pin.Recursive, fmt.Sprint("folder ", i)))
 		roots = append(roots, dir.Cid().String())
 	}
-	check(t, pinner.Flush(ctx))
+	testkit.Must(t, pinner.Flush(ctx))
 	return roots
 }
 
 // state describes every file, so that any write shows.
 func (r repo) state() string {
 	var all strings.Builder
-	check(r.t, filepath.Walk(r.dir, func(name string, info fs.FileInfo, err error) error {
+	testkit.Must(r.t, filepath.Walk(r.dir, func(name string, info fs.FileInfo, err error) error {
 		if err == nil {
 			fmt.Fprintln(&all, name, info.Size(), info.ModTime())
 		}
@@ -153,7 +153,7 @@ func TestAdoptRepository(t *testing.T) {
 	if old.state() != untouched {
 		t.Error("the repository has changed")
 	}
-	check(t, os.RemoveAll(old.dir))
+	testkit.Must(t, os.RemoveAll(old.dir))
 	c.KillAll(c.Peers...)
 	c.RestartReady(c.Peers...)
 	expectWhole(t, p, roots)
@@ -189,7 +189,7 @@ func TestAdoptEveryDatastore(t *testing.T) {
 			renamed != (store != "pebbleds") {
 			t.Errorf("%s: got %+v; only the first key may become self", store, m)
 		}
-		check(t, op.on.PinnedOn(root, 1))
+		testkit.Must(t, op.on.PinnedOn(root, 1))
 		op.move("only blocks", "adopt", "--release", old.dir)
 		if got, err := op.on.RPC("cat", root); got != "stored in "+store || old.state() != untouched {
 			t.Errorf("%s: got %q, %v, or the repository has changed", store, got, err)
@@ -201,17 +201,17 @@ func TestAdoptEveryDatastore(t *testing.T) {
 
 	old := newRepo(t, "flatfs")
 	roots := old.fill(3, 2, 20)
-	check(t, os.Remove(old.blockFile(cid.MustParse(roots[0]))))
+	testkit.Must(t, os.Remove(old.blockFile(cid.MustParse(roots[0]))))
 	other, err := os.ReadFile(old.blockFile(cid.MustParse(roots[2])))
-	check(t, err)
-	check(t, os.WriteFile(old.blockFile(cid.MustParse(roots[1])), other, 0o600))
+	testkit.Must(t, err)
+	testkit.Must(t, os.WriteFile(old.blockFile(cid.MustParse(roots[1])), other, 0o600))
 	for _, how := range []string{"--dry-run", "--patience=5s"} {
 		if m := op.move("", "adopt", how, old.dir); m.Incomplete != 2 || m.Refused != 0 {
 			t.Errorf("%s with a missing and a damaged block: got %+v", how, m)
 		}
 	}
 	c.Stop(op.on) // a kill may lose the latest local pins
-	check(t, os.Rename(old.dir, old.dir+".moved"))
+	testkit.Must(t, os.Rename(old.dir, old.dir+".moved"))
 	c.RestartReady(op.on)
 	op.fails("is missing", "adopt", "--release", old.dir)
 	op.move("2 incomplete", "adopt", "--release", "--lost", old.dir) // one is from releaseDamaged
@@ -225,7 +225,7 @@ func releaseListsLosses(t *testing.T, op operator) {
 	root := old.fill(1, 2, 30)[0]
 	old.ipfs("", "key", "gen", "left")
 	old.ipfs("theirs", "files", "write", "--create", "/both")
-	check(t, op.on.WriteFile("/both", []byte("ours")))
+	testkit.Must(t, op.on.WriteFile("/both", []byte("ours")))
 	release := func(want string, deletable bool) {
 		t.Helper()
 		m := op.move(want, "adopt", "--release", old.dir)
@@ -252,11 +252,11 @@ func releaseDamaged(t *testing.T, op operator) {
 	old := newRepo(t, "flatfs")
 	root := old.fill(1, 2, 40)[0]
 	leaf := cid.MustParse(old.ipfs("", "refs", root))
-	check(t, os.WriteFile(old.blockFile(leaf), []byte("damaged"), 0o600))
+	testkit.Must(t, os.WriteFile(old.blockFile(leaf), []byte("damaged"), 0o600))
 	op.move("2 pins, 1 key, 1 of them there already", "adopt", old.dir)
-	check(t, os.Rename(old.dir, old.dir+".away"))
+	testkit.Must(t, os.Rename(old.dir, old.dir+".away"))
 	op.fails("is missing", "adopt", "--release", old.dir)
-	check(t, os.Rename(old.dir+".away", old.dir))
+	testkit.Must(t, os.Rename(old.dir+".away", old.dir))
 	m := op.move("1 incomplete, 1 refused", "adopt", "--release", old.dir)
 	if m.Problems[1].What != root || strings.Contains(fmt.Sprint(m.Notes), "may delete") ||
 		op.on.PinnedOn(root, 1) == nil {
@@ -271,11 +271,11 @@ func TestAdoptionSurvivesKills(t *testing.T) {
 	c := itest.Start(t, "--peers", "1")
 	op := operator{t: t, on: c.Peers[0]}
 	api, err := client.New(client.Options{URL: op.on.API})
-	check(t, err)
+	testkit.Must(t, err)
 	defer api.Close()
 	for _, release := range []bool{false, true} {
 		m, err := api.StartMove(t.Context(), wire.MoveRequest{From: old.dir, Release: release})
-		check(t, err)
+		testkit.Must(t, err)
 		for n := range kills {
 			done, command := 0, []string{"pin/ls", "type=recursive", "stream=true"}
 			if release {
@@ -295,7 +295,7 @@ func TestAdoptionSurvivesKills(t *testing.T) {
 		m = op.move("", "moves", m.ID)
 		t.Logf("the last attempt found %d items done, and copied %d bytes", m.Known, m.Bytes)
 	}
-	check(t, os.RemoveAll(old.dir))
+	testkit.Must(t, os.RemoveAll(old.dir))
 	names, err := op.on.RPC("pin/ls", "names=true", "type=recursive")
 	if n := strings.Count(names, `"folder `); err != nil || n != len(roots) {
 		t.Errorf("got %d pins, want %d: %v", n, len(roots), err)

@@ -8,11 +8,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func copyRepo(t *testing.T, from fs.FS) repo {
 	r := repo{t, filepath.Join(t.TempDir(), "ipfs")}
-	check(t, os.CopyFS(r.dir, from))
+	testkit.Must(t, os.CopyFS(r.dir, from))
 	return r
 }
 
@@ -30,9 +32,9 @@ func adoptEarlierVersions(t *testing.T, op operator) {
 		{"18-pebbleds", "k51qzi5uqu5dmacd5aab8hvcjqjbesruxagknjcn8l5keorkvt8rmbgjo4wxx5", "reportblock"},
 	} {
 		archive, err := zip.OpenReader(filepath.Join("testdata", kept.file+".zip"))
-		check(t, err)
+		testkit.Must(t, err)
 		old := copyRepo(t, archive)
-		check(t, archive.Close())
+		testkit.Must(t, archive.Close())
 		untouched := old.state()
 		if m := op.move("", "adopt", old.dir); len(m.Problems) > 0 || m.Files != 1 || m.Keys != 2 ||
 			m.Settings != 1 {
@@ -52,11 +54,11 @@ func adoptEarlierVersions(t *testing.T, op operator) {
 		}
 		op.must("pin", "rm", root, direct)
 		_, err = op.on.RPC("files/rm", "/docs", "recursive=true")
-		check(t, err)
+		testkit.Must(t, err)
 	}
 
 	module, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/ipfs/kubo").Output()
-	check(t, err)
+	testkit.Must(t, err)
 	for version, from := range map[string]string{"15": "v15", "16": "v16", "17": "v16"} {
 		old := copyRepo(t, os.DirFS(filepath.Join(strings.TrimSpace(string(module)),
 			"test/cli/migrations/testdata", from+"-repo")))

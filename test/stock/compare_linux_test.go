@@ -89,7 +89,7 @@ func startStockCluster(n *imitation) contender {
 		m := n.kubo(nil)
 		run(n.t, env(m), service, "init", "--consensus", "raft")
 		identity, err := os.ReadFile(filepath.Join(m.dir+".cluster", "identity.json"))
-		check(n.t, err)
+		testkit.Must(n.t, err)
 		id := fields(bytes.ReplaceAll(identity, []byte(" "), nil), "id")[0]
 		peers, c.machines = append(peers, "/ip4/"+m.ip+"/tcp/9096/p2p/"+id), append(c.machines, m)
 	}
@@ -150,7 +150,7 @@ func (c contender) addPins(n int) []string {
 			return err
 		})
 	}
-	check(c.entry.t, adding.Wait())
+	testkit.Must(c.entry.t, adding.Wait())
 	return cids
 }
 
@@ -187,7 +187,7 @@ func (c contender) processorTime() (seconds float64) {
 				continue
 			}
 			stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.PID()))
-			check(m.t, err)
+			testkit.Must(m.t, err)
 			for _, field := range strings.Fields(string(stat))[13:15] { // user and system, in 1/100 s
 				ticks, _ := strconv.Atoi(field)
 				seconds += float64(ticks) / 100
@@ -201,7 +201,7 @@ func (c contender) processorTime() (seconds float64) {
 func (c contender) bytesReceived() (total int) {
 	for _, m := range c.machines {
 		devices, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/dev", m.run.PID()))
-		check(m.t, err)
+		testkit.Must(m.t, err)
 		_, counts, _ := strings.Cut(string(devices), "eth0:")
 		received, _ := strconv.Atoi(strings.Fields(counts)[0])
 		total += received

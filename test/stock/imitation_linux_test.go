@@ -73,13 +73,13 @@ func runInNamespaces(t testing.TB) {
 		itest.ClusterService(t)
 		again.Args = append(again.Args, "-test.run=^$", "-test.bench="+name, "-test.benchtime=1x")
 		again.Stdout, again.Stderr = os.Stdout, os.Stderr // a benchmark's log would be cut short
-		check(t, again.Run())
+		testkit.Must(t, again.Run())
 		return
 	}
 	again.Args = append(again.Args, "-test.run="+name)
 	out, err := again.CombinedOutput()
 	t.Logf("%s", out)
-	check(t, err)
+	testkit.Must(t, err)
 }
 
 func (n *imitation) shell(script string) {
@@ -137,7 +137,7 @@ func (n *imitation) newMachine(kind string) *machine {
 			m.run.Kill()
 			m.run.showFailure(n.t)
 		}
-		check(n.t, unix.Unmount(m.namespace(), unix.MNT_DETACH))
+		testkit.Must(n.t, unix.Unmount(m.namespace(), unix.MNT_DETACH))
 	})
 	return m
 }
@@ -160,9 +160,9 @@ func (n *imitation) kubo(settings map[string]any) *machine {
 	run(n.t, append([]string{"IPFS_PATH=" + m.dir}, n.env...), itest.Kubo(n.t), "init", "-e",
 		"--profile=autoconf-off")
 	raw, err := os.ReadFile(filepath.Join(m.dir, "config"))
-	check(n.t, err)
+	testkit.Must(n.t, err)
 	var conf map[string]any
-	check(n.t, json.Unmarshal(raw, &conf))
+	testkit.Must(n.t, json.Unmarshal(raw, &conf))
 	_, measures := n.t.(*testing.B)
 	if !measures && !testkit.FaultMode() { // over UDP, it takes half a minute to notice a dead node
 		conf["Swarm"].(map[string]any)["Transports"] = map[string]any{"Network": map[string]any{
@@ -180,7 +180,7 @@ func (n *imitation) kubo(settings map[string]any) *machine {
 		}
 	}
 	raw, err = json.Marshal(conf)
-	check(n.t, err)
+	testkit.Must(n.t, err)
 	writeFile(n.t, m.dir, "config", raw)
 	m.api, m.command = "http://127.0.0.1:5001", []string{itest.Kubo(n.t), "daemon"}
 	m.start()
@@ -233,7 +233,7 @@ func (n *imitation) cluster(size int, flags ...string) (peers []*machine) {
 
 func (m *machine) startPeer(flags ...string) {
 	bootstrap, err := json.Marshal(m.bootstrap)
-	check(m.t, err)
+	testkit.Must(m.t, err)
 	m.api = "http://127.0.0.1:9095"
 	m.command = append([]string{itest.Underlay(m.t), "daemon", "--name", m.name, "--data-dir", m.dir,
 		"--cluster-secret", strings.Repeat("ab", 32), "--gateway-listen", "0.0.0.0:8080",

@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // This file has the requests to the machines of an imitation.
@@ -56,7 +57,7 @@ func (m *machine) rpc(command string) ([]byte, error) {
 func (m *machine) post(path string, files map[string]string, field string) []string {
 	m.t.Helper()
 	answer, err := m.request(http.MethodPost, path, files)
-	check(m.t, err)
+	testkit.Must(m.t, err)
 	return fields(answer, field)
 }
 
@@ -91,7 +92,7 @@ func (m *machine) add(options string, files map[string]string) []string {
 func (m *machine) await(ok func() error) {
 	m.t.Helper()
 	itest.Eventually(m.t, patience, func() error {
-		check(m.t, m.run.Check())
+		testkit.Must(m.t, m.run.Check())
 		return ok()
 	})
 }

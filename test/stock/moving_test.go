@@ -17,18 +17,12 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func writeFile(t testing.TB, dir, name string, content []byte) string {
 	t.Helper()
-	check(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+	testkit.Must(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
 	return filepath.Join(dir, name)
 }
 

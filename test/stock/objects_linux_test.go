@@ -9,6 +9,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const s3Address = "127.0.0.1:9098"
@@ -18,7 +20,7 @@ func putObject(p *machine, private bool) (root string) {
 	p.t.Helper()
 	pins := func() []string {
 		all, err := p.request(http.MethodGet, "/allocations", nil)
-		check(p.t, err)
+		testkit.Must(p.t, err)
 		return fields(all, "cid")
 	}
 	before := pins()
@@ -29,13 +31,13 @@ func putObject(p *machine, private bool) (root string) {
 			fields(key, "secret")[0], "")})
 	bucket := new(strings.ToLower(rand.Text()))
 	_, err := objects.CreateBucket(p.t.Context(), &s3.CreateBucketInput{Bucket: bucket})
-	check(p.t, err)
+	testkit.Must(p.t, err)
 	object := &s3.PutObjectInput{Bucket: bucket, Key: bucket, Body: strings.NewReader(*bucket)}
 	if private {
 		object.ServerSideEncryption = types.ServerSideEncryptionAes256
 	}
 	_, err = objects.PutObject(p.t.Context(), object)
-	check(p.t, err)
+	testkit.Must(p.t, err)
 	added := slices.DeleteFunc(pins(), func(c string) bool { return slices.Contains(before, c) })
 	if len(added) != 1 {
 		p.t.Fatalf("got the new pins %v, want one", added)

@@ -70,8 +70,8 @@ func (s *story) announceEveryWayIn() {
 	p, other := s.peers[0], s.servers[2]
 	visited := other.add("", newFile())[0]
 	page, err := p.http.Get("http://127.0.0.1:8080/ipfs/" + visited)
-	check(s.t, err)
-	check(s.t, page.Body.Close())
+	testkit.Must(s.t, err)
+	testkit.Must(s.t, page.Body.Close())
 	hidden := slices.Concat(p.add("pin=false&offline=true", newFile()),
 		p.add("only-hash=true", newFile()))
 
@@ -192,12 +192,12 @@ func (s *story) loseAnnouncers() {
 func expectEmpty(p *machine) {
 	p.t.Helper()
 	state, err := p.request(http.MethodGet, "/backup", nil)
-	check(p.t, err)
+	testkit.Must(p.t, err)
 	_, err = backup.Read(bytes.NewReader(state), backup.Visitor{Value: func(v backup.Value) error {
 		if !space.Of(v.Key).Initial {
 			p.t.Errorf("the value %s makes a new cluster count as in use", v.Key)
 		}
 		return nil
 	}})
-	check(p.t, err)
+	testkit.Must(p.t, err)
 }

@@ -96,7 +96,7 @@ func otherClusterAsWayIn(n *imitation) *machine {
 	p.says("underlay peers bootstrap", "status")
 	p.shows("underlay peers bootstrap", "/ui/")
 	line := other.must("peers", "bootstrap")
-	check(n.t, json.Unmarshal([]byte(strings.TrimPrefix(line, "Bootstrap: ")), &n.bootstrap))
+	testkit.Must(n.t, json.Unmarshal([]byte(strings.TrimPrefix(line, "Bootstrap: ")), &n.bootstrap))
 	p.run.Stop()
 	p.startPeer()
 	p.awaitReady()
@@ -135,10 +135,10 @@ func gatewayAsProvider(n *imitation) *machine {
 		proxied.Add(1)
 		r.Out.URL.Scheme, r.Out.URL.Host = "http", p.ip+":8080"
 	}})
-	check(n.t, cdn.Listener.Close())
+	testkit.Must(n.t, cdn.Listener.Close())
 	var err error
 	cdn.Listener, err = net.Listen("tcp", services+":443")
-	check(n.t, err)
+	testkit.Must(n.t, err)
 	cdn.EnableHTTP2 = true
 	cdn.StartTLS()
 	n.t.Cleanup(cdn.Close)

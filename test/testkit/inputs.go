@@ -2,6 +2,8 @@ package testkit
 
 import (
 	"crypto/rand"
+	"encoding/binary"
+	mathrand "math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +15,15 @@ import (
 func RandomBytes(n int) []byte {
 	content := make([]byte, n)
 	_, _ = rand.Read(content) // never fails
+	return content
+}
+
+// Noise returns n incompressible bytes that depend only on the seed.
+func Noise(seed uint64, n int) []byte {
+	var key [32]byte
+	binary.LittleEndian.PutUint64(key[:], seed)
+	content := make([]byte, n)
+	_, _ = mathrand.NewChaCha8(key).Read(content) // never fails
 	return content
 }
 

@@ -8,6 +8,20 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 )
 
+// Must fails the test at once if err is not nil.
+func Must(t testing.TB, err error) {
+	if err != nil {
+		t.Helper()
+		t.Fatal(err)
+	}
+}
+
+// Await is Eventually with the usual limit of unit tests.
+func Await(t testing.TB, event string, ok func() bool) {
+	t.Helper()
+	Eventually(t, 20*time.Second, event, ok)
+}
+
 // Eventually calls ok until it returns true. After limit the test fails, with the expected event as
 // its message.
 func Eventually(t testing.TB, limit time.Duration, event string, ok func() bool) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // edit changes the fields in the file of a snapshot.
@@ -17,10 +18,10 @@ func (w *world) edit(s Snapshot, change func(fields map[string]any)) {
 	file := filepath.Join(w.place, snapshotFile(s.ID))
 	var fields map[string]any
 	data, err := os.ReadFile(file)
-	must(w.t, errors.Join(err, json.Unmarshal(data, &fields)))
+	testkit.Must(w.t, errors.Join(err, json.Unmarshal(data, &fields)))
 	change(fields)
 	data, err = json.Marshal(fields)
-	must(w.t, errors.Join(err, os.WriteFile(file, data, 0o600)))
+	testkit.Must(w.t, errors.Join(err, os.WriteFile(file, data, 0o600)))
 }
 
 // strip leaves the fields of release 0.4.

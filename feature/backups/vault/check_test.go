@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func flip(path string) error {
@@ -48,7 +50,7 @@ func TestDamageIsNamedAndHealed(t *testing.T) {
 				w.pinFile("other", 3)
 				s := w.save()
 				pack := w.files(packsDir)[0]
-				must(t, errors.Join(c.pack(pack), c.list(w.files(listsDir)[0])))
+				testkit.Must(t, errors.Join(c.pack(pack), c.list(w.files(listsDir)[0])))
 				if member != "the writer" {
 					w.dir = t.TempDir()
 				}
@@ -88,13 +90,13 @@ func TestARestoreNamesTheDamageThatItMeets(t *testing.T) {
 	w := newWorld(t)
 	root, _ := w.pinFile("harmed", 3)
 	s := w.save()
-	must(t, flip(w.files(packsDir)[0]))
+	testkit.Must(t, flip(w.files(packsDir)[0]))
 	w.read(s, func(r *Reader) {
 		if w.restores(r, root.Cid(), false, cid.NewSet()) || len(r.Harm) == 0 {
 			t.Fatal("the reader has not noticed the damage")
 		}
 		_, err := r.Admit(t.Context(), func(Root) (bool, error) { return true, nil }, w.Report)
-		must(t, err)
+		testkit.Must(t, err)
 		if whole, _ := r.Whole(root.Cid()); whole || len(w.problems) != 2 || w.affected()[0] != "harmed" {
 			t.Errorf("whole: %t; problems: %v", whole, w.problems)
 		}
@@ -110,7 +112,7 @@ func TestADamagedSnapshotIsNamed(t *testing.T) {
 		if part != "" {
 			file = partFile(s.ID, part)
 		}
-		must(t, os.Truncate(filepath.Join(w.place, file), 20))
+		testkit.Must(t, os.Truncate(filepath.Join(w.place, file), 20))
 		next := w.save()
 		if result, _ := w.check(Check{}); result.Lost != 1 || w.problems[0].File != file {
 			t.Errorf("%s: the check has found %+v: %v", file, result, w.problems)
@@ -125,7 +127,7 @@ func TestAVanishedSnapshotIsNamed(t *testing.T) {
 	w := newWorld(t)
 	w.save()
 	id := w.save().ID
-	must(t, os.Remove(filepath.Join(w.place, snapshotFile(id))))
+	testkit.Must(t, os.Remove(filepath.Join(w.place, snapshotFile(id))))
 	if result, _ := w.check(Check{Expected: id}); result.Lost != 1 || w.problems[0].Snapshot != id {
 		t.Errorf("the check has found %+v: %v", result, w.problems)
 	}
@@ -136,7 +138,7 @@ func TestPartialChecksReadEveryPackInTurn(t *testing.T) {
 	w.pinFile("file", 30)
 	w.save()
 	packs := w.files(packsDir)
-	must(t, flip(packs[len(packs)-1]))
+	testkit.Must(t, flip(packs[len(packs)-1]))
 	how := Check{Share: 0.25}
 	for round := 1; round <= 4; round++ {
 		var result Checked
@@ -151,11 +153,11 @@ func TestARestoreOutlastsAnUnmountedDisk(t *testing.T) {
 	w := newWorld(t)
 	root, _ := w.pinFile("file", 3)
 	w.read(w.save(), func(r *Reader) {
-		must(t, os.Rename(w.place, w.place+".away"))
+		testkit.Must(t, os.Rename(w.place, w.place+".away"))
 		if data, err := r.Get(t.Context(), root.Cid()); err == nil {
 			t.Errorf("without the disk, the reader returns %q and no error", data)
 		}
-		must(t, os.Rename(w.place+".away", w.place))
+		testkit.Must(t, os.Rename(w.place+".away", w.place))
 		if !w.restores(r, root.Cid(), false, cid.NewSet()) {
 			t.Error("the file stays lost")
 		}

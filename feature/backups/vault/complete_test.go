@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // After each harm a listing shows the snapshot as incomplete, and the next backup is complete.
@@ -55,7 +56,7 @@ func TestHarmEndsCompleteness(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			w.pinFile("file", 3)
-			must(t, harm(w, w.save(), w.files(packsDir)[0]))
+			testkit.Must(t, harm(w, w.save(), w.files(packsDir)[0]))
 			if s := w.assessed()[0]; s.Complete || s.Damaged == 0 {
 				t.Errorf("the snapshot is %+v", s.Summary)
 			}
@@ -71,9 +72,9 @@ func editList(change func(*list)) func(*world, Snapshot, string) error {
 	return func(w *world, _ Snapshot, _ string) error {
 		file := w.files(listsDir)[0]
 		data, err := os.ReadFile(file)
-		must(w.t, err)
+		testkit.Must(w.t, err)
 		l, err := decodeList(data)
-		must(w.t, err)
+		testkit.Must(w.t, err)
 		change(&l)
 		w.dir = w.t.TempDir()
 		defer w.check(Check{Note: true})
@@ -87,7 +88,7 @@ func TestARestoreNeedsOnlyItsOwnSnapshot(t *testing.T) {
 	w.edit(later, func(f map[string]any) { f["underlay_snapshot"] = format + 1 })
 	w.with(w.dir, func(v *Vault) {
 		all, err := v.Candidates(t.Context())
-		must(t, err)
+		testkit.Must(t, err)
 		_, latest := Choose(all, "")
 		if _, err := Choose(all, first.ID); err != nil || latest == nil {
 			t.Errorf("the first one: %v; the latest: %v", err, latest)
@@ -102,9 +103,9 @@ func TestAPackThatIsPutBackCountsAgain(t *testing.T) {
 	w := newWorld(t)
 	w.pinFile("file", 3)
 	s, pack := w.save(), w.files(packsDir)[0]
-	must(t, flip(pack))
+	testkit.Must(t, flip(pack))
 	w.check(Check{Note: true})
-	must(t, flip(pack))
+	testkit.Must(t, flip(pack))
 	if lost := w.lostIn(s, w.roots); lost != nil {
 		t.Errorf("a restore loses %q", lost)
 	}
@@ -152,13 +153,13 @@ func TestNoOversizedFileIsReadWhole(t *testing.T) {
 	w := newWorld(t)
 	w.pinFile("file", 3)
 	w.save()
-	must(t, flip(w.files(packsDir)[0]))
+	testkit.Must(t, flip(w.files(packsDir)[0]))
 	w.check(Check{Note: true})
 	w.save()
 	for _, dir := range []string{snapshotsDir, partsDir, packsDir, listsDir, damagedDir} {
 		file := w.files(dir)[len(w.files(dir))-1]
 		data, err := os.ReadFile(file)
-		must(t, errors.Join(err, os.Truncate(file, size)))
+		testkit.Must(t, errors.Join(err, os.Truncate(file, size)))
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		w.check(Check{})
@@ -166,6 +167,6 @@ func TestNoOversizedFileIsReadWhole(t *testing.T) {
 		if took := after.TotalAlloc - before.TotalAlloc; took >= size {
 			t.Errorf("with a huge file in %s, a check allocates %d MiB", dir, took>>20)
 		}
-		must(t, os.WriteFile(file, data, 0o600))
+		testkit.Must(t, os.WriteFile(file, data, 0o600))
 	}
 }

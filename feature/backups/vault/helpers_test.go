@@ -25,6 +25,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/storetest"
 )
 
@@ -64,7 +65,7 @@ func newWorld(t *testing.T) *world {
 		away: make(map[cid.Cid]bool), packSize: testPack, secrets: secrets{"first"},
 		concealed: make(Concealed)}
 	f, err := folder.Open(t.Context(), w.place, folder.Options{})
-	must(t, err)
+	testkit.Must(t, err)
 	w.folder = &mortal{Folder: f}
 	w.folder.left.Store(1 << 60)
 	w.clock.Store(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli())
@@ -92,15 +93,8 @@ func (w *world) useStore() *storetest.Store {
 	w.folder.Folder, err = folder.Open(w.t.Context(), "s3://"+storetest.Bucket, folder.Options{
 		Client: store.Client(), S3: wire.S3Access{Endpoint: storetest.ProxiedURL, Key: storetest.Key,
 			Secret: storetest.Secret}})
-	must(w.t, err)
+	testkit.Must(w.t, err)
 	return store
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // mortal is a folder whose writer dies after some changes.
@@ -179,7 +173,7 @@ func (w *world) with(dir string, f func(*Vault)) {
 		Now: func() time.Time { return time.UnixMilli(w.clock.Add(1)) }})
 	v.packSize = w.packSize
 	f(v)
-	must(w.t, v.Close())
+	testkit.Must(w.t, v.Close())
 }
 
 func (w *world) leaf(text string, size int) ipld.Node {
@@ -191,7 +185,7 @@ func (w *world) leaf(text string, size int) ipld.Node {
 func (w *world) parent(children ...ipld.Node) ipld.Node {
 	node := merkledag.NodeWithData(nil)
 	for i, child := range children {
-		must(w.t, node.AddRawLink(fmt.Sprint(i), &ipld.Link{Cid: child.Cid()}))
+		testkit.Must(w.t, node.AddRawLink(fmt.Sprint(i), &ipld.Link{Cid: child.Cid()}))
 	}
 	w.blocks[node.Cid()] = node.RawData()
 	return node
@@ -254,7 +248,7 @@ func (w *world) trySave() (s Snapshot, err error) {
 func (w *world) save() Snapshot {
 	w.t.Helper()
 	s, err := w.trySave()
-	must(w.t, err)
+	testkit.Must(w.t, err)
 	return s
 }
 
@@ -268,7 +262,7 @@ func (w *world) check(how Check) (result Checked, last string) {
 	w.with(w.dir, func(v *Vault) {
 		var err error
 		result, last, err = v.Check(w.t.Context(), how, w)
-		must(w.t, err)
+		testkit.Must(w.t, err)
 	})
 	return result, last
 }
@@ -278,7 +272,7 @@ func (w *world) assessed() (all []Snapshot) {
 	w.with(w.dir, func(v *Vault) {
 		var err error
 		all, err = v.Assessed(w.t.Context())
-		must(w.t, err)
+		testkit.Must(w.t, err)
 	})
 	return all
 }
@@ -288,10 +282,10 @@ func (w *world) read(s Snapshot, f func(*Reader)) {
 	w.t.Helper()
 	w.with(w.t.TempDir(), func(v *Vault) {
 		r, err := v.Read(w.t.Context(), s.ID)
-		must(w.t, err)
+		testkit.Must(w.t, err)
 		defer r.Close()
 		_, err = r.Admit(w.t.Context(), func(Root) (bool, error) { return true, nil }, w.Report)
-		must(w.t, err)
+		testkit.Must(w.t, err)
 		f(r)
 	})
 }
@@ -313,7 +307,7 @@ func (w *world) restores(r *Reader, c cid.Cid, direct bool, seen *cid.Set) bool 
 	links, inline := inlineLinks(c)
 	if !inline {
 		data, err := r.Get(w.t.Context(), c)
-		must(w.t, err)
+		testkit.Must(w.t, err)
 		if data == nil || !bytes.Equal(data, w.blocks[c]) {
 			return false
 		}
@@ -327,7 +321,7 @@ func (w *world) restores(r *Reader, c cid.Cid, direct bool, seen *cid.Set) bool 
 // files returns the paths of the files in a folder of the destination, the oldest first.
 func (w *world) files(dir string) (paths []string) {
 	all, err := w.folder.List(w.t.Context(), dir)
-	must(w.t, err)
+	testkit.Must(w.t, err)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		paths = append(paths, filepath.Join(w.place, name))
 	}

@@ -48,6 +48,6 @@ func TestABackupKeepsNothingForEachBlock(t *testing.T) {
 				return w.block(ctx, c)
 			},
 			Announce: func(context.Context, string) error { check("at the end"); return nil }}, w)
-		must(t, err)
+		testkit.Must(t, err)
 	})
 }

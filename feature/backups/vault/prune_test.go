@@ -16,6 +16,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestRetention(t *testing.T) {
@@ -23,7 +24,7 @@ func TestRetention(t *testing.T) {
 	for _, id := range strings.Fields(
 		"01-30T10 01-31T10 02-01T10 02-01T11! 02-03T10! 02-03T11! 02-04T10 02-04T11 02-04T12!") {
 		taken, err := time.Parse("01-02T15", strings.TrimSuffix(id, "!"))
-		must(t, err)
+		testkit.Must(t, err)
 		all = append(all, Snapshot{Summary: Summary{ID: id, Taken: taken, Complete: len(id) == 8}})
 	}
 	for _, c := range []struct {
@@ -67,11 +68,11 @@ func TestPruneRemovesOnlyWhatNobodyNeeds(t *testing.T) {
 	}
 	w.folder.left.Store(1 << 60)
 	foreign := filepath.Join(w.place, packsDir, "notes.txt")
-	must(t, os.WriteFile(foreign, nil, 0o600))
+	testkit.Must(t, os.WriteFile(foreign, nil, 0o600))
 	var planned Pruned
 	w.with(w.dir, func(v *Vault) { planned, _ = v.Prune(t.Context(), Retention{}, true, w) })
 	done, err := w.prune(Retention{})
-	must(t, err)
+	testkit.Must(t, err)
 	if left := w.files(packsDir); done != planned || done.Snapshots != 1 || done.Packs <= 3 ||
 		len(left) != 3+1 || !slices.Contains(left, foreign) {
 		t.Errorf("planned %+v, removed %+v, and left %q", planned, done, left)
@@ -87,7 +88,7 @@ func TestPruneKeepsThePacksOfADamagedSnapshot(t *testing.T) {
 	first, roots := w.save(), slices.Clone(w.roots)
 	w.unpin("old")
 	w.save()
-	must(t, os.Remove(filepath.Join(w.place, partFile(first.ID, packsPart))))
+	testkit.Must(t, os.Remove(filepath.Join(w.place, partFile(first.ID, packsPart))))
 	if done, err := w.prune(Retention{Last: 2}); err != nil || done.Packs > 0 {
 		t.Errorf("removed %+v, %v", done, err)
 	}
@@ -109,7 +110,7 @@ func TestSparsePacksDisappear(t *testing.T) {
 	for range 20 {
 		s = w.save()
 		_, err := w.prune(Retention{})
-		must(t, err)
+		testkit.Must(t, err)
 	}
 	if s.Bytes > full.Bytes*2/5 || w.reads.Load() > 0 || w.lostIn(s, w.roots) != nil {
 		t.Errorf("a third of %d bytes takes %d, and %d blocks are still being moved", full.Bytes, s.Bytes,
@@ -194,7 +195,7 @@ func TestConcealedContentLeavesThePacks(t *testing.T) {
 			between(w, neighbour.Cid())
 			s := w.save()
 			_, err := w.prune(Retention{})
-			must(t, err)
+			testkit.Must(t, err)
 			for _, file := range store.List("") {
 				if data, _ := store.Get(file); bytes.Contains(data, []byte("a salary")) {
 					t.Errorf("%s still has the object", file)

@@ -28,7 +28,7 @@ func TestEveryShapeOfContentComesBack(t *testing.T) {
 	}
 	store := func(codec, hash uint64, data []byte) cid.Cid {
 		c, err := cid.V1Builder{Codec: codec, MhType: hash}.Sum(data)
-		must(t, err)
+		testkit.Must(t, err)
 		w.blocks[c] = data
 		return c
 	}
@@ -66,20 +66,20 @@ func TestEveryShapeOfContentComesBack(t *testing.T) {
 	seen := cid.NewSet()
 	for _, path := range w.files(packsDir) { // other tools can read the packs
 		file, err := os.Open(path)
-		must(t, err)
+		testkit.Must(t, err)
 		in, err := carfile.Open(file)
-		must(t, err)
+		testkit.Must(t, err)
 		_, err = in.Import(t.Context(), func(b blocks.Block) error {
 			if !seen.Visit(b.Cid()) {
 				t.Errorf("block %s was written twice", b.Cid())
 			}
 			return nil
 		})
-		must(t, errors.Join(err, file.Close()))
+		testkit.Must(t, errors.Join(err, file.Close()))
 	}
 	w.with(t.TempDir(), func(v *Vault) {
 		state, err := v.State(t.Context(), s, false)
-		must(t, err)
+		testkit.Must(t, err)
 		defer state.Close()
 		if got, err := io.ReadAll(state.Open()); err != nil || string(got) != fmt.Sprint(w.roots) {
 			t.Errorf("the state is %q, %v", got, err)
@@ -242,7 +242,7 @@ func TestABackupNoticesAnotherWriter(t *testing.T) {
 		w := newWorld(t)
 		w.pinFile("file", 9)
 		w.save()
-		w.captured = func() { must(t, disturb(w)) }
+		w.captured = func() { testkit.Must(t, disturb(w)) }
 		if s, err := w.trySave(); err == nil {
 			t.Errorf("after %s, the backup has published %+v", name, s)
 		}

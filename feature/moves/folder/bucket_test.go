@@ -20,6 +20,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	cloud "github.com/underlay/underlay/internal/aws"
 	"github.com/underlay/underlay/internal/webget"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/storetest"
 )
 
@@ -84,13 +85,13 @@ func waitsForEveryRequest(t *testing.T, b *Bucket, s *storetest.Store, busy stor
 		return true
 	})
 	defer s.Intercept(nil)
-	must(t, b.Put(t.Context(), "new", []byte(text)))
+	testkit.Must(t, b.Put(t.Context(), "new", []byte(text)))
 	wantContent(t, b, "new", []byte(text))
 	wantList(t, b, "", map[string]int64{"file": int64(len(text)), "new": int64(len(text))})
 	if metadata, err := b.Metadata(t.Context(), "file"); metadata["cid"] != "a CID" {
 		t.Errorf("the metadata is %v, %v", metadata, err)
 	}
-	must(t, b.Remove(t.Context(), "new"))
+	testkit.Must(t, b.Remove(t.Context(), "new"))
 	if pauses != 6*refusals {
 		t.Errorf("%d pauses were reported for 6 requests", pauses)
 	}
@@ -129,7 +130,7 @@ func TestPatience(t *testing.T) {
 				began := time.Now()
 				err := b.Put(ctx, "new", []byte(text))
 				if c.want == "" {
-					must(t, err)
+					testkit.Must(t, err)
 				} else {
 					wantError(t, err, ctx.Err(), c.want)
 				}
@@ -215,7 +216,7 @@ func TestDownloadsResume(t *testing.T) {
 
 	s.BreakOff(1)
 	file, err := f.Open(t.Context(), "file")
-	must(t, err)
+	testkit.Must(t, err)
 	defer file.Close()
 	s.Put("file", []byte(strings.ToUpper(text)))
 	_, err = io.ReadAll(file)
@@ -253,11 +254,11 @@ func TestParts(t *testing.T) {
 	const size = partBytes + 2
 	err := b.Create(t.Context(), "new", func(w io.Writer) error {
 		wantError(t, Expect(w, 5<<40), ErrTooLarge, "directory")
-		must(t, Expect(w, maxParts*(size-1)+1))
+		testkit.Must(t, Expect(w, maxParts*(size-1)+1))
 		u := w.(*upload)
 		u.parts = make([]types.CompletedPart, maxParts-3) // as if these were sent
 		_, err := w.Write(make([]byte, 3*size))
-		must(t, err)
+		testkit.Must(t, err)
 		_, err = w.Write([]byte{0})
 		return err
 	})
@@ -294,7 +295,7 @@ func TestOwnSettings(t *testing.T) {
 	for _, variable := range []string{"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"} {
 		setOwnSettings(t, variable, s.URL)
 		f := open(t, "s3://bucket/"+variable, Options{})
-		must(t, f.Put(t.Context(), "file", []byte("own")))
+		testkit.Must(t, f.Put(t.Context(), "file", []byte("own")))
 		wantContent(t, f, "file", []byte("own"))
 	}
 }
@@ -303,9 +304,9 @@ func TestUpload(t *testing.T) {
 	s := storetest.Start(t, storetest.LockedAWS())
 	setOwnSettings(t, "AWS_ENDPOINT_URL_S3", s.URL)
 	account, err := cloud.Open(t.Context())
-	must(t, err)
+	testkit.Must(t, err)
 	file, content := filepath.Join(t.TempDir(), "file"), bytes.Repeat([]byte("x"), partBytes+1)
-	must(t, os.WriteFile(file, content, 0o600))
+	testkit.Must(t, os.WriteFile(file, content, 0o600))
 	s.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
 		if r.Method != http.MethodPut || r.URL.RawQuery != "" {
 			t.Errorf("%s %s is not PutObject", r.Method, r.URL)
@@ -314,7 +315,7 @@ func TestUpload(t *testing.T) {
 	})
 	s.Throttle(1, storetest.SlowDown(), "")
 	const key = "a b/2026-01-01T00:00.backup"
-	must(t, Upload(t.Context(), account, file, "s3://bucket/"+key, nil))
+	testkit.Must(t, Upload(t.Context(), account, file, "s3://bucket/"+key, nil))
 	if got, _ := s.Get(key); !bytes.Equal(got, content) {
 		t.Errorf("the object has %d bytes", len(got))
 	}

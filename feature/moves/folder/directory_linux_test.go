@@ -8,13 +8,15 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestFullDirectory(t *testing.T) {
 	dir := t.TempDir()
 	f := open(t, dir, Options{})
 	for _, size := range []int{1, 1 << 20} { // below and above the buffer
-		must(t, os.Symlink("/dev/full", filepath.Join(dir, "new"+Unfinished)))
+		testkit.Must(t, os.Symlink("/dev/full", filepath.Join(dir, "new"+Unfinished)))
 		wantError(t, create(t.Context(), f, size), ErrFull, "free space")
 		wantList(t, f, "", nil)
 	}

@@ -14,24 +14,17 @@ import (
 	"github.com/underlay/underlay/test/testkit/storetest"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func open(t *testing.T, place string, o Options) Folder {
 	t.Helper()
 	f, err := Open(t.Context(), place, o)
-	must(t, err)
+	testkit.Must(t, err)
 	return f
 }
 
 func wantContent(t *testing.T, f Folder, name string, want []byte) {
 	t.Helper()
 	file, err := f.Open(t.Context(), name)
-	must(t, err)
+	testkit.Must(t, err)
 	defer file.Close()
 	if got, err := io.ReadAll(file); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("%s has %d bytes, %v; want the %d that were written", name, len(got), err, len(want))
@@ -101,7 +94,7 @@ func keepsPromises(t *testing.T, place, absent string, o Options) {
 func listsFiles(t *testing.T, f Folder) {
 	all := map[string]int64{"empty": 0, "a/b/deep": 3, "a/x y+z": 2, "ab/other": 1}
 	for name, size := range all {
-		must(t, f.Put(t.Context(), name, make([]byte, size)))
+		testkit.Must(t, f.Put(t.Context(), name, make([]byte, size)))
 	}
 	wantList(t, f, "", all)
 	wantList(t, f, "a", map[string]int64{"a/b/deep": 3, "a/x y+z": 2})
@@ -113,7 +106,7 @@ func listsFiles(t *testing.T, f Folder) {
 func streamsFiles(t *testing.T, f Folder) {
 	large, failure := testkit.RandomBytes(partBytes+1), errors.New("the source has failed")
 	for _, content := range [][]byte{nil, []byte("small"), large} {
-		must(t, f.Create(t.Context(), "a/file", func(w io.Writer) error {
+		testkit.Must(t, f.Create(t.Context(), "a/file", func(w io.Writer) error {
 			_, err := w.Write(content)
 			return err
 		}))
@@ -132,8 +125,8 @@ func streamsFiles(t *testing.T, f Folder) {
 }
 
 func readsRanges(t *testing.T, f Folder) {
-	must(t, f.Put(t.Context(), "digits", []byte("0123456789")))
-	must(t, f.Put(t.Context(), "empty", nil))
+	testkit.Must(t, f.Put(t.Context(), "digits", []byte("0123456789")))
+	testkit.Must(t, f.Put(t.Context(), "empty", nil))
 	for _, row := range []struct {
 		name         string
 		offset, size int64
@@ -153,9 +146,9 @@ func readsRanges(t *testing.T, f Folder) {
 }
 
 func removesFiles(t *testing.T, f Folder) {
-	must(t, f.Put(t.Context(), "a/file", []byte("x")))
+	testkit.Must(t, f.Put(t.Context(), "a/file", []byte("x")))
 	for _, name := range []string{"a/file", "a/file", "b/never"} {
-		must(t, f.Remove(t.Context(), name))
+		testkit.Must(t, f.Remove(t.Context(), name))
 		wantAbsent(t, f, name)
 	}
 	wantList(t, f, "", nil)

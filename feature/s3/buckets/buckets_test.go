@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // model has the versions of each key, latest first.
@@ -46,7 +47,7 @@ func (m model) list(q Query) (objects, folders []string) {
 func listAll(t *testing.T, b *Bucket, q Query) (objects, folders []string) {
 	for {
 		p, err := b.List(consensus.AsOperator(t.Context()), q)
-		check(t, err)
+		testkit.Must(t, err)
 		for _, o := range p.Objects {
 			objects = append(objects, line(o))
 		}
@@ -73,7 +74,7 @@ func TestAgainstModel(t *testing.T) {
 	for step := range 400 {
 		if step%80 == 79 {
 			state := []string{Enabled, Suspended}[step/80%2]
-			check(t, b.Change(consensus.AsOperator(t.Context()),
+			testkit.Must(t, b.Change(consensus.AsOperator(t.Context()),
 				func(s *Settings) error { s.Versioning = state; return nil }))
 		}
 		key, choice := keys[random.IntN(len(keys))], random.IntN(4)
@@ -82,10 +83,10 @@ func TestAgainstModel(t *testing.T) {
 			m.push(put(t, b, Object{Key: key}, fmt.Sprint(random.IntN(20))))
 		case choice == 2 && len(m[key]) > 0:
 			d.Version = m[key][random.IntN(len(m[key]))].Version()
-			check(t, b.Delete(consensus.AsOperator(t.Context()), d))
+			testkit.Must(t, b.Delete(consensus.AsOperator(t.Context()), d))
 			m.drop(key, d.Version)
 		default:
-			if check(t, b.Delete(consensus.AsOperator(t.Context()), d)); b.Versioning == "" {
+			if testkit.Must(t, b.Delete(consensus.AsOperator(t.Context()), d)); b.Versioning == "" {
 				m.drop(key, Null)
 			} else {
 				m.push(d.Result)
@@ -105,7 +106,7 @@ func TestAgainstModel(t *testing.T) {
 			}
 			all = append(all, &Deletion{Key: key, Version: o.Version()})
 		}
-		check(t, b.Delete(consensus.AsOperator(t.Context()), all...))
+		testkit.Must(t, b.Delete(consensus.AsOperator(t.Context()), all...))
 	}
 	isEmpty(t, s)
 }
@@ -127,7 +128,7 @@ func TestExpiry(t *testing.T) {
 		put(t, b, Object{Key: "text", Tags: tags}, text)
 	}
 	_, err := b.Begin(consensus.AsOperator(t.Context()), Object{Key: "log"}, "")
-	check(t, err)
+	testkit.Must(t, err)
 	for _, step := range []struct {
 		day  int
 		want string // the sizes of all versions, and the number of uploads
@@ -137,10 +138,10 @@ func TestExpiry(t *testing.T) {
 		{10, "[0 1 0 4 3 1 8] 0"},
 	} {
 		s.o.Now = func() time.Time { return noon.AddDate(0, 0, step.day).Add(time.Hour) }
-		check(t, b.expire(consensus.AsOperator(t.Context())))
+		testkit.Must(t, b.expire(consensus.AsOperator(t.Context())))
 		page, unlisted := b.List(consensus.AsOperator(t.Context()), Query{Versions: true, Limit: 100})
 		uploads, err := b.Uploads(consensus.AsOperator(t.Context()))
-		check(t, errors.Join(unlisted, err))
+		testkit.Must(t, errors.Join(unlisted, err))
 		var sizes []int64
 		for _, o := range page.Objects {
 			sizes = append(sizes, o.Size)

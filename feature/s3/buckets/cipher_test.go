@@ -14,13 +14,8 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
-
-func randomBytes(n int) []byte {
-	data := make([]byte, n)
-	_, _ = rand.NewChaCha8([32]byte{byte(n)}).Read(data)
-	return data
-}
 
 // bytesOf reads a range of content in both ways, which must agree.
 func bytesOf(t *testing.T, b *Bucket, c Content, from, length int64) []byte {
@@ -29,10 +24,10 @@ func bytesOf(t *testing.T, b *Bucket, c Content, from, length int64) []byte {
 	for i, wrap := range []func(io.Reader) io.Reader{iotest.HalfReader,
 		func(r io.Reader) io.Reader { return r }} {
 		r, err := b.Open(t.Context(), c, from, length)
-		check(t, err)
+		testkit.Must(t, err)
 		_, err = io.Copy(&read[i], wrap(r))
-		check(t, err)
-		check(t, r.Close())
+		testkit.Must(t, err)
+		testkit.Must(t, r.Close())
 	}
 	if !bytes.Equal(read[0].Bytes(), read[1].Bytes()) {
 		t.Fatalf("Read and WriteTo differ for %d bytes from %d", length, from)
@@ -43,7 +38,7 @@ func bytesOf(t *testing.T, b *Bucket, c Content, from, length int64) []byte {
 // leavesOf returns the raw blocks of content.
 func leavesOf(t *testing.T, dag ipld.NodeGetter, c cid.Cid) (all [][]byte) {
 	node, err := dag.Get(t.Context(), c)
-	check(t, err)
+	testkit.Must(t, err)
 	if c.Type() == cid.Raw {
 		return [][]byte{node.RawData()}
 	}
@@ -58,7 +53,7 @@ func TestPrivateContent(t *testing.T) {
 	b := OpenStore(t).Make(t, "private", Settings{Kind: Private})
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, size := range []int{0, 1, 17, leafBytes - 1, leafBytes, leafBytes + 1, 9*leafBytes + 5} {
-		data := randomBytes(size)
+		data := testkit.Noise(0, size)
 		o, again := put(t, b, Object{Key: "a"}, string(data)), put(t, b, Object{Key: "b"}, string(data))
 		if o.Cid == again.Cid || o.SealedKey == again.SealedKey || o.Root() != "" {
 			t.Errorf("%d bytes: two uploads share a CID or a key, or show it: %+v", size, o.Content)
@@ -84,18 +79,18 @@ func TestPrivateContent(t *testing.T) {
 func TestStoredLeaf(t *testing.T) {
 	unhex := func(text string) []byte {
 		data, err := hex.DecodeString(text)
-		check(t, err)
+		testkit.Must(t, err)
 		return data
 	}
 	block, err := aes.NewCipher(
 		unhex("603deb1015ca71be2b73aef0857d77811f352c073b6108d72d9810a30914dff4"))
-	check(t, err)
+	testkit.Must(t, err)
 	leaf := unhex("f0f1f2f3f4f5f6f7f8f9fafbfcfdfeff" +
 		"601ec313775789a5b7a7f504bbf3d228f443e3ca4d62b59aca84e990cacaf5c5")
 	want := unhex("6bc1bee22e409f96e93d7e117393172aae2d8a571e03ac9c9eb76fac45af8e51")
 	for from := range int64(len(want)) {
 		p, err := contentKey{block: block}.portionOf(leaf, from, int64(len(want)))
-		check(t, err)
+		testkit.Must(t, err)
 		got := make([]byte, len(want))
 		if got = got[:p.take(got)]; !bytes.Equal(got, want[from:]) {
 			t.Errorf("from %d: got %x, want %x", from, got, want[from:])
@@ -121,17 +116,17 @@ func TestPrivateParts(t *testing.T) {
 	b := OpenStore(t).Make(t, "parts", Settings{Kind: Private})
 	for _, sizes := range [][]int{{0}, {5}, {leafBytes + 3, 0}, {leafBytes + 3, leafBytes + 3, 1}} {
 		u, err := b.Begin(ctx, Object{Key: "joined"}, "")
-		check(t, err)
+		testkit.Must(t, err)
 		var want []byte
 		parts := make([]Part, len(sizes))
 		for i, size := range sizes {
-			data := randomBytes(size)
+			data := testkit.Noise(0, size)
 			parts[i], err = b.PutPart(ctx, u, int32(i+1), FromReader(bytes.NewReader(data)))
-			check(t, err)
+			testkit.Must(t, err)
 			want = append(want, data...)
 		}
 		o, err := b.Complete(ctx, u, parts, nil)
-		check(t, err)
+		testkit.Must(t, err)
 		if !o.IsPrivate() || !bytes.Equal(bytesOf(t, b, o.Content, 0, o.Size), want) {
 			t.Errorf("parts of %v bytes: got other bytes, or not private ones: %+v", sizes, o.Content)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
@@ -19,7 +20,7 @@ import (
 func racedWrite(t *testing.T, b *Bucket, meanwhile func()) (decisions int, err error) {
 	ctx, o := consensus.AsOperator(t.Context()), Object{Key: "key"}
 	key, err := b.keyForNew(ctx, o)
-	check(t, err)
+	testkit.Must(t, err)
 	store := b.storeStep(FromReader(strings.NewReader(b.Name)), key, &o.Content, false)
 	err = b.commit(ctx, store, func(ctx context.Context, c *change) error {
 		if err := c.checkNotExposed(o.Content); err != nil {
@@ -48,7 +49,7 @@ type writeRace struct {
 
 func turnTo(kind Kind) func(*testing.T, context.Context, *Bucket) {
 	return func(t *testing.T, ctx context.Context, b *Bucket) {
-		check(t, b.SetKind(ctx, kind))
+		testkit.Must(t, b.SetKind(ctx, kind))
 		rewriteAll(t, b)
 	}
 }
@@ -65,11 +66,11 @@ func allHaveTheKind(t *testing.T, _ context.Context, b *Bucket) {
 func writeRaces() []writeRace {
 	return []writeRace{
 		{"removed", OnIPFS,
-			func(t *testing.T, ctx context.Context, b *Bucket) { check(t, b.Remove(ctx)) },
+			func(t *testing.T, ctx context.Context, b *Bucket) { testkit.Must(t, b.Remove(ctx)) },
 			ErrNoBucket, ErrNoBucket,
 			func(t *testing.T, _ context.Context, b *Bucket) { isEmpty(t, b.s) }},
 		{"closing", OnIPFS, // a peer that does not know of the finish has found it empty
-			func(t *testing.T, ctx context.Context, b *Bucket) { check(t, b.announceRemoval(ctx)) },
+			func(t *testing.T, ctx context.Context, b *Bucket) { testkit.Must(t, b.announceRemoval(ctx)) },
 			nil, nil,
 			func(t *testing.T, ctx context.Context, b *Bucket) {
 				if records.Commit(ctx, b.s.o.State, b.s.buckets.Delete(b.record())) == nil {
@@ -80,7 +81,7 @@ func writeRaces() []writeRace {
 		{"on-ipfs", Private, turnTo(OnIPFS), nil, nil, allHaveTheKind},
 		{"website", OnIPFS,
 			func(t *testing.T, ctx context.Context, b *Bucket) {
-				check(t, b.setSite(ctx, func(s *Site) { s.On = true }))
+				testkit.Must(t, b.setSite(ctx, func(s *Site) { s.On = true }))
 			}, nil, nil,
 			func(t *testing.T, ctx context.Context, b *Bucket) {
 				if _, err := b.s.o.State.Value(ctx, siteNotes+b.Name); err != nil {
@@ -146,9 +147,9 @@ func TestRemovalsRaceWithWrites(t *testing.T) {
 			peertest.SetFinished(t, s.o.State, upgrade.Before)
 			b := s.Make(t, fmt.Sprint(upgrade.Name, len(key)), Settings{})
 			_, leftLinks := b.recordKey(strings.Repeat("k", stemBytes))
-			check(t, s.commitOne(ctx, b.links().Put(leftLinks[0], struct{}{})))
+			testkit.Must(t, s.commitOne(ctx, b.links().Put(leftLinks[0], struct{}{})))
 			ops, err := b.requireEmpty(ctx)
-			check(t, err)
+			testkit.Must(t, err)
 			peertest.SetFinished(t, s.o.State, upgrade.After)
 			want := error(nil)
 			if key != "" {
@@ -167,10 +168,10 @@ func TestTidyingEndsAnInterruptedRemoval(t *testing.T) {
 	t.Parallel()
 	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
 	put(t, s.Make(t, "removed", Settings{}), Object{Key: "key"}, "text")
-	check(t, s.commitOne(ctx, pinset.DelValueOp(s.buckets.Prefix+"removed")))
+	testkit.Must(t, s.commitOne(ctx, pinset.DelValueOp(s.buckets.Prefix+"removed")))
 	s.Make(t, "removed", Settings{})
 	_, err := s.tidy(ctx)
-	check(t, err)
+	testkit.Must(t, err)
 	isEmpty(t, s)
 }
 
@@ -193,9 +194,9 @@ func TestRecheckEndsAfterTheUpgrade(t *testing.T) {
 		s.o.Now = func() time.Time { return time.Now().Add(row.turned) }
 		b := s.Make(t, name, Settings{})
 		put(t, b, Object{Key: "missed"}, name)
-		check(t, b.SetKind(ctx, Private))
-		check(t, s.commitOne(ctx, pinset.DelValueOp(kindNotes+name)))
-		check(t, b.tidy(ctx))
+		testkit.Must(t, b.SetKind(ctx, Private))
+		testkit.Must(t, s.commitOne(ctx, pinset.DelValueOp(kindNotes+name)))
+		testkit.Must(t, b.tidy(ctx))
 		if _, err := s.o.State.Value(ctx, kindNotes+name); (err == nil) != row.want {
 			t.Errorf("%s: reading the note: got %v", name, err)
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A note waits for a pause in the writes, and stays until its work has succeeded.
@@ -41,7 +42,7 @@ func TestNotes(t *testing.T) {
 			w.waiting[ruleNotes+b.Name] = seen
 		}
 		if step.writes {
-			check(t, b.ExpireSoon(ctx))
+			testkit.Must(t, b.ExpireSoon(ctx))
 		}
 		result, worked = step.result, false
 		_, err := w.round(ctx)
@@ -49,7 +50,7 @@ func TestNotes(t *testing.T) {
 			t.Errorf("%s: got the error %v", step.name, err)
 		}
 		left, err := s.o.State.Values(ctx, ruleNotes)
-		check(t, err)
+		testkit.Must(t, err)
 		if worked != step.works || (len(left) > 0) != step.isLeft {
 			t.Errorf("%s: worked: %t, with %d notes left", step.name, worked, len(left))
 		}

@@ -22,6 +22,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/blockhash"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // TestTree compares files of tiny leaves with boxo's, at each size where the depth changes.
@@ -32,27 +33,27 @@ func TestTree(t *testing.T) {
 		_, _ = rand.Read(data[max(0, len(data)-1000):])
 		ours := &tree{to: Target{dag: dag}}
 		for some := range slices.Chunk(slices.Collect(slices.Chunk(data, 2)), blockhash.Lanes) {
-			check(t, ours.addLeaves(consensus.AsOperator(t.Context()), some...))
+			testkit.Must(t, ours.addLeaves(consensus.AsOperator(t.Context()), some...))
 		}
 		got, err := ours.finish(consensus.AsOperator(t.Context()))
-		check(t, err)
+		testkit.Must(t, err)
 		theirs, err := (&helpers.DagBuilderParams{Maxlinks: helpers.DefaultLinksPerBlock, RawLeaves: true,
 			CidBuilder: merkledag.V1CidPrefix(), Dagserv: dagtest.Mock()}).
 			New(chunk.NewSizeSplitter(bytes.NewReader(data), 2))
-		check(t, err)
+		testkit.Must(t, err)
 		want, err := balanced.Layout(theirs)
-		check(t, err)
+		testkit.Must(t, err)
 		if size, _ := want.Size(); got.Cid != want.Cid().String() || got.DAGSize != size {
 			t.Errorf("%d leaves: got %+v, want %s of %d bytes", leaves, got, want.Cid(), size)
 		}
 		from, to := max(0, got.Size-1101), max(0, got.Size-1)
 		b := &Bucket{s: New(Options{DAG: dag})}
 		r, err := b.Open(consensus.AsOperator(t.Context()), got, from, to-from)
-		check(t, err)
+		testkit.Must(t, err)
 		if read, err := io.ReadAll(r); !bytes.Equal(read, data[from:to]) {
 			t.Errorf("%d leaves: got other bytes from %d to %d, %v", leaves, from, to, err)
 		}
-		check(t, r.Close())
+		testkit.Must(t, r.Close())
 	}
 }
 
@@ -65,17 +66,17 @@ func TestFromReader(t *testing.T) {
 	for _, size := range []int{0, leafBytes, leafBytes + 1, batch, batch + 1, len(data)} {
 		ctx, dag := t.Context(), dagtest.Mock()
 		got, err := FromReader(bytes.NewReader(data[:size]))(ctx, Target{dag: dag})
-		check(t, err)
+		testkit.Must(t, err)
 		theirs, err := (&helpers.DagBuilderParams{Maxlinks: helpers.DefaultLinksPerBlock, RawLeaves: true,
 			CidBuilder: merkledag.V1CidPrefix(), Dagserv: dagtest.Mock()}).
 			New(chunk.NewSizeSplitter(bytes.NewReader(data[:size]), leafBytes))
-		check(t, err)
+		testkit.Must(t, err)
 		want, err := balanced.Layout(theirs)
-		check(t, err)
+		testkit.Must(t, err)
 		if got.Cid != want.Cid().String() || got.ETag != fmt.Sprintf("%x", md5.Sum(data[:size])) {
 			t.Errorf("%d bytes: got %+v, want %s with their MD5", size, got, want.Cid())
 		}
-		check(t, merkledag.FetchGraph(ctx, want.Cid(), dag))
+		testkit.Must(t, merkledag.FetchGraph(ctx, want.Cid(), dag))
 	}
 }
 
@@ -92,16 +93,16 @@ func TestShardedFolder(t *testing.T) {
 		put(t, b, Object{Key: key}, "")
 	}
 	got, err := b.Snapshot(consensus.AsOperator(t.Context()), func(Act) error { return nil })
-	check(t, err)
+	testkit.Must(t, err)
 	adder, err := coreunix.NewAdder(consensus.AsOperator(t.Context()), nil, nil, dagtest.Mock())
-	check(t, err)
+	testkit.Must(t, err)
 	adder.Pin, adder.RawLeaves, adder.CidBuilder = false, true, merkledag.V1CidPrefix()
 	adder.IncludeEmptyDirs = true
 	want, err := adder.AddAllAndPin(consensus.AsOperator(t.Context()),
 		files.NewMapDirectory(map[string]files.Node{
 			"empty": files.NewMapDirectory(nil), "first": files.NewBytesFile([]byte("content")),
 			"many": files.NewMapDirectory(many)}))
-	if check(t, err); got.Cid != want.Cid() {
+	if testkit.Must(t, err); got.Cid != want.Cid() {
 		t.Errorf("got %s, want %s", got, want.Cid())
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Every kind of record leads to its claims, also one that moves behind the scan.
@@ -27,23 +28,24 @@ func TestHandOverFindsAllClaimsOfOneBucket(t *testing.T) {
 	put(t, b, Object{Key: "a"}, "returns")
 	hiding := put(t, b, Object{Key: "a"}, "hides")
 	upload, err := b.Begin(ctx, Object{Key: "upload"}, "")
-	check(t, err)
+	testkit.Must(t, err)
 	_, err = b.PutPart(ctx, upload, 1, FromReader(strings.NewReader("part")))
-	check(t, err)
+	testkit.Must(t, err)
 	b.checkCount(t, "with versions and a part")
 
 	roots := func(ctx context.Context, f func(pins.Root) error) error {
 		return b.movingRoots(ctx, func(root pins.Root) error {
 			if root.Cid.String() == hiding.Cid {
-				check(t, b.Delete(ctx, &Deletion{Key: "a", Version: hiding.ID}))
+				testkit.Must(t, b.Delete(ctx, &Deletion{Key: "a", Version: hiding.ID}))
 			}
 			return f(root)
 		})
 	}
-	check(t, s.o.Pins.HandOverClaims(ctx, consensus.ForBucket+b.ID, consensus.Owner{Name: "heir"},
+	testkit.Must(t, s.o.Pins.HandOverClaims(ctx, consensus.ForBucket+b.ID,
+		consensus.Owner{Name: "heir"},
 		roots))
 	entries, err := s.o.State.Entries(ctx, api.CidUndef, 999)
-	check(t, err)
+	testkit.Must(t, err)
 	got := make(map[string]int)
 	for _, entry := range entries {
 		for _, claim := range entry.Claims {

@@ -9,6 +9,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // allFaulty finds a fault in every document. The real checks import this package.
@@ -24,19 +25,19 @@ func TestGuards(t *testing.T) {
 		b := s.Make(t, "faulty", Settings{Rules: []Rule{{Date: time.Unix(0, 0)}},
 			Documents: map[string]string{Lifecycle: "rules"}})
 		put(t, b, Object{Key: "key"}, "content")
-		check(t, b.expire(consensus.AsOperator(t.Context())))
+		testkit.Must(t, b.expire(consensus.AsOperator(t.Context())))
 		_, err := b.Get(consensus.AsOperator(t.Context()), "key", "")
-		check(t, err)
+		testkit.Must(t, err)
 	})
 	t.Run("an unreadable bucket is not absent", func(t *testing.T) {
-		check(t, records.Commit(consensus.AsOperator(t.Context()), s.o.State,
+		testkit.Must(t, records.Commit(consensus.AsOperator(t.Context()), s.o.State,
 			pinset.SetValueOp(s.buckets.Prefix+"later", []byte(`{"version":2}`))))
 		if _, err := s.Bucket(consensus.AsOperator(t.Context()), "later"); err == nil || errors.Is(err,
 			ErrNoBucket) {
 			t.Errorf("got %v, want the fault of the record", err)
 		}
 		names, err := s.Faulty(consensus.AsOperator(t.Context()))
-		if check(t, err); !slices.Equal(names, []string{"faulty", "later"}) {
+		if testkit.Must(t, err); !slices.Equal(names, []string{"faulty", "later"}) {
 			t.Errorf("got the faulty buckets %q", names)
 		}
 	})
@@ -58,14 +59,14 @@ func TestFaultyIsCached(t *testing.T) {
 		t.Helper()
 		decoded = 0
 		names, err := s.Faulty(ctx)
-		check(t, err)
+		testkit.Must(t, err)
 		if !slices.Equal(names, want) || decoded != wantDecoded {
 			t.Errorf("got %q from %d records, want %q from %d", names, decoded, want, wantDecoded)
 		}
 	}
 	expect(2)
 	expect(0)
-	check(t, b.Change(ctx, func(s *Settings) error {
+	testkit.Must(t, b.Change(ctx, func(s *Settings) error {
 		s.Documents[Lifecycle] = "rules"
 		return nil
 	}))

@@ -11,6 +11,7 @@ import (
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
@@ -20,7 +21,7 @@ func OpenStore(t testing.TB) *Store { return storeOf(t, peertest.Start(t, nil)) 
 func storeOf(t testing.TB, p *peer.Peer) *Store {
 	names, err := sites.Open(p, sites.Options{Account: accounts.OwnerNamed,
 		Logger: slog.New(slog.DiscardHandler)})
-	check(t, err)
+	testkit.Must(t, err)
 	s := New(Options{State: p.Replicated(), Pins: p.Pinset(), Sites: names,
 		DAG: p.Node().DAG, Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} },
 		Now: p.Now, CheckCopies: p.CheckCopies, Sealer: p.Secrets(),
@@ -34,25 +35,18 @@ type noReaders struct{ Documents }
 
 func (noReaders) Readers(*Bucket) ([]wire.Readers, error) { return nil, nil }
 
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // Make creates a bucket.
 func (s *Store) Make(t testing.TB, name string, with Settings) *Bucket {
-	check(t, s.Create(consensus.AsOperator(t.Context()), name, with))
+	testkit.Must(t, s.Create(consensus.AsOperator(t.Context()), name, with))
 	b, err := s.Bucket(consensus.AsOperator(t.Context()), name)
-	check(t, err)
+	testkit.Must(t, err)
 	return b
 }
 
 func put(t testing.TB, b *Bucket, o Object, text string) Object {
 	t.Helper()
 	o, err := b.Put(consensus.AsOperator(t.Context()), o, FromReader(strings.NewReader(text)), nil)
-	check(t, err)
+	testkit.Must(t, err)
 	return o
 }
 
@@ -61,7 +55,7 @@ func (b *Bucket) Fill(t testing.TB, n int, key func(int) string) {
 	o := put(t, b, Object{Key: "first", Type: "text/plain"}, "content")
 	o.Checksum = Checksum{Algorithm: "CRC32", Value: "/sUwqQ=="}
 	for from := 0; from < n; from += 2000 {
-		check(t, b.commit(consensus.AsOperator(t.Context()), nil,
+		testkit.Must(t, b.commit(consensus.AsOperator(t.Context()), nil,
 			func(ctx context.Context, c *change) (err error) {
 				for i := from; i < min(n, from+2000) && err == nil; i++ {
 					o.Key = key(i)
@@ -76,7 +70,7 @@ func (b *Bucket) Fill(t testing.TB, n int, key func(int) string) {
 func isEmpty(t *testing.T, s *Store) {
 	t.Helper()
 	left, err := s.o.State.Values(t.Context(), "object/")
-	check(t, err)
+	testkit.Must(t, err)
 	for _, v := range left {
 		t.Errorf("the record %.60s is left", v.Key)
 	}
@@ -90,7 +84,7 @@ func (b *Bucket) checkCount(t *testing.T, when string) {
 	t.Helper()
 	var listed, size uint64
 	for o, err := range b.Current(consensus.AsOperator(t.Context())) {
-		check(t, err)
+		testkit.Must(t, err)
 		listed++
 		size += uint64(o.Size)
 	}

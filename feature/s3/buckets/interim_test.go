@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Parts are bounded, and those that no quota has counted make no room for objects.
@@ -16,16 +17,16 @@ func TestPartsBesideMaxPins(t *testing.T) {
 	ctx, s := consensus.WithOwner(t.Context(), owner), OpenStore(t)
 	s.o.Owner = func(string) consensus.Owner { return owner }
 	s.extraPins = 2
-	check(t, s.Create(ctx, "parts", Settings{}))
+	testkit.Must(t, s.Create(ctx, "parts", Settings{}))
 	b, err := s.Bucket(ctx, "parts")
-	check(t, err)
+	testkit.Must(t, err)
 	u, err := b.Begin(ctx, Object{Key: "film"}, "ann")
-	check(t, err)
+	testkit.Must(t, err)
 	putPart := func(n int32) error {
 		_, err := b.PutPart(ctx, u, n, FromReader(strings.NewReader(fmt.Sprint("part ", n))))
 		return err
 	}
-	check(t, putPart(1))
+	testkit.Must(t, putPart(1))
 
 	owner.MaxPins = 1
 	put(t, b, Object{Key: "a"}, "a")
@@ -33,8 +34,8 @@ func TestPartsBesideMaxPins(t *testing.T) {
 	if !errors.Is(err, consensus.ErrOverPins) {
 		t.Errorf("a second object: got %v, want a full quota", err)
 	}
-	check(t, putPart(2))
-	check(t, putPart(3))
+	testkit.Must(t, putPart(2))
+	testkit.Must(t, putPart(3))
 	if err := putPart(4); !errors.Is(err, consensus.ErrOverPins) {
 		t.Errorf("a part beyond the bound: got %v, want a full quota", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
@@ -31,25 +32,25 @@ func withQuota(id string) consensus.Owner {
 // newGift prepares the hand-over of a bucket, alone or with its whole account.
 func newGift(t *testing.T, s *Store, name string, wholeAccount bool) gift {
 	g := gift{t: t, ctx: consensus.AsOperator(t.Context())}
-	check(t, s.Create(consensus.WithOwner(g.ctx, withQuota("giver "+name)), name, Settings{}))
+	testkit.Must(t, s.Create(consensus.WithOwner(g.ctx, withQuota("giver "+name)), name, Settings{}))
 	b, err := s.Bucket(g.ctx, name)
-	check(t, err)
+	testkit.Must(t, err)
 	g.object = put(t, b, Object{Key: "old"}, "old "+name)
 	g.upload, err = b.Begin(g.ctx, Object{Key: "upload"}, "")
-	check(t, err)
+	testkit.Must(t, err)
 	g.part, err = b.PutPart(g.ctx, g.upload, 1, Same(g.object.Content))
-	check(t, err)
+	testkit.Must(t, err)
 	g.Bucket = new(*b)
 	g.give = func() {
 		heir := withQuota("heir " + name)
 		_, err := s.HandOver(g.ctx, g.Account, heir)
-		check(t, err)
+		testkit.Must(t, err)
 		if wholeAccount {
 			_, err = s.o.Pins.HandOver(g.ctx, g.Account, heir)
 		} else {
 			err = s.o.Pins.HandOverClaims(g.ctx, b.claimant(), heir, b.movingRoots)
 		}
-		check(t, err)
+		testkit.Must(t, err)
 	}
 	return g
 }
@@ -66,7 +67,7 @@ func (g gift) body(text string) Source {
 // expectHeirPays checks that all claims of the bucket count for the new owner alone.
 func (g gift) expectHeirPays() {
 	entries, err := g.s.o.State.Entries(g.ctx, api.CidUndef, 999)
-	check(g.t, err)
+	testkit.Must(g.t, err)
 	heir := "heir " + g.Name
 	for _, entry := range entries {
 		claim := entry.ClaimOf(g.claimant())
@@ -74,7 +75,7 @@ func (g gift) expectHeirPays() {
 			continue
 		}
 		charges, err := g.s.o.State.Counted(g.ctx, entry.Cid)
-		check(g.t, err)
+		testkit.Must(g.t, err)
 		if claim.Account != heir || len(charges) != 1 || charges[0].Account != heir {
 			g.t.Errorf("%s belongs to %q, with the charges %+v", claim.Pin.Name, claim.Account, charges)
 		}
@@ -129,7 +130,7 @@ func TestWritesDuringHandOver(t *testing.T) {
 		for name, write := range writesDuringHandOver() {
 			t.Run(way+"-"+name, func(t *testing.T) {
 				g := newGift(t, s, way+"-"+name, way == "account")
-				check(t, write(g))
+				testkit.Must(t, write(g))
 				g.expectHeirPays()
 			})
 		}

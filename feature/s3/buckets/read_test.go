@@ -10,6 +10,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // halfHere is a DAG that returns some leaves in buffers of their own, as it does for fetched ones.
@@ -35,17 +36,17 @@ func (d *halfHere) GetMany(ctx context.Context, cids []cid.Cid) <-chan *ipld.Nod
 func TestOnlyFetchedLeavesAreReadAhead(t *testing.T) {
 	t.Parallel()
 	const leaves = 12
-	store, data := OpenStore(t), randomBytes(leaves*leafBytes-5)
+	store, data := OpenStore(t), testkit.Noise(0, leaves*leafBytes-5)
 	for name, with := range map[string]Settings{"plain": {}, "private": {Kind: Private}} {
 		o := put(t, store.Make(t, name, with), Object{Key: "a"}, string(data))
 		for here, want := range map[int]int{0: leaves - 1, 5: leaves - 6, leaves: 0} {
 			dag, options := &halfHere{NodeGetter: store.o.DAG, here: 1 + here}, store.o
 			options.DAG = dag
 			r, err := (&Bucket{s: New(options)}).Open(t.Context(), o.Content, 3, o.Size-3)
-			check(t, err)
+			testkit.Must(t, err)
 			got, err := io.ReadAll(r)
-			check(t, err)
-			check(t, r.Close())
+			testkit.Must(t, err)
+			testkit.Must(t, r.Close())
 			if !bytes.Equal(got, data[3:]) || dag.together != want {
 				t.Errorf("%s, %d leaves here: equal is %t with %d leaves read ahead, want %d", name, here,
 					bytes.Equal(got, data[3:]), dag.together, want)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The original stays until enough peers hold its replacement. Versions that share content go on
@@ -17,19 +18,19 @@ func TestRewriteKeepsContentAndQuota(t *testing.T) {
 	owner := consensus.Owner{Name: "ann", MaxPins: 2, MaxBytes: 2000}
 	ctx, s := consensus.WithOwner(t.Context(), owner), OpenStore(t)
 	s.o.Owner = func(string) consensus.Owner { return owner }
-	check(t, s.Create(ctx, "full", Settings{}))
+	testkit.Must(t, s.Create(ctx, "full", Settings{}))
 	b, err := s.Bucket(ctx, "full")
-	check(t, err)
+	testkit.Must(t, err)
 	for key := range strings.FieldsSeq("a1 a2 a3 b1") {
 		put(t, b, Object{Key: key}, strings.Repeat(key[:1], 1000))
 	}
-	check(t, b.SetKind(ctx, Private))
+	testkit.Must(t, b.SetKind(ctx, Private))
 
 	was := allVersions(t, b)[3]
 	key, err := s.newKey()
-	check(t, err)
+	testkit.Must(t, err)
 	of := original{Content: was.Content, id: replacementID(was.Content, "false"), name: was.Key}
-	check(t, b.prepare(ctx, of, key))
+	testkit.Must(t, b.prepare(ctx, of, key))
 	if now := allVersions(t, b)[3]; now.Content != was.Content {
 		t.Errorf("got %+v before the second commit, want the original", now.Content)
 	}
@@ -55,9 +56,9 @@ func TestMissedVersions(t *testing.T) {
 	} {
 		b := s.Make(t, name, Settings{})
 		put(t, b, Object{Key: "a"}, name)
-		check(t, b.SetKind(ctx, Private))
-		check(t, b.s.commitOne(ctx, pinset.DelValueOp(kindNotes+name)))
-		check(t, find())
+		testkit.Must(t, b.SetKind(ctx, Private))
+		testkit.Must(t, b.s.commitOne(ctx, pinset.DelValueOp(kindNotes+name)))
+		testkit.Must(t, find())
 		if rewriteAll(t, b); !allVersions(t, b)[0].IsPrivate() {
 			t.Errorf("%s: the object is still on IPFS", name)
 		}
@@ -70,7 +71,7 @@ func TestLongUploadStops(t *testing.T) {
 	ctx := consensus.AsOperator(t.Context())
 	early := OpenStore(t).Make(t, "long", Settings{})
 	b := *early
-	check(t, b.SetKind(ctx, Private))
+	testkit.Must(t, b.SetKind(ctx, Private))
 	content := bytes.NewReader(make([]byte, 256<<20))
 	_, err := early.Put(ctx, Object{Key: "a"}, FromReader(content), nil)
 	if !errors.Is(err, ErrWentPrivate) || content.Len() == 0 {
@@ -83,7 +84,7 @@ func TestRewriteOfABadCAR(t *testing.T) {
 	t.Parallel()
 	b := OpenStore(t).Make(t, "car", Settings{Kind: Private})
 	put(t, b, Object{Key: "a", Meta: map[string]string{"import": "car"}}, "no CAR file")
-	check(t, b.SetKind(consensus.AsOperator(t.Context()), OnIPFS))
+	testkit.Must(t, b.SetKind(consensus.AsOperator(t.Context()), OnIPFS))
 	if rewriteAll(t, b); allVersions(t, b)[0].IsPrivate() {
 		t.Error("the object is still private")
 	}
@@ -95,10 +96,10 @@ func TestLateWorker(t *testing.T) {
 	ctx := consensus.AsOperator(t.Context())
 	b := OpenStore(t).Make(t, "late", Settings{Kind: Private})
 	kept, gone := put(t, b, Object{Key: "kept"}, "kept"), put(t, b, Object{Key: "gone"}, "gone")
-	check(t, errors.Join(b.SetKind(ctx, OnIPFS), b.Delete(ctx, &Deletion{Key: "gone"})))
+	testkit.Must(t, errors.Join(b.SetKind(ctx, OnIPFS), b.Delete(ctx, &Deletion{Key: "gone"})))
 	worker := *b
-	check(t, worker.rewriteVersion(ctx, gone))
-	check(t, errors.Join(b.SetKind(ctx, Private), worker.rewriteVersion(ctx, kept)))
+	testkit.Must(t, worker.rewriteVersion(ctx, gone))
+	testkit.Must(t, errors.Join(b.SetKind(ctx, Private), worker.rewriteVersion(ctx, kept)))
 	if left, err := b.replacements().All(ctx); len(left) > 0 || err != nil {
 		t.Errorf("got the plaintext %+v, %v", left, err)
 	}
@@ -112,19 +113,19 @@ func TestRestoreOfAnotherKind(t *testing.T) {
 	put(t, b, Object{Key: "a"}, "a")
 	saved := func() []pinset.Value {
 		values, err := s.o.State.Values(ctx, "bucket/")
-		check(t, err)
+		testkit.Must(t, err)
 		return values
 	}
 	restores := func(values []pinset.Value) bool {
 		turned := make(map[string]Kind)
 		for _, v := range values {
-			check(t, s.findKindChange(ctx, v.Key, v.Data, turned))
+			testkit.Must(t, s.findKindChange(ctx, v.Key, v.Data, turned))
 		}
 		return refuseKindChanges(turned) == nil
 	}
 	for _, kind := range []Kind{Private, OnIPFS} {
 		before := saved()
-		check(t, b.SetKind(ctx, kind))
+		testkit.Must(t, b.SetKind(ctx, kind))
 		during := saved()
 		if !restores(during) {
 			t.Errorf("%s: a backup of the running change is refused", kind)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
@@ -21,7 +22,7 @@ func TestRequestsShareTheDecodedBucket(t *testing.T) {
 	}
 	for _, key := range []string{"a", "b"} {
 		b, err := s.ForWrite(ctx, made.Name)
-		check(t, err)
+		testkit.Must(t, err)
 		put(t, b, Object{Key: key}, key)
 		refused := errors.New("refused")
 		err = b.Change(ctx, func(s *Settings) error {
@@ -33,13 +34,13 @@ func TestRequestsShareTheDecodedBucket(t *testing.T) {
 		}
 	}
 	b, err := s.ForRequest(ctx, made.Name)
-	check(t, err)
+	testkit.Must(t, err)
 	if decoded != 1 || len(b.Documents) != 0 {
 		t.Errorf("decoded the record %d times, and got %v; want once, and none", decoded, b.Documents)
 	}
-	check(t, made.SetKind(ctx, Private))
+	testkit.Must(t, made.SetKind(ctx, Private))
 	b, err = s.ForRequest(ctx, made.Name)
-	check(t, err)
+	testkit.Must(t, err)
 	if !b.IsPrivate() {
 		t.Error("a request got the settings from before a change")
 	}
@@ -54,7 +55,7 @@ func TestWritesAskTheLeaderDuringAnUpgrade(t *testing.T) {
 	for _, finished := range []bool{false, true} {
 		peertest.SetFinished(t, s.o.State, finished)
 		b, err := s.ForWrite(ctx, "bucket")
-		check(t, err)
+		testkit.Must(t, err)
 		if b.mayLag != finished {
 			t.Errorf("finished: %t; skipped the barrier: %t", finished, b.mayLag)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
@@ -29,8 +30,8 @@ func TestForcedRestore(t *testing.T) {
 	p := peertest.Start(t, nil)
 	s := scene{Store: storeOf(t, p), ctx: consensus.AsOperator(t.Context()), peer: p,
 		probe: &peertest.Unrepaired{}}
-	check(t, p.Pinset().Register(s.probe))
-	check(t, p.Pinset().Register(s.Store))
+	testkit.Must(t, p.Pinset().Register(s.probe))
+	testkit.Must(t, p.Pinset().Register(s.Store))
 	for name, test := range map[string]func(scene){
 		"a write meanwhile keeps its claim":         writeKeepsItsClaim,
 		"a write meanwhile leaves no hidden record": writeLeavesNothingHidden,
@@ -50,14 +51,14 @@ func (s scene) restore(r peer.RestoreRequest, meanwhile func()) {
 	s.t.Helper()
 	r.Checked = func(context.Context) error { meanwhile(); return nil }
 	_, err := s.peer.Restore(s.ctx, r)
-	check(s.t, err)
+	testkit.Must(s.t, err)
 }
 
 func (s scene) isClaimed(b *Bucket, o Object) bool {
 	c, err := api.DecodeCid(o.Cid)
-	check(s.t, err)
+	testkit.Must(s.t, err)
 	entry, err := s.o.State.Local().Entry(s.ctx, c)
-	check(s.t, err)
+	testkit.Must(s.t, err)
 	return entry.Of(b.claimant()).Defined()
 }
 
@@ -65,13 +66,13 @@ func (s scene) isClaimed(b *Bucket, o Object) bool {
 func (s scene) expect(b *Bucket, versions ...Object) {
 	s.t.Helper()
 	n := 0
-	check(s.t, b.roots(s.ctx, func(pins.Root) error { n++; return nil }))
+	testkit.Must(s.t, b.roots(s.ctx, func(pins.Root) error { n++; return nil }))
 	if n != len(versions) {
 		s.t.Errorf("%s has %d records, want %d", b.Name, n, len(versions))
 	}
 	for _, o := range versions {
 		now, err := s.Bucket(s.ctx, b.Name)
-		check(s.t, err)
+		testkit.Must(s.t, err)
 		if _, err := now.Get(s.ctx, o.Key, o.ID); err != nil || !s.isClaimed(b, o) {
 			s.t.Errorf("%s/%s: %v, claimed %t", b.Name, o.Key, err, s.isClaimed(b, o))
 		}
@@ -97,7 +98,8 @@ func writeKeepsItsClaim(s scene) {
 	}
 	s.restore(r, func() {
 		fresh = put(s.t, b, Object{Key: "fresh"}, strings.Repeat("fresh", 99))
-		check(s.t, b.Edit(s.ctx, "edited", "", func(o *Object) error { o.Type = "a/b"; return nil }))
+		testkit.Must(s.t,
+			b.Edit(s.ctx, "edited", "", func(o *Object) error { o.Type = "a/b"; return nil }))
 	})
 	if s.expect(b, fresh, edited); s.isClaimed(b, lost) {
 		s.t.Error("a removed object has kept its claim")
@@ -128,10 +130,10 @@ func lateLockKeepsItsBucket(s scene) {
 	var second Object
 	s.restore(r, func() {
 		for _, o := range locked {
-			check(s.t, b.Edit(s.ctx, o.Key, o.ID,
+			testkit.Must(s.t, b.Edit(s.ctx, o.Key, o.ID,
 				func(o *Object) error { o.Lock = lockFor(time.Hour); return nil }))
 		}
-		check(s.t, plain.Change(s.ctx,
+		testkit.Must(s.t, plain.Change(s.ctx,
 			func(now *Settings) error { now.Documents = withLock().Documents; return nil }))
 		second = put(s.t, plain, Object{Key: "key", Lock: lockFor(time.Hour)}, "second")
 	})
@@ -143,8 +145,8 @@ func handOverStays(s scene) {
 	b := s.Make(s.t, "given", withLock())
 	hers := put(s.t, b, Object{Key: "hers"}, "deleted before the hand-over")
 	r := peertest.Backup(s.t, s.peer)
-	check(s.t, b.Delete(s.ctx, &Deletion{Key: hers.Key, Version: hers.ID}))
-	check(s.t, b.Change(s.ctx, func(now *Settings) error { now.Account = "bob"; return nil }))
+	testkit.Must(s.t, b.Delete(s.ctx, &Deletion{Key: hers.Key, Version: hers.ID}))
+	testkit.Must(s.t, b.Change(s.ctx, func(now *Settings) error { now.Account = "bob"; return nil }))
 	his := put(s.t, b, Object{Key: "his", Lock: lockFor(time.Hour)}, "of bob")
 	s.restore(r, func() {})
 	if now, err := s.Bucket(s.ctx, b.Name); err != nil || now.Account != "bob" {
@@ -164,13 +166,14 @@ func unreadableIsReported(s scene) {
 	hidden := put(s.t, bad, Object{Key: "key"}, "hidden")
 	saved := put(s.t, good, Object{Key: "key"}, "saved")
 	for _, key := range []string{bad.keyPrefix("o/key"), s.buckets.Prefix + "worse"} {
-		check(s.t, records.Commit(s.ctx, s.o.State, pinset.SetValueOp(key, []byte(`{"version":99`))))
-		defer func() { check(s.t, records.Commit(s.ctx, s.o.State, pinset.DelValueOp(key))) }()
+		testkit.Must(s.t,
+			records.Commit(s.ctx, s.o.State, pinset.SetValueOp(key, []byte(`{"version":99`))))
+		defer func() { testkit.Must(s.t, records.Commit(s.ctx, s.o.State, pinset.DelValueOp(key))) }()
 	}
 	r := peertest.Backup(s.t, s.peer)
 	for _, r.Only.Bucket = range []string{"", "good"} {
 		done, err := s.peer.Restore(s.ctx, r)
-		check(s.t, err)
+		testkit.Must(s.t, err)
 		for _, name := range []string{"bad", "worse"} {
 			if strings.Contains(done.Warning, name) != r.Only.IsZero() {
 				s.t.Errorf("a restore of %+v warns: %q", r.Only, done.Warning)

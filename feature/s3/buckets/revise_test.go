@@ -16,6 +16,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // countingDAG counts the blocks that are stored.
@@ -51,7 +52,7 @@ func newSiteModel(t *testing.T, with Settings) *siteModel {
 func (m *siteModel) revise() int64 {
 	m.dag.stored.Store(0)
 	_, err := m.update(&m.draft, m.draft.root.String(), m.errorKey)(m.ctx, pins.Write{}, m.dag)
-	check(m.t, err)
+	testkit.Must(m.t, err)
 	return m.dag.stored.Load()
 }
 
@@ -64,7 +65,7 @@ func (m *siteModel) compare(when string) {
 	}
 	var want api.Cid
 	_, err := m.asFolder(&want, nil, m.errorKey)(m.ctx, pins.Write{}, m.dag)
-	check(m.t, err)
+	testkit.Must(m.t, err)
 	if m.draft.root != want {
 		m.t.Fatalf("%s: got the root %s, want %s", when, m.draft.root, want)
 	}
@@ -73,11 +74,11 @@ func (m *siteModel) compare(when string) {
 
 func (m *siteModel) isSharded(root cid.Cid, name string) bool {
 	node, err := m.dag.Get(m.ctx, root)
-	check(m.t, err)
+	testkit.Must(m.t, err)
 	folder, err := node.(*merkledag.ProtoNode).GetLinkedNode(m.ctx, m.dag, name)
-	check(m.t, err)
+	testkit.Must(m.t, err)
 	described, err := unixfs.ExtractFSNode(folder)
-	check(m.t, err)
+	testkit.Must(m.t, err)
 	return described.Type() == unixfs.THAMTShard
 }
 
@@ -106,13 +107,13 @@ func TestRevisedFolderEqualsFullBuild(t *testing.T) {
 				case 1:
 					if key != "" {
 						_, err := m.Put(m.ctx, Object{Key: key}, Same(contents[random.IntN(3)]), nil)
-						check(t, err)
+						testkit.Must(t, err)
 					}
 				case 2:
-					check(t, m.Delete(m.ctx, &Deletion{Key: key}))
+					testkit.Must(t, m.Delete(m.ctx, &Deletion{Key: key}))
 				default:
 					if latest, err := m.Get(m.ctx, key, ""); err == nil {
-						check(t, m.Delete(m.ctx, &Deletion{Key: key, Version: latest.Version()}))
+						testkit.Must(t, m.Delete(m.ctx, &Deletion{Key: key, Version: latest.Version()}))
 					}
 				}
 				if random.IntN(2) == 0 {
@@ -139,11 +140,11 @@ func TestErrorDocumentIsTheErrorPage(t *testing.T) {
 		if step.do == "put" {
 			cids[step.key] = put(t, m.Bucket, Object{Key: step.key}, fmt.Sprint(cids)).Cid
 		} else {
-			check(t, m.Delete(m.ctx, &Deletion{Key: step.key}))
+			testkit.Must(t, m.Delete(m.ctx, &Deletion{Key: step.key}))
 		}
 		m.compare(fmt.Sprint(step))
 		root, err := m.dag.Get(m.ctx, m.draft.root.Cid)
-		check(t, err)
+		testkit.Must(t, err)
 		got := ""
 		link, _, err := root.ResolveLink([]string{errorFile})
 		if err == nil && link.Cid.Type() == cid.Raw {
@@ -166,7 +167,7 @@ func TestRevisedFolderIsShardedAlike(t *testing.T) {
 		for i := from; i < to; i++ {
 			all = append(all, &Deletion{Key: key(i)})
 		}
-		check(t, m.Delete(m.ctx, all...))
+		testkit.Must(t, m.Delete(m.ctx, all...))
 	}
 	add := func(i int) { put(t, m.Bucket, Object{Key: key(i)}, "added") }
 	for _, step := range []struct {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // rewriteStep does one round of the leader's work, and reports whether it is done.
@@ -23,11 +24,11 @@ func rewriteStep(t *testing.T, b *Bucket) (done bool) {
 	t.Helper()
 	ctx := consensus.AsOperator(t.Context())
 	notes, err := b.s.o.State.Values(ctx, kindNotes)
-	check(t, err)
+	testkit.Must(t, err)
 	for _, note := range notes {
 		err := (&noteWorker{s: b.s, kind: kindNotes, work: (*Bucket).rewriteSome}).finish(ctx, note)
 		if !errors.Is(err, errMore) {
-			check(t, err)
+			testkit.Must(t, err)
 		}
 	}
 	return len(notes) == 0
@@ -45,7 +46,7 @@ func rewriteAll(t *testing.T, b *Bucket) {
 
 func allVersions(t *testing.T, b *Bucket) []Object {
 	page, err := b.List(t.Context(), Query{Versions: true, Limit: math.MaxInt})
-	check(t, err)
+	testkit.Must(t, err)
 	return page.Objects
 }
 
@@ -53,7 +54,7 @@ func allVersions(t *testing.T, b *Bucket) []Object {
 func checkClaims(t *testing.T, b *Bucket) {
 	t.Helper()
 	ctx, roots := consensus.AsOperator(t.Context()), make(map[string]bool)
-	check(t, b.roots(ctx, func(root pins.Root) error {
+	testkit.Must(t, b.roots(ctx, func(root pins.Root) error {
 		roots[root.Cid.String()] = true
 		entry, err := b.s.o.State.Local().Entry(ctx, root.Cid)
 		private := strings.HasPrefix(root.Name, consensus.PrivatePin)
@@ -85,16 +86,16 @@ func TestRewriteModel(t *testing.T) {
 				written[o.ID] = o
 			case n < 7 && len(written) > 0:
 				o := written[slices.Sorted(maps.Keys(written))[random.IntN(len(written))]]
-				check(t, b.Delete(ctx, &Deletion{Key: o.Key, Version: o.ID}))
+				testkit.Must(t, b.Delete(ctx, &Deletion{Key: o.Key, Version: o.ID}))
 				delete(written, o.ID)
 			case n == 7:
-				check(t, b.SetKind(ctx, []Kind{Private, OnIPFS}[random.IntN(2)]))
+				testkit.Must(t, b.SetKind(ctx, []Kind{Private, OnIPFS}[random.IntN(2)]))
 			default:
 				rewriteStep(t, b)
 			}
 		}
 		for _, kind := range []Kind{cmp.Or(b.Kind, OnIPFS), Private, OnIPFS} {
-			check(t, b.SetKind(ctx, kind))
+			testkit.Must(t, b.SetKind(ctx, kind))
 			rewriteAll(t, b)
 			checkRewritten(t, b, written)
 		}
@@ -131,7 +132,7 @@ func TestWritesBehindThePass(t *testing.T) {
 		put(t, b, Object{Key: key, Type: key}, key)
 	}
 	early := *b
-	check(t, b.SetKind(ctx, OnIPFS))
+	testkit.Must(t, b.SetKind(ctx, OnIPFS))
 	rewriteStep(t, b)
 	if p, err := b.Changing(ctx); err != nil || p == nil || p.DoneVersions != 1 || p.Versions != 3 {
 		t.Fatalf("got the progress %+v, %v, want 1 of 3", p, err)
@@ -164,10 +165,10 @@ func TestUploadsWhileGoingPrivate(t *testing.T) {
 	for i := range uploads {
 		var err error
 		uploads[i], err = early.Begin(ctx, Object{Key: fmt.Sprint(i)}, "")
-		check(t, errors.Join(err, addPart(early, i, "before ")))
+		testkit.Must(t, errors.Join(err, addPart(early, i, "before ")))
 	}
 	b := *early
-	check(t, b.SetKind(ctx, Private))
+	testkit.Must(t, b.SetKind(ctx, Private))
 	_, err := early.Put(ctx, Object{Key: "late"}, FromReader(strings.NewReader("late")), nil)
 	_, unjoined := early.Complete(ctx, uploads[0], parts[0], nil)
 	for _, err := range []error{err, unjoined, addPart(early, 0, "late")} {
@@ -176,17 +177,17 @@ func TestUploadsWhileGoingPrivate(t *testing.T) {
 		}
 	}
 	for i, u := range uploads {
-		check(t, addPart(&b, i, "after"))
+		testkit.Must(t, addPart(&b, i, "after"))
 		if i == 1 { // the first one ends before the leader has come
 			rewriteAll(t, &b)
 			stored, err := b.Parts(ctx, u)
-			if check(t, err); !stored[0].IsPrivate() {
+			if testkit.Must(t, err); !stored[0].IsPrivate() {
 				t.Error("the leader has left a part on IPFS")
 			}
 			parts[i] = stored
 		}
 		o, err := b.Complete(ctx, u, parts[i], nil)
-		check(t, err)
+		testkit.Must(t, err)
 		if got := bytesOf(t, &b, o.Content, 0, o.Size); string(got) != "before after" || !o.IsPrivate() {
 			t.Errorf("got %q as %+v", got, o.Content)
 		}
@@ -202,24 +203,24 @@ func TestRewriteGoesOnAfterAFailure(t *testing.T) {
 	put(t, b, Object{Key: "a"}, "a")
 	put(t, b, Object{Key: "b"}, "b")
 	var key string
-	check(t, b.Edit(ctx, "a", "", func(o *Object) error {
+	testkit.Must(t, b.Edit(ctx, "a", "", func(o *Object) error {
 		key, o.SealedKey = o.SealedKey, "AAAA"
 		return nil
 	}))
-	check(t, b.SetKind(ctx, OnIPFS))
+	testkit.Must(t, b.SetKind(ctx, OnIPFS))
 	rewriteStep(t, b)
 	if err := b.rewriteSome(ctx); !errors.Is(err, errLater) {
 		t.Fatalf("got %v, want a later retry", err)
 	}
 	p, err := b.Changing(ctx)
-	if check(t, err); p == nil || !strings.Contains(p.Problem, "cannot be opened") {
+	if testkit.Must(t, err); p == nil || !strings.Contains(p.Problem, "cannot be opened") {
 		t.Errorf("got the progress %+v, want the problem", p)
 	}
 	if all := allVersions(t, b); !all[0].IsPrivate() || all[1].IsPrivate() {
 		t.Errorf("got %+v, want only the first one private", all)
 	}
-	check(t, b.Edit(ctx, "a", "", func(o *Object) error { o.SealedKey = key; return nil }))
-	check(t, b.SetKind(ctx, OnIPFS))
+	testkit.Must(t, b.Edit(ctx, "a", "", func(o *Object) error { o.SealedKey = key; return nil }))
+	testkit.Must(t, b.SetKind(ctx, OnIPFS))
 	if p, err := b.Changing(ctx); err != nil || p.Problem != "" {
 		t.Errorf("got the progress %+v, %v, want a new attempt", p, err)
 	}
@@ -255,7 +256,7 @@ func TestEarlierReleasesKeepOut(t *testing.T) {
 			}
 		}
 		expectVersion(1)
-		check(t, use(b))
+		testkit.Must(t, use(b))
 		expectVersion(2)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestWebsite(t *testing.T) {
@@ -20,18 +21,18 @@ func TestWebsite(t *testing.T) {
 	showsObjects := func() bool {
 		t.Helper()
 		name, err := b.Website(ctx)
-		check(t, err)
+		testkit.Must(t, err)
 		folder, err := b.Snapshot(ctx, func(Act) error { return nil })
-		check(t, err)
+		testkit.Must(t, err)
 		return name.Label == "my-site" && name.Current().Cid == folder.String()
 	}
 	setGone := func(gone bool) {
 		t.Helper()
 		_, err := s.o.Sites.Change(ctx, "my-site", wire.NameRequest{Gone: &gone})
-		check(t, err)
+		testkit.Must(t, err)
 	}
 	put(t, b, Object{Key: "index.html"}, "first")
-	check(t, b.Publish(ctx))
+	testkit.Must(t, b.Publish(ctx))
 	if !showsObjects() {
 		t.Error("the new name does not show the objects")
 	}
@@ -47,23 +48,23 @@ func TestWebsite(t *testing.T) {
 		t.Errorf("a name that is down: got %v and the problem %q", err, b.Site.Problem)
 	}
 	setGone(false)
-	check(t, b.republish(ctx))
+	testkit.Must(t, b.republish(ctx))
 	if !showsObjects() || b.Site.Problem != "" {
 		t.Errorf("the name has not caught up; the problem is %q", b.Site.Problem)
 	}
 
-	check(t, b.Unpublish(ctx))
+	testkit.Must(t, b.Unpublish(ctx))
 	name, err := b.Website(ctx)
-	check(t, err)
+	testkit.Must(t, err)
 	if name.Gone == nil || b.Site.On {
 		t.Errorf("after the takedown: got %+v and %+v", name, b.Site)
 	}
-	check(t, rival.setSite(ctx, func(s *Site) { *s = Site{On: true, IPNS: "removed"} }))
-	check(t, rival.republish(ctx))
+	testkit.Must(t, rival.setSite(ctx, func(s *Site) { *s = Site{On: true, IPNS: "removed"} }))
+	testkit.Must(t, rival.republish(ctx))
 	if !strings.Contains(rival.Site.Problem, "was removed") {
 		t.Errorf("a name that does not exist: got the problem %q", rival.Site.Problem)
 	}
-	check(t, rival.Unpublish(ctx))
+	testkit.Must(t, rival.Unpublish(ctx))
 }
 
 // The leader has found the name up, and builds the next version. A takedown meanwhile must last.
@@ -82,14 +83,14 @@ func TestTakedownOutlastsARunningUpdate(t *testing.T) {
 			t.Run(label+"/"+page, func(t *testing.T) {
 				b := s.Make(t, label+"-"+page, Settings{})
 				put(t, b, Object{Key: "index.html"}, "unchanged")
-				check(t, b.Publish(ctx))
+				testkit.Must(t, b.Publish(ctx))
 				put(t, b, Object{Key: "index.html"}, page)
 				leaders := *b
 				name, err := leaders.Website(ctx)
-				check(t, err)
-				check(t, takeDown(b))
+				testkit.Must(t, err)
+				testkit.Must(t, takeDown(b))
 				_, err = leaders.addVersion(ctx, name)
-				check(t, err)
+				testkit.Must(t, err)
 				if now, err := b.Website(ctx); now.Gone == nil && !isLost(err) {
 					t.Errorf("the name is up again: %+v, %v", now, err)
 				}
@@ -102,11 +103,11 @@ func TestFailedTakedownIsReported(t *testing.T) {
 	t.Parallel()
 	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
 	b := s.Make(t, "website", Settings{})
-	check(t, b.Publish(ctx))
+	testkit.Must(t, b.Publish(ctx))
 	stored, err := s.o.State.Values(ctx, "key/")
-	check(t, err)
+	testkit.Must(t, err)
 	for _, v := range stored {
-		check(t, records.Commit(ctx, s.o.State, pinset.SetValueOp(v.Key, []byte("damaged"))))
+		testkit.Must(t, records.Commit(ctx, s.o.State, pinset.SetValueOp(v.Key, []byte("damaged"))))
 	}
 	if err := b.Unpublish(ctx); err == nil || !b.Site.On {
 		t.Errorf("got %v with the website on: %t, want the fault of the name", err, b.Site.On)

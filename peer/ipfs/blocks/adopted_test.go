@@ -7,29 +7,23 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
+	"github.com/underlay/underlay/test/testkit"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // adopt adds a repository with one file among its blocks, and returns its directory.
 func adopt(t *testing.T, s *Store, file string, data []byte) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "kubo")
-	must(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, file)), 0o700))
+	testkit.Must(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, file)), 0o700))
 	for name, text := range map[string]string{
 		"version": "18", "config": "{}", "datastore_spec": `{"type":"flatfs","path":"blocks"}`,
 		"blocks/SHARDING": "/repo/flatfs/shard/v1/prefix/1\n", file: string(data),
 	} {
-		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+		testkit.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	repo, err := kuborepo.Open(dir)
-	must(t, err)
-	must(t, s.Adopted.Add(repo))
+	testkit.Must(t, err)
+	testkit.Must(t, s.Adopted.Add(repo))
 	return dir
 }
 
@@ -49,16 +43,16 @@ func TestFailingAdoptedRepository(t *testing.T) {
 			s := open(t, t.TempDir(), Limits{})
 			path := filepath.Join(adopt(t, s, file, data), row.path)
 			before := s.Losses().Unlisted
-			must(t, errors.Join(os.Rename(path, path+".away"), row.replace(path)))
+			testkit.Must(t, errors.Join(os.Rename(path, path+".away"), row.replace(path)))
 			for range 2 {
-				must(t, s.FindLost())
+				testkit.Must(t, s.FindLost())
 				_, err := s.Get(t.Context(), key)
 				has, _ := s.Has(t.Context(), key)
 				if losses := s.Losses().Unlisted - before; err == nil || has || losses != 1 {
 					t.Fatalf("the read gives %v and the lookup %t, after %d losses", err, has, losses)
 				}
 			}
-			must(t, errors.Join(os.Remove(path), os.Rename(path+".away", path)))
+			testkit.Must(t, errors.Join(os.Remove(path), os.Rename(path+".away", path)))
 			if has, err := s.Has(t.Context(), key); !has {
 				t.Errorf("the block has not returned: %v", err)
 			}

@@ -113,8 +113,8 @@ func TestCachedBlockOfAFullStoreIsAbsentForAWrite(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, Limits{})
 	key, data := content(t, 1, 1000)
-	must(t, s.Put(ForVisitor(t.Context()), key, data))
-	must(t, s.Close())
+	testkit.Must(t, s.Put(ForVisitor(t.Context()), key, data))
+	testkit.Must(t, s.Close())
 	s = open(t, dir, Limits{Max: 1}) // its cache is locked, so the block stays
 	write := WithWrite(t.Context(), overflowing{})
 	if has, err := s.Has(write, key); has || err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/boxo/exchange"
 	"github.com/libp2p/go-libp2p/core/network"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -68,7 +69,7 @@ func TestWhatNoMemberHasComesFromTheWiderNetwork(t *testing.T) {
 
 func TestStrangersAreNotServed(t *testing.T) {
 	server, stranger := newNode(t), newNode(t)
-	connect(t, stranger.host, server.host)
+	testkit.Connect(t, stranger.host, server.host)
 	stranger.Admit(server.host.ID(), "") // one side alone does not make it a member
 	block := makeBlocks(1, 10)[0]
 	server.put(t, block)
@@ -230,7 +231,7 @@ func TestBounds(t *testing.T) {
 	}
 
 	server, member := newNode(t), newHost(t)
-	connect(t, member, server.host)
+	testkit.Connect(t, member, server.host)
 	server.Admit(member.ID(), "")
 	for i := range maxStreams + 1 {
 		s, err := member.NewStream(t.Context(), server.host.ID(), Protocol)

@@ -13,7 +13,7 @@ import (
 func newWithFallbacks(t testing.TB) (nodes []*node, fallbacks []host.Host) {
 	t.Helper()
 	nodes, fallbacks = []*node{newNode(t), newNode(t)}, []host.Host{newHost(t), newHost(t)}
-	connect(t, fallbacks[0], fallbacks[1])
+	testkit.Connect(t, fallbacks[0], fallbacks[1])
 	for i, n := range nodes {
 		n.UseFallback(fallbacks[i])
 		n.Admit(nodes[1-i].host.ID(), fallbacks[1-i].ID())
@@ -43,7 +43,7 @@ func TestNodesWithoutAConnectionUseTheFallbackHosts(t *testing.T) {
 	if n := nodes[0].wider.count(); n > 0 {
 		t.Errorf("the wider network was asked %d times", n)
 	}
-	connect(t, nodes[0].host, nodes[1].host)
+	testkit.Connect(t, nodes[0].host, nodes[1].host)
 	if _, _, err := nodes[0].get(t, list[1].Cid()); err != nil || streams(nodes[0].host) == 0 {
 		t.Errorf("connected nodes do not use their connection: %v", err)
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -104,13 +104,6 @@ func newHost(t testing.TB) host.Host {
 	return h
 }
 
-func connect(t testing.TB, a, b host.Host) {
-	t.Helper()
-	if err := a.Connect(t.Context(), peer.AddrInfo{ID: b.ID(), Addrs: b.Addrs()}); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // newCluster makes nodes that are members of one cluster.
 func newCluster(t testing.TB, size int) []*node {
 	t.Helper()
@@ -130,7 +123,7 @@ func newClusterOn(t testing.TB, size int, newHost func(testing.TB) host.Host) []
 	for range size {
 		n := newNodeOn(t, newHost(t))
 		for _, other := range nodes {
-			connect(t, n.host, other.host)
+			testkit.Connect(t, n.host, other.host)
 			n.Admit(other.host.ID(), "")
 			other.Admit(n.host.ID(), "")
 		}
@@ -144,7 +137,7 @@ func newFake(t testing.TB, handler func(network.Stream)) *node {
 	t.Helper()
 	n, h := newNode(t), newHost(t)
 	h.SetStreamHandler(Protocol, handler)
-	connect(t, n.host, h)
+	testkit.Connect(t, n.host, h)
 	n.Admit(h.ID(), "")
 	return n
 }

@@ -28,7 +28,7 @@ func TestMemberIsAskedAtOnceOnANewConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	testkit.Eventually(t, time.Minute, "the stream fails", func() bool { return l.current() == nil })
-	connect(t, here.host, there.host)
+	testkit.Connect(t, here.host, there.host)
 	if !l.usable() {
 		t.Error("the member is skipped because of its earlier connection")
 	}

@@ -11,6 +11,8 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // offerUntilStored repeats an offer, because the first ones only open the stream.
@@ -92,7 +94,7 @@ func TestOffersAreSyncedAtOnce(t *testing.T) {
 		}
 		return err
 	}
-	connect(t, from.host, at.host)
+	testkit.Connect(t, from.host, at.host)
 	from.Admit(at.host.ID(), "")
 	at.Admit(from.host.ID(), "")
 	offerUntilStored(t, from, at, offered)

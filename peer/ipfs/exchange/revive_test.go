@@ -7,6 +7,8 @@ import (
 
 	"github.com/ipfs/boxo/bitswap"
 	"github.com/ipfs/boxo/bitswap/network/bsnet"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A session of bitswap drops a peer that lacks many blocks in a row. If that was its only one, it
@@ -20,7 +22,7 @@ func TestSessionWithoutPeersIsRevived(t *testing.T) {
 			for _, n := range []*node{here, there} {
 				n.Exchange.wider = bitswap.New(t.Context(), bsnet.NewFromIpfsHost(n.host), nil, n.store)
 			}
-			connect(t, here.host, there.host)
+			testkit.Connect(t, here.host, there.host)
 			there.put(t, list[:2]...)
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 			defer cancel()

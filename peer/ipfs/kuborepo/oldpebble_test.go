@@ -13,18 +13,13 @@ import (
 	"github.com/ipfs/boxo/datastore/dshelp"
 	"github.com/ipfs/go-datastore"
 	"github.com/multiformats/go-multihash"
-)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"github.com/underlay/underlay/test/testkit"
+)
 
 func hashOf(t *testing.T, text string) multihash.Multihash {
 	hash, err := multihash.Sum([]byte(text), multihash.SHA2_256, -1)
-	must(t, err)
+	testkit.Must(t, err)
 	return hash
 }
 
@@ -33,15 +28,15 @@ func pebbleRepo(t *testing.T, format oldpebble.FormatMajorVersion) (dir string) 
 	dir = t.TempDir()
 	for name, text := range map[string]string{"version": "16\n", "config": "{}",
 		"datastore_spec": `{"path":"pebbleds","type":"pebbleds"}`} {
-		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+		testkit.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	db, err := oldpebble.Open(filepath.Join(dir, "pebbleds"),
 		&oldpebble.Options{FormatMajorVersion: format})
-	must(t, err)
+	testkit.Must(t, err)
 	key := func(text string) []byte {
 		return []byte("/blocks" + dshelp.MultihashToDsKey(hashOf(t, text)).String())
 	}
-	must(t, errors.Join(
+	testkit.Must(t, errors.Join(
 		db.Set(key("table"), []byte("table"), nil), db.Set(key("removed"), []byte("removed"), nil),
 		db.Set(append([]byte("/blocks0"), key("other")...), nil, nil), db.Flush(),
 		db.Set(key("log"), []byte("log"), nil), db.Delete(key("removed"), nil), db.Close()))
@@ -50,7 +45,7 @@ func pebbleRepo(t *testing.T, format oldpebble.FormatMajorVersion) (dir string) 
 
 // listing describes all files in a directory.
 func listing(t *testing.T, dir string) (files []string) {
-	must(t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+	testkit.Must(t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
 		if err == nil {
 			files = append(files, fmt.Sprint(path, info.Size(), info.ModTime()))
 		}
@@ -67,9 +62,9 @@ func TestEveryFormatOfPebble1IsRead(t *testing.T) {
 			dir := pebbleRepo(t, format)
 			before := listing(t, dir)
 			repo, err := Open(dir)
-			must(t, err)
+			testkit.Must(t, err)
 			var texts []string
-			must(t, repo.Each(t.Context(), func(hash multihash.Multihash) error {
+			testkit.Must(t, repo.Each(t.Context(), func(hash multihash.Multihash) error {
 				data, err := repo.Get(hash)
 				if size, _ := repo.Size(hash); size != len(data) {
 					t.Errorf("%q has the size %d", data, size)
@@ -83,7 +78,7 @@ func TestEveryFormatOfPebble1IsRead(t *testing.T) {
 			if _, err := repo.Get(hashOf(t, "removed")); !errors.Is(err, datastore.ErrNotFound) {
 				t.Errorf("a removed block: got %v", err)
 			}
-			must(t, repo.Close())
+			testkit.Must(t, repo.Close())
 			if after := listing(t, dir); !slices.Equal(before, after) {
 				t.Errorf("the repository has changed from %q to %q", before, after)
 			}

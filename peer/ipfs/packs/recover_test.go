@@ -8,19 +8,14 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
-)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"github.com/underlay/underlay/test/testkit"
+)
 
 // image returns a copy of the files of an open store, with all its changes so far.
 func image(t *testing.T, s *Store) string {
 	dir := t.TempDir()
-	must(t, s.index.db.Checkpoint(filepath.Join(dir, "index-1"), pebble.WithFlushedWAL()))
+	testkit.Must(t, s.index.db.Checkpoint(filepath.Join(dir, "index-1"), pebble.WithFlushedWAL()))
 	copyPacks(t, s, dir)
 	return dir
 }
@@ -28,7 +23,8 @@ func image(t *testing.T, s *Store) string {
 func copyPacks(t *testing.T, s *Store, to string) {
 	for _, name := range files(t, s.opts.Dir, packSuffix) {
 		data, err := os.ReadFile(name)
-		must(t, errors.Join(err, os.WriteFile(filepath.Join(to, filepath.Base(name)), data, 0o600)))
+		testkit.Must(t,
+			errors.Join(err, os.WriteFile(filepath.Join(to, filepath.Base(name)), data, 0o600)))
 	}
 }
 
@@ -39,12 +35,12 @@ func TestKeptBlocksSurviveEveryOrder(t *testing.T) {
 		return func(t *testing.T, s *Store) string {
 			put(t, s, Kept, all...)
 			old := s.writers[Kept].pack
-			must(t, errors.Join(s.rotate(), s.Sync()))
+			testkit.Must(t, errors.Join(s.rotate(), s.Sync()))
 			put(t, s, Cached, blocks(t, 2, 10)...)
 			listed, err := s.contents(old)
-			must(t, errors.Join(err, s.rewrite(listed)))
+			testkit.Must(t, errors.Join(err, s.rewrite(listed)))
 			dir, p := image(t, s), s.writers[Kept].pack
-			must(t, lose(filepath.Join(dir, packName(p.number, Kept)), p.end))
+			testkit.Must(t, lose(filepath.Join(dir, packName(p.number, Kept)), p.end))
 			return dir
 		}
 	}
@@ -71,7 +67,7 @@ func TestKeptBlocksSurviveEveryOrder(t *testing.T) {
 			s = openStore(t, crash(t, s))
 			_, errCached := s.Evict(t.Context(), math.MaxInt64)
 			_, errKept := s.Reclaim(t.Context(), SweptWaste)
-			must(t, errors.Join(errCached, errKept))
+			testkit.Must(t, errors.Join(errCached, errKept))
 			want(t, s, all, len(all), "after the crash")
 		})
 	}

@@ -118,7 +118,7 @@ func testAwaitsEndWithTheStreamAndGoOnWithTheNext(t *testing.T, w wire) {
 	if err := <-result; err == nil || w == keptWire && !errors.Is(err, kept.ErrLost) {
 		t.Errorf("a wait on a lost stream ended with %v", err)
 	}
-	eventually(t, "a new stream answers", func() bool { return ask(1) == nil })
+	testkit.Await(t, "a new stream answers", func() bool { return ask(1) == nil })
 
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {

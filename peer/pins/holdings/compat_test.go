@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // wire is the set of protocols that a test's server speaks.
@@ -38,7 +39,7 @@ func (w wire) connect(t *testing.T, local Local, log slog.Handler) (client, serv
 	} else {
 		server.stopOld()
 	}
-	eventually(t, "the client knows the server's protocols", func() bool {
+	testkit.Await(t, "the client knows the server's protocols", func() bool {
 		known, err := here.Peerstore().GetProtocols(there.ID())
 		return err == nil && slices.Contains(known, holdingsProtocol) == (w == keptWire) &&
 			slices.Contains(known, oldAwaitProtocol) == (w == oldWire)

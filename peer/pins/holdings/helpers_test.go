@@ -2,31 +2,12 @@ package holdings
 
 import (
 	"testing"
-	"time"
 
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/core/test"
-
-	"github.com/underlay/underlay/test/testkit"
 )
-
-// eventually polls until ok holds.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	testkit.Eventually(t, 20*time.Second, what, ok)
-}
-
-func testID(t testing.TB) peer.ID {
-	t.Helper()
-	id, err := test.RandPeerID()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return id
-}
 
 // connectedHosts returns two hosts on loopback that are connected.
 func connectedHosts(t testing.TB) (a, b host.Host) {

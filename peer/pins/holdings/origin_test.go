@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // origins is a log handler that keeps the request IDs of questions.
@@ -100,7 +101,7 @@ func testQuestionsCarryTheRequest(t *testing.T, w wire) {
 	following.Go(func() {
 		_ = a.Follow(ctx, there.ID(), func(reconcile.Change) error { return nil })
 	})
-	eventually(t, "the question for changes arrives", func() bool {
+	testkit.Await(t, "the question for changes arrives", func() bool {
 		return seen.of("events") == "asked for changes of pin status"
 	})
 	cancel()

@@ -18,6 +18,7 @@ import (
 
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // surveyedPins returns pins in the order of a survey.
@@ -47,7 +48,7 @@ func reportOf(t *testing.T, end error, records ...surveyRecord) *report {
 	for _, r := range records {
 		raw = r.append(raw)
 	}
-	id := testID(t)
+	id := testkit.PeerID(t)
 	return &report{id: id, name: id.String(), self: api.PinInfoShort{PeerName: "name"},
 		in: bufio.NewReader(io.MultiReader(bytes.NewReader(raw), iotest.ErrReader(end)))}
 }
@@ -120,7 +121,7 @@ func TestCalmFollowsAllocations(t *testing.T) {
 	pin := surveyedPins(t, 1)[0]
 	elsewhere := pin
 	elsewhere.ReplicationFactorMin, elsewhere.ReplicationFactorMax, elsewhere.Allocations = 1, 1,
-		[]peer.ID{testID(t)}
+		[]peer.ID{testkit.PeerID(t)}
 	meta := pin
 	meta.Type = api.MetaType
 	for _, c := range []struct {

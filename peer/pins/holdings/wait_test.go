@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 
@@ -92,7 +93,7 @@ func TestHolderThatSaysGone(t *testing.T) {
 			pin.Allocations = []peer.ID{here.ID(), there.ID()}
 			done, err := state.Commit(consensus.AsOperator(t.Context()), pinset.PinOp(pin))
 			if err == nil && c.then != nil {
-				_, err = state.Commit(consensus.AsOperator(t.Context()), c.then(pin, testID(t)))
+				_, err = state.Commit(consensus.AsOperator(t.Context()), c.then(pin, testkit.PeerID(t)))
 			}
 			if err != nil {
 				t.Fatal(err)

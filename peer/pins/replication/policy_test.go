@@ -9,6 +9,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/lone"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -17,13 +18,6 @@ func openPolicy(t *testing.T) (context.Context, *Policy) {
 	state := lone.Open(t, t.TempDir())
 	<-state.Ready(t.Context())
 	return consensus.AsOperator(t.Context()), New(state, exactly(-1))
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // event is a command if it has no members, and otherwise their common setting.
@@ -68,9 +62,9 @@ func TestSettingsAndCommands(t *testing.T) {
 			ctx, p := openPolicy(t)
 			for i, e := range events {
 				outcome, err := e.happen(ctx, p)
-				check(t, err)
+				testkit.Must(t, err)
 				rules, err := p.All(ctx)
-				check(t, err)
+				testkit.Must(t, err)
 				if outcome != e.outcome || rules.Default != exactly(e.want) {
 					t.Fatalf("after event %d: outcome %d and %s copies, want %+v", i, outcome, rules.Default, e)
 				}
@@ -86,12 +80,12 @@ func TestOwnCopies(t *testing.T) {
 		{Copies{2, 3}, Copies{2, 3}}, {exactly(1), exactly(1)}, {Copies{}, exactly(-1)},
 	} {
 		ops, err := p.SetOwn(ctx, album, step.set)
-		check(t, err)
-		check(t, records.Commit(ctx, p.state, ops...))
+		testkit.Must(t, err)
+		testkit.Must(t, records.Commit(ctx, p.state, ops...))
 		one, err := p.For(ctx, album)
-		check(t, err)
+		testkit.Must(t, err)
 		all, err := p.All(ctx)
-		check(t, err)
+		testkit.Must(t, err)
 		if one.DefaultOf(album) != step.want || all.DefaultOf(album) != step.want ||
 			all.DefaultOf(other) != exactly(-1) {
 			t.Errorf("after setting %s: got %+v and %+v", step.set, one, all)
@@ -131,11 +125,11 @@ func TestDefaultIsReadOncePerChange(t *testing.T) {
 	state := &countedState{State: changer.state}
 	p := New(state, exactly(-1))
 	for changes, copies := range []int{2, 3, -1} {
-		check(t, changer.Change(ctx, exactly(copies), func(*Pace) {}))
-		check(t, state.Barrier(ctx))
+		testkit.Must(t, changer.Change(ctx, exactly(copies), func(*Pace) {}))
+		testkit.Must(t, state.Barrier(ctx))
 		for range 3 {
 			rules, err := p.For(ctx, "")
-			check(t, err)
+			testkit.Must(t, err)
 			if rules.Default != exactly(copies) || state.reads != changes+1 {
 				t.Errorf("got %v after %d reads, want %d after %d", rules.Default, state.reads, copies,
 					changes+1)

@@ -64,11 +64,6 @@ func member(t *testing.T, state records.Leased) (*Denylist, *gate) {
 	return d, g
 }
 
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	testkit.Eventually(t, 20*time.Second, what, ok)
-}
-
 // New and removed rules take effect at once on their own peer, and soon on all others.
 func TestRulesReachAllPeers(t *testing.T) {
 	state := lone.Open(t, t.TempDir())
@@ -82,11 +77,11 @@ func TestRulesReachAllPeers(t *testing.T) {
 	if !atA.has("/ipfs/" + v0) {
 		t.Error("not in force where it was made")
 	}
-	eventually(t, "in force on the other peer", func() bool { return atB.has("/ipfs/" + v0) })
+	testkit.Await(t, "in force on the other peer", func() bool { return atB.has("/ipfs/" + v0) })
 	if _, err := b.Add(ctx, wire.DenyRule{Rule: v1, Status: 451, At: made.At.Add(1)}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "another form took its place", func() bool { return atA.has("/ipfs/" + v1) })
+	testkit.Await(t, "another form took its place", func() bool { return atA.has("/ipfs/" + v1) })
 	if _, err := b.Add(ctx, wire.DenyRule{Rule: hash, At: made.At.Add(2)}); err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +98,7 @@ func TestRulesReachAllPeers(t *testing.T) {
 	if !atA.has(hash) {
 		t.Error("still in force where it was taken back")
 	}
-	eventually(t, "taken back on the other peer", func() bool { return atB.has(hash) })
+	testkit.Await(t, "taken back on the other peer", func() bool { return atB.has(hash) })
 	if err := a.Remove(ctx, v0); !errors.Is(err, ErrNotFound) {
 		t.Errorf("taken back twice: %v", err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // An operation may take longer than the patience. Only the wait for a block fails it.
@@ -21,23 +22,24 @@ func TestOperationFailsOnlyWithoutProgress(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	r.patience = 50 * time.Millisecond
 	root, end, err := r.Begin(ctx)
-	must(t, err)
+	testkit.Must(t, err)
 	for began := time.Now(); time.Since(began) < 2*r.patience; {
-		must(t, mfs.Mkdir(root, "/long", mfs.MkdirOpts{Mkparents: true}))
+		testkit.Must(t, mfs.Mkdir(root, "/long", mfs.MkdirOpts{Mkparents: true}))
 		syncs.Sleep(ctx, r.patience/10)
 	}
 	absent, holey := unixfs.EmptyDirNode(), unixfs.EmptyDirNode()
-	must(t, errors.Join(absent.AddNodeLink("a", leaf("a")), holey.AddNodeLink("absent", absent)))
-	must(t, errors.Join(mfs.PutNode(root, "/holey", holey), end()(ctx)))
+	testkit.Must(t,
+		errors.Join(absent.AddNodeLink("a", leaf("a")), holey.AddNodeLink("absent", absent)))
+	testkit.Must(t, errors.Join(mfs.PutNode(root, "/holey", holey), end()(ctx)))
 
 	root, end, err = r.Begin(ctx)
-	must(t, err)
-	must(t, mfs.PutNode(root, "/discarded", leaf("b")))
+	testkit.Must(t, err)
+	testkit.Must(t, mfs.PutNode(root, "/discarded", leaf("b")))
 	_, _ = mfs.Lookup(root, "/holey/absent/a") // a command may ignore the error
 	if err := end()(ctx); !errors.Is(err, errSlow) {
 		t.Errorf("an operation on a missing block: %v, want %v", err, errSlow)
 	}
-	must(t, r.put(ctx, "next", "c"))
+	testkit.Must(t, r.put(ctx, "next", "c"))
 	r.expect(ctx, "holey long next")
 }
 
@@ -47,19 +49,19 @@ func TestRepeatedWritesAreSkippedWithinOneOperation(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	folder := unixfs.EmptyDirNodeWithStat(0o700, time.Time{})
 	writes := func(root *mfs.Root) bool {
-		must(t, mfs.PutNode(root, "/folder", folder))
-		must(t, root.GetDirectory().Unlink("folder"))
+		testkit.Must(t, mfs.PutNode(root, "/folder", folder))
+		testkit.Must(t, root.GetDirectory().Unlink("folder"))
 		stored, err := r.blocks.Has(ctx, folder.Cid())
-		must(t, errors.Join(err, r.blocks.DeleteBlock(ctx, folder.Cid())))
+		testkit.Must(t, errors.Join(err, r.blocks.DeleteBlock(ctx, folder.Cid())))
 		return stored
 	}
 	for operation := range 2 {
 		root, end, err := r.Begin(ctx)
-		must(t, err)
+		testkit.Must(t, err)
 		if first, second := writes(root), writes(root); !first || second {
 			t.Errorf("operation %d: stored at first: %v, and again: %v", operation, first, second)
 		}
-		must(t, end()(ctx))
+		testkit.Must(t, end()(ctx))
 	}
 }
 

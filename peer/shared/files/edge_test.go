@@ -6,17 +6,18 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A member that becomes an edge keeps the tree while it votes, and until others confirm theirs.
 func TestEdgeGivesUpTheTree(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	member := r.another()
-	must(t, r.put(ctx, "a", "one"))
-	must(t, member.followAll(ctx))
+	testkit.Must(t, r.put(ctx, "a", "one"))
+	testkit.Must(t, member.followAll(ctx))
 	confirmed := true
 	restart := func(change func(*Options)) {
-		must(t, member.Close())
+		testkit.Must(t, member.Close())
 		o := member.opts
 		o.HeldElsewhere = func(context.Context) bool { return confirmed }
 		change(&o)
@@ -30,7 +31,7 @@ func TestEdgeGivesUpTheTree(t *testing.T) {
 	}
 
 	restart(func(o *Options) { o.Edge = true })
-	must(t, member.edgeStep(ctx))
+	testkit.Must(t, member.edgeStep(ctx))
 	expect("with a vote", true)
 
 	restart(func(o *Options) { o.ID = "no voter" })
@@ -40,17 +41,17 @@ func TestEdgeGivesUpTheTree(t *testing.T) {
 	}
 	expect("before the confirmation", true)
 	confirmed = true
-	must(t, member.edgeStep(ctx))
+	testkit.Must(t, member.edgeStep(ctx))
 	expect("after the confirmation", false)
 
 	confirmed = false
 	restart(func(*Options) {})
-	must(t, r.put(ctx, "b", "two"))
-	must(t, errors.Join(member.edgeStep(ctx), member.CatchUp(ctx)))
+	testkit.Must(t, r.put(ctx, "b", "two"))
+	testkit.Must(t, errors.Join(member.edgeStep(ctx), member.CatchUp(ctx)))
 	expect("after a restart", false)
 
 	restart(func(o *Options) { o.Edge = false })
-	must(t, member.followAll(ctx))
+	testkit.Must(t, member.followAll(ctx))
 	if !member.spares("one") || !member.spares("two") {
 		t.Error("a member that stores again does not hold the tree")
 	}

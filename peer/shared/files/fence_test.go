@@ -13,6 +13,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // beforeCollection does what a peer does before a collection, as if all lists were old.
@@ -28,19 +29,19 @@ func (r rig) beforeCollection(ctx context.Context) {
 		s.held.mu.Unlock()
 	}
 	r.FenceFailed(ctx)
-	must(r.t, r.followAll(ctx))
+	testkit.Must(r.t, r.followAll(ctx))
 }
 
 // receive gives the peer a list with one block, as a writer on another peer does.
 func (r rig) receive(ctx context.Context, content string) {
 	r.t.Helper()
 	s, err := r.of(ctx)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	now, err := s.applied()
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	var list bytes.Buffer
 	holdItem{leaf(content).Cid(), true, []byte(content)}.appendTo(&list)
-	must(r.t, s.accept(ctx, now.Revision, &list))
+	testkit.Must(r.t, s.accept(ctx, now.Revision, &list))
 }
 
 // failAt makes changes fail at a step, until the returned function is called.
@@ -62,9 +63,9 @@ func (r rig) largeFolder(ctx context.Context, content string) cid.Cid {
 		if i == 0 {
 			file = leaf(content)
 		}
-		must(r.t, errors.Join(r.blocks.Put(ctx, file), folder.AddNodeLink(fmt.Sprint(i), file)))
+		testkit.Must(r.t, errors.Join(r.blocks.Put(ctx, file), folder.AddNodeLink(fmt.Sprint(i), file)))
 	}
-	must(r.t, r.blocks.Put(ctx, folder))
+	testkit.Must(r.t, r.blocks.Put(ctx, folder))
 	return folder.Cid()
 }
 
@@ -91,7 +92,7 @@ func TestAbandonedChangesAreCollected(t *testing.T) {
 		for _, earlier := range []string{"", "earlier"} { // an empty tree has no record
 			content := name + earlier
 			if earlier != "" {
-				must(t, r.put(ctx, earlier, "kept beside "+name))
+				testkit.Must(t, r.put(ctx, earlier, "kept beside "+name))
 			}
 			abandon(ctx, content)
 			if !r.spares(content) {
@@ -114,7 +115,7 @@ func TestRunningChangesPassAFence(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	member := r.another()
 	root, commit, err := r.Join(ctx)
-	must(t, err)
+	testkit.Must(t, err)
 	lists := 0
 	r.opts.Reached = func(_ context.Context, step Step) error {
 		if step == Held {
@@ -125,18 +126,18 @@ func TestRunningChangesPassAFence(t *testing.T) {
 		}
 		return nil
 	}
-	must(t, r.put(ctx, "slow", "slow"))
+	testkit.Must(t, r.put(ctx, "slow", "slow"))
 	if lists != 2 || !member.spares("slow") {
 		t.Errorf("the member got %d lists, and protects the blocks: %t", lists, member.spares("slow"))
 	}
 	r.opts.Reached = nil
 	member.receive(ctx, "abandoned")
 	member.beforeCollection(ctx)
-	must(t, mfs.PutNode(root, "/uploaded", leaf("uploaded")))
+	testkit.Must(t, mfs.PutNode(root, "/uploaded", leaf("uploaded")))
 	if !r.spares("uploaded") {
 		t.Error("the upload is not protected after a fence")
 	}
-	must(t, commit(ctx))
+	testkit.Must(t, commit(ctx))
 	r.expect(ctx, "slow uploaded")
 	before := r.revision()
 	if r.beforeCollection(ctx); r.revision() != before {
@@ -150,12 +151,12 @@ func TestWriterStaysReplaced(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	other := r.another()
 	late := r.stage(ctx, "late", "late")
-	must(t, other.put(ctx, "between", "between"))
+	testkit.Must(t, other.put(ctx, "between", "between"))
 	if r.spares("late") {
 		t.Error("a replaced change is protected")
 	}
 	_, err := other.SetRoot(ctx, emptyTree().Root)
-	must(t, err)
+	testkit.Must(t, err)
 	if err := late(ctx); !errors.Is(err, consensus.ErrConflict) {
 		t.Errorf("got %v, want a conflict", err)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
@@ -32,13 +33,6 @@ import (
 type rig struct {
 	*Files
 	t *testing.T
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func newRig(t *testing.T) rig {
@@ -55,11 +49,11 @@ func newRig(t *testing.T) rig {
 func open(t *testing.T, o Options) rig {
 	t.Helper()
 	pins, err := ipfs.NewLocalPins(o.Node, reach.Networks(nil))
-	must(t, err)
+	testkit.Must(t, err)
 	o.Losses, o.HasTree = pins.Losses, pins.HasTree
 	f, err := Open(o)
-	must(t, err)
-	t.Cleanup(func() { must(t, f.Close()) })
+	testkit.Must(t, err)
+	t.Cleanup(func() { testkit.Must(t, f.Close()) })
 	return rig{f, t}
 }
 
@@ -70,7 +64,7 @@ func (r rig) another() rig {
 	other := open(r.t, o)
 	r.blocks.members.Admit(o.Node.Identity, "")
 	other.blocks.members.Admit(r.opts.Node.Identity, "")
-	must(r.t, ipfs.Join(consensus.AsOperator(r.t.Context()), o.Node,
+	testkit.Must(r.t, ipfs.Join(consensus.AsOperator(r.t.Context()), o.Node,
 		peer.AddrInfo{ID: r.opts.Node.Identity, Addrs: r.opts.Node.PeerHost.Addrs()}))
 	return other
 }
@@ -81,8 +75,8 @@ func leaf(content string) *merkledag.RawNode { return merkledag.NewRawNode([]byt
 func (r rig) stage(ctx context.Context, name, content string) func(context.Context) error {
 	r.t.Helper()
 	root, end, err := r.Begin(ctx)
-	must(r.t, err)
-	must(r.t, mfs.PutNode(root, "/"+name, leaf(content)))
+	testkit.Must(r.t, err)
+	testkit.Must(r.t, mfs.PutNode(root, "/"+name, leaf(content)))
 	return end()
 }
 
@@ -94,12 +88,12 @@ func (r rig) put(ctx context.Context, name, content string) error {
 // expect checks the names in the root directory.
 func (r rig) expect(ctx context.Context, want string) {
 	r.t.Helper()
-	must(r.t, r.Sync(ctx))
+	testkit.Must(r.t, r.Sync(ctx))
 	root, release, err := r.Read(ctx, true)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	defer release()
 	names, err := root.GetDirectory().ListNames(ctx)
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	if slices.Sort(names); strings.Join(names, " ") != want {
 		r.t.Errorf("the root has %q, want %q", names, want)
 	}
@@ -107,7 +101,7 @@ func (r rig) expect(ctx context.Context, want string) {
 
 func (r rig) spares(content string) (spared bool) {
 	r.t.Helper()
-	must(r.t, r.EachProtected(consensus.AsOperator(r.t.Context()), func(c cid.Cid) error {
+	testkit.Must(r.t, r.EachProtected(consensus.AsOperator(r.t.Context()), func(c cid.Cid) error {
 		spared = spared || c == leaf(content).Cid()
 		return nil
 	}))
@@ -116,7 +110,7 @@ func (r rig) spares(content string) (spared bool) {
 
 func (r rig) revision() uint64 {
 	now, err := r.system("").applied()
-	must(r.t, err)
+	testkit.Must(r.t, err)
 	return now.Revision
 }
 
@@ -129,13 +123,13 @@ func TestChangeIsVisibleAfterItsCommit(t *testing.T) {
 	if !r.spares("one") {
 		t.Error("a collection may remove the blocks of an uncommitted change")
 	}
-	must(t, first(ctx))
+	testkit.Must(t, first(ctx))
 	r.expect(ctx, "a b")
 	before := r.revision()
-	must(t, second(ctx))
+	testkit.Must(t, second(ctx))
 	_, end, err := r.Begin(ctx) // changes nothing
-	must(t, err)
-	must(t, end()(ctx))
+	testkit.Must(t, err)
+	testkit.Must(t, end()(ctx))
 	if got := r.revision(); got != before {
 		t.Errorf("revision %d, want %d", got, before)
 	}
@@ -144,11 +138,11 @@ func TestChangeIsVisibleAfterItsCommit(t *testing.T) {
 func TestConflictDiscardsTheChange(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	late := r.stage(ctx, "late", "one")
-	must(t, r.another().put(ctx, "early", "two"))
+	testkit.Must(t, r.another().put(ctx, "early", "two"))
 	if err := late(ctx); !errors.Is(err, consensus.ErrConflict) {
 		t.Fatalf("commit on a replaced tree: %v, want a conflict", err)
 	}
-	must(t, r.put(ctx, "retried", "one"))
+	testkit.Must(t, r.put(ctx, "retried", "one"))
 	r.expect(ctx, "early retried")
 }
 
@@ -158,8 +152,8 @@ func TestFailedChangeLeavesNothing(t *testing.T) {
 	cancelled, cancel := context.WithCancel(ctx)
 	defer cancel()
 	root, end, err := r.Begin(cancelled)
-	must(t, err)
-	must(t, mfs.PutNode(root, "/cancelled", leaf("one")))
+	testkit.Must(t, err)
+	testkit.Must(t, mfs.PutNode(root, "/cancelled", leaf("one")))
 	cancel()
 	if err := end()(ctx); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled operation: %v", err)
@@ -170,7 +164,7 @@ func TestFailedChangeLeavesNothing(t *testing.T) {
 		t.Errorf("change on a broken disk: %v", err)
 	}
 	r.opts.Sync = works
-	must(t, r.put(ctx, "good", "three"))
+	testkit.Must(t, r.put(ctx, "good", "three"))
 	r.expect(ctx, "good")
 }
 
@@ -178,19 +172,19 @@ func TestFailedChangeLeavesNothing(t *testing.T) {
 func TestFollowerHoldsTheTree(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	follower := r.another()
-	must(t, r.put(ctx, "a", "one"))
-	must(t, follower.fetchAll(ctx))
-	must(t, follower.CatchUp(ctx))
+	testkit.Must(t, r.put(ctx, "a", "one"))
+	testkit.Must(t, follower.fetchAll(ctx))
+	testkit.Must(t, follower.CatchUp(ctx))
 	root, end, err := r.Begin(ctx)
-	must(t, err)
-	must(t, errors.Join(root.GetDirectory().Unlink("a"), end()(ctx)))
+	testkit.Must(t, err)
+	testkit.Must(t, errors.Join(root.GetDirectory().Unlink("a"), end()(ctx)))
 
-	must(t, follower.Close())
+	testkit.Must(t, follower.Close())
 	follower = open(t, follower.opts)
 	if !follower.spares("one") {
 		t.Error("the held tree is not spared after a restart")
 	}
-	must(t, follower.fetchAll(ctx))
+	testkit.Must(t, follower.fetchAll(ctx))
 	if follower.spares("one") {
 		t.Error("a removed file is still spared")
 	}
@@ -199,13 +193,13 @@ func TestFollowerHoldsTheTree(t *testing.T) {
 func TestUploadJoinsOtherChanges(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	root, commit, err := r.Join(ctx)
-	must(t, err)
-	must(t, r.put(ctx, "between", "one"))
-	must(t, mfs.PutNode(root, "/uploaded", leaf("two")))
+	testkit.Must(t, err)
+	testkit.Must(t, r.put(ctx, "between", "one"))
+	testkit.Must(t, mfs.PutNode(root, "/uploaded", leaf("two")))
 	if !r.spares("two") {
 		t.Error("a collection may remove the blocks of a running upload")
 	}
-	must(t, commit(ctx))
+	testkit.Must(t, commit(ctx))
 	r.expect(ctx, "between uploaded")
 }
 
@@ -213,10 +207,10 @@ func TestUploadJoinsOtherChanges(t *testing.T) {
 func TestUploadIntoAReplacedTreeFails(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	root, commit, err := r.Join(ctx)
-	must(t, err)
-	must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
-	must(t, r.another().put(ctx, "other", "two"))
-	must(t, r.put(ctx, "own", "three"))
+	testkit.Must(t, err)
+	testkit.Must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
+	testkit.Must(t, r.another().put(ctx, "other", "two"))
+	testkit.Must(t, r.put(ctx, "own", "three"))
 	if err := commit(ctx); !errors.Is(err, errReplaced) {
 		t.Errorf("got %v, want %v", err, errReplaced)
 	}
@@ -227,9 +221,9 @@ func TestUploadIntoAReplacedTreeFails(t *testing.T) {
 func TestUploadWithAConflictAsksForARetry(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	root, commit, err := r.Join(ctx)
-	must(t, err)
-	must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
-	must(t, r.another().put(ctx, "other", "two"))
+	testkit.Must(t, err)
+	testkit.Must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
+	testkit.Must(t, r.another().put(ctx, "other", "two"))
 	if err := commit(ctx); !errors.Is(err, errReplaced) {
 		t.Errorf("got %v, want %v", err, errReplaced)
 	}
@@ -241,12 +235,12 @@ func TestUploadAboveTheQuotaIsDiscarded(t *testing.T) {
 	tenant := consensus.WithOwner(t.Context(),
 		consensus.Owner{Name: "ann", Confined: true, Apart: true, MaxBytes: 1000})
 	root, commit, err := r.Join(tenant)
-	must(t, err)
-	must(t, mfs.PutNode(root, "/large", leaf(strings.Repeat("x", 1000))))
+	testkit.Must(t, err)
+	testkit.Must(t, mfs.PutNode(root, "/large", leaf(strings.Repeat("x", 1000))))
 	if err := commit(tenant); !errors.Is(err, consensus.ErrOverBytes) {
 		t.Errorf("got %v, want %v", err, consensus.ErrOverBytes)
 	}
-	must(t, r.put(tenant, "small", "fits"))
+	testkit.Must(t, r.put(tenant, "small", "fits"))
 	r.expect(tenant, "small")
 }
 
@@ -254,7 +248,7 @@ func TestUploadAboveTheQuotaIsDiscarded(t *testing.T) {
 func TestCatchUpWaitsForTheFollower(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	follower := r.another()
-	must(t, r.put(ctx, "a", "one"))
+	testkit.Must(t, r.put(ctx, "a", "one"))
 	caughtUp := make(chan error, 1)
 	go func() { caughtUp <- follower.CatchUp(ctx) }()
 	select {
@@ -262,8 +256,8 @@ func TestCatchUpWaitsForTheFollower(t *testing.T) {
 	case err := <-caughtUp:
 		t.Fatalf("CatchUp has returned %v before the tree was fetched", err)
 	}
-	must(t, follower.fetchAll(ctx))
-	must(t, <-caughtUp)
+	testkit.Must(t, follower.fetchAll(ctx))
+	testkit.Must(t, <-caughtUp)
 	if has, err := follower.blocks.Has(ctx, leaf("one").Cid()); !has {
 		t.Errorf("the follower lacks a block, %v", err)
 	}
@@ -273,22 +267,22 @@ func TestTenantsAndQuotas(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	tenant := consensus.WithOwner(ctx, consensus.Owner{Name: "ann", Confined: true, Apart: true,
 		MaxBytes: 1000})
-	must(t, r.put(ctx, "a", "shared"))
-	must(t, r.put(tenant, "a", "own"))
+	testkit.Must(t, r.put(ctx, "a", "shared"))
+	testkit.Must(t, r.put(tenant, "a", "own"))
 	if err := r.put(tenant, "large", strings.Repeat("x", 1000)); err == nil {
 		t.Error("a tenant exceeds its quota")
 	}
-	must(t, r.put(tenant, "b", "fits"))
+	testkit.Must(t, r.put(tenant, "b", "fits"))
 	limited := consensus.WithOwner(ctx, consensus.Owner{Name: "bob", MaxBytes: 1000})
 	if err := r.put(limited, "c", "small"); !strings.Contains(fmt.Sprint(err), "over quota") {
 		t.Errorf("an account with a quota enlarges the shared files: %v", err)
 	}
-	must(t, r.put(tenant, "c", "removed above the quota"))
+	testkit.Must(t, r.put(tenant, "c", "removed above the quota"))
 	lowered := consensus.WithOwner(ctx, consensus.Owner{Name: "ann", Confined: true, Apart: true,
 		MaxBytes: 1})
 	root, end, err := r.Begin(lowered)
-	must(t, err)
-	must(t, errors.Join(root.GetDirectory().Unlink("c"), end()(lowered)))
+	testkit.Must(t, err)
+	testkit.Must(t, errors.Join(root.GetDirectory().Unlink("c"), end()(lowered)))
 	r.expect(ctx, "a")
 	r.expect(tenant, "a b")
 
@@ -303,7 +297,7 @@ func TestTenantsAndQuotas(t *testing.T) {
 func TestAcceptStoresOrRefuses(t *testing.T) {
 	r := newRig(t)
 	remote := leaf("remote")
-	must(t, r.another().blocks.Put(consensus.AsOperator(t.Context()), remote))
+	testkit.Must(t, r.another().blocks.Put(consensus.AsOperator(t.Context()), remote))
 	for content, c := range map[string]struct {
 		item holdItem
 		ok   bool
@@ -327,12 +321,12 @@ func TestAcceptStoresOrRefuses(t *testing.T) {
 // Earlier releases marked the root while a peer had unflushed changes.
 func TestRootOfAnEarlierRelease(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
-	must(t, r.put(ctx, "a", "one"))
+	testkit.Must(t, r.put(ctx, "a", "one"))
 	root, err := r.Root()
-	must(t, err)
+	testkit.Must(t, err)
 	_, err = r.opts.Consensus.Commit(ctx, pinset.SetValueOp(treeKeys,
 		[]byte(`{"root":{"/":"`+root.String()+`"},"unflushed":"`+r.opts.ID.String()+`"}`)))
-	must(t, err)
-	must(t, r.put(ctx, "b", "two"))
+	testkit.Must(t, err)
+	testkit.Must(t, r.put(ctx, "b", "two"))
 	r.expect(ctx, "a b")
 }

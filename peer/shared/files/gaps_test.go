@@ -24,13 +24,14 @@ import (
 
 func folderOf(t *testing.T, name string, entry ipld.Node) *merkledag.ProtoNode {
 	dir := unixfs.EmptyDirNode()
-	must(t, dir.AddNodeLink(name, entry))
+	testkit.Must(t, dir.AddNodeLink(name, entry))
 	return dir
 }
 
 // restore commits the root of an account's tree without its blocks.
 func (r rig) restore(ctx context.Context, account string, root cid.Cid) {
-	must(r.t, records.Commit(ctx, r.opts.Consensus, r.trees.Put(idOf(account), treeRecord{root})))
+	testkit.Must(r.t,
+		records.Commit(ctx, r.opts.Consensus, r.trees.Put(idOf(account), treeRecord{root})))
 }
 
 func (r rig) serve(ctx context.Context) {
@@ -52,20 +53,20 @@ func TestLateBlocksAreFetched(t *testing.T) {
 			r, ctx := newRig(t), consensus.AsOperator(t.Context())
 			follower, inner := r.another(), folderOf(t, "file", leaf("late"))
 			nodes := []ipld.Node{folderOf(t, "folder", inner), inner, leaf("late")}
-			must(t, dags.LocalDAG(r.blocks).AddMany(ctx, nodes[:row.early]))
+			testkit.Must(t, dags.LocalDAG(r.blocks).AddMany(ctx, nodes[:row.early]))
 			r.restore(ctx, "", nodes[0].Cid())
-			must(t, follower.followAll(ctx))
+			testkit.Must(t, follower.followAll(ctx))
 			want := "folder"
 			if row.change {
 				want += " later"
-				must(t, r.put(ctx, "later", "content"))
-				must(t, follower.followAll(ctx))
+				testkit.Must(t, r.put(ctx, "later", "content"))
+				testkit.Must(t, follower.followAll(ctx))
 			}
 			if row.restart {
-				must(t, follower.Close())
+				testkit.Must(t, follower.Close())
 				follower = open(t, follower.opts)
 			}
-			must(t, dags.LocalDAG(r.blocks).AddMany(ctx, nodes))
+			testkit.Must(t, dags.LocalDAG(r.blocks).AddMany(ctx, nodes))
 			if whole, err := follower.Whole(ctx); whole || err != nil {
 				t.Errorf("the follower lets the only holder leave: %t, %v", whole, err)
 			}
@@ -89,7 +90,7 @@ func TestLostTreeIsReplaced(t *testing.T) {
 			r, ctx := newRig(t), consensus.WithOwner(t.Context(), owner)
 			lost, large := folderOf(t, "lost", leaf("lost")), leaf(strings.Repeat("x", 1000))
 			saved, tooLarge := folderOf(t, "saved", leaf("saved")), folderOf(t, "large", large)
-			must(t, dags.LocalDAG(r.blocks).AddMany(ctx,
+			testkit.Must(t, dags.LocalDAG(r.blocks).AddMany(ctx,
 				[]ipld.Node{saved, leaf("saved"), tooLarge, large}))
 			r.restore(consensus.AsOperator(ctx), owner.Name, lost.Cid())
 			if owner.MaxBytes == 0 { // each row waits for the lost root only once
@@ -103,15 +104,15 @@ func TestLostTreeIsReplaced(t *testing.T) {
 			if old, err := r.SetRoot(ctx, saved.Cid()); err != nil || old != lost.Cid() {
 				t.Fatalf("the previous root is %s, %v", old, err)
 			}
-			must(t, r.put(ctx, "new", "content"))
+			testkit.Must(t, r.put(ctx, "new", "content"))
 			r.expect(ctx, "new saved")
 			if _, err := r.SetRoot(ctx, tooLarge.Cid()); (err != nil) != (owner.MaxBytes > 0) {
 				t.Errorf("a large tree: %v", err)
 			}
 			_, upload, err := r.Join(ctx)
-			must(t, err)
+			testkit.Must(t, err)
 			_, err = r.SetRoot(ctx, emptyTree().Root)
-			must(t, err)
+			testkit.Must(t, err)
 			if upload(ctx) == nil {
 				t.Error("an upload into the previous tree has succeeded")
 			}
@@ -124,13 +125,13 @@ func TestLostTreeIsReplaced(t *testing.T) {
 func TestLostBlocksAreGaps(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	follower := r.another()
-	must(t, r.put(ctx, "file", "content"))
-	must(t, follower.followAll(ctx))
-	must(t, follower.Check(ctx))
+	testkit.Must(t, r.put(ctx, "file", "content"))
+	testkit.Must(t, follower.followAll(ctx))
+	testkit.Must(t, follower.Check(ctx))
 	packs, err := filepath.Glob(filepath.Join(follower.opts.Node.Repo.Path(), "packs", "*.car"))
-	must(t, err)
+	testkit.Must(t, err)
 	for _, path := range packs {
-		must(t, os.Remove(path))
+		testkit.Must(t, os.Remove(path))
 	}
 	await := func(want bool, what string) {
 		testkit.Eventually(t, time.Minute, what, func() bool {
@@ -151,7 +152,7 @@ func TestGapNeedsTheAnswersOfLiveMembers(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	follower := r.another()
 	r.restore(ctx, "", folderOf(t, "lost", leaf("lost")).Cid())
-	must(t, follower.followAll(ctx))
+	testkit.Must(t, follower.followAll(ctx))
 	follower.opts.Stores = func(context.Context) ([]peer.ID, error) {
 		return []peer.ID{follower.opts.ID, "answering", "silent"}, nil
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // However a peer has learned of a file, it protects it no longer once another peer has removed it.
@@ -16,16 +17,16 @@ func TestRemovedFilesAreNotProtected(t *testing.T) {
 	r := newRig(t)
 	other := r.another()
 	remove := func(ctx context.Context, name string) {
-		must(t, other.Sync(ctx))
-		must(t, other.fetchAll(ctx))
+		testkit.Must(t, other.Sync(ctx))
+		testkit.Must(t, other.fetchAll(ctx))
 		root, end, err := other.Begin(ctx)
-		must(t, err)
-		must(t, errors.Join(root.GetDirectory().Unlink(name), end()(ctx)))
-		must(t, r.Sync(ctx))
-		must(t, r.fetchAll(ctx))
+		testkit.Must(t, err)
+		testkit.Must(t, errors.Join(root.GetDirectory().Unlink(name), end()(ctx)))
+		testkit.Must(t, r.Sync(ctx))
+		testkit.Must(t, r.fetchAll(ctx))
 	}
 	written := func(ctx context.Context, name string) {
-		must(t, r.put(ctx, name, name))
+		testkit.Must(t, r.put(ctx, name, name))
 		remove(ctx, name)
 	}
 	for name, test := range map[string]struct {
@@ -36,15 +37,15 @@ func TestRemovedFilesAreNotProtected(t *testing.T) {
 		"written for a tenant":  {"ann", written},
 		"uploaded as the leader": {"bob", func(ctx context.Context, name string) {
 			root, commit, err := r.Join(ctx)
-			must(t, err)
-			must(t, errors.Join(mfs.PutNode(root, "/"+name, leaf(name)), commit(ctx)))
+			testkit.Must(t, err)
+			testkit.Must(t, errors.Join(mfs.PutNode(root, "/"+name, leaf(name)), commit(ctx)))
 			remove(ctx, name)
 		}},
 		"received after the removal": {"cy", func(ctx context.Context, name string) {
-			must(t, other.put(ctx, name, name))
+			testkit.Must(t, other.put(ctx, name, name))
 			remove(ctx, name)
 			own, err := r.of(ctx)
-			must(t, err)
+			testkit.Must(t, err)
 			own.held.expect(0, []cid.Cid{leaf(name).Cid()})()
 		}},
 	} {
@@ -63,8 +64,8 @@ func TestFailedChangesAreNotProtected(t *testing.T) {
 	r, refused := newRig(t), errors.New("refused")
 	upload := func(ctx context.Context, name, content string) error {
 		root, commit, err := r.Join(ctx)
-		must(t, err)
-		must(t, mfs.PutNode(root, "/"+name, leaf(content)))
+		testkit.Must(t, err)
+		testkit.Must(t, mfs.PutNode(root, "/"+name, leaf(content)))
 		return commit(ctx)
 	}
 	for name, test := range map[string]struct {
@@ -78,7 +79,7 @@ func TestFailedChangesAreNotProtected(t *testing.T) {
 	} {
 		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: name, Confined: true, Apart: true})
 		r.opts.Reached = nil
-		must(t, r.put(ctx, "earlier", "before "+name))
+		testkit.Must(t, r.put(ctx, "earlier", "before "+name))
 		r.opts.Reached = func(_ context.Context, step Step) error {
 			if step == test.failsAt {
 				return refused

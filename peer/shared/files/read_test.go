@@ -5,25 +5,26 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Readers share a view, which stays open for its last reader after the tree has changed.
 func TestViewOutlivesItsTree(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
-	must(t, r.put(ctx, "a", "one"))
+	testkit.Must(t, r.put(ctx, "a", "one"))
 	first, releaseFirst, err := r.Read(ctx, false)
-	must(t, err)
+	testkit.Must(t, err)
 	second, releaseSecond, err := r.Read(ctx, false)
-	must(t, err)
+	testkit.Must(t, err)
 	if first != second {
 		t.Error("two readers of one tree have different views")
 	}
 	closed, old := 0, r.system("").views[false]
 	old.end = func() { closed++ }
 
-	must(t, r.put(ctx, "b", "two"))
+	testkit.Must(t, r.put(ctx, "b", "two"))
 	next, releaseNext, err := r.Read(ctx, false)
-	must(t, err)
+	testkit.Must(t, err)
 	defer releaseNext()
 	if _, err := next.GetDirectory().Child("b"); err != nil {
 		t.Errorf("a new reader misses the change: %v", err)
@@ -44,14 +45,14 @@ func TestCancelledReaderRetiresItsView(t *testing.T) {
 	ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
 	defer cancel()
 	old, release, err := r.Read(ctx, false)
-	must(t, err)
+	testkit.Must(t, err)
 	defer release()
 	closed := make(chan struct{})
 	r.system("").views[false].end = func() { close(closed) }
 	cancel()
 	<-closed
 	next, releaseNext, err := r.Read(consensus.AsOperator(t.Context()), false)
-	must(t, err)
+	testkit.Must(t, err)
 	defer releaseNext()
 	if next == old {
 		t.Error("a new reader got the view of the cancelled one")

@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A change of any size reaches a member, in lists that it accepts.
@@ -24,7 +25,7 @@ func TestLargeChangeHasSeveralLists(t *testing.T) {
 	member, contents := r.another(), []string{"one", "two", "three"}
 	var cids []cid.Cid
 	for _, content := range contents {
-		must(t, r.blocks.Put(ctx, leaf(content)))
+		testkit.Must(t, r.blocks.Put(ctx, leaf(content)))
 		cids = append(cids, leaf(content).Cid())
 	}
 	lists, err := r.system("").lists(ctx, cids, 1)
@@ -32,7 +33,7 @@ func TestLargeChangeHasSeveralLists(t *testing.T) {
 		t.Fatalf("%d lists, %v", len(lists), err)
 	}
 	for i, list := range lists {
-		must(t, member.system("").accept(ctx, 0, bytes.NewReader(list)))
+		testkit.Must(t, member.system("").accept(ctx, 0, bytes.NewReader(list)))
 		if !member.spares(contents[i]) {
 			t.Errorf("the member does not protect block %d", i)
 		}
@@ -58,21 +59,21 @@ func TestFullMemberIsAskedOnce(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	member, s := r.another(), r.system("")
 	pins, err := ipfs.NewLocalPins(member.opts.Node, reach.Networks(nil))
-	must(t, err)
+	testkit.Must(t, err)
 	ipfs.NewKeeper(member.opts.Node, pins, r.opts.Logger).Limit(blocks.Limits{Max: 1})
 	transport := &toHandler{Handler: member.Files}
 	s.opts.Transport = transport
-	must(t, r.blocks.Put(ctx, leaf("one")))
+	testkit.Must(t, r.blocks.Put(ctx, leaf("one")))
 	lists, err := s.lists(ctx, []cid.Cid{leaf("one").Cid()}, listBytes)
-	must(t, err)
+	testkit.Must(t, err)
 	full := s.sendHold(ctx, r.opts.ID, 0, lists[0])
 	if !strings.Contains(fmt.Sprint(full), "no room") || transport.requests != 1 {
 		t.Errorf("got %v after %d requests", full, transport.requests)
 	}
 
 	root, commit, err := r.Join(ctx)
-	must(t, err)
-	must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
+	testkit.Must(t, err)
+	testkit.Must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
 	s.writer.failed = fmt.Errorf("%w: %w", ErrTooFew, full)
 	if err := commit(ctx); !errors.Is(err, full) {
 		t.Errorf("the upload: got %v", err)

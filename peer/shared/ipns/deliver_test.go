@@ -45,12 +45,12 @@ func (o *outsider) Validate(key string, rec []byte) error {
 
 func newOutsider(t *testing.T) *outsider {
 	h, err := libp2p.New(libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"), libp2p.DisableMetrics())
-	check(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = h.Close() })
 	o := new(outsider)
 	o.dht, err = dht.New(h, dht.Mode(dht.ModeServer), dht.ProtocolPrefix("/ipfs/lan"),
 		dht.Validator(o))
-	check(t, err)
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = o.dht.Close() })
 	return o
 }
@@ -59,18 +59,12 @@ func (o *outsider) address() peer.AddrInfo {
 	return peer.AddrInfo{ID: o.dht.PeerID(), Addrs: o.dht.Host().Addrs()}
 }
 
-func check(t testing.TB, err error) {
-	if t.Helper(); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // has reports whether a node's DHT has stored the cluster's value as the record of a name.
 func has(t *testing.T, n *Service, node peer.ID, place string, name ipns.Name) bool {
 	want, err := n.applied(t.Context(), place+name.String())
-	check(t, err)
+	testkit.Must(t, err)
 	messenger, err := dhtpb.NewProtocolMessenger(n.network().MessageSender())
-	check(t, err)
+	testkit.Must(t, err)
 	got, _, _ := messenger.GetValue(t.Context(), node, string(name.RoutingKey()))
 	return got != nil && bytes.Equal(got.GetValue(), want.Data)
 }
@@ -82,7 +76,7 @@ func lead(t *testing.T, s shared, n *Service) {
 	done := make(chan error, 1)
 	logger := slog.New(slog.DiscardHandler)
 	go func() { done <- duty.Serve(t.Context(), office{s, always}, logger, d) }()
-	t.Cleanup(func() { check(t, <-done) })
+	t.Cleanup(func() { testkit.Must(t, <-done) })
 }
 
 // nodeInDHT opens a node whose bootstrapper is gone. Another node has its address.
@@ -99,7 +93,7 @@ func publishEveryWay(t *testing.T, s shared, n *Service) map[ipns.Name]string {
 	ctx, to := consensus.AsOperator(t.Context()), newPath(t, "content")
 	record := func(key keys.Key) []byte {
 		raw, err := sign(key.Private, to, 3, time.Now().Add(time.Hour), time.Minute)
-		check(t, err)
+		testkit.Must(t, err)
 		return raw
 	}
 	command := func(key keys.Key) error { return n.Node().Namesys.Publish(ctx, key.Private, to) }
@@ -125,8 +119,8 @@ func publishEveryWay(t *testing.T, s shared, n *Service) map[ipns.Name]string {
 		}},
 	} {
 		key, err := keys.Generate(string(rune('a' + len(places))))
-		check(t, err)
-		check(t, errors.Join(records.Commit(ctx, s, s.keys.Add(key)), way.publish(key)))
+		testkit.Must(t, err)
+		testkit.Must(t, errors.Join(records.Commit(ctx, s, s.keys.Add(key)), way.publish(key)))
 		places[key.Name] = way.place
 	}
 	return places
@@ -144,23 +138,23 @@ func TestDeliveryAfterAnOutage(t *testing.T) {
 	}
 	node, other := leader.o.Node, member.o.Node
 	members, err := ipfs.Members(node)
-	check(t, err)
+	testkit.Must(t, err)
 	members.Admit(other.Identity, "")
-	check(t, node.PeerHost.Connect(ctx, peer.AddrInfo{ID: other.Identity,
+	testkit.Must(t, node.PeerHost.Connect(ctx, peer.AddrInfo{ID: other.Identity,
 		Addrs: other.PeerHost.Addrs()}))
 	testkit.Eventually(t, patience, "the members know each other", func() bool {
 		return node.DHT.LAN.RoutingTable().Size() > 0 && other.DHT.LAN.RoutingTable().Size() > 0
 	})
 	places := publishEveryWay(t, s, member)
 	key, removed := newKey(t)
-	check(t, member.Node().Namesys.Publish(ctx, key, newPath(t, "removed")))
+	testkit.Must(t, member.Node().Namesys.Publish(ctx, key, newPath(t, "removed")))
 	lead(t, s, leader)
 	unpublished("members are not the network", len(places)+1)
-	check(t, records.Commit(ctx, s, pinset.DelValueOp(RecordKey(removed))))
+	testkit.Must(t, records.Commit(ctx, s, pinset.DelValueOp(RecordKey(removed))))
 	unpublished("a removed record does not count", len(places))
 
 	outside.refuses.Store(true)
-	check(t, node.PeerHost.Connect(ctx, outside.address()))
+	testkit.Must(t, node.PeerHost.Connect(ctx, outside.address()))
 	testkit.Eventually(t, patience, "each record is refused", func() bool {
 		return int(outside.refused.Load()) >= len(places)
 	})
@@ -176,7 +170,7 @@ func TestDeliveryAfterAnOutage(t *testing.T) {
 	}
 	testkit.Eventually(t, patience, "the outside node has all records", delivered)
 	unpublished("all names are published", 0)
-	check(t, leader.republish(ctx))
+	testkit.Must(t, leader.republish(ctx))
 	testkit.Eventually(t, patience, "it has the renewed records", delivered)
 }
 
@@ -187,15 +181,15 @@ func TestDeliveriesThatEnd(t *testing.T) {
 	ctx := consensus.AsOperator(t.Context())
 	n, outside := newNames(t, s), newOutsider(t)
 	key, name := newKey(t)
-	check(t, n.Node().Namesys.Publish(ctx, key, newPath(t, "here")))
+	testkit.Must(t, n.Node().Namesys.Publish(ctx, key, newPath(t, "here")))
 	if err := n.deliver(ctx); err != nil || n.Unpublished() != 0 || n.deliveries.byName != nil {
 		t.Errorf("a private cluster has %d unpublished names, %v", n.Unpublished(), err)
 	}
 	better, err := sign(key, newPath(t, "elsewhere"), 7, time.Now().Add(time.Hour), time.Minute)
-	check(t, err)
+	testkit.Must(t, err)
 	// It knows no other node, so it only stores the record.
 	_ = outside.dht.PutValue(ctx, string(name.RoutingKey()), better)
-	check(t, n.o.Node.PeerHost.Connect(ctx, outside.address()))
+	testkit.Must(t, n.o.Node.PeerHost.Connect(ctx, outside.address()))
 	lead(t, s, n)
 	testkit.Eventually(t, patience, "the delivery ends", func() bool {
 		n.deliveries.mu.Lock()

@@ -41,10 +41,10 @@ func TestDNSLinksWhileDNSFails(t *testing.T) {
 	s.now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 	n, dns := newNames(t, s), new(scriptedDNS)
 	wider, err := namesys.NewNameSystem(n.o.Node.Routing, namesys.WithDNSResolver(dns))
-	check(t, err)
+	testkit.Must(t, err)
 	resolve := func(domain string) (string, error) {
 		p, err := path.NewPath("/ipns/" + domain + "/page")
-		check(t, err)
+		testkit.Must(t, err)
 		got, err := n.Over(wider).Resolve(t.Context(), p)
 		if err != nil {
 			return "", err
@@ -105,9 +105,9 @@ func TestFirstLookupHangs(t *testing.T) {
 	n, dns := newNames(t, newState(t)), new(scriptedDNS)
 	dns.answer.Store(new(dnsAnswer(hangs)))
 	wider, err := namesys.NewNameSystem(n.o.Node.Routing, namesys.WithDNSResolver(dns))
-	check(t, err)
+	testkit.Must(t, err)
 	p, err := path.NewPath("/ipns/balancer.test")
-	check(t, err)
+	testkit.Must(t, err)
 	testkit.Eventually(t, patience, "a request ends before its timeout", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), dnsPatience/2)
 		defer cancel()

@@ -7,6 +7,7 @@ import (
 	dhtpb "github.com/libp2p/go-libp2p-kad-dht/pb"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/dhttest"
 )
 
@@ -16,7 +17,7 @@ func TestBadRepliesOfADHTServer(t *testing.T) {
 	publish := func(t *testing.T, _ peer.ID) {
 		key, name := newKey(t)
 		raw, err := sign(key, newPath(t, "content"), 1, time.Now().Add(time.Hour), time.Minute)
-		check(t, err)
+		testkit.Must(t, err)
 		if held := n.storeOutside(t.Context(), name, raw); held != nil {
 			t.Errorf("the server counts as a holder of the record %q", held)
 		}

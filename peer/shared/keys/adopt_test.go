@@ -5,18 +5,19 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 
 // Adopting is idempotent, and never replaces a key that is in use.
 func TestAdopt(t *testing.T) {
 	k := newKeys(t, lone.Open(t, t.TempDir()))
-	blog, self := put(t, k.open(t), "blog"), newKey(t)
+	blog, self := put(t, k.open(t), "blog"), testkit.Key(t)
 	if called, known, err := k.Adopt(consensus.AsOperator(t.Context()), "blog", blog,
 		false); called != "blog" || !known {
 		t.Errorf("the same key: got %q, known %t, %v", called, known, err)
 	}
-	if _, known, err := k.Adopt(consensus.AsOperator(t.Context()), "dry", newKey(t),
+	if _, known, err := k.Adopt(consensus.AsOperator(t.Context()), "dry", testkit.Key(t),
 		true); known || err != nil {
 		t.Errorf("dry run: known %t, %v", known, err)
 	}
@@ -26,7 +27,7 @@ func TestAdopt(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, taken := range []string{"blog", "self"} {
-		other := newKey(t)
+		other := testkit.Key(t)
 		called, known, err := k.Adopt(consensus.AsOperator(t.Context()), taken, other, false)
 		if err != nil || known || !strings.HasPrefix(called, taken+"-") {
 			t.Fatalf("another key called %s: got %q, known %t, %v", taken, called, known, err)

@@ -3,7 +3,6 @@ package keys
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"errors"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/seal"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 
@@ -38,18 +38,9 @@ func (k *Keys) open(t testing.TB) Keyring {
 	return ring
 }
 
-func newKey(t testing.TB) crypto.PrivKey {
-	t.Helper()
-	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return key
-}
-
 func put(t testing.TB, ks keystore.Keystore, name string) crypto.PrivKey {
 	t.Helper()
-	key := newKey(t)
+	key := testkit.Key(t)
 	if err := ks.Put(name, key); err != nil {
 		t.Fatalf("put %s: %v", name, err)
 	}
@@ -69,7 +60,7 @@ func TestKeystore(t *testing.T) {
 	ks := newKeys(t, lone.Open(t, t.TempDir())).open(t)
 	key := put(t, ks, "b")
 	put(t, ks, "a/b ü")
-	if err := ks.Put("b", newKey(t)); err != keystore.ErrKeyExists { // kubo compares with ==
+	if err := ks.Put("b", testkit.Key(t)); err != keystore.ErrKeyExists { // kubo compares with ==
 		t.Errorf("put twice: %v", err)
 	}
 	if got, err := ks.Get("b"); err != nil || !got.Equals(key) {
