@@ -9,67 +9,75 @@ import (
 
 	block "github.com/ipfs/go-block-format"
 
+	"github.com/underlay/underlay/internal/callopts"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
-type (
-	visitorKey struct{}
-	codecKey   struct{}
-	noWaitKey  struct{}
-	readerKey  struct{}
-	overKey    struct{}
-	unusedKey  struct{}
-	bufferKey  struct{}
-	copyKey    struct{}
-)
+// callOptions are the options of a read, a put or a deletion. They travel in a context, because
+// boxo's blockstore is between every caller and the store.
+type callOptions struct {
+	write       Write  // may be nil
+	buffer      []byte // see IntoBuffer
+	codec       uint64 // of the blocks, if hasCodec is set; otherwise they are raw
+	unusedSince uint32 // a generation, if ifUnused is set
+
+	hasCodec, ifUnused                         bool
+	visitor, reader, noWait, overdraft, copies bool
+}
+
+func optionsOf(ctx context.Context) callOptions { return callopts.Of[callOptions](ctx) }
 
 // ForVisitor marks reads and writes for clients that only read, such as the gateway's visitors and
 // other nodes. Blocks that are stored for them are only cached.
 func ForVisitor(ctx context.Context) context.Context {
-	return context.WithValue(ctx, visitorKey{}, true)
+	return callopts.With(ctx, func(o *callOptions) { o.visitor = true })
 }
 
 // OfVisitor reports whether ForVisitor has marked a context.
-func OfVisitor(ctx context.Context) bool { return ctx.Value(visitorKey{}) != nil }
+func OfVisitor(ctx context.Context) bool { return optionsOf(ctx).visitor }
 
 // ForReader marks a request that only reads. Its blocks are kept as usual, but if the store is full
 // they are dropped, and the request continues.
 func ForReader(ctx context.Context) context.Context {
-	return context.WithValue(ctx, readerKey{}, true)
+	return callopts.With(ctx, func(o *callOptions) { o.reader = true })
 }
 
 // WithoutWaiting marks writes that fail immediately on a full store, instead of waiting for room.
 func WithoutWaiting(ctx context.Context) context.Context {
-	return context.WithValue(ctx, noWaitKey{}, true)
+	return callopts.With(ctx, func(o *callOptions) { o.noWait = true })
 }
 
 // WithOverdraft marks small writes that are needed to remove content. They may exceed the limits a
 // little, and do not wait for room.
 func WithOverdraft(ctx context.Context) context.Context {
-	return context.WithValue(WithoutWaiting(ctx), overKey{}, true)
+	return callopts.With(ctx, func(o *callOptions) { o.overdraft, o.noWait = true, true })
 }
 
 // IfUnusedSince marks deletions that fail with packs.ErrInUse if the block was needed in the given
 // generation or later.
 func IfUnusedSince(ctx context.Context, generation uint32) context.Context {
-	return context.WithValue(ctx, unusedKey{}, generation)
+	return callopts.With(ctx, func(o *callOptions) { o.ifUnused, o.unusedSince = true, generation })
 }
 
 // IntoBuffer marks the read of one block. If the block is in a pack and fits into buffer, it is
 // read there, which saves the allocation. It is then valid only until the caller reuses buffer.
 func IntoBuffer(ctx context.Context, buffer []byte) context.Context {
-	return context.WithValue(ctx, bufferKey{}, buffer)
+	return callopts.With(ctx, func(o *callOptions) { o.buffer = buffer })
 }
 
 // AsCopies marks the writes of a holder that fetches a pin. No reader waits for these blocks, so
 // they take little of the page cache.
 func AsCopies(ctx context.Context) context.Context {
-	return context.WithValue(ctx, copyKey{}, true)
+	return callopts.With(ctx, func(o *callOptions) { o.copies = true })
 }
 
 // blockOf returns a block that is put with ctx.
 func blockOf(ctx context.Context, hash multihash.Multihash, data []byte) packs.Block {
-	return packs.Block{Hash: hash, Codec: codecOf(ctx), Data: data, Copy: ctx.Value(copyKey{}) != nil}
+	o := optionsOf(ctx)
+	if !o.hasCodec {
+		o.codec = cid.Raw
+	}
+	return packs.Block{Hash: hash, Codec: o.codec, Data: data, Copy: o.copies}
 }
 
 func classOf(ctx context.Context) packs.Class {
@@ -77,13 +85,6 @@ func classOf(ctx context.Context) packs.Class {
 		return packs.Cached
 	}
 	return packs.Kept
-}
-
-func codecOf(ctx context.Context) uint64 {
-	if codec, ok := ctx.Value(codecKey{}).(uint64); ok {
-		return codec
-	}
-	return cid.Raw
 }
 
 // WithCodecs returns a blockstore that passes the codecs of blocks to the store below. A datastore
@@ -116,5 +117,5 @@ func withCodec(ctx context.Context, codec uint64) context.Context {
 	if codec == cid.Raw {
 		return ctx
 	}
-	return context.WithValue(ctx, codecKey{}, codec)
+	return callopts.With(ctx, func(o *callOptions) { o.hasCodec, o.codec = true, codec })
 }

@@ -23,11 +23,11 @@ type Overflow interface {
 
 // overflowOf returns the overflow of the write of ctx, or nil. Visitors and readers need none.
 func overflowOf(ctx context.Context) Overflow {
-	w := WriteOf(ctx)
-	if w == nil || classOf(ctx) != packs.Kept || ctx.Value(readerKey{}) != nil {
+	o := optionsOf(ctx)
+	if o.write == nil || o.visitor || o.reader {
 		return nil
 	}
-	return w.Overflow()
+	return o.write.Overflow()
 }
 
 // putThrough is putHere through the overflow of ctx, if it has one.

@@ -92,7 +92,7 @@ func (s *Store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	buffer, _ := ctx.Value(bufferKey{}).([]byte)
+	buffer := optionsOf(ctx).buffer
 	get := func(class packs.Class, hash multihash.Multihash) ([]byte, error) {
 		return s.GetInto(buffer, class, hash)
 	}
@@ -127,7 +127,7 @@ func (s *Store) GetSize(ctx context.Context, key datastore.Key) (int, error) {
 func inClass[T any](ctx context.Context, hash multihash.Multihash,
 	read func(packs.Class, multihash.Multihash) (T, error)) (T, error) {
 	v, err := read(classOf(ctx), hash)
-	if errors.Is(err, syscall.ENOSPC) && (ctx.Value(readerKey{}) != nil || overflowOf(ctx) != nil) {
+	if errors.Is(err, syscall.ENOSPC) && (optionsOf(ctx).reader || overflowOf(ctx) != nil) {
 		return read(packs.Cached, hash)
 	}
 	return v, err
@@ -195,14 +195,14 @@ func (s *Store) put(ctx context.Context, class packs.Class, all ...packs.Block) 
 
 func (s *Store) putHere(ctx context.Context, class packs.Class, all ...packs.Block) error {
 	err := s.Store.Put(class, all...)
-	if errors.Is(err, ErrFull) && ctx.Value(overKey{}) != nil && s.space.mayOverdraw() {
+	if errors.Is(err, ErrFull) && optionsOf(ctx).overdraft && s.space.mayOverdraw() {
 		err = s.Store.PutAnyway(class, all...)
 	}
 	if errors.Is(err, syscall.ENOSPC) {
-		if class == packs.Cached || ctx.Value(readerKey{}) != nil {
+		if class == packs.Cached || optionsOf(ctx).reader {
 			return nil
 		}
-		if ctx.Value(noWaitKey{}) == nil && s.Relief.await(ctx) {
+		if !optionsOf(ctx).noWait && s.Relief.await(ctx) {
 			err = s.Store.Put(class, all...)
 		}
 	}
@@ -218,9 +218,9 @@ func (s *Store) Delete(ctx context.Context, key datastore.Key) error {
 	if err := s.Adopted.refuseDelete(hash); err != nil {
 		return err
 	}
-	if generation, ok := ctx.Value(unusedKey{}).(uint32); ok {
+	if o := optionsOf(ctx); o.ifUnused {
 		return s.older.Remove(hash, func(hash multihash.Multihash) error {
-			return s.DeleteUnused(hash, generation)
+			return s.DeleteUnused(hash, o.unusedSince)
 		})
 	}
 	return s.older.Remove(hash, s.Store.Delete)

@@ -4,11 +4,12 @@ import (
 	"context"
 
 	block "github.com/ipfs/go-block-format"
+
+	"github.com/underlay/underlay/internal/callopts"
 )
 
-// This file has the only context key of a write. Kubo's commands and boxo's importers call the
-// block store, the exchange and the pinner with nothing but a context, so the write must travel in
-// it. All other code gets a pins.Write as an argument.
+// Kubo's commands and boxo's importers call the block store, the exchange and the pinner with only
+// a context, so a write travels in its callOptions. All other code takes a pins.Write.
 
 // Write is a running request that stores blocks. Package pins implements it.
 type Write interface {
@@ -18,18 +19,13 @@ type Write interface {
 	NoteStored([]block.Block)
 }
 
-type writeKey struct{}
-
 // WithWrite returns a context whose blocks belong to a write, and to no write that ctx had before.
 func WithWrite(ctx context.Context, w Write) context.Context {
-	return context.WithValue(ctx, writeKey{}, w)
+	return callopts.With(ctx, func(o *callOptions) { o.write = w })
 }
 
 // WriteOf returns the write of a context, or nil.
-func WriteOf(ctx context.Context) Write {
-	w, _ := ctx.Value(writeKey{}).(Write)
-	return w
-}
+func WriteOf(ctx context.Context) Write { return optionsOf(ctx).write }
 
 // WithoutOverflow returns a context that stores and reads blocks in this store only.
 func WithoutOverflow(ctx context.Context) context.Context {
