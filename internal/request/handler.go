@@ -36,7 +36,7 @@ func Handler(o Options, next http.Handler) http.Handler {
 			id = rand.Text()
 		}
 		seen := &recorder{Recorder: Recorder{ResponseWriter: w},
-			served: served{r.Context(), [1]string{id}, report}}
+			served: served{Context: r.Context(), id: [1]string{id}, report: report}}
 		w.Header()[Header] = seen.served.id[:]
 		var ctx context.Context = &seen.served
 		logged := o.Logger.Enabled(ctx, slog.LevelDebug)
@@ -46,7 +46,8 @@ func Handler(o Options, next http.Handler) http.Handler {
 		}
 		began := time.Now()
 		seen.path = r.URL.Path // handlers change the URL
-		ctx, span := o.start(context.WithValue(ctx, shownKey{}, &seen.shown), r)
+		seen.served.shown = &seen.shown
+		ctx, span := o.start(ctx, r)
 		defer func() {
 			span.SetName(r.Method + " " + route(seen.path))
 			span.Text("url.path", seen.path)
@@ -63,40 +64,46 @@ func Handler(o Options, next http.Handler) http.Handler {
 	})
 }
 
-// served is the context of a request. It avoids allocating a separate context for each value.
+// served is a context with the identity of a request. Handler allocates it with its recorder.
 type served struct {
 	context.Context
-	id     [1]string // in the form of a header
-	report func(context.Context, any)
+	id     [1]string                  // in the form of a header
+	report func(context.Context, any) // reports a panic; nil outside a Handler
+	shown  *shown                     // nil if the request is neither logged nor traced
 }
+
+type servedKey struct{}
 
 // Value implements context.Context.
 func (s *served) Value(key any) any {
-	switch key.(type) {
-	case idKey:
-		return s.id[0]
-	case reportKey:
-		return s.report
+	if _, ours := key.(servedKey); ours {
+		return s
 	}
 	return s.Context.Value(key)
+}
+
+// servedOf returns the identity of ctx's request, or the zero value.
+func servedOf(ctx context.Context) served {
+	if s, ok := ctx.Value(servedKey{}).(*served); ok {
+		return *s
+	}
+	return served{}
 }
 
 // shown has the parts of a request's log line and span that its handler may set.
 type shown struct{ account, path string }
 
-type shownKey struct{}
-
 // SetAccount sets the account shown in the log line of ctx's request. Only the handler's goroutine
 // may call it.
 func SetAccount(ctx context.Context, account string) {
-	if into, ok := ctx.Value(shownKey{}).(*shown); ok {
+	if into := servedOf(ctx).shown; into != nil {
 		into.account = account
 	}
 }
 
 // SetPath is like SetAccount for the path, also in the span. It replaces a confidential one.
 func SetPath(ctx context.Context, path string) {
-	if into, ok := ctx.Value(shownKey{}).(*shown); ok {
+	if into := servedOf(ctx).shown; into != nil {
 		into.path = path
 	}
 }

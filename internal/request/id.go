@@ -13,20 +13,17 @@ const Header = "X-Request-Id"
 // maxID bounds the length of an ID.
 const maxID = 128
 
-type idKey struct{}
-
 // ID returns the ID of ctx's request, or "" if there is none.
-func ID(ctx context.Context) string {
-	id, _ := ctx.Value(idKey{}).(string)
-	return id
-}
+func ID(ctx context.Context) string { return servedOf(ctx).id[0] }
 
 // WithID returns the context of a request with this ID. It ignores an invalid ID.
 func WithID(ctx context.Context, id string) context.Context {
 	if !valid(id) {
 		return ctx
 	}
-	return context.WithValue(ctx, idKey{}, id)
+	s := servedOf(ctx)
+	s.Context, s.id[0] = ctx, id
+	return &s
 }
 
 // given returns a request's incoming ID, if any.

@@ -11,8 +11,6 @@ import (
 // errPanic is the response to a request whose handler panicked. The log has the cause.
 var errPanic = errors.New("internal error; the log of this peer has the cause")
 
-type reportKey struct{}
-
 // report logs a panic with its stack and counts it.
 func (o Options) report(ctx context.Context, cause any) {
 	if o.Panicked != nil {
@@ -51,8 +49,8 @@ func (o Options) serve(next http.Handler, w *recorder, r *http.Request) {
 // would end the process. A panic in f is reported like one in the request's handler, and returned
 // as an error. Without a request in ctx, Run does not recover.
 func Run(ctx context.Context, f func() error) (err error) {
-	report, ok := ctx.Value(reportKey{}).(func(context.Context, any))
-	if !ok {
+	report := servedOf(ctx).report
+	if report == nil {
 		return f()
 	}
 	defer func() {

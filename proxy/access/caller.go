@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"net/http"
+
+	"github.com/underlay/underlay/internal/callopts"
 )
 
 // Caller is the sender of a request, as the guard has identified it.
@@ -16,16 +18,20 @@ type Caller interface {
 	Anonymous() bool
 }
 
-type callerKey struct{}
+// admission is the identity of a request, which the guard puts into its context.
+type admission struct {
+	caller      Caller // may be nil
+	hostAllowed bool   // see AllowHost
+}
 
 // WithCaller returns the context of a request that the guard has admitted.
 func WithCaller(ctx context.Context, c Caller) context.Context {
-	return context.WithValue(ctx, callerKey{}, c)
+	return callopts.With(ctx, func(a *admission) { a.caller = c })
 }
 
 // CallerOf returns the caller set by WithCaller. Without one, the caller may do nothing.
 func CallerOf(ctx context.Context) Caller {
-	if c, ok := ctx.Value(callerKey{}).(Caller); ok {
+	if c := callopts.Of[admission](ctx).caller; c != nil {
 		return c
 	}
 	return nobody{}

@@ -1,7 +1,6 @@
 package access
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -9,6 +8,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/underlay/underlay/internal/callopts"
 )
 
 // This file keeps other websites from using a private API through a user's browser. A browser sends
@@ -55,7 +56,7 @@ func ForbidEmbedding(w http.ResponseWriter, r *http.Request) error {
 // [AllowHost] marked it. It reads no other header, because pages can set headers.
 func CheckHost(r *http.Request) error {
 	local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
-	if !ok || !local.IP.IsLoopback() || r.Context().Value(allowedKey{}) != nil {
+	if !ok || !local.IP.IsLoopback() || callopts.Of[admission](r.Context()).hostAllowed {
 		return nil
 	}
 	host := hostOf(r)
@@ -69,8 +70,6 @@ func CheckHost(r *http.Request) error {
 		"yours, add it to api.hosts", host)
 }
 
-type allowedKey struct{}
-
 // AllowHost marks a request for [CheckHost] as allowed if its host is in hosts, which are lower
 // case.
 func AllowHost(r *http.Request, hosts []string) *http.Request {
@@ -83,7 +82,7 @@ func AllowHost(r *http.Request, hosts []string) *http.Request {
 // AllowAnyHost marks a request for [CheckHost] as allowed. Use it for requests that need a
 // credential, because a browser has none for a rebound name.
 func AllowAnyHost(r *http.Request) *http.Request {
-	return r.WithContext(context.WithValue(r.Context(), allowedKey{}, true))
+	return r.WithContext(callopts.With(r.Context(), func(a *admission) { a.hostAllowed = true }))
 }
 
 // hostOf returns the host of a request in lower case, without port and trailing dot.

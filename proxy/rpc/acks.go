@@ -24,11 +24,9 @@ type acks struct {
 	storing sync.RWMutex // read-locked while an add stores a batch; see pacedBody
 }
 
-type acksKey struct{}
-
 func acksOf(ctx context.Context) (*acks, bool) {
-	a, ok := ctx.Value(acksKey{}).(*acks)
-	return a, ok
+	a := optionsOf(ctx).acks
+	return a, a != nil
 }
 
 // awaitLater makes the response to the request of ctx wait for await, until the deadline of ctx.

@@ -17,7 +17,7 @@ import (
 
 // kubo serves kubo's own commands on any node.
 type kubo struct {
-	handler  http.Handler // has no node; each request brings one, see withEnvironment
+	handler  http.Handler // has no node; each request brings one, see callOptions
 	repo     string       // directory of the node's repository
 	listener net.Listener
 	log      *commands.ReqLog // for diag/cmds
@@ -81,7 +81,7 @@ func (k kubo) context(node func() (*core.IpfsNode, error)) *commands.Context {
 
 // serve runs the command of a request in an environment, which supplies its node.
 func (k kubo) serve(w http.ResponseWriter, r *http.Request, env *commands.Context) {
-	k.handler.ServeHTTP(w, withEnvironment(k.sameOrigin(r), env))
+	k.handler.ServeHTTP(w, withOptions(k.sameOrigin(r), func(o *callOptions) { o.env = env }))
 }
 
 // sameOrigin lets a page on loopback use the API that has served it. Kubo allows such pages only on

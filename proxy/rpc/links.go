@@ -57,8 +57,8 @@ func (k knownLinks) GetLinks(ctx context.Context, c cid.Cid) ([]*ipld.Link, erro
 	if !ipld.IsNotFound(err) {
 		return links, err
 	}
-	cache, ok := ctx.Value(linkCacheKey{}).(*sync.Map)
-	if !ok {
+	cache := optionsOf(ctx).links
+	if cache == nil {
 		cache = new(sync.Map)
 	}
 	if line, ok := cache.LoadAndDelete(c.String()); ok { // a walk reads each block once
@@ -95,12 +95,10 @@ func parseLinks(line string) (links []*ipld.Link, err error) {
 	return links, nil
 }
 
-type linkCacheKey struct{}
-
 // withLinkCache gives each request a cache for the lines that peers send in advance.
 func withLinkCache(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), linkCacheKey{}, new(sync.Map))))
+		next.ServeHTTP(w, withOptions(r, func(o *callOptions) { o.links = new(sync.Map) }))
 	})
 }
 

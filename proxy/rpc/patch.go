@@ -8,6 +8,8 @@ import (
 
 	cmds "github.com/ipfs/go-ipfs-cmds"
 	corecommands "github.com/ipfs/kubo/core/commands"
+
+	"github.com/underlay/underlay/internal/callopts"
 )
 
 // patchCommands lets this package implement some commands. Kubo still checks and parses their
@@ -34,9 +36,8 @@ var patchCommands = sync.OnceFunc(func() {
 	useRequestEnvironment(corecommands.Root, make(map[*cmds.Command]bool))
 })
 
-// useRequestEnvironment makes a command and its subcommands run in the environment that
-// withEnvironment has set. Kubo's handler has only one, and is costly to build for each request.
-// The commands also run inside the wrapper of their request, see withWrapper.
+// useRequestEnvironment makes a command and its subcommands use the environment and the wrapper of
+// their callOptions. Kubo's handler has one environment, and is costly to build for each request.
 func useRequestEnvironment(command *cmds.Command, done map[*cmds.Command]bool) {
 	if done[command] { // some commands have two names
 		return
@@ -44,11 +45,12 @@ func useRequestEnvironment(command *cmds.Command, done map[*cmds.Command]bool) {
 	done[command] = true
 	if usual := command.Run; usual != nil {
 		command.Run = func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
-			if own := req.Context.Value(environmentKey{}); own != nil {
-				env = own
+			o := optionsOf(req.Context)
+			if o.env != nil {
+				env = o.env
 			}
-			if wrap, ok := req.Context.Value(runKey{}).(wrapper); ok {
-				return wrap(usual)(req, res, env)
+			if o.wrap != nil {
+				return o.wrap(usual)(req, res, env)
 			}
 			return usual(req, res, env)
 		}
@@ -58,21 +60,27 @@ func useRequestEnvironment(command *cmds.Command, done map[*cmds.Command]bool) {
 	}
 }
 
-type environmentKey struct{}
-
-// withEnvironment sets the environment of a request's command.
-func withEnvironment(r *http.Request, env cmds.Environment) *http.Request {
-	return r.WithContext(context.WithValue(r.Context(), environmentKey{}, env))
+// callOptions are the inputs of one RPC call that must cross kubo's handler and commands. Each
+// field may be nil.
+type callOptions struct {
+	env   cmds.Environment // supplies the node of the command
+	wrap  wrapper
+	acks  *acks
+	links *sync.Map // see withLinkCache
 }
 
-type runKey struct{}
+func optionsOf(ctx context.Context) callOptions { return callopts.Of[callOptions](ctx) }
+
+func withOptions(r *http.Request, change func(*callOptions)) *http.Request {
+	return r.WithContext(callopts.With(r.Context(), change))
+}
 
 // wrapper returns the implementation of a command, given its usual one.
 type wrapper func(usual cmds.Function) cmds.Function
 
 // withWrapper makes wrap supply the implementation of a request's command.
 func withWrapper(r *http.Request, wrap wrapper) *http.Request {
-	return r.WithContext(context.WithValue(r.Context(), runKey{}, wrap))
+	return withOptions(r, func(o *callOptions) { o.wrap = wrap })
 }
 
 // withRun makes run implement the command of a request.

@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/callopts"
 )
 
 // latePinset fails every pin when the context ends.
@@ -44,8 +45,8 @@ func TestPinOutOfTime(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			node, _ := newNode(t)
 			pending := &acks{}
-			ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), acksKey{}, pending),
-				20*time.Millisecond)
+			ctx := callopts.With(t.Context(), func(o *callOptions) { o.acks = pending })
+			ctx, cancel := context.WithTimeout(ctx, 20*time.Millisecond)
 			defer cancel()
 			p := newClusterPinner(latePinset{newMapPinset(node.DAG), c.fails}, node.DAG)
 			err := p.Pin(ctx, branch(t, "root"), true, "")

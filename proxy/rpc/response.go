@@ -1,7 +1,6 @@
 package rpc
 
 import (
-	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -18,7 +17,7 @@ func withAcks(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		pending := &acks{adds: commandOf(r) == "add", files: usesFiles(r) != filesUnused}
 		defer pending.end()
-		r = r.WithContext(context.WithValue(r.Context(), acksKey{}, pending))
+		r = withOptions(r, func(o *callOptions) { o.acks = pending })
 		body := r.Body
 		if pending.adds && body != http.NoBody {
 			r.Body = &pacedBody{ReadCloser: body, storing: &pending.storing}
