@@ -4,17 +4,32 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/pins/borrow"
+	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// This file gathers the blocks of each pin on one member, and protects them during the commit.
+// gatherer brings all blocks of a pin onto one member. From the fetch until the outcome of the
+// commit is known, a hold or a local pin protects them. It takes the holds first, then the locks of
+// all CIDs at once; fetches and trials run outside those locks.
+type gatherer struct {
+	self       peer.ID
+	state      *consensus.Consensus
+	node       *ipfs.LocalPins
+	reconciler *reconcile.Reconciler
+	inDoubt    *inDoubtPins
+	cluster    func(context.Context) (placement.Cluster, error)
+	ackTimeout func() time.Duration
+}
 
 // gatheredPin is a pin that a write is about to commit. This peer or a lender has all its blocks.
 type gatheredPin struct {
@@ -87,7 +102,7 @@ type commitStep = func(context.Context, Write) error
 // commitContent gathers the content of some pins, and protects it while commit runs. It fetches
 // missing blocks, unless stored is true. A pin's PinUpdate names an earlier version, which may
 // share most blocks with the pin.
-func (p *Pinset) commitContent(ctx context.Context, w Write, pins []api.Pin, stored bool,
+func (ga *gatherer) commitContent(ctx context.Context, w Write, pins []api.Pin, stored bool,
 	commit commitStep) (gatheredPins, error) {
 	if len(pins) == 0 {
 		return nil, commit(ctx, w)
@@ -95,10 +110,10 @@ func (p *Pinset) commitContent(ctx context.Context, w Write, pins []api.Pin, sto
 	// Never divert fetched blocks to a lender, because a local pin needs its blocks on this peer.
 	ctx = blocks.WithoutOverflow(ctx)
 	for _, pin := range pins {
-		defer p.o.Node.Hold(pin.Cid.Cid)()
+		defer ga.node.Hold(pin.Cid.Cid)()
 	}
 	for {
-		all, err := p.gatherAndCommit(ctx, w, pins, stored, commit)
+		all, err := ga.gatherAndCommit(ctx, w, pins, stored, commit)
 		if !errors.Is(err, ipfs.ErrBaseGone) {
 			return all, err
 		}
@@ -106,11 +121,11 @@ func (p *Pinset) commitContent(ctx context.Context, w Write, pins []api.Pin, sto
 }
 
 // gatherAndCommit is one attempt of commitContent.
-func (p *Pinset) gatherAndCommit(ctx context.Context, w Write, pins []api.Pin, stored bool,
+func (ga *gatherer) gatherAndCommit(ctx context.Context, w Write, pins []api.Pin, stored bool,
 	commit commitStep) (_ gatheredPins, err error) {
 	all := make(gatheredPins, len(pins))
 	for _, pin := range pins {
-		all[pin.Cid], err = p.gather(ctx, w, pin, stored)
+		all[pin.Cid], err = ga.gather(ctx, w, pin, stored)
 		if err != nil {
 			return nil, err
 		}
@@ -120,7 +135,7 @@ func (p *Pinset) gatherAndCommit(ctx context.Context, w Write, pins []api.Pin, s
 		w.gathered = all
 	}
 	for {
-		err := p.withLocalPins(ctx, all, func() error { return commit(ctx, w) })
+		err := ga.withLocalPins(ctx, all, func() error { return commit(ctx, w) })
 		if errors.Is(err, ipfs.ErrBaseGone) {
 			return nil, err
 		}
@@ -130,11 +145,11 @@ func (p *Pinset) gatherAndCommit(ctx context.Context, w Write, pins []api.Pin, s
 			return all, err
 		}
 		// This peer is needed as a holder, so it must fetch the content itself.
-		if trial.lentForBase && slices.Contains(trial.candidates, p.o.ID) {
+		if trial.lentForBase && slices.Contains(trial.candidates, ga.self) {
 			trial.pin.PinUpdate = api.CidUndef
-			all[trial.pin.Cid], err = p.gather(ctx, w, trial.pin, stored)
+			all[trial.pin.Cid], err = ga.gather(ctx, w, trial.pin, stored)
 		} else {
-			err = trial.run(ctx, w.loan, p.o.AckTimeout())
+			err = trial.run(ctx, w.loan, ga.ackTimeout())
 		}
 		if err != nil {
 			return nil, err
@@ -144,19 +159,19 @@ func (p *Pinset) gatherAndCommit(ctx context.Context, w Write, pins []api.Pin, s
 
 // gather makes one member have all blocks of a pin: this peer, or a lender if this peer has no room
 // or lacks the earlier version.
-func (p *Pinset) gather(ctx context.Context, w Write, pin api.Pin,
+func (ga *gatherer) gather(ctx context.Context, w Write, pin api.Pin,
 	stored bool) (*gatheredPin, error) {
 	g := &gatheredPin{pin: pin}
 	var refusal error
 	if w.Lender() == "" {
 		if !stored {
-			refusal = p.fetchVersion(ctx, w, g)
+			refusal = ga.fetchVersion(ctx, w, g)
 		}
 		if w.loan == nil || !borrow.IsFull(refusal) {
 			return g, refusal
 		}
 	}
-	entry, err := p.o.Consensus.Local().Entry(ctx, pin.Cid)
+	entry, err := ga.state.Local().Entry(ctx, pin.Cid)
 	if err != nil {
 		return nil, err
 	}
@@ -167,7 +182,7 @@ func (p *Pinset) gather(ctx context.Context, w Write, pin api.Pin,
 
 // withLocalPins adds local pins for the content that was gathered on this peer, and then calls
 // commit. If commit fails, the reconciler removes the local pins that the pinset does not need.
-func (p *Pinset) withLocalPins(ctx context.Context, all gatheredPins,
+func (ga *gatherer) withLocalPins(ctx context.Context, all gatheredPins,
 	commit func() error) (err error) {
 	var here, bases []api.Cid
 	for c, g := range all {
@@ -177,17 +192,17 @@ func (p *Pinset) withLocalPins(ctx context.Context, all gatheredPins,
 		}
 	}
 	// Lock the CIDs, so that their local pins are not removed before this peer applies the commit.
-	defer p.o.Node.LockAll(slices.Concat(here, bases))()
+	defer ga.node.LockAll(slices.Concat(here, bases))()
 	for _, c := range here {
-		if err := p.checkBaseInPinset(ctx, all[c].base); err != nil {
+		if err := ga.checkBaseInPinset(ctx, all[c].base); err != nil {
 			return err
 		}
-		if err := p.o.Node.PinOnto(ctx, all[c].pin, all[c].base); err != nil {
+		if err := ga.node.PinOnto(ctx, all[c].pin, all[c].base); err != nil {
 			return err
 		}
 		defer func() {
 			if err != nil {
-				p.recheckLocalPin(all[c].pin, err)
+				ga.inDoubt.recheckLocalPin(all[c].pin, err)
 			}
 		}()
 	}

@@ -11,6 +11,9 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/pins/holdings"
+	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
 const (
@@ -25,6 +28,11 @@ const (
 // outcome. The blocks stay until the outcome is known. Otherwise a collection could remove the last
 // copy of a committed pin.
 type inDoubtPins struct {
+	state      *consensus.Consensus
+	node       *ipfs.LocalPins
+	reconciler *reconcile.Reconciler
+	holdings   *holdings.Holdings
+
 	mu   sync.Mutex
 	open []inDoubtPin // the unresolved pins, oldest first
 }
@@ -38,53 +46,53 @@ type inDoubtPin struct {
 // recheckLocalPin makes the reconciler compare a local pin with the pinset after a commit has
 // returned err. If the commit's outcome is unknown, recheckLocalPin protects the blocks until it is
 // known. The caller's own hold on the blocks must last until recheckLocalPin returns.
-func (p *Pinset) recheckLocalPin(pin api.Pin, err error) {
+func (q *inDoubtPins) recheckLocalPin(pin api.Pin, err error) {
 	if errors.Is(err, consensus.ErrUnknownOutcome) {
-		p.inDoubt.add(inDoubtPin{pin, time.Now(), p.o.Node.Hold(pin.Cid.Cid)})
+		q.add(inDoubtPin{pin, time.Now(), q.node.Hold(pin.Cid.Cid)})
 	}
-	p.o.Reconciler.Hint(pin.Cid.Cid)
+	q.reconciler.Hint(pin.Cid.Cid)
 }
 
-// resolveInDoubt resolves in-doubt pins until ctx ends. After inDoubtTimeout, the current pinset
+// serve resolves in-doubt pins until ctx ends. After inDoubtTimeout, the current pinset
 // shows whether a pin was committed.
-func (p *Pinset) resolveInDoubt(ctx context.Context) error {
+func (q *inDoubtPins) serve(ctx context.Context) error {
 	for syncs.Tick(ctx, resolveInterval) {
-		p.resolveOlder(ctx, time.Now().Add(-inDoubtTimeout))
+		q.resolveOlder(ctx, time.Now().Add(-inDoubtTimeout))
 	}
 	return nil
 }
 
 // resolveOlder resolves the pins that have been in doubt since before the given time. A pin that
 // cannot be resolved is queued again.
-func (p *Pinset) resolveOlder(ctx context.Context, before time.Time) {
-	due := p.inDoubt.due(before)
+func (q *inDoubtPins) resolveOlder(ctx context.Context, before time.Time) {
+	due := q.due(before)
 	if len(due) == 0 {
 		return
 	}
-	pins, err := p.o.Consensus.Pins(ctx) // on an error, such as no leader, the pins stay in doubt
+	pins, err := q.state.Pins(ctx) // on an error, such as no leader, the pins stay in doubt
 	for _, d := range due {
-		if err != nil || !p.releaseIfResolved(ctx, pins, d) {
+		if err != nil || !q.releaseIfResolved(ctx, pins, d) {
 			d.since = time.Now() // the pin is checked again after another inDoubtTimeout
-			p.inDoubt.add(d)
+			q.add(d)
 		}
 	}
 }
 
 // releaseIfResolved releases the blocks of an in-doubt pin if the pin does not exist, or its
 // holders have them. It reports whether it did.
-func (p *Pinset) releaseIfResolved(ctx context.Context, pins consensus.PinReader,
+func (q *inDoubtPins) releaseIfResolved(ctx context.Context, pins consensus.PinReader,
 	d inDoubtPin) bool {
 	found, err := pins.Get(ctx, d.pin.Cid)
 	switch {
 	case errors.Is(err, state.ErrNotFound):
 	case err != nil:
 		return false
-	case !p.o.Reconciler.Wants(found):
-		if !p.o.Holdings.Confirmed(ctx, found, p.o.Consensus.Applied()) {
+	case !q.reconciler.Wants(found):
+		if !q.holdings.Confirmed(ctx, found, q.state.Applied()) {
 			return false
 		}
 	default:
-		if held, err := p.o.Node.Has(ctx, found); err != nil || !held {
+		if held, err := q.node.Has(ctx, found); err != nil || !held {
 			return false
 		}
 	}
@@ -93,20 +101,20 @@ func (p *Pinset) releaseIfResolved(ctx context.Context, pins consensus.PinReader
 }
 
 // due removes and returns the pins that were in doubt before a time.
-func (d *inDoubtPins) due(before time.Time) []inDoubtPin {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (q *inDoubtPins) due(before time.Time) []inDoubtPin {
+	q.mu.Lock()
+	defer q.mu.Unlock()
 	n := 0
-	for n < len(d.open) && d.open[n].since.Before(before) {
+	for n < len(q.open) && q.open[n].since.Before(before) {
 		n++
 	}
-	due := d.open[:n:n]
-	d.open = d.open[n:]
+	due := q.open[:n:n]
+	q.open = q.open[n:]
 	return due
 }
 
-func (d *inDoubtPins) add(more inDoubtPin) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.open = append(d.open, more)
+func (q *inDoubtPins) add(more inDoubtPin) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.open = append(q.open, more)
 }

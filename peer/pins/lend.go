@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -18,7 +19,9 @@ import (
 
 // lentSpace is the lender's side of a loan: this peer's store, used by a write on another member.
 type lentSpace struct {
-	p        *Pinset
+	gatherer *gatherer
+	dag      ipld.DAGService
+	blocks   blockstore.Blockstore
 	held     []gatheredPin
 	releases []func()
 	uploaded bool // the borrower has sent blocks, which one of the releases protects
@@ -26,46 +29,48 @@ type lentSpace struct {
 
 // Lend begins a loan to another member. The blocks of the loan are protected from garbage
 // collection like those of a local upload.
-func (p *Pinset) Lend() borrow.Space { return &lentSpace{p: p} }
+func (p *Pinset) Lend() borrow.Space {
+	return &lentSpace{gatherer: p.gatherer, dag: p.o.DAG, blocks: p.o.Blocks}
+}
 
 // Put implements borrow.Space.
 func (s *lentSpace) Put(ctx context.Context, all []blocks.Block) error {
 	if !s.uploaded {
 		s.uploaded = true
-		s.releases = append(s.releases, s.p.o.Node.ProtectNew())
+		s.releases = append(s.releases, s.gatherer.node.ProtectNew())
 	}
 	nodes := make([]ipld.Node, len(all))
 	for i, b := range all {
 		nodes[i] = &merkledag.RawNode{Block: b}
 	}
-	return s.p.o.DAG.AddMany(ctx, nodes)
+	return s.dag.AddMany(ctx, nodes)
 }
 
 // Get implements borrow.Space.
 func (s *lentSpace) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	return s.p.o.Blocks.Get(ctx, c)
+	return s.blocks.Get(ctx, c)
 }
 
 // Whole implements borrow.Space.
 func (s *lentSpace) Whole(ctx context.Context, c api.Cid) (bool, error) {
-	return s.p.Whole(ctx, Write{}, c)
+	return s.gatherer.hasDAG(ctx, c)
 }
 
 // Hold implements borrow.Space.
 func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
 	patience time.Duration) (size borrow.Size, err error) {
 	// Take the hold before checking the base, so that shared blocks survive an unpin of the base.
-	release := s.p.o.Node.Hold(pin.Cid.Cid)
+	release := s.gatherer.node.Hold(pin.Cid.Cid)
 	defer func() {
 		if err != nil {
 			release()
 		}
 	}()
-	base, err := s.p.baseOf(ctx, pin)
+	base, err := s.gatherer.baseOf(ctx, pin)
 	if err != nil {
 		return size, err
 	}
-	err = s.p.fetchMissing(ctx, pin, base, func(idle time.Duration) error {
+	err = s.gatherer.fetchMissing(ctx, pin, base, func(idle time.Duration) error {
 		if patience > 0 && idle > patience {
 			return ipfs.ErrNoProgress
 		}
@@ -91,9 +96,9 @@ func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
 // an earlier version, unless a quota needs the exact size.
 func (s *lentSpace) measure(ctx context.Context, pin api.Pin,
 	base api.Cid) (size borrow.Size, err error) {
-	node, whole := s.p.o.Node, true
+	node, whole := s.gatherer.node, true
 	if base.Defined() && consensus.OwnerOf(ctx).MaxBytes == 0 {
-		still, err := s.p.baseOf(ctx, pin)
+		still, err := s.gatherer.baseOf(ctx, pin)
 		size.Estimated = err == nil && still == base
 	}
 	if size.Estimated {
@@ -125,7 +130,7 @@ func (s *lentSpace) End(ctx context.Context, settled bool) {
 		return
 	}
 	outcome := consensus.ErrUnknownOutcome
-	if settled && s.p.o.Consensus.Barrier(ctx) == nil {
+	if settled && s.gatherer.state.Barrier(ctx) == nil {
 		outcome = nil
 	}
 	for _, g := range s.held {
@@ -133,13 +138,13 @@ func (s *lentSpace) End(ctx context.Context, settled bool) {
 			// The blocks have no local pin, so protect them as an in-doubt pin.
 			outcome = consensus.ErrUnknownOutcome
 		}
-		s.p.recheckLocalPin(g.pin, outcome)
+		s.gatherer.inDoubt.recheckLocalPin(g.pin, outcome)
 	}
 }
 
 // pinLocally adds a local pin. It never turns a recursive one into a direct one.
 func (s *lentSpace) pinLocally(ctx context.Context, pin api.Pin, base api.Cid) error {
-	node := s.p.o.Node
+	node := s.gatherer.node
 	defer node.LockAll([]api.Cid{pin.Cid, base})()
 	status, err := node.Status(ctx, pin.Cid.Cid)
 	if err != nil || status == api.IPFSPinStatusRecursive {

@@ -81,7 +81,7 @@ func (p *Pinset) pinContent(ctx context.Context, w Write, wanted api.Pin, stored
 		}
 		return p.awaitApplied(ctx, done.index)
 	}
-	gathered, err := p.commitContent(ctx, w, []api.Pin{wanted}, stored, commit)
+	gathered, err := p.gatherer.commitContent(ctx, w, []api.Pin{wanted}, stored, commit)
 	if err != nil {
 		return nil, err
 	}
@@ -92,20 +92,20 @@ func (p *Pinset) pinContent(ctx context.Context, w Write, wanted api.Pin, stored
 // fetchMissing fetches the missing blocks of a pin, as FetchOnto does. It gives up when the payer's
 // quota is exceeded, or when checkIdle returns an error. checkIdle gets the time since the last new
 // block. The caller protects the pin's root with a hold.
-func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin, base api.Cid,
+func (ga *gatherer) fetchMissing(ctx context.Context, pin api.Pin, base api.Cid,
 	checkIdle func(time.Duration) error) error {
-	whole, err := p.o.Node.Has(ctx, pin)
+	whole, err := ga.node.Has(ctx, pin)
 	// A raw CID is a single block, which needs no fetch session.
 	if !whole && err == nil && pin.Cid.Type() == cid.Raw {
-		whole, err = p.o.Node.Whole(ctx, pin)
+		whole, err = ga.node.Whole(ctx, pin)
 	}
 	if whole || err != nil {
 		return err
 	}
 	progress := new(merkledag.ProgressTracker)
-	return p.o.Node.FetchOnto(ctx, pin, base, progress, func(idle time.Duration) error {
+	return ga.node.FetchOnto(ctx, pin, base, progress, func(idle time.Duration) error {
 		fetched := progress.ProgressStat().Bytes
-		if err := p.o.Consensus.CheckSize(consensus.PayerOf(ctx), fetched); err != nil {
+		if err := ga.state.CheckSize(consensus.PayerOf(ctx), fetched); err != nil {
 			return err
 		}
 		return checkIdle(idle)
@@ -190,7 +190,7 @@ func (p *Pinset) commitUpdate(ctx context.Context, w Write, unpins []pinset.Op, 
 		done = committedEntry{next, result.Index}
 		return nil
 	}
-	gathered, err := p.commitContent(ctx, w, []api.Pin{wanted}, mayLackBlocks, commit)
+	gathered, err := p.gatherer.commitContent(ctx, w, []api.Pin{wanted}, mayLackBlocks, commit)
 	if err != nil {
 		return nil, err
 	}

@@ -113,7 +113,7 @@ type Pinset struct {
 	Policy    *replication.Policy
 
 	o         Options
-	inDoubt   inDoubtPins
+	gatherer  *gatherer
 	resources []Resource // in the order of registration
 }
 
@@ -122,7 +122,11 @@ func New(o Options) *Pinset {
 	allocator := &Allocator{self: o.ID, local: o.Consensus.Local(), node: o.Node,
 		holdings: o.Holdings, policy: o.Policy, cluster: o.Cluster, alive: o.Alive, sizeOn: o.SizeOn,
 		reserve: o.Promise, now: o.Now, ackReplicas: o.AckReplicas}
-	return &Pinset{Allocator: allocator, Policy: o.Policy, o: o}
+	inDoubt := &inDoubtPins{state: o.Consensus, node: o.Node, reconciler: o.Reconciler,
+		holdings: o.Holdings}
+	return &Pinset{Allocator: allocator, Policy: o.Policy, o: o,
+		gatherer: &gatherer{self: o.ID, state: o.Consensus, node: o.Node, reconciler: o.Reconciler,
+			inDoubt: inDoubt, cluster: o.Cluster, ackTimeout: o.AckTimeout}}
 }
 
 // Serve runs until ctx ends. It measures pins for quotas, and releases the holds on in-doubt pins
@@ -130,7 +134,7 @@ func New(o Options) *Pinset {
 func (p *Pinset) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return p.settleSizes(ctx) })
-	g.Go(func() error { return p.resolveInDoubt(ctx) })
+	g.Go(func() error { return p.gatherer.inDoubt.serve(ctx) })
 	return g.Wait()
 }
 

@@ -53,7 +53,12 @@ func (p *Pinset) Whole(ctx context.Context, w Write, c api.Cid) (bool, error) {
 	if w.Lender() != "" {
 		return w.loan.Whole(ctx, c)
 	}
-	_, whole, err := p.o.Node.Size(blocks.WithoutOverflow(ctx), api.PinCid(c), 0)
+	return p.gatherer.hasDAG(ctx, c)
+}
+
+// hasDAG reports whether this peer has all blocks below a CID.
+func (ga *gatherer) hasDAG(ctx context.Context, c api.Cid) (bool, error) {
+	_, whole, err := ga.node.Size(blocks.WithoutOverflow(ctx), api.PinCid(c), 0)
 	return whole, err
 }
 

@@ -66,7 +66,7 @@ func (p *Pinset) commitUses(ctx context.Context, w Write, owner string, gained [
 		}
 		return p.awaitApplied(ctx, done.Index)
 	}
-	gathered, err := p.commitContent(ctx, w, pins, mayLackBlocks, commit)
+	gathered, err := p.gatherer.commitContent(ctx, w, pins, mayLackBlocks, commit)
 	if err != nil {
 		return nil, err
 	}

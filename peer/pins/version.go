@@ -19,32 +19,32 @@ import (
 // fetchVersion fetches the missing blocks of a pin. If only other members hold the earlier version,
 // one of them fetches the blocks instead, and becomes the lender. A pin with origins is always
 // fetched here, because a lender would not dial them.
-func (p *Pinset) fetchVersion(ctx context.Context, w Write, g *gatheredPin) (err error) {
-	g.base, err = p.baseOf(ctx, g.pin)
+func (ga *gatherer) fetchVersion(ctx context.Context, w Write, g *gatheredPin) (err error) {
+	g.base, err = ga.baseOf(ctx, g.pin)
 	if err != nil {
 		return err
 	}
 	if !g.base.Defined() && w.loan != nil && g.pin.PinUpdate.Defined() && len(g.pin.Origins) == 0 {
-		if lent, err := p.askEarlierHolder(ctx, w.loan, g); lent || err != nil {
+		if lent, err := ga.askEarlierHolder(ctx, w.loan, g); lent || err != nil {
 			return err
 		}
 	}
-	return p.fetchMissing(ctx, g.pin, g.base, ipfs.GiveUpWhenStalled)
+	return ga.fetchMissing(ctx, g.pin, g.base, ipfs.GiveUpWhenStalled)
 }
 
 // askEarlierHolder makes a holder of the earlier version the lender of a pin, unless this peer has
 // either version. If that holder fails, lent is false, and this peer can still fetch the content
 // itself.
-func (p *Pinset) askEarlierHolder(ctx context.Context, loan *borrow.Loan,
+func (ga *gatherer) askEarlierHolder(ctx context.Context, loan *borrow.Loan,
 	g *gatheredPin) (lent bool, err error) {
-	if here, err := p.o.Node.Has(ctx, g.pin); here || err != nil {
+	if here, err := ga.node.Has(ctx, g.pin); here || err != nil {
 		return false, err
 	}
-	earlier, err := p.o.Consensus.Local().Entry(ctx, g.pin.PinUpdate)
-	if err != nil || !earlier.Pin.Defined() || p.o.Reconciler.Wants(earlier.Pin) {
+	earlier, err := ga.state.Local().Entry(ctx, g.pin.PinUpdate)
+	if err != nil || !earlier.Pin.Defined() || ga.reconciler.Wants(earlier.Pin) {
 		return false, err
 	}
-	cluster, err := p.o.Cluster(ctx)
+	cluster, err := ga.cluster(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -57,7 +57,7 @@ func (p *Pinset) askEarlierHolder(ctx context.Context, loan *borrow.Loan,
 	// Fetch the root block here first, so that only one member searches for unavailable content.
 	root := g.pin
 	root.MaxDepth = 0
-	if err := p.fetchMissing(ctx, root, api.CidUndef, ipfs.GiveUpWhenStalled); err != nil {
+	if err := ga.fetchMissing(ctx, root, api.CidUndef, ipfs.GiveUpWhenStalled); err != nil {
 		return false, err
 	}
 	holder := cluster.Members[i].ID
@@ -76,22 +76,22 @@ func (p *Pinset) askEarlierHolder(ctx context.Context, loan *borrow.Loan,
 
 // baseOf returns the base for the fetch of a pin, or the undefined CID. The base must stay in the
 // pinset until the pin is committed, because `block rm` spares only the blocks of committed pins.
-func (p *Pinset) baseOf(ctx context.Context, pin api.Pin) (api.Cid, error) {
+func (ga *gatherer) baseOf(ctx context.Context, pin api.Pin) (api.Cid, error) {
 	if !pin.PinUpdate.Defined() {
 		return api.CidUndef, nil
 	}
-	if listed, err := p.o.Consensus.Local().Has(ctx, pin.PinUpdate); !listed {
+	if listed, err := ga.state.Local().Has(ctx, pin.PinUpdate); !listed {
 		return api.CidUndef, err
 	}
-	return p.o.Node.Base(ctx, pin, pin.PinUpdate)
+	return ga.node.Base(ctx, pin, pin.PinUpdate)
 }
 
 // checkBaseInPinset returns ipfs.ErrBaseGone if a base that baseOf returned is no longer pinned.
-func (p *Pinset) checkBaseInPinset(ctx context.Context, base api.Cid) error {
+func (ga *gatherer) checkBaseInPinset(ctx context.Context, base api.Cid) error {
 	if !base.Defined() {
 		return nil
 	}
-	listed, err := p.o.Consensus.Local().Has(ctx, base)
+	listed, err := ga.state.Local().Has(ctx, base)
 	if err == nil && !listed {
 		return ipfs.ErrBaseGone
 	}
