@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/internal/seal"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/peer/restore"
 )
@@ -50,7 +51,7 @@ func (p *Peer) savedState(ctx context.Context, proof []byte, used map[string]uin
 		Taken: time.Now(), Seal: proof, Used: used,
 		Values: func(f func(backup.Value) error) error {
 			save := p.backupSealer(ctx)
-			return p.pinset.EachValue(ctx, func(key string, data []byte) error {
+			return pins.EachValue(ctx, p.consensus, "", pins.EndOfKeys, func(key string, data []byte) error {
 				v, err := save(backup.Value{Key: key, Data: data})
 				if err != nil {
 					return err
@@ -58,7 +59,7 @@ func (p *Peer) savedState(ctx context.Context, proof []byte, used map[string]uin
 				return f(v)
 			})
 		},
-		Pins: func(f func(backup.Pin) error) error { return p.pinset.EachSaved(ctx, f) },
+		Pins: func(f func(backup.Pin) error) error { return pins.EachSaved(ctx, p.consensus, f) },
 	}
 }
 
@@ -71,12 +72,12 @@ const (
 )
 
 // backupSealer returns a function that encrypts the values of one backup for which
-// Pinset.IsConfidential is true. Each backup has its own key, because one key may safely seal only
-// a few billion values.
+// Registry.IsConfidential is true. Each backup has its own key, because one key may safely seal
+// only a few billion values.
 func (p *Peer) backupSealer(ctx context.Context) func(backup.Value) (backup.Value, error) {
 	var own *seal.Sealer
 	return func(v backup.Value) (saved backup.Value, err error) {
-		confidential, err := p.pinset.IsConfidential(ctx, v.Key)
+		confidential, err := p.pinset.Resources.IsConfidential(ctx, v.Key)
 		if err != nil || !confidential {
 			return v, err
 		}

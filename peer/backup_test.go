@@ -132,7 +132,7 @@ func TestEachKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := make(map[pins.Kept]int)
-	if err := p.pinset.EachKept(ctx, func(k pins.Kept) error {
+	if err := p.pinset.Resources.EachKept(ctx, func(k pins.Kept) error {
 		if k.Err != nil {
 			k.Name, k.Err = "unreadable "+k.Name, nil
 		}

@@ -77,7 +77,7 @@ func (a API) RepoGC(ctx context.Context) (api.GlobalRepoGC, error) {
 	// Calling done records that all members have collected garbage, so that buckets can clear their
 	// marks for leftover unencrypted blocks. If Collecting fails, the collection still runs, and the
 	// error is logged.
-	done, recordErr := a.peer.pinset.Collecting(ctx)
+	done, recordErr := a.peer.pinset.Resources.Collecting(ctx)
 	answers, err := askAll(ctx, a.peer, a.peer.questions.collect, struct{}{})
 	complete := err == nil
 	all := api.GlobalRepoGC{PeerMap: make(map[string]api.RepoGC, len(answers))}

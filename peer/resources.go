@@ -19,10 +19,10 @@ import (
 
 // registerResources registers the built-in resources besides the pins: file trees and IPNS keys.
 func (p *Peer) registerResources(context.Context) error {
-	if err := p.pinset.Register(fileTrees{p.files}); err != nil {
+	if err := p.pinset.Resources.Register(fileTrees{p.files}); err != nil {
 		return err
 	}
-	return p.pinset.Register(privateKeys{p.keys})
+	return p.pinset.Resources.Register(privateKeys{p.keys})
 }
 
 // HandOver gives all resources of an account to another one, and returns the number of resources of
@@ -31,7 +31,7 @@ func (p *Peer) registerResources(context.Context) error {
 func (p *Peer) HandOver(ctx context.Context, from string,
 	to consensus.Owner) (map[string]int, error) {
 	counts := make(map[string]int)
-	for _, r := range p.pinset.Resources() {
+	for _, r := range p.pinset.Resources.All() {
 		n, err := r.HandOver(ctx, from, to)
 		if err != nil {
 			return nil, fmt.Errorf("hand over the %s of %s: %w; repeat the request to move the rest",

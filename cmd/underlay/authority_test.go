@@ -92,7 +92,7 @@ func usesOfPins(d *daemon, c api.Cid) []resourceUse {
 		{"claims", func(ctx context.Context) error { return errOf(p.Claims(ctx, c)) }},
 		{"removals", func(ctx context.Context) error { return errOf(p.Removals(ctx, 1)) }},
 		{"back up", func(ctx context.Context) error {
-			return p.EachSaved(ctx, func(backup.Pin) error { return nil })
+			return pins.EachSaved(ctx, d.peer.Replicated(), func(backup.Pin) error { return nil })
 		}},
 		{"unpin", func(ctx context.Context) error { return errOf(p.Unpin(ctx, c)) }},
 		{"bulk", func(ctx context.Context) error {
@@ -219,7 +219,7 @@ func usesOfCluster(d *daemon) []resourceUse {
 		}},
 		{"add a member", func(ctx context.Context) error { return p.Replicated().AddPeer(ctx, p.ID()) }},
 	}
-	for _, r := range p.Pinset().Resources() {
+	for _, r := range p.Pinset().Resources.All() {
 		uses = append(uses, resourceUse{"hand over " + r.Kind().Name, func(ctx context.Context) error {
 			return errOf(r.HandOver(ctx, "user ann", consensus.Owner{Name: "user bob"}))
 		}})

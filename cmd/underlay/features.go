@@ -82,7 +82,7 @@ func (d *daemon) openFeatures() error {
 		if f.Resource == nil {
 			continue
 		}
-		if err := d.peer.Pinset().Register(f.Resource); err != nil {
+		if err := d.peer.Pinset().Resources.Register(f.Resource); err != nil {
 			return err
 		}
 	}

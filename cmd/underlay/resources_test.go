@@ -25,7 +25,7 @@ func TestResourcesHaveContracts(t *testing.T) {
 			tested = append(tested, string(match[1]))
 		}
 	}
-	for _, r := range openDaemon(t).peer.Pinset().Resources() {
+	for _, r := range openDaemon(t).peer.Pinset().Resources.All() {
 		if kind := r.Kind().Name; !slices.Contains(tested, kind) {
 			t.Errorf("%T has no contract test; add contract_test.go to its feature, with a call of "+
 				"contract.Run(t, contract.Subject{Kind: %q, ...})", r, kind)

@@ -153,7 +153,7 @@ func (r *run) capture(ctx context.Context, f func(vault.Moment) error) error {
 				return write(w)
 			},
 			Roots: func(each func(vault.Root, error) error) error {
-				return r.peer.Pinset().EachKept(ctx, func(k pins.Kept) error {
+				return r.peer.Pinset().Resources.EachKept(ctx, func(k pins.Kept) error {
 					return each(vault.Root{Cid: k.Cid.Cid, Direct: k.Direct, Tree: !k.Pinned, Name: k.Name},
 						k.Err)
 				})

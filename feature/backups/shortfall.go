@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/backup"
 )
 
@@ -81,7 +82,7 @@ func (b *Backups) unplaced(ctx context.Context, id string) (text string, err err
 		return "", err
 	}
 	err = s.use(consensus.AsOperator(ctx), func(ctx context.Context, seen supplyView) error {
-		return b.peer.Pinset().EachSaved(ctx, func(p backup.Pin) error {
+		return pins.EachSaved(ctx, b.peer.Replicated(), func(p backup.Pin) error {
 			if !short(p.Pin) {
 				return nil
 			}

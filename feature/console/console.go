@@ -11,11 +11,13 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/feature/s3/shares"
 	"github.com/underlay/underlay/internal/metrics"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/rest"
@@ -57,6 +59,7 @@ type Options struct {
 type Sources struct {
 	Options
 	Pins       pinAPI
+	KindOf     func(pinset.Claim) pins.Kind
 	Contents   ContentsFunc
 	Unfinished UnfinishedFunc
 	Add        AddFunc

@@ -157,7 +157,7 @@ func (f *fakePins) Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error
 	return []pinset.Claim{{Owner: f.owner}}, nil
 }
 
-// KindOf implements pinAPI.
+// KindOf is for Sources.KindOf.
 func (f *fakePins) KindOf(pinset.Claim) pins.Kind { return pins.Kind{One: f.resource} }
 
 // MayUnpin implements pinAPI.

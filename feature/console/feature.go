@@ -21,6 +21,7 @@ func Open(p *peer.Peer, o Options) (*Console, error) {
 	return New(Sources{
 		Options:    o,
 		Pins:       peerPins{p.API(), node},
+		KindOf:     p.Pinset().Resources.KindOf,
 		Contents:   newContentIndex(node.Describe, p).Describe,
 		Unfinished: newPendingLister(p, p).List,
 		Add:        rest.NewAdder(p.API()).Add,

@@ -82,8 +82,8 @@ func newConsole(t *testing.T, f *fake) *console.Console {
 		f.api = http.NotFoundHandler()
 	}
 	return console.New(console.Sources{
-		Pins: f.pins, Contents: f.pins.Describe, Unfinished: f.pins.List, Add: f.adder.Add,
-		Audit: f, Events: f, Outages: answers(f.outages, f.err),
+		Pins: f.pins, KindOf: f.pins.KindOf, Contents: f.pins.Describe, Unfinished: f.pins.List,
+		Add: f.adder.Add, Audit: f, Events: f, Outages: answers(f.outages, f.err),
 		Options: console.Options{
 			Overview: f.Overview, Sites: &f.names, Commands: &f.commands, API: f.api,
 			Links: answers(f.links, f.err), Hours: answers(f.hours, f.err), Backups: &f.backups,

@@ -28,7 +28,6 @@ type pinAPI interface {
 	StatusOf(ctx context.Context, pins []api.Pin, filter api.TrackerStatus) (
 		[]*pinstatus.Status, error)
 	Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error)
-	KindOf(c pinset.Claim) pins.Kind
 	MayUnpin(ctx context.Context, c api.Cid) error
 
 	PinPath(ctx context.Context, path string, o api.PinOptions) (api.Pin, error)
@@ -44,7 +43,10 @@ type pinAPI interface {
 }
 
 // pinStore reads and changes single pins on behalf of the user. Its errors are meant for pages.
-type pinStore struct{ pinAPI }
+type pinStore struct {
+	pinAPI
+	kindOf func(pinset.Claim) pins.Kind
+}
 
 // findPin returns the pin of a CID. It tries both the CIDv0 and the CIDv1 form.
 func (ps pinStore) findPin(c *call, named api.Cid) (pinWithRevision, error) {

@@ -25,7 +25,7 @@ func (r route) handler() handler {
 
 // contentRoutes builds the areas that show and change content, and returns their routes.
 func contentRoutes(s Sources) []route {
-	pins := pinStore{s.Pins}
+	pins := pinStore{s.Pins, s.KindOf}
 	finder := &pinFinder{pins: pins, unfinished: s.Unfinished}
 	reader := &contentReader{contents: s.Contents, commands: commandRunner{s.Commands}}
 	uploads := uploader{add: s.Add}

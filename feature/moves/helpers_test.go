@@ -61,9 +61,9 @@ func newIdleRigOn(t *testing.T, p *peer.Peer) *rig {
 	testkit.Must(t, err)
 	r.Moves, err = Open(r.peer, Options{Accounts: r.accounts, Sites: r.sites, S3: r.s3})
 	testkit.Must(t, err)
-	testkit.Must(t, r.peer.Pinset().Register(r.pinning.Feature().Resource))
-	testkit.Must(t, r.peer.Pinset().Register(r.sites.Feature().Resource))
-	testkit.Must(t, r.peer.Pinset().Register(r.s3.Feature().Resource))
+	testkit.Must(t, r.peer.Pinset().Resources.Register(r.pinning.Feature().Resource))
+	testkit.Must(t, r.peer.Pinset().Resources.Register(r.sites.Feature().Resource))
+	testkit.Must(t, r.peer.Pinset().Resources.Register(r.s3.Feature().Resource))
 	background(t, r.accounts.Feature().Serve)
 	return r
 }

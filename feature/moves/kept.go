@@ -108,7 +108,7 @@ func (r *run) isUnclaimedRoot(ctx context.Context, c cid.Cid, e pinlist.Entry) (
 	defer r.listing.Unlock()
 	if r.unclaimed == nil {
 		roots := make(map[cid.Cid]bool)
-		for _, resource := range r.o.Pinset.Resources() {
+		for _, resource := range r.o.Pinset.Resources.All() {
 			if resource.Kind().ClaimPrefix != "" {
 				continue
 			}

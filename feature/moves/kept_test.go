@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -67,7 +68,7 @@ func (r *rig) restoredCopy(t *testing.T) *rig {
 
 // holdings lists all claims, and the revisions of the records of names and objects.
 func (r *rig) holdings(t *testing.T) (all []string) {
-	testkit.Must(t, r.peer.Pinset().EachSaved(operator(t), func(pin backup.Pin) error {
+	testkit.Must(t, pins.EachSaved(operator(t), r.peer.Replicated(), func(pin backup.Pin) error {
 		for _, claim := range pin.Claims {
 			all = append(all, pin.Cid.String()+" of "+claim.Owner)
 		}

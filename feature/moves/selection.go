@@ -102,7 +102,7 @@ func (s *selection) addAll(ctx context.Context) error {
 		if err := s.addObjects(ctx); err != nil {
 			return err
 		}
-		if err := s.run.o.Pinset.EachSaved(ctx, s.addClaims); err != nil {
+		if err := pins.EachSaved(ctx, s.run.o.State, s.addClaims); err != nil {
 			return err
 		}
 	}
@@ -179,7 +179,7 @@ func (s *selection) addClaims(saved backup.Pin) error {
 		}
 		pin := cmp.Or(stored.Pin, &saved.Pin)
 		claim.Pin = *pin
-		kind := s.run.o.Pinset.KindOf(claim)
+		kind := s.run.o.Pinset.Resources.KindOf(claim)
 		e := pinlist.Entry{Cid: c, Timestamp: pin.Timestamp, PinOptions: api.PinOptions{
 			Name: pin.Name, Mode: pin.Mode, Metadata: pin.Metadata, ExpireAt: pin.ExpireAt},
 			KeptBy: &pinlist.Keeper{Kind: kind.Name, Claim: cmp.Or(claim.Owner, consensus.ByCluster)}}
@@ -246,7 +246,7 @@ func (s *selection) noteNames(labels []string, text string) {
 // addUnclaimed adds the content that resources keep without a claim, such as file trees. An
 // unreadable record is reported, and the content of other resources is still exported.
 func (s *selection) addUnclaimed(ctx context.Context) error {
-	for _, resource := range s.run.o.Pinset.Resources() {
+	for _, resource := range s.run.o.Pinset.Resources.All() {
 		kind := resource.Kind().Name
 		err := resource.Roots(ctx, func(root pins.Root) error {
 			if root.Owner == "" && s.addPin(root.Account, s.entryFor(kind, root)) {

@@ -159,7 +159,7 @@ func entryOf(entries []pinlist.Entry, c string) pinlist.Entry {
 func TestExportHasEveryResource(t *testing.T) {
 	t.Parallel()
 	r, toys := newIdleRig(t), &albums{}
-	testkit.Must(t, r.peer.Pinset().Register(toys))
+	testkit.Must(t, r.peer.Pinset().Resources.Register(toys))
 	kinds := map[string]func(context.Context, *testing.T, string) string{
 		"pin": r.addPin, "request": r.addRequest, "name": r.addName, "object": r.addObject,
 		"album": func(ctx context.Context, t *testing.T, name string) string {
@@ -269,7 +269,8 @@ func TestExportSaysWhatItLeavesOut(t *testing.T) {
 func TestExportWithUnreadableRecords(t *testing.T) {
 	t.Parallel()
 	r, ctx := newIdleRig(t), operator(t)
-	testkit.Must(t, r.peer.Pinset().Register(&albums{err: errors.New("an album is unreadable")}))
+	damaged := &albums{err: errors.New("an album is unreadable")}
+	testkit.Must(t, r.peer.Pinset().Resources.Register(damaged))
 	r.serve(t)
 	want := content{"pin": r.addPin(ctx, t, "sound"), "name": r.addName(ctx, t, "damaged")}
 	name, err := r.sites.Get(ctx, "damaged")

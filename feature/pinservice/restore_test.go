@@ -15,7 +15,7 @@ func TestRequestDuringARestore(t *testing.T) {
 	s := newService(p.Replicated(), p.API(), p.Pinset().Allocator, Options{
 		Logger: slog.New(slog.DiscardHandler),
 		Owner:  func(id string) consensus.Owner { return consensus.Owner{Name: id} }})
-	if err := p.Pinset().Register(s); err != nil {
+	if err := p.Pinset().Resources.Register(s); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.create(ctx, Pin{Cid: cidOf(t, 0)}); err != nil {

@@ -43,7 +43,7 @@ func startOffice(t *testing.T) office {
 	t.Cleanup(func() { o.check(<-served) })
 	o.sites, err = sites.Open(p, sites.Options{Account: accounts.OwnerNamed, Logger: logger})
 	o.check(err)
-	o.check(p.Pinset().Register(o.sites))
+	o.check(p.Pinset().Resources.Register(o.sites))
 	o.check(o.guard.UseRoutes(append(o.guard.Feature().Routes, o.sites.Feature().Routes...)))
 	return o
 }

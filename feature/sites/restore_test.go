@@ -16,7 +16,7 @@ import (
 func TestForcedRestoreOfNames(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
-	p.check(p.Pinset().Register(p.sites))
+	p.check(p.Pinset().Resources.Register(p.sites))
 	publish := func(label, text string) wire.Name {
 		return p.change(p.admin, label, wire.NameRequest{Cid: p.content(label + text)})
 	}
@@ -60,7 +60,7 @@ func TestForcedRestoreOfNames(t *testing.T) {
 func TestRestoreWithAnUnreadableKey(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
-	p.check(p.Pinset().Register(p.sites))
+	p.check(p.Pinset().Resources.Register(p.sites))
 	saved := p.change(p.admin, "site", wire.NameRequest{Cid: p.content("saved")})
 	repair := p.spoil(space.Key + "/damaged")
 	r := peertest.Backup(t, p.Peer)

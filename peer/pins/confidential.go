@@ -18,8 +18,8 @@ type Confidential interface {
 }
 
 // eachConfidential calls f for each resource that implements Confidential, until f fails.
-func (p *Pinset) eachConfidential(f func(Confidential) error) error {
-	for _, r := range p.resources {
+func (reg *Registry) eachConfidential(f func(Confidential) error) error {
+	for _, r := range reg.registered {
 		if c, ok := r.(Confidential); ok {
 			if err := f(c); err != nil {
 				return err
@@ -30,8 +30,8 @@ func (p *Pinset) eachConfidential(f func(Confidential) error) error {
 }
 
 // IsConfidential reports whether any resource has a confidential record under a key.
-func (p *Pinset) IsConfidential(ctx context.Context, key string) (is bool, err error) {
-	err = p.eachConfidential(func(c Confidential) error {
+func (reg *Registry) IsConfidential(ctx context.Context, key string) (is bool, err error) {
+	err = reg.eachConfidential(func(c Confidential) error {
 		says, err := c.Confidential(ctx, key)
 		is = is || says
 		return err
@@ -41,9 +41,9 @@ func (p *Pinset) IsConfidential(ctx context.Context, key string) (is bool, err e
 
 // Collecting tells all resources that all members are about to collect garbage. The caller calls
 // done if they all succeed.
-func (p *Pinset) Collecting(ctx context.Context) (done func() error, err error) {
+func (reg *Registry) Collecting(ctx context.Context) (done func() error, err error) {
 	var all []func() error
-	err = p.eachConfidential(func(c Confidential) error {
+	err = reg.eachConfidential(func(c Confidential) error {
 		one, err := c.Collecting(consensus.AsOperator(ctx))
 		all = append(all, one)
 		return err

@@ -39,7 +39,7 @@ func TestHandOverKeepsOwnCopies(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := r.HandOver(ctx, "ann", consensus.Owner{Name: "bob"}); err != nil {
+	if _, err := r.Accounts.HandOver(ctx, "ann", consensus.Owner{Name: "bob"}); err != nil {
 		t.Fatal(err)
 	}
 	for i, c := range cases {

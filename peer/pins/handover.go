@@ -16,9 +16,9 @@ const handOverPage = 64
 // HandOver gives all claims of an account to another account, and returns the number of pins
 // affected. The claims count toward the receiver's quota, even beyond its limit. The owner of ctx
 // must have no quota.
-func (p *Pinset) HandOver(ctx context.Context, from string,
+func (a *AccountPins) HandOver(ctx context.Context, from string,
 	to consensus.Owner) (moved int, err error) {
-	pins, err := p.o.Consensus.Pins(ctx)
+	pins, err := a.state.Pins(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -27,7 +27,7 @@ func (p *Pinset) HandOver(ctx context.Context, from string,
 		for i, pin := range page {
 			cids[i] = pin.Cid
 		}
-		n, err := p.handOverSome(ctx, cids, from, to)
+		n, err := a.handOverSome(ctx, cids, from, to)
 		moved += n
 		return err
 	})
@@ -36,15 +36,15 @@ func (p *Pinset) HandOver(ctx context.Context, from string,
 
 // HandOverClaims is HandOver for the claims of one resource, such as a bucket. roots lists the
 // content of that resource, so no other pins are read.
-func (p *Pinset) HandOverClaims(ctx context.Context, owner string, to consensus.Owner,
+func (a *AccountPins) HandOverClaims(ctx context.Context, owner string, to consensus.Owner,
 	roots func(context.Context, func(Root) error) error) error {
 	// The result is unused: the call waits until this peer has applied all acknowledged claims.
-	if _, err := p.o.Consensus.Pins(ctx); err != nil {
+	if _, err := a.state.Pins(ctx); err != nil {
 		return err
 	}
 	var page []api.Cid
 	flush := func() error {
-		_, err := p.handOverSome(ctx, page, owner, to)
+		_, err := a.handOverSome(ctx, page, owner, to)
 		page = page[:0]
 		return err
 	}
@@ -64,15 +64,15 @@ func (p *Pinset) HandOverClaims(ctx context.Context, owner string, to consensus.
 }
 
 // handOverSome hands over the claims on distinct CIDs in one commit, and counts their pins.
-func (p *Pinset) handOverSome(ctx context.Context, cids []api.Cid, from string,
+func (a *AccountPins) handOverSome(ctx context.Context, cids []api.Cid, from string,
 	to consensus.Owner) (moved int, err error) {
-	sizes, err := p.sizesToCharge(ctx, cids, from, to)
+	sizes, err := a.sizesToCharge(ctx, cids, from, to)
 	if err != nil {
 		return 0, err
 	}
-	done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, _ error) {
+	done, err := a.state.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, _ error) {
 		for _, c := range cids {
-			more, err := p.handOverOps(ctx, c, sizes[c], from, to)
+			more, err := a.handOverOps(ctx, c, sizes[c], from, to)
 			if err != nil {
 				return nil, err
 			}
@@ -90,21 +90,21 @@ func givenBy(from string) func(pinset.Claim) bool {
 
 // sizesToCharge returns the bytes to charge the receiver for each CID that the giver has a claim
 // on. It measures pins that no quota has counted so far.
-func (p *Pinset) sizesToCharge(ctx context.Context, cids []api.Cid, from string,
+func (a *AccountPins) sizesToCharge(ctx context.Context, cids []api.Cid, from string,
 	to consensus.Owner) (map[api.Cid]uint64, error) {
 	sizes := make(map[api.Cid]uint64)
 	if !to.Limited() {
 		return sizes, nil
 	}
 	for _, c := range cids {
-		entry, err := p.o.Consensus.Local().Entry(ctx, c)
+		entry, err := a.state.Local().Entry(ctx, c)
 		if err != nil {
 			return nil, err
 		}
 		if !slices.ContainsFunc(entry.Claims, givenBy(from)) {
 			continue
 		}
-		charges, err := p.o.Consensus.Counted(ctx, c)
+		charges, err := a.state.Counted(ctx, c)
 		if err != nil {
 			return nil, err
 		}
@@ -112,7 +112,7 @@ func (p *Pinset) sizesToCharge(ctx context.Context, cids []api.Cid, from string,
 			sizes[c] = max(sizes[c], charge.Bytes)
 		}
 		if sizes[c] == 0 && to.MaxBytes > 0 {
-			sizes[c] = p.Allocator.sizeOnAnyHolder(ctx, entry.Pin)
+			sizes[c] = a.allocator.sizeOnAnyHolder(ctx, entry.Pin)
 		}
 	}
 	return sizes, nil
@@ -147,9 +147,9 @@ func (p *Pinset) LocalSize(ctx context.Context, c api.Cid) (uint64, error) {
 
 // handOverOps returns the operation that hands over the claims on a CID, or none. bytes is the
 // size that the receiver is charged.
-func (p *Pinset) handOverOps(ctx context.Context, c api.Cid, bytes uint64, from string,
+func (a *AccountPins) handOverOps(ctx context.Context, c api.Cid, bytes uint64, from string,
 	to consensus.Owner) ([]pinset.Op, error) {
-	entry, err := p.o.Consensus.Local().Entry(ctx, c)
+	entry, err := a.state.Local().Entry(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +169,7 @@ func (p *Pinset) handOverOps(ctx context.Context, c api.Cid, bytes uint64, from 
 			claim = to.ClaimOf(to.Name)
 			claim.Pin = entry.Of(to.Name)
 			claim.Copies = entry.ClaimOf(to.Name).Copies
-			claim, err = p.Allocator.mergedClaim(ctx, claim, old)
+			claim, err = a.allocator.mergedClaim(ctx, claim, old)
 			if err != nil {
 				return nil, err
 			}

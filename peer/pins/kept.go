@@ -27,14 +27,14 @@ type Kept struct {
 // These roots may repeat a CID. Unreadable records do not end the list, see Kept.Err.
 //
 // A collection also spares the blocks of running uploads, which the list leaves out.
-func (p *Pinset) EachKept(ctx context.Context, f func(Kept) error) error {
-	return p.o.Consensus.AtOneMoment(ctx, func(ctx context.Context) error {
-		err := p.eachEntry(ctx, func(e pinset.Entry) error {
+func (reg *Registry) EachKept(ctx context.Context, f func(Kept) error) error {
+	return reg.state.AtOneMoment(ctx, func(ctx context.Context) error {
+		err := eachEntry(ctx, reg.state, func(e pinset.Entry) error {
 			return f(Kept{Cid: e.Cid, Direct: e.Pin.MaxDepth == 0, Name: e.Pin.Name, Pinned: true})
 		})
-		for _, r := range p.resources {
+		for _, r := range reg.registered {
 			if err == nil && r.Kind().ClaimPrefix == "" {
-				err = p.eachUnclaimed(ctx, r, f)
+				err = reg.eachUnclaimed(ctx, r, f)
 			}
 		}
 		return err
@@ -42,13 +42,13 @@ func (p *Pinset) EachKept(ctx context.Context, f func(Kept) error) error {
 }
 
 // eachUnclaimed calls f for the roots of one resource that keeps content without claims.
-func (p *Pinset) eachUnclaimed(ctx context.Context, r Resource, f func(Kept) error) error {
+func (reg *Registry) eachUnclaimed(ctx context.Context, r Resource, f func(Kept) error) error {
 	kind := r.Kind().Name
 	var stopped error
 	unread := r.Roots(ctx, func(root Root) error {
 		name := cmp.Or(root.Name, kind)
 		if root.Account != "" {
-			name += " of " + p.o.Consensus.AccountName(root.Account)
+			name += " of " + reg.state.AccountName(root.Account)
 		}
 		stopped = f(Kept{Cid: root.Cid, Name: name})
 		return stopped
@@ -57,7 +57,7 @@ func (p *Pinset) eachUnclaimed(ctx context.Context, r Resource, f func(Kept) err
 		return stopped
 	}
 	// If the whole state is unreadable, fail instead of reporting the resource's records as damaged.
-	if _, err := p.o.Consensus.Len(ctx); err != nil || ctx.Err() != nil {
+	if _, err := reg.state.Len(ctx); err != nil || ctx.Err() != nil {
 		return fmt.Errorf("list the %s: %w", kind, cmp.Or(ctx.Err(), err))
 	}
 	return f(Kept{Name: kind, Err: unread})

@@ -110,11 +110,13 @@ type Options struct {
 // methods may be called from any goroutine.
 type Pinset struct {
 	Allocator *Allocator
+	Resources *Registry
+	Accounts  *AccountPins
 	Policy    *replication.Policy
 
-	o         Options
-	gatherer  *gatherer
-	resources []Resource // in the order of registration
+	o        Options
+	gatherer *gatherer
+	meter    *sizeMeter
 }
 
 // New returns the pinset. Serve must run while it is used.
@@ -124,16 +126,22 @@ func New(o Options) *Pinset {
 		reserve: o.Promise, now: o.Now, ackReplicas: o.AckReplicas}
 	inDoubt := &inDoubtPins{state: o.Consensus, node: o.Node, reconciler: o.Reconciler,
 		holdings: o.Holdings}
-	return &Pinset{Allocator: allocator, Policy: o.Policy, o: o,
+	accounts := &AccountPins{state: o.Consensus, allocator: allocator}
+	resources := &Registry{state: o.Consensus, accounts: accounts}
+	return &Pinset{
+		Allocator: allocator, Resources: resources, Accounts: accounts, Policy: o.Policy, o: o,
 		gatherer: &gatherer{self: o.ID, state: o.Consensus, node: o.Node, reconciler: o.Reconciler,
-			inDoubt: inDoubt, cluster: o.Cluster, ackTimeout: o.AckTimeout}}
+			inDoubt: inDoubt, cluster: o.Cluster, ackTimeout: o.AckTimeout},
+		meter: &sizeMeter{self: o.ID, state: o.Consensus, node: o.Node, reconciler: o.Reconciler,
+			allocator: allocator, resources: resources, logger: o.Logger},
+	}
 }
 
 // Serve runs until ctx ends. It measures pins for quotas, and releases the holds on in-doubt pins
 // once they are resolved.
 func (p *Pinset) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return p.settleSizes(ctx) })
+	g.Go(func() error { return p.meter.settleSizes(ctx) })
 	g.Go(func() error { return p.gatherer.inDoubt.serve(ctx) })
 	return g.Wait()
 }

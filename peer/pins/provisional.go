@@ -14,9 +14,9 @@ import (
 
 // correctCharges corrects the provisional charges whose size this peer knows. It continues after
 // a failure.
-func (p *Pinset) correctCharges(ctx context.Context) (failed error) {
+func (m *sizeMeter) correctCharges(ctx context.Context) (failed error) {
 	for after := (consensus.Provisional{}); ; {
-		open, err := p.o.Consensus.Provisionals(ctx, after, sizeBatch)
+		open, err := m.state.Provisionals(ctx, after, sizeBatch)
 		if err != nil || len(open) == 0 {
 			return errors.Join(failed, err)
 		}
@@ -25,12 +25,12 @@ func (p *Pinset) correctCharges(ctx context.Context) (failed error) {
 		for i, charge := range open {
 			cids[i] = charge.Cid
 		}
-		fetching, err := p.runningFetches(ctx, cids)
+		fetching, err := m.runningFetches(ctx, cids)
 		if err != nil {
 			return errors.Join(failed, err)
 		}
 		for _, charge := range open {
-			failed = errors.Join(failed, p.correctCharge(ctx, charge, fetching))
+			failed = errors.Join(failed, m.correctCharge(ctx, charge, fetching))
 		}
 	}
 }
@@ -38,50 +38,50 @@ func (p *Pinset) correctCharges(ctx context.Context) (failed error) {
 // correctCharge replaces a provisional charge with the pin's size. If the size exceeds the
 // account's quota, it removes the account's claims on the pin instead, see unpaidClaims. Other
 // accounts keep their claims.
-func (p *Pinset) correctCharge(ctx context.Context, open consensus.Provisional,
+func (m *sizeMeter) correctCharge(ctx context.Context, open consensus.Provisional,
 	fetching fetches) error {
 	ctx = consensus.WithMaintenance(consensus.WithStale(ctx))
-	entry, paid, due, err := p.chargeOf(ctx, open)
+	entry, paid, due, err := m.chargeOf(ctx, open)
 	if err != nil {
 		return err
 	}
 	if !due {
-		return records.Commit(ctx, p.o.Consensus, open.Done())
+		return records.Commit(ctx, m.state, open.Done())
 	}
-	usage, err := p.o.Consensus.UsageWithInterim(ctx, open.Account)
+	usage, err := m.state.UsageWithInterim(ctx, open.Account)
 	if err != nil {
 		return err
 	}
 	usage.Bytes -= min(paid, usage.Bytes)
-	bytes, whole, err := p.measure(ctx, entry.Pin, fetching)
+	bytes, whole, err := m.measure(ctx, entry.Pin, fetching)
 	if err != nil {
 		return err
 	}
 	tooLarge := bytes > max(paid, bytesLeft(usage))
-	switch unpaid := p.unpaidClaims(open.Account, paid); {
+	switch unpaid := m.unpaidClaims(open.Account, paid); {
 	case tooLarge && slices.ContainsFunc(entry.Claims, unpaid):
-		return p.refuseClaims(ctx, entry, unpaid, bytes)
+		return m.refuseClaims(ctx, entry, unpaid, bytes)
 	case !whole:
 		return nil
 	case bytes <= paid:
-		return records.Commit(ctx, p.o.Consensus, open.Done())
+		return records.Commit(ctx, m.state, open.Done())
 	case tooLarge: // a counted claim stays even if it exceeds the quota, so raise this charge's limit
 		usage.MaxBytes = usage.Bytes + bytes
 	}
 	drop, add := entry.Op().Recharging(open.Account)
-	return records.Commit(ctx, p.o.Consensus, open.Done(), drop, add.WithCharge(
+	return records.Commit(ctx, m.state, open.Done(), drop, add.WithCharge(
 		pinset.Charge{Account: open.Account, MaxBytes: usage.MaxBytes, Bytes: bytes, Known: true}))
 }
 
 // chargeOf returns the pin of a provisional charge, and the bytes charged so far. due is false if
 // the account has no claim left that could need more bytes than it was charged.
-func (p *Pinset) chargeOf(ctx context.Context, open consensus.Provisional) (
+func (m *sizeMeter) chargeOf(ctx context.Context, open consensus.Provisional) (
 	entry pinset.Entry, paid uint64, due bool, err error) {
-	entry, err = p.o.Consensus.Local().Entry(ctx, open.Cid)
+	entry, err = m.state.Local().Entry(ctx, open.Cid)
 	if err != nil {
 		return entry, 0, false, err
 	}
-	counted, err := p.o.Consensus.Counted(ctx, open.Cid)
+	counted, err := m.state.Counted(ctx, open.Cid)
 	if err != nil {
 		return entry, 0, false, err
 	}
@@ -103,21 +103,21 @@ func exceedsPaid(c pinset.Claim, account string, paid uint64) bool {
 
 // unpaidClaims selects the claims that an account loses if a pin exceeds the account's quota. paid
 // is the number of bytes charged so far.
-func (p *Pinset) unpaidClaims(account string, paid uint64) func(pinset.Claim) bool {
+func (m *sizeMeter) unpaidClaims(account string, paid uint64) func(pinset.Claim) bool {
 	return func(c pinset.Claim) bool {
-		return exceedsPaid(c, account, paid) && !p.KindOf(c).Counted
+		return exceedsPaid(c, account, paid) && !m.resources.KindOf(c).Counted
 	}
 }
 
 // refuseClaims removes the selected claims, because the pin's size exceeds their account's quota.
-func (p *Pinset) refuseClaims(ctx context.Context, entry pinset.Entry,
+func (m *sizeMeter) refuseClaims(ctx context.Context, entry pinset.Entry,
 	refused func(pinset.Claim) bool, bytes uint64) error {
-	rest := p.Allocator.TrimHolders(ctx, Write{}, entry.Without(refused))
+	rest := m.allocator.TrimHolders(ctx, Write{}, entry.Without(refused))
 	ops := append(refusalOps(entry.Claims, refused), rest.Op())
-	if err := records.Commit(ctx, p.o.Consensus, ops...); err != nil {
+	if err := records.Commit(ctx, m.state, ops...); err != nil {
 		return err
 	}
-	p.o.Logger.Info("removed a claim that exceeds its account's quota", "cid", entry.Cid,
+	m.logger.Info("removed a claim that exceeds its account's quota", "cid", entry.Cid,
 		"bytes", bytes)
 	return nil
 }

@@ -3,16 +3,19 @@ package pins
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
@@ -27,14 +30,26 @@ const (
 	sizeBatch = 256
 )
 
+// sizeMeter replaces unsettled and provisional charges with the sizes of their pins. It charges an
+// account only for blocks that this peer has fetched. Only the goroutine of settleSizes uses it.
+type sizeMeter struct {
+	self       peer.ID
+	state      *consensus.Consensus
+	node       *ipfs.LocalPins
+	reconciler *reconcile.Reconciler
+	allocator  *Allocator
+	resources  *Registry
+	logger     *slog.Logger
+}
+
 // settleSizes measures pins that count toward a quota but were committed with an unknown size,
 // until ctx ends. Failed measurements are retried after a pause.
-func (p *Pinset) settleSizes(ctx context.Context) error {
+func (m *sizeMeter) settleSizes(ctx context.Context) error {
 	for {
 		began := time.Now()
-		err := errors.Join(p.settleAll(ctx), p.correctCharges(ctx))
+		err := errors.Join(m.settleAll(ctx), m.correctCharges(ctx))
 		if err != nil && ctx.Err() == nil {
-			p.o.Logger.Debug("could not measure some pins; retrying", "error", err)
+			m.logger.Debug("could not measure some pins; retrying", "error", err)
 		}
 		if !syncs.Tick(ctx, max(minSizePause, sizePauseFactor*time.Since(began))) {
 			return nil
@@ -43,14 +58,14 @@ func (p *Pinset) settleSizes(ctx context.Context) error {
 }
 
 // settleAll calls settleBatch for all pins with an unsettled charge.
-func (p *Pinset) settleAll(ctx context.Context) error {
+func (m *sizeMeter) settleAll(ctx context.Context) error {
 	for after := api.CidUndef; ; {
-		cids, err := p.o.Consensus.Unsettled(ctx, after, sizeBatch)
+		cids, err := m.state.Unsettled(ctx, after, sizeBatch)
 		if err != nil || len(cids) == 0 {
 			return err
 		}
 		after = cids[len(cids)-1]
-		if err := p.settleBatch(ctx, cids); err != nil {
+		if err := m.settleBatch(ctx, cids); err != nil {
 			return err
 		}
 	}
@@ -58,41 +73,41 @@ func (p *Pinset) settleAll(ctx context.Context) error {
 
 // settleBatch commits the sizes of the pins that this peer should measure. For a pin that is still
 // being fetched it commits the bytes so far, if they already exceed the quota.
-func (p *Pinset) settleBatch(ctx context.Context, cids []api.Cid) error {
-	fetching, err := p.runningFetches(ctx, cids)
+func (m *sizeMeter) settleBatch(ctx context.Context, cids []api.Cid) error {
+	fetching, err := m.runningFetches(ctx, cids)
 	if err != nil {
 		return err
 	}
 	var ops []pinset.Op
 	var claims [][]pinset.Claim // claims[i] has the claims on the pin of ops[i]
 	for _, c := range cids {
-		entry, err := p.o.Consensus.Local().Entry(ctx, c)
+		entry, err := m.state.Local().Entry(ctx, c)
 		if err != nil {
 			return err
 		}
-		most, err := p.quotaLeftFor(ctx, c)
+		most, err := m.quotaLeftFor(ctx, c)
 		if err != nil {
 			return err
 		}
-		bytes, whole, err := p.measure(ctx, entry.Pin, fetching)
+		bytes, whole, err := m.measure(ctx, entry.Pin, fetching)
 		// A pin whose measurement fails is skipped, and settleSizes retries it later.
 		if err == nil && (whole || bytes > most) {
 			ops, claims = append(ops, pinset.SettleOp(c, bytes)), append(claims, entry.Claims)
 		}
 	}
-	done, err := p.o.Consensus.Commit(ctx, ops...)
+	done, err := m.state.Commit(ctx, ops...)
 	if err != nil {
 		return err
 	}
 	var refused []pinset.Op
 	for i, err := range done.Errs {
 		if errors.Is(err, consensus.ErrOverBytes) {
-			p.o.Logger.Info("removed a pin that exceeds its account's quota", "cid",
+			m.logger.Info("removed a pin that exceeds its account's quota", "cid",
 				ops[i].Pin.Cid, "bytes", ops[i].Bytes)
 			refused = append(refused, refusalOps(claims[i], func(pinset.Claim) bool { return true })...)
 		}
 	}
-	_, err = p.o.Consensus.Commit(ctx, refused...)
+	_, err = m.state.Commit(ctx, refused...)
 	return err
 }
 
@@ -100,9 +115,9 @@ func (p *Pinset) settleBatch(ctx context.Context, cids []api.Cid) error {
 type fetches map[cid.Cid]uint64
 
 // runningFetches returns the progress of this peer's unfinished fetches of the given CIDs.
-func (p *Pinset) runningFetches(ctx context.Context, cids []api.Cid) (fetches, error) {
+func (m *sizeMeter) runningFetches(ctx context.Context, cids []api.Cid) (fetches, error) {
 	found := make(fetches)
-	err := p.o.Reconciler.Unsettled(ctx, reconcile.Survey{Cids: cids},
+	err := m.reconciler.Unsettled(ctx, reconcile.Survey{Cids: cids},
 		func(pin api.PinInfo, fetched pinstatus.Progress) error {
 			found[pin.Cid.Cid] = fetched.Bytes
 			return nil
@@ -112,25 +127,25 @@ func (p *Pinset) runningFetches(ctx context.Context, cids []api.Cid) (fetches, e
 
 // measure returns the size of a pin if this peer is responsible for it and has all its blocks.
 // Otherwise whole is false, and bytes is a lower bound.
-func (p *Pinset) measure(ctx context.Context, pin api.Pin,
+func (m *sizeMeter) measure(ctx context.Context, pin api.Pin,
 	fetching fetches) (bytes uint64, whole bool, err error) {
 	if bytes, running := fetching[pin.Cid.Cid]; running || !pin.Defined() {
 		return bytes, false, nil
 	}
-	if reconcile.IdleStatus(pin, p.o.ID) != api.TrackerStatusPinned || !p.shouldMeasure(pin) {
+	if reconcile.IdleStatus(pin, m.self) != api.TrackerStatusPinned || !m.shouldMeasure(pin) {
 		return 0, false, nil
 	}
-	return p.o.Node.Size(ctx, pin, 0)
+	return m.node.Size(ctx, pin, 0)
 }
 
 // quotaLeftFor returns the bytes left in the quota of the account that pays for an unmeasured pin.
-func (p *Pinset) quotaLeftFor(ctx context.Context, c api.Cid) (uint64, error) {
-	counted, err := p.o.Consensus.Counted(ctx, c)
+func (m *sizeMeter) quotaLeftFor(ctx context.Context, c api.Cid) (uint64, error) {
+	counted, err := m.state.Counted(ctx, c)
 	open := slices.IndexFunc(counted, func(c pinset.Counted) bool { return !c.Settled })
 	if err != nil || open < 0 {
 		return math.MaxUint64, err
 	}
-	usage, err := p.o.Consensus.UsageWithInterim(consensus.WithStale(ctx), counted[open].Account)
+	usage, err := m.state.UsageWithInterim(consensus.WithStale(ctx), counted[open].Account)
 	return bytesLeft(usage), err
 }
 
@@ -145,7 +160,7 @@ func bytesLeft(usage pinset.Account) uint64 {
 // shouldMeasure reports whether this peer should measure a pin that it holds. If the leader is a
 // holder, only the leader measures the pin; otherwise every holder does. Repeated measurements do
 // no harm.
-func (p *Pinset) shouldMeasure(pin api.Pin) bool {
-	leader := p.o.Consensus.Status().Leader
-	return leader == p.o.ID || len(pin.Allocations) > 0 && !slices.Contains(pin.Allocations, leader)
+func (m *sizeMeter) shouldMeasure(pin api.Pin) bool {
+	leader := m.state.Status().Leader
+	return leader == m.self || len(pin.Allocations) > 0 && !slices.Contains(pin.Allocations, leader)
 }

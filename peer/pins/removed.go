@@ -55,7 +55,7 @@ func (p *Pinset) BeginRemoval(ctx context.Context, r Removal) (id string, err er
 	}
 	values := p.o.Consensus
 	old, err := values.ValuesBetween(ctx, removedSpace+removalID(now.Add(-undoPeriod)),
-		removedSpace+endOfKeys, maxSweptValues)
+		removedSpace+EndOfKeys, maxSweptValues)
 	if err != nil {
 		return "", err
 	}
@@ -120,7 +120,7 @@ func (p *Pinset) Removals(ctx context.Context, limit int) (latest []Removal, err
 		return nil, err
 	}
 	for from := removedSpace; len(latest) < limit; {
-		found, err := p.o.Consensus.ValuesBetween(ctx, from, removedSpace+endOfKeys, 1)
+		found, err := p.o.Consensus.ValuesBetween(ctx, from, removedSpace+EndOfKeys, 1)
 		if err != nil || len(found) == 0 {
 			return latest, err
 		}

@@ -69,10 +69,12 @@ type RootsByOwner interface {
 
 // repair is the state of one call of Pinset.Repair.
 type repair struct {
-	*Pinset
 	Repairs
-	seed    maphash.Seed
-	limited map[string]bool // caches the results of HasQuota, by account
+	state     *consensus.Consensus
+	allocator *Allocator
+	resources *Registry
+	seed      maphash.Seed
+	limited   map[string]bool // caches the results of HasQuota, by account
 	// unreadableOwners has the prefixes of the owners whose records are unreadable.
 	unreadableOwners map[string]bool
 }
@@ -86,7 +88,8 @@ type repair struct {
 // rechecks a claim that has changed since it was compared with the records.
 func (p *Pinset) Repair(ctx context.Context, how Repairs) error {
 	ctx = withoutQuota(ctx)
-	r := repair{Pinset: p, Repairs: how, seed: maphash.MakeSeed(), limited: make(map[string]bool),
+	r := repair{Repairs: how, state: p.o.Consensus, allocator: p.Allocator, resources: p.Resources,
+		seed: maphash.MakeSeed(), limited: make(map[string]bool),
 		unreadableOwners: make(map[string]bool)}
 	sums, sizes := make([]uint64, repairPartitions), make([]int, repairPartitions)
 	add := func(id claimID, uses int) {
@@ -164,9 +167,9 @@ func (r repair) compareClaims(ctx context.Context,
 // their resources.
 func (r repair) eachUse(ctx context.Context, claim func(id claimID, uses int, revision uint64),
 	root func(Root)) error {
-	err := r.eachEntry(ctx, func(e pinset.Entry) error {
+	err := eachEntry(ctx, r.state, func(e pinset.Entry) error {
 		for _, c := range e.Claims {
-			kind := r.KindOf(c)
+			kind := r.resources.KindOf(c)
 			if kind.Counted && kind.ClaimPrefix != "" && strings.HasPrefix(c.Owner, r.Prefix) {
 				claim(claimID{c.Owner, e.Cid}, records.Uses(c.Pin), e.Revision)
 			}
@@ -176,7 +179,7 @@ func (r repair) eachUse(ctx context.Context, claim func(id claimID, uses int, re
 	if err != nil {
 		return err
 	}
-	for _, resource := range r.resources {
+	for _, resource := range r.resources.registered {
 		kind := resource.Kind()
 		if !kind.Counted || r.Prefix != "" && !strings.HasPrefix(r.Prefix, kind.ClaimPrefix) {
 			continue
@@ -226,7 +229,7 @@ func (r repair) repairAll(ctx context.Context,
 	}
 	changed = make(map[claimID]bool)
 	for batch := range slices.Chunk(slices.Collect(maps.Keys(byCid)), repairBatch) {
-		_, err := r.o.Consensus.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, _ error) {
+		_, err := r.state.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, _ error) {
 			for _, c := range batch {
 				more, err := r.repairOps(ctx, c, byCid[c], changed)
 				if err != nil {
@@ -247,11 +250,11 @@ func (r repair) repairAll(ctx context.Context,
 // changed since its tally is skipped, and added to the argument changed.
 func (r repair) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tally,
 	changed map[claimID]bool) ([]pinset.Op, error) {
-	entry, err := r.o.Consensus.Local().Entry(ctx, c)
+	entry, err := r.state.Local().Entry(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	charges, err := r.o.Consensus.Counted(ctx, c)
+	charges, err := r.state.Counted(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -271,7 +274,7 @@ func (r repair) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tal
 		}
 		payer := consensus.WithPayer(ctx, consensus.Owner{Name: t.root.Account})
 		change := useChange{name: t.root.Name, delta: t.roots - t.uses}
-		entry, err = r.Allocator.addUses(payer, Write{restoring: true}, entry, owner, change)
+		entry, err = r.allocator.addUses(payer, Write{restoring: true}, entry, owner, change)
 		if err != nil {
 			return nil, err
 		}
@@ -298,7 +301,7 @@ func (r repair) asAccountPin(ctx context.Context, e pinset.Entry, owner string,
 	old.Pin.Metadata = nil // the metadata has the use count, which an account's claim lacks
 	account := consensus.AccountOf(old)
 	claim := pinset.Claim{Owner: account, Pin: e.Of(account), Copies: e.ClaimOf(account).Copies}
-	claim, err := r.Allocator.mergedClaim(ctx, claim, old)
+	claim, err := r.allocator.mergedClaim(ctx, claim, old)
 	if err != nil {
 		return e, err
 	}
@@ -325,6 +328,6 @@ func (r repair) chargeRepaired(ctx context.Context, pin api.Pin, account string,
 	if !r.limited[account] {
 		return charges, nil
 	}
-	bytes := r.Allocator.sizeOnAnyHolder(ctx, pin)
+	bytes := r.allocator.sizeOnAnyHolder(ctx, pin)
 	return append(charges, pinset.Counted{Account: account, Bytes: bytes}), nil
 }

@@ -64,7 +64,7 @@ type withAlbum struct {
 func startWithAlbum(t *testing.T) withAlbum {
 	r := start(t)
 	w := withAlbum{running: r, albums: &albums{}, ctx: consensus.AsOperator(t.Context())}
-	if err := r.Register(w.albums); err != nil {
+	if err := r.Resources.Register(w.albums); err != nil {
 		t.Fatal(err)
 	}
 	return w.about("content")
@@ -235,8 +235,8 @@ type kindOnly struct {
 func (k kindOnly) Kind() Kind { return k.kind }
 
 func TestRegisterRefusesFaultyKinds(t *testing.T) {
-	p := &Pinset{}
-	if err := p.Register(&albums{}); err != nil {
+	var reg Registry
+	if err := reg.Register(&albums{}); err != nil {
 		t.Fatal(err)
 	}
 	for want, kind := range map[string]Kind{
@@ -247,7 +247,7 @@ func TestRegisterRefusesFaultyKinds(t *testing.T) {
 		"or the claims of albums": {Name: "songs", One: "a song",
 			ClaimPrefix: consensus.ClaimPrefix("albums")},
 	} {
-		if err := p.Register(kindOnly{kind: kind}); err == nil || !strings.Contains(err.Error(), want) {
+		if err := reg.Register(kindOnly{kind: kind}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want an error with %q", kind, err, want)
 		}
 	}

@@ -58,8 +58,16 @@ type Root struct {
 	Name    string // for display, like the name of a pin
 }
 
+// Registry lists the kinds of resources, and asks them about their claims and content. No two kinds
+// share a name or a claim prefix. The list is fixed before the peer serves, so it needs no lock.
+type Registry struct {
+	state      *consensus.Consensus
+	accounts   *AccountPins
+	registered []Resource // in the order of registration
+}
+
 // Register adds a kind of resource. It must be called before Serve, and before any request.
-func (p *Pinset) Register(r Resource) error {
+func (reg *Registry) Register(r Resource) error {
 	kind := r.Kind()
 	switch {
 	case kind.Name == "" || kind.One == "":
@@ -70,40 +78,40 @@ func (p *Pinset) Register(r Resource) error {
 	case kind.Counted && kind.ClaimPrefix == "":
 		return fmt.Errorf("%s have counted claims, but no ClaimPrefix", kind.Name)
 	}
-	for _, other := range p.Resources() {
+	for _, other := range reg.All() {
 		taken := other.Kind()
 		if taken.Name == kind.Name || kind.ClaimPrefix != "" && taken.ClaimPrefix == kind.ClaimPrefix {
 			return fmt.Errorf("%s have the name or the claims of %s", kind.Name, taken.Name)
 		}
 	}
-	p.resources = append(p.resources, r)
+	reg.registered = append(reg.registered, r)
 	return nil
 }
 
-// Resources returns all kinds of resources in the order of a hand-over. That is the reverse order
+// All returns all kinds of resources in the order of a hand-over. That is the reverse order
 // of registration, because a resource may build on an earlier one. The accounts' pins come last,
 // because their hand-over also moves the claims of all other resources.
-func (p *Pinset) Resources() []Resource {
-	all := slices.Clone(p.resources)
+func (reg *Registry) All() []Resource {
+	all := slices.Clone(reg.registered)
 	slices.Reverse(all)
-	return append(all, accountPins{p})
+	return append(all, reg.accounts)
 }
 
 // KindOf returns the kind of the resource that owns a claim. It is zero for the claim of an
 // account.
-func (p *Pinset) KindOf(c pinset.Claim) Kind {
-	if r := p.resourceOf(c); r != nil {
+func (reg *Registry) KindOf(c pinset.Claim) Kind {
+	if r := reg.resourceOf(c); r != nil {
 		return r.Kind()
 	}
 	return Kind{}
 }
 
 // resourceOf returns the resource that owns a claim, or nil for the claim of an account.
-func (p *Pinset) resourceOf(c pinset.Claim) Resource {
+func (reg *Registry) resourceOf(c pinset.Claim) Resource {
 	if !consensus.IsResource(c.Owner) {
 		return nil
 	}
-	for _, r := range p.resources {
+	for _, r := range reg.registered {
 		if prefix := r.Kind().ClaimPrefix; prefix != "" && strings.HasPrefix(c.Owner, prefix) {
 			return r
 		}
@@ -124,18 +132,23 @@ func (unknownResource) Needs(_ context.Context, c pinset.Claim) error {
 		"%s is pinned for %q, which only a later release knows; upgrade this peer", c.Pin.Cid, c.Owner))
 }
 
-// accountPins is the Resource for the claims that accounts own themselves, rather than through a
+// AccountPins is the Resource for the claims that accounts own themselves, rather than through a
 // bucket or another resource.
-type accountPins struct{ *Pinset }
+type AccountPins struct {
+	state     *consensus.Consensus
+	allocator *Allocator
+}
 
-func (accountPins) Kind() Kind { return Kind{Name: "pins", One: "a pin"} }
+// Kind implements Resource.
+func (*AccountPins) Kind() Kind { return Kind{Name: "pins", One: "a pin"} }
 
-func (accountPins) Needs(context.Context, pinset.Claim) error { return nil }
+// Needs implements Resource.
+func (*AccountPins) Needs(context.Context, pinset.Claim) error { return nil }
 
 // Roots implements Resource. The operator's claims have an empty owner, which would mean no claim
 // in a Root, so they are listed with the owner consensus.ByCluster.
-func (p accountPins) Roots(ctx context.Context, f func(Root) error) error {
-	return p.eachEntry(ctx, func(e pinset.Entry) error {
+func (a *AccountPins) Roots(ctx context.Context, f func(Root) error) error {
+	return eachEntry(ctx, a.state, func(e pinset.Entry) error {
 		for _, c := range e.Claims {
 			if consensus.IsResource(c.Owner) {
 				continue

@@ -19,28 +19,28 @@ const savedPage = 512
 
 // EachSaved calls f with all pins and their owners, ordered by the bytes of their CIDs. It includes
 // every change acknowledged before the call.
-func (p *Pinset) EachSaved(ctx context.Context, f func(backup.Pin) error) error {
-	return p.eachCounted(ctx, func(entry pinset.Entry, counted []pinset.Counted) error {
+func EachSaved(ctx context.Context, c *consensus.Consensus, f func(backup.Pin) error) error {
+	return eachCounted(ctx, c, func(entry pinset.Entry, counted []pinset.Counted) error {
 		return f(backupPinOf(entry, counted))
 	})
 }
 
 // eachEntry calls f with all pins and their claims, in the order of EachSaved.
-func (p *Pinset) eachEntry(ctx context.Context, f func(pinset.Entry) error) error {
-	return p.eachCounted(ctx, func(entry pinset.Entry, _ []pinset.Counted) error { return f(entry) })
+func eachEntry(ctx context.Context, c *consensus.Consensus, f func(pinset.Entry) error) error {
+	return eachCounted(ctx, c, func(entry pinset.Entry, _ []pinset.Counted) error { return f(entry) })
 }
 
 // eachCounted is like eachEntry, but also passes each pin's charges. Unless ctx is from
 // consensus.AtOneMoment, an entry may be outdated when f gets it, because pins are read in batches.
-func (p *Pinset) eachCounted(ctx context.Context,
+func eachCounted(ctx context.Context, c *consensus.Consensus,
 	f func(pinset.Entry, []pinset.Counted) error) error {
 	// The result is unused: the call checks that ctx has an owner, and waits for all acknowledged
 	// changes.
-	if _, err := p.o.Consensus.Pins(ctx); err != nil {
+	if _, err := c.Pins(ctx); err != nil {
 		return err
 	}
 	for after := api.CidUndef; ; {
-		page, counted, err := p.o.Consensus.CountedEntries(ctx, after, savedPage)
+		page, counted, err := c.CountedEntries(ctx, after, savedPage)
 		if err != nil {
 			return err
 		}

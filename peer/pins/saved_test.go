@@ -14,7 +14,7 @@ import (
 // backupPinOf returns the lines of a backup, and the pins that are read from them.
 func (r *running) backupPinOf() (lines string, all []backup.Pin) {
 	r.t.Helper()
-	if err := r.EachSaved(consensus.AsOperator(r.t.Context()), func(p backup.Pin) error {
+	if err := EachSaved(consensus.AsOperator(r.t.Context()), r.o.Consensus, func(p backup.Pin) error {
 		line, err := json.Marshal(p)
 		if err == nil {
 			lines += string(line) + "\n"

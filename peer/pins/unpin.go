@@ -27,13 +27,13 @@ func (p *Pinset) MayUnpin(ctx context.Context, c api.Cid) error {
 	if err != nil {
 		return err
 	}
-	_, err = p.withoutUnpinnedClaims(ctx, entry)
+	_, err = p.Resources.withoutUnpinnedClaims(ctx, entry)
 	return err
 }
 
 // unpinAndTrim returns an entry after an unpin by the owner of ctx, without surplus holders.
 func (p *Pinset) unpinAndTrim(ctx context.Context, e pinset.Entry) (pinset.Entry, error) {
-	rest, err := p.withoutUnpinnedClaims(ctx, e)
+	rest, err := p.Resources.withoutUnpinnedClaims(ctx, e)
 	if err != nil {
 		return e, err
 	}
@@ -43,7 +43,7 @@ func (p *Pinset) unpinAndTrim(ctx context.Context, e pinset.Entry) (pinset.Entry
 // withoutUnpinnedClaims decides which claims an unpin removes from an entry. If the owner of ctx
 // has a claim, only that claim is removed. Otherwise all claims that this owner may change are
 // removed, except those that a resource needs. The error is state.ErrNotFound when there is no pin.
-func (p *Pinset) withoutUnpinnedClaims(ctx context.Context,
+func (reg *Registry) withoutUnpinnedClaims(ctx context.Context,
 	e pinset.Entry) (pinset.Entry, error) {
 	who := consensus.OwnerOf(ctx)
 	if !e.Pin.Defined() || !who.Sees(e) {
@@ -58,7 +58,7 @@ func (p *Pinset) withoutUnpinnedClaims(ctx context.Context,
 		if !who.May(consensus.See, consensus.APin, account) {
 			return false
 		}
-		if err := p.whyNeeded(ctx, e.Cid, c); err != nil {
+		if err := reg.whyNeeded(ctx, e.Cid, c); err != nil {
 			reason = cmp.Or(reason, err)
 			return false
 		}
@@ -71,8 +71,8 @@ func (p *Pinset) withoutUnpinnedClaims(ctx context.Context,
 }
 
 // whyNeeded returns an error that says why a resource still needs its claim on a CID, or nil.
-func (p *Pinset) whyNeeded(ctx context.Context, on api.Cid, c pinset.Claim) error {
-	r := p.resourceOf(c)
+func (reg *Registry) whyNeeded(ctx context.Context, on api.Cid, c pinset.Claim) error {
+	r := reg.resourceOf(c)
 	if r == nil {
 		return nil
 	}

@@ -15,19 +15,15 @@ import (
 // valuesPage is the number of values that are read together.
 const valuesPage = 512
 
-// EachValue calls f with every replicated value that belongs in a backup, sorted by key.
-func (p *Pinset) EachValue(ctx context.Context, f func(key string, data []byte) error) error {
-	return p.EachValueBetween(ctx, "", endOfKeys, f)
-}
-
-// EachValueBetween is EachValue for the keys with from <= key < to.
-func (p *Pinset) EachValueBetween(ctx context.Context, from, to string,
+// EachValue calls f with the replicated values that belong in a backup, sorted by key, for
+// from <= key < to.
+func EachValue(ctx context.Context, c *consensus.Consensus, from, to string,
 	f func(key string, data []byte) error) error {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return err
 	}
 	for {
-		page, err := p.o.Consensus.ValuesBetween(ctx, from, to, valuesPage)
+		page, err := c.ValuesBetween(ctx, from, to, valuesPage)
 		if err != nil {
 			return err
 		}
@@ -46,8 +42,8 @@ func (p *Pinset) EachValueBetween(ctx context.Context, from, to string,
 	}
 }
 
-// endOfKeys is greater than every key, because keys are UTF-8.
-const endOfKeys = "\xff"
+// EndOfKeys is greater than every key, because keys are UTF-8.
+const EndOfKeys = "\xff"
 
 // commitEach commits independent operations. Removing something absent is not an error.
 func (p *Pinset) commitEach(ctx context.Context, ops []pinset.Op) error {

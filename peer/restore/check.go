@@ -9,6 +9,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/backup"
 )
 
@@ -51,7 +52,8 @@ func (j *job) check(ctx context.Context) error {
 	}
 	mustBeEmpty := !j.Force && !j.Resumed && j.Only.IsZero()
 	if mustBeEmpty {
-		if err := j.Pins.EachSaved(ctx, func(backup.Pin) error { return errNotEmpty }); err != nil {
+		err := pins.EachSaved(ctx, j.State, func(backup.Pin) error { return errNotEmpty })
+		if err != nil {
 			return err
 		}
 	}
@@ -96,7 +98,7 @@ func (j *job) checkNoValues(ctx context.Context) error {
 // collectRules collects the rules of all keepers, including the accounts and the resources.
 func (j *job) collectRules(ctx context.Context) error {
 	keepers := append([]Keeper{j.Accounts}, j.Keepers...)
-	for _, r := range j.Pins.Resources() {
+	for _, r := range j.Pins.Resources.All() {
 		if k, ok := r.(Keeper); ok {
 			keepers = append(keepers, k)
 		}

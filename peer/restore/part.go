@@ -21,7 +21,7 @@ import (
 // selections returns the request's Selection for each registered PartKeeper, in the order of their
 // registration.
 func (j *job) selections() (all []Selection) {
-	for _, r := range slices.Backward(j.Pins.Resources()) {
+	for _, r := range slices.Backward(j.Pins.Resources.All()) {
 		if k, ok := r.(PartKeeper); ok {
 			all = append(all, k.Selection(j.Only))
 		}

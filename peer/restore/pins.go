@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/backup"
 )
 
@@ -40,7 +41,7 @@ func (j *job) mergePins(ctx context.Context, queue func(commit) error) *pinMerge
 		if !j.Force || j.Summary.Stock {
 			return nil
 		}
-		return j.Pins.EachSaved(ctx, f)
+		return pins.EachSaved(ctx, j.State, f)
 	}
 	keyOf := func(p backup.Pin) string { return p.Cid.KeyString() }
 	return &pinMerge{job: j, queue: queue, current: newStream(keyOf, list)}
@@ -67,7 +68,7 @@ func (j *job) keepsClaim(ctx context.Context, c pinset.Claim, revision uint64, s
 	if j.stays(c.Owner) || saved {
 		return j.stays(c.Owner)
 	}
-	if kind := j.Pins.KindOf(c); kind.Counted && kind.ClaimPrefix != "" {
+	if kind := j.Pins.Resources.KindOf(c); kind.Counted && kind.ClaimPrefix != "" {
 		if revision > j.began {
 			j.inUse[c.Owner] = true
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
@@ -70,7 +71,7 @@ func (j *job) ranges() (all []keyRange) {
 // eachKey calls f with each of the cluster's keys in a range. It skips the spaces that backups
 // omit.
 func (j *job) eachKey(ctx context.Context, r keyRange, f func(key string) error) error {
-	return j.Pins.EachValueBetween(consensus.WithStale(ctx), r.from, r.to,
+	return pins.EachValue(consensus.WithStale(ctx), j.State, r.from, r.to,
 		func(key string, _ []byte) error { return f(key) })
 }
 

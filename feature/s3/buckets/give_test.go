@@ -41,9 +41,8 @@ func TestHandOverFindsAllClaimsOfOneBucket(t *testing.T) {
 			return f(root)
 		})
 	}
-	testkit.Must(t, s.o.Pins.HandOverClaims(ctx, consensus.ForBucket+b.ID,
-		consensus.Owner{Name: "heir"},
-		roots))
+	testkit.Must(t, s.o.Pins.Accounts.HandOverClaims(ctx, consensus.ForBucket+b.ID,
+		consensus.Owner{Name: "heir"}, roots))
 	entries, err := s.o.State.Entries(ctx, api.CidUndef, 999)
 	testkit.Must(t, err)
 	got := make(map[string]int)

@@ -46,9 +46,9 @@ func newGift(t *testing.T, s *Store, name string, wholeAccount bool) gift {
 		_, err := s.HandOver(g.ctx, g.Account, heir)
 		testkit.Must(t, err)
 		if wholeAccount {
-			_, err = s.o.Pins.HandOver(g.ctx, g.Account, heir)
+			_, err = s.o.Pins.Accounts.HandOver(g.ctx, g.Account, heir)
 		} else {
-			err = s.o.Pins.HandOverClaims(g.ctx, b.claimant(), heir, b.movingRoots)
+			err = s.o.Pins.Accounts.HandOverClaims(g.ctx, b.claimant(), heir, b.movingRoots)
 		}
 		testkit.Must(t, err)
 	}

@@ -30,8 +30,8 @@ func TestForcedRestore(t *testing.T) {
 	p := peertest.Start(t, nil)
 	s := scene{Store: storeOf(t, p), ctx: consensus.AsOperator(t.Context()), peer: p,
 		probe: &peertest.Unrepaired{}}
-	testkit.Must(t, p.Pinset().Register(s.probe))
-	testkit.Must(t, p.Pinset().Register(s.Store))
+	testkit.Must(t, p.Pinset().Resources.Register(s.probe))
+	testkit.Must(t, p.Pinset().Resources.Register(s.Store))
 	for name, test := range map[string]func(scene){
 		"a write meanwhile keeps its claim":         writeKeepsItsClaim,
 		"a write meanwhile leaves no hidden record": writeLeavesNothingHidden,

@@ -302,7 +302,8 @@ func (b *Bucket) Give(ctx context.Context, account string) error {
 // handOverClaims charges the bucket's content to an account, even beyond its quota.
 func (b *Bucket) handOverClaims(ctx context.Context, to consensus.Owner) error {
 	unlimited := consensus.WithOwner(ctx, consensus.Owner{Name: consensus.OwnerOf(ctx).Name})
-	if err := b.s.o.Pins.HandOverClaims(unlimited, b.claimant(), to, b.movingRoots); err != nil {
+	err := b.s.o.Pins.Accounts.HandOverClaims(unlimited, b.claimant(), to, b.movingRoots)
+	if err != nil {
 		return fmt.Errorf("hand over the objects of %s: %w; repeat the request to move the rest",
 			b.Name, err)
 	}
