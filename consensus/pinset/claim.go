@@ -247,9 +247,9 @@ func appendClaims(proto []byte, claims []Claim) ([]byte, error) {
 
 // decodeAdditions reads the claims and the layout of a pin in its log entry form.
 func decodeAdditions(pin []byte) (e Entry, err error) {
-	r := reader{buf: pin}
+	r := newReader(pin)
 	var copies []byte
-	err = eachField(r.bytes(), func(number protowire.Number, field []byte) (err error) {
+	err = eachField(r.Bytes(), func(number protowire.Number, field []byte) (err error) {
 		switch number {
 		case claimsField:
 			var c Claim
@@ -296,12 +296,12 @@ func eachField(proto []byte, f func(protowire.Number, []byte) error) error {
 }
 
 func decodeClaim(b []byte) (c Claim, err error) {
-	r := reader{buf: b}
-	c.Owner = string(r.bytes())
-	c.Account = string(r.bytes())
-	if r.err != nil {
-		return c, fmt.Errorf("claim: %w", r.err)
+	r := newReader(b)
+	c.Owner = string(r.Bytes())
+	c.Account = string(r.Bytes())
+	if r.Err != nil {
+		return c, fmt.Errorf("claim: %w", r.Err)
 	}
-	c.Pin, err = decodePin(r.buf)
+	c.Pin, err = decodePin(r.Rest)
 	return c, err
 }

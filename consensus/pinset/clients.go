@@ -191,11 +191,11 @@ func encodeOutcome(o outcome) []byte {
 }
 
 func decodeOutcome(b []byte) (outcome, error) {
-	r := reader{buf: b}
-	o := outcome{index: r.uvarint()}
-	if r.err != nil {
-		return outcome{}, fmt.Errorf("decode outcome: %w", r.err)
+	r := newReader(b)
+	o := outcome{index: r.Uvarint()}
+	if r.Err != nil {
+		return outcome{}, fmt.Errorf("decode outcome: %w", r.Err)
 	}
-	o.packed = append([]byte(nil), r.buf...)
+	o.packed = append([]byte(nil), r.Rest...)
 	return o, nil
 }

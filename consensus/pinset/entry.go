@@ -7,6 +7,8 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/varint"
 )
 
 // A log entry holds one or more calls, each with one or more operations:
@@ -137,15 +139,15 @@ func Urgent(data []byte) bool {
 // The operations alias data. Errors match ErrCorrupt.
 func decodeEntry(data []byte) (entry, error) {
 	var e entry
-	r := reader{buf: data}
-	if v := r.take(1); r.err == nil && v[0] != entryVersion {
+	r := newReader(data)
+	if v := r.Take(1); r.Err == nil && v[0] != entryVersion {
 		return entry{}, fmt.Errorf("decode entry: %w: version %d", ErrCorrupt, v[0])
 	}
-	copy(e.client[:], r.take(clientIDLen))
-	e.seq = r.uvarint()
-	count := r.count(2)
-	if r.err == nil && count == 0 {
-		r.fail("no calls")
+	copy(e.client[:], r.Take(clientIDLen))
+	e.seq = r.Uvarint()
+	count := r.Count(2)
+	if r.Err == nil && count == 0 {
+		r.Fail("no calls")
 	}
 	for range count {
 		call, err := decodeCall(&r)
@@ -154,27 +156,27 @@ func decodeEntry(data []byte) (entry, error) {
 		}
 		e.calls = append(e.calls, call)
 	}
-	if err := r.end(); err != nil {
+	if err := r.End(); err != nil {
 		return entry{}, fmt.Errorf("decode entry: %w", err)
 	}
 	return e, nil
 }
 
-func decodeCall(r *reader) (entryCall, error) {
-	flags := r.take(1)
-	count := r.count(2)
-	if r.err == nil && (flags[0] > flagAtomic || count == 0) {
-		r.fail("call of %d operations with flags %x", count, flags[0])
+func decodeCall(r *varint.Reader) (entryCall, error) {
+	flags := r.Take(1)
+	count := r.Count(2)
+	if r.Err == nil && (flags[0] > flagAtomic || count == 0) {
+		r.Fail("call of %d operations with flags %x", count, flags[0])
 	}
-	if r.err != nil {
-		return entryCall{}, r.err
+	if r.Err != nil {
+		return entryCall{}, r.Err
 	}
 	call := entryCall{atomic: flags[0] == flagAtomic, ops: make([]Op, 0, count)}
 	for i := range count {
 		op, err := decodeHead(r)
-		payload := r.bytes()
+		payload := r.Bytes()
 		if err == nil {
-			err = r.err
+			err = r.Err
 		}
 		if err == nil {
 			err = op.decode(payload)
@@ -188,10 +190,10 @@ func decodeCall(r *reader) (entryCall, error) {
 }
 
 // decodeHead decodes an operation's kind, flags, revision and charge, which precede its payload.
-func decodeHead(r *reader) (op Op, err error) {
-	kind := r.take(1)
-	if r.err != nil {
-		return op, r.err
+func decodeHead(r *varint.Reader) (op Op, err error) {
+	kind := r.Take(1)
+	if r.Err != nil {
+		return op, r.Err
 	}
 	op.Kind = OpKind(kind[0] &^ (conditional | charged | recounted))
 	op.recount = kind[0]&recounted != 0
@@ -200,10 +202,10 @@ func decodeHead(r *reader) (op Op, err error) {
 	}
 	op.hasCondition = kind[0]&conditional != 0
 	if op.hasCondition {
-		op.revision = r.uvarint()
+		op.revision = r.Uvarint()
 	}
 	if kind[0]&charged != 0 {
-		op.charge, err = decodeCharge(r.bytes(), op.Kind)
+		op.charge, err = decodeCharge(r.Bytes(), op.Kind)
 	}
 	return op, err
 }
@@ -229,10 +231,10 @@ func (op *Op) decode(payload []byte) (err error) {
 		}
 		return nil
 	case OpSettle:
-		r := reader{buf: payload}
-		op.Bytes = r.uvarint()
-		raw := r.bytes()
-		if err := r.end(); err != nil {
+		r := newReader(payload)
+		op.Bytes = r.Uvarint()
+		raw := r.Bytes()
+		if err := r.End(); err != nil {
 			return fmt.Errorf("size: %w", err)
 		}
 		op.Pin.Cid, err = api.CastCid(raw)
@@ -252,35 +254,35 @@ func (op *Op) decode(payload []byte) (err error) {
 }
 
 func (op *Op) decodeMember(payload []byte) error {
-	r := reader{buf: payload}
-	raw := r.bytes()
+	r := newReader(payload)
+	raw := r.Bytes()
 	if op.Kind == OpDelMember {
-		r.err = r.end()
+		r.Err = r.End()
 	}
-	if r.err != nil {
-		return fmt.Errorf("member record: %w", r.err)
+	if r.Err != nil {
+		return fmt.Errorf("member record: %w", r.Err)
 	}
 	id, err := peer.IDFromBytes(raw)
 	if err != nil {
 		return fmt.Errorf("%w: peer ID: %w", ErrCorrupt, err)
 	}
-	if len(r.buf) > MaxRecordBytes {
-		return fmt.Errorf("%w: record of %d bytes", ErrCorrupt, len(r.buf))
+	if len(r.Rest) > MaxRecordBytes {
+		return fmt.Errorf("%w: record of %d bytes", ErrCorrupt, len(r.Rest))
 	}
-	op.Member = MemberRecord{ID: id, Record: r.buf}
+	op.Member = MemberRecord{ID: id, Record: r.Rest}
 	return nil
 }
 
 func (op *Op) decodeValue(payload []byte) error {
-	r := reader{buf: payload}
-	op.Value.Key = string(r.bytes())
+	r := newReader(payload)
+	op.Value.Key = string(r.Bytes())
 	if op.Kind == OpDelValue {
-		r.err = r.end()
+		r.Err = r.End()
 	}
-	if r.err != nil {
-		return fmt.Errorf("value: %w", r.err)
+	if r.Err != nil {
+		return fmt.Errorf("value: %w", r.Err)
 	}
-	op.Value.Data = r.buf
+	op.Value.Data = r.Rest
 	if err := op.Value.check(); err != nil {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}

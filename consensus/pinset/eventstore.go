@@ -62,26 +62,26 @@ func (e Event) encode() []byte {
 }
 
 func decodeEvent(key, value []byte) (e Event, err error) {
-	r := reader{buf: append([]byte(nil), value...)}
-	kind := r.take(1)
-	e.Time = time.UnixMicro(int64(min(r.uvarint(), math.MaxInt64))).UTC()
-	raw := r.bytes()
-	e.Name = string(r.bytes())
-	e.By = string(r.bytes())
-	if len(r.buf) > 0 {
-		e.Source = string(r.bytes())
+	r := newReader(append([]byte(nil), value...))
+	kind := r.Take(1)
+	e.Time = time.UnixMicro(int64(min(r.Uvarint(), math.MaxInt64))).UTC()
+	raw := r.Bytes()
+	e.Name = string(r.Bytes())
+	e.By = string(r.Bytes())
+	if len(r.Rest) > 0 {
+		e.Source = string(r.Bytes())
 	}
-	for r.err == nil && len(r.buf) > 0 {
-		account := string(r.bytes())
-		text := string(r.bytes())
-		mark := r.uvarint()
+	for r.Err == nil && len(r.Rest) > 0 {
+		account := string(r.Bytes())
+		text := string(r.Bytes())
+		mark := r.Uvarint()
 		if mark == detailMark {
 			e.Detail = text
 		} else {
 			e.Shares = append(e.Shares, Share{Account: account, Name: text, Gone: mark == 1})
 		}
 	}
-	if err = r.end(); err == nil && len(key) != 17 {
+	if err = r.End(); err == nil && len(key) != 17 {
 		err = fmt.Errorf("%w: key of %d bytes", ErrCorrupt, len(key))
 	}
 	if err == nil {

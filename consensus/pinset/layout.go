@@ -80,14 +80,14 @@ func appendLayout(proto []byte, l Layout, claims []Claim) []byte {
 
 // decodeLayout reads the layout field. It also returns the Copies of the claims.
 func decodeLayout(field []byte) (l Layout, copies []byte, err error) {
-	r := reader{buf: field}
-	l.Bytes = r.uvarint()
-	l.Family = string(r.bytes())
-	copies = r.bytes()
-	if r.err != nil {
-		return Layout{}, nil, fmt.Errorf("layout: %w", r.err)
+	r := newReader(field)
+	l.Bytes = r.Uvarint()
+	l.Family = string(r.Bytes())
+	copies = r.Bytes()
+	if r.Err != nil {
+		return Layout{}, nil, fmt.Errorf("layout: %w", r.Err)
 	}
 	// Previous stays undefined if the field has no valid CID.
-	l.Previous, _ = api.CastCid(r.bytes())
+	l.Previous, _ = api.CastCid(r.Bytes())
 	return l, copies, nil
 }

@@ -79,20 +79,20 @@ func checkPin(p api.Pin) error {
 // decodePin decodes a pin. The result shares no memory with b. Errors match ErrCorrupt.
 func decodePin(b []byte) (api.Pin, error) {
 	var p api.Pin
-	r := reader{buf: b}
-	proto := r.bytes()
-	typ := r.uvarint()
-	mode := r.uvarint()
-	count := r.count(1)
+	r := newReader(b)
+	proto := r.Bytes()
+	typ := r.Uvarint()
+	mode := r.Uvarint()
+	count := r.Count(1)
 	var users []peer.ID
 	for range count {
-		id, err := peer.IDFromBytes(r.bytes())
-		if err != nil && r.err == nil {
+		id, err := peer.IDFromBytes(r.Bytes())
+		if err != nil && r.Err == nil {
 			return api.Pin{}, fmt.Errorf("%w: user allocation: %w", ErrCorrupt, err)
 		}
 		users = append(users, id)
 	}
-	if err := r.end(); err != nil {
+	if err := r.End(); err != nil {
 		return api.Pin{}, fmt.Errorf("decode pin: %w", err)
 	}
 	if mode > math.MaxInt32 {
@@ -126,9 +126,9 @@ func appendStored(b []byte, revision uint64, data []byte) []byte {
 
 // splitStored is the inverse of appendStored.
 func splitStored(b []byte) (revision uint64, data []byte, err error) {
-	r := reader{buf: b}
-	revision = r.uvarint()
-	return revision, r.buf, r.err
+	r := newReader(b)
+	revision = r.Uvarint()
+	return revision, r.Rest, r.Err
 }
 
 // decodeStored decodes a stored pin without its claims.

@@ -55,13 +55,13 @@ func (c Charge) encode() []byte {
 }
 
 func decodeCharge(b []byte, kind OpKind) (*Charge, error) {
-	r := reader{buf: b}
-	c := Charge{Account: string(r.bytes()), MaxPins: r.uvarint(), MaxBytes: r.uvarint()}
-	if n := r.uvarint(); n > 0 {
+	r := newReader(b)
+	c := Charge{Account: string(r.Bytes()), MaxPins: r.Uvarint(), MaxBytes: r.Uvarint()}
+	if n := r.Uvarint(); n > 0 {
 		c.Bytes = n - 1
 		c.Known = true
 	}
-	if err := r.end(); err != nil {
+	if err := r.End(); err != nil {
 		return nil, fmt.Errorf("charge: %w", err)
 	}
 	if err := c.check(kind); err != nil {
@@ -96,11 +96,11 @@ func (a Account) encode() []byte {
 }
 
 func decodeAccount(b []byte) (a Account, err error) {
-	r := reader{buf: b}
+	r := newReader(b)
 	for _, n := range []*uint64{&a.Pins, &a.Bytes, &a.MaxPins, &a.MaxBytes} {
-		*n = r.uvarint()
+		*n = r.Uvarint()
 	}
-	if err := r.end(); err != nil {
+	if err := r.End(); err != nil {
 		return a, fmt.Errorf("decode account: %w", err)
 	}
 	return a, nil
@@ -142,16 +142,16 @@ func (c Counted) encode() []byte {
 }
 
 func decodeCounted(b []byte) (all []Counted, err error) {
-	r := reader{buf: b}
-	for len(r.buf) > 0 {
-		c := Counted{Account: string(r.bytes())}
-		if n := r.uvarint(); n > 0 {
+	r := newReader(b)
+	for len(r.Rest) > 0 {
+		c := Counted{Account: string(r.Bytes())}
+		if n := r.Uvarint(); n > 0 {
 			c.Bytes = n - 1
 			c.Settled = true
 		}
 		all = append(all, c)
 	}
-	if err := r.end(); err != nil {
+	if err := r.End(); err != nil {
 		return nil, fmt.Errorf("decode accounts of a pin: %w", err)
 	}
 	return all, nil

@@ -51,16 +51,16 @@ func (o Op) encodeRequire() ([]byte, error) {
 }
 
 func (op *Op) decodeRequire(payload []byte) error {
-	r := reader{buf: payload}
-	op.Value.Key = string(r.bytes())
-	op.isPrefix = len(r.buf) > 0
+	r := newReader(payload)
+	op.Value.Key = string(r.Bytes())
+	op.isPrefix = len(r.Rest) > 0
 	if op.isPrefix {
-		op.count = r.uvarint()
+		op.count = r.Uvarint()
 	}
-	if r.err == nil && !op.hasCondition {
-		r.fail("no revision")
+	if r.Err == nil && !op.hasCondition {
+		r.Fail("no revision")
 	}
-	if err := r.end(); err != nil {
+	if err := r.End(); err != nil {
 		return fmt.Errorf("requirement: %w", err)
 	}
 	if err := op.Value.check(); err != nil {

@@ -50,25 +50,25 @@ func packResults(codes []byte) []byte {
 // parameter want is the expected number of operations. The errors are state.ErrNotFound,
 // ErrConflict, ErrNotApplied, ErrOverPins and ErrOverBytes. A decoding error matches ErrCorrupt.
 func UnpackResults(packed []byte, want int) ([]error, error) {
-	r := reader{buf: packed}
-	if n := r.uvarint(); r.err == nil && n != uint64(want) {
-		r.fail("%d results for %d operations", n, want)
+	r := newReader(packed)
+	if n := r.Uvarint(); r.Err == nil && n != uint64(want) {
+		r.Fail("%d results for %d operations", n, want)
 	}
 	errs := make([]error, want)
-	for len(r.buf) > 0 {
-		i := r.uvarint()
-		code := r.take(1)
-		if r.err != nil {
+	for len(r.Rest) > 0 {
+		i := r.Uvarint()
+		code := r.Take(1)
+		if r.Err != nil {
 			break
 		}
 		if i >= uint64(want) || resultError(code[0]) == nil {
-			r.fail("result %d of operation %d", code[0], i)
+			r.Fail("result %d of operation %d", code[0], i)
 			break
 		}
 		errs[i] = resultError(code[0])
 	}
-	if r.err != nil {
-		return nil, fmt.Errorf("decode results: %w", r.err)
+	if r.Err != nil {
+		return nil, fmt.Errorf("decode results: %w", r.Err)
 	}
 	return errs, nil
 }

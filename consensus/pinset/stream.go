@@ -183,7 +183,7 @@ func (s *streamReader) uvarint() (uint64, error) {
 		}
 	}
 	s.sum.Write(b)
-	r := reader{buf: b}
-	v := r.uvarint()
-	return v, r.err
+	r := newReader(b)
+	v := r.Uvarint()
+	return v, r.Err
 }

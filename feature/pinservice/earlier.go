@@ -1,7 +1,6 @@
 package pinservice
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/varint"
 )
 
 // earlierCounts is a value written by release 0.1, whose requests had no claims. It holds the
@@ -37,15 +37,11 @@ func decodeEarlier(v pinset.Value) (earlierCounts, error) {
 		return earlierCounts{}, fmt.Errorf("decode %s: version of %x is unknown to this program",
 			v.Key, v.Data)
 	}
-	b := v.Data[1:]
-	made := uint64(0)
-	for range 2 {
-		n := 0
-		made, n = binary.Uvarint(b)
-		if n <= 0 {
-			return earlierCounts{}, fmt.Errorf("decode %s: %w: %w", v.Key, consensus.ErrCorrupt, errShort)
-		}
-		b = b[n:]
+	in := varint.Reader{Rest: v.Data[1:], Corrupt: consensus.ErrCorrupt}
+	in.Uvarint() // the number of requests
+	made := in.Uvarint()
+	if in.Err != nil {
+		return earlierCounts{}, fmt.Errorf("decode %s: %w", v.Key, in.Err)
 	}
 	if made == ^uint64(0) { // the pin was committed in the same entry
 		made = v.Revision

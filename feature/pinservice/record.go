@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/varint"
 )
 
 // Keys of the replicated values. Times in keys are inverted, so the newest request comes first.
@@ -138,36 +138,28 @@ func decodeRecord(v pinset.Value) (record, error) {
 	return r, nil
 }
 
-var errShort = errors.New("too short")
-
 func splitRecord(v pinset.Value) (r record, err error) {
 	r.revision = v.Revision
 	r.id.time, err = parseTimeKey(v.Key[len(recordSpace):])
 	if err != nil {
 		return r, err
 	}
-	b := v.Data
-	if len(b) < 1+len(r.id.secret) {
-		return r, fmt.Errorf("%w: %w", consensus.ErrCorrupt, errShort)
+	in := varint.Reader{Rest: v.Data, Corrupt: consensus.ErrCorrupt}
+	version := in.Take(1)
+	copy(r.id.secret[:], in.Take(uint64(len(r.id.secret))))
+	if in.Err == nil && version[0] != recordVersion {
+		return r, fmt.Errorf("version %d is unknown to this program", version[0])
 	}
-	if b[0] != recordVersion {
-		return r, fmt.Errorf("version %d is unknown to this program", b[0])
+	rawCid, name := in.Bytes(), in.Bytes()
+	if in.Err != nil {
+		return r, in.Err
 	}
-	b = b[1+copy(r.id.secret[:], b[1:]):]
-	var fields [2][]byte
-	for i := range fields {
-		size, n := binary.Uvarint(b)
-		if n <= 0 || size > uint64(len(b)-n) {
-			return r, fmt.Errorf("%w: %w", consensus.ErrCorrupt, errShort)
-		}
-		fields[i], b = b[n:n+int(size)], b[n+int(size):]
-	}
-	r.pin.Cid, err = api.CastCid(fields[0])
+	r.pin.Cid, err = api.CastCid(rawCid)
 	if err != nil {
 		return r, fmt.Errorf("%w: %w", consensus.ErrCorrupt, err)
 	}
-	r.pin.Name = string(fields[1])
-	r.rest = b
+	r.pin.Name = string(name)
+	r.rest = in.Rest
 	return r, nil
 }
 

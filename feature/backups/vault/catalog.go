@@ -16,6 +16,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/internal/database"
+	"github.com/underlay/underlay/internal/varint"
 )
 
 // The first bytes of the catalog's keys.
@@ -207,12 +208,12 @@ func (c *catalog) links(block cid.Cid) (links []cid.Cid, err error) {
 	if block.Type() == cid.Raw {
 		return nil, nil
 	}
-	var in decoder
+	in := varint.Reader{Corrupt: errDamaged}
 	err = c.read(key(keyLinks, block), func(value []byte) {
-		in.rest = value
-		links = in.links()
+		in.Rest = value
+		links = readLinks(&in)
 	})
-	return links, errors.Join(err, in.err)
+	return links, errors.Join(err, in.Err)
 }
 
 // nameOf returns the name of a pack that counts.

@@ -8,6 +8,8 @@ import (
 	"math"
 
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/varint"
 )
 
 // listMagic begins every list.
@@ -55,49 +57,31 @@ func decodeList(b []byte) (l list, err error) {
 		sha256.Sum256(b[:end]) != [sha256.Size]byte(b[end:]) {
 		return l, errDamaged
 	}
-	in := decoder{rest: b[len(listMagic):end]}
-	l.size = int64(in.number(maxPack))
-	for len(in.rest) > 0 {
-		e := entry{cid: in.cid()}
-		e.offset = in.number(uint32(l.size))
-		e.length = in.number(uint32(l.size) - e.offset)
-		e.links = in.links()
+	in := varint.Reader{Rest: b[len(listMagic):end], Corrupt: errDamaged}
+	l.size = int64(in.AtMost(maxPack))
+	for len(in.Rest) > 0 {
+		e := entry{cid: readCid(&in)}
+		e.offset = in.AtMost(uint32(l.size))
+		e.length = in.AtMost(uint32(l.size) - e.offset)
+		e.links = readLinks(&in)
 		l.entries = append(l.entries, e)
 	}
-	return l, in.err
+	return l, in.Err
 }
 
-// decoder reads fields. After the first error it has no bytes left, and returns zeros.
-type decoder struct {
-	rest []byte
-	err  error
-}
-
-func (d *decoder) fail() { d.rest, d.err = nil, errDamaged }
-
-func (d *decoder) number(most uint32) uint32 {
-	v, n := binary.Uvarint(d.rest)
-	if n <= 0 || v > uint64(most) {
-		d.fail()
-		return 0
-	}
-	d.rest = d.rest[n:]
-	return uint32(v)
-}
-
-func (d *decoder) cid() cid.Cid {
-	n, c, err := cid.CidFromBytes(d.rest)
+func readCid(in *varint.Reader) cid.Cid {
+	n, c, err := cid.CidFromBytes(in.Rest)
 	if err != nil {
-		d.fail()
+		in.Fail("bad CID")
 		return cid.Undef
 	}
-	d.rest = d.rest[n:]
+	in.Rest = in.Rest[n:]
 	return c
 }
 
-func (d *decoder) links() (links []cid.Cid) {
-	for n := d.number(math.MaxUint32); n > 0 && d.err == nil; n-- {
-		links = append(links, d.cid())
+func readLinks(in *varint.Reader) (links []cid.Cid) {
+	for n := in.AtMost(math.MaxUint32); n > 0 && in.Err == nil; n-- {
+		links = append(links, readCid(in))
 	}
 	return links
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/varint"
 )
 
 // parallelLists is the number of lists that are read at once.
@@ -162,8 +163,8 @@ func (c *catalog) knownPacks() (map[string]known, error) {
 	}
 	have := make(map[string]known)
 	for it.First(); it.Valid(); it.Next() {
-		in := decoder{rest: it.Value()}
-		have[string(it.Key()[1:])] = known{in.number(maxPack), in.number(math.MaxUint32)}
+		in := varint.Reader{Rest: it.Value(), Corrupt: errDamaged}
+		have[string(it.Key()[1:])] = known{in.AtMost(maxPack), in.AtMost(math.MaxUint32)}
 	}
 	return have, it.Close()
 }
