@@ -112,9 +112,7 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 		c.cancel()
 		return nil, fmt.Errorf("open consensus: %w", errors.Join(err, c.stores.close()))
 	}
-	if err := c.serveMembers(); err != nil {
-		return nil, fmt.Errorf("open consensus: %w", errors.Join(err, c.stopRaft(), c.stores.close()))
-	}
+	c.serveMembers()
 	c.batcher = &batcher{
 		queue: newQueue(o.QueueOps, queueBytes), maxOps: o.BatchOps, timeout: o.CommitTimeout,
 		observe:  o.Observe.Batch,
@@ -272,7 +270,6 @@ func (c *Consensus) close() error {
 // stopCalls refuses further calls, from this peer and from others, and waits for the running ones.
 func (c *Consensus) stopCalls() {
 	c.gate.Shut()
-	c.stopOldService()
 	c.methods.endpoint.Close()
 	c.gate.Close()
 }

@@ -47,7 +47,7 @@ type methods struct {
 }
 
 // serveMembers sets c.methods, and starts to serve the other members. stopCalls stops serving them.
-func (c *Consensus) serveMembers() error {
+func (c *Consensus) serveMembers() {
 	e, empty := kept.NewEndpoint(context.Background(), c.host, forwardProtocol), kept.Empty()
 	c.methods = methods{
 		endpoint: e,
@@ -75,13 +75,7 @@ func (c *Consensus) serveMembers() error {
 				return struct{}{}, nil
 			}),
 	}
-	c.fallBackToOldService()
 	e.Listen()
-	if err := c.serveOldService(); err != nil {
-		e.Close()
-		return err
-	}
-	return nil
 }
 
 // callMember calls a method on a member, which may be this peer. It gives up a call to another

@@ -2,64 +2,17 @@ package consensus
 
 import (
 	"errors"
-	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
-
-	rpc "github.com/libp2p/go-libp2p-gorpc"
-	"github.com/libp2p/go-libp2p/core/host"
-	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// wire is the one protocol for calls that the members of a test serve.
-type wire protocol.ID
-
-func onBothWires(t *testing.T, test func(*testing.T, wire)) {
-	t.Run("kept streams", func(t *testing.T) { test(t, forwardProtocol) })
-	t.Run("release 0.4", func(t *testing.T) { test(t, oldProtocol) })
-}
-
-// wireHost serves calls on one wire only, and counts their streams.
-type wireHost struct {
-	host.Host
-	wire    wire
-	streams atomic.Int64
-}
-
-// SetStreamHandler implements host.Host.
-func (h *wireHost) SetStreamHandler(id protocol.ID, handle network.StreamHandler) {
-	switch {
-	case wire(id) == h.wire:
-		h.Host.SetStreamHandler(id, func(s network.Stream) {
-			h.streams.Add(1)
-			handle(s)
-		})
-	case id != forwardProtocol && id != oldProtocol:
-		h.Host.SetStreamHandler(id, handle)
-	}
-}
-
-// startCluster starts three members on this wire.
-func (w wire) startCluster(t testing.TB, tune func(*Options)) *testCluster {
-	t.Helper()
-	hosts := testHosts(t, 3)
-	for i, h := range hosts {
-		hosts[i] = &wireHost{Host: h, wire: w}
-	}
-	return startClusterOn(t, hosts, tune)
-}
-
 // A caller on another member must tell the refusals apart.
-func TestRefusalsKeepTheirKind(t *testing.T) { onBothWires(t, testRefusalsKeepTheirKind) }
-
-func testRefusalsKeepTheirKind(t *testing.T, over wire) {
-	tc := over.startCluster(t, func(o *Options) { o.Heartbeat = steadyHeartbeat })
+func TestRefusalsKeepTheirKind(t *testing.T) {
+	tc := startCluster(t, 3, func(o *Options) { o.Heartbeat = steadyHeartbeat })
 	leader, followers := tc.leader()
 	ctx, from, other := limit(t), followers[0], followers[1].id
 	entry := func(seq uint64) forwarded {
@@ -99,51 +52,6 @@ func testRefusalsKeepTheirKind(t *testing.T, over wire) {
 	}
 }
 
-// The leader may come back with the other release. Its followers keep running.
-func TestLeaderChangesItsRelease(t *testing.T) {
-	tc := wire(forwardProtocol).startCluster(t, nil)
-	for i, next := range []wire{oldProtocol, forwardProtocol} {
-		restarted, others := tc.leader()
-		restarted.stop()
-		restarted.opts.Host.(*wireHost).wire = next
-		restarted.start()
-		for _, m := range others {
-			eventually(t, func() bool {
-				_, err := m.methods.position.Call(limit(t), restarted.id, struct{}{})
-				return err == nil
-			})
-			mustCommit(t, m, pinset.PinOp(plainPin(i)))
-		}
-	}
-}
-
-// A member of 0.4 has its own types for the messages.
-func TestCallsOfTheOldRelease(t *testing.T) {
-	tc := startCluster(t, 3, func(o *Options) { o.Heartbeat = steadyHeartbeat })
-	leader, followers := tc.leader()
-	client := rpc.NewClient(followers[0].opts.Host, "/underlay/consensus/1")
-	in := struct{ Entry []byte }{
-		pinset.EncodeEntry(pinset.ClientID{1}, 1, encodeCall(t, pinset.PinOp(plainPin(1))))}
-	var proposed struct {
-		Code   int
-		Index  uint64
-		Packed []byte
-	}
-	err := client.CallContext(limit(t), leader.id, "Consensus", "ProposeFor", in, &proposed)
-	if errs, _ := pinset.UnpackResults(proposed.Packed, 1); err != nil || proposed.Code != 0 ||
-		!slices.Equal(errs, []error{nil}) {
-		t.Errorf("%+v, %v", proposed, err)
-	}
-	var read struct {
-		Code        int
-		Index, Term uint64
-	}
-	err = client.CallContext(limit(t), leader.id, "Consensus", "ReadIndex", struct{}{}, &read)
-	if err != nil || read.Code != 0 || read.Index != proposed.Index || read.Term == 0 {
-		t.Errorf("%+v, %v", read, err)
-	}
-}
-
 // FuzzForwarded checks that a message is refused, or reads the same after it is written again.
 func FuzzForwarded(f *testing.F) {
 	f.Add(forwardedCodec().Append(nil, forwarded{[]byte("entry"), []string{"a", ""}}))
@@ -153,36 +61,4 @@ func FuzzForwarded(f *testing.F) {
 		testkit.DecodesAgain(t, "proposal", raw, proposalCodec())
 		testkit.DecodesAgain(t, "read index", raw, readIndexCodec())
 	})
-}
-
-// BenchmarkWire compares the two wires for a follower's commits and barriers, one at a time. The
-// figures include the work of all three members.
-func BenchmarkWire(b *testing.B) {
-	for name, over := range map[string]wire{"kept": forwardProtocol, "gorpc": oldProtocol} {
-		b.Run(name, func(b *testing.B) {
-			leader, followers := over.startCluster(b, func(o *Options) {
-				o.Heartbeat = steadyHeartbeat
-			}).leader()
-			streams, pins := &leader.opts.Host.(*wireHost).streams, 0
-			measure := func(name string, work func() error) {
-				b.Run(name, func(b *testing.B) {
-					b.ReportAllocs()
-					before := streams.Load()
-					for b.Loop() {
-						if err := work(); err != nil {
-							b.Fatal(err)
-						}
-					}
-					b.ReportMetric(float64(streams.Load()-before)/float64(b.N), "streams/op")
-				})
-			}
-			ctx := AsOperator(b.Context())
-			measure("commit", func() error {
-				pins++
-				_, err := followers[0].CommitOnLeader(ctx, pinset.PinOp(plainPin(pins)))
-				return err
-			})
-			measure("barrier", func() error { return followers[0].Barrier(ctx) })
-		})
-	}
 }

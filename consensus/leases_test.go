@@ -13,10 +13,8 @@ import (
 
 // A follower's commit of a leased value is in force on all members when it returns. The leader
 // knows that a stopped member's lease has expired.
-func TestLeasesOfMembers(t *testing.T) { onBothWires(t, testLeasesOfMembers) }
-
-func testLeasesOfMembers(t *testing.T, over wire) {
-	tc := over.startCluster(t, nil)
+func TestLeasesOfMembers(t *testing.T) {
+	tc := startCluster(t, 3, nil)
 	ctx := limit(t)
 	_, followers := tc.leader()
 	writer, other := leasing{followers[0].Consensus}, followers[1]

@@ -222,12 +222,8 @@ func TestLateAndLostEntries(t *testing.T) {
 
 // The leader checks a forwarded entry, which need not come with requests.
 func TestForwardedEntryWithoutRequests(t *testing.T) {
-	onBothWires(t, testForwardedEntryWithoutRequests)
-}
-
-func testForwardedEntryWithoutRequests(t *testing.T, over wire) {
 	w := newWitness()
-	tc := over.startCluster(t, w.watch)
+	tc := startCluster(t, 3, w.watch)
 	leader, followers := tc.leader()
 	propose := func(entry []byte) (proposal, error) {
 		return followers[0].methods.propose.Call(limit(t), leader.id, forwarded{Entry: entry})

@@ -9,12 +9,15 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	rpc "github.com/libp2p/go-libp2p-gorpc"
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/kept"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -72,17 +75,17 @@ func TestCloneIsRefused(t *testing.T) {
 	clone.awaitReady() // it was there first
 }
 
-// onceRefusing answers greetings in a member's place, and refuses the first one.
-type onceRefusing struct{ greeted atomic.Bool }
-
-// Hello answers a greeting.
-func (s *onceRefusing) Hello(_ context.Context, in members.Hello, out *members.Hello) error {
-	if s.greeted.Swap(true) {
-		return errors.New("busy")
-	}
-	*out = in // an empty greeting cannot be decoded
-	out.Twin = &members.Twin{At: "192.0.2.1", First: true}
-	return nil
+// answerGreetings serves the greetings of a host in the place of a peer that has just started.
+func answerGreetings(t *testing.T, h host.Host, answer func(members.Hello) (members.Hello, error)) {
+	e, hello := kept.NewEndpoint(t.Context(), h, "/underlay/peer/2"), kept.JSON[members.Hello]()
+	kept.NewMethod(e, "hello", hello, hello,
+		func(_ context.Context, _ peer.ID, in members.Hello) (members.Hello, error) { return answer(in) })
+	kept.NewMethod(e, "life", kept.Empty(), kept.JSON[members.Life](),
+		func(context.Context, peer.ID, struct{}) (members.Life, error) {
+			return members.Life{Process: "copy", Age: time.Nanosecond}, nil
+		})
+	e.Listen()
+	t.Cleanup(e.Close)
 }
 
 // A member may recognise a copy only long after it has connected. The copy must end at the first
@@ -95,15 +98,19 @@ func TestCloneEndsAtALateRefusal(t *testing.T) {
 	member.awaitReady()
 	clone.awaitReady()
 	awaitAlive(t, clone, member)
-	// The member's own service stops, as at its Close. The stand-in speaks like release 0.4.
+	// The member's own service stops, as at its Close. The stand-in refuses only the first greeting.
 	service := slices.IndexFunc(member.closers, func(c closer) bool { return c.name == "peer service" })
 	if err := member.closers[service].close(); err != nil {
 		t.Fatal(err)
 	}
-	server := rpc.NewServer(member.host, "/underlay/peer/1")
-	if err := server.RegisterName("Peer", new(onceRefusing)); err != nil {
-		t.Fatal(err)
-	}
+	var greeted atomic.Bool
+	answerGreetings(t, member.host, func(hello members.Hello) (members.Hello, error) {
+		if greeted.Swap(true) {
+			return hello, errors.New("busy")
+		}
+		hello.Twin = &members.Twin{At: "192.0.2.1", First: true}
+		return hello, nil
+	})
 	clone.expectEnd(members.ErrTwin)
 }
 

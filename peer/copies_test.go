@@ -2,7 +2,6 @@ package peer
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"log/slog"
 	"os"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p"
-	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 
@@ -161,23 +159,6 @@ func (s *staging) meet(t *testing.T, copies []*running, reached int) {
 	}
 }
 
-// boldCopy answers in the place of a copy that takes every peer for a copy.
-type boldCopy struct{ greetings atomic.Int32 }
-
-// Life says that the process has just started.
-func (*boldCopy) Life(_ context.Context, _ struct{}, out *members.Life) error {
-	*out = members.Life{Process: "copy", Age: time.Nanosecond}
-	return nil
-}
-
-// Hello refuses a greeting.
-func (c *boldCopy) Hello(_ context.Context, in members.Hello, out *members.Hello) error {
-	c.greetings.Add(1)
-	*out = in // an empty greeting cannot be decoded
-	out.Process, out.Twin = "copy", &members.Twin{At: "192.0.2.1", First: true}
-	return nil
-}
-
 // resetGreetingStreams makes the peer open a new stream for its next greeting to another one.
 func (r *running) resetGreetingStreams(to peer.ID) {
 	for _, conn := range r.host.Network().ConnsToPeer(to) {
@@ -201,10 +182,12 @@ func TestCopyStopsNoOriginal(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer h.Close()
-	bold := new(boldCopy)
-	if err := rpc.NewServer(h, "/underlay/peer/1").RegisterName("Peer", bold); err != nil {
-		t.Fatal(err)
-	}
+	var greetings atomic.Int32
+	answerGreetings(t, h, func(hello members.Hello) (members.Hello, error) {
+		greetings.Add(1)
+		hello.Process, hello.Twin = "copy", &members.Twin{At: "192.0.2.1", First: true}
+		return hello, nil
+	})
 	// The original greets no more, so the member does. libp2p chooses the busiest connection.
 	original.endServe()
 	h.Peerstore().AddAddrs(member.ID(), member.host.Addrs(), time.Hour)
@@ -214,7 +197,7 @@ func TestCopyStopsNoOriginal(t *testing.T) {
 			_, err = conn.NewStream(t.Context())
 		}
 		member.resetGreetingStreams(original.ID())
-		return bold.greetings.Load() > 1 || len(member.served) > 0
+		return greetings.Load() > 1 || len(member.served) > 0
 	})
 	member.stop() // reports a refusal that has ended it
 }

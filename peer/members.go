@@ -71,9 +71,8 @@ func (p *Peer) openMembers(context.Context) error {
 // listenToMembers starts serving greetings and requests to join. The parts that their handlers use
 // must already be open.
 func (p *Peer) listenToMembers(context.Context) error {
-	end, err := p.members.Listen()
-	p.onClose("peer service", end)
-	return err
+	p.onClose("peer service", p.members.Listen())
+	return nil
 }
 
 // MemberNames returns the names of the members, this peer included. Outside a cluster a peer knows

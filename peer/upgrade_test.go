@@ -1,20 +1,18 @@
 package peer
 
 import (
-	"context"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	rpc "github.com/libp2p/go-libp2p-gorpc"
-	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/network"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/members"
 )
 
 // A new cluster begins finished. An upgraded one finishes a week after its last member's upgrade.
@@ -63,50 +61,16 @@ func TestUpgradeFinishesAfterAWeek(t *testing.T) {
 	}
 }
 
-// OldHello has the fields of a greeting of release 0.3 that matter here.
-type OldHello struct {
-	Name, Process       string
-	HasState, HasLeader bool
-}
-
-// OldPeer answers like a member of release 0.3, until it is upgraded.
-type OldPeer struct{ upgraded atomic.Bool }
-
-func (o *OldPeer) Hello(_ context.Context, _ OldHello, out *map[string]any) error {
-	*out = map[string]any{"Name": "old", "Process": "one", "HasState": true}
-	if o.upgraded.Load() {
-		(*out)["Process"], (*out)["Privacy"] = "two", true
-	}
-	return nil
-}
-
-func (*OldPeer) Life(_ context.Context, _ struct{}, out *OldHello) error {
-	out.Process = "one"
-	return nil
-}
-
-// A peer refuses release 0.3, and says why on both sides. It founds no cluster beside it.
+// A peer refuses release 0.4, and says why. It founds no cluster beside it.
 func TestReleaseBeforeThePreviousIsRefused(t *testing.T) {
 	t.Parallel()
-	const protocol, remedy = "/underlay/peer/1", "upgrade all peers to 0.4 first, or stop all peers"
+	const protocol, remedy = "/underlay/peer/1", "upgrade all peers to 0.5 first, or stop all peers"
 	h, addr := newHost(t, testSecret(7))
-	old := new(OldPeer)
-	if err := rpc.NewServer(h, protocol).RegisterName("Peer", old); err != nil {
-		t.Fatal(err)
-	}
+	h.SetStreamHandler(protocol, func(s network.Stream) { _ = s.Reset() })
 	p := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0", addr))
 	says := func(said any) bool { return strings.Contains(fmt.Sprint(said), remedy) }
 	eventually(t, "the new peer gives the reason", func() bool {
 		return says(p.Ready()) && says(p.members.Apart())
-	})
-	if err := h.Connect(t.Context(), peer.AddrInfo{ID: p.ID(), Addrs: p.host.Addrs()}); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "the old peer gets the reason", func() bool {
-		reply := new(OldHello)
-		err := rpc.NewClient(h, protocol).CallContext(t.Context(), p.ID(), "Peer", "Hello",
-			OldHello{Name: "old", Process: "one"}, reply)
-		return says(err)
 	})
 	for _, conn := range p.host.Network().ConnsToPeer(h.ID()) {
 		if p.members.Admits(conn, true) {
@@ -116,7 +80,9 @@ func TestReleaseBeforeThePreviousIsRefused(t *testing.T) {
 	if p.consensus.HasState() {
 		t.Error("the new peer has founded a cluster")
 	}
-	old.upgraded.Store(true)
+	answerGreetings(t, h, func(members.Hello) (members.Hello, error) {
+		return members.Hello{Node: h.ID(), HasState: true, Capability: capability.Previous}, nil
+	})
 	eventually(t, "the refusal ends", func() bool {
 		return !says(p.Ready()) && !says(p.members.Apart())
 	})

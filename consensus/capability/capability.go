@@ -16,29 +16,20 @@ type Number int
 // The list of numbers. Add one for each change that other members must know about, and raise
 // Current. Never change the meaning of a released number.
 const (
-	// Unknown is the number of a release before 0.4, and of a member that nobody has heard from.
+	// Unknown is the number of a release before 0.5, and of a member that nobody has heard from.
 	Unknown Number = 0
-	// Privacy (release 0.4) added private objects, limited S3 keys, editors of names, the mover,
-	// edges, leases on names and denials, and backups with content.
-	Privacy Number = 1
 	// Finishing (release 0.5) added this number, the record of a finished upgrade, and requirements in
-	// log entries (see consensus.MayRequire).
+	// log entries (see pinset.RequireOp).
 	Finishing Number = 2
+	// Keepalive (release 0.6) added pings on quiet connections, and exempts members from the node's
+	// address filters. It needs no guard values to detect concurrent changes.
+	Keepalive Number = 3
 )
 
 const (
 	// Current is the number of this program, and CurrentRelease names its release.
-	Current, CurrentRelease = Finishing, "0.5"
+	Current, CurrentRelease = Keepalive, "0.6"
 	// Previous is the lowest number that forms a cluster with this program, and PreviousRelease
 	// names its release.
-	Previous, PreviousRelease = Privacy, "0.4"
+	Previous, PreviousRelease = Finishing, "0.5"
 )
-
-// Of returns the number of a greeting or a member's record. Release 0.4 sends no number, but it is
-// the first release that sets the field Privacy. No other code infers a release from a field.
-func Of(sent Number, privacy bool) Number {
-	if sent == Unknown && privacy {
-		return Privacy
-	}
-	return sent
-}

@@ -13,7 +13,6 @@
 //     the moment when the stream is chosen for it, so that the stream is not closed as unused.
 //   - An *outbox* queues the frames of one stream. A *batch* is the frames that it writes together.
 //   - *Credit* is the number of bytes that a feed's handler may still send before the caller reads.
-//   - *gorpc* is the RPC library of release 0.4, which has no kept streams.
 //
 // Promise: a handler runs at most once for a call, and certainly not if the call fails with
 // [ErrNotDelivered]. A handler's error arrives with its code. A call ends with its context, which

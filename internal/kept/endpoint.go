@@ -92,28 +92,23 @@ func (e *Endpoint) Close() {
 	e.abort()
 }
 
-// begin sends a call, whose body has the method's name and the request. If the other peer speaks
-// only the given older protocol, begin sends nothing, and returns a new stream of that protocol.
-// All errors wrap ErrNotDelivered.
-func (e *Endpoint) begin(ctx context.Context, to peer.ID, body []byte,
-	old protocol.ID) (*call, network.Stream, error) {
+// begin sends a call, whose body has the method's name and the request. All errors wrap
+// ErrNotDelivered.
+func (e *Endpoint) begin(ctx context.Context, to peer.ID, body []byte) (*call, error) {
 	switch {
 	case ctx.Err() != nil:
-		return nil, nil, notDelivered(ctx.Err())
+		return nil, notDelivered(ctx.Err())
 	case e.open.Err() != nil:
-		return nil, nil, notDelivered(errClosed)
+		return nil, notDelivered(errClosed)
 	case len(body) > MaxMessage:
-		return nil, nil, notDelivered(errTooLarge(len(body)))
+		return nil, notDelivered(errTooLarge(len(body)))
 	}
 	r := route{to, len(body) > largeRequest}
 	c, _ := e.clientFor(r, nil)
 	if c == nil {
-		stream, err := e.host.NewStream(ctx, to, e.offer(old)...)
+		stream, err := e.host.NewStream(ctx, to, e.protocol)
 		if err != nil {
-			return nil, nil, notDelivered(err)
-		}
-		if stream.Protocol() != e.protocol {
-			return nil, stream, nil
+			return nil, notDelivered(err)
 		}
 		var used bool
 		if c, used = e.clientFor(r, stream); !used {
@@ -121,10 +116,9 @@ func (e *Endpoint) begin(ctx context.Context, to peer.ID, body []byte,
 		}
 	}
 	if c == nil {
-		return nil, nil, notDelivered(errClosed)
+		return nil, notDelivered(errClosed)
 	}
-	sent, err := c.begin(ctx, body)
-	return sent, nil, err
+	return c.begin(ctx, body)
 }
 
 // clientFor returns the client of a route's kept stream, reserved for one call. If the route has no

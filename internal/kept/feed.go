@@ -17,7 +17,6 @@ type Feed[Q any] struct {
 	request  Codec[Q]
 	patience time.Duration
 	handle   func(context.Context, Q, io.Writer) error
-	old      fallback[Q, io.Reader]
 }
 
 // NewFeed adds a feed to an endpoint that does not listen yet. The handler's writes block while the
@@ -34,12 +33,9 @@ func NewFeed[Q any](e *Endpoint, name string, request Codec[Q], patience time.Du
 // io.EOF if the handler has succeeded, and otherwise with an error as in Method.Call. The caller
 // must cancel ctx when it has finished reading.
 func (f *Feed[Q]) Open(ctx context.Context, to peer.ID, in Q) (io.Reader, error) {
-	sent, old, err := f.endpoint.begin(ctx, to, callBody(f.name, f.request, in), f.old.protocol)
+	sent, err := f.endpoint.begin(ctx, to, callBody(f.name, f.request, in))
 	if err != nil {
 		return nil, err
-	}
-	if old != nil {
-		return f.old.call(ctx, old, in)
 	}
 	context.AfterFunc(ctx, sent.abandon)
 	return &feedReader{ctx: ctx, call: sent, patience: f.patience}, nil

@@ -17,7 +17,6 @@ type Method[Q, A any] struct {
 	request  Codec[Q]
 	reply    Codec[A]
 	handle   func(context.Context, peer.ID, Q) (A, error)
-	old      fallback[Q, A]
 }
 
 // NewMethod adds a method to an endpoint that does not listen yet. The method's name and codecs
@@ -37,12 +36,9 @@ func (m *Method[Q, A]) Call(ctx context.Context, to peer.ID, in Q) (none A, _ er
 	if to == m.endpoint.host.ID() {
 		return m.handle(ctx, to, in)
 	}
-	sent, old, err := m.endpoint.begin(ctx, to, callBody(m.name, m.request, in), m.old.protocol)
+	sent, err := m.endpoint.begin(ctx, to, callBody(m.name, m.request, in))
 	if err != nil {
 		return none, err
-	}
-	if old != nil {
-		return m.old.call(ctx, old, in)
 	}
 	defer sent.abandon()
 	raw, done, err := sent.next(ctx)

@@ -54,9 +54,6 @@ type member struct {
 	// Capability identifies the peer's release, and Upgraded is when it first ran that release.
 	Capability capability.Number `json:"capability,omitempty"`
 	Upgraded   time.Time         `json:"upgraded,omitzero"`
-	// Privacy is always true. Release 0.4 assumes that a record without Privacy or without Copies is
-	// from an older release.
-	Privacy bool `json:"privacy,omitempty"`
 	// Node is the ID of the peer's IPFS node. Releases before 0.5 omit it.
 	Node peer.ID `json:"node,omitempty"`
 }
@@ -183,6 +180,14 @@ func (p *Membership) Announce(ctx context.Context) error {
 	self.Addrs = p.keepObserved(book[self.ID].Addrs)
 	self.Translated = len(self.Addrs) > len(p.o.Host.Addrs())
 	self.Upgraded = book[self.ID].currentSince()
+	if book[self.ID].Secret == "" {
+		// The record is from the member that admitted this peer. One of the previous release has stored
+		// the time of the upgrade to that release, which would shorten the rollback period.
+		_, self.Upgraded, err = p.upgradeProgress(ctx)
+		if err != nil {
+			return err
+		}
+	}
 	if self.Upgraded.IsZero() {
 		self.Upgraded = p.Now().UTC().Truncate(time.Second)
 	}
@@ -239,7 +244,7 @@ func (p *Membership) self(ctx context.Context) member {
 		ID: p.o.Host.ID(), Name: p.o.Name, Version: p.o.Version, Addrs: p.ownAddrs().Addrs,
 		Slot: p.o.Slot, Machine: p.machine.name(ctx), Secret: link.Mark(p.o.Secrets.Current()),
 		Tags: p.o.Tags, Copies: &p.o.Copies, Edge: p.o.Edge, Voters: p.o.MaxVoters,
-		Capability: capability.Current, Privacy: true, Node: p.o.Node.Identity,
+		Capability: capability.Current, Node: p.o.Node.Identity,
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -115,10 +116,13 @@ func newWatchedPair(t *testing.T, oldServer bool) *watchedPair {
 			t.Fatal(err)
 		}
 	}
-	p.home.watch(t, p.link.AddrInfo, Hello{Node: p.server.node.ID(), Pings: !oldServer})
+	server := Hello{Node: p.server.node.ID(), Capability: capability.Finishing}
 	if !oldServer {
-		p.server.watch(t, peer.AddrInfo{ID: p.home.peer.ID()}, Hello{Node: p.home.node.ID(), Pings: true})
+		server.Capability = capability.Keepalive
+		p.server.watch(t, peer.AddrInfo{ID: p.home.peer.ID()},
+			Hello{Node: p.home.node.ID(), Capability: capability.Keepalive})
 	}
+	p.home.watch(t, p.link.AddrInfo, server)
 	return p
 }
 

@@ -6,6 +6,8 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	ma "github.com/multiformats/go-multiaddr"
+
+	"github.com/underlay/underlay/consensus/capability"
 )
 
 // allNodeAddrs returns the addresses at which members dial the sender's node.
@@ -19,7 +21,7 @@ func (h Hello) allNodeAddrs() []api.Multiaddr {
 func (p *Membership) UnfilterableAddrs(ctx context.Context) (addrs []ma.Multiaddr) {
 	_, greetings := p.memberGreetings(ctx)
 	if !slices.ContainsFunc(greetings, func(g greeting) bool {
-		return g.Node != "" && !g.ExemptsMembers
+		return g.Node != "" && g.Capability < capability.Keepalive
 	}) {
 		return nil
 	}

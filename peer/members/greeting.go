@@ -40,10 +40,10 @@ func (p *Membership) ownHello(ctx context.Context) Hello {
 	return Hello{
 		Name: p.o.Name, Version: p.o.Version, Process: p.life.Process, Node: p.o.Node.Identity,
 		NodeAddrs: ipfs.Addrs(p.o.Node), UnannouncedAddrs: ipfs.UnannouncedAddrs(p.o.Node),
-		HasState: p.o.Consensus.HasState(), HasLeader: p.hasLeader(), ExemptsMembers: true,
+		HasState: p.o.Consensus.HasState(), HasLeader: p.hasLeader(),
 		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offeredCapacity(ctx), Time: time.Now(),
 		Pins: pins, Vacant: vacant,
-		OnlyJoins: p.o.Expect == NeverFound, Capability: capability.Current, Privacy: true, Pings: true,
+		OnlyJoins: p.o.Expect == NeverFound, Capability: capability.Current,
 		Links: p.ownLinks(members), Unfit: p.unfit(),
 	}
 }
@@ -73,6 +73,9 @@ func (p *Membership) greet(ctx context.Context, id peer.ID) error {
 	if err == nil {
 		p.contacts.update(id, func(c *contact) { c.roundTrips.add(roundTrip{sent, time.Now()}) })
 		err = p.checkReplyForTwins(ctx, id, reply)
+	} else if p.speaksOnlyLegacyProtocol(id) {
+		book, _ := p.addressBook(ctx) // without a name, the error has the peer's ID
+		return p.checkGreeting(ctx, id, Hello{Name: book[id].Name})
 	}
 	if err != nil {
 		return fmt.Errorf("greet peer %s: %w", id, err)
@@ -85,7 +88,7 @@ func (p *Membership) onHello(ctx context.Context, from peer.ID, hello Hello) (He
 	twin := p.earlierTwin(from, hello.Process)
 	if twin == nil {
 		if err := p.acceptGreeting(ctx, from, hello); err != nil {
-			return p.replyToRejected(from, err)
+			return Hello{}, err
 		}
 		twin = p.contacts.get(from).twin.notice()
 	}

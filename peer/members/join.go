@@ -224,10 +224,10 @@ func (p *Membership) askToJoin(ctx context.Context, via peer.ID) error {
 // node as a member, or that has an incompatible release. It writes the caller's record before
 // adding it to raft, because the leader needs the addresses in the record.
 func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
-	in JoinRequest) (JoinReply, error) {
+	in JoinRequest) (Refusal, error) {
 	book, err := p.currentBook(ctx)
 	if err != nil {
-		return JoinReply{}, err
+		return Refusal{}, err
 	}
 	record, recorded := book[caller]
 	refusal := p.refuseIfRemoved(record)
@@ -235,27 +235,20 @@ func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 		refusal = p.refuseIfNodeIsTaken(ctx, caller, book)
 	}
 	if refusal.Refused != "" {
-		return JoinReply{Refusal: refusal}, nil
+		return refusal, nil
 	}
 	joining, err := p.newMember(ctx, caller, in)
 	if err != nil {
-		return JoinReply{}, err
+		return Refusal{}, err
 	}
 	// Keep the record of a caller that is already a member: it may have written a more complete record
 	// since its first request to join.
 	if !recorded || !p.o.Consensus.IsMember(caller) {
 		if err := p.setMember(ctx, joining); err != nil {
-			return JoinReply{}, err
+			return Refusal{}, err
 		}
 	}
-	if err := p.o.Consensus.AddPeer(ctx, caller); err != nil {
-		return JoinReply{}, err
-	}
-	ids, err := p.o.Consensus.Peers(ctx)
-	if err != nil {
-		return JoinReply{}, err
-	}
-	return JoinReply{Members: ids}, nil
+	return Refusal{}, p.o.Consensus.AddPeer(ctx, caller)
 }
 
 // newMember returns the first record of a peer that asks to join.
@@ -267,12 +260,12 @@ func (p *Membership) newMember(ctx context.Context, id peer.ID, in JoinRequest) 
 	if !c.known() {
 		return member{}, fmt.Errorf("%s has no greeting from %s yet", p.o.Name, in.Name)
 	}
-	if err := p.checkRelease(ctx, in.Name, c.capability()); err != nil {
+	if err := p.checkRelease(ctx, in.Name, c.Capability); err != nil {
 		return member{}, err
 	}
 	m := member{ID: id, Name: in.Name, Version: in.Version, Slot: in.Slot, Machine: in.Machine,
 		Tags: in.Tags, Edge: in.Edge, Voters: in.Voters, Copies: in.Copies, Capability: c.Capability,
-		Privacy: c.Privacy, Node: c.Node}
+		Node: c.Node}
 	for _, a := range in.Addrs {
 		m.Addrs = append(m.Addrs, a.Value())
 	}

@@ -117,12 +117,12 @@ func New(o Options) (*Membership, error) {
 }
 
 // Listen starts serving the other peers' calls. end stops serving, and waits for running calls.
-func (p *Membership) Listen() (end func() error, err error) {
-	stop, err := p.service.listen()
+func (p *Membership) Listen() (end func() error) {
+	p.service.endpoint.Listen()
 	return func() error {
-		stop()
+		p.service.endpoint.Close()
 		return nil
-	}, err
+	}
 }
 
 // Serve finds the other peers and founds or rejoins the cluster. It stays connected to all members

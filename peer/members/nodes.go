@@ -28,8 +28,8 @@ func (p *Membership) Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, er
 	return nodes, nil
 }
 
-// nodeOf returns the ID of a peer's node, or "" if it is unknown. A peer of release 0.4 names its
-// node only in greetings.
+// nodeOf returns the ID of a peer's node, or "" if it is unknown. A peer greets before it writes
+// its record, and records of releases before 0.5 name no node.
 func (p *Membership) nodeOf(id peer.ID, book map[peer.ID]member) peer.ID {
 	return cmp.Or(book[id].Node, p.contacts.get(id).Node)
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
@@ -83,9 +82,6 @@ func (p *Membership) greetingLookup(ctx context.Context) func(peer.ID) (greeting
 
 func (s greeting) forPlacement() placement.Member {
 	c := s.Capacity
-	if s.capability() == capability.Privacy {
-		c.Unmeasured = placement.SilentLag
-	}
 	return placement.Member{
 		// fmt prints a map sorted by key, so equal tags give equal text.
 		Zone: c.Tags["zone"], Tags: fmt.Sprint(c.Tags),

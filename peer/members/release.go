@@ -28,8 +28,14 @@ const releasePoll = 50 * time.Millisecond
 // errRelease reports a peer whose release cannot be in this cluster.
 var errRelease = errors.New("incompatible release")
 
-// capability returns the number that identifies the sender's release.
-func (h Hello) capability() capability.Number { return capability.Of(h.Capability, h.Privacy) }
+// legacyProtocol is the service of releases before 0.5, which this peer neither calls nor serves.
+const legacyProtocol = "/underlay/peer/1"
+
+// speaksOnlyLegacyProtocol reports whether libp2p has identified a peer as a release before 0.5.
+func (p *Membership) speaksOnlyLegacyProtocol(id peer.ID) bool {
+	first, err := p.o.Host.Peerstore().FirstSupportedProtocol(id, serviceProtocol, legacyProtocol)
+	return err == nil && first == legacyProtocol
+}
 
 // checkRelease returns errRelease unless a peer with the given capability may be in this cluster.
 // The error's text names this peer and the rejected one, because both log it.
@@ -48,7 +54,7 @@ func (p *Membership) checkRelease(ctx context.Context, name string, n capability
 
 // checkGreeting returns errRelease for the greeting of a rejected peer, and records the rejection.
 func (p *Membership) checkGreeting(ctx context.Context, id peer.ID, hello Hello) error {
-	n := hello.capability()
+	n := hello.Capability
 	// Accept the greeting of a non-member that runs the previous release. This lets a peer whose own
 	// cluster is empty find the sender's cluster, and join it.
 	if n >= capability.Current || n >= capability.Previous && !p.o.Consensus.IsMember(id) {
@@ -57,7 +63,7 @@ func (p *Membership) checkGreeting(ctx context.Context, id peer.ID, hello Hello)
 	err := p.checkRelease(ctx, cmp.Or(hello.Name, id.String()), n)
 	if err != nil && p.contacts.storeRejection(id, hello.Process, err) {
 		p.o.Logger.Error("refused a peer", "peer", id, "error", err)
-		if p.contacts.get(id).Process == hello.Process {
+		if c := p.contacts.get(id); c.known() && c.Process == hello.Process {
 			// This process was accepted before the upgrade was finished. Close its connections, because they
 			// have already passed Admits.
 			_ = p.o.Host.Network().ClosePeer(id)
@@ -73,10 +79,7 @@ func (p *Membership) admitsRelease(conn network.Conn) bool {
 	defer cancel()
 	for {
 		if life, err := lifeBehind(ctx, p.o.Host, conn); err == nil {
-			c := p.contacts.get(conn.RemotePeer())
-			if n, known := c.capabilityOf(life); known {
-				return p.checkRelease(ctx, c.Name, n) == nil
-			}
+			return p.checkRelease(ctx, "", life.Capability) == nil
 		}
 		if conn.IsClosed() || !syncs.Sleep(ctx, releasePoll) {
 			return false
@@ -90,9 +93,6 @@ type rejection struct {
 	reason  error
 	// rejected is when the latest greeting of the rejected process arrived.
 	rejected time.Time
-	// firstCall is when the rejected process first began an exchange of greetings with this peer.
-	// shortReplyPeriod is measured from this time.
-	firstCall time.Time
 }
 
 // storeRejection records a rejected greeting, and reports whether the sending process is newly
@@ -100,10 +100,7 @@ type rejection struct {
 func (t *contacts) storeRejection(id peer.ID, process string, reason error) (first bool) {
 	t.update(id, func(c *contact) {
 		first = c.rejection.reason == nil || c.rejection.process != process
-		if first {
-			c.rejection = rejection{process: process}
-		}
-		c.rejection.reason, c.rejection.rejected = reason, time.Now()
+		c.rejection = rejection{process, reason, time.Now()}
 	})
 	return first
 }

@@ -35,7 +35,7 @@ type Hello struct {
 	Members   []peer.ID // the members of the sender's cluster
 	Genesis   []peer.ID // the sender's vote for the first members, see package genesis
 
-	Capacity Capacity `codec:"Standing"`
+	Capacity Capacity
 	// Time is when the greeting was made, by the sender's clock.
 	Time   time.Time
 	Pins   uint64 // the number of pins in the sender's cluster
@@ -52,22 +52,13 @@ type Hello struct {
 	OnlyJoins bool
 	// UnannouncedAddrs are further addresses of the sender's node, for members only.
 	UnannouncedAddrs []api.Multiaddr `json:",omitempty"`
-	// ExemptsMembers says that the sender's node does not apply its address filters to members. It is
-	// false for release 0.5.
-	ExemptsMembers bool
 
 	// Links has the sender's link to each of its Members, in their order. Release 0.5 sends none.
 	Links []topology.Link `json:",omitempty"`
 	// Unfit is the reason why the sender should not lead now.
 	Unfit string `json:",omitempty"`
 
-	// Pings says that the sender pings quiet connections, and closes dead ones. Release 0.5 does not.
-	Pings bool
-
 	Capability capability.Number
-	// Privacy is always true, and is sent only for peers of release 0.4. They assume that a greeting
-	// without this field is from release 0.3.
-	Privacy bool
 }
 
 // Life identifies one process of a peer, and so tells twins apart.
@@ -119,13 +110,6 @@ type Refusal struct {
 	Twin bool
 }
 
-// JoinReply answers a JoinRequest. Without a refusal, the caller is a member now.
-type JoinReply struct {
-	Refusal
-	// Members lists the cluster's members after the join. Only callers of release 0.4 read it.
-	Members []peer.ID
-}
-
 // RetireRequest asks to remove the caller from the cluster, because its consensus data is damaged.
 // The connection identifies the caller, so no peer can ask this for another.
 type RetireRequest struct {
@@ -136,47 +120,32 @@ type RetireRequest struct {
 type handlers struct {
 	hello  func(context.Context, peer.ID, Hello) (Hello, error)
 	life   func(context.Context, peer.ID, struct{}) (Life, error)
-	join   func(context.Context, peer.ID, JoinRequest) (JoinReply, error)
+	join   func(context.Context, peer.ID, JoinRequest) (Refusal, error)
 	retire func(context.Context, peer.ID, RetireRequest) (Refusal, error)
 }
 
-// service makes calls to other peers through one host. After listen it serves their calls too.
+// service makes calls to other peers through one host. It serves their calls while its endpoint
+// listens.
 type service struct {
-	host     host.Host
-	handlers handlers
 	endpoint *kept.Endpoint
 
 	hello  *kept.Method[Hello, Hello]
 	life   *kept.Method[struct{}, Life]
-	join   *kept.Method[JoinRequest, JoinReply]
+	join   *kept.Method[JoinRequest, Refusal]
 	retire *kept.Method[RetireRequest, Refusal]
 }
 
 // newService returns a service whose handlers run with the operator's rights, because every caller
-// knows the cluster's secret. To release it, close its endpoint, or call the stop function that
-// listen returns.
+// knows the cluster's secret. To release it, close its endpoint.
 func newService(h host.Host, on handlers) *service {
 	e := kept.NewEndpoint(consensus.AsOperator(context.Background()), h, serviceProtocol)
-	s := &service{
-		host: h, handlers: on, endpoint: e,
-		hello:  kept.NewMethod(e, "hello", kept.JSON[Hello](), kept.JSON[Hello](), on.hello),
-		life:   kept.NewMethod(e, "life", kept.Empty(), kept.JSON[Life](), on.life),
-		join:   kept.NewMethod(e, "join", kept.JSON[JoinRequest](), kept.JSON[JoinReply](), on.join),
-		retire: kept.NewMethod(e, "retire", kept.JSON[RetireRequest](), kept.JSON[Refusal](), on.retire),
+	return &service{
+		endpoint: e,
+		hello:    kept.NewMethod(e, "hello", kept.JSON[Hello](), kept.JSON[Hello](), on.hello),
+		life:     kept.NewMethod(e, "life", kept.Empty(), kept.JSON[Life](), on.life),
+		join:     kept.NewMethod(e, "join", kept.JSON[JoinRequest](), kept.JSON[Refusal](), on.join),
+		retire:   kept.NewMethod(e, "retire", kept.JSON[RetireRequest](), kept.JSON[Refusal](), on.retire),
 	}
-	s.fallBackToGorpc()
-	return s
-}
-
-// listen starts serving. stop cancels the running calls and waits for them; it must be called even
-// after an error.
-func (s *service) listen() (stop func(), err error) {
-	s.endpoint.Listen()
-	stopGorpc, err := s.serveGorpc()
-	return func() {
-		stopGorpc()
-		s.endpoint.Close()
-	}, err
 }
 
 // askLife asks a peer which process it is, on a new stream of h.

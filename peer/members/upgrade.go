@@ -89,7 +89,7 @@ func (t *contacts) upgradeProgress(self peer.ID, ids []peer.ID,
 // lowestCapability returns the capability of another peer. If its greeting and its record differ,
 // either may be stale, so the lower number counts.
 func (c contact) lowestCapability(record member) capability.Number {
-	recorded := capability.Of(record.Capability, record.Privacy)
+	recorded := record.Capability
 	switch {
 	case c.rejection.reason != nil:
 		return capability.Unknown
@@ -97,9 +97,9 @@ func (c contact) lowestCapability(record member) capability.Number {
 		return recorded
 	// The peer has not written its record yet, so only its greeting shows its capability.
 	case recorded == capability.Unknown:
-		return c.capability()
+		return c.Capability
 	}
-	return min(recorded, c.capability())
+	return min(recorded, c.Capability)
 }
 
 // currentSince returns when a member was upgraded to this release, or the zero time if it was not.

@@ -13,7 +13,8 @@ import (
 func TestUpgradeProgress(t *testing.T) {
 	const self, other = peer.ID("a"), peer.ID("b")
 	first, later := time.Unix(1000, 0), time.Unix(2000, 0)
-	oldHello, oldRecord := &Hello{Privacy: true}, member{Privacy: true}
+	oldHello, oldRecord := &Hello{Capability: capability.Previous},
+		member{Capability: capability.Previous}
 	newHello := &Hello{Capability: capability.Current}
 	newRecord := member{Capability: capability.Current, Upgraded: later}
 	for name, c := range map[string]struct {
@@ -27,7 +28,7 @@ func TestUpgradeProgress(t *testing.T) {
 		"without a record":     {hello: newHello},
 		"just upgraded":        {hello: newHello, record: oldRecord, outdated: true},
 		"just rolled back":     {hello: oldHello, record: newRecord, outdated: true},
-		"rolled back to 0.3":   {hello: newHello, record: newRecord, rejected: true, outdated: true},
+		"rolled back to 0.4":   {hello: newHello, record: newRecord, rejected: true, outdated: true},
 		"not upgraded":         {hello: oldHello, record: oldRecord, outdated: true},
 		"not upgraded, down":   {record: oldRecord, outdated: true},
 		"never heard from yet": {outdated: true},

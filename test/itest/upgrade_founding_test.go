@@ -16,32 +16,26 @@ import (
 	"github.com/underlay/underlay/test/releases"
 )
 
-// Peers of two releases found a cluster, whichever of them proposes it. It is finished only if both
-// have the same capability.
+// Peers of two releases found a cluster, whichever of them proposes it. Its upgrade is unfinished.
 func TestNewMixedCluster(t *testing.T) {
 	t.Parallel()
 	for oldAt, proposer := range []string{"the old one proposes", "this release proposes"} {
-		t.Run(releases.Previous+", "+proposer, func(t *testing.T) {
+		t.Run(proposer, func(t *testing.T) {
 			t.Parallel()
-			c, _, upgraded := foundMixed(t, releases.Previous, oldAt)
-			c.awaitUpgrade(upgraded, func(u wire.Upgrade) bool { return u.Finished })
-			expectFiltersNeedUpgrade(t, upgraded)
-		})
-		t.Run("0.4, "+proposer, func(t *testing.T) {
-			t.Parallel()
-			c, old, upgraded := foundMixed(t, "0.4", oldAt)
+			c, old, upgraded := foundMixed(t, oldAt)
 			c.awaitUpgrade(upgraded, func(u wire.Upgrade) bool {
 				return slices.Equal(u.Waiting, []string{old.Name})
 			})
+			expectFiltersNeedUpgrade(t, upgraded)
 			c.switchTo(old, "")
 			c.awaitUpgrade(upgraded, func(u wire.Upgrade) bool { return !u.RollbackUntil.IsZero() })
 		})
 	}
 }
 
-// foundMixed founds a cluster of two peers, and adds through each. Peer oldAt runs a past release.
-func foundMixed(t *testing.T, release string, oldAt int) (c *Cluster, old, upgraded *Peer) {
-	program, c := releaseProgram(t, release), newCluster(t)
+// foundMixed founds a cluster of two peers, and adds through each. Peer oldAt is the older one.
+func foundMixed(t *testing.T, oldAt int) (c *Cluster, old, upgraded *Peer) {
+	program, c := releaseProgram(t, releases.Previous), newCluster(t)
 	c.prepareInOrder(2)
 	old, upgraded = c.Peers[oldAt], c.Peers[1-oldAt]
 	old.program = program
@@ -76,12 +70,11 @@ func (c *Cluster) prepareInOrder(n int) {
 	}
 }
 
-// A peer that skips a release is left out, and both sides say why. It waits until the others
-// follow.
+// A peer that skips a release is left out, and says why. It waits until the others follow.
 func TestUpgradeFromAnOlderRelease(t *testing.T) {
 	t.Parallel()
-	const remedy = "upgrade all peers to 0.4 first, or stop all peers and upgrade them all at once"
-	program, c := releaseProgram(t, "0.3"), newCluster(t)
+	const remedy = "upgrade all peers to 0.5 first, or stop all peers and upgrade them all at once"
+	program, c := releaseProgram(t, "0.4"), newCluster(t)
 	for _, p := range c.prepareThree() {
 		p.program = program
 	}
@@ -92,7 +85,7 @@ func TestUpgradeFromAnOlderRelease(t *testing.T) {
 	c.Stop(first)
 	first.program = ""
 	c.Restart(first)
-	c.awaitLog(remedy, c.Peers...)
+	c.awaitLog(remedy, first)
 	Eventually(t, time.Minute, func() error {
 		if err := health(first); err == nil || !strings.Contains(err.Error(), remedy) {
 			return fmt.Errorf("the health of the upgraded peer: %v", err)

@@ -30,20 +30,11 @@ type upgradeStory struct {
 
 // A cluster of the previous release is upgraded under load, used, rolled back, and upgraded again.
 // Each feature works through both releases and under either leader.
-func TestUpgradeAndRollback(t *testing.T) {
-	t.Parallel()
-	s := startUpgradeStory(t, releases.Previous)
-	s.upgradeAndRollBack(func(_, _ *Peer) {}, func() {})
-	s.upgradeAgain()
-	s.checkKept()
-}
-
-// Release 0.4 has a lower capability, so its upgrade also has a finish. After that, 0.4 is refused.
+// After the finish, the previous release is refused.
 func TestUpgradeRollbackAndFinish(t *testing.T) {
 	t.Parallel()
-	s := startUpgradeStory(t, "0.4")
-	var firstWeek time.Time
-	s.upgradeAndRollBack(s.expectNoFinish, func() { firstWeek = s.awaitRollbackPeriod() })
+	s := startUpgradeStory(t)
+	firstWeek := s.upgradeAndRollBack()
 	backup := s.upgradeAgain()
 	if week := s.awaitRollbackPeriod(); !week.After(firstWeek) {
 		t.Errorf("after the rollback the week ends at %s, and before it at %s", week, firstWeek)
@@ -54,9 +45,8 @@ func TestUpgradeRollbackAndFinish(t *testing.T) {
 }
 
 // upgradeAndRollBack upgrades one peer after the other, and then rolls each back. No write may
-// fail. It calls whileMixed under a leader of each release, and whenUpgraded before the rollback.
-func (s *upgradeStory) upgradeAndRollBack(whileMixed func(upgraded, old *Peer),
-	whenUpgraded func()) {
+// fail. It returns the end of the rollback period.
+func (s *upgradeStory) upgradeAndRollBack() time.Time {
 	l := s.startLoad("upgrade", writer{"token", s.robot, true, 500 * time.Millisecond},
 		writer{"user", s.anna, false, 500 * time.Millisecond})
 	leader := s.leader()
@@ -75,17 +65,15 @@ func (s *upgradeStory) upgradeAndRollBack(whileMixed func(upgraded, old *Peer),
 	}
 	s.addEdge()
 	s.useMixed(followers[0], leader)
-	whileMixed(followers[0], leader)
 
 	move("", followers[1])
 	for s.leader() == leader { // it hands over when it stops
 		move(s.old, leader)
 	}
 	s.useMixed(followers[0], leader)
-	whileMixed(followers[0], leader)
 
 	move("", leader)
-	whenUpgraded()
+	week := s.awaitRollbackPeriod()
 	s.useAll()
 
 	move(s.old, s.Peers...)
@@ -93,6 +81,7 @@ func (s *upgradeStory) upgradeAndRollBack(whileMixed func(upgraded, old *Peer),
 	s.useAll()
 	l.end()
 	l.expectNoFailures()
+	return week
 }
 
 // upgradeAgain upgrades one peer, restores its backup through an old peer, and upgrades the rest.
@@ -103,8 +92,8 @@ func (s *upgradeStory) upgradeAgain() (backup []byte) {
 	return backup
 }
 
-func startUpgradeStory(t *testing.T, release string) *upgradeStory {
-	s := &upgradeStory{old: releaseProgram(t, release), site: newSite(t, 3)}
+func startUpgradeStory(t *testing.T) *upgradeStory {
+	s := &upgradeStory{old: releaseProgram(t, releases.Previous), site: newSite(t, 3)}
 	backups := t.TempDir()
 	for _, p := range s.Peers {
 		p.program = s.old
@@ -152,6 +141,7 @@ func (s *upgradeStory) useMixed(upgraded, old *Peer) {
 	s.useOneNode(upgraded)
 	s.backUp(upgraded)
 	s.changeCopies(old)
+	s.expectNoFinish(upgraded, old)
 }
 
 // expectNoFinish checks that an old member keeps the upgrade from being finished.
@@ -160,7 +150,7 @@ func (s *upgradeStory) expectNoFinish(upgraded, old *Peer) {
 	if !isStatus(err, http.StatusConflict) || !strings.Contains(err.Error(), old.Name) {
 		s.t.Errorf("a finish in a mixed cluster: %v, want 409 with %s", err, old.Name)
 	}
-	s.user(upgraded).says("status", "Upgrade to 0.5 waits for ", old.Name)
+	s.user(upgraded).says("status", "Upgrade to 0.6 waits for ", old.Name)
 }
 
 // upgradeOf returns the progress of the upgrade, as a peer of this release reports it.
@@ -187,7 +177,7 @@ func (c *Cluster) awaitUpgrade(p *Peer, ok func(wire.Upgrade) bool) (u wire.Upgr
 // awaitRollbackPeriod waits until all members are upgraded, and returns the end of the week.
 func (s *upgradeStory) awaitRollbackPeriod() time.Time {
 	u := s.awaitUpgrade(s.stores[0], func(u wire.Upgrade) bool { return !u.RollbackUntil.IsZero() })
-	s.admin.says("status", "a rollback to 0.4 works until "+u.RollbackUntil.Format(time.DateOnly))
+	s.admin.says("status", "a rollback to 0.5 works until "+u.RollbackUntil.Format(time.DateOnly))
 	s.admin.says("status --json", `"rollback_until"`)
 	return u.RollbackUntil
 }
@@ -207,9 +197,9 @@ func (s *upgradeStory) finish(earlier []byte) {
 		s.t.Errorf("a finish without the scope admin: %v", err)
 	}
 	for range 2 {
-		s.admin.expect(0, "The upgrade to 0.5 is finished", "upgrade", "finish")
+		s.admin.expect(0, "The upgrade to 0.6 is finished", "upgrade", "finish")
 	}
-	s.admin.says("audit", "finish the upgrade to release 0.5")
+	s.admin.says("audit", "finish the upgrade to release 0.6")
 	later, err := p.Do(http.MethodGet, "/backup")
 	if err != nil || bytes.Contains(later, []byte("member/upgrade")) {
 		s.t.Errorf("the backup has the finish, or has failed: %v", err)
@@ -226,7 +216,7 @@ func (s *upgradeStory) finish(earlier []byte) {
 // expectOldRefused rolls back a member, and starts a new peer of the old release. Both log the
 // reason, and the member gets no log entry.
 func (s *upgradeStory) expectOldRefused() {
-	const reason = "but the cluster has finished its upgrade to 0.5"
+	const reason = "but the cluster has finished its upgrade to 0.6"
 	p, back, stranger := s.stores[0], s.stores[2], s.prepare("stranger", 0, 1, 2)
 	s.Stop(back)
 	s.AwaitReady(p)
@@ -239,7 +229,7 @@ func (s *upgradeStory) expectOldRefused() {
 	if health(back) == nil || health(stranger) == nil {
 		s.t.Error("a peer of the old release is ready after the finish")
 	}
-	s.admin.says("status", back.Name+" runs release 0.4, "+reason)
+	s.admin.says("status", back.Name+" runs release 0.5, "+reason)
 	s.Stop(stranger)
 	s.switchTo(back, "")
 }

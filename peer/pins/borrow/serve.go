@@ -45,9 +45,8 @@ func Handler(lend func() Space) http.Handler {
 		defer func() { _ = conn.SetReadDeadline(time.Now()) }()
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
-		// The replies use the same encoding as the orders.
-		w.Header().Set("Content-Type", r.Header.Get("Content-Type"))
-		borrower, orders := messagesFor(r.Header, r.Body, w), make(chan order)
+		w.Header().Set("Content-Type", mediaType)
+		borrower, orders := newMessages(r.Body, w), make(chan order)
 		reading.Go(func() {
 			defer cancel() // cancels a running fetch when the borrower disconnects
 			defer close(orders)

@@ -51,7 +51,7 @@ func (l *Loan) dial(opening context.Context, lender peer.ID) (*session, error) {
 		s.close()
 		return nil, s.lost(err)
 	}
-	s.messages = messagesFor(resp.Header, resp.Body, orders)
+	s.messages = newMessages(resp.Body, orders)
 	return s, nil
 }
 

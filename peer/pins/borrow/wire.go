@@ -28,7 +28,7 @@ import (
 const (
 	// Path is where members ask for a loan.
 	Path = "/node/loan"
-	// mediaType is the Content-Type of the orders and of the replies.
+	// mediaType is the Content-Type of the orders and of the replies. Release 0.5 requires it.
 	mediaType = "application/vnd.underlay.loan"
 	// maxBlock is the size in bytes of the largest block that a peer can store.
 	maxBlock = 1 << 30
@@ -86,36 +86,28 @@ func replyTo(err error) reply {
 func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) }
 
 // messages reads and writes the orders and replies of a loan. One goroutine may read while another
-// writes. compat.go has the implementation for release 0.4.
-type messages interface {
-	writeOrder(order) error
-	readOrder() (order, error)
-	writeReply(reply) error
-	readReply() (reply, error)
-}
-
-// jsonMessages implements messages in the current encoding, whose Content-Type is mediaType.
-type jsonMessages struct {
+// writes.
+type messages struct {
 	in  *kept.Fields
 	out io.Writer
 }
 
-func newJSONMessages(in io.Reader, out io.Writer) jsonMessages {
-	return jsonMessages{kept.NewFields(bufio.NewReader(in)), out}
+func newMessages(in io.Reader, out io.Writer) messages {
+	return messages{kept.NewFields(bufio.NewReader(in)), out}
 }
 
-func (m jsonMessages) writeOrder(o order) error { return m.write(o, o.Data...) }
+func (m messages) writeOrder(o order) error { return m.write(o, o.Data...) }
 
-func (m jsonMessages) readOrder() (order, error) {
+func (m messages) readOrder() (order, error) {
 	var o order
 	blocks := m.read(&o)
 	o.Data = blocks
 	return o, m.in.Err()
 }
 
-func (m jsonMessages) writeReply(r reply) error { return m.write(r, r.Data) }
+func (m messages) writeReply(r reply) error { return m.write(r, r.Data) }
 
-func (m jsonMessages) readReply() (reply, error) {
+func (m messages) readReply() (reply, error) {
 	var r reply
 	if blocks := m.read(&r); len(blocks) > 0 {
 		r.Data = blocks[0]
@@ -124,7 +116,7 @@ func (m jsonMessages) readReply() (reply, error) {
 }
 
 // write sends a message in one write.
-func (m jsonMessages) write(message any, blocks ...[]byte) error {
+func (m messages) write(message any, blocks ...[]byte) error {
 	text, err := json.Marshal(message)
 	if err != nil {
 		return err
@@ -143,7 +135,7 @@ func (m jsonMessages) write(message any, blocks ...[]byte) error {
 
 // read decodes the JSON of a message, and returns its blocks. The caller checks m.in.Err for
 // failure.
-func (m jsonMessages) read(message any) (blocks [][]byte) {
+func (m messages) read(message any) (blocks [][]byte) {
 	m.in.Fail("message", json.Unmarshal(m.in.Bytes("message", kept.MaxMessage), message))
 	for n := m.in.Number("number of blocks"); n > 0 && m.in.Err() == nil; n-- {
 		blocks = append(blocks, m.in.Bytes("block", maxBlock))

@@ -3,7 +3,6 @@ package borrow
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -28,42 +27,28 @@ func (d *refusingDisk) Hold(context.Context, api.Pin, time.Duration) (Size, erro
 	return Size{}, d.refusal
 }
 
-// toServer sends all requests to a test server. With old set, it drops their Content-Type, so that
-// both ends see the headers of release 0.4.
-type toServer struct {
-	*httptest.Server
-	old bool
-}
+// toServer sends all requests to a test server.
+type toServer struct{ *httptest.Server }
 
 func (s toServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	r.URL.Host = s.Listener.Addr().String()
-	if s.old {
-		r.Header.Del("Content-Type")
-	}
 	return s.Client().Transport.RoundTrip(r)
 }
 
-// Blocks and the kinds of errors arrive in both forms of the messages.
-func TestOrdersOnBothWires(t *testing.T) {
-	for _, old := range []bool{false, true} {
-		t.Run(fmt.Sprint("release 0.4=", old), func(t *testing.T) {
-			lender := &refusingDisk{disk: newDisk(2)}
-			server := httptest.NewServer(Handler(func() Space { return lender }))
-			defer server.Close()
-			loan := Begin(t.Context(), Options{Transport: toServer{server, old},
-				Alive: func(peer.ID) bool { return true }})
-			s, err := loan.dial(t.Context(), "lender")
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer s.close()
-			if _, gob := s.messages.(gobMessages); gob != old {
-				t.Fatalf("the session uses %T", s.messages)
-			}
-			checkBlocks(t, s)
-			checkErrors(t, s, lender)
-		})
+// Blocks and the kinds of errors arrive.
+func TestOrdersOnTheWire(t *testing.T) {
+	lender := &refusingDisk{disk: newDisk(2)}
+	server := httptest.NewServer(Handler(func() Space { return lender }))
+	defer server.Close()
+	loan := Begin(t.Context(), Options{Transport: toServer{server},
+		Alive: func(peer.ID) bool { return true }})
+	s, err := loan.dial(t.Context(), "lender")
+	if err != nil {
+		t.Fatal(err)
 	}
+	defer s.close()
+	checkBlocks(t, s)
+	checkErrors(t, s, lender)
 }
 
 func checkBlocks(t *testing.T, s *session) {
@@ -99,22 +84,22 @@ func checkErrors(t *testing.T, s *session, lender *refusingDisk) {
 // FuzzMessages checks that a message is refused, or is written the same after it is read again.
 func FuzzMessages(f *testing.F) {
 	var seed bytes.Buffer
-	_ = newJSONMessages(nil, &seed).writeOrder(order{Verb: verbPut, Previous: []byte{1},
+	_ = newMessages(nil, &seed).writeOrder(order{Verb: verbPut, Previous: []byte{1},
 		Cids: []cid.Cid{block.NewBlock(nil).Cid()}, Data: [][]byte{{1, 2}}})
 	f.Add(seed.Bytes())
 	f.Add([]byte("\x19{\"error\":{\"message\":\"x\"}}\x01\x01a"))
 	f.Add([]byte("\x02{}\x01\xff\xff\xff\xff\x03"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		readsAgain(t, raw, jsonMessages.readOrder, jsonMessages.writeOrder)
-		readsAgain(t, raw, jsonMessages.readReply, jsonMessages.writeReply)
+		readsAgain(t, raw, messages.readOrder, messages.writeOrder)
+		readsAgain(t, raw, messages.readReply, messages.writeReply)
 	})
 }
 
-func readsAgain[T any](t *testing.T, raw []byte, read func(jsonMessages) (T, error),
-	write func(jsonMessages, T) error) {
+func readsAgain[T any](t *testing.T, raw []byte, read func(messages) (T, error),
+	write func(messages, T) error) {
 	var written [2]bytes.Buffer
 	for i := range written {
-		m := newJSONMessages(bytes.NewReader(raw), &written[i])
+		m := newMessages(bytes.NewReader(raw), &written[i])
 		message, err := read(m)
 		if err != nil && i == 0 {
 			return

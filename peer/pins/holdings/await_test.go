@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/internal/kept"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/sim"
@@ -32,10 +33,10 @@ func (a awaiting) Await(ctx context.Context,
 }
 
 // awaitPair connects a client with a server that answers as answer does.
-func awaitPair(t *testing.T, w wire, answer func(context.Context, reconcile.AwaitRequest) (
+func awaitPair(t *testing.T, answer func(context.Context, reconcile.AwaitRequest) (
 	reconcile.AwaitReply, error)) (client, server *Holdings, id peer.ID) {
 	t.Helper()
-	client, server = w.connect(t, awaiting{answer: answer}, slog.DiscardHandler)
+	client, server = connect(t, awaiting{answer: answer}, slog.DiscardHandler)
 	return client, server, server.o.Host.ID()
 }
 
@@ -46,12 +47,8 @@ func someCID(t testing.TB) api.Cid {
 }
 
 func TestAwaitsAreAnsweredAsTheyAreKnown(t *testing.T) {
-	onBothWires(t, testAwaitsAreAnsweredAsTheyAreKnown)
-}
-
-func testAwaitsAreAnsweredAsTheyAreKnown(t *testing.T, w wire) {
 	release := make(chan struct{})
-	client, _, id := awaitPair(t, w, func(_ context.Context, r reconcile.AwaitRequest) (
+	client, _, id := awaitPair(t, func(_ context.Context, r reconcile.AwaitRequest) (
 		reconcile.AwaitReply, error) {
 		if r.Index == 0 { // the first one is answered last
 			<-release
@@ -90,12 +87,8 @@ func testAwaitsAreAnsweredAsTheyAreKnown(t *testing.T, w wire) {
 }
 
 func TestAwaitsEndWithTheStreamAndGoOnWithTheNext(t *testing.T) {
-	onBothWires(t, testAwaitsEndWithTheStreamAndGoOnWithTheNext)
-}
-
-func testAwaitsEndWithTheStreamAndGoOnWithTheNext(t *testing.T, w wire) {
 	waits := make(chan struct{}, 8)
-	client, server, id := awaitPair(t, w, func(ctx context.Context, r reconcile.AwaitRequest) (
+	client, server, id := awaitPair(t, func(ctx context.Context, r reconcile.AwaitRequest) (
 		reconcile.AwaitReply, error) {
 		if r.Index == 1 {
 			return reconcile.AwaitReply{Held: true}, nil
@@ -115,7 +108,7 @@ func testAwaitsEndWithTheStreamAndGoOnWithTheNext(t *testing.T, w wire) {
 	for _, stream := range client.o.Host.Network().ConnsToPeer(id)[0].GetStreams() {
 		_ = stream.Reset() // as when the connection is lost
 	}
-	if err := <-result; err == nil || w == keptWire && !errors.Is(err, kept.ErrLost) {
+	if err := <-result; !errors.Is(err, kept.ErrLost) {
 		t.Errorf("a wait on a lost stream ended with %v", err)
 	}
 	testkit.Await(t, "a new stream answers", func() bool { return ask(1) == nil })
@@ -158,4 +151,21 @@ func TestAwaitAtASilentPeer(t *testing.T) {
 			t.Errorf("after %s: %v", took, err)
 		}
 	})
+}
+
+// The wording of an error does not mean "full".
+func TestFullOnTheWire(t *testing.T) {
+	for _, want := range []reconcile.AwaitReply{{Error: "out of space", Full: true},
+		{Error: "ask the source: " + blocks.ErrFull.Error()}} {
+		if got, err := awaitReplyCodec().Decode(awaitReplyCodec().Append(nil, want)); got != want {
+			t.Errorf("got %+v, %v, want %+v", got, err, want)
+		}
+	}
+}
+
+// connect returns a client and a server on connected hosts.
+func connect(t *testing.T, local Local, log slog.Handler) (client, server *Holdings) {
+	t.Helper()
+	here, there := connectedHosts(t)
+	return open(t, here, settled{}, slog.DiscardHandler), open(t, there, local, log)
 }

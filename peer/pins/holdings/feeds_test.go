@@ -45,36 +45,32 @@ func (p failingPeer) Follow(ctx context.Context, f func(reconcile.Change) error)
 }
 
 func TestLongReportArrives(t *testing.T) {
-	onBothWires(t, func(t *testing.T, w wire) {
-		pins := surveyedPins(t, 250) // a megabyte of errors
-		client, server := w.connect(t, failingPeer{pins: pins}, slog.DiscardHandler)
-		r := client.askSurvey(t.Context(), server.o.Host.ID(), reconcile.Survey{}, nil)
-		for i, pin := range pins {
-			got, _ := r.of(pin)
-			if got.Status != api.TrackerStatusPinError || len(got.Error) != maxError {
-				t.Fatalf("pin %d has the status %s, %v", i, got.Status, r.err)
-			}
+	pins := surveyedPins(t, 250) // a megabyte of errors
+	client, server := connect(t, failingPeer{pins: pins}, slog.DiscardHandler)
+	r := client.askSurvey(t.Context(), server.o.Host.ID(), reconcile.Survey{}, nil)
+	for i, pin := range pins {
+		got, _ := r.of(pin)
+		if got.Status != api.TrackerStatusPinError || len(got.Error) != maxError {
+			t.Fatalf("pin %d has the status %s, %v", i, got.Status, r.err)
 		}
-	})
+	}
 }
 
 func TestChangesArriveUntilTheFollowerLeaves(t *testing.T) {
-	onBothWires(t, func(t *testing.T, w wire) {
-		local := failingPeer{pins: surveyedPins(t, 3), followed: make(chan struct{})}
-		client, server := w.connect(t, local, slog.DiscardHandler)
-		left, enough := local.pins, errors.New("enough")
-		err := client.Follow(t.Context(), server.o.Host.ID(), func(c reconcile.Change) error {
-			if c.Cid != left[0].Cid || c.Status != api.TrackerStatusPinError {
-				t.Errorf("got %+v, want the failure of %s", c, left[0].Cid)
-			}
-			if left = left[1:]; len(left) == 0 {
-				return enough
-			}
-			return nil
-		})
-		if !errors.Is(err, enough) {
-			t.Error(err)
+	local := failingPeer{pins: surveyedPins(t, 3), followed: make(chan struct{})}
+	client, server := connect(t, local, slog.DiscardHandler)
+	left, enough := local.pins, errors.New("enough")
+	err := client.Follow(t.Context(), server.o.Host.ID(), func(c reconcile.Change) error {
+		if c.Cid != left[0].Cid || c.Status != api.TrackerStatusPinError {
+			t.Errorf("got %+v, want the failure of %s", c, left[0].Cid)
 		}
-		<-local.followed
+		if left = left[1:]; len(left) == 0 {
+			return enough
+		}
+		return nil
 	})
+	if !errors.Is(err, enough) {
+		t.Error(err)
+	}
+	<-local.followed
 }

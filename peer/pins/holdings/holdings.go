@@ -77,7 +77,6 @@ type Holdings struct {
 	survey   *kept.Feed[surveyRequest]
 	changes  *kept.Feed[string] // the feed of status changes; a request carries only its origin
 	ranking  quickest.Ranking
-	stopOld  func() // stops serving the protocols of release 0.4
 }
 
 // Open starts to serve the other members. Close must be called, before the host closes.
@@ -88,15 +87,12 @@ func Open(o Options) *Holdings {
 	h.await = kept.NewMethod(e, "await", awaitRequestCodec(), awaitReplyCodec(), h.serveAwait)
 	h.survey = kept.NewFeed(e, "survey", surveyCodec(), surveyTimeout, h.serveSurvey)
 	h.changes = kept.NewFeed(e, "changes", kept.JSON[string](), 0, h.serveChanges)
-	h.fallBackToOldProtocols()
 	e.Listen()
-	h.stopOld = h.serveOldProtocols()
 	return h
 }
 
 // Close cancels the requests to and from other members, and waits for their goroutines.
 func (h *Holdings) Close() error {
-	h.stopOld()
 	h.endpoint.Close()
 	return nil
 }

@@ -81,11 +81,9 @@ func survey(t testing.TB, from *Holdings, to host.Host, id string) {
 }
 
 // Every question carries the ID of the request that caused it.
-func TestQuestionsCarryTheRequest(t *testing.T) { onBothWires(t, testQuestionsCarryTheRequest) }
-
-func testQuestionsCarryTheRequest(t *testing.T, w wire) {
+func TestQuestionsCarryTheRequest(t *testing.T) {
 	seen := &origins{seen: make(map[string]string)}
-	a, b := w.connect(t, settled{}, seen)
+	a, b := connect(t, settled{}, seen)
 	there := b.o.Host
 	survey(t, a, there, "status")
 	if got := seen.of("status"); got != "asked for the status of pins" {

@@ -31,7 +31,7 @@ type host struct {
 	zone         string
 	size         uint64
 	up, draining bool
-	previous     bool // it runs release 0.4
+	failsQueries bool // it cannot report its missing bytes
 	walkEvery    time.Duration
 
 	parts  map[*part]uint64 // the bytes that it has
@@ -63,15 +63,9 @@ func (h *host) tell(now time.Time) {
 		h.freed, h.released, h.walked = 0, 0, now
 	}
 	used := h.used + h.freed
-	if h.previous { // it takes every released pin for garbage
-		used -= min(used, h.released)
-	}
 	h.report = placement.Member{ID: h.id, Zone: h.zone, Tags: h.zone, Size: h.size, Used: used,
 		Room: h.size - min(h.size, used), Stuck: len(h.full) > 0, Reported: now, Measured: now}
-	switch {
-	case h.previous:
-		h.report.Measured = now.Add(-placement.SilentLag)
-	case h.released > 0:
+	if h.released > 0 {
 		h.report.Measured = h.walked
 	}
 }

@@ -100,7 +100,7 @@ func (p *planner) askLacks(ctx context.Context, page []pinset.Entry, s Situation
 	}
 }
 
-// askMember notes the answers of one member. Without one, as from release 0.4, loads count in full.
+// askMember notes the answers of one member. Without one, loads count in full.
 func (p *planner) askMember(ctx context.Context, id peer.ID, loads []load) {
 	for some := range slices.Chunk(loads, loadsPerQuestion) {
 		groups := make([][]api.Cid, len(some))

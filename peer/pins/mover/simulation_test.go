@@ -62,7 +62,7 @@ func simulate(t *testing.T, seed uint64) {
 
 func (c *chaos) joinAny() {
 	h := c.join(fmt.Sprint("zone ", c.rand.IntN(c.zones)), uint64(100+c.rand.IntN(400))*mib)
-	h.previous = c.rand.IntN(8) == 0
+	h.failsQueries = c.rand.IntN(8) == 0
 }
 
 func (c *chaos) anyHost() *host { return c.hosts[c.rand.IntN(len(c.hosts))] }

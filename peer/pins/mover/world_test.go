@@ -328,8 +328,8 @@ func (w *world) Weigh(_ context.Context, id peer.ID, cids []api.Cid, _ bool) ([]
 
 func (w *world) Lacks(_ context.Context, id peer.ID, groups [][]api.Cid) ([]*uint64, error) {
 	h := w.host(id)
-	if h.previous {
-		return nil, errors.New("404 page not found")
+	if h.failsQueries {
+		return nil, errors.New("timeout")
 	}
 	lacks := make([]*uint64, len(groups))
 	for i, cids := range groups {

@@ -37,10 +37,6 @@ type Member struct {
 	Measured time.Time
 }
 
-// SilentLag is the assumed age of a member's measurement if it does not report one, as in release
-// 0.4. Until its next walk, such a member counts every pin that it has given up as free.
-const SilentLag = 15 * time.Second
-
 // Stores reports whether the member is meant to hold pins.
 func (m Member) Stores() bool { return !m.Edge && !m.Draining && m.Presence != Lost }
 
