@@ -26,7 +26,8 @@ func TestActionIsStoredWithItsChange(t *testing.T) {
 		}
 		return all
 	}
-	refused, err := c.CommitAtomic(ctx, pinset.SetValueOp("deny/x", nil).IfRevision(7))
+	refused, err := c.Commit(ctx, CommitOptions{Atomic: true},
+		pinset.SetValueOp("deny/x", nil).IfRevision(7))
 	if err != nil || len(refused.Errs) != 1 || !errors.Is(refused.Err(), ErrConflict) {
 		t.Fatalf("a refused change: %v, %v", refused.Errs, err)
 	}
@@ -34,7 +35,8 @@ func TestActionIsStoredWithItsChange(t *testing.T) {
 		t.Fatalf("a refused change is in the audit log: %+v", all)
 	}
 	for range 2 {
-		done, err := c.CommitAtomic(ctx, pinset.SetValueOp("deny/x", nil), pinset.PinOp(plainPin(1)))
+		done, err := c.Commit(ctx, CommitOptions{Atomic: true}, pinset.SetValueOp("deny/x", nil),
+			pinset.PinOp(plainPin(1)))
 		if err != nil || len(done.Errs) != 2 || done.Err() != nil {
 			t.Fatalf("a change: %v, %v", done.Errs, err)
 		}
@@ -80,7 +82,8 @@ func TestWhereActionsAreLogged(t *testing.T) {
 			first = pinset.PinOp(plainPin(i))
 		}
 		for _, op := range []pinset.Op{first, value} {
-			if done, err := c.CommitAtomic(ctx, op); err != nil || len(done.Errs) != 1 {
+			if done, err := c.Commit(ctx, CommitOptions{Atomic: true},
+				op); err != nil || len(done.Errs) != 1 {
 				t.Fatalf("%s: %v, %v", test.name, done.Errs, err)
 			}
 		}

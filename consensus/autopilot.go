@@ -215,7 +215,8 @@ func (d *autopilotDelegate) remove(s *autopilot.Server) error {
 	if err != nil {
 		return err
 	}
-	_, err = d.c.Commit(d.c.ctx, pinset.DelMemberOp(id), pinset.DelValueOp(sparePrefix+id.String()))
+	_, err = d.c.Commit(d.c.ctx, CommitOptions{}, pinset.DelMemberOp(id),
+		pinset.DelValueOp(sparePrefix+id.String()))
 	if err != nil {
 		// A leftover member record is harmless, so the removal still succeeds.
 		d.c.log.Info("could not delete the record of a removed member", "peer", id, "error", err)

@@ -116,7 +116,8 @@ func TestNoWaitOutlastsTheLeader(t *testing.T) {
 					})
 					clients.Go(func() {
 						for {
-							done, err := follower.CommitOnLeader(ctx, pinset.DelValueOp(fmt.Sprint("test/", n)))
+							done, err := follower.Commit(ctx, CommitOptions{OnLeader: true},
+								pinset.DelValueOp(fmt.Sprint("test/", n)))
 							if err != nil || follower.WaitApplied(ctx, done.Index) != nil {
 								return
 							}

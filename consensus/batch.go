@@ -150,6 +150,16 @@ func (w *window) end(seq uint64) {
 	w.ended.Broadcast()
 }
 
+// CommitOptions are the options of Commit and Transact.
+type CommitOptions struct {
+	// Atomic applies all operations or none. If one fails, because of its condition or because it
+	// unpins an absent CID, the others have the result ErrNotApplied.
+	Atomic bool
+	// OnLeader waits only until the leader has applied the entry. Every read after a Barrier then sees
+	// it, on any peer, but Local may not yet.
+	OnLeader bool
+}
+
 // Commit is the result of Consensus.Commit.
 type Commit struct {
 	// Index of the log entry that holds the operations.
@@ -178,26 +188,11 @@ func (c Commit) Err() error {
 // ErrInvalid, ErrNoOwner, ErrClosed or ctx's error. ErrUnknownOutcome, alone or joined with one of
 // them, means that the operations may or may not take effect. Each operation can fail too: see
 // Commit.Errs.
-func (c *Consensus) Commit(ctx context.Context, ops ...pinset.Op) (Commit, error) {
-	return c.commitAndApply(ctx, false, ops)
-}
-
-// CommitAtomic is Commit, but all operations take effect or none. If one fails, because of its
-// condition or because it unpins an absent CID, the others have the result ErrNotApplied.
-func (c *Consensus) CommitAtomic(ctx context.Context, ops ...pinset.Op) (Commit, error) {
-	return c.commitAndApply(ctx, true, ops)
-}
-
-// CommitOnLeader is Commit without waiting for the local apply. It returns when the entry is
-// committed on a majority and applied on the leader. Every read after a Barrier then sees it, on
-// any peer, but Local may not yet.
-func (c *Consensus) CommitOnLeader(ctx context.Context, ops ...pinset.Op) (Commit, error) {
-	return c.submit(ctx, false, ops)
-}
-
-func (c *Consensus) commitAndApply(ctx context.Context, atomic bool,
-	ops []pinset.Op) (Commit, error) {
-	r, err := c.submit(ctx, atomic, ops)
+func (c *Consensus) Commit(ctx context.Context, o CommitOptions, ops ...pinset.Op) (Commit, error) {
+	r, err := c.submit(ctx, o, ops)
+	if o.OnLeader {
+		return r, err
+	}
 	if err != nil {
 		return Commit{}, err
 	}
@@ -214,7 +209,7 @@ func (c *Consensus) commitAndApply(ctx context.Context, atomic bool,
 }
 
 // submit queues the operations for the leader, on any peer, and counts the outcome.
-func (c *Consensus) submit(ctx context.Context, atomic bool,
+func (c *Consensus) submit(ctx context.Context, o CommitOptions,
 	ops []pinset.Op) (_ Commit, err error) {
 	if err := CheckOwner(ctx); err != nil {
 		return Commit{}, err
@@ -226,14 +221,14 @@ func (c *Consensus) submit(ctx context.Context, atomic bool,
 	}
 	c.lease.Announce(ctx, ops)
 	began := time.Now()
-	done, err := c.enqueue(ctx, atomic, ops)
+	done, err := c.enqueue(ctx, o, ops)
 	// errStaleLimit means that the call's quota check used an outdated number of interim pins. The
 	// call has changed nothing, so it is charged and queued again.
 	for err == nil && slices.Contains(done.Errs, errStaleLimit) {
 		if err = c.WaitApplied(ctx, done.Index); err != nil {
 			return Commit{}, fmt.Errorf("read the current usage: %w", err)
 		}
-		done, err = c.enqueue(ctx, atomic, ops)
+		done, err = c.enqueue(ctx, o, ops)
 	}
 	c.counters.end(len(ops), done, err)
 	if err != nil {
@@ -243,7 +238,7 @@ func (c *Consensus) submit(ctx context.Context, atomic bool,
 	return done, c.settle(ctx, done, ops)
 }
 
-func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []pinset.Op) (Commit, error) {
+func (c *Consensus) enqueue(ctx context.Context, o CommitOptions, ops []pinset.Op) (Commit, error) {
 	if err := c.checkInCluster(); err != nil {
 		return Commit{}, err
 	}
@@ -256,13 +251,13 @@ func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []pinset.Op) (
 	if err := c.protectPinned(ctx, ops); err != nil {
 		return Commit{}, err
 	}
-	charged, err := c.charge(ctx, atomic, ops)
+	charged, err := c.charge(ctx, o.Atomic, ops)
 	if err != nil {
 		return Commit{}, fmt.Errorf("read the charges of the pins: %w", err)
 	}
 	trail := c.trailOf(ctx, ops)
 	ops = slices.Concat(trail.before, charged.extra, charged.ops, trail.after)
-	body, err := pinset.EncodeCall(atomic, ops...)
+	body, err := pinset.EncodeCall(o.Atomic, ops...)
 	if err != nil {
 		return Commit{}, err
 	}
@@ -281,7 +276,7 @@ func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []pinset.Op) (
 		done.Errs = charged.results(trail.settle(done.Errs))
 	}
 	if account := PayerOf(ctx); account.Limited() && err == nil {
-		c.explainQuotaErrors(ctx, account, charged, atomic, done)
+		c.explainQuotaErrors(ctx, account, charged, o.Atomic, done)
 	}
 	return done, err
 }

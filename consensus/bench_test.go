@@ -27,7 +27,7 @@ func BenchmarkCommit(b *testing.B) {
 					for i := range call {
 						call[i] = pinset.PinOp(plainPin(first + i))
 					}
-					if _, err := tc.peers[first%3].Commit(limit(b), call...); err != nil {
+					if _, err := tc.peers[first%3].Commit(limit(b), CommitOptions{}, call...); err != nil {
 						b.Error(err)
 					}
 				}
@@ -59,7 +59,8 @@ func BenchmarkForward(b *testing.B) {
 					if kind == "traced" {
 						ctx, _ = traced.Start(ctx, "request")
 					}
-					if _, err := followers[i%2].CommitOnLeader(ctx, pinset.PinOp(plainPin(i))); err != nil {
+					if _, err := followers[i%2].Commit(ctx, CommitOptions{OnLeader: true},
+						pinset.PinOp(plainPin(i))); err != nil {
 						b.Error(err)
 					}
 				}
@@ -74,7 +75,7 @@ func BenchmarkRead(b *testing.B) {
 	_, followers := tc.leader()
 	follower := followers[0]
 	pin := plainPin(1)
-	if _, err := follower.Commit(limit(b), pinset.PinOp(pin)); err != nil {
+	if _, err := follower.Commit(limit(b), CommitOptions{}, pinset.PinOp(pin)); err != nil {
 		b.Fatal(err)
 	}
 	read := map[string]func() error{

@@ -253,7 +253,7 @@ func eventually(t testing.TB, ok func() bool) {
 // mustCommit fails the test unless the operations are committed without error.
 func mustCommit(t testing.TB, m *member, ops ...pinset.Op) Commit {
 	t.Helper()
-	done, err := m.Commit(limit(t), ops...)
+	done, err := m.Commit(limit(t), CommitOptions{}, ops...)
 	if err == nil {
 		err = errors.Join(done.Errs...)
 	}

@@ -80,7 +80,8 @@ func writeUntil(t *testing.T, m *member) (stop func() int64) {
 	for range 4 {
 		clients.Go(func() {
 			for ctx.Err() == nil {
-				done, err := m.Commit(context.WithoutCancel(ctx), pinset.PinOp(plainPin(int(next.Add(1)))))
+				done, err := m.Commit(context.WithoutCancel(ctx), CommitOptions{},
+					pinset.PinOp(plainPin(int(next.Add(1)))))
 				if err = errors.Join(err, errors.Join(done.Errs...)); err != nil {
 					t.Errorf("a write under compaction: %v", err)
 					return

@@ -64,7 +64,7 @@ func TestStateReadsAreLinearizable(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	done, err := tc.peers[0].Commit(limit(t), pinset.UnpinOp(pintest.Cid(1)))
+	done, err := tc.peers[0].Commit(limit(t), CommitOptions{}, pinset.UnpinOp(pintest.Cid(1)))
 	if err != nil || !errors.Is(done.Errs[0], state.ErrNotFound) {
 		t.Errorf("unpin of an absent pin: %v, %v", done, err)
 	}
@@ -81,7 +81,8 @@ func TestConcurrentCallsShareEntries(t *testing.T) {
 			m := tc.peers[i%3]
 			for j := range calls {
 				n := i*calls + j
-				done, err := m.Commit(limit(t), pinset.UnpinOp(pintest.Cid(n)), pinset.PinOp(plainPin(n)),
+				done, err := m.Commit(limit(t), CommitOptions{}, pinset.UnpinOp(pintest.Cid(n)),
+					pinset.PinOp(plainPin(n)),
 					pinset.UnpinOp(pintest.Cid(n)),
 					pinset.PinOp(plainPin(n)))
 				if err != nil {
@@ -116,7 +117,7 @@ func TestConcurrentUnpinsSucceedOnce(t *testing.T) {
 		var wg sync.WaitGroup
 		for i := range errs {
 			wg.Go(func() {
-				done, err := tc.peers[i%3].Commit(limit(t), pinset.UnpinOp(p.Cid))
+				done, err := tc.peers[i%3].Commit(limit(t), CommitOptions{}, pinset.UnpinOp(p.Cid))
 				errs[i] = errors.Join(append(done.Errs, err)...)
 			})
 		}

@@ -71,7 +71,7 @@ func TestReallyFullDisk(t *testing.T) {
 				p.Name = "some name that takes space"
 				ops = append(ops, pinset.PinOp(p))
 			}
-			if _, err := tc.peers[1+i%2].Commit(limit(t), ops...); err != nil {
+			if _, err := tc.peers[1+i%2].Commit(limit(t), CommitOptions{}, ops...); err != nil {
 				t.Fatalf("round %d, call %d: %v, %+v", round, i, err, first.Status())
 			}
 			acked[ops[0].Pin.Cid] = true

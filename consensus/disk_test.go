@@ -34,7 +34,8 @@ func TestFullDisk(t *testing.T) {
 
 		// A full follower refuses. The others still accept.
 		set(followers[0], 600)
-		if _, err := followers[0].Commit(limit(t), pinset.PinOp(plainPin(9))); !errors.Is(err,
+		if _, err := followers[0].Commit(limit(t), CommitOptions{},
+			pinset.PinOp(plainPin(9))); !errors.Is(err,
 			ErrDiskFull) {
 			t.Errorf("pin on a full follower: %v", err)
 		}
@@ -50,7 +51,8 @@ func TestFullDisk(t *testing.T) {
 
 		// When all are full, only removals and reads work.
 		set(followers[1], 600)
-		if _, err := followers[1].Commit(limit(t), pinset.PinOp(plainPin(9))); !errors.Is(err,
+		if _, err := followers[1].Commit(limit(t), CommitOptions{},
+			pinset.PinOp(plainPin(9))); !errors.Is(err,
 			ErrDiskFull) {
 			t.Errorf("pin on a full leader: %v", err)
 		}

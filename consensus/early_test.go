@@ -48,7 +48,8 @@ func TestEntryThatOnlyTheFollowersHave(t *testing.T) {
 		ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 15*time.Second)
 		defer cancel()
 		// A second application of this operation would fail with a conflict.
-		done, err := w.others(leader)[0].up().Commit(ctx, pinset.PinOp(plainPin(1)).IfRevision(0))
+		done, err := w.others(leader)[0].up().Commit(ctx, CommitOptions{},
+			pinset.PinOp(plainPin(1)).IfRevision(0))
 		if err != nil || done.Err() != nil {
 			t.Fatalf("commit: %v, %v", err, done.Errs)
 		}

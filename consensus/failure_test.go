@@ -61,7 +61,7 @@ func TestLeaderDies(t *testing.T) {
 func mustPinAndUnpin(t testing.TB, m *member, n int) {
 	for _, op := range []pinset.Op{pinset.PinOp(plainPin(n)), pinset.UnpinOp(pintest.Cid(n)),
 		pinset.PinOp(plainPin(n))} {
-		done, err := m.Commit(limit(t), op)
+		done, err := m.Commit(limit(t), CommitOptions{}, op)
 		if err == nil {
 			err = done.Errs[0]
 		}
@@ -123,7 +123,7 @@ func TestLostMajority(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(AsOperator(t.Context()), time.Second)
 	defer cancel()
-	_, err := leader.Commit(ctx, pinset.PinOp(plainPin(1)))
+	_, err := leader.Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(1)))
 	withdrawn := []int{2}
 	switch {
 	case errors.Is(err, ErrUnknownOutcome):
@@ -135,7 +135,7 @@ func TestLostMajority(t *testing.T) {
 	eventually(t, func() bool { return leader.Status().Leader == "" })
 	ctx, cancel = context.WithTimeout(AsOperator(t.Context()), 50*time.Millisecond)
 	defer cancel()
-	if _, err := leader.Commit(ctx, pinset.PinOp(plainPin(2))); !errors.Is(err,
+	if _, err := leader.Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(2))); !errors.Is(err,
 		context.DeadlineExceeded) ||
 		errors.Is(err, ErrUnknownOutcome) {
 		t.Errorf("a call that never left: got error %v", err)
@@ -163,7 +163,7 @@ func TestOutside(t *testing.T) {
 	})
 	m := tc.peers[0]
 	ctx := AsOperator(t.Context())
-	_, commitErr := m.Commit(ctx, pinset.PinOp(plainPin(1)))
+	_, commitErr := m.Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(1)))
 	_, peersErr := m.Peers(t.Context())
 	for what, err := range map[string]error{
 		"commit": commitErr, "barrier": m.Barrier(ctx), "add peer": m.AddPeer(ctx, testPeer(1)),
@@ -186,7 +186,8 @@ func TestWithoutLeader(t *testing.T) {
 	if m.HasState() {
 		t.Error("a fresh peer claims to have state")
 	}
-	if _, err := m.Commit(AsOperator(t.Context()), pinset.PinOp(plainPin(1))); !errors.Is(err,
+	if _, err := m.Commit(AsOperator(t.Context()), CommitOptions{},
+		pinset.PinOp(plainPin(1))); !errors.Is(err,
 		ErrNoLeader) {
 		t.Errorf("commit: %v", err)
 	}
@@ -214,7 +215,7 @@ func TestOverload(t *testing.T) {
 	m := tc.peers[0]
 	waiting := make(chan error, 10)
 	commit := func(ctx context.Context, n int) {
-		_, err := m.Commit(ctx, pinset.PinOp(plainPin(n)), pinset.PinOp(plainPin(n+1)))
+		_, err := m.Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(n)), pinset.PinOp(plainPin(n+1)))
 		waiting <- err
 	}
 	queued := func(ops int) func() bool {
@@ -229,7 +230,8 @@ func TestOverload(t *testing.T) {
 	eventually(t, queued(2))
 	go commit(limit(t), 10)
 	eventually(t, queued(4))
-	if _, err := m.Commit(AsOperator(t.Context()), pinset.PinOp(plainPin(20))); !errors.Is(err,
+	if _, err := m.Commit(AsOperator(t.Context()), CommitOptions{},
+		pinset.PinOp(plainPin(20))); !errors.Is(err,
 		ErrOverloaded) {
 		t.Errorf("full queue: %v", err)
 	}
@@ -358,7 +360,7 @@ func TestClose(t *testing.T) {
 	if err := c.Bootstrap([]peer.ID{hosts[0].ID()}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Commit(limit(t), pinset.PinOp(plainPin(1))); err != nil {
+	if _, err := c.Commit(limit(t), CommitOptions{}, pinset.PinOp(plainPin(1))); err != nil {
 		t.Fatal(err)
 	}
 	next := make(chan error, 1)
@@ -388,7 +390,7 @@ func TestClose(t *testing.T) {
 // checkClosed calls methods that must fail after Close.
 func checkClosed(t *testing.T, c *Consensus) {
 	t.Helper()
-	_, commitErr := c.Commit(AsOperator(t.Context()), pinset.PinOp(plainPin(2)))
+	_, commitErr := c.Commit(AsOperator(t.Context()), CommitOptions{}, pinset.PinOp(plainPin(2)))
 	_, getErr := c.Local().Get(t.Context(), pintest.Cid(1))
 	for what, err := range map[string]error{
 		"commit": commitErr, "get": getErr, "barrier": c.Barrier(t.Context()),

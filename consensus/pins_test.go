@@ -35,7 +35,7 @@ func TestUpdatesAreAtomic(t *testing.T) {
 				// All updates lead to the same pin, so that the next round finds it.
 				to := plainPin((round + 1) * 10)
 				to.Name = string(rune('a' + i))
-				done, err := m.CommitAtomic(limit(t), pinset.PinOp(to),
+				done, err := m.Commit(limit(t), CommitOptions{Atomic: true}, pinset.PinOp(to),
 					pinset.UnpinOp(from.Cid).IfRevision(revision))
 				if err != nil {
 					t.Errorf("round %d: %v", round, err)

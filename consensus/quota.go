@@ -154,7 +154,7 @@ func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
 	}
 	// The results of the operations are ignored: a SettleOp fails only if its pin is gone or already
 	// settled.
-	if _, err := c.Commit(AsSideEffect(ctx), ops...); err != nil {
+	if _, err := c.Commit(AsSideEffect(ctx), CommitOptions{}, ops...); err != nil {
 		return fmt.Errorf("protect pins from the quotas of other accounts: %w", err)
 	}
 	return nil

@@ -152,7 +152,7 @@ func TestRequestOnTheLeader(t *testing.T) {
 	w := newWitness()
 	tc := startCluster(t, 1, w.watch)
 	ctx, root := w.request(t, "here")
-	if _, err := tc.peers[0].Commit(ctx, pinset.PinOp(plainPin(1))); err != nil {
+	if _, err := tc.peers[0].Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(1))); err != nil {
 		t.Fatal(err)
 	}
 	above := root.SpanContext()
@@ -192,7 +192,8 @@ func TestLateAndLostEntries(t *testing.T) {
 		leader, followers := tc.leader()
 		slow.Store(true)
 		ctx, _ := w.request(t, "late")
-		if _, err := followers[0].CommitOnLeader(ctx, pinset.PinOp(plainPin(1))); err != nil {
+		if _, err := followers[0].Commit(ctx, CommitOptions{OnLeader: true},
+			pinset.PinOp(plainPin(1))); err != nil {
 			t.Fatal(err)
 		}
 		slow.Store(false)
@@ -206,7 +207,7 @@ func TestLateAndLostEntries(t *testing.T) {
 		ctx, cancel := context.WithCancel(request.WithID(limit(t), "lost"))
 		failed := make(chan error, 1)
 		go func() {
-			_, err := leader.Commit(ctx, pinset.PinOp(plainPin(2)))
+			_, err := leader.Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(2)))
 			failed <- err
 		}()
 		eventually(t, func() bool {

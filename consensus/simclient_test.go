@@ -127,10 +127,7 @@ func (c *simClient) commit(l *life, limit time.Duration, atomic bool,
 	ctx, cancel := context.WithTimeout(request.WithID(AsOperator(context.Background()),
 		fmt.Sprint("client-", c.n)), limit)
 	defer cancel()
-	if atomic {
-		return l.CommitAtomic(ctx, ops...)
-	}
-	return l.Commit(ctx, ops...)
+	return l.Commit(ctx, CommitOptions{Atomic: atomic}, ops...)
 }
 
 // record records an acknowledged call.

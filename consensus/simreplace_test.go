@@ -120,7 +120,7 @@ func (r *replacement) commit(ops ...pinset.Op) error {
 	ctx, cancel := context.WithTimeout(AsOperator(context.Background()), simRecovery)
 	defer cancel()
 	return r.try(ctx, func(l *life) error {
-		_, err := l.Commit(ctx, ops...)
+		_, err := l.Commit(ctx, CommitOptions{}, ops...)
 		return err
 	})
 }
@@ -149,7 +149,7 @@ func (r *replacement) join(ctx context.Context) error {
 func (r *replacement) joinAs(ctx context.Context, name string) error {
 	record := []byte(name)
 	return r.try(ctx, func(l *life) error {
-		if _, err := l.Commit(ctx, pinset.SetMemberOp(r.new.id, record)); err != nil {
+		if _, err := l.Commit(ctx, CommitOptions{}, pinset.SetMemberOp(r.new.id, record)); err != nil {
 			return err
 		}
 		return l.AddPeer(ctx, r.new.id)

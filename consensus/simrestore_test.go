@@ -258,7 +258,7 @@ func (r *restoring) pin(ctx context.Context, l *life, n int) bool {
 	r.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	done, err := l.Commit(ctx, pinset.PinOp(plainPin(n)))
+	done, err := l.Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(n)))
 	if err != nil || l.crashed.Load() {
 		return false
 	}

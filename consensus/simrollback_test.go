@@ -49,7 +49,8 @@ func (r *restoring) outvoteTheThird() {
 		if leader == nil {
 			return false
 		}
-		_, err := leader.up().Commit(AsOperator(context.Background()), pinset.PinOp(plainPin(0)))
+		_, err := leader.up().Commit(AsOperator(context.Background()), CommitOptions{},
+			pinset.PinOp(plainPin(0)))
 		return err == nil && leader.up().raft.Snapshot().Error() == nil
 	})
 	r.calmNetwork()

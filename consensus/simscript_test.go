@@ -75,7 +75,7 @@ func (w *world) commitSome(t *testing.T, p *simPeer, n int) {
 	t.Helper()
 	for range n {
 		ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 10*time.Second)
-		_, err := p.up().Commit(ctx, pinset.PinOp(plainPin(0)))
+		_, err := p.up().Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(0)))
 		cancel()
 		if err != nil {
 			t.Fatal(err)

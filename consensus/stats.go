@@ -10,8 +10,7 @@ import (
 // Observers receive measurements. Each may be nil. They are called from any goroutine and must not
 // block.
 type Observers struct {
-	// Commit: the time from a call of Commit or CommitOnLeader until its entry is applied on the
-	// leader.
+	// Commit: the time from a call of Commit until its entry is applied on the leader.
 	Commit   func(seconds float64)
 	Batch    func(operations float64) // number of operations in an entry
 	Log      func(seconds float64)    // time to write entries to the log and sync them

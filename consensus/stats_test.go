@@ -38,7 +38,8 @@ func TestStats(t *testing.T) {
 	for i := range 20 {
 		mustCommit(t, followers[0], pinset.PinOp(plainPin(i)), pinset.PinOp(plainPin(100+i)))
 	}
-	if done, err := followers[0].Commit(limit(t), pinset.UnpinOp(pintest.Cid(99))); err != nil ||
+	if done, err := followers[0].Commit(limit(t), CommitOptions{},
+		pinset.UnpinOp(pintest.Cid(99))); err != nil ||
 		!isNotFound(done.Errs)[0] {
 		t.Fatalf("unpin of an absent pin: %v, %v", done, err)
 	}

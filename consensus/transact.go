@@ -21,14 +21,14 @@ import (
 // network call; later ones follow a Barrier. An error from decide is returned only if it follows a
 // Barrier; otherwise it triggers one and a retry.
 //
-// When Transact returns, every read after a Barrier sees the operations, on any peer, but Local may
-// not yet. It returns the errors of decide and Commit.
+// The options Atomic and OnLeader always apply. Transact returns the errors of decide and Commit.
 func (c *Consensus) Transact(ctx context.Context,
-	decide func(context.Context) ([]pinset.Op, error)) (Commit, error) {
+	decide func(context.Context) ([]pinset.Op, error), o CommitOptions) (Commit, error) {
 	if err := CheckOwner(ctx); err != nil {
 		return Commit{}, err
 	}
 	ctx = WithoutMoment(ctx)
+	o.Atomic, o.OnLeader = true, true
 	for current := false; ; current = true {
 		if current {
 			if err := c.Barrier(ctx); err != nil {
@@ -42,7 +42,7 @@ func (c *Consensus) Transact(ctx context.Context,
 		if err != nil {
 			return Commit{}, err
 		}
-		done, err := c.submit(ctx, true, ops)
+		done, err := c.Commit(ctx, o, ops...)
 		if err != nil {
 			return done, err
 		}

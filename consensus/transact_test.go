@@ -46,7 +46,7 @@ func TestTransact(t *testing.T) {
 		for range clients {
 			g.Go(func() error {
 				for range each {
-					if _, err := m.Transact(ctx, increment(m.Consensus, total)); err != nil {
+					if _, err := m.Transact(ctx, increment(m.Consensus, total), CommitOptions{}); err != nil {
 						return err
 					}
 				}
@@ -65,7 +65,8 @@ func TestTransact(t *testing.T) {
 		if steps, err := m.Values(ctx, "space/step/"); err != nil || len(steps) != total {
 			t.Errorf("%d steps were made, %v, want %d", len(steps), err, total)
 		}
-		if _, err := m.Transact(ctx, increment(m.Consensus, total)); !errors.Is(err, errFull) {
+		if _, err := m.Transact(ctx, increment(m.Consensus, total), CommitOptions{}); !errors.Is(err,
+			errFull) {
 			t.Errorf("one more: got error %v, want the decision's own", err)
 		}
 	}
@@ -82,7 +83,7 @@ func TestTransactFails(t *testing.T) {
 			return []pinset.Op{pinset.SetValueOp("space/other", nil), pinset.DelValueOp("space/absent")}, nil
 		}
 		return nil, errFull
-	})
+	}, CommitOptions{})
 	if !errors.Is(err, errFull) || decided != 2 {
 		t.Errorf("decided %d times, %v", decided, err)
 	}
@@ -91,7 +92,7 @@ func TestTransactFails(t *testing.T) {
 	}
 	if _, err := m.Transact(ctx, func(context.Context) ([]pinset.Op, error) {
 		return []pinset.Op{pinset.SetValueOp("", nil)}, nil
-	}); !errors.Is(err, ErrInvalid) {
+	}, CommitOptions{}); !errors.Is(err, ErrInvalid) {
 		t.Errorf("got error %v, want ErrInvalid", err)
 	}
 }

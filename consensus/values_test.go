@@ -25,7 +25,8 @@ func TestValuesAreShared(t *testing.T) {
 		if err != nil || string(v.Data) != "one" {
 			t.Fatalf("peer %d: got %q, %v", i, v.Data, err)
 		}
-		done, err := m.Commit(ctx, pinset.SetValueOp("space/key", []byte("two")).IfRevision(v.Revision+1))
+		done, err := m.Commit(ctx, CommitOptions{},
+			pinset.SetValueOp("space/key", []byte("two")).IfRevision(v.Revision+1))
 		if err != nil || !errors.Is(done.Errs[0], ErrConflict) {
 			t.Errorf("peer %d: a wrong revision gives %v, %v, want ErrConflict", i, done.Errs, err)
 		}

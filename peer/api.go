@@ -59,7 +59,8 @@ func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
 	// A change of raft's membership cannot carry an audit log entry, so commit that entry separately,
 	// with a no-op.
 	consensus.Describe(ctx, "add the member %s", id)
-	if _, err := a.peer.consensus.Commit(ctx, consensus.NoOp()); err != nil {
+	if _, err := a.peer.consensus.Commit(ctx, consensus.CommitOptions{},
+		consensus.NoOp()); err != nil {
 		return nil, err
 	}
 	if err := a.peer.members.ClearRemoval(ctx, id); err != nil {

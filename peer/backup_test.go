@@ -101,7 +101,7 @@ func TestTransactionWithinAMoment(t *testing.T) {
 	defer cancel()
 	if err := p.AtOneMoment(ctx, func(ctx context.Context) error {
 		for range 2 {
-			if _, err := p.consensus.Transact(ctx, count); err != nil {
+			if _, err := p.consensus.Transact(ctx, count, consensus.CommitOptions{}); err != nil {
 				return err
 			}
 		}

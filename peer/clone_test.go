@@ -173,7 +173,8 @@ func TestCloneDisplacesNoRunningPeer(t *testing.T) {
 			root, _ := original.addTree("only on the original")
 			pin := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: -1,
 				ReplicationFactorMax: -1})
-			if _, err := member.consensus.Commit(operator, pinset.PinOp(pin)); err != nil {
+			if _, err := member.consensus.Commit(operator, consensus.CommitOptions{},
+				pinset.PinOp(pin)); err != nil {
 				t.Fatal(err)
 			}
 			member.awaitLocal(root.Cid(), api.IPFSPinStatusRecursive)

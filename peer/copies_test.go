@@ -128,7 +128,7 @@ func (s *staging) meet(t *testing.T, copies []*running, reached int) {
 	commit := func(p *running, who string) {
 		root, _ := tree(t, t.Name()+who)
 		eventually(t, who+" commit a pin", func() bool {
-			_, err := p.consensus.Commit(consensus.AsOperator(t.Context()),
+			_, err := p.consensus.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
 				pinset.PinOp(api.PinCid(api.NewCid(root.Cid()))))
 			return err == nil
 		})

@@ -77,6 +77,7 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 		ReplicationFactorMax: 1})
 	pin.Allocations = []peer.ID{old}
 	if _, err := peers[0].consensus.Commit(consensus.AsOperator(t.Context()),
+		consensus.CommitOptions{},
 		pinset.PinOp(pin)); err != nil {
 		t.Fatal(err)
 	}

@@ -69,7 +69,7 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 		if err := test.again(c); err != nil {
 			t.Fatalf("%s pins it again: %v", name, err)
 		}
-		if _, err := r.consensus.Commit(consensus.AsOperator(t.Context()),
+		if _, err := r.consensus.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
 			pinset.SettleOp(c, 1<<20)); err != nil {
 			t.Fatal(err)
 		}

@@ -53,6 +53,6 @@ func Finish(ctx context.Context, s records.State, now time.Time,
 		}
 		r.Value = finish{Capability: Current, At: now.UTC()}
 		return []pinset.Op{table.Set(r)}, nil
-	})
+	}, consensus.CommitOptions{})
 	return err
 }

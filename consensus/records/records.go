@@ -29,10 +29,9 @@ type State interface {
 	Value(ctx context.Context, key string) (pinset.Value, error)
 	Values(ctx context.Context, prefix string) ([]pinset.Value, error)
 	NextValues(ctx context.Context, space string, seen uint64) (uint64, error)
-	Commit(ctx context.Context, ops ...pinset.Op) (consensus.Commit, error)
-	CommitAtomic(ctx context.Context, ops ...pinset.Op) (consensus.Commit, error)
-	Transact(ctx context.Context, decide func(context.Context) ([]pinset.Op, error)) (
-		consensus.Commit, error)
+	Commit(ctx context.Context, o consensus.CommitOptions, ops ...pinset.Op) (consensus.Commit, error)
+	Transact(ctx context.Context, decide func(context.Context) ([]pinset.Op, error),
+		o consensus.CommitOptions) (consensus.Commit, error)
 }
 
 // Leased is a State with a lease, during which a peer may trust its local copy of some values.
@@ -181,7 +180,7 @@ func (t Table[T]) Require(r Record[T]) pinset.Op {
 
 // Commit applies all operations or none. It returns the error of the failed operation.
 func Commit(ctx context.Context, s State, ops ...pinset.Op) error {
-	done, err := s.CommitAtomic(ctx, ops...)
+	done, err := s.Commit(ctx, consensus.CommitOptions{Atomic: true}, ops...)
 	if err != nil {
 		return err
 	}

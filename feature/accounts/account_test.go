@@ -9,6 +9,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/restore"
 )
 
@@ -117,7 +118,7 @@ func TestAccountsOfEarlierCredentials(t *testing.T) {
 		}
 		data := fmt.Appendf(nil, `{"version":1,"name":"ci","scopes":["pin"],"hash":%s,"max_pins":%d}`,
 			hash, limit)
-		_, err = r.values.CommitAtomic(consensus.AsOperator(t.Context()),
+		err = records.Commit(consensus.AsOperator(t.Context()), r.values,
 			pinset.SetValueOp(tokenKeys+made.ID, data),
 			pinset.SetValueOp(changeKey, nil))
 		if err != nil {
@@ -133,7 +134,7 @@ func TestAccountsOfEarlierCredentials(t *testing.T) {
 	if got := owner(made.Token); got != "token "+made.ID+"5" {
 		t.Errorf("after a change by an earlier release: %s", got)
 	}
-	if _, err := r.values.CommitAtomic(consensus.AsOperator(t.Context()),
+	if err := records.Commit(consensus.AsOperator(t.Context()), r.values,
 		pinset.DelValueOp(accountKeys+made.Account)); err != nil {
 		t.Fatal(err)
 	}

@@ -127,7 +127,7 @@ func (g *Guard) give(r *http.Request, w wire.GiveRequest) (any, error) {
 		cmp.Or(to.Name, wire.OperatorName))
 	// The transfer runs with an owner that has no limits, so the caller's own quota cannot block it.
 	ctx := consensus.WithOwner(r.Context(), consensus.Owner{Name: consensus.OwnerOf(r.Context()).Name})
-	if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
+	if err := records.Commit(ctx, g.registry.values, consensus.NoOp()); err != nil {
 		return nil, err
 	}
 	given.Moved, err = g.handOver(ctx, from, to)

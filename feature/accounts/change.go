@@ -30,7 +30,7 @@ func (e *edit) delete(key string) { e.ops = append(e.ops, pinset.DelValueOp(key)
 // change calls decide with the current credentials, and commits the resulting edit. It retries
 // after a conflicting commit. It returns once no peer trusts its cache of the old credentials.
 //
-// The errors are those of decide, of Barrier and of CommitAtomic.
+// The errors are those of decide, of Barrier and of Commit.
 func (r *Registry) change(ctx context.Context, decide func(*edit) error) error {
 	for {
 		b, err := r.refresh(ctx)
@@ -44,7 +44,7 @@ func (r *Registry) change(ctx context.Context, decide func(*edit) error) error {
 		// The first operation checks that the credentials are unchanged. It must come first, because the
 		// edit's own writes would make that check fail.
 		ops := append([]pinset.Op{r.requireUnchanged(ctx, b)}, e.ops...)
-		done, err := r.values.CommitAtomic(ctx, ops...)
+		done, err := r.values.Commit(ctx, consensus.CommitOptions{Atomic: true}, ops...)
 		if err != nil {
 			return fmt.Errorf("change the credentials of the cluster: %w", err)
 		}

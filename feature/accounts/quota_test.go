@@ -76,7 +76,8 @@ func TestUsageIsShown(t *testing.T) {
 	}
 	pin := pinset.PinOp(api.PinCid(api.NewCid(c))).WithCharge(pinset.Charge{Account: "token " + id,
 		MaxPins: 3, Bytes: 12, Known: true})
-	if done, err := r[0].values.CommitAtomic(consensus.AsOperator(t.Context()),
+	if done, err := r[0].values.Commit(consensus.AsOperator(t.Context()),
+		consensus.CommitOptions{Atomic: true},
 		pin); err != nil || done.Errs[0] != nil {
 		t.Fatal(err, done.Errs)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit/sharedlog"
 )
 
@@ -132,7 +133,7 @@ func TestUnreadableCredentials(t *testing.T) {
 	for key, data := range map[string]string{tokenKeys + "a": "{",
 		tokenKeys + "b": `{"version": 2}`} {
 		op := pinset.SetValueOp(key, []byte(data))
-		if _, err := r.values.CommitAtomic(consensus.AsOperator(t.Context()), op); err != nil {
+		if err := records.Commit(consensus.AsOperator(t.Context()), r.values, op); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -52,7 +53,7 @@ func (g *Guard) SignIn(r *http.Request, name, secret string) (*http.Cookie, erro
 		// entry, and succeeds without it.
 		ctx, cancel := context.WithTimeout(g.signingIn(r, who).Context(), readTimeout)
 		defer cancel()
-		if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
+		if err := records.Commit(ctx, g.registry.values, consensus.NoOp()); err != nil {
 			g.logger.Warn("a sign-in with the admin token may be missing in the audit log", "client",
 				r.RemoteAddr, "error", err)
 		}

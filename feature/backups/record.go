@@ -138,7 +138,7 @@ func (b *Backups) read(ctx context.Context) (stored, error) {
 func (b *Backups) change(ctx context.Context, edit func(*stored) error) error {
 	_, err := b.state.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		return b.decide(ctx, edit)
-	})
+	}, consensus.CommitOptions{})
 	return err
 }
 

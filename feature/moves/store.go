@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/disk"
@@ -46,7 +47,7 @@ func (m *Moves) change(ctx context.Context, id string,
 		}
 		edited = r.Value
 		return []pinset.Op{m.table.Set(r)}, nil
-	})
+	}, consensus.CommitOptions{})
 	if err != nil {
 		return wire.MoveStatus{}, err
 	}

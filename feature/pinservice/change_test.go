@@ -186,7 +186,8 @@ func TestReplacementByABadSuccessor(t *testing.T) {
 	for what, replaceBadly := range map[string]func(r *rig, bad api.Cid, replace func()){
 		"it loses its claim, as beyond a quota": func(r *rig, bad api.Cid, replace func()) {
 			replace()
-			if _, err := r.Commit(consensus.AsOperator(t.Context()), pinset.UnpinOp(bad)); err != nil {
+			if _, err := r.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+				pinset.UnpinOp(bad)); err != nil {
 				t.Fatal(err)
 			}
 		},
@@ -327,11 +328,13 @@ func TestRequestsKeepPinsFromTheQuotaOfOthers(t *testing.T) {
 	r, c := newRig(t), cidOf(t, 1)
 	limited := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token limited", MaxBytes: 1000})
 	pin := api.PinWithOpts(c, api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1})
-	if done, err := r.Commit(limited, pinset.PinOp(pin)); err != nil || done.Errs[0] != nil {
+	if done, err := r.Commit(limited, consensus.CommitOptions{},
+		pinset.PinOp(pin)); err != nil || done.Errs[0] != nil {
 		t.Fatal(done, err)
 	}
 	r.post(c, "relies on it")
-	if _, err := r.Commit(consensus.AsOperator(t.Context()), pinset.SettleOp(c, 1<<20)); err != nil {
+	if _, err := r.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+		pinset.SettleOp(c, 1<<20)); err != nil {
 		t.Fatal(err)
 	}
 	if pin := r.pinned(c); !pin.Defined() {

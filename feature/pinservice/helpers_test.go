@@ -208,7 +208,7 @@ func (r *rig) pinned(c api.Cid) api.Pin {
 // commit changes the pinset like other APIs.
 func (r *rig) commit(ops ...pinset.Op) {
 	r.t.Helper()
-	if done, err := r.Commit(consensus.AsOperator(r.t.Context()),
+	if done, err := r.Commit(consensus.AsOperator(r.t.Context()), consensus.CommitOptions{},
 		ops...); err != nil || done.Errs[0] != nil {
 		r.t.Fatalf("commit: %v, %v", done.Errs, err)
 	}

@@ -114,7 +114,7 @@ func (s *Service) change(ctx context.Context, build func(*draft) error) error {
 			return nil, err
 		}
 		return d.finish()
-	})
+	}, consensus.CommitOptions{})
 	return err
 }
 

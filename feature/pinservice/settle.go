@@ -59,7 +59,7 @@ func (s *Service) settleSome(ctx context.Context, cids []api.Cid,
 	if len(ops) == 0 {
 		return settled, nil
 	}
-	_, err = s.state.Commit(ctx, ops...) // a note that has changed is kept
+	_, err = s.state.Commit(ctx, consensus.CommitOptions{}, ops...) // a note that has changed is kept
 	return settled + len(ops), err
 }
 

@@ -40,7 +40,8 @@ func (s *Sites) tidyName(ctx context.Context, n name) error {
 		return nil
 	}
 	if !n.exists() {
-		_, err := s.o.State.Commit(ctx, s.published.Delete(n.stored)) // a changed record stays
+		_, err := s.o.State.Commit(ctx, consensus.CommitOptions{},
+			s.published.Delete(n.stored)) // a changed record stays
 		return err
 	}
 	kept := n.Site
@@ -66,7 +67,7 @@ func (s *Sites) trimHistory(ctx context.Context) error {
 		deletes = append(deletes, pinset.DelValueOp(v.Key))
 	}
 	for some := range slices.Chunk(deletes, batch) {
-		if _, err := s.o.State.Commit(ctx, some...); err != nil {
+		if _, err := s.o.State.Commit(ctx, consensus.CommitOptions{}, some...); err != nil {
 			return err
 		}
 	}

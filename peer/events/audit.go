@@ -169,7 +169,7 @@ func (l *AuditLog) trim(ctx context.Context) (more bool, err error) {
 		return false, err
 	}
 	for ops := range slices.Chunk(expired(all), slack) {
-		if _, err := l.state.Commit(ctx, ops...); err != nil {
+		if _, err := l.state.Commit(ctx, consensus.CommitOptions{}, ops...); err != nil {
 			return false, err
 		}
 	}

@@ -25,7 +25,7 @@ func TestStoredAuditEntry(t *testing.T) {
 	request := consensus.WithAction(consensus.WithActor(ctx, want.Account), &consensus.Action{
 		Source: consensus.Source{Credential: want.Credential, From: want.From}, What: want.What})
 	consensus.Describe(request, "deny x")
-	if _, err := state.Commit(request,
+	if _, err := state.Commit(request, consensus.CommitOptions{},
 		pinset.SetValueOp("audit/0000000000000001-A", old)); err != nil {
 		t.Fatal(err)
 	}

@@ -59,7 +59,7 @@ func (p *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool)
 			return []pinset.Op{table.Delete(r)}, nil
 		}
 		return []pinset.Op{table.Set(r)}, nil
-	})
+	}, consensus.CommitOptions{})
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", verb, id, err)
 	}

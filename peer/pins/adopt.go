@@ -66,7 +66,7 @@ func (p *Pinset) Adopt(ctx context.Context, w Write, pins []api.Pin,
 		_, err = decide(ctx)
 		return refused, err
 	}
-	_, err = p.o.Consensus.Transact(ctx, decide)
+	_, err = p.o.Consensus.Transact(ctx, decide, consensus.CommitOptions{})
 	w.noteCommit(err)
 	return refused, err
 }

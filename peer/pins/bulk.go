@@ -33,7 +33,7 @@ func (p *Pinset) ChangePins(ctx context.Context, changes []pinset.Op) []error {
 		}
 		ops, places = append(ops, op), append(places, i)
 	}
-	done, err := p.o.Consensus.CommitOnLeader(ctx, ops...)
+	done, err := p.o.Consensus.Commit(ctx, consensus.CommitOptions{OnLeader: true}, ops...)
 	for i, place := range places {
 		if err != nil {
 			results[place] = fmt.Errorf("commit change of %s: %w", changes[place].Pin.Cid, err)

@@ -78,7 +78,7 @@ func (p *Pinset) updateEntry(ctx context.Context, w Write, action string, c api.
 			entry, refused = change(entry)
 		}
 		return w.gathered.withLentSizes(entry.Op()), refused
-	})
+	}, consensus.CommitOptions{})
 	switch {
 	case err == nil:
 		return committedEntry{entry, done.Index}, nil
@@ -154,7 +154,7 @@ func (p *Pinset) entryAtRevision(ctx context.Context, c api.Cid,
 
 // commitOne commits one operation. It does not wait until this peer has applied it.
 func (p *Pinset) commitOne(ctx context.Context, op pinset.Op) (consensus.Commit, error) {
-	done, err := p.o.Consensus.CommitOnLeader(ctx, op)
+	done, err := p.o.Consensus.Commit(ctx, consensus.CommitOptions{OnLeader: true}, op)
 	return done, cmp.Or(err, done.Err())
 }
 

@@ -51,7 +51,7 @@ func (p *Pinset) removeExpired(ctx context.Context, now time.Time) (removed int,
 			return removed, nil
 		}
 		// Commit waits until the removals are applied, so the next batch does not find the same claims.
-		done, err := p.o.Consensus.Commit(ctx, ops...)
+		done, err := p.o.Consensus.Commit(ctx, consensus.CommitOptions{}, ops...)
 		for _, failed := range done.Errs {
 			if failed == nil {
 				removed++

@@ -34,7 +34,8 @@ func TestExpiredPinsGoAndRenewedOnesStay(t *testing.T) {
 		nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.o.Consensus.CommitOnLeader(consensus.AsOperator(t.Context()), ops...); err != nil {
+	if _, err := r.o.Consensus.Commit(consensus.AsOperator(t.Context()),
+		consensus.CommitOptions{OnLeader: true}, ops...); err != nil {
 		t.Fatal(err)
 	}
 	for _, pin := range []*api.Pin{renewed, later, endless} {

@@ -79,7 +79,7 @@ func (a *AccountPins) handOverSome(ctx context.Context, cids []api.Cid, from str
 			ops = append(ops, more...)
 		}
 		return ops, nil
-	})
+	}, consensus.CommitOptions{})
 	return len(done.Errs), err
 }
 

@@ -25,7 +25,7 @@ func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 	if err := r.o.Node.PinLocally(consensus.AsOperator(t.Context()), pin); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.o.Consensus.Commit(consensus.AsOperator(t.Context()),
+	if _, err := r.o.Consensus.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
 		pinset.PinOp(pin)); err != nil {
 		t.Fatal(err)
 	}

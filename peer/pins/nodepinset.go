@@ -179,7 +179,7 @@ func (p *Pinset) commitUpdate(ctx context.Context, w Write, unpins []pinset.Op, 
 		if err != nil {
 			return err
 		}
-		result, err := p.o.Consensus.CommitAtomic(ctx,
+		result, err := p.o.Consensus.Commit(ctx, consensus.CommitOptions{Atomic: true},
 			w.gathered.withLentSizes(append(unpins, next.Op())...)...)
 		if err == nil {
 			err = result.Err()

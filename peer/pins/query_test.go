@@ -32,7 +32,8 @@ func TestQueryPages(t *testing.T) {
 		ops = append(ops, pinset.PinOp(api.PinWithOpts(c, api.PinOptions{Name: fmt.Sprintf("%04d", i),
 			Metadata: map[string]string{"half": fmt.Sprint(i % 2), "third": fmt.Sprint(i % 3)}})))
 	}
-	if _, err := state.Commit(consensus.AsOperator(t.Context()), ops...); err != nil {
+	if _, err := state.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+		ops...); err != nil {
 		t.Fatal(err)
 	}
 	rare := func(p api.Pin) bool { return p.Name == "0001" || p.Name == "1199" }

@@ -95,7 +95,7 @@ func (m *sizeMeter) settleBatch(ctx context.Context, cids []api.Cid) error {
 			ops, claims = append(ops, pinset.SettleOp(c, bytes)), append(claims, entry.Claims)
 		}
 	}
-	done, err := m.state.Commit(ctx, ops...)
+	done, err := m.state.Commit(ctx, consensus.CommitOptions{}, ops...)
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (m *sizeMeter) settleBatch(ctx context.Context, cids []api.Cid) error {
 			refused = append(refused, refusalOps(claims[i], func(pinset.Claim) bool { return true })...)
 		}
 	}
-	_, err = m.state.Commit(ctx, refused...)
+	_, err = m.state.Commit(ctx, consensus.CommitOptions{}, refused...)
 	return err
 }
 

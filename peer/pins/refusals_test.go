@@ -18,7 +18,8 @@ func TestRefusedPinsAreTheClientsFault(t *testing.T) {
 	some := pinsOn(t, 2, testkit.PeerID(t))
 	data, shard := some[0], some[1]
 	shard.Type, shard.MaxDepth = api.ShardType, 1
-	if _, err := r.o.Consensus.Commit(ctx, pinset.PinOp(data), pinset.PinOp(shard)); err != nil {
+	if _, err := r.o.Consensus.Commit(ctx, consensus.CommitOptions{}, pinset.PinOp(data),
+		pinset.PinOp(shard)); err != nil {
 		t.Fatal(err)
 	}
 	pin := func(c api.Cid, o api.PinOptions) error {

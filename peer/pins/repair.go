@@ -238,7 +238,7 @@ func (r repair) repairAll(ctx context.Context,
 				ops = append(ops, more...)
 			}
 			return ops, nil
-		})
+		}, consensus.CommitOptions{})
 		if err != nil {
 			return nil, err
 		}

@@ -116,7 +116,7 @@ func (r *Restore) Commit(ctx context.Context, pins []backup.Pin, remove []api.Ci
 			}
 		}
 		return ops, nil
-	})
+	}, consensus.CommitOptions{})
 	if err != nil {
 		return fmt.Errorf("commit %d changes: %w", len(pins)+len(remove), err)
 	}

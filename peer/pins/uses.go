@@ -90,7 +90,7 @@ func (p *Pinset) transactUses(ctx context.Context, w Write, owner string,
 			return nil, err
 		}
 		return w.gathered.withLentSizes(append(ops, claimed...)...), nil
-	})
+	}, consensus.CommitOptions{})
 	if trial != nil {
 		return consensus.Commit{}, trial
 	}

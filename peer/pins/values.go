@@ -47,7 +47,7 @@ const EndOfKeys = "\xff"
 
 // commitEach commits independent operations. Removing something absent is not an error.
 func (p *Pinset) commitEach(ctx context.Context, ops []pinset.Op) error {
-	done, err := p.o.Consensus.Commit(ctx, ops...)
+	done, err := p.o.Consensus.Commit(ctx, consensus.CommitOptions{}, ops...)
 	if err != nil {
 		return fmt.Errorf("commit %d changes: %w", len(ops), err)
 	}

@@ -31,7 +31,8 @@ type memory struct {
 
 func (m *memory) Values(context.Context, string) ([]pinset.Value, error) { return m.values, nil }
 
-func (m *memory) CommitAtomic(_ context.Context, ops ...pinset.Op) (consensus.Commit, error) {
+func (m *memory) Commit(_ context.Context, _ consensus.CommitOptions,
+	ops ...pinset.Op) (consensus.Commit, error) {
 	m.committed = ops
 	return consensus.Commit{}, nil
 }

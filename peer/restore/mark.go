@@ -96,7 +96,7 @@ func (j *job) unmark(ctx context.Context) error {
 			ops = append(ops, pinset.DelValueOp(v.Key))
 		}
 		return ops, err
-	})
+	}, consensus.CommitOptions{})
 	if err != nil {
 		return fmt.Errorf("end the restore: %w", err)
 	}

@@ -164,7 +164,7 @@ func (j *job) commitValues(ctx context.Context, batch []item) error {
 			return nil, nil
 		}
 		return append(d.ops, j.markAtomic(batch)...), nil
-	})
+	}, consensus.CommitOptions{})
 	// Wait until this peer has applied the batch, because the rules for the next batch may read its
 	// values.
 	if err == nil {

@@ -40,7 +40,7 @@ func (b *Bucket) SetCopies(ctx context.Context, copies replication.Copies) error
 		// Rewrite the bucket's record, so that a concurrent Remove retries and also deletes the new
 		// number of copies.
 		return append(ops, b.s.buckets.Set(now.record())), nil
-	})
+	}, consensus.CommitOptions{})
 	if err != nil {
 		return err
 	}

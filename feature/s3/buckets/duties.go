@@ -123,7 +123,8 @@ func (w *noteWorker) finish(ctx context.Context, note pinset.Value) error {
 	if err != nil && !errors.Is(err, ErrNoBucket) {
 		return err
 	}
-	_, err = w.s.o.State.Commit(ctx, pinset.DelValueOp(note.Key).IfRevision(note.Revision))
+	_, err = w.s.o.State.Commit(ctx, consensus.CommitOptions{},
+		pinset.DelValueOp(note.Key).IfRevision(note.Revision))
 	return err
 }
 

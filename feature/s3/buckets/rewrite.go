@@ -149,7 +149,7 @@ func (b *Bucket) endRewriting(ctx context.Context, p records.Record[pass]) error
 
 // commitOne commits an operation, and waits until this peer's reads see it.
 func (s *Store) commitOne(ctx context.Context, op pinset.Op) error {
-	done, err := s.o.State.CommitAtomic(ctx, op)
+	done, err := s.o.State.Commit(ctx, consensus.CommitOptions{Atomic: true}, op)
 	if err != nil {
 		return err
 	}

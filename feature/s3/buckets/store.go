@@ -263,7 +263,7 @@ func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 		}
 		turns = len(ops) > 0
 		return append(ops, b.s.buckets.Set(now.record())), nil
-	})
+	}, consensus.CommitOptions{})
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
@@ -39,7 +40,7 @@ func (s *Store) sweep(ctx context.Context) (more bool, err error) {
 			}
 		}
 		if len(ops) > 0 {
-			if _, err := s.state.Commit(ctx, ops...); err != nil {
+			if _, err := s.state.Commit(ctx, consensus.CommitOptions{}, ops...); err != nil {
 				return more, err
 			}
 		}

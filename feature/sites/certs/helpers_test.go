@@ -106,16 +106,13 @@ func (c *cluster) Value(ctx context.Context, key string) (pinset.Value, error) {
 	return values[0], nil
 }
 
-func (c *cluster) Commit(ctx context.Context, ops ...pinset.Op) (consensus.Commit, error) {
-	return c.CommitAtomic(ctx, ops...)
-}
-
-func (c *cluster) CommitAtomic(ctx context.Context, ops ...pinset.Op) (consensus.Commit, error) {
+func (c *cluster) Commit(ctx context.Context, o consensus.CommitOptions,
+	ops ...pinset.Op) (consensus.Commit, error) {
 	if c.full.Load() {
 		c.refused.Add(1)
 		return consensus.Commit{}, consensus.ErrDiskFull
 	}
-	return c.State.CommitAtomic(ctx, ops...)
+	return c.State.Commit(ctx, o, ops...)
 }
 
 // lead makes a new process the leader, with an authority in its settings. Without an address

@@ -53,7 +53,8 @@ func (s *storage) Load(ctx context.Context, key string) ([]byte, error) {
 
 // Delete implements certmagic.Storage, for files.
 func (s *storage) Delete(ctx context.Context, key string) error {
-	_, err := s.files.State.Commit(consensus.AsOperator(ctx), pinset.DelValueOp(s.files.Prefix+key))
+	_, err := s.files.State.Commit(consensus.AsOperator(ctx), consensus.CommitOptions{},
+		pinset.DelValueOp(s.files.Prefix+key))
 	return err
 }
 
@@ -111,6 +112,7 @@ func (s *storage) Lock(ctx context.Context, name string) error {
 
 // Unlock implements certmagic.Locker.
 func (s *storage) Unlock(ctx context.Context, name string) error {
-	_, err := s.locks.State.Commit(consensus.AsOperator(ctx), pinset.DelValueOp(s.locks.Prefix+name))
+	_, err := s.locks.State.Commit(consensus.AsOperator(ctx), consensus.CommitOptions{},
+		pinset.DelValueOp(s.locks.Prefix+name))
 	return err
 }

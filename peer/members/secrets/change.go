@@ -204,7 +204,7 @@ func (s *Secrets) replace(ctx context.Context, edit func(ring) (ring, error)) er
 			return nil, err
 		}
 		return []pinset.Op{s.table().Set(stored)}, nil
-	})
+	}, consensus.CommitOptions{})
 	if err == nil {
 		err = s.state.Barrier(ctx) // so that this peer has applied it
 	}

@@ -80,7 +80,7 @@ func (s *Secrets) reseal(ctx context.Context, now *opened) (more bool, err error
 		if len(ops) == 0 {
 			continue
 		}
-		done, err := s.state.Commit(ctx, ops...)
+		done, err := s.state.Commit(ctx, consensus.CommitOptions{}, ops...)
 		if err != nil {
 			return false, err
 		}

@@ -91,9 +91,11 @@ func TestHolderThatSaysGone(t *testing.T) {
 			pin := api.PinWithOpts(someCID(t), api.PinOptions{ReplicationFactorMin: 2,
 				ReplicationFactorMax: 2})
 			pin.Allocations = []peer.ID{here.ID(), there.ID()}
-			done, err := state.Commit(consensus.AsOperator(t.Context()), pinset.PinOp(pin))
+			done, err := state.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+				pinset.PinOp(pin))
 			if err == nil && c.then != nil {
-				_, err = state.Commit(consensus.AsOperator(t.Context()), c.then(pin, testkit.PeerID(t)))
+				_, err = state.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+					c.then(pin, testkit.PeerID(t)))
 			}
 			if err != nil {
 				t.Fatal(err)

@@ -253,7 +253,7 @@ func (p *Policy) Change(ctx context.Context, copies Copies, pace func(*Pace)) er
 		}
 		op, err := p.setDefault(ctx, copies)
 		return append(ops, op), err
-	})
+	}, consensus.CommitOptions{})
 	if err != nil {
 		return fmt.Errorf("change the replication: %w", err)
 	}

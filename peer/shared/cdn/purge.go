@@ -85,7 +85,7 @@ func (p *Purger) purge(ctx context.Context, name string) (more bool, err error) 
 	}
 	deletes, more := p.note(name, confirmed, failed)
 	if len(deletes) > 0 {
-		if _, err := p.o.State.Commit(ctx, deletes...); err != nil {
+		if _, err := p.o.State.Commit(ctx, consensus.CommitOptions{}, deletes...); err != nil {
 			return true, fmt.Errorf("mark purges as done: %w", err)
 		}
 	}

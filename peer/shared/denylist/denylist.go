@@ -103,7 +103,7 @@ func (d *Denylist) Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, err
 	consensus.Describe(ctx, "deny %s", r.Rule)
 	_, err = d.o.State.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, err error) {
 		return adding(ctx, d.o.State, r)
-	})
+	}, consensus.CommitOptions{})
 	if err != nil {
 		return r, fmt.Errorf("deny %s: %w", r.Rule, err)
 	}
@@ -172,7 +172,7 @@ func (d *Denylist) Remove(ctx context.Context, rule string) error {
 			return nil, err
 		}
 		return nil, ErrNotFound
-	})
+	}, consensus.CommitOptions{})
 	if errors.Is(err, state.ErrNotFound) {
 		err = ErrNotFound
 	}

@@ -150,7 +150,7 @@ func TestFullList(t *testing.T) {
 		ops = append(ops, ruleTable(state).Put(idOf(rule), record{Rule: rule}))
 	}
 	for some := range slices.Chunk(ops, 1000) {
-		if _, err := state.Commit(ctx, some...); err != nil {
+		if _, err := state.Commit(ctx, consensus.CommitOptions{}, some...); err != nil {
 			t.Fatal(err)
 		}
 	}

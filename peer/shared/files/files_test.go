@@ -324,7 +324,7 @@ func TestRootOfAnEarlierRelease(t *testing.T) {
 	testkit.Must(t, r.put(ctx, "a", "one"))
 	root, err := r.Root()
 	testkit.Must(t, err)
-	_, err = r.opts.Consensus.Commit(ctx, pinset.SetValueOp(treeKeys,
+	_, err = r.opts.Consensus.Commit(ctx, consensus.CommitOptions{}, pinset.SetValueOp(treeKeys,
 		[]byte(`{"root":{"/":"`+root.String()+`"},"unflushed":"`+r.opts.ID.String()+`"}`)))
 	testkit.Must(t, err)
 	testkit.Must(t, r.put(ctx, "b", "two"))

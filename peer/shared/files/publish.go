@@ -53,7 +53,8 @@ func (s *system) replicateAndCommit(ctx context.Context, base tree, next cid.Cid
 func (s *system) commitRoot(ctx context.Context, base tree, root cid.Cid,
 	audit ...pinset.Op) (tree, error) {
 	op := s.trees.Put(s.id, treeRecord{root}).IfRevision(base.Revision)
-	done, err := s.opts.Consensus.CommitAtomic(ctx, append([]pinset.Op{op}, audit...)...)
+	done, err := s.opts.Consensus.Commit(ctx, consensus.CommitOptions{Atomic: true},
+		append([]pinset.Op{op}, audit...)...)
 	if err == nil {
 		err = done.Err()
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
@@ -45,7 +46,7 @@ func TestNamesHaveOwners(t *testing.T) {
 		t.Fatalf("%v, %v", oldID, err)
 	}
 	// An earlier version leaves no such record.
-	if _, err := s.CommitAtomic(admin, pinset.DelValueOp(oldID[0].Key)); err != nil {
+	if err := records.Commit(admin, s, pinset.DelValueOp(oldID[0].Key)); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {

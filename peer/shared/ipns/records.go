@@ -170,7 +170,7 @@ func valueOf(raw []byte) (path.Path, error) {
 
 // commit makes all changes or none.
 func (n *Service) commit(ctx context.Context, ops ...pinset.Op) error {
-	done, err := n.o.Values.CommitAtomic(ctx, ops...)
+	done, err := n.o.Values.Commit(ctx, consensus.CommitOptions{Atomic: true}, ops...)
 	if err != nil {
 		return n.o.Note(ctx, fmt.Errorf("commit record of a name: %w", err))
 	}

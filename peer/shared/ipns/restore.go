@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/restore"
@@ -113,7 +114,7 @@ func (r *restoring) finish(ctx context.Context) error {
 				ops = append(ops, op)
 			}
 			return ops, nil
-		})
+		}, consensus.CommitOptions{})
 		if err != nil {
 			return fmt.Errorf("publish the restored names: %w", err)
 		}

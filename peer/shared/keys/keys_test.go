@@ -164,12 +164,13 @@ type dying struct {
 
 var errDead = errors.New("the peer has died")
 
-func (d *dying) CommitAtomic(ctx context.Context, ops ...pinset.Op) (consensus.Commit, error) {
+func (d *dying) Commit(ctx context.Context, o consensus.CommitOptions,
+	ops ...pinset.Op) (consensus.Commit, error) {
 	if d.left == 0 {
 		return consensus.Commit{}, errDead
 	}
 	d.left--
-	return d.State.CommitAtomic(ctx, ops...)
+	return d.State.Commit(ctx, o, ops...)
 }
 
 // A crash at any point of a rename leaves both keys as they were, or the rename done.
@@ -203,12 +204,13 @@ type racing struct {
 	first func()
 }
 
-func (r *racing) CommitAtomic(ctx context.Context, ops ...pinset.Op) (consensus.Commit, error) {
+func (r *racing) Commit(ctx context.Context, o consensus.CommitOptions,
+	ops ...pinset.Op) (consensus.Commit, error) {
 	if first := r.first; first != nil {
 		r.first = nil
 		first()
 	}
-	return r.State.CommitAtomic(ctx, ops...)
+	return r.State.Commit(ctx, o, ops...)
 }
 
 // A rename loses no key when another peer changes the key, or takes the new name, at the same time.

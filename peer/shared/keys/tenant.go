@@ -110,7 +110,7 @@ func (k *Keys) HandOverAll(ctx context.Context, from string,
 	for _, place := range given {
 		done, err := k.values.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 			return view{consensus.WithOwner(ctx, to), k}.take(place, from)
-		})
+		}, consensus.CommitOptions{})
 		if err != nil {
 			return moved, err
 		}

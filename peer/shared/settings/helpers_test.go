@@ -114,8 +114,8 @@ func (c *fakeCluster) NextValues(ctx context.Context, _ string, seen uint64) (ui
 	}
 }
 
-// CommitAtomic supports one condition, on the first operation.
-func (c *fakeCluster) CommitAtomic(_ context.Context,
+// Commit supports one condition, on the first operation.
+func (c *fakeCluster) Commit(_ context.Context, _ consensus.CommitOptions,
 	ops ...pinset.Op) (consensus.Commit, error) {
 	if c.before != nil {
 		c.before()

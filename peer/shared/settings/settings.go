@@ -129,7 +129,7 @@ var errBusy = fmt.Errorf("%w: the settings keep changing", consensus.ErrOverload
 //
 // run may be called several times, and the last call counts. changed reports whether there was a
 // difference. An error with a method HTTPStatus means that the change is refused. Other errors are
-// those of consensus.CommitAtomic.
+// those of consensus.Commit.
 func (s *Settings) Change(ctx context.Context,
 	run func(repo string) (done bool)) (changed bool, err error) {
 	if err := s.lock.Acquire(ctx, 1); err != nil {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/seal"
 )
 
@@ -312,7 +313,7 @@ func TestSettingSealedWithAnotherSecretIsLeftOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := cluster.CommitAtomic(consensus.AsOperator(t.Context()), ops...); err != nil {
+	if err := records.Commit(consensus.AsOperator(t.Context()), cluster, ops...); err != nil {
 		t.Fatal(err)
 	}
 	a.sync()

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 )
 
 // memberNames has usual names and difficult ones: with separators and escapes, empty, in several
@@ -111,7 +112,7 @@ func TestOverlayMakesWhatItsChangesMade(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := cluster.CommitAtomic(consensus.AsOperator(t.Context()), ops...); err != nil {
+			if err := records.Commit(consensus.AsOperator(t.Context()), cluster, ops...); err != nil {
 				t.Fatal(err)
 			}
 			tree = next

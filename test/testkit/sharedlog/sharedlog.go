@@ -130,8 +130,9 @@ func (m *Member) UsageWithInterim(_ context.Context, account string) (pinset.Acc
 	return m.machine.Account(account)
 }
 
-// CommitAtomic is consensus.Consensus.CommitAtomic.
-func (m *Member) CommitAtomic(ctx context.Context, ops ...pinset.Op) (consensus.Commit, error) {
+// Commit is consensus.Consensus.Commit, but always atomic.
+func (m *Member) Commit(ctx context.Context, _ consensus.CommitOptions,
+	ops ...pinset.Op) (consensus.Commit, error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return consensus.Commit{}, err
 	}
