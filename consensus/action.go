@@ -100,13 +100,12 @@ func WithActor(ctx context.Context, account string) context.Context {
 	return context.WithValue(ctx, actorKey{}, account)
 }
 
-// ActorOf returns the account to which changes made under ctx are attributed. It is ByCluster under
-// WithMaintenance, else the account set by WithActor, else the context's owner. The operator's
-// account is empty.
+// ByCluster is the actor of changes that the cluster makes on its own.
+const ByCluster = "cluster"
+
+// ActorOf returns the account to which changes made under ctx are attributed: the one set by
+// WithActor, or else the context's owner. The operator's account is empty.
 func ActorOf(ctx context.Context) string {
-	if ctx.Value(maintenanceKey{}) != nil {
-		return ByCluster
-	}
 	if account, ok := ctx.Value(actorKey{}).(string); ok {
 		return account
 	}

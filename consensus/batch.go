@@ -158,6 +158,24 @@ type CommitOptions struct {
 	// OnLeader waits only until the leader has applied the entry. Every read after a Barrier then sees
 	// it, on any peer, but Local may not yet.
 	OnLeader bool
+	// Maintenance marks a change that the cluster makes on its own, such as assigning new holders. It
+	// is attributed to ByCluster. Unlike other commits, it does not settle the charges of pins of
+	// unknown size, so a quota can still remove such pins.
+	Maintenance bool
+	// Payer is the account that the pins are charged to; nil means the context's owner.
+	Payer *Owner
+	// Interim marks the new pins of an atomic commit as interim. They are refused with ErrOverPins
+	// only if all pins of the payer together would exceed MaxPins by more than ExtraPins.
+	Interim   bool
+	ExtraPins uint64
+}
+
+// PayerFor returns the Payer, or the owner of ctx if there is none.
+func (o CommitOptions) PayerFor(ctx context.Context) Owner {
+	if o.Payer != nil {
+		return *o.Payer
+	}
+	return OwnerOf(ctx)
 }
 
 // Commit is the result of Consensus.Commit.
@@ -248,10 +266,12 @@ func (c *Consensus) enqueue(ctx context.Context, o CommitOptions, ops []pinset.O
 	if err := c.refuseEarlyRequirements(ctx, ops); err != nil {
 		return Commit{}, err
 	}
-	if err := c.protectPinned(ctx, ops); err != nil {
+	if o.Maintenance {
+		ctx = WithActor(ctx, ByCluster)
+	} else if err := c.protectPinned(ctx, ops); err != nil {
 		return Commit{}, err
 	}
-	charged, err := c.charge(ctx, o.Atomic, ops)
+	charged, err := c.charge(ctx, o, ops)
 	if err != nil {
 		return Commit{}, fmt.Errorf("read the charges of the pins: %w", err)
 	}
@@ -275,8 +295,8 @@ func (c *Consensus) enqueue(ctx context.Context, o CommitOptions, ops []pinset.O
 	if len(done.Errs) > 0 {
 		done.Errs = charged.results(trail.settle(done.Errs))
 	}
-	if account := PayerOf(ctx); account.Limited() && err == nil {
-		c.explainQuotaErrors(ctx, account, charged, o.Atomic, done)
+	if account := o.PayerFor(ctx); account.Limited() && err == nil {
+		c.explainQuotaErrors(ctx, account, charged, done)
 	}
 	return done, err
 }

@@ -12,6 +12,7 @@ import (
 
 // bill is a call with its quota charges, and with the extra operations that those charges need.
 type bill struct {
+	options  CommitOptions
 	ops      []pinset.Op // the caller's operations
 	extra    []pinset.Op // added operations, which precede ops in the call
 	neededBy []int       // for each extra operation, the index in ops that needs it
@@ -42,11 +43,11 @@ func (b *bill) results(errs []error) []error {
 	return own
 }
 
-// charge returns the bill for ops. If the payer of ctx has a quota, the bill charges the pin
+// charge returns the bill for ops. If the payer has a quota, the bill charges the pin
 // operations to that payer.
-func (c *Consensus) charge(ctx context.Context, atomic bool, ops []pinset.Op) (*bill, error) {
-	b := &bill{ops: slices.Clone(ops), changes: make(map[int]pinChange)}
-	payer := PayerOf(ctx)
+func (c *Consensus) charge(ctx context.Context, o CommitOptions, ops []pinset.Op) (*bill, error) {
+	b := &bill{options: o, ops: slices.Clone(ops), changes: make(map[int]pinChange)}
+	payer := o.PayerFor(ctx)
 	for i, op := range ops {
 		b.frees = b.frees || op.Kind == pinset.OpUnpin
 		if op.Kind != pinset.OpPin || !payer.Limited() && !op.Recounts() {
@@ -64,7 +65,7 @@ func (c *Consensus) charge(ctx context.Context, atomic bool, ops []pinset.Op) (*
 			b.changes[i] = change
 		}
 	}
-	if atomic && len(b.changes) > 0 {
+	if o.Atomic && len(b.changes) > 0 {
 		var err error
 		payer, err = c.limitsFor(ctx, b, payer)
 		if err != nil {
@@ -73,7 +74,7 @@ func (c *Consensus) charge(ctx context.Context, atomic bool, ops []pinset.Op) (*
 	}
 	for i := range ops {
 		if change, ok := b.changes[i]; ok {
-			c.chargePin(ctx, b, i, change, payer, atomic)
+			c.chargePin(ctx, b, i, change, payer)
 		}
 	}
 	return b, nil
@@ -85,8 +86,8 @@ func (c *Consensus) limitsFor(ctx context.Context, b *bill, payer Owner) (Owner,
 	if err != nil {
 		return payer, err
 	}
-	if excess, ok := ctx.Value(interimKey{}).(uint64); ok {
-		payer = payer.withMorePins(excess)
+	if b.options.Interim {
+		payer = payer.withMorePins(b.options.ExtraPins)
 	} else if b.dependsOnInterim(payer, all) {
 		return c.limitsBesideInterim(ctx, b, payer)
 	}
@@ -126,8 +127,7 @@ func (c *Consensus) noteUnsettled(b *bill, i int, change pinChange) error {
 }
 
 // chargePin attaches the payer's charge to the pin operation at index i of a bill.
-func (c *Consensus) chargePin(ctx context.Context, b *bill, i int, change pinChange, payer Owner,
-	atomic bool) {
+func (c *Consensus) chargePin(ctx context.Context, b *bill, i int, change pinChange, payer Owner) {
 	op := b.ops[i]
 	charge := pinset.Charge{Account: payer.Name, MaxPins: payer.MaxPins, MaxBytes: payer.MaxBytes}
 	size, known := op.KnownSize()
@@ -148,7 +148,7 @@ func (c *Consensus) chargePin(ctx context.Context, b *bill, i int, change pinCha
 		drop, op = op.Recharging(payer.Name)
 		b.precede(i, drop)
 	case !measured, stale && charge.Known && charge.Bytes <= change.own.Bytes:
-	case stale && charge.Known && atomic:
+	case stale && charge.Known && b.options.Atomic:
 		var drop pinset.Op
 		drop, op = op.Recharging(payer.Name)
 		b.precede(i, drop)

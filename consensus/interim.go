@@ -40,14 +40,6 @@ type InterimFinder func(ctx context.Context, account string, ops []pinset.Op) (I
 // FindInterimWith sets the finder of interim pins. Without one there are none.
 func (c *Consensus) FindInterimWith(find InterimFinder) { c.findInterim.Store(&find) }
 
-type interimKey struct{}
-
-// AsInterim returns a context whose new pins are interim. They are refused with ErrOverPins only
-// if all pins of the account together would exceed MaxPins by more than excess.
-func AsInterim(ctx context.Context, excess uint64) context.Context {
-	return context.WithValue(ctx, interimKey{}, excess)
-}
-
 // EndInterimOp returns the operation that must accompany the release of an account's interim pins,
 // if the account has a MaxPins.
 func EndInterimOp(account string) pinset.Op { return pinset.SetValueOp(interimKeys+account, nil) }

@@ -58,19 +58,3 @@ func CheckOwner(ctx context.Context) error {
 	}
 	return nil
 }
-
-type payerKey struct{}
-
-// WithPayer returns a context for changes to another account's resource. The resource's claims
-// belong to that account and count toward its quota.
-func WithPayer(ctx context.Context, o Owner) context.Context {
-	return context.WithValue(ctx, payerKey{}, o)
-}
-
-// PayerOf returns the account set by WithPayer, or the owner if there is none.
-func PayerOf(ctx context.Context) Owner {
-	if o, ok := ctx.Value(payerKey{}).(Owner); ok {
-		return o
-	}
-	return OwnerOf(ctx)
-}

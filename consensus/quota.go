@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
-
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 )
@@ -115,26 +113,17 @@ func (c *Consensus) UsageWithInterim(ctx context.Context, account string) (pinse
 	return c.machine.Account(account)
 }
 
-type maintenanceKey struct{}
-
-// ByCluster is the account recorded in events for changes made under WithMaintenance.
-const ByCluster = "cluster"
-
-// WithMaintenance returns a context for changes that the cluster makes on its own, such as
-// assigning new holders. Unlike other commits, these do not settle the charges of pins of unknown
-// size, so a quota can still remove such pins.
-func WithMaintenance(ctx context.Context) context.Context {
-	return context.WithValue(ctx, maintenanceKey{}, true)
-}
-
-// protect keeps the quotas of other accounts from removing pins that ctx's account relies on.
-// Commits call it for their pin operations. A quota removes a pin only while its size is unknown,
-// so protect settles such pins at 0 bytes, provisionally. If a pin still exists after protect has
-// returned, no other account's quota can remove it.
-func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
+// protectPinned keeps the quotas of other accounts from removing the CIDs that a call pins. A quota
+// removes a pin only while its size is unknown, so protectPinned settles such pins at 0 bytes,
+// provisionally. If a pin still exists afterwards, no other account's quota can remove it.
+func (c *Consensus) protectPinned(ctx context.Context, call []pinset.Op) error {
 	account := OwnerOf(ctx)
 	var ops []pinset.Op
-	for _, cid := range cids {
+	for _, op := range call {
+		cid := op.Pin.Cid
+		if op.Kind != pinset.OpPin || !cid.Defined() {
+			continue
+		}
 		counted, err := c.Counted(ctx, cid)
 		if err != nil {
 			return err
@@ -160,26 +149,10 @@ func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
 	return nil
 }
 
-// protectPinned keeps the quotas of other accounts from removing the CIDs that ops pin, see
-// protect.
-func (c *Consensus) protectPinned(ctx context.Context, ops []pinset.Op) error {
-	if ctx.Value(maintenanceKey{}) != nil {
-		return nil
-	}
-	var cids []api.Cid
-	for _, op := range ops {
-		if op.Kind == pinset.OpPin && op.Pin.Cid.Defined() {
-			cids = append(cids, op.Pin.Cid)
-		}
-	}
-	return c.protect(ctx, cids...)
-}
-
 // explainQuotaErrors replaces the quota errors among the results with a detailed QuotaError. An
 // atomic call instead gets errStaleLimit, which causes a retry, if interim pins may have caused the
 // refusal.
-func (c *Consensus) explainQuotaErrors(ctx context.Context, account Owner, b *bill, atomic bool,
-	done Commit) {
+func (c *Consensus) explainQuotaErrors(ctx context.Context, account Owner, b *bill, done Commit) {
 	for i, err := range done.Errs {
 		if !errors.Is(err, ErrOverPins) && !errors.Is(err, ErrOverBytes) {
 			continue
@@ -197,7 +170,7 @@ func (c *Consensus) explainQuotaErrors(ctx context.Context, account Owner, b *bi
 		// includes them.
 		if usage, err := c.usageOf(ctx, account.Name, nil); err == nil {
 			full.Usage = usage.Account
-			if atomic && ctx.Value(interimKey{}) == nil && b.mayFitNow(account, usage) {
+			if b.options.Atomic && !b.options.Interim && b.mayFitNow(account, usage) {
 				done.Errs[i] = errStaleLimit
 			}
 		}

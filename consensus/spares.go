@@ -78,7 +78,7 @@ func (c *Consensus) markSpares(ctx context.Context, ids []peer.ID) error {
 	for _, id := range ids {
 		ops = append(ops, pinset.SetValueOp(sparePrefix+id.String(), nil))
 	}
-	if _, err := c.Commit(WithMaintenance(ctx), CommitOptions{Atomic: true}, ops...); err != nil {
+	if _, err := c.Commit(ctx, CommitOptions{Atomic: true}, ops...); err != nil {
 		return fmt.Errorf("mark %v as spares: %w", ids, err)
 	}
 	return nil

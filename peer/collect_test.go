@@ -47,8 +47,11 @@ func TestCollectionWhileContentIsStored(t *testing.T) {
 	r.awaitReady()
 	for name, run := range map[string]func(pins.Store) error{
 		"keep": func(store pins.Store) error {
-			return r.API().Keep(consensus.AsOperator(t.Context()), "bucket a", store,
-				func(context.Context) ([]records.Use, []pinset.Op, error) { return nil, nil, nil })
+			return r.API().Keep(consensus.AsOperator(t.Context()), consensus.CommitOptions{}, "bucket a",
+				store,
+				func(context.Context, consensus.Owner) ([]records.Use, []pinset.Op, error) {
+					return nil, nil, nil
+				})
 		},
 		"stage": func(store pins.Store) error {
 			_, err := r.API().Stage(consensus.AsOperator(t.Context()), store)

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"errors"
 	"testing"
 
@@ -10,7 +11,6 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -52,13 +52,14 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 			return r.API().CommitPins(consensus.AsOperator(t.Context()), pintest.Unowned(api.PinCid(c)), nil)
 		}, true},
 		"only the cluster, for other holders,": {func(c api.Cid) error {
-			ctx := consensus.WithMaintenance(consensus.AsOperator(t.Context()))
+			ctx := consensus.AsOperator(t.Context())
 			entry, err := r.consensus.Local().Entry(ctx, c)
 			if err != nil {
 				return err
 			}
 			entry.Pin.Allocations = []peer.ID{r.ID()}
-			return records.Commit(ctx, r.consensus, entry.Op())
+			done, err := r.consensus.Commit(ctx, consensus.CommitOptions{Maintenance: true}, entry.Op())
+			return cmp.Or(err, done.Err())
 		}, false},
 	} {
 		root, _ := tree(t, name) // not stored, so that nobody knows the size

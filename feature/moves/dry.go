@@ -81,7 +81,7 @@ func (r *run) foreseeRoom(ctx context.Context) error {
 // checkQuota returns an error if the new pins or bytes of a dry run exceed the account's quota. A
 // real run may be charged more.
 func (r *run) checkQuota(ctx context.Context) error {
-	account := consensus.PayerOf(ctx)
+	account := consensus.OwnerOf(ctx)
 	if !account.Limited() {
 		return nil
 	}

@@ -38,7 +38,7 @@ func (s *Service) replace(ctx context.Context, id requestID, pin Pin) (request, 
 			return err
 		}
 		if old.account != consensus.Anybody {
-			if err := pins.CheckPayer(d.ctx, s.owner(old.account)); err != nil {
+			if err := pins.CheckPayer(d.payer, s.owner(old.account)); err != nil {
 				return err
 			}
 		}
@@ -48,8 +48,7 @@ func (s *Service) replace(ctx context.Context, id requestID, pin Pin) (request, 
 		}
 		return d.add(made)
 	}
-	err := pins.FollowPayer(ctx, func(ctx context.Context) error { return s.change(ctx, build) })
-	if err != nil {
+	if err := s.change(ctx, build); err != nil {
 		return made, fmt.Errorf("replace request %s: %w", id, err)
 	}
 	return made, nil

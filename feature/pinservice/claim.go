@@ -119,11 +119,12 @@ func (on *cidDraft) knownToBeHeld() bool {
 // claim adds the claim of a request. It belongs to the account of the request, and counts toward a
 // quota only if that account is the payer.
 func (d *draft) claim(on *cidDraft, r request) (err error) {
-	ctx := d.ctx
-	if r.account != consensus.PayerOf(ctx).Name {
-		ctx = consensus.WithPayer(ctx, consensus.Owner{Name: r.account})
+	account := d.payer
+	if r.account != account.Name {
+		account = consensus.Owner{Name: r.account}
 	}
-	on.Entry, err = d.allocator.Claim(ctx, pins.Write{}, on.Entry, r.owner(), r.wanted())
+	on.Entry, err = d.allocator.Claim(d.ctx, pins.Write{}, on.Entry, account.ClaimOf(r.owner()),
+		r.wanted())
 	return err
 }
 

@@ -65,11 +65,11 @@ type fakeCluster struct {
 	asked  int // CIDs
 }
 
-func (f *fakeCluster) Claim(_ context.Context, _ pins.Write, e pinset.Entry, owner string,
+func (f *fakeCluster) Claim(_ context.Context, _ pins.Write, e pinset.Entry, made pinset.Claim,
 	pin api.Pin) (pinset.Entry, error) {
 	pin.ReplicationFactorMin, pin.ReplicationFactorMax = -1, -1
 	pin.Timestamp = time.Now()
-	return e.With(pinset.Claim{Owner: owner, Pin: pin}), nil
+	return e.With(pinset.Claim{Owner: made.Owner, Pin: pin}), nil
 }
 
 func (f *fakeCluster) TrimHolders(_ context.Context, _ pins.Write, e pinset.Entry) pinset.Entry {

@@ -102,29 +102,33 @@ func (s *Service) handOver(ctx context.Context, some []record, from, to string) 
 	return n, err
 }
 
-// change commits the draft that build completes.
+// change commits the draft that build completes. The owner of ctx pays, unless build names another
+// payer with pins.CheckPayer.
 func (s *Service) change(ctx context.Context, build func(*draft) error) error {
-	_, err := s.state.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
-		pins, err := s.state.Pins(ctx)
-		if err != nil {
-			return nil, err
-		}
-		d := &draft{Service: s, ctx: ctx, pins: pins}
-		if err := build(d); err != nil {
-			return nil, err
-		}
-		return d.finish()
-	}, consensus.CommitOptions{})
-	return err
+	return pins.FollowPayer(consensus.OwnerOf(ctx), func(payer consensus.Owner) error {
+		_, err := s.state.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
+			reader, err := s.state.Pins(ctx)
+			if err != nil {
+				return nil, err
+			}
+			d := &draft{Service: s, ctx: ctx, payer: payer, pins: reader}
+			if err := build(d); err != nil {
+				return nil, err
+			}
+			return d.finish()
+		}, consensus.CommitOptions{Payer: &payer})
+		return err
+	})
 }
 
 // draft collects the operations of one atomic change.
 type draft struct {
 	*Service
-	ctx  context.Context
-	pins consensus.PinReader
-	ops  []pinset.Op
-	cids []*cidDraft
+	ctx   context.Context
+	payer consensus.Owner
+	pins  consensus.PinReader
+	ops   []pinset.Op
+	cids  []*cidDraft
 }
 
 // store stores a request, provided the record under its timestamp is at this revision.

@@ -36,7 +36,7 @@ import (
 
 // Allocator chooses the holders of pins; see pins.Allocator.
 type Allocator interface {
-	Claim(context.Context, pins.Write, pinset.Entry, string, api.Pin) (pinset.Entry, error)
+	Claim(context.Context, pins.Write, pinset.Entry, pinset.Claim, api.Pin) (pinset.Entry, error)
 	TrimHolders(context.Context, pins.Write, pinset.Entry) pinset.Entry
 }
 

@@ -31,7 +31,8 @@ type change struct {
 	gained  []pins.Gain // content to fetch first
 	record  []pinset.Op // operations that store the caller's own IPNS record
 	// onlyIfUp refuses the change if the name has been taken down or removed.
-	onlyIfUp bool
+	onlyIfUp    bool
+	maintenance bool // see consensus.CommitOptions
 	// edit changes the name, and removes it by leaving no version. It runs again after a conflict.
 	edit func(context.Context, *keys.Site) error
 }
@@ -71,7 +72,8 @@ func (s *Sites) commit(ctx context.Context, c change) (keys.Site, error) {
 		return st.uses(), st.ops, nil
 	}
 	claimant := consensus.ForName + c.of.key.Name.String()
-	await, err := s.o.Pins.CommitUses(consensus.WithPayer(ctx, owner), claimant, c.gained, decide)
+	options := consensus.CommitOptions{Payer: &owner, Maintenance: c.maintenance}
+	await, err := s.o.Pins.CommitUses(ctx, options, claimant, c.gained, decide)
 	if err != nil {
 		return keys.Site{}, err
 	}

@@ -52,7 +52,8 @@ func (s *Sites) tidyName(ctx context.Context, n name) error {
 		return nil
 	}
 	noEdit := func(context.Context, *keys.Site) error { return nil }
-	_, err := s.commit(consensus.WithMaintenance(ctx), change{of: n, account: n.Account, edit: noEdit})
+	_, err := s.commit(consensus.WithActor(ctx, consensus.ByCluster),
+		change{of: n, account: n.Account, edit: noEdit, maintenance: true})
 	return err
 }
 

@@ -136,7 +136,7 @@ func (s *Selector) moveIfAllowed(ctx context.Context, t topology.Table, to topol
 		return nil
 	}
 	last.Value = next
-	err = records.Commit(consensus.WithMaintenance(ctx), s.consensus, s.moves.Set(last))
+	err = records.Commit(ctx, s.consensus, s.moves.Set(last))
 	if err != nil {
 		return fmt.Errorf("record the move of the lead: %w", err)
 	}

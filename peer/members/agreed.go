@@ -50,7 +50,7 @@ func (p *Membership) Nominees(ctx context.Context) ([]peer.ID, error) {
 // Agree makes a member the agreed one. It does nothing if the record no longer has the revision.
 // The change is the cluster's own, whichever client's request has caused it.
 func (p *Membership) Agree(ctx context.Context, id peer.ID, revision uint64) error {
-	ctx = consensus.WithMaintenance(consensus.AsOperator(consensus.WithAction(ctx, nil)))
+	ctx = consensus.AsOperator(consensus.WithAction(ctx, nil))
 	op := p.agreements().Put(agreementID, agreement{id}).IfRevision(revision)
 	switch err := records.Commit(ctx, p.o.Consensus, op); {
 	case err == nil:

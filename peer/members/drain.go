@@ -95,5 +95,5 @@ func (p *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error
 	if len(ops) == 0 {
 		return nil
 	}
-	return records.Commit(consensus.WithMaintenance(ctx), p.o.Consensus, ops...)
+	return records.Commit(consensus.WithActor(ctx, consensus.ByCluster), p.o.Consensus, ops...)
 }

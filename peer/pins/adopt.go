@@ -44,7 +44,7 @@ func (p *Pinset) Adopt(ctx context.Context, w Write, pins []api.Pin,
 				refused[i] = known
 				continue
 			}
-			entry, refused[i] = p.Allocator.Claim(ctx, w, entry, who, pin)
+			entry, refused[i] = p.Allocator.Claim(ctx, w, entry, consensus.OwnerOf(ctx).ClaimOf(who), pin)
 			// A shortage of peers affects all pins, so the whole call fails.
 			if errors.As(refused[i], new(tooFewPeers)) {
 				return nil, refused[i]

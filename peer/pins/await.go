@@ -62,12 +62,13 @@ var errNoSubstitute = errors.New("no other member can hold the pin")
 // holders stay listed until package mover drops them. source is the member that has the blocks.
 func (p *Pinset) substitute(ctx context.Context, c api.Cid, need int, source peer.ID,
 	failing []peer.ID) error {
-	ctx = consensus.WithMaintenance(consensus.AsOperator(consensus.AsSideEffect(ctx)))
-	_, err := p.updateEntry(ctx, Write{}, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
+	ctx = consensus.AsOperator(consensus.AsSideEffect(ctx))
+	w := Write{options: consensus.CommitOptions{Maintenance: true}}
+	_, err := p.updateEntry(ctx, w, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		if !e.Pin.Defined() || e.Pin.IsPinEverywhere() {
 			return e, errNoSubstitute
 		}
-		next, err := p.Allocator.withSubstitutes(ctx, Write{}, e, need, source, failing)
+		next, err := p.Allocator.withSubstitutes(ctx, w, e, need, source, failing)
 		if err != nil {
 			return e, err
 		}

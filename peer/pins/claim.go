@@ -34,17 +34,11 @@ type Allocator struct {
 	ackReplicas func() int
 }
 
-// Claim returns an entry with a new claim and its holders, and commits nothing. owner is the owner
-// of ctx or one of its resources. Claim fills in omitted options, and refuses impossible ones. The
-// claim needs only as many connected peers as it asks for itself, and none if it asks for fewer
-// copies than the claim that it replaces.
-func (a *Allocator) Claim(ctx context.Context, w Write, e pinset.Entry, owner string,
-	wanted api.Pin) (pinset.Entry, error) {
-	return a.claim(ctx, w, e, consensus.PayerOf(ctx).ClaimOf(owner), wanted)
-}
-
-// claim is like Claim, but takes a prepared claim that names the owner and the paying account.
-func (a *Allocator) claim(ctx context.Context, w Write, e pinset.Entry, made pinset.Claim,
+// Claim returns an entry with a new claim and its holders, and commits nothing. made names the
+// claim's owner and paying account, see consensus.Owner.ClaimOf. Claim fills in omitted options,
+// and refuses impossible ones. The claim needs only as many connected peers as it asks for itself,
+// and none if it asks for fewer copies than the claim that it replaces.
+func (a *Allocator) Claim(ctx context.Context, w Write, e pinset.Entry, made pinset.Claim,
 	wanted api.Pin) (pinset.Entry, error) {
 	copies, origin, err := a.copiesFor(ctx, w, made.Owner, wanted.PinOptions)
 	if err != nil {

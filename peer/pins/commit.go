@@ -78,7 +78,7 @@ func (p *Pinset) updateEntry(ctx context.Context, w Write, action string, c api.
 			entry, refused = change(entry)
 		}
 		return w.gathered.withLentSizes(entry.Op()), refused
-	}, consensus.CommitOptions{})
+	}, w.options)
 	switch {
 	case err == nil:
 		return committedEntry{entry, done.Index}, nil
@@ -110,7 +110,7 @@ func (a *Allocator) decideEntry(ctx context.Context, w Write, entry pinset.Entry
 		// default copies filled in.
 		mine = entry.Of(who.Name)
 	}
-	return a.Claim(ctx, w, entry, who.Name, a.mergeAdd(ctx, w, pin, mine, held))
+	return a.Claim(ctx, w, entry, who.ClaimOf(who.Name), a.mergeAdd(ctx, w, pin, mine, held))
 }
 
 // RepinAt changes the options of a pin that has the given revision. With another revision the error
@@ -123,6 +123,7 @@ func (p *Pinset) RepinAt(ctx context.Context, c api.Cid, opts api.PinOptions,
 		return api.Pin{}, err
 	}
 	who := consensus.OwnerOf(ctx)
+	options := consensus.CommitOptions{OnLeader: true}
 	claim, ok := who.Edits(entry.Claims)
 	switch {
 	case !ok:
@@ -130,13 +131,14 @@ func (p *Pinset) RepinAt(ctx context.Context, c api.Cid, opts api.PinOptions,
 	case claim.Owner == who.Name:
 		claim = who.ClaimOf(who.Name)
 	default: // another owner's claim must not count against the caller's quota
-		ctx = consensus.WithPayer(ctx, consensus.Owner{Name: claim.Owner})
+		options.Payer = &consensus.Owner{Name: claim.Owner}
 	}
-	entry, err = p.Allocator.claim(ctx, Write{}, entry, claim, api.PinWithOpts(c, opts))
+	entry, err = p.Allocator.Claim(ctx, Write{}, entry, claim, api.PinWithOpts(c, opts))
 	if err != nil {
 		return api.Pin{}, err
 	}
-	if _, err := p.commitOne(ctx, entry.Op()); err != nil {
+	done, err := p.o.Consensus.Commit(ctx, options, entry.Op())
+	if err := cmp.Or(err, done.Err()); err != nil {
 		return api.Pin{}, fmt.Errorf("commit pin of %s: %w", c, err)
 	}
 	return entry.As(claim.Owner, p.o.Now()), nil
@@ -150,12 +152,6 @@ func (p *Pinset) entryAtRevision(ctx context.Context, c api.Cid,
 		err = fmt.Errorf("pin of %s: %w", c, consensus.ErrConflict)
 	}
 	return entry, err
-}
-
-// commitOne commits one operation. It does not wait until this peer has applied it.
-func (p *Pinset) commitOne(ctx context.Context, op pinset.Op) (consensus.Commit, error) {
-	done, err := p.o.Consensus.Commit(ctx, consensus.CommitOptions{OnLeader: true}, op)
-	return done, cmp.Or(err, done.Err())
 }
 
 // awaitApplied waits until this peer has applied a commit.

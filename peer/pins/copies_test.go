@@ -5,6 +5,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins/replication"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -35,7 +36,7 @@ func TestHandOverKeepsOwnCopies(t *testing.T) {
 				entry = entry.With(claim)
 			}
 		}
-		if _, err := r.commitOne(ctx, entry.Op()); err != nil {
+		if err := records.Commit(ctx, r.o.Consensus, entry.Op()); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -176,7 +176,7 @@ func (ga *gatherer) gather(ctx context.Context, w Write, pin api.Pin,
 		return nil, err
 	}
 	likely := slices.Concat(entry.Pin.Allocations, pin.Allocations)
-	g.lender, g.size, err = w.loan.HoldAnywhere(ctx, pin, likely, refusal)
+	g.lender, g.size, err = w.loan.HoldAnywhere(ctx, w.options.PayerFor(ctx), pin, likely, refusal)
 	return g, err
 }
 

@@ -7,28 +7,34 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
 )
 
 // Store is a callback that stores the blocks of a write, using the context that it gets, and
 // returns their roots. Blocks below the roots may be on other members.
 type Store = func(context.Context, Write, ipld.DAGService) ([]api.Cid, error)
 
+// DecideFor is a Decide that also gets the payer of the commit, for CheckPayer.
+type DecideFor = func(context.Context, consensus.Owner) ([]records.Use, []pinset.Op, error)
+
 // Keep stores content with store, and commits a change with CommitUses. It returns when enough
 // peers hold the content. store may be nil if the change has no new content. It runs once, even if
 // decide names another payer with CheckPayer.
-func (p *Pinset) Keep(ctx context.Context, owner string, store Store, decide Decide) error {
+func (p *Pinset) Keep(ctx context.Context, o consensus.CommitOptions, owner string, store Store,
+	decide DecideFor) error {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return err
 	}
-	await, err := p.storeAndCommit(ctx, owner, store, decide)
+	await, err := p.storeAndCommit(ctx, o, owner, store, decide)
 	if err != nil {
 		return err
 	}
 	return await(ctx)
 }
 
-func (p *Pinset) storeAndCommit(ctx context.Context, owner string, store Store,
-	decide Decide) (await func(context.Context) error, err error) {
+func (p *Pinset) storeAndCommit(ctx context.Context, o consensus.CommitOptions, owner string,
+	store Store, decide DecideFor) (await func(context.Context) error, err error) {
 	var w Write
 	var gained []Gain
 	if store != nil {
@@ -43,8 +49,11 @@ func (p *Pinset) storeAndCommit(ctx context.Context, owner string, store Store,
 			gained = append(gained, Gain{Cid: root})
 		}
 	}
-	err = FollowPayer(ctx, func(ctx context.Context) (err error) {
-		await, err = p.commitUses(ctx, w, owner, gained, decide)
+	w.options = o
+	err = FollowPayer(o.PayerFor(ctx), func(payer consensus.Owner) (err error) {
+		w.options.Payer = &payer
+		await, err = p.commitUses(ctx, w, owner, gained,
+			func(ctx context.Context) ([]records.Use, []pinset.Op, error) { return decide(ctx, payer) })
 		return err
 	})
 	return await, err

@@ -70,12 +70,13 @@ func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
 	if err != nil {
 		return size, err
 	}
-	err = s.gatherer.fetchMissing(ctx, pin, base, func(idle time.Duration) error {
-		if patience > 0 && idle > patience {
-			return ipfs.ErrNoProgress
-		}
-		return ipfs.GiveUpWhenStalled(idle)
-	})
+	err = s.gatherer.fetchMissing(ctx, consensus.OwnerOf(ctx), pin, base,
+		func(idle time.Duration) error {
+			if patience > 0 && idle > patience {
+				return ipfs.ErrNoProgress
+			}
+			return ipfs.GiveUpWhenStalled(idle)
+		})
 	if err != nil {
 		return size, err
 	}

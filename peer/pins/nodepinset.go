@@ -92,7 +92,8 @@ func (p *Pinset) pinContent(ctx context.Context, w Write, wanted api.Pin, stored
 // fetchMissing fetches the missing blocks of a pin, as FetchOnto does. It gives up when the payer's
 // quota is exceeded, or when checkIdle returns an error. checkIdle gets the time since the last new
 // block. The caller protects the pin's root with a hold.
-func (ga *gatherer) fetchMissing(ctx context.Context, pin api.Pin, base api.Cid,
+func (ga *gatherer) fetchMissing(ctx context.Context, payer consensus.Owner, pin api.Pin,
+	base api.Cid,
 	checkIdle func(time.Duration) error) error {
 	whole, err := ga.node.Has(ctx, pin)
 	// A raw CID is a single block, which needs no fetch session.
@@ -105,7 +106,7 @@ func (ga *gatherer) fetchMissing(ctx context.Context, pin api.Pin, base api.Cid,
 	progress := new(merkledag.ProgressTracker)
 	return ga.node.FetchOnto(ctx, pin, base, progress, func(idle time.Duration) error {
 		fetched := progress.ProgressStat().Bytes
-		if err := ga.state.CheckSize(consensus.PayerOf(ctx), fetched); err != nil {
+		if err := ga.state.CheckSize(payer, fetched); err != nil {
 			return err
 		}
 		return checkIdle(idle)
@@ -172,7 +173,7 @@ func (p *Pinset) commitUpdate(ctx context.Context, w Write, unpins []pinset.Op, 
 	wanted.PinUpdate = pin.PinUpdate
 	var done committedEntry
 	commit := func(ctx context.Context, w Write) error {
-		next, err := p.Allocator.claim(ctx, w, entry, who.ClaimOf(who.Name), pin)
+		next, err := p.Allocator.Claim(ctx, w, entry, who.ClaimOf(who.Name), pin)
 		if err == nil && len(unpins) > 0 {
 			next, err = p.Allocator.secureSuccessor(ctx, w, next, who.Name)
 		}

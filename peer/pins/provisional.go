@@ -1,6 +1,7 @@
 package pins
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -9,7 +10,6 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/consensus/records"
 )
 
 // correctCharges corrects the provisional charges whose size this peer knows. It continues after
@@ -40,13 +40,13 @@ func (m *sizeMeter) correctCharges(ctx context.Context) (failed error) {
 // accounts keep their claims.
 func (m *sizeMeter) correctCharge(ctx context.Context, open consensus.Provisional,
 	fetching fetches) error {
-	ctx = consensus.WithMaintenance(consensus.WithStale(ctx))
+	ctx = consensus.WithStale(ctx)
 	entry, paid, due, err := m.chargeOf(ctx, open)
 	if err != nil {
 		return err
 	}
 	if !due {
-		return records.Commit(ctx, m.state, open.Done())
+		return m.commitCorrection(ctx, open.Done())
 	}
 	usage, err := m.state.UsageWithInterim(ctx, open.Account)
 	if err != nil {
@@ -64,13 +64,20 @@ func (m *sizeMeter) correctCharge(ctx context.Context, open consensus.Provisiona
 	case !whole:
 		return nil
 	case bytes <= paid:
-		return records.Commit(ctx, m.state, open.Done())
+		return m.commitCorrection(ctx, open.Done())
 	case tooLarge: // a counted claim stays even if it exceeds the quota, so raise this charge's limit
 		usage.MaxBytes = usage.Bytes + bytes
 	}
 	drop, add := entry.Op().Recharging(open.Account)
-	return records.Commit(ctx, m.state, open.Done(), drop, add.WithCharge(
+	return m.commitCorrection(ctx, open.Done(), drop, add.WithCharge(
 		pinset.Charge{Account: open.Account, MaxBytes: usage.MaxBytes, Bytes: bytes, Known: true}))
+}
+
+// commitCorrection commits operations atomically, as maintenance.
+func (m *sizeMeter) commitCorrection(ctx context.Context, ops ...pinset.Op) error {
+	options := consensus.CommitOptions{Atomic: true, Maintenance: true}
+	done, err := m.state.Commit(ctx, options, ops...)
+	return cmp.Or(err, done.Err())
 }
 
 // chargeOf returns the pin of a provisional charge, and the bytes charged so far. due is false if
@@ -114,7 +121,7 @@ func (m *sizeMeter) refuseClaims(ctx context.Context, entry pinset.Entry,
 	refused func(pinset.Claim) bool, bytes uint64) error {
 	rest := m.allocator.TrimHolders(ctx, Write{}, entry.Without(refused))
 	ops := append(refusalOps(entry.Claims, refused), rest.Op())
-	if err := records.Commit(ctx, m.state, ops...); err != nil {
+	if err := m.commitCorrection(ctx, ops...); err != nil {
 		return err
 	}
 	m.logger.Info("removed a claim that exceeds its account's quota", "cid", entry.Cid,

@@ -243,7 +243,7 @@ func (p *Pinset) restoreClaim(ctx context.Context, c api.Cid, claim pinset.Claim
 		if err != nil {
 			return e, err
 		}
-		return p.Allocator.claim(ctx, Write{}, e, claim, api.PinWithOpts(c, asked.PinOptions))
+		return p.Allocator.Claim(ctx, Write{}, e, claim, api.PinWithOpts(c, asked.PinOptions))
 	})
 	if errors.Is(err, ErrPinned) {
 		return nil

@@ -272,9 +272,10 @@ func (r repair) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tal
 			}
 			continue
 		}
-		payer := consensus.WithPayer(ctx, consensus.Owner{Name: t.root.Account})
+		payer := consensus.CommitOptions{Payer: &consensus.Owner{Name: t.root.Account}}
 		change := useChange{name: t.root.Name, delta: t.roots - t.uses}
-		entry, err = r.allocator.addUses(payer, Write{restoring: true}, entry, owner, change)
+		entry, err = r.allocator.addUses(ctx, Write{options: payer, restoring: true}, entry, owner,
+			change)
 		if err != nil {
 			return nil, err
 		}

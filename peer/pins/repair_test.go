@@ -83,9 +83,10 @@ func (w withAlbum) use(owner string, n int) {
 	ann := consensus.WithOwner(w.ctx, consensus.Owner{Name: "ann", Confined: true})
 	uses := slices.Repeat([]records.Use{{Cid: w.root.Cid, Name: "holiday", Release: n < 0}},
 		max(n, -n))
-	_, err := w.CommitUses(ann, owner, nil, func(context.Context) ([]records.Use, []pinset.Op, error) {
-		return uses, nil, nil
-	})
+	_, err := w.CommitUses(ann, consensus.CommitOptions{}, owner, nil,
+		func(context.Context) ([]records.Use, []pinset.Op, error) {
+			return uses, nil, nil
+		})
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -45,7 +46,8 @@ func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 			claim.Pin.Name = "of " + who.Name
 			entry = entry.With(claim)
 			entry.Pin.Allocations = pins[i].Allocations
-			if _, err := old.commitOne(consensus.WithOwner(t.Context(), who), entry.Op()); err != nil {
+			if err := records.Commit(consensus.WithOwner(t.Context(), who), old.o.Consensus,
+				entry.Op()); err != nil {
 				t.Fatal(err)
 			}
 		}

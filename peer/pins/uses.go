@@ -36,8 +36,8 @@ type Gain struct {
 //
 // Its errors are those of consensus.Transact. await waits for the holders that an acknowledgement
 // needs.
-func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []Gain,
-	decide Decide) (await func(context.Context) error, err error) {
+func (p *Pinset) CommitUses(ctx context.Context, o consensus.CommitOptions, owner string,
+	gained []Gain, decide Decide) (await func(context.Context) error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
@@ -46,6 +46,7 @@ func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []Gain,
 		ctx, w = p.BeginWrite(ctx, WriteOptions{Protect: true, Borrow: true, Owner: owner})
 		defer w.End()
 	}
+	w.options = o
 	return p.commitUses(ctx, w, owner, gained, decide)
 }
 
@@ -90,7 +91,7 @@ func (p *Pinset) transactUses(ctx context.Context, w Write, owner string,
 			return nil, err
 		}
 		return w.gathered.withLentSizes(append(ops, claimed...)...), nil
-	}, consensus.CommitOptions{})
+	}, w.options)
 	if trial != nil {
 		return consensus.Commit{}, trial
 	}
@@ -229,7 +230,7 @@ func (a *Allocator) addUses(ctx context.Context, w Write, entry pinset.Entry, ow
 		}
 		pin.Metadata[records.UsesKey] = strconv.Itoa(count)
 	}
-	claim := consensus.PayerOf(ctx).ClaimOf(owner)
+	claim := w.options.PayerFor(ctx).ClaimOf(owner)
 	claim.Pin = pin
 	if delta > 0 {
 		return a.claimUse(ctx, w, entry, claim, change)
@@ -269,5 +270,5 @@ func (a *Allocator) claimUse(ctx context.Context, w Write, entry pinset.Entry, c
 			pin.Allocations = previous.Pin.Allocations
 		}
 	}
-	return a.claim(ctx, w, entry, claim, pin)
+	return a.Claim(ctx, w, entry, claim, pin)
 }

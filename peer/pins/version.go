@@ -24,18 +24,19 @@ func (ga *gatherer) fetchVersion(ctx context.Context, w Write, g *gatheredPin) (
 	if err != nil {
 		return err
 	}
+	payer := w.options.PayerFor(ctx)
 	if !g.base.Defined() && w.loan != nil && g.pin.PinUpdate.Defined() && len(g.pin.Origins) == 0 {
-		if lent, err := ga.askEarlierHolder(ctx, w.loan, g); lent || err != nil {
+		if lent, err := ga.askEarlierHolder(ctx, payer, w.loan, g); lent || err != nil {
 			return err
 		}
 	}
-	return ga.fetchMissing(ctx, g.pin, g.base, ipfs.GiveUpWhenStalled)
+	return ga.fetchMissing(ctx, payer, g.pin, g.base, ipfs.GiveUpWhenStalled)
 }
 
 // askEarlierHolder makes a holder of the earlier version the lender of a pin, unless this peer has
 // either version. If that holder fails, lent is false, and this peer can still fetch the content
 // itself.
-func (ga *gatherer) askEarlierHolder(ctx context.Context, loan *borrow.Loan,
+func (ga *gatherer) askEarlierHolder(ctx context.Context, payer consensus.Owner, loan *borrow.Loan,
 	g *gatheredPin) (lent bool, err error) {
 	if here, err := ga.node.Has(ctx, g.pin); here || err != nil {
 		return false, err
@@ -57,11 +58,11 @@ func (ga *gatherer) askEarlierHolder(ctx context.Context, loan *borrow.Loan,
 	// Fetch the root block here first, so that only one member searches for unavailable content.
 	root := g.pin
 	root.MaxDepth = 0
-	if err := ga.fetchMissing(ctx, root, api.CidUndef, ipfs.GiveUpWhenStalled); err != nil {
+	if err := ga.fetchMissing(ctx, payer, root, api.CidUndef, ipfs.GiveUpWhenStalled); err != nil {
 		return false, err
 	}
 	holder := cluster.Members[i].ID
-	size, err := loan.TryHold(ctx, holder, g.pin)
+	size, err := loan.TryHold(ctx, payer, holder, g.pin)
 	switch {
 	case err == nil:
 		g.lender, g.size, g.lentForBase = holder, size, true

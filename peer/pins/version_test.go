@@ -24,7 +24,8 @@ func (r *running) publish(version ipld.Node, previous api.Cid) error {
 	ctx, cancel := context.WithTimeout(consensus.AsOperator(r.t.Context()), 20*time.Second)
 	defer cancel()
 	c := api.NewCid(version.Cid())
-	_, err := r.CommitUses(ctx, consensus.ForName+"site", []Gain{{c, previous}},
+	_, err := r.CommitUses(ctx, consensus.CommitOptions{}, consensus.ForName+"site",
+		[]Gain{{c, previous}},
 		func(context.Context) ([]records.Use, []pinset.Op, error) {
 			return []records.Use{{Cid: c, Previous: previous}}, nil, nil
 		})
@@ -53,7 +54,8 @@ func TestRequestVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 			return r.o.Node.Unpin(t.Context(), c.Cid)
 		},
 		"the pinset loses it": func(r *running, c api.Cid) error {
-			_, err := r.CommitUses(consensus.AsOperator(t.Context()), consensus.ForName+"site", nil,
+			_, err := r.CommitUses(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+				consensus.ForName+"site", nil,
 				func(context.Context) ([]records.Use, []pinset.Op, error) {
 					return []records.Use{{Cid: c, Release: true}}, nil, nil
 				})

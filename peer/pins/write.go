@@ -49,6 +49,7 @@ type Write struct {
 	loan      *borrow.Loan     // nil without WriteOptions.Borrow
 	upload    *prefetch.Upload // nil without WriteOptions.Announce
 
+	options consensus.CommitOptions // for the commit of the claims
 	// gathered has the pins that are being committed. It is set only in the copy that commitContent
 	// passes to its callback, and only if the write has a loan.
 	gathered gatheredPins

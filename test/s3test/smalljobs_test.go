@@ -120,7 +120,7 @@ func preloadSome(ctx context.Context, p *peer.Peer, bucketID string, from, to in
 			return err
 		}
 	}
-	_, err := p.Pinset().CommitUses(ctx, consensus.ForBucket+bucketID, nil,
+	_, err := p.Pinset().CommitUses(ctx, consensus.CommitOptions{}, consensus.ForBucket+bucketID, nil,
 		func(context.Context) ([]records.Use, []pinset.Op, error) { return uses, ops, nil })
 	return err
 }

@@ -20,9 +20,10 @@ const batch = 250
 // change collects the record operations and the claim updates of one commit.
 type change struct {
 	*Bucket
-	uses []records.Use
-	ops  []pinset.Op
-	err  error // set if a record has a damaged CID
+	payer consensus.Owner
+	uses  []records.Use
+	ops   []pinset.Op
+	err   error // set if a record has a damaged CID
 
 	notesKind bool // true if the commit renews the bucket's kind note
 	endsParts bool // true if the commit may release the parts of an upload
@@ -68,17 +69,24 @@ func (b *Bucket) pinName(content Content, key string) string {
 
 func (c *change) release(content Content) { c.use(content, records.Use{Release: true}) }
 
+// with returns a copy of the bucket that commits its objects and parts with the given options.
+func (b *Bucket) with(o consensus.CommitOptions) *Bucket {
+	copied := *b
+	copied.options = o
+	return &copied
+}
+
 // transact calls store, unless it is nil, to store blocks. It then commits the change that the
 // callback decide fills in. The callback may be called several times.
 func (b *Bucket) transact(ctx context.Context, store pins.Store,
 	decide func(context.Context, *change) error) error {
-	return b.s.o.Pins.Keep(b.asOwner(ctx), consensus.ForBucket+b.ID, store,
-		func(ctx context.Context) ([]records.Use, []pinset.Op, error) {
-			c := &change{Bucket: b}
+	return b.s.o.Pins.Keep(b.asOwner(ctx), b.options, consensus.ForBucket+b.ID, store,
+		func(ctx context.Context, payer consensus.Owner) ([]records.Use, []pinset.Op, error) {
+			c := &change{Bucket: b, payer: payer}
 			if err := decide(ctx, c); err != nil {
 				return nil, nil, err
 			}
-			if payer := consensus.PayerOf(ctx); c.endsParts && payer.MaxPins > 0 {
+			if c.endsParts && payer.MaxPins > 0 {
 				c.add(consensus.EndInterimOp(payer.Name))
 			}
 			return c.uses, c.ops, c.err
@@ -112,7 +120,7 @@ func (b *Bucket) commit(ctx context.Context, store pins.Store,
 		if err != nil {
 			return err
 		}
-		if err := pins.CheckPayer(ctx, b.s.o.Owner(c.Account)); err != nil {
+		if err := pins.CheckPayer(c.payer, b.s.o.Owner(c.Account)); err != nil {
 			return err
 		}
 		mayRequire := b.mayLag || consensus.MayRequire(ctx, b.s.o.State)

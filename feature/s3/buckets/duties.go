@@ -152,7 +152,7 @@ func (s *Store) tidy(ctx context.Context) (more bool, err error) {
 func (b *Bucket) tidy(ctx context.Context) error {
 	now, err := b.reload(ctx)
 	if errors.Is(err, ErrNoBucket) {
-		return b.sweep(consensus.WithMaintenance(ctx))
+		return b.with(consensus.CommitOptions{Maintenance: true}).sweep(ctx)
 	}
 	if err != nil {
 		return err

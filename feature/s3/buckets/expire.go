@@ -81,7 +81,8 @@ func (b *Bucket) expire(ctx context.Context) error {
 	if len(b.Rules) == 0 || b.Fault(Lifecycle) != nil {
 		return nil
 	}
-	ctx, now := consensus.WithMaintenance(ctx), b.s.o.Now()
+	b = b.with(consensus.CommitOptions{Maintenance: true})
+	now := b.s.o.Now()
 	if err := b.expireObjects(ctx, now); err != nil {
 		return err
 	}

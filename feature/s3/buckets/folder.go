@@ -152,8 +152,8 @@ func (b *Bucket) Snapshot(ctx context.Context, may Permission) (root api.Cid, er
 		return root, cmp.Or(err, error(ErrChanging))
 	}
 	owner := consensus.OwnerOf(ctx).Name
-	err = b.s.o.Pins.Keep(ctx, owner, b.asFolder(&root, may, ""),
-		func(ctx context.Context) ([]records.Use, []pinset.Op, error) {
+	err = b.s.o.Pins.Keep(ctx, consensus.CommitOptions{}, owner, b.asFolder(&root, may, ""),
+		func(ctx context.Context, _ consensus.Owner) ([]records.Use, []pinset.Op, error) {
 			pinned, err := b.s.o.State.Local().Entry(ctx, root)
 			if err != nil || pinned.Of(owner).Defined() {
 				return nil, nil, err

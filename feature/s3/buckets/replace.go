@@ -65,7 +65,7 @@ func (b *Bucket) storeReplacement(ctx context.Context, of original, key contentK
 	var content Content
 	from, roomy := Same(of.Content), *b
 	for range quotaAttempts {
-		roomy.payer, err = b.withRoomFor(ctx, of)
+		roomy.options.Payer, err = b.withRoomFor(ctx, of)
 		if err != nil {
 			return err
 		}

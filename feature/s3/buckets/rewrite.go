@@ -107,7 +107,7 @@ func (b *Bucket) Changing(ctx context.Context) (*wire.KindChange, error) {
 // rewriteSome continues the pass for a limited time. It returns nil when nothing is left to
 // rewrite.
 func (b *Bucket) rewriteSome(ctx context.Context) error {
-	ctx = consensus.WithMaintenance(ctx)
+	b = b.with(consensus.CommitOptions{Maintenance: true})
 	p, note, err := b.currentPass(ctx)
 	if err != nil || note == 0 {
 		return err

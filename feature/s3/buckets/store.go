@@ -116,8 +116,8 @@ type Bucket struct {
 
 	s        *Store
 	revision uint64
-	mayLag   bool             // true if the lookup has not asked the leader; see Store.ForWrite
-	payer    *consensus.Owner // if not nil, the bucket's account with a temporarily raised quota
+	mayLag   bool                    // true if the lookup has not asked the leader; see Store.ForWrite
+	options  consensus.CommitOptions // see Bucket.with; reload keeps them
 }
 
 func (s *Store) bucketOf(r records.Record[Settings]) *Bucket {
@@ -238,6 +238,7 @@ func (b *Bucket) reload(ctx context.Context) (*Bucket, error) {
 	if now.ID != b.ID {
 		return nil, fmt.Errorf("%s: %w", b.Name, ErrNoBucket)
 	}
+	now.options = b.options
 	return now, nil
 }
 
@@ -315,9 +316,6 @@ func (b *Bucket) handOverClaims(ctx context.Context, to consensus.Owner) error {
 func (b *Bucket) asOwner(ctx context.Context) context.Context {
 	if consensus.CheckOwner(ctx) != nil {
 		return ctx
-	}
-	if b.payer != nil {
-		return consensus.WithOwner(ctx, *b.payer)
 	}
 	return consensus.WithOwner(ctx, b.s.o.Owner(b.Account))
 }

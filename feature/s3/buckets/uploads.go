@@ -149,8 +149,9 @@ func (b *Bucket) PutPart(ctx context.Context, u Upload, number int32, from Sourc
 		return p, err
 	}
 	store := b.storeStep(from, key, &p.Content, false)
-	ctx = consensus.AsInterim(b.onObject(ctx, "upload a part of", u.Key), b.s.extraPins)
-	err = b.commit(ctx, store, func(ctx context.Context, c *change) error {
+	ctx = b.onObject(ctx, "upload a part of", u.Key)
+	interim := consensus.CommitOptions{Interim: true, ExtraPins: b.s.extraPins}
+	err = b.with(interim).commit(ctx, store, func(ctx context.Context, c *change) error {
 		if err := c.checkNotExposed(p.Content); err != nil {
 			return err
 		}

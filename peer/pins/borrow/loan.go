@@ -71,18 +71,18 @@ func (l *Loan) Lender() peer.ID {
 // Used reports whether blocks of the request have gone to another member.
 func (l *Loan) Used() bool { return l.Lender() != "" }
 
-// HoldAnywhere is Hold on the first member that has room. It tries the likely members first, which
+// HoldAnywhere is hold on the first member that has room. It tries the likely members first, which
 // may have the blocks already. full is the error with which this peer has refused the content, or
 // nil if the loan has a lender already.
-func (l *Loan) HoldAnywhere(ctx context.Context, pin api.Pin, likely []peer.ID,
-	full error) (lender peer.ID, size Size, err error) {
+func (l *Loan) HoldAnywhere(ctx context.Context, payer consensus.Owner, pin api.Pin,
+	likely []peer.ID, full error) (lender peer.ID, size Size, err error) {
 	asked, err := l.candidates(ctx, likely, full)
 	if err != nil {
 		return "", Size{}, err
 	}
 	err = full
 	for _, id := range asked {
-		size, err = l.Hold(ctx, id, pin)
+		size, err = l.hold(ctx, payer, id, pin, 0)
 		replaceable := errors.Is(err, ErrLost) && id != l.Lender()
 		if !IsFull(err) && !replaceable {
 			return id, size, err
@@ -136,19 +136,13 @@ func noMemberHasRoom(full error) error {
 	return fmt.Errorf("no member that answers has room for the content: %w", full)
 }
 
-// Hold makes a member fetch the content of a pin, and keep it until the outcome of its commit is
-// known. The pin's PinUpdate may name an earlier version, and the quota of the paying account in
-// ctx limits the fetch. The caller must not hold the lock of any CID.
-func (l *Loan) Hold(ctx context.Context, id peer.ID, pin api.Pin) (Size, error) {
-	return l.hold(ctx, id, pin, 0)
-}
-
 // shortPatience is how long a lender waits for a block, if this peer could fetch it instead.
 const shortPatience = 5 * time.Second
 
-// TryHold is like Hold, for a borrower that could fetch the content itself. The lender therefore
+// TryHold is like hold, for a borrower that could fetch the content itself. The lender therefore
 // waits only shortPatience for a block. TryHold fails if Options.MayBorrow forbids borrowing.
-func (l *Loan) TryHold(ctx context.Context, id peer.ID, pin api.Pin) (Size, error) {
+func (l *Loan) TryHold(ctx context.Context, payer consensus.Owner, id peer.ID,
+	pin api.Pin) (Size, error) {
 	allowed, err := l.o.MayBorrow(ctx)
 	if err != nil {
 		return Size{}, err
@@ -156,10 +150,13 @@ func (l *Loan) TryHold(ctx context.Context, id peer.ID, pin api.Pin) (Size, erro
 	if !allowed {
 		return Size{}, errors.New("this peer must hold the content")
 	}
-	return l.hold(ctx, id, pin, shortPatience)
+	return l.hold(ctx, payer, id, pin, shortPatience)
 }
 
-func (l *Loan) hold(ctx context.Context, id peer.ID, pin api.Pin,
+// hold makes a member fetch the content of a pin, and keep it until the outcome of its commit is
+// known. The pin's PinUpdate may name an earlier version, and the payer's quota limits the fetch.
+// The caller must not hold the lock of any CID.
+func (l *Loan) hold(ctx context.Context, payer consensus.Owner, id peer.ID, pin api.Pin,
 	patience time.Duration) (Size, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -167,7 +164,6 @@ func (l *Loan) hold(ctx context.Context, id peer.ID, pin api.Pin,
 	if err != nil {
 		return Size{}, err
 	}
-	payer := consensus.PayerOf(ctx)
 	o := holdOrder(pin, patience)
 	o.Account, o.MaxBytes = payer.Name, payer.MaxBytes
 	r, err := s.ask(ctx, o)

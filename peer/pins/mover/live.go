@@ -179,7 +179,7 @@ func (w *Live) Commit(ctx context.Context, entries []pinset.Entry) (consensus.Co
 	for i, e := range entries {
 		ops[i] = e.Op()
 	}
-	return w.o.Consensus.Commit(consensus.WithMaintenance(ctx), consensus.CommitOptions{}, ops...)
+	return w.o.Consensus.Commit(ctx, consensus.CommitOptions{Maintenance: true}, ops...)
 }
 
 // Ask implements World.

@@ -47,8 +47,8 @@ func (p *Policy) Adopt(ctx context.Context,
 	if err := p.state.Barrier(ctx); err != nil { // the members' records have no revisions
 		return Unchanged, err
 	}
-	if _, err := p.state.Transact(consensus.WithMaintenance(ctx), decide,
-		consensus.CommitOptions{}); err != nil {
+	if _, err := p.state.Transact(ctx, decide,
+		consensus.CommitOptions{Maintenance: true}); err != nil {
 		return Unchanged, err
 	}
 	return outcome, nil
