@@ -1,7 +1,6 @@
 package rpc
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -16,6 +15,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy/member"
@@ -66,7 +66,7 @@ func (b *clusterBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error
 		if err != nil {
 			return nil, err
 		}
-		if sum, err := c.Prefix().Sum(data); err != nil || !bytes.Equal(sum.Hash(), c.Hash()) {
+		if !blockhash.Matches(ctx, c, data) {
 			return nil, fmt.Errorf("block %s of peer %s: %w", c, id, blockstore.ErrHashMismatch)
 		}
 		return blocks.NewBlockWithCid(data, c)

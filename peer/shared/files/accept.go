@@ -2,7 +2,6 @@ package files
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +15,8 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/internal/blockhash"
 )
 
 // maxListBytes bounds a list. A larger change has several.
@@ -55,7 +56,7 @@ func (s *system) accept(ctx context.Context, base uint64, list io.Reader) error 
 		}
 		var block blocks.Block
 		if err == nil && item.inline {
-			block, err = verified(item)
+			block, err = verified(ctx, item)
 		}
 		if err != nil {
 			return fmt.Errorf("read the list of blocks: %w", err)
@@ -81,12 +82,8 @@ func (s *system) accept(ctx context.Context, base uint64, list io.Reader) error 
 }
 
 // verified returns the block of an item, if its content matches its CID.
-func verified(item holdItem) (blocks.Block, error) {
-	sum, err := item.cid.Prefix().Sum(item.data)
-	if err != nil {
-		return nil, fmt.Errorf("hash block %s: %w", item.cid, err)
-	}
-	if !bytes.Equal(sum.Hash(), item.cid.Hash()) {
+func verified(ctx context.Context, item holdItem) (blocks.Block, error) {
+	if !blockhash.Matches(ctx, item.cid, item.data) {
 		return nil, fmt.Errorf("block %s: %w", item.cid, blockstore.ErrHashMismatch)
 	}
 	return blocks.NewBlockWithCid(item.data, item.cid)
