@@ -87,6 +87,7 @@ func New(o Options) (*Handler, error) {
 	h := Handler{o: o, dag: merkledag.NewDAGService(o.Blocks),
 		memory: semaphore.NewWeighted(entriesMemory), resolutions: newResolutions()}
 	h.unmetered = h.with(unread)
+	h.unmetered.o.Cache = o.Cache.ForBackground()
 	return h.with(m), nil
 }
 

@@ -4,8 +4,6 @@ import (
 	"context"
 	"net/http"
 	"strings"
-
-	"github.com/underlay/underlay/gateway/hot"
 )
 
 // goOn repeats a request in the background, after its content has not arrived in time. Otherwise
@@ -25,6 +23,6 @@ func (v *visit) goOn(contentPath string) {
 		if isBlock {
 			ctx = h.o.WithoutGateways(ctx)
 		}
-		h.respond(hot.Aside(ctx), w, r, origin)
+		h.respond(ctx, w, r, origin)
 	})
 }

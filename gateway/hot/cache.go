@@ -49,6 +49,12 @@ type getBlock = func(context.Context, cid.Cid) (blocks.Block, error)
 
 // Cache keeps popular files in memory. Any goroutine may call its methods.
 type Cache struct {
+	*cacheState
+	background bool // see ForBackground
+}
+
+// cacheState is shared by the views of a cache.
+type cacheState struct {
 	o        Options
 	off      bool
 	nodes    *store[cid.Cid, *Node]
@@ -79,7 +85,7 @@ func New(o Options) *Cache {
 	o.Memory = max(o.Memory, minMemory)
 	forAnswers, forCompressed := o.Memory/answersShare, o.Memory/compressedShare
 	forNodes := o.Memory - forAnswers - forCompressed
-	return &Cache{o: o, off: off, largest: o.Memory / fileShare, maxAhead: o.Memory / aheadShare,
+	s := &cacheState{o: o, off: off, largest: o.Memory / fileShare, maxAhead: o.Memory / aheadShare,
 		nodes:   newStore(forNodes, func(_ cid.Cid, n *Node) uint32 { return n.weight }),
 		answers: newStore(forAnswers, weighAnswer),
 		rules:   newStore(rulesMemory, func(_ RulesFile, r *Rules) uint32 { return r.weight }),
@@ -88,6 +94,7 @@ func New(o Options) *Cache {
 		}),
 		largestCopy: forCompressed / fileShare, compressing: make(chan struct{}, compressAtOnce),
 		pending: make(map[Compression]*pendingCopy)}
+	return &Cache{cacheState: s}
 }
 
 // defaultMemory returns a sixteenth of the process's memory limit, or of the machine's memory if

@@ -86,7 +86,7 @@ func (c *Cache) local(ctx context.Context, id cid.Cid, keep bool) (*Node, error)
 // Node returns a node from memory, from the disk or from another peer; see getNode for keep.
 // Concurrent callers share a load, but each one waits only as long as its own context lasts.
 func (c *Cache) Node(ctx context.Context, id cid.Cid, keep bool) (*Node, error) {
-	if isAside(ctx) {
+	if c.background {
 		return c.load(ctx, id, keep, c.o.Fetch)
 	}
 	return c.nodes.share(ctx, id, func() (*Node, bool) { return c.inMemory(id) },

@@ -68,7 +68,7 @@ func (p *part) room() int64 {
 // open returns a stream that begins with a part. Read-ahead stops at the end of the part; reading
 // may go on. The caller must call close.
 func (c *Cache) open(ctx context.Context, p Part) *stream {
-	if isAside(ctx) {
+	if c.background {
 		c.slow.mark(ctx, p.Root)
 	}
 	get := c.Node

@@ -7,18 +7,14 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-type asideKey struct{}
-
-// Aside marks the reads of a fetch that goes on after its request has timed out. They share no
-// load, because a visitor must not depend on an old search.
+// ForBackground returns a view of the cache for fetches that continue after their requests have
+// timed out. Its reads share no load, because a visitor must not depend on an old search.
 //
-// Until ctx ends, nobody reads ahead in the files that they read. A slow provider would send those
-// blocks side by side, and bitswap drops each one that goes slower than 100 kbit/s.
-func Aside(ctx context.Context) context.Context { return context.WithValue(ctx, asideKey{}, true) }
+// Until the context of such a read ends, nobody reads ahead in its file. A slow provider would send
+// those blocks side by side, and bitswap drops each one that goes slower than 100 kbit/s.
+func (c *Cache) ForBackground() *Cache { return &Cache{c.cacheState, true} }
 
-func isAside(ctx context.Context) bool { return ctx.Value(asideKey{}) != nil }
-
-// slowFiles counts the reads with Aside, by the roots of their files.
+// slowFiles counts the background reads, by the roots of their files.
 type slowFiles struct {
 	mu    sync.Mutex
 	reads map[cid.Cid]int
