@@ -70,7 +70,7 @@ func pinVersion(t *testing.T, pins *LocalPins, pin api.Pin, previous api.Cid) in
 	ctx, progress := within(t, time.Minute), new(merkledag.ProgressTracker)
 	base, err := pins.Base(ctx, pin, previous)
 	if err == nil {
-		err = pins.FetchOnto(ctx, pin, base, progress, GiveUpWhenStalled)
+		err = pins.FetchOnto(ctx, pin, FetchOptions{Base: base, Progress: progress})
 	}
 	if err == nil {
 		err = pins.PinOnto(ctx, pin, base)

@@ -2,7 +2,9 @@ package ipfs
 
 import (
 	"context"
+	"sync/atomic"
 
+	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -23,18 +25,26 @@ type countedFetch struct {
 	base     *difference   // may be nil
 	progress *merkledag.ProgressTracker
 	client   *merkledag.ProgressTracker // of a command; may be nil
-	gap      *firstGap                  // may be nil
+
+	local     blockstore.Blockstore
+	onMissing func()      // may be nil
+	missed    atomic.Bool // onMissing was called
 }
 
 // visit gets a block, and returns its links.
-func (f countedFetch) visit(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
+func (f *countedFetch) visit(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	if f.store != nil && (c.Type() == cid.Raw || f.store.IsLeaf(c)) {
 		if size, err := f.store.Stored(c.Hash()); err == nil {
 			f.count(size)
 			return nil, nil
 		}
 	}
-	f.gap.check(ctx, c)
+	if f.onMissing != nil && !f.missed.Load() {
+		here, err := f.local.Has(ctx, c) // the read reports a failure
+		if err == nil && !here && !f.missed.Swap(true) {
+			f.onMissing()
+		}
+	}
 	fetching, release := exchange.OnlyToStore(ctx)
 	defer release()
 	node, err := f.session.Get(fetching, c)
@@ -45,12 +55,12 @@ func (f countedFetch) visit(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 }
 
 // follow is visit for a block that was read.
-func (f countedFetch) follow(ctx context.Context, node ipld.Node) ([]cid.Cid, error) {
+func (f *countedFetch) follow(ctx context.Context, node ipld.Node) ([]cid.Cid, error) {
 	f.count(len(node.RawData()))
 	return dags.Links(node), f.base.visit(ctx, node)
 }
 
-func (f countedFetch) count(bytes int) {
+func (f *countedFetch) count(bytes int) {
 	f.progress.Update(uint64(bytes))
 	if f.client != nil {
 		f.client.Update(uint64(bytes))

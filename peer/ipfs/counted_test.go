@@ -36,7 +36,7 @@ func TestMemoryOfAFetchIsBounded(t *testing.T) {
 	enough := errors.New("only the last block is missing")
 	before, _ := testkit.LiveHeap()
 	err := pins.FetchOnto(within(t, time.Minute), pinOf(root, api.PinModeRecursive),
-		api.CidUndef, progress, func(time.Duration) error {
+		FetchOptions{Progress: progress, Watch: func(time.Duration) error {
 			if progress.Value() < folders*(files+1) {
 				return nil
 			}
@@ -44,7 +44,7 @@ func TestMemoryOfAFetchIsBounded(t *testing.T) {
 				t.Errorf("the fetch keeps %d bytes, want at most %d", now-before, budget)
 			}
 			return enough
-		})
+		}})
 	if !errors.Is(err, enough) {
 		t.Fatal(err)
 	}
@@ -63,7 +63,7 @@ func TestWalksEndDespiteManyPaths(t *testing.T) {
 	testkit.Must(t, pins.PinLocally(t.Context(), pin))
 	for name, walk := range map[string]func(context.Context) error{
 		"fetch": func(ctx context.Context) error {
-			return pins.FetchOnto(ctx, pin, api.CidUndef, progress, GiveUpWhenStalled)
+			return pins.FetchOnto(ctx, pin, FetchOptions{Progress: progress})
 		},
 		"size":   func(ctx context.Context) error { _, _, err := pins.Size(ctx, pin, 0); return err },
 		"weight": func(ctx context.Context) error { _, err := pins.Weigh(ctx, pin); return err },

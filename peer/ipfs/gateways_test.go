@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/boxo/ipld/merkledag"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/weburl"
@@ -31,14 +30,13 @@ func TestGatewaysAreAskedForPublicPinsOnly(t *testing.T) {
 	pins, pin := newPins(t, node), pinOf(block, api.PinModeRecursive)
 
 	pin.Name = consensus.PrivatePin + "s3://bucket"
-	err = pins.FetchOnto(t.Context(), pin, api.CidUndef, new(merkledag.ProgressTracker),
-		func(time.Duration) error { return ErrNoProgress })
+	err = pins.FetchOnto(t.Context(), pin,
+		FetchOptions{Watch: func(time.Duration) error { return ErrNoProgress }})
 	if !errors.Is(err, ErrNoProgress) {
 		t.Errorf("a private pin: %v", err)
 	}
 	pin.Name = "public"
-	err = pins.FetchOnto(within(t, 20*time.Second), pin,
-		api.CidUndef, new(merkledag.ProgressTracker), GiveUpWhenStalled)
+	err = pins.FetchOnto(within(t, 20*time.Second), pin, FetchOptions{})
 	if err != nil {
 		t.Errorf("a public pin: %v", err)
 	}

@@ -179,7 +179,7 @@ func TestVisitorsContentIsCached(t *testing.T) {
 		expect(t, reads, tr, true, "read")
 	}
 	if err := pins.FetchOnto(within(t, 20*time.Second), pinOf(kept.root, -1),
-		api.CidUndef, new(merkledag.ProgressTracker), GiveUpWhenStalled); err != nil {
+		FetchOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if stats := k.store.Stats(); stats.Cached == 0 {

@@ -152,14 +152,29 @@ func (p *LocalPins) Whole(ctx context.Context, wanted api.Pin) (bool, error) {
 	return wanted.MaxDepth == 0 || len(root.Links()) == 0, nil
 }
 
+// FetchOptions are the inputs of a fetch. Each may be zero.
+type FetchOptions struct {
+	// Base comes from [LocalPins.Base]. The fetch skips the blocks that it finds there.
+	Base api.Cid
+	// Progress counts the blocks, and may be read meanwhile.
+	Progress *merkledag.ProgressTracker
+	// Watch is called several times a second with the time since the last new block. An error aborts
+	// the fetch. The default is GiveUpWhenStalled.
+	Watch func(idle time.Duration) error
+	// OnMissing is called once, before the fetch waits for the first missing block below the root.
+	OnMissing func()
+}
+
 // FetchOnto fetches the missing blocks of a pin: of its whole DAG, or one block for a direct pin.
-// It skips the blocks that it finds in base, which comes from Base or is undefined. It counts the
-// blocks in progress, and in the tracker of ctx if there is one. progress may be read meanwhile.
-//
-// FetchOnto calls watch several times a second with the time since the last new block. An error
-// aborts the fetch. The caller protects the blocks with Hold until PinOnto has pinned them.
-func (p *LocalPins) FetchOnto(ctx context.Context, pin api.Pin, base api.Cid,
-	progress *merkledag.ProgressTracker, watch func(idle time.Duration) error) error {
+// It also counts them in the tracker of ctx, if there is one. The caller protects the blocks with
+// Hold until PinOnto has pinned them.
+func (p *LocalPins) FetchOnto(ctx context.Context, pin api.Pin, o FetchOptions) error {
+	if o.Progress == nil {
+		o.Progress = new(merkledag.ProgressTracker)
+	}
+	if o.Watch == nil {
+		o.Watch = GiveUpWhenStalled
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	ctx = exchange.Bulk(ctx)
@@ -168,11 +183,11 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin api.Pin, base api.Cid,
 	}
 
 	var helpers sync.WaitGroup
-	helpers.Go(func() { cancel(watchProgress(ctx, progress, watch)) })
+	helpers.Go(func() { cancel(watchProgress(ctx, o.Progress, o.Watch)) })
 	for _, origin := range pin.Origins {
 		helpers.Go(func() { p.dialRepeatedly(ctx, origin.Value()) })
 	}
-	err := p.fetch(ctx, pin, base, progress)
+	err := p.fetch(ctx, pin, o)
 	if err != nil && context.Cause(ctx) != nil {
 		err = context.Cause(ctx)
 	}
@@ -184,8 +199,7 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin api.Pin, base api.Cid,
 	return nil
 }
 
-func (p *LocalPins) fetch(ctx context.Context, pin api.Pin, base api.Cid,
-	progress *merkledag.ProgressTracker) error {
+func (p *LocalPins) fetch(ctx context.Context, pin api.Pin, o FetchOptions) error {
 	session := merkledag.NewSession(ctx, p.node.DAG)
 	root, err := session.Get(ctx, pin.Cid.Cid)
 	if pin.MaxDepth == 0 || err != nil {
@@ -193,9 +207,9 @@ func (p *LocalPins) fetch(ctx context.Context, pin api.Pin, base api.Cid,
 	}
 	visits := p.newVisits()
 	defer visits.Close()
-	f := countedFetch{session: session, store: p.store, progress: progress, client: trackerOf(ctx),
-		base: newDifference(p.local, visits, pin.Cid.Cid, base.Cid),
-		gap:  newFirstGap(ctx, p.node.Blockstore)}
+	f := &countedFetch{session: session, store: p.store, progress: o.Progress, client: trackerOf(ctx),
+		base:  newDifference(p.local, visits, pin.Cid.Cid, o.Base.Cid),
+		local: p.node.Blockstore, onMissing: o.OnMissing}
 	return visits.WalkTogether(ctx, pin.Cid.Cid, fetchWorkers,
 		func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 			if c == pin.Cid.Cid {

@@ -128,7 +128,7 @@ func TestFetchFromAnotherNode(t *testing.T) {
 	tr := addTree(t, source, "fetched whole")
 	progress, asked := new(merkledag.ProgressTracker), new(merkledag.ProgressTracker)
 	if err := pins.FetchOnto(asked.DeriveContext(ctx), pinOf(tr.root, api.PinModeRecursive),
-		api.CidUndef, progress, GiveUpWhenStalled); err != nil {
+		FetchOptions{Progress: progress}); err != nil {
 		t.Fatal(err)
 	}
 	if got := stored(t, target, tr.root.Cid(), tr.left.Cid(), tr.right.Cid()); !slices.Equal(got,
@@ -140,8 +140,7 @@ func TestFetchFromAnotherNode(t *testing.T) {
 	}
 
 	tr = addTree(t, source, "fetched at the top")
-	if err := pins.FetchOnto(ctx, pinOf(tr.root, api.PinModeDirect),
-		api.CidUndef, new(merkledag.ProgressTracker), GiveUpWhenStalled); err != nil {
+	if err := pins.FetchOnto(ctx, pinOf(tr.root, api.PinModeDirect), FetchOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if got := stored(t, target, tr.root.Cid(), tr.left.Cid(), tr.right.Cid()); !slices.Equal(got,
@@ -171,7 +170,7 @@ func TestFetchCountsLeavesThatAreHere(t *testing.T) {
 	progress, asked := new(merkledag.ProgressTracker), new(merkledag.ProgressTracker)
 	ctx := asked.DeriveContext(within(t, 20*time.Second))
 	if err := newPins(t, target).FetchOnto(ctx, pinOf(root, api.PinModeRecursive),
-		api.CidUndef, progress, GiveUpWhenStalled); err != nil {
+		FetchOptions{Progress: progress}); err != nil {
 		t.Fatal(err)
 	}
 	if got := stored(t, target, root.Cid(), leaves[0].Cid(), leaves[1].Cid()); slices.Contains(
@@ -200,7 +199,7 @@ func TestFetchDialsOrigins(t *testing.T) {
 	}
 	pin.Origins = append(pin.Origins, nameless)
 	if err := newPins(t, target).FetchOnto(within(t, 20*time.Second), pin,
-		api.CidUndef, new(merkledag.ProgressTracker), GiveUpWhenStalled); err != nil {
+		FetchOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if got := stored(t, target, tr.left.Cid()); !got[0] {
@@ -219,7 +218,7 @@ func TestFetchDialsAnOriginAgain(t *testing.T) {
 		target.PeerHost.Network().(*swarm.Swarm).Backoff().AddBackoff(id, address)
 	}
 	if err := newPins(t, target).FetchOnto(within(t, 40*time.Second), pin,
-		api.CidUndef, new(merkledag.ProgressTracker), GiveUpWhenStalled); err != nil {
+		FetchOptions{}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -249,7 +248,7 @@ func TestFetchDoesNotWaitForOrigins(t *testing.T) {
 		pin.Origins = append(pin.Origins, origin)
 	}
 	ctx := within(t, 20*time.Second)
-	err := pins.FetchOnto(ctx, pin, api.CidUndef, new(merkledag.ProgressTracker), GiveUpWhenStalled)
+	err := pins.FetchOnto(ctx, pin, FetchOptions{})
 	if err != nil || ctx.Err() != nil {
 		t.Errorf("fetch: %v; its context: %v", err, ctx.Err())
 	}
@@ -268,8 +267,7 @@ func TestFetchEndsWithItsContext(t *testing.T) {
 	tr := makeTree(t, "nowhere")
 	for _, mode := range []api.PinMode{api.PinModeRecursive, api.PinModeDirect} {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		err := pins.FetchOnto(ctx, pinOf(tr.root, mode),
-			api.CidUndef, new(merkledag.ProgressTracker), GiveUpWhenStalled)
+		err := pins.FetchOnto(ctx, pinOf(tr.root, mode), FetchOptions{})
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("%v fetch of what nobody has: %v", mode, err)

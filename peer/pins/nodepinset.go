@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/ipfs"
 )
 
 // NodePinset is the pinset for kubo's commands. These store their blocks on this peer's node, so
@@ -104,13 +105,15 @@ func (ga *gatherer) fetchMissing(ctx context.Context, payer consensus.Owner, pin
 		return err
 	}
 	progress := new(merkledag.ProgressTracker)
-	return ga.node.FetchOnto(ctx, pin, base, progress, func(idle time.Duration) error {
+	watch := func(idle time.Duration) error {
 		fetched := progress.ProgressStat().Bytes
 		if err := ga.state.CheckSize(payer, fetched); err != nil {
 			return err
 		}
 		return checkIdle(idle)
-	})
+	}
+	return ga.node.FetchOnto(ctx, pin,
+		ipfs.FetchOptions{Base: base, Progress: progress, Watch: watch})
 }
 
 // Unpin removes the claim of the owner of ctx on a pin. The error is state.ErrNotFound when there

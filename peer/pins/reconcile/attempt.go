@@ -184,7 +184,7 @@ func (a *attempt) fetchRoot(ctx context.Context, pin api.Pin) (found bool, err e
 	timeout := syncs.Backoff(rootTimeoutMin, rootTimeoutMax, op.attempts)
 	root := pin
 	root.MaxDepth = 0
-	err = a.pins.FetchOnto(ctx, root, api.CidUndef, progress, func(idle time.Duration) error {
+	watch := func(idle time.Duration) error {
 		if err := a.stillWanted(ctx); err != nil {
 			return err
 		}
@@ -192,7 +192,8 @@ func (a *attempt) fetchRoot(ctx context.Context, pin api.Pin) (found bool, err e
 			return fmt.Errorf("%w for %s, and other pins are waiting", ipfs.ErrNoProgress, timeout)
 		}
 		return ipfs.GiveUpWhenStalled(idle)
-	})
+	}
+	err = a.pins.FetchOnto(ctx, root, ipfs.FetchOptions{Progress: progress, Watch: watch})
 	a.traceFetch(a.cid, began, err)
 	<-a.parked
 	if err != nil {
@@ -216,9 +217,9 @@ func (a *attempt) fetchRest(ctx context.Context, pin api.Pin) (err error) {
 	}
 	progress := a.mark(a.cid, api.TrackerStatusPinning)
 	began := time.Now()
-	ctx = ipfs.WhenMissing(ctx, func() { a.markIncomplete(a.cid) })
-	err = a.pins.FetchOnto(blocks.AsCopies(ctx), pin, a.base, progress,
-		func(idle time.Duration) error { return a.watch(ctx, idle) })
+	err = a.pins.FetchOnto(blocks.AsCopies(ctx), pin, ipfs.FetchOptions{
+		Base: a.base, Progress: progress, OnMissing: func() { a.markIncomplete(a.cid) },
+		Watch: func(idle time.Duration) error { return a.watch(ctx, idle) }})
 	a.traceFetch(a.cid, began, err)
 	if a.waiting {
 		<-a.parked
