@@ -32,7 +32,19 @@ const (
 // autopilotDelegate gives raft-autopilot its view of the members. Only the leader runs an
 // autopilot.
 type autopilotDelegate struct {
-	c *Consensus
+	id         peer.ID
+	opts       *Options
+	raft       *raft.Raft
+	leaders    *leaderWatch
+	config     *RaftConfig
+	leadership *Leadership
+	methods    *methods
+	life       *lifetime
+
+	changeMember func(memberChange) error
+	commit       func(context.Context, CommitOptions, ...pinset.Op) (Commit, error)
+	markSpares   func(context.Context, []peer.ID) error
+	draining     func(context.Context) ([]peer.ID, error)
 
 	mu       sync.Mutex
 	lastSeen map[raft.ServerID]time.Time // when a member last responded
@@ -45,35 +57,29 @@ var _ autopilot.ApplicationIntegration = (*autopilotDelegate)(nil)
 
 // superviseMembers runs the autopilot while this peer leads. It gives and takes votes, and removes
 // members that stay unreachable. It runs until the consensus closes.
-func (c *Consensus) superviseMembers() {
-	d := c.succession.d
-	pilot := autopilot.New(c.raft, d,
-		autopilot.WithPromoter(c.succession),
-		autopilot.WithLogger(newRaftLogger(c.log)),
-		autopilot.WithUpdateInterval(c.opts.Stabilization/10),
-		autopilot.WithReconcileInterval(c.opts.Stabilization/5))
+func (s *succession) superviseMembers() {
+	d := s.d
+	pilot := autopilot.New(d.raft, d,
+		autopilot.WithPromoter(s),
+		autopilot.WithLogger(newRaftLogger(d.opts.Logger)),
+		autopilot.WithUpdateInterval(d.opts.Stabilization/10),
+		autopilot.WithReconcileInterval(d.opts.Stabilization/5))
 	defer func() { <-pilot.Stop() }()
 	for {
-		leader, changed := c.leaders.refresh()
-		if leader == c.id {
+		leader, changed := d.leaders.refresh()
+		if leader == d.id {
 			d.resetLastSeen()
-			pilot.Start(c.ctx)
+			pilot.Start(d.life.ctx)
 		} else {
 			<-pilot.Stop()
-			c.succession.setWaiting(nil)
+			s.setWaiting(nil)
 		}
 		select {
 		case <-changed:
-		case <-c.closing:
+		case <-d.life.closing:
 			return
 		}
 	}
-}
-
-// newSuccession returns the policy by which the leader promotes and removes members.
-func newSuccession(c *Consensus) *succession {
-	return &succession{d: &autopilotDelegate{c: c, lastSeen: make(map[raft.ServerID]time.Time),
-		returned: make(map[raft.ServerID]time.Time), removing: make(map[raft.ServerID]bool)}}
 }
 
 // resetLastSeen restarts the DeadAfter period of every member. A new leader calls it, because that
@@ -90,10 +96,10 @@ func (d *autopilotDelegate) AutopilotConfig() *autopilot.Config {
 	return &autopilot.Config{
 		// Autopilot removes the members that KnownServers or succession report as failed.
 		CleanupDeadServers:      true,
-		LastContactThreshold:    2 * d.c.opts.Heartbeat,
+		LastContactThreshold:    2 * d.opts.Heartbeat,
 		MaxTrailingLogs:         trailingEntries,
 		MinQuorum:               minVoters,
-		ServerStabilizationTime: d.c.opts.Stabilization,
+		ServerStabilizationTime: d.opts.Stabilization,
 	}
 }
 
@@ -104,19 +110,19 @@ func (d *autopilotDelegate) NotifyState(*autopilot.State) {}
 // autopilot immediately removes any that are missing. A member that was silent for longer than
 // DeadAfter is reported as failed.
 func (d *autopilotDelegate) KnownServers() map[raft.ServerID]*autopilot.Server {
-	edges, err := d.c.edges(d.c.ctx)
+	edges, err := d.config.edges(d.life.ctx)
 	edgesKnown := err == nil // without the list of edges, no member is reported as failed
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	known := make(map[raft.ServerID]*autopilot.Server)
-	for _, s := range d.c.servers() {
+	for _, s := range d.config.servers() {
 		last, ok := d.lastSeen[s.ID]
 		if !ok {
 			last = time.Now()
 			d.lastSeen[s.ID] = last
 		}
 		status := autopilot.NodeAlive
-		if grace := d.c.opts.DeadAfter; edgesKnown && grace > 0 && time.Since(last) > grace {
+		if grace := d.opts.DeadAfter; edgesKnown && grace > 0 && time.Since(last) > grace {
 			status = autopilot.NodeFailed
 		}
 		kind := autopilot.NodeVoter
@@ -125,7 +131,7 @@ func (d *autopilotDelegate) KnownServers() map[raft.ServerID]*autopilot.Server {
 		}
 		known[s.ID] = &autopilot.Server{
 			ID: s.ID, Address: s.Address, NodeStatus: status, NodeType: kind,
-			RaftVersion: int(raft.ProtocolVersionMax), IsLeader: string(s.ID) == d.c.id.String(),
+			RaftVersion: int(raft.ProtocolVersionMax), IsLeader: string(s.ID) == d.id.String(),
 		}
 	}
 	return known
@@ -157,7 +163,7 @@ func (d *autopilotDelegate) FetchServerStats(ctx context.Context,
 	defer cancel()
 	ids := slices.Collect(maps.Keys(servers))
 	answers := syncs.Parallel(ids, func(id raft.ServerID) *autopilot.ServerStats {
-		return d.c.statsOf(ctx, id)
+		return d.statsOf(ctx, id)
 	})
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -169,7 +175,7 @@ func (d *autopilotDelegate) FetchServerStats(ctx context.Context,
 			continue
 		}
 		// Record the member's return only if it was silent for more than half of Stabilization.
-		if before.Sub(d.lastSeen[id]) > d.c.opts.Stabilization/2 {
+		if before.Sub(d.lastSeen[id]) > d.opts.Stabilization/2 {
 			d.returned[id] = d.lastPoll
 		}
 		stats[id] = answers[i]
@@ -188,38 +194,39 @@ func (d *autopilotDelegate) RemoveFailedServer(s *autopilot.Server) {
 	if busy {
 		return
 	}
-	d.c.background.Go(func() {
+	d.life.background.Go(func() {
 		defer func() {
 			d.mu.Lock()
 			defer d.mu.Unlock()
 			delete(d.removing, s.ID)
 		}()
 		if err := d.remove(s); err != nil {
-			d.c.log.Warn("could not remove a dead member; will try again", "peer", s.ID, "error", err)
+			d.opts.Logger.Warn("could not remove a dead member; will try again", "peer", s.ID, "error", err)
 		}
 	})
 }
 
 // remove removes a dead member. If the member can never return, its record is deleted too.
 func (d *autopilotDelegate) remove(s *autopilot.Server) error {
-	if err := d.c.changeMemberAsLeader(memberChange{ID: string(s.ID), Remove: true}); err != nil {
+	if err := d.changeMember(memberChange{ID: string(s.ID), Remove: true}); err != nil {
 		return fmt.Errorf("remove member %s: %w", s.ID, err)
 	}
 	if s.NodeStatus != autopilot.NodeLeft {
-		d.c.log.Warn("removed a member that was away for too long", "peer", s.ID, "grace",
-			d.c.opts.DeadAfter)
+		d.opts.Logger.Warn("removed a member that was away for too long", "peer", s.ID, "grace",
+			d.opts.DeadAfter)
 		return nil
 	}
-	d.c.log.Warn("removed a member that is gone for good; another one has its place", "peer", s.ID)
+	d.opts.Logger.Warn("removed a member that is gone for good; another one has its place", "peer",
+		s.ID)
 	id, err := peer.Decode(string(s.ID))
 	if err != nil {
 		return err
 	}
-	_, err = d.c.Commit(d.c.ctx, CommitOptions{}, pinset.DelMemberOp(id),
+	_, err = d.commit(d.life.ctx, CommitOptions{}, pinset.DelMemberOp(id),
 		pinset.DelValueOp(sparePrefix+id.String()))
 	if err != nil {
 		// A leftover member record is harmless, so the removal still succeeds.
-		d.c.log.Info("could not delete the record of a removed member", "peer", id, "error", err)
+		d.opts.Logger.Info("could not delete the record of a removed member", "peer", id, "error", err)
 	}
 	return nil
 }
@@ -233,12 +240,12 @@ type logPosition struct {
 }
 
 // statsOf asks a member for its log position. It returns nil if there is no response.
-func (c *Consensus) statsOf(ctx context.Context, id raft.ServerID) *autopilot.ServerStats {
-	member, err := c.peerOf(id)
+func (d *autopilotDelegate) statsOf(ctx context.Context, id raft.ServerID) *autopilot.ServerStats {
+	member, err := d.config.peerOf(id)
 	if err != nil {
 		return nil
 	}
-	r, err := c.methods.position.Call(ctx, member, struct{}{})
+	r, err := d.methods.position.Call(ctx, member, struct{}{})
 	if err != nil {
 		return nil
 	}
@@ -250,10 +257,10 @@ func (c *Consensus) statsOf(ctx context.Context, id raft.ServerID) *autopilot.Se
 
 // ownPosition returns this peer's log position.
 func (c *Consensus) ownPosition(context.Context, peer.ID, struct{}) (logPosition, error) {
-	if !c.gate.Enter() {
+	if !c.life.gate.Enter() {
 		return logPosition{}, errStopping
 	}
-	defer c.gate.Leave()
+	defer c.life.gate.Leave()
 	return logPosition{
 		LastContactMs: c.Status().LastContact.Milliseconds(),
 		LastTerm:      c.lastTerm(),

@@ -48,7 +48,7 @@ func TestDeadMemberIsRemoved(t *testing.T) {
 			o.Stabilization, o.DeadAfter = 500*time.Millisecond, grace
 		})
 		members := func() []peer.ID {
-			ids, err := tc.up()[0].Peers(t.Context())
+			ids, err := tc.up()[0].RaftConfig.Peers(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -108,6 +108,6 @@ func TestNewMemberVotesAfterOnlyASnapshot(t *testing.T) {
 		if n := len(disk.Entries()); n > 0 {
 			t.Fatalf("the new member got %d entries, want only a snapshot", n)
 		}
-		testkit.Eventually(t, simRecovery, "the new member votes", joiner.up().isVoter)
+		testkit.Eventually(t, simRecovery, "the new member votes", joiner.up().RaftConfig.isVoter)
 	})
 }

@@ -5,15 +5,34 @@ import (
 	"errors"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/lease"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// rounds coalesces concurrent barriers: callers that arrive while a round runs share the next one.
-// They cannot share the running one, because a write may have been acknowledged since it began.
-type rounds struct {
+// readBarriers makes reads linearizable, and records the leases that they grant. Callers that
+// arrive while a round runs share the next one. They never share the running one, because a write
+// may have been acknowledged since it began.
+type readBarriers struct {
+	id          peer.ID
+	opts        *Options
+	raft        *raft.Raft
+	guard       *guard
+	machine     *pinset.Machine
+	leaders     *leaderWatch
+	config      *RaftConfig
+	methods     *methods
+	waitApplied func(ctx context.Context, index uint64) error
+	life        *lifetime
+
+	barrierTerm atomic.Uint64 // last term in which this peer completed raft's Barrier as leader
+	grants      lease.Grants  // the leases that this peer has granted as the leader
+
 	mu      sync.Mutex
 	running bool
 	next    *round
@@ -41,40 +60,40 @@ type readIndex struct {
 // within AtOneMoment it returns immediately and fails only with ErrClosed.
 func (c *Consensus) Barrier(ctx context.Context) error {
 	if IsStale(ctx) || c.machine.IsFrozen(ctx) {
-		if c.isClosing() {
+		if c.life.isClosing() {
 			return ErrClosed
 		}
 		return nil
 	}
-	return c.barrier(ctx)
+	return c.reads.barrier(ctx)
 }
 
 // barrier is Barrier, but asks the leader even if ctx allows stale reads or is within AtOneMoment.
-func (c *Consensus) barrier(ctx context.Context) error {
-	if err := c.checkInCluster(); err != nil {
+func (b *readBarriers) barrier(ctx context.Context) error {
+	if err := b.leaders.checkInCluster(); err != nil {
 		return err
 	}
-	r, err := c.joinRound()
+	r, err := b.joinRound()
 	if err != nil {
 		return err
 	}
-	if err := c.awaitRound(ctx, r); err != nil {
+	if err := b.awaitRound(ctx, r); err != nil {
 		return err
 	}
-	err = c.awaitAgreement(ctx, r.reply.term)
+	err = b.awaitAgreement(ctx, r.reply.term)
 	if err == nil {
-		err = c.WaitApplied(ctx, r.reply.index)
+		err = b.waitApplied(ctx, r.reply.index)
 	}
 	if errors.Is(err, errLeaderLost) {
-		return c.noLeader(err)
+		return b.leaders.noLeader(err)
 	}
 	return err
 }
 
 // awaitRound waits for a round, but at most CommitTimeout. The limit is needed because the round
 // starts only after the previous one, which may itself wait CommitTimeout for a leader.
-func (c *Consensus) awaitRound(ctx context.Context, r *round) error {
-	timeout := time.NewTimer(c.opts.CommitTimeout)
+func (b *readBarriers) awaitRound(ctx context.Context, r *round) error {
+	timeout := time.NewTimer(b.opts.CommitTimeout)
 	defer timeout.Stop()
 	select {
 	case <-r.done:
@@ -82,49 +101,49 @@ func (c *Consensus) awaitRound(ctx context.Context, r *round) error {
 	case <-ctx.Done():
 	case <-timeout.C:
 	}
-	switch leader, _ := c.leaders.refresh(); {
-	case c.isClosing():
+	switch leader, _ := b.leaders.refresh(); {
+	case b.life.isClosing():
 		return ErrClosed
 	case errors.Is(ctx.Err(), context.Canceled), ctx.Err() != nil && leader != "":
 		return ctx.Err()
 	}
-	return c.noLeader(context.DeadlineExceeded)
+	return b.leaders.noLeader(context.DeadlineExceeded)
 }
 
-func (c *Consensus) joinRound() (*round, error) {
-	c.rounds.mu.Lock()
-	defer c.rounds.mu.Unlock()
-	if c.rounds.next == nil {
-		c.rounds.next = &round{done: make(chan struct{})}
+func (b *readBarriers) joinRound() (*round, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.next == nil {
+		b.next = &round{done: make(chan struct{})}
 	}
-	r := c.rounds.next
-	if !c.rounds.running {
-		if !c.background.Go(c.runRounds) {
-			c.rounds.next = nil
+	r := b.next
+	if !b.running {
+		if !b.life.background.Go(b.runRounds) {
+			b.next = nil
 			return nil, ErrClosed
 		}
-		c.rounds.running = true
+		b.running = true
 	}
 	return r, nil
 }
 
 // runRounds runs rounds until no caller is waiting.
-func (c *Consensus) runRounds() {
+func (b *readBarriers) runRounds() {
 	for {
 		// Yield, so that other runnable goroutines can join this round with their barriers.
 		runtime.Gosched()
-		c.rounds.mu.Lock()
-		r := c.rounds.next
-		c.rounds.next = nil
+		b.mu.Lock()
+		r := b.next
+		b.next = nil
 		if r == nil {
-			c.rounds.running = false
-			c.rounds.mu.Unlock()
+			b.running = false
+			b.mu.Unlock()
 			return
 		}
-		c.rounds.mu.Unlock()
-		ctx, cancel := context.WithTimeout(c.ctx, c.opts.CommitTimeout)
+		b.mu.Unlock()
+		ctx, cancel := context.WithTimeout(b.life.ctx, b.opts.CommitTimeout)
 		// The term must be read after the last caller has joined the round; see confirmLeadership.
-		r.reply, r.err = askLeader(ctx, c, c.methods.readIndex, c.raft.CurrentTerm())
+		r.reply, r.err = askLeader(ctx, b.leaders, b.methods.readIndex, b.raft.CurrentTerm())
 		cancel()
 		close(r.done)
 	}
@@ -134,30 +153,30 @@ func (c *Consensus) runRounds() {
 // every acknowledged operation. This leader applies operations before it acknowledges them. A raft
 // barrier, once per term, applies the operations of earlier leaders. The reply also grants the
 // asking member a lease. askingTerm is that member's term after its reads began, or 0 if unknown.
-func (c *Consensus) readIndexAsLeader(_ context.Context, asking peer.ID,
+func (b *readBarriers) readIndexAsLeader(_ context.Context, asking peer.ID,
 	askingTerm uint64) (readIndex, error) {
-	if !c.gate.Enter() {
+	if !b.life.gate.Enter() {
 		return readIndex{}, errStopping
 	}
-	defer c.gate.Leave()
-	term := c.raft.CurrentTerm()
-	if c.barrierTerm.Load() != term {
-		if err := c.raft.Barrier(enqueueTimeout).Error(); err != nil {
+	defer b.life.gate.Leave()
+	term := b.raft.CurrentTerm()
+	if b.barrierTerm.Load() != term {
+		if err := b.raft.Barrier(enqueueTimeout).Error(); err != nil {
 			return readIndex{}, errNotLeader
 		}
-		c.barrierTerm.Store(term)
-		c.guard.announce()
+		b.barrierTerm.Store(term)
+		b.guard.announce()
 	}
-	c.grants.Record(term, asking)
-	index := c.machine.Applied()
-	inTerm := []raft.ServerID{raft.ServerID(c.id.String())}
-	if askingTerm == term && asking != c.id {
+	b.grants.Record(term, asking)
+	index := b.machine.Applied()
+	inTerm := []raft.ServerID{raft.ServerID(b.id.String())}
+	if askingTerm == term && asking != b.id {
 		inTerm = append(inTerm, raft.ServerID(asking.String()))
 	}
-	if err := c.confirmLeadership(term, inTerm); err != nil {
+	if err := b.confirmLeadership(term, inTerm); err != nil {
 		return readIndex{}, err
 	}
-	if asking == c.id {
+	if asking == b.id {
 		return readIndex{index: index}, nil
 	}
 	return readIndex{index: index, term: term}, nil
@@ -169,19 +188,19 @@ func (c *Consensus) readIndexAsLeader(_ context.Context, asking peer.ID,
 //
 // inTerm lists the members for which that is known already. The others are sent heartbeats, but
 // only if the listed members are no majority.
-func (c *Consensus) confirmLeadership(term uint64, inTerm []raft.ServerID) error {
-	since := c.guard.acks.nextSeq()
+func (b *readBarriers) confirmLeadership(term uint64, inTerm []raft.ServerID) error {
+	since := b.guard.acks.nextSeq()
 	for {
 		// If this peer lost and regained the leadership meanwhile, another leader may have acknowledged
 		// operations in between.
-		if now, leads := c.leadingTerm(); !leads || now != term {
+		if now, leads := b.leaders.leadingTerm(); !leads || now != term {
 			return errNotLeader
 		}
-		if c.guard.acks.majority(c.servers(), term, since, inTerm...) {
+		if b.guard.acks.majority(b.config.servers(), term, since, inTerm...) {
 			return nil
 		}
-		c.guard.notices.hurry()
-		if err := c.raft.VerifyLeader().Error(); err != nil {
+		b.guard.notices.hurry()
+		if err := b.raft.VerifyLeader().Error(); err != nil {
 			return errNotLeader
 		}
 	}

@@ -80,7 +80,7 @@ func TestAskingVoterConfirmsTheLeader(t *testing.T) {
 				asking := map[string]peer.ID{"leader": leader.id, "follower": w.peers[1].id,
 					"stranger": testPeer(99)}[row.asking]
 				term := uint64(int64(leader.up().raft.CurrentTerm()) + int64(row.termAhead))
-				if _, err := leader.up().readIndexAsLeader(t.Context(), asking, term); err != row.want {
+				if _, err := leader.up().reads.readIndexAsLeader(t.Context(), asking, term); err != row.want {
 					t.Errorf("got %v, want %v", err, row.want)
 				}
 			})

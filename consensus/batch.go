@@ -10,77 +10,81 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/raft"
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/request"
 )
 
-// batcher packs waiting calls into log entries and proposes them. A few workers take turns. An idle
-// batcher proposes a call immediately; under load, calls queued behind in-flight entries share the
-// next entry.
-type batcher struct {
+// proposer packs waiting calls into log entries, and has the leader append them. Each entry keeps
+// its sequence number through all retries, so it is applied at most once. An idle proposer sends a
+// call immediately; under load, calls queued behind in-flight entries share the next entry.
+type proposer struct {
+	id      peer.ID
+	opts    *Options
+	raft    *raft.Raft
+	guard   *guard
+	disk    *diskWatch
+	leaders *leaderWatch
+	methods *methods
+	life    *lifetime
+
 	client  pinset.ClientID
 	queue   *queue
 	window  *window
-	maxOps  int
-	timeout time.Duration
-	observe func(operations float64)
-	// toLeader sends one entry to the leader, and retries until its outcome is known or ctx ends.
-	toLeader func(ctx context.Context, entry []byte, of requests) (proposal, error)
-	// leader waits until there is a leader.
-	leader func(ctx context.Context) error
-
 	ctx     context.Context // cancels entries in flight
 	cancel  context.CancelFunc
 	workers sync.WaitGroup
 }
 
 // start runs the workers. The caller must call close.
-func (b *batcher) start(inFlight int) {
+func (p *proposer) start() {
 	// crypto/rand never fails on the supported systems.
-	_, _ = rand.Read(b.client[:])
-	b.ctx, b.cancel = context.WithCancel(context.Background())
-	b.window = newWindow()
-	for range inFlight {
-		b.workers.Add(1)
-		go b.work()
+	_, _ = rand.Read(p.client[:])
+	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.window = newWindow()
+	for range p.opts.InFlight {
+		p.workers.Add(1)
+		go p.work()
 	}
 }
 
-func (b *batcher) work() {
-	defer b.workers.Done()
+func (p *proposer) work() {
+	defer p.workers.Done()
 	for {
 		select {
-		case <-b.queue.wake:
-		case <-b.queue.closing:
+		case <-p.queue.wake:
+		case <-p.queue.closing:
 			return
 		}
 		// Without a leader, calls stay in the queue, where they can still be withdrawn.
-		if err := b.leader(b.ctx); err != nil {
-			b.queue.signal()
-			continue // the batcher is closing, or there is still no leader
+		if _, _, err := p.leaders.wait(p.ctx, nil); err != nil {
+			p.queue.signal()
+			continue // the proposer is closing, or there is still no leader
 		}
 		// Yield, so that other runnable goroutines can add their calls to this entry.
 		runtime.Gosched()
-		if calls, ops := b.queue.take(b.maxOps, batchBytes); len(calls) > 0 {
-			b.send(calls, ops)
+		if calls, ops := p.queue.take(p.opts.BatchOps, batchBytes); len(calls) > 0 {
+			p.send(calls, ops)
 		}
 	}
 }
 
 // send proposes one entry and gives each call its results.
-func (b *batcher) send(calls []*call, ops int) {
-	b.observe(float64(ops))
-	seq := b.window.begin()
-	defer b.window.end(seq)
+func (p *proposer) send(calls []*call, ops int) {
+	p.opts.Observe.Batch(float64(ops))
+	seq := p.window.begin()
+	defer p.window.end(seq)
 	bodies, of := make([][]byte, len(calls)), make(requests, len(calls))
 	for i, c := range calls {
 		bodies[i], of[i] = c.body, c.of
 	}
 	w := of.begin("propose")
-	ctx, cancel := context.WithTimeout(b.ctx, b.timeout)
+	ctx, cancel := context.WithTimeout(p.ctx, p.opts.CommitTimeout)
 	defer cancel()
 	var errs []error
-	o, err := b.toLeader(ctx, pinset.EncodeEntry(b.client, seq, bodies...), w.of)
+	o, err := p.sendToLeader(ctx, pinset.EncodeEntry(p.client, seq, bodies...), w.of)
 	if err == nil {
 		errs, err = pinset.UnpackResults(o.packed, ops)
 	}
@@ -97,13 +101,13 @@ func (b *batcher) send(calls []*call, ops int) {
 
 // close fails the waiting calls and waits for the workers. Entries in flight are cancelled when ctx
 // ends.
-func (b *batcher) close(ctx context.Context) {
-	b.queue.close()
-	if err := within(ctx, b.workers.Wait); err != nil {
-		b.cancel()
-		b.workers.Wait()
+func (p *proposer) close(ctx context.Context) {
+	p.queue.close()
+	if err := within(ctx, p.workers.Wait); err != nil {
+		p.cancel()
+		p.workers.Wait()
 	}
-	b.cancel()
+	p.cancel()
 }
 
 // window assigns sequence numbers to entries. It blocks while the oldest unfinished entry is
@@ -257,7 +261,7 @@ func (c *Consensus) submit(ctx context.Context, o CommitOptions,
 }
 
 func (c *Consensus) enqueue(ctx context.Context, o CommitOptions, ops []pinset.Op) (Commit, error) {
-	if err := c.checkInCluster(); err != nil {
+	if err := c.leaders.checkInCluster(); err != nil {
 		return Commit{}, err
 	}
 	if !c.disk.hasRoom() && !slices.ContainsFunc(ops, pinset.Op.Urgent) {
@@ -288,10 +292,10 @@ func (c *Consensus) enqueue(ctx context.Context, o CommitOptions, ops []pinset.O
 		return Commit{}, err
 	}
 	call := newCall(outer, len(ops), body)
-	if err := c.batcher.queue.push(call); err != nil {
+	if err := c.proposer.queue.push(call); err != nil {
 		return Commit{}, err
 	}
-	done, err := c.await(ctx, outer, call)
+	done, err := c.proposer.await(ctx, outer, call)
 	if len(done.Errs) > 0 {
 		done.Errs = charged.results(trail.settle(done.Errs))
 	}
@@ -302,7 +306,7 @@ func (c *Consensus) enqueue(ctx context.Context, o CommitOptions, ops []pinset.O
 }
 
 // await returns the call's result, or withdraws the call when ctx ends or no leader is expected.
-func (c *Consensus) await(ctx, outer context.Context, call *call) (Commit, error) {
+func (p *proposer) await(ctx, outer context.Context, call *call) (Commit, error) {
 	check := time.NewTicker(leaderCheckInterval)
 	defer check.Stop()
 	for ctx.Err() == nil {
@@ -310,20 +314,20 @@ func (c *Consensus) await(ctx, outer context.Context, call *call) (Commit, error
 		case r := <-call.done:
 			return r.commit, r.err
 		case <-check.C:
-			if err := c.checkInCluster(); err != nil && c.batcher.queue.withdraw(call) {
+			if err := p.leaders.checkInCluster(); err != nil && p.queue.withdraw(call) {
 				return Commit{}, err
 			}
 		case <-ctx.Done():
 		}
 	}
-	if c.batcher.queue.withdraw(call) {
+	if p.queue.withdraw(call) {
 		if err := outer.Err(); err != nil {
 			return Commit{}, err
 		}
-		if leader, _ := c.leaders.refresh(); leader == "" {
+		if leader, _ := p.leaders.refresh(); leader == "" {
 			return Commit{}, ErrNoLeader
 		}
-		return Commit{}, fmt.Errorf("%w: not proposed in %v", ErrOverloaded, c.opts.CommitTimeout)
+		return Commit{}, fmt.Errorf("%w: not proposed in %v", ErrOverloaded, p.opts.CommitTimeout)
 	}
 	select {
 	case r := <-call.done:

@@ -19,10 +19,10 @@ func (c *Consensus) Bootstrap(peers []peer.ID) error {
 	if len(peers) == 0 {
 		return fmt.Errorf("bootstrap cluster: %w: no peers", ErrInvalid)
 	}
-	if !c.gate.Enter() {
+	if !c.life.gate.Enter() {
 		return fmt.Errorf("bootstrap cluster: %w", ErrClosed)
 	}
-	defer c.gate.Leave()
+	defer c.life.gate.Leave()
 	err := ErrClosed
 	c.guard.exclusively(func() { err = c.storeFirst(firstMembers(peers)) })
 	if err != nil {

@@ -44,7 +44,7 @@ func (m candidate) isNew() bool { return !m.voter && !m.spare }
 
 // candidates returns the members, according to raft's latest configuration.
 func (s *succession) candidates(ctx context.Context, state *autopilot.State) ([]candidate, error) {
-	c := s.d.c
+	c := s.d.config
 	if state == nil {
 		return nil, nil // autopilot has just started, and has no state yet
 	}
@@ -77,8 +77,8 @@ func (s *succession) candidates(ctx context.Context, state *autopilot.State) ([]
 }
 
 // recordsByID returns the records of the peers, from this peer's applied state.
-func (c *Consensus) recordsByID(ctx context.Context) (map[peer.ID]pinset.MemberRecord, error) {
-	all, err := c.Members(ctx)
+func (c *RaftConfig) recordsByID(ctx context.Context) (map[peer.ID]pinset.MemberRecord, error) {
+	all, err := c.machine.Members(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the records of the members: %w", err)
 	}

@@ -18,20 +18,20 @@ func (c *Consensus) WaitApplied(ctx context.Context, index uint64) error {
 	if c.machine.Applied() >= index {
 		return nil
 	}
-	return c.whileLeaderIsKnown(ctx,
+	return c.leaders.whileLeaderIsKnown(ctx,
 		func(ctx context.Context) error { return c.machine.WaitApplied(ctx, index) })
 }
 
 // awaitAgreement waits until this peer's log matches the leader's log in a term. Until then its
 // state may hold foreign entries.
-func (c *Consensus) awaitAgreement(ctx context.Context, term uint64) error {
-	agrees := func() bool { return c.guard.agreedTerm.Load() >= term || c.raft.State() == raft.Leader }
+func (b *readBarriers) awaitAgreement(ctx context.Context, term uint64) error {
+	agrees := func() bool { return b.guard.agreedTerm.Load() >= term || b.raft.State() == raft.Leader }
 	if agrees() {
 		return nil
 	}
-	return c.whileLeaderIsKnown(ctx, func(ctx context.Context) (err error) {
+	return b.leaders.whileLeaderIsKnown(ctx, func(ctx context.Context) (err error) {
 		for err == nil && !agrees() {
-			err = c.pause(ctx, nil)
+			err = b.leaders.pause(ctx, nil)
 		}
 		return err
 	})
@@ -39,16 +39,16 @@ func (c *Consensus) awaitAgreement(ctx context.Context, term uint64) error {
 
 // whileLeaderIsKnown calls wait for CommitTimeout at a time, and gives up if no leader is known
 // afterwards. Catching up may take long, but a peer that is removed or cut off would wait forever.
-func (c *Consensus) whileLeaderIsKnown(ctx context.Context,
+func (w *leaderWatch) whileLeaderIsKnown(ctx context.Context,
 	wait func(context.Context) error) error {
 	for {
-		limited, cancel := context.WithTimeout(ctx, c.opts.CommitTimeout)
+		limited, cancel := context.WithTimeout(ctx, w.opts.CommitTimeout)
 		err := wait(limited)
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
 			return err
 		}
-		if leader, _ := c.leaders.refresh(); leader == "" {
+		if leader, _ := w.refresh(); leader == "" {
 			return errLeaderLost
 		}
 	}

@@ -38,6 +38,9 @@ const (
 // Consensus is one peer's replica of the pinset. Any goroutine may call its methods.
 type Consensus struct {
 	appliedState
+	RaftConfig *RaftConfig
+	Leadership *Leadership
+
 	opts Options
 	id   peer.ID
 	host host.Host
@@ -50,25 +53,25 @@ type Consensus struct {
 	guard    *guard // filters the calls between the network and raft
 	leaders  *leaderWatch
 	methods  methods
-	batcher  *batcher
+	proposer *proposer
 	electNow chan struct{} // wakes speedUpElections when connections or members change
 	disk     *diskWatch
-	rounds   rounds
+	reads    *readBarriers
 	lease    *lease.Lease
-	grants   lease.Grants // the leases that this peer has granted as the leader
 	counters counters
-	peerIDs  sync.Map // caches the decoded peer.ID of each raft.ServerID
 
 	succession  *succession
-	transfers   transfers
-	stepDowns   stepDowns
-	stopping    atomic.Bool                            // see BeginStop
 	accountName atomic.Pointer[func(id string) string] // maps an account's ID to its name
 	findInterim atomic.Pointer[InterimFinder]
 
-	barrierTerm atomic.Uint64 // last term in which this peer completed raft's Barrier as leader
-	ready       chan struct{}
+	ready     chan struct{}
+	life      *lifetime
+	closeOnce sync.Once
+	closeErr  error
+}
 
+// lifetime lets Close stop the work of all parts, and wait for it, before raft stops.
+type lifetime struct {
 	ctx        context.Context // cancels background work
 	cancel     context.CancelFunc
 	closing    chan struct{}
@@ -76,9 +79,6 @@ type Consensus struct {
 	// Every blocking call into raft enters gate first, so that Close can wait for it. Upstream: raft's
 	// Shutdown leaves queued futures unanswered, so their callers would never return.
 	gate syncs.Gate
-
-	closeOnce sync.Once
-	closeErr  error
 }
 
 // Open opens or creates the stores in o.Dir, brings the state up to date and starts raft. A peer
@@ -97,41 +97,32 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 	c := &Consensus{
 		opts: o, id: o.Host.ID(), host: o.Host, log: o.Logger,
 		electNow: make(chan struct{}, 1), disk: newDiskWatch(o), ready: make(chan struct{}),
-		closing: make(chan struct{}),
+		life: &lifetime{closing: make(chan struct{})},
 	}
-	c.succession = newSuccession(c)
 	c.lease = lease.New(leasing{c}, time.Now)
-	c.ctx, c.cancel = context.WithCancel(AsOperator(context.Background()))
-	c.stores, err = openStores(o, on, c.closing, c.disk.hasRoom)
+	c.life.ctx, c.life.cancel = context.WithCancel(AsOperator(context.Background()))
+	c.stores, err = openStores(o, on, c.life.closing, c.disk.hasRoom)
 	if err != nil {
-		c.cancel()
+		c.life.cancel()
 		return nil, fmt.Errorf("open consensus: %w", err)
 	}
 	c.machine, c.appliedState = c.stores.machine, c.stores.machine
 	if err := c.startRaft(); err != nil {
-		c.cancel()
+		c.life.cancel()
 		return nil, fmt.Errorf("open consensus: %w", errors.Join(err, c.stores.close()))
 	}
 	c.serveMembers()
-	c.batcher = &batcher{
-		queue: newQueue(o.QueueOps, queueBytes), maxOps: o.BatchOps, timeout: o.CommitTimeout,
-		observe:  o.Observe.Batch,
-		toLeader: c.sendToLeader,
-		leader: func(ctx context.Context) error {
-			_, _, err := c.leaders.wait(ctx, c.closing, nil)
-			return err
-		},
-	}
-	c.batcher.start(o.InFlight)
-	c.background.Go(func() { c.lease.Serve(c.ctx) })
+	c.proposer.start()
+	c.life.background.Go(func() { c.lease.Serve(c.life.ctx) })
 	if o.Frozen {
 		return c, nil
 	}
-	c.background.Go(c.awaitReady)
-	c.background.Go(c.superviseMembers)
-	c.background.Go(c.speedUpElections)
-	c.background.Go(c.watchDisk)
-	c.background.Go(c.countStepDowns)
+	c.life.background.Go(c.awaitReady)
+	c.life.background.Go(c.succession.superviseMembers)
+	turn := campaign{opts: &c.opts, raft: c.raft, leaders: c.leaders, config: c.RaftConfig}
+	c.life.background.Go(func() { turn.speedUpElections(c.electNow, c.life.closing) })
+	c.life.background.Go(c.Leadership.watchDisk)
+	c.life.background.Go(c.Leadership.countStepDowns)
 	return c, nil
 }
 
@@ -143,7 +134,7 @@ const (
 	cachedEntries = 16
 )
 
-// startRaft starts raft with its transport, guard and leader watch.
+// startRaft starts raft with its transport, and creates the parts that use it.
 func (c *Consensus) startRaft() error {
 	logger := newRaftLogger(c.log)
 	c.streams = newStreams(c.host)
@@ -183,13 +174,33 @@ func (c *Consensus) startRaft() error {
 	c.stores.log.Arm()
 	c.raft, c.guard = r, transport
 	transport.serve(r)
-	if len(c.servers()) > 1 && slices.Equal(c.Voters(), []peer.ID{c.id}) {
+	c.leaders = watchLeader(r, c.disk.hangs, &c.opts, c.life.closing)
+	c.createParts()
+	if len(c.RaftConfig.servers()) > 1 && slices.Equal(c.RaftConfig.Voters(), []peer.ID{c.id}) {
 		// A sole voter sends no vote requests, so the guard would never notice that its term is below its
 		// floor.
 		transport.exclusively(transport.raiseTerm)
 	}
-	c.leaders = watchLeader(r, c.disk.hangs, c.log)
 	return nil
+}
+
+// createParts creates each part after those that it uses. It starts no goroutine.
+func (c *Consensus) createParts() {
+	o := &c.opts
+	c.RaftConfig = &RaftConfig{id: c.id, opts: o, raft: c.raft, machine: c.machine, leaders: c.leaders}
+	c.proposer = &proposer{id: c.id, opts: o, raft: c.raft, guard: c.guard, disk: c.disk,
+		leaders: c.leaders, methods: &c.methods, life: c.life, queue: newQueue(o.QueueOps, queueBytes)}
+	c.reads = &readBarriers{id: c.id, opts: o, raft: c.raft, guard: c.guard, machine: c.machine,
+		leaders: c.leaders, config: c.RaftConfig, methods: &c.methods, life: c.life,
+		waitApplied: c.WaitApplied}
+	c.Leadership = &Leadership{id: c.id, opts: o, raft: c.raft, notices: &c.guard.notices,
+		disk: c.disk, leaders: c.leaders, config: c.RaftConfig, methods: &c.methods, life: c.life}
+	c.succession = &succession{d: &autopilotDelegate{id: c.id, opts: o, raft: c.raft,
+		leaders: c.leaders, config: c.RaftConfig, leadership: c.Leadership, methods: &c.methods,
+		life: c.life, changeMember: c.changeMemberAsLeader, commit: c.Commit, markSpares: c.markSpares,
+		draining: func(ctx context.Context) ([]peer.ID, error) { return o.Draining(ctx, c) },
+		removing: make(map[raft.ServerID]bool)}}
+	c.succession.d.resetLastSeen()
 }
 
 // newRaft is raft.NewRaft with its panic converted to an error. Upstream: NewRaft panics when it
@@ -213,16 +224,16 @@ func (c *Consensus) newRaft(conf *raft.Config, t *guard) (r *raft.Raft, err erro
 // awaitReady closes ready after the first barrier that succeeds as a member.
 func (c *Consensus) awaitReady() {
 	for {
-		err := c.Barrier(c.ctx)
-		if err == nil && c.IsMember(c.id) {
+		err := c.Barrier(c.life.ctx)
+		if err == nil && c.RaftConfig.IsMember(c.id) {
 			break
 		}
-		if c.pause(c.ctx, nil) != nil {
+		if c.leaders.pause(c.life.ctx, nil) != nil {
 			return
 		}
 	}
 	close(c.ready)
-	if err := c.markComplete(); err != nil && !c.isClosing() {
+	if err := c.markComplete(); err != nil && !c.life.isClosing() {
 		c.log.Warn("cannot record that this peer has caught up; after a restart it needs a leader to "+
 			"serve content", "error", err)
 	}
@@ -252,29 +263,29 @@ func (c *Consensus) Close() error {
 }
 
 func (c *Consensus) close() error {
-	close(c.closing)
-	c.cancel()
+	close(c.life.closing)
+	c.life.cancel()
 	drain, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
-	c.batcher.close(drain)
+	c.proposer.close(drain)
 	step, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()
 	// raft is still running here, so every call waiting for it returns.
 	return errors.Join(
 		withAction("wait for calls of raft", within(step, c.stopCalls)),
-		withAction("wait for background work", within(step, c.background.Close)),
+		withAction("wait for background work", within(step, c.life.background.Close)),
 		c.stopRaft(),
 		c.stores.close())
 }
 
 // stopCalls refuses further calls, from this peer and from others, and waits for the running ones.
 func (c *Consensus) stopCalls() {
-	c.gate.Shut()
+	c.life.gate.Shut()
 	c.methods.endpoint.Close()
-	c.gate.Close()
+	c.life.gate.Close()
 }
 
-func (c *Consensus) isClosing() bool { return isClosed(c.closing) }
+func (l *lifetime) isClosing() bool { return isClosed(l.closing) }
 
 func isClosed(signal <-chan struct{}) bool {
 	select {

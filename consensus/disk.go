@@ -119,24 +119,24 @@ func freeBytes(dir string) (int64, error) {
 
 // watchDisk checks the disk periodically until the consensus closes. A leader whose disk is full
 // hands over the leadership.
-func (c *Consensus) watchDisk() {
+func (l *Leadership) watchDisk() {
 	for {
-		c.disk.check()
-		if leader, _ := c.leaders.refresh(); leader == c.id && !c.disk.hasRoom() {
-			c.handOverForSpace()
+		l.disk.check()
+		if leader, _ := l.leaders.refresh(); leader == l.id && !l.disk.hasRoom() {
+			l.handOverForSpace()
 		}
-		if !syncs.Tick(c.ctx, diskInterval) {
+		if !syncs.Tick(l.life.ctx, diskInterval) {
 			return
 		}
 	}
 }
 
 // handOverForSpace hands the leadership to a voter that has room, if there is one.
-func (c *Consensus) handOverForSpace() {
-	switch err := c.transfer(c.canLead); {
+func (l *Leadership) handOverForSpace() {
+	switch err := l.transfer(l.canLead); {
 	case err == nil:
-		c.log.Info("leadership handed over for lack of space")
+		l.opts.Logger.Info("leadership handed over for lack of space")
 	case voterFailed(err):
-		c.log.Warn("handover for lack of space failed", "error", err)
+		l.opts.Logger.Warn("handover for lack of space failed", "error", err)
 	}
 }

@@ -57,7 +57,7 @@ func TestReallyFullDisk(t *testing.T) {
 			if (leader == first) == leads {
 				return true
 			}
-			if err := leader.Handover(limit(t)); err != nil {
+			if err := leader.Leadership.Handover(limit(t)); err != nil {
 				t.Error(err)
 			}
 			return false

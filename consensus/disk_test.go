@@ -100,7 +100,7 @@ func TestFullLeaderReportsItToFollowers(t *testing.T) {
 		}
 		few.Store(true)
 		leader.disk.check()
-		if _, err := leader.appendAsLeader([]byte("anything")); !errors.Is(err, ErrDiskFull) {
+		if _, err := leader.proposer.appendAsLeader([]byte("anything")); !errors.Is(err, ErrDiskFull) {
 			t.Errorf("got %v", err)
 		}
 		few.Store(false)

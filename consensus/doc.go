@@ -16,7 +16,7 @@
 //   - An operation changes a pin, a value or a member's record, such as its addresses. A value is
 //     replicated data under a key. An event records one change of a pin.
 //   - A requirement is an operation that fails an atomic commit if a value has changed.
-//   - A call, in the write path, is the operations of one commit. The batcher packs calls into one
+//   - A call, in the write path, is the operations of one commit. The proposer packs calls into one
 //     log entry. Between peers, a call is an RPC.
 //   - A barrier waits until this peer has applied everything acknowledged before. A stale read
 //     skips the barrier. Concurrent barriers share a round: one request to the leader.

@@ -1,8 +1,6 @@
 package consensus
 
 import (
-	"cmp"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -36,28 +34,27 @@ const (
 )
 
 // speedUpElections makes this peer campaign early while no leader is reachable. It runs until the
-// consensus closes.
-func (c *Consensus) speedUpElections() {
+// consensus closes. A send on wake reports a change of the members.
+func (c *campaign) speedUpElections(wake chan struct{}, closing <-chan struct{}) {
 	bundle := &network.NotifyBundle{
-		ConnectedF:    func(network.Network, network.Conn) { syncs.Notify(c.electNow) },
-		DisconnectedF: func(network.Network, network.Conn) { syncs.Notify(c.electNow) },
+		ConnectedF:    func(network.Network, network.Conn) { syncs.Notify(wake) },
+		DisconnectedF: func(network.Network, network.Conn) { syncs.Notify(wake) },
 	}
-	c.host.Network().Notify(bundle)
-	defer c.host.Network().StopNotify(bundle)
+	c.opts.Host.Network().Notify(bundle)
+	defer c.opts.Host.Network().StopNotify(bundle)
 	eager := false
-	var turn campaign
 	for {
 		leader, changed := c.leaders.refresh()
-		settled := leader != "" && c.isReachable(leader)
+		settled := leader != "" && c.config.isReachable(leader)
 		if eager {
 			eager = false // raft has acted on the shortened heartbeat timeout, so restore it
 			c.setEager(false)
 		}
 		var tick <-chan time.Time
-		if settled || !c.isVoter() {
-			turn = campaign{}
+		if settled || !c.config.isVoter() {
+			c.reset()
 		} else {
-			if turn.due(c, leader) {
+			if c.due(leader) {
 				// Shortening the heartbeat timeout makes a raft follower campaign immediately.
 				eager = true
 				c.setEager(true)
@@ -66,35 +63,42 @@ func (c *Consensus) speedUpElections() {
 		}
 		select {
 		case <-changed:
-		case <-c.electNow:
+		case <-wake:
 		case <-tick:
-		case <-c.closing:
+		case <-closing:
 			return
 		}
 	}
 }
 
-// campaign tracks this peer's turn to start an election.
+// campaign tracks this peer's turn to start an election. Only one goroutine uses it.
 type campaign struct {
+	opts    *Options
+	raft    *raft.Raft
+	leaders *leaderWatch
+	config  *RaftConfig
+
 	since   time.Time // since when a majority of voters is reachable; zero: it is not
 	lastRun time.Time // when this peer last campaigned
 	term    uint64    // this peer's term when it last campaigned
 }
 
+func (c *campaign) reset() { c.since, c.lastRun, c.term = time.Time{}, time.Time{}, 0 }
+
 // due reports whether it is this peer's turn to campaign, for the first time or again after a
 // failed election. If raft still names a leader, that leader must have been unreachable and silent
 // for half a Heartbeat.
-func (g *campaign) due(c *Consensus, leader peer.ID) bool {
+func (c *campaign) due(leader peer.ID) bool {
 	now := time.Now()
-	rank, quorum := c.electionRank(leader)
+	rank, quorum := c.config.electionRank(leader)
 	if !quorum {
-		*g = campaign{}
+		c.reset()
 		return false
 	}
-	if g.since.IsZero() {
-		g.since = now
+	if c.since.IsZero() {
+		c.since = now
 	}
-	start := g.since
+	start := c.since
 	lease := c.opts.Heartbeat / 2
 	if leader != "" {
 		start = start.Add(lease)
@@ -104,18 +108,18 @@ func (g *campaign) due(c *Consensus, leader peer.ID) bool {
 	}
 	// Wait one Heartbeat between campaigns. Skip the wait if this peer's term has jumped since the
 	// last campaign, which happens when that campaign was below a voter's floor.
-	failed := now.Sub(g.lastRun) < c.opts.Heartbeat && c.raft.CurrentTerm() < g.term+termStep/2
+	failed := now.Sub(c.lastRun) < c.opts.Heartbeat && c.raft.CurrentTerm() < c.term+termStep/2
 	if failed || c.raft.State() != raft.Follower ||
 		now.Before(start.Add(time.Duration(rank)*electionStep)) {
 		return false
 	}
-	g.lastRun = now
-	g.term = c.raft.CurrentTerm()
+	c.lastRun = now
+	c.term = c.raft.CurrentTerm()
 	return true
 }
 
 // setEager shortens or restores raft's timeouts. Shorter ones take effect immediately.
-func (c *Consensus) setEager(eager bool) {
+func (c *campaign) setEager(eager bool) {
 	conf := c.raft.ReloadableConfig()
 	conf.HeartbeatTimeout = c.opts.Heartbeat
 	if eager {
@@ -123,46 +127,6 @@ func (c *Consensus) setEager(eager bool) {
 	}
 	conf.ElectionTimeout = conf.HeartbeatTimeout
 	if err := c.raft.ReloadConfig(conf); err != nil {
-		c.log.Error("could not change raft's timeouts", "error", err)
+		c.opts.Logger.Error("could not change raft's timeouts", "error", err)
 	}
-}
-
-func (c *Consensus) isVoter() bool {
-	return slices.ContainsFunc(c.servers(), func(s raft.Server) bool {
-		return s.Suffrage == raft.Voter && string(s.ID) == c.id.String()
-	})
-}
-
-// electionRank returns how many reachable voters have a lower ID than this peer, and whether a
-// majority of the voters is reachable. The given leader does not count as reachable.
-func (c *Consensus) electionRank(leader peer.ID) (rank int, quorum bool) {
-	voters, reached := 0, 0
-	own := c.id.String()
-	for _, s := range c.servers() {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
-		voters++
-		id, err := peer.Decode(string(s.ID))
-		if err != nil || id == leader || !c.isReachable(id) {
-			continue
-		}
-		reached++
-		if cmp.Less(string(s.ID), own) {
-			rank++
-		}
-	}
-	return rank, reached > voters/2
-}
-
-// isReachable reports whether a peer is connected and takes part in raft.
-func (c *Consensus) isReachable(id peer.ID) bool {
-	if id == c.id {
-		return true
-	}
-	if c.host.Network().Connectedness(id) != network.Connected {
-		return false
-	}
-	known, err := c.host.Peerstore().SupportsProtocols(id, raftProtocol)
-	return err == nil && len(known) > 0
 }

@@ -164,7 +164,7 @@ func TestOutside(t *testing.T) {
 	m := tc.peers[0]
 	ctx := AsOperator(t.Context())
 	_, commitErr := m.Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(1)))
-	_, peersErr := m.Peers(t.Context())
+	_, peersErr := m.RaftConfig.Peers(t.Context())
 	for what, err := range map[string]error{
 		"commit": commitErr, "barrier": m.Barrier(ctx), "add peer": m.AddPeer(ctx, testPeer(1)),
 		"peers": peersErr,
@@ -197,10 +197,10 @@ func TestWithoutLeader(t *testing.T) {
 	if err := m.AddPeer(AsOperator(t.Context()), testPeer(1)); !errors.Is(err, ErrNoLeader) {
 		t.Errorf("add peer: %v", err)
 	}
-	if ids, err := m.Peers(t.Context()); !errors.Is(err, ErrNotMember) {
+	if ids, err := m.RaftConfig.Peers(t.Context()); !errors.Is(err, ErrNotMember) {
 		t.Errorf("peers: %v, %v", ids, err)
 	}
-	if err := m.Handover(t.Context()); err != nil {
+	if err := m.Leadership.Handover(t.Context()); err != nil {
 		t.Errorf("handover: %v", err)
 	}
 	select {
@@ -220,9 +220,9 @@ func TestOverload(t *testing.T) {
 	}
 	queued := func(ops int) func() bool {
 		return func() bool {
-			m.batcher.queue.mu.Lock()
-			defer m.batcher.queue.mu.Unlock()
-			return m.batcher.queue.ops == ops
+			m.proposer.queue.mu.Lock()
+			defer m.proposer.queue.mu.Unlock()
+			return m.proposer.queue.ops == ops
 		}
 	}
 	ctx, cancel := context.WithCancel(AsOperator(t.Context()))
@@ -255,11 +255,11 @@ func TestOverload(t *testing.T) {
 func TestHandover(t *testing.T) {
 	tc := startCluster(t, 3, nil)
 	leader, followers := tc.leader()
-	if err := followers[0].Handover(limit(t)); err != nil {
+	if err := followers[0].Leadership.Handover(limit(t)); err != nil {
 		t.Errorf("on a follower: %v", err)
 	}
 	begin := time.Now()
-	if err := leader.Handover(limit(t)); err != nil {
+	if err := leader.Leadership.Handover(limit(t)); err != nil {
 		t.Fatal(err)
 	}
 	mustCommit(t, leader, pinset.PinOp(plainPin(1)))
@@ -280,11 +280,11 @@ func TestMembers(t *testing.T) {
 		t.Errorf("second bootstrap: %v", err)
 	}
 	joiner := tc.peers[3]
-	if _, err := joiner.Peers(t.Context()); !errors.Is(err, ErrNotMember) {
+	if _, err := joiner.RaftConfig.Peers(t.Context()); !errors.Is(err, ErrNotMember) {
 		t.Errorf("peers of a stranger: %v", err)
 	}
 	mustCommit(t, tc.peers[1], pinset.PinOp(plainPin(1)))
-	if tc.peers[0].IsMember(joiner.id) {
+	if tc.peers[0].RaftConfig.IsMember(joiner.id) {
 		t.Error("a stranger is trusted")
 	}
 	for range 2 {
@@ -293,11 +293,11 @@ func TestMembers(t *testing.T) {
 		}
 	}
 	tc.awaitReady()
-	ids, err := joiner.Peers(t.Context())
+	ids, err := joiner.RaftConfig.Peers(t.Context())
 	if err != nil || !sameIDs(ids, tc.ids()) {
 		t.Errorf("peers %v, %v, want %v", ids, err, tc.ids())
 	}
-	if !joiner.IsMember(tc.peers[0].id) || len(listPins(t, joiner.Local())) != 1 {
+	if !joiner.RaftConfig.IsMember(tc.peers[0].id) || len(listPins(t, joiner.Local())) != 1 {
 		t.Error("the new member has not caught up")
 	}
 	tc.check()
@@ -308,7 +308,7 @@ func TestMembers(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, func() bool {
-		ids, err := followers[0].Peers(t.Context())
+		ids, err := followers[0].RaftConfig.Peers(t.Context())
 		return err == nil && len(ids) == 3 && !slices.Contains(ids, leader.id)
 	})
 	leader.stop()
@@ -339,7 +339,7 @@ func TestOnlyMemberCannotBeRemoved(t *testing.T) {
 		t.Errorf("got %v, want ErrInvalid", err)
 	}
 	mustCommit(t, m, pinset.PinOp(plainPin(1)))
-	if err := m.Handover(limit(t)); err != nil {
+	if err := m.Leadership.Handover(limit(t)); err != nil {
 		t.Errorf("handover: %v", err)
 	}
 }

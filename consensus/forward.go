@@ -51,20 +51,23 @@ func (c *Consensus) serveMembers() {
 	e, empty := kept.NewEndpoint(context.Background(), c.host, forwardProtocol), kept.Empty()
 	c.methods = methods{
 		endpoint: e,
-		propose:  kept.NewMethod(e, "propose", forwardedCodec(), proposalCodec(), c.appendForwarded),
+		propose: kept.NewMethod(e, "propose", forwardedCodec(), proposalCodec(),
+			c.proposer.appendForwarded),
 		readIndex: kept.NewMethod(e, "read index", termCodec(), readIndexCodec(),
-			c.readIndexAsLeader),
+			c.reads.readIndexAsLeader),
 		changeMember: kept.NewMethod(e, "change member", kept.JSON[memberChange](), empty,
 			func(_ context.Context, _ peer.ID, change memberChange) (struct{}, error) {
 				return struct{}{}, c.changeMemberAsLeader(change)
 			}),
 		leases: kept.NewMethod(e, "leases", kept.JSON[[]peer.ID](), kept.JSON[[]time.Duration](),
-			c.leasesAsLeader),
+			c.reads.leasesAsLeader),
 		moveLead: kept.NewMethod(e, "move lead", kept.JSON[peer.ID](), kept.JSON[uint64](),
-			c.moveLeadAsLeader),
+			c.Leadership.moveLeadAsLeader),
 		position: kept.NewMethod(e, "position", empty, kept.JSON[logPosition](), c.ownPosition),
 		canLead: kept.NewMethod(e, "has room", empty, kept.JSON[bool](),
-			func(context.Context, peer.ID, struct{}) (bool, error) { return c.Unfit() == "", nil }),
+			func(context.Context, peer.ID, struct{}) (bool, error) {
+				return c.Leadership.Unfit() == "", nil
+			}),
 		confirm: kept.NewMethod(e, "confirm", kept.JSON[uint64](), empty,
 			func(ctx context.Context, _ peer.ID, index uint64) (struct{}, error) {
 				return struct{}{}, c.confirmEntry(ctx, index)
@@ -80,9 +83,9 @@ func (c *Consensus) serveMembers() {
 
 // callMember calls a method on a member, which may be this peer. It gives up a call to another
 // member when stop closes, such as at a change of the leader.
-func callMember[Q, A any](ctx context.Context, c *Consensus, method *kept.Method[Q, A],
+func callMember[Q, A any](ctx context.Context, self peer.ID, method *kept.Method[Q, A],
 	member peer.ID, stop <-chan struct{}, in Q) (A, error) {
-	if member == c.id {
+	if member == self {
 		return method.Call(ctx, member, in)
 	}
 	ctx, cancel := context.WithCancel(ctx)

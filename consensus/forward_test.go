@@ -46,7 +46,7 @@ func TestRefusalsKeepTheirKind(t *testing.T) {
 	}
 	for _, remove := range []bool{false, true} {
 		err := from.changeMember(ctx, memberChange{ID: testPeer(1).String(), Remove: remove})
-		if err != nil || leader.IsMember(testPeer(1)) == remove {
+		if err != nil || leader.RaftConfig.IsMember(testPeer(1)) == remove {
 			t.Errorf("a change of the members with remove=%t had no effect: %v", remove, err)
 		}
 	}

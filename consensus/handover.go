@@ -17,17 +17,17 @@ import (
 // Handover transfers leadership to another voter. It does nothing if this peer does not lead or is
 // the only voter. It retries until ctx ends. Call it before Close, so that the cluster need not
 // wait for a timeout. The first attempt passes over the voters in avoid.
-func (c *Consensus) Handover(ctx context.Context, avoid ...peer.ID) error {
-	for c.raft.State() == raft.Leader && len(c.Voters()) > 1 {
-		err := c.transfer(func(id peer.ID) bool { return !slices.Contains(avoid, id) })
+func (l *Leadership) Handover(ctx context.Context, avoid ...peer.ID) error {
+	for l.raft.State() == raft.Leader && len(l.config.Voters()) > 1 {
+		err := l.transfer(func(id peer.ID) bool { return !slices.Contains(avoid, id) })
 		avoid = nil
 		if err == nil || errors.Is(err, raft.ErrNotLeader) {
-			if !c.winsAgain(ctx) {
+			if !l.winsAgain(ctx) {
 				return nil
 			}
 			err = errors.New("this peer won the election itself")
 		}
-		if pauseErr := c.pause(ctx, nil); pauseErr != nil {
+		if pauseErr := l.leaders.pause(ctx, nil); pauseErr != nil {
 			return fmt.Errorf("hand over leadership: %w: %w", pauseErr, err)
 		}
 	}
@@ -36,13 +36,13 @@ func (c *Consensus) Handover(ctx context.Context, avoid ...peer.ID) error {
 
 // winsAgain reports whether this peer wins the election after a transfer. It waits until a leader
 // is known, the quorum is lost or ctx ends.
-func (c *Consensus) winsAgain(ctx context.Context) bool {
+func (l *Leadership) winsAgain(ctx context.Context) bool {
 	for {
-		leader, changed := c.leaders.refresh()
+		leader, changed := l.leaders.refresh()
 		if leader != "" {
-			return leader == c.id
+			return leader == l.id
 		}
-		if _, quorum := c.electionRank(""); !quorum || c.pause(ctx, changed) != nil {
+		if _, quorum := l.config.electionRank(""); !quorum || l.leaders.pause(ctx, changed) != nil {
 			return false
 		}
 	}
@@ -57,11 +57,11 @@ const (
 
 // MoveLead asks the leader to hand over to a voter. It returns the term in which that voter leads,
 // and does nothing if it leads already. Release 0.5 does not serve this request.
-func (c *Consensus) MoveLead(ctx context.Context, to peer.ID) (term uint64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, max(minMoveTime, moveBeats*c.opts.Heartbeat))
+func (l *Leadership) MoveLead(ctx context.Context, to peer.ID) (term uint64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, max(minMoveTime, moveBeats*l.opts.Heartbeat))
 	defer cancel()
-	term, err = askLeader(ctx, c, c.methods.moveLead, to)
-	if errors.Is(err, context.DeadlineExceeded) && c.Status().Leader != "" {
+	term, err = askLeader(ctx, l.leaders, l.methods.moveLead, to)
+	if leader, _ := l.leaders.refresh(); errors.Is(err, context.DeadlineExceeded) && leader != "" {
 		return 0, httperr.With(http.StatusServiceUnavailable, fmt.Errorf("peer %s has not taken the "+
 			"lead in time; check that it reaches the leader and has caught up", to))
 	}
@@ -70,41 +70,41 @@ func (c *Consensus) MoveLead(ctx context.Context, to peer.ID) (term uint64, err 
 
 // moveLeadAsLeader succeeds only on the requested leader. Any other one attempts a transfer, and
 // fails, so that the caller repeats its request with the next leader.
-func (c *Consensus) moveLeadAsLeader(_ context.Context, _, to peer.ID) (term uint64, _ error) {
-	term = c.raft.CurrentTerm()
-	switch {
-	case !c.Leads():
+func (l *Leadership) moveLeadAsLeader(_ context.Context, _, to peer.ID) (term uint64, _ error) {
+	term = l.raft.CurrentTerm()
+	switch leader, _ := l.leaders.refresh(); {
+	case leader != l.id:
 		return 0, errNotLeader
-	case to == c.id:
+	case to == l.id:
 		return term, nil
 	}
-	if err := c.transfer(func(id peer.ID) bool { return id == to && c.canLead(id) }); err != nil {
+	if err := l.transfer(func(id peer.ID) bool { return id == to && l.canLead(id) }); err != nil {
 		return 0, err
 	}
 	return 0, errNotLeader
 }
 
 // BeginStop tells the consensus that this peer will close soon, so that it is not given the lead.
-func (c *Consensus) BeginStop() { c.stopping.Store(true) }
+func (l *Leadership) BeginStop() { l.stopping.Store(true) }
 
 // Unfit returns the reason why this peer should not be given the lead now, or "". It can still win
 // an election.
-func (c *Consensus) Unfit() string {
+func (l *Leadership) Unfit() string {
 	switch {
-	case c.stopping.Load():
+	case l.stopping.Load():
 		return "it is stopping"
-	case !c.disk.hasRoom():
+	case !l.disk.hasRoom():
 		return "its disk is full"
-	case c.disk.hangs():
+	case l.disk.hangs():
 		return "its disk does not answer"
 	}
 	return ""
 }
 
 // canLead asks a member whether it may be given the lead, see Unfit.
-func (c *Consensus) canLead(id peer.ID) bool {
-	ctx, cancel := context.WithTimeout(c.ctx, max(time.Second, c.opts.Heartbeat))
+func (l *Leadership) canLead(id peer.ID) bool {
+	ctx, cancel := context.WithTimeout(l.life.ctx, max(time.Second, l.opts.Heartbeat))
 	defer cancel()
-	fit, err := c.methods.canLead.Call(ctx, id, struct{}{})
+	fit, err := l.methods.canLead.Call(ctx, id, struct{}{})
 	return err == nil && fit
 }

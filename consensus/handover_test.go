@@ -45,7 +45,7 @@ func loseSuccessor(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), simSettled)
 	defer cancel()
 	done := make(chan error, 1)
-	go func() { done <- old.up().Handover(ctx) }()
+	go func() { done <- old.up().Leadership.Handover(ctx) }()
 	for old.up().raft.State() == raft.Leader && ctx.Err() == nil {
 		time.Sleep(time.Millisecond) // virtual time
 	}
@@ -69,9 +69,11 @@ func loseSuccessor(t *testing.T) {
 // When it leads again, it must take writes.
 func TestFailedHandoversLeaveNoTrace(t *testing.T) {
 	for name, attempt := range map[string]func(ctx context.Context, l *life){
-		"before a stop": func(ctx context.Context, l *life) { _ = l.Handover(ctx) },
-		"for space":     func(_ context.Context, l *life) { l.handOverForSpace() },
-		"for its vote":  func(_ context.Context, l *life) { l.handOverVote(l.Voters()) },
+		"before a stop": func(ctx context.Context, l *life) { _ = l.Leadership.Handover(ctx) },
+		"for space":     func(_ context.Context, l *life) { l.Leadership.handOverForSpace() },
+		"for its vote": func(_ context.Context, l *life) {
+			l.Leadership.handOverVote(l.RaftConfig.Voters())
+		},
 		"before removal": func(_ context.Context, l *life) {
 			_ = l.changeMemberAsLeader(memberChange{ID: l.id.String(), Remove: true})
 		},
@@ -98,11 +100,11 @@ func TestFailedHandoversLeaveNoTrace(t *testing.T) {
 func TestHandoverAfterVotersCatchUp(t *testing.T) {
 	inWorld(t, 3, func(t *testing.T, w *world) {
 		old := w.leader()
-		w.failHandovers(t, old, func(ctx context.Context, l *life) { _ = l.Handover(ctx) })
+		w.failHandovers(t, old, func(ctx context.Context, l *life) { _ = l.Leadership.Handover(ctx) })
 		w.thawAll(t, old)
 		ctx, cancel := context.WithTimeout(t.Context(), simSettled)
 		defer cancel()
-		if err := old.up().Handover(ctx); err != nil || w.leader() == old {
+		if err := old.up().Leadership.Handover(ctx); err != nil || w.leader() == old {
 			t.Errorf("the peer has not handed over: %v", err)
 		}
 	})
@@ -113,8 +115,8 @@ func TestHandoverAfterVotersCatchUp(t *testing.T) {
 func TestHandoverPassesASearchForRoom(t *testing.T) {
 	inWorld(t, 3, func(t *testing.T, w *world) {
 		old := w.leader()
-		handOver := sync.OnceValue(func() error { return old.up().transfer(anyVoter) })
-		_ = old.up().transfer(func(peer.ID) bool { return handOver() != nil })
+		handOver := sync.OnceValue(func() error { return old.up().Leadership.transfer(anyVoter) })
+		_ = old.up().Leadership.transfer(func(peer.ID) bool { return handOver() != nil })
 		if err := handOver(); err != nil {
 			t.Errorf("the handover has failed: %v", err)
 		}
@@ -136,13 +138,13 @@ func TestHandoverPassesOverALostVoter(t *testing.T) {
 				inWorld(t, peers, func(t *testing.T, w *world) {
 					old := w.leader()
 					w.elect(t, old)
-					first := old.up().successors(old.up().raft.CurrentTerm())[0]
+					first := old.up().Leadership.successors(old.up().raft.CurrentTerm())[0]
 					lost := w.peers[slices.Index(w.ids(), first)]
 					defer lost.disk.Thaw()
 					lose(w, lost, old)
 					ctx, cancel := context.WithTimeout(t.Context(), simSettled)
 					defer cancel()
-					if err := old.up().Handover(ctx); err != nil || w.leader() == old {
+					if err := old.up().Leadership.Handover(ctx); err != nil || w.leader() == old {
 						t.Fatalf("the peer has not handed over: %v", err)
 					}
 					third := slices.IndexFunc(w.peers, func(p *simPeer) bool { return p != old && p != lost })

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,11 +17,13 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// leaderWatch caches the leader that this peer's raft knows.
+// leaderWatch caches the leader that this peer's raft knows. Calls wait for a leader through it,
+// and fail as soon as the consensus closes.
 type leaderWatch struct {
 	raft     *raft.Raft
 	hangs    func() bool // whether this peer's disk is hung
-	log      *slog.Logger
+	opts     *Options
+	closing  <-chan struct{} // closed before raft and this watch stop
 	observer *raft.Observer
 	events   chan raft.Observation
 	stop     chan struct{}
@@ -39,17 +41,16 @@ type leaderWatch struct {
 }
 
 // watchLeader starts watching. The caller must call close.
-func watchLeader(r *raft.Raft, hangs func() bool, log *slog.Logger) *leaderWatch {
+func watchLeader(r *raft.Raft, hangs func() bool, o *Options,
+	closing <-chan struct{}) *leaderWatch {
 	w := &leaderWatch{
-		raft:  r,
-		hangs: hangs,
-		log:   log,
+		raft: r, hangs: hangs, opts: o, closing: closing,
 		// One buffered event is enough, because refresh asks raft for the current leader.
 		events: make(chan raft.Observation, 1),
 		stop:   make(chan struct{}),
 		done:   make(chan struct{}),
 	}
-	contacts := newContacts(log)
+	contacts := newContacts(o.Logger)
 	w.observer = raft.NewObserver(w.events, false, func(o *raft.Observation) bool {
 		contacts.observe(o.Data)
 		switch o.Data.(type) {
@@ -99,10 +100,10 @@ func (w *leaderWatch) refresh() (peer.ID, <-chan struct{}) {
 	if id != w.id {
 		w.id = id
 		if id == "" {
-			w.log.Warn("the cluster has no leader")
+			w.opts.Logger.Warn("the cluster has no leader")
 		} else {
 			w.changes.Add(1)
-			w.log.Info("the cluster has a leader", "leader", id, "term", w.raft.CurrentTerm())
+			w.opts.Logger.Info("the cluster has a leader", "leader", id, "term", w.raft.CurrentTerm())
 		}
 		w.changed.Wake()
 	}
@@ -114,7 +115,7 @@ const leaderCheckInterval = 250 * time.Millisecond
 
 // wait returns the leader as soon as there is one. It fails with errNoMajority once the optional
 // function expectsNoLeader returns true.
-func (w *leaderWatch) wait(ctx context.Context, closing <-chan struct{},
+func (w *leaderWatch) wait(ctx context.Context,
 	expectsNoLeader func() bool) (peer.ID, <-chan struct{}, error) {
 	for {
 		// Do not rely on the cached leader: raft's events arrive late, and a hung disk causes none.
@@ -132,7 +133,7 @@ func (w *leaderWatch) wait(ctx context.Context, closing <-chan struct{},
 		select {
 		case <-changed:
 		case <-again:
-		case <-closing:
+		case <-w.closing:
 			return "", nil, ErrClosed
 		case <-ctx.Done():
 			return "", nil, ctx.Err()
@@ -142,22 +143,22 @@ func (w *leaderWatch) wait(ctx context.Context, closing <-chan struct{},
 
 // askLeader calls an idempotent method on the current leader, which may be this peer. It retries
 // until the call succeeds, the leader refuses it with ErrInvalid, or ctx ends.
-func askLeader[Q, A any](ctx context.Context, c *Consensus, method *kept.Method[Q, A],
+func askLeader[Q, A any](ctx context.Context, w *leaderWatch, method *kept.Method[Q, A],
 	in Q) (none A, _ error) {
 	for {
-		leader, changed, err := c.leaders.wait(ctx, c.closing, c.opts.ExpectsNoLeader)
+		leader, changed, err := w.wait(ctx, w.opts.ExpectsNoLeader)
 		if err != nil {
-			return none, c.noLeader(err)
+			return none, w.noLeader(err)
 		}
-		reply, err := callMember(ctx, c, method, leader, changed, in)
+		reply, err := callMember(ctx, w.opts.Host.ID(), method, leader, changed, in)
 		if err == nil {
 			return reply, nil
 		}
 		if httperr.CodeOf(err) == httperr.Invalid {
 			return none, fmt.Errorf("%w: %s", ErrInvalid, err)
 		}
-		if err := c.pause(ctx, changed); err != nil {
-			return none, c.noLeader(err)
+		if err := w.pause(ctx, changed); err != nil {
+			return none, w.noLeader(err)
 		}
 	}
 }
@@ -166,8 +167,8 @@ func askLeader[Q, A any](ctx context.Context, c *Consensus, method *kept.Method[
 var errNoMajority = fmt.Errorf("%w; most of its peers must run and reach each other", ErrNoLeader)
 
 // noLeader returns the error for a failed wait for a leader.
-func (c *Consensus) noLeader(err error) error {
-	if c.isClosing() {
+func (w *leaderWatch) noLeader(err error) error {
+	if isClosed(w.closing) {
 		return ErrClosed
 	}
 	if errors.Is(err, ErrNoLeader) {
@@ -177,4 +178,44 @@ func (c *Consensus) noLeader(err error) error {
 		return fmt.Errorf("%w%.0w", errNoMajority, err)
 	}
 	return fmt.Errorf("%w: %w", ErrNoLeader, err)
+}
+
+// leadingTerm returns the term in which this peer leads, if it does.
+func (w *leaderWatch) leadingTerm() (term uint64, leads bool) {
+	term = w.raft.CurrentTerm()
+	return term, w.raft.State() == raft.Leader && w.raft.CurrentTerm() == term
+}
+
+// checkInCluster returns an error if no leader is known or expected. The error is ErrNotMember if
+// this peer belongs to no cluster yet, and otherwise ErrNoLeader.
+func (w *leaderWatch) checkInCluster() error {
+	if leader, _ := w.refresh(); leader != "" {
+		return nil
+	}
+	why := w.opts.Outside()
+	switch {
+	case errors.Is(why, ErrNotMember):
+	case why != nil:
+		why = fmt.Errorf("%w: %w", ErrNotMember, why)
+	case w.opts.ExpectsNoLeader != nil && w.opts.ExpectsNoLeader():
+		why = errNoMajority
+	default:
+		return nil
+	}
+	return httperr.With(http.StatusServiceUnavailable, why)
+}
+
+// pause waits for retryPause or until the leader changes.
+func (w *leaderWatch) pause(ctx context.Context, changed <-chan struct{}) error {
+	t := time.NewTimer(retryPause)
+	defer t.Stop()
+	select {
+	case <-t.C:
+	case <-changed:
+	case <-w.closing:
+		return ErrClosed
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -37,28 +36,22 @@ func (c *Consensus) settle(ctx context.Context, done Commit, ops []pinset.Op) er
 	return nil
 }
 
-// leadingTerm returns the term in which this peer leads, if it does.
-func (c *Consensus) leadingTerm() (term uint64, leads bool) {
-	term = c.raft.CurrentTerm()
-	return term, c.raft.State() == raft.Leader && c.raft.CurrentTerm() == term
-}
-
 // leasesAsLeader returns how long the lease of each member may still last. Only the leader knows.
-func (c *Consensus) leasesAsLeader(_ context.Context, _ peer.ID,
+func (b *readBarriers) leasesAsLeader(_ context.Context, _ peer.ID,
 	members []peer.ID) ([]time.Duration, error) {
-	term, leads := c.leadingTerm()
+	term, leads := b.leaders.leadingTerm()
 	if !leads {
 		return nil, errNotLeader
 	}
-	return c.grants.Remaining(term, members), nil
+	return b.grants.Remaining(term, members), nil
 }
 
 // confirmEntry waits until this peer's local reads of leased values reflect the log entry at index.
 func (c *Consensus) confirmEntry(ctx context.Context, index uint64) error {
-	if !c.gate.Enter() {
+	if !c.life.gate.Enter() {
 		return errStopping
 	}
-	defer c.gate.Leave()
+	defer c.life.gate.Leave()
 	return c.lease.Confirm(ctx, index)
 }
 
@@ -67,7 +60,7 @@ type leasing struct{ *Consensus }
 
 // Barrier asks the leader even if ctx allows stale reads, because only the leader can grant a
 // lease.
-func (c leasing) Barrier(ctx context.Context) error { return c.barrier(ctx) }
+func (c leasing) Barrier(ctx context.Context) error { return c.reads.barrier(ctx) }
 
 func (c leasing) HasLeader() bool {
 	leader, _ := c.leaders.refresh()
@@ -75,8 +68,7 @@ func (c leasing) HasLeader() bool {
 }
 
 func (c leasing) Others() []peer.ID {
-	return slices.DeleteFunc(append(c.Voters(), c.nonVoters()...),
-		func(id peer.ID) bool { return id == c.id })
+	return slices.DeleteFunc(c.RaftConfig.LastMembers(), func(id peer.ID) bool { return id == c.id })
 }
 
 func (c leasing) Connected(member peer.ID) bool {
@@ -88,16 +80,16 @@ func (c leasing) Remaining(ctx context.Context, members []peer.ID) ([]time.Durat
 	if leader == "" {
 		return nil, errors.New("no leader is known")
 	}
-	return callMember(ctx, c.Consensus, c.methods.leases, leader, changed, members)
+	return callMember(ctx, c.id, c.methods.leases, leader, changed, members)
 }
 
 func (c leasing) Confirm(ctx context.Context, member peer.ID, index uint64) error {
-	_, err := callMember(ctx, c.Consensus, c.methods.confirm, member, c.closing, index)
+	_, err := callMember(ctx, c.id, c.methods.confirm, member, c.life.closing, index)
 	return err
 }
 
 // Expect tells a member that a published name is about to change. It ignores failures, because the
 // call only helps the member to see that change sooner.
 func (c leasing) Expect(ctx context.Context, member peer.ID) {
-	_, _ = callMember(ctx, c.Consensus, c.methods.expect, member, c.closing, struct{}{})
+	_, _ = callMember(ctx, c.id, c.methods.expect, member, c.life.closing, struct{}{})
 }

@@ -4,111 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
-
-	"github.com/underlay/underlay/internal/httperr"
 )
 
 // memberChange asks the leader to add or remove a member. Its JSON is a protocol between releases.
 type memberChange struct {
 	ID     string `json:"id"`
 	Remove bool   `json:"remove,omitempty"`
-}
-
-// servers returns raft's latest configuration, which may not be committed yet.
-func (c *Consensus) servers() []raft.Server { return serversOf(c.raft) }
-
-func serversOf(r progress) []raft.Server {
-	// GetConfiguration reads from memory, and does not block.
-	f := r.GetConfiguration()
-	if f.Error() != nil {
-		return nil
-	}
-	return f.Configuration().Servers
-}
-
-// peerOf decodes the ID of a server. It caches the result, because most requests list the members.
-func (c *Consensus) peerOf(server raft.ServerID) (peer.ID, error) {
-	if id, ok := c.peerIDs.Load(server); ok {
-		return id.(peer.ID), nil
-	}
-	id, err := peer.Decode(string(server))
-	if err == nil {
-		c.peerIDs.Store(server, id)
-	}
-	return id, err
-}
-
-// IsMember reports whether a peer is a member, according to raft's latest configuration.
-func (c *Consensus) IsMember(id peer.ID) bool {
-	return slices.ContainsFunc(c.servers(), func(s raft.Server) bool {
-		member, err := c.peerOf(s.ID)
-		return err == nil && member == id
-	})
-}
-
-// Voters returns the members that have a vote, according to raft's latest configuration.
-func (c *Consensus) Voters() []peer.ID { return c.withSuffrage(raft.Voter) }
-
-func (c *Consensus) nonVoters() []peer.ID { return c.withSuffrage(raft.Nonvoter) }
-
-// LastMembers returns the members in raft's latest configuration. Unlike Peers, it also works after
-// the removal of this peer. It is empty if this peer has never been in a cluster.
-func (c *Consensus) LastMembers() []peer.ID { return append(c.Voters(), c.nonVoters()...) }
-
-func (c *Consensus) withSuffrage(suffrage raft.ServerSuffrage) []peer.ID {
-	var ids []peer.ID
-	for _, s := range c.servers() {
-		if id, err := c.peerOf(s.ID); err == nil && s.Suffrage == suffrage {
-			ids = append(ids, id)
-		}
-	}
-	return ids
-}
-
-// Peers returns the members. It fails with ErrNotMember if this peer is not one of them.
-func (c *Consensus) Peers(context.Context) ([]peer.ID, error) {
-	var ids []peer.ID
-	member := false
-	for _, s := range c.servers() {
-		id, err := c.peerOf(s.ID)
-		if err != nil {
-			return nil, fmt.Errorf("list members: peer ID %q: %w", s.ID, err)
-		}
-		member = member || id == c.id
-		ids = append(ids, id)
-	}
-	if member && !c.opts.Frozen {
-		return ids, nil
-	}
-	if err := c.checkInCluster(); errors.Is(err, ErrNotMember) {
-		return nil, err
-	}
-	return nil, ErrNotMember
-}
-
-// checkInCluster returns an error if no leader is known or expected. The error is ErrNotMember if
-// this peer belongs to no cluster yet, and otherwise ErrNoLeader.
-func (c *Consensus) checkInCluster() error {
-	if leader, _ := c.leaders.refresh(); leader != "" {
-		return nil
-	}
-	why := c.opts.Outside()
-	switch {
-	case errors.Is(why, ErrNotMember):
-	case why != nil:
-		why = fmt.Errorf("%w: %w", ErrNotMember, why)
-	case c.opts.ExpectsNoLeader != nil && c.opts.ExpectsNoLeader():
-		why = errNoMajority
-	default:
-		return nil
-	}
-	return httperr.With(http.StatusServiceUnavailable, why)
 }
 
 // AddPeer makes a peer a member. It can get a vote when it has caught up and been stable for
@@ -136,34 +42,37 @@ func (c *Consensus) changeMember(ctx context.Context, change memberChange) error
 	if err := CheckOwner(ctx); err != nil {
 		return err
 	}
-	if err := c.checkInCluster(); err != nil {
+	if err := c.leaders.checkInCluster(); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.opts.CommitTimeout)
 	defer cancel()
-	_, err := askLeader(ctx, c, c.methods.changeMember, change)
+	_, err := askLeader(ctx, c.leaders, c.methods.changeMember, change)
 	return err
 }
 
 // changeMemberAsLeader changes the configuration if this peer leads. A new member votes only when
 // it has caught up: see superviseMembers.
 func (c *Consensus) changeMemberAsLeader(change memberChange) error {
-	if !c.gate.Enter() {
+	if !c.life.gate.Enter() {
 		return errStopping
 	}
-	defer c.gate.Leave()
+	defer c.life.gate.Leave()
 	id := change.ID
 	if _, err := peer.Decode(id); err != nil {
 		return invalid(fmt.Errorf("peer ID %q: %w", id, err))
 	}
-	servers := c.servers()
+	servers := c.RaftConfig.servers()
 	i := slices.IndexFunc(servers, func(s raft.Server) bool { return string(s.ID) == id })
 	var err error
 	switch {
 	case c.raft.State() != raft.Leader:
 		return errNotLeader
 	case !change.Remove && i >= 0, change.Remove && i < 0:
-		return c.confirmAsLeader()
+		// The configuration already includes the change. Wait until it is committed.
+		if err := c.raft.Barrier(enqueueTimeout).Error(); err != nil {
+			return ErrUnknownOutcome
+		}
 	case !change.Remove:
 		err = c.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress(id), 0, enqueueTimeout).Error()
 	case len(servers) == 1:
@@ -171,7 +80,7 @@ func (c *Consensus) changeMemberAsLeader(change memberChange) error {
 	case id == c.id.String():
 		// A leader does not remove itself. It hands over the leadership, and the caller retries with the
 		// next leader.
-		if err := c.transfer(anyVoter); voterFailed(err) {
+		if err := c.Leadership.transfer(anyVoter); voterFailed(err) {
 			c.log.Warn("handover before removal failed", "error", err)
 		}
 		return errNotLeader
@@ -186,15 +95,6 @@ func (c *Consensus) changeMemberAsLeader(change memberChange) error {
 	default:
 		return invalid(err)
 	}
-}
-
-// confirmAsLeader waits until raft's latest configuration is committed. It is called for a
-// membership change that the configuration already includes.
-func (c *Consensus) confirmAsLeader() error {
-	if err := c.raft.Barrier(enqueueTimeout).Error(); err != nil {
-		return ErrUnknownOutcome
-	}
-	return nil
 }
 
 // Status is a snapshot of one peer's consensus state.
@@ -226,7 +126,7 @@ func (c *Consensus) Status() Status {
 		ID:        c.id,
 		Leader:    leader,
 		State:     c.raft.State().String(),
-		Voter:     c.isVoter(),
+		Voter:     c.RaftConfig.isVoter(),
 		Term:      c.raft.CurrentTerm(),
 		Applied:   c.Applied(),
 		LastIndex: c.raft.LastIndex(),

@@ -14,7 +14,7 @@ func TestMoveLeadThroughEveryPeer(t *testing.T) {
 	inWorld(t, 3, func(t *testing.T, w *world) {
 		for _, through := range w.peers {
 			for _, to := range w.peers {
-				term, err := through.up().MoveLead(t.Context(), to.id)
+				term, err := through.up().Leadership.MoveLead(t.Context(), to.id)
 				if err != nil || w.leader() != to || to.up().Status().Term != term {
 					t.Fatalf("the voter does not lead in term %d: %v", term, err)
 				}
@@ -22,7 +22,7 @@ func TestMoveLeadThroughEveryPeer(t *testing.T) {
 			}
 		}
 		for _, p := range w.peers {
-			if n := p.up().StepDowns(); n > 0 {
+			if n := p.up().Leadership.StepDowns(); n > 0 {
 				t.Errorf("%d handovers count as timeouts", n)
 			}
 		}
@@ -31,7 +31,7 @@ func TestMoveLeadThroughEveryPeer(t *testing.T) {
 
 func TestLeadStaysAwayFromAnUnfitVoter(t *testing.T) {
 	for name, spoil := range map[string]func(*simPeer){
-		"stopping": func(p *simPeer) { p.up().BeginStop() },
+		"stopping": func(p *simPeer) { p.up().Leadership.BeginStop() },
 		"crashed":  func(p *simPeer) { p.crash(rand.New(rand.NewPCG(1, 1))) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -39,7 +39,8 @@ func TestLeadStaysAwayFromAnUnfitVoter(t *testing.T) {
 				leader := w.leader()
 				unfit := w.others(leader)[0]
 				spoil(unfit)
-				if _, err := leader.up().MoveLead(t.Context(), unfit.id); err == nil || w.leader() != leader {
+				if _, err := leader.up().Leadership.MoveLead(t.Context(), unfit.id); err == nil ||
+					w.leader() != leader {
 					t.Errorf("the lead has moved: %v", err)
 				}
 				w.commitSome(t, leader, 1)
@@ -53,13 +54,14 @@ func TestHandoverAvoidsVotersIfItCan(t *testing.T) {
 		for round := range 4 {
 			leader := w.leader()
 			poor, good := w.others(leader)[round%2], w.others(leader)[1-round%2]
-			if err := leader.up().Handover(t.Context(), poor.id); err != nil || w.leader() != good {
+			if err := leader.up().Leadership.Handover(t.Context(), poor.id); err != nil ||
+				w.leader() != good {
 				t.Fatalf("the better voter does not lead: %v", err)
 			}
 			w.commitSome(t, poor, 1)
 		}
 		leader := w.leader()
-		err := leader.up().Handover(t.Context(), leader.up().Voters()...)
+		err := leader.up().Leadership.Handover(t.Context(), leader.up().RaftConfig.Voters()...)
 		if err != nil || w.leader() == leader {
 			t.Errorf("the leader stays although a poor successor is available: %v", err)
 		}
@@ -74,7 +76,7 @@ func TestLateHeartbeatsCountAsStepDowns(t *testing.T) {
 		}
 		eventually(t, func() bool { return leader.up().raft.State() != raft.Leader })
 		w.calmNetwork()
-		eventually(t, func() bool { return leader.up().StepDowns() == 1 })
+		eventually(t, func() bool { return leader.up().Leadership.StepDowns() == 1 })
 	})
 	var counter stepDowns
 	if n := counter.update(time.Now().Add(-StepDownWindow-time.Second), time.Now()); n != 1 {

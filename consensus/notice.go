@@ -94,7 +94,7 @@ func (n *notices) lastAcknowledged(id raft.ServerID, term uint64) uint64 {
 
 // announce sends a notice to each follower that has not yet learned that its entries are committed.
 // It does not wait for the responses. It cannot race with Close, because its callers are raft's
-// goroutines or have entered Consensus.gate, and Close waits for both.
+// goroutines or have entered lifetime.gate, and Close waits for both.
 func (g *guard) announce() {
 	n := &g.notices
 	if n.proposing.Load() > 0 {

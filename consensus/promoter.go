@@ -21,12 +21,12 @@ const lostAfter = 3
 // demotion that package voters chooses.
 func (s *succession) CalculatePromotionsAndDemotions(conf *autopilot.Config,
 	state *autopilot.State) autopilot.RaftChanges {
-	ctx, cancel := context.WithTimeout(s.d.c.ctx, passTimeout)
+	ctx, cancel := context.WithTimeout(s.d.life.ctx, passTimeout)
 	defer cancel()
 	step, err := s.nextStep(ctx, conf, state)
 	if err != nil {
-		if s.d.c.Leads() && !s.d.c.isClosing() {
-			s.d.c.log.Warn("cannot choose the voters; retrying", "error", err)
+		if leader, _ := s.d.leaders.refresh(); leader == s.d.id && !s.d.life.isClosing() {
+			s.d.opts.Logger.Warn("cannot choose the voters; retrying", "error", err)
 		}
 		return autopilot.RaftChanges{}
 	}
@@ -38,20 +38,20 @@ func (s *succession) CalculatePromotionsAndDemotions(conf *autopilot.Config,
 		changes.Demotions = []raft.ServerID{raft.ServerID(step.Demote.String())}
 	}
 	if len(step.Successors) > 0 {
-		s.d.c.handOverVote(step.Successors)
+		s.d.leadership.handOverVote(step.Successors)
 	}
 	return changes
 }
 
 // handOverVote transfers the leadership to one of the successors, so that this peer can be demoted.
 // Autopilot could make the transfer, but it would call raft without the precautions in transfer.go.
-func (c *Consensus) handOverVote(successors []peer.ID) {
+func (l *Leadership) handOverVote(successors []peer.ID) {
 	// Skip voters with a full disk, because they would hand the leadership back.
-	err := c.transfer(func(id peer.ID) bool {
-		return slices.Contains(successors, id) && c.canLead(id)
+	err := l.transfer(func(id peer.ID) bool {
+		return slices.Contains(successors, id) && l.canLead(id)
 	})
 	if voterFailed(err) {
-		c.log.Warn("handover before giving up the vote failed", "error", err)
+		l.opts.Logger.Warn("handover before giving up the vote failed", "error", err)
 	}
 }
 
@@ -59,19 +59,18 @@ func (c *Consensus) handOverVote(successors []peer.ID) {
 // the demoted member, and the stable new members that are not needed as voters.
 func (s *succession) nextStep(ctx context.Context, conf *autopilot.Config,
 	state *autopilot.State) (voters.Step, error) {
-	c := s.d.c
 	all, err := s.candidates(ctx, state)
 	if err != nil {
 		return voters.Step{}, err
 	}
-	draining, err := c.opts.Draining(ctx, c)
+	draining, err := s.d.draining(ctx)
 	if err != nil {
 		return voters.Step{}, fmt.Errorf("read which members are draining: %w", err)
 	}
 	var members []voters.Member
 	slots := make(map[string]bool) // slots with a stable member that has no vote
 	for _, m := range all {
-		member := voters.Member{ID: m.id, Zone: m.Zone, Voter: m.voter, Leader: m.id == c.id,
+		member := voters.Member{ID: m.id, Zone: m.Zone, Voter: m.voter, Leader: m.id == s.d.id,
 			Draining: slices.Contains(draining, m.id), Barred: m.Edge || m.Removed || s.waits(all, m),
 			Health: s.health(m, conf.ServerStabilizationTime)}
 		// Autopilot decides how long a non-voter must be healthy. It waives that time just after an
@@ -86,7 +85,7 @@ func (s *succession) nextStep(ctx context.Context, conf *autopilot.Config,
 		members = append(members, member)
 	}
 	step := voters.Next(members, maxVoters(all))
-	return step, c.markSpares(ctx, s.newSpares(all, step))
+	return step, s.d.markSpares(ctx, s.newSpares(all, step))
 }
 
 // newSpares returns the members that become spares through the given change of voters: those that
@@ -94,7 +93,7 @@ func (s *succession) nextStep(ctx context.Context, conf *autopilot.Config,
 func (s *succession) newSpares(all []candidate, step voters.Step) (ids []peer.ID) {
 	for _, m := range all {
 		passedOver := m.isNew() && !slices.Contains(step.Promote, m.id) && !s.waits(all, m) &&
-			!s.hasReplaced(all, m) && s.health(m, s.d.c.opts.Stabilization) == voters.Stable
+			!s.hasReplaced(all, m) && s.health(m, s.d.opts.Stabilization) == voters.Stable
 		if passedOver || m.id == step.Demote && !m.spare {
 			ids = append(ids, m.id)
 		}
@@ -107,7 +106,7 @@ func (s *succession) newSpares(all []candidate, step voters.Step) (ids []peer.ID
 // member's log lags behind.
 func (s *succession) health(m candidate, stableAfter time.Duration) voters.Health {
 	switch {
-	case m.silence > lostAfter*s.d.c.opts.Stabilization:
+	case m.silence > lostAfter*s.d.opts.Stabilization:
 		return voters.Lost
 	case m.silence > 0:
 		return voters.Silent

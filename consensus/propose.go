@@ -39,24 +39,24 @@ type proposal struct {
 
 // sendToLeader sends an entry to the current leader and retries until ctx ends. The log may thus
 // hold the entry more than once; the state machine applies it once.
-func (c *Consensus) sendToLeader(ctx context.Context, entry []byte, of requests) (proposal, error) {
+func (p *proposer) sendToLeader(ctx context.Context, entry []byte, of requests) (proposal, error) {
 	sent := false // set once an attempt may have appended the entry
 	giveUp := func(err error) (proposal, error) {
 		if sent {
 			return proposal{}, fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 		}
-		return proposal{}, c.noLeader(err)
+		return proposal{}, p.leaders.noLeader(err)
 	}
 	for {
-		leader, changed, err := c.leaders.wait(ctx, c.closing, c.opts.ExpectsNoLeader)
+		leader, changed, err := p.leaders.wait(ctx, p.opts.ExpectsNoLeader)
 		if err != nil {
 			return giveUp(err)
 		}
 		var done proposal
-		if leader == c.id {
-			done, err = c.appendTraced(c.id, entry, of.begin("replicate"))
+		if leader == p.id {
+			done, err = p.appendTraced(p.id, entry, of.begin("replicate"))
 		} else {
-			done, err = callMember(ctx, c, c.methods.propose, leader, changed,
+			done, err = callMember(ctx, p.id, p.methods.propose, leader, changed,
 				forwarded{entry, of.pack()})
 		}
 		switch code := httperr.CodeOf(err); {
@@ -75,45 +75,30 @@ func (c *Consensus) sendToLeader(ctx context.Context, entry []byte, of requests)
 		case code != httperr.NoLeader && !errors.Is(err, kept.ErrNotDelivered):
 			sent = true
 		}
-		if err := c.pause(ctx, changed); err != nil {
+		if err := p.leaders.pause(ctx, changed); err != nil {
 			return giveUp(err)
 		}
 	}
 }
 
-// pause waits for retryPause or until the leader changes.
-func (c *Consensus) pause(ctx context.Context, changed <-chan struct{}) error {
-	t := time.NewTimer(retryPause)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-changed:
-	case <-c.closing:
-		return ErrClosed
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	return nil
-}
-
 // appendForwarded appends the entry of another member, if it is valid.
-func (c *Consensus) appendForwarded(ctx context.Context, from peer.ID,
+func (p *proposer) appendForwarded(ctx context.Context, from peer.ID,
 	in forwarded) (proposal, error) {
-	step := receive(in.For, c.opts.Tracer, "replicate")
+	step := receive(in.For, p.opts.Tracer, "replicate")
 	// A bad entry must not reach the log, because it would stop every peer.
 	if err := pinset.CheckEntry(in.Entry); err != nil {
 		step.end(err)
-		c.log.LogAttrs(ctx, slog.LevelWarn, "refused a forwarded entry", append(step.of.logAttrs(),
-			slog.String("proposer", from.String()), slog.Any("error", err))...)
+		p.opts.Logger.LogAttrs(ctx, slog.LevelWarn, "refused a forwarded entry",
+			append(step.of.logAttrs(), slog.String("proposer", from.String()), slog.Any("error", err))...)
 		return proposal{}, invalid(err)
 	}
-	return c.appendTraced(from, in.Entry, step)
+	return p.appendTraced(from, in.Entry, step)
 }
 
 // appendTraced is appendAsLeader with spans and a log line for the requests behind the entry.
-func (c *Consensus) appendTraced(from peer.ID, entry []byte, step tracedStep) (proposal, error) {
+func (p *proposer) appendTraced(from peer.ID, entry []byte, step tracedStep) (proposal, error) {
 	began := time.Now()
-	done, refusal := c.appendAsLeader(entry)
+	done, refusal := p.appendAsLeader(entry)
 	took := time.Since(began)
 	err := refusal
 	if done.forgotten {
@@ -134,7 +119,7 @@ func (c *Consensus) appendTraced(from peer.ID, entry []byte, step tracedStep) (p
 		level = slog.LevelWarn
 		message = "entry applied late"
 	}
-	if ctx := context.Background(); c.log.Enabled(ctx, level) {
+	if ctx := context.Background(); p.opts.Logger.Enabled(ctx, level) {
 		attrs := append(step.of.logAttrs(), slog.String("proposer", from.String()),
 			slog.Int("bytes", len(entry)),
 			slog.Duration("took", took))
@@ -143,26 +128,26 @@ func (c *Consensus) appendTraced(from peer.ID, entry []byte, step tracedStep) (p
 		} else {
 			attrs = append(attrs, slog.Uint64("index", done.index))
 		}
-		c.log.LogAttrs(ctx, level, message, attrs...)
+		p.opts.Logger.LogAttrs(ctx, level, message, attrs...)
 	}
 	return done, refusal
 }
 
 // appendAsLeader appends an entry to the log if this peer leads, and waits until it is applied or
 // lost. It needs no context, because without a majority raft gives up after its LeaderLeaseTimeout.
-func (c *Consensus) appendAsLeader(entry []byte) (proposal, error) {
-	if !c.gate.Enter() {
+func (p *proposer) appendAsLeader(entry []byte) (proposal, error) {
+	if !p.life.gate.Enter() {
 		return proposal{}, errStopping
 	}
-	defer c.gate.Leave()
-	if !c.disk.hasRoom() && !pinset.Urgent(entry) {
+	defer p.life.gate.Leave()
+	if !p.disk.hasRoom() && !pinset.Urgent(entry) {
 		return proposal{}, ErrDiskFull
 	}
-	c.guard.notices.proposing.Add(1)
-	f := c.raft.Apply(entry, enqueueTimeout)
+	p.guard.notices.proposing.Add(1)
+	f := p.raft.Apply(entry, enqueueTimeout)
 	err := f.Error()
-	c.guard.notices.proposing.Add(-1)
-	c.guard.announce()
+	p.guard.notices.proposing.Add(-1)
+	p.guard.announce()
 	if leftLogUnchanged(err) {
 		return proposal{}, errNotLeader
 	}

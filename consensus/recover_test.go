@@ -47,7 +47,7 @@ func TestRecover(t *testing.T) {
 				t.Errorf("%d pins after the recovery, want 300", n)
 			}
 			mustCommit(t, survivor, pinset.PinOp(plainPin(1000)))
-			ids, err := survivor.Peers(t.Context())
+			ids, err := survivor.RaftConfig.Peers(t.Context())
 			if err != nil || !sameIDs(ids, []peer.ID{survivor.id}) {
 				t.Errorf("members %v, %v", ids, err)
 			}

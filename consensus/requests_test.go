@@ -111,7 +111,7 @@ func TestLeaderReceivesRequests(t *testing.T) {
 		newCall(AsOperator(t.Context()), 1, encodeCall(t, pinset.PinOp(plainPin(2)))), // for no request
 		newCall(two, 1, encodeCall(t, pinset.PinOp(plainPin(3)))),
 	}
-	follower.batcher.send(calls, len(calls))
+	follower.proposer.send(calls, len(calls))
 	var index uint64
 	for _, c := range calls {
 		r := <-c.done
@@ -140,7 +140,7 @@ func TestLeaderReceivesRequests(t *testing.T) {
 	if err := leader.stores.log.GetLog(index, &entry); err != nil {
 		t.Fatal(err)
 	}
-	plain := pinset.EncodeEntry(follower.batcher.client, 1, calls[0].body, calls[1].body,
+	plain := pinset.EncodeEntry(follower.proposer.client, 1, calls[0].body, calls[1].body,
 		calls[2].body)
 	if len(entry.Data) != len(plain) || bytes.Contains(entry.Data, []byte("one")) {
 		t.Errorf("the entry has %d bytes, %d without requests", len(entry.Data), len(plain))

@@ -101,7 +101,7 @@ func (w *world) handover(p *simPeer) {
 	}
 	ctx, cancel := context.WithTimeout(AsOperator(context.Background()), time.Second)
 	defer cancel()
-	if l.Handover(ctx) == nil { // it may fail: the network is bad
+	if l.Leadership.Handover(ctx) == nil { // it may fail: the network is bad
 		w.count(func(s *simStats) { s.Handovers++ })
 	}
 }

@@ -186,7 +186,7 @@ func (r *replacement) watch(ctx context.Context) {
 }
 
 func (r *replacement) checkConfiguration(l *life) {
-	servers := l.servers()
+	servers := l.RaftConfig.servers()
 	if l.crashed.Load() || len(servers) == 0 {
 		return
 	}
@@ -242,8 +242,8 @@ func (r *replacement) awaitVoters(want ...*simPeer) error {
 
 func (r *replacement) checkVoters(want []peer.ID) error {
 	for _, p := range r.peers {
-		if l := p.up(); l != nil && !sameIDs(l.Voters(), want) {
-			return fmt.Errorf("voters of %s are %v, want %v; waiting: %v", p.id, l.Voters(), want,
+		if l := p.up(); l != nil && !sameIDs(l.RaftConfig.Voters(), want) {
+			return fmt.Errorf("voters of %s are %v, want %v; waiting: %v", p.id, l.RaftConfig.Voters(), want,
 				l.Status().Waiting)
 		}
 	}

@@ -320,12 +320,13 @@ func (r *restoring) awaitHealth() {
 			time.Sleep(100 * time.Millisecond)
 			continue
 		}
-		if leader := r.leader(); leader != nil && leader.up() != nil && !leader.up().IsMember(p.id) {
+		if leader := r.leader(); leader != nil && leader.up() != nil &&
+			!leader.up().RaftConfig.IsMember(p.id) {
 			ctx, cancel := context.WithTimeout(AsOperator(context.Background()), 5*time.Second)
 			_ = leader.up().AddPeer(ctx, p.id) // as package peer does; the next round tries again
 			cancel()
 		}
-		if l.isVoter() && r.pin(AsOperator(context.Background()), l, 1_000_000) {
+		if l.RaftConfig.isVoter() && r.pin(AsOperator(context.Background()), l, 1_000_000) {
 			i++
 			continue
 		}

@@ -83,7 +83,7 @@ func (e *electorate) lose(p *simPeer) { e.kill(p, rand.New(rand.NewPCG(1, 1))) }
 
 // inZone returns the voters of a zone, or its other members.
 func (e *electorate) inZone(zone string, voting bool) []*simPeer {
-	voters := e.leader().up().Voters()
+	voters := e.leader().up().RaftConfig.Voters()
 	return slices.DeleteFunc(slices.Clone(e.peers), func(p *simPeer) bool {
 		return e.zones[p.id] != zone || slices.Contains(voters, p.id) != voting
 	})
@@ -95,28 +95,28 @@ func (e *electorate) settle(want string) error {
 	time.Sleep(simSettled)
 	for _, p := range e.peers {
 		l := p.up()
-		if l == nil || !l.IsMember(p.id) {
+		if l == nil || !l.RaftConfig.IsMember(p.id) {
 			continue
 		}
 		var zones []string
 		for _, voter := range e.peers {
-			if slices.Contains(l.Voters(), voter.id) && voter.up() == nil {
+			if slices.Contains(l.RaftConfig.Voters(), voter.id) && voter.up() == nil {
 				return fmt.Errorf("%s is down, and votes according to %s", voter.id, p.id)
 			}
 		}
-		for _, id := range l.Voters() {
+		for _, id := range l.RaftConfig.Voters() {
 			zones = append(zones, e.zones[id])
 		}
 		slices.Sort(zones)
 		if got := strings.Join(zones, ""); got != want {
 			return fmt.Errorf("%s has voters in the zones %s, want %s", p.id, got, want)
 		}
-		spares, err := l.Spares(context.Background())
+		spares, err := l.RaftConfig.Spares(context.Background())
 		if err != nil {
 			return err
 		}
-		if !sameIDs(spares, l.nonVoters()) {
-			return fmt.Errorf("%s has the spares %v, want %v", p.id, spares, l.nonVoters())
+		if !sameIDs(spares, l.RaftConfig.nonVoters()) {
+			return fmt.Errorf("%s has the spares %v, want %v", p.id, spares, l.RaftConfig.nonVoters())
 		}
 	}
 	return nil
@@ -175,11 +175,11 @@ func loseVoters(e *electorate) error {
 }
 
 func restartAll(e *electorate) error {
-	before := e.leader().up().Voters()
+	before := e.leader().up().RaftConfig.Voters()
 	for _, p := range e.peers {
 		p.stop(true)
 		time.Sleep((lostAfter - 1) * simStabilization)
-		if now := e.leader().up().Voters(); !sameIDs(now, before) {
+		if now := e.leader().up().RaftConfig.Voters(); !sameIDs(now, before) {
 			return fmt.Errorf("the voters have changed from %v to %v", before, now)
 		}
 		if err := p.start(); err != nil {
@@ -202,7 +202,7 @@ func loseZone(e *electorate) error {
 		p.stop(false)
 	}
 	time.Sleep(simSettled)
-	voters := e.leader().up().Voters()
+	voters := e.leader().up().RaftConfig.Voters()
 	if len(voters) != 3 || slices.Contains(voters, down[0].id) || slices.Contains(voters, down[1].id) {
 		return fmt.Errorf("the voters are %v, and %s and %s are down", voters, down[0].id, down[1].id)
 	}
@@ -227,7 +227,7 @@ func loseAlikeVoter(e *electorate) error {
 	if err := e.settle("abc"); err != nil {
 		return err
 	}
-	if !e.leader().up().IsMember(voter.id) {
+	if !e.leader().up().RaftConfig.IsMember(voter.id) {
 		return errors.New("the silent voter was removed")
 	}
 	return nil
@@ -264,7 +264,7 @@ func restartOnlyVoter(e *electorate) error {
 	voter := e.peers[1]
 	ctx, cancel := context.WithTimeout(context.Background(), simSettled)
 	defer cancel()
-	if err := voter.up().Handover(ctx); err != nil {
+	if err := voter.up().Leadership.Handover(ctx); err != nil {
 		return err
 	}
 	voter.stop(false)

@@ -300,7 +300,7 @@ func (p *simPeer) stop(handover bool) {
 	p.disk.Thaw() // a process ends only when its writes do
 	if handover {
 		ctx, cancel := context.WithTimeout(AsOperator(context.Background()), time.Second)
-		if l.Handover(ctx) == nil { // it may fail: the network is bad
+		if l.Leadership.Handover(ctx) == nil { // it may fail: the network is bad
 			p.w.count(func(s *simStats) { s.Handovers++ })
 		}
 		cancel()

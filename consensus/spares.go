@@ -20,7 +20,7 @@ const sparePrefix = space.Member + "/spare/"
 
 // Spares returns the members that lack a vote by design: the edges, and those beyond the limit of
 // voters. Other members without a vote are new. It reads this peer's applied state.
-func (c *Consensus) Spares(ctx context.Context) ([]peer.ID, error) {
+func (c *RaftConfig) Spares(ctx context.Context) ([]peer.ID, error) {
 	without := c.nonVoters()
 	if len(without) == 0 {
 		return nil, nil
@@ -39,7 +39,7 @@ func (c *Consensus) Spares(ctx context.Context) ([]peer.ID, error) {
 }
 
 // edges returns the peers whose records mark them as edges.
-func (c *Consensus) edges(ctx context.Context) ([]peer.ID, error) {
+func (c *RaftConfig) edges(ctx context.Context) ([]peer.ID, error) {
 	records, err := c.recordsByID(ctx)
 	if err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ func (c *Consensus) edges(ctx context.Context) ([]peer.ID, error) {
 	return ids, nil
 }
 
-func (c *Consensus) markedSpares(ctx context.Context) ([]peer.ID, error) {
+func (c *RaftConfig) markedSpares(ctx context.Context) ([]peer.ID, error) {
 	marks, err := c.machine.Values(ctx, sparePrefix)
 	if err != nil {
 		return nil, fmt.Errorf("read which members are spares: %w", err)

@@ -78,8 +78,8 @@ func (c *Consensus) Stats() Stats {
 		Refused: c.counters.refused.Load(), Failed: c.counters.failed.Load(),
 		SnapshotBytes: c.counters.snapshotBytes.Load(),
 	}
-	s.QueuedOps, s.QueuedBytes = c.batcher.queue.size()
-	for _, server := range c.servers() {
+	s.QueuedOps, s.QueuedBytes = c.proposer.queue.size()
+	for _, server := range c.RaftConfig.servers() {
 		if server.Suffrage == raft.Voter {
 			s.Voters++
 		} else {

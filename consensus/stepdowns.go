@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// StepDownWindow is the period that [Consensus.StepDowns] covers.
+// StepDownWindow is the period that [Leadership.StepDowns] covers.
 const StepDownWindow = 10 * time.Minute
 
 // stepDowns has the times at which timeouts have ended this peer's leadership.
@@ -27,23 +27,23 @@ func (s *stepDowns) update(add ...time.Time) int {
 
 // StepDowns returns how often this peer has recently lost the lead although a majority was
 // connected. A longer Heartbeat prevents such losses. Handovers and full disks do not count.
-func (c *Consensus) StepDowns() int { return c.stepDowns.update() }
+func (l *Leadership) StepDowns() int { return l.stepDowns.update() }
 
 // countStepDowns runs until the consensus closes.
-func (c *Consensus) countStepDowns() {
+func (l *Leadership) countStepDowns() {
 	for {
-		leads, changed := c.Elected()
-		term := c.raft.CurrentTerm()
+		leader, changed := l.leaders.refresh()
+		term := l.raft.CurrentTerm()
 		select {
 		case <-changed:
-		case <-c.closing:
+		case <-l.life.closing:
 			return
 		}
-		if !leads || c.transfers.attemptedIn.Load() == term || c.disk.abstains() {
+		if leader != l.id || l.attemptedIn.Load() == term || l.disk.abstains() {
 			continue
 		}
-		if _, quorum := c.electionRank(""); quorum {
-			c.stepDowns.update(time.Now())
+		if _, quorum := l.config.electionRank(""); quorum {
+			l.stepDowns.update(time.Now())
 		}
 	}
 }

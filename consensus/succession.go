@@ -64,11 +64,11 @@ func (s *succession) replaced(all []candidate, old, fresh candidate) bool {
 	}
 	var others []pinset.MemberRecord
 	for _, m := range all {
-		if m.silence < s.d.c.opts.Stabilization/3 && m.id != old.id && m.id != fresh.id {
+		if m.silence < s.d.opts.Stabilization/3 && m.id != old.id && m.id != fresh.id {
 			others = append(others, m.record)
 		}
 	}
-	return s.d.c.opts.Replaced(old.record, fresh.record, others)
+	return s.d.opts.Replaced(old.record, fresh.record, others)
 }
 
 // inherits reports whether the member fresh is the heir of the member old: both have the same
@@ -110,7 +110,7 @@ func (s *succession) waits(all []candidate, fresh candidate) bool {
 // for good and have a stable heir. Autopilot still makes sure that enough voters remain.
 func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *autopilot.State,
 	failed *autopilot.FailedServers) *autopilot.FailedServers {
-	ctx, cancel := context.WithTimeout(s.d.c.ctx, passTimeout)
+	ctx, cancel := context.WithTimeout(s.d.life.ctx, passTimeout)
 	defer cancel()
 	now := time.Now()
 	answers := make(map[peer.ID]goneAnswer)
@@ -130,7 +130,7 @@ func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *a
 			continue
 		}
 		why := "answers"
-		if old.silence > s.d.c.opts.Stabilization {
+		if old.silence > s.d.opts.Stabilization {
 			err := s.gone(ctx, all, old, heirs, answers)
 			if err == nil {
 				failed = withGone(failed, old)
@@ -167,10 +167,10 @@ func (s *succession) gone(ctx context.Context, all []candidate, old candidate, h
 func (s *succession) askGone(ctx context.Context, m candidate) goneAnswer {
 	last, asked := s.answers[m.id]
 	if asked && last.record == string(m.record.Record) &&
-		(last.err == nil || time.Since(last.at) < s.d.c.opts.Stabilization) {
+		(last.err == nil || time.Since(last.at) < s.d.opts.Stabilization) {
 		return last
 	}
-	err := s.d.c.opts.Gone(ctx, m.record)
+	err := s.d.opts.Gone(ctx, m.record)
 	return goneAnswer{string(m.record.Record), time.Now(), err}
 }
 
@@ -196,7 +196,7 @@ func (s *succession) setWaiting(waiting map[peer.ID]string) {
 	s.mu.Unlock()
 	for id, why := range waiting {
 		if before[id] != why {
-			s.d.c.log.Warn("a new member waits for a vote", "peer", id, "reason", why)
+			s.d.opts.Logger.Warn("a new member waits for a vote", "peer", id, "reason", why)
 		}
 	}
 }

@@ -235,7 +235,7 @@ func TestNoSuccessionWithoutMajority(t *testing.T) {
 			t.Error("a peer has joined without a majority")
 		}
 		survivor := r.peers[0].up()
-		if got, s := survivor.Voters(), survivor.Status(); len(got) != 3 || s.Leader != "" {
+		if got, s := survivor.RaftConfig.Voters(), survivor.Status(); len(got) != 3 || s.Leader != "" {
 			t.Errorf("the survivor's voters are %v, %+v", got, s)
 		}
 		end()

@@ -22,9 +22,22 @@ import (
 
 var errNoSuccessor = errors.New("no other voter is connected and able to take the lead")
 
-// transfers remembers the transfers of leadership that have failed in one term.
-type transfers struct {
-	running sync.Mutex // held during an attempt to transfer the leadership
+// Leadership transfers the lead to other voters. One transfer runs at a time, and a voter that has
+// failed one is not asked again in that term until it has caught up. Any goroutine may use it.
+type Leadership struct {
+	id      peer.ID
+	opts    *Options
+	raft    *raft.Raft
+	notices *notices
+	disk    *diskWatch
+	leaders *leaderWatch
+	config  *RaftConfig
+	methods *methods
+	life    *lifetime
+
+	stopping  atomic.Bool // see BeginStop
+	stepDowns stepDowns
+	running   sync.Mutex // held during an attempt to transfer the leadership
 	// attemptedIn is the term of the latest attempt.
 	attemptedIn atomic.Uint64
 
@@ -34,22 +47,22 @@ type transfers struct {
 }
 
 // failuresIn returns a copy of the failures in a term. It forgets those of earlier terms.
-func (t *transfers) failuresIn(term uint64) map[peer.ID]failedTransfers {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.failed == nil || term > t.term {
-		t.term, t.failed = term, make(map[peer.ID]failedTransfers)
+func (l *Leadership) failuresIn(term uint64) map[peer.ID]failedTransfers {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.failed == nil || term > l.term {
+		l.term, l.failed = term, make(map[peer.ID]failedTransfers)
 	}
-	return maps.Clone(t.failed)
+	return maps.Clone(l.failed)
 }
 
 // noteFailure records a failed transfer of the leadership to a voter. It ignores failures from an
 // earlier term.
-func (t *transfers) noteFailure(id peer.ID, term, lastIndex uint64) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if term == t.term {
-		t.failed[id] = failedTransfers{count: t.failed[id].count + 1, lastIndex: lastIndex}
+func (l *Leadership) noteFailure(id peer.ID, term, lastIndex uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if term == l.term {
+		l.failed[id] = failedTransfers{count: l.failed[id].count + 1, lastIndex: lastIndex}
 	}
 }
 
@@ -66,34 +79,34 @@ func anyVoter(peer.ID) bool { return true }
 // the next election.
 //
 // suits may make network calls, because it runs without a lock.
-func (c *Consensus) transfer(suits func(peer.ID) bool) error {
-	candidates := c.successors(c.raft.CurrentTerm())
+func (l *Leadership) transfer(suits func(peer.ID) bool) error {
+	candidates := l.successors(l.raft.CurrentTerm())
 	i := slices.IndexFunc(candidates, suits)
 	if i < 0 {
 		return errNoSuccessor
 	}
-	return c.transferTo(candidates[i])
+	return l.transferTo(candidates[i])
 }
 
-func (c *Consensus) transferTo(id peer.ID) error {
-	if !c.gate.Enter() {
+func (l *Leadership) transferTo(id peer.ID) error {
+	if !l.life.gate.Enter() {
 		return ErrClosed
 	}
-	defer c.gate.Leave()
-	if !c.transfers.running.TryLock() {
+	defer l.life.gate.Leave()
+	if !l.running.TryLock() {
 		return raft.ErrLeadershipTransferInProgress
 	}
-	defer c.transfers.running.Unlock()
-	term := c.raft.CurrentTerm()
+	defer l.running.Unlock()
+	term := l.raft.CurrentTerm()
 	// Check the voter again under the lock, because a concurrent transfer to it may just have failed.
-	if !slices.Contains(c.successors(term), id) {
+	if !slices.Contains(l.successors(term), id) {
 		return errNoSuccessor
 	}
 	to := id.String()
-	c.transfers.attemptedIn.Store(term)
-	err := c.raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to)).Error()
+	l.attemptedIn.Store(term)
+	err := l.raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to)).Error()
 	if err != nil {
-		c.transfers.noteFailure(id, term, c.raft.LastIndex())
+		l.noteFailure(id, term, l.raft.LastIndex())
 		return fmt.Errorf("transfer to peer %s: %w", id, err)
 	}
 	return nil
@@ -109,13 +122,13 @@ func voterFailed(err error) bool {
 
 // successors returns the voters that may be asked to take the lead. Those with the fewest failures
 // come first, and among them those with the most entries.
-func (c *Consensus) successors(term uint64) []peer.ID {
-	failed := c.transfers.failuresIn(term)
+func (l *Leadership) successors(term uint64) []peer.ID {
+	failed := l.failuresIn(term)
 	reach := make(map[peer.ID]uint64)
 	var ids []peer.ID
-	for _, id := range c.Voters() {
-		reach[id] = c.guard.notices.lastAcknowledged(raft.ServerID(id.String()), term)
-		if id != c.id && c.isReachable(id) && reach[id] >= failed[id].lastIndex {
+	for _, id := range l.config.Voters() {
+		reach[id] = l.notices.lastAcknowledged(raft.ServerID(id.String()), term)
+		if id != l.id && l.config.isReachable(id) && reach[id] >= failed[id].lastIndex {
 			ids = append(ids, id)
 		}
 	}

@@ -25,7 +25,7 @@ const maxInitial = 100
 // package space. Otherwise it returns ErrOccupied with the reason. It reads this peer's applied
 // state.
 func (c *Consensus) Vacant(ctx context.Context) error {
-	if err := soleMember(raft.Configuration{Servers: c.servers()}, c.id); err != nil {
+	if err := soleMember(raft.Configuration{Servers: c.RaftConfig.servers()}, c.id); err != nil {
 		return err
 	}
 	return vacant(ctx, c.machine, c.id)

@@ -32,7 +32,9 @@ type API struct {
 }
 
 // Members lists the peers of the cluster.
-func (a API) Members(ctx context.Context) ([]peer.ID, error) { return a.peer.consensus.Peers(ctx) }
+func (a API) Members(ctx context.Context) ([]peer.ID, error) {
+	return a.peer.consensus.RaftConfig.Peers(ctx)
+}
 
 // PinPath resolves an IPFS or IPNS path and pins its CID.
 func (a API) PinPath(ctx context.Context, path string, opts api.PinOptions) (api.Pin, error) {
@@ -69,7 +71,7 @@ func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
 	if err := a.peer.consensus.AddPeer(ctx, id); err != nil {
 		return nil, err
 	}
-	members, err := a.peer.consensus.Peers(ctx)
+	members, err := a.peer.consensus.RaftConfig.Peers(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +87,7 @@ func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
 func (a API) ID(ctx context.Context) api.ID {
 	p := a.peer
 	// Outside a cluster Peers fails, and the description lists no members.
-	members, _ := p.consensus.Peers(ctx)
+	members, _ := p.consensus.RaftConfig.Peers(ctx)
 	id := api.ID{
 		ID: p.ID(), Peername: p.opts.Name, Addresses: ipfs.FullAddrs(p.ID(), p.host.Addrs()),
 		ClusterPeers: members, ClusterPeersAddresses: []api.Multiaddr{},

@@ -141,7 +141,7 @@ func TestCloneDisplacesNoRunningPeer(t *testing.T) {
 			original = startPeer(t, one)
 			awaitAlive(t, original, member, third)
 			refused(t, copied)
-			if ids, err := member.consensus.Peers(t.Context()); len(ids) != 3 ||
+			if ids, err := member.consensus.RaftConfig.Peers(t.Context()); len(ids) != 3 ||
 				!slices.Contains(ids, original.ID()) {
 				t.Fatalf("members: %v, %v", ids, err)
 			}
@@ -168,7 +168,7 @@ func TestCloneDisplacesNoRunningPeer(t *testing.T) {
 			}
 			original = startPeer(t, one)
 			eventually(t, "the original is a member again", func() bool {
-				return member.consensus.IsMember(original.ID())
+				return member.consensus.RaftConfig.IsMember(original.ID())
 			})
 			root, _ := original.addTree("only on the original")
 			pin := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: -1,

@@ -51,7 +51,7 @@ func (p *Peer) openQuestions(context.Context) error {
 // askAll asks all members. Outside a cluster it fails.
 func askAll[Q, A any](ctx context.Context, p *Peer, q *link.Question[Q, A],
 	in Q) ([]link.Answer[A], error) {
-	if _, err := p.consensus.Peers(ctx); err != nil {
+	if _, err := p.consensus.RaftConfig.Peers(ctx); err != nil {
 		return nil, err
 	}
 	return q.All(ctx, in)

@@ -74,7 +74,7 @@ func (d Directory) Addrs(ctx context.Context, node peer.ID) (addrs []ma.Multiadd
 		return ma.FilterAddrs(ipfs.OwnAddrs(p.node), manet.IsPublicAddr)
 	}
 	// Outside a cluster Peers fails, and no address is returned.
-	ids, _ := p.consensus.Peers(ctx)
+	ids, _ := p.consensus.RaftConfig.Peers(ctx)
 	for _, id := range ids {
 		if known := p.members.LastKnown(ctx, id); known.IPFS == node && p.members.Alive(id) {
 			for _, full := range known.IPFSAddresses {

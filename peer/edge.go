@@ -41,5 +41,5 @@ func (p *Peer) filesHeldElsewhere(ctx context.Context) bool {
 			held++
 		}
 	}
-	return held >= max(1, min(len(p.consensus.Voters())/2+1, len(stores)))
+	return held >= max(1, min(len(p.consensus.RaftConfig.Voters())/2+1, len(stores)))
 }

@@ -69,7 +69,7 @@ func oneCluster(t *testing.T, peers ...*running) {
 	}
 	for _, r := range peers {
 		eventually(t, "all are members", func() bool {
-			members, err := r.consensus.Peers(t.Context())
+			members, err := r.consensus.RaftConfig.Peers(t.Context())
 			return err == nil && len(members) == 3 && r.Consensus().Leader == peers[0].Consensus().Leader
 		})
 	}
@@ -177,7 +177,7 @@ func TestMorePeersThanExpectedFoundOneCluster(t *testing.T) {
 	}
 	for _, r := range peers {
 		eventually(t, "all are members", func() bool {
-			members, err := r.consensus.Peers(t.Context())
+			members, err := r.consensus.RaftConfig.Peers(t.Context())
 			return err == nil && len(members) == 4 && r.Consensus().Leader == peers[0].Consensus().Leader
 		})
 	}
@@ -274,7 +274,7 @@ func TestRecordDecidesWhoFounds(t *testing.T) {
 	late.Discovery, late.Expect, late.Record = options[0].Discovery, 3, record
 	r := startPeer(t, late)
 	r.awaitReady()
-	if members, err := r.consensus.Peers(t.Context()); err != nil || len(members) != 4 {
+	if members, err := r.consensus.RaftConfig.Peers(t.Context()); err != nil || len(members) != 4 {
 		t.Errorf("members are %v, %v", members, err)
 	}
 	for _, r := range append(peers, r) {

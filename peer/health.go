@@ -71,7 +71,7 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 func (p *Peer) consensusVitals(ctx context.Context) (v wire.ConsensusVitals, err error) {
 	status := p.consensus.Status()
 	v = wire.ConsensusVitals{Term: status.Term, Voter: status.Voter, Applied: status.Applied,
-		LastContactMs: status.LastContact.Milliseconds(), StepDowns: p.consensus.StepDowns()}
+		LastContactMs: status.LastContact.Milliseconds(), StepDowns: p.consensus.Leadership.StepDowns()}
 	if status.Leader != "" {
 		v.Leader = status.Leader.String()
 	}
@@ -118,7 +118,7 @@ func resident() uint64 {
 
 // IsSpare reports whether this peer is a spare. A learner, which still waits for its vote, is not.
 func (p *Peer) IsSpare(ctx context.Context) (bool, error) {
-	spares, err := p.consensus.Spares(ctx)
+	spares, err := p.consensus.RaftConfig.Spares(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -133,11 +133,11 @@ func (p *Peer) Caution(ctx context.Context) string {
 		// A peer that is in no cluster returns no warning, because Peer.Ready reports that problem.
 		return ""
 	}
-	spares, err := p.consensus.Spares(ctx)
+	spares, err := p.consensus.RaftConfig.Spares(ctx)
 	if err != nil {
 		return "do not replace another disk yet: " + err.Error()
 	}
-	voters := p.consensus.Voters()
+	voters := p.consensus.RaftConfig.Voters()
 	called := make(map[string]int)
 	for _, name := range names {
 		called[name]++

@@ -93,7 +93,7 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 		t.Fatalf("it takes part as %s, not as %s; it was %s", again.ID(), next, old)
 	}
 	eventually(t, "the old member is gone", func() bool {
-		members, err := peers[0].consensus.Peers(t.Context())
+		members, err := peers[0].consensus.RaftConfig.Peers(t.Context())
 		return err == nil && len(members) == 3 && slices.Contains(members, again.ID()) &&
 			!slices.Contains(members, old)
 	})
@@ -138,7 +138,7 @@ func TestCopyJoinsAnew(t *testing.T) {
 	again := awaitReplaced(t, startPeer(t, copied))
 	again.awaitReady()
 	eventually(t, "the copy is a member in the place of the original", func() bool {
-		members, err := peers[0].consensus.Peers(t.Context())
+		members, err := peers[0].consensus.RaftConfig.Peers(t.Context())
 		return err == nil && len(members) == 3 && slices.Contains(members, again.ID()) &&
 			!slices.Contains(members, old)
 	})

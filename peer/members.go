@@ -56,13 +56,13 @@ func (p *Peer) openMembers(context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.lead = lead.New(p.consensus, p.members, p.logger)
+	p.lead = lead.New(p.consensus, p.consensus.Leadership.MoveLead, p.members, p.logger)
 	p.host.SetCheck(p.members.Admits)
 	p.secrets.Join(p.consensus, p.members)
 	p.secrets.Network.SetMemberCheck(func(id peer.ID) bool {
 		// Only members may connect with a previous cluster secret. If this peer is in no cluster, Peers
 		// fails and the list is empty, so every peer with a previous secret is refused.
-		members, _ := p.consensus.Peers(context.Background())
+		members, _ := p.consensus.RaftConfig.Peers(context.Background())
 		return slices.Contains(members, id)
 	})
 	return nil
@@ -154,11 +154,11 @@ const handoverLimit = 3 * time.Second
 func (p *Peer) Yield(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, handoverLimit)
 	defer cancel()
-	return p.consensus.Handover(ctx, p.Topology(ctx).PoorSuccessors(p.ID())...)
+	return p.consensus.Leadership.Handover(ctx, p.Topology(ctx).PoorSuccessors(p.ID())...)
 }
 
 // BeginStop tells the other members that this peer will close soon, and should not get the lead.
-func (p *Peer) BeginStop() { p.consensus.BeginStop() }
+func (p *Peer) BeginStop() { p.consensus.Leadership.BeginStop() }
 
 // Lead returns the part that moves the lead.
 func (p *Peer) Lead() *lead.Selector { return p.lead }
@@ -183,7 +183,7 @@ func (p *Peer) watchOutages(ctx context.Context) error {
 	unsaved := logging.Throttle{Logger: p.logger, Fails: "cannot save the outage log",
 		Works: "the outage log is saved again"}
 	for syncs.Tick(ctx, outageInterval) {
-		members, err := p.consensus.Peers(ctx)
+		members, err := p.consensus.RaftConfig.Peers(ctx)
 		if err != nil {
 			// Outside a cluster there are no members whose absence could be recorded.
 			continue

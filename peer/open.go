@@ -297,7 +297,7 @@ func (p *Peer) openPins(context.Context) error {
 }
 
 func (p *Peer) openCalls(context.Context) error {
-	p.calls = link.NewCalls(p.members.ForCalls(), p.consensus.Peers)
+	p.calls = link.NewCalls(p.members.ForCalls(), p.consensus.RaftConfig.Peers)
 	p.onClose("requests of members", p.calls.Close)
 	return nil
 }

@@ -52,7 +52,7 @@ func (p *Peer) SharedKeys() *keys.Keys { return p.keys }
 func (p *Peer) nodeIDs(ctx context.Context) []peer.ID {
 	nodes := []peer.ID{p.node.Identity}
 	// Outside a cluster Peers fails, and only this peer's node is listed.
-	ids, _ := p.consensus.Peers(ctx)
+	ids, _ := p.consensus.RaftConfig.Peers(ctx)
 	for _, id := range ids {
 		if node := p.members.LastKnown(ctx, id).IPFS; node != "" {
 			nodes = append(nodes, node)

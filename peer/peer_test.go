@@ -265,7 +265,7 @@ func TestPeersOfOneClusterHoldEachOthersPins(t *testing.T) {
 	a.awaitReady()
 	b.awaitReady()
 	for _, r := range []*running{a, b} {
-		members, err := r.consensus.Peers(t.Context())
+		members, err := r.consensus.RaftConfig.Peers(t.Context())
 		if err != nil || len(members) != 2 {
 			t.Errorf("members according to %s: %v, %v", r.opts.Name, members, err)
 		}

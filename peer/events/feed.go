@@ -193,7 +193,7 @@ func (f *Feed) followMembers(ctx context.Context, run func(func() error),
 	following := make(map[peer.ID]context.CancelFunc) // all end with ctx
 	var leader peer.ID
 	for first := true; ; first = false {
-		members, err := f.o.Log.Peers(ctx)
+		members, err := f.o.Log.RaftConfig.Peers(ctx)
 		if err != nil && !errors.Is(err, consensus.ErrNotMember) {
 			return err
 		}

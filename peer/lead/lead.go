@@ -73,8 +73,10 @@ type choice struct {
 type Consensus interface {
 	records.State
 	Status() consensus.Status
-	MoveLead(ctx context.Context, to peer.ID) (term uint64, err error)
 }
+
+// MoveFunc moves the lead, see [consensus.Leadership.MoveLead].
+type MoveFunc func(ctx context.Context, to peer.ID) (term uint64, err error)
 
 // Members is the part of the membership that a Selector needs.
 type Members interface {
@@ -87,6 +89,7 @@ type Members interface {
 type Selector struct {
 	self      peer.ID
 	consensus Consensus
+	moveLead  MoveFunc
 	members   Members
 	moves     records.Table[move]
 	choices   records.Table[choice]
@@ -94,10 +97,11 @@ type Selector struct {
 }
 
 // New returns the selector of one peer. The caller runs its Duty.
-func New(c Consensus, members Members, logger *slog.Logger) *Selector {
+func New(c Consensus, moveLead MoveFunc, members Members, logger *slog.Logger) *Selector {
 	const prefix = space.Member + "/lead/"
-	return &Selector{self: c.Status().ID, consensus: c, members: members, logger: logger,
-		moves: records.NewTable[move](c, prefix), choices: records.NewTable[choice](c, prefix)}
+	return &Selector{self: c.Status().ID, consensus: c, moveLead: moveLead, members: members,
+		moves: records.NewTable[move](c, prefix), choices: records.NewTable[choice](c, prefix),
+		logger: logger}
 }
 
 // Duty returns the leader's search for a better leader. It sends and reads nothing until it has
@@ -145,7 +149,7 @@ func (s *Selector) moveIfAllowed(ctx context.Context, t topology.Table, to topol
 		why = "it reaches more members"
 	}
 	s.logger.Info("moving the lead to a better placed voter", "peer", to.ID, "why", why)
-	if _, err := s.consensus.MoveLead(ctx, to.ID); err != nil {
+	if _, err := s.moveLead(ctx, to.ID); err != nil {
 		s.logger.Warn("cannot move the lead; retrying", "in", cooldown, "error", err)
 	}
 	return nil
@@ -160,7 +164,7 @@ func (s *Selector) Choose(ctx context.Context, id peer.ID) error {
 	if err := s.awaitMovable(ctx, id); err != nil {
 		return err
 	}
-	term, err := s.consensus.MoveLead(ctx, id)
+	term, err := s.moveLead(ctx, id)
 	if err != nil {
 		return err
 	}

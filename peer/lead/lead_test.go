@@ -71,7 +71,9 @@ func (c *cluster) Topology(context.Context) (table topology.Table) {
 	return table
 }
 
-func (c *cluster) selector() *Selector { return New(c, c, slog.New(slog.DiscardHandler)) }
+func (c *cluster) selector() *Selector {
+	return New(c, c.MoveLead, c, slog.New(slog.DiscardHandler))
+}
 
 // never is the time after which expectAttemptAfter gives up.
 const never = 10 * time.Minute

@@ -32,7 +32,7 @@ func (p *Membership) Agreed(ctx context.Context) (id peer.ID, revision uint64, e
 	if err != nil {
 		return "", 0, fmt.Errorf("look up the agreed member: %w", err)
 	}
-	if !p.o.Consensus.IsMember(r.Value.Member) {
+	if !p.o.Consensus.RaftConfig.IsMember(r.Value.Member) {
 		return "", r.Revision, nil
 	}
 	return r.Value.Member, r.Revision, nil

@@ -107,7 +107,7 @@ func (p *Membership) currentBook(ctx context.Context) (map[peer.ID]member, error
 // only itself.
 func (p *Membership) MemberNames(ctx context.Context) (map[peer.ID]string, error) {
 	names := map[peer.ID]string{p.o.Host.ID(): p.o.Name}
-	ids, err := p.o.Consensus.Peers(ctx)
+	ids, err := p.o.Consensus.RaftConfig.Peers(ctx)
 	if errors.Is(err, consensus.ErrNotMember) {
 		return names, nil
 	}
@@ -215,7 +215,7 @@ func (p *Membership) Recorded(ctx context.Context) error {
 // SecretsOfMembers returns the fingerprint of the cluster secret that each member uses, according
 // to this peer's copy of the address book.
 func (p *Membership) SecretsOfMembers(ctx context.Context) (all []secrets.Member, err error) {
-	ids, err := p.o.Consensus.Peers(ctx)
+	ids, err := p.o.Consensus.RaftConfig.Peers(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list members: %w", err)
 	}

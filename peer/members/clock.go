@@ -19,7 +19,7 @@ func (p *Membership) Now() time.Time {
 	now := time.Now()
 	clocks := []time.Time{now}
 	// Outside a cluster Peers fails, and Now uses only this peer's clock.
-	members, _ := p.o.Consensus.Peers(context.Background())
+	members, _ := p.o.Consensus.RaftConfig.Peers(context.Background())
 	for _, id := range members {
 		if c := p.contacts.get(id); c.known() {
 			clocks = append(clocks, c.clock(now))
@@ -31,7 +31,7 @@ func (p *Membership) Now() time.Time {
 // KnowsTime reports whether Now is based on a majority of the voters. A peer may be elected before
 // it has received any greeting.
 func (p *Membership) KnowsTime() bool {
-	return p.contacts.hasMajority(p.o.Host.ID(), p.o.Consensus.Voters())
+	return p.contacts.hasMajority(p.o.Host.ID(), p.o.Consensus.RaftConfig.Voters())
 }
 
 // hasMajority reports whether this peer has greetings from a majority of voters, counting itself.

@@ -42,7 +42,7 @@ func (p *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool)
 	consensus.Describe(ctx, "%s the member %s", verb, id)
 	table := p.departures()
 	_, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
-		if !p.o.Consensus.IsMember(id) {
+		if !p.o.Consensus.RaftConfig.IsMember(id) {
 			return nil, httperr.With(http.StatusNotFound, fmt.Errorf("%s is not a member", id))
 		}
 		r, err := table.Get(ctx, id.String())
@@ -87,7 +87,7 @@ func (p *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error
 	var ops []pinset.Op
 	for _, r := range all {
 		id, err := peer.Decode(r.ID)
-		if err == nil && !p.o.Consensus.IsMember(id) &&
+		if err == nil && !p.o.Consensus.RaftConfig.IsMember(id) &&
 			(r.Value.Heir == "" || !slices.Contains(listed, id)) {
 			ops = append(ops, table.Delete(r))
 		}

@@ -24,7 +24,7 @@ func (p *Membership) WithoutEdges(ctx context.Context, ids []peer.ID) ([]peer.ID
 
 // Stores lists the members that are not edges.
 func (p *Membership) Stores(ctx context.Context) ([]peer.ID, error) {
-	ids, err := p.o.Consensus.Peers(ctx)
+	ids, err := p.o.Consensus.RaftConfig.Peers(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -68,7 +68,7 @@ func (p *Membership) followAll(ctx context.Context) error {
 // the neighbours. Before founding, it includes the proposed first members.
 func (p *Membership) peersToFollow(ctx context.Context, book map[peer.ID]member) []peer.ID {
 	// If this peer is in no cluster, Peers fails, and there are no members to follow.
-	ids, _ := p.o.Consensus.Peers(ctx)
+	ids, _ := p.o.Consensus.RaftConfig.Peers(ctx)
 	if !p.o.Consensus.HasState() {
 		ids = append(ids, p.o.Ballot.Vote()...)
 	}

@@ -35,7 +35,7 @@ func (g greeting) expiry() time.Time { return g.received.Add(greetingTTL) }
 // ownHello describes this peer's current state.
 func (p *Membership) ownHello(ctx context.Context) Hello {
 	// Outside a cluster Peers fails, and the greeting lists no members.
-	members, _ := p.o.Consensus.Peers(ctx)
+	members, _ := p.o.Consensus.RaftConfig.Peers(ctx)
 	pins, vacant := p.contents(ctx)
 	return Hello{
 		Name: p.o.Name, Version: p.o.Version, Process: p.life.Process, Node: p.o.Node.Identity,
@@ -122,7 +122,7 @@ func (p *Membership) acceptGreeting(ctx context.Context, from peer.ID, hello Hel
 
 // sortedMembers lists the members. Outside a cluster it lists only this peer.
 func (p *Membership) sortedMembers(ctx context.Context) []peer.ID {
-	members, err := p.o.Consensus.Peers(ctx)
+	members, err := p.o.Consensus.RaftConfig.Peers(ctx)
 	if err != nil {
 		return []peer.ID{p.o.Host.ID()}
 	}

@@ -58,7 +58,7 @@ func (p *Membership) stayMember(ctx context.Context) error {
 	p.recallRemoval(ctx)
 	for {
 		// Outside a cluster Peers fails, and there is no split to report.
-		members, _ := p.o.Consensus.Peers(ctx)
+		members, _ := p.o.Consensus.RaftConfig.Peers(ctx)
 		if err := p.checkSplit(ctx, members); err != nil {
 			return err
 		}
@@ -101,7 +101,7 @@ func (p *Membership) stayMember(ctx context.Context) error {
 // Only a new peer knows none, and may join any cluster. The list includes this peer, so that "peers
 // add" still works when all other members have been replaced.
 func (p *Membership) knownMembers() []peer.ID {
-	last := p.o.Consensus.LastMembers()
+	last := p.o.Consensus.RaftConfig.LastMembers()
 	if len(last) == 0 {
 		return nil
 	}
@@ -128,7 +128,7 @@ func (p *Membership) recallRemoval(ctx context.Context) {
 	// If the address book is unreadable, this peer is not marked as removed. The error can be ignored
 	// here, because followAll reads the book too and returns it.
 	book, _ := p.addressBook(ctx)
-	if book[self].Removed && !p.o.Consensus.IsMember(self) {
+	if book[self].Removed && !p.o.Consensus.RaftConfig.IsMember(self) {
 		p.setExclusion(Refusal{Refused: "according to its own record"}.asError(self))
 	}
 }
@@ -243,7 +243,7 @@ func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 	}
 	// Keep the record of a caller that is already a member: it may have written a more complete record
 	// since its first request to join.
-	if !recorded || !p.o.Consensus.IsMember(caller) {
+	if !recorded || !p.o.Consensus.RaftConfig.IsMember(caller) {
 		if err := p.setMember(ctx, joining); err != nil {
 			return Refusal{}, err
 		}

@@ -15,7 +15,7 @@ import (
 // node's identity. If a node has public addresses, only those are returned. Members without a
 // greeting since the start of this peer are missing.
 func (p *Membership) Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, error) {
-	if _, err := p.o.Consensus.Peers(ctx); err != nil {
+	if _, err := p.o.Consensus.RaftConfig.Peers(ctx); err != nil {
 		return nil, fmt.Errorf("list members: %w", err)
 	}
 	nodes := make(map[peer.ID][]api.Multiaddr)

@@ -50,7 +50,8 @@ func (h callingHost) NewStream(ctx context.Context, id peer.ID,
 // for a greeting if the member has had no time to send one: the member has just connected, or this
 // peer's own process was suspended.
 func (p *Membership) refuseSilent(ctx context.Context, id peer.ID) error {
-	for began := time.Now(); p.presence(id) == placement.Silent && p.o.Consensus.IsMember(id); {
+	for began := time.Now(); p.presence(id) == placement.Silent &&
+		p.o.Consensus.RaftConfig.IsMember(id); {
 		awaited := p.contacts.get(id).awaitedFor()
 		if awaited > silentAfter-greetInterval || time.Since(began) > silentAfter {
 			return errSilent

@@ -57,7 +57,7 @@ func (p *Membership) checkGreeting(ctx context.Context, id peer.ID, hello Hello)
 	n := hello.Capability
 	// Accept the greeting of a non-member that runs the previous release. This lets a peer whose own
 	// cluster is empty find the sender's cluster, and join it.
-	if n >= capability.Current || n >= capability.Previous && !p.o.Consensus.IsMember(id) {
+	if n >= capability.Current || n >= capability.Previous && !p.o.Consensus.RaftConfig.IsMember(id) {
 		return nil
 	}
 	err := p.checkRelease(ctx, cmp.Or(hello.Name, id.String()), n)

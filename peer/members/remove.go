@@ -48,11 +48,11 @@ func (p *Membership) AwaitOtherVoters(ctx context.Context, id peer.ID) error {
 		if err != nil {
 			return err
 		}
-		voters := p.o.Consensus.Voters()
+		voters := p.o.Consensus.RaftConfig.Voters()
 		if !slices.Contains(voters, id) {
 			return nil
 		}
-		ids, err := p.o.Consensus.Peers(ctx)
+		ids, err := p.o.Consensus.RaftConfig.Peers(ctx)
 		if err != nil {
 			return err
 		}

@@ -38,10 +38,10 @@ func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 		if err := p.setMember(ctx, record); err != nil {
 			return Refusal{}, err
 		}
-	case repeated, p.o.Consensus.IsMember(in.Successor):
+	case repeated, p.o.Consensus.RaftConfig.IsMember(in.Successor):
 	// A caller without a record is refused only if it is not a member either. The command "peers add"
 	// creates members that have no record yet.
-	case !p.o.Consensus.IsMember(caller):
+	case !p.o.Consensus.RaftConfig.IsMember(caller):
 		return Refusal{}, errors.New("the caller was never a member of this cluster")
 	}
 	// The successor must be a member before it inherits the caller's pins. Otherwise those pins would

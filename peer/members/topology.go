@@ -60,13 +60,13 @@ func (p *Membership) unfit() string {
 	if p.o.Edge {
 		return "it is an edge"
 	}
-	return p.o.Consensus.Unfit()
+	return p.o.Consensus.Leadership.Unfit()
 }
 
 // Topology returns the links between the members, from the latest greetings. It calls no other peer
 // and reads no record.
 func (p *Membership) Topology(ctx context.Context) topology.Table {
-	members, voters := p.sortedMembers(ctx), p.o.Consensus.Voters()
+	members, voters := p.sortedMembers(ctx), p.o.Consensus.RaftConfig.Voters()
 	table := make(topology.Table, len(members))
 	for i, id := range members {
 		hello := p.contacts.get(id).Hello

@@ -223,7 +223,7 @@ func (p *Membership) refuseIfRunning(caller peer.ID) Refusal {
 func (p *Membership) refuseIfNodeIsTaken(ctx context.Context, caller peer.ID,
 	book map[peer.ID]member) Refusal {
 	joining := p.contacts.get(caller)
-	if !joining.known() || p.o.Consensus.IsMember(caller) {
+	if !joining.known() || p.o.Consensus.RaftConfig.IsMember(caller) {
 		return Refusal{}
 	}
 	for _, id := range p.sortedMembers(ctx) {

@@ -51,7 +51,7 @@ func (p *Membership) Upgrade(ctx context.Context) (wire.Upgrade, error) {
 // members run it, last is when the last of them was upgraded.
 func (p *Membership) upgradeProgress(ctx context.Context) (outdated []string, last time.Time,
 	err error) {
-	ids, err := p.o.Consensus.Peers(ctx)
+	ids, err := p.o.Consensus.RaftConfig.Peers(ctx)
 	if err != nil {
 		return nil, last, fmt.Errorf("list the members: %w", err)
 	}

@@ -30,7 +30,7 @@ func (h *Holdings) Confirmed(ctx context.Context, pin api.Pin, index uint64) boo
 	}
 	var others []peer.ID
 	for _, id := range holders {
-		if id != h.o.Host.ID() && h.o.Alive(id) && h.o.Pinset.IsMember(id) {
+		if id != h.o.Host.ID() && h.o.Alive(id) && h.o.Pinset.RaftConfig.IsMember(id) {
 			others = append(others, id)
 		}
 	}

@@ -14,7 +14,7 @@ func (h *Holdings) Holders(ctx context.Context, pin api.Pin) ([]peer.ID, error) 
 	if !pin.IsPinEverywhere() && len(pin.Allocations) > 0 {
 		return h.withoutEdges(ctx, pin.Allocations)
 	}
-	members, err := h.o.Pinset.Peers(ctx)
+	members, err := h.o.Pinset.RaftConfig.Peers(ctx)
 	if err != nil {
 		return nil, err
 	}

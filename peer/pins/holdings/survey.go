@@ -123,7 +123,7 @@ func (h *Holdings) summarizePage(ctx context.Context, cids []api.Cid, need int,
 func (h *Holdings) Unpinned(ctx context.Context, c api.Cid) (pinstatus.Status, error) {
 	info := api.GlobalPinInfo{Cid: c, Allocations: []peer.ID{},
 		PeerMap: make(map[string]api.PinInfoShort)}
-	members, err := h.o.Pinset.Peers(ctx)
+	members, err := h.o.Pinset.RaftConfig.Peers(ctx)
 	if err != nil {
 		return pinstatus.Status{}, err
 	}
@@ -180,7 +180,7 @@ func (h *Holdings) surveyOf(ctx context.Context, pins []api.Pin,
 // function closes the reports.
 func (h *Holdings) openReports(ctx context.Context,
 	about func(peer.ID) (cids []api.Cid, ask bool)) (reports []*report, end func(), err error) {
-	members, err := h.o.Pinset.Peers(ctx)
+	members, err := h.o.Pinset.RaftConfig.Peers(ctx)
 	if err != nil {
 		return nil, nil, err
 	}

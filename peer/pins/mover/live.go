@@ -125,7 +125,8 @@ func (w *Live) Now() time.Time { return time.Now() }
 
 // Look implements World.
 func (w *Live) Look(ctx context.Context) (Situation, error) {
-	if _, err := w.o.Consensus.Peers(ctx); err != nil { // otherwise all holders would seem gone
+	// Outside a cluster all holders would seem gone.
+	if _, err := w.o.Consensus.RaftConfig.Peers(ctx); err != nil {
 		return Situation{}, err
 	}
 	if err := w.readPolicy(consensus.WithStale(ctx)); err != nil {

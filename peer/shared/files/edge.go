@@ -49,7 +49,7 @@ func (f *Files) serveAsEdge(ctx context.Context) error {
 var errUnconfirmed = errors.New("too few members have confirmed their copies")
 
 func (f *Files) edgeStep(ctx context.Context) error {
-	if slices.Contains(f.opts.Consensus.Voters(), f.opts.ID) {
+	if slices.Contains(f.opts.Consensus.RaftConfig.Voters(), f.opts.ID) {
 		if err := f.setReleased(ctx, false); err != nil {
 			return err
 		}

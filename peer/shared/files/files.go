@@ -178,7 +178,7 @@ func (f *Files) Place(ctx context.Context) peer.ID {
 		if leader == f.opts.ID || leader != "" && f.opts.Alive(leader) {
 			return leader
 		}
-		if len(f.opts.Consensus.Voters()) == 0 || !syncs.Sleep(ctx, placeRound) {
+		if len(f.opts.Consensus.RaftConfig.Voters()) == 0 || !syncs.Sleep(ctx, placeRound) {
 			return f.opts.ID
 		}
 	}

@@ -41,7 +41,7 @@ func newRig(t *testing.T) rig {
 	host, state := lone.OpenHost(t, t.TempDir())
 	<-state.Ready(t.Context())
 	return open(t, Options{ID: host.ID(), Node: ipfstest.New(t), Consensus: state,
-		Stores: state.Peers, Alive: func(peer.ID) bool { return true },
+		Stores: state.RaftConfig.Peers, Alive: func(peer.ID) bool { return true },
 		Hold: func(context.Context, cid.Cid) func() { return func() {} },
 		Sync: func(context.Context) error { return nil }, Logger: slog.New(slog.DiscardHandler)})
 }

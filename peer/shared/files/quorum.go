@@ -22,9 +22,9 @@ func holdersBeside(self peer.ID, voters []peer.ID) (others []peer.ID, need int) 
 func (s *system) absenceQuorum(ctx context.Context) int {
 	holders, err := s.opts.Stores(ctx)
 	if err != nil {
-		holders, _ = s.opts.Consensus.Peers(ctx) // none outside a cluster
+		holders, _ = s.opts.Consensus.RaftConfig.Peers(ctx) // none outside a cluster
 	}
-	voters := s.opts.Consensus.Voters()
+	voters := s.opts.Consensus.RaftConfig.Voters()
 	holders = slices.Compact(slices.Sorted(slices.Values(slices.Concat(holders, voters))))
 	quorum := overlapping(len(holders), len(voters))
 	if s.opts.Edge {

@@ -38,7 +38,7 @@ var ErrTooFew = httperr.With(http.StatusServiceUnavailable,
 // majority of the voters. It leaves out blocks that no member has. The other peers fetch the tree
 // later, for many changes at once.
 func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
-	voters := s.opts.Consensus.Voters()
+	voters := s.opts.Consensus.RaftConfig.Voters()
 	synced := make(chan error, 1)
 	s.running.Go(func() { synced <- s.syncBlocks(ctx) })
 	added, err := s.newBlocks(ctx, base.Root, next)
