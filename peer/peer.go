@@ -60,7 +60,7 @@ type Peer struct {
 	// sites is the feature for published names. It is nil until UseSites is called.
 	sites      Sites
 	localPins  *ipfs.LocalPins
-	keeper     *ipfs.Keeper
+	keeper     ipfs.Keeper
 	connector  *ipfs.Connector
 	reconciler *reconcile.Reconciler
 	calls      *link.Calls

@@ -29,22 +29,16 @@ func (p *LocalPins) Base(ctx context.Context, wanted api.Pin, previous api.Cid) 
 	if !previous.Defined() || previous.Equals(wanted.Cid) || wanted.MaxDepth == 0 {
 		return api.CidUndef, nil
 	}
-	if doubtful, err := p.mayLack(wanted.Cid.Cid); doubtful || err != nil {
+	if p.proofs.state(wanted.Cid.Cid, p.Losses()) == PartialCopy {
+		return api.CidUndef, nil
+	}
+	if doubtful, err := p.store.mayMissBlocks(); doubtful || err != nil {
 		return api.CidUndef, err
 	}
 	if held, err := p.Has(ctx, api.PinCid(previous)); !held {
 		return api.CidUndef, err
 	}
 	return previous, nil
-}
-
-// mayLack reports whether a pin is damaged, or the store has lost any blocks.
-func (p *LocalPins) mayLack(c cid.Cid) (bool, error) {
-	if damaged := p.proofs.state(c, p.Losses()) == PartialCopy; damaged || p.store == nil {
-		return damaged, nil
-	}
-	untrusted, err := p.store.Untrusted() // first, because its losses then become missing blocks
-	return untrusted || p.store.Stats().Missing > 0, err
 }
 
 // PinOnto is PinLocally after FetchOnto. The caller holds the lock of the base too.

@@ -22,7 +22,7 @@ import (
 func trustedPins(t *testing.T, node *core.IpfsNode) *LocalPins {
 	t.Helper()
 	pins := newPins(t, node)
-	if err := pins.store.MarkTrusted(); err != nil {
+	if err := pins.store.(packStore).MarkTrusted(); err != nil {
 		t.Fatal(err)
 	}
 	return pins

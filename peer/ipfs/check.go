@@ -18,7 +18,8 @@ import (
 // This file looks up the blocks of pins after a loss. That needs neither a leader nor other nodes.
 
 // checkCopies leaves no copy unchecked, and then unlocks the cache. See Upkeep for checkFiles.
-func (k *Keeper) checkCopies(ctx context.Context, checkFiles func(context.Context) error) error {
+func (k *packKeeper) checkCopies(ctx context.Context,
+	checkFiles func(context.Context) error) error {
 	losses := k.store.Losses()
 	if err := k.pins.checkAll(ctx, losses); err != nil {
 		return fmt.Errorf("look up the blocks of the local pins: %w", err)
@@ -143,10 +144,7 @@ func (p *LocalPins) checkStored(ctx context.Context, root cid.Cid, direct bool,
 // storedLinks keeps a stored block, and returns its links unless direct is set. It reads no known
 // leaf.
 func (p *LocalPins) storedLinks(ctx context.Context, c cid.Cid, direct bool) ([]cid.Cid, error) {
-	leaf, err := false, packs.ErrNotFound
-	if p.store != nil {
-		leaf, err = p.store.Keep(c.Hash())
-	}
+	leaf, err := p.store.Keep(c.Hash())
 	if errors.Is(err, packs.ErrNotFound) { // it may be inline, adopted, or in another format
 		_, err = p.node.Blockstore.GetSize(ctx, c)
 	}
@@ -157,8 +155,5 @@ func (p *LocalPins) storedLinks(ctx context.Context, c cid.Cid, direct bool) ([]
 	if err != nil {
 		return nil, err
 	}
-	if p.store != nil {
-		err = p.store.NoteLeaf(c.Hash(), node.RawData())
-	}
-	return dags.Links(node), err
+	return dags.Links(node), p.store.NoteLeaf(c.Hash(), node.RawData())
 }

@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/ipfs/go-cid"
-	"github.com/ipfs/go-datastore"
+	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/gc"
 	"github.com/multiformats/go-multihash"
 
@@ -16,19 +17,35 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
-// This file is the node's one collector. It marks the needed blocks in memory, and then sweeps the
-// index. Requests go on meanwhile, see protection.
+// collector is the part of garbage collection that all stores share. It marks the needed blocks in
+// memory, and the Keeper then sweeps its store. Requests go on meanwhile, see protection.
+type collector struct {
+	node    *core.IpfsNode
+	pins    *LocalPins
+	walking chan struct{} // has a token during a walk that removes blocks
+}
 
 // Removed is called for each block that a collection removes, with a CID of the codec raw.
 type Removed func(c cid.Cid, bytes int) error
 
-// errBusy refuses the collection of another store, which does not know the blocks of a request.
+// errBusy refuses the collection of a store that does not know the blocks of a request.
 var errBusy = httperr.With(http.StatusServiceUnavailable,
 	errors.New("an upload or a pin is running; try again when it is done"))
 
-// Collect removes all blocks that no pin, file or running request needs, and frees their space.
-func (k *Keeper) Collect(ctx context.Context, removed Removed) error {
-	err := k.inTurn(ctx, func() error { return k.collect(ctx, removed) })
+// collect calls markAndSweep during a removal, which first waits for earlier requests.
+func (k *collector) collect(ctx context.Context, wait time.Duration,
+	markAndSweep func(round) error) error {
+	err := k.inTurn(ctx, func() error {
+		r, end, err := k.pins.guard.beginRemoval(ctx, wait)
+		defer end()
+		if err != nil {
+			return err
+		}
+		if !k.pins.store.allowsRemoval(r) {
+			return errBusy
+		}
+		return markAndSweep(r)
+	})
 	if _, unreadable := errors.AsType[*unreadableError](err); unreadable {
 		return fmt.Errorf("%w; %w", err, gc.ErrCannotFetchAllLinks)
 	}
@@ -36,7 +53,7 @@ func (k *Keeper) Collect(ctx context.Context, removed Removed) error {
 }
 
 // inTurn runs one walk at a time, and adds processors for it.
-func (k *Keeper) inTurn(ctx context.Context, walk func() error) error {
+func (k *collector) inTurn(ctx context.Context, walk func() error) error {
 	select {
 	case k.walking <- struct{}{}:
 		defer func() { <-k.walking }()
@@ -47,58 +64,51 @@ func (k *Keeper) inTurn(ctx context.Context, walk func() error) error {
 	}
 }
 
-func (k *Keeper) collect(ctx context.Context, removed Removed) error {
-	wait := k.pins.guard.patience
-	if k.store == nil {
-		wait *= 30 // it cannot go ahead without them
-	}
-	r, end, err := k.pins.guard.beginRemoval(ctx, wait)
-	defer end()
-	if err != nil {
-		return err
-	}
-	if k.store == nil && !r.settled() {
-		return errBusy
-	}
-	w, g, _, err := k.mark(ctx, r)
-	if err != nil {
-		return err
-	}
-	w.close()
-	switch err := k.sweepAll(ctx, r, g, removed); {
-	case err != nil || k.store == nil:
-		return err
-	case r.settled(): // no garbage is left
-		k.measured(foundGarbage{generation: r.before}, 0)
-		return nil
-	}
-	return k.measure(ctx, g)
+// Collect removes all blocks that no pin, file or running request needs, and frees their space.
+func (k *packKeeper) Collect(ctx context.Context, removed Removed) error {
+	return k.collect(ctx, k.pins.guard.patience, func(r round) error {
+		k.garbage.beginWalk(r.before) // the sweep includes the released copies
+		w, g, err := k.mark(ctx, r)
+		if err != nil {
+			return err
+		}
+		w.close()
+		if err := k.sweepAll(ctx, r, g, removed); err != nil {
+			return err
+		}
+		if r.settled() { // no garbage is left
+			k.measured(foundGarbage{generation: r.before}, 0)
+			return nil
+		}
+		return k.measure(ctx, g)
+	})
 }
 
 // sweepAll removes all garbage and frees its space, during a removal.
-func (k *Keeper) sweepAll(ctx context.Context, r round, g packs.Garbage, removed Removed) error {
-	if k.store != nil {
-		err := k.store.Sweep(ctx, g, func(s packs.Swept) error {
-			return removed(cid.NewCidV1(cid.Raw, s.Hash), s.Size)
-		})
-		if err != nil {
-			return fmt.Errorf("remove the unneeded blocks: %w", err)
-		}
+func (k *packKeeper) sweepAll(ctx context.Context, r round, g packs.Garbage,
+	removed Removed) error {
+	err := k.store.Sweep(ctx, g, func(s packs.Swept) error {
+		return removed(cid.NewCidV1(cid.Raw, s.Hash), s.Size)
+	})
+	if err != nil {
+		return fmt.Errorf("remove the unneeded blocks: %w", err)
 	}
-	unpacked := k.store == nil || k.store.Migrating() || k.node.Filestore != nil
+	unpacked := k.store.Migrating() || k.node.Filestore != nil
 	if unpacked && r.settled() {
 		if err := k.sweepListed(ctx, g, removed); err != nil {
 			return err
 		}
 	}
-	if all, ok := k.node.Repo.Datastore().(datastore.GCDatastore); ok {
-		return all.CollectGarbage(ctx)
-	}
-	return nil
+	return k.reclaim(ctx)
+}
+
+// reclaim frees the space of removed blocks.
+func (k *collector) reclaim(ctx context.Context) error {
+	return Wrapped{k.node.Repo.Datastore()}.CollectGarbage(ctx)
 }
 
 // sweepListed removes the garbage among the blocks that the node lists.
-func (k *Keeper) sweepListed(ctx context.Context, g packs.Garbage, removed Removed) error {
+func (k *collector) sweepListed(ctx context.Context, g packs.Garbage, removed Removed) error {
 	ctx, cancel := context.WithCancel(blocks.ForVisitor(ctx)) // ends the list
 	defer cancel()
 	all, err := k.node.Blockstore.AllKeysChan(ctx)
@@ -122,23 +132,20 @@ func (k *Keeper) sweepListed(ctx context.Context, g packs.Garbage, removed Remov
 	return ctx.Err()
 }
 
-// mark marks the needed blocks, and returns the others as garbage. The caller closes the walk,
-// removes at least the released copies, and then measures.
-func (k *Keeper) mark(ctx context.Context,
-	r round) (w *walk, g packs.Garbage, released []cid.Cid, err error) {
-	released = k.garbage.releasedBefore(r.before)
+// mark marks the needed blocks, and returns the others as garbage. The caller closes the walk.
+func (k *collector) mark(ctx context.Context, r round) (w *walk, g packs.Garbage, err error) {
 	if w, err = k.pins.newWalk(ctx); err != nil {
-		return nil, g, nil, err
+		return nil, g, err
 	}
 	if err := k.walkNeeded(ctx, w, k.fetchBlock, nil); err != nil {
 		w.close()
-		return nil, g, nil, err
+		return nil, g, err
 	}
-	return w, packs.Garbage{Before: r.before, Spared: w.marked.has}, released, nil
+	return w, packs.Garbage{Before: r.before, Spared: w.marked.has}, nil
 }
 
 // measure measures the garbage that a sweep has left.
-func (k *Keeper) measure(ctx context.Context, g packs.Garbage) error {
+func (k *packKeeper) measure(ctx context.Context, g packs.Garbage) error {
 	found := newMarks()
 	left, err := k.store.Measure(ctx, g, found.add)
 	if err != nil {
@@ -149,20 +156,21 @@ func (k *Keeper) measure(ctx context.Context, g packs.Garbage) error {
 }
 
 // measured stores the result of a walk. recent is the bytes that only running requests protect.
-func (k *Keeper) measured(found foundGarbage, recent int64) {
+func (k *packKeeper) measured(found foundGarbage, recent int64) {
 	k.garbage.walked(found)
 	k.garbage.kept.Store(k.store.Stats().Kept - recent)
 }
 
 // tidyAnd removes the released copies, and then calls sweep with the other garbage. It waits for no
 // request, because one may be waiting for room.
-func (k *Keeper) tidyAnd(ctx context.Context, sweep func(packs.Garbage) error) error {
+func (k *packKeeper) tidyAnd(ctx context.Context, sweep func(packs.Garbage) error) error {
 	return k.inTurn(ctx, func() error {
 		r, err := k.pins.guard.begin(ctx, 0)
 		if err != nil {
 			return err
 		}
-		w, g, released, err := k.mark(ctx, r)
+		released := k.garbage.beginWalk(r.before)
+		w, g, err := k.mark(ctx, r)
 		if err != nil {
 			return fmt.Errorf("find out which blocks are needed: %w", err)
 		}
@@ -179,7 +187,7 @@ func (k *Keeper) tidyAnd(ctx context.Context, sweep func(packs.Garbage) error) e
 
 // removeReleased removes the garbage below some roots. It continues the walk that has marked the
 // needed blocks, so that it skips the folders that they share.
-func (k *Keeper) removeReleased(ctx context.Context, w *walk, roots []cid.Cid,
+func (k *packKeeper) removeReleased(ctx context.Context, w *walk, roots []cid.Cid,
 	g packs.Garbage) error {
 	if len(roots) == 0 {
 		return nil

@@ -41,7 +41,7 @@ func parentOf(t testing.TB, name string, children ...ipld.Node) *merkledag.Proto
 }
 
 // collect runs a collection, and returns the hashes of the removed blocks.
-func collect(t testing.TB, k *Keeper) (removed []string) {
+func collect(t testing.TB, k Keeper) (removed []string) {
 	t.Helper()
 	testkit.Must(t, k.Collect(t.Context(), func(c cid.Cid, _ int) error {
 		removed = append(removed, c.Hash().B58String())

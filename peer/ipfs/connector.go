@@ -46,17 +46,12 @@ func (c *Connector) RepoStat(ctx context.Context) (api.IPFSRepoStat, error) {
 	if err != nil {
 		return api.IPFSRepoStat{}, err
 	}
-	used := size.RepoSize
-	room := uint64(volume.Free)
-	if store := c.pins.store; store != nil {
-		free, err := store.Room()
-		if err != nil {
-			return api.IPFSRepoStat{}, err
-		}
-		used -= min(used, uint64(store.Stats().Cached))
-		room = uint64(free)
+	free, cached, err := c.pins.store.freeSpace(volume)
+	if err != nil {
+		return api.IPFSRepoStat{}, err
 	}
-	return api.IPFSRepoStat{RepoSize: used, StorageMax: min(size.StorageMax, used+room)}, nil
+	used := size.RepoSize - min(size.RepoSize, uint64(cached))
+	return api.IPFSRepoStat{RepoSize: used, StorageMax: min(size.StorageMax, used+uint64(free))}, nil
 }
 
 // Resolve returns the CID at an IPFS or IPNS path. A bare CID is a path too.

@@ -9,7 +9,6 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
@@ -21,8 +20,8 @@ const fetchWorkers = 32
 // has stored.
 type countedFetch struct {
 	session  ipld.NodeGetter
-	store    *blocks.Store // may be nil
-	base     *difference   // may be nil
+	store    blockStore
+	base     *difference // may be nil
 	progress *merkledag.ProgressTracker
 	client   *merkledag.ProgressTracker // of a command; may be nil
 
@@ -33,7 +32,7 @@ type countedFetch struct {
 
 // visit gets a block, and returns its links.
 func (f *countedFetch) visit(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
-	if f.store != nil && (c.Type() == cid.Raw || f.store.IsLeaf(c)) {
+	if c.Type() == cid.Raw || f.store.IsLeaf(c) {
 		if size, err := f.store.Stored(c.Hash()); err == nil {
 			f.count(size)
 			return nil, nil

@@ -34,9 +34,9 @@ func (w *gainWatch) note(removed uint64, room, kept int64) bool {
 }
 
 // WatchRoom calls gained whenever a pin that did not fit may fit now, until ctx ends.
-func (k *Keeper) WatchRoom(ctx context.Context, gained func()) error {
+func (k *packKeeper) WatchRoom(ctx context.Context, gained func()) error {
 	var w gainWatch
-	for k.store != nil && syncs.Tick(ctx, gainEvery) {
+	for syncs.Tick(ctx, gainEvery) {
 		room, _ := k.store.Room() // Serve logs the error
 		if w.note(k.pins.pinner.table.removed.Load(), room, k.store.Stats().Kept) {
 			gained()

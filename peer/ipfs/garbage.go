@@ -80,15 +80,12 @@ type releasedCopy struct {
 // Release notes that other members hold a pin of about so many bytes, which this node has unpinned;
 // 0: unknown. Unlike other unreferenced blocks, its blocks are removed before their space is
 // needed. The bytes only decide how soon that happens.
-func (k *Keeper) Release(root cid.Cid, bytes uint64) {
-	if k.store == nil {
-		return
-	}
+func (k *packKeeper) Release(root cid.Cid, bytes uint64) {
 	size := cmp.Or(int64(bytes), unknownSize)
 	if !k.garbage.add(releasedCopy{root, size, k.store.Generation(), time.Now()}) {
 		return
 	}
-	if _, err := k.pins.guard.next(); err != nil {
+	if _, err := k.store.NextGeneration(); err != nil {
 		k.log.Warn("cannot begin a generation of blocks", "error", err)
 	}
 }
@@ -111,7 +108,7 @@ func (g *garbage) add(c releasedCopy) (renew bool) {
 
 // Garbage returns the bytes of unreferenced blocks that the last walk has found. They are freed
 // when space is needed. Pins that were removed since then count as used.
-func (k *Keeper) Garbage() uint64 {
+func (k *packKeeper) Garbage() uint64 {
 	g := &k.garbage
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -120,10 +117,7 @@ func (k *Keeper) Garbage() uint64 {
 
 // Unmeasured returns the age of the oldest change that Garbage may lack. It is 0 if all such
 // changes are too small to matter. Otherwise a walk is due.
-func (k *Keeper) Unmeasured() time.Duration {
-	if k.store == nil {
-		return 0
-	}
+func (k *packKeeper) Unmeasured() time.Duration {
 	since, outdated := k.garbage.outdated(k.store.Stats().Kept)
 	if !outdated {
 		return 0
@@ -151,8 +145,9 @@ func (g *garbage) outdated(kept int64) (since time.Time, _ bool) {
 		matters(g.found.bytes) && g.table.added.Load() != g.measured.added // they may need the garbage
 }
 
-// releasedBefore begins a walk. It returns the copies that were released before a generation.
-func (g *garbage) releasedBefore(generation uint32) (roots []cid.Cid) {
+// beginWalk returns the copies that were released before a generation. The caller removes at least
+// those, and then measures.
+func (g *garbage) beginWalk(generation uint32) (roots []cid.Cid) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.running = pinCounts{g.table.added.Load(), g.table.removed.Load(), time.Now()}
@@ -186,7 +181,7 @@ func (g *garbage) overdue() bool {
 }
 
 // tidy removes released copies and measures the other garbage, if that is due.
-func (k *Keeper) tidy(ctx context.Context, u Upkeep) error {
+func (k *packKeeper) tidy(ctx context.Context, u Upkeep) error {
 	due, err := k.tidyIsDue(u.Shared(ctx))
 	if err != nil || !due {
 		return err
@@ -199,7 +194,7 @@ func (k *Keeper) tidy(ctx context.Context, u Upkeep) error {
 	return k.tidyAnd(ctx, func(packs.Garbage) error { return nil })
 }
 
-func (k *Keeper) tidyIsDue(shared bool) (bool, error) {
+func (k *packKeeper) tidyIsDue(shared bool) (bool, error) {
 	g := &k.garbage
 	room, err := k.store.Room()
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 )
 
 // tidyNow tidies without the pause between two walks. It reports whether there was a walk.
-func tidyNow(t *testing.T, k *Keeper, shared bool) (walked bool) {
+func tidyNow(t *testing.T, k *packKeeper, shared bool) (walked bool) {
 	t.Helper()
 	k.garbage.next = time.Time{}
 	testkit.Must(t, k.tidy(t.Context(), Upkeep{

@@ -8,21 +8,42 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/core"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// Keeper maintains the blocks of a node. It frees space before it runs out, fetches damaged blocks
-// again from other nodes, and periodically verifies all blocks.
-type Keeper struct {
-	node  *core.IpfsNode
-	pins  *LocalPins
-	store *blocks.Store // nil if the node uses another store
+// Keeper maintains the blocks of a node. Each blockStore has its own implementation, and
+// packKeeper documents the methods.
+type Keeper interface {
+	Serve(context.Context, Upkeep) error
+
+	Limit(blocks.Limits)
+	Space() (Space, error)
+	NearlyFull() (bool, error)
+	Lacks(context.Context, []api.Pin) (bytes uint64, known bool, err error)
+	WatchRoom(ctx context.Context, gained func()) error
+
+	Collect(context.Context, Removed) error
+	Release(root cid.Cid, bytes uint64)
+	Garbage() uint64
+	Unmeasured() time.Duration
+
+	Verify(ctx context.Context, repair bool, progress func(Verification)) error
+	CheckPins(ctx context.Context, dropUnwanted func(context.Context) error) error
+	FindLost()
+	Reachable() error
+}
+
+// packKeeper is the Keeper of a packStore. It frees space before it runs out, fetches damaged
+// blocks again from other nodes, and periodically verifies all blocks.
+type packKeeper struct {
+	collector
+	store *blocks.Store
 	log   *slog.Logger
 
-	walking     chan struct{} // has a token during a walk that removes blocks
 	emptySearch emptySearch
 	ages        ages
 	garbage     garbage
@@ -33,17 +54,12 @@ type Keeper struct {
 }
 
 // NewKeeper returns the keeper of a node that Open has opened.
-func NewKeeper(node *core.IpfsNode, pins *LocalPins, log *slog.Logger) *Keeper {
-	return &Keeper{node: node, pins: pins, store: pins.store, log: log,
-		walking: make(chan struct{}, 1), garbage: garbage{table: pins.pinner.table}}
+func NewKeeper(node *core.IpfsNode, pins *LocalPins, log *slog.Logger) Keeper {
+	return pins.store.newKeeper(collector{node, pins, make(chan struct{}, 1)}, log)
 }
 
 // Limit changes the limits on the space for blocks.
-func (k *Keeper) Limit(l blocks.Limits) {
-	if k.store != nil {
-		k.store.SetLimits(l)
-	}
-}
+func (k *packKeeper) Limit(l blocks.Limits) { k.store.SetLimits(l) }
 
 // Space describes the space and the health of a node's blocks.
 type Space struct {
@@ -56,11 +72,8 @@ type Space struct {
 	FullIn time.Duration
 }
 
-// Space returns zeros if the node uses another store.
-func (k *Keeper) Space() (Space, error) {
-	if k.store == nil {
-		return Space{}, nil
-	}
+// Space measures the store.
+func (k *packKeeper) Space() (Space, error) {
 	stats := k.store.Stats()
 	room, err := k.store.Room()
 	return Space{
@@ -70,17 +83,10 @@ func (k *Keeper) Space() (Space, error) {
 }
 
 // FindLost looks for lost packs and repositories. A failure counts as a loss, and Serve logs it.
-func (k *Keeper) FindLost() {
-	if k.store != nil {
-		_ = k.store.FindLost()
-	}
-}
+func (k *packKeeper) FindLost() { _ = k.store.FindLost() }
 
 // NearlyFull reports whether pins and files have nearly filled the space.
-func (k *Keeper) NearlyFull() (bool, error) {
-	if k.store == nil {
-		return false, nil
-	}
+func (k *packKeeper) NearlyFull() (bool, error) {
 	short, err := k.store.Shortage()
 	if err != nil {
 		return false, err
@@ -89,12 +95,7 @@ func (k *Keeper) NearlyFull() (bool, error) {
 }
 
 // Reachable returns an error while the volume of the packs is gone, so that every write fails.
-func (k *Keeper) Reachable() error {
-	if k.store == nil {
-		return nil
-	}
-	return k.store.Reachable()
-}
+func (k *packKeeper) Reachable() error { return k.store.Reachable() }
 
 const (
 	// checkEvery is the interval between checks for low space and damaged blocks.
@@ -118,10 +119,7 @@ type Upkeep struct {
 }
 
 // Serve maintains the blocks until ctx ends.
-func (k *Keeper) Serve(ctx context.Context, u Upkeep) error {
-	if k.store == nil {
-		return nil
-	}
+func (k *packKeeper) Serve(ctx context.Context, u Upkeep) error {
 	// Kubo has only cached it, so a full store would drop it. Without it, nothing is lost.
 	_ = k.kubosRoots(ctx, func(root cid.Cid, _ Extent) error { return k.expect(root) })
 	relief := &k.store.Relief
@@ -147,7 +145,7 @@ func (k *Keeper) Serve(ctx context.Context, u Upkeep) error {
 		{checkEvery, nil, func() error { return k.store.Merge(ctx) }},
 		{findLostEvery, nil, k.store.FindLost},
 		{checkEvery, nil, func() error { return k.scrub(ctx, u.VerifyEvery()) }},
-		{generationEvery, nil, func() error { _, err := k.pins.guard.next(); return err }},
+		{generationEvery, nil, func() error { _, err := k.store.NextGeneration(); return err }},
 	}
 	var running sync.WaitGroup
 	for _, t := range tasks {
@@ -158,7 +156,7 @@ func (k *Keeper) Serve(ctx context.Context, u Upkeep) error {
 }
 
 // every calls f repeatedly until ctx ends. It logs an error when it differs from the last one.
-func (k *Keeper) every(ctx context.Context, pause time.Duration, now <-chan struct{},
+func (k *packKeeper) every(ctx context.Context, pause time.Duration, now <-chan struct{},
 	f func() error) {
 	last := ""
 	tick := time.NewTicker(pause)

@@ -21,15 +21,15 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-func newKeeper(t testing.TB, node *core.IpfsNode) (*Keeper, *LocalPins) {
+func newKeeper(t testing.TB, node *core.IpfsNode) (*packKeeper, *LocalPins) {
 	t.Helper()
 	pins := newPins(t, node)
-	return NewKeeper(node, pins, slog.New(slog.NewTextHandler(t.Output(), nil))), pins
+	return NewKeeper(node, pins, slog.New(slog.NewTextHandler(t.Output(), nil))).(*packKeeper), pins
 }
 
 func noFiles(context.Context) error { return nil }
 
-func checkCopies(t testing.TB, k *Keeper) {
+func checkCopies(t testing.TB, k *packKeeper) {
 	t.Helper()
 	if err := k.checkCopies(t.Context(), noFiles); err != nil {
 		t.Fatal(err)
@@ -57,7 +57,7 @@ func TestFreeSparesWhatIsNeeded(t *testing.T) {
 	if err := pins.PinLocally(t.Context(), pinOf(pinned.root, -1)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := pins.guard.next(); err != nil {
+	if _, err := pins.store.NextGeneration(); err != nil {
 		t.Fatal(err)
 	}
 	upload := node.Blockstore.PinLock(t.Context())

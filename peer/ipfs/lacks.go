@@ -23,12 +23,9 @@ var errNowhere = errors.New("no member has the block")
 // lacking too, because their space counts as room. Like Weigh it believes the links to small parts.
 // It reads absent blocks with links from the members, and stores none.
 //
-// It stops counting when the room is exceeded. known is false if no member sends a block, or the
-// node uses another store.
-func (k *Keeper) Lacks(ctx context.Context, pins []api.Pin) (bytes uint64, known bool, err error) {
-	if k.store == nil {
-		return 0, false, nil
-	}
+// It stops counting when the room is exceeded. known is false if no member sends a block.
+func (k *packKeeper) Lacks(ctx context.Context,
+	pins []api.Pin) (bytes uint64, known bool, err error) {
 	members, err := Members(k.node)
 	if err != nil {
 		return 0, false, err
@@ -38,7 +35,7 @@ func (k *Keeper) Lacks(ctx context.Context, pins []api.Pin) (bytes uint64, known
 		return 0, false, err
 	}
 	k.garbage.mu.Lock()
-	w := lackWalk{Keeper: k, source: members.NewSource(), found: k.garbage.found,
+	w := lackWalk{packKeeper: k, source: members.NewSource(), found: k.garbage.found,
 		room: uint64(room + k.garbage.found.bytes), seen: k.pins.newVisits()}
 	k.garbage.mu.Unlock()
 	defer w.seen.Close()
@@ -58,7 +55,7 @@ func (k *Keeper) Lacks(ctx context.Context, pins []api.Pin) (bytes uint64, known
 
 // lackWalk adds up the lacking blocks of pins.
 type lackWalk struct {
-	*Keeper
+	*packKeeper
 	source      *exchange.Source
 	found       foundGarbage
 	room, bytes uint64

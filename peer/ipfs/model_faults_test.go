@@ -134,7 +134,7 @@ func (m *model) loseBlocks() {
 		}
 		m.requests = nil
 		m.spoil("*.car", 0.7, damage)
-		testkit.Must(m.T, m.keeper.store.FindLost())
+		testkit.Must(m.T, m.keeper.(*packKeeper).store.FindLost())
 	} else {
 		m.stopOrKill()
 		m.spoil("*.car", 0.7, damage)
@@ -169,7 +169,7 @@ func (m *model) repair(share float64) {
 	m.checkCounted()
 }
 
-func (m *model) checkCopies() { checkCopies(m.T, m.keeper) }
+func (m *model) checkCopies() { checkCopies(m.T, m.keeper.(*packKeeper)) }
 
 func (m *model) counts(root cid.Cid) bool {
 	held, err := m.pins.Has(m.Context(), api.PinCid(api.NewCid(root)))
@@ -196,7 +196,7 @@ func (m *model) cached(hash string) bool {
 	if m.custom {
 		return false
 	}
-	cached, err := m.keeper.store.UnusedSince([]byte(hash), 0)
+	cached, err := m.keeper.(*packKeeper).store.UnusedSince([]byte(hash), 0)
 	testkit.Must(m.T, err)
 	return cached
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
@@ -50,7 +51,7 @@ type model struct {
 	custom bool // the node has a custom Datastore.Spec
 	dir    string
 	node   *core.IpfsNode
-	keeper *Keeper
+	keeper Keeper
 	pins   *LocalPins
 
 	all      []cid.Cid
@@ -125,7 +126,8 @@ func (m *model) open() {
 		}
 		return nil
 	})
-	m.keeper, m.pins = newKeeper(m.T, m.node)
+	m.pins = newPins(m.T, m.node)
+	m.keeper = NewKeeper(m.node, m.pins, slog.New(slog.NewTextHandler(m.Output(), nil)))
 	m.pins.guard.patience = 0
 	m.pins.CollectOnlyIf(func() error { m.meanwhile(); return nil })
 	m.pins.ProtectAlso(func(_ context.Context, keep func(cid.Cid, Extent) error) (err error) {
@@ -261,9 +263,9 @@ func (m *model) collect() {
 	case n == 0 || m.custom:
 		err = m.keeper.Collect(m.Context(), func(cid.Cid, int) error { m.work(); return nil })
 	case n == 1:
-		_, err = m.keeper.free(m.Context(), 1<<40, true)
+		_, err = m.keeper.(*packKeeper).free(m.Context(), 1<<40, true)
 	default:
-		err = m.keeper.tidyAnd(m.Context(), func(packs.Garbage) error { return nil })
+		err = m.keeper.(*packKeeper).tidyAnd(m.Context(), func(packs.Garbage) error { return nil })
 	}
 	if !m.custom || !errors.Is(err, errBusy) {
 		testkit.Must(m.T, err)

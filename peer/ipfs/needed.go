@@ -41,7 +41,7 @@ func (p *LocalPins) CollectOnlyIf(may func() error) { p.mayCollect = may }
 
 // findLost marks the needed blocks, and records the absent ones of pins and files as missing. If it
 // cannot get the links of some, it goes on, and returns an error at the end.
-func (k *Keeper) findLost(ctx context.Context) (*reached, error) {
+func (k *packKeeper) findLost(ctx context.Context) (*reached, error) {
 	var first sync.Once
 	var unread error
 	w, err := k.pins.newWalk(ctx)
@@ -63,7 +63,7 @@ func (k *Keeper) findLost(ctx context.Context) (*reached, error) {
 // walkNeeded walks the pins, the holds and the protected content, after a round has begun. It calls
 // fetch for an absent block of a pin that may have links, and expect, unless that is nil, for every
 // block that should be stored.
-func (k *Keeper) walkNeeded(ctx context.Context, w *walk,
+func (k *collector) walkNeeded(ctx context.Context, w *walk,
 	fetch func(context.Context, cid.Cid) (block.Block, error), expect func(cid.Cid) error) error {
 	// The pins come first. The walk reads a block once, and for other roots it may be absent.
 	w.absent, w.each = fetch, expect
@@ -96,7 +96,7 @@ func (k *Keeper) walkNeeded(ctx context.Context, w *walk,
 }
 
 // walkPins walks the local pins, and returns the roots that were held at the same instant.
-func (k *Keeper) walkPins(ctx context.Context, w *walk) (held []cid.Cid, err error) {
+func (k *collector) walkPins(ctx context.Context, w *walk) (held []cid.Cid, err error) {
 	table := k.pins.pinner.table
 	err = table.eachAt(ctx, func(open func()) { held = k.pins.guard.holds.listDuring(open) },
 		func(p pin.Pinned) error {
@@ -117,7 +117,7 @@ func (k *Keeper) walkPins(ctx context.Context, w *walk) (held []cid.Cid, err err
 }
 
 // kubosRoots names the root of the node's own files, which is an empty directory.
-func (k *Keeper) kubosRoots(_ context.Context, keep func(cid.Cid, Extent) error) error {
+func (k *collector) kubosRoots(_ context.Context, keep func(cid.Cid, Extent) error) error {
 	roots, err := corerepo.BestEffortRoots(k.node)
 	for _, root := range roots {
 		err = errors.Join(err, keep(root, WholeTree))
@@ -126,7 +126,7 @@ func (k *Keeper) kubosRoots(_ context.Context, keep func(cid.Cid, Extent) error)
 }
 
 // expect keeps a block that was only cached, and records an absent one as missing.
-func (k *Keeper) expect(c cid.Cid) error {
+func (k *packKeeper) expect(c cid.Cid) error {
 	if dags.IsInline(c) {
 		return nil
 	}
@@ -141,11 +141,9 @@ func (k *Keeper) expect(c cid.Cid) error {
 const fetchTimeout = 10 * time.Second
 
 // fetchBlock gets a lost block from another node. It counts as missing until then.
-func (k *Keeper) fetchBlock(ctx context.Context, c cid.Cid) (block.Block, error) {
-	if k.store != nil {
-		if err := k.store.MarkMissing(c.Type(), c.Hash()); err != nil {
-			return nil, err
-		}
+func (k *collector) fetchBlock(ctx context.Context, c cid.Cid) (block.Block, error) {
+	if err := k.pins.store.MarkMissing(c.Type(), c.Hash()); err != nil {
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()

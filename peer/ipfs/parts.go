@@ -29,10 +29,13 @@ import (
 type nodeRepo struct {
 	repo.Repo
 	pins   datastore.Batching
-	blocks *blocks.Store  // nil if the node uses another block store
+	blocks blockStore
 	all    repo.Datastore // the blocks, and kubo's own datastore
 	calls  *syncs.Gate    // of kubo's datastore, see gatedStore
 	watch  *watch
+
+	noKeyCache bool // see Config
+	copiesData bool // the store keeps no reference to the data of a block
 
 	announcing    *announcing
 	gateway       *gatewayAddr
@@ -40,19 +43,24 @@ type nodeRepo struct {
 	addresses     *kuboconfig.Addresses // as of the start of the node
 }
 
-func newNodeRepo(r repo.Repo, pins datastore.Batching, store *blocks.Store,
-	work *disk.Work) nodeRepo {
+// newNodeRepo returns a repository whose blocks are in kubo's datastore.
+func newNodeRepo(r repo.Repo, pins datastore.Batching, work *disk.Work) nodeRepo {
 	calls := new(syncs.Gate)
 	counted := countedKuboStore{countedStore{Wrapped{r.Datastore()}, work}}
-	var all repo.Datastore = gatedStore{Wrapped{counted}, calls}
-	if store != nil {
-		all = mount.New([]mount.Mount{
-			{Prefix: blockstore.BlockPrefix, Datastore: store},
-			{Prefix: datastore.NewKey("/"), Datastore: all},
-		})
-	}
-	return nodeRepo{r, pins, store, all, calls, new(watch), newAnnouncing(), new(gatewayAddr),
-		new(atomic.Bool), new(kuboconfig.Addresses)}
+	return nodeRepo{Repo: r, pins: pins, blocks: new(customStore), calls: calls, watch: new(watch),
+		all: gatedStore{Wrapped{counted}, calls}, announcing: newAnnouncing(), gateway: new(gatewayAddr),
+		hideBootstrap: new(atomic.Bool), addresses: new(kuboconfig.Addresses)}
+}
+
+// withPacks returns the repository with its blocks in store.
+func (r nodeRepo) withPacks(store *blocks.Store) nodeRepo {
+	r.blocks = packStore{store}
+	r.noKeyCache, r.copiesData = true, true
+	r.all = mount.New([]mount.Mount{
+		{Prefix: blockstore.BlockPrefix, Datastore: store},
+		{Prefix: datastore.NewKey("/"), Datastore: r.all},
+	})
+	return r
 }
 
 // Config implements repo.Repo. It hides the bootstrappers during the last phase of startup.
@@ -64,7 +72,7 @@ func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	cached := r.blocks != nil && conf.Datastore.BlockKeyCacheSize.WithDefault(1) != 0
+	cached := r.noKeyCache && conf.Datastore.BlockKeyCacheSize.WithDefault(1) != 0
 	hidden := r.hideBootstrap.Load()
 	if !cached && !hidden {
 		return conf, nil
@@ -83,11 +91,7 @@ func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 func (r nodeRepo) Close() error {
 	r.announcing.set(nil)
 	r.calls.Close()
-	var err error
-	if r.blocks != nil {
-		err = r.blocks.Close()
-	}
-	err = errors.Join(err, r.Repo.Close(), r.pins.Close())
+	err := errors.Join(r.blocks.Close(), r.Repo.Close(), r.pins.Close())
 	keepSpares(r.Path())
 	return err
 }
@@ -138,7 +142,7 @@ func replaceExchange(wider boxoexchange.Interface, life fx.Lifecycle, h host.Hos
 	store blockstore.Blockstore, own nodeRepo) boxoexchange.Interface {
 	x := exchange.New(h, store, wider)
 	x.SyncBlocks = own.syncBlocks
-	if own.blocks != nil { // a custom datastore may keep the data that it is given
+	if own.copiesData {
 		x.ReuseBuffers()
 	}
 	life.Append(fx.StopHook(x.Close))

@@ -56,7 +56,7 @@ type LocalPins struct {
 	node    *core.IpfsNode
 	local   ipld.DAGService // the local blocks only
 	pinner  *localPinner
-	store   *blocks.Store // nil if the node uses another store
+	store   blockStore
 	guard   *protection
 	named   reach.Rule // restricts which origins the node dials
 	locks   cidLocks
@@ -91,13 +91,8 @@ func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 	return p, nil
 }
 
-// Adopted returns the node's adopted repositories, or nil if it uses another store.
-func (p *LocalPins) Adopted() *blocks.Adopted {
-	if p.store == nil {
-		return nil
-	}
-	return p.store.Adopted
-}
+// Adopted returns the node's adopted repositories, or nil if its store cannot adopt any.
+func (p *LocalPins) Adopted() *blocks.Adopted { return p.store.adopted() }
 
 // SyncBlocks syncs all stored blocks to the disk.
 func (p *LocalPins) SyncBlocks(ctx context.Context) error { return p.pinner.syncBlocks(ctx) }
@@ -137,7 +132,7 @@ func wantedMode(wanted api.Pin) pin.Mode {
 // Whole reports whether all of a pin's blocks are local, using one read. It may return false
 // although they are.
 func (p *LocalPins) Whole(ctx context.Context, wanted api.Pin) (bool, error) {
-	if c := wanted.Cid.Cid; p.store != nil && c.Type() == cid.Raw {
+	if c := wanted.Cid.Cid; c.Type() == cid.Raw {
 		if _, err := p.store.Stored(c.Hash()); err == nil {
 			return true, nil
 		}

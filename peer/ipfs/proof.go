@@ -97,13 +97,8 @@ func (p *proofs) summary() (checked packs.Losses, partial int) {
 	return p.all, len(p.partial)
 }
 
-// Losses returns the losses of the node's store. Another store than the packs reports none.
-func (p *LocalPins) Losses() packs.Losses {
-	if p.store == nil {
-		return packs.Losses{}
-	}
-	return p.store.Losses()
-}
+// Losses returns the losses of the node's store.
+func (p *LocalPins) Losses() packs.Losses { return p.store.Losses() }
 
 // AllChecked reports whether no copy is unchecked.
 func (p *LocalPins) AllChecked() bool {
@@ -144,7 +139,7 @@ func (p *LocalPins) Prove(ctx context.Context, wanted api.Pin) (bool, error) {
 // and fails unless all are there. The caller holds the CID's lock.
 func (p *LocalPins) PinLocally(ctx context.Context, wanted api.Pin) error {
 	c, losses := wanted.Cid.Cid, p.Losses()
-	if p.proofs.state(c, losses) != ProvenCopy || p.store != nil && !p.store.Intact() {
+	if p.proofs.state(c, losses) != ProvenCopy || !p.store.Intact() {
 		if err := p.lookUp(ctx, wanted); err != nil {
 			return err
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/internal/syncs"
-	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // The store records the generation in which each block was last stored or used. A request holds the
@@ -27,17 +26,16 @@ import (
 // protection is the node's blockstore. Its pin lock holds a generation.
 type protection struct {
 	blockstore.GCBlockstore
-	store *blocks.Store // nil if the node uses another store
+	store blockStore
 	holds holds
 	watch *watch
 	// patience is how long a command that removes blocks waits for earlier requests. Later ones do
 	// not wait for it.
 	patience time.Duration
 
-	mu      sync.Mutex
-	current uint32         // the generation, if store is nil
-	held    map[uint32]int // the number of requests, by the generation in which they began
-	ended   syncs.Broadcast
+	mu    sync.Mutex
+	held  map[uint32]int // the number of requests, by the generation in which they began
+	ended syncs.Broadcast
 	// outlasted is the generation of the last round that has waited in vain.
 	outlasted atomic.Uint32
 }
@@ -55,7 +53,7 @@ func (p *LocalPins) Protect() (release func()) { return p.guard.protect() }
 // ProtectNew is Protect for a long request. It first begins a generation, so that it keeps no
 // earlier garbage.
 func (p *LocalPins) ProtectNew() (release func()) {
-	_, _ = p.guard.next() // after a failure, recent garbage is protected too
+	_, _ = p.store.NextGeneration() // after a failure, recent garbage is protected too
 	return p.guard.protect()
 }
 
@@ -67,10 +65,7 @@ func (p *LocalPins) Hold(c cid.Cid) (release func()) { return p.guard.holds.add(
 func (p *protection) protect() (release func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	began := p.current
-	if p.store != nil {
-		began = p.store.Generation()
-	}
+	began := p.store.Generation()
 	p.held[began]++
 	return sync.OnceFunc(func() {
 		p.mu.Lock()
@@ -93,17 +88,6 @@ type unlocker func()
 // Unlock implements blockstore.Unlocker.
 func (f unlocker) Unlock(context.Context) { f() }
 
-// next begins a generation and returns it.
-func (p *protection) next() (uint32, error) {
-	if p.store != nil {
-		return p.store.NextGeneration()
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.current++
-	return p.current, nil
-}
-
 // round is the beginning of a removal of blocks.
 type round struct {
 	generation uint32 // began with it
@@ -118,7 +102,7 @@ func (r round) settled() bool { return r.before == r.generation }
 // begin begins a generation, and waits for some time until the earlier requests have ended. It does
 // not wait for the same request twice.
 func (p *protection) begin(ctx context.Context, wait time.Duration) (r round, err error) {
-	r.generation, err = p.next()
+	r.generation, err = p.store.NextGeneration()
 	if err != nil {
 		return round{}, err
 	}
@@ -132,7 +116,7 @@ func (p *protection) begin(ctx context.Context, wait time.Duration) (r round, er
 		select {
 		case <-ended:
 		case <-ctx.Done():
-			if wait > 0 && p.store != nil { // another store can only refuse
+			if wait > 0 && p.store.allowsRemoval(r) { // otherwise the next round must wait again
 				p.outlasted.Store(r.generation)
 			}
 			return r, nil

@@ -2,7 +2,6 @@ package ipfs
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -65,7 +64,7 @@ func (p *protection) DeleteBlock(ctx context.Context, c cid.Cid) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.used.has(c.Hash()) || p.store == nil && !r.settled() {
+	if r.used.has(c.Hash()) || !p.store.allowsRemoval(r.round) {
 		return packs.ErrInUse
 	}
 	return p.GCBlockstore.DeleteBlock(blocks.IfUnusedSince(ctx, r.before), c)
@@ -86,11 +85,8 @@ func (p *LocalPins) HoldAll(ctx context.Context, root cid.Cid) (release func()) 
 	r.mu.Lock()
 	begun := r.round
 	r.mu.Unlock()
-	if p.store != nil {
-		unused, err := p.store.UnusedSince(root.Hash(), begun.before)
-		if err == nil && !unused || errors.Is(err, packs.ErrNotFound) && !p.store.Migrating() {
-			return release
-		}
+	if !p.store.atRisk(root.Hash(), begun) {
+		return release
 	}
 	select {
 	case <-r.ended:

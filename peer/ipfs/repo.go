@@ -73,14 +73,14 @@ func openRepo(o Options) (repo.Repo, error) {
 		return nil, errors.Join(err, r.Close())
 	}
 	if !packed {
-		return newNodeRepo(r, pins, nil, o.Work), nil
+		return newNodeRepo(r, pins, o.Work), nil
 	}
 	store, err := blocks.Open(blocks.Options{Repo: dir, Limits: o.Space, Logger: o.logger(),
 		NoteFailure: o.NoteFailure, Work: o.Work})
 	if err != nil {
 		return nil, errors.Join(err, pins.Close(), r.Close())
 	}
-	return newNodeRepo(r, pins, store, o.Work), nil
+	return newNodeRepo(r, pins, o.Work).withPacks(store), nil
 }
 
 // nodeIdentity returns the identity in a configuration file. It makes a new one if that is missing

@@ -42,20 +42,20 @@ func datastoreSpec() map[string]any {
 	}
 }
 
-// blockStore is a placeholder used when kubo opens a repository. nodeRepo opens the real store,
+// packsSpec is a placeholder used when kubo opens a repository. nodeRepo opens the real store,
 // because kubo's configuration has no place for its options.
-type blockStore struct{}
+type packsSpec struct{}
 
-func blockStoreConfig(map[string]any) (fsrepo.DatastoreConfig, error) { return blockStore{}, nil }
+func blockStoreConfig(map[string]any) (fsrepo.DatastoreConfig, error) { return packsSpec{}, nil }
 
 // DiskSpec implements fsrepo.DatastoreConfig. Release 0.1 refuses a repository with an unknown
 // specification.
-func (blockStore) DiskSpec() fsrepo.DiskSpec {
+func (packsSpec) DiskSpec() fsrepo.DiskSpec {
 	return map[string]any{"type": blockStoreType, "path": blocks.Dir}
 }
 
 // Create implements fsrepo.DatastoreConfig.
-func (blockStore) Create(string) (repo.Datastore, error) {
+func (packsSpec) Create(string) (repo.Datastore, error) {
 	return datastore.NewNullDatastore(), nil
 }
 

@@ -49,7 +49,7 @@ func (a *ages) note(now time.Time, generation uint32) uint32 {
 
 // makeRoom removes unreferenced blocks when pins and files have nearly filled the space. Cached
 // blocks count as free, because the store evicts them automatically.
-func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context) error) error {
+func (k *packKeeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context) error) error {
 	k.growth.note(time.Now(), k.store.Stats().Kept)
 	lack, err := k.store.Shortage()
 	if err != nil {
@@ -95,7 +95,7 @@ func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context
 
 // free removes the oldest unreferenced blocks until the given bytes are free, and returns the
 // number of freed bytes. Unless all is true, it keeps recent blocks.
-func (k *Keeper) free(ctx context.Context, bytes int64, all bool) (freed int64, err error) {
+func (k *packKeeper) free(ctx context.Context, bytes int64, all bool) (freed int64, err error) {
 	err = k.tidyAnd(ctx, func(g packs.Garbage) (err error) {
 		if old := k.ages.note(time.Now(), g.Before); !all {
 			g.Before = min(g.Before, old)
@@ -107,7 +107,8 @@ func (k *Keeper) free(ctx context.Context, bytes int64, all bool) (freed int64, 
 }
 
 // CheckPins finds missing blocks of pins and files after the index was built anew. Serve calls it.
-func (k *Keeper) CheckPins(ctx context.Context, dropUnwanted func(context.Context) error) error {
+func (k *packKeeper) CheckPins(ctx context.Context,
+	dropUnwanted func(context.Context) error) error {
 	doubtful, err := k.store.Untrusted()
 	if err != nil || !doubtful || !k.checking.due() {
 		return err

@@ -2,7 +2,6 @@ package ipfs
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -18,12 +17,8 @@ const (
 	repairStall = 2 * repairTimeout
 )
 
-// ErrNoStore reports a node that uses another store for its blocks.
-var ErrNoStore = errors.New("the blocks are in a store of kubo's, which cannot be checked: " +
-	"ipfs.Datastore.Spec is set")
-
 // scrub checks the packs that are due. If every is 0 it checks none.
-func (k *Keeper) scrub(ctx context.Context, every time.Duration) error {
+func (k *packKeeper) scrub(ctx context.Context, every time.Duration) error {
 	if every == 0 {
 		return nil
 	}
@@ -48,10 +43,7 @@ type Verification struct {
 
 // Verify reads all blocks from the disk. With repair it then waits until the damaged ones are
 // fetched from other nodes, or no more arrive.
-func (k *Keeper) Verify(ctx context.Context, repair bool, progress func(Verification)) error {
-	if k.store == nil {
-		return ErrNoStore
-	}
+func (k *packKeeper) Verify(ctx context.Context, repair bool, progress func(Verification)) error {
 	var last packs.Progress
 	before := k.store.Stats().Repaired
 	report := func() int64 {

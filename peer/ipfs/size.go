@@ -44,7 +44,7 @@ func (p *LocalPins) Size(ctx context.Context, pin api.Pin,
 
 // block returns the size and the links of a local block. It reads no known leaf.
 func (p *LocalPins) block(ctx context.Context, c cid.Cid) (uint64, []cid.Cid, error) {
-	if c.Type() == cid.Raw || p.store != nil && p.store.IsLeaf(c) {
+	if c.Type() == cid.Raw || p.store.IsLeaf(c) {
 		size, err := p.node.Blockstore.GetSize(ctx, c)
 		if err != nil {
 			return 0, nil, err

@@ -11,11 +11,11 @@ import (
 	block "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/dags"
-	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 const (
@@ -28,7 +28,6 @@ const (
 // walk marks the stored blocks below many roots. It reads only blocks that may have links, and each
 // of them once. That does not count as a use of them.
 type walk struct {
-	store  *blocks.Store // may be nil
 	local  blockstore.Blockstore
 	marked *reached // nil: the walk only calls each
 	// absent is called for a block that may have links and is not stored, from any goroutine. It
@@ -37,6 +36,8 @@ type walk struct {
 	absent func(context.Context, cid.Cid) (block.Block, error)
 	// each is called for every block, maybe more than once. It may be nil.
 	each func(cid.Cid) error
+	// onLeaf is called for each leaf of dag-pb that the walk had to read. It may be nil.
+	onLeaf func(hash multihash.Multihash, data []byte) error
 
 	read   *dags.Visits
 	unread []cid.Cid
@@ -49,16 +50,13 @@ func (p *LocalPins) newWalk(ctx context.Context) (*walk, error) {
 			return nil, err
 		}
 	}
-	census := new(packs.Census)
-	if p.store != nil {
-		var err error
-		if census, err = p.store.TakeCensus(ctx); err != nil {
-			return nil, fmt.Errorf("list the stored blocks: %w", err)
-		}
+	census, err := p.store.TakeCensus(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the stored blocks: %w", err)
 	}
 	read := p.newVisits()
 	read.AnyVersion = true
-	return &walk{store: p.store, local: p.guard, marked: newReached(census), read: read}, nil
+	return &walk{onLeaf: p.store.NoteLeaf, local: p.guard, marked: newReached(census), read: read}, nil
 }
 
 // EachStored calls visit once for every block in local at or below the roots, and for the missing
@@ -183,8 +181,8 @@ func (w *walk) linksOf(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	switch {
 	case err != nil && whole:
 		return nil, &unreadableError{c, err}
-	case len(links) == 0 && c.Type() == cid.DagProtobuf && w.store != nil:
-		return nil, w.store.NoteLeaf(c.Hash(), b.RawData())
+	case len(links) == 0 && c.Type() == cid.DagProtobuf && w.onLeaf != nil:
+		return nil, w.onLeaf(c.Hash(), b.RawData())
 	}
 	return links, nil
 }

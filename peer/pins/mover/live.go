@@ -39,7 +39,7 @@ type LiveOptions struct {
 	Holdings   *holdings.Holdings
 	Reconciler *reconcile.Reconciler
 	Node       *ipfs.LocalPins
-	Keeper     *ipfs.Keeper
+	Keeper     ipfs.Keeper
 	LostAfter  func() time.Duration // see Situation
 }
 

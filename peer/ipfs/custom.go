@@ -1,0 +1,84 @@
+package ipfs
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/packs"
+)
+
+// customStore is the blockStore of a custom Datastore.Spec, which kubo opens and closes. It has no
+// index and reports no losses. Its generations order the requests, but its blocks have none.
+type customStore struct{ generation atomic.Uint32 }
+
+func (*customStore) Stored(multihash.Multihash) (int, error)    { return 0, packs.ErrNotFound }
+func (*customStore) Keep(multihash.Multihash) (bool, error)     { return false, packs.ErrNotFound }
+func (*customStore) IsLeaf(cid.Cid) bool                        { return false }
+func (*customStore) NoteLeaf(multihash.Multihash, []byte) error { return nil }
+func (*customStore) TakeCensus(context.Context) (*packs.Census, error) {
+	return new(packs.Census), nil
+}
+
+func (*customStore) Losses() packs.Losses                          { return packs.Losses{} }
+func (*customStore) Intact() bool                                  { return true }
+func (*customStore) MarkMissing(uint64, multihash.Multihash) error { return nil }
+func (*customStore) mayMissBlocks() (bool, error)                  { return false, nil }
+
+func (s *customStore) Generation() uint32                   { return s.generation.Load() }
+func (s *customStore) NextGeneration() (uint32, error)      { return s.generation.Add(1), nil }
+func (*customStore) allowsRemoval(r round) bool             { return r.settled() }
+func (*customStore) atRisk(multihash.Multihash, round) bool { return true }
+
+func (*customStore) freeSpace(v disk.Space) (int64, int64, error) { return v.Free, 0, nil }
+func (*customStore) adopted() *blocks.Adopted                     { return nil }
+func (*customStore) newKeeper(c collector, _ *slog.Logger) Keeper { return &customKeeper{c} }
+func (*customStore) Close() error                                 { return nil }
+
+// customKeeper is the Keeper of a customStore. It only collects garbage, on request.
+type customKeeper struct{ collector }
+
+// Collect waits longer for earlier requests than with packs, because it must refuse while they run.
+func (k *customKeeper) Collect(ctx context.Context, removed Removed) error {
+	return k.collect(ctx, 30*k.pins.guard.patience, func(r round) error {
+		w, g, err := k.mark(ctx, r)
+		if err != nil {
+			return err
+		}
+		w.close()
+		if err := k.sweepListed(ctx, g, removed); err != nil {
+			return err
+		}
+		return k.reclaim(ctx)
+	})
+}
+
+func (*customKeeper) Verify(context.Context, bool, func(Verification)) error {
+	return errors.New("the blocks are in a store of kubo's, which cannot be checked: " +
+		"ipfs.Datastore.Spec is set")
+}
+
+func (*customKeeper) Serve(context.Context, Upkeep) error     { return nil }
+func (*customKeeper) WatchRoom(context.Context, func()) error { return nil }
+func (*customKeeper) Limit(blocks.Limits)                     {}
+func (*customKeeper) Space() (Space, error)                   { return Space{}, nil }
+func (*customKeeper) NearlyFull() (bool, error)               { return false, nil }
+func (*customKeeper) Release(cid.Cid, uint64)                 {}
+func (*customKeeper) Garbage() uint64                         { return 0 }
+func (*customKeeper) Unmeasured() time.Duration               { return 0 }
+func (*customKeeper) FindLost()                               {}
+func (*customKeeper) Reachable() error                        { return nil }
+
+func (*customKeeper) Lacks(context.Context, []api.Pin) (uint64, bool, error) {
+	return 0, false, nil
+}
+
+func (*customKeeper) CheckPins(context.Context, func(context.Context) error) error { return nil }

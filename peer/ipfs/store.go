@@ -1,0 +1,74 @@
+package ipfs
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+
+	"github.com/ipfs/go-cid"
+	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/packs"
+)
+
+// blockStore is the metadata of a node's blocks, which kubo's blockstore does not offer. packStore
+// and customStore implement it. Package packs documents the exported methods.
+type blockStore interface {
+	// The index saves reads. After packs.ErrNotFound the node's blockstore may still have the block.
+	Stored(multihash.Multihash) (size int, err error)
+	Keep(multihash.Multihash) (leaf bool, err error)
+	IsLeaf(cid.Cid) bool
+	NoteLeaf(hash multihash.Multihash, data []byte) error
+	TakeCensus(context.Context) (*packs.Census, error)
+
+	Losses() packs.Losses
+	Intact() bool
+	MarkMissing(codec uint64, hash multihash.Multihash) error
+	// mayMissBlocks reports whether lost blocks are still unrecorded or unrepaired.
+	mayMissBlocks() (bool, error)
+
+	Generation() uint32
+	NextGeneration() (uint32, error)
+	// allowsRemoval reports whether a round can remove blocks without harm to earlier requests.
+	allowsRemoval(round) bool
+	// atRisk reports whether a round may be removing a block.
+	atRisk(multihash.Multihash, round) bool
+
+	// freeSpace returns the bytes that pins may still take on a volume, and those of cached blocks.
+	freeSpace(volume disk.Space) (free, cached int64, err error)
+	adopted() *blocks.Adopted
+	newKeeper(collector, *slog.Logger) Keeper
+	Close() error
+}
+
+// packStore is the default blockStore.
+type packStore struct{ *blocks.Store }
+
+func (s packStore) mayMissBlocks() (bool, error) {
+	untrusted, err := s.Untrusted() // first, because its losses then become missing blocks
+	return untrusted || s.Stats().Missing > 0, err
+}
+
+func (packStore) allowsRemoval(round) bool { return true }
+
+func (s packStore) atRisk(hash multihash.Multihash, r round) bool {
+	unused, err := s.UnusedSince(hash, r.before)
+	if errors.Is(err, packs.ErrNotFound) {
+		return s.Migrating()
+	}
+	return unused || err != nil
+}
+
+func (s packStore) freeSpace(disk.Space) (free, cached int64, err error) {
+	free, err = s.Room()
+	return free, s.Stats().Cached, err
+}
+
+func (s packStore) adopted() *blocks.Adopted { return s.Adopted }
+
+func (s packStore) newKeeper(c collector, log *slog.Logger) Keeper {
+	return &packKeeper{collector: c, store: s.Store, log: log,
+		garbage: garbage{table: c.pins.pinner.table}}
+}
