@@ -79,17 +79,9 @@ func (x *Exchange) Close() error {
 	return x.wider.Close()
 }
 
-type storedKey struct{}
-
-// OnStored returns a context that calls f with all blocks that are stored with it. f must not
-// block, and replaces any such function of ctx.
-func OnStored(ctx context.Context, f func([]blocks.Block)) context.Context {
-	return context.WithValue(ctx, storedKey{}, f)
-}
-
 // NotifyNewBlocks implements exchange.Interface. Members are not notified, because they ask.
 func (x *Exchange) NotifyNewBlocks(ctx context.Context, fresh ...blocks.Block) error {
-	if f, ok := ctx.Value(storedKey{}).(func([]blocks.Block)); ok {
+	if f := optionsOf(ctx).onStored; f != nil {
 		f(fresh)
 	}
 	if w := ipfsblocks.WriteOf(ctx); w != nil {

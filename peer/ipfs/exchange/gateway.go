@@ -96,7 +96,7 @@ func onSameHost(next *http.Request, earlier []*http.Request) error {
 // further request is useless. Bulk fetches never give up, because the gateway may get the block.
 func (g *gateway) get(ctx context.Context, c cid.Cid, likely bool,
 	denied func(cid.Cid) bool) blocks.Block {
-	bulk := ctx.Value(bulkKey{}) != nil
+	bulk := optionsOf(ctx).bulk
 	for failures := 0; !denied(c); {
 		block, err := g.share(ctx, c, lane{bulk, likely && failures == 0})
 		switch {

@@ -50,16 +50,9 @@ func (x *Exchange) UseGateways(o Gateways) {
 	}
 }
 
-type noGatewaysKey struct{}
-
-// WithoutGateways marks a context whose blocks are not requested from other gateways.
-func WithoutGateways(ctx context.Context) context.Context {
-	return context.WithValue(ctx, noGatewaysKey{}, true)
-}
-
 // gatewaysFor returns the gateways for a fetch, or nil if it must not use any.
 func (s *session) gatewaysFor(ctx context.Context) *gatewayList {
-	if s.final || ctx.Value(noGatewaysKey{}) != nil {
+	if s.final || optionsOf(ctx).noGateways {
 		return nil
 	}
 	return s.gateways.Load()

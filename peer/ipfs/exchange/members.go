@@ -44,11 +44,6 @@ func newRoute(h host.Host, id peer.ID) route {
 	}
 }
 
-type bulkKey struct{}
-
-// Bulk marks a context for large fetches that are not urgent.
-func Bulk(ctx context.Context) context.Context { return context.WithValue(ctx, bulkKey{}, true) }
-
 // route returns the first route with a connection, or the preferred one.
 func (m member) route() route {
 	i := slices.IndexFunc(m.routes, func(r route) bool { return r.prompt.connected() })
@@ -57,7 +52,7 @@ func (m member) route() route {
 
 // link returns the link for requests with this context.
 func (m member) link(ctx context.Context) *link {
-	if ctx.Value(bulkKey{}) != nil {
+	if optionsOf(ctx).bulk {
 		return m.route().bulk
 	}
 	return m.route().prompt

@@ -1,0 +1,34 @@
+package exchange
+
+import (
+	"context"
+
+	blocks "github.com/ipfs/go-block-format"
+
+	"github.com/underlay/underlay/internal/callopts"
+)
+
+// callOptions travel in a context, because boxo's block service is between a caller and the
+// exchange.
+type callOptions struct {
+	onStored         func([]blocks.Block) // may be nil
+	bulk, noGateways bool
+}
+
+func optionsOf(ctx context.Context) callOptions { return callopts.Of[callOptions](ctx) }
+
+// Bulk marks a context for large fetches that are not urgent.
+func Bulk(ctx context.Context) context.Context {
+	return callopts.With(ctx, func(o *callOptions) { o.bulk = true })
+}
+
+// WithoutGateways marks a context whose blocks are not requested from other gateways.
+func WithoutGateways(ctx context.Context) context.Context {
+	return callopts.With(ctx, func(o *callOptions) { o.noGateways = true })
+}
+
+// OnStored returns a context that calls f with all blocks that are stored with it. f must not
+// block, and replaces any such function of ctx.
+func OnStored(ctx context.Context, f func([]blocks.Block)) context.Context {
+	return callopts.With(ctx, func(o *callOptions) { o.onStored = f })
+}
