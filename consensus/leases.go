@@ -62,11 +62,6 @@ type leasing struct{ *Consensus }
 // lease.
 func (c leasing) Barrier(ctx context.Context) error { return c.reads.barrier(ctx) }
 
-func (c leasing) HasLeader() bool {
-	leader, _ := c.leaders.refresh()
-	return leader != ""
-}
-
 func (c leasing) Others() []peer.ID {
 	return slices.DeleteFunc(c.RaftConfig.LastMembers(), func(id peer.ID) bool { return id == c.id })
 }

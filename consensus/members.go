@@ -143,6 +143,12 @@ func (c *Consensus) Status() Status {
 	return s
 }
 
+// HasLeader reports whether this peer knows a leader.
+func (c *Consensus) HasLeader() bool {
+	leader, _ := c.leaders.refresh()
+	return leader != ""
+}
+
 // Leads reports whether this peer is the leader, as far as it knows.
 func (c *Consensus) Leads() bool {
 	leads, _ := c.Elected()

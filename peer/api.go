@@ -65,7 +65,7 @@ func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
 		consensus.NoOp()); err != nil {
 		return nil, err
 	}
-	if err := a.peer.members.ClearRemoval(ctx, id); err != nil {
+	if err := a.peer.members.Book.ClearRemoval(ctx, id); err != nil {
 		return nil, err
 	}
 	if err := a.peer.consensus.AddPeer(ctx, id); err != nil {

@@ -203,6 +203,6 @@ func awaitAlive(t *testing.T, p *running, others ...*running) {
 	t.Helper()
 	p.awaitReady()
 	for _, other := range others {
-		eventually(t, "the peer is greeted", func() bool { return other.members.Alive(p.ID()) })
+		eventually(t, "the peer is greeted", func() bool { return other.members.Contacts.Alive(p.ID()) })
 	}
 }

@@ -76,7 +76,7 @@ func (d Directory) Addrs(ctx context.Context, node peer.ID) (addrs []ma.Multiadd
 	// Outside a cluster Peers fails, and no address is returned.
 	ids, _ := p.consensus.RaftConfig.Peers(ctx)
 	for _, id := range ids {
-		if known := p.members.LastKnown(ctx, id); known.IPFS == node && p.members.Alive(id) {
+		if known := p.members.LastKnown(ctx, id); known.IPFS == node && p.members.Contacts.Alive(id) {
 			for _, full := range known.IPFSAddresses {
 				if addr, _ := peer.SplitAddr(full.Value()); manet.IsPublicAddr(addr) {
 					addrs = append(addrs, addr)

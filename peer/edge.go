@@ -31,7 +31,7 @@ func (p *Peer) filesHeldElsewhere(ctx context.Context) bool {
 	}
 	held := 0
 	for _, whole := range syncs.Parallel(stores, func(id peer.ID) bool {
-		if !p.members.Alive(id) {
+		if !p.members.Contacts.Alive(id) {
 			return false
 		}
 		whole, err := p.removals.withFiles.Ask(ctx, id, struct{}{})

@@ -33,7 +33,7 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 		Pins:      p.reconciler.Unfinished(),
 		Transfers: p.transfers(),
 		Upgrade:   p.upgrade(ctx),
-		Apart:     p.members.Apart(),
+		Apart:     p.members.Joiner.Apart(),
 		Unmet:     p.members.UnreachableNodes(ctx),
 		Public:    p.publicVitals(),
 	}
@@ -151,7 +151,7 @@ func (p *Peer) Caution(ctx context.Context) string {
 		}
 		votes := slices.Contains(voters, id)
 		switch {
-		case votes && len(voters) > 3 && len(voters)%2 == 0 && !p.members.Alive(id):
+		case votes && len(voters) > 3 && len(voters)%2 == 0 && !p.members.Contacts.Alive(id):
 			// An even number of voters suggests that this unresponsive voter's replacement already votes,
 			// and that the old member has not been removed yet.
 			why = append(why, name+" does not answer")
@@ -172,7 +172,7 @@ func (p *Peer) isFetching(id peer.ID) bool {
 	if id == p.ID() {
 		return p.startedEmpty && p.reconciler.Backfilling()
 	}
-	return p.members.Fetching(id)
+	return p.members.Contacts.Fetching(id)
 }
 
 // Links lists the current connections of this peer and of its node. It calls no other peer.
@@ -183,7 +183,7 @@ func (p *Peer) Links(ctx context.Context) (wire.Links, error) {
 		return found, err
 	}
 	for id := range names {
-		if id != p.ID() && p.members.Alive(id) {
+		if id != p.ID() && p.members.Contacts.Alive(id) {
 			found.Peers = append(found.Peers, id.String())
 		}
 	}
@@ -232,7 +232,7 @@ func (p *Peer) Stats() Stats {
 	defer cancel()
 	traffic := p.bandwidth.GetBandwidthTotals()
 	s := Stats{
-		Consensus: p.consensus.Stats(), Pins: p.reconciler.Stats(), Members: p.members.Count(ctx),
+		Consensus: p.consensus.Stats(), Pins: p.reconciler.Stats(), Members: p.members.Book.Count(ctx),
 		Collections: CollectionCount{p.collections.runs.Load(), p.collections.freed.Load(),
 			time.Duration(p.collections.nanoseconds.Load())},
 		Received: traffic.TotalIn, Sent: traffic.TotalOut,

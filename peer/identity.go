@@ -81,13 +81,13 @@ func retire(ctx context.Context, o Options, dir *datadir.Dir, old *clusterconfig
 		return err
 	}
 	return members.Retire(ctx, members.Options{Discovery: o.Discovery, Key: old.PrivateKey,
-		Secrets: known.Network, Waiting: waiting, Logger: o.Logger}, next)
+		Secrets: known.Network, Logger: o.Logger}, next, waiting)
 }
 
 // awaitReplacement is the only work of a restored peer. It neither pins nor collects, because its
 // pinset is outdated.
 func (p *Peer) awaitReplacement(ctx context.Context) error {
-	err := retire(ctx, p.opts, p.dir, p.identity, p.secrets, p.setWaiting)
+	err := retire(ctx, p.opts, p.dir, p.identity, p.secrets, p.exclusion.SetRefusal)
 	if ctx.Err() != nil {
 		// The peer is stopping. At its next start it asks for its replacement again.
 		return nil

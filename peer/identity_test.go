@@ -50,7 +50,7 @@ func replaceOnly(t *testing.T, o Options) (next peer.ID) {
 	if err == nil {
 		err = members.Retire(consensus.AsOperator(t.Context()),
 			members.Options{Discovery: o.Discovery, Key: ident.PrivateKey,
-				Secrets: link.NewSecrets(o.Secret), Logger: o.Logger}, next)
+				Secrets: link.NewSecrets(o.Secret), Logger: o.Logger}, next, nil)
 	}
 	if err := errors.Join(err, d.Close()); err != nil {
 		t.Fatal(err)

@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/http"
 	"os"
@@ -49,7 +48,7 @@ func (p *Peer) openMembers(context.Context) error {
 		Node: p.node, Consensus: p.consensus, Dir: p.dir.Cluster(),
 		Ballot: ballot, Record: p.opts.Record, Damaged: p.dir.Damaged,
 		FoundingReached: p.opts.FoundingReached, Capacity: p.capacity,
-		Waiting: p.setWaiting, Announces: len(p.opts.Announce) > 0,
+		Exclusion: &p.exclusion, Announces: len(p.opts.Announce) > 0,
 		Tags: p.tags(), Copies: p.opts.copies(), Edge: p.opts.Edge, MaxVoters: p.opts.MaxVoters,
 		Logger: p.logger,
 	})
@@ -58,7 +57,7 @@ func (p *Peer) openMembers(context.Context) error {
 	}
 	p.lead = lead.New(p.consensus, p.consensus.Leadership.MoveLead, p.members, p.logger)
 	p.host.SetCheck(p.members.Admits)
-	p.secrets.Join(p.consensus, p.members)
+	p.secrets.Join(p.consensus, p.members.Book)
 	p.secrets.Network.SetMemberCheck(func(id peer.ID) bool {
 		// Only members may connect with a previous cluster secret. If this peer is in no cluster, Peers
 		// fails and the list is empty, so every peer with a previous secret is refused.
@@ -78,7 +77,7 @@ func (p *Peer) listenToMembers(context.Context) error {
 // MemberNames returns the names of the members, this peer included. Outside a cluster a peer knows
 // only itself. It fails on a removed peer, whose list of members is outdated.
 func (p *Peer) MemberNames(ctx context.Context) (map[peer.ID]string, error) {
-	if why := p.whyRemoved(); why != nil {
+	if why := p.exclusion.Removal(); why != nil {
 		return nil, httperr.With(http.StatusServiceUnavailable, why)
 	}
 	return p.members.MemberNames(ctx)
@@ -98,40 +97,28 @@ type leadership struct {
 
 func (o leadership) Leads() bool { return o.State.Leads() && o.membership.KnowsTime() }
 
-// setWaiting stores why this peer is not in a cluster. A removed peer also takes its node off the
-// network until the next Open, because it would keep serving blocks that the cluster has taken
-// down.
-func (p *Peer) setWaiting(why error) {
-	p.waiting.Store(&why)
-	if errors.Is(why, members.ErrRemoved) {
-		p.removal.Wake()
-		// Closing the node's network always returns nil, and is safe to repeat.
-		_ = p.node.PeerHost.Network().Close()
-	}
-}
-
-// whyRemoved returns members.ErrRemoved with the remedy while this peer is removed, or else nil.
-func (p *Peer) whyRemoved() error {
-	if why := p.waiting.Load(); why != nil && errors.Is(*why, members.ErrRemoved) {
-		return *why
-	}
-	return nil
+// onRemoval takes the node of a removed peer off the network until the next Open, because it would
+// keep serving blocks that the cluster has taken down.
+func (p *Peer) onRemoval() {
+	p.removal.Wake()
+	// Closing the node's network always returns nil, and is safe to repeat.
+	_ = p.node.PeerHost.Network().Close()
 }
 
 // whyOutside returns an error if this peer is removed, or has not joined a cluster since its start.
 func (p *Peer) whyOutside() error {
-	if why := p.whyRemoved(); why != nil {
+	if why := p.exclusion.Removal(); why != nil {
 		return why
 	}
 	if p.restored {
 		return errRestored
 	}
-	why := p.waiting.Load()
-	// why is nil while the peer is being opened, because setWaiting has not been called yet.
+	why := p.exclusion.Reason()
+	// why is nil while the peer is being opened, when p.consensus may not be set yet.
 	if why == nil || p.consensus.CaughtUp() {
 		return nil
 	}
-	return *why
+	return why
 }
 
 // Calls returns the listener and the handler for HTTP requests of the members, this peer included.
@@ -190,7 +177,7 @@ func (p *Peer) watchOutages(ctx context.Context) error {
 		}
 		var away []string
 		for _, id := range members {
-			if !p.members.Alive(id) {
+			if !p.members.Contacts.Alive(id) {
 				away = append(away, id.String())
 			}
 		}

@@ -69,6 +69,7 @@ func open(ctx context.Context, o Options, restored bool) (_ *Peer, err error) {
 		opts: o, logger: o.Logger, requests: logging.Named(o.Logger, logging.Requests),
 		started: time.Now(), foreign: make(chan error, 1), restored: restored,
 	}
+	p.exclusion.OnRemoval = p.onRemoval
 	p.Tune(o.Tuning)
 	defer func() {
 		if err != nil {
@@ -272,23 +273,24 @@ func (p *Peer) openReconciler(context.Context) error {
 func (p *Peer) openPins(context.Context) error {
 	p.holdings = holdings.Open(holdings.Options{
 		Host: p.members.ForCalls(), Pinset: p.consensus, Local: p.reconciler,
-		LastKnown: p.members.LastKnown, Alive: p.members.Alive, WithoutEdges: p.members.WithoutEdges,
-		AckReplicas: func() int { return p.tuning.Load().AckReplicas },
-		Stalled:     func() time.Duration { return p.tuning.Load().AckTimeout },
-		Logger:      p.requests, Tracer: p.opts.Tracer,
+		LastKnown: p.members.LastKnown, Alive: p.members.Contacts.Alive,
+		WithoutEdges: p.members.WithoutEdges,
+		AckReplicas:  func() int { return p.tuning.Load().AckReplicas },
+		Stalled:      func() time.Duration { return p.tuning.Load().AckTimeout },
+		Logger:       p.requests, Tracer: p.opts.Tracer,
 	})
 	p.onClose("questions about pins", p.holdings.Close)
 	p.pinset = pins.New(pins.Options{
 		ID: p.ID(), Consensus: p.consensus, Node: p.localPins, DAG: p.node.DAG, Reconciler: p.reconciler,
 		SizeOn: func(ctx context.Context, member peer.ID, c api.Cid) (uint64, error) {
-			ctx, stop := link.UntilSilent(ctx, member, p.members.Alive)
+			ctx, stop := link.UntilSilent(ctx, member, p.members.Contacts.Alive)
 			defer stop()
 			return p.questions.size.Ask(ctx, member, c)
 		},
 		Blocks: p.node.Blockstore, MemberBlocks: p.members.Blocks(), Transport: p.Transport(),
 		Prefetcher: p.prefetcher, EarlyHolders: p.earlyHolders,
-		Holdings: p.holdings, Cluster: p.members.Cluster, Alive: p.members.Alive, Now: p.Now,
-		Promise: p.members.Promise, Policy: replication.New(p.consensus, p.opts.copies()),
+		Holdings: p.holdings, Cluster: p.members.Cluster, Alive: p.members.Contacts.Alive, Now: p.Now,
+		Promise: p.members.Contacts.Promise, Policy: replication.New(p.consensus, p.opts.copies()),
 		AckReplicas: func() int { return p.tuning.Load().AckReplicas }, Logger: p.logger,
 		AckTimeout: func() time.Duration { return p.tuning.Load().AckTimeout },
 	})
@@ -306,7 +308,7 @@ func (p *Peer) openFiles(context.Context) (err error) {
 	p.files, err = files.Open(files.Options{
 		ID: p.ID(), Node: p.node, Consensus: p.consensus, Sync: p.localPins.SyncBlocks,
 		Transport: p.Transport(), Edge: p.opts.Edge, HeldElsewhere: p.filesHeldElsewhere,
-		Alive: p.members.Alive, Stores: p.Stores, Hold: p.localPins.HoldAll,
+		Alive: p.members.Contacts.Alive, Stores: p.Stores, Hold: p.localPins.HoldAll,
 		Losses: p.localPins.Losses, HasTree: p.localPins.HasTree,
 		Logger: p.logger, Reached: p.opts.FilesReached,
 	})

@@ -92,8 +92,8 @@ type Peer struct {
 	// applied changes that the cluster has lost.
 	foreign chan error
 
-	waiting atomic.Pointer[error] // why this peer is in no cluster yet
-	removal syncs.Broadcast       // wakes FollowState when an operator has removed this peer
+	exclusion members.Exclusion // why this peer is in no cluster yet
+	removal   syncs.Broadcast   // wakes FollowState when an operator has removed this peer
 
 	// closers close the open parts. They are listed in the order in which the parts were opened.
 	closers   []closer
@@ -180,7 +180,7 @@ func (p *Peer) Ready() error {
 		return why
 	}
 	switch status := p.consensus.Status(); {
-	case !p.consensus.CaughtUp(), p.whyRemoved() != nil:
+	case !p.consensus.CaughtUp(), p.exclusion.Removal() != nil:
 		return cmp.Or(p.whyOutside(), errors.New("catching up with the cluster"))
 	case status.Hangs:
 		return errors.New("the disk does not answer; check the volume")
@@ -189,6 +189,6 @@ func (p *Peer) Ready() error {
 	case status.LastContact > p.readyLag():
 		return fmt.Errorf("no message from the leader for %s", status.LastContact.Round(time.Millisecond))
 	}
-	return cmp.Or(p.keeper.Reachable(), p.members.Misplaced(),
-		p.members.Recorded(context.Background()))
+	return cmp.Or(p.keeper.Reachable(), p.members.Joiner.Misplaced(),
+		p.members.Book.Recorded(context.Background()))
 }

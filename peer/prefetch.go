@@ -31,7 +31,7 @@ func (p *Peer) earlyHolders(holders []peer.ID) []peer.ID {
 		needed--
 	}
 	others := slices.DeleteFunc(slices.Clone(holders),
-		func(id peer.ID) bool { return id == p.ID() || !p.members.Alive(id) })
+		func(id peer.ID) bool { return id == p.ID() || !p.members.Contacts.Alive(id) })
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	return others[:max(0, min(needed, len(others)))]
 }

@@ -101,7 +101,7 @@ func TestRemovedPeerWaits(t *testing.T) {
 					return len(leaving.node.PeerHost.Network().ListenAddresses()) == 0
 				})
 			}
-			err := errors.Join(member.members.ClearRemoval(operator, id),
+			err := errors.Join(member.members.Book.ClearRemoval(operator, id),
 				member.consensus.AddPeer(operator, id))
 			if err != nil {
 				t.Fatal(err)

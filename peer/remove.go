@@ -109,7 +109,7 @@ func (a API) PeerRemove(ctx context.Context, id peer.ID, force bool) error {
 	if err := p.consensus.Barrier(ctx); err != nil {
 		return fmt.Errorf("remove peer %s: %w", id, err)
 	}
-	if !force && p.consensus.RaftConfig.IsMember(id) && p.members.Connected(id) {
+	if !force && p.consensus.RaftConfig.IsMember(id) && p.members.Contacts.Connected(id) {
 		if err := p.awaitWithdrawal(ctx, id); err != nil {
 			return err
 		}

@@ -41,7 +41,9 @@ func TestMembersTellHowTheyStand(t *testing.T) {
 		}
 	}
 	b.stop()
-	eventually(t, "the one that left is not alive", func() bool { return !a.members.Alive(b.ID()) })
+	eventually(t, "the one that left is not alive", func() bool {
+		return !a.members.Contacts.Alive(b.ID())
+	})
 }
 
 func TestPlaceOfAnUpload(t *testing.T) {

@@ -83,7 +83,7 @@ func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) er
 		// Only these two events end the phase Ready. Subscribe before reading the facts.
 		_, leaderChanged := p.consensus.Elected()
 		removed := p.removal.Next()
-		f := phaseFacts{removed: p.whyRemoved() != nil, restored: p.restored,
+		f := phaseFacts{removed: p.exclusion.Removal() != nil, restored: p.restored,
 			complete: p.consensus.Complete(), caughtUp: p.consensus.CaughtUp(),
 			leader: p.consensus.Status().Leader != ""}
 		if f.leader {

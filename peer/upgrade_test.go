@@ -41,7 +41,7 @@ func TestUpgradeFinishesAfterAWeek(t *testing.T) {
 	must(records.Commit(ctx, p.consensus, pinset.DelValueOp("member/upgrade"),
 		pinset.SetMemberOp(p.ID(), []byte(`{"name": "old", "privacy": true}`))))
 	upgraded := time.Now().Truncate(time.Second)
-	must(p.members.Announce(ctx))
+	must(p.members.Book.Announce(ctx))
 	until := p.upgrade(ctx).RollbackUntil
 	if until.Before(upgraded.Add(week)) || until.After(time.Now().Add(week)) {
 		t.Fatalf("a rollback works until %s, want a week from %s", until, upgraded)
@@ -70,7 +70,7 @@ func TestReleaseBeforeThePreviousIsRefused(t *testing.T) {
 	p := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0", addr))
 	says := func(said any) bool { return strings.Contains(fmt.Sprint(said), remedy) }
 	eventually(t, "the new peer gives the reason", func() bool {
-		return says(p.Ready()) && says(p.members.Apart())
+		return says(p.Ready()) && says(p.members.Joiner.Apart())
 	})
 	for _, conn := range p.host.Network().ConnsToPeer(h.ID()) {
 		if p.members.Admits(conn, true) {
@@ -84,6 +84,6 @@ func TestReleaseBeforeThePreviousIsRefused(t *testing.T) {
 		return members.Hello{Node: h.ID(), HasState: true, Capability: capability.Previous}, nil
 	})
 	eventually(t, "the refusal ends", func() bool {
-		return !says(p.Ready()) && !says(p.members.Apart())
+		return !says(p.Ready()) && !says(p.members.Joiner.Apart())
 	})
 }

@@ -26,7 +26,7 @@ func Open(p *peer.Peer, o Options) (*Moves, error) {
 		State: p.Replicated(), Sealer: p.Secrets(), Node: p.Node(), Local: p.LocalPins(),
 		Pinset: p.Pinset(), Keys: p.SharedKeys(), IPNS: p.IPNS(), Files: p.Files(),
 		Settings: p.Settings(), Members: p, Now: p.Now,
-		Recover: p.API().Recover, Connected: p.API().Alive,
+		Recover: p.API().Recover, Connected: p.API().Contacts.Alive,
 		Account: accounts.OwnerNamed, AccountName: o.Accounts.AccountName,
 		Sites: o.Sites, Buckets: s3.Exporter{Buckets: o.S3.Buckets()},
 	}), nil

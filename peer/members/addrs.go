@@ -14,7 +14,7 @@ import (
 
 // knownAddrs returns this peer's addresses, and the addresses of the peers that have greeted it
 // recently. Each address ends with its peer's ID. It omits the peers that the receiver reaches.
-func (t *contacts) knownAddrs(self peer.AddrInfo, receiver peer.ID) []api.Multiaddr {
+func (t *Contacts) knownAddrs(self peer.AddrInfo, receiver peer.ID) []api.Multiaddr {
 	// The conversion fails only for an empty peer ID, and a host always has an ID.
 	all, _ := peer.AddrInfoToP2pAddrs(&self)
 	reported := t.get(receiver).linksByID()

@@ -10,7 +10,7 @@ import (
 // Two peers with new addresses meet through the greetings of a third one.
 func TestGreetingsCarryAddresses(t *testing.T) {
 	one, two, third := newHost(t), newHost(t), newHost(t)
-	var none, met contacts
+	var none, met Contacts
 	met.storeGreeting(one.ID(), Hello{Addrs: none.knownAddrs(*host.InfoFromHost(one), "")})
 	storeAddrs(two, Hello{Addrs: met.knownAddrs(*host.InfoFromHost(third), "")})
 	for _, h := range []peer.ID{one.ID(), third.ID()} {
@@ -23,7 +23,7 @@ func TestGreetingsCarryAddresses(t *testing.T) {
 // A peer passes on only what it heard from the owner of an address, because others may be late.
 func TestHearsayIsNotPassedOn(t *testing.T) {
 	one, two, third := newHost(t), newHost(t), newHost(t)
-	var none, met, last contacts
+	var none, met, last Contacts
 	met.storeGreeting(one.ID(), Hello{Addrs: none.knownAddrs(*host.InfoFromHost(one), "")})
 	last.storeGreeting(two.ID(), Hello{Addrs: met.knownAddrs(*host.InfoFromHost(two), "")})
 	for _, a := range last.knownAddrs(*host.InfoFromHost(third), "") {

@@ -79,7 +79,7 @@ func TestOnlyTheFirstProcessIsHeard(t *testing.T) {
 }
 
 // admitting returns the member's host behind the check. Each peer has these recorded addresses.
-func admitting(p *Membership, recorded []ma.Multiaddr) *link.Admission {
+func admitting(p *cloneGuard, recorded []ma.Multiaddr) *link.Admission {
 	h := link.NewAdmission(p.o.Host)
 	record := member{Addrs: recorded}
 	h.SetCheck(func(conn network.Conn, _ bool) bool { return p.startedFirst(conn, record) })

@@ -11,6 +11,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/link"
 )
 
@@ -65,11 +66,11 @@ func (s clusterSize) shouldJoin(other clusterSize) bool {
 
 // outsiders returns the neighbours that are in another cluster than the given members, and the
 // addresses that refuse the secret.
-func (p *Membership) outsiders(members []peer.ID) (others []neighbour, refusing []string) {
-	all, _ := p.neighbours()
+func (d *discoverer) outsiders(members []peer.ID) (others []neighbour, refusing []string) {
+	all, _ := d.neighbours()
 	for _, n := range all {
 		switch {
-		case n.id == p.o.Host.ID(), slices.Contains(members, n.id):
+		case n.id == d.o.Host.ID(), slices.Contains(members, n.id):
 		case errors.Is(n.err, link.ErrSecretDiffers):
 			refusing = append(refusing, n.addr)
 		case n.err == nil && len(n.hello.Members) > 0 && !sameCluster(members, n.hello.Members):
@@ -81,34 +82,34 @@ func (p *Membership) outsiders(members []peer.ID) (others []neighbour, refusing 
 
 // contents returns the number of pins in the cluster. vacant is set if this peer is the only
 // member, and could leave the cluster without losing data.
-func (p *Membership) contents(ctx context.Context) (pins uint64, vacant bool) {
+func contents(ctx context.Context, c *consensus.Consensus) (pins uint64, vacant bool) {
 	// If the pins cannot be counted, their number is reported as 0.
-	pins, _ = p.o.Consensus.Len(ctx)
-	return pins, p.o.Consensus.CaughtUp() && p.o.Consensus.Vacant(ctx) == nil
+	pins, _ = c.Len(ctx)
+	return pins, c.CaughtUp() && c.Vacant(ctx) == nil
 }
 
 // checkSplit looks for neighbours in other clusters, and stores the result for Apart and Misplaced.
 // It returns ErrJoinsOther if this peer should leave its empty cluster and join one of them.
-func (p *Membership) checkSplit(ctx context.Context, members []peer.ID) error {
-	if len(members) == 0 || !p.o.Consensus.CaughtUp() {
-		p.split.Store(&split{})
+func (j *Joiner) checkSplit(ctx context.Context, members []peer.ID) error {
+	if len(members) == 0 || !j.o.Consensus.CaughtUp() {
+		j.split.Store(&split{})
 		return nil
 	}
-	others, refusing := p.outsiders(members)
-	latest := split{refusedSince: p.split.Load().refusedSince}
+	others, refusing := j.discoverer.outsiders(members)
+	latest := split{refusedSince: j.split.Load().refusedSince}
 	own := clusterSize{members: len(members), first: slices.Min(members)}
 	if len(others) > 0 {
-		own.pins, own.vacant = p.contents(ctx)
+		own.pins, own.vacant = contents(ctx, j.o.Consensus)
 	}
 	for _, other := range others {
 		shouldJoin := own.shouldJoin(sizeOf(other.hello))
-		if shouldJoin && own.vacant && other.hello.HasLeader && !p.o.Stays {
-			p.o.Logger.Info("this cluster is empty; joining another peer's cluster instead", "peer",
+		if shouldJoin && own.vacant && other.hello.HasLeader && !j.o.Stays {
+			j.o.Logger.Info("this cluster is empty; joining another peer's cluster instead", "peer",
 				other.hello.Name, "addr", other.addr)
 			return ErrJoinsOther
 		}
 		latest.misplaced = latest.misplaced || shouldJoin && len(members) == 1
-		latest.texts = append(latest.texts, p.explainSplit(other, shouldJoin))
+		latest.texts = append(latest.texts, j.explainSplit(other, shouldJoin))
 	}
 	switch {
 	case len(refusing) == 0:
@@ -119,17 +120,17 @@ func (p *Membership) checkSplit(ctx context.Context, members []peer.ID) error {
 		latest.texts = append(latest.texts, fmt.Sprintf("No peer with the secret of this one "+
 			"answers at %s. Give all peers the same cluster.secret.", strings.Join(refusing, ", ")))
 	}
-	if !slices.Equal(latest.texts, p.split.Load().texts) {
+	if !slices.Equal(latest.texts, j.split.Load().texts) {
 		for _, text := range latest.texts {
-			p.o.Logger.Warn("a configured peer is not in this cluster", "why", text)
+			j.o.Logger.Warn("a configured peer is not in this cluster", "why", text)
 		}
 	}
-	p.split.Store(&latest)
+	j.split.Store(&latest)
 	return nil
 }
 
 // explainSplit describes how an operator can merge the two clusters.
-func (p *Membership) explainSplit(other neighbour, shouldJoin bool) string {
+func (j *Joiner) explainSplit(other neighbour, shouldJoin bool) string {
 	text := fmt.Sprintf("%s at %s is in another cluster with the same secret.",
 		cmp.Or(other.hello.Name, other.id.String()), other.addr)
 	if !shouldJoin {
@@ -137,17 +138,17 @@ func (p *Membership) explainSplit(other neighbour, shouldJoin bool) string {
 	}
 	return text + fmt.Sprintf(" To join that one, copy the pins (underlay pin ls --json | underlay "+
 		"--api URL-OF-%s pin add -), stop this peer, rename %s and start it again.",
-		strings.ToUpper(cmp.Or(other.hello.Name, "it")), p.o.Dir)
+		strings.ToUpper(cmp.Or(other.hello.Name, "it")), j.o.Dir)
 }
 
 // Apart returns messages for the operator about peers that cannot be in this peer's cluster:
 // neighbours in another cluster or with another secret, rejected peers, and a twin of this peer.
-func (p *Membership) Apart() []string {
-	texts := slices.Clip(p.split.Load().texts)
-	for _, reason := range p.contacts.recentRejections() {
+func (j *Joiner) Apart() []string {
+	texts := slices.Clip(j.split.Load().texts)
+	for _, reason := range j.contacts.recentRejections() {
 		texts = append(texts, reason.Error()+".")
 	}
-	if twin := p.contacts.get(p.o.Host.ID()).twin.notice(); twin != nil {
+	if twin := j.contacts.get(j.o.Host.ID()).twin.notice(); twin != nil {
 		texts = append(texts, fmt.Sprintf("another peer with its identity, at %s, was "+
 			"refused. A data directory and its copy must not be used by two peers: keep the refused one "+
 			"stopped.", twin.At))
@@ -156,8 +157,8 @@ func (p *Membership) Apart() []string {
 }
 
 // Misplaced returns an error if this peer is alone and should join another cluster.
-func (p *Membership) Misplaced() error {
-	if latest := p.split.Load(); latest.misplaced {
+func (j *Joiner) Misplaced() error {
+	if latest := j.split.Load(); latest.misplaced {
 		return errors.New("this peer is in a cluster of its own: " + latest.texts[0])
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -79,9 +80,19 @@ func decodeMember(r pinset.MemberRecord) (member, error) {
 	return m, nil
 }
 
-// addressBook returns the records of all peers, this one included, from this peer's applied state.
-func (p *Membership) addressBook(ctx context.Context) (map[peer.ID]member, error) {
-	stored, err := p.o.Consensus.Members(ctx)
+// AddressBook reads and writes the members' records. It writes only changed records, and only
+// ClearRemoval undoes a removal. Any goroutine may use it.
+type AddressBook struct {
+	o        *Options
+	contacts *Contacts
+	now      func() time.Time // returns the cluster's time
+	machine  machine
+	recorded atomic.Bool // Recorded has found this peer's record
+}
+
+// readLocal returns the records of all peers, this one included, from this peer's applied state.
+func (b *AddressBook) readLocal(ctx context.Context) (map[peer.ID]member, error) {
+	stored, err := b.o.Consensus.Members(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read address book: %w", err)
 	}
@@ -95,12 +106,12 @@ func (p *Membership) addressBook(ctx context.Context) (map[peer.ID]member, error
 	return book, nil
 }
 
-// currentBook returns the address book after a read barrier, so it has all committed changes.
-func (p *Membership) currentBook(ctx context.Context) (map[peer.ID]member, error) {
-	if err := p.o.Consensus.Barrier(ctx); err != nil {
+// readCurrent returns the address book after a read barrier, so it has all committed changes.
+func (b *AddressBook) readCurrent(ctx context.Context) (map[peer.ID]member, error) {
+	if err := b.o.Consensus.Barrier(ctx); err != nil {
 		return nil, err
 	}
-	return p.addressBook(ctx)
+	return b.readLocal(ctx)
 }
 
 // MemberNames returns the names of the members, this peer included. Outside a cluster a peer knows
@@ -114,7 +125,7 @@ func (p *Membership) MemberNames(ctx context.Context) (map[peer.ID]string, error
 	if err != nil {
 		return nil, fmt.Errorf("list members: %w", err)
 	}
-	book, err := p.addressBook(ctx)
+	book, err := p.Book.readLocal(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -131,14 +142,14 @@ func (p *Membership) MemberNames(ctx context.Context) (map[peer.ID]string, error
 type Count struct{ Connected, Unreachable, Removed int }
 
 // Count counts the other peers of the address book.
-func (p *Membership) Count(ctx context.Context) (n Count) {
-	members, _ := p.addressBook(ctx)
+func (b *AddressBook) Count(ctx context.Context) (n Count) {
+	members, _ := b.readLocal(ctx)
 	for _, m := range members {
 		switch {
-		case m.ID == p.o.Host.ID():
+		case m.ID == b.o.Host.ID():
 		case m.Removed:
 			n.Removed++
-		case p.Alive(m.ID):
+		case b.contacts.Alive(m.ID):
 			n.Connected++
 		default:
 			n.Unreachable++
@@ -157,7 +168,7 @@ func (p *Membership) announce(ctx context.Context) error {
 	for {
 		// Finish the upgrade of a newly founded cluster before writing this peer's record. Otherwise the
 		// cluster would briefly report that it can be rolled back to the previous release.
-		err := errors.Join(p.finishNewCluster(ctx), p.Announce(ctx))
+		err := errors.Join(p.finishNewCluster(ctx), p.Book.Announce(ctx))
 		pause := announceInterval
 		if err != nil && ctx.Err() == nil {
 			p.o.Logger.Debug("could not announce this peer's addresses; retrying", "error", err)
@@ -171,67 +182,67 @@ func (p *Membership) announce(ctx context.Context) error {
 }
 
 // Announce updates this peer's own record. It writes nothing if the record is unchanged.
-func (p *Membership) Announce(ctx context.Context) error {
-	book, err := p.addressBook(ctx)
+func (b *AddressBook) Announce(ctx context.Context) error {
+	book, err := b.readLocal(ctx)
 	if err != nil {
 		return err
 	}
-	self := p.self(ctx)
-	self.Addrs = p.keepObserved(book[self.ID].Addrs)
-	self.Translated = len(self.Addrs) > len(p.o.Host.Addrs())
+	self := b.self(ctx)
+	self.Addrs = b.keepObserved(book[self.ID].Addrs)
+	self.Translated = len(self.Addrs) > len(b.o.Host.Addrs())
 	self.Upgraded = book[self.ID].currentSince()
 	if book[self.ID].Secret == "" {
 		// The record is from the member that admitted this peer. One of the previous release has stored
 		// the time of the upgrade to that release, which would shorten the rollback period.
-		_, self.Upgraded, err = p.upgradeProgress(ctx)
+		_, self.Upgraded, err = b.upgradeProgress(ctx)
 		if err != nil {
 			return err
 		}
 	}
 	if self.Upgraded.IsZero() {
-		self.Upgraded = p.Now().UTC().Truncate(time.Second)
+		self.Upgraded = b.now().UTC().Truncate(time.Second)
 	}
-	return p.setMember(ctx, self)
+	return b.setMember(ctx, self)
 }
 
 // Recorded returns an error until this peer has written its own record. Without the record, other
 // members may not know this peer's name, and they refuse to restore a backup or to change the
 // secret.
-func (p *Membership) Recorded(ctx context.Context) error {
-	if p.recorded.Load() {
+func (b *AddressBook) Recorded(ctx context.Context) error {
+	if b.recorded.Load() {
 		return nil
 	}
-	book, err := p.addressBook(ctx)
+	book, err := b.readLocal(ctx)
 	if err != nil {
 		return err
 	}
-	if book[p.o.Host.ID()].Secret == "" {
+	if book[b.o.Host.ID()].Secret == "" {
 		return errors.New("the cluster has no record of this new member yet")
 	}
-	p.recorded.Store(true)
+	b.recorded.Store(true)
 	return nil
 }
 
 // SecretsOfMembers returns the fingerprint of the cluster secret that each member uses, according
 // to this peer's copy of the address book.
-func (p *Membership) SecretsOfMembers(ctx context.Context) (all []secrets.Member, err error) {
-	ids, err := p.o.Consensus.RaftConfig.Peers(ctx)
+func (b *AddressBook) SecretsOfMembers(ctx context.Context) (all []secrets.Member, err error) {
+	ids, err := b.o.Consensus.RaftConfig.Peers(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list members: %w", err)
 	}
-	book, err := p.addressBook(ctx)
+	book, err := b.readLocal(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, id := range ids {
-		m := secrets.Member{Name: id.String(), Connected: p.Alive(id)}
+		m := secrets.Member{Name: id.String(), Connected: b.contacts.Alive(id)}
 		if record, ok := book[id]; ok {
 			m.Name = record.Name
 			m.Mark = record.Secret
 		}
-		if id == p.o.Host.ID() {
-			m.Name = p.o.Name
-			m.Mark = link.Mark(p.o.Secrets.Current())
+		if id == b.o.Host.ID() {
+			m.Name = b.o.Name
+			m.Mark = link.Mark(b.o.Secrets.Current())
 		}
 		all = append(all, m)
 	}
@@ -239,23 +250,23 @@ func (p *Membership) SecretsOfMembers(ctx context.Context) (all []secrets.Member
 }
 
 // self returns the current record of this peer.
-func (p *Membership) self(ctx context.Context) member {
+func (b *AddressBook) self(ctx context.Context) member {
 	return member{
-		ID: p.o.Host.ID(), Name: p.o.Name, Version: p.o.Version, Addrs: p.ownAddrs().Addrs,
-		Slot: p.o.Slot, Machine: p.machine.name(ctx), Secret: link.Mark(p.o.Secrets.Current()),
-		Tags: p.o.Tags, Copies: &p.o.Copies, Edge: p.o.Edge, Voters: p.o.MaxVoters,
-		Capability: capability.Current, Node: p.o.Node.Identity,
+		ID: b.o.Host.ID(), Name: b.o.Name, Version: b.o.Version, Addrs: b.ownAddrs().Addrs,
+		Slot: b.o.Slot, Machine: b.machine.name(ctx), Secret: link.Mark(b.o.Secrets.Current()),
+		Tags: b.o.Tags, Copies: &b.o.Copies, Edge: b.o.Edge, Voters: b.o.MaxVoters,
+		Capability: capability.Current, Node: b.o.Node.Identity,
 	}
 }
 
 // setMember commits a record, unless the address book has the same one or marks the peer as
 // removed.
-func (p *Membership) setMember(ctx context.Context, m member) error {
+func (b *AddressBook) setMember(ctx context.Context, m member) error {
 	record, err := m.encode()
 	if err != nil {
 		return err
 	}
-	stored, err := p.o.Consensus.Members(ctx)
+	stored, err := b.o.Consensus.Members(ctx)
 	if err != nil {
 		return fmt.Errorf("read address book: %w", err)
 	}
@@ -270,7 +281,7 @@ func (p *Membership) setMember(ctx context.Context, m member) error {
 			return nil
 		}
 	}
-	if err := records.Commit(ctx, p.o.Consensus, pinset.SetMemberOp(m.ID, record)); err != nil {
+	if err := records.Commit(ctx, b.o.Consensus, pinset.SetMemberOp(m.ID, record)); err != nil {
 		return fmt.Errorf("commit record of peer %s: %w", m.ID, err)
 	}
 	return nil

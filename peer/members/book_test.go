@@ -71,9 +71,9 @@ func TestRemovedMemberYieldsItsNode(t *testing.T) {
 	} {
 		old := member{ID: testkit.PeerID(t), Removed: true, Node: row.recorded}
 		now := member{ID: testkit.PeerID(t), Node: row.recorded}
-		p := new(Membership)
-		p.contacts.storeGreeting(old.ID, Hello{Node: row.greeted})
-		p.contacts.storeGreeting(now.ID, Hello{Node: row.greeted})
+		p := new(Contacts)
+		p.storeGreeting(old.ID, Hello{Node: row.greeted})
+		p.storeGreeting(now.ID, Hello{Node: row.greeted})
 		if got := p.nodeOwners(map[peer.ID]member{old.ID: old})[node]; got.ID != old.ID {
 			t.Errorf("%s: the node belongs to %q, want the removed member", name, got.ID)
 		}

@@ -21,7 +21,7 @@ func (p *Membership) Now() time.Time {
 	// Outside a cluster Peers fails, and Now uses only this peer's clock.
 	members, _ := p.o.Consensus.RaftConfig.Peers(context.Background())
 	for _, id := range members {
-		if c := p.contacts.get(id); c.known() {
+		if c := p.Contacts.get(id); c.known() {
 			clocks = append(clocks, c.clock(now))
 		}
 	}
@@ -31,11 +31,11 @@ func (p *Membership) Now() time.Time {
 // KnowsTime reports whether Now is based on a majority of the voters. A peer may be elected before
 // it has received any greeting.
 func (p *Membership) KnowsTime() bool {
-	return p.contacts.hasMajority(p.o.Host.ID(), p.o.Consensus.RaftConfig.Voters())
+	return p.Contacts.hasMajority(p.o.Host.ID(), p.o.Consensus.RaftConfig.Voters())
 }
 
 // hasMajority reports whether this peer has greetings from a majority of voters, counting itself.
-func (t *contacts) hasMajority(self peer.ID, voters []peer.ID) bool {
+func (t *Contacts) hasMajority(self peer.ID, voters []peer.ID) bool {
 	greeted := 0
 	for _, id := range voters {
 		if id == self || t.get(id).known() {

@@ -34,7 +34,7 @@ func TestClockInTheMiddle(t *testing.T) {
 }
 
 func TestTimeNeedsAMajority(t *testing.T) {
-	var r contacts
+	var r Contacts
 	three := []peer.ID{"self", "second", "third"}
 	r.storeGreeting("stranger", Hello{})
 	if !r.hasMajority("self", three[:1]) || r.hasMajority("self", three) {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/syncs"
@@ -34,8 +35,12 @@ type contact struct {
 	twin refusedTwin
 }
 
-// contacts has the contact for each peer ID. Any goroutine may call its methods.
-type contacts struct {
+// Contacts has the contact for each peer ID, and alone decides whether a peer is alive. No method
+// waits for another peer. Any goroutine may use it.
+type Contacts struct {
+	host     host.Host
+	newPeers chan struct{} // wakes followAll when a peer has been found
+
 	mu   sync.Mutex
 	byID map[peer.ID]contact
 	// followed has an entry for each peer for which Membership.follow runs a loop. A send on the
@@ -44,14 +49,14 @@ type contacts struct {
 }
 
 // get returns a snapshot of a contact.
-func (t *contacts) get(id peer.ID) contact {
+func (t *Contacts) get(id peer.ID) contact {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.byID[id]
 }
 
 // all returns snapshots of all contacts.
-func (t *contacts) all() map[peer.ID]contact {
+func (t *Contacts) all() map[peer.ID]contact {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return maps.Clone(t.byID)
@@ -59,7 +64,7 @@ func (t *contacts) all() map[peer.ID]contact {
 
 // update applies a function to a peer's contact while it holds the lock. The function must not
 // block.
-func (t *contacts) update(id peer.ID, change func(*contact)) {
+func (t *Contacts) update(id peer.ID, change func(*contact)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.byID == nil {
@@ -71,7 +76,7 @@ func (t *contacts) update(id peer.ID, change func(*contact)) {
 }
 
 // storeGreeting stores an accepted greeting.
-func (t *contacts) storeGreeting(id peer.ID, hello Hello) {
+func (t *Contacts) storeGreeting(id peer.ID, hello Hello) {
 	t.update(id, func(c *contact) {
 		c.greeting = greeting{Hello: hello, received: time.Now()}
 		c.awaitedSince = time.Time{}
@@ -80,7 +85,7 @@ func (t *contacts) storeGreeting(id peer.ID, hello Hello) {
 }
 
 // setFollowed records for which peers Membership.follow runs a loop.
-func (t *contacts) setFollowed(ids []peer.ID) {
+func (t *Contacts) setFollowed(ids []peer.ID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	followed := make(map[peer.ID]chan struct{}, len(ids))
@@ -94,18 +99,18 @@ func (t *contacts) setFollowed(ids []peer.ID) {
 }
 
 // followedIDs lists the peers for which Membership.follow runs a loop, sorted by ID.
-func (t *contacts) followedIDs() []peer.ID {
+func (t *Contacts) followedIDs() []peer.ID {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Sorted(maps.Keys(t.followed))
 }
 
 // wakeups returns the channel that wakes a peer's Membership.follow loop, or nil if none runs.
-func (t *contacts) wakeups(id peer.ID) chan struct{} {
+func (t *Contacts) wakeups(id peer.ID) chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.followed[id]
 }
 
 // wake makes a peer's Membership.follow loop check its connection and greeting now, if a loop runs.
-func (t *contacts) wake(id peer.ID) { syncs.Notify(t.wakeups(id)) }
+func (t *Contacts) wake(id peer.ID) { syncs.Notify(t.wakeups(id)) }

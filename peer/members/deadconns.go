@@ -31,8 +31,9 @@ const (
 
 // connWatch watches the connections to one peer, and to its node.
 type connWatch struct {
-	*Membership
-	id peer.ID
+	o        *Options
+	contacts *Contacts
+	id       peer.ID
 	// nodeNetwork has the connections of this peer's node.
 	nodeNetwork network.Network
 	// addrs returns the addresses in the peer's record.
@@ -73,7 +74,7 @@ func (w *connWatch) connsInUse() []network.Conn {
 // nil stands for a new connection.
 func (w *connWatch) controls() []network.Conn {
 	suspects := w.monitor.Suspects()
-	if len(suspects) == 0 || !w.Connected(w.id) {
+	if len(suspects) == 0 || !w.contacts.Connected(w.id) {
 		return nil
 	}
 	conns := w.o.Host.Network().ConnsToPeer(w.id)
@@ -96,7 +97,7 @@ func (w *connWatch) compareWith(ctx context.Context, control network.Conn) error
 		} else {
 			at := w.addrs(ctx, w.id)
 			at.Addrs = slices.Concat(at.Addrs, w.o.Host.Peerstore().Addrs(w.id))
-			err = w.withNewConn(ctx, at, w.closeDead)
+			err = withNewConn(ctx, w.o.Secrets, at, w.closeDead)
 		}
 		if ctx.Err() != nil || err != nil && !syncs.Sleep(ctx, watchInterval) {
 			return nil

@@ -135,10 +135,10 @@ func newHostPair(t *testing.T) hostPair {
 }
 
 func (h hostPair) watch(t *testing.T, other peer.AddrInfo, hello Hello) {
-	member := &Membership{o: Options{Host: h.peer, Logger: slog.New(slog.DiscardHandler),
-		Secrets: testSecrets()}}
-	member.contacts.storeGreeting(other.ID, hello)
-	w := connWatch{Membership: member, id: other.ID, nodeNetwork: h.node.Network(),
+	o := &Options{Host: h.peer, Logger: slog.New(slog.DiscardHandler), Secrets: testSecrets()}
+	contacts := &Contacts{host: h.peer}
+	contacts.storeGreeting(other.ID, hello)
+	w := connWatch{o: o, contacts: contacts, id: other.ID, nodeNetwork: h.node.Network(),
 		addrs: func(context.Context, peer.ID) peer.AddrInfo { return other }}
 	var running sync.WaitGroup
 	running.Go(func() { w.run(t.Context()) })

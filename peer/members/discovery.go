@@ -42,60 +42,67 @@ type handshake struct {
 	err error
 }
 
-// addresses has the latest result of discovery. Any goroutine may call its methods.
-type addresses struct {
+// discoverer knows which peer is at each discovered address. It repeats a handshake whenever the
+// connection is lost. Any goroutine may call its methods.
+type discoverer struct {
+	o        *Options
+	contacts *Contacts
+	clones   *cloneGuard
+	// disconnected wakes its waiters when a connection to any peer has closed.
+	disconnected syncs.Broadcast
+
 	mu sync.Mutex
 	// handshakes has an entry for each discovered host:port. It is nil until discovery has a result.
 	handshakes map[string]handshake
 }
 
 // replace sets the list of discovered addresses. Addresses that stay listed keep their handshakes.
-func (a *addresses) replace(addrs []string) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (d *discoverer) replace(addrs []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	listed := make(map[string]handshake, len(addrs))
 	for _, addr := range addrs {
-		listed[addr] = a.handshakes[addr]
+		listed[addr] = d.handshakes[addr]
 	}
-	a.handshakes = listed
+	d.handshakes = listed
 }
 
 // store records the handshake at an address, unless discovery has dropped that address meanwhile.
-func (a *addresses) store(addr string, h handshake) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if _, listed := a.handshakes[addr]; listed {
-		a.handshakes[addr] = h
+func (d *discoverer) store(addr string, h handshake) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if _, listed := d.handshakes[addr]; listed {
+		d.handshakes[addr] = h
 	}
 }
 
-func (a *addresses) snapshot() map[string]handshake {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return maps.Clone(a.handshakes)
+func (d *discoverer) snapshot() map[string]handshake {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return maps.Clone(d.handshakes)
 }
 
 // discover polls Options.Discovery until ctx ends, and runs watchAddr for each address. An error
 // means that this peer must stop.
-func (p *Membership) discover(ctx context.Context) error {
-	if p.o.Discovery == nil {
+func (d *discoverer) discover(ctx context.Context) error {
+	if d.o.Discovery == nil {
 		return nil
 	}
-	loops, ctx := newLoopSet(ctx, p.watchAddr)
+	loops, ctx := newLoopSet(ctx, d.watchAddr)
 	failures := logging.Throttle{
-		Logger: p.o.Logger, Fails: "peer discovery is incomplete; retrying",
+		Logger: d.o.Logger, Fails: "peer discovery is incomplete; retrying",
 		Works: "peer discovery works again",
 	}
 	for {
-		addrs, err := p.o.Discovery.Addrs(ctx)
+		addrs, err := d.o.Discovery.Addrs(ctx)
 		if ctx.Err() == nil {
 			failures.Note(err)
 		}
 		if err == nil || len(addrs) > 0 {
-			p.addresses.replace(addrs)
+			d.replace(addrs)
 			loops.runFor(addrs)
 		}
-		if !p.awaitNextDiscovery(ctx) {
+		if !d.awaitNextDiscovery(ctx) {
 			return loops.stop()
 		}
 	}
@@ -103,9 +110,9 @@ func (p *Membership) discover(ctx context.Context) error {
 
 // awaitNextDiscovery waits until discovery is due, and returns false when ctx ends. It waits only
 // briefly while there is no leader, because all members may have moved to new addresses.
-func (p *Membership) awaitNextDiscovery(ctx context.Context) bool {
+func (d *discoverer) awaitNextDiscovery(ctx context.Context) bool {
 	for began := time.Now(); syncs.Tick(ctx, discoverInterval); {
-		settled := p.hasLeader() || p.isRemoved()
+		settled := d.o.Consensus.HasLeader() || d.o.Exclusion.Removal() != nil
 		if !settled || time.Since(began) >= discoverIntervalSettled {
 			return true
 		}
@@ -116,32 +123,32 @@ func (p *Membership) awaitNextDiscovery(ctx context.Context) bool {
 // watchAddr identifies the peer at an address, and does so again whenever the connection is lost,
 // because addresses are reused. It returns ErrTwin if the address has a twin of this peer that
 // started first.
-func (p *Membership) watchAddr(ctx context.Context, addr string) error {
+func (d *discoverer) watchAddr(ctx context.Context, addr string) error {
 	for last := (handshake{}); ; {
-		id, err := p.connectToAddr(ctx, addr)
+		id, err := d.connectToAddr(ctx, addr)
 		if ctx.Err() != nil {
 			return nil
 		}
 		if errors.Is(err, ErrTwin) {
 			return err
 		}
-		p.logHandshake(addr, last.err, err)
+		d.logHandshake(addr, last.err, err)
 		last = handshake{cmp.Or(id, last.id), err}
-		p.addresses.store(addr, last)
+		d.store(addr, last)
 		if err == nil {
-			p.noteNewPeers()
+			syncs.Notify(d.contacts.newPeers)
 		}
 		// This peer's own address needs no watching.
-		if last.id == p.o.Host.ID() || !syncs.Sleep(ctx, retryInterval) ||
-			err == nil && !p.awaitDisconnect(ctx, id) {
+		if last.id == d.o.Host.ID() || !syncs.Sleep(ctx, retryInterval) ||
+			err == nil && !d.awaitDisconnect(ctx, id) {
 			return nil
 		}
 	}
 }
 
 // awaitDisconnect waits until no connection to a peer is left. It returns false when ctx ends.
-func (p *Membership) awaitDisconnect(ctx context.Context, id peer.ID) bool {
-	for closed := p.disconnected.Next(); p.Connected(id); closed = p.disconnected.Next() {
+func (d *discoverer) awaitDisconnect(ctx context.Context, id peer.ID) bool {
+	for closed := d.disconnected.Next(); d.contacts.Connected(id); closed = d.disconnected.Next() {
 		select {
 		case <-closed:
 		case <-ctx.Done():
@@ -152,8 +159,8 @@ func (p *Membership) awaitDisconnect(ctx context.Context, id peer.ID) bool {
 }
 
 // connectToAddr connects to the peer at host:port, and returns its ID. That may be this peer's own.
-func (p *Membership) connectToAddr(ctx context.Context, addr string) (peer.ID, error) {
-	id, err := link.Identify(ctx, addr, p.o.Key, p.o.Secrets)
+func (d *discoverer) connectToAddr(ctx context.Context, addr string) (peer.ID, error) {
+	id, err := link.Identify(ctx, addr, d.o.Key, d.o.Secrets)
 	if err != nil {
 		return "", err
 	}
@@ -163,9 +170,9 @@ func (p *Membership) connectToAddr(ctx context.Context, addr string) (peer.ID, e
 	}
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	if id == p.o.Host.ID() {
-		err = p.checkOwnAddr(ctx, addr, target)
-	} else if err = ipfs.ConnectNow(ctx, p.o.Host, target); err != nil {
+	if id == d.o.Host.ID() {
+		err = d.clones.checkOwnAddr(ctx, addr, target)
+	} else if err = ipfs.ConnectNow(ctx, d.o.Host, target); err != nil {
 		err = fmt.Errorf("connect to peer %s at %s: %w", id, addr, err)
 	}
 	if err != nil {
@@ -184,19 +191,16 @@ func addrInfo(id peer.ID, addr string) (peer.AddrInfo, error) {
 }
 
 // logHandshake logs the first of consecutive failures at an address, and the success after them.
-func (p *Membership) logHandshake(addr string, previous, latest error) {
+func (d *discoverer) logHandshake(addr string, previous, latest error) {
 	switch {
 	case latest == nil && previous != nil:
-		p.o.Logger.Info("reached peer", "addr", addr)
+		d.o.Logger.Info("reached peer", "addr", addr)
 	case errors.Is(latest, link.ErrSecretDiffers) && !errors.Is(previous, link.ErrSecretDiffers):
-		p.o.Logger.Error("cannot join peer", "addr", addr, "error", latest)
+		d.o.Logger.Error("cannot join peer", "addr", addr, "error", latest)
 	case latest != nil && previous == nil:
-		p.o.Logger.Info("cannot reach peer yet", "addr", addr, "error", latest)
+		d.o.Logger.Info("cannot reach peer yet", "addr", addr, "error", latest)
 	}
 }
-
-// noteNewPeers wakes followAll, so that it starts connecting to newly found peers at once.
-func (p *Membership) noteNewPeers() { syncs.Notify(p.newPeers) }
 
 // neighbour describes the peer at a discovered address.
 type neighbour struct {
@@ -211,30 +215,30 @@ type neighbour struct {
 
 // neighbours describes the peer at each discovered address, sorted by address. complete is false
 // until discovery has returned a result.
-func (p *Membership) neighbours() (all []neighbour, complete bool) {
-	handshakes := p.addresses.snapshot()
+func (d *discoverer) neighbours() (all []neighbour, complete bool) {
+	handshakes := d.snapshot()
 	for _, addr := range slices.Sorted(maps.Keys(handshakes)) {
 		h := handshakes[addr]
 		n := neighbour{addr: addr, id: h.id, err: h.err}
-		if h.id == "" && p.contacts.foundSelfAt(addr) {
+		if h.id == "" && d.contacts.foundSelfAt(addr) {
 			// Only another peer's handshake proves that a silent address is this peer's own. With a wrong
 			// cluster.announce as the proof, both halves of a split network could found a cluster.
-			n.id, n.err = p.o.Host.ID(), nil
+			n.id, n.err = d.o.Host.ID(), nil
 		}
-		if h.id != "" && h.id != p.o.Host.ID() {
-			c := p.contacts.get(h.id)
+		if h.id != "" && h.id != d.o.Host.ID() {
+			c := d.contacts.get(h.id)
 			n.hello = c.Hello
-			n.err = cmp.Or(h.err, p.whyUnreachable(h.id, c))
+			n.err = cmp.Or(h.err, d.contacts.whyUnreachable(h.id, c))
 		}
 		all = append(all, n)
 	}
-	return all, handshakes != nil || p.o.Discovery == nil
+	return all, handshakes != nil || d.o.Discovery == nil
 }
 
 // whyUnreachable returns the error of this peer's latest greeting to another peer, or
 // errNotConnected if there is no connection. Otherwise it returns nil.
-func (p *Membership) whyUnreachable(id peer.ID, c contact) error {
-	if c.failure == nil && !p.Connected(id) {
+func (t *Contacts) whyUnreachable(id peer.ID, c contact) error {
+	if c.failure == nil && !t.Connected(id) {
 		return errNotConnected
 	}
 	return c.failure

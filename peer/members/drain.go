@@ -24,11 +24,7 @@ type departure struct {
 	Heir peer.ID `json:"heir,omitempty"`
 }
 
-// departures returns the table that marks the members that give up their pins, keyed by member ID.
-func (p *Membership) departures() records.Table[departure] {
-	return departuresIn(p.o.Consensus)
-}
-
+// departuresIn returns the table of departures, keyed by member ID.
 func departuresIn(state *consensus.Consensus) records.Table[departure] {
 	return records.NewTable[departure](state, space.Member+"/leaving/")
 }
@@ -40,7 +36,7 @@ func (p *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool)
 		verb = "stop draining"
 	}
 	consensus.Describe(ctx, "%s the member %s", verb, id)
-	table := p.departures()
+	table := departuresIn(p.o.Consensus)
 	_, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		if !p.o.Consensus.RaftConfig.IsMember(id) {
 			return nil, httperr.With(http.StatusNotFound, fmt.Errorf("%s is not a member", id))
@@ -68,7 +64,7 @@ func (p *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool)
 
 // recordHeir records that a member's pins belong to heir, the new ID of the same disk.
 func (p *Membership) recordHeir(ctx context.Context, id, heir peer.ID) error {
-	op := p.departures().Put(id.String(), departure{Since: p.Now(), Heir: heir})
+	op := departuresIn(p.o.Consensus).Put(id.String(), departure{Since: p.Now(), Heir: heir})
 	if err := records.Commit(ctx, p.o.Consensus, op); err != nil {
 		return fmt.Errorf("record the heir of %s: %w", id, err)
 	}
@@ -79,7 +75,7 @@ func (p *Membership) recordHeir(ctx context.Context, id, heir peer.ID) error {
 // peer is not draining when it is added again. The parameter listed has the peers that pins still
 // name as holders. For those peers, it keeps an entry that names the new ID that inherits the pins.
 func (p *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error {
-	table := p.departures()
+	table := departuresIn(p.o.Consensus)
 	all, err := table.All(consensus.WithStale(ctx))
 	if err != nil {
 		return err

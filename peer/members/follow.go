@@ -46,7 +46,7 @@ func (p *Membership) followAll(ctx context.Context) error {
 	for {
 		if applied := p.o.Consensus.Applied(); book == nil || applied != readAt {
 			var err error
-			if book, err = p.addressBook(ctx); err != nil && ctx.Err() == nil {
+			if book, err = p.Book.readLocal(ctx); err != nil && ctx.Err() == nil {
 				return errors.Join(err, loops.stop())
 			}
 			readAt = applied
@@ -56,9 +56,9 @@ func (p *Membership) followAll(ctx context.Context) error {
 		}
 		p.admitNodes(book)
 		ids := p.peersToFollow(ctx, book)
-		p.contacts.setFollowed(ids)
+		p.Contacts.setFollowed(ids)
 		loops.runFor(ids)
-		if !sleep(ctx, syncs.UntilTick(bookInterval), p.newPeers) {
+		if !sleep(ctx, syncs.UntilTick(bookInterval), p.Contacts.newPeers) {
 			return loops.stop()
 		}
 	}
@@ -78,7 +78,7 @@ func (p *Membership) peersToFollow(ctx context.Context, book map[peer.ID]member)
 		}
 	}
 	ids = append(ids, p.reportedMembers()...)
-	all, _ := p.neighbours()
+	all, _ := p.discoverer.neighbours()
 	for _, n := range all {
 		ids = append(ids, n.id)
 	}
@@ -95,28 +95,28 @@ func (p *Membership) follow(ctx context.Context, id peer.ID) error {
 	defer watching.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	watch := connWatch{Membership: p, id: id, nodeNetwork: p.o.Node.PeerHost.Network(),
-		addrs: p.recordedAddrs}
+	watch := connWatch{o: p.o, contacts: p.Contacts, id: id, nodeNetwork: p.o.Node.PeerHost.Network(),
+		addrs: p.Book.recordedAddrs}
 	watching.Go(func() { watch.run(ctx) })
 	for {
 		pause := retryInterval
-		if p.Connected(id) {
+		if p.Contacts.Connected(id) {
 			if err := p.greetIfDue(ctx, id); errors.Is(err, ErrTwin) {
 				return err
 			}
-			c := p.contacts.get(id)
-			pause = min(c.untilGreeting(p.greetsFirst(id)), p.dialNodeIfDue(ctx, id, c, nodeDials))
+			c := p.Contacts.get(id)
+			pause = min(c.untilGreeting(p.Contacts.greetsFirst(id)), p.dialNodeIfDue(ctx, id, c, nodeDials))
 		} else {
 			peerDials.start("", retryInterval, func() { p.dialRecorded(ctx, id) })
 		}
-		if !sleep(ctx, pause, p.contacts.wakeups(id)) {
+		if !sleep(ctx, pause, p.Contacts.wakeups(id)) {
 			return nil
 		}
 	}
 }
 
 // greetsFirst reports whether this peer begins the regular exchanges with another one.
-func (p *Membership) greetsFirst(id peer.ID) bool { return p.o.Host.ID() < id }
+func (t *Contacts) greetsFirst(id peer.ID) bool { return t.host.ID() < id }
 
 // untilGreeting returns the time until this peer must greet the contact. It is negative if the
 // greeting is overdue. first is the result of greetsFirst.
@@ -136,11 +136,11 @@ func (c contact) untilGreeting(first bool) time.Duration {
 
 // greetIfDue greets a peer if that is due, and stores the result in its contact.
 func (p *Membership) greetIfDue(ctx context.Context, id peer.ID) error {
-	before := p.contacts.get(id)
-	if before.untilGreeting(p.greetsFirst(id)) > 0 {
+	before := p.Contacts.get(id)
+	if before.untilGreeting(p.Contacts.greetsFirst(id)) > 0 {
 		return nil
 	}
-	p.contacts.update(id, func(c *contact) {
+	p.Contacts.update(id, func(c *contact) {
 		c.urgent = false
 		if c.awaitedSince.IsZero() {
 			c.awaitedSince = time.Now()
@@ -150,7 +150,7 @@ func (p *Membership) greetIfDue(ctx context.Context, id peer.ID) error {
 	if ctx.Err() != nil {
 		return nil
 	}
-	p.contacts.update(id, func(c *contact) { c.attempted, c.failure = time.Now(), err })
+	p.Contacts.update(id, func(c *contact) { c.attempted, c.failure = time.Now(), err })
 	if err != nil && before.failure == nil {
 		p.o.Logger.Info("cannot greet peer; retrying", "peer", id, "error", err)
 	}
@@ -158,12 +158,12 @@ func (p *Membership) greetIfDue(ctx context.Context, id peer.ID) error {
 }
 
 // greetSoon makes this peer greet the given peers at once, without waiting for greetInterval.
-func (p *Membership) greetSoon(ids []peer.ID) {
+func (t *Contacts) greetSoon(ids []peer.ID) {
 	for _, id := range ids {
-		p.contacts.update(id, func(c *contact) { c.urgent = true })
-		p.contacts.wake(id)
+		t.update(id, func(c *contact) { c.urgent = true })
+		t.wake(id)
 	}
-	p.noteNewPeers()
+	syncs.Notify(t.newPeers)
 }
 
 // dialRecorded dials a peer at the addresses from its record and from greetings. It ignores a
@@ -171,14 +171,14 @@ func (p *Membership) greetSoon(ids []peer.ID) {
 func (p *Membership) dialRecorded(ctx context.Context, id peer.ID) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	_ = ipfs.ConnectNow(ctx, p.o.Host, p.recordedAddrs(ctx, id))
+	_ = ipfs.ConnectNow(ctx, p.o.Host, p.Book.recordedAddrs(ctx, id))
 }
 
 // recordedAddrs returns the addresses in a peer's record.
-func (p *Membership) recordedAddrs(ctx context.Context, id peer.ID) peer.AddrInfo {
+func (b *AddressBook) recordedAddrs(ctx context.Context, id peer.ID) peer.AddrInfo {
 	// If the address book is unreadable, only addresses from greetings are dialled. The error can be
 	// ignored here, because followAll reads the book too and returns it.
-	book, _ := p.addressBook(ctx)
+	book, _ := b.readLocal(ctx)
 	return peer.AddrInfo{ID: id, Addrs: book[id].Addrs}
 }
 

@@ -31,23 +31,23 @@ const (
 // foundOrWait returns when this peer has cluster data, and founds a cluster if necessary. Peers
 // without cluster data wait until enough of them have met, and agree on the first members. Only
 // those peers may then found the cluster, and only with exactly those members.
-func (p *Membership) foundOrWait(ctx context.Context) error {
+func (j *Joiner) foundOrWait(ctx context.Context) error {
 	interval := agreeInterval
-	if p.o.Record != nil {
+	if j.o.Record != nil {
 		interval = agreeIntervalRecord
 	}
 	var refusedSince time.Time
 	for {
 		// A peer has cluster data from an earlier run, or once another peer has made it a member.
-		if p.o.Consensus.HasState() {
-			p.o.Waiting(nil)
+		if j.o.Consensus.HasState() {
+			j.o.Exclusion.setFounding(nil)
 			return nil
 		}
-		set, err := p.agree(ctx)
-		p.reportWaiting(err)
+		set, err := j.agree(ctx)
+		j.o.Exclusion.setFounding(err)
 		switch {
 		case err == nil:
-			return p.bootstrap(set)
+			return j.bootstrap(set)
 		case errors.Is(err, errStorage):
 			return err
 		case !errors.Is(err, link.ErrSecretDiffers):
@@ -69,86 +69,85 @@ var errStorage = errors.New("the data directory cannot be written")
 
 // agree makes one attempt to agree on the first members. It returns them when the cluster may be
 // founded. Until then the error gives the reason for waiting.
-func (p *Membership) agree(ctx context.Context) (genesis.Set, error) {
-	if damaged, err := p.o.Damaged(); err != nil || len(damaged) > 0 {
+func (j *Joiner) agree(ctx context.Context) (genesis.Set, error) {
+	if damaged, err := j.o.Damaged(); err != nil || len(damaged) > 0 {
 		return nil, errors.Join(fmt.Errorf("%w: waiting for the cluster that this peer was in before "+
 			"its data was damaged; see %v", errWaiting, damaged), err)
 	}
-	if p.o.Record != nil {
-		return p.agreeByRecord(ctx)
+	if j.o.Record != nil {
+		return j.agreeByRecord(ctx)
 	}
-	if len(p.o.Ballot.Vote()) == 0 {
-		founders, err := p.proposeFounders()
+	if len(j.o.Ballot.Vote()) == 0 {
+		founders, err := j.proposeFounders()
 		if err != nil {
 			return nil, err
 		}
-		if _, err := p.o.Ballot.Cast(founders); err != nil {
+		if _, err := j.o.Ballot.Cast(founders); err != nil {
 			return nil, fmt.Errorf("%w: %w", errStorage, err)
 		}
 	}
-	set := p.o.Ballot.Vote()
+	set := j.o.Ballot.Vote()
 	// Read the vote again, because an incoming greeting may have changed it in the meantime.
-	if missing := p.o.Ballot.Missing(); len(missing) > 0 || !set.Equal(p.o.Ballot.Vote()) {
-		p.greetSoon(missing)
+	if missing := j.o.Ballot.Missing(); len(missing) > 0 || !set.Equal(j.o.Ballot.Vote()) {
+		j.contacts.greetSoon(missing)
 		return nil, fmt.Errorf("%w: waiting for %v to agree that the first members are %v", errWaiting,
 			missing, set)
 	}
-	return set, p.beforeFounding(ctx)
+	return set, j.beforeFounding(ctx)
 }
 
 // agreeByRecord agrees on the first members through Options.Record instead of through votes.
-func (p *Membership) agreeByRecord(ctx context.Context) (genesis.Set, error) {
-	set, err := p.o.Record.Read(ctx)
+func (j *Joiner) agreeByRecord(ctx context.Context) (genesis.Set, error) {
+	set, err := j.o.Record.Read(ctx)
 	if err == nil && len(set) == 0 {
-		founders, proposeErr := p.proposeFounders()
+		founders, proposeErr := j.proposeFounders()
 		if proposeErr != nil {
 			return nil, proposeErr
 		}
-		set, err = p.o.Record.Agree(ctx, founders)
+		set, err = j.o.Record.Agree(ctx, founders)
 	}
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("%w: the record of the first members: %w", errWaiting, err)
-	case !set.Has(p.o.Host.ID()):
+	case !set.Has(j.o.Host.ID()):
 		return nil, fmt.Errorf("%w: waiting for the first members to let this one in: %v",
 			errWaiting, set)
 	}
-	return set, p.beforeFounding(ctx)
+	return set, j.beforeFounding(ctx)
 }
 
 // proposeFounders returns this peer's proposal for the first members. Of those members, only the
 // one with the lowest ID proposes. On any other peer, the error names the proposer.
-func (p *Membership) proposeFounders() (genesis.Set, error) {
-	all, complete := p.neighbours()
+func (j *Joiner) proposeFounders() (genesis.Set, error) {
+	all, complete := j.discoverer.neighbours()
 	if !complete {
 		return nil, fmt.Errorf("%w: waiting for peer discovery", errWaiting)
 	}
-	founders, err := p.o.founders(all)
+	founders, err := j.o.founders(all)
 	if err != nil {
 		return nil, err
 	}
 	set := genesis.NewSet(founders)
-	if set[0] != p.o.Host.ID() {
+	if set[0] != j.o.Host.ID() {
 		return nil, fmt.Errorf("%w: waiting for %s to name the first members", errWaiting, set[0])
 	}
-	p.proposed.Store(true)
+	j.proposed.Store(true)
 	return set, nil
 }
 
 // beforeFounding calls the test hook Options.FoundingReached, if it is set.
-func (p *Membership) beforeFounding(ctx context.Context) error {
-	if p.o.FoundingReached == nil {
+func (j *Joiner) beforeFounding(ctx context.Context) error {
+	if j.o.FoundingReached == nil {
 		return nil
 	}
-	return p.o.FoundingReached(ctx)
+	return j.o.FoundingReached(ctx)
 }
 
-func (p *Membership) bootstrap(founders []peer.ID) error {
-	p.o.Logger.Info("founding a new cluster", "peers", founders)
+func (j *Joiner) bootstrap(founders []peer.ID) error {
+	j.o.Logger.Info("founding a new cluster", "peers", founders)
 	// ErrHasState is no failure: another first member has founded the cluster in the meantime.
-	if err := p.o.Consensus.Bootstrap(founders); err != nil && !errors.Is(err, consensus.ErrHasState) {
+	if err := j.o.Consensus.Bootstrap(founders); err != nil && !errors.Is(err, consensus.ErrHasState) {
 		return fmt.Errorf("found cluster of %v: %w", founders, err)
 	}
-	p.o.Waiting(nil)
 	return nil
 }

@@ -36,11 +36,11 @@ func (g greeting) expiry() time.Time { return g.received.Add(greetingTTL) }
 func (p *Membership) ownHello(ctx context.Context) Hello {
 	// Outside a cluster Peers fails, and the greeting lists no members.
 	members, _ := p.o.Consensus.RaftConfig.Peers(ctx)
-	pins, vacant := p.contents(ctx)
+	pins, vacant := contents(ctx, p.o.Consensus)
 	return Hello{
 		Name: p.o.Name, Version: p.o.Version, Process: p.life.Process, Node: p.o.Node.Identity,
 		NodeAddrs: ipfs.Addrs(p.o.Node), UnannouncedAddrs: ipfs.UnannouncedAddrs(p.o.Node),
-		HasState: p.o.Consensus.HasState(), HasLeader: p.hasLeader(),
+		HasState: p.o.Consensus.HasState(), HasLeader: p.o.Consensus.HasLeader(),
 		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offeredCapacity(ctx), Time: time.Now(),
 		Pins: pins, Vacant: vacant,
 		OnlyJoins: p.o.Expect == NeverFound, Capability: capability.Current,
@@ -51,18 +51,17 @@ func (p *Membership) ownHello(ctx context.Context) Hello {
 // helloFor returns this peer's greeting, with the addresses that its receiver needs.
 func (p *Membership) helloFor(ctx context.Context, receiver peer.ID) Hello {
 	hello := p.ownHello(ctx)
-	hello.Addrs, hello.Observed = p.contacts.knownAddrs(p.ownAddrs(), receiver), p.observe(receiver)
+	hello.Addrs = p.Contacts.knownAddrs(p.Book.ownAddrs(), receiver)
+	hello.Observed = p.discoverer.observe(receiver)
 	return hello
 }
-
-func (p *Membership) hasLeader() bool { return p.o.Consensus.Status().Leader != "" }
 
 // greet sends this peer's greeting, and accepts the one in the reply. The error is ErrTwin if the
 // other peer refuses this one as a twin.
 func (p *Membership) greet(ctx context.Context, id peer.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	own, c := p.helloFor(ctx, id), p.contacts.get(id)
+	own, c := p.helloFor(ctx, id), p.Contacts.get(id)
 	own.Twin = c.twin.notice()
 	if c.rejection.reason != nil {
 		// Report no free space, so that the rejected peer assigns no pins to this peer.
@@ -71,10 +70,10 @@ func (p *Membership) greet(ctx context.Context, id peer.ID) error {
 	sent := time.Now()
 	reply, err := p.service.hello.Call(ctx, id, own)
 	if err == nil {
-		p.contacts.update(id, func(c *contact) { c.roundTrips.add(roundTrip{sent, time.Now()}) })
-		err = p.checkReplyForTwins(ctx, id, reply)
+		p.Contacts.update(id, func(c *contact) { c.roundTrips.add(roundTrip{sent, time.Now()}) })
+		err = p.clones.checkReplyForTwins(ctx, id, reply)
 	} else if p.speaksOnlyLegacyProtocol(id) {
-		book, _ := p.addressBook(ctx) // without a name, the error has the peer's ID
+		book, _ := p.Book.readLocal(ctx) // without a name, the error has the peer's ID
 		return p.checkGreeting(ctx, id, Hello{Name: book[id].Name})
 	}
 	if err != nil {
@@ -85,12 +84,12 @@ func (p *Membership) greet(ctx context.Context, id peer.ID) error {
 
 // onHello accepts another peer's greeting, and returns this peer's own.
 func (p *Membership) onHello(ctx context.Context, from peer.ID, hello Hello) (Hello, error) {
-	twin := p.earlierTwin(from, hello.Process)
+	twin := p.clones.earlierTwin(from, hello.Process)
 	if twin == nil {
 		if err := p.acceptGreeting(ctx, from, hello); err != nil {
 			return Hello{}, err
 		}
-		twin = p.contacts.get(from).twin.notice()
+		twin = p.Contacts.get(from).twin.notice()
 	}
 	reply := p.helloFor(ctx, from)
 	reply.Twin = twin
@@ -104,13 +103,13 @@ func (p *Membership) acceptGreeting(ctx context.Context, from peer.ID, hello Hel
 		return err
 	}
 	logging.NameMember(p.o.Logger, from.String(), hello.Name)
-	p.noteOwnTwin(hello.Twin)
+	p.clones.noteOwnTwin(hello.Twin)
 	p.links.noteProcess(from, hello)
 	storeAddrs(p.o.Host, hello)
-	p.contacts.storeGreeting(from, hello)
+	p.Contacts.storeGreeting(from, hello)
 	// Wake the sender's follow loop. It postpones this peer's own greeting, and connects the nodes if
 	// the sender is a new process.
-	p.contacts.wake(from)
+	p.Contacts.wake(from)
 	if p.o.Consensus.HasState() {
 		return nil
 	}
@@ -134,7 +133,7 @@ func (p *Membership) sortedMembers(ctx context.Context) []peer.ID {
 // omits members without a greeting.
 func (p *Membership) memberGreetings(ctx context.Context) (ids []peer.ID, greetings []greeting) {
 	for _, id := range p.sortedMembers(ctx) {
-		g := p.contacts.get(id).greeting
+		g := p.Contacts.get(id).greeting
 		if id == p.o.Host.ID() {
 			g = greeting{Hello: p.ownHello(ctx), received: time.Now()}
 		}

@@ -1,11 +1,11 @@
 package members
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -51,25 +51,40 @@ func (p *Membership) refuseIfRemoved(record member) Refusal {
 	return Refusal{Refused: "according to " + p.o.Name}
 }
 
+// Joiner brings this peer into one cluster, by founding or by joining. With cluster data, the peer
+// never founds, and asks only its own cluster for admission. Any goroutine may use it.
+type Joiner struct {
+	o          *Options
+	contacts   *Contacts
+	discoverer *discoverer
+	book       *AddressBook
+	service    *service
+
+	split atomic.Pointer[split]
+	// proposed is set when this peer proposes the first members. It is cleared when finishNewCluster
+	// succeeds, or when this peer asks to join an existing cluster.
+	proposed atomic.Bool
+}
+
 // stayMember asks to join whenever this peer is not a member: it is new, was away for too long, or
 // was removed. It ends with ErrTwin, ErrReadmitted or ErrJoinsOther.
-func (p *Membership) stayMember(ctx context.Context) error {
+func (j *Joiner) stayMember(ctx context.Context) error {
 	var joined time.Time
-	p.recallRemoval(ctx)
+	j.recallRemoval(ctx)
 	for {
 		// Outside a cluster Peers fails, and there is no split to report.
-		members, _ := p.o.Consensus.RaftConfig.Peers(ctx)
-		if err := p.checkSplit(ctx, members); err != nil {
+		members, _ := j.o.Consensus.RaftConfig.Peers(ctx)
+		if err := j.checkSplit(ctx, members); err != nil {
 			return err
 		}
 		var why error
-		if reasons := p.contacts.recentRejections(); len(reasons) > 0 {
+		if reasons := j.contacts.recentRejections(); len(reasons) > 0 {
 			why = fmt.Errorf("%w: %w", errWaiting, reasons[0])
 		}
-		known := p.knownMembers()
-		via := p.clusterToJoin(known, joined)
+		known := j.knownMembers()
+		via := j.clusterToJoin(known, joined)
 		if via != "" {
-			why = p.askToJoin(ctx, via)
+			why = j.askToJoin(ctx, via)
 		}
 		admitted := via != "" && why == nil
 		switch {
@@ -77,20 +92,20 @@ func (p *Membership) stayMember(ctx context.Context) error {
 			return nil
 		case errors.Is(why, ErrTwin):
 			return why
-		case p.isRemoved():
+		case j.o.Exclusion.Removal() != nil:
 			// Wait until this peer has applied its readmission. Otherwise its next start would still find
 			// itself marked as removed.
-			if admitted && p.o.Consensus.Barrier(ctx) == nil {
+			if admitted && j.o.Consensus.Barrier(ctx) == nil {
 				return ErrReadmitted
 			}
-			why = p.explainRemoval(known, why)
+			why = j.explainRemoval(known, why)
 		case admitted:
 			joined = time.Now()
-			p.o.Logger.Info("joined the cluster", "via", via)
+			j.o.Logger.Info("joined the cluster", "via", via)
 		case via != "" && !errors.Is(why, ErrRemoved):
-			p.o.Logger.Info("not a member yet; will ask again", "via", via, "error", why)
+			j.o.Logger.Info("not a member yet; will ask again", "via", via, "error", why)
 		}
-		p.setExclusion(why)
+		j.setExclusion(why)
 		if !syncs.Tick(ctx, joinInterval) {
 			return nil
 		}
@@ -100,83 +115,68 @@ func (p *Membership) stayMember(ctx context.Context) error {
 // knownMembers returns the peers by which this peer recognizes its cluster, even after its removal.
 // Only a new peer knows none, and may join any cluster. The list includes this peer, so that "peers
 // add" still works when all other members have been replaced.
-func (p *Membership) knownMembers() []peer.ID {
-	last := p.o.Consensus.RaftConfig.LastMembers()
+func (j *Joiner) knownMembers() []peer.ID {
+	last := j.o.Consensus.RaftConfig.LastMembers()
 	if len(last) == 0 {
 		return nil
 	}
-	return append(last, p.o.Host.ID())
+	return append(last, j.o.Host.ID())
 }
 
 // explainRemoval returns ErrRemoved with the current remedy. refusal is the result of the latest
 // request to join, if there was one.
-func (p *Membership) explainRemoval(known []peer.ID, refusal error) error {
+func (j *Joiner) explainRemoval(known []peer.ID, refusal error) error {
 	if errors.Is(refusal, ErrRemoved) {
 		return refusal
 	}
-	if others, _ := p.outsiders(known); len(others) > 0 {
+	if others, _ := j.discoverer.outsiders(known); len(others) > 0 {
 		return fmt.Errorf("%w, and the peer at %s is in another cluster; to join that one, stop this "+
-			"peer, rename %s and start it again", ErrRemoved, others[0].addr, p.o.Dir)
+			"peer, rename %s and start it again", ErrRemoved, others[0].addr, j.o.Dir)
 	}
-	return *p.exclusion.Load()
+	return j.o.Exclusion.Removal()
 }
 
 // recallRemoval marks this peer as removed if its own copy of the address book says so. After a
 // restart, it may not reach any member that could tell it again.
-func (p *Membership) recallRemoval(ctx context.Context) {
-	self := p.o.Host.ID()
+func (j *Joiner) recallRemoval(ctx context.Context) {
+	self := j.o.Host.ID()
 	// If the address book is unreadable, this peer is not marked as removed. The error can be ignored
 	// here, because followAll reads the book too and returns it.
-	book, _ := p.addressBook(ctx)
-	if book[self].Removed && !p.o.Consensus.RaftConfig.IsMember(self) {
-		p.setExclusion(Refusal{Refused: "according to its own record"}.asError(self))
+	book, _ := j.book.readLocal(ctx)
+	if book[self].Removed && !j.o.Consensus.RaftConfig.IsMember(self) {
+		j.setExclusion(Refusal{Refused: "according to its own record"}.asError(self))
 	}
 }
 
-// isRemoved reports whether this peer has learned of its removal. It stays true until Serve ends.
-func (p *Membership) isRemoved() bool { return errors.Is(*p.exclusion.Load(), ErrRemoved) }
-
-// setExclusion stores why a cluster does not admit this peer, and passes that to Options.Waiting.
-// nil clears the reason.
-func (p *Membership) setExclusion(why error) {
-	if errors.Is(why, ErrRemoved) && !p.isRemoved() {
-		p.o.Logger.Error("waiting for an operator to add this peer again", "error", why)
+// setExclusion stores why a cluster does not admit this peer, and logs its removal once.
+func (j *Joiner) setExclusion(why error) {
+	if errors.Is(why, ErrRemoved) && j.o.Exclusion.Removal() == nil {
+		j.o.Logger.Error("waiting for an operator to add this peer again", "error", why)
 	}
-	// Store why this peer is not admitted before passing it to Options.Waiting. Otherwise a concurrent
-	// foundOrWait could miss the stored reason, and pass its own reason to Waiting instead.
-	p.exclusion.Store(&why)
-	if why != nil || p.o.Consensus.HasState() {
-		p.o.Waiting(why)
+	if j.o.Consensus.HasState() {
+		j.o.Exclusion.setFounding(nil) // foundOrWait may still be in a slow call
 	}
-}
-
-// reportWaiting tells Options.Waiting why this peer cannot found a cluster yet. A refusal by an
-// existing cluster takes precedence over that reason, because the operator must act on it.
-func (p *Membership) reportWaiting(why error) {
-	if why != nil {
-		why = cmp.Or(*p.exclusion.Load(), why)
-	}
-	p.o.Waiting(why)
+	j.o.Exclusion.SetRefusal(why)
 }
 
 // clusterToJoin returns the peer that this peer should ask for admission, or "". The parameter
 // known has the members of this peer's last cluster. The parameter joined is when this peer was
 // last admitted; older greetings are ignored.
-func (p *Membership) clusterToJoin(known []peer.ID, joined time.Time) peer.ID {
-	self := p.o.Host.ID()
+func (j *Joiner) clusterToJoin(known []peer.ID, joined time.Time) peer.ID {
+	self := j.o.Host.ID()
 	if len(known) == 0 {
 		// Wait until all addresses have been tried, because a larger cluster may be at one of them.
-		if all, _ := p.neighbours(); !triedAll(self, all) {
+		if all, _ := j.discoverer.neighbours(); !triedAll(self, all) {
 			return ""
 		}
 	}
 	candidates := make(map[peer.ID]Hello)
-	for _, id := range p.contacts.followedIDs() {
-		c := p.contacts.get(id)
+	for _, id := range j.contacts.followedIDs() {
+		c := j.contacts.get(id)
 		// A removed peer must ask to join even if the other peer lists it as a member: "peers add" makes
 		// it a member, but only a join restores its record.
-		outside := p.isRemoved() || !slices.Contains(c.Members, self)
-		if outside && c.received.After(joined) && p.whyUnreachable(id, c) == nil {
+		outside := j.o.Exclusion.Removal() != nil || !slices.Contains(c.Members, self)
+		if outside && c.received.After(joined) && j.contacts.whyUnreachable(id, c) == nil {
 			candidates[id] = c.Hello
 		}
 	}
@@ -203,17 +203,17 @@ func sameCluster(known, members []peer.ID) bool {
 	})
 }
 
-func (p *Membership) askToJoin(ctx context.Context, via peer.ID) error {
+func (j *Joiner) askToJoin(ctx context.Context, via peer.ID) error {
 	// This peer joins an existing cluster, so it has not founded a new one.
-	p.proposed.Store(false)
-	self := p.self(ctx)
+	j.proposed.Store(false)
+	self := j.book.self(ctx)
 	request := JoinRequest{Name: self.Name, Version: self.Version, Slot: self.Slot,
 		Machine: self.Machine, Tags: self.Tags, Edge: self.Edge, Voters: self.Voters,
 		Copies: self.Copies}
 	for _, a := range self.Addrs {
 		request.Addrs = append(request.Addrs, api.NewMultiaddrWithValue(a))
 	}
-	reply, err := p.service.join.Call(ctx, via, request)
+	reply, err := j.service.join.Call(ctx, via, request)
 	if err != nil {
 		return fmt.Errorf("%w: ask %s to let this peer in: %w", errWaiting, via, err)
 	}
@@ -225,7 +225,7 @@ func (p *Membership) askToJoin(ctx context.Context, via peer.ID) error {
 // adding it to raft, because the leader needs the addresses in the record.
 func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 	in JoinRequest) (Refusal, error) {
-	book, err := p.currentBook(ctx)
+	book, err := p.Book.readCurrent(ctx)
 	if err != nil {
 		return Refusal{}, err
 	}
@@ -244,7 +244,7 @@ func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 	// Keep the record of a caller that is already a member: it may have written a more complete record
 	// since its first request to join.
 	if !recorded || !p.o.Consensus.RaftConfig.IsMember(caller) {
-		if err := p.setMember(ctx, joining); err != nil {
+		if err := p.Book.setMember(ctx, joining); err != nil {
 			return Refusal{}, err
 		}
 	}
@@ -253,7 +253,7 @@ func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 
 // newMember returns the first record of a peer that asks to join.
 func (p *Membership) newMember(ctx context.Context, id peer.ID, in JoinRequest) (member, error) {
-	c := p.contacts.get(id)
+	c := p.Contacts.get(id)
 	if c.rejection.reason != nil {
 		return member{}, c.rejection.reason
 	}
@@ -271,20 +271,20 @@ func (p *Membership) newMember(ctx context.Context, id peer.ID, in JoinRequest) 
 	}
 	// The new member's upgrade time is that of the member that was upgraded last. Joining thus does
 	// not extend the period in which the cluster can be rolled back.
-	_, last, err := p.upgradeProgress(ctx)
+	_, last, err := p.Book.upgradeProgress(ctx)
 	m.Upgraded = last
 	return m, err
 }
 
 // ClearRemoval deletes the record of a removed peer, so that the peer can join again. It does
 // nothing if the peer is not removed.
-func (p *Membership) ClearRemoval(ctx context.Context, id peer.ID) error {
+func (b *AddressBook) ClearRemoval(ctx context.Context, id peer.ID) error {
 	// Read with a barrier, because another member may have just committed the removal.
-	book, err := p.currentBook(ctx)
+	book, err := b.readCurrent(ctx)
 	if err != nil || !book[id].Removed {
 		return err
 	}
-	if err := records.Commit(ctx, p.o.Consensus, pinset.DelMemberOp(id)); err != nil {
+	if err := records.Commit(ctx, b.o.Consensus, pinset.DelMemberOp(id)); err != nil {
 		return fmt.Errorf("forget that peer %s was removed: %w", id, err)
 	}
 	return nil

@@ -42,8 +42,8 @@ func TestStranger(t *testing.T) {
 			exclusion: fmt.Errorf("%w (by a test)", ErrRemoved), want: one},
 	} {
 		t.Run(r.name, func(t *testing.T) {
-			m := &Membership{o: Options{Host: h}}
-			m.exclusion.Store(&r.exclusion)
+			o := &Options{Host: h, Exclusion: &Exclusion{refusal: r.exclusion}}
+			m := &Joiner{o: o, contacts: &Contacts{host: h}, discoverer: &discoverer{o: o}}
 			m.contacts.setFollowed([]peer.ID{r.id})
 			m.contacts.update(r.id, func(c *contact) { *c = r.contact })
 			if got := m.clusterToJoin(nil, r.joined); got != r.want {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"github.com/ipfs/boxo/exchange"
@@ -12,13 +11,11 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/internal/logging"
-	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members/genesis"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -68,34 +65,24 @@ type Options struct {
 	FoundingReached func(context.Context) error
 
 	Capacity func(context.Context) Capacity // returns this peer's current capacity
-	// Waiting receives the reason why this peer is not in a cluster, and nil once it is in one.
-	Waiting func(why error)
-	Logger  *slog.Logger
+	// Exclusion receives the reason why this peer is not in a cluster.
+	Exclusion *Exclusion
+	Logger    *slog.Logger
 }
 
 // Membership finds the other peers and keeps track of them. Its methods may be called from any
 // goroutine.
 type Membership struct {
-	o       Options
-	life    Life
-	service *service
-	links   *links
-	machine machine
+	Contacts *Contacts
+	Book     *AddressBook
+	Joiner   *Joiner
 
-	contacts  contacts
-	addresses addresses
-	// newPeers wakes followAll when a peer has been found.
-	newPeers chan struct{}
-	// disconnected wakes its waiters when a connection to any peer has closed.
-	disconnected syncs.Broadcast
-
-	split     atomic.Pointer[split]
-	exclusion atomic.Pointer[error] // why a cluster does not admit this peer; see stayMember
-	// proposed is set when this peer proposes the first members. It is cleared when finishNewCluster
-	// succeeds, or when this peer asks to join an existing cluster.
-	proposed atomic.Bool
-	// recorded is set once Recorded has found this peer's record in the address book.
-	recorded atomic.Bool
+	o          *Options
+	life       Life
+	service    *service
+	links      *links
+	clones     *cloneGuard
+	discoverer *discoverer
 }
 
 // New returns a membership that knows no peers yet.
@@ -105,14 +92,18 @@ func New(o Options) (*Membership, error) {
 		return nil, err
 	}
 	p := &Membership{
-		o: o, links: links,
-		life:    Life{Process: rand.Text(), Started: time.Now(), Capability: capability.Current},
-		machine: machine{of: o.Machines, logger: o.Logger}, newPeers: make(chan struct{}, 1),
+		o: &o, links: links, Contacts: &Contacts{host: o.Host, newPeers: make(chan struct{}, 1)},
+		life: Life{Process: rand.Text(), Started: time.Now(), Capability: capability.Current},
 	}
 	logging.NameMember(o.Logger, o.Host.ID().String(), o.Name)
-	p.split.Store(&split{})
-	p.exclusion.Store(new(error))
+	p.clones = &cloneGuard{o: p.o, life: p.life, contacts: p.Contacts}
+	p.discoverer = &discoverer{o: p.o, contacts: p.Contacts, clones: p.clones}
+	p.Book = &AddressBook{o: p.o, contacts: p.Contacts, now: p.Now,
+		machine: machine{of: o.Machines, logger: o.Logger}}
 	p.service = newService(o.Host, handlers{p.onHello, p.life.report, p.onJoin, p.onRetire})
+	p.Joiner = &Joiner{o: p.o, contacts: p.Contacts, discoverer: p.discoverer, book: p.Book,
+		service: p.service}
+	p.Joiner.split.Store(&split{})
 	return p, nil
 }
 
@@ -129,10 +120,10 @@ func (p *Membership) Listen() (end func() error) {
 // until ctx ends. An error means that this peer must stop.
 func (p *Membership) Serve(ctx context.Context) error {
 	notifiee := &network.NotifyBundle{
-		ConnectedF: func(_ network.Network, conn network.Conn) { p.contacts.wake(conn.RemotePeer()) },
+		ConnectedF: func(_ network.Network, conn network.Conn) { p.Contacts.wake(conn.RemotePeer()) },
 		DisconnectedF: func(_ network.Network, conn network.Conn) {
-			p.contacts.wake(conn.RemotePeer())
-			p.disconnected.Wake()
+			p.Contacts.wake(conn.RemotePeer())
+			p.discoverer.disconnected.Wake()
 		},
 	}
 	p.o.Host.Network().Notify(notifiee)
@@ -140,16 +131,11 @@ func (p *Membership) Serve(ctx context.Context) error {
 
 	g, ctx := errgroup.WithContext(ctx)
 	for _, serve := range []func(context.Context) error{
-		p.discover, p.followAll, p.foundOrWait, p.stayMember, p.announce,
+		p.discoverer.discover, p.followAll, p.Joiner.foundOrWait, p.Joiner.stayMember, p.announce,
 	} {
 		g.Go(func() error { return serve(ctx) })
 	}
 	return g.Wait()
-}
-
-// Connected reports whether a member is connected, or is this peer.
-func (p *Membership) Connected(id peer.ID) bool {
-	return id == p.o.Host.ID() || p.o.Host.Network().Connectedness(id) == network.Connected
 }
 
 // Blocks returns a block exchange that fetches only from the members' nodes.

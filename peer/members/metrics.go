@@ -14,7 +14,7 @@ import (
 // LastKnown describes a member from its latest greeting. If the member has not greeted since this
 // peer started, only the name is set.
 func (p *Membership) LastKnown(ctx context.Context, id peer.ID) api.PinInfoShort {
-	c := p.contacts.get(id)
+	c := p.Contacts.get(id)
 	if !c.known() {
 		// If the names cannot be read, the member's name stays empty.
 		names, _ := p.MemberNames(ctx)

@@ -30,13 +30,13 @@ func (p *Membership) Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, er
 
 // nodeOf returns the ID of a peer's node, or "" if it is unknown. A peer greets before it writes
 // its record, and records of releases before 0.5 name no node.
-func (p *Membership) nodeOf(id peer.ID, book map[peer.ID]member) peer.ID {
-	return cmp.Or(book[id].Node, p.contacts.get(id).Node)
+func (t *Contacts) nodeOf(id peer.ID, book map[peer.ID]member) peer.ID {
+	return cmp.Or(book[id].Node, t.get(id).Node)
 }
 
 // admitNodes admits the recorded nodes to the block exchange, and bans those of removed peers.
 func (p *Membership) admitNodes(book map[peer.ID]member) {
-	for node, owner := range p.nodeOwners(book) {
+	for node, owner := range p.Contacts.nodeOwners(book) {
 		if owner.ID != p.o.Host.ID() {
 			p.links.setBanned(owner.ID, node, owner.Removed)
 			p.links.admitRecorded(node, owner)
@@ -47,10 +47,10 @@ func (p *Membership) admitNodes(book map[peer.ID]member) {
 // nodeOwners maps each known node to the record of the peer that runs it. A peer that returns under
 // a new ID keeps its node, so two records may name one node. A record that is not marked as removed
 // then wins.
-func (p *Membership) nodeOwners(book map[peer.ID]member) map[peer.ID]member {
+func (t *Contacts) nodeOwners(book map[peer.ID]member) map[peer.ID]member {
 	owners := make(map[peer.ID]member)
 	for id, record := range book {
-		node := p.nodeOf(id, book)
+		node := t.nodeOf(id, book)
 		if owner, taken := owners[node]; node != "" && (!taken || owner.Removed) {
 			owners[node] = record
 		}
@@ -63,7 +63,7 @@ func (p *Membership) nodeOwners(book map[peer.ID]member) map[peer.ID]member {
 func (p *Membership) UnreachableNodes(ctx context.Context) (names []string) {
 	ids, greetings := p.memberGreetings(ctx)
 	for i, s := range greetings {
-		if p.links.unreachable(s.Hello) && p.Alive(ids[i]) {
+		if p.links.unreachable(s.Hello) && p.Contacts.Alive(ids[i]) {
 			names = append(names, cmp.Or(s.Name, ids[i].String()))
 		}
 	}

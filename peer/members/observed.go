@@ -28,14 +28,14 @@ type Observation struct {
 }
 
 // observe returns the observation for a greeting to a peer.
-func (p *Membership) observe(id peer.ID) (seen Observation) {
-	if ip := remoteIP(p.o.Host, id); ip != nil {
+func (d *discoverer) observe(id peer.ID) (seen Observation) {
+	if ip := remoteIP(d.o.Host, id); ip != nil {
 		seen.IP = ip.String()
 	}
-	if p.contacts.get(id).HasState {
+	if d.contacts.get(id).HasState {
 		return seen
 	}
-	for addr, h := range p.addresses.snapshot() {
+	for addr, h := range d.snapshot() {
 		if h.id == id && h.err == nil {
 			seen.Listed = append(seen.Listed, addr)
 		}
@@ -54,7 +54,7 @@ func remoteIP(h host.Host, id peer.ID) net.IP {
 }
 
 // foundSelfAt reports whether another peer has found this one at an entry of cluster.peers.
-func (t *contacts) foundSelfAt(addr string) bool {
+func (t *Contacts) foundSelfAt(addr string) bool {
 	for _, c := range t.all() {
 		if slices.Contains(c.Observed.Listed, addr) {
 			return true
@@ -65,7 +65,7 @@ func (t *contacts) foundSelfAt(addr string) bool {
 
 // observedIPs returns the IP addresses at which the followed peers last saw this one. pending is
 // set if one of them has not greeted yet.
-func (t *contacts) observedIPs() (ips []string, pending bool) {
+func (t *Contacts) observedIPs() (ips []string, pending bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id := range t.followed {
@@ -80,10 +80,10 @@ func (t *contacts) observedIPs() (ips []string, pending bool) {
 
 // ownAddrs returns the addresses at which others should dial this peer: cluster.announce, or else
 // the listen addresses and the observed ones.
-func (p *Membership) ownAddrs() peer.AddrInfo {
-	own := peer.AddrInfo{ID: p.o.Host.ID(), Addrs: p.o.Host.Addrs()}
-	if !p.o.Announces {
-		ips, _ := p.contacts.observedIPs()
+func (b *AddressBook) ownAddrs() peer.AddrInfo {
+	own := peer.AddrInfo{ID: b.o.Host.ID(), Addrs: b.o.Host.Addrs()}
+	if !b.o.Announces {
+		ips, _ := b.contacts.observedIPs()
 		for _, ip := range ips {
 			own.Addrs = withForwarded(own.Addrs, net.ParseIP(ip))
 		}
@@ -93,9 +93,9 @@ func (p *Membership) ownAddrs() peer.AddrInfo {
 
 // keepObserved returns the addresses for this peer's record. After a restart the record keeps its
 // observed addresses until all peers have greeted, because only some may be outside the NAT.
-func (p *Membership) keepObserved(recorded []ma.Multiaddr) []ma.Multiaddr {
-	_, pending := p.contacts.observedIPs()
-	own := p.ownAddrs().Addrs
+func (b *AddressBook) keepObserved(recorded []ma.Multiaddr) []ma.Multiaddr {
+	_, pending := b.contacts.observedIPs()
+	own := b.ownAddrs().Addrs
 	isNew := func(a ma.Multiaddr) bool { return !ma.Contains(recorded, a) }
 	if pending && !slices.ContainsFunc(own, isNew) {
 		return recorded
@@ -125,11 +125,11 @@ func withForwarded(addrs []ma.Multiaddr, ip net.IP) []ma.Multiaddr {
 // leader. It returns nil while this peer has a leader itself. A peer that accepts no connections
 // must dial the leader, which its own log may not list yet.
 func (p *Membership) reportedMembers() (ids []peer.ID) {
-	if p.hasLeader() {
+	if p.o.Consensus.HasLeader() {
 		return nil
 	}
-	for id, c := range p.contacts.all() {
-		if c.HasLeader && slices.Contains(c.Members, p.o.Host.ID()) && p.Alive(id) {
+	for id, c := range p.Contacts.all() {
+		if c.HasLeader && slices.Contains(c.Members, p.o.Host.ID()) && p.Contacts.Alive(id) {
 			ids = append(ids, c.Members...)
 		}
 	}
@@ -143,12 +143,12 @@ var ErrCutOff = errors.New("other members have a leader")
 // CutOff returns ErrCutOff with the remedy if other members have a leader, while this peer has none
 // and cannot connect to some members.
 func (p *Membership) CutOff(ctx context.Context) error {
-	ids := slices.DeleteFunc(p.reportedMembers(), p.Connected)
+	ids := slices.DeleteFunc(p.reportedMembers(), p.Contacts.Connected)
 	if len(ids) == 0 {
 		return nil
 	}
 	// Without the address book, the message has IDs instead of names.
-	book, _ := p.addressBook(ctx)
+	book, _ := p.Book.readLocal(ctx)
 	var names []string
 	for _, id := range ids {
 		names = append(names, cmp.Or(book[id].Name, id.String()))

@@ -35,7 +35,8 @@ func TestWithForwarded(t *testing.T) {
 }
 
 func TestRecordKeepsObservedAddrsUntilAGreeting(t *testing.T) {
-	p, other := &Membership{o: Options{Host: newHost(t)}}, testkit.PeerID(t)
+	p := &AddressBook{o: &Options{Host: newHost(t)}, contacts: new(Contacts)}
+	other := testkit.PeerID(t)
 	p.contacts.setFollowed([]peer.ID{other})
 	own, observed := p.o.Host.Addrs(), []ma.Multiaddr{ma.StringCast("/ip4/192.0.2.1/tcp/1")}
 	both := slices.Concat(own, observed)

@@ -36,7 +36,7 @@ type Capacity struct {
 }
 
 // Fetching reports whether a new member is still fetching its pins.
-func (p *Membership) Fetching(id peer.ID) bool { return p.contacts.get(id).Capacity.Fetching }
+func (t *Contacts) Fetching(id peer.ID) bool { return t.get(id).Capacity.Fetching }
 
 // Cluster describes the members for the choice of holders, from their latest greetings and this
 // peer's applied state. Outside a cluster a peer knows only itself.
@@ -53,7 +53,7 @@ func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
 		}
 		m := s.forPlacement()
 		m.ID = id
-		m.Presence = p.presence(id)
+		m.Presence = p.Contacts.presence(id)
 		c.Members = append(c.Members, m)
 	}
 	return p.withDepartures(ctx, c)
@@ -63,9 +63,9 @@ func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
 // has not greeted, it fills in Capacity.Tags and Capacity.Edge from the peer's record. For this
 // peer itself, it fills in only Capacity.Edge.
 func (p *Membership) greetingLookup(ctx context.Context) func(peer.ID) (greeting, error) {
-	readBook := sync.OnceValues(func() (map[peer.ID]member, error) { return p.addressBook(ctx) })
+	readBook := sync.OnceValues(func() (map[peer.ID]member, error) { return p.Book.readLocal(ctx) })
 	return func(id peer.ID) (greeting, error) {
-		s := p.contacts.get(id).greeting
+		s := p.Contacts.get(id).greeting
 		if id == p.o.Host.ID() {
 			s.Capacity.Edge = p.o.Edge
 			return s, nil
@@ -92,7 +92,7 @@ func (s greeting) forPlacement() placement.Member {
 
 func (p *Membership) withDepartures(ctx context.Context,
 	c placement.Cluster) (placement.Cluster, error) {
-	all, err := p.departures().All(consensus.WithStale(ctx))
+	all, err := departuresIn(p.o.Consensus).All(consensus.WithStale(ctx))
 	if err != nil {
 		return placement.Cluster{}, fmt.Errorf("read which members are leaving: %w", err)
 	}
@@ -116,12 +116,12 @@ func (p *Membership) withDepartures(ctx context.Context,
 
 // Promise records that a new pin will use bytes on each of its holders. The choice of holders
 // counts those bytes as used until the holder's next greeting.
-func (p *Membership) Promise(holders []peer.ID, bytes uint64) {
+func (t *Contacts) Promise(holders []peer.ID, bytes uint64) {
 	for _, id := range holders {
 		// Do not add the new pin's bytes for this peer itself: it reads its own capacity directly, and
 		// not from a greeting.
-		if id != p.o.Host.ID() {
-			p.contacts.update(id, func(c *contact) { c.promised += bytes })
+		if id != t.host.ID() {
+			t.update(id, func(c *contact) { c.promised += bytes })
 		}
 	}
 }
@@ -133,7 +133,7 @@ func (p *Membership) CommonSetting(ctx context.Context) (replication.Setting, er
 	if err != nil {
 		return replication.Setting{}, err
 	}
-	book, err := p.addressBook(ctx)
+	book, err := p.Book.readLocal(ctx)
 	if err != nil {
 		return replication.Setting{}, err
 	}

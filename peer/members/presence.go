@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins/placement"
 )
@@ -24,23 +25,31 @@ const (
 
 var errSilent = errors.New("it is connected, but has not answered for some seconds")
 
+// Connected reports whether a member is connected, or is this peer.
+func (t *Contacts) Connected(id peer.ID) bool {
+	return id == t.host.ID() || t.host.Network().Connectedness(id) == network.Connected
+}
+
 // Alive reports whether a member is connected and has greeted recently, or is this peer. Code that
 // chooses a member, or waits for one, must check Alive and not just the connection.
-func (p *Membership) Alive(id peer.ID) bool { return p.presence(id) == placement.Alive }
+func (t *Contacts) Alive(id peer.ID) bool { return t.presence(id) == placement.Alive }
 
 // ForCalls returns the host for requests to members. It refuses streams to a member that is
 // connected but has stopped greeting, so that callers fail at once instead of timing out.
-func (p *Membership) ForCalls() host.Host { return callingHost{p.o.Admitted, p} }
+func (p *Membership) ForCalls() host.Host {
+	return callingHost{p.o.Admitted, p.Contacts, p.o.Consensus.RaftConfig}
+}
 
 type callingHost struct {
 	host.Host
-	members *Membership
+	contacts *Contacts
+	config   *consensus.RaftConfig
 }
 
 // NewStream implements host.Host.
 func (h callingHost) NewStream(ctx context.Context, id peer.ID,
 	protocols ...protocol.ID) (network.Stream, error) {
-	if err := h.members.refuseSilent(ctx, id); err != nil {
+	if err := h.refuseSilent(ctx, id); err != nil {
 		return nil, err
 	}
 	return h.Host.NewStream(ctx, id, protocols...)
@@ -49,10 +58,9 @@ func (h callingHost) NewStream(ctx context.Context, id peer.ID,
 // refuseSilent returns an error if a member is connected but has stopped greeting. It first waits
 // for a greeting if the member has had no time to send one: the member has just connected, or this
 // peer's own process was suspended.
-func (p *Membership) refuseSilent(ctx context.Context, id peer.ID) error {
-	for began := time.Now(); p.presence(id) == placement.Silent &&
-		p.o.Consensus.RaftConfig.IsMember(id); {
-		awaited := p.contacts.get(id).awaitedFor()
+func (h callingHost) refuseSilent(ctx context.Context, id peer.ID) error {
+	for began := time.Now(); h.contacts.presence(id) == placement.Silent && h.config.IsMember(id); {
+		awaited := h.contacts.get(id).awaitedFor()
 		if awaited > silentAfter-greetInterval || time.Since(began) > silentAfter {
 			return errSilent
 		}
@@ -73,14 +81,14 @@ func (c contact) awaitedFor() time.Duration {
 
 // presence returns the state of a peer: away without a connection, silent without a recent
 // greeting, and otherwise alive.
-func (p *Membership) presence(id peer.ID) placement.Presence {
-	if id == p.o.Host.ID() {
+func (t *Contacts) presence(id peer.ID) placement.Presence {
+	if id == t.host.ID() {
 		return placement.Alive
 	}
-	if !p.Connected(id) {
+	if !t.Connected(id) {
 		return placement.Away
 	}
-	if time.Since(p.contacts.get(id).received) > silentAfter {
+	if time.Since(t.get(id).received) > silentAfter {
 		return placement.Silent
 	}
 	return placement.Alive

@@ -46,21 +46,22 @@ func processBehind(ctx context.Context, h host.Host, conn network.Conn) (livePro
 }
 
 // processAt returns the process that answers at the addresses of a peer.
-func (p *Membership) processAt(ctx context.Context, at peer.AddrInfo) (liveProcess, error) {
+func (g *cloneGuard) processAt(ctx context.Context, at peer.AddrInfo) (liveProcess, error) {
 	var process liveProcess
-	err := p.withNewConn(ctx, at, func(ctx context.Context, h host.Host, c network.Conn) (err error) {
-		process, err = processBehind(ctx, h, c)
-		return err
-	})
+	err := withNewConn(ctx, g.o.Secrets, at,
+		func(ctx context.Context, h host.Host, c network.Conn) (err error) {
+			process, err = processBehind(ctx, h, c)
+			return err
+		})
 	return process, err
 }
 
 // withNewConn calls use with a new connection to a peer. It dials from a temporary host with a
 // random ID, because a libp2p host never dials its own ID, or an ID that it is already connected
 // to.
-func (p *Membership) withNewConn(ctx context.Context, at peer.AddrInfo,
+func withNewConn(ctx context.Context, secrets *link.Secrets, at peer.AddrInfo,
 	use func(context.Context, host.Host, network.Conn) error) error {
-	caller, err := link.OpenCaller(libp2p.RandomIdentity, p.o.Secrets)
+	caller, err := link.OpenCaller(libp2p.RandomIdentity, secrets)
 	if err != nil {
 		return err
 	}
@@ -75,13 +76,13 @@ func (p *Membership) withNewConn(ctx context.Context, at peer.AddrInfo,
 
 // liveProcesses returns the process behind each connection to a peer, and the connections without
 // an answer. It takes no context, because a cancellation would make a slow process look dead.
-func (p *Membership) liveProcesses(id peer.ID) (alive []liveProcess, silent []network.Conn) {
+func (g *cloneGuard) liveProcesses(id peer.ID) (alive []liveProcess, silent []network.Conn) {
 	ctx, cancel := context.WithTimeout(context.Background(), lifeTimeout)
 	defer cancel()
-	conns := p.o.Host.Network().ConnsToPeer(id)
+	conns := g.o.Host.Network().ConnsToPeer(id)
 	answers := syncs.Parallel(conns, func(conn network.Conn) liveProcess {
 		// After an error, process is the zero value, and the loop below lists the connection as silent.
-		process, _ := processBehind(ctx, p.o.Host, conn)
+		process, _ := processBehind(ctx, g.o.Host, conn)
 		return process
 	})
 	for i, process := range answers {

@@ -61,9 +61,9 @@ func (p *Membership) checkGreeting(ctx context.Context, id peer.ID, hello Hello)
 		return nil
 	}
 	err := p.checkRelease(ctx, cmp.Or(hello.Name, id.String()), n)
-	if err != nil && p.contacts.storeRejection(id, hello.Process, err) {
+	if err != nil && p.Contacts.storeRejection(id, hello.Process, err) {
 		p.o.Logger.Error("refused a peer", "peer", id, "error", err)
-		if c := p.contacts.get(id); c.known() && c.Process == hello.Process {
+		if c := p.Contacts.get(id); c.known() && c.Process == hello.Process {
 			// This process was accepted before the upgrade was finished. Close its connections, because they
 			// have already passed Admits.
 			_ = p.o.Host.Network().ClosePeer(id)
@@ -97,7 +97,7 @@ type rejection struct {
 
 // storeRejection records a rejected greeting, and reports whether the sending process is newly
 // rejected.
-func (t *contacts) storeRejection(id peer.ID, process string, reason error) (first bool) {
+func (t *Contacts) storeRejection(id peer.ID, process string, reason error) (first bool) {
 	t.update(id, func(c *contact) {
 		first = c.rejection.reason == nil || c.rejection.process != process
 		c.rejection = rejection{process, reason, time.Now()}
@@ -106,7 +106,7 @@ func (t *contacts) storeRejection(id peer.ID, process string, reason error) (fir
 }
 
 // recentRejections returns the reasons of the recent rejections, sorted by the IDs of the peers.
-func (t *contacts) recentRejections() (reasons []error) {
+func (t *Contacts) recentRejections() (reasons []error) {
 	all := t.all()
 	for _, id := range slices.Sorted(maps.Keys(all)) {
 		if r := all[id].rejection; time.Since(r.rejected) < greetingTTL {

@@ -30,11 +30,12 @@ func (p *Membership) RemoveMember(ctx context.Context, id peer.ID) error {
 	if err := p.AwaitOtherVoters(ctx, id); err != nil {
 		return fmt.Errorf("remove peer %s: %w", id, err)
 	}
-	book, err := p.addressBook(ctx)
+	book, err := p.Book.readLocal(ctx)
 	if err != nil {
 		return err
 	}
-	if err := p.setMember(ctx, member{ID: id, Removed: true, Node: p.nodeOf(id, book)}); err != nil {
+	removed := member{ID: id, Removed: true, Node: p.Contacts.nodeOf(id, book)}
+	if err := p.Book.setMember(ctx, removed); err != nil {
 		return err
 	}
 	return p.o.Consensus.RmPeer(ctx, id)
@@ -44,7 +45,7 @@ func (p *Membership) RemoveMember(ctx context.Context, id peer.ID) error {
 // waits while a connected member may still get a vote.
 func (p *Membership) AwaitOtherVoters(ctx context.Context, id peer.ID) error {
 	for giveUp := time.Now().Add(votersTimeout); ; {
-		book, err := p.currentBook(ctx)
+		book, err := p.Book.readCurrent(ctx)
 		if err != nil {
 			return err
 		}
@@ -62,7 +63,7 @@ func (p *Membership) AwaitOtherVoters(ctx context.Context, id peer.ID) error {
 		var rest remainingMembers
 		for _, other := range ids {
 			if other != id {
-				rest.add(book[other], slices.Contains(voters, other), p.presence(other))
+				rest.add(book[other], slices.Contains(voters, other), p.Contacts.presence(other))
 			}
 		}
 		refusal := rest.check()

@@ -21,10 +21,10 @@ import (
 // running with the caller's ID.
 func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 	in RetireRequest) (Refusal, error) {
-	if refusal := p.refuseIfRunning(caller); refusal.Refused != "" {
+	if refusal := p.clones.refuseIfRunning(caller); refusal.Refused != "" {
 		return refusal, nil
 	}
-	book, err := p.currentBook(ctx)
+	book, err := p.Book.readCurrent(ctx)
 	if err != nil {
 		return Refusal{}, err
 	}
@@ -35,7 +35,7 @@ func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 		return p.refuseIfRemoved(record), nil
 	case recorded:
 		record.ID = in.Successor
-		if err := p.setMember(ctx, record); err != nil {
+		if err := p.Book.setMember(ctx, record); err != nil {
 			return Refusal{}, err
 		}
 	case repeated, p.o.Consensus.RaftConfig.IsMember(in.Successor):
@@ -61,9 +61,9 @@ func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 }
 
 // Retire asks the other members to replace the peer whose key is o.Key with its successor, until
-// one of them agrees. If an operator has removed that peer, Retire passes ErrRemoved to o.Waiting
+// one of them agrees. If an operator has removed that peer, Retire passes ErrRemoved to removed
 // and keeps asking. The only other options that it uses are Discovery, Secrets and Logger.
-func Retire(ctx context.Context, o Options, successor peer.ID) error {
+func Retire(ctx context.Context, o Options, successor peer.ID, removed func(error)) error {
 	h, err := link.OpenCaller(libp2p.Identity(o.Key), o.Secrets)
 	if err != nil {
 		return fmt.Errorf("open a host to ask the other members: %w", err)
@@ -97,7 +97,7 @@ func Retire(ctx context.Context, o Options, successor peer.ID) error {
 				return err
 			}
 			if errors.Is(err, ErrRemoved) {
-				o.Waiting(err)
+				removed(err)
 			}
 			faults = append(faults, err)
 		}

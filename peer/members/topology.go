@@ -44,9 +44,9 @@ func (r *roundTrips) add(latest roundTrip) {
 func (p *Membership) ownLinks(members []peer.ID) []topology.Link {
 	all := make([]topology.Link, len(members))
 	for i, id := range members {
-		switch c := p.contacts.get(id); {
+		switch c := p.Contacts.get(id); {
 		case id == p.o.Host.ID():
-		case p.Alive(id):
+		case p.Contacts.Alive(id):
 			all[i] = topology.Link{Up: true, Fastest: c.roundTrips.fastest, Median: c.roundTrips.median}
 		default:
 			all[i].Lost = min(time.Since(c.received), time.Since(p.life.Started)) > lostAfter
@@ -69,13 +69,13 @@ func (p *Membership) Topology(ctx context.Context) topology.Table {
 	members, voters := p.sortedMembers(ctx), p.o.Consensus.RaftConfig.Voters()
 	table := make(topology.Table, len(members))
 	for i, id := range members {
-		hello := p.contacts.get(id).Hello
+		hello := p.Contacts.get(id).Hello
 		if id == p.o.Host.ID() {
 			hello = Hello{Process: p.life.Process, Members: members, Links: p.ownLinks(members),
 				Unfit: p.unfit()}
 		}
 		table[i] = topology.Member{ID: id, Voter: slices.Contains(voters, id), Process: hello.Process}
-		if p.Alive(id) {
+		if p.Contacts.Alive(id) {
 			table[i].Links, table[i].Unfit = hello.linksByID(), hello.Unfit
 		}
 	}

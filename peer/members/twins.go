@@ -63,7 +63,7 @@ func (t refusedTwin) notice() *Twin {
 
 // storeTwin records that a twin of a peer was refused. It returns true unless a twin of that peer
 // was already refused within greetingTTL.
-func (t *contacts) storeTwin(id peer.ID, ip string) (first bool) {
+func (t *Contacts) storeTwin(id peer.ID, ip string) (first bool) {
 	t.update(id, func(c *contact) {
 		first = c.twin.notice() == nil
 		c.twin = refusedTwin{ip, time.Now()}
@@ -71,18 +71,25 @@ func (t *contacts) storeTwin(id peer.ID, ip string) (first bool) {
 	return first
 }
 
+// cloneGuard accepts, of all live processes with one ID, only the one that started first.
+type cloneGuard struct {
+	o        *Options
+	life     Life // identifies this process
+	contacts *Contacts
+}
+
 // refuseTwin records and logs that a process is refused in favour of an earlier one.
-func (p *Membership) refuseTwin(id peer.ID, later, first liveProcess) {
-	if p.contacts.storeTwin(id, later.ip) {
-		p.o.Logger.Error("refused a second peer with the identity of a member; a data directory must "+
+func (g *cloneGuard) refuseTwin(id peer.ID, later, first liveProcess) {
+	if g.contacts.storeTwin(id, later.ip) {
+		g.o.Logger.Error("refused a second peer with the identity of a member; a data directory must "+
 			"not be used by two peers", "peer", id, "at", later.ip, "first", first.ip)
 	}
 }
 
 // noteOwnTwin records a notice that another peer has refused a twin of this one.
-func (p *Membership) noteOwnTwin(notice *Twin) {
-	if notice != nil && !notice.First && p.contacts.storeTwin(p.o.Host.ID(), notice.At) {
-		p.o.Logger.Error("another peer with the identity of this one was refused", "at", notice.At)
+func (g *cloneGuard) noteOwnTwin(notice *Twin) {
+	if notice != nil && !notice.First && g.contacts.storeTwin(g.o.Host.ID(), notice.At) {
+		g.o.Logger.Error("another peer with the identity of this one was refused", "at", notice.At)
 	}
 }
 
@@ -97,38 +104,38 @@ func (p *Membership) Admits(conn network.Conn, admittedBefore bool) bool {
 	// A twin may connect while the earlier process with its ID has no connection: just after this
 	// peer's start, or while that process reconnects. In those cases, also look for the earlier
 	// process at the addresses in the address book.
-	if id := conn.RemotePeer(); !admittedBefore || p.contacts.get(id).twin.notice() != nil {
+	if id := conn.RemotePeer(); !admittedBefore || p.Contacts.get(id).twin.notice() != nil {
 		// If the address book is unreadable, only the open connections are searched for a twin.
-		book, _ := p.addressBook(context.Background())
+		book, _ := p.Book.readLocal(context.Background())
 		record = book[id]
 	}
-	return p.startedFirst(conn, record) && p.admitsRelease(conn)
+	return p.clones.startedFirst(conn, record) && p.admitsRelease(conn)
 }
 
 // startedFirst reports whether the process behind a connection has no earlier twin. It looks for
 // twins on all connections, and at the addresses in the record.
-func (p *Membership) startedFirst(conn network.Conn, record member) bool {
+func (g *cloneGuard) startedFirst(conn network.Conn, record member) bool {
 	id, addrs := conn.RemotePeer(), record.Addrs
 	var unconnected []liveProcess
 	if len(addrs) > 0 && (record.Translated || !comesFrom(conn, addrs)) {
 		ctx, cancel := context.WithTimeout(context.Background(), recordedAddrTimeout)
 		defer cancel()
-		if process, err := p.processAt(ctx, peer.AddrInfo{ID: id, Addrs: addrs}); err == nil {
+		if process, err := g.processAt(ctx, peer.AddrInfo{ID: id, Addrs: addrs}); err == nil {
 			unconnected = append(unconnected, process)
 		}
 	}
-	conns := p.o.Host.Network().ConnsToPeer(id)
+	conns := g.o.Host.Network().ConnsToPeer(id)
 	if len(unconnected) == 0 && slices.Equal(conns, []network.Conn{conn}) {
 		return true
 	}
-	alive, _ := p.liveProcesses(id)
+	alive, _ := g.liveProcesses(id)
 	i := slices.IndexFunc(alive, func(process liveProcess) bool { return process.conn == conn })
 	if i < 0 {
 		return false
 	}
 	first := earliest(append(unconnected, alive...))
 	if first.name != alive[i].name {
-		p.refuseTwin(id, alive[i], first)
+		g.refuseTwin(id, alive[i], first)
 		return false
 	}
 	return true
@@ -137,11 +144,11 @@ func (p *Membership) startedFirst(conn network.Conn, record member) bool {
 // earlierTwin returns a notice to stop if the sender of a greeting has a twin that started earlier,
 // and otherwise nil. name is the sender's process name. It also closes the connections to the
 // peer's dead processes, and to its later twins other than the sender.
-func (p *Membership) earlierTwin(id peer.ID, name string) *Twin {
-	if p.contacts.get(id).Process == name || len(p.o.Host.Network().ConnsToPeer(id)) < 2 {
+func (g *cloneGuard) earlierTwin(id peer.ID, name string) *Twin {
+	if g.contacts.get(id).Process == name || len(g.o.Host.Network().ConnsToPeer(id)) < 2 {
 		return nil
 	}
-	alive, silent := p.liveProcesses(id)
+	alive, silent := g.liveProcesses(id)
 	if !slices.ContainsFunc(alive, func(process liveProcess) bool { return process.name == name }) {
 		// The greeting's sender has not identified itself in time. Its next greeting is checked again.
 		return nil
@@ -155,7 +162,7 @@ func (p *Membership) earlierTwin(id peer.ID, name string) *Twin {
 		if process.name == first.name {
 			continue
 		}
-		p.refuseTwin(id, process, first)
+		g.refuseTwin(id, process, first)
 		// Keep the connection of the greeting's sender, because the reply must tell that twin to stop.
 		if process.name != name {
 			_ = process.conn.Close()
@@ -171,14 +178,14 @@ func (p *Membership) earlierTwin(id peer.ID, name string) *Twin {
 // later than its original. It returns ErrTwin if the reply tells this peer to stop. Only the other
 // peer's admitted process may demand that: if Options.Admitted reaches a different process, the
 // error is errLaterTwin.
-func (p *Membership) checkReplyForTwins(ctx context.Context, id peer.ID, reply Hello) error {
-	if p.earlierTwin(id, reply.Process) != nil {
+func (g *cloneGuard) checkReplyForTwins(ctx context.Context, id peer.ID, reply Hello) error {
+	if g.earlierTwin(id, reply.Process) != nil {
 		return errLaterTwin
 	}
 	if reply.Twin == nil || !reply.Twin.First {
 		return nil
 	}
-	admitted, err := askLife(ctx, p.o.Admitted, id)
+	admitted, err := askLife(ctx, g.o.Admitted, id)
 	if err == nil && admitted.Process != reply.Process || ctx.Err() != nil {
 		return cmp.Or(err, errLaterTwin)
 	}
@@ -187,16 +194,16 @@ func (p *Membership) checkReplyForTwins(ctx context.Context, id peer.ID, reply H
 
 // checkOwnAddr checks a discovered address at which a process has this peer's ID. It returns
 // ErrTwin if that is another process, which started earlier.
-func (p *Membership) checkOwnAddr(ctx context.Context, addr string, target peer.AddrInfo) error {
-	process, err := p.processAt(ctx, target)
+func (g *cloneGuard) checkOwnAddr(ctx context.Context, addr string, target peer.AddrInfo) error {
+	process, err := g.processAt(ctx, target)
 	switch {
 	case err != nil:
 		return fmt.Errorf("identify the process at %s: %w", addr, err)
-	case process.name == p.life.Process:
-	case process.started.Before(p.life.Started):
+	case process.name == g.life.Process:
+	case process.started.Before(g.life.Started):
 		return twinError(runsAlready(addr))
 	default:
-		p.o.Logger.Error("another peer with the identity of this one started later; it should stop by "+
+		g.o.Logger.Error("another peer with the identity of this one started later; it should stop by "+
 			"itself", "addr", addr)
 	}
 	return nil
@@ -205,12 +212,12 @@ func (p *Membership) checkOwnAddr(ctx context.Context, addr string, target peer.
 // refuseIfRunning refuses a RetireRequest if a process with the caller's ID is running, because the
 // request must then be from a copy of that member. The caller itself does not count as running,
 // because it serves no calls.
-func (p *Membership) refuseIfRunning(caller peer.ID) Refusal {
-	alive, _ := p.liveProcesses(caller)
+func (g *cloneGuard) refuseIfRunning(caller peer.ID) Refusal {
+	alive, _ := g.liveProcesses(caller)
 	if len(alive) == 0 {
 		return Refusal{}
 	}
-	p.o.Logger.Error("refused to replace a running member with a copy that has its identity",
+	g.o.Logger.Error("refused to replace a running member with a copy that has its identity",
 		"peer", caller, "first", alive[0].ip)
 	return Refusal{Refused: runsAlready(alive[0].ip), Twin: true}
 }
@@ -222,16 +229,16 @@ func (p *Membership) refuseIfRunning(caller peer.ID) Refusal {
 // cluster data has merely lost that data, and is refused only while the member runs.
 func (p *Membership) refuseIfNodeIsTaken(ctx context.Context, caller peer.ID,
 	book map[peer.ID]member) Refusal {
-	joining := p.contacts.get(caller)
+	joining := p.Contacts.get(caller)
 	if !joining.known() || p.o.Consensus.RaftConfig.IsMember(caller) {
 		return Refusal{}
 	}
 	for _, id := range p.sortedMembers(ctx) {
-		if p.nodeOf(id, book) != joining.Node {
+		if p.Contacts.nodeOf(id, book) != joining.Node {
 			continue
 		}
 		if !joining.HasState && id != p.o.Host.ID() {
-			if alive, _ := p.liveProcesses(id); len(alive) == 0 {
+			if alive, _ := p.clones.liveProcesses(id); len(alive) == 0 {
 				continue
 			}
 		}

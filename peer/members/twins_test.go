@@ -55,9 +55,9 @@ func TestRestartIsNoTwin(t *testing.T) {
 }
 
 // newWatcher returns a member that can only tell processes apart.
-func newWatcher(t *testing.T) *Membership {
-	return &Membership{o: Options{Host: newHost(t), Logger: slog.New(slog.DiscardHandler),
-		Secrets: testSecrets()}}
+func newWatcher(t *testing.T) *cloneGuard {
+	return &cloneGuard{contacts: new(Contacts),
+		o: &Options{Host: newHost(t), Logger: slog.New(slog.DiscardHandler), Secrets: testSecrets()}}
 }
 
 // process is a peer's process that answers each call after a delay.
@@ -87,7 +87,7 @@ func (p process) SetStreamHandler(id protocol.ID, handle network.StreamHandler) 
 }
 
 // connect connects to the member, unless it is connected.
-func (p process) connect(t *testing.T, member *Membership) {
+func (p process) connect(t *testing.T, member *cloneGuard) {
 	t.Helper()
 	h := member.o.Host
 	testkit.Await(t, "the member sees the connection", func() bool {
@@ -104,7 +104,7 @@ func (p process) connect(t *testing.T, member *Membership) {
 }
 
 // greet connects to the member if necessary, and returns its verdict on a greeting.
-func (p process) greet(t *testing.T, member *Membership) *Twin {
+func (p process) greet(t *testing.T, member *cloneGuard) *Twin {
 	t.Helper()
 	p.connect(t, member)
 	twin := member.earlierTwin(p.ID(), p.name)

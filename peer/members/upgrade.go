@@ -36,7 +36,7 @@ func (p *Membership) Upgrade(ctx context.Context) (wire.Upgrade, error) {
 	if u.Finished {
 		return u, nil
 	}
-	outdated, last, err := p.upgradeProgress(ctx)
+	outdated, last, err := p.Book.upgradeProgress(ctx)
 	if err != nil {
 		return wire.Upgrade{}, err
 	}
@@ -49,23 +49,23 @@ func (p *Membership) Upgrade(ctx context.Context) (wire.Upgrade, error) {
 
 // upgradeProgress returns the names of the members that are not known to run this release. If all
 // members run it, last is when the last of them was upgraded.
-func (p *Membership) upgradeProgress(ctx context.Context) (outdated []string, last time.Time,
+func (b *AddressBook) upgradeProgress(ctx context.Context) (outdated []string, last time.Time,
 	err error) {
-	ids, err := p.o.Consensus.RaftConfig.Peers(ctx)
+	ids, err := b.o.Consensus.RaftConfig.Peers(ctx)
 	if err != nil {
 		return nil, last, fmt.Errorf("list the members: %w", err)
 	}
-	book, err := p.addressBook(ctx)
+	book, err := b.readLocal(ctx)
 	if err != nil {
 		return nil, last, err
 	}
-	outdated, last = p.contacts.upgradeProgress(p.o.Host.ID(), ids, book)
+	outdated, last = b.contacts.upgradeProgress(b.o.Host.ID(), ids, book)
 	return outdated, last, nil
 }
 
 // upgradeProgress returns the sorted names of the members with an older or unknown release, and the
 // time of the last member's upgrade. The time is zero until all members have recorded an upgrade.
-func (t *contacts) upgradeProgress(self peer.ID, ids []peer.ID,
+func (t *Contacts) upgradeProgress(self peer.ID, ids []peer.ID,
 	book map[peer.ID]member) (outdated []string, last time.Time) {
 	recorded := true
 	for _, id := range ids {
@@ -124,7 +124,7 @@ func (p *Membership) FinishUpgrade(ctx context.Context) error {
 }
 
 func (p *Membership) checkAllUpgraded(ctx context.Context) error {
-	outdated, _, err := p.upgradeProgress(ctx)
+	outdated, _, err := p.Book.upgradeProgress(ctx)
 	if err != nil || len(outdated) == 0 {
 		return err
 	}
@@ -150,12 +150,12 @@ func (p *Membership) FinishDueUpgrade(ctx context.Context, now time.Time) error 
 // the previous release. Only the peer that proposed the first members does so, because only it
 // knows that the cluster is new.
 func (p *Membership) finishNewCluster(ctx context.Context) error {
-	if !p.proposed.Load() {
+	if !p.Joiner.proposed.Load() {
 		return nil
 	}
 	if err := p.FinishUpgrade(ctx); err != nil && !errors.Is(err, errOutdated) {
 		return err
 	}
-	p.proposed.Store(false)
+	p.Joiner.proposed.Store(false)
 	return nil
 }

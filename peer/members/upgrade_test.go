@@ -33,7 +33,7 @@ func TestUpgradeProgress(t *testing.T) {
 		"not upgraded, down":   {record: oldRecord, outdated: true},
 		"never heard from yet": {outdated: true},
 	} {
-		var r contacts
+		var r Contacts
 		if c.hello != nil {
 			r.storeGreeting(other, *c.hello)
 		}
