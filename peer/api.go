@@ -37,12 +37,13 @@ func (a API) Members(ctx context.Context) ([]peer.ID, error) {
 }
 
 // PinPath resolves an IPFS or IPNS path and pins its CID.
-func (a API) PinPath(ctx context.Context, path string, opts api.PinOptions) (api.Pin, error) {
+func (a API) PinPath(ctx context.Context, w pins.Write, path string, opts api.PinOptions) (api.Pin,
+	error) {
 	c, err := a.peer.connector.Resolve(ctx, path)
 	if err != nil {
 		return api.Pin{}, err
 	}
-	return a.Pin(ctx, c, opts)
+	return a.PinWith(ctx, w, c, opts)
 }
 
 // UnpinPath resolves an IPFS or IPNS path and unpins its CID.

@@ -22,8 +22,8 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 	limited := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token limited", MaxBytes: 1000})
 	other := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token other", MaxBytes: 5000})
 	add := func(c api.Cid) error {
-		_, err := r.API().PinUploaded(consensus.WithAdd(consensus.AsOperator(t.Context())),
-			pins.Write{}, c, api.PinOptions{}, nil)
+		_, err := r.API().PinUploaded(consensus.AsOperator(t.Context()),
+			pins.Write{Merge: true}, c, api.PinOptions{}, nil)
 		return err
 	}
 	for name, test := range map[string]struct {

@@ -184,9 +184,6 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 			return
 		}
 		r = withoutCredential(r.WithContext(g.callerContext(r, who, row)))
-		if row.Adds {
-			r = r.WithContext(consensus.WithAdd(r.Context()))
-		}
 		switch {
 		case r.URL.Path == "/token" || strings.HasPrefix(r.URL.Path, "/access/"):
 			g.api.ServeHTTP(w, r)

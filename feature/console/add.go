@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/rest"
@@ -103,11 +104,9 @@ func (pg *addPages) add(c *call) error {
 	if err != nil {
 		return err
 	}
-	// With WithAdd, content that is already pinned keeps the pin options that the form omits. The
-	// guard applies WithAdd to requests for the path addRoot, but not for uploadRoot.
-	c.ctx = consensus.WithAdd(c.ctx)
 	var d addData
-	c.failed = pg.uploader.feedAdder(c, options, func(o api.AddedOutput) { d.addStored(c, o) })
+	c.failed = pg.uploader.feedAdder(c, options, mergeOptions,
+		func(o api.AddedOutput) { d.addStored(c, o) })
 	// A failed upload may have pinned some of its content. List only those pins.
 	if c.failed != nil {
 		// Read local state, because the upload may have failed for lack of a leader.
@@ -208,7 +207,7 @@ func (pg *addPages) pinByCID(c *call) error {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, resolveTimeout)
 	defer cancel()
-	pin, err := pg.pins.PinPath(consensus.WithAdd(ctx), wanted.String(), o)
+	pin, err := pg.pins.PinPath(ctx, pins.Write{Merge: true}, wanted.String(), o)
 	if _, ok := errors.AsType[datamodel.ErrWrongKind](err); ok {
 		return fault.Errorf(http.StatusNotFound, "%s does not exist: a part of it is not a folder",
 			wanted)

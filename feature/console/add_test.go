@@ -44,9 +44,9 @@ func examplePin(t *testing.T) api.Pin {
 }
 
 // Add is the option Add.
-func (a *adder) Add(ctx context.Context, options url.Values, form *multipart.Reader,
+func (a *adder) Add(ctx context.Context, options url.Values, merge bool, form *multipart.Reader,
 	added func(api.AddedOutput)) error {
-	a.options, a.isAdd = options, consensus.IsAdd(ctx)
+	a.options, a.isAdd = options, merge
 	dir, err := files.NewFileFromPartReader(form, "multipart/form-data")
 	if err != nil {
 		return err

@@ -75,7 +75,7 @@ type ContentsFunc func(context.Context, []api.Cid) map[api.Cid]ContentInfo
 type UnfinishedFunc func(context.Context, PendingQuery) (PendingList, error)
 
 // AddFunc stores and pins the files of a form, like [rest.Adder.Add].
-type AddFunc func(ctx context.Context, options url.Values, form *multipart.Reader,
+type AddFunc func(ctx context.Context, options url.Values, merge bool, form *multipart.Reader,
 	added func(api.AddedOutput)) error
 
 // Sites reads and changes the published names. sites.Sites implements it.

@@ -225,7 +225,8 @@ func (f *fakePins) RepinAt(_ context.Context, c api.Cid, o api.PinOptions,
 }
 
 // PinPath implements pinAPI.
-func (f *fakePins) PinPath(_ context.Context, path string, o api.PinOptions) (api.Pin, error) {
+func (f *fakePins) PinPath(_ context.Context, _ pins.Write, path string, o api.PinOptions) (api.Pin,
+	error) {
 	f.record(fmt.Sprintf("pin %s %q %v", path, o.Name, o.Metadata))
 	return f.all[0], f.fails
 }

@@ -43,7 +43,7 @@ func (pg *pinPages) replacePin(c *call, old pinWithRevision) error {
 	if err != nil {
 		return err
 	}
-	next, err := pg.uploader.addAsOneRoot(c, options)
+	next, err := pg.uploader.addAsOneRoot(c, options, replaceOptions)
 	if err != nil {
 		return err
 	}

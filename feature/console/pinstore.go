@@ -30,7 +30,7 @@ type pinAPI interface {
 	Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error)
 	MayUnpin(ctx context.Context, c api.Cid) error
 
-	PinPath(ctx context.Context, path string, o api.PinOptions) (api.Pin, error)
+	PinPath(ctx context.Context, w pins.Write, path string, o api.PinOptions) (api.Pin, error)
 	Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error)
 	RepinAt(ctx context.Context, c api.Cid, o api.PinOptions, revision uint64) (api.Pin, error)
 	Graft(ctx context.Context, root cid.Cid, path string, child cid.Cid) (_ cid.Cid, release func(),

@@ -97,7 +97,7 @@ func (v versionTree) upload(to func(top string) string) error {
 	root := api.CidUndef
 	options.Set("name", uploadPin)
 	options.Set("wrap-with-directory", "true")
-	if err := v.places.uploader.feedAdder(v.c, options, func(o api.AddedOutput) {
+	if err := v.places.uploader.feedAdder(v.c, options, replaceOptions, func(o api.AddedOutput) {
 		root = o.Cid // the adder reports the upload's root last
 		if top, ok := strings.CutPrefix(o.Name, v.c.upload.folder); ok && !strings.Contains(top, "/") {
 			edits[to(top)] = o.Cid.String()

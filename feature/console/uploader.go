@@ -19,16 +19,23 @@ import (
 // uploader stores and pins the files of an upload.
 type uploader struct{ add AddFunc }
 
+// The values of the parameter merge say what happens if the user has already pinned an upload.
+const (
+	mergeOptions   = true // the pin keeps the options that the upload omits
+	replaceOptions = false
+)
+
 // feedAdder streams the files of the upload to the AddFunc, which stores and pins them.
-func (up uploader) feedAdder(c *call, options url.Values, added func(api.AddedOutput)) error {
+func (up uploader) feedAdder(c *call, options url.Values, merge bool,
+	added func(api.AddedOutput)) error {
 	return c.upload.feed(c.ctx, func(boundary string, files io.Reader) error {
-		return up.add(c.ctx, options, multipart.NewReader(files, boundary), added)
+		return up.add(c.ctx, options, merge, multipart.NewReader(files, boundary), added)
 	})
 }
 
 // addAsOneRoot stores an upload under one CID, and returns the request that publishes it. An upload
 // of several files must set the form field "wrap", and becomes a folder.
-func (up uploader) addAsOneRoot(c *call, options url.Values) (wire.NameRequest, error) {
+func (up uploader) addAsOneRoot(c *call, options url.Values, merge bool) (wire.NameRequest, error) {
 	form := c.upload
 	top, _, _ := strings.Cut(form.first, "/")
 	req := wire.NameRequest{Title: top, Uploaded: true}
@@ -41,7 +48,7 @@ func (up uploader) addAsOneRoot(c *call, options url.Values) (wire.NameRequest, 
 		req.File = top
 		req.Title = titleOf(top)
 	}
-	err := up.feedAdder(c, options, func(o api.AddedOutput) {
+	err := up.feedAdder(c, options, merge, func(o api.AddedOutput) {
 		req.Cid = o.Cid.String() // the adder reports the upload's root last
 	})
 	if len(tops) > 0 {
@@ -62,9 +69,7 @@ func temporaryPin() url.Values {
 // addTemporary stores an upload under one CID with a temporary pin, and returns the request that
 // publishes it. If the user has already pinned the same content, that pin keeps its options.
 func (up uploader) addTemporary(c *call) (wire.NameRequest, error) {
-	adding := *c
-	adding.ctx = consensus.WithAdd(c.ctx)
-	return up.addAsOneRoot(&adding, temporaryPin())
+	return up.addAsOneRoot(c, temporaryPin(), mergeOptions)
 }
 
 // addPublic stores an upload for a new name, without its hidden files.

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/request"
@@ -14,20 +16,27 @@ import (
 // A request whose context has no account is sent for the special account "nobody".
 const accountHeader = "X-Underlay-Account"
 
-// addingHeader marks a forwarded request that adds content.
+// addingHeader marks a forwarded request that adds content. Only members of release 0.5 read it.
 const addingHeader = "X-Underlay-Adding"
+
+// addsContent reports whether a path names a command of kubo that adds content and can pin it.
+func addsContent(path string) bool {
+	_, command, _ := strings.Cut(path, "/api/v0/")
+	return slices.ContainsFunc([]string{"add/", "block/put/", "dag/import/", "dag/put/"},
+		func(adding string) bool { return strings.HasPrefix(command+"/", adding) })
+}
 
 // actionHeader carries the audit log's description of a forwarded request, see consensus.Action.
 const actionHeader = "X-Underlay-Action"
 
-// accountTransport sets accountHeader, addingHeader and actionHeader from a request's context. It
-// first deletes these headers, because a client may have forged them.
+// accountTransport sets accountHeader, addingHeader and actionHeader for a request. It first
+// deletes these headers, because a client may have forged them.
 type accountTransport struct{ http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
 func (t accountTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	o := consensus.OwnerOf(req.Context())
-	adds := consensus.IsAdd(req.Context())
+	adds := addsContent(req.URL.Path)
 	action := consensus.ActionOf(req.Context())
 	if o != (consensus.Owner{}) || adds || action != nil || req.Header.Get(accountHeader) != "" ||
 		req.Header.Get(addingHeader) != "" || req.Header.Get(actionHeader) != "" {
@@ -53,9 +62,8 @@ func (t accountTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return t.RoundTripper.RoundTrip(req)
 }
 
-// FromMembers wraps the handler for requests of members. It copies accountHeader, addingHeader and
-// actionHeader into the request's context. It must not serve other clients, because it trusts these
-// headers.
+// FromMembers wraps the handler for requests of members. It copies accountHeader and actionHeader
+// into the request's context. It must not serve other clients, because it trusts these headers.
 func FromMembers(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if sent := r.Header.Get(accountHeader); sent == "" {
@@ -72,10 +80,6 @@ func FromMembers(next http.Handler) http.Handler {
 		}
 		if sent, err := url.ParseQuery(r.Header.Get(actionHeader)); err == nil && len(sent) > 0 {
 			r = r.WithContext(withAction(r.Context(), sent))
-		}
-		if r.Header.Get(addingHeader) != "" {
-			r = r.WithContext(consensus.WithAdd(r.Context()))
-			r.Header.Del(addingHeader)
 		}
 		next.ServeHTTP(w, r)
 	})

@@ -120,8 +120,8 @@ func (p *Pinset) inheritedPin(ctx context.Context, from pinset.Entry) (api.Pin, 
 //
 // The pin in the parameter held combines the claims of all owners, if this owner may see them; see
 // Write.Inherits.
-func (a *Allocator) mergeAdd(ctx context.Context, w Write, pin, before, held api.Pin) api.Pin {
-	if !consensus.IsAdd(ctx) {
+func (a *Allocator) mergeAdd(w Write, pin, before, held api.Pin) api.Pin {
+	if !w.Merge {
 		return pin
 	}
 	if !before.Defined() || before.ExpiredAt(a.now()) {

@@ -110,7 +110,7 @@ func (a *Allocator) decideEntry(ctx context.Context, w Write, entry pinset.Entry
 		// default copies filled in.
 		mine = entry.Of(who.Name)
 	}
-	return a.Claim(ctx, w, entry, who.ClaimOf(who.Name), a.mergeAdd(ctx, w, pin, mine, held))
+	return a.Claim(ctx, w, entry, who.ClaimOf(who.Name), a.mergeAdd(w, pin, mine, held))
 }
 
 // RepinAt changes the options of a pin that has the given revision. With another revision the error

@@ -238,7 +238,13 @@ func (p *Pinset) Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Sum
 
 // Pin pins a CID with the given options.
 func (p *Pinset) Pin(ctx context.Context, c api.Cid, opts api.PinOptions) (api.Pin, error) {
-	done, err := p.commitClaim(ctx, Write{}, c, p.withOptions(ctx, c, opts))
+	return p.PinWith(ctx, Write{}, c, opts)
+}
+
+// PinWith is like Pin, but runs as part of the given Write.
+func (p *Pinset) PinWith(ctx context.Context, w Write, c api.Cid, opts api.PinOptions) (api.Pin,
+	error) {
+	done, err := p.commitClaim(ctx, w, c, p.withOptions(ctx, c, opts))
 	return done.As(consensus.OwnerOf(ctx).Name, p.o.Now()), err
 }
 

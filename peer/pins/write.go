@@ -17,6 +17,8 @@ import (
 
 // WriteOptions say what a Write does for the blocks of its request.
 type WriteOptions struct {
+	Merge bool // see Write.Merge
+
 	// Protect protects the blocks from garbage collection until Write.End. Otherwise the caller must
 	// protect them, as kubo's commands do with the node's pin lock.
 	Protect bool
@@ -40,6 +42,9 @@ type WriteOptions struct {
 //
 // The zero Write is for a change that stores no blocks. It need not be ended.
 type Write struct {
+	// Merge is set for a request that adds content. If the owner has already pinned that content, the
+	// pin keeps its options; see mergeAdd.
+	Merge bool
 	// DefaultName is the name for an added pin that would otherwise have none; see mergeAdd.
 	DefaultName string
 	// Inherits gives an owner's first claim the name and the metadata of an existing pin.
@@ -61,7 +66,7 @@ type Write struct {
 // BeginWrite begins a write. The caller stores and reads the blocks with the returned context,
 // passes the Write to the methods that commit their pins, and then calls End.
 func (p *Pinset) BeginWrite(ctx context.Context, o WriteOptions) (context.Context, Write) {
-	var w Write
+	w := Write{Merge: o.Merge}
 	if o.Protect {
 		w.unprotect = p.o.Node.Protect()
 	}

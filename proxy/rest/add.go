@@ -40,6 +40,7 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	u.merge = true
 	if u.nameRoots, err = boolParam(r, "name-roots"); err != nil {
 		return err
 	}
@@ -190,14 +191,14 @@ func NewAdder(c Cluster) *Adder { return &Adder{c} }
 
 // Add adds the files of a form. The options are the parameters of POST /add, but an unnamed pin is
 // named after its file or folder. Add calls stored for each stored file and folder. They are pinned
-// only if Add returns nil. [fault.Status] maps its errors to a status.
-func (a *Adder) Add(ctx context.Context, options url.Values, form *multipart.Reader,
+// only if Add returns nil. [fault.Status] maps its errors to a status. For merge see [pins.Write].
+func (a *Adder) Add(ctx context.Context, options url.Values, merge bool, form *multipart.Reader,
 	stored func(api.AddedOutput)) error {
 	u, err := newUpload(ctx, a.cluster, options)
 	if err != nil {
 		return err
 	}
-	u.nameRoots, u.inherits = true, true
+	u.nameRoots, u.inherits, u.merge = true, true, merge
 	return u.store(ctx, form, func(o wire.Added) error {
 		stored(o.AddedOutput)
 		return nil

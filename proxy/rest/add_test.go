@@ -104,7 +104,7 @@ func TestCancelledUploadEnds(t *testing.T) {
 	cancel()
 	form := multipart.NewReader(strings.NewReader("--x--\r\n"), "x")
 	ended := make(chan error, 1)
-	go func() { ended <- NewAdder(newFake()).Add(ctx, url.Values{}, form, nil) }()
+	go func() { ended <- NewAdder(newFake()).Add(ctx, url.Values{}, false, form, nil) }()
 	select {
 	case err := <-ended:
 		if !errors.Is(err, context.Canceled) {

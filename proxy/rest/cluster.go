@@ -39,7 +39,7 @@ type Cluster interface {
 	Claims(ctx context.Context, c api.Cid) ([]pinset.Claim, error)
 	Pin(ctx context.Context, c api.Cid, o api.PinOptions) (api.Pin, error)
 	Unpin(ctx context.Context, c api.Cid) (api.Pin, error)
-	PinPath(ctx context.Context, path string, o api.PinOptions) (api.Pin, error)
+	PinPath(ctx context.Context, w pins.Write, path string, o api.PinOptions) (api.Pin, error)
 	UnpinPath(ctx context.Context, path string) (api.Pin, error)
 	ChangePins(ctx context.Context, changes []pinset.Op) []error
 

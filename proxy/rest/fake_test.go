@@ -211,7 +211,8 @@ func (f *fakeCluster) Unpin(ctx context.Context, c api.Cid) (api.Pin, error) {
 }
 
 // PinPath accepts only the path of a CID, and so does UnpinPath.
-func (f *fakeCluster) PinPath(ctx context.Context, path string, o api.PinOptions) (api.Pin, error) {
+func (f *fakeCluster) PinPath(ctx context.Context, _ pins.Write, path string,
+	o api.PinOptions) (api.Pin, error) {
 	c, err := api.DecodeCid(strings.TrimPrefix(path, "/ipfs/"))
 	if err != nil {
 		return api.Pin{}, errors.New("cannot resolve " + path)

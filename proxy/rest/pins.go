@@ -29,7 +29,7 @@ func (a *handlers) pinPath(r *http.Request, p string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.Cluster.PinPath(r.Context(), p, o)
+	return a.Cluster.PinPath(r.Context(), pins.Write{}, p, o)
 }
 
 func (a *handlers) unpin(r *http.Request, c api.Cid) (any, error) {

@@ -35,6 +35,7 @@ type uploaded struct {
 	base      api.Cid // the pin whose blocks the upload may leave out; undefined: none
 	holders   []peer.ID
 	nameRoots bool // unnamed pins get the names of their files and folders
+	merge     bool // see pins.Write.Merge
 	inherits  bool // see pins.Write.Inherits
 
 	blocks *ipld.Batch
@@ -79,7 +80,7 @@ func (u *uploaded) store(ctx context.Context, form *multipart.Reader,
 	if u.params.NoPin || u.base.Defined() { // the holders of a base are preferred
 		fetching = nil
 	}
-	ctx, write, to := u.cluster.BeginUpload(ctx, pins.WriteOptions{Protect: true,
+	ctx, write, to := u.cluster.BeginUpload(ctx, pins.WriteOptions{Merge: u.merge, Protect: true,
 		Borrow: true, Pin: u.params.PinOptions, Announce: true, Placed: true, Holders: fetching})
 	defer write.End()
 	u.blocks = ipld.NewBatch(ctx, to)

@@ -17,11 +17,13 @@ type Writes interface {
 // is announced to its future holders if it pins all its blocks. Kubo's pin lock protects them.
 func withWrite(writes Writes, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		t := traitsOf(commandOf(r))
 		o := pins.WriteOptions{
-			Borrow:   traitsOf(commandOf(r)).stores && usesFiles(r) == filesUnused,
+			Merge:    t.upload != "" || t.creates,
+			Borrow:   t.stores && usesFiles(r) == filesUnused,
 			Announce: pinsUpload(r),
 		}
-		if writes != nil && (o.Borrow || o.Announce) {
+		if writes != nil && (o.Merge || o.Borrow || o.Announce) {
 			ctx, write := writes.BeginWrite(r.Context(), o)
 			defer write.End()
 			r = r.WithContext(ctx)

@@ -1,0 +1,34 @@
+package rpc
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/underlay/underlay/peer/pins"
+)
+
+// lastWrite records the options of a write.
+type lastWrite struct{ pins.WriteOptions }
+
+func (l *lastWrite) BeginWrite(ctx context.Context,
+	o pins.WriteOptions) (context.Context, pins.Write) {
+	l.WriteOptions = o
+	return ctx, pins.Write{}
+}
+
+// Only commands that add content keep the options of an existing pin.
+func TestAddsMerge(t *testing.T) {
+	for command, want := range map[string]bool{
+		"add": true, "add?to-files=/a": true, "block/put": true, "dag/put": true, "dag/import": true,
+		"pin/add": false, "pin/update": false,
+	} {
+		var write lastWrite
+		withWrite(&write, http.NotFoundHandler()).ServeHTTP(httptest.NewRecorder(),
+			httptest.NewRequest(http.MethodPost, "/api/v0/"+command, nil))
+		if write.Merge != want {
+			t.Errorf("%s merges: %t", command, write.Merge)
+		}
+	}
+}
