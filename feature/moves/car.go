@@ -41,21 +41,21 @@ func importCAR(ctx context.Context, in *carfile.File, store func(blocks.Block) e
 }
 
 // takeCAR adopts the CAR file of an entry.
-func (r *run) takeCAR(ctx context.Context, e pinlist.Entry, open opener) error {
+func (r *run) takeCAR(ctx context.Context, d *round, e pinlist.Entry, open opener) error {
 	if c, err := parse.CID(e.Cid); err == nil && e.Published != nil {
-		r.afterwards(func(ctx context.Context) error { return r.foresee(ctx, pinOf(c, e)) })
+		r.afterwards(func(ctx context.Context, _ *round) error { return r.foresee(ctx, pinOf(c, e)) })
 	}
 	file, err := open(ctx, e.CAR)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	return r.readCAR(ctx, file, e)
+	return r.readCAR(ctx, d, file, e)
 }
 
 // readCAR stores the blocks of a CAR file, unless this peer already holds its roots. It pins the
 // entry's CID. If the entry has none, it pins the file's roots under the file's name.
-func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) error {
+func (r *run) readCAR(ctx context.Context, d *round, file io.Reader, e pinlist.Entry) error {
 	in, err := openCAR(file)
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) erro
 		e = namedAfterFile(e, roots)
 	}
 	if len(roots) == 0 {
-		return r.readRootless(ctx, in, redacted(e.CAR))
+		return r.readRootless(ctx, d, in, redacted(e.CAR))
 	}
 	lacks := func(c cid.Cid) bool {
 		// After an error the root counts as not held, so the CAR file is imported.
@@ -84,8 +84,8 @@ func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) erro
 		// The root of a published name gets no pin, because the name itself keeps the content.
 		if e.Published != nil {
 			r.shards.add(pinOf(c, e))
-			noteDeferred(ctx, pinOf(c, e))
-		} else if err := r.takeWhenComplete(ctx, c, e); err != nil {
+			d.noteDeferred(pinOf(c, e))
+		} else if err := r.takeWhenComplete(ctx, d, c, e); err != nil {
 			return err
 		}
 	}
@@ -105,11 +105,13 @@ func namedAfterFile(e pinlist.Entry, roots []cid.Cid) pinlist.Entry {
 }
 
 // takeRoot pins the root of a CAR file, or stores it as the object that it was exported from.
-func (r *run) takeRoot(ctx context.Context, c cid.Cid, e pinlist.Entry) error {
+func (r *run) takeRoot(ctx context.Context, d *round, c cid.Cid, e pinlist.Entry) error {
 	isObject := strings.HasPrefix(e.Name, "s3://") && e.Metadata["etag"] != ""
 	ofBucket := e.KeptBy == nil || strings.HasPrefix(e.KeptBy.Claim, consensus.ForBucket)
 	if !ofBucket || !isObject && !s3.IsConcealed(e.PinOptions) {
-		return r.pinEntry(ctx, c, e, r.pinLocal)
+		return r.pinEntry(ctx, c, e, func(ctx context.Context, pin api.Pin) error {
+			return r.pinLocal(ctx, d.write, pin)
+		})
 	}
 	err := r.storeObject(ctx, c, e)
 	return r.report(ctx, c.String(), e.Name, err)

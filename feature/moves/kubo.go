@@ -15,6 +15,7 @@ import (
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
+	"github.com/underlay/underlay/peer/pins"
 )
 
 // adoptRepo serves the blocks of a kubo repository in place, and imports its pins, keys, files and
@@ -153,7 +154,7 @@ func (r *run) takePins(ctx context.Context, state *kuborepo.State) error {
 			if err := r.checkSizes(ctx, pin); err != nil {
 				return r.report(ctx, pin.Cid.String(), pin.Name, err)
 			}
-			return r.pinLocal(ctx, pin)
+			return r.pinLocal(ctx, pins.Write{}, pin)
 		})
 	})
 }

@@ -39,8 +39,8 @@ func (r *run) readFile(ctx context.Context) error {
 	}
 	if car != nil {
 		defer car.Close()
-		return r.inRound(ctx, func(ctx context.Context) error {
-			return r.readCAR(ctx, bufio.NewReader(car), pinlist.Entry{CAR: place})
+		return r.inRound(ctx, func(ctx context.Context, d *round) error {
+			return r.readCAR(ctx, d, bufio.NewReader(car), pinlist.Entry{CAR: place})
 		})
 	}
 	defer list.Close()
@@ -227,7 +227,7 @@ func (r *run) take(ctx context.Context, e pinlist.Entry, open opener) error {
 			return r.pinEntry(ctx, c, e, r.pinRemote)
 		}
 	case e.Published != nil:
-		r.afterwards(func(ctx context.Context) error {
+		r.afterwards(func(ctx context.Context, _ *round) error {
 			kept, err := r.leaveToOwner(ctx, c, e, &r.record.Names)
 			if !kept && err == nil {
 				err = r.publish(ctx, c, *e.Published)
@@ -239,8 +239,8 @@ func (r *run) take(ctx context.Context, e pinlist.Entry, open opener) error {
 	}
 	if e.CAR != "" {
 		r.work.Go(func() error {
-			err := r.inRoundWithRoom(ctx, func(ctx context.Context) error {
-				return r.takeCAR(ctx, e, open)
+			err := r.inRoundWithRoom(ctx, func(ctx context.Context, d *round) error {
+				return r.takeCAR(ctx, d, e, open)
 			})
 			return r.report(ctx, redacted(e.CAR), e.Name, err)
 		})

@@ -24,9 +24,9 @@ const (
 
 // pinLocal pins content whose blocks are on this peer or on its lender. The peer with the blocks is
 // preferred as a holder.
-func (r *run) pinLocal(ctx context.Context, pin api.Pin) error {
-	pin.Allocations = []peer.ID{cmp.Or(roundWrite(ctx).Lender(), r.o.ID)}
-	added, err := r.pin(ctx, pin)
+func (r *run) pinLocal(ctx context.Context, w pins.Write, pin api.Pin) error {
+	pin.Allocations = []peer.ID{cmp.Or(w.Lender(), r.o.ID)}
+	added, err := r.pin(ctx, w, pin)
 	if err != nil || !added {
 		return err
 	}
@@ -51,7 +51,7 @@ func (r *run) pinRemote(ctx context.Context, pin api.Pin) error {
 // pins, and the holders fetch the content.
 func (r *run) pinWith(ctx context.Context, pin api.Pin, download func() error) error {
 	if !r.downloads() {
-		return r.pinElsewhere(ctx, pin)
+		return r.pinElsewhere(ctx, pins.Write{}, pin)
 	}
 	if wanted, err := r.admitDownload(ctx, pin); !wanted {
 		return err
@@ -77,16 +77,16 @@ func (r *run) admitDownload(ctx context.Context, pin api.Pin) (bool, error) {
 }
 
 func (r *run) downloadAndPin(ctx context.Context, pin api.Pin) error {
-	return r.inRoundWithRoom(ctx, func(ctx context.Context) error {
-		noteRoot(ctx, pin)
+	return r.inRoundWithRoom(ctx, func(ctx context.Context, d *round) error {
+		d.noteRoot(pin)
 		here, err := r.download(ctx, pin)
 		if err != nil {
 			return r.report(ctx, pin.Cid.String(), pin.Name, err)
 		}
 		if here {
-			return r.pinLocal(ctx, pin)
+			return r.pinLocal(ctx, d.write, pin)
 		}
-		return r.pinElsewhere(ctx, pin)
+		return r.pinElsewhere(ctx, d.write, pin)
 	})
 }
 
@@ -94,7 +94,7 @@ func (r *run) downloadAndPin(ctx context.Context, pin api.Pin) error {
 func (r *run) checkAccepted(ctx context.Context, pin api.Pin) error {
 	var refused []error
 	err := r.retry(ctx, func() (err error) {
-		refused, err = r.o.Pinset.Adopt(ctx, roundWrite(ctx), []api.Pin{pin}, true)
+		refused, err = r.o.Pinset.Adopt(ctx, pins.Write{}, []api.Pin{pin}, true)
 		return err
 	})
 	if err != nil {
@@ -107,8 +107,8 @@ func (r *run) checkAccepted(ctx context.Context, pin api.Pin) error {
 }
 
 // pinElsewhere pins content that the holders fetch from other nodes.
-func (r *run) pinElsewhere(ctx context.Context, pin api.Pin) error {
-	added, err := r.pin(ctx, pin)
+func (r *run) pinElsewhere(ctx context.Context, w pins.Write, pin api.Pin) error {
+	added, err := r.pin(ctx, w, pin)
 	if err != nil || !added || !r.dry {
 		return err
 	}
@@ -154,7 +154,7 @@ func hasAsDeep(set map[api.Cid]bool, pin api.Pin) bool {
 }
 
 // pin adds a pin to the next batch, unless it is a duplicate or has expired.
-func (r *run) pin(ctx context.Context, pin api.Pin) (added bool, err error) {
+func (r *run) pin(ctx context.Context, w pins.Write, pin api.Pin) (added bool, err error) {
 	size, err := encodedSize(pin)
 	if err != nil {
 		return false, r.report(ctx, pin.Cid.String(), cut(pin.Name, textBytes), err)
@@ -167,7 +167,7 @@ func (r *run) pin(ctx context.Context, pin api.Pin) (added bool, err error) {
 	_, again := r.seen[pin.Cid]
 	if again || len(r.batch) == batchPins || r.batchSize > batchBytes ||
 		time.Since(r.flushed) > jobs.SaveEvery {
-		if err := r.flush(ctx); err != nil {
+		if err := r.flush(ctx, w); err != nil {
 			return false, err
 		}
 	}
@@ -188,13 +188,13 @@ func (r *run) addPending(c api.Cid) {
 
 // flush commits the pins that were collected since the last commit. The caller must hold the mutex
 // r.pinning, unless all workers have ended.
-func (r *run) flush(ctx context.Context) error {
+func (r *run) flush(ctx context.Context, w pins.Write) error {
 	if len(r.batch) == 0 {
 		return nil
 	}
 	var refused []error
 	err := r.retry(ctx, func() (err error) {
-		refused, err = r.o.Pinset.Adopt(ctx, roundWrite(ctx), r.batch, r.dry)
+		refused, err = r.o.Pinset.Adopt(ctx, w, r.batch, r.dry)
 		return err
 	})
 	if err != nil {

@@ -55,11 +55,11 @@ type round struct {
 	budget       uint64      // the bytes that the round may store
 	bytes, items uint64      // the adoption's byte and item counts when the budget was set
 	starved      atomic.Bool // an item has run out of disk space since the budget was set
+	rootless     atomic.Bool // the round has stored a CAR file without a root
 
 	mu       sync.Mutex
 	roots    []api.Cid        // the roots that the round's items pin
 	deferred map[carRoot]bool // the root CIDs that deferred steps will pin later
-	rootless bool             // the round has stored a CAR file without a root
 }
 
 // protection keeps the blocks of some pins until end is called.
@@ -68,41 +68,28 @@ type protection struct {
 	end   func()
 }
 
-type roundKey struct{}
-
-// roundWrite returns the pins.Write of the round in ctx, or the zero value if ctx has no round.
-func roundWrite(ctx context.Context) pins.Write {
-	if d, ok := ctx.Value(roundKey{}).(*round); ok {
-		return d.write
-	}
-	return pins.Write{}
+// noteRoot records that an item pins this root.
+func (d *round) noteRoot(pin api.Pin) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.roots = append(d.roots, pin.Cid)
 }
 
-// noteRound calls a function with the round in ctx, under the round's lock. It does nothing if ctx
-// has no round.
-func noteRound(ctx context.Context, note func(*round)) {
-	if d, ok := ctx.Value(roundKey{}).(*round); ok {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		note(d)
-	}
+// noteDeferred records that a deferred step needs this root.
+func (d *round) noteDeferred(pin api.Pin) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.deferred[rootOf(pin)] = true
 }
 
-// noteRoot records in the round of ctx that an item pins this root.
-func noteRoot(ctx context.Context, pin api.Pin) {
-	noteRound(ctx, func(d *round) { d.roots = append(d.roots, pin.Cid) })
-}
-
-// noteDeferred records in the round of ctx that a deferred step needs this root.
-func noteDeferred(ctx context.Context, pin api.Pin) {
-	noteRound(ctx, func(d *round) { d.deferred[rootOf(pin)] = true })
-}
+// roundStep is work that stores or reads the blocks of a round, with the context that it gets.
+type roundStep = func(context.Context, *round) error
 
 // inRound runs a function that stores the blocks of one item, as part of the current round. The
 // function must record its roots with noteRoot or noteDeferred, and must not call inRound.
-func (r *run) inRound(ctx context.Context, item func(context.Context) error) error {
+func (r *run) inRound(ctx context.Context, item roundStep) error {
 	if r.rounds == nil {
-		return item(ctx)
+		return item(ctx, &round{deferred: make(map[carRoot]bool)})
 	}
 	d, err := r.joinRound(ctx)
 	if err != nil {
@@ -112,7 +99,7 @@ func (r *run) inRound(ctx context.Context, item func(context.Context) error) err
 	borrowing, cancel := context.WithCancel(d.ctx)
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
-	err = item(borrowing)
+	err = item(borrowing, d)
 	if lacksRoom(err) {
 		d.starved.Store(true)
 	}
@@ -121,7 +108,7 @@ func (r *run) inRound(ctx context.Context, item func(context.Context) error) err
 
 // inRoundWithRoom is like inRound, but retries an item that runs out of disk space. A later round
 // may have space, because the earlier round's blocks are then no longer protected.
-func (r *run) inRoundWithRoom(ctx context.Context, item func(context.Context) error) error {
+func (r *run) inRoundWithRoom(ctx context.Context, item roundStep) error {
 	err := r.inRound(ctx, item)
 	giveUp := time.Now().Add(min(r.patience, roomPatience))
 	for failures := 0; lacksRoom(err) && time.Now().Before(giveUp); failures++ {
@@ -176,8 +163,7 @@ func (r *run) nextRound(ctx context.Context) error {
 	}
 	if all.current == nil {
 		d := &round{unprotect: r.o.Local.ProtectNew(), deferred: make(map[carRoot]bool)}
-		d.ctx, d.write = r.o.Pinset.BeginWrite(context.WithValue(all.life, roundKey{}, d),
-			pins.WriteOptions{Borrow: true})
+		d.ctx, d.write = r.o.Pinset.BeginWrite(all.life, pins.WriteOptions{Borrow: true})
 		all.current = d
 	}
 	d := all.current
@@ -194,7 +180,7 @@ func (r *run) nextRound(ctx context.Context) error {
 // canEnd reports whether the round's protection can end: each root that a deferred step needs must
 // be complete on this peer. That is not so while some CAR files of a split DAG are still missing.
 func (r *run) canEnd(d *round) bool {
-	if d.rootless || len(d.deferred) > 0 && d.write.Lender() != "" {
+	if d.rootless.Load() || len(d.deferred) > 0 && d.write.Lender() != "" {
 		return false
 	}
 	for root := range d.deferred {
@@ -209,7 +195,7 @@ func (r *run) canEnd(d *round) bool {
 // round's blocks from garbage collection, except for unsafe pins and roots that are not pinned yet.
 func (r *run) endRound(ctx context.Context, d *round) error {
 	r.pinning.Lock()
-	err := r.flush(d.ctx)
+	err := r.flush(d.ctx, d.write)
 	r.pinning.Unlock()
 	if err != nil {
 		return err

@@ -32,12 +32,12 @@ func TestRoundProtectsOnlyWhatIsNotPinned(t *testing.T) {
 	} {
 		leaf, adoption := merkledag.NewRawNode([]byte(name)), newRun(r.Moves, move{})
 		adoption.rounds = &rounds{life: ctx}
-		testkit.Must(t, adoption.inRound(ctx, func(ctx context.Context) error {
-			return adoption.readCAR(ctx, bytes.NewReader(carOf(c.root(leaf.Cid()), leaf)), c.entry)
+		testkit.Must(t, adoption.inRound(ctx, func(ctx context.Context, d *round) error {
+			return adoption.readCAR(ctx, d, bytes.NewReader(carOf(c.root(leaf.Cid()), leaf)), c.entry)
 		}))
 		attempts := 0
 		testkit.Must(t, adoption.inRoundWithRoom(ctx,
-			func(context.Context) error { // which ends the round
+			func(context.Context, *round) error { // ends the round
 				if attempts++; attempts == 1 {
 					return fatal{fmt.Errorf("store a block: %w", syscall.ENOSPC)}
 				}
@@ -45,7 +45,7 @@ func TestRoundProtectsOnlyWhatIsNotPinned(t *testing.T) {
 			}))
 		collected := func() bool {
 			adoption.rounds.current.starved.Store(true) // a collection's own walk counts as a use
-			testkit.Must(t, adoption.inRound(ctx, func(context.Context) error { return nil }))
+			testkit.Must(t, adoption.inRound(ctx, func(context.Context, *round) error { return nil }))
 			_, err := r.peer.API().RepoGCLocal(ctx)
 			testkit.Must(t, err)
 			return !r.hasBlock(t, leaf.Cid().String())

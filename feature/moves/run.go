@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
+	"github.com/underlay/underlay/peer/pins"
 )
 
 // workers is the number of files or requests that a move processes concurrently.
@@ -53,7 +54,7 @@ type run struct {
 
 	mu       sync.Mutex
 	record   move
-	deferred []func(context.Context) error // steps that run after the whole source is read
+	deferred []roundStep // steps that run after the whole source is read
 
 	pinning   sync.Mutex
 	batch     []api.Pin
@@ -141,7 +142,7 @@ func (r *run) pinAll(ctx context.Context, source func(context.Context) error) er
 	if r.expired > 0 {
 		r.note("skipped %s that had expired", human.Plural(r.expired, "pin"))
 	}
-	flushErr := r.flush(ctx)
+	flushErr := r.flush(ctx, pins.Write{})
 	catchUpErr := r.catchUp(ctx)
 	return cmp.Or(readErr, flushErr, catchUpErr)
 }
@@ -156,9 +157,9 @@ func (r *run) readSource(ctx context.Context, source func(context.Context) error
 		return nil
 	}
 	// The deferred steps run in a round, because their blocks may be on the round's lender.
-	return r.inRound(ctx, func(ctx context.Context) error {
+	return r.inRound(ctx, func(ctx context.Context, d *round) error {
 		for _, step := range r.deferred {
-			if err := step(ctx); err != nil {
+			if err := step(ctx, d); err != nil {
 				return err
 			}
 		}
@@ -180,7 +181,7 @@ func (r *run) withWorkers(ctx context.Context, f func(context.Context) error) er
 }
 
 // afterwards defers a step until the whole source is read.
-func (r *run) afterwards(step func(context.Context) error) {
+func (r *run) afterwards(step roundStep) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.deferred = append(r.deferred, step)

@@ -65,18 +65,18 @@ func (s *shards) add(pin api.Pin) bool {
 // takeWhenComplete adopts a root at once if its DAG is complete after the first file that names it.
 // Otherwise it defers the root until all files are read, because walking the DAG after every shard
 // would take quadratic time.
-func (r *run) takeWhenComplete(ctx context.Context, c cid.Cid, e pinlist.Entry) error {
+func (r *run) takeWhenComplete(ctx context.Context, d *round, c cid.Cid, e pinlist.Entry) error {
 	pin := pinOf(c, e)
 	if r.shards.add(pin) && r.checkComplete(ctx, pin) == nil {
-		noteRoot(ctx, pin)
-		return r.takeRoot(ctx, c, e)
+		d.noteRoot(pin)
+		return r.takeRoot(ctx, d, c, e)
 	}
-	noteDeferred(ctx, pin)
-	r.afterwards(func(ctx context.Context) error {
+	d.noteDeferred(pin)
+	r.afterwards(func(ctx context.Context, d *round) error {
 		if usable, err := r.checkLateRoot(ctx, pin); !usable {
 			return err
 		}
-		return r.takeRoot(ctx, c, e)
+		return r.takeRoot(ctx, d, c, e)
 	})
 	return nil
 }
@@ -100,13 +100,13 @@ func (r *run) checkLateRoot(ctx context.Context, pin api.Pin) (bool, error) {
 
 // readRootless stores the blocks of a CAR file that names no root. It records them, so that
 // checkStrays can find those that no pin needs.
-func (r *run) readRootless(ctx context.Context, in *carfile.File, name string) error {
+func (r *run) readRootless(ctx context.Context, d *round, in *carfile.File, name string) error {
 	s := &r.shards
 	s.listing.Do(func() { s.unheld, s.listErr = r.o.Pinset.Unheld(ctx) })
 	if s.listErr != nil {
 		return fatal{s.listErr}
 	}
-	noteRound(ctx, func(d *round) { d.rootless = true })
+	d.rootless.Store(true)
 	var stored []cid.Cid
 	err := importCAR(ctx, in, func(b blocks.Block) error {
 		stored = append(stored, b.Cid())
