@@ -40,18 +40,13 @@ func DecodeSource(text string) Source {
 	return Source{credential, from, peer.ID(via)}
 }
 
-type actionKey struct{}
-
 // WithAction returns a context that carries a request's action for the audit log.
 func WithAction(ctx context.Context, a *Action) context.Context {
-	return context.WithValue(ctx, actionKey{}, a)
+	return withIdentity(ctx, func(id *identity) { id.action = a })
 }
 
 // ActionOf returns the action set by WithAction, or nil.
-func ActionOf(ctx context.Context) *Action {
-	a, _ := ctx.Value(actionKey{}).(*Action)
-	return a
-}
+func ActionOf(ctx context.Context) *Action { return identityOf(ctx).action }
 
 // AsSideEffect returns a context for a step that prepares or accompanies a request's main change.
 // The step's commits do not store the request's audit entry. The step gets an entry of its own only
@@ -92,12 +87,10 @@ func (a *Action) Detail() string {
 	return ""
 }
 
-type actorKey struct{}
-
 // WithActor returns a context whose changes are attributed to an account, even if the work
 // continues with the rights or the quota of another account, such as the owner of a bucket.
 func WithActor(ctx context.Context, account string) context.Context {
-	return context.WithValue(ctx, actorKey{}, account)
+	return withIdentity(ctx, func(id *identity) { id.actor = &account })
 }
 
 // ByCluster is the actor of changes that the cluster makes on its own.
@@ -106,8 +99,8 @@ const ByCluster = "cluster"
 // ActorOf returns the account to which changes made under ctx are attributed: the one set by
 // WithActor, or else the context's owner. The operator's account is empty.
 func ActorOf(ctx context.Context) string {
-	if account, ok := ctx.Value(actorKey{}).(string); ok {
-		return account
+	if actor := identityOf(ctx).actor; actor != nil {
+		return *actor
 	}
 	return OwnerOf(ctx).Name
 }

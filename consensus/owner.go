@@ -24,11 +24,32 @@ type Owner struct {
 // Limited reports whether the owner has a quota, so that its pins are counted.
 func (o Owner) Limited() bool { return o.Name != "" && (o.MaxPins > 0 || o.MaxBytes > 0) }
 
-type ownerKey struct{}
+// identity says who acts under a context. It travels with requests to other members.
+type identity struct {
+	owner  Owner   // has the rights
+	actor  *string // appears in events and in the audit log; nil: the owner
+	action *Action
+}
+
+type identityKey struct{}
+
+func identityOf(ctx context.Context) identity {
+	if id, ok := ctx.Value(identityKey{}).(*identity); ok {
+		return *id
+	}
+	return identity{owner: Owner{Name: nobody, Confined: true, Apart: true}}
+}
+
+// withIdentity returns a context with a changed copy of the identity of ctx.
+func withIdentity(ctx context.Context, change func(*identity)) context.Context {
+	id := identityOf(ctx)
+	change(&id)
+	return context.WithValue(ctx, identityKey{}, &id)
+}
 
 // WithOwner returns a context for work on behalf of an owner, on any peer.
 func WithOwner(ctx context.Context, o Owner) context.Context {
-	return context.WithValue(ctx, ownerKey{}, o)
+	return withIdentity(ctx, func(id *identity) { id.owner = o })
 }
 
 // AsOperator returns a context with the operator's unrestricted authority.
@@ -43,12 +64,7 @@ var ErrNoOwner = errors.New("this work acts neither for an account nor for the o
 	"was refused; please report this as a bug")
 
 // OwnerOf returns the owner set by WithOwner. The default is nobody, an owner without any rights.
-func OwnerOf(ctx context.Context) Owner {
-	if o, ok := ctx.Value(ownerKey{}).(Owner); ok {
-		return o
-	}
-	return Owner{Name: nobody, Confined: true, Apart: true}
-}
+func OwnerOf(ctx context.Context) Owner { return identityOf(ctx).owner }
 
 // CheckOwner returns ErrNoOwner if ctx has no owner. Every commit checks this. Functions that read
 // for an owner call it first, so that a missing owner causes an error instead of an empty result.
