@@ -275,7 +275,7 @@ func (c *Consensus) enqueue(ctx context.Context, o CommitOptions, ops []pinset.O
 	} else if err := c.protectPinned(ctx, ops); err != nil {
 		return Commit{}, err
 	}
-	charged, err := c.charge(ctx, o, ops)
+	charged, err := c.Quotas.charge(ctx, o, ops)
 	if err != nil {
 		return Commit{}, fmt.Errorf("read the charges of the pins: %w", err)
 	}
@@ -300,7 +300,7 @@ func (c *Consensus) enqueue(ctx context.Context, o CommitOptions, ops []pinset.O
 		done.Errs = charged.results(trail.settle(done.Errs))
 	}
 	if account := o.PayerFor(ctx); account.Limited() && err == nil {
-		c.explainQuotaErrors(ctx, account, charged, done)
+		c.Quotas.explainQuotaErrors(ctx, account, charged, done)
 	}
 	return done, err
 }

@@ -43,9 +43,8 @@ func (b *bill) results(errs []error) []error {
 	return own
 }
 
-// charge returns the bill for ops. If the payer has a quota, the bill charges the pin
-// operations to that payer.
-func (c *Consensus) charge(ctx context.Context, o CommitOptions, ops []pinset.Op) (*bill, error) {
+// charge returns the bill for ops. If the payer has a quota, the bill charges the pins to it.
+func (q *Quotas) charge(ctx context.Context, o CommitOptions, ops []pinset.Op) (*bill, error) {
 	b := &bill{options: o, ops: slices.Clone(ops), changes: make(map[int]pinChange)}
 	payer := o.PayerFor(ctx)
 	for i, op := range ops {
@@ -53,11 +52,11 @@ func (c *Consensus) charge(ctx context.Context, o CommitOptions, ops []pinset.Op
 		if op.Kind != pinset.OpPin || !payer.Limited() && !op.Recounts() {
 			continue
 		}
-		change, err := c.changeOf(ctx, op, payer.Name)
+		change, err := q.changeOf(ctx, op, payer.Name)
 		if err != nil {
 			return nil, err
 		}
-		if err := c.noteUnsettled(b, i, change); err != nil {
+		if err := q.noteUnsettled(b, i, change); err != nil {
 			return nil, err
 		}
 		b.frees = b.frees || change.releases()
@@ -67,29 +66,29 @@ func (c *Consensus) charge(ctx context.Context, o CommitOptions, ops []pinset.Op
 	}
 	if o.Atomic && len(b.changes) > 0 {
 		var err error
-		payer, err = c.limitsFor(ctx, b, payer)
+		payer, err = q.limitsFor(ctx, b, payer)
 		if err != nil {
 			return nil, err
 		}
 	}
 	for i := range ops {
 		if change, ok := b.changes[i]; ok {
-			c.chargePin(ctx, b, i, change, payer)
+			q.chargePin(ctx, b, i, change, payer)
 		}
 	}
 	return b, nil
 }
 
 // limitsFor returns the payer with the quota limits that apply to an atomic call.
-func (c *Consensus) limitsFor(ctx context.Context, b *bill, payer Owner) (Owner, error) {
-	all, err := c.machine.Account(payer.Name)
+func (q *Quotas) limitsFor(ctx context.Context, b *bill, payer Owner) (Owner, error) {
+	all, err := q.machine.Account(payer.Name)
 	if err != nil {
 		return payer, err
 	}
 	if b.options.Interim {
 		payer = payer.withMorePins(b.options.ExtraPins)
 	} else if b.dependsOnInterim(payer, all) {
-		return c.limitsBesideInterim(ctx, b, payer)
+		return q.limitsBesideInterim(ctx, b, payer)
 	}
 	if b.frees {
 		payer = payer.atLeast(all)
@@ -112,11 +111,11 @@ func (o Owner) atLeast(usage pinset.Account) Owner {
 // noteUnsettled adds operations that mark a pin's charges of unknown size as provisional. It does
 // so only if the bill's operation i would make the state machine record a size of 0 for those
 // charges.
-func (c *Consensus) noteUnsettled(b *bill, i int, change pinChange) error {
+func (q *Quotas) noteUnsettled(b *bill, i int, change pinChange) error {
 	if !change.op.Recounts() {
 		return nil
 	}
-	notes, err := c.provisionalOps(change.op.Pin.Cid, change.counted)
+	notes, err := q.provisionalOps(change.op.Pin.Cid, change.counted)
 	if err != nil {
 		return err
 	}
@@ -127,13 +126,13 @@ func (c *Consensus) noteUnsettled(b *bill, i int, change pinChange) error {
 }
 
 // chargePin attaches the payer's charge to the pin operation at index i of a bill.
-func (c *Consensus) chargePin(ctx context.Context, b *bill, i int, change pinChange, payer Owner) {
+func (q *Quotas) chargePin(ctx context.Context, b *bill, i int, change pinChange, payer Owner) {
 	op := b.ops[i]
 	charge := pinset.Charge{Account: payer.Name, MaxPins: payer.MaxPins, MaxBytes: payer.MaxBytes}
 	size, known := op.KnownSize()
-	measured := payer.MaxBytes > 0 && (known || c.opts.PinSize != nil) && change.needsSize()
+	measured := payer.MaxBytes > 0 && (known || q.pinSize != nil) && change.needsSize()
 	if measured && !known {
-		size, known = c.opts.PinSize(ctx, op.Pin, payer.MaxBytes)
+		size, known = q.pinSize(ctx, op.Pin, payer.MaxBytes)
 	}
 	if measured {
 		charge.Bytes, charge.Known = size, known
@@ -171,21 +170,21 @@ type pinChange struct {
 	endsInterim bool           // the pin was interim, and now counts toward MaxPins
 }
 
-func (c *Consensus) changeOf(ctx context.Context, op pinset.Op, account string) (pinChange, error) {
+func (q *Quotas) changeOf(ctx context.Context, op pinset.Op, account string) (pinChange, error) {
 	change := pinChange{op: op, account: account}
 	var err error
-	change.old, err = c.machine.Entry(ctx, op.Pin.Cid)
+	change.old, err = q.machine.Entry(ctx, op.Pin.Cid)
 	if err != nil || !change.old.Pin.Defined() {
 		return change, err
 	}
-	change.counted, err = c.machine.Counted(ctx, op.Pin.Cid)
+	change.counted, err = q.machine.Counted(ctx, op.Pin.Cid)
 	if err != nil {
 		return change, err
 	}
 	for _, counted := range change.counted {
 		if counted.Account == account {
 			change.own = counted
-			change.provisional, err = c.isProvisional(ctx, op.Pin.Cid, account)
+			change.provisional, err = q.isProvisional(ctx, op.Pin.Cid, account)
 		}
 	}
 	return change, err

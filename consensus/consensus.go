@@ -40,6 +40,7 @@ type Consensus struct {
 	appliedState
 	RaftConfig *RaftConfig
 	Leadership *Leadership
+	Quotas     *Quotas
 
 	opts Options
 	id   peer.ID
@@ -62,7 +63,6 @@ type Consensus struct {
 
 	succession  *succession
 	accountName atomic.Pointer[func(id string) string] // maps an account's ID to its name
-	findInterim atomic.Pointer[InterimFinder]
 
 	ready     chan struct{}
 	life      *lifetime
@@ -188,6 +188,8 @@ func (c *Consensus) startRaft() error {
 func (c *Consensus) createParts() {
 	o := &c.opts
 	c.RaftConfig = &RaftConfig{id: c.id, opts: o, raft: c.raft, machine: c.machine, leaders: c.leaders}
+	c.Quotas = &Quotas{machine: c.machine, pinSize: o.PinSize, accountName: c.AccountName,
+		waitApplied: c.WaitApplied}
 	c.proposer = &proposer{id: c.id, opts: o, raft: c.raft, guard: c.guard, disk: c.disk,
 		leaders: c.leaders, methods: &c.methods, life: c.life, queue: newQueue(o.QueueOps, queueBytes)}
 	c.reads = &readBarriers{id: c.id, opts: o, raft: c.raft, guard: c.guard, machine: c.machine,

@@ -38,7 +38,7 @@ type InterimPins struct{ Before, After map[api.Cid]bool }
 type InterimFinder func(ctx context.Context, account string, ops []pinset.Op) (InterimPins, error)
 
 // FindInterimWith sets the finder of interim pins. Without one there are none.
-func (c *Consensus) FindInterimWith(find InterimFinder) { c.findInterim.Store(&find) }
+func (q *Quotas) FindInterimWith(find InterimFinder) { q.findInterim.Store(&find) }
 
 // EndInterimOp returns the operation that must accompany the release of an account's interim pins,
 // if the account has a MaxPins.
@@ -54,15 +54,15 @@ type accountUsage struct {
 }
 
 // usageOf reads an account's usage and its interim pins from this peer's applied state.
-func (c *Consensus) usageOf(ctx context.Context, account string,
+func (q *Quotas) usageOf(ctx context.Context, account string,
 	ops []pinset.Op) (usage accountUsage, err error) {
 	ctx = WithStale(WithoutMoment(ctx))
-	find := c.findInterim.Load()
-	usage.revision, err = c.interimRevision(ctx, account)
+	find := q.findInterim.Load()
+	usage.revision, err = q.interimRevision(ctx, account)
 	if err != nil {
 		return usage, err
 	}
-	usage.Account, err = c.machine.Account(account)
+	usage.Account, err = q.machine.Account(account)
 	if err != nil || find == nil || usage.Pins == 0 {
 		return usage, err
 	}
@@ -70,21 +70,21 @@ func (c *Consensus) usageOf(ctx context.Context, account string,
 	if err != nil {
 		return usage, fmt.Errorf("find the interim pins of %s: %w", account, err)
 	}
-	latestRevision, err := c.interimRevision(ctx, account)
+	latestRevision, err := q.interimRevision(ctx, account)
 	if err != nil {
 		return usage, err
 	}
 	// Start over if the account has lost interim pins meanwhile, because usage.Pins may still count
 	// them.
 	if latestRevision != usage.revision {
-		return c.usageOf(ctx, account, ops)
+		return q.usageOf(ctx, account, ops)
 	}
 	usage.Pins -= min(usage.Pins, uint64(len(usage.interim.Before)))
 	return usage, nil
 }
 
-func (c *Consensus) interimRevision(ctx context.Context, account string) (uint64, error) {
-	value, err := c.machine.Value(ctx, interimKeys+account)
+func (q *Quotas) interimRevision(ctx context.Context, account string) (uint64, error) {
+	value, err := q.machine.Value(ctx, interimKeys+account)
 	if errors.Is(err, state.ErrNotFound) {
 		return 0, nil
 	}
@@ -127,8 +127,8 @@ func (b *bill) mayFitNow(payer Owner, usage accountUsage) bool {
 
 // limitsBesideInterim returns the payer with MaxPins raised by the number of its interim pins. It
 // marks the changes that turn an interim pin into an ordinary one.
-func (c *Consensus) limitsBesideInterim(ctx context.Context, b *bill, payer Owner) (Owner, error) {
-	usage, err := c.usageOf(ctx, payer.Name, b.ops)
+func (q *Quotas) limitsBesideInterim(ctx context.Context, b *bill, payer Owner) (Owner, error) {
+	usage, err := q.usageOf(ctx, payer.Name, b.ops)
 	if err != nil {
 		return payer, err
 	}

@@ -44,10 +44,10 @@ func (p Provisional) Done() pinset.Op {
 // Provisionals returns up to limit provisional charges from this peer's applied state. To get the
 // next page, pass the last charge of the previous page as after; the zero value starts at the
 // beginning.
-func (c *Consensus) Provisionals(ctx context.Context, after Provisional,
+func (q *Quotas) Provisionals(ctx context.Context, after Provisional,
 	limit int) ([]Provisional, error) {
 	from := max(provisionalKeys, after.note.Key+"\x00")
-	notes, err := c.machine.ValuesBetween(ctx, from, provisionalKeys+"\x7f", limit)
+	notes, err := q.machine.ValuesBetween(ctx, from, provisionalKeys+"\x7f", limit)
 	if err != nil {
 		return nil, err
 	}
@@ -69,9 +69,9 @@ func noteProvisional(c api.Cid, account string) pinset.Op {
 	return pinset.SetValueOp(fmt.Sprintf("%s%x", provisionalKeys, sha256.Sum256(data)), data)
 }
 
-func (c *Consensus) isProvisional(ctx context.Context, pinned api.Cid,
+func (q *Quotas) isProvisional(ctx context.Context, pinned api.Cid,
 	account string) (bool, error) {
-	_, err := c.machine.Value(ctx, noteProvisional(pinned, account).Value.Key)
+	_, err := q.machine.Value(ctx, noteProvisional(pinned, account).Value.Key)
 	if errors.Is(err, state.ErrNotFound) {
 		return false, nil
 	}
@@ -80,13 +80,13 @@ func (c *Consensus) isProvisional(ctx context.Context, pinned api.Cid,
 
 // provisionalOps returns the operations that mark the unsettled charges of a pin as provisional,
 // for accounts with a limit on bytes.
-func (c *Consensus) provisionalOps(pinned api.Cid, counted []pinset.Counted) ([]pinset.Op, error) {
+func (q *Quotas) provisionalOps(pinned api.Cid, counted []pinset.Counted) ([]pinset.Op, error) {
 	var ops []pinset.Op
 	for _, charge := range counted {
 		if charge.Settled {
 			continue
 		}
-		usage, err := c.machine.Account(charge.Account)
+		usage, err := q.machine.Account(charge.Account)
 		if err != nil {
 			return nil, err
 		}

@@ -7,10 +7,23 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 )
+
+// Quotas prepares the charges of commits from this peer's applied state, and explains refusals. It
+// commits nothing, and its reads may lag, because the state machine checks every charge.
+type Quotas struct {
+	machine     *pinset.Machine
+	pinSize     func(context.Context, api.Pin, uint64) (uint64, bool) // see Options.PinSize
+	accountName func(id string) string
+	waitApplied func(ctx context.Context, index uint64) error
+	findInterim atomic.Pointer[InterimFinder]
+}
 
 // QuotaError reports a pin that exceeds its account's quota. It matches ErrOverPins or
 // ErrOverBytes.
@@ -48,25 +61,25 @@ func (e *QuotaError) HTTPStatus() int { return http.StatusInsufficientStorage }
 func (e *QuotaError) ErrorCode() httperr.Code { return httperr.OverQuota }
 
 // OverBytes returns the error for content of the given size that exceeds the account's quota.
-func (c *Consensus) OverBytes(account Owner, bytes uint64) *QuotaError {
+func (q *Quotas) OverBytes(account Owner, bytes uint64) *QuotaError {
 	// The usage appears only in the error's message, which shows 0 if the read fails.
-	usage, _ := c.machine.Account(account.Name)
+	usage, _ := q.machine.Account(account.Name)
 	return &QuotaError{Account: account, Usage: usage, Bytes: bytes, err: ErrOverBytes,
-		name: c.accountLabel(account.Name)}
+		name: q.accountLabel(account.Name)}
 }
 
 // CheckSize returns a QuotaError if no commit could ever charge content of this size to the
 // account. That is so if the size exceeds both MaxBytes and the account's current usage. The usage
 // matters because an account over its quota may still replace its content.
-func (c *Consensus) CheckSize(account Owner, bytes uint64) error {
+func (q *Quotas) CheckSize(account Owner, bytes uint64) error {
 	if account.MaxBytes == 0 || bytes <= account.MaxBytes {
 		return nil
 	}
-	usage, err := c.machine.Account(account.Name)
+	usage, err := q.machine.Account(account.Name)
 	if err != nil || bytes <= usage.Bytes {
 		return err
 	}
-	return c.OverBytes(account, bytes)
+	return q.OverBytes(account, bytes)
 }
 
 // NameAccounts sets the function that maps an account ID to its name, or to the ID itself if it is
@@ -82,8 +95,8 @@ func (c *Consensus) AccountName(id string) string {
 }
 
 // accountLabel returns the kind and the name of an account: "token ci" for the ID "token 4f2a".
-func (c *Consensus) accountLabel(id string) string {
-	if name := c.AccountName(id); name != id {
+func (q *Quotas) accountLabel(id string) string {
+	if name := q.accountName(id); name != id {
 		kind, _, _ := strings.Cut(id, " ")
 		return kind + " " + name
 	}
@@ -97,7 +110,7 @@ func (c *Consensus) Usage(ctx context.Context, account string) (pinset.Account, 
 	if _, err := c.UsageWithInterim(ctx, account); err != nil {
 		return pinset.Account{}, err
 	}
-	usage, err := c.usageOf(ctx, account, nil)
+	usage, err := c.Quotas.usageOf(ctx, account, nil)
 	return usage.Account, err
 }
 
@@ -131,7 +144,7 @@ func (c *Consensus) protectPinned(ctx context.Context, call []pinset.Op) error {
 		if slices.ContainsFunc(counted, func(c pinset.Counted) bool {
 			return c.Account != account.Name && !c.Settled
 		}) {
-			notes, err := c.provisionalOps(cid, counted)
+			notes, err := c.Quotas.provisionalOps(cid, counted)
 			if err != nil {
 				return err
 			}
@@ -152,15 +165,15 @@ func (c *Consensus) protectPinned(ctx context.Context, call []pinset.Op) error {
 // explainQuotaErrors replaces the quota errors among the results with a detailed QuotaError. An
 // atomic call instead gets errStaleLimit, which causes a retry, if interim pins may have caused the
 // refusal.
-func (c *Consensus) explainQuotaErrors(ctx context.Context, account Owner, b *bill, done Commit) {
+func (q *Quotas) explainQuotaErrors(ctx context.Context, account Owner, b *bill, done Commit) {
 	for i, err := range done.Errs {
 		if !errors.Is(err, ErrOverPins) && !errors.Is(err, ErrOverBytes) {
 			continue
 		}
 		// Wait for the entry, so that the error shows the current usage. If the wait fails, it shows an
 		// older usage.
-		_ = c.WaitApplied(ctx, done.Index)
-		full := c.OverBytes(account, b.ops[i].Bytes)
+		_ = q.waitApplied(ctx, done.Index)
+		full := q.OverBytes(account, b.ops[i].Bytes)
 		full.err = err
 		done.Errs[i] = full
 		if !errors.Is(err, ErrOverPins) {
@@ -168,7 +181,7 @@ func (c *Consensus) explainQuotaErrors(ctx context.Context, account Owner, b *bi
 		}
 		// Report the usage without interim pins. If that read fails, the QuotaError keeps the usage that
 		// includes them.
-		if usage, err := c.usageOf(ctx, account.Name, nil); err == nil {
+		if usage, err := q.usageOf(ctx, account.Name, nil); err == nil {
 			full.Usage = usage.Account
 			if b.options.Atomic && !b.options.Interim && b.mayFitNow(account, usage) {
 				done.Errs[i] = errStaleLimit

@@ -95,7 +95,7 @@ func (r *run) checkQuota(ctx context.Context) error {
 			used.Pins, account.MaxPins, pins)
 	}
 	if r.record.Bytes > 0 && account.MaxBytes > 0 && used.Bytes+r.record.Bytes > account.MaxBytes {
-		return r.o.State.OverBytes(account, r.record.Bytes)
+		return r.o.State.Quotas.OverBytes(account, r.record.Bytes)
 	}
 	return nil
 }

@@ -107,7 +107,7 @@ func (ga *gatherer) fetchMissing(ctx context.Context, payer consensus.Owner, pin
 	progress := new(merkledag.ProgressTracker)
 	watch := func(idle time.Duration) error {
 		fetched := progress.ProgressStat().Bytes
-		if err := ga.state.CheckSize(payer, fetched); err != nil {
+		if err := ga.state.Quotas.CheckSize(payer, fetched); err != nil {
 			return err
 		}
 		return checkIdle(idle)

@@ -16,7 +16,7 @@ import (
 // a failure.
 func (m *sizeMeter) correctCharges(ctx context.Context) (failed error) {
 	for after := (consensus.Provisional{}); ; {
-		open, err := m.state.Provisionals(ctx, after, sizeBatch)
+		open, err := m.state.Quotas.Provisionals(ctx, after, sizeBatch)
 		if err != nil || len(open) == 0 {
 			return errors.Join(failed, err)
 		}

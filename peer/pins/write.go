@@ -73,7 +73,7 @@ func (p *Pinset) BeginWrite(ctx context.Context, o WriteOptions) (context.Contex
 	if o.Borrow {
 		w.loan = borrow.Begin(ctx, borrow.Options{ID: p.o.ID, Blocks: p.o.Blocks,
 			Transport: p.o.Transport, Cluster: p.o.Cluster, Alive: p.o.Alive,
-			OverQuota: p.o.Consensus.OverBytes,
+			OverQuota: p.o.Consensus.Quotas.OverBytes,
 			MayBorrow: func(ctx context.Context) (bool, error) {
 				return p.Allocator.needNotHold(ctx, o.Owner, o.Pin)
 			}})

@@ -95,7 +95,7 @@ func withoutEcho(o, replaced Object) Object {
 
 // Fits returns an error if content of this size can never fit the quota of the bucket's account.
 func (b *Bucket) Fits(bytes int64) error {
-	return b.s.o.State.CheckSize(b.s.o.Owner(b.Account), uint64(max(bytes, 0)))
+	return b.s.o.State.Quotas.CheckSize(b.s.o.Owner(b.Account), uint64(max(bytes, 0)))
 }
 
 // push makes an object the latest version of its key. Unless versioning is enabled, it replaces the

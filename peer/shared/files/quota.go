@@ -48,7 +48,7 @@ func (s *system) checkGrowth(ctx context.Context, old cid.Cid, after ipld.Node) 
 	pinned, err := s.opts.Consensus.UsageWithInterim(ctx, who.Name)
 	if err == nil && (is > who.MaxBytes || pinned.Bytes > who.MaxBytes-is) {
 		return fmt.Errorf("all files together must fit beside the pins: %w",
-			s.opts.Consensus.OverBytes(who, is))
+			s.opts.Consensus.Quotas.OverBytes(who, is))
 	}
 	return err
 }
