@@ -267,7 +267,7 @@ func (c *Consensus) enqueue(ctx context.Context, o CommitOptions, ops []pinset.O
 	if !c.disk.hasRoom() && !slices.ContainsFunc(ops, pinset.Op.Urgent) {
 		return Commit{}, fmt.Errorf("%w on this peer; %s", ErrDiskFull, freeDisk)
 	}
-	if err := c.refuseEarlyRequirements(ctx, ops); err != nil {
+	if err := c.awaitFinish(ctx, ops); err != nil {
 		return Commit{}, err
 	}
 	if o.Maintenance {

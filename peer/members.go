@@ -47,7 +47,7 @@ func (p *Peer) openMembers(context.Context) error {
 		Host: p.host.Host, Admitted: p.host, Key: p.identity.PrivateKey, Secrets: p.secrets.Network,
 		Node: p.node, Consensus: p.consensus, Dir: p.dir.Cluster(),
 		Ballot: ballot, Record: p.opts.Record, Damaged: p.dir.Damaged,
-		FoundingReached: p.opts.FoundingReached, Capacity: p.capacity,
+		FoundingReached: p.opts.FoundingReached, Capacity: p.capacity, RepairOldData: p.repairOldData,
 		Exclusion: &p.exclusion, Announces: len(p.opts.Announce) > 0,
 		Tags: p.tags(), Copies: p.opts.copies(), Edge: p.opts.Edge, MaxVoters: p.opts.MaxVoters,
 		Logger: p.logger,

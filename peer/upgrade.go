@@ -2,12 +2,14 @@ package peer
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/peer/pins"
 )
 
 // FinishUpgrade ends the period in which a rollback works, see [members.Membership.FinishUpgrade].
@@ -39,4 +41,16 @@ func (p *Peer) finishingUpgrade() duty.Duty {
 		Do: func(ctx context.Context) (more bool, err error) {
 			return false, p.members.FinishDueUpgrade(ctx, p.Now())
 		}}
+}
+
+// repairOldData runs the repairs of all resources, see [pins.OldDataRepairer].
+func (p *Peer) repairOldData(ctx context.Context) error {
+	for _, r := range p.pinset.Resources.All() {
+		if repairer, ok := r.(pins.OldDataRepairer); ok {
+			if err := repairer.RepairOldData(consensus.AsOperator(ctx)); err != nil {
+				return fmt.Errorf("repair the %s of earlier releases: %w", r.Kind().Name, err)
+			}
+		}
+	}
+	return nil
 }

@@ -37,9 +37,10 @@ func TestUpgradeFinishesAfterAWeek(t *testing.T) {
 		return len(all) == 1
 	})
 
-	// Release 0.4 leaves this state behind.
-	must(records.Commit(ctx, p.consensus, pinset.DelValueOp("member/upgrade"),
-		pinset.SetMemberOp(p.ID(), []byte(`{"name": "old", "privacy": true}`))))
+	// Release 0.5 leaves this state behind.
+	must(records.Commit(ctx, p.consensus,
+		pinset.SetValueOp("member/upgrade", []byte(`{"version": 1, "capability": 2}`)),
+		pinset.SetMemberOp(p.ID(), []byte(`{"name": "old", "capability": 2}`))))
 	upgraded := time.Now().Truncate(time.Second)
 	must(p.members.Book.Announce(ctx))
 	until := p.upgrade(ctx).RollbackUntil

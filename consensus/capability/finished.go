@@ -27,31 +27,25 @@ func finishes(s records.State) records.Table[finish] {
 // Finished reports whether the cluster has finished its upgrade to a number. It reads one value of
 // this peer's applied state, and asks no other peer. It returns false if that read fails.
 func Finished(ctx context.Context, s records.State, n Number) bool {
-	_, finished := FinishedAt(ctx, s, n)
-	return finished
-}
-
-// FinishedAt is Finished, and also returns the time at which the latest upgrade was finished.
-func FinishedAt(ctx context.Context, s records.State, n Number) (at time.Time, finished bool) {
 	r, err := finishes(s).Get(consensus.WithStale(ctx), finishID)
-	return r.Value.At, err == nil && r.Revision > 0 && r.Value.Capability >= n
+	return err == nil && r.Revision > 0 && r.Value.Capability >= n
 }
 
-// Finish records that the upgrade to Current is finished, unless check fails. It writes nothing if
+// Finish records that the upgrade to a number is finished, unless check fails. It writes nothing if
 // the upgrade is finished already. The caller must run a barrier first, so that check sees all
 // members.
-func Finish(ctx context.Context, s records.State, now time.Time,
+func Finish(ctx context.Context, s records.State, n Number, now time.Time,
 	check func(context.Context) error) error {
 	table := finishes(s)
 	_, err := s.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		r, err := table.Get(ctx, finishID)
-		if err != nil || r.Value.Capability >= Current {
+		if err != nil || r.Value.Capability >= n {
 			return nil, err
 		}
 		if err := check(ctx); err != nil {
 			return nil, err
 		}
-		r.Value = finish{Capability: Current, At: now.UTC()}
+		r.Value = finish{Capability: n, At: now.UTC()}
 		return []pinset.Op{table.Set(r)}, nil
 	}, consensus.CommitOptions{})
 	return err

@@ -173,7 +173,7 @@ func (t Table[T]) Delete(r Record[T]) pinset.Op {
 }
 
 // Require returns the operation that makes a commit fail with consensus.ErrConflict if a record has
-// changed, appeared or vanished since it was read. It writes nothing. See consensus.MayRequire.
+// changed, appeared or vanished since it was read. It writes nothing.
 func (t Table[T]) Require(r Record[T]) pinset.Op {
 	return pinset.RequireOp(t.Prefix+r.ID, r.Revision)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
@@ -27,6 +28,10 @@ func (e *edit) put(key string, record any) {
 
 func (e *edit) delete(key string) { e.ops = append(e.ops, pinset.DelValueOp(key)) }
 
+// changeKey is the key of an empty guard value. Members of release 0.5 may detect concurrent
+// changes of credentials by its revision alone, so each change rewrites it until they are gone.
+const changeKey = prefix + "change"
+
 // change calls decide with the current credentials, and commits the resulting edit. It retries
 // after a conflicting commit. It returns once no peer trusts its cache of the old credentials.
 //
@@ -43,7 +48,10 @@ func (r *Registry) change(ctx context.Context, decide func(*edit) error) error {
 		}
 		// The first operation checks that the credentials are unchanged. It must come first, because the
 		// edit's own writes would make that check fail.
-		ops := append([]pinset.Op{r.requireUnchanged(ctx, b)}, e.ops...)
+		ops := append([]pinset.Op{b.unchanged}, e.ops...)
+		if !capability.Finished(ctx, r.values, capability.Keepalive) {
+			ops = append(ops, pinset.SetValueOp(changeKey, nil))
+		}
 		done, err := r.values.Commit(ctx, consensus.CommitOptions{Atomic: true}, ops...)
 		if err != nil {
 			return fmt.Errorf("change the credentials of the cluster: %w", err)

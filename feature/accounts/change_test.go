@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/capability"
 )
 
 // mustChange commits a change through a peer, and returns the revision of changeKey afterwards.
@@ -35,7 +35,7 @@ func TestChangesRace(t *testing.T) {
 			t.Run(race+"/"+upgrade, func(t *testing.T) {
 				rigs := newRigs(t, 2, nil)
 				if upgrade != "finished" {
-					rigs[0].commit(pinset.DelValueOp(consensus.FinishKey))
+					rigs[0].finishUpgradeTo(capability.Previous)
 				}
 				guard, raced, outdated := rigs[0].mustChange(named("old", "bob")), false, false
 				guardAfter := rigs[0].mustChange(func(e *edit) {
@@ -47,14 +47,14 @@ func TestChangesRace(t *testing.T) {
 					}
 					raced = true
 					if upgrade == "finishing" {
-						rigs[1].commit(pinset.SetValueOp(consensus.FinishKey, nil))
+						rigs[1].finishUpgradeTo(capability.Current)
 					}
 					rigs[1].mustChange(meanwhile)
 				})
 				if outdated {
 					t.Error("the change was committed on an outdated state")
 				}
-				if (guardAfter == guard) != (upgrade == "finished") {
+				if (guardAfter == guard) != (upgrade != "unfinished") {
 					t.Errorf("the revision of %s went from %d to %d", changeKey, guard, guardAfter)
 				}
 			})

@@ -87,8 +87,7 @@ type snapshot struct {
 	tenancy    tenancy
 	unreadable map[string]bool // the keys of the records that this build cannot read
 
-	unchanged      pinset.Op // fails a commit if any record has changed since this snapshot
-	changeRevision uint64    // detects concurrent changes in release 0.4, see changeKey
+	unchanged pinset.Op // fails a commit if any record has changed since this snapshot
 }
 
 // newSnapshot decodes credentials and accounts. It returns an error for each one that this build
@@ -113,8 +112,7 @@ func newSnapshot(values []pinset.Value) (*snapshot, []error) {
 // add decodes one value into the snapshot.
 func (b *snapshot) add(v pinset.Value) error {
 	switch id, isAccount := strings.CutPrefix(v.Key, accountKeys); {
-	case v.Key == changeKey:
-		b.changeRevision = v.Revision
+	case v.Key == changeKey: // has no content
 	case v.Key == tenancyKey:
 		if err := json.Unmarshal(v.Data, &b.tenancy); err != nil {
 			// If the tenancy record is unreadable, the safe choice is to keep accounts isolated.

@@ -2,6 +2,7 @@ package backups
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -170,10 +171,11 @@ func (b *Backups) decide(ctx context.Context, edit func(*stored) error) ([]pinse
 		return nil, err
 	}
 	onLedger := b.ledger.Require(l)
-	if !bytes.Equal(before, after) {
+	// Members of release 0.5 may detect a change of the sources by the ledger's revision alone.
+	if !bytes.Equal(before, after) || !capability.Finished(ctx, b.state, capability.Keepalive) {
 		onLedger = b.ledger.Set(l)
 	}
-	return b.supportedOps(ctx, l, onLedger, b.sourcesOp(s, r.sources)), nil
+	return []pinset.Op{onLedger, b.sourcesOp(s, r.sources)}, nil
 }
 
 // sourcesOp returns the operation that stores the edited list of sources. For an unchanged list,
@@ -197,9 +199,9 @@ func (b *Backups) Status(ctx context.Context) (wire.Backups, error) {
 	status := wire.Backups{To: settings.To, Every: settings.Every.Seconds(),
 		Latest: shownSnapshot(r.Latest), Place: r.Place, OwnDisk: r.OwnDisk, Failure: r.Failure,
 		FailingSince: r.FailingSince, Check: (*wire.BackupCheck)(r.Check),
-		OldSecret: b.hasRotated(ctx, r.ledger)}
+		OldSecret: b.hasRotated(r.ledger)}
 	if s := shownSnapshot(r.Complete); s != nil && s.Complete {
-		status.Complete, status.OldSecret = s, status.OldSecret || b.isOld(ctx, s.SecretMark)
+		status.Complete, status.OldSecret = s, status.OldSecret || b.isOld(s.SecretMark)
 	}
 	if r.Job != nil {
 		status.Job = new(r.Job.shown())
@@ -220,20 +222,15 @@ func shownSnapshot(s *vault.Summary) *wire.Snapshot {
 }
 
 // hasRotated reports whether the secret has changed since the last backup.
-func (b *Backups) hasRotated(ctx context.Context, l ledger) bool {
-	return l.Latest != nil && b.isOld(ctx, l.Secret)
+func (b *Backups) hasRotated(l ledger) bool {
+	return l.Latest != nil && b.isOld(l.Secret)
 }
 
 // isOld reports whether mark is the fingerprint of an earlier secret of the cluster. Release 0.4
-// stores no fingerprint. Once the upgrade from 0.4 is finished, an empty mark stands for the
-// cluster's first secret.
-func (b *Backups) isOld(ctx context.Context, mark string) bool {
+// stored no fingerprint, so an empty mark stands for the cluster's first secret.
+func (b *Backups) isOld(mark string) bool {
 	secrets := b.peer.Secrets()
-	if mark != "" {
-		return mark != secrets.Mark()
-	}
-	return link.Mark(secrets.First()) != secrets.Mark() &&
-		capability.Finished(ctx, b.state, capability.Finishing)
+	return cmp.Or(mark, link.Mark(secrets.First())) != secrets.Mark()
 }
 
 func (s source) shown() wire.Filling {

@@ -42,7 +42,7 @@ func TestChangesRace(t *testing.T) {
 				}
 				peertest.SetFinished(t, state, upgrade.After)
 				wrote := change(edits[second]) != before
-				if wrote != (second == "the ledger" || !upgrade.Before) {
+				if wrote != (second == "the ledger" || !upgrade.After) {
 					t.Errorf("%s: a change of %s has written the ledger: %t", upgrade.Name, second, wrote)
 				}
 				if err := records.Commit(ctx, state, ops...); !errors.Is(err, consensus.ErrConflict) {

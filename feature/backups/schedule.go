@@ -91,7 +91,7 @@ func (b *Backups) due(ctx context.Context, l ledger) bool {
 		now.Before(l.NotBefore) && l.NotBefore.Sub(now) <= max(settings.Every, lastRetry) {
 		return false
 	}
-	return b.hasRotated(ctx, l) ||
+	return b.hasRotated(l) ||
 		settings.Every > 0 && (l.Latest == nil || now.Sub(l.Latest.Taken).Abs() >= settings.Every)
 }
 

@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/link"
@@ -214,11 +213,8 @@ func (b *Backups) writer(ctx context.Context, l ledger, takeOver bool) (witness,
 	}
 	isLast := func(w witness) bool { return w.ID.String() == l.Writer }
 	best := able[0]
-	// Prefer the last writer if it sees the latest snapshot. During an upgrade prefer this peer if it
-	// sees that snapshot too, because the last writer may run release 0.4, which does not authenticate
-	// snapshots.
-	if i := slices.IndexFunc(able, isLast); i >= 0 && able[i].Value.Latest == best.Value.Latest &&
-		(best.ID != b.peer.ID() || capability.Finished(ctx, b.state, capability.Finishing)) {
+	// Prefer the last writer if it sees the latest snapshot.
+	if i := slices.IndexFunc(able, isLast); i >= 0 && able[i].Value.Latest == best.Value.Latest {
 		best = able[i]
 	}
 	if best.Value.Latest != "" || takeOver {

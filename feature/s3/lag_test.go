@@ -31,7 +31,6 @@ func startLaggingPair(t *testing.T) *laggingPair {
 	p.leader = serverOf(t, peertest.Start(t, func(o *peer.Options) {
 		o.Listen, o.Secret, o.MaxVoters = address, secret, 1
 	}))
-	peertest.AwaitFinish(t, p.leader.peer.Replicated())
 	p.member = serverOf(t, peertest.Start(t, func(o *peer.Options) {
 		o.Name, o.Discovery, o.Expect, o.Secret, o.MaxVoters = "member", oneAddress(address), 2, secret, 1
 		o.Observe.Log = func(float64) {

@@ -131,9 +131,7 @@ func (s *Sites) attempt(ctx context.Context, c change, owner string) (*step, err
 	st := &step{change: c, before: before, after: clone(before.Site)}
 	st.after.Account = owner
 	// The hand-over of an account changes only the owner of the key, and not the name's record.
-	if consensus.MayRequire(ctx, s.o.State) {
-		st.add(s.o.Keys.RequireOwner(before.owner))
-	}
+	st.add(s.o.Keys.RequireOwner(before.owner))
 	if err := c.edit(ctx, &st.after); err != nil {
 		return nil, err
 	}

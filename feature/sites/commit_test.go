@@ -22,7 +22,6 @@ import (
 func TestVersionsDuringHandOver(t *testing.T) {
 	t.Parallel()
 	p := peertest.Start(t, nil)
-	peertest.AwaitFinish(t, p.Replicated())
 	s, err := Open(p, Options{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)

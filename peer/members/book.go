@@ -168,7 +168,7 @@ func (p *Membership) announce(ctx context.Context) error {
 	for {
 		// Finish the upgrade of a newly founded cluster before writing this peer's record. Otherwise the
 		// cluster would briefly report that it can be rolled back to the previous release.
-		err := errors.Join(p.finishNewCluster(ctx), p.Book.Announce(ctx))
+		err := errors.Join(p.finishNewCluster(ctx), p.finishPreviousUpgrade(ctx), p.Book.Announce(ctx))
 		pause := announceInterval
 		if err != nil && ctx.Err() == nil {
 			p.o.Logger.Debug("could not announce this peer's addresses; retrying", "error", err)
@@ -207,7 +207,7 @@ func (b *AddressBook) Announce(ctx context.Context) error {
 
 // Recorded returns an error until this peer has written its own record. Without the record, other
 // members may not know this peer's name, and they refuse to restore a backup or to change the
-// secret.
+// secret. It also fails until the upgrade to the previous release is recorded as finished.
 func (b *AddressBook) Recorded(ctx context.Context) error {
 	if b.recorded.Load() {
 		return nil
@@ -218,6 +218,9 @@ func (b *AddressBook) Recorded(ctx context.Context) error {
 	}
 	if book[b.o.Host.ID()].Secret == "" {
 		return errors.New("the cluster has no record of this new member yet")
+	}
+	if !capability.Finished(ctx, b.o.Consensus, capability.Previous) {
+		return consensus.ErrUnfinishedUpgrade
 	}
 	b.recorded.Store(true)
 	return nil

@@ -63,6 +63,8 @@ type Options struct {
 	Damaged func() ([]string, error)
 	// FoundingReached, unless nil, is called before this peer founds a cluster.
 	FoundingReached func(context.Context) error
+	// RepairOldData must succeed before this peer finishes an upgrade.
+	RepairOldData func(context.Context) error
 
 	Capacity func(context.Context) Capacity // returns this peer's current capacity
 	// Exclusion receives the reason why this peer is not in a cluster.

@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/internal/httperr"
 )
@@ -113,9 +114,21 @@ func (m member) currentSince() time.Time {
 // FinishUpgrade ends the period in which a rollback works. It is idempotent. The error is a
 // conflict that names the members with an older or unknown release.
 func (p *Membership) FinishUpgrade(ctx context.Context) error {
+	return p.finish(ctx, capability.Current, p.checkAllUpgraded)
+}
+
+// finish repairs the data of earlier releases, and records that the upgrade to a capability is
+// finished. It does neither if check fails.
+func (p *Membership) finish(ctx context.Context, n capability.Number,
+	check func(context.Context) error) error {
 	err := p.o.Consensus.Barrier(ctx)
+	if err == nil && !capability.Finished(ctx, p.o.Consensus, n) {
+		if err = check(ctx); err == nil {
+			err = p.o.RepairOldData(ctx)
+		}
+	}
 	if err == nil {
-		err = capability.Finish(ctx, p.o.Consensus, p.Now(), p.checkAllUpgraded)
+		err = capability.Finish(ctx, p.o.Consensus, n, p.Now(), check)
 	}
 	if err != nil {
 		return fmt.Errorf("finish the upgrade: %w", err)
@@ -157,5 +170,34 @@ func (p *Membership) finishNewCluster(ctx context.Context) error {
 		return err
 	}
 	p.Joiner.proposed.Store(false)
+	return nil
+}
+
+// finishPreviousUpgrade finishes the upgrade to the previous release, without which this peer is
+// not ready. That ends the rollback to the release before it.
+func (p *Membership) finishPreviousUpgrade(ctx context.Context) error {
+	if capability.Finished(ctx, p.o.Consensus, capability.Previous) {
+		return nil
+	}
+	return p.finish(ctx, capability.Previous, p.checkNoOlderMember)
+}
+
+// checkNoOlderMember fails if a member older than the previous release may be receiving the log.
+// The cluster could need its vote. A leader of this release has a majority without such members.
+func (p *Membership) checkNoOlderMember(ctx context.Context) error {
+	self := p.o.Host.ID()
+	book, err := p.Book.readLocal(ctx)
+	if err != nil || p.o.Consensus.Status().Leader == self {
+		return err
+	}
+	ids, err := p.o.Consensus.RaftConfig.Peers(ctx)
+	if err != nil {
+		return fmt.Errorf("list the members: %w", err)
+	}
+	for _, id := range ids {
+		if id != self && p.Contacts.get(id).lowestCapability(book[id]) < capability.Previous {
+			return consensus.ErrUnfinishedUpgrade
+		}
+	}
 	return nil
 }

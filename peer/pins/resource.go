@@ -37,6 +37,13 @@ type Resource interface {
 	HandOver(ctx context.Context, from string, to consensus.Owner) (int, error)
 }
 
+// OldDataRepairer is a Resource whose records an earlier release may have left inconsistent.
+type OldDataRepairer interface {
+	// RepairOldData runs before an upgrade is finished, perhaps on several peers at once. Its commits
+	// must have no requirements.
+	RepairOldData(ctx context.Context) error
+}
+
 // Kind describes a Resource.
 type Kind struct {
 	Name string // the plural name of the resource, such as "buckets"

@@ -47,6 +47,7 @@ func TestStoredBefore(t *testing.T) {
 		t.Run(release, func(t *testing.T) {
 			c := startStored(t, archive, 0)
 			c.expectAnswers(t)
+			mustToken(t, c.Peers[2], `"read"`) // requirements work before the finish
 			c.awaitUpgrade(c.Peers[0], func(u wire.Upgrade) bool { return !u.RollbackUntil.IsZero() })
 			c.must(c.Peers[0].post("/upgrade/finish", ""))
 			c.awaitUpgrade(c.Peers[1], func(u wire.Upgrade) bool { return u.Finished })

@@ -3,6 +3,7 @@ package itest
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -74,28 +75,95 @@ func (c *Cluster) prepareInOrder(n int) {
 func TestUpgradeFromAnOlderRelease(t *testing.T) {
 	t.Parallel()
 	const remedy = "upgrade all peers to 0.5 first, or stop all peers and upgrade them all at once"
-	program, c := releaseProgram(t, "0.4"), newCluster(t)
-	for _, p := range c.prepareThree() {
-		p.program = program
-	}
-	t.Cleanup(c.close)
-	c.RestartReady(c.Peers...)
+	c := startBeforePrevious(t)
 	first, rest := c.Peers[0], c.Peers[1:]
-	c.add(first, []byte("before"), "")
-	c.Stop(first)
-	first.program = ""
-	c.Restart(first)
+	c.upgradeUnready(first, remedy)
 	c.awaitLog(remedy, first)
-	Eventually(t, time.Minute, func() error {
-		if err := health(first); err == nil || !strings.Contains(err.Error(), remedy) {
-			return fmt.Errorf("the health of the upgraded peer: %v", err)
-		}
-		return nil
-	})
 	c.shell().says("status --api "+first.API, remedy)
 	c.AwaitReady(rest...)
 	c.add(rest[0], []byte("without the upgraded peer"), "")
 
 	c.switchAll("", rest...)
 	c.awaitUpgrade(first, func(u wire.Upgrade) bool { return !u.RollbackUntil.IsZero() })
+}
+
+// startBeforePrevious starts three peers of release 0.4, with a pin.
+func startBeforePrevious(t *testing.T) *Cluster {
+	program, c := releaseProgram(t, "0.4"), newCluster(t)
+	for _, p := range c.prepareThree() {
+		p.program = program
+	}
+	t.Cleanup(c.close)
+	c.RestartReady(c.Peers...)
+	c.learnIDs()
+	c.add(c.Peers[0], []byte("before"), "")
+	return c
+}
+
+// upgradeUnready upgrades a peer, and waits until its health check fails for a reason.
+func (c *Cluster) upgradeUnready(p *Peer, reason string) {
+	c.Stop(p)
+	p.program = ""
+	c.Restart(p)
+	Eventually(c.t, time.Minute, func() error {
+		if err := health(p); err == nil || !strings.Contains(err.Error(), reason) {
+			return fmt.Errorf("the health of the upgraded peer: %v", err)
+		}
+		return nil
+	})
+}
+
+// The first peer of this release finishes the upgrade to 0.5. A rollback to 0.5 still works.
+func TestUpgradeFromAnUnfinishedUpgrade(t *testing.T) {
+	t.Parallel()
+	c, previous := startBeforePrevious(t), releaseProgram(t, releases.Previous)
+	c.switchAll(previous, c.Peers...)
+	c.awaitUpgrade(c.Peers[0], func(u wire.Upgrade) bool { return !u.RollbackUntil.IsZero() })
+	c.As(mustToken(t, c.Peers[0], `"admin"`))
+	c.switchTo(c.Peers[0], "")
+	c.awaitUpgrade(c.Peers[1], func(u wire.Upgrade) bool { return u.Finished })
+	for _, program := range []string{"", previous} {
+		for _, p := range c.Peers {
+			c.switchTo(p, program)
+			for _, through := range c.Peers {
+				mustToken(t, through, `"read"`) // its commit has a requirement
+			}
+		}
+	}
+}
+
+// While a leader of 0.5 serves a member of 0.4, a peer of this release is not ready, and commits
+// nothing that would halt that member. Upgrading either of the two ends that.
+func TestUpgradeWithThreeReleases(t *testing.T) {
+	t.Parallel()
+	const reason = "the upgrade to release 0.5 is not finished"
+	for _, next := range []string{"the oldest", "the leader"} {
+		t.Run(next, func(t *testing.T) {
+			c, previous := startBeforePrevious(t), releaseProgram(t, releases.Previous)
+			oldest, leader, upgraded := c.Peers[0], c.Peers[1], c.Peers[2]
+			c.Stop(oldest)
+			c.switchAll(previous, leader, upgraded)
+			c.RestartReady(oldest)
+			if c.leader() != leader {
+				leader, upgraded = upgraded, leader
+			}
+			c.upgradeUnready(upgraded, reason)
+			c.shell().says("status --api "+upgraded.API, oldest.Name+" runs a release before 0.5")
+			_, _, err := upgraded.MakeToken("early", `"admin"`)
+			if !isStatus(err, http.StatusServiceUnavailable) || !strings.Contains(err.Error(), reason) {
+				t.Errorf("a commit with a requirement: %v", err)
+			}
+			c.add(oldest, []byte("with three releases"), "")
+
+			if next == "the oldest" {
+				c.switchTo(oldest, previous)
+			} else {
+				c.switchTo(leader, "")
+			}
+			c.AwaitReady(upgraded)
+			c.As(mustToken(t, upgraded, `"admin"`))
+			c.switchAll("", oldest, leader)
+			c.awaitUpgrade(oldest, func(u wire.Upgrade) bool { return !u.RollbackUntil.IsZero() })
+		})
+	}
 }

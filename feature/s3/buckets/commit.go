@@ -27,7 +27,6 @@ type change struct {
 
 	notesKind bool // true if the commit renews the bucket's kind note
 	endsParts bool // true if the commit may release the parts of an upload
-	unguarded bool // true if the commit needs repairIfUnguarded afterwards
 }
 
 func (c *change) add(op pinset.Op) { c.ops = append(c.ops, op) }
@@ -111,11 +110,11 @@ func (b *Bucket) awaitHolders(ctx context.Context, content Content) error {
 // effect only while the bucket exists with those settings. The account in them pays for it.
 func (b *Bucket) commit(ctx context.Context, store pins.Store,
 	decide func(context.Context, *change) error) error {
-	var decided *change
-	err := b.transact(ctx, store, func(ctx context.Context, c *change) (err error) {
+	var decided bool
+	return b.transact(ctx, store, func(ctx context.Context, c *change) (err error) {
 		// Only the first decision may precede a barrier.
-		unconfirmed := b.mayLag && decided == nil
-		decided = c
+		unconfirmed := b.mayLag && !decided
+		decided = true
 		c.Bucket, err = b.reload(ctx)
 		if err != nil {
 			return err
@@ -123,7 +122,6 @@ func (b *Bucket) commit(ctx context.Context, store pins.Store,
 		if err := pins.CheckPayer(c.payer, b.s.o.Owner(c.Account)); err != nil {
 			return err
 		}
-		mayRequire := b.mayLag || consensus.MayRequire(ctx, b.s.o.State)
 		if err := decide(ctx, c); err != nil {
 			return err
 		}
@@ -136,15 +134,12 @@ func (b *Bucket) commit(ctx context.Context, store pins.Store,
 		if c.Site.On {
 			c.add(b.note(siteNotes))
 		}
-		if mayRequire {
+		if c.Closing { // rewriting the record makes the announced removal fail
+			c.Closing = false
+			c.add(b.s.buckets.Set(c.record()))
+		} else {
 			c.add(b.s.buckets.Require(c.record()))
 		}
-		// If the bucket is being removed, repairIfUnguarded must cancel the removal after the commit.
-		c.unguarded = !mayRequire || c.Closing
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return decided.repairIfUnguarded(ctx)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit"
@@ -42,9 +43,8 @@ type writeRace struct {
 	name      string
 	kind      Kind
 	meanwhile func(t *testing.T, ctx context.Context, b *Bucket)
-	// The results of a write with a requirement, and of one that repairs.
-	guarded, unguarded error
-	promise            func(t *testing.T, ctx context.Context, b *Bucket)
+	want      error // the result of the write
+	promise   func(t *testing.T, ctx context.Context, b *Bucket)
 }
 
 func turnTo(kind Kind) func(*testing.T, context.Context, *Bucket) {
@@ -67,22 +67,24 @@ func writeRaces() []writeRace {
 	return []writeRace{
 		{"removed", OnIPFS,
 			func(t *testing.T, ctx context.Context, b *Bucket) { testkit.Must(t, b.Remove(ctx)) },
-			ErrNoBucket, ErrNoBucket,
+			ErrNoBucket,
 			func(t *testing.T, _ context.Context, b *Bucket) { isEmpty(t, b.s) }},
-		{"closing", OnIPFS, // a peer that does not know of the finish has found it empty
-			func(t *testing.T, ctx context.Context, b *Bucket) { testkit.Must(t, b.announceRemoval(ctx)) },
-			nil, nil,
+		{"closing", OnIPFS, // a member of release 0.5 has found it empty
+			func(t *testing.T, ctx context.Context, b *Bucket) {
+				testkit.Must(t, b.Change(ctx, func(s *Settings) error { s.Closing = true; return nil }))
+			},
+			nil,
 			func(t *testing.T, ctx context.Context, b *Bucket) {
 				if records.Commit(ctx, b.s.o.State, b.s.buckets.Delete(b.record())) == nil {
 					t.Error("the bucket was removed with an acknowledged object")
 				}
 			}},
-		{"private", OnIPFS, turnTo(Private), ErrWentPrivate, nil, allHaveTheKind},
-		{"on-ipfs", Private, turnTo(OnIPFS), nil, nil, allHaveTheKind},
+		{"private", OnIPFS, turnTo(Private), ErrWentPrivate, allHaveTheKind},
+		{"on-ipfs", Private, turnTo(OnIPFS), nil, allHaveTheKind},
 		{"website", OnIPFS,
 			func(t *testing.T, ctx context.Context, b *Bucket) {
 				testkit.Must(t, b.setSite(ctx, func(s *Site) { s.On = true }))
-			}, nil, nil,
+			}, nil,
 			func(t *testing.T, ctx context.Context, b *Bucket) {
 				if _, err := b.s.o.State.Value(ctx, siteNotes+b.Name); err != nil {
 					t.Errorf("the leader has no note to publish the object: %v", err)
@@ -95,45 +97,30 @@ func writeRaces() []writeRace {
 func TestWritesRaceWithTheirBucket(t *testing.T) {
 	t.Parallel()
 	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
-	peertest.AwaitFinish(t, s.o.State)
 	for _, race := range writeRaces() { // the first one needs an empty store
-		for _, upgrade := range peertest.Upgrades() {
-			name := race.name + "-" + upgrade.Name
-			t.Run(name, func(t *testing.T) {
-				peertest.SetFinished(t, s.o.State, upgrade.Before)
-				writer := s.Make(t, name, Settings{Kind: race.kind})
-				other := *writer
-				_, err := racedWrite(t, writer, func() {
-					peertest.SetFinished(t, s.o.State, upgrade.After)
-					race.meanwhile(t, ctx, &other)
-				})
-				want := race.unguarded
-				if upgrade.Before {
-					want = race.guarded
-				}
-				if !errors.Is(err, want) {
-					t.Errorf("the write: got %v, want %v", err, want)
-				}
-				race.promise(t, ctx, &other)
+		t.Run(race.name, func(t *testing.T) {
+			writer := s.Make(t, race.name, Settings{Kind: race.kind})
+			other := *writer
+			_, err := racedWrite(t, writer, func() {
+				race.meanwhile(t, ctx, &other)
 			})
-		}
+			if !errors.Is(err, race.want) {
+				t.Errorf("the write: got %v, want %v", err, race.want)
+			}
+			race.promise(t, ctx, &other)
+		})
 	}
 }
 
 func TestWritesOfOtherKeysDoNotConflict(t *testing.T) {
 	t.Parallel()
 	s := OpenStore(t)
-	peertest.AwaitFinish(t, s.o.State)
-	for _, upgrade := range peertest.Upgrades() {
-		peertest.SetFinished(t, s.o.State, upgrade.Before)
-		b := s.Make(t, upgrade.Name, Settings{})
-		decisions, err := racedWrite(t, b, func() {
-			peertest.SetFinished(t, s.o.State, upgrade.After)
-			put(t, b, Object{Key: "other"}, "other")
-		})
-		if decisions != 1 || err != nil {
-			t.Errorf("%s: got %d decisions, %v, want one", upgrade.Name, decisions, err)
-		}
+	b := s.Make(t, "bucket", Settings{})
+	decisions, err := racedWrite(t, b, func() {
+		put(t, b, Object{Key: "other"}, "other")
+	})
+	if decisions != 1 || err != nil {
+		t.Errorf("got %d decisions, %v, want one", decisions, err)
 	}
 }
 
@@ -141,25 +128,20 @@ func TestWritesOfOtherKeysDoNotConflict(t *testing.T) {
 func TestRemovalsRaceWithWrites(t *testing.T) {
 	t.Parallel()
 	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
-	peertest.AwaitFinish(t, s.o.State)
-	for _, upgrade := range peertest.Upgrades() {
-		for _, key := range []string{"", "short", strings.Repeat("k", stemBytes+1)} {
-			peertest.SetFinished(t, s.o.State, upgrade.Before)
-			b := s.Make(t, fmt.Sprint(upgrade.Name, len(key)), Settings{})
-			_, leftLinks := b.recordKey(strings.Repeat("k", stemBytes))
-			testkit.Must(t, s.commitOne(ctx, b.links().Put(leftLinks[0], struct{}{})))
-			ops, err := b.requireEmpty(ctx)
-			testkit.Must(t, err)
-			peertest.SetFinished(t, s.o.State, upgrade.After)
-			want := error(nil)
-			if key != "" {
-				put(t, b, Object{Key: key}, "text")
-				want = consensus.ErrConflict
-			}
-			err = records.Commit(ctx, s.o.State, append(ops, s.buckets.Delete(b.record()))...)
-			if !errors.Is(err, want) {
-				t.Errorf("%s: got %v, want %v", b.Name, err, want)
-			}
+	for _, key := range []string{"", "short", strings.Repeat("k", stemBytes+1)} {
+		b := s.Make(t, fmt.Sprint("bucket", len(key)), Settings{})
+		_, leftLinks := b.recordKey(strings.Repeat("k", stemBytes))
+		testkit.Must(t, s.commitOne(ctx, b.links().Put(leftLinks[0], struct{}{})))
+		ops, err := b.requireEmpty(ctx)
+		testkit.Must(t, err)
+		want := error(nil)
+		if key != "" {
+			put(t, b, Object{Key: key}, "text")
+			want = consensus.ErrConflict
+		}
+		err = records.Commit(ctx, s.o.State, append(ops, s.buckets.Delete(b.record()))...)
+		if !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", b.Name, err, want)
 		}
 	}
 }
@@ -175,30 +157,33 @@ func TestTidyingEndsAnInterruptedRemoval(t *testing.T) {
 	isEmpty(t, s)
 }
 
-// The tidying finds the version of an unguarded writer that has died before its repair, for as long
-// as there can be such writers.
-func TestRecheckEndsAfterTheUpgrade(t *testing.T) {
+// A version of the wrong kind is found before an upgrade counts as finished.
+func TestRepairPrecedesTheFinish(t *testing.T) {
 	t.Parallel()
-	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
-	peertest.AwaitFinish(t, s.o.State)
-	for name, row := range map[string]struct {
-		finished bool
-		turned   time.Duration // after the finish
-		want     bool
-	}{
-		"unfinished": {false, 2 * recheckFor, true},
-		"just-after": {true, time.Minute, true},
-		"long-after": {true, 2 * recheckFor, false},
-	} {
-		peertest.SetFinished(t, s.o.State, row.finished)
-		s.o.Now = func() time.Time { return time.Now().Add(row.turned) }
-		b := s.Make(t, name, Settings{})
-		put(t, b, Object{Key: "missed"}, name)
-		testkit.Must(t, b.SetKind(ctx, Private))
-		testkit.Must(t, s.commitOne(ctx, pinset.DelValueOp(kindNotes+name)))
-		testkit.Must(t, b.tidy(ctx))
-		if _, err := s.o.State.Value(ctx, kindNotes+name); (err == nil) != row.want {
-			t.Errorf("%s: reading the note: got %v", name, err)
+	p, ctx := peertest.Start(t, nil), consensus.AsOperator(t.Context())
+	s := storeOf(t, p)
+	testkit.Must(t, p.Pinset().Resources.Register(s))
+	b := s.Make(t, "bucket", Settings{})
+	put(t, b, Object{Key: "missed"}, "text")
+	testkit.Must(t, b.SetKind(ctx, Private))
+	// Data of release 0.4 has no finish. The peer writes the first one by itself.
+	for _, key := range []string{kindNotes + b.Name, consensus.FinishKey} {
+		testkit.Must(t, s.commitOne(ctx, pinset.DelValueOp(key)))
+	}
+	expectRepair := func(n capability.Number) {
+		testkit.Eventually(t, time.Minute, "the upgrade is finished",
+			func() bool { return capability.Finished(ctx, s.o.State, n) })
+		finish, err := s.o.State.Value(ctx, consensus.FinishKey)
+		testkit.Must(t, err)
+		note, err := s.o.State.Value(ctx, kindNotes+b.Name)
+		if err != nil || note.Revision > finish.Revision {
+			t.Fatalf("finish %d is entry %d, the repair %d: %v", n, finish.Revision, note.Revision, err)
 		}
 	}
+	expectRepair(capability.Previous)
+
+	testkit.Must(t, s.commitOne(ctx, pinset.DelValueOp(kindNotes+b.Name)))
+	_, err := p.FinishUpgrade(ctx)
+	testkit.Must(t, err)
+	expectRepair(capability.Current)
 }

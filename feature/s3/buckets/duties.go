@@ -162,9 +162,6 @@ func (b *Bucket) tidy(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := now.recheckKind(ctx); err != nil {
-		return err
-	}
 	if now.Site.Problem == "" {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/pins"
 )
 
 // Kind says how a bucket stores objects. The empty Kind means that nobody has chosen, and acts as
@@ -87,6 +88,36 @@ func (b *Bucket) SetKind(ctx context.Context, kind Kind) error {
 
 func (b *Bucket) renewKindNote(ctx context.Context) error {
 	return b.s.commitOne(consensus.AsSideEffect(ctx), b.note(kindNotes))
+}
+
+// RepairOldData implements pins.OldDataRepairer. Before release 0.5, a write that raced with a
+// change of its bucket's kind could leave a version of the wrong kind.
+func (s *Store) RepairOldData(ctx context.Context) error {
+	all, _, err := s.Readable(ctx) // unreadable records must not block an upgrade
+	if err != nil {
+		return err
+	}
+	for _, b := range all {
+		if b.Turned.IsZero() {
+			continue
+		}
+		if _, err := b.checkVersionsUnlessDamaged(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkVersionsUnlessDamaged is checkVersions, but returns an unreadable record's error as damage.
+func (b *Bucket) checkVersionsUnlessDamaged(ctx context.Context) (damage, err error) {
+	if err = b.checkVersions(ctx); err == nil {
+		return nil, nil
+	}
+	damage = b.roots(ctx, func(pins.Root) error { return nil })
+	if damage == nil || ctx.Err() != nil {
+		return nil, fmt.Errorf("check the objects of %s: %w", b.Name, err)
+	}
+	return damage, nil
 }
 
 // checkVersions restarts the rewriting if any version has the wrong kind, as it may after a

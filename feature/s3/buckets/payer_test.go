@@ -10,7 +10,6 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/test/testkit"
-	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
 // gift is a bucket as a request has looked it up before its hand-over. It has an object, and an
@@ -124,9 +123,7 @@ func TestWritesDuringHandOver(t *testing.T) {
 	t.Parallel()
 	s := OpenStore(t)
 	s.o.Owner = withQuota
-	peertest.AwaitFinish(t, s.o.State)
-	for _, way := range []string{"bucket", "account", "unguarded"} {
-		peertest.SetFinished(t, s.o.State, way != "unguarded")
+	for _, way := range []string{"bucket", "account"} {
 		for name, write := range writesDuringHandOver() {
 			t.Run(way+"-"+name, func(t *testing.T) {
 				g := newGift(t, s, way+"-"+name, way == "account")

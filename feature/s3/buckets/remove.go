@@ -43,9 +43,6 @@ func (b *Bucket) Remove(ctx context.Context) error {
 // requireEmpty returns ErrNotEmpty if the bucket has an object. Otherwise it returns operations
 // that make a commit fail if an object is added meanwhile. It also refreshes b.Settings.
 func (b *Bucket) requireEmpty(ctx context.Context) ([]pinset.Op, error) {
-	if !consensus.MayRequire(ctx, b.s.o.State) {
-		return nil, b.announceRemoval(ctx)
-	}
 	now, err := b.reload(ctx)
 	if err != nil {
 		return nil, err

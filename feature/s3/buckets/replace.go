@@ -135,7 +135,7 @@ func (c *change) replace(ctx context.Context, of original) (Content, error) {
 		return old, err
 	}
 	if records.Uses(entry.Of(c.claimant())) > 1 {
-		c.requireReplacement(ctx, prepared)
+		c.add(c.replacements().Require(prepared))
 	} else {
 		c.release(prepared.Value)
 		c.add(c.replacements().Delete(prepared))

@@ -40,9 +40,6 @@ func (s *Store) ForRequest(ctx context.Context, name string) (*Bucket, error) {
 // peer's objects may be outdated. The commit compares the object's revision. Put and Delete ask the
 // leader only before they report a result without a commit, such as a refusal.
 func (s *Store) ForWrite(ctx context.Context, name string) (*Bucket, error) {
-	if !s.settingsAreLeased(ctx) {
-		return s.ForRequest(ctx, name)
-	}
 	if err := s.o.State.Lease().Ensure(ctx); err != nil {
 		return nil, fmt.Errorf("open bucket %.63s: %w", name, err)
 	}

@@ -6,14 +6,12 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/test/testkit"
-	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
 // Requests decode a bucket's record once, until it changes. They share no modifiable settings.
 func TestRequestsShareTheDecodedBucket(t *testing.T) {
 	t.Parallel()
 	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
-	peertest.AwaitFinish(t, s.o.State)
 	made := s.Make(t, "shared", Settings{})
 	decoded, decode := 0, s.buckets.Codec.Decode
 	s.buckets.Codec.Decode = func(data []byte) (Settings, error) {
@@ -43,21 +41,5 @@ func TestRequestsShareTheDecodedBucket(t *testing.T) {
 	testkit.Must(t, err)
 	if !b.IsPrivate() {
 		t.Error("a request got the settings from before a change")
-	}
-}
-
-// Members of release 0.4 change buckets without waiting for leases, so writes ask the leader.
-func TestWritesAskTheLeaderDuringAnUpgrade(t *testing.T) {
-	t.Parallel()
-	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
-	peertest.AwaitFinish(t, s.o.State)
-	s.Make(t, "bucket", Settings{})
-	for _, finished := range []bool{false, true} {
-		peertest.SetFinished(t, s.o.State, finished)
-		b, err := s.ForWrite(ctx, "bucket")
-		testkit.Must(t, err)
-		if b.mayLag != finished {
-			t.Errorf("finished: %t; skipped the barrier: %t", finished, b.mayLag)
-		}
 	}
 }

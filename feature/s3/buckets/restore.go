@@ -18,7 +18,6 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
-	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/restore"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -331,11 +330,11 @@ func (r *restoring) finish(ctx context.Context) error {
 		if !r.selects(b.Name) {
 			continue
 		}
-		if err := b.checkVersions(ctx); err != nil {
-			damage := b.roots(ctx, func(pins.Root) error { return nil })
-			if damage == nil || ctx.Err() != nil {
-				return fmt.Errorf("check the objects of %s: %w", b.Name, err)
-			}
+		damage, err := b.checkVersionsUnlessDamaged(ctx)
+		if err != nil {
+			return err
+		}
+		if damage != nil {
 			r.report(b.unreadable(damage))
 		}
 		// The restored objects may differ from the published website, so publish it again.

@@ -2,6 +2,7 @@ package peertest
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -37,12 +38,14 @@ func SetFinished(t testing.TB, s records.State, finished bool) {
 	var err error
 	switch {
 	case finished:
-		err = capability.Finish(ctx, s, time.Now(), func(context.Context) error { return nil })
+		err = capability.Finish(ctx, s, capability.Current, time.Now(),
+			func(context.Context) error { return nil })
 		if err == nil {
 			err = s.Barrier(ctx)
 		}
 	case capability.Finished(ctx, s, capability.Current):
-		err = records.Commit(ctx, s, pinset.DelValueOp(consensus.FinishKey))
+		err = records.Commit(ctx, s, pinset.SetValueOp(consensus.FinishKey,
+			fmt.Appendf(nil, `{"version": 1, "capability": %d}`, capability.Previous)))
 	}
 	if err != nil {
 		t.Fatalf("set the state of the upgrade: %v", err)

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"context"
 	"errors"
 	"testing"
 
@@ -12,9 +13,10 @@ func TestRequirementsWaitForTheFinish(t *testing.T) {
 	m, ctx := followers[0], limit(t)
 	guard := mustCommit(t, m, pinset.SetValueOp("space/guard", nil)).Index
 	requirement, before := pinset.RequireOp("space/guard", guard), m.Applied()
-	if _, err := m.Commit(ctx, CommitOptions{Atomic: true}, requirement); !errors.Is(err,
-		ErrInvalid) ||
-		m.Applied() != before || MayRequire(ctx, m) || MayRequireInsteadOf(ctx, m, guard) {
+	brief, cancel := context.WithTimeout(ctx, 5*finishPoll)
+	defer cancel()
+	_, err := m.Commit(brief, CommitOptions{Atomic: true}, requirement)
+	if !errors.Is(err, ErrUnfinishedUpgrade) || m.Applied() != before {
 		t.Fatalf("before the finish: got %v, and entry %d after %d", err, m.Applied(), before)
 	}
 	mustCommit(t, m, pinset.SetValueOp(FinishKey, nil))
@@ -22,13 +24,7 @@ func TestRequirementsWaitForTheFinish(t *testing.T) {
 		done.Err()) != nil {
 		t.Fatalf("after the finish: got %v, %v", done.Errs, err)
 	}
-	if MayRequireInsteadOf(ctx, m, guard) {
-		t.Error("a guard from before the finish need not be rewritten")
-	}
-	guard = mustCommit(t, m, pinset.SetValueOp("space/guard", nil)).Index
-	if !MayRequireInsteadOf(ctx, m, guard) {
-		t.Error("a guard from after the finish must still be rewritten")
-	}
+	mustCommit(t, m, pinset.SetValueOp("space/guard", nil))
 	if done, err := m.Commit(ctx, CommitOptions{Atomic: true}, requirement); !errors.Is(done.Err(),
 		ErrConflict) {
 		t.Errorf("an outdated requirement: got %v, %v", done.Errs, err)
