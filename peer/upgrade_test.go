@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/test"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
@@ -37,16 +38,21 @@ func TestUpgradeFinishesAfterAWeek(t *testing.T) {
 		return len(all) == 1
 	})
 
-	// Release 0.5 leaves this state behind.
-	must(records.Commit(ctx, p.consensus,
-		pinset.SetValueOp("member/upgrade", []byte(`{"version": 1, "capability": 2}`)),
-		pinset.SetMemberOp(p.ID(), []byte(`{"name": "old", "capability": 2}`))))
-	upgraded := time.Now().Truncate(time.Second)
-	must(p.members.Book.Announce(ctx))
-	until := p.upgrade(ctx).RollbackUntil
-	if until.Before(upgraded.Add(week)) || until.After(time.Now().Add(week)) {
-		t.Fatalf("a rollback works until %s, want a week from %s", until, upgraded)
+	// Release 0.5 writes the first record for itself, and the second one for a peer that it admits.
+	upgraded, old := time.Now().Truncate(time.Second), test.RandPeerIDFatal(t)
+	for _, record := range []string{`"capability": 2, "secret": "mark"`, `"capability": 3`} {
+		must(p.consensus.AddPeer(ctx, old))
+		must(records.Commit(ctx, p.consensus,
+			pinset.SetValueOp("member/upgrade", []byte(`{"version": 1, "capability": 2}`)),
+			pinset.SetMemberOp(p.ID(), []byte(`{"upgraded": "2020-01-01T00:00:00Z", `+record+`}`))))
+		must(p.members.Book.Announce(ctx))
+		must(p.consensus.RmPeer(ctx, old))
+		until := p.upgrade(ctx).RollbackUntil
+		if until.Before(upgraded.Add(week)) || until.After(time.Now().Add(week)) {
+			t.Fatalf("a rollback works until %s, want a week from %s", until, upgraded)
+		}
 	}
+	until := p.upgrade(ctx).RollbackUntil
 	must(p.members.FinishDueUpgrade(ctx, until.Add(-time.Second)))
 	if finished() {
 		t.Error("the upgrade has finished early")

@@ -15,8 +15,7 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// accountKeys is the key prefix of account records. The account's ID follows the prefix. Members of
-// a release before 0.3 read these records as unusable credentials.
+// accountKeys is the key prefix of account records. The account's ID follows the prefix.
 const accountKeys = prefix + "account/"
 
 // newAccount is the prefix of random account IDs, which an account gets if a request creates it by
@@ -38,8 +37,8 @@ type account struct {
 }
 
 // resolve adds the accounts that have credentials but no record, and copies each account's quota to
-// its credentials. The most recently stored quota wins, because members of a release before 0.3
-// change quotas only in credential records.
+// its credentials. The most recently stored quota wins, because releases before 0.3
+// stored quotas only in credential records.
 func (b *snapshot) resolve() {
 	for _, c := range b.byKey {
 		if c.Parent != "" {
@@ -139,7 +138,7 @@ func (e *edit) store(c *credential, w wire.GrantRequest, now time.Time) error {
 }
 
 // storeAccount stores an account. It copies a changed quota to the account's credential records,
-// because members of a release before 0.3 read quotas from there.
+// because resolve takes the quota from the most recently written record.
 func (e *edit) storeAccount(old, next *account) {
 	if next.id != consensus.ByCluster { // the operator's account has no record
 		e.put(accountKeys+next.id, next)

@@ -165,7 +165,6 @@ func (p *provider) noGroup(who person, sent claims, l login) *refusal {
 
 func (p *provider) noClaim(sent claims, l login) string {
 	text := fmt.Sprintf("The provider sent no claim %q", p.GroupsClaim)
-	// A sign-in that began on a peer of release 0.3 has no record of the requested scopes.
 	if len(l.Scopes) > 0 {
 		text += " for the scopes " + listSome(l.Scopes)
 	}

@@ -2,10 +2,14 @@ package backups
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/capability"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
@@ -30,23 +34,32 @@ func TestChangesRace(t *testing.T) {
 		}
 		return l.Revision
 	}
-	peertest.AwaitFinish(t, state)
-	for _, upgrade := range peertest.Upgrades() {
+	setFinished := func(finished bool) {
+		n := capability.Previous
+		if finished {
+			n = capability.Current
+		}
+		testkit.Must(t, records.Commit(ctx, state, pinset.SetValueOp(consensus.FinishKey,
+			fmt.Appendf(nil, `{"version": 1, "capability": %d}`, n))))
+	}
+	for name, finished := range map[string]struct{ before, after bool }{
+		"unfinished": {false, false}, "finishing": {false, true}, "finished": {true, true},
+	} {
 		for first := range edits {
 			for second := range edits {
-				peertest.SetFinished(t, state, upgrade.Before)
+				setFinished(finished.before)
 				before := change(func(r *stored) error { r.push(&job{ID: first + second}); return nil })
 				ops, err := b.decide(ctx, edits[first])
 				if err != nil {
 					t.Fatal(err)
 				}
-				peertest.SetFinished(t, state, upgrade.After)
+				setFinished(finished.after)
 				wrote := change(edits[second]) != before
-				if wrote != (second == "the ledger" || !upgrade.After) {
-					t.Errorf("%s: a change of %s has written the ledger: %t", upgrade.Name, second, wrote)
+				if wrote != (second == "the ledger" || !finished.after) {
+					t.Errorf("%s: a change of %s has written the ledger: %t", name, second, wrote)
 				}
 				if err := records.Commit(ctx, state, ops...); !errors.Is(err, consensus.ErrConflict) {
-					t.Errorf("%s: a change of %s after one of %s: got %v", upgrade.Name, first, second, err)
+					t.Errorf("%s: a change of %s after one of %s: got %v", name, first, second, err)
 				}
 			}
 		}

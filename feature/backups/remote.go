@@ -40,8 +40,7 @@ type fileRequest struct {
 	Name   string   `json:"name"`
 	Offset int64    `json:"offset,omitempty"`
 	Length int      `json:"length,omitempty"`
-	// Archives is set by a requester that understands replies about files in an archive storage class.
-	// Release 0.4 would misread such replies.
+	// Archives is always true. Without it, a member of release 0.5 does not report archived files.
 	Archives bool `json:"archives,omitempty"`
 }
 
@@ -136,7 +135,7 @@ func (b *Backups) listHere(ctx context.Context, q *fileRequest) (fileListing, er
 	sizes := make(fileListing, len(files))
 	for name, f := range files {
 		sizes[name] = f.Size
-		if f.Archived && q.Archives {
+		if f.Archived {
 			sizes[name] = -f.Size
 		}
 	}
@@ -153,7 +152,7 @@ func (b *Backups) readHere(ctx context.Context, q *fileRequest) ([]byte, error) 
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return []byte{pieceMissing}, nil
-	case errors.Is(err, folder.ErrArchived) && q.Archives:
+	case errors.Is(err, folder.ErrArchived):
 		return []byte{pieceArchived}, nil
 	case err != nil && err != io.EOF:
 		return nil, err

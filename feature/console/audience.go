@@ -15,8 +15,7 @@ import (
 
 const (
 	addRoot = Root + "add"
-	// uploadRoot receives the uploads of the page Add. Peers before release 0.4 lack this route, so
-	// they refuse a private upload instead of storing it publicly.
+	// uploadRoot receives the uploads of the page Add.
 	uploadRoot = Root + "upload"
 )
 

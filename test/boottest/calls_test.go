@@ -111,7 +111,7 @@ func (r *region) parameter(by *instance, w http.ResponseWriter, req *http.Reques
 	body, _ := io.ReadAll(req.Body) // the store refuses a cut one
 	req.Body = io.NopCloser(bytes.NewReader(body))
 	var in struct{ Name string }
-	if json.Unmarshal(body, &in) == nil && by != nil && !r.lenient {
+	if json.Unmarshal(body, &in) == nil && by != nil {
 		if req.Header.Get("X-Amz-Target") == "AmazonSSM.PutParameter" {
 			r.nth(by.id, "wrote", in.Name)
 		} else if r.asked[by.id+" wrote "+in.Name] > 0 && r.nth(by.id, "read", in.Name) == 1 {
@@ -158,7 +158,7 @@ func (r *region) attachVolume(by *instance, req *http.Request) (any, error) {
 		return nil, refuse("InvalidParameterValue", "%s to %s", req.FormValue("VolumeId"),
 			req.FormValue("InstanceId"))
 	}
-	if slices.Contains(takenNames(), name) && !r.lenient {
+	if slices.Contains(takenNames(), name) {
 		return nil, refuse("InvalidParameterValue", "Attachment point %s is already in use", name)
 	}
 	if err := r.attach(v, by); err != nil {

@@ -50,11 +50,7 @@ type cluster struct {
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
 	need(t)
-	return newClusterIn(t, openRegion(t))
-}
-
-func newClusterIn(t *testing.T, r *region) *cluster {
-	t.Helper()
+	r := openRegion(t)
 	c := &cluster{
 		t: t, region: r, name: clusterName, copies: everyPeer,
 		balancer: startBalancer(t),

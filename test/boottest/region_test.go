@@ -37,8 +37,7 @@ type region struct {
 	t *testing.T
 
 	// Set before the first machine boots.
-	lenient   bool // volumes of zeros and free device names, without which 0.4 cannot boot
-	throttles int  // the number of refused requests of each action and instance
+	throttles int // the number of refused requests of each action and instance
 
 	mu        sync.Mutex
 	instances map[string]*instance
@@ -99,7 +98,7 @@ func (r *region) volume(slot string, from *volume) *volume {
 	defer r.mu.Unlock()
 	tags := map[string]string{"underlay:cluster": clusterName, "underlay:slot": slot}
 	v := newVolume(r.t, fmt.Sprintf("vol-%017x", len(r.volumes)+1), tags, from)
-	if from == nil && !r.lenient {
+	if from == nil {
 		v.scrambleEnds()
 	}
 	r.volumes[v.id] = v
@@ -168,11 +167,8 @@ func (r *region) detach(i *instance) {
 func (r *region) genesis() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	// The previous release uses a name without an ID.
-	for _, name := range []string{genesisName, "/underlay/" + clusterName + "/genesis"} {
-		if versions := r.store.Versions(name); len(versions) > 0 {
-			return versions[0].Value
-		}
+	if versions := r.store.Versions(genesisName); len(versions) > 0 {
+		return versions[0].Value
 	}
 	return ""
 }

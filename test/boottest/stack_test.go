@@ -69,7 +69,7 @@ func (r *region) signal(by *instance, req *http.Request) (any, error) {
 	case r.early && resource == "Formed":
 		r.nth(by.id, "early")
 	case req.FormValue("StackName") != by.stack || !slices.Contains(r.awaited(), resource),
-		!r.lenient && status == "SUCCESS" && r.nth(by.id, resource) == 1:
+		status == "SUCCESS" && r.nth(by.id, resource) == 1:
 		return nil, refuse("ValidationError", "stack %s does not wait for %s", req.FormValue("StackName"),
 			resource)
 	default:

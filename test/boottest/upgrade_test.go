@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/underlay/underlay/test/releases"
 )
 
 // TestRollingUpgradeAndBack upgrades one slot after the other, and then goes back to the previous
@@ -19,10 +17,7 @@ func TestRollingUpgradeAndBack(t *testing.T) {
 		t.Skip("this clone lacks the commit of the previous release; name another one with " +
 			"PREVIOUS=NUMBER or PREVIOUS=COMMIT")
 	}
-	r := openRegion(t)
-	needsLenience, _ := releases.Commit("0.4")
-	r.lenient = strings.Contains(previous, needsLenience) // a package is named after its commit
-	c := newClusterIn(t, r)
+	c := newCluster(t)
 	c.release(previous)
 	for _, slot := range slots() {
 		c.launch(slot)

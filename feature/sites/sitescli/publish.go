@@ -3,7 +3,6 @@ package sitescli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -141,21 +140,10 @@ func (o *publishOptions) goLive(ctx context.Context, s *cli.Session, name string
 		return wire.Name{}, err
 	}
 	n, err := s.API.ChangeName(ctx, name, change)
-	// Older peers refuse the optional field "project", so retry without it.
-	if refusesField(err, "project") {
-		change.Project = ""
-		n, err = s.API.ChangeName(ctx, name, change)
-	}
-	if refusesField(err, "spa") {
-		return n, errors.New("the peer runs a release before 0.4, without --spa; upgrade it, or add " +
-			"the line \"/* /index.html 200\" to the file _redirects")
-	}
 	if err != nil {
 		return n, cli.About(name, err)
 	}
-	if cli.IsStatus(unchecked, http.StatusNotFound) {
-		s.Note("the peer runs a release before 0.4, so it did not check this version first")
-	} else if unchecked != nil {
+	if unchecked != nil {
 		s.Note("this version was not checked first: %v", unchecked)
 	}
 	showWarnings(s, slices.DeleteFunc(slices.Clone(n.Warnings), func(w wire.Warning) bool {

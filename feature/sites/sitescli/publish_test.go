@@ -1,7 +1,6 @@
 package sitescli
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -47,8 +46,8 @@ func TestProjectOf(t *testing.T) {
 	}
 }
 
-// During an upgrade, a balancer sends any of the requests to a member of an earlier release.
-func TestPublishToMixedReleases(t *testing.T) {
+// A version is published even if the peer neither takes an upload of changes nor checks in advance.
+func TestPublishWithoutOptionalSteps(t *testing.T) {
 	const root = "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
 	const name = `{"label":"site","gateway":"https://gateway.test","versions":[{"cid":"` + root +
 		`"}],"warnings":[{"file":"_headers","line":1,"text":"a mistake"}]}`
@@ -58,9 +57,7 @@ func TestPublishToMixedReleases(t *testing.T) {
 			w.WriteHeader(status)
 			fmt.Fprintf(w, `{"code":%d,"message":%q}`, status, message)
 		}
-		body, _ := io.ReadAll(r.Body)
-		var change wire.NameRequest
-		_ = json.Unmarshal(body, &change) // other bodies leave it empty
+		_, _ = io.Copy(io.Discard, r.Body) // the replies do not depend on it
 		switch request := r.Method + " " + r.URL.Path; {
 		case request == "GET /names/site/blocks":
 			fmt.Fprintf(w, `{"base":%q,"blocks":[]}`, root)
@@ -73,10 +70,6 @@ func TestPublishToMixedReleases(t *testing.T) {
 			fmt.Fprintf(w, `{"name":"dist","cid":%q}`+"\n", root)
 		case r.URL.Path != "/names/site":
 			refuse(http.StatusNotFound, "not found")
-		case change.Project != "":
-			refuse(http.StatusBadRequest, `json: unknown field "project"`)
-		case change.SPA != nil:
-			refuse(http.StatusBadRequest, `json: unknown field "spa"`)
 		default:
 			fmt.Fprint(w, name)
 		}
@@ -85,13 +78,9 @@ func TestPublishToMixedReleases(t *testing.T) {
 	publish := []string{"publish", "--name=site", filepath.Join(dir, "dist")}
 	stdout, stderr, code := command(t, members, append(publish, "--spa=false")...)
 	if code != 0 || stdout != "https://gateway.test/ipns/site/\n" ||
-		!strings.Contains(stderr, "a mistake") || !strings.Contains(stderr, "did not check") ||
+		!strings.Contains(stderr, "a mistake") || !strings.Contains(stderr, "not checked") ||
 		!slices.Equal(formats, []string{wire.FormatChanges, ""}) {
 		t.Errorf("exit code %d, %q, %q after uploads as %q", code, stdout, stderr, formats)
-	}
-	if _, stderr, code = command(t, members, append(publish, "--spa")...); code == 0 ||
-		!strings.Contains(stderr, "without --spa") {
-		t.Errorf("--spa: exit code %d, %q", code, stderr)
 	}
 }
 

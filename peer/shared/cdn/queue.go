@@ -14,8 +14,7 @@ import (
 	"github.com/underlay/underlay/internal/cachetag"
 )
 
-// The queue has a key prefix for each kind of entry. Leaders of releases before 0.4 look for those
-// of rules and names, and leave the others for a later leader. Entries in the space of the rules
+// The queue has a key prefix for each kind of entry. Entries in the space of the rules
 // are flushed and saved in backups together with them.
 const (
 	rulePrefix  = space.Deny + "/purge/"
@@ -95,8 +94,7 @@ func nameEntries(s records.State) records.Table[nameEntry] {
 }
 
 // QueueName returns the operation that queues the purge of a name's content paths and whole hosts.
-// Each change needs its own ID. Callers queue nothing without a CDN, because a leader of a release
-// before 0.4 would then keep the entries forever.
+// Each change needs its own ID. Callers queue nothing without a CDN.
 func QueueName(id string, paths, hosts []string) pinset.Op {
 	return nameEntries(nil).Put(id, nameEntry{Paths: paths, Hosts: hosts})
 }
