@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/pins/holdings"
@@ -175,8 +176,7 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 	}
 	expired := api.PinWithOpts(api.NewCid(from.Cid()),
 		api.PinOptions{ExpireAt: time.Now().Add(-time.Second)})
-	if err := r.API().CommitPins(consensus.AsOperator(t.Context()), pintest.Unowned(expired),
-		[]api.Cid{api.NewCid(to.Cid())}); err != nil {
+	if err := r.restorePin(expired, api.NewCid(to.Cid())); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := r.API().ForNode().Update(consensus.AsOperator(t.Context()), from.Cid(), to.Cid(),
@@ -361,4 +361,10 @@ func TestOpenDialsNobody(t *testing.T) {
 		conn.Close()
 		t.Error("Open has dialled the address of another peer")
 	}
+}
+
+// restorePin commits a pin as if from a backup, and removes others.
+func (r *running) restorePin(pin api.Pin, remove ...api.Cid) error {
+	return r.pinset.BeginRestore(nil).Commit(consensus.AsOperator(r.t.Context()), pintest.Unowned(pin),
+		remove, func(context.Context, pinset.Claim, uint64, bool) bool { return false })
 }

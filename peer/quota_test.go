@@ -12,7 +12,6 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
-	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // A pin that exceeds its quota is removed, unless another owner has pinned the CID since.
@@ -49,7 +48,7 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 				[]pinset.Op{pinset.PinOp(api.PinCid(c))})[0]
 		}, true},
 		"an import": {func(c api.Cid) error {
-			return r.API().CommitPins(consensus.AsOperator(t.Context()), pintest.Unowned(api.PinCid(c)), nil)
+			return r.restorePin(api.PinCid(c))
 		}, true},
 		"only the cluster, for other holders,": {func(c api.Cid) error {
 			ctx := consensus.AsOperator(t.Context())

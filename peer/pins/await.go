@@ -11,7 +11,6 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/holdings"
-	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // awaitHolders returns a function that waits for the holders of a pin. The member source has the
@@ -34,26 +33,6 @@ func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64,
 		}
 		return p.o.Holdings.WaitForCopies(ctx, receipt, need)
 	}
-}
-
-// copiesToAck returns how many holders must have a pin before a claim on it is acknowledged. The
-// number includes unreachable holders only if the claim's minimum of copies needs them. The claims
-// of other owners do not affect it.
-func (a *Allocator) copiesToAck(pin, claim api.Pin, holders []peer.ID) int {
-	if !claim.Defined() {
-		claim = pin
-	}
-	if claim.IsPinEverywhere() {
-		return a.ackReplicas()
-	}
-	alive := 0
-	for _, id := range holders {
-		if a.alive(id) {
-			alive++
-		}
-	}
-	copies := replication.CopiesOf(claim.PinOptions)
-	return min(a.ackReplicas(), max(1, copies.Min, min(copies.Max, alive)))
 }
 
 var errNoSubstitute = errors.New("no other member can hold the pin")

@@ -95,25 +95,6 @@ func asksFewerCopies(claim, old api.Pin) bool {
 			claim.ReplicationFactorMax < old.ReplicationFactorMax
 }
 
-// inheritedPin returns the options that a pin update takes over from the old entry. They include
-// the number of copies that the owner requested, and the old holders, which have most of the
-// blocks.
-func (p *Pinset) inheritedPin(ctx context.Context, from pinset.Entry) (api.Pin, error) {
-	pin := p.visiblePin(ctx, from)
-	source := from.WithoutExpired(p.o.Now()).ClaimOf(consensus.OwnerOf(ctx).Name)
-	if !source.Pin.Defined() && len(from.Claims) == 1 {
-		source = from.Claims[0]
-	}
-	asked, err := p.Allocator.requestedPin(ctx, source)
-	if err != nil {
-		return api.Pin{}, err
-	}
-	if asked.Defined() {
-		replication.CopiesOf(asked.PinOptions).SetIn(&pin.PinOptions)
-	}
-	return pin, nil
-}
-
 // mergeAdd merges the pin of an add request with the owner's earlier claim. The result keeps the
 // options that the add omits, and never has an earlier expiry or fewer copies. The pin of any other
 // request is returned unchanged.
@@ -140,4 +121,38 @@ func (a *Allocator) mergeAdd(w Write, pin, before, held api.Pin) api.Pin {
 		pin.Metadata = metadata
 	}
 	return pin
+}
+
+// decideEntry returns an entry in which the owner of ctx has the claim that decide returns. For a
+// request that adds content, that claim is merged with the owner's earlier one, see mergeAdd.
+func (a *Allocator) decideEntry(ctx context.Context, w Write, entry pinset.Entry,
+	decide decision) (pinset.Entry, error) {
+	who := consensus.OwnerOf(ctx)
+	held := who.Mask(entry).Pin
+	if !who.Sees(entry) {
+		held = api.Pin{}
+	}
+	mine, err := a.requestedPin(ctx, entry.ClaimOf(who.Name))
+	if err != nil {
+		return entry, err
+	}
+	pin, err := decide(mine)
+	if err != nil {
+		return entry, err
+	}
+	if replication.CopiesOf(pin.PinOptions) != (replication.Copies{}) {
+		// The request names a number of copies. To compare it, mergeAdd needs the old claim with the
+		// default copies filled in.
+		mine = entry.Of(who.Name)
+	}
+	return a.Claim(ctx, w, entry, who.ClaimOf(who.Name), a.mergeAdd(w, pin, mine, held))
+}
+
+// checkMode refuses to turn a recursive pin into a direct one, because the blocks below it would be
+// lost.
+func checkMode(pin, old api.Pin) error {
+	if old.Defined() && old.Mode == api.PinModeRecursive && pin.Mode != api.PinModeRecursive {
+		return badPin("%s is pinned recursively; unpin it first", pin.Cid)
+	}
+	return nil
 }

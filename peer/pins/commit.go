@@ -3,6 +3,7 @@ package pins
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 
@@ -88,31 +89,6 @@ func (p *Pinset) updateEntry(ctx context.Context, w Write, action string, c api.
 	return committedEntry{}, fmt.Errorf("commit %s of %s: %w", action, c, err)
 }
 
-// decideEntry returns an entry in which the owner of ctx has the claim that decide returns. For a
-// request that adds content, that claim is merged with the owner's earlier one, see mergeAdd.
-func (a *Allocator) decideEntry(ctx context.Context, w Write, entry pinset.Entry,
-	decide decision) (pinset.Entry, error) {
-	who := consensus.OwnerOf(ctx)
-	held := who.Mask(entry).Pin
-	if !who.Sees(entry) {
-		held = api.Pin{}
-	}
-	mine, err := a.requestedPin(ctx, entry.ClaimOf(who.Name))
-	if err != nil {
-		return entry, err
-	}
-	pin, err := decide(mine)
-	if err != nil {
-		return entry, err
-	}
-	if replication.CopiesOf(pin.PinOptions) != (replication.Copies{}) {
-		// The request names a number of copies. To compare it, mergeAdd needs the old claim with the
-		// default copies filled in.
-		mine = entry.Of(who.Name)
-	}
-	return a.Claim(ctx, w, entry, who.ClaimOf(who.Name), a.mergeAdd(w, pin, mine, held))
-}
-
 // RepinAt changes the options of a pin that has the given revision. With another revision the error
 // is consensus.ErrConflict. RepinAt never adds a claim, but changes the caller's claim, or else the
 // pin's only claim; see consensus.Owner.Edits.
@@ -162,15 +138,6 @@ func (p *Pinset) awaitApplied(ctx context.Context, index uint64) error {
 	return nil
 }
 
-// checkMode refuses to turn a recursive pin into a direct one, because the blocks below it would be
-// lost.
-func checkMode(pin, old api.Pin) error {
-	if old.Defined() && old.Mode == api.PinModeRecursive && pin.Mode != api.PinModeRecursive {
-		return badPin("%s is pinned recursively; unpin it first", pin.Cid)
-	}
-	return nil
-}
-
 // withOptions returns the decision for a pin with exactly these options. With opts.PinUpdate, other
 // options come from the pin of that CID.
 func (p *Pinset) withOptions(ctx context.Context, c api.Cid, opts api.PinOptions) decision {
@@ -204,4 +171,37 @@ func (p *Pinset) withOptions(ctx context.Context, c api.Cid, opts api.PinOptions
 		}
 		return from, nil
 	}
+}
+
+// inheritedPin returns the options that a pin update takes over from the old entry. They include
+// the number of copies that the owner requested, and the old holders, which have most of the
+// blocks.
+func (p *Pinset) inheritedPin(ctx context.Context, from pinset.Entry) (api.Pin, error) {
+	pin := p.visiblePin(ctx, from)
+	source := from.WithoutExpired(p.o.Now()).ClaimOf(consensus.OwnerOf(ctx).Name)
+	if !source.Pin.Defined() && len(from.Claims) == 1 {
+		source = from.Claims[0]
+	}
+	asked, err := p.Allocator.requestedPin(ctx, source)
+	if err != nil {
+		return api.Pin{}, err
+	}
+	if asked.Defined() {
+		replication.CopiesOf(asked.PinOptions).SetIn(&pin.PinOptions)
+	}
+	return pin, nil
+}
+
+// commitEach commits independent operations. Removing something absent is not an error.
+func (p *Pinset) commitEach(ctx context.Context, ops []pinset.Op) error {
+	done, err := p.o.Consensus.Commit(ctx, consensus.CommitOptions{}, ops...)
+	if err != nil {
+		return fmt.Errorf("commit %d changes: %w", len(ops), err)
+	}
+	for _, err := range done.Errs {
+		if err != nil && !errors.Is(err, state.ErrNotFound) {
+			return fmt.Errorf("commit %d changes: %w", len(ops), err)
+		}
+	}
+	return nil
 }

@@ -3,8 +3,10 @@ package pins
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -91,4 +93,39 @@ func (a *Allocator) mergedClaim(ctx context.Context,
 	into.Pin = pinset.Strictest(into.Pin, other.Pin)
 	into.Copies = origin
 	return into, nil
+}
+
+// copiesToAck returns how many holders must have a pin before a claim on it is acknowledged. The
+// number includes unreachable holders only if the claim's minimum of copies needs them. The claims
+// of other owners do not affect it.
+func (a *Allocator) copiesToAck(pin, claim api.Pin, holders []peer.ID) int {
+	if !claim.Defined() {
+		claim = pin
+	}
+	if claim.IsPinEverywhere() {
+		return a.ackReplicas()
+	}
+	alive := 0
+	for _, id := range holders {
+		if a.alive(id) {
+			alive++
+		}
+	}
+	copies := replication.CopiesOf(claim.PinOptions)
+	return min(a.ackReplicas(), max(1, copies.Min, min(copies.Max, alive)))
+}
+
+// needNotHold reports whether an owner's pin with these options can be stored on other members
+// only.
+func (a *Allocator) needNotHold(ctx context.Context, owner string, o api.PinOptions) (bool, error) {
+	copies, _, err := a.copiesFor(ctx, Write{}, owner, o)
+	if err != nil {
+		return false, err
+	}
+	cluster, err := a.cluster(ctx)
+	if err != nil {
+		return false, err
+	}
+	stores := cluster.Stores()
+	return copies.Min > 0 && copies.Min < len(stores) || !slices.Contains(stores, a.self), nil
 }

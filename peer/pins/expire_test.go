@@ -20,7 +20,7 @@ func TestExpiredPinsGoAndRenewedOnesStay(t *testing.T) {
 	over, renewed, later, endless := &pins[0], &pins[1], &pins[2], &pins[3]
 	over.ExpireAt, renewed.ExpireAt, later.ExpireAt = now.Add(-time.Minute), now.Add(-time.Minute),
 		now.Add(time.Hour)
-	if err := r.CommitPins(consensus.AsOperator(t.Context()), pintest.Unowned(pins...),
+	if err := r.restorePins(consensus.AsOperator(t.Context()), pintest.Unowned(pins...),
 		nil); err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +30,7 @@ func TestExpiredPinsGoAndRenewedOnesStay(t *testing.T) {
 		t.Fatalf("the leader wants to remove %d pins, %v; want 2", len(ops), err)
 	}
 	renewed.ExpireAt = time.Time{}
-	if err := r.CommitPins(consensus.AsOperator(t.Context()), pintest.Unowned(*renewed),
+	if err := r.restorePins(consensus.AsOperator(t.Context()), pintest.Unowned(*renewed),
 		nil); err != nil {
 		t.Fatal(err)
 	}

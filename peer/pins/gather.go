@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -78,14 +80,6 @@ func (all gatheredPins) withLentSizes(ops ...pinset.Op) []pinset.Op {
 		}
 	}
 	return ops
-}
-
-// weigh estimates the size in bytes of a pin that a write is committing. 0 means unknown.
-func (a *Allocator) weigh(ctx context.Context, w Write, pin api.Pin) (uint64, error) {
-	if size, measured := w.gathered.lentSize(pin); measured {
-		return max(1, size.Bytes), nil
-	}
-	return a.node.Weigh(ctx, pin)
 }
 
 // These constants name the values of commitContent's parameter "stored".
@@ -207,4 +201,36 @@ func (ga *gatherer) withLocalPins(ctx context.Context, all gatheredPins,
 		}()
 	}
 	return commit()
+}
+
+// fetchMissing fetches the missing blocks of a pin, as FetchOnto does. It gives up when the payer's
+// quota is exceeded, or when checkIdle returns an error. checkIdle gets the time since the last new
+// block. The caller protects the pin's root with a hold.
+func (ga *gatherer) fetchMissing(ctx context.Context, payer consensus.Owner, pin api.Pin,
+	base api.Cid,
+	checkIdle func(time.Duration) error) error {
+	whole, err := ga.node.Has(ctx, pin)
+	// A raw CID is a single block, which needs no fetch session.
+	if !whole && err == nil && pin.Cid.Type() == cid.Raw {
+		whole, err = ga.node.Whole(ctx, pin)
+	}
+	if whole || err != nil {
+		return err
+	}
+	progress := new(merkledag.ProgressTracker)
+	watch := func(idle time.Duration) error {
+		fetched := progress.ProgressStat().Bytes
+		if err := ga.state.Quotas.CheckSize(payer, fetched); err != nil {
+			return err
+		}
+		return checkIdle(idle)
+	}
+	return ga.node.FetchOnto(ctx, pin,
+		ipfs.FetchOptions{Base: base, Progress: progress, Watch: watch})
+}
+
+// hasDAG reports whether this peer has all blocks below a CID.
+func (ga *gatherer) hasDAG(ctx context.Context, c api.Cid) (bool, error) {
+	_, whole, err := ga.node.Size(blocks.WithoutOverflow(ctx), api.PinCid(c), 0)
+	return whole, err
 }

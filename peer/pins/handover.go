@@ -1,6 +1,7 @@
 package pins
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -9,6 +10,37 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 )
+
+// AccountPins is the Resource for the claims that accounts own themselves, rather than through a
+// bucket or another resource.
+type AccountPins struct {
+	state     *consensus.Consensus
+	allocator *Allocator
+}
+
+// Kind implements Resource.
+func (*AccountPins) Kind() Kind { return Kind{Name: "pins", One: "a pin"} }
+
+// Needs implements Resource.
+func (*AccountPins) Needs(context.Context, pinset.Claim) error { return nil }
+
+// Roots implements Resource. The operator's claims have an empty owner, which would mean no claim
+// in a Root, so they are listed with the owner consensus.ByCluster.
+func (a *AccountPins) Roots(ctx context.Context, f func(Root) error) error {
+	return eachEntry(ctx, a.state, func(e pinset.Entry) error {
+		for _, c := range e.Claims {
+			if consensus.IsResource(c.Owner) {
+				continue
+			}
+			root := Root{Cid: e.Cid, Account: c.Owner, Owner: cmp.Or(c.Owner, consensus.ByCluster),
+				Name: c.Pin.Name}
+			if err := f(root); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
 
 // handOverPage is the maximum number of pins that a hand-over reads and changes per log entry.
 const handOverPage = 64
@@ -116,23 +148,6 @@ func (a *AccountPins) sizesToCharge(ctx context.Context, cids []api.Cid, from st
 		}
 	}
 	return sizes, nil
-}
-
-// sizeOnAnyHolder returns the bytes of a pin, or 0 if no connected holder has all its blocks.
-func (a *Allocator) sizeOnAnyHolder(ctx context.Context, pin api.Pin) uint64 {
-	if bytes, known, err := a.node.Size(ctx, pin, 0); known && err == nil {
-		return bytes
-	}
-	holders, _ := a.holdings.Holders(ctx, pin) // on an error no other member is asked for the size
-	for _, id := range holders {
-		if id == a.self || !a.alive(id) {
-			continue
-		}
-		if bytes, err := a.sizeOn(ctx, id, pin.Cid); err == nil && bytes > 0 {
-			return bytes
-		}
-	}
-	return 0
 }
 
 // LocalSize returns the bytes of a pin, or 0 unless this peer has all its blocks.

@@ -11,8 +11,10 @@ import (
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/peer/pins/holdings"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/reconcile"
@@ -85,4 +87,11 @@ func pinsOn(t *testing.T, n int, holder peer.ID) []api.Pin {
 		pins[i].Allocations = []peer.ID{holder}
 	}
 	return pins
+}
+
+func nothingStays(context.Context, pinset.Claim, uint64, bool) bool { return false }
+
+// restorePins restores a single batch, which replaces the current claims.
+func (r *running) restorePins(ctx context.Context, pins []backup.Pin, remove []api.Cid) error {
+	return r.BeginRestore(nil).Commit(ctx, pins, remove, nothingStays)
 }

@@ -3,12 +3,15 @@ package pins
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
@@ -136,4 +139,108 @@ func (a *Allocator) TrimHolders(ctx context.Context, w Write, e pinset.Entry) pi
 		return e
 	}
 	return trimmed
+}
+
+// storingMembers lists the members that are not edges.
+func (a *Allocator) storingMembers(ctx context.Context) ([]peer.ID, error) {
+	everywhere := api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}
+	return a.holdings.Holders(ctx, api.Pin{PinOptions: everywhere})
+}
+
+// checkChosen returns an error if a request chooses an edge as a holder. It accepts an edge that
+// the pin had already chosen, so that the pin's other options can still be changed.
+func (a *Allocator) checkChosen(ctx context.Context, chosen, before []peer.ID) error {
+	if len(chosen) == 0 {
+		return nil
+	}
+	cluster, err := a.cluster(ctx)
+	if err != nil {
+		return err
+	}
+	for _, id := range chosen {
+		m, _ := cluster.Member(id)
+		if m.Edge && !slices.Contains(before, id) {
+			return badPin("user-allocations names %s, which is an edge and holds no pins; choose "+
+				"another peer", id)
+		}
+	}
+	return nil
+}
+
+// CheckRoom returns an error if the members have no room for new content of the given size, in the
+// default number of copies. It assumes that the content can be spread over them in any way.
+func (a *Allocator) CheckRoom(ctx context.Context, bytes uint64) error {
+	wanted, _, err := a.copiesFor(ctx, Write{}, "", api.PinOptions{})
+	if err != nil {
+		return err
+	}
+	cluster, err := a.cluster(ctx)
+	if err != nil {
+		return err
+	}
+	var stores int
+	var room uint64
+	for _, m := range cluster.Members {
+		if !m.Stores() {
+			continue
+		}
+		free := m.Room
+		if m.Size == 0 { // a member that has not reported its disk size counts as unlimited
+			free = math.MaxUint64
+		}
+		stores++
+		room += min(free, bytes) // a member holds one copy at most
+	}
+	copies := min(wanted.Min, stores)
+	if copies < 0 {
+		copies = stores
+	}
+	if needed := uint64(copies) * bytes; room < needed {
+		return fmt.Errorf("the peers lack %s of room for the copies; run \"underlay gc\", raise "+
+			"storage.max, or add peers", human.Size(needed-room))
+	}
+	return nil
+}
+
+// MostRoom returns the free bytes of the member with the most room.
+func (a *Allocator) MostRoom(ctx context.Context) (room uint64, _ error) {
+	cluster, err := a.cluster(ctx)
+	if err != nil {
+		return 0, err
+	}
+	for _, m := range cluster.Members {
+		if borrow.Lends(m) && m.Stores() {
+			room = max(room, m.Room)
+		}
+	}
+	// The room counts as unlimited if no live member, apart from edges, has reported its disk size.
+	if !slices.ContainsFunc(cluster.Members, borrow.Lends) {
+		return math.MaxUint64, nil
+	}
+	return room, nil
+}
+
+// weigh estimates the size in bytes of a pin that a write is committing. 0 means unknown.
+func (a *Allocator) weigh(ctx context.Context, w Write, pin api.Pin) (uint64, error) {
+	if size, measured := w.gathered.lentSize(pin); measured {
+		return max(1, size.Bytes), nil
+	}
+	return a.node.Weigh(ctx, pin)
+}
+
+// sizeOnAnyHolder returns the bytes of a pin, or 0 if no connected holder has all its blocks.
+func (a *Allocator) sizeOnAnyHolder(ctx context.Context, pin api.Pin) uint64 {
+	if bytes, known, err := a.node.Size(ctx, pin, 0); known && err == nil {
+		return bytes
+	}
+	holders, _ := a.holdings.Holders(ctx, pin) // on an error no other member is asked for the size
+	for _, id := range holders {
+		if id == a.self || !a.alive(id) {
+			continue
+		}
+		if bytes, err := a.sizeOn(ctx, id, pin.Cid); err == nil && bytes > 0 {
+			return bytes
+		}
+	}
+	return 0
 }

@@ -8,13 +8,11 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
-	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/peer/ipfs"
 )
 
 // NodePinset is the pinset for kubo's commands. These store their blocks on this peer's node, so
@@ -88,32 +86,6 @@ func (p *Pinset) pinContent(ctx context.Context, w Write, wanted api.Pin, stored
 	}
 	claim := done.Of(consensus.OwnerOf(ctx).Name)
 	return p.awaitHolders(done.Pin, claim, done.index, gathered.source(wanted.Cid, p.o.ID)), nil
-}
-
-// fetchMissing fetches the missing blocks of a pin, as FetchOnto does. It gives up when the payer's
-// quota is exceeded, or when checkIdle returns an error. checkIdle gets the time since the last new
-// block. The caller protects the pin's root with a hold.
-func (ga *gatherer) fetchMissing(ctx context.Context, payer consensus.Owner, pin api.Pin,
-	base api.Cid,
-	checkIdle func(time.Duration) error) error {
-	whole, err := ga.node.Has(ctx, pin)
-	// A raw CID is a single block, which needs no fetch session.
-	if !whole && err == nil && pin.Cid.Type() == cid.Raw {
-		whole, err = ga.node.Whole(ctx, pin)
-	}
-	if whole || err != nil {
-		return err
-	}
-	progress := new(merkledag.ProgressTracker)
-	watch := func(idle time.Duration) error {
-		fetched := progress.ProgressStat().Bytes
-		if err := ga.state.Quotas.CheckSize(payer, fetched); err != nil {
-			return err
-		}
-		return checkIdle(idle)
-	}
-	return ga.node.FetchOnto(ctx, pin,
-		ipfs.FetchOptions{Base: base, Progress: progress, Watch: watch})
 }
 
 // Unpin removes the claim of the owner of ctx on a pin. The error is state.ErrNotFound when there

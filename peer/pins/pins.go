@@ -107,7 +107,7 @@ type Options struct {
 }
 
 // Pinset changes pins on behalf of the owner of each call's context, see consensus.OwnerOf. Its
-// methods may be called from any goroutine.
+// methods and its exported parts may be called from any goroutine. No part refers back to it.
 type Pinset struct {
 	Allocator *Allocator
 	Resources *Registry

@@ -30,8 +30,8 @@ const (
 	sizeBatch = 256
 )
 
-// sizeMeter replaces unsettled and provisional charges with the sizes of their pins. It charges an
-// account only for blocks that this peer has fetched. Only the goroutine of settleSizes uses it.
+// sizeMeter replaces unsettled and provisional charges with the sizes of their pins. It commits
+// only the size of a complete pin, or a lower bound that already exceeds the quota.
 type sizeMeter struct {
 	self       peer.ID
 	state      *consensus.Consensus

@@ -35,6 +35,14 @@ const (
 	maxCountedPins = 200
 )
 
+// Removal is a set of pins that were removed together. It can be undone.
+type Removal struct {
+	ID    string    `json:"-"`
+	Title string    `json:"title"`
+	At    time.Time `json:"at"`
+	Pins  int       `json:"pins"`
+}
+
 // removedPin is the record of the claims that a removal has taken from one pin.
 type removedPin struct {
 	Cid    api.Cid        `json:"cid"`

@@ -139,33 +139,120 @@ func (unknownResource) Needs(_ context.Context, c pinset.Claim) error {
 		"%s is pinned for %q, which only a later release knows; upgrade this peer", c.Pin.Cid, c.Owner))
 }
 
-// AccountPins is the Resource for the claims that accounts own themselves, rather than through a
-// bucket or another resource.
-type AccountPins struct {
-	state     *consensus.Consensus
-	allocator *Allocator
+// whyNeeded returns an error that says why a resource still needs its claim on a CID, or nil.
+func (reg *Registry) whyNeeded(ctx context.Context, on api.Cid, c pinset.Claim) error {
+	r := reg.resourceOf(c)
+	if r == nil {
+		return nil
+	}
+	c.Pin.Cid = on
+	return r.Needs(consensus.WithStale(consensus.AsOperator(ctx)), c)
 }
 
-// Kind implements Resource.
-func (*AccountPins) Kind() Kind { return Kind{Name: "pins", One: "a pin"} }
+// Confidential is a Resource with records whose keys and data must both be unreadable without the
+// cluster's secret.
+type Confidential interface {
+	// Confidential reports whether the record under a key is confidential. Backups encrypt such
+	// records.
+	Confidential(ctx context.Context, key string) (bool, error)
+	// Collecting is called before all members collect garbage. The returned function is called only if
+	// every collection succeeds.
+	Collecting(ctx context.Context) (done func() error, err error)
+}
 
-// Needs implements Resource.
-func (*AccountPins) Needs(context.Context, pinset.Claim) error { return nil }
-
-// Roots implements Resource. The operator's claims have an empty owner, which would mean no claim
-// in a Root, so they are listed with the owner consensus.ByCluster.
-func (a *AccountPins) Roots(ctx context.Context, f func(Root) error) error {
-	return eachEntry(ctx, a.state, func(e pinset.Entry) error {
-		for _, c := range e.Claims {
-			if consensus.IsResource(c.Owner) {
-				continue
+// eachConfidential calls f for each resource that implements Confidential, until f fails.
+func (reg *Registry) eachConfidential(f func(Confidential) error) error {
+	for _, r := range reg.registered {
+		if c, ok := r.(Confidential); ok {
+			if err := f(c); err != nil {
+				return err
 			}
-			root := Root{Cid: e.Cid, Account: c.Owner, Owner: cmp.Or(c.Owner, consensus.ByCluster),
-				Name: c.Pin.Name}
-			if err := f(root); err != nil {
+		}
+	}
+	return nil
+}
+
+// IsConfidential reports whether any resource has a confidential record under a key.
+func (reg *Registry) IsConfidential(ctx context.Context, key string) (is bool, err error) {
+	err = reg.eachConfidential(func(c Confidential) error {
+		says, err := c.Confidential(ctx, key)
+		is = is || says
+		return err
+	})
+	return is, err
+}
+
+// Collecting tells all resources that all members are about to collect garbage. The caller calls
+// done if they all succeed.
+func (reg *Registry) Collecting(ctx context.Context) (done func() error, err error) {
+	var all []func() error
+	err = reg.eachConfidential(func(c Confidential) error {
+		one, err := c.Collecting(consensus.AsOperator(ctx))
+		all = append(all, one)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return func() error {
+		for _, one := range all {
+			if err := one(); err != nil {
 				return err
 			}
 		}
 		return nil
+	}, nil
+}
+
+// Kept describes one root that garbage collection keeps. If Err is set, it reports a failure
+// instead.
+type Kept struct {
+	Cid    api.Cid
+	Direct bool   // only the block of Cid is kept, and no block below it
+	Name   string // for display; never the name of a private object
+	Pinned bool   // the content is kept by a pin, and not by a resource without claims
+	// Err reports unreadable records of a resource, so the list may lack their content. Name is then
+	// the kind of that resource, and Cid is undefined.
+	Err error
+}
+
+// EachKept lists everything that garbage collection keeps, as of one moment. It calls f once for
+// each pin, ordered by the bytes of their CIDs, and then for the roots of resources without claims.
+// These roots may repeat a CID. Unreadable records do not end the list, see Kept.Err.
+//
+// A collection also spares the blocks of running uploads, which the list leaves out.
+func (reg *Registry) EachKept(ctx context.Context, f func(Kept) error) error {
+	return reg.state.AtOneMoment(ctx, func(ctx context.Context) error {
+		err := eachEntry(ctx, reg.state, func(e pinset.Entry) error {
+			return f(Kept{Cid: e.Cid, Direct: e.Pin.MaxDepth == 0, Name: e.Pin.Name, Pinned: true})
+		})
+		for _, r := range reg.registered {
+			if err == nil && r.Kind().ClaimPrefix == "" {
+				err = reg.eachUnclaimed(ctx, r, f)
+			}
+		}
+		return err
 	})
+}
+
+// eachUnclaimed calls f for the roots of one resource that keeps content without claims.
+func (reg *Registry) eachUnclaimed(ctx context.Context, r Resource, f func(Kept) error) error {
+	kind := r.Kind().Name
+	var stopped error
+	unread := r.Roots(ctx, func(root Root) error {
+		name := cmp.Or(root.Name, kind)
+		if root.Account != "" {
+			name += " of " + reg.state.AccountName(root.Account)
+		}
+		stopped = f(Kept{Cid: root.Cid, Name: name})
+		return stopped
+	})
+	if stopped != nil || unread == nil {
+		return stopped
+	}
+	// If the whole state is unreadable, fail instead of reporting the resource's records as damaged.
+	if _, err := reg.state.Len(ctx); err != nil || ctx.Err() != nil {
+		return fmt.Errorf("list the %s: %w", kind, cmp.Or(ctx.Err(), err))
+	}
+	return f(Kept{Name: kind, Err: unread})
 }

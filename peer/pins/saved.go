@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins/backup"
 )
 
@@ -56,6 +57,39 @@ func eachCounted(ctx context.Context, c *consensus.Consensus,
 	}
 }
 
+// valuesPage is the number of values that are read together.
+const valuesPage = 512
+
+// EachValue calls f with the replicated values that belong in a backup, sorted by key, for
+// from <= key < to.
+func EachValue(ctx context.Context, c *consensus.Consensus, from, to string,
+	f func(key string, data []byte) error) error {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return err
+	}
+	for {
+		page, err := c.ValuesBetween(ctx, from, to, valuesPage)
+		if err != nil {
+			return err
+		}
+		for _, v := range page {
+			if space.Of(v.Key).Unsaved {
+				continue
+			}
+			if err := f(v.Key, v.Data); err != nil {
+				return err
+			}
+		}
+		if len(page) < valuesPage {
+			return nil
+		}
+		from = page[len(page)-1].Key + "\x00" // the smallest key after the page's last key
+	}
+}
+
+// EndOfKeys is greater than every key, because keys are UTF-8.
+const EndOfKeys = "\xff"
+
 func backupPinOf(e pinset.Entry, counted []pinset.Counted) backup.Pin {
 	s := backup.Pin{Pin: e.Pin, Bytes: e.Bytes, Family: []byte(e.Family)}
 	for _, c := range e.Claims {
@@ -71,16 +105,9 @@ func backupPinOf(e pinset.Entry, counted []pinset.Counted) backup.Pin {
 	return s
 }
 
-// CommitPins runs a Restore of a single batch. It replaces the current claims.
-func (p *Pinset) CommitPins(ctx context.Context, pins []backup.Pin, remove []api.Cid) error {
-	return p.BeginRestore(nil).Commit(ctx, pins, remove, nothingStays)
-}
-
 // Stays reports whether a restore keeps a current claim. revision is the revision of the claim's
 // pin. saved is true if the backup has a claim of the same owner on that pin.
 type Stays func(ctx context.Context, c pinset.Claim, revision uint64, saved bool) bool
-
-func nothingStays(context.Context, pinset.Claim, uint64, bool) bool { return false }
 
 // Commit commits pins as stored in a backup, and removes others, in one log entry. It keeps the
 // current claims for which the callback stay returns true. A pin that has no claims in the backup

@@ -58,10 +58,10 @@ func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 	}
 	for what, before := range map[string][]backup.Pin{"an empty cluster": nil,
 		"a cluster with other owners": pintest.Unowned(pins...)} {
-		if err := fresh.CommitPins(consensus.AsOperator(t.Context()), before, nil); err != nil {
+		if err := fresh.restorePins(consensus.AsOperator(t.Context()), before, nil); err != nil {
 			t.Fatal(err)
 		}
-		if err := fresh.CommitPins(consensus.WithOwner(t.Context(), consensus.Owner{Name: "user root",
+		if err := fresh.restorePins(consensus.WithOwner(t.Context(), consensus.Owner{Name: "user root",
 			MaxPins: 1}), saved, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -78,7 +78,7 @@ func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 	if _, err := fresh.Unpin(consensus.WithOwner(t.Context(), bob), pins[2].Cid); err == nil {
 		t.Error("bob has unpinned content of the operator")
 	}
-	if err := fresh.CommitPins(consensus.AsOperator(t.Context()), nil,
+	if err := fresh.restorePins(consensus.AsOperator(t.Context()), nil,
 		[]api.Cid{pins[1].Cid}); err != nil {
 		t.Fatal(err)
 	}

@@ -70,16 +70,6 @@ func (reg *Registry) withoutUnpinnedClaims(ctx context.Context,
 	return rest, nil
 }
 
-// whyNeeded returns an error that says why a resource still needs its claim on a CID, or nil.
-func (reg *Registry) whyNeeded(ctx context.Context, on api.Cid, c pinset.Claim) error {
-	r := reg.resourceOf(c)
-	if r == nil {
-		return nil
-	}
-	c.Pin.Cid = on
-	return r.Needs(consensus.WithStale(consensus.AsOperator(ctx)), c)
-}
-
 // endClaim removes the claim of the owner of ctx. It returns the pin as that owner saw it.
 func (p *Pinset) endClaim(ctx context.Context, c api.Cid) (pin api.Pin, index uint64, err error) {
 	done, err := p.updateEntry(ctx, Write{}, "unpin", c, func(e pinset.Entry) (pinset.Entry, error) {

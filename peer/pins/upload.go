@@ -3,14 +3,18 @@ package pins
 import (
 	"context"
 	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
 	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs-cluster/ipfs-cluster/state"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
@@ -56,12 +60,6 @@ func (p *Pinset) Whole(ctx context.Context, w Write, c api.Cid) (bool, error) {
 	return p.gatherer.hasDAG(ctx, c)
 }
 
-// hasDAG reports whether this peer has all blocks below a CID.
-func (ga *gatherer) hasDAG(ctx context.Context, c api.Cid) (bool, error) {
-	_, whole, err := ga.node.Size(blocks.WithoutOverflow(ctx), api.PinCid(c), 0)
-	return whole, err
-}
-
 // PinUploaded pins uploaded content, preferably on the holders that Place chose. The caller then
 // ends the write, and calls await, which waits for the holders that an acknowledgement needs. If
 // the upload had only a part of the DAG, the rest is fetched in the background, and await returns
@@ -85,6 +83,38 @@ func (p *Pinset) PinUploaded(ctx context.Context, w Write, c api.Cid, o api.PinO
 		pin, err := decide(old)
 		if len(pin.Allocations) == 0 {
 			pin.Allocations = holders
+		}
+		return pin, err
+	})
+}
+
+// PinChanged is PinUploaded for an upload that omits the blocks of an existing pin, base. It
+// commits the pin only when one member has the whole DAG, and prefers the holders of base. The
+// error has the status 409 unless the owner of ctx sees a pin of base.
+func (p *Pinset) PinChanged(ctx context.Context, w Write, c, base api.Cid,
+	o api.PinOptions) (await func(context.Context) error, err error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return nil, err
+	}
+	earlier, err := p.currentEntry(ctx, base)
+	if errors.Is(err, state.ErrNotFound) || err == nil && !consensus.OwnerOf(ctx).Sees(earlier) {
+		return nil, httperr.With(http.StatusConflict,
+			fmt.Errorf("the base %s is not pinned; upload all of the content", base))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read pin of %s: %w", base, err)
+	}
+	wanted := api.PinWithOpts(c, o)
+	wanted.PinUpdate = base
+	decide := p.withOptions(ctx, c, o)
+	return p.pinContent(ctx, w, wanted, mayLackBlocks, func(old api.Pin) (api.Pin, error) {
+		pin, err := decide(old)
+		if len(pin.Allocations) == 0 {
+			pin.Allocations = earlier.Pin.Allocations
+		}
+		if !pin.PinUpdate.Defined() && !c.Equals(base) {
+			// With PinUpdate set, the other holders also skip the blocks of the earlier version.
+			pin.PinUpdate = base
 		}
 		return pin, err
 	})

@@ -3,7 +3,6 @@ package pins
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	block "github.com/ipfs/go-block-format"
@@ -140,19 +139,4 @@ func (w Write) noteCommit(err error) {
 	if w.loan != nil {
 		w.loan.NoteCommit(errors.Is(err, consensus.ErrUnknownOutcome))
 	}
-}
-
-// needNotHold reports whether an owner's pin with these options can be stored on other members
-// only.
-func (a *Allocator) needNotHold(ctx context.Context, owner string, o api.PinOptions) (bool, error) {
-	copies, _, err := a.copiesFor(ctx, Write{}, owner, o)
-	if err != nil {
-		return false, err
-	}
-	cluster, err := a.cluster(ctx)
-	if err != nil {
-		return false, err
-	}
-	stores := cluster.Stores()
-	return copies.Min > 0 && copies.Min < len(stores) || !slices.Contains(stores, a.self), nil
 }
