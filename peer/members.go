@@ -181,7 +181,7 @@ func (p *Peer) watchOutages(ctx context.Context) error {
 				away = append(away, id.String())
 			}
 		}
-		if p.consensus.Status().Leader == "" {
+		if !p.consensus.HasLeader() {
 			away = append(away, "")
 		}
 		unsaved.Note(p.outages.Note(time.Now(), away))

@@ -85,7 +85,7 @@ func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) er
 		removed := p.removal.Next()
 		f := phaseFacts{removed: p.exclusion.Removal() != nil, restored: p.restored,
 			complete: p.consensus.Complete(), caughtUp: p.consensus.CaughtUp(),
-			leader: p.consensus.Status().Leader != ""}
+			leader: p.consensus.HasLeader()}
 		if f.leader {
 			waited = 0
 		}

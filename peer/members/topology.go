@@ -21,7 +21,7 @@ const (
 
 // roundTrips summarizes how long this peer's recent greetings to another one took.
 type roundTrips struct {
-	samples         []roundTrip // the oldest first; use them only under the lock of contacts
+	samples         []roundTrip // the oldest first; use them only under the lock of Contacts
 	fastest, median time.Duration
 }
 
