@@ -78,16 +78,16 @@ func (ga *gatherer) askEarlierHolder(ctx context.Context, payer consensus.Owner,
 // baseOf returns the base for the fetch of a pin, or the undefined CID. The base must stay in the
 // pinset until the pin is committed, because `block rm` spares only the blocks of committed pins.
 func (ga *gatherer) baseOf(ctx context.Context, pin api.Pin) (api.Cid, error) {
-	if !pin.PinUpdate.Defined() {
+	switch err := ga.checkBaseInPinset(ctx, pin.PinUpdate); {
+	case !pin.PinUpdate.Defined() || errors.Is(err, ipfs.ErrBaseGone):
 		return api.CidUndef, nil
-	}
-	if listed, err := ga.state.Local().Has(ctx, pin.PinUpdate); !listed {
+	case err != nil:
 		return api.CidUndef, err
 	}
 	return ga.node.Base(ctx, pin, pin.PinUpdate)
 }
 
-// checkBaseInPinset returns ipfs.ErrBaseGone if a base that baseOf returned is no longer pinned.
+// checkBaseInPinset returns ipfs.ErrBaseGone if a base is defined, but is not pinned.
 func (ga *gatherer) checkBaseInPinset(ctx context.Context, base api.Cid) error {
 	if !base.Defined() {
 		return nil
