@@ -7,7 +7,6 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/consensus/space"
 )
 
 // finish records a finished upgrade. Its space is in no backup, and does not count as content. A
@@ -17,17 +16,15 @@ type finish struct {
 	At         time.Time `json:"at"`
 }
 
-// finishID is the ID of the only record.
-const finishID = "upgrade"
-
+// finishes returns a table whose only record has the empty ID.
 func finishes(s records.State) records.Table[finish] {
-	return records.NewTable[finish](s, space.Member+"/")
+	return records.NewTable[finish](s, consensus.FinishKey)
 }
 
 // Finished reports whether the cluster has finished its upgrade to a number. It reads one value of
 // this peer's applied state, and asks no other peer. It returns false if that read fails.
 func Finished(ctx context.Context, s records.State, n Number) bool {
-	r, err := finishes(s).Get(consensus.WithStale(ctx), finishID)
+	r, err := finishes(s).Get(consensus.WithStale(ctx), "")
 	return err == nil && r.Revision > 0 && r.Value.Capability >= n
 }
 
@@ -38,7 +35,7 @@ func Finish(ctx context.Context, s records.State, n Number, now time.Time,
 	check func(context.Context) error) error {
 	table := finishes(s)
 	_, err := s.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
-		r, err := table.Get(ctx, finishID)
+		r, err := table.Get(ctx, "")
 		if err != nil || r.Value.Capability >= n {
 			return nil, err
 		}
