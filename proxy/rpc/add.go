@@ -12,7 +12,6 @@ import (
 	"github.com/ipfs/kubo/repo"
 
 	"github.com/underlay/underlay/peer/ipfs/dags"
-	"github.com/underlay/underlay/peer/pins/stack"
 )
 
 // This file gives each add a blockstore of its own. It binds all writes to the request, and skips
@@ -75,7 +74,6 @@ func (s addStore) Put(ctx context.Context, b blocks.Block) error {
 
 // PutMany implements blockstore.Blockstore. The last block of a file's last batch is its root.
 func (s addStore) PutMany(ctx context.Context, all []blocks.Block) error {
-	stack.Grow() // each batch has a new goroutine
 	if request, ok := acksOf(s.ctx); ok {
 		request.storing.RLock()
 		defer request.storing.RUnlock()
@@ -96,7 +94,6 @@ type recentBlocks struct {
 // PinLock implements blockstore.GCLocker. An add locks once for each argument. The lock does not
 // protect the blocks of earlier arguments, so they are forgotten.
 func (r *recentBlocks) PinLock(ctx context.Context) blockstore.Unlocker {
-	stack.Grow() // each argument has a new goroutine
 	r.Clear()
 	return r.GCLocker.PinLock(ctx)
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/underlay/underlay/internal/kept"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/pins/reconcile"
-	"github.com/underlay/underlay/peer/pins/stack"
 )
 
 const (
@@ -58,7 +57,6 @@ func (h *Holdings) awaitHere(ctx context.Context,
 // become part of the reply, so the asking member knows that this peer is alive.
 func (h *Holdings) serveAwait(ctx context.Context, _ peer.ID,
 	r reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
-	stack.Grow()
 	reply, err := h.awaitHere(ctx, r)
 	if err == nil || ctx.Err() != nil {
 		return reply, err

@@ -15,7 +15,6 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
-	"github.com/underlay/underlay/peer/pins/stack"
 )
 
 const (
@@ -61,7 +60,6 @@ func (r *Reconciler) dispatch(ctx context.Context, g *errgroup.Group) {
 		default:
 		}
 		g.Go(func() error {
-			stack.Grow()
 			for more := true; more; idle.Add(-1) {
 				r.try(ctx, c)
 				if more = idle.Add(1) <= maxIdle; more {

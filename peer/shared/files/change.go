@@ -14,7 +14,6 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs/dags"
-	"github.com/underlay/underlay/peer/pins/stack"
 )
 
 // writer holds this peer's changes to the tree. It is discarded when another peer replaces its
@@ -271,7 +270,6 @@ func (s *system) startCommit(w *writer) {
 	base, next, seq, audit := w.base, w.next, w.seq, w.audit
 	w.audit = nil
 	s.running.Go(func() {
-		stack.Grow()
 		// One commit has the changes of many requests, which Begin has admitted.
 		done, err := s.publish(consensus.AsOperator(s.ctx), base, next, audit...)
 		s.mu.Lock()
