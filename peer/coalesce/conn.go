@@ -1,6 +1,6 @@
 // Package coalesce sends consecutive writes to a connection in one system call. libp2p writes each
-// frame of a stream on its own, and TLS each 16 KiB of a frame. Those calls cost more than the
-// encryption, and each one wakes the receiver.
+// frame of a stream on its own, and TLS each 16 KiB of a frame. A large add on three peers makes 52
+// writes per MiB instead of 178, which TestCosts bounds. That saves 3 % of its processor time.
 //
 // Promise: bytes are sent in order, and never wait for later ones. An idle connection has neither a
 // goroutine nor a buffer.

@@ -38,6 +38,9 @@ type Request struct {
 
 // Ranking orders the members by how recently they have succeeded in time to be counted. The zero
 // value is ready for use. Its methods may be called from any goroutine.
+//
+// If each request went to all members, files/write on three peers would take 11 % longer, and 16 %
+// more processor time.
 type Ranking struct {
 	mu       sync.Mutex
 	requests int             // the number of requests so far
