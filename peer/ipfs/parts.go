@@ -140,11 +140,8 @@ func replaceBlocks(base node.BaseBlocks, own nodeRepo) node.BaseBlocks {
 
 func replaceExchange(wider boxoexchange.Interface, life fx.Lifecycle, h host.Host,
 	store blockstore.Blockstore, own nodeRepo) boxoexchange.Interface {
-	x := exchange.New(h, store, wider)
-	x.SyncBlocks = own.syncBlocks
-	if own.copiesData {
-		x.ReuseBuffers()
-	}
+	x := exchange.New(h, store, wider,
+		exchange.Options{SyncBlocks: own.syncBlocks, ReuseBuffers: own.copiesData})
 	life.Append(fx.StopHook(x.Close))
 	return x
 }

@@ -34,18 +34,17 @@ type Exchange struct {
 	pace   *rate.Limiter // limits new sessions in the wider network
 	blocks blockstore.Blockstore
 	server *server
-
-	// SyncBlocks, unless nil, syncs the store to the disk. Set it before Admit.
-	SyncBlocks func(context.Context) error
+	sync   func(context.Context) error // see Options.SyncBlocks
 }
 
 var _ exchange.SessionExchange = (*Exchange)(nil)
 
 // New returns an exchange that serves members from store, and stores the blocks that it gets from
 // them. It owns wider. It has no members before Admit.
-func New(h host.Host, store blockstore.Blockstore, wider exchange.Interface) *Exchange {
-	x := &Exchange{members: &members{host: h, known: make(map[peer.ID]member)}, wider: wider,
-		pace: rate.NewLimiter(sessionRate, sessionBurst), blocks: store}
+func New(h host.Host, store blockstore.Blockstore, wider exchange.Interface, o Options) *Exchange {
+	x := &Exchange{wider: wider, blocks: store, sync: o.SyncBlocks,
+		members: &members{host: h, known: make(map[peer.ID]member), reuses: o.ReuseBuffers},
+		pace:    rate.NewLimiter(sessionRate, sessionBurst)}
 	x.gateways.Store(&gatewayList{replaced: make(chan struct{})})
 	x.server = newServer(store, x.Admitted, x.storeOffers)
 	x.server.listen(h)

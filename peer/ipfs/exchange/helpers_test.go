@@ -85,7 +85,7 @@ func newNode(t testing.TB) *node {
 func newNodeOn(t testing.TB, h host.Host) *node {
 	n := &node{host: h, wider: &wider{has: make(map[cid.Cid]blocks.Block)}}
 	n.store = blockstore.NewBlockstore(dssync.MutexWrap(datastore.NewMapDatastore()))
-	n.Exchange = New(h, n.store, n.wider)
+	n.Exchange = New(h, n.store, n.wider, Options{})
 	t.Cleanup(func() {
 		if err := n.Close(); err != nil {
 			t.Error(err)

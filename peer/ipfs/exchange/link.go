@@ -130,7 +130,7 @@ func (l *link) markLate(received int64) {
 // ask sends a request when the limit on open requests allows it. Like await, it gives up on a
 // silent member. The channel gets one reply, which may be an error, and must have room for it.
 func (l *link) ask(ctx context.Context, r request, to chan<- reply) {
-	q := question{request: r, cost: flightCost, pooled: ctx.Value(scratchKey{}) != nil, reply: to}
+	q := question{request: r, cost: flightCost, pooled: optionsOf(ctx).scratch != nil, reply: to}
 	if r.kind == kindGet {
 		q.cost = min(max(l.size.Load(), flightCost), flightBytes)
 	}

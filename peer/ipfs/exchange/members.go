@@ -17,7 +17,7 @@ type members struct {
 	host     host.Host
 	reserve  atomic.Pointer[Reserve] // nil: there is none
 	gateways atomic.Pointer[gatewayList]
-	reuses   atomic.Bool  // see Exchange.ReuseBuffers
+	reuses   bool         // see Options.ReuseBuffers
 	searches atomic.Int64 // the running searches in the wider network
 
 	mu       sync.Mutex

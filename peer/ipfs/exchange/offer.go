@@ -82,10 +82,10 @@ func (x *Exchange) storeOffers(ctx context.Context, offered []blocks.Block) {
 		return
 	}
 	// Offers queue up only on a busy peer, where the syncs of other pins soon cover them.
-	if len(offered) == 1 && x.SyncBlocks != nil && x.server.syncing.CompareAndSwap(false, true) {
+	if len(offered) == 1 && x.sync != nil && x.server.syncing.CompareAndSwap(false, true) {
 		x.server.running.Go(func() {
 			defer x.server.syncing.Store(false)
-			_ = x.SyncBlocks(ctx)
+			_ = x.sync(ctx)
 		})
 	}
 	_ = x.wider.NotifyNewBlocks(ctx, offered...) // fails only when the node closes

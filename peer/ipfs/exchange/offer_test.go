@@ -86,7 +86,7 @@ func TestOffersAreSyncedAtOnce(t *testing.T) {
 	from, at := newNode(t), newNode(t)
 	offered := makeBlocks(1, 100)[0]
 	synced := make(chan bool, 1)
-	at.SyncBlocks = func(ctx context.Context) error {
+	at.sync = func(ctx context.Context) error {
 		has, err := at.store.Has(ctx, offered.Cid())
 		select {
 		case synced <- has:

@@ -8,10 +8,18 @@ import (
 	"github.com/underlay/underlay/internal/callopts"
 )
 
+// Options describe the store of an exchange.
+type Options struct {
+	SyncBlocks func(context.Context) error // syncs it to the disk; may be nil
+	// ReuseBuffers enables [OnlyToStore]. The store must keep no reference to the data of a block.
+	ReuseBuffers bool
+}
+
 // callOptions travel in a context, because boxo's block service is between a caller and the
 // exchange.
 type callOptions struct {
 	onStored         func([]blocks.Block) // may be nil
+	scratch          *scratch             // see OnlyToStore; may be nil
 	bulk, noGateways bool
 }
 

@@ -6,6 +6,8 @@ import (
 
 	blocks "github.com/ipfs/go-block-format"
 	pool "github.com/libp2p/go-buffer-pool"
+
+	"github.com/underlay/underlay/internal/callopts"
 )
 
 // minScratch is the size of the smallest block that is received in a reused buffer.
@@ -17,17 +19,11 @@ type scratch struct {
 	block blocks.Block // nil: no member has sent a large block
 }
 
-type scratchKey struct{}
-
-// ReuseBuffers makes [OnlyToStore] effective. The exchange's store must keep no reference to the
-// data of a block. ReuseBuffers is called once, before Admit.
-func (x *Exchange) ReuseBuffers() { x.members.reuses.Store(true) }
-
 // OnlyToStore returns the context for one call of GetBlock, whose caller stores the block and then
 // calls release. A large block from a member is invalid from then on, because its buffer is reused.
 func OnlyToStore(ctx context.Context) (_ context.Context, release func()) {
 	s := new(scratch)
-	return context.WithValue(ctx, scratchKey{}, s), func() {
+	return callopts.With(ctx, func(o *callOptions) { o.scratch = s }), func() {
 		if s.block != nil {
 			pool.Put(s.block.RawData())
 			s.block = nil
@@ -37,11 +33,10 @@ func OnlyToStore(ctx context.Context) (_ context.Context, release func()) {
 
 // scratchOf returns the scratch for a block that is fetched with ctx, or nil.
 func (m *members) scratchOf(ctx context.Context) *scratch {
-	if !m.reuses.Load() {
+	if !m.reuses {
 		return nil
 	}
-	s, _ := ctx.Value(scratchKey{}).(*scratch)
-	return s
+	return optionsOf(ctx).scratch
 }
 
 // isScratch reports whether the data of a block that was fetched with ctx is about to be reused.

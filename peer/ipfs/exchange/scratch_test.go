@@ -45,9 +45,7 @@ func TestReusedBuffersStayInside(t *testing.T) {
 			from, to, all := nodes[0], nodes[1], makeBlocks(8, c.bytes)
 			outside := &listening{wider: to.wider}
 			to.Exchange.wider = outside
-			if c.reuses {
-				to.ReuseBuffers()
-			}
+			to.reuses = c.reuses
 			if err := from.store.PutMany(t.Context(), all); err != nil {
 				t.Fatal(err)
 			}
