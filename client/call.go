@@ -18,8 +18,8 @@ import (
 
 // Error is an error response from the API.
 type Error struct {
-	Status  int
-	Message string // for people; its wording may change in any release
+	Status  int    `json:"Status"`
+	Message string `json:"Message"` // for people; its wording may change in any release
 	// Code is the kind of the error, for programs. It follows from Status if the response names
 	// none, like those of the RPC API and of load balancers.
 	Code wire.ErrorCode `json:"error_code"`

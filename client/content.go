@@ -43,7 +43,9 @@ func (c *Client) ResolveOffline(ctx context.Context, path string) (string, error
 }
 
 func (c *Client) resolve(ctx context.Context, r *request) (string, error) {
-	answer, err := call[struct{ Path string }](ctx, c, r)
+	answer, err := call[struct {
+		Path string `json:"Path"`
+	}](ctx, c, r)
 	if err != nil {
 		return "", err
 	}
@@ -55,11 +57,12 @@ func (c *Client) List(ctx context.Context, path string) ([]Entry, error) {
 	type listing struct {
 		Objects []struct {
 			Links []struct {
-				Name, Hash string
-				Size       uint64
-				Type       int
-			}
-		}
+				Name string `json:"Name"`
+				Hash string `json:"Hash"`
+				Size uint64 `json:"Size"`
+				Type int    `json:"Type"`
+			} `json:"Links"`
+		} `json:"Objects"`
 	}
 	answer, err := call[listing](ctx, c, rpc("ls", path))
 	if err != nil {
@@ -136,7 +139,9 @@ func (c *Client) PinAbove(ctx context.Context, cid string) (string, error) {
 		return "", nil
 	}
 	found, err := call[struct {
-		Keys map[string]struct{ Type string }
+		Keys map[string]struct {
+			Type string `json:"Type"`
+		} `json:"Keys"`
 	}](ctx, c,
 		rpc("pin/ls", cid).param("type", "indirect"))
 	// Foreign text of kubo: the RPC API has no codes.

@@ -63,7 +63,9 @@ func (c *Client) readEvents(body io.Reader, f func(Event, []byte) error) error {
 // event calls f for one event. A final error event explains why the stream ends.
 func (c *Client) event(kind string, data []byte, f func(Event, []byte) error) error {
 	if kind == "error" {
-		var fault struct{ Message string }
+		var fault struct {
+			Message string `json:"Message"`
+		}
 		if json.Unmarshal(data, &fault) != nil {
 			fault.Message = string(data)
 		}

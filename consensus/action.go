@@ -25,9 +25,10 @@ type Action struct {
 
 // Source is the origin of a request.
 type Source struct {
-	Credential string  // the credential that the request has presented
-	From       string  // address of the client
-	Via        peer.ID // the peer that received the request; empty: the committing peer
+	Credential string `json:"Credential"` // the credential that the request has presented
+	From       string `json:"From"`       // address of the client
+	// Via is the peer that received the request; empty: the committing peer.
+	Via peer.ID `json:"Via"`
 }
 
 // Encode serializes the source for log entries and for calls between members.

@@ -10,15 +10,16 @@ import (
 type Owner struct {
 	// Name is the ID of the account. An account that was created for a credential is named after that
 	// credential: "user NAME" or "token ID".
-	Name string
+	Name string `json:"Name"`
 	// Confined owners can change only their own resources, see May.
-	Confined bool
+	Confined bool `json:"Confined"`
 	// Apart owners are further limited to seeing only their own resources.
-	Apart bool
+	Apart bool `json:"Apart"`
 	// Publishes is the label of the only name that the request may see and publish; empty: no limit.
-	Publishes string
+	Publishes string `json:"Publishes"`
 	// MaxPins and MaxBytes bound the owner's pins; 0 means no limit.
-	MaxPins, MaxBytes uint64
+	MaxPins  uint64 `json:"MaxPins"`
+	MaxBytes uint64 `json:"MaxBytes"`
 }
 
 // Limited reports whether the owner has a quota, so that its pins are counted.

@@ -212,7 +212,9 @@ func (c *devCluster) removeFile() error {
 // may need a credential.
 func (c *devCluster) writeFile() error {
 	for _, p := range c.peers {
-		var identity struct{ ID string }
+		var identity struct {
+			ID string `json:"ID"`
+		}
 		raw, err := os.ReadFile(filepath.Join(p.dataDir(), "cluster", "identity.json"))
 		if err != nil {
 			return fmt.Errorf("read the ID of %s: %w", p.Name, err)

@@ -15,12 +15,12 @@ import (
 // requires, until the last claim is gone.
 type Claim struct {
 	// Owner is empty for the cluster itself.
-	Owner string
+	Owner string `json:"Owner"`
 	// Account is the account that the claim is charged to; empty: none.
-	Account string
+	Account string `json:"Account"`
 	// Pin has the owner's options, without holders.
-	Pin    api.Pin
-	Copies Copies
+	Pin    api.Pin `json:"Pin"`
+	Copies Copies  `json:"Copies"`
 }
 
 // Entry is a pin with its claims. Its methods return changed copies. [Entry.Op] stores it with a

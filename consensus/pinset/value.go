@@ -21,10 +21,10 @@ const (
 // Value is the data that the cluster stores under a key. The state machine does not read the data.
 // The space of a value is the part of its key before the first slash: see NextValues.
 type Value struct {
-	Key  string
-	Data []byte
+	Key  string `json:"Key"`
+	Data []byte `json:"Data"`
 	// Revision is the index of the log entry that set the value.
-	Revision uint64
+	Revision uint64 `json:"Revision"`
 }
 
 // check returns the reason why a value cannot be stored.

@@ -42,8 +42,8 @@ type meta struct {
 }
 
 type metaContent struct {
-	Log    types.PersistentState
-	Stable map[string][]byte
+	Log    types.PersistentState `json:"Log"`
+	Stable map[string][]byte     `json:"Stable"`
 }
 
 func newMeta(dir string) *meta {

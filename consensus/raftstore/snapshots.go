@@ -32,10 +32,11 @@ const (
 
 // snapHeader is the metadata that raft needs for a snapshot.
 type snapHeader struct {
-	Version            raft.SnapshotVersion
-	Index, Term        uint64
-	Configuration      raft.Configuration
-	ConfigurationIndex uint64
+	Version            raft.SnapshotVersion `json:"Version"`
+	Index              uint64               `json:"Index"`
+	Term               uint64               `json:"Term"`
+	Configuration      raft.Configuration   `json:"Configuration"`
+	ConfigurationIndex uint64               `json:"ConfigurationIndex"`
 }
 
 // Snapshots is raft's snapshot store. It keeps the newest snapshot.

@@ -36,7 +36,9 @@ func JSON[T any](version int) Codec[T] {
 		},
 		Decode: func(data []byte) (value T, err error) {
 			if version > 0 && !bytes.HasPrefix(data, []byte(head+",")) {
-				var stored struct{ Version int }
+				var stored struct {
+					Version int `json:"Version"`
+				}
 				if err := json.Unmarshal(data, &stored); err != nil {
 					return value, err
 				}

@@ -38,11 +38,13 @@ type OIDC struct {
 
 // login is the state of a pending OpenID Connect sign-in, kept from BeginLogin to FinishLogin.
 type login struct {
-	State, Nonce, Verifier string
-	Next                   string // the page to open after the sign-in
-	End                    time.Time
-	Replaces               []string // the browser's sessions when the sign-in began
-	Scopes                 []string // the requested OAuth 2.0 scopes
+	State    string    `json:"State"`
+	Nonce    string    `json:"Nonce"`
+	Verifier string    `json:"Verifier"`
+	Next     string    `json:"Next"` // the page to open after the sign-in
+	End      time.Time `json:"End"`
+	Replaces []string  `json:"Replaces"` // the browser's sessions when the sign-in began
+	Scopes   []string  `json:"Scopes"`   // the requested OAuth 2.0 scopes
 }
 
 // Provider returns the host of the OpenID Connect provider, or "" if there is none.

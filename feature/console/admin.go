@@ -190,9 +190,11 @@ func deleteResource(c *call, route, action, section string) error {
 func (pg *adminPages) collect(c *call) error {
 	var all struct {
 		PeerMap map[string]struct {
-			Peername string
-			Keys     []struct{ Error string }
-			Error    string
+			Peername string `json:"Peername"`
+			Keys     []struct {
+				Error string `json:"Error"`
+			} `json:"Keys"`
+			Error string `json:"Error"`
 		} `json:"peer_map"`
 	}
 	if err := c.callAPI(http.MethodPost, "/ipfs/gc", nil, &all); err != nil {

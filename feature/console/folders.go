@@ -16,8 +16,9 @@ const maxListed = 100_000
 
 // entry is a file or folder, as in the output of the command ls.
 type entry struct {
-	Name, Hash string
-	Type       int
+	Name string `json:"Name"`
+	Hash string `json:"Hash"`
+	Type int    `json:"Type"`
 }
 
 const folderType = 1
@@ -42,7 +43,11 @@ func (cr *contentReader) list(ctx context.Context, cid string) ([]entry, error) 
 	if cached {
 		return entries, nil
 	}
-	var listed struct{ Objects [1]struct{ Links []entry } }
+	var listed struct {
+		Objects [1]struct {
+			Links []entry `json:"Links"`
+		} `json:"Objects"`
+	}
 	options := url.Values{"arg": {"/ipfs/" + cid}, "offline": {"true"}}
 	err := cr.commands.run(ctx, "ls", options, &listed)
 	if ctx.Err() != nil {

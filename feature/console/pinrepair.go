@@ -53,7 +53,9 @@ func storeMissing(c *call, wanted api.Cid) error {
 		return err
 	}
 	lines := bytes.Split(bytes.TrimSpace(output), []byte("\n"))
-	var root struct{ Hash api.Cid }
+	var root struct {
+		Hash api.Cid `json:"Hash"`
+	}
 	if err := json.Unmarshal(lines[len(lines)-1], &root); err != nil {
 		return fmt.Errorf("decode the CID of the upload: %w", err)
 	}

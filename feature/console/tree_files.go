@@ -17,7 +17,10 @@ import (
 type filesTree struct{ c *call }
 
 func (t filesTree) stat(p string) (entry, error) {
-	var s struct{ Hash, Type string }
+	var s struct {
+		Hash string `json:"Hash"`
+		Type string `json:"Type"`
+	}
 	err := t.c.commands.run(t.c.ctx, "files/stat", url.Values{"arg": {p}}, &s)
 	// Foreign text of kubo: its errors for missing paths have no code.
 	if err != nil && (strings.Contains(err.Error(), "does not exist") ||

@@ -93,11 +93,12 @@ func (r *run) connectCluster(ctx context.Context, source *server) (map[string]pe
 
 // clusterPeer is an item in the response of an IPFS Cluster to GET /peers.
 type clusterPeer struct {
-	ID, Peername string
-	IPFS         struct {
-		ID        string
-		Addresses []string
-	}
+	ID       string `json:"ID"`
+	Peername string `json:"Peername"`
+	IPFS     struct {
+		ID        string   `json:"ID"`
+		Addresses []string `json:"Addresses"`
+	} `json:"IPFS"`
 }
 
 func readPeers(body io.Reader) (peers []clusterPeer, err error) {

@@ -21,18 +21,20 @@ import (
 
 // servicePage is a response of a pinning service to GET /pins, latest first.
 type servicePage struct {
-	Count   *int
-	Results []serviceRequest
+	Count   *int             `json:"Count"`
+	Results []serviceRequest `json:"Results"`
 }
 
 type serviceRequest struct {
-	RequestID, Status string
-	Created           serviceTime
-	Delegates         []string
-	Pin               struct {
-		Cid, Name string
-		Meta      map[string]json.RawMessage
-	}
+	RequestID string      `json:"RequestID"`
+	Status    string      `json:"Status"`
+	Created   serviceTime `json:"Created"`
+	Delegates []string    `json:"Delegates"`
+	Pin       struct {
+		Cid  string                     `json:"Cid"`
+		Name string                     `json:"Name"`
+		Meta map[string]json.RawMessage `json:"Meta"`
+	} `json:"Pin"`
 }
 
 // serviceTime is a time that may lack its time zone.

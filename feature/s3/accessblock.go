@@ -14,11 +14,12 @@ import (
 
 // accessBlock is the public access block of a bucket.
 type accessBlock struct {
-	XMLName               xml.Name `xml:"PublicAccessBlockConfiguration"`
-	BlockPublicAcls       bool     // refuses new public ACLs
-	IgnorePublicAcls      bool     // public grants allow nothing
-	BlockPublicPolicy     bool     // refuses a new public policy
-	RestrictPublicBuckets bool     // a public policy allows other accounts nothing, and so does IPFS
+	XMLName           xml.Name `xml:"PublicAccessBlockConfiguration"`
+	BlockPublicAcls   bool     `xml:"BlockPublicAcls"`   // refuses new public ACLs
+	IgnorePublicAcls  bool     `xml:"IgnorePublicAcls"`  // public grants allow nothing
+	BlockPublicPolicy bool     `xml:"BlockPublicPolicy"` // refuses a new public policy
+	// RestrictPublicBuckets keeps a public policy from allowing other accounts or IPFS anything.
+	RestrictPublicBuckets bool `xml:"RestrictPublicBuckets"`
 }
 
 // accessBlockOf returns the block of a bucket. An unreadable one blocks everything.

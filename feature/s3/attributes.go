@@ -19,12 +19,12 @@ import (
 type attributes struct {
 	XMLName xml.Name `xml:"GetObjectAttributesResponse"`
 	s3response.GetObjectAttributesResponse
-	ObjectParts *countedParts
+	ObjectParts *countedParts `xml:"ObjectParts"`
 }
 
 type countedParts struct {
 	s3response.ObjectParts
-	PartsCount int
+	PartsCount int `xml:"PartsCount"`
 }
 
 // GetObjectAttributes returns nothing to the library, because its own document replaces that.

@@ -97,7 +97,9 @@ func (store) DeleteObjects(ctx context.Context,
 
 // dropSuccesses removes the successes from the response to a quiet DeleteObjects.
 func (c *call) dropSuccesses() controllers.Controller {
-	var asked struct{ Quiet bool }
+	var asked struct {
+		Quiet bool `xml:"Quiet"`
+	}
 	if xml.Unmarshal(c.fast.Request.Body(), &asked) != nil || !asked.Quiet {
 		return nil
 	}

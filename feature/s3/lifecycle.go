@@ -87,22 +87,30 @@ func checkLifecycle(document []byte) error {
 }
 
 type filter struct {
-	Prefix                                    string
-	Tag                                       []s3response.Tag
-	ObjectSizeGreaterThan, ObjectSizeLessThan *int64
-	And                                       *filter
+	Prefix                string           `xml:"Prefix"`
+	Tag                   []s3response.Tag `xml:"Tag"`
+	ObjectSizeGreaterThan *int64           `xml:"ObjectSizeGreaterThan"`
+	ObjectSizeLessThan    *int64           `xml:"ObjectSizeLessThan"`
+	And                   *filter          `xml:"And"`
 }
 
 type lifecycleRule struct {
-	ID, Status, Prefix string
-	Filter             filter
-	Expiration         struct {
-		Days                      *int
-		Date                      time.Time
-		ExpiredObjectDeleteMarker bool
-	}
-	NoncurrentVersionExpiration    struct{ NoncurrentDays, NewerNoncurrentVersions *int }
-	AbortIncompleteMultipartUpload struct{ DaysAfterInitiation *int }
+	ID         string `xml:"ID"`
+	Status     string `xml:"Status"`
+	Prefix     string `xml:"Prefix"`
+	Filter     filter `xml:"Filter"`
+	Expiration struct {
+		Days                      *int      `xml:"Days"`
+		Date                      time.Time `xml:"Date"`
+		ExpiredObjectDeleteMarker bool      `xml:"ExpiredObjectDeleteMarker"`
+	} `xml:"Expiration"`
+	NoncurrentVersionExpiration struct {
+		NoncurrentDays          *int `xml:"NoncurrentDays"`
+		NewerNoncurrentVersions *int `xml:"NewerNoncurrentVersions"`
+	} `xml:"NoncurrentVersionExpiration"`
+	AbortIncompleteMultipartUpload struct {
+		DaysAfterInitiation *int `xml:"DaysAfterInitiation"`
+	} `xml:"AbortIncompleteMultipartUpload"`
 }
 
 // parseRules returns the enabled rules of a document.
@@ -110,7 +118,9 @@ func parseRules(document []byte) (rules []buckets.Rule, err error) {
 	if err := checkLifecycle(document); err != nil {
 		return nil, err
 	}
-	var all struct{ Rule []lifecycleRule }
+	var all struct {
+		Rule []lifecycleRule `xml:"Rule"`
+	}
 	if xml.Unmarshal(document, &all) != nil || len(all.Rule) == 0 {
 		return nil, s3err.GetAPIError(s3err.ErrMalformedXML)
 	}

@@ -19,8 +19,10 @@ const malformedPolicy = "MalformedPolicy"
 
 // statement is a statement that the peer adds to a policy.
 type statement struct {
-	Effect, Principal string
-	Action, Resource  any
+	Effect    string `json:"Effect"`
+	Principal string `json:"Principal"`
+	Action    any    `json:"Action"`
+	Resource  any    `json:"Resource"`
 }
 
 // aboutAllActions returns a statement about all actions on a bucket and its objects.

@@ -28,8 +28,9 @@ func rewritePolicy(policy []byte, replace rewriter) ([]byte, error) {
 	}
 	top, _ := membersOf(policy) // checked above, as are the statements
 	out := struct {
-		Version, Id json.RawMessage `json:",omitempty"`
-		Statement   []map[string]any
+		Version   json.RawMessage  `json:"Version,omitempty"`
+		Id        json.RawMessage  `json:"Id,omitempty"`
+		Statement []map[string]any `json:"Statement"`
 	}{Version: top.get("Version"), Id: top.get("Id"), Statement: []map[string]any{}}
 	for _, statement := range listOf(top.get("Statement")) {
 		elements, _ := membersOf(statement)

@@ -54,7 +54,10 @@ func checkVersioning(document []byte) error {
 	if err := (schema{"": "Status MfaDelete MFADelete"}).check(document); err != nil {
 		return err
 	}
-	var asked struct{ MfaDelete, MFADelete string }
+	var asked struct {
+		MfaDelete string `xml:"MfaDelete"`
+		MFADelete string `xml:"MFADelete"`
+	}
 	if err := xml.Unmarshal(document, &asked); err != nil {
 		return s3err.GetAPIError(s3err.ErrMalformedXML)
 	}

@@ -202,8 +202,8 @@ func (r *reader) header() {
 // fields applies the fields of a header that this package uses.
 func (r *reader) fields(text []byte) error {
 	var h struct {
-		Version int
-		Hints   map[string]string
+		Version int               `yaml:"version"`
+		Hints   map[string]string `yaml:"hints"`
 	}
 	if err := yaml.Unmarshal(text, &h); err != nil {
 		return err

@@ -125,7 +125,11 @@ func (p *Parameter) Create(ctx context.Context, value string) error {
 
 // value reads a parameter.
 func (c *Cloud) value(ctx context.Context, name string, decrypt bool) (string, error) {
-	var got struct{ Parameter struct{ Value string } }
+	var got struct {
+		Parameter struct {
+			Value string `json:"Value"`
+		} `json:"Parameter"`
+	}
 	if err := c.parameter(ctx, "GetParameter", map[string]any{"Name": name, "WithDecryption": decrypt},
 		&got); err != nil {
 		return "", fmt.Errorf("read parameter %s: %w", name, err)
@@ -161,7 +165,9 @@ func (c *Cloud) SaveSecret(ctx context.Context, name, value, key string) (versio
 	if key != "" {
 		in["KeyId"] = key
 	}
-	var got struct{ Version int }
+	var got struct {
+		Version int `json:"Version"`
+	}
 	if err := c.parameter(ctx, "PutParameter", in, &got); err != nil {
 		return 0, fmt.Errorf("write parameter %s: %w", name, err)
 	}

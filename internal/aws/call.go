@@ -29,9 +29,9 @@ const maxAnswer = 16 << 20
 
 // Fault is an AWS error response.
 type Fault struct {
-	Status  int
-	Code    string
-	Message string
+	Status  int    `xml:"Status"`
+	Code    string `xml:"Code"`
+	Message string `xml:"Message"`
 }
 
 // Error returns the fault as one line.
@@ -126,10 +126,10 @@ func (c *Cloud) send(ctx context.Context, service string, header http.Header,
 // faultOf reads an error response: Systems Manager's JSON, or one of two XML formats.
 func faultOf(status int, answer []byte) *Fault {
 	var refusal struct {
-		Type    string  `json:"__type"`
-		Message string  `json:"message"`
-		EC2     []Fault `xml:"Errors>Error"`
-		Others  []Fault `xml:"Error"`
+		Type    string  `json:"__type" xml:"-"`
+		Message string  `json:"message" xml:"-"`
+		EC2     []Fault `json:"-" xml:"Errors>Error"`
+		Others  []Fault `json:"-" xml:"Error"`
 	}
 	f := &Fault{Status: status, Code: "Unknown", Message: string(answer[:min(len(answer), 1<<10)])}
 	if json.Unmarshal(answer, &refusal) == nil && refusal.Type != "" {

@@ -99,7 +99,10 @@ func (c *Cloud) Notices(ctx context.Context) (notices []Notice, err error) {
 		case failure != nil:
 			err = errors.Join(err, failure)
 		case ask.kind != Termination: // the notice counts even if it cannot be parsed
-			var times struct{ Time, NoticeTime time.Time }
+			var times struct {
+				Time       time.Time `json:"Time"`
+				NoticeTime time.Time `json:"NoticeTime"`
+			}
 			if failure := json.Unmarshal([]byte(text), &times); failure != nil {
 				err = errors.Join(err, fmt.Errorf("read %s of this machine: %w", ask.key, failure))
 			}

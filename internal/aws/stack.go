@@ -89,7 +89,7 @@ func (c *Cloud) stageOf(ctx context.Context, stack, resource string) (stage, err
 	var got struct {
 		Resources []struct {
 			LogicalResourceID string `xml:"LogicalResourceId"`
-			ResourceStatus    string
+			ResourceStatus    string `xml:"ResourceStatus"`
 		} `xml:"DescribeStackResourcesResult>StackResources>member"`
 	}
 	if err := c.query(ctx, "cloudformation", stackVersion, "DescribeStackResources",
@@ -116,7 +116,8 @@ func (c *Cloud) stageOf(ctx context.Context, stack, resource string) (stage, err
 type describedStack struct {
 	Status     string `xml:"DescribeStacksResult>Stacks>member>StackStatus"`
 	Parameters []struct {
-		ParameterKey, ParameterValue string
+		ParameterKey   string `xml:"ParameterKey"`
+		ParameterValue string `xml:"ParameterValue"`
 	} `xml:"DescribeStacksResult>Stacks>member>Parameters>member"`
 }
 

@@ -77,13 +77,17 @@ func OpenAccount(lookup func(string) (string, bool)) (Account, error) {
 // StatefulSet reads a StatefulSet in the pod's namespace. The error may wrap ErrGone.
 func (a Account) StatefulSet(ctx context.Context, name string) (StatefulSet, error) {
 	var set struct {
-		Metadata struct{ Generation int64 }
-		Spec     struct{ Replicas int }
-		Status   struct {
-			ReadyReplicas      int
-			UpdateRevision     string
-			ObservedGeneration int64
-		}
+		Metadata struct {
+			Generation int64 `json:"Generation"`
+		} `json:"Metadata"`
+		Spec struct {
+			Replicas int `json:"Replicas"`
+		} `json:"Spec"`
+		Status struct {
+			ReadyReplicas      int    `json:"ReadyReplicas"`
+			UpdateRevision     string `json:"UpdateRevision"`
+			ObservedGeneration int64  `json:"ObservedGeneration"`
+		} `json:"Status"`
 	}
 	if err := a.get(ctx, "statefulsets/"+name, &set); err != nil {
 		return StatefulSet{}, fmt.Errorf("read the StatefulSet %s: %w", name, err)

@@ -80,8 +80,11 @@ func FromPeer(h http.Header) bool { return strings.Contains(strings.Join(h["Via"
 func explanation(body io.Reader) string {
 	const longest = 250
 	var e struct {
-		Message string
-		Error   struct{ Reason, Details string }
+		Message string `json:"Message"`
+		Error   struct {
+			Reason  string `json:"Reason"`
+			Details string `json:"Details"`
+		} `json:"Error"`
 	}
 	_ = json.NewDecoder(io.LimitReader(body, 4<<10)).Decode(&e) // other bodies explain nothing
 	switch text := cmp.Or(e.Error.Details, e.Error.Reason, e.Message); {

@@ -21,10 +21,10 @@ import (
 // Observation says where the sender of a greeting sees its receiver. Release 0.5 sends none.
 type Observation struct {
 	// IP is the receiver's end of their connection. It is empty on loopback.
-	IP string `json:",omitempty"`
+	IP string `json:"IP,omitempty"`
 	// Listed has the entries of the sender's cluster.peers at which a handshake has found the
 	// receiver. Only a receiver without cluster data gets them.
-	Listed []string `json:",omitempty"`
+	Listed []string `json:"Listed,omitempty"`
 }
 
 // observe returns the observation for a greeting to a peer.

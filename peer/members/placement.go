@@ -17,22 +17,23 @@ import (
 // Capacity describes a member's space and load, which decide how many new pins it gets. Each
 // greeting carries it.
 type Capacity struct {
-	Room  uint64 // bytes of blocks that the member could still store
-	Queue int    // number of pins that wait to be fetched
+	Room  uint64 `json:"Room"`  // bytes of blocks that the member could still store
+	Queue int    `json:"Queue"` // number of pins that wait to be fetched
 	// Size is the member's space for blocks. Used is the part that is taken by its pins and by the
 	// tree of "ipfs files".
-	Size, Used uint64
+	Size uint64 `json:"Size"`
+	Used uint64 `json:"Used"`
 	// Stuck is set if some of the member's pins do not fit on its disk.
-	Stuck bool
+	Stuck bool `json:"Stuck"`
 	// Unmeasured is nonzero if Used and Room may still count content that the member has unpinned, or
 	// is about to give up. It is then roughly the age of the oldest such change.
-	Unmeasured time.Duration
+	Unmeasured time.Duration `json:"Unmeasured"`
 	// Fetching is set while a new member fetches its pins.
-	Fetching bool
+	Fetching bool `json:"Fetching"`
 	// Tags are the member's configured tags, such as its zone.
-	Tags map[string]string
+	Tags map[string]string `json:"Tags"`
 	// Edge is set if the member neither votes nor holds pins.
-	Edge bool
+	Edge bool `json:"Edge"`
 }
 
 // Fetching reports whether a new member is still fetching its pins.

@@ -23,53 +23,54 @@ const serviceProtocol = "/underlay/peer/2"
 
 // Hello is a greeting. Peers exchange it when they connect, and every two seconds.
 type Hello struct {
-	Name    string
-	Version string
+	Name    string `json:"Name"`
+	Version string `json:"Version"`
 	// Process is a random name that the sender chooses at each start.
-	Process string
-	Node    peer.ID // the ID of the sender's node
+	Process string  `json:"Process"`
+	Node    peer.ID `json:"Node"` // the ID of the sender's node
 	// NodeAddrs are the listen addresses of the sender's node.
-	NodeAddrs []api.Multiaddr
-	HasState  bool      // the sender has the data of a cluster
-	HasLeader bool      // the sender knows a leader
-	Members   []peer.ID // the members of the sender's cluster
-	Genesis   []peer.ID // the sender's vote for the first members, see package genesis
+	NodeAddrs []api.Multiaddr `json:"NodeAddrs"`
+	HasState  bool            `json:"HasState"`  // the sender has the data of a cluster
+	HasLeader bool            `json:"HasLeader"` // the sender knows a leader
+	Members   []peer.ID       `json:"Members"`   // the members of the sender's cluster
+	// Genesis is the sender's vote for the first members, see package genesis.
+	Genesis []peer.ID `json:"Genesis"`
 
-	Capacity Capacity
+	Capacity Capacity `json:"Capacity"`
 	// Time is when the greeting was made, by the sender's clock.
-	Time   time.Time
-	Pins   uint64 // the number of pins in the sender's cluster
-	Vacant bool   // the sender's cluster is empty, and has no other member
+	Time   time.Time `json:"Time"`
+	Pins   uint64    `json:"Pins"`   // the number of pins in the sender's cluster
+	Vacant bool      `json:"Vacant"` // the sender's cluster is empty, and has no other member
 	// Addrs are the addresses on the private network of the sender, and of the peers that the
 	// receiver does not reach.
-	Addrs []api.Multiaddr
+	Addrs []api.Multiaddr `json:"Addrs"`
 	// Observed says where the sender sees the receiver.
-	Observed Observation `json:",omitzero"`
+	Observed Observation `json:"Observed,omitzero"`
 	// Twin tells the receiver that another process has the receiver's ID. It is nil if the sender
 	// knows of no such process.
-	Twin *Twin
+	Twin *Twin `json:"Twin"`
 	// OnlyJoins says that the sender is never among the first members.
-	OnlyJoins bool
+	OnlyJoins bool `json:"OnlyJoins"`
 	// UnannouncedAddrs are further addresses of the sender's node, for members only.
-	UnannouncedAddrs []api.Multiaddr `json:",omitempty"`
+	UnannouncedAddrs []api.Multiaddr `json:"UnannouncedAddrs,omitempty"`
 
 	// Links has the sender's link to each of its Members, in their order. Release 0.5 sends none.
-	Links []topology.Link `json:",omitempty"`
+	Links []topology.Link `json:"Links,omitempty"`
 	// Unfit is the reason why the sender should not lead now.
-	Unfit string `json:",omitempty"`
+	Unfit string `json:"Unfit,omitempty"`
 
-	Capability capability.Number
+	Capability capability.Number `json:"Capability"`
 }
 
 // Life identifies one process of a peer, and so tells twins apart.
 type Life struct {
 	// Process is a random name that the peer chooses at each start.
-	Process string
+	Process string `json:"Process"`
 	// Started is when the process started, by its own machine's clock.
-	Started time.Time
-	Age     time.Duration // how long the process had run when it answered
+	Started time.Time     `json:"Started"`
+	Age     time.Duration `json:"Age"` // how long the process had run when it answered
 	// Capability identifies the release of the process.
-	Capability capability.Number
+	Capability capability.Number `json:"Capability"`
 }
 
 // report handles the call "life": it returns this process's Life with its current Age.
@@ -89,31 +90,31 @@ func (l Life) startTime() time.Time {
 
 // JoinRequest asks to make the caller a member. The connection identifies the caller.
 type JoinRequest struct {
-	Name    string
-	Version string
-	Addrs   []api.Multiaddr // where the other peers can reach the caller
+	Name    string          `json:"Name"`
+	Version string          `json:"Version"`
+	Addrs   []api.Multiaddr `json:"Addrs"` // where the other peers can reach the caller
 	// Slot and the fields below it are copied into the caller's record in the address book.
-	Slot    string
-	Machine string
-	Tags    map[string]string
-	Edge    bool
-	Voters  int
-	Copies  *replication.Copies
+	Slot    string              `json:"Slot"`
+	Machine string              `json:"Machine"`
+	Tags    map[string]string   `json:"Tags"`
+	Edge    bool                `json:"Edge"`
+	Voters  int                 `json:"Voters"`
+	Copies  *replication.Copies `json:"Copies"`
 }
 
 // Refusal says why a member refuses a request. The zero value means that it does not.
 type Refusal struct {
 	// Refused is the reason for the refusal, or empty if the request is accepted.
-	Refused string
+	Refused string `json:"Refused"`
 	// Twin is set if the caller is refused as a copy of another peer. A refusal without Twin means
 	// that an operator has removed the caller.
-	Twin bool
+	Twin bool `json:"Twin"`
 }
 
 // RetireRequest asks to remove the caller from the cluster, because its consensus data is damaged.
 // The connection identifies the caller, so no peer can ask this for another.
 type RetireRequest struct {
-	Successor peer.ID // the caller's next identity, which gets its pins
+	Successor peer.ID `json:"Successor"` // the caller's next identity, which gets its pins
 }
 
 // handlers serve the calls of other peers. Each gets the ID of the calling peer.

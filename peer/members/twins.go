@@ -42,8 +42,8 @@ func runsAlready(addr string) string {
 
 // Twin is a notice in a greeting: another process has the ID of the receiver.
 type Twin struct {
-	At    string // the IP address of the other process
-	First bool   // the other process started first, so the receiver must stop
+	At    string `json:"At"`    // the IP address of the other process
+	First bool   `json:"First"` // the other process started first, so the receiver must stop
 }
 
 // refusedTwin describes a process that was refused because it started later.

@@ -33,8 +33,13 @@ type clusterBlocks struct {
 	asking                  chan struct{} // semaphore: one token per block being requested
 
 	get    *link.Question[blockArg, []byte]
-	remove *link.Question[blockArg, struct{ Error string }]
+	remove *link.Question[blockArg, removeReply]
 	has    *link.Question[[]byte, []byte] // one CID per line; the reply has 1 or 0 for each
+}
+
+// removeReply is the output of block/rm.
+type removeReply struct {
+	Error string `json:"Error"`
 }
 
 // blockArg is the argument of a command about a block.
@@ -49,7 +54,7 @@ func newClusterBlocks(own blockstore.GCBlockstore, peers link.Members) *clusterB
 	b := &clusterBlocks{GCBlockstore: own, peers: peers, asking: make(chan struct{}, maxAsking)}
 	b.get = link.NewQuestion[blockArg, []byte](peers, "/node/api/v0/block/get?offline=true",
 		link.QuestionTimeout, nil)
-	b.remove = link.NewQuestion[blockArg, struct{ Error string }](peers,
+	b.remove = link.NewQuestion[blockArg, removeReply](peers,
 		"/node/api/v0/block/rm?force=true", link.QuestionTimeout, nil) // no error without the block
 	b.has = link.NewQuestion(peers, "/node/has", link.QuestionTimeout, b.answerHas)
 	return b

@@ -82,10 +82,10 @@ func itemError(line []byte) string {
 		return text
 	}
 	var item struct {
-		Error   string // repo/gc
-		Msg     string // repo/verify
-		Text    string // ping
-		Success bool   // ping
+		Error   string `json:"Error"`   // repo/gc
+		Msg     string `json:"Msg"`     // repo/verify
+		Text    string `json:"Text"`    // ping
+		Success bool   `json:"Success"` // ping
 	}
 	if json.Unmarshal(line, &item) != nil {
 		return string(bytes.TrimSpace(line))

@@ -99,8 +99,8 @@ func (f fanOut) connect(req *cmds.Request, res cmds.ResponseEmitter, ids []peer.
 
 // memberResult is the output of a command on one member.
 type memberResult struct {
-	Strings []string  // of swarm/connect and swarm/disconnect
-	Keys    []cid.Cid // of bitswap/wantlist
+	Strings []string  `json:"Strings"` // of swarm/connect and swarm/disconnect
+	Keys    []cid.Cid `json:"Keys"`    // of bitswap/wantlist
 	err     error
 }
 

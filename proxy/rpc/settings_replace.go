@@ -51,7 +51,11 @@ func nodeOf(contentType string, body []byte) string {
 	if err != nil {
 		return ""
 	}
-	var conf struct{ Identity struct{ PeerID string } }
+	var conf struct {
+		Identity struct {
+			PeerID string `json:"PeerID"`
+		} `json:"Identity"`
+	}
 	_ = json.NewDecoder(file).Decode(&conf) // kubo reports invalid JSON
 	return conf.Identity.PeerID
 }
@@ -62,8 +66,10 @@ func memberOfNode(ctx context.Context, peers link.Members, node string) peer.ID 
 	if node == "" {
 		return ""
 	}
-	id := link.NewQuestion[struct{}, struct{ ID string }](peers, "/node/api/v0/id",
-		link.QuestionTimeout, nil)
+	type idReply struct {
+		ID string `json:"ID"`
+	}
+	id := link.NewQuestion[struct{}, idReply](peers, "/node/api/v0/id", link.QuestionTimeout, nil)
 	answers, _ := id.Others(ctx, struct{}{}) // on an error this peer takes the request
 	for _, a := range answers {
 		if a.Value.ID == node {

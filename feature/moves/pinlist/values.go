@@ -67,7 +67,9 @@ func setStatus(it *item, f field) error {
 
 // setPeerStatuses reads the status of a pin on each peer of an IPFS Cluster.
 func setPeerStatuses(it *item, f field) error {
-	var peers map[string]struct{ Status string }
+	var peers map[string]struct {
+		Status string `json:"Status"`
+	}
 	if err := f.decode(&peers); err != nil {
 		return err
 	}

@@ -11,7 +11,11 @@ const errorFile = "404.html"
 
 // errorKeyIn returns the key of the error document in a website configuration, or "".
 func errorKeyIn(config string) string {
-	var parsed struct{ ErrorDocument struct{ Key string } }
+	var parsed struct {
+		ErrorDocument struct {
+			Key string `xml:"Key"`
+		} `xml:"ErrorDocument"`
+	}
 	if xml.Unmarshal([]byte(config), &parsed) != nil || checkKey(parsed.ErrorDocument.Key) != nil {
 		return "" // the configuration is invalid, or names no valid object key
 	}

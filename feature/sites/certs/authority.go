@@ -178,7 +178,9 @@ func (a *authority) caaNames(ctx context.Context) ([]string, error) {
 	}
 	defer resp.Body.Close()
 	var directory struct {
-		Meta struct{ CAAIdentities []string }
+		Meta struct {
+			CAAIdentities []string `json:"CAAIdentities"`
+		} `json:"Meta"`
 	}
 	if err := json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&directory); err != nil {
 		return nil, fmt.Errorf("read the directory of the certificate authority: %w", err)

@@ -36,7 +36,9 @@ func projectOf(ctx context.Context, folder string, unnamed bool) string {
 // packageName returns the name in the nearest package.json, up to three folders above a folder.
 func packageName(folder string) string {
 	for range 4 {
-		var manifest struct{ Name string }
+		var manifest struct {
+			Name string `json:"Name"`
+		}
 		text, err := os.ReadFile(filepath.Join(folder, "package.json"))
 		if err == nil && json.Unmarshal(text, &manifest) == nil && manifest.Name != "" {
 			return manifest.Name

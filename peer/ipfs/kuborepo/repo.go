@@ -64,7 +64,9 @@ func (r *Repo) open() error {
 			oldest, newest)
 	}
 	var all spec
-	conf := struct{ Identity *kuboconfig.Identity }{&r.Identity}
+	conf := struct {
+		Identity *kuboconfig.Identity `json:"Identity"`
+	}{&r.Identity}
 	if err := r.read("datastore_spec", &all); err != nil {
 		return err
 	}

@@ -23,8 +23,10 @@ import (
 
 // spec describes a store in the file datastore_spec.
 type spec struct {
-	Type, Path, Mountpoint string
-	Mounts                 []spec
+	Type       string `json:"Type"`
+	Path       string `json:"Path"`
+	Mountpoint string `json:"Mountpoint"`
+	Mounts     []spec `json:"Mounts"`
 }
 
 type database interface {

@@ -15,8 +15,9 @@ type Progress = wire.Progress
 // Status is the status of a pin on all peers.
 type Status struct {
 	api.GlobalPinInfo
-	Progress map[string]Progress // by peer ID, for peers that are fetching it
-	Minimum  int                 // its least number of copies; below 1 if every member holds it
+	Progress map[string]Progress `json:"Progress"` // by peer ID, for peers that are fetching it
+	// Minimum is the pin's least number of copies; below 1 if every member holds it.
+	Minimum int `json:"Minimum"`
 }
 
 // Matches reports whether the status of any peer matches the filter.

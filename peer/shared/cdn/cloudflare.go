@@ -93,11 +93,11 @@ func (z *zone) call(ctx context.Context, tags []string) error {
 		return err
 	}
 	var answer struct {
-		Success bool
+		Success bool `json:"Success"`
 		Errors  []struct {
-			Code    int
-			Message string
-		}
+			Code    int    `json:"Code"`
+			Message string `json:"Message"`
+		} `json:"Errors"`
 	}
 	said, code := resp.Status, 0
 	switch err := json.Unmarshal(body, &answer); {

@@ -44,7 +44,7 @@ type Local struct {
 
 // stored is the content of the file.
 type stored struct {
-	Values []pinset.Value
+	Values []pinset.Value `json:"Values"`
 }
 
 // OpenLocal reads the settings of the peer's last run. Without the file the peer gets them from the
