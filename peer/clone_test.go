@@ -108,7 +108,7 @@ func TestCloneEndsAtALateRefusal(t *testing.T) {
 		if greeted.Swap(true) {
 			return hello, errors.New("busy")
 		}
-		hello.Twin = &members.Twin{At: "192.0.2.1", First: true}
+		hello.Process, hello.Twin = "copy", &members.Twin{At: "192.0.2.1", First: true}
 		return hello, nil
 	})
 	clone.expectEnd(members.ErrTwin)
