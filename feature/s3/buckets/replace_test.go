@@ -46,13 +46,13 @@ func TestRewriteKeepsContentAndQuota(t *testing.T) {
 	}
 }
 
-// A version that the leader has missed is found after a restore, and by the tidying.
+// A version that the leader has missed is found after a restore, and before an upgrade ends.
 func TestMissedVersions(t *testing.T) {
 	t.Parallel()
 	ctx, s := consensus.AsOperator(t.Context()), OpenStore(t)
 	for name, find := range map[string]func() error{
 		"restored": func() error { return (&restoring{s: s}).finish(ctx) },
-		"tidied":   func() error { _, err := s.tidy(ctx); return err },
+		"repaired": func() error { return s.RepairOldData(ctx) },
 	} {
 		b := s.Make(t, name, Settings{})
 		put(t, b, Object{Key: "a"}, name)
