@@ -30,6 +30,7 @@ type fakePins struct {
 	all       []api.Pin
 	revisions map[api.Cid]uint64
 	status    map[api.Cid]api.TrackerStatus // on the only peer; default: pinned
+	fetched   pinstatus.Progress            // of every pin
 	fails     error                         // error of every change
 	mu        sync.Mutex                    // guards asked during parallel changes
 	asked     []string
@@ -121,7 +122,7 @@ func (f *fakePins) StatusOf(_ context.Context, pins []api.Pin,
 		s := &pinstatus.Status{GlobalPinInfo: api.GlobalPinInfo{Cid: p.Cid,
 			PeerMap: map[string]api.PinInfoShort{
 				peerID: {PeerName: script, Status: f.at(p.Cid), Error: script, TS: time.Now()},
-			}}}
+			}}, Progress: map[string]pinstatus.Progress{peerID: f.fetched}}
 		all = append(all, s)
 	}
 	return all, nil

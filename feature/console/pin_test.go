@@ -181,4 +181,9 @@ func TestPinDetails(t *testing.T) {
 			t.Errorf("the page does not say %q:\n%s", want, page)
 		}
 	}
+	f.fetched.Bytes = 1
+	page = get(c, "/ui/pins/"+p.Cid.String()).Body.String()
+	if !strings.Contains(page, `<svg class="bar"`) {
+		t.Errorf("a partly fetched pin has no progress bar:\n%s", page)
+	}
 }
