@@ -20,7 +20,7 @@ const fetchWorkers = 32
 // has stored.
 type countedFetch struct {
 	session  ipld.NodeGetter
-	store    blockStore
+	store    blockIndex
 	base     *difference // may be nil
 	progress *merkledag.ProgressTracker
 	client   *merkledag.ProgressTracker // of a command; may be nil

@@ -16,31 +16,42 @@ import (
 // blockStore is the metadata of a node's blocks, which kubo's blockstore does not offer. packStore
 // and customStore implement it. Package packs documents the exported methods.
 type blockStore interface {
-	// The index saves reads. After packs.ErrNotFound the node's blockstore may still have the block.
+	blockIndex
+	lossTracker
+	generations
+	// freeSpace returns the bytes that pins may still take on a volume, and those of cached blocks.
+	freeSpace(volume disk.Space) (free, cached int64, err error)
+	adopted() *blocks.Adopted
+	newKeeper(collector, *slog.Logger) Keeper
+	Close() error
+}
+
+// blockIndex saves reads. After packs.ErrNotFound the node's blockstore may still have the block.
+type blockIndex interface {
 	Stored(multihash.Multihash) (size int, err error)
 	Keep(multihash.Multihash) (leaf bool, err error)
 	IsLeaf(cid.Cid) bool
 	NoteLeaf(hash multihash.Multihash, data []byte) error
 	TakeCensus(context.Context) (*packs.Census, error)
+}
 
+// lossTracker knows whether the store has lost blocks.
+type lossTracker interface {
 	Losses() packs.Losses
 	Intact() bool
 	MarkMissing(codec uint64, hash multihash.Multihash) error
 	// mayMissBlocks reports whether lost blocks are still unrecorded or unrepaired.
 	mayMissBlocks() (bool, error)
+}
 
+// generations orders the uses of blocks, so that a removal spares those of running requests.
+type generations interface {
 	Generation() uint32
 	NextGeneration() (uint32, error)
 	// allowsRemoval reports whether a round can remove blocks without harm to earlier requests.
 	allowsRemoval(round) bool
 	// atRisk reports whether a round may be removing a block.
 	atRisk(multihash.Multihash, round) bool
-
-	// freeSpace returns the bytes that pins may still take on a volume, and those of cached blocks.
-	freeSpace(volume disk.Space) (free, cached int64, err error)
-	adopted() *blocks.Adopted
-	newKeeper(collector, *slog.Logger) Keeper
-	Close() error
 }
 
 // packStore is the default blockStore.
