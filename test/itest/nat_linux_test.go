@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/test/releases"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -64,8 +65,17 @@ func TestContainersOfTwoReleasesMeet(t *testing.T) {
 	}
 	docker := uplink{router: dockerBridge}
 	c := prepareOn(t, 1, docker, docker, docker)
-	c.Peers[2].program = releaseProgram(t, "0.5")
-	c.net.hosts[2].install(c.Peers[2])
+	install := func(i int, program string) {
+		c.Peers[i].program = program
+		c.net.hosts[i].install(c.Peers[i])
+	}
+	// The previous release founds the cluster, which would not admit it otherwise.
+	previous := releaseProgram(t, releases.Previous)
+	install(0, previous)
+	c.RestartReady(c.Peers[0])
+	c.Stop(c.Peers[0])
+	install(0, "")
+	install(2, previous)
 	c.start()
 	c.awaitMesh()
 	allReturn(nil, c)
