@@ -124,7 +124,7 @@ func (p *Membership) finish(ctx context.Context, n capability.Number,
 	err := p.o.Consensus.Barrier(ctx)
 	if err == nil && !capability.Finished(ctx, p.o.Consensus, n) {
 		if err = check(ctx); err == nil {
-			err = p.o.RepairOldData(ctx)
+			err = p.repairOldData(ctx, n)
 		}
 	}
 	if err == nil {
@@ -134,6 +134,19 @@ func (p *Membership) finish(ctx context.Context, n capability.Number,
 		return fmt.Errorf("finish the upgrade: %w", err)
 	}
 	return nil
+}
+
+// repairOldData lets a full disk postpone a repair to the finish of the current upgrade. Deletions
+// would free the disk, but they need the finish of the previous one.
+func (p *Membership) repairOldData(ctx context.Context, n capability.Number) error {
+	err := p.o.RepairOldData(ctx)
+	if err != nil && ctx.Err() == nil {
+		p.o.Logger.Warn("could not repair the data of an earlier release", "error", err)
+	}
+	if n == capability.Previous && errors.Is(err, consensus.ErrDiskFull) {
+		return nil
+	}
+	return err
 }
 
 func (p *Membership) checkAllUpgraded(ctx context.Context) error {

@@ -1,11 +1,14 @@
 package members
 
 import (
+	"context"
+	"log/slog"
 	"testing"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
 )
 
@@ -45,5 +48,16 @@ func TestUpgradeProgress(t *testing.T) {
 		if (len(outdated) > 0) != c.outdated || !last.Equal(c.last) {
 			t.Errorf("%s: outdated %q, last upgrade at %s", name, outdated, last)
 		}
+	}
+}
+
+func TestFullDiskPostponesARepairOnlyOnce(t *testing.T) {
+	p := &Membership{o: &Options{Logger: slog.New(slog.DiscardHandler),
+		RepairOldData: func(context.Context) error { return consensus.ErrDiskFull }}}
+	if err := p.repairOldData(t.Context(), capability.Previous); err != nil {
+		t.Errorf("the previous upgrade cannot finish: %v", err)
+	}
+	if p.repairOldData(t.Context(), capability.Current) == nil {
+		t.Error("the current upgrade can finish without the repair")
 	}
 }

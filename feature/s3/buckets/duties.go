@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -147,6 +148,10 @@ func (s *Store) tidy(ctx context.Context) (more bool, err error) {
 	}
 }
 
+// recheckFor is how long after a change of kind a member of release 0.5 may still commit a version
+// of the old kind. That needs a write that began before the upgrade to 0.5 was finished.
+const recheckFor = 3 * time.Hour
+
 // tidy does the hourly cleanup of one bucket, which may have been removed. Of b's fields, it needs
 // only the name and the ID.
 func (b *Bucket) tidy(ctx context.Context) error {
@@ -156,6 +161,12 @@ func (b *Bucket) tidy(ctx context.Context) error {
 	}
 	if err != nil {
 		return err
+	}
+	if b.s.o.Now().Sub(now.Turned) < recheckFor &&
+		!capability.Finished(ctx, b.s.o.State, capability.Keepalive) {
+		if err := now.checkVersions(ctx); err != nil {
+			return err
+		}
 	}
 	if len(now.Rules) > 0 {
 		if err := now.ExpireSoon(ctx); err != nil {
